@@ -248,7 +248,7 @@ func (s *sim) crash(x *slot) {
 	s.model.recordLosses(x.node, s.runningExcept(x))
 	s.markStopped(x)
 	_ = x.node.host.Shutdown()
-	s.histories.markKilled(x.node)
+	s.saveHistory(x.node)
 	s.lab.crash(x.name)
 	s.logf("%s crashes", x.name)
 }

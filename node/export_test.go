@@ -150,12 +150,6 @@ func (n *Node) ObserveLot(onFull func()) {
 	})
 }
 
-// History returns the identity of this node's process and the segments of its history, or nil if it
-// keeps no history.
-func (n *Node) History() (lot.Host, []string) {
-	return n.Self, n.auditor.History.Segments()
-}
-
 // RecordFault writes the start or the end of a fault into the history of this node.
 func (n *Node) RecordFault(id uint64, what string, over bool) {
 	r := history.Record{Kind: history.FaultBegan, First: id, Text: what}

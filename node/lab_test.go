@@ -15,9 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"parking/lot"
 	"parking/node"
 	"parking/node/cookie"
+	"parking/node/lab/history"
 	"parking/node/simnet"
 )
 
@@ -35,7 +35,7 @@ type lab struct {
 	nodes     map[string]*testNode // the latest node of each name
 	all       []*testNode
 	listed    []node.Neighbour
-	histories *archive           // histories of the nodes
+	histories *history.Memory    // histories of the nodes
 	beforeRun func(*testNode)    // called for each node before it runs
 	configure func(*node.Config) // changes the configuration of each node
 	vanished  []*testNode        // nodes that are cut off silently
@@ -75,7 +75,7 @@ func inLabWithSeed(t *testing.T, seed uint64, f func(*testing.T, *lab)) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &lab{
 			t: t, net: simnet.New(seed, 200*time.Microsecond), seed: seed,
-			rand: rand.New(rand.NewPCG(seed, 2)), port: 7000, nodes: make(map[string]*testNode), histories: &archive{logs: make(map[lot.Host][]*segment)},
+			rand: rand.New(rand.NewPCG(seed, 2)), port: 7000, nodes: make(map[string]*testNode), histories: new(history.Memory),
 		}
 		defer l.close()
 		f(t, l)
@@ -317,6 +317,12 @@ func (l *lab) crash(name string) {
 	l.mu.Unlock()
 	_ = n.host.Shutdown()
 	n.stop()
+}
+
+// saveHistory saves the history of a node that crashes now.
+func (l *lab) saveHistory(n *testNode) {
+	synctest.Wait() // wait until the node has written its latest records
+	l.histories.MarkKilled(n.Self, n.History())
 }
 
 // leave stops a node as a user does, and waits until it has left.

@@ -14,7 +14,7 @@ import (
 
 // kill crashes a node like kill -9, and saves the history that the node has at that moment.
 func (l *lab) kill(name string) {
-	l.histories.markKilled(l.get(name))
+	l.saveHistory(l.get(name))
 	l.crash(name)
 }
 
@@ -222,7 +222,7 @@ func TestHistoryHasReads(t *testing.T) {
 		nodes := l.cluster("larry", "gary", "harry")
 		var stamps []uint64 // of a read, an entry, and another read
 		add := func(n *testNode, isWanted func(*history.Record) bool) {
-			_, segments := n.History()
+			segments := n.History()
 			h, _ := history.Read(segments)
 			stamp := uint64(0)
 			for _, r := range h.Records.All() {

@@ -8,6 +8,8 @@
 package cookie
 
 import (
+	"crypto/rand"
+	"encoding/base32"
 	"errors"
 	"fmt"
 	"strings"
@@ -120,3 +122,13 @@ func isQuoted(cookie string) bool {
 	last, _ := utf8.DecodeLastRuneInString(cookie)
 	return len(cookie) > size && strings.ContainsRune(marks, first) && strings.ContainsRune(marks, last)
 }
+
+// Random returns a new cookie of 32 characters, which encode 160 random bits.
+func Random() string {
+	var bits [20]byte
+	rand.Read(bits[:]) // never fails
+	return base32.StdEncoding.EncodeToString(bits[:])
+}
+
+// ErrFile means that this node cannot use the file with the cluster's cookie (its shared secret).
+var ErrFile = errors.New("cookie: unusable cookie file")

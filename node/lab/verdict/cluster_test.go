@@ -60,23 +60,6 @@ type node struct {
 	faults  map[uint64]string
 }
 
-// memory lets logs write to memory, because files would slow down the thousands of random sessions.
-type memory struct{ history.Archive }
-
-func (memory) Begin(lot.Host, uint64) (history.Segment, error) { return new(segment), nil }
-
-type segment struct{ bytes []byte }
-
-func (s *segment) Bytes() []byte { return s.bytes }
-func (s *segment) Close() error  { return nil }
-
-func (s *segment) Room(n int) error {
-	if n > len(s.bytes) {
-		s.bytes = append(s.bytes, make([]byte, max(n-len(s.bytes), min(1<<12, history.SegmentSize-len(s.bytes))))...)
-	}
-	return nil
-}
-
 // simulate runs f with an empty cluster in virtual time.
 func simulate(t *testing.T, f func(t *testing.T, w *cluster)) {
 	t.Helper()
@@ -90,7 +73,7 @@ func (w *cluster) start(name string) *node {
 		all: make(map[dot]*mutation), removed: make(map[dot]bool), running: make(map[lot.GateID]bool), faults: make(map[uint64]string),
 	}
 	var err error
-	if n.log, err = history.NewLog(memory{}, n.host, "crdt"); err != nil {
+	if n.log, err = history.NewLog(new(history.Memory), n.host, "crdt"); err != nil {
 		w.t.Fatal(err)
 	}
 	w.nodes = append(w.nodes, n)
@@ -303,7 +286,7 @@ func (n *node) history() history.History {
 // historyOf returns the history of a host with the given records.
 func historyOf(t testing.TB, l lot.Host, all ...history.Record) history.History {
 	t.Helper()
-	log, err := history.NewLog(memory{}, l, "crdt")
+	log, err := history.NewLog(new(history.Memory), l, "crdt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ func FuzzJudge(f *testing.F) {
 		f.Add([]byte(segments[0]), []byte(segments[1]))
 	}
 	far := lot.Host{Node: "far", Incarnation: 9}
-	l, _ := history.NewLog(memory{}, lot.Host{Node: "near", Incarnation: 1}, "crdt")
+	l, _ := history.NewLog(new(history.Memory), lot.Host{Node: "near", Incarnation: 1}, "crdt")
 	for _, r := range []history.Record{
 		{Kind: history.Saw, Host: far, First: 0, Last: 1 << 60},
 		{Kind: history.Saw, Host: far, First: 1 << 63, Last: 1<<64 - 2},

@@ -1,0 +1,82 @@
+package history
+
+import (
+	"maps"
+	"slices"
+	"sync"
+
+	"parking/lot"
+)
+
+// Memory is an archive for nodes that share one process, as in a simulation or in a browser tab. The zero Memory is
+// empty.
+type Memory struct {
+	mu     sync.Mutex
+	logs   map[lot.Host][]*memorySegment // the two latest segments of each node
+	killed map[lot.Host][]string
+}
+
+type memorySegment struct {
+	archive  *Memory
+	bytes    []byte
+	isClosed bool // guarded by archive.mu
+}
+
+// Room implements Segment.
+func (s *memorySegment) Room(n int) error {
+	if n > len(s.bytes) {
+		s.bytes = slices.Concat(s.bytes, make([]byte, min(max(n, 1<<12), SegmentSize-len(s.bytes))))
+	}
+	return nil
+}
+
+// Bytes implements Segment.
+func (s *memorySegment) Bytes() []byte { return s.bytes }
+
+// Close implements Segment.
+func (s *memorySegment) Close() error {
+	s.archive.mu.Lock()
+	defer s.archive.mu.Unlock()
+	s.isClosed = true
+	return nil
+}
+
+// Begin implements Archive.
+func (m *Memory) Begin(host lot.Host, _ uint64) (Segment, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.logs == nil {
+		m.logs, m.killed = make(map[lot.Host][]*memorySegment), make(map[lot.Host][]string)
+	}
+	s := &memorySegment{archive: m}
+	all := append(m.logs[host], s)
+	m.logs[host] = all[max(0, len(all)-2):]
+	return s, nil
+}
+
+// Stored implements Archive. It omits the segments of a live node, because the node still writes to them.
+func (m *Memory) Stored() (out []Stored, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, host := range slices.SortedFunc(maps.Keys(m.logs), lot.Host.Compare) {
+		texts, isKilled := m.killed[host]
+		alive := !isKilled && slices.ContainsFunc(m.logs[host], func(s *memorySegment) bool { return !s.isClosed })
+		for _, s := range m.logs[host] {
+			if !alive && !isKilled {
+				texts = append(texts, string(s.bytes))
+			}
+		}
+		out = append(out, Stored{Host: host, Alive: alive, Segments: func() []string { return texts }})
+	}
+	return out, nil
+}
+
+// MarkKilled stores the segments that a node has at the moment of its death. The goroutines of a killed node go on for
+// a while, and the archive ignores what they record.
+func (m *Memory) MarkKilled(host lot.Host, segments []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if segments != nil {
+		m.killed[host] = segments
+	}
+}
