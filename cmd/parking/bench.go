@@ -20,7 +20,6 @@ import (
 	"parking/repl/bench"
 	"parking/repl/console"
 	"parking/repl/host"
-	"parking/repl/process"
 	"parking/repl/settings"
 )
 
@@ -183,7 +182,7 @@ func splitFlags(name string, values []string) (args []string, err error) {
 	for _, v := range values {
 		words, err := shellquote.Split(v)
 		if err == nil {
-			err = process.CheckFlags(words)
+			err = repl.CheckNodeFlags(words)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("--%s %.80q: %w", name, v, err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/repl"
 	"parking/repl/attach"
 	"parking/repl/process"
 )
@@ -77,7 +78,7 @@ func nodeNames(count int) []string {
 // startNodes starts nodes at the same moment and blocks until they are ready. Unless c.flags say otherwise, the lot has
 // the maximum number of spaces, so that it never becomes full.
 func (c *cluster) startNodes(ctx context.Context, names ...string) error {
-	ctx, cancel := process.WithTimeLimit(ctx, "a start", clusterTimeout)
+	ctx, cancel := repl.WithTimeLimit(ctx, "a start", clusterTimeout)
 	defer cancel()
 	started, err := c.group.Start(ctx, names, append([]string{"--spaces", fmt.Sprint(lot.MaxSpaces)}, c.flags...))
 	if err != nil {
@@ -103,7 +104,7 @@ func (c *cluster) startAll(ctx context.Context, nodes int) error {
 
 // awaitExit blocks until a node's process has ended, and removes the node from the members.
 func (c *cluster) awaitExit(ctx context.Context, m *instance) error {
-	ctx, cancel := process.WithTimeLimit(ctx, "the end of a node", clusterTimeout)
+	ctx, cancel := repl.WithTimeLimit(ctx, "the end of a node", clusterTimeout)
 	defer cancel()
 	c.members = withoutMember(c.members, m)
 	return m.proc.Wait(ctx)
@@ -125,7 +126,7 @@ func (c *cluster) close(ctx context.Context) error {
 		return c.group.Close(now, time.Second)
 	}
 	defer c.disconnect()
-	ctx, cancel := process.WithTimeLimit(ctx, "the removal of what was recorded", clusterTimeout)
+	ctx, cancel := repl.WithTimeLimit(ctx, "the removal of what was recorded", clusterTimeout)
 	defer cancel()
 	for removed := 1; removed > 0; {
 		// A node can remove only entries that have reached it.

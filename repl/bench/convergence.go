@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"parking/repl"
 	"parking/repl/bench/wire"
-	"parking/repl/process"
 )
 
 // convergence records entries at a steady rate. It measures how long it takes from the moment at which an entry is due
@@ -36,7 +36,7 @@ func (t *trial) disseminate(ctx context.Context, members []*instance, visibleNam
 	first, begin := t.reservePlates(total), time.Now().Add(startDelay)
 	shown := make([][]int64, len(members)) // when each member began to show each entry, in Unix nanoseconds; 0: not yet
 	defer t.startTimedProgressBar(t.label+phase, t.cfg.Duration)()
-	limited, cancel := process.WithTimeLimit(ctx, "arriving everywhere", t.cfg.Duration+clusterTimeout)
+	limited, cancel := repl.WithTimeLimit(ctx, "arriving everywhere", t.cfg.Duration+clusterTimeout)
 	defer cancel()
 	group, streaming := errgroup.WithContext(limited)
 	var late atomic.Uint32 // entries that a member found too late, when it searched its lot

@@ -13,7 +13,7 @@ import (
 
 	"parking/lot"
 	"parking/node/wait"
-	"parking/repl/process"
+	"parking/repl"
 )
 
 // failover stops the leader. If the ledger has no leader, it stops the node that runs the most gates. It measures how
@@ -102,7 +102,7 @@ func (t *trial) measureRecovery(ctx context.Context, begin time.Time, members []
 // awaitEntry records an entry at a node. It tries again if the node cannot reach enough other nodes, or does not know
 // the outcome.
 func (t *trial) awaitEntry(ctx context.Context, m *instance) error {
-	ctx, cancel := process.WithTimeLimit(ctx, "the answer to an entry", clusterTimeout)
+	ctx, cancel := repl.WithTimeLimit(ctx, "the answer to an entry", clusterTimeout)
 	defer cancel()
 	line := fmt.Sprintf("track_entry %s 1", formatPlate(t.prefix, t.reservePlates(1)))
 	for {

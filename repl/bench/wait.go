@@ -12,8 +12,8 @@ import (
 
 	"parking/node"
 	"parking/node/wait"
+	"parking/repl"
 	"parking/repl/bench/wire"
-	"parking/repl/process"
 )
 
 // fetchStats fetches the statistics of all members at the same time.
@@ -31,7 +31,7 @@ func fetchStats(ctx context.Context, members []*instance) ([]*wire.StatsReply, e
 
 // awaitStats polls the statistics of the members until done returns true. activity names the wait in the timeout error.
 func awaitStats(ctx context.Context, members []*instance, activity string, done func([]*wire.StatsReply) bool) ([]*wire.StatsReply, error) {
-	ctx, cancel := process.WithTimeLimit(ctx, activity, clusterTimeout)
+	ctx, cancel := repl.WithTimeLimit(ctx, activity, clusterTimeout)
 	defer cancel()
 	// With more nodes, bench polls less often, so that the polls do not keep the machine busy.
 	interval := time.Duration(max(2, len(members))) * time.Millisecond

@@ -129,20 +129,3 @@ func (g *Group) Close(ctx context.Context, grace time.Duration) error {
 	}
 	return err
 }
-
-// CheckFlags refuses --sname among the flags for nodes, because Start sets it.
-func CheckFlags(flags []string) error {
-	if slices.ContainsFunc(flags, func(f string) bool { return f == "--sname" || strings.HasPrefix(f, "--sname=") }) {
-		return errors.New("--sname is no flag here: nodes have the names that they are started by")
-	}
-	return nil
-}
-
-// WithTimeLimit returns a context that is cancelled after d. The cause of the cancellation names the activity. The
-// context has no deadline, because a call would send the deadline to the node. The node could then end the command with
-// an error of its own, before the caller sees the cause.
-func WithTimeLimit(ctx context.Context, activity string, d time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	timer := time.AfterFunc(d, func() { cancel(fmt.Errorf("%s may take %v", activity, d)) })
-	return ctx, func() { timer.Stop(); cancel(nil) }
-}

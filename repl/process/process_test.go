@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"parking/lot"
@@ -161,7 +160,7 @@ func TestEndsOfNodes(t *testing.T) {
 		}
 	}
 	mute := start("mute", "mute")
-	ctx, cancel := WithTimeLimit(t.Context(), "a start", 50*time.Millisecond)
+	ctx, cancel := repl.WithTimeLimit(t.Context(), "a start", 50*time.Millisecond)
 	defer cancel()
 	if err := mute.Connect(ctx); err == nil || !strings.Contains(err.Error(), "mute is not ready: a start may take 50ms") {
 		t.Errorf("a mute node: %v", err)
@@ -196,35 +195,4 @@ func TestEndsOfNodes(t *testing.T) {
 	if err == nil || !strings.HasSuffix(err.Error(), "these did not leave and were killed: deaf") || !deaf.Exited() {
 		t.Errorf("Close: %v", err)
 	}
-}
-
-func TestCheckFlags(t *testing.T) {
-	for flag, isValid := range map[string]bool{"--sname": false, "--sname=larry": false, "--snames": true, "--spaces": true} {
-		if err := CheckFlags([]string{"--ledger", "raft", flag}); (err == nil) != isValid {
-			t.Errorf("%s: %v", flag, err)
-		}
-	}
-}
-
-// A context of WithTimeLimit ends after its limit, and its cause names the operation that took too long. If the caller
-// cancels the context earlier, the cause does not mention the limit.
-func TestTimeLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := WithTimeLimit(t.Context(), "a step", time.Second)
-		defer cancel()
-		if _, has := ctx.Deadline(); has {
-			t.Error("the context has a deadline")
-		}
-		begin := time.Now()
-		<-ctx.Done()
-		if cause := context.Cause(ctx); time.Since(begin) != time.Second || cause.Error() != "a step may take 1s" {
-			t.Errorf("it ended after %v: %v", time.Since(begin), cause)
-		}
-		early, cancel := WithTimeLimit(t.Context(), "a step", time.Second)
-		cancel()
-		time.Sleep(time.Minute)
-		if cause := context.Cause(early); !errors.Is(cause, context.Canceled) {
-			t.Errorf("a step that has ended: %v", cause)
-		}
-	})
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/text"
@@ -17,7 +16,6 @@ import (
 	"parking/node"
 	"parking/node/wait"
 	"parking/repl"
-	"parking/repl/process"
 )
 
 // A command is a line that a step types at a node's prompt.
@@ -37,10 +35,10 @@ type command struct {
 // reaches the node's socket. So the node runs this command before it receives the changes of other nodes.
 const resumeDelay = 100 * time.Millisecond
 
-func (c *command) play(ctx context.Context, p *Player) error {
-	ctx, cancel := process.WithTimeLimit(ctx, "a step", p.cfg.Step)
+func (c *command) play(ctx context.Context, p *player) error {
+	ctx, cancel := repl.WithTimeLimit(ctx, "a step", p.cfg.Step)
 	defer cancel()
-	isRaft := p.cfg.Ledger == node.RaftLedger
+	isRaft := p.ledger == node.RaftLedger
 	want, isForRaft := c.expected, isRaft && len(c.expectedOnRaft) > 0
 	if isForRaft {
 		want = c.expectedOnRaft
@@ -49,7 +47,7 @@ func (c *command) play(ctx context.Context, p *Player) error {
 	if c.resumer != "" {
 		resuming.Go(func() {
 			if wait.For(ctx, resumeDelay) { // if resume fails, the waiting command fails, too
-				_ = p.Group.Find(c.resumer).Client.Exec(ctx, repl.Parse("resume "+c.node), repl.Options{Format: repl.Table}, io.Discard, io.Discard)
+				_ = p.nodes.Shell(c.resumer).Session.Exec(ctx, repl.Parse("resume "+c.node), repl.Options{Format: repl.Table}, io.Discard, io.Discard)
 			}
 		})
 	}
@@ -67,9 +65,9 @@ func (c *command) play(ctx context.Context, p *Player) error {
 	case got.refused:
 		p.report.Checks++
 	case got.quit:
-		err = p.endNode(ctx, c.node, syscall.SIGTERM)
+		err = p.endNode(ctx, c.node, Leave)
 	case c.endsNode != "":
-		err = p.Group.Find(c.endsNode).AwaitEnd(ctx)
+		err = p.nodes.End(ctx, c.endsNode, ByCommand)
 	}
 	if err != nil {
 		return err
@@ -100,29 +98,29 @@ type answer struct {
 }
 
 // run runs the command and shows its answer. It returns an error if the node does not answer.
-func (c *command) run(ctx context.Context, p *Player, needsDocument bool) (got answer, err error) {
-	n := p.Group.Find(c.node)
+func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got answer, err error) {
+	shell := p.nodes.Shell(c.node)
 	var seen, document bytes.Buffer
 	// The shell keeps all other options, because earlier commands may have set them.
-	n.Shell.Options.Format, n.Shell.Options.Color = repl.Table, true
-	n.Shell.Out, n.Shell.Remarks = &seen, &seen
-	if n.Shell.Options.Document = nil; needsDocument {
-		n.Shell.Options.Document = &document
+	shell.Options.Format, shell.Options.Color = repl.Table, true
+	shell.Out, shell.Remarks = &seen, &seen
+	if shell.Options.Document = nil; needsDocument {
+		shell.Options.Document = &document
 	}
-	failure := n.Shell.Exec(ctx, c.line)
+	failure := shell.Exec(ctx, c.line)
 	got.quit = errors.Is(failure, repl.ErrQuit)
 	isGone := errors.Is(failure, repl.ErrGone)
 	switch {
 	case ctx.Err() != nil:
 		err = fmt.Errorf("%s has not answered: %w", c.node, context.Cause(ctx))
 	case isGone && c.endsNode != c.node:
-		_ = n.Wait(ctx) // so that checkNodes can report why the node has ended
+		_ = p.nodes.End(ctx, c.node, Unexpected)
 		err = failure
 	case failure == nil, got.quit, errors.Is(failure, repl.ErrDie):
 	case isGone: // an ending node may die before its answer is complete
 	default:
 		got.refused = true
-		repl.WriteFailure(failure, n.Shell.Options, &seen, &seen)
+		repl.WriteFailure(failure, shell.Options, &seen, &seen)
 		repl.WriteFailure(failure, repl.Options{Format: repl.JSON}, &document, io.Discard)
 	}
 	if seen.Len() > 0 {

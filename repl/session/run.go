@@ -8,13 +8,10 @@ import (
 	"time"
 
 	"parking/repl"
-	"parking/repl/process"
 )
 
-// Config describes how to play scripts.
-type Config struct {
-	process.Config // how to start nodes
-
+// Options describe how to play a script, wherever its nodes run.
+type Options struct {
 	// The player calls Show for each scene of the session. Show may block, for example until the audience has read a
 	// command and wants to see its answer. An error from Show ends the run.
 	Show func(context.Context, Scene) error
@@ -25,23 +22,12 @@ type Config struct {
 	Update    bool // if an answer is not as expected, do not fail, but store the answer for Report.Save
 	GoOn      bool // after a failed command, show why it has failed, and play the next step; the run fails nevertheless
 
-	Step           time.Duration   // time limit for a step
-	Start          time.Duration   // time limit for the start of a node
-	Grace          time.Duration   // time limit for nodes to leave at the end of the run
-	CleanupContext context.Context // its cancellation ends the wait for leaving nodes; may be nil
+	Step  time.Duration // time limit for a step
+	Start time.Duration // time limit for the start of a node
 }
 
-// DefaultConfig returns the default time limits. The caller must set Exe, Env, Temp and Show.
-func DefaultConfig() Config {
-	return Config{Step: 30 * time.Second, Start: 10 * time.Second, Grace: 5 * time.Second}
-}
-
-func (c *Config) validate() error {
-	if c.Exe == "" || c.Temp == "" || c.Show == nil || c.Step <= 0 || c.Start <= 0 || c.Grace <= 0 {
-		return errors.New("session: Config needs Exe, Temp, Show and positive time limits")
-	}
-	return nil
-}
+// DefaultOptions returns the default time limits. The caller must set Show.
+func DefaultOptions() Options { return Options{Step: 30 * time.Second, Start: 10 * time.Second} }
 
 // A Report is the result of a run.
 type Report struct {
@@ -52,7 +38,7 @@ type Report struct {
 	Err    error         // begins with "FILE:LINE:" if a step failed; nil: the run succeeded
 
 	source  string      // text of the script
-	updated sourceLines // lines of the script; with Config.Update, real answers replace wrong expectations
+	updated sourceLines // lines of the script; with Options.Update, real answers replace wrong expectations
 }
 
 // Interrupted reports whether the run ended early because its context was cancelled.
@@ -70,32 +56,29 @@ func (r Report) String() string {
 	return fmt.Sprintf("%s: %s, %s, %.1f s, %s", r.Script, repl.Count(r.Steps, "step"), repl.Count(r.Checks, "check"), r.Took.Seconds(), outcome)
 }
 
-// Run plays a script until its end, until a step fails, or until ctx ends. Before it returns, it ends
-// its nodes and removes their directory. Every step and the clean-up have a time limit.
-func Run(ctx context.Context, cfg Config, s *Script) Report {
-	p, err := Open(cfg, s)
-	if err != nil {
-		return Report{Script: s.Name, Err: err}
-	}
-	r := p.Play(ctx)
-	r.Err = cmp.Or(r.Err, p.Close()) // if a step has failed, an error of Close is only a consequence
-	return r
+// A player plays one script.
+type player struct {
+	cfg     Options
+	script  *Script
+	nodes   Nodes
+	ledger  string // the kind of ledger that the nodes have
+	report  Report
+	failure error // the first error of a command, if the run has gone on after it
 }
 
-// Play plays the script until its end, until a step fails, or until ctx ends. The nodes go on until the caller closes
-// the player.
-func (p *Player) Play(ctx context.Context) Report {
+// Play plays a script until its end, until a step fails, or until ctx ends. The nodes go on afterwards. ledger is the
+// kind of ledger that they have.
+func Play(ctx context.Context, opt Options, script *Script, nodes Nodes, ledger string) Report {
+	p := &player{cfg: opt, script: script, nodes: nodes, ledger: ledger}
+	p.report = Report{Script: script.Name, source: script.source, updated: splitLines(script.source)}
 	began := time.Now()
 	p.report.Err = p.playAll(ctx)
-	for _, n := range p.Group.Running() {
-		n.Disconnect()
-	}
 	p.report.Took = time.Since(began)
 	return p.report
 }
 
 // playAll plays all lines of the script, and then asks for a verdict if the user wants one.
-func (p *Player) playAll(ctx context.Context) error {
+func (p *player) playAll(ctx context.Context) error {
 	for _, l := range p.script.lines {
 		if err := l.play(ctx, p); err != nil {
 			return err
@@ -104,13 +87,13 @@ func (p *Player) playAll(ctx context.Context) error {
 			p.report.Steps++
 		}
 	}
-	running := p.Group.Running()
+	running := p.nodes.Running()
 	if p.failure != nil || !p.cfg.Verdict || len(running) == 0 {
 		return p.failure
 	}
 	last := p.script.lines[len(p.script.lines)-1]
 	judge := func(text string) error {
-		c := &command{node: running[0].Name, line: text}
+		c := &command{node: running[0], line: text}
 		return line{file: last.file, number: last.number, step: c.play, Scene: Scene{Node: c.node, Command: text}}.play(ctx, p)
 	}
 	err := judge("verdict")
@@ -124,8 +107,8 @@ func (p *Player) playAll(ctx context.Context) error {
 const slowStep = 100 * time.Millisecond
 
 // play shows the line and executes its step.
-func (l line) play(ctx context.Context, p *Player) error {
-	if l.ledger != "" && l.ledger != p.cfg.Ledger {
+func (l line) play(ctx context.Context, p *player) error {
+	if l.ledger != "" && l.ledger != p.ledger {
 		return nil
 	}
 	err := cmp.Or(p.cfg.Show(ctx, l.Scene), ctx.Err())
@@ -144,7 +127,7 @@ func (l line) play(ctx context.Context, p *Player) error {
 		return ctx.Err()
 	}
 	// If a node has ended unexpectedly, the step's own error is only a consequence.
-	if err = cmp.Or(p.checkNodes(), err); err == nil {
+	if err = cmp.Or(p.nodes.Check(), err); err == nil {
 		return nil
 	}
 	at := l.number

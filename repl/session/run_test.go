@@ -402,7 +402,7 @@ func TestBrokenOutputEndsRun(t *testing.T) {
 }
 
 func TestInvalidConfig(t *testing.T) {
-	for _, cfg := range []Config{DefaultConfig(), {Config: process.Config{Exe: "parking", Temp: "/tmp"}, Show: (&Screen{Out: io.Discard}).Show}} {
+	for _, cfg := range []Config{DefaultConfig(), {Config: process.Config{Exe: "parking", Temp: "/tmp"}, Options: Options{Show: (&Screen{Out: io.Discard}).Show}}} {
 		if r := Run(t.Context(), cfg, new(Script)); r.Err == nil {
 			t.Errorf("%+v is accepted", cfg)
 		}

@@ -9,12 +9,10 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 
 	"parking/lot"
 	"parking/node"
 	"parking/repl"
-	"parking/repl/process"
 )
 
 // A Script is a session that can be played any number of times.
@@ -50,7 +48,7 @@ type line struct {
 }
 
 // A step types a command, or starts or ends nodes. It has a time limit, and also ends with ctx.
-type step func(ctx context.Context, p *Player) error
+type step func(ctx context.Context, p *player) error
 
 // promptLine matches a line such as "larry> read". A ! before the name says that the node must refuse the command.
 var promptLine = regexp.MustCompile(`^(!?)[\s\pZ]*([^\s\pZ>]*)[\s\pZ]*>[\s\pZ]*(.*)$`)
@@ -74,16 +72,16 @@ func (p *parser) parseStep(text string, words []string) (l line, err error) {
 	if i := slices.IndexFunc(names, func(w string) bool { return strings.HasPrefix(w, "-") }); i >= 0 {
 		names, flags = names[:i], names[i:]
 	}
-	switch signals := map[string]syscall.Signal{"kill": syscall.SIGKILL, "stop": syscall.SIGTERM}; {
+	switch endings := map[string]Ending{"kill": Kill, "stop": Leave}; {
 	case verb == "start", verb == "restart":
 		l.step, err = p.parseStart(verb == "restart", names, flags)
-	case signals[verb] == 0:
+	case endings[verb] == 0:
 		return l, p.unknownStepError(words)
 	case len(words) != 2:
 		return l, fmt.Errorf("%s takes the name of one node: %[1]s larry", verb)
 	default:
 		name := words[1]
-		l.step = func(ctx context.Context, p *Player) error { return p.endNode(ctx, name, signals[verb]) }
+		l.step = func(ctx context.Context, p *player) error { return p.endNode(ctx, name, endings[verb]) }
 		err = p.checkRunning(name)
 		delete(p.running, name)
 	}
@@ -114,7 +112,7 @@ func (p *parser) parseStart(restart bool, names, flags []string) (step, error) {
 	case restart && len(names) != 1:
 		return nil, errors.New("restart takes the name of one node, then flags: restart larry")
 	}
-	if err := cmp.Or(process.CheckFlags(flags), p.parseLedger(flags)); err != nil {
+	if err := cmp.Or(repl.CheckNodeFlags(flags), p.parseLedger(flags)); err != nil {
 		return nil, err
 	}
 	if last, started := p.flags[names[0]]; restart && !started {
@@ -132,9 +130,9 @@ func (p *parser) parseStart(restart bool, names, flags []string) (step, error) {
 		p.running[name], p.paused[name], p.flags[name] = true, false, flags
 		p.script.maxNameLen = max(p.script.maxNameLen, len(name))
 	}
-	return func(ctx context.Context, p *Player) error {
-		if restart && !p.Group.Find(names[0]).Exited() {
-			if err := p.endNode(ctx, names[0], syscall.SIGTERM); err != nil {
+	return func(ctx context.Context, p *player) error {
+		if restart && slices.Contains(p.nodes.Running(), names[0]) {
+			if err := p.endNode(ctx, names[0], Leave); err != nil {
 				return err
 			}
 		}

@@ -150,7 +150,7 @@ func (s *demoCluster) change(ctx context.Context, line repl.CommandLine, out io.
 	}
 	s.changing.Lock()
 	defer s.changing.Unlock()
-	ctx, cancel := process.WithTimeLimit(ctx, line.Name(), 15*time.Second)
+	ctx, cancel := repl.WithTimeLimit(ctx, line.Name(), 15*time.Second)
 	defer cancel()
 	if err := run(ctx); err != nil {
 		return lot.Refuse(lot.Refused, "%s", repl.Plain(err))

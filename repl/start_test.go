@@ -1,0 +1,40 @@
+package repl
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A context of WithTimeLimit ends after its limit, and its cause names the operation that took too long. If the caller
+// cancels the context earlier, the cause does not mention the limit.
+func TestTimeLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := WithTimeLimit(t.Context(), "a step", time.Second)
+		defer cancel()
+		if _, has := ctx.Deadline(); has {
+			t.Error("the context has a deadline")
+		}
+		begin := time.Now()
+		<-ctx.Done()
+		if cause := context.Cause(ctx); time.Since(begin) != time.Second || cause.Error() != "a step may take 1s" {
+			t.Errorf("it ended after %v: %v", time.Since(begin), cause)
+		}
+		early, cancel := WithTimeLimit(t.Context(), "a step", time.Second)
+		cancel()
+		time.Sleep(time.Minute)
+		if cause := context.Cause(early); !errors.Is(cause, context.Canceled) {
+			t.Errorf("a step that has ended: %v", cause)
+		}
+	})
+}
+
+func TestCheckNodeFlags(t *testing.T) {
+	for flag, isValid := range map[string]bool{"--sname": false, "--sname=larry": false, "--snames": true, "--spaces": true} {
+		if err := CheckNodeFlags([]string{"--ledger", "raft", flag}); (err == nil) != isValid {
+			t.Errorf("%s: %v", flag, err)
+		}
+	}
+}
