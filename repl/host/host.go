@@ -108,7 +108,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if h.historyLock, err = lockShared(histories); err != nil {
 		log.Warn("a cleaner of temporary directories may remove the histories of nodes that run", "err", err)
 	}
-	cfg.Exec, cfg.Page = ExecForPage(h.Engine.Exec, p.Die), func() string { return h.pageAddress }
+	cfg.Exec, cfg.Page = repl.ExecForPage(h.Engine.Exec, p.Die), func() string { return h.pageAddress }
 	if h.Node, err = node.New(cfg); err != nil {
 		return nil, err
 	}

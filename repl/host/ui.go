@@ -1,27 +1,20 @@
 package host
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"html"
-	"io"
 	"net"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
-	"time"
 
 	"golang.org/x/term"
 
-	"parking/lot"
-	"parking/node"
 	"parking/repl"
 	"parking/repl/page"
 	"parking/repl/settings"
@@ -85,38 +78,6 @@ func ListenUI(at netip.AddrPort, isDefault bool) (l net.Listener, err error) {
 		at = netip.AddrPortFrom(at.Addr(), at.Port()+1)
 	}
 	return l, err
-}
-
-// maxAnswer limits the answers that live pages get, in bytes. A list of all vehicles can be longer.
-const maxAnswer = 1 << 20
-
-// ExecForPage returns a function that runs the commands which users type on live pages. It passes each command to exec,
-// which is the method Exec of a repl.Session.
-func ExecForPage(exec func(context.Context, repl.CommandLine, repl.Options, io.Writer, io.Writer) error, die func(why string)) node.Exec {
-	return func(ctx context.Context, typed string) (answer string, code lot.Code) {
-		line := repl.Parse(typed)
-		if line.ShowsSecret() {
-			return "the answer contains the key of the page; type " + typed + " in a terminal, where no audience sees it", lot.Refused
-		}
-		var out bytes.Buffer
-		err := exec(ctx, line, repl.Options{Format: repl.Table}, &out, &out)
-		switch {
-		case errors.Is(err, repl.ErrDie):
-			time.AfterFunc(50*time.Millisecond, func() { die("") }) // so that the answer arrives before the process ends
-		case err != nil:
-			return repl.Plain(err), lot.CodeOf(err)
-		}
-		return shortenAnswer(out.String()), ""
-	}
-}
-
-// shortenAnswer leaves out the last lines of an answer that is too long for a page.
-func shortenAnswer(answer string) string {
-	if len(answer) <= maxAnswer {
-		return answer
-	}
-	end := strings.LastIndexByte(answer[:maxAnswer], '\n') + 1
-	return answer[:end] + "... the rest is too long for a page; a terminal shows it\n"
 }
 
 // OpenBrowser opens the live page if the user has a terminal on a desktop. The caller also prints the address, so an

@@ -3,6 +3,7 @@ package session
 import (
 	"bytes"
 	"io/fs"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -44,6 +45,12 @@ func Lessons() (all []Lesson) {
 const (
 	predictionMark = "> **Predict.** "
 	resultMark     = "> **Result.** "
+)
+
+// These patterns match links in the Markdown of a lesson. The first group is the text of the link.
+var (
+	Link         = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
+	ExternalLink = regexp.MustCompile(`\[([^\]]+)\]\((\w+://[^)]+)\)`) // leads to another site; the second group is the address
 )
 
 func parseLesson(file string, page []byte) (Lesson, error) {

@@ -16,6 +16,9 @@ import (
 	"parking/repl"
 )
 
+// ReadingTime is how long people need for each letter of a session, on average: more in a sentence, less in a table.
+const ReadingTime = 40 * time.Millisecond
+
 // A Screen shows a session as text: as it would look in a terminal if somebody typed the commands. It can record the
 // text, too. The nodes' events never interrupt a line or an answer. Its methods are safe for concurrent use.
 type Screen struct {

@@ -9,6 +9,7 @@ import (
 	"parking/repl/console"
 	"parking/repl/prompt"
 	"parking/repl/session"
+	"parking/repl/slides"
 
 	"github.com/jedib0t/go-pretty/v6/text"
 )
@@ -29,11 +30,11 @@ type lesson struct {
 
 // connect gives the lesson its screen. From now on, the lesson decides when the screen plays the next step. With a
 // presentation, readers can also type their predictions on the page.
-func (l *lesson) connect(s *session.Screen, restoreEcho func(), p *presentation) {
+func (l *lesson) connect(s *session.Screen, restoreEcho func(), p *slides.Presentation) {
 	l.Screen, l.awaitKey, l.restoreEcho = s, s.Next, restoreEcho
 	l.readLine = func(ctx context.Context) (string, error) { return readInput(ctx, os.Stdin, true) }
 	if p != nil {
-		l.readLine = p.readPrediction(l.readLine)
+		l.readLine = p.ReadPrediction(l.readLine)
 	}
 	s.Next = l.awaitNextStep
 }

@@ -13,10 +13,8 @@ import (
 const codeColor repl.Color = 67
 
 var (
-	listMark     = regexp.MustCompile(`^(?:-|\d+\.) `)
-	emphasis     = regexp.MustCompile(`\*{1,2}([^*]+)\*{1,2}`)
-	externalLink = regexp.MustCompile(`\[([^\]]+)\]\((\w+://[^)]+)\)`)
-	internalLink = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
+	listMark = regexp.MustCompile(`^(?:-|\d+\.) `)
+	emphasis = regexp.MustCompile(`\*{1,2}([^*]+)\*{1,2}`)
 )
 
 // renderMarkdown renders a heading, paragraph, list, table or block of code for a terminal of this width. The result
@@ -59,7 +57,7 @@ func renderMarkdown(markdown string, width int, color bool) string {
 
 // renderSpans renders code, emphasis and links in a text. The address follows the text of an external link.
 func renderSpans(markdown string, color bool) string {
-	markdown = internalLink.ReplaceAllString(externalLink.ReplaceAllString(markdown, "$1 ($2)"), "$1")
+	markdown = session.Link.ReplaceAllString(session.ExternalLink.ReplaceAllString(markdown, "$1 ($2)"), "$1")
 	parts := strings.Split(markdown, "`")
 	for i, part := range parts {
 		switch {

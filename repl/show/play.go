@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"os"
 	"regexp"
 	"slices"
@@ -19,12 +20,14 @@ import (
 
 	"golang.org/x/term"
 
+	"parking/node/lab/watch"
 	"parking/repl"
 	"parking/repl/console"
 	"parking/repl/host"
 	"parking/repl/prompt"
 	"parking/repl/session"
 	"parking/repl/settings"
+	"parking/repl/slides"
 	"parking/scripts"
 )
 
@@ -42,7 +45,7 @@ type Demo struct {
 	Bug        string // name of the planted bug that the nodes have; empty: none
 
 	lesson       *lesson                                                    // the lesson to which the session belongs; may be nil
-	presentation *presentation                                              // shows the session on the live page; nil without --ui
+	presentation *slides.Presentation                                       // shows the session on the live page; nil without --ui
 	server       *host.PageServer                                           // shows the session before this one; nil: this one is the first
 	afterwards   func(context.Context, *demoCluster, *session.Screen) error // follows the session instead of a prompt; may be nil
 }
@@ -154,15 +157,15 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 	}
 	d.Show = screen.Show
 	if d.UI {
-		d.presentation = present(first)
+		d.presentation = slides.New(first, &watch.Hub{Log: slog.New(slog.DiscardHandler)})
 		if d.afterwards != nil { // this is one of two runs
-			d.presentation.slide.Text = "<p>The nodes of this run have <code>--ledger " + d.Ledger + "</code>.</p>\n"
+			d.presentation.Introduce("<p>The nodes of this run have <code>--ledger " + d.Ledger + "</code>.</p>\n")
 		}
 		switch {
 		case screen.Next != nil:
-			screen.Next = d.presentation.orViewer(screen.Next)
+			screen.Next = d.presentation.OrViewer(screen.Next)
 		case !d.IsSet("pace"):
-			screen.Pace, d.presentation.playsItself = typingPace, true
+			screen.Pace, d.presentation.PlaysItself = typingPace, true
 		}
 	}
 	if d.lesson != nil {
@@ -170,7 +173,7 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 		d.Show = d.lesson.Show
 	}
 	if d.UI {
-		d.presentation.terminal, d.Show, d.GoOn = d.Show, d.presentation.Show, d.StepByStep
+		d.presentation.Terminal, d.Show, d.GoOn = d.Show, d.presentation.Show, d.StepByStep
 	}
 	return screen, restoreEcho
 }

@@ -14,8 +14,6 @@ import (
 )
 
 const (
-	// readingTime is how long people need for each letter of a session, on average: more in a sentence, less in a table.
-	readingTime = 40 * time.Millisecond
 	typingPace  = 400 * time.Millisecond // the value of Screen.Pace for a speed of typing that people can follow
 	readingHint = "Press Enter to skip a pause. --pace 0 leaves out all pauses."
 )
@@ -31,7 +29,7 @@ func waitForReader(screen *session.Screen) (restoreEcho func()) {
 	hasKeys := term.IsTerminal(int(os.Stdin.Fd())) && !prompt.IsBackgroundJob(int(os.Stdin.Fd()))
 	screen.Pace = typingPace
 	screen.Pause = func(ctx context.Context, letters int) {
-		ctx, cancel := context.WithTimeout(ctx, time.Duration(letters)*readingTime)
+		ctx, cancel := context.WithTimeout(ctx, time.Duration(letters)*session.ReadingTime)
 		defer cancel()
 		if hasKeys {
 			_, _ = readInput(ctx, os.Stdin, false)

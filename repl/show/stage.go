@@ -20,14 +20,15 @@ import (
 	"parking/repl/page"
 	"parking/repl/process"
 	"parking/repl/settings"
+	"parking/repl/slides"
 )
 
 // A demoCluster runs commands on the nodes of a session. Users type them on the live page, or at the prompt that --stay
 // shows after the session.
 type demoCluster struct {
-	group         *process.Group
-	*presentation                  // nil without a page
-	server        *host.PageServer // nil without a page
+	group                *process.Group
+	*slides.Presentation                  // nil without a page
+	server               *host.PageServer // nil without a page
 
 	sessionOver atomic.Bool // the session is over, so users may start and end nodes
 	changing    sync.Mutex  // held while a command starts or ends a node
@@ -80,20 +81,20 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 // runHub merges the events of all nodes until the caller calls stop. The hub keeps the events for browsers that open the
 // page later.
 func (s *demoCluster) runHub(ctx context.Context) (stop func()) {
-	s.hub.Sources = s.sources
+	s.Presentation.Hub.Sources = s.sources
 	running, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
-	go func() { defer close(ended); s.hub.Run(running) }()
-	leave := s.hub.Join()
+	go func() { defer close(ended); s.Presentation.Hub.Run(running) }()
+	leave := s.Presentation.Hub.Join()
 	return func() { leave(); cancel(); <-ended }
 }
 
 // Hub returns the hub that merges the events of all nodes.
-func (s *demoCluster) Hub() *watch.Hub { return s.hub }
+func (s *demoCluster) Hub() *watch.Hub { return s.Presentation.Hub }
 
 // ExecOn runs a command of the page at the prompt of a node.
 func (s *demoCluster) ExecOn(ctx context.Context, node, typed string) (string, lot.Code) {
-	return host.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+	return repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 		return s.exec(ctx, node, line, opt, out, remarks)
 	}, func(string) {})(ctx, typed) // the function is empty, because after kill-node the process of the node ends itself
 }

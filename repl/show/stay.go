@@ -18,16 +18,13 @@ import (
 	"parking/repl/session"
 )
 
-// readingPace is the shortest pause before a command that people watch on the page, if the session plays by itself.
-const readingPace = 1500 * time.Millisecond
-
 // playAndStay plays a session, and then keeps the nodes running, so that the audience can type commands.
 func (d *Demo) playAndStay(ctx context.Context, sig *console.Signals, script *session.Script, screen *session.Screen, restoreEcho func()) error {
 	player, err := session.Open(d.Config, script)
 	if err != nil {
 		return err
 	}
-	s, stopPage := &demoCluster{group: player.Group, presentation: d.presentation, server: d.server}, func() {}
+	s, stopPage := &demoCluster{group: player.Group, Presentation: d.presentation, server: d.server}, func() {}
 	if d.server != nil {
 		stopPage = s.runHub(ctx)
 		d.server.StartSession(s)
@@ -39,7 +36,7 @@ func (d *Demo) playAndStay(ctx context.Context, sig *console.Signals, script *se
 	defer stopPage()
 	r := player.Play(ctx)
 	if d.UI {
-		d.presentation.finish(r, len(player.Group.Running()) > 0)
+		d.presentation.Finish(r, len(player.Group.Running()) > 0)
 	}
 	var failed error
 	if d.lesson != nil && r.Err == nil {

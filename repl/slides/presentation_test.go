@@ -1,7 +1,6 @@
-package show
+package slides
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -11,25 +10,13 @@ import (
 	"parking/repl/session"
 )
 
-// A viewer of the page plays a lesson, and the terminal gets no key.
+// A viewer of the page plays a lesson without a terminal.
 func TestViewerPlaysLesson(t *testing.T) {
 	script, err := session.Parse("x.park", strings.NewReader("start larry\nlarry> read\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := present(script)
-	awaitKey := p.orViewer(func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() })
-	readLine := p.readPrediction(func(ctx context.Context) (string, error) { <-ctx.Done(); return "", ctx.Err() })
-	p.terminal = func(ctx context.Context, c session.Scene) error {
-		switch {
-		case c.Prediction != "":
-			_, err := readLine(ctx)
-			return err
-		case c.Command != "", strings.HasPrefix(c.Explanation, "## "):
-			return awaitKey(ctx)
-		}
-		return nil
-	}
+	p := New(script, new(watch.Hub))
 	// read returns the slide as soon as it waits for a viewer.
 	read := func() (s watch.Slide) {
 		t.Helper()
@@ -89,9 +76,9 @@ func TestViewerPlaysLesson(t *testing.T) {
 
 // At the end, the page offers other commands only if a node can answer them.
 func TestEndOfSession(t *testing.T) {
-	for hasNodes, want := range map[bool]string{true: sessionOver, false: "The session is over, and no node runs any more."} {
-		p := present(&session.Script{})
-		p.finish(session.Report{}, hasNodes)
+	for hasNodes, want := range map[bool]string{true: SessionOver, false: "The session is over, and no node runs any more."} {
+		p := New(&session.Script{}, new(watch.Hub))
+		p.Finish(session.Report{}, hasNodes)
 		if p.slide.Outcome != want {
 			t.Errorf("the page says %q, want %q", p.slide.Outcome, want)
 		}

@@ -1,10 +1,10 @@
-package show
+// Package slides shows a scripted session or a lesson on the live page, step by step.
+package slides
 
 import (
 	"bytes"
 	"context"
 	"html"
-	"log/slog"
 	"strings"
 	"sync"
 	"time"
@@ -19,13 +19,13 @@ import (
 	"parking/repl/session"
 )
 
-// A presentation shows a session on the live page: an explanation and the next step, before this step is played. A
+// A Presentation shows a session on the live page: an explanation and the next step, before this step is played. A
 // viewer of the page can play the step, and so can the user of the terminal.
-type presentation struct {
-	hub      *watch.Hub                                 // sends the slides to the viewers
-	terminal func(context.Context, session.Scene) error // shows each scene at the terminal, too
+type Presentation struct {
+	Hub      *watch.Hub                                 // sends the slides to the viewers
+	Terminal func(context.Context, session.Scene) error // shows each scene at the terminal, too
 
-	playsItself bool // whether the session pauses before each command until the viewers have read the slide
+	PlaysItself bool // whether the session pauses before each command until the viewers have read the slide
 
 	mu       sync.Mutex
 	slide    watch.Slide
@@ -37,50 +37,70 @@ type presentation struct {
 	goOn     func(text string) // called when a viewer wants to go on; nil if the session does not wait
 }
 
-// present returns a presentation of a session. The caller must set terminal.
-func present(script *session.Script) *presentation {
-	return &presentation{hub: &watch.Hub{Log: slog.New(slog.DiscardHandler)}, slide: watch.Slide{Steps: script.Steps()}}
+// MinPause is the shortest pause before a command that people watch on the page, if the session plays by itself.
+const MinPause = 1500 * time.Millisecond
+
+// New returns a presentation of a session. Unless the caller sets Terminal, only the viewers of the page play the steps.
+func New(script *session.Script, hub *watch.Hub) *Presentation {
+	p := &Presentation{Hub: hub, slide: watch.Slide{Steps: script.Steps()}}
+	p.Terminal = p.awaitViewer
+	return p
 }
 
+// awaitViewer replaces a terminal. It waits for a viewer before each prediction, each command and each section.
+func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err error) {
+	noKey := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+	switch {
+	case c.Prediction != "":
+		_, err = p.ReadPrediction(func(ctx context.Context) (string, error) { return "", noKey(ctx) })(ctx)
+	case c.Command != "", strings.HasPrefix(c.Explanation, "## "):
+		err = p.OrViewer(noKey)(ctx)
+	}
+	return err
+}
+
+// Introduce adds a text in HTML to the first slide. Call it before Show.
+func (p *Presentation) Introduce(html string) { p.slide.Text += html }
+
 // Show shows a scene on the page and at the terminal.
-func (p *presentation) Show(ctx context.Context, c session.Scene) error {
+func (p *Presentation) Show(ctx context.Context, c session.Scene) error {
 	title, isSection := strings.CutPrefix(c.Explanation, "## ")
 	switch {
 	case c.Event != "": // the page has events of its own
-		return p.terminal(ctx, c)
+		return p.Terminal(ctx, c)
 	case c.Title+c.Prose != "", c == session.Scene{}: // the viewers see the whole text together with the next command
 		p.mu.Lock()
 		p.add(&p.slide, c)
 		p.mu.Unlock()
-		return p.terminal(ctx, c)
+		return p.Terminal(ctx, c)
 	case !isSection:
-		p.update(func(s *watch.Slide) { p.add(s, c) })
-		if c.Command != "" && p.playsItself {
+		p.Update(func(s *watch.Slide) { p.add(s, c) })
+		if c.Command != "" && p.PlaysItself {
 			wait.For(ctx, p.timeToRead())
 		}
-		return p.terminal(ctx, c)
+		return p.Terminal(ctx, c)
 	}
 	// Before a new section, the terminal waits until the reader has finished the old one.
-	p.update(func(s *watch.Slide) { s.Command, s.Section = "", strings.TrimSpace(title) })
-	err := p.terminal(ctx, c)
-	p.update(func(s *watch.Slide) {
+	p.Update(func(s *watch.Slide) { s.Command, s.Section = "", strings.TrimSpace(title) })
+	err := p.Terminal(ctx, c)
+	p.Update(func(s *watch.Slide) {
 		s.Section, s.Question, s.Prediction, s.Result, p.isRead = "", "", "", "", true
 		p.add(s, c)
 	})
 	return err
 }
 
-// update changes the slide.
-func (p *presentation) update(change func(*watch.Slide)) {
+// Update changes the slide.
+func (p *Presentation) Update(change func(*watch.Slide)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	change(&p.slide)
 	p.slide.Number++
-	p.hub.ShowSlide(p.slide)
+	p.Hub.ShowSlide(p.slide)
 }
 
 // add adds a scene to a slide.
-func (p *presentation) add(s *watch.Slide, c session.Scene) {
+func (p *Presentation) add(s *watch.Slide, c session.Scene) {
 	addText := func(html string) {
 		if p.isRead {
 			s.Text, p.isRead = "", false
@@ -97,13 +117,13 @@ func (p *presentation) add(s *watch.Slide, c session.Scene) {
 	case c.Prose != "":
 		addText(html.EscapeString(c.Prose))
 	case c.Explanation != "":
-		addText(toHTML(c.Explanation))
+		addText(ToHTML(c.Explanation))
 	case c.Prediction != "":
 		p.finishStep(s)
-		s.Question, s.Prediction, s.Result, p.isRead = toHTML(c.Prediction), "", "", true
+		s.Question, s.Prediction, s.Result, p.isRead = ToHTML(c.Prediction), "", "", true
 	case c.Result != "":
 		p.finishStep(s)
-		s.Result, s.Text = toHTML(c.Result), ""
+		s.Result, s.Text = ToHTML(c.Result), ""
 	case c.Command != "":
 		p.finishStep(s)
 		p.isBroken = p.step.Failure != ""
@@ -122,19 +142,19 @@ func (p *presentation) add(s *watch.Slide, c session.Scene) {
 }
 
 // timeToRead returns how long the viewers need for what is new on the slide.
-func (p *presentation) timeToRead() time.Duration {
+func (p *Presentation) timeToRead() time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	needed := time.Duration(p.letters) * readingTime
+	needed := time.Duration(p.letters) * session.ReadingTime
 	p.letters = 0
 	if !isWait(p.slide.Command) {
-		needed = max(needed, readingPace)
+		needed = max(needed, MinPause)
 	}
 	return needed
 }
 
 // finishStep shows the last step with its answer above the next one. It leaves out steps that only wait.
-func (p *presentation) finishStep(s *watch.Slide) {
+func (p *Presentation) finishStep(s *watch.Slide) {
 	if last := p.step; last.Command != "" && (last.Failure != "" || !isWait(last.Command)) {
 		s.Last = &last
 	}
@@ -147,14 +167,14 @@ func isWait(command string) bool { return repl.Parse(command).Name() == "await" 
 // maxAnswerLetters is the number of letters that people read in a long answer, which is mostly a table.
 const maxAnswerLetters = 100
 
-// sessionOver is the last sentence of each session on the page.
-const sessionOver = "The session is over. The nodes go on, so you can try other commands."
+// SessionOver is the last sentence of each session on the page.
+const SessionOver = "The session is over. The nodes go on, so you can try other commands."
 
-// finish shows the end of the session, and whether nodes still run.
-func (p *presentation) finish(r session.Report, hasNodes bool) {
-	p.update(func(s *watch.Slide) {
+// Finish shows the end of the session, and whether nodes still run.
+func (p *Presentation) Finish(r session.Report, hasNodes bool) {
+	p.Update(func(s *watch.Slide) {
 		p.finishStep(s)
-		s.Outcome = sessionOver
+		s.Outcome = SessionOver
 		if !hasNodes {
 			s.Outcome = "The session is over, and no node runs any more."
 		}
@@ -164,8 +184,8 @@ func (p *presentation) finish(r session.Report, hasNodes bool) {
 	})
 }
 
-// orViewer returns a function that waits until the user of the terminal or a viewer of the page wants the next step.
-func (p *presentation) orViewer(terminal func(context.Context) error) func(context.Context) error {
+// OrViewer returns a function that waits until the user of the terminal or a viewer of the page wants the next step.
+func (p *Presentation) OrViewer(terminal func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		p.mu.Lock()
 		follows := isWait(p.slide.Command) && !p.isBroken
@@ -178,25 +198,25 @@ func (p *presentation) orViewer(terminal func(context.Context) error) func(conte
 	}
 }
 
-// readPrediction returns a function that reads a prediction from the terminal or from the page.
-func (p *presentation) readPrediction(terminal func(context.Context) (string, error)) func(context.Context) (string, error) {
+// ReadPrediction returns a function that reads a prediction from the terminal or from the page.
+func (p *Presentation) ReadPrediction(terminal func(context.Context) (string, error)) func(context.Context) (string, error) {
 	return func(ctx context.Context) (string, error) {
 		typed, err := p.ask(ctx, terminal)
-		p.update(func(s *watch.Slide) { s.Prediction = strings.TrimSpace(typed) })
+		p.Update(func(s *watch.Slide) { s.Prediction = strings.TrimSpace(typed) })
 		return typed, err
 	}
 }
 
 // ask waits for a text from the terminal or from a viewer of the page.
-func (p *presentation) ask(ctx context.Context, terminal func(context.Context) (string, error)) (typed string, err error) {
+func (p *Presentation) ask(ctx context.Context, terminal func(context.Context) (string, error)) (typed string, err error) {
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var fromPage *string
-	p.update(func(s *watch.Slide) {
+	p.Update(func(s *watch.Slide) {
 		s.Waits, p.goOn = true, func(text string) { fromPage = &text; cancel() }
 	})
 	typed, err = terminal(waiting)
-	p.update(func(s *watch.Slide) { s.Waits, p.goOn = false, nil })
+	p.Update(func(s *watch.Slide) { s.Waits, p.goOn = false, nil })
 	if fromPage != nil {
 		return *fromPage, nil
 	}
@@ -204,7 +224,7 @@ func (p *presentation) ask(ctx context.Context, terminal func(context.Context) (
 }
 
 // Next implements page.Presenter.
-func (p *presentation) Next(slide int, text string) {
+func (p *Presentation) Next(slide int, text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.goOn != nil && slide == p.slide.Number {
@@ -216,13 +236,13 @@ func (p *presentation) Next(slide int, text string) {
 // markdown converts the texts of lessons to HTML. It leaves out HTML inside the Markdown, and links with scripts.
 var markdown = goldmark.New(goldmark.WithExtensions(extension.Table))
 
-// toHTML renders Markdown for the page. Links to other pages of the manual become plain text.
-func toHTML(source string) string {
-	source = internalLink.ReplaceAllStringFunc(source, func(link string) string {
-		if externalLink.MatchString(link) {
+// ToHTML renders Markdown for the page. Links to other pages of the manual become plain text.
+func ToHTML(source string) string {
+	source = session.Link.ReplaceAllStringFunc(source, func(link string) string {
+		if session.ExternalLink.MatchString(link) {
 			return link
 		}
-		return internalLink.ReplaceAllString(link, "$1")
+		return session.Link.ReplaceAllString(link, "$1")
 	})
 	var out bytes.Buffer
 	_ = markdown.Convert([]byte(source), &out) // writing to a buffer cannot fail

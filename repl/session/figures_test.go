@@ -1,4 +1,4 @@
-package show
+package session
 
 import (
 	"strings"
@@ -7,8 +7,8 @@ import (
 
 func TestComparisonTable(t *testing.T) {
 	var out strings.Builder
-	printComparison(&out, figures{"accepted": 105, "over": 5, "two_owners_seconds": 1.08, "p50_ms": 0.0441, "p99_ms": 1.72},
-		figures{"accepted": 100, "refused": 15, "no_owner_seconds": 0.0349, "p50_ms": 0.513, "p99_ms": 2001.1})
+	PrintComparison(&out, Figures{"accepted": 105, "over": 5, "two_owners_seconds": 1.08, "p50_ms": 0.0441, "p99_ms": 1.72},
+		Figures{"accepted": 100, "refused": 15, "no_owner_seconds": 0.0349, "p50_ms": 0.513, "p99_ms": 2001.1})
 	for _, want := range []string{
 		"\nvehicles let in or out                              105      100\n",
 		"\ntime in which a gate ran on two nodes              1.1s       0s\n",

@@ -1,0 +1,45 @@
+package repl
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+)
+
+// maxAnswer limits the answers that live pages get, in bytes. A list of all vehicles can be longer.
+const maxAnswer = 1 << 20
+
+// ExecForPage returns a function that runs the commands which users type on live pages. It passes each command to exec,
+// which is the method Exec of a Session.
+func ExecForPage(exec func(context.Context, CommandLine, Options, io.Writer, io.Writer) error, die func(why string)) node.Exec {
+	return func(ctx context.Context, typed string) (answer string, code lot.Code) {
+		line := Parse(typed)
+		if line.ShowsSecret() {
+			return "the answer contains the key of the page; type " + typed + " in a terminal, where no audience sees it", lot.Refused
+		}
+		var out bytes.Buffer
+		err := exec(ctx, line, Options{Format: Table}, &out, &out)
+		switch {
+		case errors.Is(err, ErrDie):
+			time.AfterFunc(50*time.Millisecond, func() { die("") }) // so that the answer arrives before the process ends
+		case err != nil:
+			return Plain(err), lot.CodeOf(err)
+		}
+		return shortenAnswer(out.String()), ""
+	}
+}
+
+// shortenAnswer leaves out the last lines of an answer that is too long for a page.
+func shortenAnswer(answer string) string {
+	if len(answer) <= maxAnswer {
+		return answer
+	}
+	end := strings.LastIndexByte(answer[:maxAnswer], '\n') + 1
+	return answer[:end] + "... the rest is too long for a page; a terminal shows it\n"
+}
