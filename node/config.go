@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"time"
@@ -63,6 +64,7 @@ type Config struct {
 	Exec     Exec          // runs the commands that users type at live pages; nil: this node refuses them
 	Page     func() string // returns the address of this node's live page, or ""; nil: this node has no page
 	Die      func()        // ends the process without leaving the cluster; must not return
+	KeyLog   io.Writer     // gets the TLS secrets of the connections that faults can affect, as tls.Config.KeyLogWriter does; may be nil
 	Now      func() time.Time
 	Rand     *rand.Rand // New takes ownership of it
 	Log      *slog.Logger

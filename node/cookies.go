@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"crypto/tls"
 	"errors"
+	"io"
 
 	"parking/node/cluster"
 	"parking/node/cookie"
@@ -18,7 +19,22 @@ import (
 func (n *Node) newRing(id cookie.Identity) (peer.Credentials, error) {
 	var err error
 	n.ring, err = cookie.NewRing(n.cfg.Keys, id, rand.Reader)
+	if n.cfg.KeyLog != nil {
+		return keyLogger{n.ring, n.cfg.KeyLog}, err
+	}
 	return n.ring, err
+}
+
+// A keyLogger writes the secrets of the connections that this node dials to a log.
+type keyLogger struct {
+	peer.Credentials
+	log io.Writer
+}
+
+func (k keyLogger) Client(name string, protocols ...string) *tls.Config {
+	config := k.Credentials.Client(name, protocols...)
+	config.KeyLogWriter = k.log
+	return config
 }
 
 // deriveKeys computes the keys that belong to a cookie. Tests replace it, because cookie.Derive is slow.

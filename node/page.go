@@ -37,6 +37,9 @@ func (n *Node) exec(ctx context.Context, line string) (answer string, code lot.C
 // Hub returns the hub that merges the events of all nodes.
 func (n *Node) Hub() *watch.Hub { return n.hub }
 
+// Tracer returns the tracer that streams the events of this node.
+func (n *Node) Tracer() *watch.Tracer { return n.tracer }
+
 func (n *Node) newTracer() *watch.Tracer {
 	t := &watch.Tracer{
 		Self: n.Self, Started: time.Now(), Bus: n.Bus, Ledger: n.Replica, Links: n.Links(), Faults: n.InForce,

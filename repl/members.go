@@ -116,6 +116,9 @@ func pauseNode(c *call) (answer, error) {
 		until = "for " + d.String()
 	}
 	isolated, err := c.node.Pause(c.ctx, name, d, "pause "+strings.Join(c.Args, " "))
+	if c.isInTab {
+		return c.answerOK(err, "all traffic of %s is cut, %s: a browser tab cannot stop one node", name, until)
+	}
 	if isolated {
 		return c.answerOK(err, "%s runs on another host: its process goes on, and all its traffic is cut, %s", name, until)
 	}

@@ -82,12 +82,7 @@ func (h *Host) WriteTo(b []byte, addr string) (time.Time, error) {
 // WriteToAddress sends a packet. It never blocks.
 func (h *Host) WriteToAddress(b []byte, a member.Address) (time.Time, error) {
 	n := h.net
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	link := [2]string{h.addr, a.Addr}
-	if h.ctx.Err() != nil || n.cut[link] || n.rand.Float64() < n.loss {
-		return time.Now(), nil
-	}
 	packet := &member.Packet{Buf: append([]byte(nil), b...), From: &net.UDPAddr{IP: h.ip, Port: h.port}}
 	arrive := func() {
 		n.mu.Lock()
@@ -101,7 +96,15 @@ func (h *Host) WriteToAddress(b []byte, a member.Address) (time.Time, error) {
 			wait.TrySend(to.packets, packet)
 		})
 	}
-	h.deliver(func() { time.AfterFunc(n.delay(), arrive) })
+	n.mu.Lock()
+	isSent := h.ctx.Err() == nil && !n.cut[link] && n.rand.Float64() >= n.loss
+	if isSent && n.Carrier == nil {
+		h.deliver(func() { time.AfterFunc(n.delay(), arrive) })
+	}
+	n.mu.Unlock()
+	if isSent && n.Carrier != nil {
+		n.Carrier.CarryPacket(h.addr, a.Addr, packet.Buf, arrive)
+	}
 	return time.Now(), nil
 }
 

@@ -26,9 +26,10 @@ type Pipe struct {
 
 // A pipePart is the data of one write, or the error of End.
 type pipePart struct {
-	data []byte
-	err  error
-	due  time.Time // when readers get the part
+	data   []byte
+	err    error
+	due    time.Time // when readers get the part
+	isHeld *bool     // readers wait while it points to true; nil unless Hold has added the part
 }
 
 // NewPipe returns a pipe that holds about maxSize bytes, or any number if maxSize is 0. Writers wait while the pipe is
@@ -52,6 +53,23 @@ func (p *Pipe) Write(b []byte, due time.Time) (int, error) {
 	}
 	p.add(pipePart{data: append([]byte(nil), b...), due: due})
 	return len(b), nil
+}
+
+// Hold copies b into the pipe, even if the pipe is full. Readers get the copy when the caller calls release.
+func (p *Pipe) Hold(b []byte) (release func(), err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.err != nil || p.ended {
+		return nil, io.ErrClosedPipe
+	}
+	isHeld := new(true)
+	p.add(pipePart{data: append([]byte(nil), b...), isHeld: isHeld})
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		*isHeld = false
+		p.changed.Send()
+	}, nil
 }
 
 // End ends the pipe. Readers get err after everything that was written, and not before the time due.
@@ -96,7 +114,7 @@ func (p *Pipe) Read(b []byte) (int, error) {
 			return 0, p.err
 		case hasPassed(until):
 			return 0, os.ErrDeadlineExceeded
-		case blocked != nil || len(p.parts) == 0:
+		case blocked != nil || len(p.parts) == 0 || p.parts[0].isHeld != nil && *p.parts[0].isHeld:
 		case time.Now().Before(p.parts[0].due):
 			if due := p.parts[0].due; until.IsZero() || due.Before(until) {
 				until = due

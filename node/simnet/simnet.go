@@ -1,6 +1,6 @@
-// Package simnet is a network in memory for tests in virtual time. It has packets with delay and loss, streams, hosts
-// that die or freeze, and links that are cut. It opens no socket, because the virtual time of a testing/synctest bubble
-// stands still while a goroutine waits for a socket.
+// Package simnet is a network in memory, for tests in virtual time and for nodes in a browser tab. It has packets with
+// delay and loss, streams, hosts that die or freeze, and links that are cut. It opens no socket, because the virtual time
+// of a testing/synctest bubble stands still while a goroutine waits for a socket.
 package simnet
 
 import (
@@ -23,6 +23,10 @@ const maxPackets = 4096
 
 // A Network connects hosts. Its methods are safe for concurrent use.
 type Network struct {
+	// Carrier decides when each packet and each write arrives. If it is nil, they arrive after the delay of the network.
+	// Set it before you add a host.
+	Carrier Carrier
+
 	latency atomic.Int64 // the delay of packets and writes, as a time.Duration
 
 	mu      sync.Mutex
@@ -34,6 +38,18 @@ type Network struct {
 	dials   map[dialKey]int // the number of dials from one address to another in one second
 	changed wait.Signal     // signals each change of a link or a host, such as Cut or Freeze
 }
+
+// A Carrier takes data from one address to another.
+type Carrier interface {
+	// CarryPacket calls deliver when the packet arrives, or never.
+	CarryPacket(from, to string, packet []byte, deliver func())
+	// OpenStream returns a function for each direction of a new stream. The host at the address from has dialled.
+	OpenStream(from, to string) (there, back CarryWrite)
+}
+
+// A CarryWrite calls deliver when the data of one write to a stream arrives. A reader gets the writes in their order, so
+// a late write also delays all writes after it.
+type CarryWrite func(data []byte, deliver func())
 
 // A dialKey identifies all dials from one address to another within the same second.
 type dialKey struct {
@@ -150,8 +166,11 @@ func newStream(from, to *Host) *stream {
 		return n.blockedUntil(from, to.addr)
 	}
 	up, down := NewPipe(0, blocked), NewPipe(0, blocked)
-	s.near = &streamEnd{s, down, up, from, to}
-	s.far = &streamEnd{s, up, down, to, from}
+	s.near = &streamEnd{stream: s, in: down, out: up, own: from, peer: to}
+	s.far = &streamEnd{stream: s, in: up, out: down, own: to, peer: from}
+	if n.Carrier != nil {
+		s.near.carry, s.far.carry = n.Carrier.OpenStream(from.addr, to.addr)
+	}
 	n.streams[s] = struct{}{}
 	return s
 }
@@ -172,11 +191,20 @@ type streamEnd struct {
 	stream    *stream
 	in, out   *Pipe
 	own, peer *Host
+	carry     CarryWrite // nil unless the network has a Carrier
 }
 
 func (e *streamEnd) Read(b []byte) (int, error) { return e.in.Read(b) }
 func (e *streamEnd) Write(b []byte) (int, error) {
-	return e.out.Write(b, time.Now().Add(e.own.net.delay()))
+	if e.carry == nil {
+		return e.out.Write(b, time.Now().Add(e.own.net.delay()))
+	}
+	deliver, err := e.out.Hold(b)
+	if err != nil {
+		return 0, err
+	}
+	e.carry(b, deliver)
+	return len(b), nil
 }
 
 // Close ends this side at once. The other side reads everything that was written, then EOF.

@@ -25,6 +25,15 @@ import (
 //go:embed static/*.html static/*.css static/*.js
 var static embed.FS
 
+// Files returns the HTML, the styles and the scripts of the page.
+func Files() fs.FS {
+	files, err := fs.Sub(static, "static")
+	if err != nil {
+		panic(err) // impossible: the directory is embedded
+	}
+	return files
+}
+
 // A Cluster gives the page the events of all nodes, and runs the commands that users type on the page.
 type Cluster interface {
 	Hub() *watch.Hub
@@ -104,12 +113,8 @@ func (s *Server) Address() string {
 
 // Handler returns the HTTP handler for the files of the page, its events and its commands.
 func (s *Server) Handler() http.Handler {
-	files, err := fs.Sub(static, "static")
-	if err != nil {
-		panic(err) // impossible: the directory is embedded
-	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /ui/", http.StripPrefix("/ui", http.FileServerFS(files)))
+	mux.Handle("GET /ui/", http.StripPrefix("/ui", http.FileServerFS(Files())))
 	mux.HandleFunc("GET /ui/info", func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, http.StatusOK, s.Info()) })
 	mux.HandleFunc("GET /ui/events", s.streamEvents)
 	mux.HandleFunc("POST /ui/command", s.serveCommand)

@@ -18,6 +18,7 @@ import (
 type Lesson struct {
 	*Script
 	Number int          // position in the course; the first lesson is 1
+	Task   string       // the text of the exercise, in Markdown
 	Check  Continuation // steps that check the reader's answer to the exercise
 	Bug    string       // the planted bug that the reader's session must expose; empty: none
 	Answer string       // one answer to the exercise
@@ -73,6 +74,7 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 		}
 		if kind == "parking-check" {
 			l.Check, l.Bug = Continuation{file, number + 1, steps}, bug
+			_, l.Task, _ = strings.Cut(string(page[:end]), "\n## Exercise\n")
 		}
 		switch {
 		case kind == sessionFence:

@@ -65,7 +65,7 @@ func (c *conn) startOnce(started *atomic.Bool, f func()) {
 // readers should try again.
 func (c *conn) blocked() <-chan struct{} {
 	if c.hasLostBytes.Load() {
-		return c.ctx.Done()
+		return make(chan struct{}) // nothing arrives any more, so readers wait until the pipe closes
 	}
 	_, _, cut := c.transport.effects(c.to)
 	return cut

@@ -64,14 +64,14 @@ func (t *Tracer) stepEvents(a *event.Applied, kind string) []*Event {
 
 func describeChange(c *lot.Change) LotChange {
 	made := LotChange{
-		Dot: dotID(c.ChangeID), What: changeNames[c.Kind], Plate: c.Plate, Gate: c.Gate, Key: c.Setting.Name, Value: c.Setting.Value,
+		Dot: DotID(c.ChangeID), What: changeNames[c.Kind], Plate: c.Plate, Gate: c.Gate, Key: c.Setting.Name, Value: c.Setting.Value,
 		Overtaken: c.Overtaken, Supersedes: []string{},
 	}
 	if c.Plate != "" {
 		made.At = millis(c.At)
 	}
 	for _, id := range c.Supersedes {
-		made.Supersedes = append(made.Supersedes, dotID(id))
+		made.Supersedes = append(made.Supersedes, DotID(id))
 	}
 	return made
 }

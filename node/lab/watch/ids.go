@@ -34,4 +34,5 @@ func contentID(vehicles [16]byte, spaces int) string {
 // lifeID identifies a process of a node, as in "larry/3f9ac201".
 func lifeID(h lot.Host) string { return fmt.Sprintf("%s/%08x", h.Node, h.Incarnation>>32) }
 
-func dotID(id lot.ChangeID) string { return fmt.Sprintf("%s:%d", lifeID(id.Host), id.Seq) }
+// DotID identifies a change, as in "larry/3f9ac201:5".
+func DotID(id lot.ChangeID) string { return fmt.Sprintf("%s:%d", lifeID(id.Host), id.Seq) }

@@ -21,6 +21,8 @@ const (
 
 // A merger sorts the events of all nodes into one log, and keeps the latest part of it. It has no clock and no lock.
 type merger struct {
+	deliver func(*Event) // gets each event at once, instead of the log; may be nil
+
 	held           []*Event // these events wait until earlier events of other nodes have arrived
 	releasedUntil  Millis   // all events until this time have been released
 	isOpen         bool     // the log has begun
@@ -64,6 +66,13 @@ func compareTimes(a, b *Event) int { return cmp.Compare(a.At, b.At) }
 
 // hold keeps an event back until release reaches its time.
 func (m *merger) hold(e *Event) {
+	if m.deliver != nil {
+		if e.At = max(e.At, m.releasedUntil); m.completeEvent(e) {
+			m.releasedUntil = e.At
+			m.deliver(e)
+		}
+		return
+	}
 	if m.held = append(m.held, e); m.isOpen && len(m.held) > maxHeld {
 		slices.SortStableFunc(m.held, compareTimes)
 		m.release(m.held[maxHeld/2].At)

@@ -57,7 +57,7 @@ func (s *changeTotals) describe(kind string) *Event {
 func (s *changeTotals) dotRanges() (out []string) {
 	for h, set := range s.dots {
 		for _, span := range set {
-			text := dotID(lot.ChangeID{Host: h, Seq: span.First})
+			text := DotID(lot.ChangeID{Host: h, Seq: span.First})
 			if span.Last > span.First {
 				text += fmt.Sprintf("-%d", span.Last)
 			}

@@ -37,6 +37,7 @@ type Tracer struct {
 	Running func() []lot.GateID      // the gates that run on this node
 	Page    func() string            // the address of this node's page; "" if it has none
 	Group   func() news.GroupChanged // the state of this node in the Raft group; nil if it has no replicated log
+	AtOnce  bool                     // send each event at once, and do not wait for further events
 }
 
 // Follow calls send with the events of this node, and the time on this host, until ctx ends or send fails. The first
@@ -51,6 +52,9 @@ func (t *Tracer) Follow(ctx context.Context, send func(events []*Event, now time
 		events := t.describe(&b)
 		isCurrent = isCurrent && b.isComplete()
 		flush, quiet := minFlush, heartbeatInterval
+		if t.AtOnce {
+			flush = 0
+		}
 		switch begin := time.Now(); {
 		case b.isFolded():
 			flush = maxFlush

@@ -13,6 +13,7 @@ const keys = page => [
   ...page.info.faults ? [[['c'], 'on a node: cut the network between this node and another one', null]] : [],
   [['Escape'], 'end that, close a panel, or leave the prompt', () => page.follow(null)],
   [['PageDown', 'PageUp'], 'play the next step of a session, or show earlier ones', null],
+  ...page.moreKeys ?? [],
   [['/'], 'type a command; the up arrow brings back earlier ones', () => $('#line').focus()],
   [['?'], 'explain the picture and the keys', () => page.guide.open()],
 ];

@@ -10,7 +10,6 @@ import { Controls } from './controls.js';
 import { fitCanvas, readTheme } from './canvas.js';
 import { lastIndexUpTo } from './timescale.js';
 import { Banner } from './banner.js';
-import { Stream } from './stream.js';
 import { Prompt } from './prompt.js';
 import { Pointer } from './pointer.js';
 import { Cutter } from './cutter.js';
@@ -25,8 +24,9 @@ const stage = $('#stage'), canvas = $('#diagram'), calm = matchMedia('(prefers-r
 const OPENING = 500; // milliseconds after the first event, in which the events from before the page was opened arrive
 const REPLAY_SPEED = 130; // units per second
 
-class Page {
-  constructor(info) {
+export class Page {
+  /** connect returns the source of the events for this page, which also runs its commands: see server.js. */
+  constructor(info, connect) {
     this.info = info;
     this.history = new History();
     this.diagram = new Diagram(this.history);
@@ -56,10 +56,7 @@ class Page {
     const resized = new ResizeObserver(() => this.arrange());
     resized.observe(stage);
     resized.observe($('#overview'));
-    this.stream = new Stream(info, event => this.add(event), () => {
-      this.banner.renderNotice();
-      this.isDirty = true;
-    });
+    this.stream = connect(this);
     requestAnimationFrame(time => this.frame(time));
   }
 
@@ -70,6 +67,14 @@ class Page {
     this.history.add(event);
     if (this.rows.update()) this.arrange();
     this.isDirty = true;
+  }
+
+  /** Forgets all events. */
+  clear() {
+    this.history.clear();
+    this.rows.update();
+    this.show.slides = [];
+    this.context = this.followed = this.prompt.own = null;
   }
 
   /** Measures the rows, and gives the diagram its size. */
@@ -115,6 +120,8 @@ class Page {
     this.zoom = Math.max(.12, Math.min(8, this.zoom * factor));
     this.isDirty = true;
   }
+
+  get isPaused() { return this.mode === 'still'; }
 
   togglePause() {
     this.mode = this.mode === 'still' ? 'replay' : 'still';
@@ -171,7 +178,3 @@ class Page {
     requestAnimationFrame(next => this.frame(next));
   }
 }
-
-const info = await fetch('info').then(reply => reply.json()).catch(() => null);
-if (info) globalThis.parking = new Page(info); // global for tests
-else $('#headline h1').textContent = 'The process that serves this page does not answer. Load the page again.';

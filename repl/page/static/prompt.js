@@ -29,9 +29,7 @@ export class Prompt {
     this.page.goLive();
     this.page.follow(null);
     const own = this.own = { node, line, isPending: true };
-    const reply = await fetch('command', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify({ node, line }) })
-      .then(async r => parseReply(await r.text(), `${this.page.server} answers with the error ${r.status}`))
-      .catch(() => ({ ok: false, answer: `${this.page.server} does not answer` }));
+    const reply = await this.page.stream.command(node, line);
     Object.assign(own, reply, { isPending: false });
     if (!own.isHeard) this.answered = own;
     this.page.isDirty = true;
@@ -98,15 +96,6 @@ export class Prompt {
     if (this.browsed === this.lines.length) this.draft = this.input.value;
     this.browsed = next;
     this.input.value = this.lines[next] ?? this.draft;
-  }
-}
-
-/** Returns an answer of the server as an object. If the server refuses a request, the answer can be a plain text. */
-function parseReply(text, problem) {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return { ok: false, answer: text.trim() || problem };
   }
 }
 

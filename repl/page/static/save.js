@@ -11,10 +11,9 @@ function download(text, type, name) {
 }
 
 async function saveSession(page) {
-  const { ok, text } = await fetch('story.park').then(async reply => ({ ok: reply.ok, text: await reply.text() }))
-    .catch(() => ({ ok: false, text: `${page.server} does not answer.` })); // also if the connection breaks within the answer
-  if (ok) download(text, 'text/plain', 'session.park');
-  else page.prompt.open({ title: 'The session cannot be saved', answer: text });
+  const { ok, answer } = await page.stream.story();
+  if (ok) download(answer, 'text/plain', 'session.park');
+  else page.prompt.open({ title: 'The session cannot be saved', answer });
 }
 
 export function listenToSaving(page) {

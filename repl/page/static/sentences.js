@@ -115,7 +115,8 @@ export class Sentences {
     return [`${to} ${learned(changes)} from ${from}.`, arrived + detour];
   }
 
-  drop({ node, to, dots, x }) {
+  drop({ node, to, dots, what, x }) {
+    if (what) return [`A message from ${node} to ${to} was lost.`, `It contained ${what}.`];
     const fault = this.history.allFaults.find(f => f.from <= x && x < f.to && to.some(name => f.cut.has(`${node}>${name}`)));
     return [`A message from ${node} to ${nodeNames(to)} was lost: ${subjects(this.changes(dots))}.`, fault && `Because of: ${fault.what}`];
   }

@@ -70,9 +70,9 @@ export class Show {
   async play() {
     const input = $('#show input'), slide = this.played = this.slide;
     this.page.isDirty = true;
-    const body = JSON.stringify({ slide: slide.number, text: input.value.trim() });
+    const text = input.value.trim();
     input.value = '';
-    await fetch('next', { method: 'POST', headers: { 'Content-Type': 'application/json' }, body }).catch(() => { this.played = null; });
+    await this.page.stream.next(slide.number, text).catch(() => { this.played = null; });
   }
 
   goBack() { this.move(-1); }

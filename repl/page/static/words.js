@@ -9,10 +9,13 @@ export function duration(ms) {
   return minutes < 10 && seconds ? `${minutes} min ${seconds} s` : `${minutes} min`;
 }
 
+/** Says in which time zone the page shows times of day: in that of the viewer, or in UTC. */
+export const timeZone = { isUTC: false };
+
 /** Formats a time of day with milliseconds. */
 export function clock(ms) {
-  const date = new Date(ms);
-  return date.toTimeString().slice(0, 8) + '.' + String(date.getMilliseconds()).padStart(3, '0');
+  const date = new Date(ms), time = timeZone.isUTC ? date.toISOString().slice(11) : date.toTimeString();
+  return time.slice(0, 8) + '.' + String(date.getMilliseconds()).padStart(3, '0');
 }
 
 export const number = n => n.toLocaleString('en');

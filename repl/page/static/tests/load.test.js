@@ -7,11 +7,11 @@ test('load: if the server does not answer, the page says so, and it works when t
   const answers = [() => { throw new TypeError('no connection'); }, () => reply('no key', { status: 401 }), () => reply('', { status: 503 })];
   for (const [i, answer] of answers.entries()) {
     browser.answers.info = answer;
-    await import('../page.js?load=' + i);
+    await import('../main.js?load=' + i);
     equal([headline(), browser.streams.length], [problem, 0], 'headline and streams');
   }
   browser.answers.info = () => reply('{"node":""}');
-  await import('../page.js?load=again');
+  await import('../main.js?load=again');
   browser.draw();
   equal([headline(), browser.streams.length], ['Looking for the nodes…', 1], 'headline and streams after another load');
   document.querySelector('#overview').dispatch('pointerdown', { clientX: 50 });

@@ -8,7 +8,7 @@ import { SvgContext } from '../svg.js';
 /** Opens the page of larry. Returns the page. */
 export async function openPage(info = { node: 'larry', faults: true }) {
   browser.answers.info = async () => reply(JSON.stringify(info));
-  await import('../page.js');
+  await import('../main.js');
   browser.stream.open();
   return globalThis.parking;
 }

@@ -1,0 +1,160 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"embed"
+	"encoding/json"
+	"fmt"
+	"html/template"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"parking/repl/page"
+	"parking/repl/session"
+	"parking/repl/slides"
+)
+
+//go:embed tab.html static/*.js static/*.css
+var source embed.FS
+
+// A site maps the path of each file to its content.
+type site map[string][]byte
+
+// versionFile says which program belongs to a site. It also shows that a directory contains a site.
+const versionFile = "version.js"
+
+// build writes the site to a directory. The directory may contain an earlier site, but nothing else.
+func build(ctx context.Context, dir string) error {
+	existing, _ := os.ReadDir(dir) // if dir is unusable, writing reports the reason
+	existing = slices.DeleteFunc(existing, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), ".") })
+	if version, _ := os.ReadFile(filepath.Join(dir, versionFile)); len(existing) > 0 && !bytes.Contains(version, []byte("PROGRAM_SIZES")) {
+		return fmt.Errorf("%s contains other files than a site of parking; name a new or an empty directory", dir)
+	}
+	if err := os.MkdirAll(filepath.Join(dir, "page"), 0o755); err != nil {
+		return fmt.Errorf("%w; name a directory to which you can write", err)
+	}
+	fmt.Fprintln(os.Stderr, "compiling the nodes for the browser; the first time, this takes about a minute")
+	program, goSupport, err := compile(ctx)
+	if err != nil {
+		return err
+	}
+	s := site{"wasm_exec.js": goSupport}
+	static, _ := fs.Sub(source, "static") // fails only for an invalid name
+	if err := cmp.Or(s.addFiles(static, "."), s.addFiles(page.Files(), "page"), s.addPages()); err != nil {
+		return err
+	}
+	s.addProgram(program)
+	earlier, _ := fs.Glob(os.DirFS(dir), "parking-*.wasm.gz")
+	for _, name := range earlier {
+		_ = os.Remove(filepath.Join(dir, name))
+	}
+	for name, content := range s {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inlined lists the packages in which the program spends most of its time. The compiler inlines calls only in these
+// packages, because inlining in all packages makes the download a megabyte larger.
+var inlined = []string{
+	"runtime", "internal/...", "sync/...", "math/bits", "encoding/binary", ".../chacha20", ".../poly1305", "crypto/internal/fips140deps/...",
+	"crypto/internal/fips140/edwards25519/...", "crypto/internal/fips140/aes/...", "crypto/internal/fips140/sha...",
+}
+
+// compile returns the command tab in WebAssembly, and the script with which this version of Go runs such programs.
+func compile(ctx context.Context) (program, goSupport []byte, err error) {
+	dir, err := os.MkdirTemp("", "parking-wasm-")
+	if err != nil {
+		return nil, nil, err
+	}
+	defer os.RemoveAll(dir)
+	// With these flags, the same source and the same version of Go give the same program, so links stay valid.
+	args := []string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -buildid=", "-o", filepath.Join(dir, "tab"), "-gcflags=all=-l"}
+	for _, pattern := range inlined {
+		args = append(args, "-gcflags="+pattern+"=")
+	}
+	c := exec.CommandContext(ctx, "go", append(args, "parking/cmd/tab")...)
+	c.Env, c.Stderr = append(os.Environ(), "GOOS=js", "GOARCH=wasm"), os.Stderr
+	if err := c.Run(); err != nil {
+		return nil, nil, fmt.Errorf("cannot compile the nodes: %w; run this command in a clone of parking, with Go installed", err)
+	}
+	root, err := exec.CommandContext(ctx, "go", "env", "GOROOT").Output()
+	if err != nil {
+		return nil, nil, err
+	}
+	if goSupport, err = os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js")); err != nil {
+		return nil, nil, err
+	}
+	program, err = os.ReadFile(filepath.Join(dir, "tab"))
+	return program, goSupport, err
+}
+
+func (s site) addFiles(files fs.FS, dir string) error {
+	names, err := fs.Glob(files, "*")
+	for _, name := range names {
+		if err == nil {
+			s[path.Join(dir, name)], err = fs.ReadFile(files, name)
+		}
+	}
+	return err
+}
+
+// styleLink matches the beginning of the live page's link to a style sheet.
+var styleLink = regexp.MustCompile(`rel="stylesheet" href="`)
+
+// addPages adds the first page, and a page for each lesson. Each of them is the live page, with the elements of tab.html
+// in place of its script.
+func (s site) addPages() error {
+	live := styleLink.ReplaceAllString(string(s["page/index.html"]), "${0}page/")
+	live = strings.Replace(live, `<script type="module" src="main.js"></script>`, `{{template "tab.html" .}}`, 1)
+	live = strings.Replace(live, "</title>", "{{with .Title}}: {{.}}{{end}}</title>", 1)
+	delete(s, "page/index.html")
+	t, err := template.Must(template.New("page").Parse(live)).ParseFS(source, "tab.html")
+	lessons := session.Lessons()
+	for _, l := range append(lessons, session.Lesson{Script: new(session.Script)}) {
+		name := fmt.Sprintf("lesson-%d.html", l.Number)
+		if l.Number == 0 {
+			name = "index.html"
+		}
+		var out bytes.Buffer
+		if err == nil {
+			err = t.Execute(&out, map[string]any{
+				"Number": l.Number, "Title": l.Title, "Task": template.HTML(slides.ToHTML(l.Task)), "Bug": l.Bug, "Answer": l.Answer, "Lessons": lessons,
+			})
+		}
+		s[name] = out.Bytes()
+	}
+	return err
+}
+
+// addProgram adds the packed program, and completes the scripts that need its name or a list of all other files.
+func (s site) addProgram(program []byte) {
+	// The version depends on everything that decides how a run goes.
+	version := fmt.Sprintf("%.6x", sha256.Sum256(slices.Concat(program, s["clock.js"], s["run.js"], s["wasm_exec.js"])))
+	name := "parking-" + version + ".wasm.gz"
+	var packed bytes.Buffer
+	w, _ := gzip.NewWriterLevel(&packed, 7) // higher levels take much longer, and save little; a buffer never fails
+	_, _ = w.Write(program)
+	_ = w.Close()
+	s[versionFile] = fmt.Appendf(nil, "export const VERSION = %q, PROGRAM = %q, PROGRAM_SIZES = [%d, %d];\n", version, name, packed.Len(), len(program))
+	names, all := slices.Sorted(maps.Keys(s)), sha256.New()
+	for _, name := range names {
+		all.Write(s[name])
+	}
+	files, _ := json.Marshal(append(names, "./"))
+	s["offline.js"] = fmt.Appendf(nil, "const VERSION = %q, FILES = %s; // their hash is %x\n%s", version, files, all.Sum(nil), s["offline.js"])
+	s[name] = packed.Bytes()
+}

@@ -1,0 +1,30 @@
+// Starts the worker while the browser still loads the other scripts of the page.
+import { decode } from './link.js';
+
+export const lesson = Number(document.querySelector('#loading').dataset.lesson);
+export const newPlan = setup => ({ seed: crypto.getRandomValues(new Uint32Array(1))[0], setup: { lesson, ...setup }, inputs: [] });
+
+export const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
+export const early = []; // what the worker reports before the page listens
+worker.onerror = () => showProgress({ failure: 'This browser cannot run the nodes. Use a current Firefox or Chromium, and a web server instead of a file: address.' });
+worker.onmessage = ({ data }) => {
+  showProgress(data);
+  early.push(data);
+};
+
+/** Shows what the worker does, or why it has failed. The box covers the page until the worker reports events. */
+export function showProgress({ task, share, failure }) {
+  const box = document.querySelector('#loading'), bar = box.querySelector('progress');
+  box.hidden = !task && !failure;
+  bar.hidden = !!failure;
+  if (box.hidden) return;
+  box.querySelector('p').textContent = failure ?? task + '…';
+  if (share === undefined) bar.removeAttribute('value');
+  else bar.value = share;
+}
+
+/** The plan of the first run, and what was wrong with the link. In a comparison, the outer page provides the plan. */
+export const first = { plan: newPlan(), ...globalThis.frameElement?.run };
+if (location.hash.startsWith('#run=')) await decode(location.hash).then(plan => { first.plan = plan; }, error => { first.problem = error.message; });
+worker.postMessage({ kind: 'open', ...first });
+addEventListener('hashchange', () => location.reload());

@@ -1,0 +1,87 @@
+// Runs the cluster outside the thread of the page, and decides how fast its time passes. The speed changes nothing in
+// the run: it only decides when the page learns what happens.
+import './wasm_exec.js';
+import { download } from './download.js';
+import { Run } from './run.js';
+
+const FRAME = 16; // milliseconds between two reports to the page
+const SLOWEST = 1 / 1000;
+const REST = 20e6; // microseconds without an event, after which time stands still, so that the run stays short to repeat
+const LONGEST_STEP = 5e6; // microseconds
+const INTO_FLIGHT = 1000; // microseconds for which a step goes on, so that a new message is visible between its nodes
+
+let module, run, lastFrame, latestPlan;
+let speed = 1; // 0 is a pause; 'messages' is slow motion only while a message with news is on its way
+let isResting = false; // time stands still until the next input
+
+const requests = {
+  /** Runs a plan as fast as possible, until its setup is complete, its time is plan.until, and measure has its reply. */
+  async open({ plan, program }) {
+    run = null;
+    latestPlan = plan;
+    module ??= program ?? download(share => postMessage({ task: 'Downloading the nodes', share }));
+    const next = await Run.start(await module, plan), { until = 0, inputs } = plan;
+    const awaited = inputs.at(-1)?.kind === 'measure' ? inputs.length : 0;
+    while (!next.failure && (next.now < until || !next.replies.has(awaited))) {
+      postMessage(until ? { task: 'Repeating the run', share: next.now / until } : { task: 'Starting the nodes' });
+      await new Promise(done => setTimeout(done));
+      if (plan !== latestPlan) return;
+      const end = performance.now() + 150, isLate = () => performance.now() > end;
+      if (next.now < until) next.advance(until, isLate);
+      else next.advance(Infinity, () => isLate() || next.replies.has(awaited));
+    }
+    run = next;
+    isResting = until > 0;
+    report({ isNew: true, program: await module });
+  },
+
+  speed(request) {
+    speed = request.speed;
+    if (request.wakes) wake();
+  },
+
+  input({ input }) {
+    wake();
+    run.add(input);
+  },
+
+  /** Goes to the next moment at which a message leaves or arrives. */
+  step() {
+    const { moves } = run;
+    run.advance(run.now + LONGEST_STEP, () => run.moves > moves);
+    run.advance(run.now + INTO_FLIGHT);
+  },
+};
+
+function wake() {
+  isResting = false;
+  if (run) run.activeAt = run.now;
+}
+
+/** Sends the page the new events, and the present state of the run. */
+function report(more) {
+  const { events, messages, inputs, now, time, digest, failure } = run;
+  postMessage({ events: events.splice(0), messages: [...messages.values()], inputs, now, time, digest, failure, isResting, ...more });
+}
+
+const hasNews = () => [...run.messages.values()].some(message => message.state === 'sent' && !message.routine);
+
+setInterval(() => {
+  const began = performance.now(), passed = Math.min(began - lastFrame, 3 * FRAME) || 0; // a slow computer does not hurry later
+  lastFrame = began;
+  if (!run || run.failure || isResting || !speed) return;
+  const isFast = speed === 'messages' && !hasNews(), rate = speed === 'messages' ? isFast ? 1 : SLOWEST : speed;
+  run.advance(run.now + Math.round(passed * rate * 1000), () => performance.now() > began + 3 * FRAME || isFast && hasNews());
+  const isAwaited = run.inputs.some(({ kind }, i) => kind === 'command' && !run.replies.has(i + 1));
+  isResting = !isAwaited && run.now - run.activeAt > REST * Math.max(1, rate);
+  report();
+}, FRAME);
+
+onmessage = async ({ data }) => {
+  try {
+    await requests[data.kind](data);
+    if (run) report();
+  } catch (error) {
+    postMessage({ failure: `The nodes cannot run: ${error.message}. Load the page again.` });
+  }
+};

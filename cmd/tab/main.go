@@ -1,0 +1,42 @@
+//go:build js
+
+// Post-quantum key exchange would double the time of each handshake, and no message leaves the tab.
+//go:debug tlsmlkem=0
+
+// Command tab is the program that the web site runs in a browser tab: see package repl/tab. The command site builds it
+// for WebAssembly, and cmd/site/static/run.js starts it.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"syscall/js"
+	"time"
+
+	"parking/repl"
+	"parking/repl/tab"
+)
+
+func main() {
+	time.Local = time.UTC // the same link must give the same answers in each time zone
+	page := js.Global().Get("parkingPage")
+	var setup tab.Setup
+	var t *tab.Tab
+	err := json.Unmarshal([]byte(page.Get("setup").String()), &setup)
+	if err == nil {
+		t, err = tab.New(setup, func(event []byte) { page.Call("receive", string(event)) })
+	}
+	if err != nil {
+		page.Call("fail", repl.Plain(err))
+		return
+	}
+	inputs := make(chan tab.Input)
+	page.Set("send", js.FuncOf(func(_ js.Value, args []js.Value) any {
+		var in tab.Input
+		if json.Unmarshal([]byte(args[0].String()), &in) == nil { // a damaged link can have any input
+			inputs <- in
+		}
+		return nil
+	}))
+	t.Run(context.Background(), inputs)
+}

@@ -1,0 +1,39 @@
+// The process that serves this page. No other module of the page uses the network, so the page also works with other
+// sources of events that have the members now, isLive, command, next and story.
+import { Stream } from './stream.js';
+
+const post = (path, request) => fetch(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(request) });
+
+export class Server extends Stream {
+  constructor(page) {
+    super(page.info, event => page.add(event), () => {
+      page.banner.renderNotice();
+      page.isDirty = true;
+    });
+    this.page = page;
+  }
+
+  /** Runs a command at the prompt of a node. Returns whether it has succeeded, as ok, and its answer. */
+  command(node, line) {
+    return post('command', { node, line }).then(async r => parseReply(await r.text(), `${this.page.server} answers with the error ${r.status}`))
+      .catch(() => ({ ok: false, answer: `${this.page.server} does not answer` }));
+  }
+
+  /** Plays the step on a slide. text is the viewer's prediction. Fails if the request does not arrive. */
+  next(slide, text) { return post('next', { slide, text }); }
+
+  /** Returns a session that repeats what has happened, as the answer of a command. */
+  story() {
+    return fetch('story.park').then(async reply => ({ ok: reply.ok, answer: await reply.text() }))
+      .catch(() => ({ ok: false, answer: `${this.page.server} does not answer.` })); // also if the connection breaks within the answer
+  }
+}
+
+/** Returns an answer of the server as an object. If the server refuses a request, the answer can be a plain text. */
+function parseReply(text, problem) {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return { ok: false, answer: text.trim() || problem };
+  }
+}

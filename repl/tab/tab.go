@@ -1,0 +1,227 @@
+// Package tab runs a whole cluster in one process, on a network in memory. The web site runs it in a browser tab.
+//
+// The page hands inputs in, such as commands, and the cluster hands events out. The page never asks for an event,
+// because each call into the program changes the order of its goroutines. So the same inputs at the same moments repeat
+// a run exactly, if the browser provides the same clock and the same random numbers: see cmd/site/static/clock.js.
+package tab
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"html"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/lab/watch"
+	"parking/node/wait"
+	"parking/repl"
+	"parking/repl/session"
+	"parking/repl/slides"
+)
+
+// A Setup says what a tab runs. The zero Setup starts three nodes with the ledger crdt.
+type Setup struct {
+	Ledger string  // the ledger of the three nodes
+	Lesson int     // the number of the lesson to play instead; 0: none
+	Answer *string // the reader's answer to the exercise of this lesson, to check instead; may be nil
+}
+
+// An Input is something that the user of the page does.
+type Input struct {
+	Kind       string // command, measure, next, lose, hold or release
+	Number     int    // counts the inputs; the reply to a command or to measure has the same number
+	Node, Line string // command: the line, and the node at whose prompt the user has typed it
+	Slide      int    // next: the slide whose step to play
+	Text       string // next: the reader's prediction
+	Message    int    // lose, hold and release: the ID of a message
+}
+
+// A reply is the event that answers an input. The reply with the number 0 says that the setup is complete.
+type reply struct {
+	Kind    string      `json:"kind"`
+	Number  int         `json:"number"`
+	OK      bool        `json:"ok"`
+	Answer  string      `json:"answer"`
+	Figures [][2]string `json:"figures,omitempty"` // answers measure: the meaning and the value of each figure
+}
+
+// A Tab is a cluster with one user.
+type Tab struct {
+	nodes   *nodes
+	courier *courier
+	slides  *slides.Presentation // nil without a lesson
+	play    func(context.Context) error
+	ready   chan struct{} // closes when the setup is complete
+	running sync.WaitGroup
+
+	mu   sync.Mutex
+	send func(event []byte)
+}
+
+// threeNodes is the session with which a tab without a lesson begins.
+const threeNodes = "start larry gary harry\nharry> await members 3\nharry> await gates 1 node\nharry> await converged\n"
+
+// startTime is how long the start of these nodes lasts. It is the same for both ledgers, so that the same inputs can
+// follow.
+const startTime = time.Second
+
+// New returns a tab that has not started. The tab calls send with each event, as JSON: with the events of the live page,
+// with those about messages, and with replies.
+func New(s Setup, send func(event []byte)) (*Tab, error) {
+	t := &Tab{send: send, ready: make(chan struct{})}
+	script, err := session.Parse("three nodes", strings.NewReader(threeNodes))
+	var lesson session.Lesson
+	if s.Lesson != 0 {
+		all := session.Lessons()
+		if s.Lesson < 1 || s.Lesson > len(all) {
+			return nil, fmt.Errorf("there is no lesson %d; the lessons have the numbers 1 to %d", s.Lesson, len(all))
+		}
+		lesson = all[s.Lesson-1]
+		script = lesson.Script
+	}
+	if s.Answer != nil {
+		script, err = session.Parse("my.park", strings.NewReader(*s.Answer), lesson.Check)
+	}
+	if err != nil {
+		return nil, err
+	}
+	ledger := cmp.Or(script.Ledger, s.Ledger, node.Ledger)
+	hub := watch.NewLocalHub(func(e *watch.Event) { t.emit(t.courier.addSender(e)) })
+	if t.nodes, err = newNodes(ledger, hub); err != nil {
+		return nil, err
+	}
+	t.courier = newCourier(t.nodes, t.emit)
+	options := session.DefaultOptions()
+	options.Show = func(context.Context, session.Scene) error { return nil }
+	if s.Lesson != 0 {
+		t.slides = slides.New(script, hub)
+	}
+	play := func(ctx context.Context) session.Report { return session.Play(ctx, options, script, t.nodes, ledger) }
+	switch {
+	case s.Answer != nil:
+		t.play = func(ctx context.Context) error { t.judge(lesson, play(ctx).Err); return nil }
+	case s.Lesson != 0:
+		options.Show, options.GoOn = t.slides.Show, true
+		t.play = func(ctx context.Context) error {
+			t.running.Go(func() { t.slides.Finish(play(ctx), len(t.nodes.Running()) > 0) })
+			return nil
+		}
+	default:
+		t.play = func(ctx context.Context) error {
+			defer wait.Until(ctx, time.After(startTime))
+			return play(ctx).Err
+		}
+	}
+	return t, nil
+}
+
+// judge shows whether the reader's session has solved the exercise of a lesson. failure is the error of the session.
+func (t *Tab) judge(l session.Lesson, failure error) {
+	t.slides.Update(func(s *watch.Slide) {
+		s.Session = "The exercise of lesson " + l.Title
+		switch {
+		case failure != nil:
+			s.Text = "<p>Your session does not solve the exercise yet:</p><pre>" + html.EscapeString(failure.Error()) + "</pre>"
+			s.Outcome = "Change your session, and check it again."
+		case l.Bug != "":
+			s.Text = fmt.Sprintf("<p>To solve the exercise, it must also fail with the bug <code>%s</code>. This page cannot check that, "+
+				"because the nodes must be built with the bug. You need Go and a clone of parking. Save your session there as "+
+				"<code>my.park</code>, and type <code>go run ./cmd/parking learn %d my.park</code>.</p>", l.Bug, l.Number)
+			s.Outcome = "Your session passes with the right program."
+		default:
+			s.Outcome = "Your session solves the exercise."
+		}
+	})
+}
+
+// Run starts the nodes, and handles inputs until ctx ends. It returns when all nodes have ended.
+func (t *Tab) Run(ctx context.Context, inputs <-chan Input) {
+	defer t.nodes.close()
+	defer t.running.Wait()
+	t.running.Go(func() {
+		defer close(t.ready)
+		t.emit(newReply(0, "", t.play(ctx)))
+	})
+	for {
+		select {
+		case in := <-inputs:
+			t.running.Go(func() { t.handle(ctx, in) })
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func newReply(number int, answer string, err error) reply {
+	if err != nil {
+		answer = repl.Plain(err)
+	}
+	return reply{Kind: "reply", Number: number, OK: err == nil, Answer: answer}
+}
+
+func (t *Tab) handle(ctx context.Context, in Input) {
+	<-t.ready
+	switch in.Kind {
+	case "command":
+		answer, code := repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+			return t.exec(ctx, cmp.Or(line.Prompt, in.Node), line, opt, out, remarks)
+		}, func(string) {})(ctx, in.Line) // the function is empty, because a process ends itself after kill-node
+		t.emit(reply{Kind: "reply", Number: in.Number, OK: code == "", Answer: answer})
+	case "measure":
+		figures, err := session.Figures(nil), error(lot.Refuse(lot.Unreachable, "no node runs, so none can report the figures"))
+		if names := t.nodes.Running(); len(names) > 0 {
+			figures, err = session.Measure(ctx, t.nodes.find(names[0]))
+		}
+		r := newReply(in.Number, "", err)
+		r.Figures = figures.Rows()
+		t.emit(r)
+	case "next":
+		if t.slides != nil {
+			t.slides.Next(in.Slide, in.Text)
+		}
+	default:
+		t.courier.handle(in.Kind, in.Message)
+	}
+}
+
+// exec runs a command that the user has typed at the prompt of a node. It runs those commands itself that the node
+// cannot run.
+func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+	p := t.nodes.find(name)
+	var err error
+	var done string
+	switch target := strings.Join(line.Args, " "); {
+	case p == nil:
+		return lot.Refuse(lot.Usage, "no node is called %.40s; these run: %s", name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
+	case line.Name() == "restart" && (target == name || !p.runs()):
+		err, done = t.nodes.restart(ctx, target), target+" starts again"
+	case line.Name() == "quit" && p.runs():
+		err, done = t.nodes.End(ctx, name, session.Leave), name+" has left"
+	default:
+		return p.Exec(ctx, line, opt, out, remarks)
+	}
+	if err == nil {
+		_, err = fmt.Fprintln(out, "ok   "+done)
+	}
+	return err
+}
+
+// emit sends an event to the page.
+func (t *Tab) emit(event any) {
+	text, err := json.Marshal(event)
+	if err != nil {
+		panic(err) // impossible: all events can be encoded
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.send(text)
+}
+
+// now returns the time in the form that events have.
+func now() watch.Millis { return watch.Millis(float64(time.Now().UnixMicro()) / 1000) }
