@@ -39,7 +39,7 @@ type Input struct {
 	Node, Line string // command: the line, and the node at whose prompt the user has typed it
 	Slide      int    // next: the slide whose step to play
 	Text       string // next: the reader's prediction
-	Message    int    // lose, hold and release: the ID of a message
+	Messages   []int  // lose, hold and release: the IDs of the messages
 }
 
 // A reply is the event that answers an input. The reply with the number 0 says that the setup is complete.
@@ -186,7 +186,9 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 			t.slides.Next(in.Slide, in.Text)
 		}
 	default:
-		t.courier.handle(in.Kind, in.Message)
+		for _, id := range in.Messages {
+			t.courier.handle(in.Kind, id)
+		}
 	}
 }
 

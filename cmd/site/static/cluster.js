@@ -5,6 +5,7 @@ export class Cluster {
   isLive = true;
   now = 0; // the present of the cluster, in milliseconds since 1970
   plan = first.plan;
+  number = 0; // counts the runs
   state = { messages: [], inputs: [] }; // the latest report of the worker
   isOpening = true; // the worker still runs a plan from its beginning
   awaited = new Map(); // by the number of an input: the function that takes its reply
@@ -18,27 +19,27 @@ export class Cluster {
 
   receive(report) {
     const { page } = this;
-    if (this.isOpening && report.events && !report.isNew) return; // this is still about the run before
+    if (report.number < this.number) return;
     showProgress(report);
     if (!report.events) return;
-    Object.assign(this, { state: report, now: report.time, program: report.program ?? this.program });
-    if (report.isNew) {
-      Object.assign(this, { isOpening: false, inputCount: report.inputs.length });
-      page.clear();
-    }
+    Object.assign(this, { state: report, now: report.time });
     for (const event of report.events) {
       if (event.kind === 'reply') this.awaited.get(event.number)?.(event);
       else page.add(event);
     }
-    if (report.isNew) page.begin(report);
+    if (report.isOpen) {
+      Object.assign(this, { isOpening: false, inputCount: report.inputs.length, program: report.program });
+      page.begin(report);
+    }
     page.isDirty ||= page.showsMessages || report.isResting;
   }
 
   /** Replaces the run by that of another plan. */
   open(plan) {
-    Object.assign(this, { plan, isOpening: true, awaited: new Map() });
+    Object.assign(this, { plan, isOpening: true, now: 0, awaited: new Map() });
+    this.page.clear();
     showProgress({ task: 'Starting the nodes' });
-    worker.postMessage({ kind: 'open', plan });
+    worker.postMessage({ kind: 'open', plan, number: ++this.number });
   }
 
   /** The plan that repeats the run until now. */

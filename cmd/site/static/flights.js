@@ -1,9 +1,21 @@
 // Draws the messages that are on their way. Each is a button, with which the viewer can lose it or hold it back.
 import { $, make, setText } from './page/dom.js';
 
-const GAP = 26; // units between two messages at the same height
+const GAP = 26; // the least distance between two messages, in units
 
-export const describe = ({ from, to, what }) => `${from} sends ${to} ${what}`;
+const times = ({ ids }) => ids.length > 1 ? ` (${ids.length} copies)` : '';
+const describe = message => `${message.from} sends ${message.to} ${message.what}${times(message)}`;
+
+/** Returns one message for all copies of a packet on the same way. It has the IDs of the copies. */
+function groupCopies(messages) {
+  const groups = new Map();
+  for (const m of messages) {
+    const key = m.dots && !m.tcp ? JSON.stringify([m.from, m.to, m.dots, m.state]) : m.id;
+    if (!groups.has(key)) groups.set(key, { ...m, ids: [] });
+    groups.get(key).ids.push(m.id);
+  }
+  return [...groups.values()];
+}
 
 export class Flights {
   constructor(page) {
@@ -12,37 +24,36 @@ export class Flights {
     $('#message').ontoggle = event => page.freeze(event.newState === 'open');
     for (const button of $('#message').querySelectorAll('[data-action]')) {
       button.onclick = () => {
-        page.stream.send({ kind: button.dataset.action, message: this.chosen.id, about: describe(this.chosen) });
+        page.stream.send({ kind: button.dataset.action, messages: this.chosen.ids, about: describe(this.chosen) });
         $('#message').hidePopover();
       };
     }
   }
 
   render() {
-    const { page } = this, { rows, pen, view } = page.diagram, { messages, time } = page.stream.state, places = [], shown = new Set();
+    const { page } = this, { rows, pen, view } = page.diagram, { messages, time } = page.stream.state, x = view.right;
     const isShown = m => page.mode === 'live' && (page.showsMessages || m.state === 'held') && rows.has(m.from) && rows.has(m.to);
-    for (const message of messages.filter(isShown)) {
-      const { id, state, at, due, sent, latency, routine } = message, [from, to] = [message.from, message.to].map(name => rows.get(name).line);
-      const share = Math.min(.9, Math.max(.1, 1 - (due - (state === 'held' ? at : time)) / latency)), y = from + (to - from) * share;
-      let x = view.right;
-      while (places.some(place => place.x === x && Math.abs(place.y - y) < GAP)) x -= GAP;
-      const hasRoom = x === view.right && !routine;
-      places.push({ x, y });
+    const shown = groupCopies(messages.filter(isShown)).map(message => {
+      const { state, at, due, latency } = message, [from, to] = [message.from, message.to].map(name => rows.get(name).line);
+      const share = Math.min(.9, Math.max(.1, 1 - (due - (state === 'held' ? at : time)) / latency));
+      return { message, from, to, y: from + (to - from) * share };
+    }).sort((a, b) => a.y - b.y);
+    const gap = Math.min(GAP, (view.bottom - GAP) / shown.length);
+    let above = -Infinity;
+    shown.forEach(({ message, from, to, y: wanted }, i) => {
+      const { id, state, sent, routine } = message, y = above = Math.min(Math.max(wanted, above + gap), view.bottom - (shown.length - i) * gap);
       // The line ends at the message, and its dotted part shows the rest of the way.
       const style = { colour: routine ? view.theme.faint : view.theme.ink, width: routine ? 1.5 : 2.5 };
-      pen.line(Math.max(view.left, Math.min(x - 30, page.diagram.x(page.history.scale.position(sent)))), from, x, y, style);
-      pen.line(x, y, x + 14, to, { ...style, dash: [3, 5] });
+      pen.line(Math.max(view.left, page.diagram.x(page.history.scale.position(sent))), from, x, y, style);
+      pen.line(x, y, x + 18, to, { ...style, dash: [3, 5] });
       const button = this.buttons.get(id) ?? this.add(id);
-      button.message = message;
-      button.className = `message ${state}${routine ? ' routine' : ''}${hasRoom ? ' labelled' : ''}`;
-      button.setAttribute('aria-label', button.title = describe(message) + (state === 'held' ? ', held back' : ''));
-      setText(button.firstChild, message.what);
+      Object.assign(button, { message, className: `message ${state}${routine ? ' routine' : ''}`, title: describe(message) });
+      setText(button.firstChild, `${state === 'held' ? 'held back: ' : ''}${message.what} → ${message.to}`);
       button.dataset.sign = state === 'held' ? '‖' : to > from ? '↓' : '↑';
       Object.assign(button.style, { left: x * view.unit + 'px', top: y * view.unit + 'px' });
-      shown.add(id);
-    }
+    });
     for (const [id, button] of this.buttons) {
-      if (shown.has(id)) continue;
+      if (shown.some(({ message }) => message.id === id)) continue;
       button.remove();
       this.buttons.delete(id);
     }

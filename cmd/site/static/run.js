@@ -13,6 +13,7 @@ export class Run {
     go.env = { GOGC: '400' }; // the heap is small, so it may grow more between two collections
     go.exit = () => { run.failure ??= 'The program has ended because of a bug. The console of the browser has the details.'; };
     const instance = await WebAssembly.instantiate(module, go.importObject);
+    instance.exports.mem.grow(768); // by 48 MB at once, which is much faster than the many small steps that Go would take
     run.program = globalThis.parkingPage = { setup: JSON.stringify(plan.setup), receive: text => run.receive(text), fail: text => { run.failure = text; } };
     go.run(instance);
     return run;
@@ -35,7 +36,8 @@ export class Run {
     const event = JSON.parse(text), { kind, id, state, at, from, to, what, dots = [] } = event;
     if (kind === 'message') {
       const known = this.messages.get(id);
-      if (state === 'lost') this.events.push({ kind: 'lost', at, node: from, to, dots, what: what + (event.tcp ? '. TCP sends it again after 200 ms' : '') });
+      const last = this.events.at(-1), isCopy = last?.kind === 'lost' && last.node === from && last.to === to && at - last.at < .1;
+      if (state === 'lost' && !isCopy) this.events.push({ kind: 'lost', at, node: from, to, dots, what: what + (event.tcp ? '. TCP sends it again after 200 ms' : '') });
       if (state === 'lost' || state === 'arrived') this.messages.delete(id);
       else this.messages.set(id, { ...event, sent: known?.sent ?? at, latency: known?.latency ?? event.due - at });
       this.moves++;

@@ -1,4 +1,4 @@
-// Starts the worker while the browser still loads the other scripts of the page.
+// Starts the worker, and then loads the other scripts of the page.
 import { decode } from './link.js';
 
 export const lesson = Number(document.querySelector('#loading').dataset.lesson);
@@ -9,7 +9,7 @@ export const early = []; // what the worker reports before the page listens
 worker.onerror = () => showProgress({ failure: 'This browser cannot run the nodes. Use a current Firefox or Chromium, and a web server instead of a file: address.' });
 worker.onmessage = ({ data }) => {
   showProgress(data);
-  early.push(data);
+  if (early.push(data) === 1) import('./tab.js'); // not earlier, because its many files would delay the download
 };
 
 /** Shows what the worker does, or why it has failed. The box covers the page until the worker reports events. */
@@ -26,5 +26,5 @@ export function showProgress({ task, share, failure }) {
 /** The plan of the first run, and what was wrong with the link. In a comparison, the outer page provides the plan. */
 export const first = { plan: newPlan(), ...globalThis.frameElement?.run };
 if (location.hash.startsWith('#run=')) await decode(location.hash).then(plan => { first.plan = plan; }, error => { first.problem = error.message; });
-worker.postMessage({ kind: 'open', ...first });
+worker.postMessage({ kind: 'open', number: 0, ...first });
 addEventListener('hashchange', () => location.reload());

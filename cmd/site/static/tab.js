@@ -34,6 +34,13 @@ class TabPage extends Page {
     this.goLive();
   }
 
+  /** Sets the speed to a value of the list on the page. Slow motion enlarges the picture, so that messages have room. */
+  changeSpeed(value) {
+    $('#speed').value = value;
+    this.zoom = this.speed >= .1 ? 1 : 2.5;
+    this.pause(false);
+  }
+
   freeze(isFrozen) {
     this.isFrozen = isFrozen;
     this.stream.setSpeed(this.isStopped || isFrozen ? 0 : this.speed);
@@ -45,9 +52,8 @@ class TabPage extends Page {
   }
 
   /** Shows a run that the worker has just started or repeated. */
-  begin({ events, digest }) {
-    const { plan } = this.stream, replies = events.filter(event => event.kind === 'reply');
-    const problem = replies.find(reply => reply.number === 0 && !reply.ok)?.answer ?? (plan === first.plan && (first.problem ?? compareWithLink(plan, digest)));
+  begin({ replies, digest }) {
+    const { plan } = this.stream, problem = replies.get(0)?.answer || plan === first.plan && (first.problem ?? compareWithLink(plan, digest));
     $('#notice').hidden = !problem;
     setText($('#notice'), problem || '');
     $('#welcome').hidden ||= !!plan.until;
@@ -56,7 +62,7 @@ class TabPage extends Page {
       navigator.serviceWorker?.register('offline.js').catch(() => {}); // without it, the site only needs the network again
       return;
     }
-    frame.measured(replies.find(reply => reply.figures));
+    frame.measured(replies.get(plan.inputs.length));
     this.render();
     this.zoomBy(Math.min(1, (this.area.right - this.area.left - 60) / (this.edge - this.history.scale.start)));
   }
@@ -82,7 +88,7 @@ document.body.classList.add(frame ? 'framed' : lesson ? 'lesson' : 'playground')
 const page = globalThis.parking = new TabPage(); // global for tests
 page.stream.listen();
 
-$('#speed').onchange = () => page.pause(false);
+$('#speed').onchange = () => page.changeSpeed($('#speed').value);
 $('#speed').value = 1; // some browsers restore the choice from before a reload
 $('#step').onclick = () => page.stepToMessage();
 $('#moments').onbeforetoggle = () => listMoments(page);
@@ -99,8 +105,7 @@ $('#link').onbeforetoggle = async ({ newState }) => {
 // The three things to do on the first page.
 const suggest = (button, speed, line, hint) => {
   $(button).onclick = () => {
-    $('#speed').value = speed;
-    page.pause(false);
+    page.changeSpeed(speed);
     page.prompt.run(page.controls.speaker, line());
     setText($('#welcome p'), hint);
   };

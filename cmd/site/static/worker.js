@@ -10,29 +10,30 @@ const REST = 20e6; // microseconds without an event, after which time stands sti
 const LONGEST_STEP = 5e6; // microseconds
 const INTO_FLIGHT = 1000; // microseconds for which a step goes on, so that a new message is visible between its nodes
 
-let module, run, lastFrame, latestPlan;
+let module, run, lastFrame;
+let latest; // the number of the run that the page shows
 let speed = 1; // 0 is a pause; 'messages' is slow motion only while a message with news is on its way
 let isResting = false; // time stands still until the next input
 
 const requests = {
   /** Runs a plan as fast as possible, until its setup is complete, its time is plan.until, and measure has its reply. */
-  async open({ plan, program }) {
+  async open({ plan, number, program }) {
     run = null;
-    latestPlan = plan;
+    latest = number;
     module ??= program ?? download(share => postMessage({ task: 'Downloading the nodes', share }));
     const next = await Run.start(await module, plan), { until = 0, inputs } = plan;
     const awaited = inputs.at(-1)?.kind === 'measure' ? inputs.length : 0;
     while (!next.failure && (next.now < until || !next.replies.has(awaited))) {
-      postMessage(until ? { task: 'Repeating the run', share: next.now / until } : { task: 'Starting the nodes' });
+      report(next, number, until ? { task: 'Repeating the run', share: next.now / until } : { task: 'Starting the nodes' });
       await new Promise(done => setTimeout(done));
-      if (plan !== latestPlan) return;
-      const end = performance.now() + 150, isLate = () => performance.now() > end;
+      if (number !== latest) return;
+      const end = performance.now() + 100, isLate = () => performance.now() > end;
       if (next.now < until) next.advance(until, isLate);
       else next.advance(Infinity, () => isLate() || next.replies.has(awaited));
     }
     run = next;
     isResting = until > 0;
-    report({ isNew: true, program: await module });
+    report(run, number, { isOpen: true, program: await module, replies: run.replies });
   },
 
   speed(request) {
@@ -59,9 +60,8 @@ function wake() {
 }
 
 /** Sends the page the new events, and the present state of the run. */
-function report(more) {
-  const { events, messages, inputs, now, time, digest, failure } = run;
-  postMessage({ events: events.splice(0), messages: [...messages.values()], inputs, now, time, digest, failure, isResting, ...more });
+function report({ events, messages, inputs, now, time, digest, failure }, number, more) {
+  postMessage({ number, events: events.splice(0), messages: [...messages.values()], inputs, now, time, digest, failure, isResting, ...more });
 }
 
 const hasNews = () => [...run.messages.values()].some(message => message.state === 'sent' && !message.routine);
@@ -74,13 +74,13 @@ setInterval(() => {
   run.advance(run.now + Math.round(passed * rate * 1000), () => performance.now() > began + 3 * FRAME || isFast && hasNews());
   const isAwaited = run.inputs.some(({ kind }, i) => kind === 'command' && !run.replies.has(i + 1));
   isResting = !isAwaited && run.now - run.activeAt > REST * Math.max(1, rate);
-  report();
+  report(run, latest);
 }, FRAME);
 
 onmessage = async ({ data }) => {
   try {
     await requests[data.kind](data);
-    if (run) report();
+    if (run) report(run, latest);
   } catch (error) {
     postMessage({ failure: `The nodes cannot run: ${error.message}. Load the page again.` });
   }
