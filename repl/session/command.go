@@ -9,12 +9,10 @@ import (
 	"io"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/jedib0t/go-pretty/v6/text"
 
 	"parking/node"
-	"parking/node/wait"
 	"parking/repl"
 )
 
@@ -31,10 +29,6 @@ type command struct {
 	expectedOnRaft []expectation
 }
 
-// resumeDelay is the time between typing a command at a paused node and resuming the node. In this time, the command
-// reaches the node's socket. So the node runs this command before it receives the changes of other nodes.
-const resumeDelay = 100 * time.Millisecond
-
 func (c *command) play(ctx context.Context, p *player) error {
 	ctx, cancel := repl.WithTimeLimit(ctx, "a step", p.cfg.Step)
 	defer cancel()
@@ -44,14 +38,16 @@ func (c *command) play(ctx context.Context, p *player) error {
 		want = c.expectedOnRaft
 	}
 	var resuming sync.WaitGroup
+	paused, resume := context.WithTimeout(ctx, p.cfg.Resume)
 	if c.resumer != "" {
 		resuming.Go(func() {
-			if wait.For(ctx, resumeDelay) { // if resume fails, the waiting command fails, too
+			if <-paused.Done(); ctx.Err() == nil { // if resume fails, the waiting command fails, too
 				_ = p.nodes.Shell(c.resumer).Session.Exec(ctx, repl.Parse("resume "+c.node), repl.Options{Format: repl.Table}, io.Discard, io.Discard)
 			}
 		})
 	}
 	got, err := c.run(ctx, p, len(want) > 0 && len(want[0].expectedRows) == 0)
+	resume()
 	resuming.Wait()
 	switch {
 	case err != nil:

@@ -24,10 +24,16 @@ type Options struct {
 
 	Step  time.Duration // time limit for a step
 	Start time.Duration // time limit for the start of a node
+
+	// Resume is the longest time between typing a command at a paused node and resuming the node. In this time, the
+	// command reaches the node. So the node runs this command before it receives the changes of other nodes.
+	Resume time.Duration
 }
 
 // DefaultOptions returns the default time limits. The caller must set Show.
-func DefaultOptions() Options { return Options{Step: 30 * time.Second, Start: 10 * time.Second} }
+func DefaultOptions() Options {
+	return Options{Step: 30 * time.Second, Start: 10 * time.Second, Resume: 100 * time.Millisecond}
+}
 
 // A Report is the result of a run.
 type Report struct {

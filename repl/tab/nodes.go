@@ -24,6 +24,10 @@ import (
 	"parking/repl/session"
 )
 
+// launchTime is how long a process needs to start. Without this time, nodes that start one after the other would have
+// the same age, and Raft could not make the oldest one its first leader.
+const launchTime = 20 * time.Millisecond
+
 // nodes starts and ends the nodes of a tab. It implements session.Nodes.
 type nodes struct {
 	ledger    string
@@ -162,6 +166,7 @@ func (n *nodes) run(p *process) {
 
 // Start implements session.Nodes.
 func (n *nodes) Start(ctx context.Context, names, flags []string) error {
+	wait.For(ctx, launchTime)
 	var started []*process
 	for _, name := range names {
 		p, err := n.launch(name, flags)

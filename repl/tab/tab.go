@@ -65,7 +65,7 @@ type Tab struct {
 }
 
 // threeNodes is the session with which a tab without a lesson begins.
-const threeNodes = "start larry gary harry\nharry> await members 3\nharry> await gates 1 node\nharry> await converged\n"
+const threeNodes = "start larry gary harry"
 
 // startTime is how long the start of these nodes lasts. It is the same for both ledgers, so that the same inputs can
 // follow.
@@ -98,6 +98,7 @@ func New(s Setup, send func(event []byte)) (*Tab, error) {
 	}
 	t.courier = newCourier(t.nodes, t.emit)
 	options := session.DefaultOptions()
+	options.Resume = 3 * time.Second // a paused node is only cut off, so it can answer or refuse the command before the pause ends
 	options.Show = func(context.Context, session.Scene) error { return nil }
 	if s.Lesson != 0 {
 		t.slides = slides.New(script, hub)
