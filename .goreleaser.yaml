@@ -6,6 +6,7 @@ before:
     - go mod verify
     - scripts/completions completions
     - scripts/licences licences
+    - go run ./cmd/site site
 builds:
   - id: parking
     main: ./cmd/parking
@@ -33,6 +34,7 @@ archives:
       - deploy/local.Dockerfile
       - deploy/chart/**
       - completions/*
+      - site/** # the cluster in a browser tab, for any web server
       - licences/** # of Go and of all libraries in the program
 checksum:
   name_template: "{{ .ProjectName }}_{{ .Version }}_SHA256SUMS"

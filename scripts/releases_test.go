@@ -67,9 +67,12 @@ func TestReleases(t *testing.T) {
 	if !slices.Contains(r.Before.Hooks, "scripts/licences licences") || !slices.Contains(r.Archives[0].Files, "licences/**") {
 		t.Errorf("the hooks %q and files %q do not put the licences of the libraries into the archives", r.Before.Hooks, r.Archives[0].Files)
 	}
+	if !slices.Contains(r.Before.Hooks, "go run ./cmd/site site") || !slices.Contains(r.Archives[0].Files, "site/**") {
+		t.Errorf("the hooks %q and files %q do not put the web site into the archives", r.Before.Hooks, r.Archives[0].Files)
+	}
 	var packed []string
 	for _, path := range append(r.Archives[0].Files, b.Main) {
-		if path == "completions/*" || path == "licences/**" {
+		if path == "completions/*" || path == "licences/**" || path == "site/**" {
 			continue // the hooks write these files before a release
 		}
 		found, err := filepath.Glob("../" + path)

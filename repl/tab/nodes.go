@@ -30,7 +30,7 @@ const launchTime = 20 * time.Millisecond
 
 // nodes starts and ends the nodes of a tab. It implements session.Nodes.
 type nodes struct {
-	ledger    string
+	ledger    string // the ledger of the nodes whose flags name none; it does not change after the first start
 	keys      *cookie.Keys
 	keyLog    keyLog
 	network   *simnet.Network

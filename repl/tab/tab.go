@@ -53,77 +53,77 @@ type reply struct {
 
 // A Tab is a cluster with one user.
 type Tab struct {
+	setup   Setup
+	lesson  session.Lesson
 	nodes   *nodes
 	courier *courier
 	slides  *slides.Presentation // nil without a lesson
-	play    func(context.Context) error
-	ready   chan struct{} // closes when the setup is complete
+	ready   chan struct{}        // closes when the setup is complete
 	running sync.WaitGroup
 
 	mu   sync.Mutex
 	send func(event []byte)
 }
 
-// threeNodes is the session with which a tab without a lesson begins.
-const threeNodes = "start larry gary harry"
-
-// startTime is how long the start of these nodes lasts. It is the same for both ledgers, so that the same inputs can
+// startTime is how long the start of three nodes without a lesson lasts. It is the same for both ledgers, so that the same inputs can
 // follow.
 const startTime = time.Second
 
 // New returns a tab that has not started. The tab calls send with each event, as JSON: with the events of the live page,
 // with those about messages, and with replies.
-func New(s Setup, send func(event []byte)) (*Tab, error) {
-	t := &Tab{send: send, ready: make(chan struct{})}
-	script, err := session.Parse("three nodes", strings.NewReader(threeNodes))
-	var lesson session.Lesson
+func New(s Setup, send func(event []byte)) (t *Tab, err error) {
+	t = &Tab{setup: s, send: send, ready: make(chan struct{})}
 	if s.Lesson != 0 {
 		all := session.Lessons()
 		if s.Lesson < 1 || s.Lesson > len(all) {
 			return nil, fmt.Errorf("there is no lesson %d; the lessons have the numbers 1 to %d", s.Lesson, len(all))
 		}
-		lesson = all[s.Lesson-1]
-		script = lesson.Script
+		t.lesson = all[s.Lesson-1]
 	}
-	if s.Answer != nil {
-		script, err = session.Parse("my.park", strings.NewReader(*s.Answer), lesson.Check)
-	}
-	if err != nil {
-		return nil, err
-	}
-	ledger := cmp.Or(script.Ledger, s.Ledger, node.Ledger)
 	hub := watch.NewLocalHub(func(e *watch.Event) { t.emit(t.courier.addSender(e)) })
-	if t.nodes, err = newNodes(ledger, hub); err != nil {
+	if t.nodes, err = newNodes(cmp.Or(s.Ledger, node.Ledger), hub); err != nil {
 		return nil, err
 	}
 	t.courier = newCourier(t.nodes, t.emit)
-	options := session.DefaultOptions()
-	options.Resume = 3 * time.Second // a paused node is only cut off, so it can answer or refuse the command before the pause ends
-	options.Show = func(context.Context, session.Scene) error { return nil }
 	if s.Lesson != 0 {
-		t.slides = slides.New(script, hub)
-	}
-	play := func(ctx context.Context) session.Report { return session.Play(ctx, options, script, t.nodes, ledger) }
-	switch {
-	case s.Answer != nil:
-		t.play = func(ctx context.Context) error { t.judge(lesson, play(ctx).Err); return nil }
-	case s.Lesson != 0:
-		options.Show, options.GoOn = t.slides.Show, true
-		t.play = func(ctx context.Context) error {
-			t.running.Go(func() { t.slides.Finish(play(ctx), len(t.nodes.Running()) > 0) })
-			return nil
-		}
-	default:
-		t.play = func(ctx context.Context) error {
-			defer wait.Until(ctx, time.After(startTime))
-			return play(ctx).Err
-		}
+		t.slides = slides.New(t.lesson.Script, hub)
 	}
 	return t, nil
 }
 
-// judge shows whether the reader's session has solved the exercise of a lesson. failure is the error of the session.
-func (t *Tab) judge(l session.Lesson, failure error) {
+// start carries out the setup. A lesson goes on after start has returned, because it waits for its reader.
+func (t *Tab) start(ctx context.Context) error {
+	options := session.DefaultOptions()
+	options.Resume = 3 * time.Second // a paused node is only cut off, so it can answer or refuse a command before the pause ends
+	options.Show = func(context.Context, session.Scene) error { return nil }
+	play := func(script *session.Script) session.Report {
+		t.nodes.ledger = cmp.Or(script.Ledger, t.nodes.ledger)
+		return session.Play(ctx, options, script, t.nodes, t.nodes.ledger)
+	}
+	switch {
+	case t.slides == nil:
+		defer wait.Until(ctx, time.After(startTime))
+		for _, name := range []string{"larry", "gary", "harry"} {
+			if err := t.nodes.Start(ctx, []string{name}, nil); err != nil {
+				return err
+			}
+		}
+	case t.setup.Answer == nil:
+		options.Show, options.GoOn = t.slides.Show, true
+		t.running.Go(func() { t.slides.Finish(play(t.lesson.Script), len(t.nodes.Running()) > 0) })
+	default:
+		script, err := session.Parse("my.park", strings.NewReader(*t.setup.Answer), t.lesson.Check)
+		if err == nil {
+			err = play(script).Err
+		}
+		t.judge(err)
+	}
+	return nil
+}
+
+// judge shows whether the reader's session has solved the exercise of the lesson. failure is the error of the session.
+func (t *Tab) judge(failure error) {
+	l := t.lesson
 	t.slides.Update(func(s *watch.Slide) {
 		s.Session = "The exercise of lesson " + l.Title
 		switch {
@@ -147,7 +147,7 @@ func (t *Tab) Run(ctx context.Context, inputs <-chan Input) {
 	defer t.running.Wait()
 	t.running.Go(func() {
 		defer close(t.ready)
-		t.emit(newReply(0, "", t.play(ctx)))
+		t.emit(newReply(0, "", t.start(ctx)))
 	})
 	for {
 		select {
@@ -170,6 +170,10 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 	<-t.ready
 	switch in.Kind {
 	case "command":
+		if repl.Parse(in.Line).Name() == "ui" {
+			t.emit(reply{Kind: "reply", Number: in.Number, Answer: "this page is the live page of these nodes; the button Link gives you its address"})
+			return
+		}
 		answer, code := repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 			return t.exec(ctx, cmp.Or(line.Prompt, in.Node), line, opt, out, remarks)
 		}, func(string) {})(ctx, in.Line) // the function is empty, because a process ends itself after kill-node
@@ -197,6 +201,7 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 // cannot run.
 func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	p := t.nodes.find(name)
+	others := t.nodes.all(func(other *process) bool { return other != p && other.runs() })
 	var err error
 	var done string
 	switch target := strings.Join(line.Args, " "); {
@@ -204,6 +209,9 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 		return lot.Refuse(lot.Usage, "no node is called %.40s; these run: %s", name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
 	case line.Name() == "restart" && (target == name || !p.runs()):
 		err, done = t.nodes.restart(ctx, target), target+" starts again"
+	case line.Name() == "pause" && len(line.Args) > 0 && line.Args[0] == name && len(others) > 0:
+		line.Prompt = "" // a node cannot pause itself
+		return others[0].Exec(ctx, line, opt, out, remarks)
 	case line.Name() == "quit" && p.runs():
 		err, done = t.nodes.End(ctx, name, session.Leave), name+" has left"
 	default:
