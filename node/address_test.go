@@ -48,6 +48,7 @@ func (o olderNode) Hello(ctx context.Context, req *connect.Request[wire.HelloReq
 // A node cannot join if the members cannot reach its address. Its error says which option to
 // change. Both sides check the address, so the check works even if one side runs an older version.
 func TestUnreachableAddressIsRefused(t *testing.T) {
+	needsRealNetwork(t)
 	for _, c := range []struct{ larry, gary, want string }{
 		{"192.0.2.1", "127.0.0.1", "gary listens on 127.0.0.1, where only its own machine reaches it, and larry is on another one; start gary with --bind "},
 		{"192.0.2.1", "2001:db8::2", "gary listens on 2001:db8::2 and larry on 192.0.2.1, and gossip does not pass between IPv4 and IPv6; start gary with --bind "},

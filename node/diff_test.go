@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -203,7 +204,7 @@ func TestDiffRefusesUnreachableNodes(t *testing.T) {
 		}{
 			"moe":   {lot.Unreachable, "no node is called moe; members lists them"},
 			"larry": {lot.Usage, "larry is this node; name another, members lists them"},
-			"gary":  {lot.Unreachable, "gary cannot be compared: connection refused; members lists the nodes"},
+			"gary":  {lot.Unreachable, "gary cannot be compared: " + syscall.ECONNREFUSED.Error() + "; members lists the nodes"},
 		} {
 			_, err := larry.Diff(t.Context(), name)
 			if !errors.Is(err, want.code) || err.Error() != want.text {

@@ -19,6 +19,7 @@ import (
 // Nodes on the host's own network join, admit a vehicle, survive a crash of the gate owner, and
 // leave. No goroutine is left.
 func TestNodesOnRealNetwork(t *testing.T) {
+	needsRealNetwork(t)
 	ignore := goleak.IgnoreCurrent()
 	type running struct {
 		*node.Node

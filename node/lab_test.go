@@ -56,8 +56,8 @@ type testNode struct {
 }
 
 // inLab runs f with an empty cluster in virtual time, and then stops all nodes. The test fails if a
-// goroutine is left. To repeat a run, set PARKING_TEST_SEED to the seed that the run printed. Only
-// the random numbers of Serf will differ.
+// goroutine is left. To repeat a run, set PARKING_TEST_SEED to the seed that the run printed. The
+// random numbers of Serf and the order of goroutines will differ, unless scripts/replay runs the test.
 func inLab(t *testing.T, f func(*testing.T, *lab)) {
 	t.Helper()
 	t.Parallel()

@@ -4,6 +4,7 @@ package node_test
 
 import (
 	"os"
+	"runtime"
 	"runtime/debug"
 	"testing"
 )
@@ -16,4 +17,12 @@ func TestMain(m *testing.M) {
 		debug.SetGCPercent(400)
 	}
 	os.Exit(m.Run())
+}
+
+// needsRealNetwork skips a test under scripts/replay, because WebAssembly has no sockets and no network interfaces.
+func needsRealNetwork(t *testing.T) {
+	t.Helper()
+	if runtime.GOOS == "js" {
+		t.Skip("the test needs a real network")
+	}
 }

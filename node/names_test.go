@@ -184,6 +184,7 @@ func membersAre(names string, nodes ...*hostNode) func() bool {
 // Nodes find each other by the A records of a name server. The server changes the records, and
 // sometimes answers late or not at all. A node on another port uses SRV records.
 func TestJoinByNameServer(t *testing.T) {
+	needsRealNetwork(t)
 	t.Parallel()
 	s := dnstest.Start(t)
 	port := freePort(t, "127.0.0.2", "127.0.0.3", "127.0.0.5", "127.0.0.6")
@@ -231,6 +232,7 @@ func TestJoinByNameServer(t *testing.T) {
 
 // Nodes join over IPv6: by an address, and by AAAA and SRV records.
 func TestIPv6(t *testing.T) {
+	needsRealNetwork(t)
 	t.Parallel()
 	s := dnstest.Start(t)
 	larry := onHost(t, "larry", "::1", 0)

@@ -42,8 +42,8 @@ const (
 // state. One write in five waits for acknowledgements.
 //
 // The seed determines the schedule, the network and the random choices of the nodes. Round i of a
-// seed equals round 0 of seed+i, with the same flags or with -sim.duration=10m. A seed does not
-// determine the order of goroutines at one moment, nor the random numbers of Serf.
+// seed equals round 0 of seed+i, with the same flags or with -sim.duration=10m. A seed determines
+// the order of goroutines and the random numbers of Serf only under scripts/replay.
 func TestSimulation(t *testing.T) {
 	for size, long := range map[int]time.Duration{3: time.Minute, 7: 30 * time.Second, 20: 10 * time.Second} {
 		if testing.Short() || raceEnabled {

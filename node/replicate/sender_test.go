@@ -49,6 +49,7 @@ func TestSendersMakeNodesPullAfterALoss(t *testing.T) {
 		only := d.peers.all["peer-00"]
 		only.set(time.Second, nil)
 		d.write(1)
+		synctest.Wait() // until the sender has taken the first batch
 		for range 10 {
 			d.write(batchSize)
 		}
