@@ -10,7 +10,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"html"
 	"io"
 	"strings"
 	"sync"
@@ -95,7 +94,6 @@ func New(s Setup, send func(event []byte)) (t *Tab, err error) {
 func (t *Tab) start(ctx context.Context) error {
 	options := session.DefaultOptions()
 	options.Resume = 3 * time.Second // a paused node is only cut off, so it can answer or refuse a command before the pause ends
-	options.Show = func(context.Context, session.Scene) error { return nil }
 	play := func(script *session.Script) session.Report {
 		t.nodes.ledger = cmp.Or(script.Ledger, t.nodes.ledger)
 		return session.Play(ctx, options, script, t.nodes, t.nodes.ledger)
@@ -109,9 +107,10 @@ func (t *Tab) start(ctx context.Context) error {
 			}
 		}
 	case t.setup.Answer == nil:
-		options.Show, options.GoOn = t.slides.Show, true
+		options.Show, options.GoOn = t.showLesson, true
 		t.running.Go(func() { t.slides.Finish(play(t.lesson.Script), len(t.nodes.Running()) > 0) })
 	default:
+		options.Show = func(ctx context.Context, _ session.Scene) error { wait.For(ctx, typingTime); return nil }
 		script, err := session.Parse("my.park", strings.NewReader(*t.setup.Answer), t.lesson.Check)
 		if err == nil {
 			err = play(script).Err
@@ -119,26 +118,6 @@ func (t *Tab) start(ctx context.Context) error {
 		t.judge(err)
 	}
 	return nil
-}
-
-// judge shows whether the reader's session has solved the exercise of the lesson. failure is the error of the session.
-func (t *Tab) judge(failure error) {
-	l := t.lesson
-	t.slides.Update(func(s *watch.Slide) {
-		s.Session = "The exercise of lesson " + l.Title
-		switch {
-		case failure != nil:
-			s.Text = "<p>Your session does not solve the exercise yet:</p><pre>" + html.EscapeString(failure.Error()) + "</pre>"
-			s.Outcome = "Change your session, and check it again."
-		case l.Bug != "":
-			s.Text = fmt.Sprintf("<p>To solve the exercise, it must also fail with the bug <code>%s</code>. This page cannot check that, "+
-				"because the nodes must be built with the bug. You need Go and a clone of parking. Save your session there as "+
-				"<code>my.park</code>, and type <code>go run ./cmd/parking learn %d my.park</code>.</p>", l.Bug, l.Number)
-			s.Outcome = "Your session passes with the right program."
-		default:
-			s.Outcome = "Your session solves the exercise."
-		}
-	})
 }
 
 // Run starts the nodes, and handles inputs until ctx ends. It returns when all nodes have ended.

@@ -42,6 +42,7 @@ export class Flights {
     let above = -Infinity;
     shown.forEach(({ message, from, to, y: wanted }, i) => {
       const { id, state, sent, routine } = message, y = above = Math.min(Math.max(wanted, above + gap), view.bottom - (shown.length - i) * gap);
+      if (!routine) page.history.scale.mark(sent); // so that the picture has room for the way of the message
       // The line ends at the message, and its dotted part shows the rest of the way.
       const style = { colour: routine ? view.theme.faint : view.theme.ink, width: routine ? 1.5 : 2.5 };
       pen.line(Math.max(view.left, page.diagram.x(page.history.scale.position(sent))), from, x, y, style);

@@ -83,6 +83,7 @@ function compareWithLink(plan, digest) {
 
 timeZone.isUTC = true; // as in the answers of the nodes
 $('#time').after($('#speeds'), $('#welcome'));
+$('#speeds').prepend($('#pause'));
 $('#served div').prepend($('#opencourse'));
 document.body.classList.add(frame ? 'framed' : lesson ? 'lesson' : 'playground');
 const page = globalThis.parking = new TabPage(); // global for tests
