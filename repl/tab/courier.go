@@ -14,6 +14,8 @@ const (
 	latency = 3 * time.Millisecond
 	// retransmitTimeout is the time after which TCP sends lost data again.
 	retransmitTimeout = 200 * time.Millisecond
+	// maxBearers limits the arrived packets that a courier remembers. It needs each of them only for a moment.
+	maxBearers = 10_000
 )
 
 // A message is a packet, or one write to a stream, on its way. The page gets it as an event whenever its State changes.
@@ -92,6 +94,9 @@ func (c *courier) send(m *message, d time.Duration) {
 	m.timer = time.AfterFunc(d, func() {
 		c.mu.Lock()
 		delete(c.underWay, m.ID)
+		if len(c.bearers) > maxBearers {
+			clear(c.bearers)
+		}
 		for _, dot := range m.Dots {
 			if !m.IsTCP && c.bearers[m.To+dot] == nil {
 				c.bearers[m.To+dot] = m
