@@ -157,12 +157,12 @@ func testSiteInBrowser(t *testing.T, dir string) {
 		t.Errorf("the browser has downloaded the program %d times", downloads.Load())
 	}
 	p = openSite(t, browser, link)
-	p.await("the link repeats the run", `parking.stream.state.digest === parking.stream.plan.digest && document.querySelector('#notice').hidden &&
+	p.await("the link repeats the run", `parking.stream.state.digest === parking.stream.scenario.digest && document.querySelector('#notice').hidden &&
 		observer.node('larry').vehicles.length === 2 && observer.node('gary').vehicles.length === 1 && parking.history.drops.some(drop => drop.what)`)
-	other := evaluate[string](p, `(async plan => {
-		const packed = await new Response(new Blob([JSON.stringify(plan)]).stream().pipeThrough(new CompressionStream('deflate'))).bytes();
+	other := evaluate[string](p, `(async scenario => {
+		const packed = await new Response(new Blob([JSON.stringify(scenario)]).stream().pipeThrough(new CompressionStream('deflate'))).bytes();
 		return packed.toBase64({ alphabet: 'base64url', omitPadding: true });
-	})({ ...parking.stream.plan, version: 'another' })`)
+	})({ ...parking.stream.scenario, version: 'another' })`)
 	openSite(t, browser, home+"#run="+other).awaitText("#notice", "another version of the site")
 	openSite(t, browser, link[:len(link)-20]).awaitText("#notice", "This link is damaged")
 

@@ -141,7 +141,7 @@ func (n *nodes) run(p *process) {
 		n.histories.MarkKilled(p.node.Self, p.node.History())
 		p.end()
 		_ = p.host.Shutdown()
-		leave() // nobody can stop the goroutines of the node, so they leave a cluster that does not hear them
+		leave() // Go cannot kill goroutines, so the node leaves, but without a network
 	}
 	tracer := p.node.Tracer()
 	tracer.AtOnce = true

@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -55,7 +56,7 @@ type Tab struct {
 	setup   Setup
 	lesson  session.Lesson
 	nodes   *nodes
-	courier *courier
+	carrier *carrier
 	slides  *slides.Presentation // nil without a lesson
 	ready   chan struct{}        // closes when the setup is complete
 	running sync.WaitGroup
@@ -79,11 +80,11 @@ func New(s Setup, send func(event []byte)) (t *Tab, err error) {
 		}
 		t.lesson = all[s.Lesson-1]
 	}
-	hub := watch.NewLocalHub(func(e *watch.Event) { t.emit(t.courier.addSender(e)) })
+	hub := watch.NewLocalHub(func(e *watch.Event) { t.emit(t.carrier.addSender(e)) })
 	if t.nodes, err = newNodes(cmp.Or(s.Ledger, node.Ledger), hub); err != nil {
 		return nil, err
 	}
-	t.courier = newCourier(t.nodes, t.emit)
+	t.carrier = newCarrier(t.nodes, t.emit)
 	if s.Lesson != 0 {
 		t.slides = slides.New(t.lesson.Script, hub)
 	}
@@ -126,7 +127,7 @@ func (t *Tab) Run(ctx context.Context, inputs <-chan Input) {
 	defer t.running.Wait()
 	t.running.Go(func() {
 		defer close(t.ready)
-		t.emit(newReply(0, "", t.start(ctx)))
+		t.emit(newReply(0, t.start(ctx)))
 	})
 	for {
 		select {
@@ -138,11 +139,12 @@ func (t *Tab) Run(ctx context.Context, inputs <-chan Input) {
 	}
 }
 
-func newReply(number int, answer string, err error) reply {
+func newReply(number int, err error) reply {
+	r := reply{Kind: "reply", Number: number, OK: err == nil}
 	if err != nil {
-		answer = repl.Plain(err)
+		r.Answer = repl.Plain(err)
 	}
-	return reply{Kind: "reply", Number: number, OK: err == nil, Answer: answer}
+	return r
 }
 
 func (t *Tab) handle(ctx context.Context, in Input) {
@@ -150,7 +152,7 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 	switch in.Kind {
 	case "command":
 		if repl.Parse(in.Line).Name() == "ui" {
-			t.emit(reply{Kind: "reply", Number: in.Number, Answer: "this page is the live page of these nodes; the button Link gives you its address"})
+			t.emit(newReply(in.Number, errors.New("this page is the live page of these nodes; the button Link gives you its address")))
 			return
 		}
 		answer, code := repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
@@ -158,11 +160,8 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 		}, func(string) {})(ctx, in.Line) // the function is empty, because a process ends itself after kill-node
 		t.emit(reply{Kind: "reply", Number: in.Number, OK: code == "", Answer: answer})
 	case "measure":
-		figures, err := session.Figures(nil), error(lot.Refuse(lot.Unreachable, "no node runs, so none can report the figures"))
-		if names := t.nodes.Running(); len(names) > 0 {
-			figures, err = session.Measure(ctx, t.nodes.find(names[0]))
-		}
-		r := newReply(in.Number, "", err)
+		figures, err := t.measure(ctx)
+		r := newReply(in.Number, err)
 		r.Figures = figures.Rows()
 		t.emit(r)
 	case "next":
@@ -171,13 +170,22 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 		}
 	default:
 		for _, id := range in.Messages {
-			t.courier.handle(in.Kind, id)
+			t.carrier.handle(in.Kind, id)
 		}
 	}
 }
 
-// exec runs a command that the user has typed at the prompt of a node. It runs those commands itself that the node
-// cannot run.
+// measure returns the figures that the nodes have recorded so far.
+func (t *Tab) measure(ctx context.Context) (session.Figures, error) {
+	running := t.nodes.all((*process).runs)
+	if len(running) == 0 {
+		return nil, lot.Refuse(lot.Unreachable, "no node runs, so none can report the figures; restart a node")
+	}
+	return session.Measure(ctx, running[0])
+}
+
+// exec runs a command that the user has typed at the prompt of a node. A node cannot restart, pause or end
+// itself, so exec does that for it.
 func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	p := t.nodes.find(name)
 	others := t.nodes.all(func(other *process) bool { return other != p && other.runs() })

@@ -19,7 +19,7 @@ async function start(setup, runSeed = seed) {
 }
 
 for (const ledger of ['crdt', 'raft']) {
-  test(`a plan repeats a run of ${ledger}, however the time is divided (SEED=${seed})`, async () => {
+  test(`a scenario repeats a run of ${ledger}, however the time is divided (SEED=${seed})`, async () => {
     const run = await start({ ledger });
     let longest = 0;
     const pass = time => { // in steps of many lengths, as a page does

@@ -8,11 +8,11 @@ const ACTIONS = { lose: 'lose', hold: 'hold back', release: 'release' };
 /** Lists the moments to which the viewer can go back: the one that the picture shows, and the one before each input. */
 export function listMoments(page) {
   const { past } = page.stream, list = $('#moments ol');
-  const addButton = (row, text, plan) => Object.assign(make('button', 'key', row), {
+  const addButton = (row, text, scenario) => Object.assign(make('button', 'key', row), {
     textContent: text,
     onclick() {
       $('#moments').hidePopover();
-      page.stream.open(plan);
+      page.stream.open(scenario);
     },
   });
   const addMoment = (text, until) => {

@@ -4,10 +4,10 @@ import { early, first, showProgress, worker } from './start.js';
 export class Cluster {
   isLive = true;
   now = 0; // the present of the cluster, in milliseconds since 1970
-  plan = first.plan;
+  scenario = first.scenario;
   number = 0; // counts the runs
   state = { messages: [], inputs: [] }; // the latest report of the worker
-  isOpening = true; // the worker still runs a plan from its beginning
+  isOpening = true; // the worker still runs a scenario from its beginning
   awaited = new Map(); // by the number of an input: the function that takes its reply
 
   constructor(page) { this.page = page; }
@@ -34,18 +34,18 @@ export class Cluster {
     page.isDirty ||= page.showsMessages || report.isResting;
   }
 
-  /** Replaces the run by that of another plan. */
-  open(plan) {
-    Object.assign(this, { plan, isOpening: true, now: 0, awaited: new Map() });
+  /** Replaces the run by that of another scenario. */
+  open(scenario) {
+    Object.assign(this, { scenario, isOpening: true, now: 0, awaited: new Map() });
     this.page.clear();
     showProgress({ task: 'Starting the nodes' });
-    worker.postMessage({ kind: 'open', plan, number: ++this.number });
+    worker.postMessage({ kind: 'open', scenario, number: ++this.number });
   }
 
-  /** The plan that repeats the run until now. */
+  /** The scenario that repeats the run until now. */
   get past() {
     const { inputs, now } = this.state;
-    return { seed: this.plan.seed, setup: this.plan.setup, inputs, until: now };
+    return { seed: this.scenario.seed, setup: this.scenario.setup, inputs, until: now };
   }
 
   /** Hands an input to the cluster, and returns its reply. Only commands have one. */

@@ -8,9 +8,9 @@ export async function compare({ past, program }) {
   table.replaceChildren();
   const replies = await Promise.all(['crdt', 'raft'].map(ledger => new Promise(measured => {
     const inputs = past.inputs.filter(input => ledger === own || input.kind === 'command'); // the other ledger sends other messages
-    const plan = { ...past, setup: { ...past.setup, ledger }, inputs: [...inputs, { kind: 'measure', at: until }], until };
+    const scenario = { ...past, setup: { ...past.setup, ledger }, inputs: [...inputs, { kind: 'measure', at: until }], until };
     $(`#comparison .${ledger}`).replaceChildren(Object.assign(make('iframe'), {
-      src: location.pathname, title: `The run with --ledger ${ledger}`, run: { plan, program }, measured,
+      src: location.pathname, title: `The run with --ledger ${ledger}`, run: { scenario, program }, measured,
     }));
   })));
   const [crdt, raft] = replies, failed = replies.find(reply => !reply.ok);

@@ -1,31 +1,31 @@
-// A link contains the plan of a run (see run.js), the version of the site, and the digest of the run at its end.
+// A link contains the scenario of a run (see run.js), the version of the site, and the digest of the run at its end.
 import { VERSION } from './version.js';
 
 const LONGEST = 4 * 3600e6; // microseconds of a run; repeating an idle hour takes about a minute
-const LARGEST = 1 << 20; // bytes of a plan
+const LARGEST = 1 << 20; // bytes of a scenario
 
 const convert = (bytes, how) => new Blob([bytes]).stream().pipeThrough(how);
 
 /** Returns the part of a link that follows the address of the page. */
-export async function encode(plan) {
-  const packed = await new Response(convert(JSON.stringify({ ...plan, version: VERSION }), new CompressionStream('deflate'))).arrayBuffer();
+export async function encode(scenario) {
+  const packed = await new Response(convert(JSON.stringify({ ...scenario, version: VERSION }), new CompressionStream('deflate'))).arrayBuffer();
   const text = btoa(Array.from(new Uint8Array(packed), byte => String.fromCharCode(byte)).join(''));
   return '#run=' + text.replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }
 
-/** Returns the plan in a link, or throws an error with a sentence for the user. */
+/** Returns the scenario in a link, or throws an error with a sentence for the user. */
 export async function decode(hash) {
-  let plan, size = 0;
+  let scenario, size = 0;
   try {
     const text = /^#run=([\w-]+)/.exec(hash)[1]; // a mail program may have added a full stop
     const packed = Uint8Array.from(atob(text.replaceAll('-', '+').replaceAll('_', '/')), letter => letter.charCodeAt(0));
     const limit = new TransformStream({ transform: (chunk, next) => (size += chunk.length) > LARGEST ? next.error() : next.enqueue(chunk) });
-    plan = await new Response(convert(packed, new DecompressionStream('deflate')).pipeThrough(limit)).json();
-    const times = [0, ...plan.inputs.map(input => input.at), plan.until];
-    if (!plan.setup || !times.every((time, i) => Number.isInteger(time) && time >= (times[i - 1] ?? 0))) throw new Error();
+    scenario = await new Response(convert(packed, new DecompressionStream('deflate')).pipeThrough(limit)).json();
+    const times = [0, ...scenario.inputs.map(input => input.at), scenario.until];
+    if (!scenario.setup || !times.every((time, i) => Number.isInteger(time) && time >= (times[i - 1] ?? 0))) throw new Error();
   } catch {
     throw new Error('This link is damaged, so the page begins a new run. Copy the whole link again: its end may be missing.');
   }
-  if (plan.until > LONGEST) throw new Error('The run in this link lasts more than four hours, so the page begins a new run.');
-  return plan;
+  if (scenario.until > LONGEST) throw new Error('The run in this link lasts more than four hours, so the page begins a new run.');
+  return scenario;
 }

@@ -1,20 +1,20 @@
-// One run of the cluster: the program cmd/tab with its clock, and all that the user has done. The same plan gives the
+// One run of the cluster: the program cmd/tab with its clock, and all that the user has done. The same scenario gives the
 // same run, whatever the speed of the run and of the computer is.
 //
-// A plan has the seed, the setup (tab.Setup), and the inputs (tab.Input). Each input has a time, at. All times of a plan
+// A scenario has the seed, the setup (tab.Setup), and the inputs (tab.Input). Each input has a time, at. All times of a scenario
 // are in microseconds since the start.
 import { Clock, START } from './clock.js';
 
 export class Run {
   /** Starts a compiled program. The class Go of wasm_exec.js must exist. */
-  static async start(module, plan) {
-    const run = new Run(plan), go = new Go();
-    run.clock = new Clock(go, plan.seed);
+  static async start(module, scenario) {
+    const run = new Run(scenario), go = new Go();
+    run.clock = new Clock(go, scenario.seed);
     go.env = { GOGC: '400' }; // the heap is small, so it may grow more between two collections
     go.exit = () => { run.failure ??= 'The program has ended because of a bug. The console of the browser has the details.'; };
     const instance = await WebAssembly.instantiate(module, go.importObject);
     instance.exports.mem.grow(768); // by 48 MB at once, which is much faster than the many small steps that Go would take
-    run.program = globalThis.parkingPage = { setup: JSON.stringify(plan.setup), receive: text => run.receive(text), fail: text => { run.failure = text; } };
+    run.program = globalThis.parkingPage = { setup: JSON.stringify(scenario.setup), receive: text => run.receive(text), fail: text => { run.failure = text; } };
     go.run(instance);
     return run;
   }

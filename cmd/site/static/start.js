@@ -2,7 +2,7 @@
 import { decode } from './link.js';
 
 export const lesson = Number(document.querySelector('#loading').dataset.lesson);
-export const newPlan = setup => ({ seed: crypto.getRandomValues(new Uint32Array(1))[0], setup: { lesson, ...setup }, inputs: [] });
+export const newScenario = setup => ({ seed: crypto.getRandomValues(new Uint32Array(1))[0], setup: { lesson, ...setup }, inputs: [] });
 
 export const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
 export const early = []; // what the worker reports before the page listens
@@ -23,8 +23,8 @@ export function showProgress({ task, share, failure }) {
   else bar.value = share;
 }
 
-/** The plan of the first run, and what was wrong with the link. In a comparison, the outer page provides the plan. */
-export const first = { plan: newPlan(), ...globalThis.frameElement?.run };
-if (location.hash.startsWith('#run=')) await decode(location.hash).then(plan => { first.plan = plan; }, error => { first.problem = error.message; });
+/** The scenario of the first run, and what was wrong with the link. In a comparison, the outer page provides the scenario. */
+export const first = { scenario: newScenario(), ...globalThis.frameElement?.run };
+if (location.hash.startsWith('#run=')) await decode(location.hash).then(scenario => { first.scenario = scenario; }, error => { first.problem = error.message; });
 worker.postMessage({ kind: 'open', number: 0, ...first });
 addEventListener('hashchange', () => location.reload());

@@ -1,9 +1,9 @@
 // The live page for a cluster in this browser tab. It adds what only such a cluster allows: control of time, and links.
-import { first, lesson, newPlan } from './start.js';
+import { first, lesson, newScenario } from './start.js';
 import { listMoments } from './back.js';
 import { Cluster } from './cluster.js';
 import { compare } from './compare.js';
-import { Flights } from './flights.js';
+import { InFlight } from './inflight.js';
 import { encode } from './link.js';
 import { $, setText } from './page/dom.js';
 import { Page } from './page/page.js';
@@ -18,7 +18,7 @@ class TabPage extends Page {
 
   constructor() {
     super({ node: '', faults: true }, page => new Cluster(page));
-    this.flights = new Flights(this);
+    this.inFlight = new InFlight(this);
   }
 
   get moreKeys() { return [[['n'], 'go on to the next message', () => this.stepToMessage()]]; }
@@ -53,32 +53,32 @@ class TabPage extends Page {
 
   /** Shows a run that the worker has just started or repeated. */
   begin({ replies, digest }) {
-    const { plan } = this.stream, problem = replies.get(0)?.answer || plan === first.plan && (first.problem ?? compareWithLink(plan, digest));
+    const { scenario } = this.stream, problem = replies.get(0)?.answer || scenario === first.scenario && (first.problem ?? compareWithLink(scenario, digest));
     $('#notice').hidden = !problem;
     setText($('#notice'), problem || '');
-    $('#welcome').hidden ||= !!plan.until;
+    $('#welcome').hidden ||= !!scenario.until;
     this.goLive();
     if (!frame) {
       navigator.serviceWorker?.register('offline.js').catch(() => {}); // without it, the site only needs the network again
       return;
     }
-    frame.measured(replies.get(plan.inputs.length));
+    frame.measured(replies.get(scenario.inputs.length));
     this.render();
     this.zoomBy(Math.min(1, (this.area.right - this.area.left - 60) / (this.edge - this.history.scale.start)));
   }
 
   render() {
     super.render();
-    if (this.context) this.flights.render();
+    if (this.context) this.inFlight.render();
     setText($('#resting'), this.stream.state.isResting && !this.isStopped ? 'Time stands still until your next command.' : '');
   }
 }
 
 /** Says why a run may differ from the one of its link. Returns '' if it is the same run. */
-function compareWithLink(plan, digest) {
-  if (!plan.version) return '';
-  if (plan.version !== VERSION) return 'This link comes from another version of the site. The page has repeated its commands, but the run may differ.';
-  return plan.digest === digest ? '' : 'This run differs from the one in the link. That is a bug of parking or of this browser.';
+function compareWithLink(scenario, digest) {
+  if (!scenario.version) return '';
+  if (scenario.version !== VERSION) return 'This link comes from another version of the site. The page has repeated its commands, but the run may differ.';
+  return scenario.digest === digest ? '' : 'This run differs from the one in the link. That is a bug of parking or of this browser.';
 }
 
 timeZone.isUTC = true; // as in the answers of the nodes
@@ -118,10 +118,10 @@ $('#welcome > .key').onclick = () => { $('#welcome').hidden = true; };
 // The exercise of a lesson. The browser keeps the reader's session for the next visit, if it may.
 if (lesson) {
   const answer = $('#exercise textarea'), key = `parking exercise ${lesson}`, store = (() => { try { return localStorage; } catch { return {}; } })();
-  answer.value = first.plan.setup.answer ?? store?.[key] ?? '';
+  answer.value = first.scenario.setup.answer ?? store?.[key] ?? '';
   answer.oninput = () => { if (store) store[key] = answer.value; };
   $('#check').onclick = () => {
     $('#exercise').hidePopover();
-    page.stream.open(newPlan({ answer: answer.value }));
+    page.stream.open(newScenario({ answer: answer.value }));
   };
 }

@@ -16,12 +16,12 @@ let speed = 1; // 0 is a pause; 'messages' is slow motion only while a message w
 let isResting = false; // time stands still until the next input
 
 const requests = {
-  /** Runs a plan as fast as possible, until its setup is complete, its time is plan.until, and measure has its reply. */
-  async open({ plan, number, program }) {
+  /** Runs a scenario as fast as possible, until its setup is complete, its time is scenario.until, and measure has its reply. */
+  async open({ scenario, number, program }) {
     run = null;
     latest = number;
     module ??= program ?? download(share => postMessage({ task: 'Downloading the nodes', share }));
-    const next = await Run.start(await module, plan), { until = 0, inputs } = plan;
+    const next = await Run.start(await module, scenario), { until = 0, inputs } = scenario;
     const awaited = inputs.at(-1)?.kind === 'measure' ? inputs.length : 0;
     while (!next.failure && (next.now < until || !next.replies.has(awaited))) {
       report(next, number, until ? { task: 'Repeating the run', share: next.now / until } : { task: 'Starting the nodes' });

@@ -17,7 +17,7 @@ function groupCopies(messages) {
   return [...groups.values()];
 }
 
-export class Flights {
+export class InFlight {
   constructor(page) {
     this.page = page;
     this.buttons = new Map(); // by the ID of the message

@@ -14,8 +14,8 @@ const (
 	latency = 3 * time.Millisecond
 	// retransmitTimeout is the time after which TCP sends lost data again.
 	retransmitTimeout = 200 * time.Millisecond
-	// maxBearers limits the arrived packets that a courier remembers. It needs each of them only for a moment.
-	maxBearers = 10_000
+	// maxFirstPackets limits the arrived packets that a carrier remembers. It needs each of them only for a moment.
+	maxFirstPackets = 10_000
 )
 
 // A message is a packet, or one write to a stream, on its way. The page gets it as an event whenever its State changes.
@@ -36,34 +36,34 @@ type message struct {
 	deliver func()
 }
 
-// A courier carries the messages between the nodes, and lets the user lose them or hold them back. It implements
+// A carrier carries the messages between the nodes, and lets the user lose them or hold them back. It implements
 // simnet.Carrier.
 //
 // It delivers at once what people learn nothing from: handshakes, the acknowledgements of HTTP/2, and the calls that
 // inject faults or collect a verdict. So these commands need no time, even in slow motion.
-type courier struct {
+type carrier struct {
 	nodes *nodes
 	emit  func(event any)
 
-	mu       sync.Mutex
-	lastID   int
-	underWay map[int]*message
-	bearers  map[string]*message // by receiver and dot: the first packet that has brought a change to a node
+	mu           sync.Mutex
+	lastID       int
+	inFlight     map[int]*message
+	firstPackets map[string]*message // by receiver and dot: the first packet that has brought a change to a node
 }
 
-func newCourier(n *nodes, emit func(any)) *courier {
-	c := &courier{nodes: n, emit: emit, underWay: make(map[int]*message), bearers: make(map[string]*message)}
+func newCarrier(n *nodes, emit func(any)) *carrier {
+	c := &carrier{nodes: n, emit: emit, inFlight: make(map[int]*message), firstPackets: make(map[string]*message)}
 	n.network.Carrier = c
 	return c
 }
 
 // CarryPacket implements simnet.Carrier.
-func (c *courier) CarryPacket(from, to string, packet []byte, deliver func()) {
+func (c *carrier) CarryPacket(from, to string, packet []byte, deliver func()) {
 	c.carry(from, to, &message{contents: readPacket(c.nodes.keys, packet, c.nodes.find(to).node.Replica), deliver: deliver})
 }
 
 // OpenStream implements simnet.Carrier.
-func (c *courier) OpenStream(from, to string) (there, back simnet.CarryWrite) {
+func (c *carrier) OpenStream(from, to string) (there, back simnet.CarryWrite) {
 	s := &streamReader{keyLog: &c.nodes.keyLog}
 	direction := func(from, to string, isAnswer bool) simnet.CarryWrite {
 		return func(data []byte, deliver func()) {
@@ -74,7 +74,7 @@ func (c *courier) OpenStream(from, to string) (there, back simnet.CarryWrite) {
 }
 
 // carry sends a new message on its way from one address to another.
-func (c *courier) carry(from, to string, m *message) {
+func (c *carrier) carry(from, to string, m *message) {
 	if m.What == "" {
 		m.deliver()
 		return
@@ -83,23 +83,23 @@ func (c *courier) carry(from, to string, m *message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lastID++
-	m.ID, m.sent, c.underWay[c.lastID] = c.lastID, now(), m
+	m.ID, m.sent, c.inFlight[c.lastID] = c.lastID, now(), m
 	c.send(m, latency)
 }
 
 // send makes a message arrive after the time d. The caller must hold c.mu.
-func (c *courier) send(m *message, d time.Duration) {
+func (c *carrier) send(m *message, d time.Duration) {
 	m.Due = now() + watch.Millis(d.Seconds()*1000)
 	c.report(m, "sent")
 	m.timer = time.AfterFunc(d, func() {
 		c.mu.Lock()
-		delete(c.underWay, m.ID)
-		if len(c.bearers) > maxBearers {
-			clear(c.bearers)
+		delete(c.inFlight, m.ID)
+		if len(c.firstPackets) > maxFirstPackets {
+			clear(c.firstPackets)
 		}
 		for _, dot := range m.Dots {
-			if !m.IsTCP && c.bearers[m.To+dot] == nil {
-				c.bearers[m.To+dot] = m
+			if !m.IsTCP && c.firstPackets[m.To+dot] == nil {
+				c.firstPackets[m.To+dot] = m
 			}
 		}
 		c.report(m, "arrived")
@@ -108,16 +108,16 @@ func (c *courier) send(m *message, d time.Duration) {
 	})
 }
 
-func (c *courier) report(m *message, state string) {
+func (c *carrier) report(m *message, state string) {
 	m.At, m.State = now(), state
 	c.emit(m)
 }
 
 // handle loses a message, holds it back or releases it. It does nothing if the message has arrived.
-func (c *courier) handle(action string, id int) {
+func (c *carrier) handle(action string, id int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch m := c.underWay[id]; {
+	switch m := c.inFlight[id]; {
 	case m == nil:
 	case action == "release" && m.State == "held":
 		c.send(m, m.left)
@@ -127,7 +127,7 @@ func (c *courier) handle(action string, id int) {
 	case action == "lose" && (m.timer.Stop() || m.State == "held"):
 		c.report(m, "lost")
 		if !m.IsTCP {
-			delete(c.underWay, id)
+			delete(c.inFlight, id)
 			return
 		}
 		m.timer = time.AfterFunc(retransmitTimeout, func() {
@@ -140,13 +140,13 @@ func (c *courier) handle(action string, id int) {
 
 // addSender completes an event about gossip with the node that has sent the packet, and with the time of sending. A
 // node itself knows only the author of a gossiped change.
-func (c *courier) addSender(e *watch.Event) *watch.Event {
+func (c *carrier) addSender(e *watch.Event) *watch.Event {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, dot := range e.Dots {
-		if m := c.bearers[e.Node+dot]; m != nil && e.Kind == watch.KindMerge && e.Lane == string(event.Gossip) {
+		if m := c.firstPackets[e.Node+dot]; m != nil && e.Kind == watch.KindMerge && e.Lane == string(event.Gossip) {
 			e.From, e.Sent = m.From, m.sent
-			delete(c.bearers, e.Node+dot)
+			delete(c.firstPackets, e.Node+dot)
 		}
 	}
 	return e
