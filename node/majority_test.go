@@ -9,6 +9,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/lab/fault"
+	"parking/node/lab/verdict"
 	"parking/node/member"
 )
 
@@ -142,5 +143,28 @@ func TestTwoLotsAfterPartition(t *testing.T) {
 			l.start(name)
 		}
 		l.get("curly").enterVehicle(t, "B", "B is already in the lot")
+	})
+}
+
+// The leader sends an entry, but hears nothing from the others any more. They elect another leader and carry the entry
+// out, but its author does not know this. That breaks no promise.
+func TestVerdictOnUnconfirmedEntry(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary", "harry")
+		larry, gary := nodes[0], nodes[1]
+		larry.enterVehicle(t, "A", "")
+		late := fault.Effect{Delay: time.Minute}
+		if _, err := larry.Inject(t.Context(), "link", map[fault.Link]fault.Effect{{From: "gary", To: "larry"}: late, {From: "harry", To: "larry"}: late}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := larry.TrackEntry(t.Context(), "B", 1); lot.CodeOf(err) != lot.Unknown {
+			t.Fatalf("larry answers %v", err)
+		}
+		if _, isIn := gary.Vehicle("B"); !isIn {
+			t.Fatal("gary lacks the entry")
+		}
+		if r := l.verdict(larry); r.Outcome != verdict.Inconclusive {
+			t.Errorf("the verdict is %s", r.Outcome)
+		}
 	})
 }

@@ -21,7 +21,12 @@ func (s *session) checkLost() Check {
 			s.reportMissing(&c, at.process, r, seq)
 		}
 	}
+	var lagging []lot.Host
 	for _, v := range s.distinctStates {
+		if author := s.findLaggingAuthor(v); author != nil {
+			lagging = append(lagging, author.Host)
+			continue
+		}
 		for _, e := range v.Entries.All() {
 			switch entry := s.byHost[e.Host].change(e.First); {
 			case entry == nil && s.completeSince > 0:
@@ -66,8 +71,29 @@ func (s *session) checkLost() Check {
 			c.Text = "the nodes have " + pluralizeAll(acknowledged, "acknowledged change")
 		}
 	}
+	if len(lagging) > 0 {
+		text := lagging[0].Node + " has not learned yet that the others have carried out its request, so no history has this change; heal the network, and ask again"
+		if c.count == 0 {
+			c.Word = "open"
+		}
+		c.Text += "; " + text
+		c.add(Inconclusive, nil, "%s", text)
+	}
 	s.noteIncomplete(&c, unchecked)
 	return c
+}
+
+// findLaggingAuthor returns a live process that lacks one of its own changes, although the given state has it. Otherwise
+// it returns nil. With a replicated log, this happens if the network breaks before the author learns that a majority has
+// its request. Only the author records a change, so the histories cannot explain such a state.
+func (s *session) findLaggingAuthor(v *NodeState) *process {
+	for _, p := range s.processes {
+		last := v.Seen[p.Host].Last()
+		if !s.isOptimistic() && last > 0 && p.state != nil && !p.state.Seen[p.Host].Has(last) && p.change(last) == nil {
+			return p
+		}
+	}
+	return nil
 }
 
 // Among the changes First to Last of a record, firstUnseen finds the first one that no live node has seen, and returns
