@@ -176,7 +176,7 @@ func testLessonOnPhone(p *tab) {
 	p.do(chromedp.Focus(chromedp.CSS("#show input")))
 	p.send("it asks", kb.Enter)
 	p.awaitText("#show .next", "start larry harry gary")
-	p.click("Next")
+	p.send(kb.PageDown)
 	p.awaitText("#show .next", "track_entry")
 	p.awaitText("#show .prediction", "it asks")
 	p.await("the page is not wider than the screen", `observer.nodes().length === 3 && document.documentElement.scrollWidth <= innerWidth`)

@@ -4,10 +4,10 @@ import { $, make } from './page/dom.js';
 const SETTLING = 3e6; // microseconds after the end of the run, in which commands that wait for a majority get their answers
 
 export async function compare({ past, program }) {
-  const until = past.until + SETTLING, table = $('#comparison tbody'), own = past.setup.ledger ?? 'crdt';
+  const until = past.until + SETTLING, table = $('#comparison tbody');
   table.replaceChildren();
   const replies = await Promise.all(['crdt', 'raft'].map(ledger => new Promise(measured => {
-    const inputs = past.inputs.filter(input => ledger === own || input.kind === 'command'); // the other ledger sends other messages
+    const inputs = past.inputs.filter(input => ledger === 'crdt' || input.kind === 'command'); // raft sends other messages
     const scenario = { ...past, setup: { ...past.setup, ledger }, inputs: [...inputs, { kind: 'measure', at: until }], until };
     $(`#comparison .${ledger}`).replaceChildren(Object.assign(make('iframe'), {
       src: location.pathname, title: `The run with --ledger ${ledger}`, run: { scenario, program }, measured,
