@@ -65,8 +65,8 @@ type Tab struct {
 	send func(event []byte)
 }
 
-// startTime is how long the start of three nodes without a lesson lasts. It is the same for both ledgers, so that the same inputs can
-// follow.
+// startTime is how long the setup of three nodes lasts. It is the same for both ledgers, so that a comparison can give
+// both the same inputs at the same times.
 const startTime = time.Second
 
 // New returns a tab that has not started. The tab calls send with each event, as JSON: with the events of the live page,

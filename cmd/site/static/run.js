@@ -1,8 +1,8 @@
-// One run of the cluster: the program cmd/tab with its clock, and all that the user has done. The same scenario gives the
-// same run, whatever the speed of the run and of the computer is.
+// One run of the cluster: the program cmd/tab with its clock, and all that the user has done. The same scenario gives
+// the same run, however fast the computer is.
 //
-// A scenario has the seed, the setup (tab.Setup), and the inputs (tab.Input). Each input has a time, at. All times of a scenario
-// are in microseconds since the start.
+// A scenario has the seed, the setup (tab.Setup), the inputs (tab.Input), and the time of its end, until. Each input has
+// a time, at. These times are in microseconds since the start.
 import { Clock, START } from './clock.js';
 
 export class Run {

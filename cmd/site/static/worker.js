@@ -16,7 +16,7 @@ let speed = 1; // 0 is a pause; 'messages' is slow motion only while a message w
 let isResting = false; // time stands still until the next input
 
 const requests = {
-  /** Runs a scenario as fast as possible, until its setup is complete, its time is scenario.until, and measure has its reply. */
+  /** Runs a scenario to its end as fast as possible. It also waits for the setup, and for the figures of a comparison. */
   async open({ scenario, number, program }) {
     run = null;
     latest = number;
