@@ -73,7 +73,7 @@ globalThis.observer = {
   lastCommand() { return document.querySelector('#last').innerText; },
 
   /** The number of elements that are not part of the page, so that they must come from the text of a plate. */
-  foreignElements: () => document.querySelectorAll('img, iframe, script:not([src="page.js"])').length,
+  foreignElements: () => document.querySelectorAll('img, iframe, script:not([src="main.js"])').length,
 
   /** The text of the SVG picture that the page saves. */
   async picture() {
