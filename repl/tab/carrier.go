@@ -18,7 +18,7 @@ const (
 	maxFirstPackets = 10_000
 )
 
-// A message is a packet, or one write to a stream, on its way. The page gets it as an event whenever its State changes.
+// A message is a packet, or the data of one write to a stream. The page gets it as an event whenever its State changes.
 type message struct {
 	Kind  string       `json:"kind"`
 	At    watch.Millis `json:"at"`

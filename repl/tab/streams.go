@@ -96,7 +96,7 @@ func (d *decrypter) setSecret(secret []byte) {
 	d.ciphers, d.iv = []cipher.AEAD{chacha, gcm}, expand("iv", 12)
 }
 
-// decrypt adds the data of all complete records to d.plain. It skips the handshake, which has other keys.
+// decrypt adds the data of all complete records to d.plain. It skips the handshake, which TLS encrypts with other keys.
 func (d *decrypter) decrypt(data []byte) {
 	d.sealed = append(d.sealed, data...)
 	for record := cutFrame(&d.sealed, 3, 2, tlsHeader); record != nil; record = cutFrame(&d.sealed, 3, 2, tlsHeader) {

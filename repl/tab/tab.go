@@ -1,6 +1,6 @@
 // Package tab runs a whole cluster in one process, on a network in memory. The web site runs it in a browser tab.
 //
-// The page hands inputs in, such as commands, and the cluster hands events out. The page never asks for an event,
+// The page sends the cluster inputs, such as commands, and the cluster sends events. The page never asks for an event,
 // because each call into the program changes the order of its goroutines. So the same inputs at the same moments repeat
 // a run exactly, if the browser provides the same clock and the same random numbers: see cmd/site/static/clock.js.
 package tab

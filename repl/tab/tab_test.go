@@ -84,7 +84,7 @@ func (p *page) await(what string, isWanted func(reported) bool) reported {
 	return reported{}
 }
 
-// ask hands an input in, and returns its reply.
+// ask gives the tab an input, and returns the reply.
 func (p *page) ask(in Input) reported {
 	p.t.Helper()
 	p.count++
