@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A context of WithTimeLimit ends after its limit, and its cause names the operation that took too long. If the caller
+// WithTimeLimit cancels its context after the limit, with a cause that names the slow operation. If the caller
 // cancels the context earlier, the cause does not mention the limit.
 func TestTimeLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"parking/repl"
 )
 
-// Figures say what users experienced with one ledger. The keys are the names of the figures in the JSON answer of the
+// Figures are the measurements of one run with one ledger. The keys are the names of the fields in the JSON answer of the
 // command verdict.
 type Figures map[string]float64
 

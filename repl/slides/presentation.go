@@ -47,7 +47,7 @@ func New(script *session.Script, hub *watch.Hub) *Presentation {
 	return p
 }
 
-// awaitViewer replaces a terminal. It waits for a viewer before each prediction, each command and each section.
+// Without a terminal, awaitViewer waits for a viewer of the page before each prediction, each command and each section.
 func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err error) {
 	noKey := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
 	switch {

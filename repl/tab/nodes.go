@@ -133,7 +133,7 @@ func (n *nodes) launch(name string, flags []string) (p *process, err error) {
 	return p, nil
 }
 
-// run runs a process, and hands its events to the hub.
+// run runs a process, and sends its events to the hub.
 func (n *nodes) run(p *process) {
 	member, leave := context.WithCancel(context.Background())
 	p.life, p.end = context.WithCancel(context.Background())

@@ -136,8 +136,8 @@ var calls = map[string][2]contents{
 	"Order":  {{What: "an order for a gate"}, {What: "the answer to the order"}},
 }
 
-// readCalls describes the frames of HTTP/2 (RFC 9113, section 4.1) that a side has written. The headers of a call count as
-// its request, and the first data that comes back counts as its answer.
+// readCalls describes the frames of HTTP/2 (RFC 9113, section 4.1) that a side has written. It reports a request when the
+// client sends the headers of a call, and an answer when the server sends the first data for this call.
 func (s *streamReader) readCalls(side *decrypter, isAnswer bool) (c contents) {
 	const header, dataFrame, headersFrame = 9, 0, 1
 	for frame := cutFrame(&side.plain, 0, 3, header); frame != nil; frame = cutFrame(&side.plain, 0, 3, header) {

@@ -221,5 +221,5 @@ func (t *Tab) emit(event any) {
 	t.send(text)
 }
 
-// now returns the time in the form that events have.
+// now returns the current time in the format that events use.
 func now() watch.Millis { return watch.Millis(float64(time.Now().UnixMicro()) / 1000) }

@@ -14,7 +14,7 @@ import (
 	"parking/repl/session"
 )
 
-// A reported is an event of any kind.
+// reported has the fields of all kinds of events that a tab sends.
 type reported struct {
 	Kind, Node, From, To, State, What, Answer, Turn, Lane string
 	At, Sent                                              float64
@@ -24,7 +24,7 @@ type reported struct {
 	Slide                                                 *watch.Slide
 }
 
-// A page uses a tab in virtual time, as the page of the site does.
+// page replaces the web page in these tests: it sends inputs to a Tab, and collects the events.
 type page struct {
 	t      *testing.T
 	inputs chan Input

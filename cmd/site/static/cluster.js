@@ -48,7 +48,7 @@ export class Cluster {
     return { seed: this.scenario.seed, setup: this.scenario.setup, inputs, until: now };
   }
 
-  /** Hands an input to the cluster, and returns its reply. Only commands have one. */
+  /** Sends the cluster an input, and returns the reply. Only commands get a reply. */
   send(input) {
     if (this.isOpening) return Promise.resolve({ ok: false, answer: 'the nodes are not ready yet' });
     worker.postMessage({ kind: 'input', input });

@@ -1,4 +1,4 @@
-// The service worker, which keeps the site usable without a network. The command site puts the constants VERSION and
+// The service worker, which keeps the site usable without a network. cmd/site puts the constants VERSION and
 // FILES above these lines, so the browser sees a new service worker whenever a file has changed.
 const PREFIX = `parking ${registration.scope} `, CACHE = PREFIX + VERSION; // download.js puts the program into this cache
 

@@ -64,7 +64,7 @@ export class Run {
     }
   }
 
-  /** Hands an input to the program now. Returns the number of the input. */
+  /** Sends the program an input now. Returns the number of the input. */
   add(input) {
     const at = this.now + 1;
     this.inputs.push({ ...input, at });
@@ -72,6 +72,6 @@ export class Run {
     return this.inputs.length;
   }
 
-  /** The present as the events have it, in milliseconds since 1970. */
+  /** The time on the program's clock, in milliseconds since 1970. */
   get time() { return START + this.now / 1000; }
 }
