@@ -59,7 +59,8 @@ type View struct {
 	self    lot.Host
 	agent   Agent
 	bus     *event.Bus
-	recheck chan struct{} // has a value if the method Run should read the members again
+	recheck chan struct{}      // has a value if the method Run should read the members again
+	waiters chan chan struct{} // Run closes each channel from here after it has read the members again
 	changed wait.Signal
 
 	mu           sync.Mutex
@@ -92,7 +93,7 @@ const evidenceTimeout = time.Minute
 // NewView returns an empty view for the node self.
 func NewView(self lot.Host, bus *event.Bus) *View {
 	return &View{
-		self: self, bus: bus, recheck: make(chan struct{}, 1),
+		self: self, bus: bus, recheck: make(chan struct{}, 1), waiters: make(chan chan struct{}),
 		failed: make(map[lot.Host]evidence), keepAlives: make(map[lot.Host]time.Time),
 		replacements: make(map[string]Replacement), former: make(map[string]lot.Host),
 	}
@@ -107,14 +108,19 @@ func (v *View) Open(agent Agent) {
 // Run keeps the view up to date until ctx ends, and calls changed after each change.
 func (v *View) Run(ctx context.Context, changed func()) {
 	for {
+		var waiter chan struct{}
 		select {
 		case <-ctx.Done():
 			return
 		case <-v.agent.Changes():
 		case <-v.recheck:
+		case waiter = <-v.waiters:
 		}
 		if v.refresh() {
 			changed()
+		}
+		if waiter != nil {
+			close(waiter)
 		}
 	}
 }
@@ -133,6 +139,16 @@ func (v *View) RefuteLeave(name string) {
 
 // Refresh makes Run compare the view with Serf's list soon. It does not block.
 func (v *View) Refresh() { wait.TrySend(v.recheck, struct{}{}) }
+
+// AwaitRefresh makes Run compare the view with Serf's list, and waits until Run has done so, or until ctx ends.
+func (v *View) AwaitRefresh(ctx context.Context) {
+	refreshed := make(chan struct{})
+	select {
+	case v.waiters <- refreshed:
+		<-refreshed
+	case <-ctx.Done():
+	}
+}
 
 // MarkFailed records evidence that a process is dead. For a while, the evidence overrides Serf's list.
 func (v *View) MarkFailed(h lot.Host, reason string) {

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"parking/node/cluster"
+	"parking/node/event"
 	"parking/node/lifecycle"
+	"parking/node/member"
 )
 
 // want reports an error if a text differs from the expected one.
@@ -47,6 +49,30 @@ func TestJoinOneAfterAnother(t *testing.T) {
 		}
 		if log := moe.takeLog(); strings.Count(log, "first pull") != 1 || strings.Count(log, "catch up") != 2 {
 			t.Errorf("moe made these calls: %s", log)
+		}
+	})
+}
+
+// A new node pulls from all members before it is ready, even if its view shows only one of them when the join returns.
+func TestJoinWithALateView(t *testing.T) {
+	inLab(t, func(l *lab) {
+		joinLarry := func(c *Config) { c.Join = []string{addr(1)} }
+		larry := l.found("larry", 1)
+		if err := l.start("gary", 2, joinLarry).join(); err != nil {
+			t.Fatal(err)
+		}
+		moe := l.start("moe", 3, joinLarry)
+		l.set(func() { moe.list(larry.members["larry"]) })
+		synctest.Wait()
+		// The view takes a second to announce nora. Meanwhile it does not read the members again.
+		moe.Bus.Member.Attach(func(event.MemberChanged) { time.Sleep(time.Second) })
+		l.set(func() { moe.list(member.Member{Name: "nora", Addr: addr(4), Incarnation: 4, Status: member.Left}) })
+		synctest.Wait()
+		if err := moe.join(); err != nil {
+			t.Fatal(err)
+		}
+		if log := moe.takeLog(); !strings.Contains(log, "catch up gary") {
+			t.Errorf("moe is ready without a pull from gary: %s", log)
 		}
 	})
 }

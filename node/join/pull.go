@@ -116,6 +116,7 @@ func (j *Joiner) mergeClusters(ctx context.Context) {
 // pullAll pulls the state of each member, so that this node knows all claims to gates before it claims one. If another
 // node with this node's name has joined at the same time, pullAll returns the refusal of a member.
 func (j *Joiner) pullAll(ctx context.Context) (refusal error) {
+	j.View.AwaitRefresh(ctx) // Serf adds members one by one, so just after a join the view may show only some of them
 	var mu sync.Mutex
 	var pulls sync.WaitGroup
 	ready, older := false, false // whether any member is ready, and whether its cluster is older than this node's
