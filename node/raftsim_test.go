@@ -177,7 +177,8 @@ func (s *raftSim) await(what string, limit time.Duration, holds func() bool) {
 	}
 }
 
-// isHealthy reports whether all nodes belong to one group, in which as many of them vote as should.
+// isHealthy reports whether all nodes are ready and belong to one group, in which as many of them vote as should. The
+// list of voters alone is not enough. It shows a new voter at once, but the dead voter counts until the new one is ready.
 func (s *raftSim) isHealthy() bool {
 	wanted, voters, leaders := 3, 0, make(map[string]bool)
 	if len(s.slots) >= 5 {
@@ -188,7 +189,7 @@ func (s *raftSim) isHealthy() bool {
 			return false
 		}
 		g := x.node.Status().Group
-		if len(g.Voters) != wanted || len(g.Voters)+len(g.Learners) != len(s.slots) {
+		if ready, _ := x.node.Readiness(); !ready || len(g.Voters) != wanted || len(g.Voters)+len(g.Learners) != len(s.slots) {
 			return false
 		}
 		if g.IsVoter {
