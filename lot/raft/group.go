@@ -142,6 +142,8 @@ func (m *GroupMember) shouldLeaveGroup() bool {
 	switch {
 	case m.group == 0:
 		return false
+	case m.isSuperseded && m.applied == 0 && len(m.uncommitted) == 0:
+		return true // this member has stored nothing. It knows no voters, so isAbandoned cannot notice that they have left
 	case m.isDissolved || m.isAbandoned():
 		return true
 	case m.hasServed:
@@ -160,7 +162,7 @@ func (m *GroupMember) shouldLeaveGroup() bool {
 func (m *GroupMember) isAbandoned() bool {
 	left := 0
 	for _, id := range m.roster.voters {
-		if slices.ContainsFunc(m.peers, func(p Peer) bool { return p.Former == id }) {
+		if slices.Contains(m.formerIDs, id) {
 			left++
 		}
 	}

@@ -75,6 +75,7 @@ type GroupMember struct {
 	formerID       ID        // the ID of this process in the last group that it left; 0 if it has left none
 	now            time.Time // the time of the current call of Step
 	peers          []Peer
+	formerIDs      []ID          // all IDs that peers have given up; each peer reports only its latest one
 	roundTrip      time.Duration // how long a message and its answer take on the slowest link to a peer
 	lastPeerChange time.Time     // when a peer last came or went
 	isLeaving      bool
@@ -214,6 +215,9 @@ func (m *GroupMember) setPeers(peers []Peer) {
 	m.peers = peers
 	for _, p := range peers {
 		delete(m.ended, p.ID) // this process lives, so an earlier report of its end was wrong
+		if p.Former != 0 && !slices.Contains(m.formerIDs, p.Former) {
+			m.formerIDs = append(m.formerIDs, p.Former)
+		}
 	}
 	if m.leader == etcd.None && !hadMajority && m.seesMajority() {
 		m.planElection()

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 // Each member in turn is isolated while all of them get requests, again and again. Each request gets exactly one
@@ -238,25 +240,39 @@ func TestWhoLeavesGroup(t *testing.T) {
 		peers    []Peer
 		isLeaver bool
 	}{
-		"no group":                    {membership{}, []Peer{{Group: 1}}, false},
-		"a new group":                 {membership{group: 5, leaderlessSince: long.Add(1)}, []Peer{{Group: 5}, {}}, false},
-		"a dead founder":              {membership{group: 5, leaderlessSince: long}, nil, true},
-		"a living founder":            {membership{group: 5, leaderlessSince: long, leader: 5}, nil, false},
-		"an older group":              {membership{group: 5, leader: 5}, []Peer{{Group: 5}, {Group: 4}}, true},
-		"a younger group":             {membership{group: 5, leader: 5}, []Peer{{Group: 6}}, false},
-		"a younger group with a lot":  {membership{group: 5, leader: 5}, []Peer{{Group: 6, HasServed: true}}, true},
-		"a lot, and an older group":   {membership{group: 5, hasServed: true, roster: three}, []Peer{{Group: 4, HasServed: true}}, false},
-		"a lot, and no leader":        {membership{group: 5, hasServed: true, roster: three, leaderlessSince: long}, nil, false},
-		"a group that has ended":      {membership{group: 5, hasServed: true, roster: three, isDissolved: true}, nil, true},
-		"one of three voters left":    {membership{group: 5, hasServed: true, roster: three}, []Peer{{Former: 2}, {Former: 9}}, false},
-		"two of three voters left":    {membership{group: 5, hasServed: true, roster: three}, []Peer{{Former: 2}, {Former: 3}}, true},
-		"one of two voters left":      {membership{group: 5, hasServed: true, roster: roster{voters: []ID{1, 2}}}, []Peer{{Former: 2}}, true},
-		"no voter left a group alone": {membership{group: 5, hasServed: true, roster: roster{voters: []ID{1}}}, []Peer{{Former: 2}}, false},
+		"no group":                      {membership{}, []Peer{{Group: 1}}, false},
+		"a new group":                   {membership{group: 5, leaderlessSince: long.Add(1)}, []Peer{{Group: 5}, {}}, false},
+		"a dead founder":                {membership{group: 5, leaderlessSince: long}, nil, true},
+		"a living founder":              {membership{group: 5, leaderlessSince: long, leader: 5}, nil, false},
+		"an older group":                {membership{group: 5, leader: 5}, []Peer{{Group: 5}, {Group: 4}}, true},
+		"a younger group":               {membership{group: 5, leader: 5}, []Peer{{Group: 6}}, false},
+		"a younger group with a lot":    {membership{group: 5, leader: 5}, []Peer{{Group: 6, HasServed: true}}, true},
+		"a lot, and an older group":     {membership{group: 5, hasServed: true, roster: three}, []Peer{{Group: 4, HasServed: true}}, false},
+		"a lot, and no leader":          {membership{group: 5, hasServed: true, roster: three, leaderlessSince: long}, nil, false},
+		"a group that has ended":        {membership{group: 5, hasServed: true, roster: three, isDissolved: true}, nil, true},
+		"superseded, with an empty log": {membership{group: 5, hasServed: true, isSuperseded: true}, nil, true},
+		"superseded, with a log":        {membership{group: 5, hasServed: true, isSuperseded: true, applied: 1}, nil, false},
+		"superseded, with a new entry":  {membership{group: 5, hasServed: true, isSuperseded: true, uncommitted: []*raftpb.Entry{{}}}, nil, false},
+		"one of three voters left":      {membership{group: 5, hasServed: true, roster: three}, []Peer{{Former: 2}, {Former: 9}}, false},
+		"two of three voters left":      {membership{group: 5, hasServed: true, roster: three}, []Peer{{Former: 2}, {Former: 3}}, true},
+		"one of two voters left":        {membership{group: 5, hasServed: true, roster: roster{voters: []ID{1, 2}}}, []Peer{{Former: 2}}, true},
+		"no voter left a group alone":   {membership{group: 5, hasServed: true, roster: roster{voters: []ID{1}}}, []Peer{{Former: 2}}, false},
 	} {
-		m := GroupMember{id: 1, now: now, peers: c.peers, membership: c.in}
+		m := GroupMember{id: 1, now: now, membership: c.in}
+		m.setPeers(c.peers)
 		if got := m.shouldLeaveGroup(); got != c.isLeaver {
 			t.Errorf("%s: the member leaves its group: %v", name, got)
 		}
+	}
+}
+
+// A voter that has left the group counts as gone, also after its process has left another group and reports that ID.
+func TestVoterLeavesTwice(t *testing.T) {
+	m := GroupMember{id: 1, membership: membership{group: 5, hasServed: true, roster: roster{voters: []ID{1, 2, 3}}}}
+	m.setPeers([]Peer{{ID: 7, Former: 2}, {ID: 3}})
+	m.setPeers([]Peer{{ID: 8, Former: 7}, {ID: 9, Former: 3}})
+	if !m.shouldLeaveGroup() {
+		t.Error("the member stays in a group that both other voters have left")
 	}
 }
 
