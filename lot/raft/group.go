@@ -142,8 +142,8 @@ func (m *GroupMember) shouldLeaveGroup() bool {
 	switch {
 	case m.group == 0:
 		return false
-	case m.isSuperseded && m.applied == 0 && len(m.uncommitted) == 0:
-		return true // this member has stored nothing. It knows no voters, so isAbandoned cannot notice that they have left
+	case m.isSuperseded && !m.hasEntries():
+		return true // this member knows no voters, so isAbandoned could never notice that they have left
 	case m.isDissolved || m.isAbandoned():
 		return true
 	case m.hasServed:
@@ -155,6 +155,9 @@ func (m *GroupMember) shouldLeaveGroup() bool {
 		return p.Group != 0 && p.Group != m.group && (p.HasServed || p.Group < m.group)
 	})
 }
+
+// hasEntries reports whether this member has stored any entry of the log. Only such a member can become a voter.
+func (m *GroupMember) hasEntries() bool { return m.applied > 0 || len(m.uncommitted) > 0 }
 
 // isAbandoned reports whether so many voters have left this group that the remaining ones are not a majority. A voter
 // leaves only if the group has dissolved, or if the voter has never stored a command. So an abandoned group has never
@@ -199,9 +202,10 @@ func (m *GroupMember) leaveGroup() {
 			panic(err) // impossible: every Machine can become empty
 		}
 	}
-	former := m.id
+	if m.hasEntries() { // otherwise no group counts on this ID, but one may still count on the earlier ID
+		m.formerID = m.id
+	}
 	m.reset()
-	m.formerID = former
 }
 
 // reset gives this process a new ID, and makes it forget its group.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
@@ -273,6 +274,18 @@ func TestVoterLeavesTwice(t *testing.T) {
 	m.setPeers([]Peer{{ID: 8, Former: 7}, {ID: 9, Former: 3}})
 	if !m.shouldLeaveGroup() {
 		t.Error("the member stays in a group that both other voters have left")
+	}
+}
+
+// A process goes on reporting its ID in the last group whose log it had, while it leaves groups without a log.
+func TestFormerIDOutlivesEmptyLogs(t *testing.T) {
+	m := New(Config{Rand: rand.New(rand.NewPCG(1, 2))}, time.Unix(1e9, 0))
+	voter := m.id
+	m.applied = 1
+	m.leaveGroup()
+	m.leaveGroup()
+	if got := m.Self().Former; got != voter {
+		t.Errorf("the process reports the former ID %x, want %x", got, voter)
 	}
 }
 
