@@ -74,7 +74,7 @@ var inlined = []string{
 	"crypto/internal/fips140/edwards25519/...", "crypto/internal/fips140/aes/...", "crypto/internal/fips140/sha...",
 }
 
-// compile returns cmd/tab in WebAssembly, and the script with which this version of Go runs such programs.
+// compile builds cmd/tab for WebAssembly. It returns the program, and Go's script that runs the program in a browser.
 func compile(ctx context.Context) (program, goSupport []byte, err error) {
 	dir, err := os.MkdirTemp("", "parking-wasm-")
 	if err != nil {

@@ -202,7 +202,7 @@ func (m *GroupMember) leaveGroup() {
 			panic(err) // impossible: every Machine can become empty
 		}
 	}
-	if m.hasEntries() { // otherwise no group counts on this ID, but one may still count on the earlier ID
+	if m.hasEntries() { // a member without entries was never a voter, so it keeps reporting its earlier ID
 		m.formerID = m.id
 	}
 	m.reset()

@@ -72,10 +72,10 @@ type Config struct {
 type GroupMember struct {
 	Config
 	id             ID
-	formerID       ID        // the ID of this process in the last group whose log it gave up; 0 if there is none
+	formerID       ID        // the latest ID with which this process stored entries and then left a group, or 0
 	now            time.Time // the time of the current call of Step
 	peers          []Peer
-	formerIDs      []ID          // each Peer.Former that this process has seen
+	formerIDs      []ID          // all former IDs that peers have reported
 	roundTrip      time.Duration // how long a message and its answer take on the slowest link to a peer
 	lastPeerChange time.Time     // when a peer last came or went
 	isLeaving      bool
@@ -133,7 +133,7 @@ type Peer struct {
 	Group     GroupID // 0 if the peer belongs to no group yet
 	HasServed bool    // the peer has carried out a batch of its group
 	IsLeaving bool
-	Former    ID     // the peer's ID in the last group whose log it gave up; 0 if there is none
+	Former    ID     // the latest ID with which the peer stored entries and then left a group, or 0
 	Voters    uint64 // a hash of the voters that the peer knows; 0 if the peer runs an older version of parking
 }
 

@@ -267,7 +267,7 @@ func TestWhoLeavesGroup(t *testing.T) {
 	}
 }
 
-// A voter that has left the group counts as gone, also after its process has left another group and reports that ID.
+// A member remembers that a voter has left, even if the process of that voter later reports another former ID.
 func TestVoterLeavesTwice(t *testing.T) {
 	m := GroupMember{id: 1, membership: membership{group: 5, hasServed: true, roster: roster{voters: []ID{1, 2, 3}}}}
 	m.setPeers([]Peer{{ID: 7, Former: 2}, {ID: 3}})
@@ -277,7 +277,7 @@ func TestVoterLeavesTwice(t *testing.T) {
 	}
 }
 
-// A process goes on reporting its ID in the last group whose log it had, while it leaves groups without a log.
+// If a process leaves a group before it has stored an entry, its former ID does not change.
 func TestFormerIDOutlivesEmptyLogs(t *testing.T) {
 	m := New(Config{Rand: rand.New(rand.NewPCG(1, 2))}, time.Unix(1e9, 0))
 	voter := m.id

@@ -2720,7 +2720,7 @@ type GroupMember struct {
 	Group         uint64                 `protobuf:"fixed64,2,opt,name=group,proto3" json:"group,omitempty"`                         // 0 if the process has no group yet
 	HasServed     bool                   `protobuf:"varint,3,opt,name=has_served,json=hasServed,proto3" json:"has_served,omitempty"` // this process has carried out a request of the group
 	IsLeaving     bool                   `protobuf:"varint,4,opt,name=is_leaving,json=isLeaving,proto3" json:"is_leaving,omitempty"`
-	FormerId      uint64                 `protobuf:"fixed64,5,opt,name=former_id,json=formerId,proto3" json:"former_id,omitempty"`            // the ID of this process in the last group whose log it gave up; 0 if there is none
+	FormerId      uint64                 `protobuf:"fixed64,5,opt,name=former_id,json=formerId,proto3" json:"former_id,omitempty"`            // the latest ID with which this process stored entries and then left a group, or 0
 	Voters        uint64                 `protobuf:"fixed64,6,opt,name=voters,proto3" json:"voters,omitempty"`                                // identifies the voters that this process knows
 	AcceptsParts  bool                   `protobuf:"varint,7,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"` // this process can put a message together from several frames
 	unknownFields protoimpl.UnknownFields

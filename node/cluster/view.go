@@ -60,7 +60,7 @@ type View struct {
 	agent   Agent
 	bus     *event.Bus
 	recheck chan struct{}      // has a value if the method Run should read the members again
-	waiters chan chan struct{} // Run closes each channel from here after it has read the members again
+	waiters chan chan struct{} // AwaitRefresh sends a channel here, and Run closes it after the next refresh
 	changed wait.Signal
 
 	mu           sync.Mutex

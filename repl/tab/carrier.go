@@ -14,7 +14,7 @@ const (
 	latency = 3 * time.Millisecond
 	// retransmitTimeout is the time after which TCP sends lost data again.
 	retransmitTimeout = 200 * time.Millisecond
-	// maxFirstPackets limits the arrived packets that a carrier remembers. It needs each of them only for a moment.
+	// maxFirstPackets limits the size of carrier.firstPackets. The carrier needs an entry only until the next merge.
 	maxFirstPackets = 10_000
 )
 

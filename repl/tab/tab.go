@@ -65,8 +65,8 @@ type Tab struct {
 	send func(event []byte)
 }
 
-// startTime is how long the setup of three nodes lasts. It is the same for both ledgers, so that a comparison can give
-// both the same inputs at the same times.
+// startTime is the time that the tab gives three nodes to start. It does not depend on the ledger, so a comparison can
+// repeat each input at the same moment under both ledgers.
 const startTime = time.Second
 
 // New returns a tab that has not started. The tab calls send with each event, as JSON: with the events of the live page,

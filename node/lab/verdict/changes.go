@@ -85,7 +85,7 @@ func (s *session) checkLost() Check {
 
 // findLaggingAuthor returns a live process that lacks one of its own changes, although the given state has it. Otherwise
 // it returns nil. With a replicated log, this happens if the network breaks before the author learns that a majority has
-// its request. Only the author records a change, so the histories cannot explain such a state.
+// its request. Only the author records a change in its history, so no history has this change yet.
 func (s *session) findLaggingAuthor(v *NodeState) *process {
 	for _, p := range s.processes {
 		last := v.Seen[p.Host].Last()
