@@ -140,6 +140,8 @@ func (m *GroupMember) receive(f Frame) {
 // this member has stored.
 func (m *GroupMember) shouldLeaveGroup() bool {
 	switch {
+	case !m.hasEntries() && slices.ContainsFunc(m.peers, func(p Peer) bool { return p.ID == m.id }):
+		return true // a peer has drawn the same ID, and leaveGroup draws a new one
 	case m.group == 0:
 		return false
 	case m.isSuperseded && !m.hasEntries():

@@ -83,6 +83,35 @@ func TestFounding(t *testing.T) {
 	})
 }
 
+// Two processes start in the same millisecond and draw the same ID. They still end up as two members of one group.
+func TestEqualIDs(t *testing.T) {
+	play(t, 40, func(w *world) {
+		for range 2 + w.rng.IntN(6) {
+			w.start()
+		}
+		order := w.rng.Perm(len(w.procs))
+		w.procs[order[0]].id = w.procs[order[1]].id
+		w.runUntil(15*time.Second, "one group of all", w.isOneGroup)
+		for _, p := range w.procs {
+			w.enter(p, strconv.Itoa(p.number%testSpaces))
+		}
+		w.runUntil(time.Second, "equal states", w.isConverged)
+	})
+}
+
+// A peer with the ID of the leader appears after the group has been founded. The leader keeps its ID and its vote.
+func TestPeerWithIDOfLeader(t *testing.T) {
+	w := newWorld(t, 1)
+	w.startGroup(3)
+	leader := w.leader()
+	id, index := leader.id, leader.storage.rosterIndex
+	w.step(leader, Input{Peers: append(slices.Clone(leader.GroupMember.peers), Peer{ID: id})})
+	w.run(3 * time.Second)
+	if leader.id != id || leader.storage.rosterIndex != index {
+		w.fail("the leader has changed its ID or the roster")
+	}
+}
+
 // A founder is paused for so long that its second voter leaves the group. The founder must then stop waiting for
 // this voter.
 func TestFounderPauses(t *testing.T) {

@@ -133,14 +133,13 @@ func (m *GroupMember) improveRoster() {
 	if len(next.voters) == 0 {
 		return // this is the last process, and it leaves
 	}
-	if changes := m.roster.configChanges(next); len(changes) > 0 {
-		if m.node.ProposeConfChange(&raftpb.ConfChangeV2{Changes: changes}) == nil {
-			m.lastProposal = m.now
-		}
+	changes := m.roster.configChanges(next)
+	if len(changes) > 0 && m.node.ProposeConfChange(&raftpb.ConfChangeV2{Changes: changes}) == nil {
+		m.lastProposal = m.now
 	}
 }
 
-// livingProcesses returns this process and all its peers that do not belong to another group.
+// livingProcesses returns this process and all its peers that have another ID and do not belong to another group.
 func (m *GroupMember) livingProcesses() []process {
 	isFresh := make(map[ID]bool)
 	m.node.WithProgress(func(id ID, _ etcd.ProgressType, p tracker.Progress) {
@@ -148,7 +147,7 @@ func (m *GroupMember) livingProcesses() []process {
 	})
 	all := []process{{m.id, true, m.isLeaving}}
 	for _, p := range m.peers {
-		if p.Group == 0 || p.Group == m.group {
+		if p.ID != m.id && (p.Group == 0 || p.Group == m.group) {
 			all = append(all, process{p.ID, isFresh[p.ID], p.IsLeaving})
 		}
 	}
