@@ -179,6 +179,12 @@ func TestPullSoonAfterChange(t *testing.T) {
 func TestEntryReachesAllNodesAtOnce(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster(names("node-", 5)...)
+		// Gossip misses a node about once in a thousand times, and then a pull fetches the entry. A node pulls often only
+		// after it has received gossip, so the first entry may need the full interval between two pulls.
+		if _, err := nodes[0].TrackEntry(t.Context(), "FIRST", 1); err != nil {
+			t.Fatal(err)
+		}
+		l.eventually(3*time.Second, "the first entry everywhere", l.converged)
 		var worst, sum time.Duration
 		const times = 100
 		for i := range times {
