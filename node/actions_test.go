@@ -135,6 +135,7 @@ func (s *sim) runCommand(d action, n *testNode, a, b *slot, up []*slot) {
 		if len(links) < 8 {
 			what += fmt.Sprint(links)
 		}
+		s.recordLoss(d.effect)
 		_, err = n.Inject(ctx, what, links)
 	}
 	s.logf("%s at %s: %v", what, a.name, err)

@@ -19,6 +19,7 @@ func (l *lab) inject(n *testNode, what string, e fault.Effect, links ...fault.Li
 	for _, k := range links {
 		all[k] = e
 	}
+	l.recordLoss(e)
 	unreached, err := n.Inject(l.t.Context(), what, all)
 	if err != nil || len(unreached) > 0 {
 		l.t.Fatalf("%s: %v, unreached %v", what, err, unreached)

@@ -29,6 +29,8 @@ type lab struct {
 	seed uint64
 	rand *rand.Rand // for the test's goroutine only
 
+	hadLossyLink atomic.Bool // the test has injected a fault that loses a share of the packets
+
 	mu        sync.Mutex
 	port      int
 	starts    int                  // number of nodes ever started

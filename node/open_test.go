@@ -6,6 +6,7 @@ import (
 
 	"parking/node"
 	"parking/node/event"
+	"parking/node/lab/fault"
 )
 
 // maxDials limits how often a node may dial one address within a second. The most frequent
@@ -48,10 +49,20 @@ func (l *lab) allowedStreams() map[string]int {
 	return needs
 }
 
+// recordLoss records whether the test injects an effect that loses packets.
+func (l *lab) recordLoss(e fault.Effect) {
+	if e.Drop > 0 {
+		l.hadLossyLink.Store(true)
+	}
+}
+
 // wantNoStreamLeaks fails the test if a node keeps more streams open than it needs. Short-lived
 // streams may stay open for 30 seconds.
 func (l *lab) wantNoStreamLeaks() {
-	const patience = 30 * time.Second
+	patience := 30 * time.Second
+	if l.hadLossyLink.Load() { // a closed stream stays open until it has sent its lost bytes again
+		patience += 2 * fault.MaxDelay
+	}
 	needs := l.allowedStreams()
 	for begin := time.Now(); !l.t.Failed(); time.Sleep(5 * time.Millisecond) {
 		leak := false
