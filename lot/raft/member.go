@@ -282,13 +282,11 @@ func (m *GroupMember) seesMajority() bool {
 
 func (m *GroupMember) apply(e *raftpb.Entry) {
 	m.applied, m.uncommitted = e.GetIndex(), m.uncommitted[1:]
-	switch e.GetType() {
-	case raftpb.EntryConfChange, raftpb.EntryConfChangeV2:
+	switch {
+	case e.GetType() != raftpb.EntryNormal:
 		m.applyRoster(e)
-	default:
-		if len(e.GetData()) > 0 { // the first entry of each new leader is empty
-			m.applyBatch(e.GetData())
-		}
+	case len(e.GetData()) > 0: // the first entry of each new leader is empty
+		m.applyBatch(e.GetData())
 	}
 }
 
