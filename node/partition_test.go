@@ -4,11 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"parking/lot"
+	"parking/lot/crdt"
 	"parking/node"
+	"parking/node/replicate"
 )
 
 // During a network split of several minutes, both sides admit vehicles and run every gate. After
@@ -186,6 +190,44 @@ func TestLoneFounderAdoptsSettings(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A node that starts alone does not gossip its initial settings. Serf would send them after a later join, and the other
+// cluster would use them until it receives the changes with which the node adopts the cluster's settings.
+func TestInitialSettingsAreNotGossiped(t *testing.T) {
+	inLabs(t, 50, func(t *testing.T, l *lab) {
+		var settings, others atomic.Int64
+		l.beforeRun = func(n *testNode) {
+			n.WrapGossip(func(g replicate.Gossip) replicate.Gossip { return countingGossip{g, &settings, &others} })
+		}
+		zed := l.start("zed")
+		synctest.Wait() // until the replicator runs
+		if _, err := zed.TrackEntry(t.Context(), "ALONE", 1); err != nil {
+			t.Fatal(err)
+		}
+		l.eventually(time.Second, "gossip of other changes", func() bool { return others.Load() > 0 })
+		if settings.Load() > 0 {
+			t.Errorf("zed has gossiped %d settings", settings.Load())
+		}
+	})
+}
+
+// countingGossip counts the gossiped changes of settings, and all other changes.
+type countingGossip struct {
+	replicate.Gossip
+	settings, others *atomic.Int64
+}
+
+func (g countingGossip) Broadcast(event []byte) error {
+	ms, _ := crdt.Decode(event)
+	for _, m := range ms {
+		if strings.HasPrefix(m.Key, "set/") {
+			g.settings.Add(1)
+		} else {
+			g.others.Add(1)
+		}
+	}
+	return g.Gossip.Broadcast(event)
 }
 
 // Two nodes have each started a cluster alone. The clusters merge, whichever node reaches the other

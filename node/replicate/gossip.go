@@ -39,11 +39,11 @@ const (
 func (r *Replicator) push(ms []crdt.Mutation, acks int) {
 	names := r.peers.Names()
 	switch {
+	case len(names) == 0 && ms[0].Dot.Seq == 1 && ms[0].Key != "": // nodes pull the initial settings: see docs/crdt.md
 	case len(names) > maxDirect || acks == 0 && !r.cfg.Direct:
 		r.senders.send([]string{everyone}, ms, nil)
 	case acks == 0:
 		r.senders.send(names, ms, nil)
-	default: // confirm sends the mutations
 	}
 }
 
