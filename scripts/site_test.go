@@ -108,6 +108,20 @@ func (p *tab) awaitText(selector, text string) {
 	p.await(selector+" says "+text, fmt.Sprintf(`document.querySelector(%q).textContent.includes(%q)`, selector, text))
 }
 
+// stepToMessage clicks "Next message", and waits until the cluster has made the step.
+func (p *tab) stepToMessage() {
+	p.t.Helper()
+	before := evaluate[int](p, `parking.stream.state.now`)
+	p.click("Next message")
+	p.await("time has passed", fmt.Sprintf(`parking.stream.state.now > %d`, before))
+}
+
+// countCopies returns how many packets with the entry of B 52 are on their way from larry to gary.
+func (p *tab) countCopies() int {
+	p.t.Helper()
+	return evaluate[int](p, `parking.stream.state.messages.filter(m => m.from === 'larry' && m.to === 'gary' && m.what === 'the entry of B 52').length`)
+}
+
 func testSiteInBrowser(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, downloads := serveSite(t, dir, false)
@@ -115,11 +129,18 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p := openSite(t, browser, home)
 	p.checkAccessibility("the first page")
 
-	// Lose both packets with a change for gary. They leave a millisecond apart.
+	// The page draws a random seed, and the moment of a click depends on the computer. So the test opens a run of its
+	// own, which is the same each time until the click on Play.
 	p.click("Pause")
+	evaluate[bool](p, `!parking.stream.open({ ...parking.stream.scenario, seed: 1, until: 1e6 })`)
+	p.awaitRun()
+
+	// Lose both packets with a change for gary. They leave one after the other, and a probe may move between them.
 	p.click("Let a vehicle in")
 	p.await("larry has the vehicle", `observer.node('larry').vehicles.length === 1`)
-	p.click("Next message")
+	for p.countCopies() == 1 {
+		p.stepToMessage()
+	}
 	p.await("both copies are on their way", `document.querySelector('.message[title="larry sends gary the entry of B 52 (2 copies)"]')`)
 	p.click("the entry of B 52 → gary")
 	p.checkAccessibility("the choice about a message")
