@@ -194,8 +194,8 @@ func TestEachNodeIsWatched(t *testing.T) {
 	}
 }
 
-// In a large cluster, larry reports each death that it notices, once. In a small one it reports none. When the cluster
-// grows or shrinks, larry changes the nodes that it watches.
+// In a large cluster, larry sends two reports of each death that it notices. In a small one it sends none. When the
+// cluster grows or shrinks, larry changes the nodes that it watches.
 func TestDeathsInLargeCluster(t *testing.T) {
 	inLab(t, func(l *lab) {
 		many := func(n int, more ...string) (all []string) { // nodes that larry does not watch, because their names come first
@@ -215,14 +215,18 @@ func TestDeathsInLargeCluster(t *testing.T) {
 			l.wantStreams("large cluster, a node that others watch", paul, 0)
 		}
 		moe.stop()
-		l.sleep(time.Second)
+		l.sleep(reportPause / 2)
 		if got := fmt.Sprint(l.agent.reports()); got != "[{moe 2}]" {
-			t.Errorf("larry reported the deaths %s", got)
+			t.Errorf("at first, larry reported the deaths %s", got)
+		}
+		l.sleep(time.Second)
+		if got := fmt.Sprint(l.agent.reports()); got != "[{moe 2} {moe 2}]" {
+			t.Errorf("in all, larry reported the deaths %s", got)
 		}
 		l.sees(many(MaxWatchAll-4, four[1:]...)...) // larry has one node less than MaxWatchAll beside itself
 		nora.stop()
 		l.sleep(time.Second)
-		if m, _ := l.view.Find("nora"); m.Status != member.Failed || len(l.agent.reports()) != 1 {
+		if m, _ := l.view.Find("nora"); m.Status != member.Failed || len(l.agent.reports()) != 2 {
 			t.Errorf("in a small cluster, nora is %s, and larry reported the deaths %v", m.Status, l.agent.reports())
 		}
 	})

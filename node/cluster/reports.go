@@ -3,11 +3,13 @@ package cluster
 import (
 	"context"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"parking/lot"
 	"parking/node/member"
+	"parking/node/wait"
 )
 
 const (
@@ -18,6 +20,8 @@ const (
 	// watchersPerNode is the number of nodes that watch each node of a large cluster, and report its death to all
 	// others.
 	watchersPerNode = 3
+	// reportPause is the time between the two reports of a death.
+	reportPause = 100 * time.Millisecond
 	// maxDeathChecks is the largest number of reported deaths that a node checks at the same time.
 	maxDeathChecks = 4
 	// connectionRefused is the reason that commands show for a failed node if its address refuses connections.
@@ -36,14 +40,20 @@ func WatchedBy(self string, others []string) []string {
 }
 
 // reportDeath reports the death of a process to the other nodes. In a small cluster it does nothing, because all nodes
-// watch each other.
+// watch each other. It repeats the report once, because gossip misses about one node in 2,000. The reports of the other
+// watchers do not help here: Serf takes equal events with the same Lamport time for one.
 func (l *Links) reportDeath(h lot.Host) {
 	if len(l.view.Others()) < MaxWatchAll {
 		return
 	}
-	if err := l.view.agent.ReportDeath(member.Death{Name: h.Node, Incarnation: h.Incarnation}); err != nil {
-		l.log.Debug("death not reported", "node", h.Node, "err", err)
-	}
+	l.wg.Go(func() {
+		for n := 0; n < 2 && l.ctx.Err() == nil; n++ {
+			if err := l.view.agent.ReportDeath(member.Death{Name: h.Node, Incarnation: h.Incarnation}); err != nil {
+				l.log.Debug("death not reported", "node", h.Node, "err", err)
+			}
+			wait.For(l.ctx, reportPause)
+		}
+	})
 }
 
 // CheckDeaths runs until ctx ends, and checks each death that another node reports. It marks a node as failed only if
