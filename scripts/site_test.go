@@ -149,6 +149,7 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p.click("Play")
 	const passedOn = `observer.node('gary').vehicles.length === 1 && parking.history.arrows.findLast(a => a.to === 'gary')`
 	p.await("gary gets the change in a later message", passedOn+`.start > parking.history.drops[0].x`)
+	p.await("Raft, too, would have recorded the vehicle by now", `parking.stream.state.now > 1.2e6`)
 	p.click("Cut the network")
 	p.awaitText("#last", "partitioned")
 	p.click("Let a vehicle in")
