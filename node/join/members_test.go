@@ -256,8 +256,8 @@ func TestNameIsTakenMeanwhile(t *testing.T) {
 	})
 }
 
-// A new process takes over the name of a member. Then the member that keeps the list ends the stream of the former
-// process, and tells it the address of the new one.
+// A new process takes over the name of a member. When it is ready, the member that keeps the list ends the stream of the
+// former process, and tells it the address of the new one.
 func TestOwnerOfName(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)
@@ -268,7 +268,12 @@ func TestOwnerOfName(t *testing.T) {
 		l.sleep(time.Second)
 		second := l.start("gary", 3, nil)
 		l.set(func() { larry.list(second.members["gary"]) })
-		l.sleep(200 * time.Millisecond)
+		l.sleep(3 * time.Second)
+		if len(gary.Links.Conflict()) > 0 {
+			t.Error("larry tells gary to end, although the other process is still starting")
+		}
+		second.Life.Enter(lifecycle.Ready, "")
+		l.sleep(1200 * time.Millisecond)
 		select {
 		case err := <-gary.Links.Conflict():
 			if !strings.Contains(err.Error(), "larry has another node called gary in its view, at 127.0.0.3:7000") {

@@ -65,7 +65,8 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 
 // Hold keeps its stream open until either node ends, so that the caller notices the death of this process. If
 // another live node owns the caller's name, Hold returns an error with the address of that node. This happens
-// if a node did not answer for a while, and another node has joined with its name.
+// if a node did not answer for a while, and another node has joined with its name. That node must be ready: a starting
+// one may be about to give the name up (see keepsName), and then both nodes would end.
 func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], stream *connect.ServerStream[wire.HoldReply]) error {
 	if err := stream.Send(&wire.HoldReply{}); err != nil {
 		return err
@@ -74,7 +75,7 @@ func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], 
 		changed := s.Joiner.View.Changed()
 		var again <-chan time.Time
 		if owner, ok := s.Joiner.View.NameOwner(callerOf(ctx)); ok {
-			if answers, _ := s.Joiner.isResponding(ctx, owner); answers {
+			if s.Joiner.isMemberReady(ctx, owner) {
 				return connect.NewError(connect.CodeAlreadyExists, errors.New(owner.Addr))
 			}
 			again = time.After(time.Second)
@@ -86,6 +87,14 @@ func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], 
 		case <-again:
 		}
 	}
+}
+
+// isMemberReady reports whether the process of a member answers that it is ready.
+func (j *Joiner) isMemberReady(ctx context.Context, m cluster.Member) bool {
+	link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
+	defer link.Close()
+	reply, _ := j.hello(ctx, link, ownerTimeout) // returns the reply even if the member refuses this node
+	return reply.GetIncarnation() == m.Incarnation && reply.GetReadyMs() > 0
 }
 
 // callerOf returns the node that has made the call with the context ctx.
