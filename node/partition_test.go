@@ -212,7 +212,7 @@ func TestInitialSettingsAreNotGossiped(t *testing.T) {
 	})
 }
 
-// countingGossip counts the gossiped changes of settings, and all other changes.
+// countingGossip counts the changes that a node gossips. It has one counter for settings, and one for the rest.
 type countingGossip struct {
 	replicate.Gossip
 	settings, others *atomic.Int64

@@ -135,7 +135,8 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	evaluate[bool](p, `!parking.stream.open({ ...parking.stream.scenario, seed: 1, until: 1e6 })`)
 	p.awaitRun()
 
-	// Lose both packets with a change for gary. They leave one after the other, and a probe may move between them.
+	// larry sends gary the entry in two packets, and the test loses both. "Next message" may stop at a probe before
+	// larry has sent the second packet.
 	p.click("Let a vehicle in")
 	p.await("larry has the vehicle", `observer.node('larry').vehicles.length === 1`)
 	for p.countCopies() == 1 {

@@ -194,8 +194,8 @@ func TestEachNodeIsWatched(t *testing.T) {
 	}
 }
 
-// In a large cluster, larry sends two reports of each death that it notices. In a small one it sends none. When the
-// cluster grows or shrinks, larry changes the nodes that it watches.
+// In a large cluster, larry sends two reports of each death that it notices. In a small cluster, larry sends no
+// reports. When the cluster grows or shrinks, larry changes the nodes that it watches.
 func TestDeathsInLargeCluster(t *testing.T) {
 	inLab(t, func(l *lab) {
 		many := func(n int, more ...string) (all []string) { // nodes that larry does not watch, because their names come first

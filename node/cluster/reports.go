@@ -40,8 +40,8 @@ func WatchedBy(self string, others []string) []string {
 }
 
 // reportDeath reports the death of a process to the other nodes. In a small cluster it does nothing, because all nodes
-// watch each other. It repeats the report once, because gossip misses about one node in 2,000. The reports of the other
-// watchers do not help here: Serf takes equal events with the same Lamport time for one.
+// watch each other. It sends the report twice, because a gossip event fails to reach about one node in 2,000. The other
+// watchers send the same event with the same Lamport time, so Serf drops their reports as duplicates.
 func (l *Links) reportDeath(h lot.Host) {
 	if len(l.view.Others()) < MaxWatchAll {
 		return
