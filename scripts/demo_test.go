@@ -247,38 +247,23 @@ func TestSignalCleansUp(t *testing.T) {
 	}
 }
 
+// An interrupted demo lets a stopped node continue, so that the node can leave.
 func TestStoppedNodeIsCleanedUp(t *testing.T) {
-	for how, second := range map[string]os.Signal{
-		"after its time to leave":     nil,
-		"at once, on a second signal": syscall.SIGTERM,
-	} {
-		t.Run(how, func(t *testing.T) {
-			t.Parallel()
-			d := startDemo(t, sessionFile(t, waitingSession))
-			pids := pidsIn(d.readUntil(t, "25s"))
-			if len(pids) != 2 {
-				t.Fatalf("the nodes' processes are %v", pids)
-			}
-			larry, gary := pids[0], pids[1]
-			if err := syscall.Kill(larry, syscall.SIGSTOP); err != nil {
-				t.Fatal(err)
-			}
-			if err := d.Process.Signal(os.Interrupt); err != nil {
-				t.Fatal(err)
-			}
-			if second != nil {
-				// Two signals may arrive in a different order than the test sends them. Therefore the test sends the
-				// second signal only after the first signal has ended gary.
-				awaitGone(t, gary)
-				if err := d.Process.Signal(second); err != nil {
-					t.Fatal(err)
-				}
-			}
-			d.awaitExit(t, 130)
-			if !isGone(larry) {
-				t.Error("the stopped process still runs")
-			}
-		})
+	t.Parallel()
+	d := startDemo(t, sessionFile(t, waitingSession))
+	pids := pidsIn(d.readUntil(t, "25s"))
+	if len(pids) != 2 {
+		t.Fatalf("the nodes' processes are %v", pids)
+	}
+	if err := errors.Join(syscall.Kill(pids[0], syscall.SIGSTOP), d.Process.Signal(os.Interrupt)); err != nil {
+		t.Fatal(err)
+	}
+	d.awaitExit(t, 130)
+	if !isGone(pids[0]) {
+		t.Error("the stopped process still runs")
+	}
+	if d.stderr.Len() > 0 {
+		t.Errorf("standard error has %q", d.stderr.String())
 	}
 }
 

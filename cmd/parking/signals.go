@@ -54,9 +54,9 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 				signal.Reset(num)
 				_ = syscall.Kill(os.Getpid(), num)
 			case ctx.Err() == nil:
+				first = time.Now()
 				s.EndSignal.CompareAndSwap(0, int32(num))
 				cancel()
-				first = time.Now()
 			case time.Since(first) < repeatWindow:
 			case num == syscall.SIGHUP: // ignored: if a window closes, the shell and the terminal both send SIGHUP
 			case s.HasCleanup.Load() && s.Hurry.Err() == nil:

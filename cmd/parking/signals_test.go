@@ -1,11 +1,13 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"path/filepath"
 	"slices"
 	"syscall"
 	"testing"
+	"time"
 
 	"parking/repl/console"
 )
@@ -28,6 +30,32 @@ func TestFirstReasonSetsExitCode(t *testing.T) {
 	}
 	if err := ended(func(s *console.Signals, interrupt func()) { interrupt(); s.EndWithoutSignal() }); !errors.Is(err, exitError(130)) {
 		t.Errorf("the first signal does not set the exit code: %v", err)
+	}
+}
+
+// In a program that has to clean up, the second signal cancels Hurry. The first signal still sets the exit code.
+func TestSecondSignalHurriesCleanup(t *testing.T) {
+	err := withCleanup(t.Context(), func(ctx context.Context, s *console.Signals) error {
+		if err := syscall.Kill(syscall.Getpid(), syscall.SIGINT); err != nil {
+			t.Fatal(err)
+		}
+		<-ctx.Done()
+		time.Sleep(repeatWindow) // the program would ignore an earlier signal
+		if s.Hurry.Err() != nil {
+			t.Error("the first signal cancels Hurry")
+		}
+		if err := syscall.Kill(syscall.Getpid(), syscall.SIGTERM); err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case <-s.Hurry.Done():
+		case <-time.After(patience):
+			t.Error("the second signal does not cancel Hurry")
+		}
+		return nil
+	})
+	if !errors.Is(err, exitError(130)) {
+		t.Errorf("the result is %v", err)
 	}
 }
 
