@@ -65,7 +65,7 @@ func TestStepWaitsForEnter(t *testing.T) {
 
 func TestInterruptDuringStep(t *testing.T) {
 	t.Parallel()
-	d := newDemo(t, sessionFile(t, "start larry\nlarry> status\nlarry> spaces\n"), "--step")
+	d := newDemo(t, sessionFile(t, "start larry\nlarry> spaces\nlarry> status\n"), "--step")
 	keys, err := d.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +75,7 @@ func TestInterruptDuringStep(t *testing.T) {
 	if _, err := io.WriteString(keys, "\n\n"); err != nil {
 		t.Fatal(err)
 	}
-	before := d.readUntil(t, "0s") // the answer to status ends with the uptime
+	before := d.readUntil(t, "100 free")
 	if err := d.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
 	}
