@@ -148,11 +148,18 @@ func TestOldSessions(t *testing.T) {
 				t.Parallel()
 				playSlots <- struct{}{}
 				defer func() { <-playSlots }()
-				wantPass(t, path)
+				text := readRepoFile(t, "scripts/"+path)
+				wantPass(t, sessionFile(t, missingAwaits.Replace(text)))
 			})
 		}
 	}
 }
+
+// missingAwaits adds an await where an old session expects that gossip is faster than its next command. On a busy
+// computer, gossip is sometimes slower, with any version of parking.
+var missingAwaits = strings.NewReplacer(
+	"harry> gate 2 enter \"HARRY 1\"\n   0 of 3", "harry> await vehicle \"2FAST4U\"\nharry> gate 2 enter \"HARRY 1\"\n   0 of 3",
+)
 
 // sessionLine is a line in a session file that contains a step or an expected answer.
 type sessionLine struct {
