@@ -46,7 +46,14 @@ func (c *command) play(ctx context.Context, p *player) error {
 			}
 		})
 	}
-	got, err := c.run(ctx, p, len(want) > 0 && len(want[0].expectedRows) == 0)
+	needsDocument := len(want) > 0 && len(want[0].expectedRows) == 0
+	got, err := c.run(ctx, p, needsDocument)
+	for reads := 1; err == nil && reads < maxReads && c.lacksDigest(got, want); reads++ {
+		got, err = c.run(ctx, p, needsDocument)
+	}
+	if got.painted != "" {
+		err = cmp.Or(p.cfg.Show(ctx, Scene{Answer: strings.TrimSuffix(got.painted, "\n") + "\n"}), err)
+	}
 	resume()
 	resuming.Wait()
 	switch {
@@ -87,13 +94,14 @@ func (c *command) play(ctx context.Context, p *player) error {
 
 // An answer is the output of a command at a node's prompt.
 type answer struct {
+	painted  string // with colours
 	text     string // without colours
 	document string // the answer as JSON, if the script expects fields
 	refused  bool   // whether the node answered with an error
 	quit     bool   // whether the command ends the prompt
 }
 
-// run runs the command and shows its answer. It returns an error if the node does not answer.
+// run runs the command, and returns its answer. It returns an error if the node does not answer.
 func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got answer, err error) {
 	shell := p.nodes.Shell(c.node)
 	var seen, document bytes.Buffer
@@ -119,9 +127,20 @@ func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got a
 		repl.WriteFailure(failure, shell.Options, &seen, &seen)
 		repl.WriteFailure(failure, repl.Options{Format: repl.JSON}, &document, io.Discard)
 	}
-	if seen.Len() > 0 {
-		err = cmp.Or(p.cfg.Show(ctx, Scene{Answer: strings.TrimSuffix(seen.String(), "\n") + "\n"}), err)
-	}
-	got.text, got.document = text.StripEscape(seen.String()), document.String()
+	got.painted, got.text, got.document = seen.String(), text.StripEscape(seen.String()), document.String()
 	return got, err
+}
+
+// maxReads limits how often one step runs the command read.
+const maxReads = 20
+
+// lacksDigest reports whether an answer of read differs from the session because another node has sent its digest too
+// late. read waits only a moment for digests, and a node on a busy computer can need longer.
+func (c *command) lacksDigest(got answer, want []expectation) bool {
+	if line := repl.Parse(c.line); line.Command == nil || line.Command.Name != "read" || !strings.Contains(got.text, "no answer from") {
+		return false
+	}
+	_, err := got.check(want, earlierAnswers(got.text)...)
+	d, differs := errors.AsType[*difference](err)
+	return differs && strings.Contains(d.expected, "same on")
 }

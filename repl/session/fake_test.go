@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -111,6 +112,9 @@ func serve(name, cluster string) (stop func()) {
 // fakeSession answers the commands that the tests use.
 type fakeSession struct{}
 
+// fakeReads counts how often the fake node has run the command read.
+var fakeReads atomic.Int32
+
 func (fakeSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	word, rest, _ := strings.Cut(line.Text, " ")
 	if opt.Document != nil && word != "track_exit" {
@@ -140,6 +144,9 @@ func (fakeSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opt
 		for g := 1; g <= 4; g++ {
 			fmt.Fprintf(out, " %d   %s   running\n", g, name)
 		}
+		return nil
+	case "read": // gary's digest comes in time for each third read
+		fmt.Fprintln(out, []string{"same on gary", "no answer from gary", "no answer from gary"}[fakeReads.Add(1)%3])
 		return nil
 	case "status":
 		info, err := os.Stat(process.CookieFile(os.Getenv("PARKING_RUNTIME_DIR")))

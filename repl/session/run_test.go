@@ -297,6 +297,36 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+// A step repeats the command read only if the session expects a digest that has come too late.
+func TestReadWithLateDigest(t *testing.T) {
+	for _, c := range []struct {
+		expected, shown string
+		passes          bool
+	}{
+		{"same on gary", "same on gary", true},
+		{"no answer from gary", "no answer from gary", true},
+		{"same on harry", "same on gary", false},
+		{"gary ABC", "no answer from gary", false},
+	} {
+		var out bytes.Buffer
+		r := playScript(t.Context(), t, testConfig(t, &out), "start larry\nlarry> read\n   "+c.expected+"\n")
+		if (r.Err == nil) != c.passes || out.String() != "start larry\nlarry> read\n"+c.shown+"\n" {
+			t.Errorf("the session expects %q. Its error is %v, and its transcript is\n%s", c.expected, r.Err, &out)
+		}
+	}
+}
+
+// If CleanupContext has ended, a run does not wait for its nodes to leave. It kills them without an error.
+func TestHurriedCleanup(t *testing.T) {
+	cfg := testConfig(t, io.Discard)
+	hurry, cancel := context.WithCancel(t.Context())
+	cancel()
+	cfg.CleanupContext = hurry
+	if r := playScript(t.Context(), t, cfg, "start larry --be deaf\n"); r.Err != nil {
+		t.Error(r.Err)
+	}
+}
+
 func TestExpectedEndsOfNodes(t *testing.T) {
 	for name, script := range map[string]string{
 		"by their own command": "start larry\nlarry> kill-node\n  dies\nstart larry\nlarry> kill-node\n",
