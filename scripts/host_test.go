@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"parking/repl"
 	"parking/repl/process"
@@ -60,14 +61,18 @@ func (h *host) failures() []failure {
 	return slices.Clone(h.reported)
 }
 
-// failureReason returns the reason that the node on this host gave when it last reported the named node as failed.
+// failureReason returns the reason that the node on this host gave when it last reported the named node as failed. It
+// waits for the first report, because the list of members can show a failure before the event arrives.
 func (h *host) failureReason(name string) string {
-	for _, f := range slices.Backward(h.failures()) {
-		if f.name == name {
-			return f.reason
+	for end := time.Now().Add(hostTimeout); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		for _, f := range slices.Backward(h.failures()) {
+			if f.name == name {
+				return f.reason
+			}
 		}
 	}
-	return "(not reported)"
+	h.t.Errorf("%s has not reported that %s failed", h.Name, name)
+	return ""
 }
 
 // clearFailures deletes all recorded failures.

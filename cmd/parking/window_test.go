@@ -94,7 +94,10 @@ func (h *testHost) open(rows uint16, args ...string) *window {
 	}
 	go func() {
 		defer close(w.outputEnded)
-		_, _ = io.Copy(w, w.pty) // ends with the error EIO after the last process has ended
+		// Each copy ends with the error EIO after the last process has ended. If this process ends during a read, Linux
+		// may report the error before the last output. The second copy reads that output.
+		_, _ = io.Copy(w, w.pty)
+		_, _ = io.Copy(w, w.pty)
 	}()
 	h.t.Cleanup(func() {
 		_ = syscall.Kill(-w.shell.Process.Pid, syscall.SIGKILL)
