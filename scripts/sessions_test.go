@@ -155,10 +155,12 @@ func TestOldSessions(t *testing.T) {
 	}
 }
 
-// missingAwaits adds an await where an old session expects that gossip is faster than its next command. On a busy
-// computer, gossip is sometimes slower, with any version of parking.
+// missingAwaits adds an await where an old session expects that a node learns of a change or a death before its next
+// command. On a busy computer the command sometimes comes first, with any version of parking.
 var missingAwaits = strings.NewReplacer(
 	"harry> gate 2 enter \"HARRY 1\"\n   0 of 3", "harry> await vehicle \"2FAST4U\"\nharry> gate 2 enter \"HARRY 1\"\n   0 of 3",
+	"kill larry\ngary> gate 1 enter", "kill larry\ngary> await members 2\ngary> gate 1 enter",
+	"kill gary\nlarry> gate 1 enter", "kill gary\nlarry> await members 2\nlarry> gate 1 enter",
 )
 
 // sessionLine is a line in a session file that contains a step or an expected answer.
