@@ -32,7 +32,7 @@ type Options struct {
 
 // DefaultOptions returns the default time limits. The caller must set Show.
 func DefaultOptions() Options {
-	return Options{Step: 30 * time.Second, Start: 10 * time.Second, Resume: 100 * time.Millisecond}
+	return Options{Step: 30 * time.Second, Start: 30 * time.Second, Resume: 100 * time.Millisecond}
 }
 
 // A Report is the result of a run.
