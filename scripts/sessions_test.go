@@ -142,26 +142,33 @@ func TestOldSessions(t *testing.T) {
 		t.Fatalf("there are only %d old sessions: %v", len(old), err)
 	}
 	for _, path := range old {
-		if text := content(path); !played[text] {
+		file := sessionFile(t, addAwaits(readRepoFile(t, "scripts/"+path)))
+		if text := content(file); !played[text] {
 			played[text] = true
 			t.Run(strings.TrimPrefix(path, releases+"/"), func(t *testing.T) {
 				t.Parallel()
 				playSlots <- struct{}{}
 				defer func() { <-playSlots }()
-				text := readRepoFile(t, "scripts/"+path)
-				wantPass(t, sessionFile(t, missingAwaits.Replace(text)))
+				wantPass(t, file)
 			})
 		}
 	}
 }
 
-// missingAwaits adds an await where an old session expects that a node learns of a change or a death before its next
+// addAwaits adds an await where an old session expects that a node learns of a change or a death before its next
 // command. On a busy computer the command sometimes comes first, with any version of parking.
-var missingAwaits = strings.NewReplacer(
-	"harry> gate 2 enter \"HARRY 1\"\n   0 of 3", "harry> await vehicle \"2FAST4U\"\nharry> gate 2 enter \"HARRY 1\"\n   0 of 3",
-	"kill larry\ngary> gate 1 enter", "kill larry\ngary> await members 2\ngary> gate 1 enter",
-	"kill gary\nlarry> gate 1 enter", "kill gary\nlarry> await members 2\nlarry> gate 1 enter",
-)
+func addAwaits(text string) string {
+	for _, gap := range []struct{ above, await, below string }{
+		{`gary> gate 1 enter "2FAST4U"`, `harry> await vehicle "2FAST4U"`, `harry> gate 2 enter "HARRY 1"` + "\n   0 of 3"},
+		{"harry> track_entry 2FAST4U 2", `gary> await vehicle "ABC 123"`, "gary> await vehicle 2FAST4U"},
+		{"moe> track_exit CUT", "harry> await no vehicle CUT\ngary> await converged", "harry> track_entry"},
+		{"kill larry", "gary> await members 2", "gary> gate 1 enter"},
+		{"kill gary", "larry> await members 2", "larry> gate 1 enter"},
+	} {
+		text = strings.ReplaceAll(text, gap.above+"\n"+gap.below, gap.above+"\n"+gap.await+"\n"+gap.below)
+	}
+	return text
+}
 
 // sessionLine is a line in a session file that contains a step or an expected answer.
 type sessionLine struct {
