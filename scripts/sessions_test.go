@@ -155,13 +155,14 @@ func TestOldSessions(t *testing.T) {
 	}
 }
 
-// addAwaits adds an await where an old session expects that a node learns of a change or a death before its next
-// command. On a busy computer the command sometimes comes first, with any version of parking.
+// addAwaits adds an await where an old session expects that a node notices a change, a death or a broken connection
+// before its next command. On a busy computer the command sometimes comes first, with any version of parking.
 func addAwaits(text string) string {
 	for _, gap := range []struct{ above, await, below string }{
 		{`gary> gate 1 enter "2FAST4U"`, `harry> await vehicle "2FAST4U"`, `harry> gate 2 enter "HARRY 1"` + "\n   0 of 3"},
 		{"harry> track_entry 2FAST4U 2", `gary> await vehicle "ABC 123"`, "gary> await vehicle 2FAST4U"},
 		{"moe> track_exit CUT", "harry> await no vehicle CUT\ngary> await converged", "harry> track_entry"},
+		{"larry> await converged", "gary> await converged", `gary> gate 1 enter "XYZ 789"`},
 		{"kill larry", "gary> await members 2", "gary> gate 1 enter"},
 		{"kill gary", "larry> await members 2", "larry> gate 1 enter"},
 	} {
