@@ -37,7 +37,7 @@ func TestInterruptedBench(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = bench.Process.Kill() })
-	nodes := awaitNodes(t, temp, 3)
+	nodes := awaitNodes(t, filepath.Join(temp, "*"), 3)
 	awaitVehicles(t, nodes[0].Socket)
 	if err := bench.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
@@ -82,16 +82,16 @@ func awaitVehicles(t *testing.T, socket string) {
 	t.Fatal("bench has not recorded 20 vehicles")
 }
 
-// awaitNodes waits until bench runs the wanted number of nodes. Their runtime directory must be the only entry in the
-// directory temp.
-func awaitNodes(t *testing.T, temp string, count int) (found []discover.LiveNode) {
+// awaitNodes waits until a runtime directory lists the wanted number of nodes. The pattern must match the path of only
+// this directory.
+func awaitNodes(t *testing.T, pattern string, count int) (found []discover.LiveNode) {
 	t.Helper()
 	for until := time.Now().Add(patience); time.Now().Before(until); time.Sleep(5 * time.Millisecond) {
-		dirs, _ := os.ReadDir(temp)
+		dirs, _ := filepath.Glob(pattern)
 		if len(dirs) != 1 {
 			continue
 		}
-		if found, _ = discover.List(temp + "/" + dirs[0].Name()); len(found) == count {
+		if found, _ = discover.List(dirs[0]); len(found) == count {
 			return found
 		}
 	}
