@@ -247,7 +247,7 @@ func TestSignalCleansUp(t *testing.T) {
 	}
 }
 
-// An interrupted demo also ends a node whose process is stopped.
+// After Ctrl-C, the demo ends all nodes, even a node that SIGSTOP has paused.
 func TestStoppedNodeIsCleanedUp(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, sessionFile(t, waitingSession))

@@ -62,7 +62,7 @@ func (h *host) failures() []failure {
 }
 
 // failureReason returns the reason that the node on this host gave when it last reported the named node as failed. It
-// waits for the first report, because the list of members can show a failure before the event arrives.
+// waits for the first report, because the command members can show a failure before the test gets the event.
 func (h *host) failureReason(name string) string {
 	for end := time.Now().Add(hostTimeout); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		for _, f := range slices.Backward(h.failures()) {

@@ -155,8 +155,8 @@ func TestOldSessions(t *testing.T) {
 	}
 }
 
-// addAwaits adds an await where an old session expects that a node notices a change, a death or a broken connection
-// before its next command. On a busy computer the command sometimes comes first, with any version of parking.
+// addAwaits inserts the await commands that some old sessions lack. Without them, a node on a busy computer may run a
+// command before it has noticed a change, a death or a broken connection. Then the node gives another answer.
 func addAwaits(text string) string {
 	for _, gap := range []struct{ above, await, below string }{
 		{`gary> gate 1 enter "2FAST4U"`, `harry> await vehicle "2FAST4U"`, `harry> gate 2 enter "HARRY 1"` + "\n   0 of 3"},

@@ -82,8 +82,8 @@ func awaitVehicles(t *testing.T, socket string) {
 	t.Fatal("bench has not recorded 20 vehicles")
 }
 
-// awaitNodes waits until a runtime directory lists the wanted number of nodes. The pattern must match the path of only
-// this directory.
+// awaitNodes waits until a runtime directory lists the wanted number of nodes. pattern is a glob that matches
+// only this directory.
 func awaitNodes(t *testing.T, pattern string, count int) (found []discover.LiveNode) {
 	t.Helper()
 	for until := time.Now().Add(patience); time.Now().Before(until); time.Sleep(5 * time.Millisecond) {

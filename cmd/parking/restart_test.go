@@ -35,7 +35,7 @@ func TestRestartInLab(t *testing.T) {
 		if out := h.run("attach", "larry", "-c", "restart gary"); !strings.Contains(out, "gary starts again") {
 			t.Errorf("%s: restart answered %q", why, out)
 		}
-		// restart answers before the new process runs, and larry may still list the old one as alive.
+		// larry answers before gary's new process runs, and may still list the old process as alive.
 		awaitNodes(t, filepath.Join(h.dir, "run"), 2)
 		h.run("attach", "larry", "-c", "await members 2 10s")
 		h.run("attach", "gary", "-c", "await members 2 10s")

@@ -40,7 +40,7 @@ func TestSecondSignalHurriesCleanup(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-ctx.Done()
-		time.Sleep(repeatWindow) // the program would ignore an earlier signal
+		time.Sleep(repeatWindow) // the program ignores a second signal during this time
 		if s.Hurry.Err() != nil {
 			t.Error("the first signal cancels Hurry")
 		}

@@ -39,7 +39,8 @@ func TestProbes(t *testing.T) {
 	larry.expectProbe("/livez", 200, "ok")
 	gary.expectProbe("/livez", 200, "ok")
 	h.run("attach", "larry", "-c", "heal", "-c", "await members 2 20s")
-	h.run("attach", "gary", "-c", "await members 2 20s") // a node without other members leaves too fast for a probe
+	// If gary saw no other member, he would end at once, and no probe would get the answer "leaving".
+	h.run("attach", "gary", "-c", "await members 2 20s")
 
 	says := gary.watchReadiness()
 	gary.terminate()

@@ -94,8 +94,8 @@ func (h *testHost) open(rows uint16, args ...string) *window {
 	}
 	go func() {
 		defer close(w.outputEnded)
-		// Each copy ends with the error EIO after the last process has ended. If this process ends during a read, Linux
-		// may report the error before the last output. The second copy reads that output.
+		// When the shell has ended, reads from the pseudo-terminal fail with EIO. Linux may return this error before it
+		// has delivered the shell's last line. So the test reads once more after the error.
 		_, _ = io.Copy(w, w.pty)
 		_, _ = io.Copy(w, w.pty)
 	}()

@@ -256,8 +256,8 @@ func TestNameIsTakenMeanwhile(t *testing.T) {
 	})
 }
 
-// A new process takes over the name of a member. When it is ready, the member that keeps the list ends the stream of the
-// former process, and tells it the address of the new one.
+// A second process joins with the name gary. When this process is ready, larry ends the stream of the first gary, and
+// tells him the address of the second one.
 func TestOwnerOfName(t *testing.T) {
 	inLab(t, func(l *lab) {
 		larry := l.found("larry", 1)

@@ -65,8 +65,8 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 
 // Hold keeps its stream open until either node ends, so that the caller notices the death of this process. If
 // another live node owns the caller's name, Hold returns an error with the address of that node. This happens
-// if a node did not answer for a while, and another node has joined with its name. Hold returns the error only when
-// the owner is ready. An owner that is still starting may lose the name (see keepsName), and then both nodes would end.
+// if a node did not answer for a while, and another node has joined with its name. The error ends the caller. So Hold
+// first waits until the new node is ready: a starting node may still give up the name (see keepsName).
 func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], stream *connect.ServerStream[wire.HoldReply]) error {
 	if err := stream.Send(&wire.HoldReply{}); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], 
 	}
 }
 
-// isMemberReady asks a member whether it is ready. It returns false if another process answers, or none.
+// isMemberReady asks a member whether it is ready. It returns false if that process does not answer.
 func (j *Joiner) isMemberReady(ctx context.Context, m cluster.Member) bool {
 	link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
 	defer link.Close()

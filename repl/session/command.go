@@ -134,8 +134,8 @@ func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got a
 // maxReads limits how often one step runs the command read.
 const maxReads = 20
 
-// lacksDigest reports whether an answer of read differs from the session because another node has sent its digest too
-// late. read waits only a moment for digests, and a node on a busy computer can need longer.
+// lacksDigest reports whether the command read has printed "no answer from" where the session expects "same on". That
+// happens on a busy computer, because the command waits only a moment for the digests of other nodes.
 func (c *command) lacksDigest(got answer, want []expectation) bool {
 	if line := repl.Parse(c.line); line.Command == nil || line.Command.Name != "read" || !strings.Contains(got.text, "no answer from") {
 		return false

@@ -145,7 +145,7 @@ func (fakeSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opt
 			fmt.Fprintf(out, " %d   %s   running\n", g, name)
 		}
 		return nil
-	case "read": // gary's digest comes in time for each third read
+	case "read": // only every third answer has gary's digest
 		fmt.Fprintln(out, []string{"same on gary", "no answer from gary", "no answer from gary"}[fakeReads.Add(1)%3])
 		return nil
 	case "status":

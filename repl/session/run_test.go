@@ -297,7 +297,7 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// A step repeats the command read only if the session expects a digest that has come too late.
+// The player repeats the command read only if it prints "no answer from" where the session expects "same on".
 func TestReadWithLateDigest(t *testing.T) {
 	for _, c := range []struct {
 		expected, shown string
@@ -316,7 +316,7 @@ func TestReadWithLateDigest(t *testing.T) {
 	}
 }
 
-// If CleanupContext has ended, a run does not wait for its nodes to leave. It kills them without an error.
+// If CleanupContext has ended, a run does not wait for its nodes to leave. It kills them, and reports no error.
 func TestHurriedCleanup(t *testing.T) {
 	cfg := testConfig(t, io.Discard)
 	hurry, cancel := context.WithCancel(t.Context())
