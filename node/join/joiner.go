@@ -231,11 +231,12 @@ func (j *Joiner) joinNeighbours(ctx context.Context, neighbours []cluster.Neighb
 	return nil
 }
 
-// Run joins nodes that are not members yet, and reconnects members that have failed. It returns when ctx ends.
+// Run joins nodes that are not members yet, and looks for members that have failed or left. It returns when ctx ends.
 func (j *Joiner) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { j.search.run(ctx) })
 	loops.Go(func() { j.reconnectFailed(ctx) })
+	loops.Go(func() { j.recallLeft(ctx) })
 	loops.Go(func() { j.mergeClusters(ctx) })
 	loops.Go(func() { j.pullMissing(ctx) })
 	loops.Go(func() { j.checkConnections(ctx) })
