@@ -19,9 +19,12 @@ type Config struct {
 	// HasQuorum returns false while this node must not run gates, because it cannot reach a majority of the nodes. Only
 	// a ledger with a consensus protocol needs a majority. With any other ledger, HasQuorum always returns true.
 	HasQuorum func() bool
-	Peers     Peers
-	Ready     func(context.Context) error // blocks until this node has joined
-	Log       *slog.Logger
+	// RecordTimeout returns how long the ledger may need to record a change now. If this is longer than CallTimeout, a
+	// request to a gate waits as long. It may be nil.
+	RecordTimeout func() time.Duration
+	Peers         Peers
+	Ready         func(context.Context) error // blocks until this node has joined
+	Log           *slog.Logger
 
 	CheckNode func(name string) error // returns an error if no member has this name
 

@@ -106,7 +106,11 @@ func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx 
 	if err := c.Ready(ctx); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, findTimeout+CallTimeout)
+	callTimeout := CallTimeout
+	if c.RecordTimeout != nil {
+		callTimeout = max(callTimeout, c.RecordTimeout())
+	}
+	ctx, cancel := context.WithTimeout(ctx, findTimeout+callTimeout)
 	defer cancel()
 	retry := time.NewTicker(findInterval)
 	defer retry.Stop()
@@ -117,7 +121,7 @@ func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx 
 		owner, found := c.owner(g)
 		err := fmt.Errorf("%w: no node runs it", ErrElsewhere)
 		if found {
-			call, done := context.WithTimeout(ctx, CallTimeout)
+			call, done := context.WithTimeout(ctx, callTimeout)
 			err = send(call, owner.Node)
 			done()
 		}

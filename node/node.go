@@ -99,6 +99,9 @@ func New(cfg Config) (*Node, error) {
 		}
 		return nil, err
 	}
+	if n.raftLedger != nil {
+		n.Controller.RecordTimeout = n.raftLedger.RequestTimeout
+	}
 	n.feed, n.reporter = news.NewFeed(n.Bus), newReporter(n, inner.Settings())
 	n.faults = n.newFaults(links, clock)
 	n.rotations = rotation.New(rotation.Config{

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"time"
 
 	etcd "go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
@@ -11,7 +12,7 @@ import (
 )
 
 // A Disk stores the ID, the vote and the log of a member as records. After a restart, the member reads them: see
-// [GroupMember.Recover].
+// [GroupMember.Recover]. Only one goroutine uses a Disk at a time.
 type Disk interface {
 	// Append stores a record. If mustSync is true, Append blocks until this record and all earlier ones would survive a
 	// power cut.
@@ -70,41 +71,6 @@ func (m *GroupMember) hardState() (state *raftpb.HardState) {
 	return state
 }
 
-// save writes to the disk what the algorithm has prepared. The caller must do this before it sends the messages in
-// ready, because the other members rely on the votes and entries that these messages confirm. save returns false if the
-// disk has failed.
-//
-// A new commit index alone needs no sync, because the leader repeats it. But save does sync a commit index that commits
-// a change of the roster. Otherwise this member could return to a roster whose voters have ended long ago.
-func (m *GroupMember) save(ready etcd.Ready) bool {
-	if m.Disk == nil || m.err != nil {
-		return m.err == nil
-	}
-	state, head := ready.HardState, m.recordHead()
-	mustSync := ready.MustSync || head != m.savedHead || !etcd.IsEmptySnap(ready.Snapshot) ||
-		slices.ContainsFunc(ready.CommittedEntries, func(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal })
-	if state == nil && !mustSync {
-		return true
-	}
-	if state == nil {
-		state = m.hardState()
-	}
-	m.savedHead = head
-	m.err = m.Disk.Append(encodeRecord(head, state, ready.Snapshot, ready.Entries), mustSync)
-	return m.err == nil
-}
-
-// compactDisk replaces the records on the disk by a snapshot and the entries after it, if the records have grown large.
-// It does nothing before a user has changed the state, because restoreState assumes that each snapshot contains such a
-// change.
-func (m *GroupMember) compactDisk() {
-	if m.Disk == nil || !m.hasUserChange || m.err != nil || !m.Disk.NeedsSnapshot() {
-		return
-	}
-	head, state, entries, snapshot := m.recordHead(), m.hardState(), slices.Clone(m.uncommitted), m.storage.prepareSnapshot()
-	m.Disk.Compact(func() []byte { return encodeRecord(head, state, snapshot(), entries) })
-}
-
 // Recover reads the records that an earlier process has written to the Disk. This process takes over the ID, the vote
 // and the log in them, and carries out the committed entries. The caller must call Recover before Step. Without
 // records, Recover changes nothing.
@@ -144,8 +110,10 @@ func (m *GroupMember) Recover(records [][]byte) error {
 	m.uncommitted, m.isRecovering = m.storage.allEntries(), true
 	m.term, m.vote = m.hardState().GetTerm(), m.hardState().GetVote()
 	m.startAlgorithm(head.Group)
-	for m.save(etcd.Ready{}); m.err == nil && m.node.HasReady(); { // the first save stores the new number of restarts
+	m.save(etcd.Ready{}) // stores the new number of restarts
+	for m.err == nil && (m.node.HasReady() || m.saves.isSyncing()) {
 		m.handleReady(m.node.Ready())
+		m.finishSaves(WriteSaves(m.Disk, m.TakeSaves(), func() time.Time { return m.now }))
 	}
 	for _, id := range m.roster.voters {
 		if id != m.id {

@@ -12,7 +12,7 @@ import (
 // playWithDisks does the same as play, but each process has a disk.
 func playWithDisks(t *testing.T, rounds int, f func(*world)) {
 	play(t, rounds, func(w *world) {
-		w.hasDisks = true
+		w.hasDisks, w.syncTime = true, time.Duration(w.rng.Int64N(int64(10*time.Millisecond)))
 		f(w)
 	})
 }
@@ -110,10 +110,18 @@ func TestVoteSurvivesPowerCut(t *testing.T) {
 		term := voter.term + 1
 		getsVote := func(candidate *proc) bool {
 			last, _ := voter.storage.LastIndex()
-			out, _ := voter.Step(w.now, Input{Frames: []Frame{{voter.id, voter.group, true, &raftpb.Message{
+			isGranted := false
+			w.network.isLost = func(from *proc, f Frame) bool {
+				isGranted = isGranted || from == voter && f.message.GetType() == raftpb.MsgVoteResp && !f.message.GetReject()
+				return true
+			}
+			w.step(voter, Input{Frames: []Frame{{voter.id, voter.group, true, &raftpb.Message{
 				Type: raftpb.MsgVote.Enum(), From: &candidate.id, To: &voter.id, Term: &term, LogTerm: new(term - 1), Index: &last,
 			}}}})
-			return slices.ContainsFunc(out, func(f Frame) bool { return f.message.GetType() == raftpb.MsgVoteResp && !f.message.GetReject() })
+			for end := w.now.Add(20 * time.Millisecond); !isGranted && w.now.Before(end); {
+				w.run(100 * time.Microsecond)
+			}
+			return isGranted
 		}
 		voter.forgetLeader()
 		if !getsVote(candidates[0]) {

@@ -57,7 +57,7 @@ func (m *GroupMember) callElection() {
 	case e.nextAttempt.IsZero():
 		m.planElection()
 	}
-	if m.now.Before(e.nextAttempt) {
+	if m.now.Before(e.nextAttempt) || m.saves.isSyncing() { // the sync may be that of a vote, which has not left yet
 		return
 	}
 	_ = m.node.Campaign() // never fails
@@ -70,7 +70,7 @@ func (m *GroupMember) callElection() {
 // awaitVotes postpones the next attempt of this member, because it has just voted for itself or for another candidate.
 // If a candidate asked for pre-votes again before the votes arrive, it would give up its candidacy.
 func (m *GroupMember) awaitVotes() {
-	wait := max(minRetry, m.election.retry, 2*m.roundTrip)
+	wait := max(minRetry, m.election.retry, 2*m.syncedTrip())
 	m.election.nextAttempt, m.election.isVoting = m.now.Add(wait+m.electionRank()*electionDelay), true
 }
 
@@ -80,7 +80,7 @@ func (m *GroupMember) awaitVotes() {
 // has died, another member can win in the next turn.
 func (m *GroupMember) claimPriority(id ID) bool {
 	e := &m.election
-	if turn := int64(m.now.Sub(m.leaderlessSince) / max(electionTimeout, 3*m.roundTrip)); turn != e.turn {
+	if turn := int64(m.now.Sub(m.leaderlessSince) / max(electionTimeout, 3*m.syncedTrip())); turn != e.turn {
 		e.turn, e.favourite = turn, 0
 	}
 	order := uint64(e.turn) * 0x9e3779b97f4a7c15 // a new mask in each turn, so id^order sorts the IDs in a new way
@@ -97,7 +97,7 @@ func (m *GroupMember) refusesPreVote(message *raftpb.Message) bool {
 	switch e := m.election; {
 	case m.leader != etcd.None, m.isNewer(message):
 		return false
-	case e.isVoting && m.now.Before(e.nextAttempt):
+	case e.isVoting && (m.now.Before(e.nextAttempt) || m.saves.isSyncing()):
 		return true
 	}
 	return !m.claimPriority(message.GetFrom())

@@ -83,7 +83,9 @@ func (m *GroupMember) foundGroup() {
 	for m.err == nil && m.node.HasReady() {
 		m.handleReady(m.node.Ready())
 	}
-	_ = m.node.Campaign() // succeeds, because no other member votes
+	if m.isVoter { // otherwise the roster waits for a sync, and callElection follows
+		_ = m.node.Campaign() // succeeds, because no other member votes
+	}
 }
 
 // joinGroup makes this process a member of a group, with an empty log.
@@ -99,8 +101,7 @@ func (m *GroupMember) startAlgorithm(g GroupID) {
 		ID: m.id, Storage: m.storage, ElectionTick: electionTicks, HeartbeatTick: heartbeatTicks,
 		CheckQuorum: true, PreVote: true, ReadOnlyOption: etcd.ReadOnlySafe, StepDownOnRemoval: true,
 		MaxSizePerMsg: maxBatch, MaxInflightMsgs: 256, MaxInflightBytes: 16 << 20, MaxCommittedSizePerReady: maxBatch,
-		MaxUncommittedEntriesSize: 64 << 20,
-		Logger:                    logger{m.Log},
+		MaxUncommittedEntriesSize: 64 << 20, AsyncStorageWrites: true, Logger: logger{m.Log},
 	})
 	if err != nil {
 		panic(err) // impossible: the configuration is constant
@@ -217,7 +218,7 @@ func (m *GroupMember) leaveGroup() {
 		m.formerID = m.id
 	}
 	m.reset()
-	m.save(etcd.Ready{}) // stores the new ID before the peers learn it, so that a restart does not return to the group
+	m.save(etcd.Ready{}) // stores the new ID, so that a restart does not return to the group
 }
 
 // reset gives this process a new ID, and makes it forget its group.

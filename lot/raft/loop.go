@@ -12,9 +12,11 @@ import (
 // ErrClosed is the error for requests to a process that is ending. These requests have changed nothing.
 var ErrClosed = errors.New("this process is ending")
 
-// A Loop runs a GroupMember in the goroutine that calls Run. All other methods are safe for concurrent use.
+// A Loop runs a GroupMember in the goroutine that calls Run, and its Disk in another one. All other methods are safe
+// for concurrent use.
 type Loop struct {
 	member *GroupMember
+	writer diskWriter
 	send   func(self Peer, out []Frame)
 	// Run calls StatusChanged when any field of the status except Heard has changed. StatusChanged must not block.
 	StatusChanged func(before, now Status)
@@ -30,6 +32,7 @@ type Loop struct {
 // (out), and when its description of itself (self) has changed. send must not block.
 func NewLoop(c Config, send func(self Peer, out []Frame)) *Loop {
 	l := &Loop{send: send, StatusChanged: func(before, now Status) {}, wake: make(chan struct{}, 1)}
+	l.writer = diskWriter{disk: c.Disk, wake: make(chan struct{}, 1)}
 	background := c.Background
 	c.Background = func(f func()) {
 		background(func() {
@@ -53,6 +56,10 @@ func (l *Loop) Recover(records [][]byte) error {
 
 // Run runs the member until ctx ends, or until the member stops. In the second case, it returns [GroupMember.Err].
 func (l *Loop) Run(ctx context.Context) error {
+	var writing sync.WaitGroup
+	writing.Go(func() { l.writer.run(l.Add) })
+	defer writing.Wait()
+	defer close(l.writer.wake)
 	defer l.close()
 	l.send(l.Status().Self, nil)
 	timer := time.NewTimer(0)
@@ -74,6 +81,7 @@ func (l *Loop) Run(ctx context.Context) error {
 		if err := l.member.Err(); err != nil {
 			return err
 		}
+		l.writer.add(l.member.TakeSaves())
 		status := l.member.status()
 		l.mu.Lock()
 		before := l.status
@@ -139,6 +147,7 @@ func (in *Input) add(more Input) {
 	in.Ended = append(in.Ended, more.Ended...)
 	in.Receiving = append(in.Receiving, more.Receiving...)
 	in.Missed = append(in.Missed, more.Missed...)
+	in.Saved = append(in.Saved, more.Saved...)
 	in.IsLeaving = in.IsLeaving || more.IsLeaving
 	in.RoundTrip = cmp.Or(more.RoundTrip, in.RoundTrip)
 	if more.Peers != nil {

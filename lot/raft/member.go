@@ -6,7 +6,8 @@
 // what a caller learns if the group cannot answer. docs/consensus.md describes the protocol.
 //
 // A GroupMember is pure. It has no goroutine, lock, clock or file: time, messages and requests come in through
-// [GroupMember.Step], and the caller may provide a [Disk]. A [Loop] runs a GroupMember in a program.
+// [GroupMember.Step], and the tasks for a [Disk] go out through [GroupMember.TakeSaves]. A [Loop] runs a GroupMember in
+// a program.
 package raft
 
 import (
@@ -80,9 +81,9 @@ type GroupMember struct {
 	roundTrip      time.Duration // how long a message and its answer take on the slowest link to a peer
 	lastPeerChange time.Time     // when a peer last came or went
 	isLeaving      bool
-	restarts       uint32     // the number of processes that have used the Disk before this one
-	savedHead      recordHead // the head of the last record on the Disk
-	err            error      // why this member has stopped
+	restarts       uint32 // the number of processes that have used the Disk before this one
+	saves          pendingSaves
+	err            error // why this member has stopped
 
 	membership
 	maxEntries int       // how many entries the log may have; tests lower it
@@ -106,6 +107,7 @@ type membership struct {
 
 	node             *etcd.RawNode
 	storage          *storage
+	held             []heldMessage    // the messages of node that wait for a sync
 	snapshotProgress map[ID]time.Time // when each member that is receiving a snapshot last received a part
 	applied          uint64           // the index of the last entry that this member has carried out
 	// finishedBatches maps each proposer to the number of its last batch that the group has carried out. The group keeps
@@ -143,6 +145,8 @@ type Peer struct {
 	IsLeaving    bool
 	Former       ID     // the latest ID with which the peer stored entries and then left a group, or 0
 	Voters       uint64 // a hash of the voters that the peer knows; 0 if the peer runs an older version of parking
+	// SyncTime is how long the latest syncs of the peer's disk took. It is rounded, and 0 on a fast disk.
+	SyncTime time.Duration
 }
 
 // An Input is what has happened since the last call of Step.
@@ -154,6 +158,7 @@ type Input struct {
 	Lost      []ID   // the peers whose connection has broken
 	Ended     []ID   // the members that have certainly ended, and have lost their log
 	IsLeaving bool   // this process is about to end
+	Saved     []SaveResult
 	// RoundTrip is how long a message and its answer take on the slowest link to a peer; 0 if nothing has changed.
 	RoundTrip time.Duration
 
@@ -164,10 +169,14 @@ type Input struct {
 
 // Self describes this member to its peers.
 func (m *GroupMember) Self() Peer {
-	return Peer{
+	self := Peer{
 		ID: m.id, Group: m.group, HasServed: m.hasCommands && !m.isRecovering, HasDisk: m.Disk != nil, IsRecovering: m.isRecovering,
-		IsLeaving: m.isLeaving, Former: m.formerID, Voters: m.hashVoters(),
+		IsLeaving: m.isLeaving, Voters: m.hashVoters(), SyncTime: m.saves.syncTime.Round(tick / 2),
 	}
+	if m.saves.voteSync <= m.saves.finished { // before this sync, a restart could return to the former ID
+		self.Former = m.formerID
+	}
+	return self
 }
 
 // New returns a member that belongs to no group. now is the present time.
@@ -182,6 +191,9 @@ func New(c Config, now time.Time) *GroupMember {
 func (m *GroupMember) Step(now time.Time, in Input) (out []Frame, wake time.Time) {
 	m.now, m.out, m.isLeaving = now, nil, m.isLeaving || in.IsLeaving
 	m.roundTrip = cmp.Or(in.RoundTrip, m.roundTrip)
+	for _, result := range in.Saved {
+		m.finishSaves(result)
+	}
 	for _, id := range in.Ended {
 		m.ended[id] = true
 	}
@@ -263,12 +275,10 @@ func (m *GroupMember) makeProgress() {
 	}
 }
 
-// handleReady stores and sends what the algorithm has prepared, and applies the committed entries. It returns the size
-// of these entries in bytes.
+// handleReady stores what the algorithm has prepared, and delivers its messages. It returns the size of the committed
+// entries in bytes.
 func (m *GroupMember) handleReady(ready etcd.Ready) (size int) {
-	if !m.save(ready) {
-		return 0
-	}
+	m.save(ready)
 	if ready.SoftState != nil {
 		m.setLeader(ready.Lead)
 	}
@@ -288,17 +298,34 @@ func (m *GroupMember) handleReady(ready etcd.Ready) (size int) {
 	m.addUncommitted(ready.Entries)
 	m.storage.add(ready.Entries)
 	for _, message := range ready.Messages {
-		m.out = append(m.out, Frame{message.GetTo(), m.group, m.hasServed, message})
-	}
-	for _, e := range ready.CommittedEntries {
-		m.apply(e)
-		size += len(e.GetData())
+		m.deliverAfterSync(message)
 	}
 	m.reads.storeAnswers(ready.ReadStates)
 	m.reads.answer(m.applied, m.ReadsAnswered)
-	m.node.Advance(ready)
-	m.storage.truncate(m.applied, len(m.snapshotProgress) > 0)
+	for _, e := range ready.CommittedEntries {
+		size += len(e.GetData())
+	}
 	return size
+}
+
+// deliver sends a message of the algorithm to another member, or handles it if it is meant for this one.
+func (m *GroupMember) deliver(message *raftpb.Message) {
+	switch message.GetTo() {
+	case etcd.LocalAppendThread: // handleReady has stored the entries, so only the responses are left
+	case etcd.LocalApplyThread:
+		for _, e := range message.GetEntries() {
+			m.apply(e)
+		}
+		m.reads.answer(m.applied, m.ReadsAnswered)
+		m.storage.truncate(m.applied, len(m.snapshotProgress) > 0)
+	case m.id:
+		_ = m.node.Step(message) // fails only if the group has removed this member
+	default:
+		m.out = append(m.out, Frame{message.GetTo(), m.group, m.hasServed, message})
+	}
+	for _, response := range message.GetResponses() {
+		m.deliver(response)
+	}
 }
 
 // seesMajority reports whether a majority of the voters is alive, so that they can elect a leader.
@@ -307,6 +334,9 @@ func (m *GroupMember) seesMajority() bool {
 }
 
 func (m *GroupMember) apply(e *raftpb.Entry) {
+	if e.GetIndex() <= m.applied {
+		return // a snapshot has arrived while the entry waited for a sync
+	}
 	m.applied, m.uncommitted = e.GetIndex(), m.uncommitted[1:]
 	switch {
 	case e.GetType() != raftpb.EntryNormal:
@@ -325,7 +355,7 @@ func (m *GroupMember) nextStepAt() time.Time {
 	case m.node != nil:
 		next = m.lastTick.Add(m.tickInterval())
 	}
-	if e := m.election.nextAttempt; !e.IsZero() && e.Before(next) {
+	if e := m.election.nextAttempt; !e.IsZero() && e.Before(next) && !m.saves.isSyncing() {
 		next = e
 	}
 	return next

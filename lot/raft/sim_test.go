@@ -27,8 +27,9 @@ type world struct {
 	slow     time.Duration        // how long that takes at most
 	history  []operation
 	trace    []string
-	hasDisks bool        // each new process gets a disk
-	onStop   func(*proc) // handles a process that has stopped; nil: the test fails
+	hasDisks bool          // each new process gets a disk
+	syncTime time.Duration // each sync takes between half of this time and all of it
+	onStop   func(*proc)   // handles a process that has stopped; nil: the test fails
 }
 
 // A proc is a simulated process.
@@ -161,6 +162,7 @@ func (w *world) startWith(disk *testDisk) *proc {
 		if err := p.Recover(disk.records); err != nil {
 			w.fail("%d cannot recover: %v", p.number, err)
 		}
+		disk.synced, disk.syncing = len(disk.records), 0
 	}
 	w.procs = append(w.procs, p)
 	w.logf("%d starts", p.number)
@@ -223,6 +225,7 @@ func (w *world) step(p *proc, in Input) {
 	for _, f := range out {
 		w.send(p, f)
 	}
+	w.write(p)
 	if p.Err() != nil && w.onStop == nil {
 		w.fail("%d has stopped: %v", p.number, p.Err())
 	} else if p.Err() != nil {

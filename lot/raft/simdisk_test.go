@@ -13,9 +13,36 @@ type testDisk struct {
 	world        *world
 	records      [][]byte
 	synced       int // the number of records that survive a power cut
+	syncing      int // the number of further records that survive when the running sync has finished
 	maxRecords   int // the disk needs a snapshot when it has this many records
 	isCompacting bool
-	failsIn      int // n: the n-th sync from now fails; 0: no sync fails
+	failsIn      int  // n: the n-th sync from now fails; 0: no sync fails
+	isBusy       bool // the process has not learned the result of its latest saves yet
+}
+
+// write carries out the saves of a process. Their records reach the disk at once, but survive a power cut only when
+// their sync has finished.
+func (w *world) write(p *proc) {
+	d := p.disk
+	if d == nil || d.isBusy || p.isDead || p.Err() != nil {
+		return
+	}
+	saves := p.TakeSaves()
+	if len(saves) == 0 {
+		return
+	}
+	result := WriteSaves(d, saves, func() time.Time { return w.now })
+	if result.syncs > 0 {
+		result.syncTime = w.syncTime/2 + time.Duration(w.rng.Int64N(int64(w.syncTime/2)+1))
+	}
+	d.isBusy = true
+	w.after(result.syncTime, func() {
+		if d.isBusy = false; !p.isDead {
+			d.synced += d.syncing
+			d.syncing = 0
+			w.step(p, Input{Saved: []SaveResult{result}})
+		}
+	})
 }
 
 func (d *testDisk) Append(record []byte, mustSync bool) error {
@@ -26,7 +53,7 @@ func (d *testDisk) Append(record []byte, mustSync bool) error {
 	if d.failsIn--; d.failsIn == 0 {
 		return errTestDisk
 	}
-	d.synced = len(d.records)
+	d.syncing = len(d.records) - d.synced
 	return nil
 }
 
@@ -34,7 +61,7 @@ func (d *testDisk) NeedsSnapshot() bool { return !d.isCompacting && len(d.record
 
 func (d *testDisk) Compact(encode func() []byte) {
 	replaced := len(d.records)
-	d.synced, d.isCompacting = replaced, true
+	d.synced, d.syncing, d.isCompacting = replaced, 0, true
 	d.world.after(20*time.Millisecond, func() {
 		d.records = append([][]byte{encode()}, d.records[replaced:]...)
 		d.synced, d.isCompacting = d.synced-replaced+1, false
@@ -64,5 +91,5 @@ func (w *world) cutPower(p *proc) {
 // restart starts a new process with the disk of a dead one.
 func (w *world) restart(dead *proc) *proc {
 	w.logf("%d comes back", dead.number)
-	return w.startWith(dead.disk)
+	return w.startWith(dead.disk.copy(len(dead.disk.records)))
 }

@@ -1,8 +1,11 @@
 package raft
 
 import (
+	"errors"
 	"testing"
 	"time"
+
+	"go.etcd.io/raft/v3/raftpb"
 )
 
 // On slow links, each member still answers every request, and the group elects a new leader after the death of the old
@@ -52,5 +55,77 @@ func TestSlowRounds(t *testing.T) {
 			w.enter(p, "1")
 		}
 		w.checkHistory(0)
+	})
+}
+
+// With syncs of up to a second, the group answers each of many overlapping requests. After the death of the leader, the
+// others elect a new one in one term.
+func TestSlowDisks(t *testing.T) {
+	play(t, 20, func(w *world) {
+		w.hasDisks, w.syncTime = true, []time.Duration{50, 300, 1000}[w.rng.IntN(3)]*time.Millisecond
+		w.network.least = w.network.delay - 1 // messages keep their order, as on a connection
+		for range 3 + 2*w.rng.IntN(2) {
+			w.start().maxEntries = defaultMaxEntries
+		}
+		w.runUntil(30*time.Second, "one group of all", w.isOneGroup)
+		w.enter(w.leader(), "1")
+		leader, term := w.leader(), w.leader().term
+		check := func(err error) {
+			if err != nil {
+				w.fail("a request has failed: %v", err)
+			}
+		}
+		for range 200 {
+			all := w.living()
+			w.step(all[w.rng.IntN(len(all))], Input{
+				Writes: []*Write{{Command: []byte("+1"), Answer: func(_ any, err error) { check(err) }}}, Reads: []*Read{{Answer: check}},
+			})
+			w.run(30 * time.Millisecond)
+		}
+		w.run(maxRequestTimeout)
+		w.kill(leader)
+		w.runUntil(2*time.Second+2*w.syncTime, "a new leader", func() bool { return w.follower().leader != 0 && w.follower().leader != leader.id })
+		w.enter(w.follower(), "2")
+		if w.leader().term != term+1 {
+			w.fail("the group went from term %d to term %d", term, w.leader().term)
+		}
+	})
+}
+
+// The disk of one voter hangs. Its requests end in time, it confirms nothing, and the others go on.
+func TestHangingDisk(t *testing.T) {
+	playWithDisks(t, 6, func(w *world) {
+		w.startGroup(3)
+		w.run(time.Second)
+		stalled := w.procs[w.rng.IntN(3)]
+		stalled.disk.isBusy = true
+		var result error
+		w.step(stalled, Input{Writes: []*Write{{Command: []byte("+1"), Answer: func(_ any, err error) { result = err }}}})
+		w.runUntil(2*time.Second, "an unknown result", func() bool { return errors.Is(result, ErrUnknown) })
+		w.enter(w.procs[stalled.number%3], "2")
+	})
+}
+
+// No message of a member precedes the sync of its term and its vote, and no confirmation precedes that of its entries.
+func TestMessagesFollowSyncs(t *testing.T) {
+	play(t, 10, func(w *world) {
+		w.hasDisks, w.syncTime = true, 200*time.Millisecond
+		w.network.isLost = func(from *proc, f Frame) bool {
+			stored := New(Config{Machine: newTestState(), Rand: w.rng, Log: from.Log, Disk: w.newDisk()}, w.now)
+			if err := stored.Recover(from.disk.records[:from.disk.synced]); err != nil || stored.storage == nil {
+				w.fail("%d sends %v without a log on its disk: %v", from.number, f.message, err)
+			}
+			kind := f.message.GetType()
+			last, _ := stored.storage.LastIndex()
+			if kind != raftpb.MsgPreVote && kind != raftpb.MsgPreVoteResp && f.message.GetTerm() > stored.term ||
+				kind == raftpb.MsgAppResp && !f.message.GetReject() && f.message.GetIndex() > last {
+				w.fail("%d sends %v, but has synced only term %d and index %d", from.number, f.message, stored.term, last)
+			}
+			return false
+		}
+		w.startGroup(3)
+		w.enter(w.follower(), "1")
+		w.kill(w.leader())
+		w.enter(w.follower(), "2")
 	})
 }

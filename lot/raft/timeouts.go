@@ -17,7 +17,8 @@ var (
 )
 
 const (
-	// A caller waits minRequestTimeout for an answer. If a link is slow, it waits longer, but at most maxRequestTimeout.
+	// A caller waits minRequestTimeout for an answer. If a link or a disk is slow, it waits longer, but at most
+	// maxRequestTimeout.
 	minRequestTimeout = 1800 * time.Millisecond
 	maxRequestTimeout = 5 * time.Second
 	// newLeaderTimeout is how long a member that sees no majority waits for a new leader before it refuses requests. If
@@ -25,15 +26,27 @@ const (
 	newLeaderTimeout = 3 * electionTimeout / 2
 )
 
-// requestTimeout returns how long a caller may wait for an answer. An answer needs up to two round trips: from this
-// member to the leader, and from the leader to the other voters. An election needs two more, and so does a new
-// connection.
-func (m *GroupMember) requestTimeout() time.Duration {
-	return min(max(minRequestTimeout, 6*m.roundTrip), maxRequestTimeout)
+// syncedTrip returns how long a message and its answer take if the answer waits for a sync, as a vote and the
+// confirmation of an entry do. It assumes the slowest link and the slowest disk.
+func (m *GroupMember) syncedTrip() time.Duration {
+	syncTime := m.saves.syncTime
+	for _, p := range m.peers {
+		syncTime = max(syncTime, p.SyncTime)
+	}
+	return m.roundTrip + syncTime
 }
 
+// RequestTimeout returns how long a caller may wait for an answer of the group, if a message, a sync and the answer to
+// the message together take syncedTrip. An answer needs up to two such trips: from this member to the leader, and from
+// the leader to the other voters. An election needs two more, and so does a new connection.
+func RequestTimeout(syncedTrip time.Duration) time.Duration {
+	return min(max(minRequestTimeout, 6*syncedTrip), maxRequestTimeout)
+}
+
+func (m *GroupMember) requestTimeout() time.Duration { return RequestTimeout(m.syncedTrip()) }
+
 // repeatDelay returns how long this member waits for an answer of the leader before it sends a message again.
-func (m *GroupMember) repeatDelay() time.Duration { return max(electionTimeout, 3*m.roundTrip) }
+func (m *GroupMember) repeatDelay() time.Duration { return max(electionTimeout, 3*m.syncedTrip()) }
 
 // waitLimit returns how long a request may wait in the present state of the group, and the error that it gets after
 // this time. Writes that this member has already sent to the leader have another limit: see pendingWrites.expire.

@@ -2725,6 +2725,7 @@ type GroupMember struct {
 	AcceptsParts  bool                   `protobuf:"varint,7,opt,name=accepts_parts,json=acceptsParts,proto3" json:"accepts_parts,omitempty"` // this process can put a message together from several frames
 	HasDisk       bool                   `protobuf:"varint,8,opt,name=has_disk,json=hasDisk,proto3" json:"has_disk,omitempty"`                // this process keeps its ID and its log after a restart
 	IsRecovering  bool                   `protobuf:"varint,9,opt,name=is_recovering,json=isRecovering,proto3" json:"is_recovering,omitempty"` // this process has read its log from its disk, and has not caught up with a leader yet
+	SyncMs        uint32                 `protobuf:"varint,10,opt,name=sync_ms,json=syncMs,proto3" json:"sync_ms,omitempty"`                  // how long the latest syncs of its disk took, in milliseconds; 0 on a fast disk
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2820,6 +2821,13 @@ func (x *GroupMember) GetIsRecovering() bool {
 		return x.IsRecovering
 	}
 	return false
+}
+
+func (x *GroupMember) GetSyncMs() uint32 {
+	if x != nil {
+		return x.SyncMs
+	}
+	return 0
 }
 
 type GroupFrame struct {
@@ -3776,7 +3784,7 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x03why\x18\x04 \x01(\tR\x03why\"o\n" +
 	"\fGroupMessage\x12/\n" +
 	"\x06sender\x18\x01 \x01(\v2\x17.parking.v1.GroupMemberR\x06sender\x12.\n" +
-	"\x06frames\x18\x02 \x03(\v2\x16.parking.v1.GroupFrameR\x06frames\"\x8b\x02\n" +
+	"\x06frames\x18\x02 \x03(\v2\x16.parking.v1.GroupFrameR\x06frames\"\xa4\x02\n" +
 	"\vGroupMember\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\x06R\x05group\x12\x1d\n" +
@@ -3788,7 +3796,9 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x06voters\x18\x06 \x01(\x06R\x06voters\x12#\n" +
 	"\raccepts_parts\x18\a \x01(\bR\facceptsParts\x12\x19\n" +
 	"\bhas_disk\x18\b \x01(\bR\ahasDisk\x12#\n" +
-	"\ris_recovering\x18\t \x01(\bR\fisRecovering\"\xb3\x01\n" +
+	"\ris_recovering\x18\t \x01(\bR\fisRecovering\x12\x17\n" +
+	"\async_ms\x18\n" +
+	" \x01(\rR\x06syncMs\"\xb3\x01\n" +
 	"\n" +
 	"GroupFrame\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\x06R\x02to\x12\x14\n" +

@@ -118,8 +118,8 @@ func (l *Ledger) openLot(ctx context.Context) {
 	}
 }
 
-// openingTimeout is how long a request waits until openLot has given the lot its first settings.
-const openingTimeout = time.Second
+// RequestTimeout returns how long a request may wait for the group now. Slow links and slow disks stretch this time.
+func (l *Ledger) RequestTimeout() time.Duration { return raft.RequestTimeout(l.network.syncedTrip()) }
 
 // awaitOpening waits until the lot has its first settings.
 func (l *Ledger) awaitOpening() error {
@@ -134,7 +134,7 @@ func (l *Ledger) awaitOpening() error {
 	if err := l.loop.Read(); err != nil { // blocks until the group takes requests
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), openingTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), l.RequestTimeout()/2) // openLot needs one request
 	defer cancel()
 	for l.Replica.Gates() == 0 {
 		if !wait.For(ctx, 5*time.Millisecond) {

@@ -174,6 +174,26 @@ func (n *network) slowestLink() (name string, roundTrip time.Duration) {
 	return name, roundTrip
 }
 
+// slowestDisk returns the live node whose syncs take longest, and how long they take. This may be this node.
+func (n *network) slowestDisk() (name string, syncTime time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	name, syncTime = n.Self.Node, n.self.SyncTime
+	for _, o := range n.nodes {
+		if o.peer.SyncTime > syncTime {
+			name, syncTime = o.name, o.peer.SyncTime
+		}
+	}
+	return name, syncTime
+}
+
+// syncedTrip returns how long a message, a sync and the answer take on the slowest link and the slowest disk.
+func (n *network) syncedTrip() time.Duration {
+	_, roundTrip := n.slowestLink()
+	_, syncTime := n.slowestDisk()
+	return roundTrip + syncTime
+}
+
 // areOthersLeaving reports whether all other live nodes are about to end.
 func (n *network) areOthersLeaving() bool {
 	n.mu.Lock()
@@ -282,6 +302,7 @@ func (n *network) storeDescription(from string, s *wire.GroupMember) (changed []
 	peer := raft.Peer{
 		ID: s.GetId(), Group: raft.GroupID(s.GetGroup()), HasServed: s.GetHasServed(), IsLeaving: s.GetIsLeaving(),
 		Former: s.GetFormerId(), Voters: s.GetVoters(), HasDisk: s.GetHasDisk(), IsRecovering: s.GetIsRecovering(),
+		SyncTime: time.Duration(s.GetSyncMs()) * time.Millisecond,
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -315,6 +336,7 @@ func encodeMessage(self raft.Peer, frames []raft.Frame) (m *wire.PushRequest, re
 	w := &wire.GroupMessage{Sender: &wire.GroupMember{
 		Id: self.ID, Group: uint64(self.Group), HasServed: self.HasServed, IsLeaving: self.IsLeaving,
 		FormerId: self.Former, Voters: self.Voters, AcceptsParts: true, HasDisk: self.HasDisk, IsRecovering: self.IsRecovering,
+		SyncMs: uint32(self.SyncTime.Milliseconds()),
 	}}
 	for size := 0; len(frames) > 0 && size < fullMessageSize; frames = frames[1:] {
 		f := frames[0]

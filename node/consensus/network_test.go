@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -49,6 +50,8 @@ func TestEachFieldOfDescription(t *testing.T) {
 				continue
 			case v.Kind() == reflect.Bool:
 				v.SetBool(true)
+			case field.Name == "SyncTime":
+				gary.SyncTime = time.Second
 			default:
 				v.SetUint(uint64(100 + field.Index[0]))
 			}

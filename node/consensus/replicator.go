@@ -73,9 +73,9 @@ func (l *Ledger) Merge(ms []crdt.Mutation, _ ledger.Delivery) error {
 }
 
 // handOverTimeout returns how long HandOver may take. If this node leads the group, the group first elects another
-// leader, which then removes this node. Both together need up to six round trips.
-func handOverTimeout(roundTrip time.Duration) time.Duration {
-	return time.Second + min(6*roundTrip, 3*time.Second)
+// leader, which then removes this node. Both together need up to six trips.
+func handOverTimeout(syncedTrip time.Duration) time.Duration {
+	return time.Second + min(6*syncedTrip, 3*time.Second)
 }
 
 // HandOver asks the leader to remove this node from the voters, because the node is leaving. It reports whether the
@@ -84,7 +84,7 @@ func handOverTimeout(roundTrip time.Duration) time.Duration {
 func (l *Ledger) HandOver(ctx context.Context) bool {
 	l.loop.Add(raft.Input{IsLeaving: true})
 	_, roundTrip := l.network.slowestLink()
-	ctx, cancel := context.WithTimeout(ctx, handOverTimeout(roundTrip))
+	ctx, cancel := context.WithTimeout(ctx, handOverTimeout(l.network.syncedTrip()))
 	defer cancel()
 	for {
 		s := l.loop.Status()
