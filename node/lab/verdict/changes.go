@@ -20,6 +20,9 @@ func (s *session) checkLost() Check {
 		acknowledged++
 		if seq := s.firstUnseen(r); seq > 0 || r.First == 0 {
 			s.reportMissing(&c, at.process, r, seq)
+		} else if made := s.answeredChange(r); made != nil && r.Plate != "" && made.plate != r.Plate {
+			c.add(Broken, []HistoryEvent{made.event()}, "%s acknowledged %s %s, but the answer belongs to another change: %s",
+				at.Node, r.Text, r.Plate, made.event().Text)
 		}
 	}
 	var lagging []lot.Host

@@ -50,6 +50,12 @@ func TestChanges(t *testing.T) {
 		{"an acknowledged entry was never recorded", func(_ *cluster, l, _, _ *node) {
 			l.log.Add(history.Record{Kind: history.Answered, Text: "track_entry", Plate: "A", Gate: 1, Stamp: l.stamp})
 		}, map[string]Level{"lost": Broken}, "lost", "1: larry acknowledged track_entry A, but recorded nothing"},
+		{"a node takes the answer to another request for its own", func(_ *cluster, l, g, h *node) {
+			e := l.acknowledge(l.enter("A"), 0)
+			g.receive(e)
+			h.receive(e)
+			g.log.Add(history.Record{Kind: history.Answered, Text: "track_entry", Plate: "B", Host: e.dot.host, First: e.dot.seq, Last: e.dot.seq})
+		}, map[string]Level{"lost": Broken}, "lost", "gary acknowledged track_entry B, but the answer belongs to another change"},
 		{"a node dies before another node has its entry", func(_ *cluster, _, g, _ *node) {
 			g.acknowledge(g.enter("A"), 0)
 			g.crash()
