@@ -5,12 +5,18 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
+	"parking/node/consensus"
 	"parking/node/disk"
 	"parking/node/lab/history"
 	"parking/node/persist"
 	"parking/node/wait"
 )
+
+// syncTimeouts says for each ledger how long a sync may hang before the node ends. Under "raft", the gates of this node
+// let nobody in meanwhile. Under "crdt", the node still works.
+var syncTimeouts = map[string]time.Duration{RaftLedger: 8 * time.Second, Ledger: time.Minute}
 
 // A lotOnDisk has the parts of a node that keep the lot in Config.Data.
 type lotOnDisk struct {
@@ -25,7 +31,9 @@ func (c *Config) openJournal() (*lotOnDisk, []disk.Record, error) {
 		return nil, nil, nil
 	}
 	journal, records, err := disk.Open(disk.Config{
-		FS: c.Data, Cluster: c.Cluster, Node: c.Name, Ledger: c.Ledger, SegmentSize: c.segmentSize,
+		FS: c.Data, Cluster: c.Cluster, Node: c.Name, Ledger: c.Ledger, SegmentSize: c.segmentSize, Timeout: syncTimeouts[c.Ledger],
+		IsUnused: persist.IsUnused,
+		Check:    func(records []disk.Record) error { return consensus.CheckOwner(records, c.Data.String(), c.Name) },
 	})
 	if err != nil {
 		return nil, nil, err
@@ -46,7 +54,7 @@ func (n *Node) recoverLot(records []disk.Record) (err error) {
 	}
 	if err != nil {
 		return cmp.Or(n.onDisk.journal.Err(),
-			fmt.Errorf("%s has a record that this parking cannot use (%w); upgrade parking, or give --data another directory", n.cfg.Data, err))
+			fmt.Errorf("%s has a record that this parking cannot use (%w); upgrade parking, or undo any change to its file format", n.cfg.Data, err))
 	}
 	return nil
 }
@@ -56,6 +64,10 @@ func (n *Node) runWithJournal(ctx context.Context) error {
 	journal := n.onDisk.journal
 	if n.onDisk.crdt != nil {
 		n.onDisk.crdt.Start()
+	}
+	journal.OnStall = func(waited time.Duration) {
+		n.Bus.Notice("a sync of %s has hung for %.0f s; check the disk, because %s ends if this lasts %.0f s",
+			journal.FS, waited.Seconds(), n.Name(), journal.Timeout.Seconds())
 	}
 	if journal.TornFile != "" {
 		n.Bus.Notice("%s ended with an unfinished write, as after a crash; %s has dropped this write, and has kept all earlier ones", journal.TornFile, n.Name())
@@ -67,6 +79,7 @@ func (n *Node) runWithJournal(ctx context.Context) error {
 	watching.Go(func() {
 		wait.Until(ctx, journal.Failed())
 		leave()
+		journal.Hurry()
 	})
 	err := n.Node.Run(ctx)
 	return cmp.Or(journal.Close(), err)

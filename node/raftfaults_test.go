@@ -3,6 +3,7 @@ package node_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"parking/node/lab/fault"
@@ -18,12 +19,15 @@ func (s *raftSim) disturb(ends time.Time) {
 		if !time.Now().Before(ends) {
 			return
 		}
+		s.noticeEnds()
 		s.isWhole = s.isWhole || s.isHealthy()
 		x := s.slots[s.rand.IntN(len(s.slots))]
 		span := time.Duration(s.rand.Int64N(int64(5 * time.Second)))
 		switch kind := s.rand.IntN(5); {
 		case !x.up:
 			s.launch(x)
+		case kind == 0 && s.disks != nil && s.rand.IntN(2) == 0:
+			s.hang(x, 3*span)
 		case kind < 2 && s.disks != nil:
 			s.endSeveral()
 		case kind == 0 && s.isWhole:
@@ -48,10 +52,35 @@ func (s *raftSim) disturb(ends time.Time) {
 	}
 }
 
+// hang lets the syncs of a node hang for a while. If this lasts too long, the node ends by itself.
+func (s *raftSim) hang(x *slot, span time.Duration) {
+	s.count("hanging disk")
+	s.logf("the syncs of %s hang for %v", x.name, span)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.hangsUntil[x.name] = time.Now().Add(span)
+}
+
+// noticeEnds finds the nodes that have ended by themselves. Only a hanging sync is a reason for this.
+func (s *raftSim) noticeEnds() {
+	for _, x := range s.slots {
+		if !x.up || x.node.Err() == nil {
+			continue
+		}
+		if !strings.Contains(x.node.Err().Error(), "the disk has not answered") {
+			s.fail(fmt.Sprintf("%s has ended: %v", x.name, x.node.Err()))
+		}
+		s.count("end after a hanging sync")
+		s.logf("%s ends: %v", x.name, x.node.Err())
+		s.end(x, func(string) { _ = s.awaitEnd(x.node, 10*time.Second) })
+		s.disks.byName[x.name] = s.disks.byName[x.name].AfterPowerCut(s.rand)
+	}
+}
+
 // endSeveral ends some or all nodes at the same moment, and then starts most of them again.
 func (s *raftSim) endSeveral() {
 	what := []string{"kill", "power cut", "power cut", "leave"}[s.rand.IntN(4)]
-	how := map[string]func(string){"kill": s.disks.kill, "power cut": s.disks.cutPower, "leave": s.leave}[what]
+	how := map[string]func(string){"kill": s.disks.kill, "power cut": s.disks.cutPower, "leave": s.leaveOrGiveUp}[what]
 	order := s.rand.Perm(len(s.slots))
 	if s.rand.IntN(2) == 0 {
 		order = order[:1+s.rand.IntN(len(order))]
@@ -68,6 +97,16 @@ func (s *raftSim) endSeveral() {
 			s.launch(s.slots[i])
 		}
 	}
+}
+
+// leaveOrGiveUp stops a node as a user does. If a sync hangs, the node gives it up, and still ends in time.
+func (s *raftSim) leaveOrGiveUp(name string) {
+	n := s.get(name)
+	n.stop()
+	if err := s.awaitEnd(n, 10*time.Second); err != nil && !strings.Contains(err.Error(), "the disk has not answered") {
+		s.fail(fmt.Sprintf("%s left with %v", name, err))
+	}
+	s.disks.byName[name] = s.disks.byName[name].AfterKill() // a sync that has stayed behind must not change the disk
 }
 
 // end ends the process of a node.
@@ -121,7 +160,11 @@ func (s *raftSim) hinder(name string, span time.Duration) {
 // repair ends all faults and starts all nodes.
 func (s *raftSim) repair() {
 	s.net.SetDelay(200 * time.Microsecond)
-	time.Sleep(5 * time.Second) // all faults have ended then
+	time.Sleep(5 * time.Second) // all faults of the network have ended then
+	for _, until := range s.hangsUntil {
+		time.Sleep(time.Until(until))
+	}
+	s.noticeEnds()
 	for _, x := range s.slots {
 		if !x.up {
 			s.launch(x)

@@ -33,14 +33,22 @@ const (
 func TestSimulationOfRaft(t *testing.T) { playRaftRounds(t, raftRounds, newRaftSim) }
 
 // This test does the same as TestSimulationOfRaft, but the nodes have disks. So any number of them may die or lose
-// power at the same moment.
+// power at the same moment. In half of the rounds, syncs take up to a second. In all rounds, some syncs hang.
 func TestSimulationOfDisks(t *testing.T) {
 	playRaftRounds(t, raftRounds/2, func(l *lab) *raftSim {
 		s := newRaftSim(l)
 		s.disks = l.addDisks(node.RaftLedger, []int{0, 5000}[l.rand.IntN(2)])
-		syncTime := time.Duration(l.rand.Int64N(int64(10 * time.Millisecond)))
+		s.syncTime = time.Duration(l.rand.Int64N(int64([]time.Duration{10 * time.Millisecond, time.Second}[l.rand.IntN(2)])))
+		s.logf("syncs take up to %v", s.syncTime)
 		for _, x := range s.slots {
-			s.disks.byName[x.name] = &disk.Memory{BeforeSync: func() error { time.Sleep(syncTime); return nil }}
+			syncTime := s.syncTime / time.Duration(1+l.rand.IntN(2))
+			s.disks.byName[x.name] = &disk.Memory{BeforeSync: func() error {
+				s.mu.Lock()
+				hangsUntil := s.hangsUntil[x.name]
+				s.mu.Unlock()
+				time.Sleep(max(syncTime, time.Until(hangsUntil)))
+				return nil
+			}}
 		}
 		return s
 	})
@@ -89,20 +97,22 @@ func (s *raftTally) add(counts map[string]int) {
 // raftSim runs one cluster with the ledger "raft".
 type raftSim struct {
 	*lab
-	slots   []*slot
-	disks   *disks // nil if the nodes keep their logs in memory
-	replays *replays
-	history answers
-	began   time.Time
-	isWhole bool // the group had all its voters after the last death
+	slots    []*slot
+	disks    *disks        // nil if the nodes keep their logs in memory
+	syncTime time.Duration // how long a sync of the slowest disk takes, unless it hangs
+	replays  *replays
+	history  answers
+	began    time.Time
+	isWhole  bool // the group had all its voters after the last death
 
-	mu     sync.Mutex
-	counts map[string]int
-	log    []string
+	mu         sync.Mutex
+	counts     map[string]int
+	log        []string
+	hangsUntil map[string]time.Time // until when the syncs of each node hang
 }
 
 func newRaftSim(l *lab) *raftSim {
-	s := &raftSim{lab: l, replays: newReplays(), counts: make(map[string]int), began: time.Now()}
+	s := &raftSim{lab: l, replays: newReplays(), counts: make(map[string]int), hangsUntil: make(map[string]time.Time), began: time.Now()}
 	for i := range 3 + l.rand.IntN(3) {
 		s.slots = append(s.slots, &slot{name: fmt.Sprintf("node-%d", i+1), port: 7001 + i})
 	}
@@ -184,9 +194,11 @@ func (s *raftSim) count(what string) {
 	s.counts[what]++
 }
 
-// await blocks until a condition holds, and fails the test if it does not hold in time.
+// await blocks until a condition holds, and fails the test if it does not hold in time. Slow disks add to the limit,
+// because a group needs up to 20 syncs until it has all its voters.
 func (s *raftSim) await(what string, limit time.Duration, holds func() bool) {
 	s.t.Helper()
+	limit += 20 * s.syncTime
 	for begin := time.Now(); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Since(begin) > limit {
 			s.fail(fmt.Sprintf("after %v there is still not %s", limit, what))
@@ -223,6 +235,7 @@ func (s *raftSim) launch(x *slot) {
 		err := <-x.node.done
 		x.node.done <- err
 	}
+	time.Sleep(time.Until(s.hangsUntil[x.name])) // a node cannot start while its disk hangs
 	life := s.launchAt(x.port, x.name)
 	s.mu.Lock()
 	x.node, x.up = life, true

@@ -3,7 +3,6 @@ package raft
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
 	"time"
 
 	etcd "go.etcd.io/raft/v3"
@@ -49,6 +48,13 @@ const restartShift = 40
 
 func (m *GroupMember) recordHead() recordHead {
 	return recordHead{m.id, m.formerID, m.group, m.restarts, m.hasServed}
+}
+
+// WriterOf returns the ID of the member that has written a record, or 0 if the record is malformed.
+func WriterOf(record []byte) ID {
+	var head recordHead
+	_, _ = binary.Decode(record, binary.LittleEndian, &head)
+	return head.ID
 }
 
 func encodeRecord(head recordHead, state *raftpb.HardState, snapshot *raftpb.Snapshot, entries []*raftpb.Entry) []byte {
@@ -121,17 +127,6 @@ func (m *GroupMember) Recover(records [][]byte) error {
 		}
 	}
 	return m.err
-}
-
-// checkRecovery stops this member if it has just recovered a log, and meets another group that has begun to accept
-// commands. Then the user has probably started this member with an old disk. The old log must not replace the log of
-// the running group.
-func (m *GroupMember) checkRecovery() {
-	hasServed := func(p Peer) bool { return p.HasServed }
-	servesOurGroup := func(p Peer) bool { return p.HasServed && p.Group == m.group }
-	if m.isRecovering && m.hasServed && slices.ContainsFunc(m.peers, hasServed) && !slices.ContainsFunc(m.peers, servesOurGroup) {
-		m.err = ErrOtherGroup
-	}
 }
 
 // lacksConfirmedEntries reports whether a heartbeat commits entries that this member does not have. The leader commits

@@ -184,28 +184,6 @@ func (m *GroupMember) isAbandoned() bool {
 	return left > 0 && 2*(len(m.roster.voters)-left) <= len(m.roster.voters)
 }
 
-// yieldToOlderGroup makes this member refuse all requests if it meets a group that was founded earlier. There can be
-// two groups if the network was cut while the processes started, or if some of them found each other late. Both may
-// have accepted commands, so their logs contradict each other, and only one group may go on. This member goes on
-// refusing when it no longer sees the older group, because its users may already have read the log of that group.
-//
-// If no user has changed anything in this group, this member proposes an entry that ends the group. The entry has no
-// effect if a user's change comes before it in the log.
-func (m *GroupMember) yieldToOlderGroup() {
-	if m.hasServed && !m.isSuperseded && slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && p.Group < m.group }) {
-		m.isSuperseded, m.reads.isCurrent = true, false
-	}
-	if m.isSuperseded && !m.hasUserChange && m.leader != etcd.None && m.now.Sub(m.lastProposal) >= electionTimeout {
-		end, _ := encodeBatch(etcd.None, 1, nil) // older versions of parking read this entry as an empty batch
-		if m.node.Propose(end) == nil {
-			m.lastProposal = m.now
-		}
-	}
-}
-
-// dissolve carries out the entry that ends this group, unless a user's change came first.
-func (m *GroupMember) dissolve() { m.isDissolved = m.isDissolved || !m.hasUserChange }
-
 // leaveGroup makes this process forget its group and the group's state, and look for another group.
 func (m *GroupMember) leaveGroup() {
 	m.writes.forgetBatches(m.writes.number, ErrTooFew)

@@ -95,10 +95,10 @@ type GroupMember struct {
 
 // A membership is what a member knows about its group. It is empty if the member belongs to no group yet.
 type membership struct {
-	group     GroupID
-	hasServed bool // the group has had two voters, so users may have changed something
-	// isSuperseded means that this member has met an older group that may also have accepted commands.
-	isSuperseded  bool
+	group         GroupID
+	hasServed     bool // the group has had two voters, so users may have changed something
+	isSuperseded  bool // this member yields to another group: see yieldToOtherGroup
+	hasConflict   bool // users have changed this group and an older one, so this member stays superseded
 	hasCommands   bool // this member has carried out a batch of commands, perhaps an empty one
 	hasUserChange bool // the group has carried out a command that may come from a user
 	isDissolved   bool // the group has ended by an entry in its log
@@ -117,10 +117,12 @@ type membership struct {
 	hasMoreCommitted bool // makeProgress has stopped early, so there may be more committed entries
 
 	roster       roster
+	oldVoters    []ID             // the voters before the change of the roster; empty unless isJoint is true
 	isVoter      bool             // this member may become the leader
 	isJoint      bool             // a change of the roster has begun, and the old voters still count
 	ended        map[ID]bool      // the members that have certainly ended, and have lost their log
 	missingSince map[ID]time.Time // since when each member with a Disk has been missing among the peers
+	lastRemoval  time.Time        // when the group last took the vote from a member
 	lastProposal time.Time        // when this member last proposed a change of the roster, or the end of the group
 
 	leader          ID
@@ -142,6 +144,7 @@ type Peer struct {
 	HasServed    bool    // the peer has carried out a batch of its group; false while IsRecovering is true
 	HasDisk      bool    // the peer keeps its ID and its log after a restart
 	IsRecovering bool    // the peer has read its log from its disk, and has not caught up with a leader yet
+	IsUnchanged  bool    // the peer's log has no command of a user; false if the peer runs an older version of parking
 	IsLeaving    bool
 	Former       ID     // the latest ID with which the peer stored entries and then left a group, or 0
 	Voters       uint64 // a hash of the voters that the peer knows; 0 if the peer runs an older version of parking
@@ -171,7 +174,7 @@ type Input struct {
 func (m *GroupMember) Self() Peer {
 	self := Peer{
 		ID: m.id, Group: m.group, HasServed: m.hasCommands && !m.isRecovering, HasDisk: m.Disk != nil, IsRecovering: m.isRecovering,
-		IsLeaving: m.isLeaving, Voters: m.hashVoters(), SyncTime: m.saves.syncTime.Round(tick / 2),
+		IsUnchanged: m.isUnchanged(), IsLeaving: m.isLeaving, Voters: m.hashVoters(), SyncTime: m.saves.syncTime.Round(tick / 2),
 	}
 	if m.saves.voteSync <= m.saves.finished { // before this sync, a restart could return to the former ID
 		self.Former = m.formerID
@@ -214,7 +217,7 @@ func (m *GroupMember) Step(now time.Time, in Input) (out []Frame, wake time.Time
 		m.leaveGroup()
 	}
 	m.checkRecovery()
-	m.yieldToOlderGroup()
+	m.yieldToOtherGroup()
 	if m.shouldFound() {
 		m.foundGroup()
 	}

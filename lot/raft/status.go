@@ -19,13 +19,14 @@ type Status struct {
 	// IsCurrent means that this member knows a leader, and has received all entries that were committed when it first
 	// heard from this leader.
 	IsCurrent bool
-	// IsSuperseded means that another group was founded earlier, so this member refuses all requests.
+	// IsSuperseded means that another group outranks this one, so this member refuses all requests.
 	IsSuperseded bool
 	Term         uint64
 	Vote         ID     // the candidate that this member has voted for in this term; 0 if there is none
 	Votes        []ID   // the other members whose votes this member has received in this term
 	Applied      uint64 // the index of the last entry that this member has carried out
 	Voters       []ID
+	OldVoters    []ID // during a change of the voters: the former ones, whose majority must still agree
 	Learners     []ID
 	Heard        time.Time // when the leader sent the last message to this member
 
@@ -39,7 +40,7 @@ func (m *GroupMember) status() Status {
 	return Status{
 		Self: m.Self(), Leader: m.leader, IsFounded: m.hasServed, HasJoined: m.hasJoined && !m.isSuperseded, IsCurrent: m.reads.isCurrent,
 		IsSuperseded: m.isSuperseded, Term: m.term, Vote: m.vote, Votes: m.votes, Applied: m.applied,
-		Voters: m.roster.voters, Learners: m.roster.learners, Heard: m.leaderHeardAt,
+		Voters: m.roster.voters, OldVoters: m.oldVoters, Learners: m.roster.learners, Heard: m.leaderHeardAt,
 		IsWaiting: len(m.writes.unanswered) > 0, uncommitted: m.uncommitted, replaced: m.replaced,
 	}
 }
@@ -68,7 +69,7 @@ func (s Status) Silence() time.Duration {
 // equalsExceptHeard reports whether two statuses are equal, apart from the time of the last message.
 func (s Status) equalsExceptHeard(o Status) bool {
 	return s.Self == o.Self && s.Leader == o.Leader && s.IsFounded == o.IsFounded && s.HasJoined == o.HasJoined && s.IsCurrent == o.IsCurrent && s.IsSuperseded == o.IsSuperseded && s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied && s.IsWaiting == o.IsWaiting &&
-		slices.Equal(s.Votes, o.Votes) && slices.Equal(s.Voters, o.Voters) && slices.Equal(s.Learners, o.Learners) &&
+		slices.Equal(s.Votes, o.Votes) && slices.Equal(s.Voters, o.Voters) && slices.Equal(s.OldVoters, o.OldVoters) && slices.Equal(s.Learners, o.Learners) &&
 		slices.Equal(s.uncommitted, o.uncommitted) && slices.Equal(s.replaced, o.replaced)
 }
 

@@ -12,7 +12,7 @@ import (
 var (
 	ErrTooFew   = errors.New("fewer than two processes vote")
 	ErrNoLeader = errors.New("the processes that see each other are no majority")
-	ErrTwoLogs  = errors.New("another group was founded earlier, and has a log of its own")
+	ErrTwoLogs  = errors.New("another group with a log of its own outranks this one")
 	ErrUnknown  = errors.New("the group did not answer in time; it may still carry out the command")
 )
 

@@ -140,3 +140,27 @@ func TestChangeWhileGroupDissolves(t *testing.T) {
 		}
 	})
 }
+
+// Only the younger of two groups has a change of a user. The older one dissolves, and its processes join the younger one.
+func TestUnchangedOlderGroupDissolves(t *testing.T) {
+	play(t, 10, func(w *world) {
+		w.startGroup(3)
+		w.run(time.Second)
+		older := w.living()
+		for _, p := range older {
+			w.isolate(p, 4*time.Second, true, true)
+			for _, o := range older {
+				w.network.cut[[2]int{p.number, o.number}] -= 2
+			}
+		}
+		younger := []*proc{w.start(), w.start(), w.start()}
+		w.run(2 * time.Second)
+		w.enter(younger[0], "1")
+		group := younger[0].group
+		w.runUntil(15*time.Second, "one group of all", w.isOneGroup)
+		w.enter(older[0], "2")
+		if older[0].group != group || older[0].state.list() != "1,2" {
+			w.fail("the older group has prevailed, with %q", older[0].state.list())
+		}
+	})
+}

@@ -147,6 +147,10 @@ func (m *GroupMember) improveRoster() {
 // expectedProcesses returns the processes for which the leader plans the roster. A voter with a Disk will probably come
 // back. So the leader treats such a voter as a living process until the voter has been missing for restartTimeout.
 // hasEnded reports whether any voter will not come back.
+//
+// If the node of such a voter runs again without the disk, the leader does not wait, but it takes only one vote in this
+// way per restartTimeout. So if a user restarts one node after the other with a wrong --data, the right directories are
+// still a majority of the voters.
 func (m *GroupMember) expectedProcesses(living []process) (expected []process, hasEnded bool) {
 	for _, p := range living {
 		if p.hasDisk && slices.Contains(m.roster.voters, p.id) {
@@ -156,9 +160,11 @@ func (m *GroupMember) expectedProcesses(living []process) (expected []process, h
 	}
 	for _, id := range m.roster.voters {
 		switch since, isMissing := m.missingSince[id]; {
-		case m.ended[id], isMissing && m.now.Sub(since) >= restartTimeout:
+		case !isMissing:
+			hasEnded = hasEnded || m.ended[id]
+		case m.now.Sub(since) >= restartTimeout, m.ended[id] && m.now.Sub(m.lastRemoval) >= restartTimeout:
 			hasEnded = true
-		case isMissing:
+		default:
 			expected = append(expected, process{id: id})
 		}
 	}
@@ -196,9 +202,12 @@ func (m *GroupMember) applyRoster(e *raftpb.Entry) {
 
 func (m *GroupMember) setRoster(s *raftpb.ConfState, index uint64) {
 	m.storage.roster, m.storage.rosterIndex = s, index
+	if slices.ContainsFunc(m.roster.voters, func(id ID) bool { return !slices.Contains(s.GetVoters(), id) }) {
+		m.lastRemoval = m.now
+	}
 	m.roster = roster{s.GetVoters(), slices.Concat(s.GetLearners(), s.GetLearnersNext())}
 	m.isVoter = slices.Contains(s.GetVoters(), m.id) || slices.Contains(s.GetVotersOutgoing(), m.id)
-	m.isJoint = len(s.GetVotersOutgoing()) > 0
+	m.oldVoters, m.isJoint = s.GetVotersOutgoing(), len(s.GetVotersOutgoing()) > 0
 	m.hasServed = m.hasServed || len(m.roster.voters) > 1 && !m.isJoint
 	if !m.isJoint {
 		m.lastProposal = m.now.Add(-electionTimeout)

@@ -2726,6 +2726,7 @@ type GroupMember struct {
 	HasDisk       bool                   `protobuf:"varint,8,opt,name=has_disk,json=hasDisk,proto3" json:"has_disk,omitempty"`                // this process keeps its ID and its log after a restart
 	IsRecovering  bool                   `protobuf:"varint,9,opt,name=is_recovering,json=isRecovering,proto3" json:"is_recovering,omitempty"` // this process has read its log from its disk, and has not caught up with a leader yet
 	SyncMs        uint32                 `protobuf:"varint,10,opt,name=sync_ms,json=syncMs,proto3" json:"sync_ms,omitempty"`                  // how long the latest syncs of its disk took, in milliseconds; 0 on a fast disk
+	IsUnchanged   bool                   `protobuf:"varint,11,opt,name=is_unchanged,json=isUnchanged,proto3" json:"is_unchanged,omitempty"`   // the log of this process has no request of a user
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2828,6 +2829,13 @@ func (x *GroupMember) GetSyncMs() uint32 {
 		return x.SyncMs
 	}
 	return 0
+}
+
+func (x *GroupMember) GetIsUnchanged() bool {
+	if x != nil {
+		return x.IsUnchanged
+	}
+	return false
 }
 
 type GroupFrame struct {
@@ -3784,7 +3792,7 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x03why\x18\x04 \x01(\tR\x03why\"o\n" +
 	"\fGroupMessage\x12/\n" +
 	"\x06sender\x18\x01 \x01(\v2\x17.parking.v1.GroupMemberR\x06sender\x12.\n" +
-	"\x06frames\x18\x02 \x03(\v2\x16.parking.v1.GroupFrameR\x06frames\"\xa4\x02\n" +
+	"\x06frames\x18\x02 \x03(\v2\x16.parking.v1.GroupFrameR\x06frames\"\xc7\x02\n" +
 	"\vGroupMember\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\x06R\x05group\x12\x1d\n" +
@@ -3798,7 +3806,8 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\bhas_disk\x18\b \x01(\bR\ahasDisk\x12#\n" +
 	"\ris_recovering\x18\t \x01(\bR\fisRecovering\x12\x17\n" +
 	"\async_ms\x18\n" +
-	" \x01(\rR\x06syncMs\"\xb3\x01\n" +
+	" \x01(\rR\x06syncMs\x12!\n" +
+	"\fis_unchanged\x18\v \x01(\bR\visUnchanged\"\xb3\x01\n" +
 	"\n" +
 	"GroupFrame\x12\x0e\n" +
 	"\x02to\x18\x01 \x01(\x06R\x02to\x12\x14\n" +

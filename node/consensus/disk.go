@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -51,6 +50,14 @@ func nameRecord(id raft.ID, name string) disk.Record {
 	return disk.Record{Kind: kindName, Data: append(binary.LittleEndian.AppendUint64(nil, id), name...)}
 }
 
+// decodeName reads the result of nameRecord. ok is false for other records.
+func decodeName(r disk.Record) (id raft.ID, name string, ok bool) {
+	if r.Kind != kindName || len(r.Data) <= 8 {
+		return 0, "", false
+	}
+	return binary.LittleEndian.Uint64(r.Data), string(r.Data[8:]), true
+}
+
 // setName stores the name of a member. The caller must hold n.mu.
 func (n *network) setName(id raft.ID, name string) {
 	if n.memberNames[id] != name && n.Journal != nil {
@@ -82,11 +89,11 @@ func (n *network) allNames() (records []disk.Record) {
 func (l *Ledger) Recover(records []disk.Record) error {
 	var log [][]byte
 	for _, r := range records {
-		switch {
+		switch id, name, isName := decodeName(r); {
 		case r.Kind == kindRaft:
 			log = append(log, r.Data)
-		case r.Kind == kindName && len(r.Data) > 8:
-			l.network.memberNames[binary.LittleEndian.Uint64(r.Data)] = string(r.Data[8:])
+		case isName:
+			l.network.memberNames[id] = name
 		default:
 			return disk.ErrUnknownKind
 		}
@@ -94,16 +101,24 @@ func (l *Ledger) Recover(records []disk.Record) error {
 	return l.loop.Recover(log)
 }
 
-// explainStop explains to the user why the member has stopped.
-func (l *Ledger) explainStop(err error) error {
-	self, dir := l.Self.Node, l.Journal.FS
-	switch {
-	case errors.Is(err, raft.ErrOtherGroup):
-		return fmt.Errorf("%s has another lot than the one that %s keeps; move the directory away so that %s can join, or end the other nodes first",
-			dir, l.network.findLotKeeper(), self)
-	case errors.Is(err, raft.ErrLostEntries):
-		return fmt.Errorf("%s lacks entries that %s had confirmed, as an old copy would; move the directory away and start %[2]s again, so that it copies the lot from the other nodes",
-			dir, self)
+// CheckOwner returns an error if the records in the directory dir are those of another node than self. With a copy of
+// such records, two nodes would vote and write under one ID, and each would take the answers to the other for its own.
+func CheckOwner(records []disk.Record, dir, self string) error {
+	isOwn := make(map[raft.ID]bool)
+	for _, r := range records {
+		if r.Kind == kindRaft {
+			isOwn[raft.WriterOf(r.Data)] = true
+		}
 	}
-	return err
+	owner := ""
+	for _, r := range records {
+		if id, name, ok := decodeName(r); ok && isOwn[id] && owner != self {
+			owner = name
+		}
+	}
+	if owner != "" && owner != self {
+		return fmt.Errorf("%s has the log of %.40s, whatever its file format says, and two nodes must not share a log; "+
+			"start %s with an empty directory, so that it copies the lot from the other nodes", dir, owner, self)
+	}
+	return nil
 }

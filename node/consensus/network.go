@@ -3,7 +3,6 @@ package consensus
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -42,6 +41,7 @@ type network struct {
 	self         raft.Peer
 	nodes        map[string]*peerNode // the other live nodes, by name
 	unseenPeers  map[string]raft.Peer // the descriptions of nodes that this node does not see as alive
+	silentNodes  map[string]bool      // the nodes that this node has lost without a sign that their processes have ended
 	memberNames  map[raft.ID]string   // the names of all present and former members
 	endedMembers map[raft.ID]bool     // the members that have certainly ended, and have lost their log
 	unsavedNames []disk.Record        // the entries of memberNames that the journal lacks
@@ -56,6 +56,7 @@ type peerNode struct {
 	peer         raft.Peer // the latest description that the node has sent; zero before the first
 	queue        []raft.Frame
 	roundTrip    time.Duration // the latest time between a message to the node and its answer
+	answeredAt   time.Time     // when the latest answer arrived
 	mustDescribe bool          // this node must describe itself to the other node, even if queue is empty
 	isSending    bool
 	lane         *groupLane // nil before the first message; only sendQueue uses it
@@ -70,7 +71,7 @@ type peerNode struct {
 func newNetwork(c Config) *network {
 	return &network{
 		Config: c, nodes: make(map[string]*peerNode), unseenPeers: make(map[string]raft.Peer),
-		memberNames:  make(map[raft.ID]string),
+		silentNodes: make(map[string]bool), memberNames: make(map[raft.ID]string),
 		endedMembers: make(map[raft.ID]bool), acceptsParts: make(map[raft.ID]bool),
 	}
 }
@@ -110,6 +111,7 @@ func (n *network) updateNodes(names []string) {
 			delete(n.nodes, name)
 			lost = append(lost, o.peer.ID)
 			m, _ := n.View.Find(name)
+			n.silentNodes[name] = m.Status == member.Failed && m.Reason == ""
 			if (m.Status == member.Left || m.Reason != "") && !o.peer.HasDisk {
 				n.endedMembers[o.peer.ID] = true
 				ended = append(ended, o.peer.ID)
@@ -156,7 +158,7 @@ func (n *network) peers() []raft.Peer {
 // setRoundTrip stores the time between a message to a node and its answer.
 func (n *network) setRoundTrip(o *peerNode, d time.Duration) {
 	n.mu.Lock()
-	o.roundTrip = d
+	o.roundTrip, o.answeredAt = d, time.Now()
 	n.mu.Unlock()
 	_, slowest := n.slowestLink()
 	n.addInput(raft.Input{RoundTrip: slowest})
@@ -302,7 +304,7 @@ func (n *network) storeDescription(from string, s *wire.GroupMember) (changed []
 	peer := raft.Peer{
 		ID: s.GetId(), Group: raft.GroupID(s.GetGroup()), HasServed: s.GetHasServed(), IsLeaving: s.GetIsLeaving(),
 		Former: s.GetFormerId(), Voters: s.GetVoters(), HasDisk: s.GetHasDisk(), IsRecovering: s.GetIsRecovering(),
-		SyncTime: time.Duration(s.GetSyncMs()) * time.Millisecond,
+		IsUnchanged: s.GetIsUnchanged(), SyncTime: time.Duration(s.GetSyncMs()) * time.Millisecond,
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -336,7 +338,7 @@ func encodeMessage(self raft.Peer, frames []raft.Frame) (m *wire.PushRequest, re
 	w := &wire.GroupMessage{Sender: &wire.GroupMember{
 		Id: self.ID, Group: uint64(self.Group), HasServed: self.HasServed, IsLeaving: self.IsLeaving,
 		FormerId: self.Former, Voters: self.Voters, AcceptsParts: true, HasDisk: self.HasDisk, IsRecovering: self.IsRecovering,
-		SyncMs: uint32(self.SyncTime.Milliseconds()),
+		IsUnchanged: self.IsUnchanged, SyncMs: uint32(self.SyncTime.Milliseconds()),
 	}}
 	for size := 0; len(frames) > 0 && size < fullMessageSize; frames = frames[1:] {
 		f := frames[0]
@@ -363,43 +365,18 @@ func (n *network) names(ids []raft.ID) []string {
 	return names
 }
 
-// endedNames returns the names of those members in ids whose processes have certainly ended.
-func (n *network) endedNames(ids []raft.ID) (names []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, id := range ids {
-		if n.endedMembers[id] {
-			names = append(names, n.memberNames[id])
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
-// missingNames returns the names of those members in ids that this node does not see, but that may come back.
-func (n *network) missingNames(ids []raft.ID) (names []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, id := range ids {
-		if name := n.memberNames[id]; name != "" && name != n.Self.Node && n.nodes[name] == nil && !n.endedMembers[id] {
-			names = append(names, name)
-		}
-	}
-	slices.Sort(names)
-	return names
-}
-
-// findLotKeeper returns the name of a live node whose group has begun to accept commands, or "" if there is none. If
-// there are two such groups, findLotKeeper chooses a node in the older one. It ignores the group whose log this node has
-// just recovered.
+// findLotKeeper returns the name of a live node whose group has begun to accept commands, and is not the group of this
+// node. It returns "" if there is none. If there are several such groups, it chooses a node of the one that prevails.
 func (n *network) findLotKeeper() (name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	oldest := raft.GroupID(math.MaxUint64)
+	var best raft.Peer
 	for _, o := range n.nodes {
-		hasLot, isOwnLot := o.peer.HasServed || o.peer.IsRecovering, n.self.IsRecovering && o.peer.Group == n.self.Group
-		if hasLot && !isOwnLot && (o.peer.Group < oldest || o.peer.Group == oldest && o.name < name) {
-			name, oldest = o.name, o.peer.Group
+		if p := o.peer; !p.HasServed && !p.IsRecovering || p.Group == n.self.Group && (n.self.HasServed || n.self.IsRecovering) {
+			continue
+		}
+		if name == "" || o.peer.Outranks(best) || !best.Outranks(o.peer) && o.name < name {
+			name, best = o.name, o.peer
 		}
 	}
 	return name

@@ -61,7 +61,7 @@ func TestEachFieldOfDescription(t *testing.T) {
 			gary.ID = old + 1
 			describe("another ID", old)
 		}
-		if got := n.endedNames([]raft.ID{2, 3, 4, 5, 1}); !slices.Equal(got, []string{"gary", "gary", "gary"}) {
+		if got := n.count([]raft.ID{2, 3, 4, 5, 1}).ended; !slices.Equal(got, []string{"gary", "gary", "gary"}) {
 			t.Errorf("the members of %q have ended", got)
 		}
 		if got := n.names([]raft.ID{5, 9}); !slices.Equal(got, []string{"?", "gary"}) {

@@ -2,14 +2,9 @@ package consensus
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
-	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/raft"
 	"parking/node/event"
@@ -102,37 +97,6 @@ func (l *Ledger) reportLeader(ctx context.Context) {
 	}
 }
 
-// explain returns a refusal that explains an error of the group to the user.
-func (l *Ledger) explain(err error) error {
-	switch {
-	case errors.Is(err, raft.ErrUnknown):
-		note := "but some nodes may have it"
-		if slow := l.slowLink(); slow != "" {
-			note = "because " + slow
-		}
-		return lot.Refuse(lot.Unknown, "unknown: no majority has confirmed the request in time, %s; read shows whether it was done", note)
-	case errors.Is(err, raft.ErrClosed) && l.Journal != nil && l.Journal.Err() != nil:
-		return lot.Refuse(lot.Unreachable, "nothing was changed: %v", l.Journal.Err())
-	case errors.Is(err, raft.ErrClosed):
-		return lot.Refuse(lot.Unreachable, "%s is leaving; nothing was changed", l.Self.Node)
-	}
-	return lot.Refuse(lot.Unreachable, "%s", l.explainProblem(err))
-}
-
-// maxRoundTrip is how long a message between two nodes and its answer may take: 400 ms in each direction, and some time
-// to handle them.
-const maxRoundTrip = 900 * time.Millisecond
-
-// slowLink describes the slowest link of this node if it is too slow for the group, and otherwise returns "".
-func (l *Ledger) slowLink() string {
-	name, roundTrip := l.network.slowestLink()
-	if roundTrip <= maxRoundTrip {
-		return ""
-	}
-	return fmt.Sprintf("the link between %s and %s is too slow: a message and its answer take %.1f s, and not %.1f s at most",
-		l.Self.Node, name, roundTrip.Seconds(), maxRoundTrip.Seconds())
-}
-
 // CheckQuorum returns a refusal if this node has no majority now. The refusal says what is missing.
 func (l *Ledger) CheckQuorum() error {
 	if err := l.checkQuorum(); err != nil {
@@ -152,39 +116,4 @@ func (l *Ledger) checkQuorum() error {
 		return raft.ErrNoLeader
 	}
 	return nil
-}
-
-// explainProblem explains to the user why the group accepts no requests. It returns "" if err is nil.
-func (l *Ledger) explainProblem(err error) string {
-	self, s := l.Self.Node, l.loop.Status()
-	voters, quorum := len(s.Voters), len(s.Voters)/2+1
-	ended, keeper := l.network.endedNames(s.Voters), l.network.findLotKeeper()
-	var dataFlag, moveDir, andMoveDir string
-	if l.Journal != nil { // a restart would read the same lot again, so the user must move the directory to get another lot
-		dir := l.Journal.FS.String()
-		dataFlag, moveDir, andMoveDir = " --data "+filepath.Dir(dir), " move "+dir+" away,", " and you move "+dir+" away"
-	}
-	switch {
-	case err == nil:
-		return ""
-	case errors.Is(err, raft.ErrTwoLogs):
-		return fmt.Sprintf("the network was cut while the nodes started, so there are two lots; %s keeps the older one; quit %s,%s and start it again to join that lot", keeper, self, moveDir)
-	case errors.Is(err, raft.ErrTooFew) && keeper != "":
-		return fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; type status at %s to see why", keeper, self, keeper)
-	case errors.Is(err, raft.ErrTooFew) && len(l.View.Live()) < 2:
-		return fmt.Sprintf("this lot takes entries once 2 nodes run; start another: parking --sname %s --ledger %s%s", lot.FreeName(append(l.View.Others(), self)), Name, dataFlag)
-	case errors.Is(err, raft.ErrTooFew):
-		return "the nodes are still founding their group; try again in a moment"
-	case voters-len(ended) < quorum:
-		return fmt.Sprintf("this lot cannot go on, because %s ended, and %d of %d voters must agree; read --stale shows the copy of %s, and save FILE keeps it; "+
-			"the others can open a new lot after %s quits%s", strings.Join(ended, " and "), quorum, voters, self, self, andMoveDir)
-	}
-	if slow := l.slowLink(); slow != "" {
-		return fmt.Sprintf("%s changes nothing, because %s", self, slow)
-	}
-	text := fmt.Sprintf("%s sees too few nodes, and changes nothing: %d of %d voters must agree", self, quorum, voters)
-	if missing := l.network.missingNames(s.Voters); l.Journal != nil && len(missing) > 0 {
-		text += fmt.Sprintf("; it waits for %s to come back with the same --data", strings.Join(missing, " or "))
-	}
-	return text
 }

@@ -11,12 +11,39 @@ import (
 
 // If a request gets no answer, the error names a link that is too slow.
 func TestErrorNamesSlowLink(t *testing.T) {
-	l := &Ledger{Config: Config{Self: lot.Host{Node: "gary"}}, network: newNetwork(Config{})}
+	l := &Ledger{Config: Config{Self: lot.Host{Node: "gary"}}, network: newNetwork(Config{}), loop: new(raft.Loop)}
 	const slow = "the link between gary and larry is too slow"
 	for roundTrip, isNamed := range map[time.Duration]bool{maxRoundTrip: false, maxRoundTrip + time.Millisecond: true} {
 		l.network.nodes = map[string]*peerNode{"larry": {name: "larry", roundTrip: roundTrip}, "harry": {name: "harry", roundTrip: time.Millisecond}}
 		if err := l.explain(raft.ErrUnknown); strings.Contains(err.Error(), slow) != isNamed {
 			t.Errorf("if a message and its answer take %v, the error is %q", roundTrip, err)
+		}
+	}
+}
+
+// A refusal counts the voters that the group needs, also the former ones during a change of the voters. If a majority
+// answers, it does not say that there are too few.
+func TestRefusalCountsVoters(t *testing.T) {
+	l := &Ledger{Config: Config{Self: lot.Host{Node: "larry"}}, loop: new(raft.Loop)}
+	l.network = newNetwork(l.Config)
+	n := l.network
+	n.self.ID, n.memberNames = 1, map[raft.ID]string{1: "larry", 2: "gary", 3: "harry", 4: "gary", 5: "harry", 6: "moe"}
+	n.endedMembers[2], n.endedMembers[3], n.silentNodes["moe"] = true, true, true
+	for _, id := range []raft.ID{4, 5} {
+		n.nodes[n.memberNames[id]] = &peerNode{peer: raft.Peer{ID: id}, answeredAt: time.Now().Add(time.Hour)}
+	}
+	for _, c := range []struct {
+		voters, oldVoters []raft.ID
+		want              string
+	}{
+		{[]raft.ID{1, 4, 3}, []raft.ID{1, 2, 3}, "this lot cannot go on, because gary and harry ended, and 2 of 3 voters must agree until a change"},
+		{[]raft.ID{1, 4, 6}, []raft.ID{1, 2, 6}, "larry sees too few nodes, and changes nothing: 2 of 3 voters must agree until a change"},
+		{[]raft.ID{1, 4, 6}, nil, "larry has no answer from a leader, and changes nothing: 2 of 3 voters must agree; it cannot reach moe"},
+		{[]raft.ID{4, 8, 9}, nil, "larry has no answer from a leader, and changes nothing: 2 of 3 voters must agree; it has never met 2 of them"},
+		{[]raft.ID{1, 4, 5}, nil, "larry has no answer from a leader, and changes nothing: 2 of 3 voters must agree; try again"},
+	} {
+		if got := l.explainNoMajority(raft.Status{Voters: c.voters, OldVoters: c.oldVoters}); !strings.HasPrefix(got, c.want) {
+			t.Errorf("the refusal is %q, want %q", got, c.want)
 		}
 	}
 }

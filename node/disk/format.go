@@ -1,7 +1,10 @@
 package disk
 
 import (
+	"bytes"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 )
@@ -22,13 +25,18 @@ func (j *Journal) encodeFormat() []byte {
 	return fmt.Appendf(nil, formatText, formatVersion, j.Cluster, j.Node, j.Ledger)
 }
 
-// checkFormat returns an error unless this program and this node may open a directory whose formatFile has this text.
-func (j *Journal) checkFormat(text []byte) error {
+// checkVersion returns an error if the text of formatFile comes from a newer version of this program.
+func (j *Journal) checkVersion(text []byte) error {
 	words := append(strings.Fields(string(text)), "", "", "")
 	if version, _ := strconv.Atoi(words[2]); words[0] == "parking" && words[1] == "data" && version > formatVersion {
 		return fmt.Errorf("a newer parking has written %s in format %d, and this one reads only format %d; upgrade parking, or give --data another directory",
 			j.FS, version, formatVersion)
 	}
+	return nil
+}
+
+// checkOwner returns an error unless the text of formatFile names the cluster, the node and the ledger of this journal.
+func (j *Journal) checkOwner(text []byte) error {
 	var version int
 	var cluster, node, ledger string
 	_, err := fmt.Sscanf(string(text), formatText, &version, &cluster, &node, &ledger)
@@ -36,19 +44,26 @@ func (j *Journal) checkFormat(text []byte) error {
 	case err != nil || version != formatVersion:
 		return j.damageError("its file %s is missing or unreadable", formatFile)
 	case cluster != j.Cluster:
-		return fmt.Errorf("%s belongs to the cluster %.40q, and not to %q; give --cluster as it was, or give --data another directory", j.FS, cluster, j.Cluster)
+		return fmt.Errorf("%s belongs to the cluster %.40q, and not to %q; give --cluster %.40[2]s, or give --data another directory", j.FS, cluster, j.Cluster)
 	case node != j.Node:
-		return fmt.Errorf("%s belongs to the node %.40q, and not to %q; give the directory its old name, or give --data another directory", j.FS, node, j.Node)
+		return fmt.Errorf("%s belongs to the node %.40q, and not to %q; give the directory its old name, or, if it is a copy, start %[3]s with an empty one",
+			j.FS, node, j.Node)
 	case ledger != j.Ledger:
-		return fmt.Errorf("%s has a lot of the ledger %.40q, and not of %q; give --ledger as it was, or give --data another directory", j.FS, ledger, j.Ledger)
+		return fmt.Errorf("%s has a lot of the ledger %.40q, and not of %q; give --ledger %.40[2]s, or give --data another directory", j.FS, ledger, j.Ledger)
 	}
 	return nil
 }
 
 // damageError returns the error for a directory whose files are damaged.
 func (j *Journal) damageError(format string, args ...any) error {
-	return fmt.Errorf("%s is damaged: %s; move the directory away and start %s again, so that it copies the lot from the other nodes",
+	return fmt.Errorf("%s is damaged: %s; keep it, and start %s with an empty directory, so that it copies the lot from other nodes if they have it",
 		j.FS, fmt.Sprintf(format, args...), j.Node)
+}
+
+// HasJournal reports whether a node keeps its journal in the directory with this path.
+func HasJournal(path string) bool {
+	text, _ := os.ReadFile(filepath.Join(path, formatFile))
+	return bytes.HasPrefix(text, []byte("parking data "))
 }
 
 // The name of a segment or a snapshot consists of its number and one of these extensions. Snapshot N has the effect of

@@ -5,7 +5,7 @@
 // snapshot, which needs less space. docs/disk.md describes the files.
 //
 // After its first error, a journal writes nothing more. In particular it never repeats a failed sync: the operating
-// system may have dropped the data, and would then report success.
+// system may have dropped the data, and would then report success. A sync that hangs for too long is an error, too.
 package disk
 
 import (
@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 const (
@@ -30,6 +31,13 @@ type Config struct {
 	Cluster, Node, Ledger string
 	// SegmentSize is the minimum number of bytes that the journal appends between two snapshots; 0: 8 MiB.
 	SegmentSize int
+	// Timeout is how long a sync may hang before the journal fails; 0: a minute.
+	Timeout time.Duration
+	// IsUnused reports whether records hold nothing that a user has done. If the files of another cluster, node or
+	// ledger have only such records, Open replaces them. It may be nil.
+	IsUnused func([]Record) bool
+	// Check may refuse the records before Open changes any file. It may be nil.
+	Check func([]Record) error
 }
 
 // A Journal stores records in a directory. Only one goroutine may call Sync, Compact and Close. The other methods are
@@ -37,11 +45,17 @@ type Config struct {
 type Journal struct {
 	Config
 	TornFile string // the path of the segment from which Open has removed an unfinished write, or ""
+	// The journal calls OnStall, unless it is nil, if a sync has hung for some seconds. Set it before any other call.
+	OnStall func(waited time.Duration)
 
 	failure      atomic.Pointer[error] // the first error
 	failed       chan struct{}         // closes after the first error
 	compaction   sync.WaitGroup
 	isCompacting atomic.Bool
+	isInHurry    atomic.Bool
+	// switched is not nil between the end of a segment and the beginning of the next one, and closes then. It changes
+	// only while mu is locked.
+	switched atomic.Pointer[chan struct{}]
 
 	mu           sync.Mutex
 	file         File // the latest segment
@@ -51,6 +65,7 @@ type Journal struct {
 	appended     int  // the size of all segments after the latest snapshot
 	snapshotSize int
 	buffer       []byte
+	backlog      []byte // the records that wait for the next segment
 }
 
 // Err returns the first error of the journal, or nil. The error is one line that says what the user can do.
@@ -80,13 +95,33 @@ func (j *Journal) failIf(action string, err error) {
 	}
 }
 
-// Append adds a record, which then survives the death of the process. To survive a power cut, it also needs a Sync.
+// Append adds a record, and never waits for a sync. After AwaitWritten, the record survives the death of the process.
+// After Sync, it also survives a power cut.
 func (j *Journal) Append(r Record) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.isUnsynced = true
-	j.append(r)
+	if j.switched.Load() != nil {
+		j.backlog = r.appendTo(j.backlog)
+	} else {
+		j.append(r)
+	}
 	return j.Err()
+}
+
+// AwaitWritten blocks until the files have all records so far, and returns false if this takes longer than limit. It
+// blocks only while Compact begins a new segment, which takes two syncs.
+func (j *Journal) AwaitWritten(limit time.Duration) bool {
+	switched := j.switched.Load()
+	if switched == nil {
+		return true
+	}
+	select {
+	case <-*switched:
+		return true
+	case <-time.After(limit):
+		return false
+	}
 }
 
 // append writes a record to the latest segment. The caller must hold j.mu.
@@ -101,7 +136,7 @@ func (j *Journal) append(r Record) {
 
 // write writes bytes after the last record, unless the journal has failed.
 func (j *Journal) write(b []byte) {
-	if j.Err() == nil {
+	if j.Err() == nil && len(b) > 0 {
 		_, err := j.file.WriteAt(b, int64(j.end))
 		j.failIf("write", err)
 		j.end += len(b)
@@ -115,12 +150,12 @@ func (j *Journal) Sync() error {
 	j.isUnsynced = false
 	j.mu.Unlock()
 	if isUnsynced && j.Err() == nil {
-		j.failIf("sync", j.file.Sync())
+		j.failIf("sync", j.await(j.file.Sync))
 		j.mu.Lock()
 		j.append(Record{kindSynced, binary.LittleEndian.AppendUint64(nil, uint64(end))})
 		j.mu.Unlock()
 	}
-	j.failIf("write", j.file.Check())
+	j.failIf("write", j.await(j.file.Check))
 	return j.Err()
 }
 
@@ -140,36 +175,41 @@ func (j *Journal) IsCompacting() bool { return j.isCompacting.Load() }
 // complete yet, Compact waits for it first.
 func (j *Journal) Compact(snapshot iter.Seq[Record]) {
 	j.compaction.Wait()
-	_ = j.Sync() // shortens the sync in beginSegment, which blocks Append
+	_ = j.Sync() // shortens the sync in beginSegment, for which AwaitWritten waits
+	switched := make(chan struct{})
 	j.mu.Lock()
 	j.append(Record{Kind: kindEnd})
-	j.beginSegment()
-	j.appended = 0
-	number := j.number
+	j.switched.Store(&switched)
 	j.mu.Unlock()
+	j.beginSegment()
+	j.mu.Lock()
+	j.write(j.backlog)
+	j.appended, j.backlog = len(j.backlog), nil
+	j.switched.Store(nil)
+	j.mu.Unlock()
+	close(switched)
 	if j.Err() != nil {
 		return
 	}
+	number := j.number
 	j.isCompacting.Store(true)
 	j.compaction.Go(func() {
 		defer j.isCompacting.Store(false)
-		if err := j.writeSnapshot(number, snapshot); err != nil {
-			j.Fail(err)
-		}
+		j.writeSnapshot(number, snapshot)
 	})
 }
 
 // beginSegment syncs the latest segment, and then creates the next one. The caller must have appended a record of the
-// kind kindEnd.
+// kind kindEnd, and no other goroutine may write to the segment meanwhile.
 func (j *Journal) beginSegment() {
 	if j.Err() == nil {
-		j.failIf("sync", j.file.Sync())
+		j.failIf("sync", j.await(j.file.Sync))
 	}
 	if j.Err() != nil {
 		return
 	}
 	j.number++
-	next, err := j.FS.Open(fileName(j.number, segmentExt))
+	next, err := j.openFile(fileName(j.number, segmentExt))
 	if j.failIf("create", err); err == nil {
 		_ = j.file.Close() // its records are on the disk
 		j.file, j.end = next, 0
@@ -177,7 +217,7 @@ func (j *Journal) beginSegment() {
 }
 
 // writeSnapshot writes a snapshot, and then removes the files that it replaces.
-func (j *Journal) writeSnapshot(number int, snapshot iter.Seq[Record]) error {
+func (j *Journal) writeSnapshot(number int, snapshot iter.Seq[Record]) {
 	name := fileName(number, snapshotExt)
 	size, err := j.writeFile(name, func(yield func([]byte) bool) {
 		for r := range snapshot {
@@ -188,8 +228,9 @@ func (j *Journal) writeSnapshot(number int, snapshot iter.Seq[Record]) error {
 		yield(Record{Kind: kindEnd}.appendTo(nil))
 	})
 	if err != nil {
-		_ = j.FS.Remove(name) // frees the space; the older files still have everything
-		return err
+		j.Fail(err)
+		_ = j.await(func() error { return j.FS.Remove(name) }) // frees the space; the older files still have everything
+		return
 	}
 	j.mu.Lock()
 	j.snapshotSize = size
@@ -200,12 +241,11 @@ func (j *Journal) writeSnapshot(number int, snapshot iter.Seq[Record]) error {
 			_ = j.FS.Remove(name) // Open ignores a file that remains, and the next snapshot tries again
 		}
 	}
-	return nil
 }
 
 // writeFile writes the parts to a file, syncs the file, and returns its size.
 func (j *Journal) writeFile(name string, parts iter.Seq[[]byte]) (size int, err error) {
-	f, err := j.FS.Open(name)
+	f, err := j.openFile(name)
 	if err != nil {
 		return 0, explain("create", j.path(name), err)
 	}
@@ -216,7 +256,7 @@ func (j *Journal) writeFile(name string, parts iter.Seq[[]byte]) (size int, err 
 		}
 		size += len(part)
 	}
-	if err := f.Sync(); err != nil {
+	if err := j.await(f.Sync); err != nil {
 		return 0, explain("sync", j.path(name), err)
 	}
 	return size, nil
@@ -229,7 +269,7 @@ func (j *Journal) Close() error {
 	err := j.Sync()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	_ = j.file.Close() // its records are on the disk, or err says why they are not
+	_ = j.await(j.file.Close) // its records are on the disk, or err says why they are not
 	j.file = closedFile{j.file}
 	return err
 }

@@ -11,7 +11,7 @@ import (
 // all later records. If the files are damaged or belong to another node, Open changes nothing, and returns an error of
 // one line. The caller must close the journal.
 func Open(c Config) (*Journal, []Record, error) {
-	c.SegmentSize = cmp.Or(c.SegmentSize, defaultSegmentSize)
+	c.SegmentSize, c.Timeout = cmp.Or(c.SegmentSize, defaultSegmentSize), cmp.Or(c.Timeout, defaultTimeout)
 	j := &Journal{Config: c, failed: make(chan struct{})}
 	segments, snapshots, err := j.listFiles()
 	if err == nil {
@@ -33,6 +33,11 @@ func Open(c Config) (*Journal, []Record, error) {
 		records, j.appended = append(records, content.records...), j.appended+len(content.valid)
 		if isLatest {
 			break
+		}
+	}
+	if c.Check != nil {
+		if err := c.Check(records); err != nil {
+			return nil, nil, err
 		}
 	}
 	if err := j.continueSegment(content); err != nil {
@@ -69,22 +74,30 @@ func (j *Journal) read(name string) (content []byte, exists bool, err error) {
 }
 
 // openFormat checks the file formatFile. In a new directory, it creates an empty first segment, and then this file. So
-// if formatFile exists, a segment must exist, too.
+// if formatFile exists, a segment must exist, too. A directory that no user has changed counts as new if formatFile does
+// not fit, so a start with wrong flags does not tie the directory to them.
 func (j *Journal) openFormat(segments []int) error {
 	text, _, err := j.read(formatFile)
 	if err != nil {
 		return err
 	}
-	if len(text) > 0 {
-		if err := j.checkFormat(text); err != nil || len(segments) == 0 {
-			return err // if err is nil, Open reports the missing segment later
-		}
+	if err := j.checkVersion(text); err != nil {
+		return err
 	}
-	first := fileName(1, segmentExt)
-	if len(segments) > 0 {
-		// A process may have died before it synced formatFile. Then the first segment is still empty.
-		if content, exists, err := j.read(first); err != nil || !exists || len(content) > 0 || len(segments) > 1 {
-			return cmp.Or(err, j.checkFormat(text))
+	first, mismatch := fileName(1, segmentExt), j.checkOwner(text)
+	content, _, err := j.read(first)
+	switch isAlone := slices.Equal(segments, []int{1}); {
+	case err != nil:
+		return err
+	case len(text) == 0 && len(segments) == 0: // a new directory
+	case isAlone && len(content) == 0: // a process may have died before it synced formatFile
+	case isAlone && mismatch != nil && j.isUnused(decodeFile(content)):
+	default:
+		return mismatch // if there is no segment, Open reports that later
+	}
+	for _, name := range []string{formatFile, first} {
+		if err := j.FS.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return explain("remove", j.path(name), err)
 		}
 	}
 	if _, err := j.writeFile(first, slices.Values([][]byte{})); err != nil {
@@ -92,6 +105,11 @@ func (j *Journal) openFormat(segments []int) error {
 	}
 	_, err = j.writeFile(formatFile, slices.Values([][]byte{j.encodeFormat()}))
 	return err
+}
+
+// isUnused reports whether a segment is undamaged, and holds nothing that a user has done.
+func (j *Journal) isUnused(c fileContent) bool {
+	return len(c.rest) == 0 && c.synced <= len(c.valid) && (len(c.records) == 0 || j.IsUnused != nil && j.IsUnused(c.records))
 }
 
 // readSnapshot returns the records of the latest complete snapshot, and the number of the first segment after it. A
@@ -139,7 +157,7 @@ func (j *Journal) readSegment(isLatest bool) (content fileContent, err error) {
 // again, and syncs them.
 func (j *Journal) continueSegment(c fileContent) (err error) {
 	name := fileName(j.number, segmentExt)
-	if j.file, err = j.FS.Open(name); err != nil {
+	if j.file, err = j.openFile(name); err != nil {
 		return explain("write", j.path(name), err)
 	}
 	j.end = c.synced
@@ -149,7 +167,7 @@ func (j *Journal) continueSegment(c fileContent) (err error) {
 		j.beginSegment()
 	}
 	if err := j.Sync(); err != nil {
-		_ = j.file.Close()
+		_ = j.await(j.file.Close)
 		return err
 	}
 	if len(c.rest) > 0 {

@@ -35,6 +35,10 @@ const (
 // for the sync itself.
 const syncInterval = 900 * time.Millisecond
 
+// writeTimeout is how long an answer waits until the journal has written its change. This is long enough for the two
+// syncs of a slow disk with which the journal begins a segment.
+const writeTimeout = 3 * time.Second
+
 // A Ledger is a ledger "crdt" whose changes survive the end of the process.
 type Ledger struct {
 	core.Ledger // the ledger in memory
@@ -98,6 +102,23 @@ func joinDeltas(d *crdt.Document, records []disk.Record) error {
 	return nil
 }
 
+// IsUnused reports whether the records have only what nodes do by themselves: they give the lot its first settings, and
+// claim gates.
+func IsUnused(records []disk.Record) bool {
+	for _, r := range records {
+		mutations, err := crdt.Decode(r.Data)
+		if r.Kind != kindDelta || err != nil {
+			return false
+		}
+		for i := range mutations {
+			if c := ledger.Describe(&mutations[i]); c.Kind != lot.Claimed && !c.Setting.Initial {
+				return false
+			}
+		}
+	}
+	return true
+}
+
 // Start makes the ledger append each later change of the replica to the journal. The replica waits for this before it
 // answers a request, and before it sends the change to other nodes.
 func (l *Ledger) Start() {
@@ -128,6 +149,9 @@ func (l *Ledger) Record(ctx context.Context, r lot.Request) (lot.Receipt, error)
 
 // CheckStored returns an error with the code Unknown if the journal may lack a change that the replica has.
 func (l *Ledger) CheckStored() error {
+	if !l.journal.AwaitWritten(writeTimeout) {
+		return lot.Refuse(lot.Unknown, "unknown: other nodes may get the change, but %s lacks it so far, because a sync hangs; check the disk", l.journal.FS)
+	}
 	if err := l.journal.Err(); err != nil {
 		return lot.Refuse(lot.Unknown, "unknown: other nodes may get the change, but the disk lacks it: %v", err)
 	}

@@ -1,0 +1,78 @@
+package raft
+
+import (
+	"slices"
+
+	etcd "go.etcd.io/raft/v3"
+)
+
+// There can be two groups if some processes found each other late, or started without their disks. Their logs
+// contradict each other, so only one may go on when they meet. No rule here drops a command of a user.
+
+// Outranks reports whether the group of p goes on when it meets the group of other. A group that users have changed
+// outranks one that they have not. Otherwise the older group does.
+func (p Peer) Outranks(other Peer) bool {
+	if p.IsUnchanged != other.IsUnchanged {
+		return other.IsUnchanged
+	}
+	return p.Group < other.Group
+}
+
+// isUnchanged reports whether no user has changed the group, as far as this member knows. After a restart, the entries
+// that it has not carried out count, too, because a power cut may have lost the news that they are committed.
+func (m *GroupMember) isUnchanged() bool {
+	if m.hasUserChange || !m.isRecovering {
+		return !m.hasUserChange
+	}
+	for _, b := range batches(m.uncommitted) {
+		for _, command := range b.Commands {
+			if m.Machine.IsFromUser(command) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// yieldToOtherGroup makes this member refuse all requests while it sees a group that outranks its own.
+//
+// If no user has changed this group, the member proposes an entry that ends the group. The entry has no effect if a
+// user's change comes before it in the log. Such a group even yields to a changed one that waits for its majority.
+//
+// If users have changed both groups, the member goes on refusing when it no longer sees the other one, because its users
+// may already have read the log of that group.
+func (m *GroupMember) yieldToOtherGroup() {
+	if !m.hasServed || m.hasConflict {
+		return
+	}
+	own := Peer{Group: m.group, IsUnchanged: m.isUnchanged()}
+	m.isSuperseded = slices.ContainsFunc(m.peers, func(p Peer) bool {
+		isRival := p.HasServed || p.IsRecovering && !p.IsUnchanged && own.IsUnchanged
+		return isRival && p.Group != m.group && p.Outranks(own)
+	})
+	if !m.isSuperseded {
+		return
+	}
+	m.hasConflict, m.reads.isCurrent = m.hasUserChange, false
+	if own.IsUnchanged && m.leader != etcd.None && m.now.Sub(m.lastProposal) >= electionTimeout {
+		end, _ := encodeBatch(etcd.None, 1, nil) // older versions of parking read this entry as an empty batch
+		if m.node.Propose(end) == nil {
+			m.lastProposal = m.now
+		}
+	}
+}
+
+// dissolve carries out the entry that ends this group, unless a user's change came first.
+func (m *GroupMember) dissolve() { m.isDissolved = m.isDissolved || !m.hasUserChange }
+
+// checkRecovery stops this member if it has just recovered a log, and meets another group that accepts commands. Then
+// the user has probably started this member with an old disk, whose log must not replace that of the running group. But
+// if users have changed only this log, the member stays, and the other group dissolves.
+func (m *GroupMember) checkRecovery() {
+	if !m.isRecovering || !m.hasServed || slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && p.Group == m.group }) {
+		return
+	}
+	if slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && (!p.IsUnchanged || m.isUnchanged()) }) {
+		m.err = ErrOtherGroup
+	}
+}

@@ -1,0 +1,66 @@
+package consensus
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"parking/lot/raft"
+)
+
+// answerInterval is the longest time between two answers of a node that this node reaches. Each description gets an
+// answer, so this node notices a partition before it loses its leader, and seconds before Serf does.
+const answerInterval = describeInterval + 200*time.Millisecond
+
+// A headcount says what has become of some voters, as far as this node knows. The lists have sorted names.
+type headcount struct {
+	voters    int
+	answering int      // this node counts, too
+	ended     []string // these have lost their logs, or their nodes run with other logs now
+	down      []string // this node has seen their processes end, or has not met them since it started
+	silent    []string // these may run behind a partition
+	unmet     int      // this node knows not even the names of these, because it has joined after their end
+	informant string   // a voter that answers, and may know more; if possible, one that lists other voters
+	disagrees bool     // informant lists other voters than this node
+	when      string   // completes the rule, if these voters count only for a while
+}
+
+func (c headcount) quorum() int { return c.voters/2 + 1 }
+
+// isHopeless reports whether the voters that still have their logs are no majority.
+func (c headcount) isHopeless() bool { return c.voters-len(c.ended) < c.quorum() }
+
+func (c headcount) rule() string {
+	return fmt.Sprintf("%d of %d voters must agree%s", c.quorum(), c.voters, c.when)
+}
+
+// count returns what has become of the voters.
+func (n *network) count(voters []raft.ID) headcount {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	c := headcount{voters: len(voters)}
+	for _, id := range voters {
+		name := n.memberNames[id]
+		switch o := n.nodes[name]; {
+		case id == n.self.ID:
+			c.answering++
+		case o != nil && o.peer.ID == id && time.Since(o.answeredAt) <= answerInterval:
+			c.answering++
+			if !c.disagrees {
+				c.informant, c.disagrees = name, o.peer.Voters != 0 && o.peer.Voters != n.self.Voters
+			}
+		case name == "":
+			c.unmet++
+		case n.endedMembers[id], name == n.Self.Node:
+			c.ended = append(c.ended, name)
+		case o != nil, n.silentNodes[name]:
+			c.silent = append(c.silent, name)
+		default:
+			c.down = append(c.down, name)
+		}
+	}
+	for _, names := range [][]string{c.ended, c.down, c.silent} {
+		slices.Sort(names)
+	}
+	return c
+}

@@ -1,0 +1,175 @@
+package consensus
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"parking/lot"
+	"parking/lot/raft"
+)
+
+const (
+	// maxRoundTrip is how long a message between two nodes and its answer may take: 400 ms in each direction, and some
+	// time to handle them.
+	maxRoundTrip = 900 * time.Millisecond
+	// slowSync is the time of a sync from which a refusal names the disk.
+	slowSync = 200 * time.Millisecond
+	// hangingSync is the time after which a refusal says that a sync hangs. It is longer than any sync that the group
+	// is meant to bear, and shorter than the wait of a request.
+	hangingSync = 1500 * time.Millisecond
+)
+
+// explain returns a refusal that explains an error of the group to the user.
+func (l *Ledger) explain(err error) error {
+	switch {
+	case errors.Is(err, raft.ErrUnknown):
+		note := "but some nodes may have it"
+		if slow := l.slowPart(); slow != "" {
+			note = "because " + slow
+		}
+		return lot.Refuse(lot.Unknown, "unknown: no majority has confirmed the request in time, %s; read shows whether it was done", note)
+	case errors.Is(err, raft.ErrClosed) && l.Journal != nil && l.Journal.Err() != nil:
+		return lot.Refuse(lot.Unreachable, "nothing was changed: %v", l.Journal.Err())
+	case errors.Is(err, raft.ErrClosed):
+		return lot.Refuse(lot.Unreachable, "%s is leaving; nothing was changed", l.Self.Node)
+	}
+	return lot.Refuse(lot.Unreachable, "%s", l.explainProblem(err))
+}
+
+// explainProblem explains to the user why the group accepts no requests. It returns "" if err is nil.
+func (l *Ledger) explainProblem(err error) string {
+	switch {
+	case err == nil:
+		return ""
+	case errors.Is(err, raft.ErrTwoLogs):
+		return l.explainTwoLots()
+	case errors.Is(err, raft.ErrTooFew):
+		return l.explainNoGroup()
+	}
+	return l.explainNoMajority(l.loop.Status())
+}
+
+// explainTwoLots explains why this node has yielded to another group.
+func (l *Ledger) explainTwoLots() string {
+	self, keeper, again := l.Self.Node, l.network.findLotKeeper(), "start it again"
+	if l.Journal != nil { // a restart would read the same lot again
+		again += " with another --data"
+	}
+	if l.loop.Status().Self.IsUnchanged {
+		return fmt.Sprintf("there are two lots, and nobody has changed this one; if %s does not join that of %s by itself, quit %[1]s, and %[3]s",
+			self, keeper, again)
+	}
+	return fmt.Sprintf("there are two lots; %s keeps the older one; quit %s, and %s to join that lot, but first keep the vehicles of this one by save FILE",
+		keeper, self, again)
+}
+
+// explainNoGroup explains why this node belongs to no group that accepts requests.
+func (l *Ledger) explainNoGroup() string {
+	self, keeper, dataFlag := l.Self.Node, l.network.findLotKeeper(), ""
+	if l.Journal != nil {
+		dataFlag = " --data " + filepath.Dir(l.Journal.FS.String())
+	}
+	switch {
+	case keeper != "":
+		return fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; type status at %[1]s to see why", keeper, self)
+	case len(l.View.Live()) < 2:
+		return fmt.Sprintf("this lot takes entries once 2 nodes run; start another: parking --sname %s --ledger %s%s",
+			lot.FreeName(append(l.View.Others(), self)), Name, dataFlag)
+	}
+	return "the nodes are still founding their group; try again in a moment"
+}
+
+// explainNoMajority explains why a group that has accepted requests does not answer now.
+func (l *Ledger) explainNoMajority(s raft.Status) string {
+	self, c := l.Self.Node, l.network.count(s.Voters)
+	if old := l.network.count(s.OldVoters); len(s.OldVoters) > 0 && !c.isHopeless() && old.answering < old.quorum() {
+		c = old
+		c.when = " until a change of the voters is complete"
+	}
+	isTooFew, slow, advice := c.answering < c.quorum(), l.slowPart(), "try again in a moment"
+	switch {
+	case c.isHopeless():
+		return l.explainEndedVoters(c)
+	case isTooFew && c.unmet > 0 && c.informant != "":
+		advice = fmt.Sprintf("it has never met %d of them, so type status at %s to see why", c.unmet, c.informant)
+	case isTooFew && l.slowLink() == "":
+		return fmt.Sprintf("%s sees too few nodes, and changes nothing: %s%s", self, c.rule(), l.explainMissing(c))
+	case slow != "":
+		return fmt.Sprintf("%s changes nothing, because %s", self, slow)
+	case len(c.silent) > 0:
+		advice = fmt.Sprintf("it cannot reach %s, so check the network if this lasts", strings.Join(c.silent, " or "))
+	case c.disagrees:
+		advice = fmt.Sprintf("%s lists other voters, so type status there if this lasts", c.informant)
+	}
+	return fmt.Sprintf("%s has no answer from a leader, and changes nothing: %s; %s", self, c.rule(), advice)
+}
+
+// explainEndedVoters explains that too many voters have lost their logs.
+func (l *Ledger) explainEndedVoters(c headcount) string {
+	self, ended := l.Self.Node, strings.Join(c.ended, " and ")
+	if l.Journal != nil { // then a wrong --data is more likely than lost disks
+		return fmt.Sprintf("this lot cannot go on, because %s ended, and %s; start %[1]s again with the --data of this lot; "+
+			"if those directories are lost, save FILE keeps the copy of %[3]s, and nodes with another --data can load it", ended, c.rule(), self)
+	}
+	return fmt.Sprintf("this lot cannot go on, because %s ended, and %s; read --stale shows the copy of %s, and save FILE keeps it; "+
+		"the others can open a new lot after %[3]s quits", ended, c.rule(), self)
+}
+
+// explainMissing names the missing voters of a node with a disk. It returns "" for other nodes.
+func (l *Ledger) explainMissing(c headcount) (text string) {
+	if l.Journal == nil {
+		return ""
+	}
+	if len(c.silent) > 0 {
+		text += "; it cannot reach " + strings.Join(c.silent, " or ")
+	}
+	if back := slices.Concat(c.ended, c.down); len(back) > 0 {
+		text += fmt.Sprintf("; it waits for %s to come back with the same --data", strings.Join(back, " or "))
+	}
+	return text
+}
+
+// slowPart describes the disk or the link that delays the group, or returns "".
+func (l *Ledger) slowPart() string {
+	if wait := l.loop.DiskWait(); wait >= hangingSync {
+		return fmt.Sprintf("a sync hangs on %s, for %.1f s so far", l.Self.Node, wait.Seconds())
+	}
+	if slow := l.slowLink(); slow != "" {
+		return slow
+	}
+	if name, syncTime := l.network.slowestDisk(); syncTime >= slowSync {
+		return fmt.Sprintf("the disk of %s is slow: a sync takes %.1f s", name, syncTime.Seconds())
+	}
+	return ""
+}
+
+// slowLink describes the slowest link of this node if it is too slow for the group, and otherwise returns "".
+func (l *Ledger) slowLink() string {
+	name, roundTrip := l.network.slowestLink()
+	if roundTrip <= maxRoundTrip {
+		return ""
+	}
+	return fmt.Sprintf("the link between %s and %s is too slow: a message and its answer take %.1f s, and not %.1f s at most",
+		l.Self.Node, name, roundTrip.Seconds(), maxRoundTrip.Seconds())
+}
+
+// explainStop explains to the user why the member has stopped.
+func (l *Ledger) explainStop(err error) error {
+	self, dir, keeper := l.Self.Node, l.Journal.FS, l.network.findLotKeeper()
+	switch {
+	case errors.Is(err, raft.ErrOtherGroup) && l.loop.Status().Self.IsUnchanged:
+		return fmt.Errorf("%s has another lot than the one that %s keeps, and nobody has changed it; give --data another directory so that %s can join",
+			dir, keeper, self)
+	case errors.Is(err, raft.ErrOtherGroup):
+		return fmt.Errorf("%s has another lot than the one that %s keeps, and users have changed both; to go on with the lot of %s, type save FILE at %[2]s, "+
+			"end all nodes, and start them with the --data of that lot; to join %[2]s, give --data another directory", dir, keeper, self)
+	case errors.Is(err, raft.ErrLostEntries):
+		return fmt.Errorf("%s lacks entries that %s had confirmed, as an old copy would; give --data the directory that %[2]s has used last, "+
+			"or an empty one, so that it copies the lot from the other nodes", dir, self)
+	}
+	return err
+}
