@@ -32,9 +32,6 @@ func GreetingText(h *Node, s *settings.Settings) string {
 		}
 		lines = append(lines, hint+separator+command)
 	}
-	if h.data != nil {
-		lines = append(lines, fmt.Sprintf("keeps the lot in %s, with %s now", h.data, repl.Count(n.Replica.Spaces().Taken, "vehicle")))
-	}
 	if h.pageAddress != "" {
 		lines = append(lines, "live page "+h.pageAddress)
 	}

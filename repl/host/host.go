@@ -47,6 +47,7 @@ type Node struct {
 	socket      *attach.Socket // accepts connections from parking attach
 	historyLock io.Closer      // keeps the history directory locked until the process ends
 	data        *disk.Dir      // nil without --data
+	isDataNew   bool           // no earlier process has used data
 	Address     *addressMonitor
 	page        *PageServer // nil if this node has no live page
 	pages       *pageKeeper
@@ -132,15 +133,6 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	}
 	*h.Engine = repl.Engine{Node: h.Node, Restart: h.restart, Typed: event.On[news.Typed](h.Events())}
 	return h, nil
-}
-
-// openData opens and locks the directory of the flag --data, if the user has given this flag.
-func (h *Node) openData() error {
-	path, err := h.settings.DataDir()
-	if path != "" {
-		h.data, err = disk.OpenDir(path)
-	}
-	return err
 }
 
 // release lets another process use the node's data and the node's name.

@@ -1,0 +1,57 @@
+package host
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"parking/node/discover"
+	"parking/node/disk"
+	"parking/repl"
+)
+
+// openData opens and locks the directory of the flag --data, if the user has given this flag.
+func (h *Node) openData() error {
+	path, err := h.settings.DataDir()
+	if path == "" {
+		return err
+	}
+	h.isDataNew = !disk.HasJournal(path)
+	if parent := filepath.Dir(path); h.isDataNew && disk.HasJournal(parent) { // status shows this path, so users copy it
+		return fmt.Errorf("%s is the directory of one node, and --data needs the one above it; give --data %s", parent, filepath.Dir(parent))
+	}
+	h.data, err = disk.OpenDir(path)
+	return err
+}
+
+// DataLine says which directory this node has read or created, and how many vehicles were in it. It returns "" without
+// --data. Call it before Start.
+func (h *Node) DataLine() string {
+	if h.data == nil {
+		return ""
+	}
+	if !h.isDataNew {
+		return fmt.Sprintf("%s has read %s, with %s", h.Name(), h.data, repl.Count(h.Replica.Spaces().Taken, "vehicle"))
+	}
+	line := fmt.Sprintf("%s has created %s, with 0 vehicles", h.Name(), h.data)
+	if names := h.idleDirectories(); len(names) > 0 {
+		line += fmt.Sprintf("; beside it, --sname can choose the lot of %s", abbreviateNames(names))
+	}
+	return line
+}
+
+// idleDirectories returns the names of the other nodes that have a directory beside that of this node, but do not run on
+// this host.
+func (h *Node) idleDirectories() (names []string) {
+	parent := filepath.Dir(h.data.String())
+	entries, _ := os.ReadDir(parent) // after an error, the line only lacks a hint
+	running, _ := discover.List(h.directory.path)
+	for _, e := range entries {
+		runs := e.Name() == h.Name() || slices.ContainsFunc(running, func(n discover.LiveNode) bool { return n.Name == e.Name() })
+		if !runs && disk.HasJournal(filepath.Join(parent, e.Name())) {
+			names = append(names, e.Name())
+		}
+	}
+	return names
+}
