@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"parking/node/mapped"
 )
 
 // ErrRuntimeDir means that this node cannot use the directory through which the nodes of one host find each other. Such
@@ -60,7 +62,7 @@ func checkDir(dir string) error {
 			return err
 		}
 	}
-	err := unix.Access(dir+"/.", unix.R_OK|unix.W_OK|unix.X_OK) // with the suffix, the call fails if dir is a file
+	err := mapped.Access(dir+"/.", unix.R_OK|unix.W_OK|unix.X_OK) // with the suffix, the call fails if dir is a file
 	if err != nil {
 		return fmt.Errorf("%s cannot be used: %w", dir, err)
 	}
@@ -165,7 +167,7 @@ func tryLock(path string, flag int, kind fs.FileMode) (*os.File, error) {
 // lockOpenFile locks f, which was opened at path, without waiting. The error is errReplaced if another file is at path
 // now. Other processes would lock that file, so a lock of f would not keep them out.
 func lockOpenFile(f *os.File, path string) error {
-	err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	err := mapped.Flock(f, syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return errLocked
 	}
@@ -188,6 +190,6 @@ func isFileAt(f *os.File, path string) bool {
 // unlock releases a lock and closes its file. Closing the file is not enough: if another goroutine starts a process at
 // this moment, the process has a copy of the file descriptor, which would keep the lock.
 func unlock(f *os.File) {
-	_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN)
+	_ = mapped.Flock(f, syscall.LOCK_UN)
 	f.Close()
 }

@@ -37,7 +37,7 @@ func OpenDir(path string) (*Dir, error) {
 	}
 	info, err := dir.Stat()
 	if err == nil {
-		err = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		err = mapped.Flock(dir, syscall.LOCK_EX|syscall.LOCK_NB)
 	}
 	if err != nil {
 		_ = dir.Close()
@@ -124,7 +124,7 @@ type plainFile struct {
 func (f plainFile) Check() error {
 	now, err := os.Stat(f.dir.path)
 	if err == nil {
-		err = syscall.Access(f.Name(), syscall.F_OK)
+		err = mapped.Access(f.Name(), syscall.F_OK)
 	}
 	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(now, f.dir.info) {
 		return errGone

@@ -1,5 +1,7 @@
 // Package fulldisk tests what a program does when the disk is full. The disk is a small file system in memory that only
 // the process of the test sees. The test needs Linux, but not root. On other systems it skips itself.
+//
+// The package also imitates other file systems: [Inject] lets system calls return their errors.
 package fulldisk
 
 import (
@@ -104,6 +106,14 @@ const (
 	Close    Syscall = "close"
 	Rename   Syscall = "rename"
 )
+
+// A Fault says which system calls [Inject] lets fail.
+type Fault struct {
+	Calls []string // the names of the system calls
+	Error string   // for example EINTR
+	When  string   // which calls of each name fail, as strace counts them: "1" is the first, and "1+2" every other one
+	Files []string // only calls on these files fail; the names are relative to the test's directory, which is ""
+}
 
 // TestWriter tests a function that writes a file: first on a full disk, and then on disks where one of the system calls
 // in steps fails. Each time, write must return an error, and leave the older file as it was. When the disk has space

@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// testVariable is the environment variable by which a process knows that Run has started it for a test with a small
-// disk. Its value is the name of the test.
+// testVariable is the environment variable by which a process knows that this package has started it for one test.
+// Its value is the name of the test.
 const testVariable = "TEST_ON_FULL_DISK"
 
 // Run calls test with a disk of the given size in bytes. For this it starts the test binary again, as a process with a
@@ -32,14 +32,28 @@ func Run(t *testing.T, size int, test func(*Disk)) {
 		test(&Disk{dir, t})
 		return
 	}
-	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
-	cmd := exec.Command(os.Args[0], "-test.run="+pattern, "-test.v", "-test.timeout=60s")
-	cmd.Env = append(os.Environ(), testVariable+"="+t.Name())
+	cmd := testCommand(t)
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS,
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
 		GidMappings: []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}},
 	}
+	runTest(t, cmd)
+}
+
+// testCommand returns a command that runs only the test t, in a new process. wrapper is a program that starts this
+// process, with its arguments.
+func testCommand(t *testing.T, wrapper ...string) *exec.Cmd {
+	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+	args := append(wrapper, os.Args[0], "-test.run="+pattern, "-test.v", "-test.timeout=60s")
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Env = append(os.Environ(), testVariable+"="+t.Name())
+	return cmd
+}
+
+// runTest runs a command from testCommand, and passes its result on to t.
+func runTest(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
 	out, err := cmd.CombinedOutput()
 	switch {
 	case cmd.Process == nil:

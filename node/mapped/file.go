@@ -1,7 +1,8 @@
 //go:build unix
 
 // Package mapped maps files into memory. A write to this memory needs no system call, and the operating system keeps
-// the written bytes even if the process dies.
+// the written bytes even if the process dies. The package also has the other system calls on files that package os
+// lacks.
 package mapped
 
 import (
@@ -37,7 +38,11 @@ func Map(f *os.File, capacity int) (*File, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	bytes, err := syscall.Mmap(int(f.Fd()), 0, capacity, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+	var bytes []byte
+	err = retry(func() (err error) {
+		bytes, err = syscall.Mmap(int(f.Fd()), 0, capacity, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
+		return err
+	})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("map %s: %w", f.Name(), err), f.Close())
 	}
@@ -48,11 +53,7 @@ func Map(f *os.File, capacity int) (*File, error) {
 // error if the disk is full. Without the reserved space, a write to the memory would kill the process on a full disk.
 func (m *File) Room(n int) error {
 	for m.size < n {
-		var disk syscall.Statfs_t
-		if err := syscall.Fstatfs(int(m.file.Fd()), &disk); err != nil {
-			return err
-		}
-		if m.Spare > 0 && disk.Bavail*uint64(disk.Bsize) < m.Spare+GrowthSize {
+		if m.Spare > 0 && m.isAlmostFull() {
 			return ErrAlmostFull
 		}
 		for offset := m.size; offset < m.size+GrowthSize; offset += len(zeros) {
@@ -64,6 +65,14 @@ func (m *File) Room(n int) error {
 		m.size += GrowthSize
 	}
 	return nil
+}
+
+// isAlmostFull reports whether growing would leave less than Spare bytes free. Some file systems report no size, for
+// example with FUSE. There, only a write can tell.
+func (m *File) isAlmostFull() bool {
+	var disk syscall.Statfs_t
+	err := retry(func() error { return syscall.Fstatfs(int(m.file.Fd()), &disk) })
+	return err == nil && disk.Blocks > 0 && disk.Bavail*uint64(disk.Bsize) < m.Spare+GrowthSize
 }
 
 // Bytes returns the memory of the file, which is valid until Close.

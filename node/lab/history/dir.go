@@ -50,7 +50,7 @@ func (d *Dir) segmentPath(host lot.Host, number uint64) string {
 }
 
 // tryLock locks a file without waiting. A process keeps the files of its segments locked as long as it lives.
-func tryLock(f *os.File, how int) error { return syscall.Flock(int(f.Fd()), how|syscall.LOCK_NB) }
+func tryLock(f *os.File, how int) error { return mapped.Flock(f, how|syscall.LOCK_NB) }
 
 // Begin implements Archive.
 func (d *Dir) Begin(host lot.Host, number uint64) (Segment, error) {

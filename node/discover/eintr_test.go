@@ -1,0 +1,35 @@
+package discover
+
+import (
+	"errors"
+	"path/filepath"
+	"testing"
+
+	"parking/node/fulldisk"
+)
+
+// CIFS and FUSE may interrupt any call. Here they interrupt each one once.
+func TestInterruptedCalls(t *testing.T) {
+	larry := id("larry")
+	lock := filepath.Base(pathsOf("", larry.fileStem()).lock)
+	fault := fulldisk.Fault{Calls: []string{"faccessat", "flock"}, Error: "EINTR", When: "1+2", Files: []string{"", ".", lock}}
+	fulldisk.Inject(t, fault, func(dir string) {
+		if _, err := RuntimeDir(dir, ""); err != nil {
+			t.Error(err)
+		}
+		c, err := ReserveName(dir, larry)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Release()
+		if err := c.Publish("127.0.0.1:1", 1); err != nil {
+			t.Error(err)
+		}
+		if live, err := List(dir); err != nil || len(live) != 1 {
+			t.Errorf("the live nodes are %v, %v; want larry", live, err)
+		}
+		if _, err := ReserveName(dir, larry); !errors.Is(err, ErrNameTaken) {
+			t.Errorf("a second larry: %v", err)
+		}
+	})
+}
