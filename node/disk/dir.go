@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"syscall"
 
@@ -138,23 +137,6 @@ type mappedFile struct {
 	memory *mapped.File
 }
 
-func (f mappedFile) WriteAt(b []byte, offset int64) (n int, err error) {
-	end := int(offset) + len(b)
-	if err := f.memory.Room(end); err != nil {
-		return 0, err
-	}
-	if end > mappedSize {
-		return f.File.WriteAt(b, offset)
-	}
-	// If the disk fails, or if another program has shortened the file, the copy causes the signal SIGBUS.
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if recover() != nil {
-			err = syscall.EIO
-		}
-	}()
-	return copy(f.memory.Bytes()[offset:], b), nil
-}
-
-func (f mappedFile) Sync() error  { return f.memory.Sync() }
-func (f mappedFile) Close() error { return f.memory.Close() }
+func (f mappedFile) WriteAt(b []byte, offset int64) (int, error) { return f.memory.WriteAt(b, offset) }
+func (f mappedFile) Sync() error                                 { return f.memory.Sync() }
+func (f mappedFile) Close() error                                { return f.memory.Close() }

@@ -3,6 +3,7 @@
 package disk
 
 import (
+	"path/filepath"
 	"testing"
 
 	"parking/node/fulldisk"
@@ -37,5 +38,20 @@ func TestFailedSyncIsNotRepeated(t *testing.T) {
 			_, _, err = open(dir)
 		}
 		wantLine(t, err, "cannot sync "+path, "input/output error")
+	})
+}
+
+// On a copy-on-write file system, the zeros in a segment reserve no space. The journal must still name the real cause.
+func TestFullBtrfs(t *testing.T) {
+	fulldisk.RunOnBtrfs(t, func(d *fulldisk.Disk) {
+		dir, j := openDir(t, filepath.Join(d.Dir, "larry"))
+		fill(t, j, 1, 3)
+		d.Fill()
+		wantLine(t, j.Append(numberRecord('+', 4)), dir.path, "no space left on device; free some space")
+		_ = j.Close()
+		d.Free()
+		if _, count := mustOpen(t, dir); count != 3 {
+			t.Errorf("the count is %d, want 3", count)
+		}
 	})
 }

@@ -1,7 +1,7 @@
 // Package fulldisk tests what a program does when the disk is full. The disk is a small file system in memory that only
 // the process of the test sees. The test needs Linux, but not root. On other systems it skips itself.
 //
-// The package also imitates other file systems: [Inject] lets system calls return their errors.
+// [RunOnBtrfs] has a copy-on-write file system instead. [Inject] lets system calls return the errors of yet others.
 package fulldisk
 
 import (
@@ -32,11 +32,16 @@ func (d *Disk) Fill() {
 		d.t.Fatal(err)
 	}
 	defer f.Close()
-	for err == nil {
-		_, err = f.Write(make([]byte, 1<<12))
-	}
-	if !errors.Is(err, syscall.ENOSPC) {
-		d.t.Fatal(err)
+	// A copy-on-write file system reserves more than it needs, and frees the rest at a sync. So fill it until it stays full.
+	for written := -1; written != 0; {
+		written, err = 0, nil
+		syncDisk(f)
+		for n := 0; err == nil; written += n {
+			n, err = f.Write(make([]byte, 1<<12))
+		}
+		if !errors.Is(err, syscall.ENOSPC) {
+			d.t.Fatal(err)
+		}
 	}
 }
 

@@ -50,7 +50,7 @@ func Map(f *os.File, capacity int) (*File, error) {
 }
 
 // Room makes the first n bytes writable. It reserves space on the disk by writing zeros to the file, and returns an
-// error if the disk is full. Without the reserved space, a write to the memory would kill the process on a full disk.
+// error if the disk is full. Without the reserved space, a write to the memory would fault on a full disk.
 func (m *File) Room(n int) error {
 	for m.size < n {
 		if m.Spare > 0 && m.isAlmostFull() {
@@ -75,7 +75,27 @@ func (m *File) isAlmostFull() bool {
 	return err == nil && disk.Blocks > 0 && disk.Bavail*uint64(disk.Bsize) < m.Spare+GrowthSize
 }
 
-// Bytes returns the memory of the file, which is valid until Close.
+// WriteAt implements io.WriterAt. It needs a system call only if the file must grow, if b ends beyond the mapped part, or
+// after a fault.
+func (m *File) WriteAt(b []byte, offset int64) (int, error) {
+	end := int(offset) + len(b)
+	if err := m.Room(end); err != nil {
+		return 0, err
+	}
+	if end <= len(m.bytes) && Guard(func() { copy(m.bytes[offset:], b) }) {
+		return len(b), nil
+	}
+	// A fault does not tell its cause, but a plain write does. Only in a shortened file would this write hide a loss.
+	switch info, err := m.file.Stat(); {
+	case err != nil:
+		return 0, err
+	case info.Size() < int64(m.size):
+		return 0, fmt.Errorf("%w, because another program has shortened the file", syscall.EIO)
+	}
+	return m.file.WriteAt(b, offset)
+}
+
+// Bytes returns the memory of the file, which is valid until Close. Use it only within [Guard].
 func (m *File) Bytes() []byte { return m.bytes }
 
 // Close frees the memory, and closes the file.

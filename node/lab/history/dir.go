@@ -5,6 +5,7 @@ package history
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -142,16 +143,24 @@ func (d *Dir) Stored() (out []Stored, err error) {
 	}
 	for _, host := range slices.SortedFunc(maps.Keys(logs), lot.Host.Compare) {
 		own := logs[host]
-		out = append(out, Stored{host, slices.ContainsFunc(own, segmentFile.isLocked), func() (segments []string) {
-			for _, s := range own {
-				if text := s.read(); text != "" {
-					segments = append(segments, text)
-				}
-			}
-			return segments
-		}})
+		out = append(out, Stored{host, slices.ContainsFunc(own, segmentFile.isLocked), func() []string { return readLog(own) }})
 	}
 	return out, err
+}
+
+// readLog returns the written parts of a log's segments.
+func readLog(files []segmentFile) (segments []string) {
+	for _, s := range files {
+		if text := s.read(); text != "" {
+			segments = append(segments, text)
+		}
+	}
+	// An empty last file means that records are missing, even if the log could not count them in its head.
+	if last := len(segments) - 1; last >= 0 && files[len(files)-1].info.Size() == 0 {
+		dropped := binary.LittleEndian.Uint64([]byte(segments[last][headDropped:headSize]))
+		segments[last] = withHead(segments[last], headDropped, max(dropped, 1))
+	}
+	return segments
 }
 
 // isLocked reports whether the process that writes the segment still runs.

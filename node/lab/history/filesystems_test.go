@@ -5,7 +5,11 @@ package history
 import (
 	"errors"
 	"math"
+	"os"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"parking/node/fulldisk"
 	"parking/node/mapped"
@@ -43,4 +47,61 @@ func TestDiskWithoutSize(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// checkStoppedLog writes two records, calls stop, which must make the log's memory fault, and writes three more. The
+// log must count them as on any full disk. After the end of the process, its files must show that records are missing.
+func checkStoppedLog(t *testing.T, dir string, stop func(*Log)) {
+	t.Helper()
+	archive := NewDir(dir, "g")
+	l, err := NewLog(archive, larry, "crdt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := uint64(1); i <= 5; i++ {
+		if l.Add(Record{Kind: Entered, First: i, Last: i, Plate: "ABC 123"}); i == 2 {
+			stop(l)
+		}
+	}
+	now := time.Now().Truncate(time.Microsecond)
+	if h, ok := Read(l.Segments()); !ok || h.Records.Len() != 2 || h.Missing != 3 || !h.Damaged || h.LastSeen.Before(now) {
+		t.Errorf("the running log has %d records, lacks %d, and was last seen %v ago", h.Records.Len(), h.Missing, now.Sub(h.LastSeen))
+	}
+	stored, err := archive.Stored()
+	if err := errors.Join(err, l.Close()); err != nil || len(stored) != 1 {
+		t.Fatalf("the archive has %v, %v", stored, err)
+	}
+	if h, ok := Read(stored[0].Segments()); !ok || h.Records.Len() != 2 || h.Missing == 0 || !h.Damaged {
+		t.Errorf("the stored log has %d records, and lacks %d", h.Records.Len(), h.Missing)
+	}
+}
+
+func TestFullBtrfs(t *testing.T) {
+	fulldisk.RunOnBtrfs(t, func(d *fulldisk.Disk) { checkStoppedLog(t, d.Dir, func(*Log) { d.Fill() }) })
+}
+
+// Read-only memory faults as that of a full btrfs does. The first write to fail is a record, or a heartbeat.
+func TestWritesFault(t *testing.T) {
+	for _, first := range []func(*Log){func(*Log) {}, (*Log).Heartbeat} {
+		checkStoppedLog(t, t.TempDir(), func(l *Log) {
+			if err := unix.Mprotect(l.segments[0].Bytes(), unix.PROT_READ); err != nil {
+				t.Fatal(err)
+			}
+			first(l)
+		})
+	}
+}
+
+// If another program shortens the file, even reads fault.
+func TestSegmentShortenedFromOutside(t *testing.T) {
+	archive := newDir(t)
+	l, err := NewLog(archive, larry, "crdt")
+	if err := errors.Join(err, os.Truncate(archive.segmentPath(larry, 0), 0)); err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	l.Add(Record{Kind: Ended})
+	if h, _ := Read(l.Segments()); !h.Damaged {
+		t.Error("the history does not show the loss")
+	}
 }

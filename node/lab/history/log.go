@@ -15,13 +15,15 @@ import (
 
 	"parking/lot"
 	"parking/lot/spans"
+	"parking/node/mapped"
 )
 
 // An Archive stores the logs of all nodes of one cluster on this host, also of dead nodes. It is safe
 // for concurrent use.
 type Archive interface {
 	// Begin creates the segment with this number in a process's log. The first number is 0. Begin
-	// deletes all segments of the process except the new one and the one before it.
+	// deletes all segments of the process except the new one and the one before it. If the new segment
+	// stays empty, the log has lost its latest records.
 	Begin(host lot.Host, number uint64) (Segment, error)
 	// Stored lists the logs of all processes. It does not read their segments, because these may be large.
 	Stored() ([]Stored, error)
@@ -65,6 +67,7 @@ type Log struct {
 	recordCount  uint64    // the number of records that the log has written
 	droppedCount uint64    // the number of records for which there was no room
 	isFull       bool
+	hasFaulted   bool // a write to the memory of a segment has failed, so not even the head changes any more
 	coder        coder
 	writtenEnd   int       // where the last record in the latest segment ends
 	lastSeen     time.Time // the time of the latest heartbeat
@@ -177,18 +180,40 @@ func (l *Log) append(r *Record) bool {
 		l.isFull = true
 		return false
 	}
-	copy(s.Bytes()[l.writtenEnd:], l.coder.out)
+	if !l.change(func(b []byte) {
+		copy(b[l.writtenEnd:], l.coder.out)
+		binary.LittleEndian.PutUint64(b[headEnd:], uint64(end)) // after the copy, so that readers never see half a record
+	}) {
+		return false
+	}
 	l.writtenEnd = end
-	l.writeHead(headEnd, uint64(end)) // after the copy, so that readers never see half a record
 	l.recordCount++
 	return true
 }
 
 // writeHead writes a number into the head of the latest segment.
 func (l *Log) writeHead(offset int, x uint64) {
-	if n := len(l.segments); n > 0 {
-		binary.LittleEndian.PutUint64(l.segments[n-1].Bytes()[offset:], x)
+	l.change(func(b []byte) { binary.LittleEndian.PutUint64(b[offset:], x) })
+}
+
+// change calls write with the memory of the latest segment, and reports whether it has completed.
+//
+// On a full copy-on-write file system, each write can fail, even in the head. The log then stops for good, because a
+// failing write is slow. It leaves an empty segment, which needs no space, as a sign that records are missing.
+func (l *Log) change(write func([]byte)) bool {
+	if len(l.segments) == 0 || l.hasFaulted {
+		return false
 	}
+	b := l.segments[len(l.segments)-1].Bytes()
+	if mapped.Guard(func() { write(b) }) {
+		return true
+	}
+	l.isFull, l.hasFaulted = true, true
+	if s, err := l.archive.Begin(l.host, l.segmentCount); err == nil {
+		l.segmentCount++
+		_ = s.Close()
+	}
+	return false
 }
 
 // beginSegment begins a new segment, and records in it which changes have arrived so far.
@@ -207,9 +232,9 @@ func (l *Log) beginSegment() error {
 		_ = l.segments[0].Close()
 		l.segments = l.segments[1:]
 	}
-	copy(s.Bytes(), magic)
 	l.segments = append(l.segments, s)
 	l.segmentCount, l.writtenEnd, l.coder = l.segmentCount+1, headSize, coder{hostIndex: make(map[lot.Host]int)}
+	l.change(func(b []byte) { copy(b, magic) })
 	l.heartbeat()
 	first := []Record{{Kind: Began, Real: l.lastSeen, Host: l.host, Count: int(l.recordCount), Text: l.ledger}}
 	for host, set := range l.seen {
@@ -255,7 +280,13 @@ func (l *Log) Segments() (out []string) {
 	l.flush()
 	l.heartbeat()
 	for _, s := range l.segments {
-		out = append(out, string(s.Bytes()[:writtenLength(s.Bytes())]))
+		var text string // stays empty after a fault, which Read reports as damage
+		mapped.Guard(func() { text = string(s.Bytes()[:writtenLength(s.Bytes())]) })
+		out = append(out, text)
+	}
+	if last := len(out) - 1; l.hasFaulted && last >= 0 {
+		out[last] = withHead(out[last], headDropped, l.droppedCount)
+		out[last] = withHead(out[last], headLastSeen, uint64(l.lastSeen.UnixMicro()))
 	}
 	return out
 }

@@ -32,6 +32,14 @@ func writtenLength(head []byte) int {
 	return 0
 }
 
+// withHead returns a segment with another number in its head.
+func withHead(segment string, offset int, x uint64) string {
+	if len(segment) < headSize {
+		return segment
+	}
+	return segment[:offset] + string(binary.LittleEndian.AppendUint64(nil, x)) + segment[offset+8:]
+}
+
 // A History is the decoded content of a log.
 type History struct {
 	Host     lot.Host
