@@ -55,3 +55,29 @@ func TestFullBtrfs(t *testing.T) {
 		}
 	})
 }
+
+// File systems refuse a shared mapping with various errors. Other errors of mmap are not their fault.
+func TestMappingFails(t *testing.T) {
+	refused := []string{"its file system refuses shared memory mappings", "; give --data a directory on another file system"}
+	for errno, want := range map[string][]string{
+		"ENODEV":     refused,
+		"EINVAL":     refused,
+		"EACCES":     refused,
+		"EPERM":      refused,
+		"ENOSYS":     refused,
+		"EOPNOTSUPP": refused,
+		"ENOMEM":     {"the process may not map more memory", "ulimit -v"},
+		"EIO":        {"input/output error; check the disk"},
+	} {
+		t.Run(errno, func(t *testing.T) {
+			fault := fulldisk.Fault{Calls: []string{"mmap"}, Error: errno, When: "1+", Files: []string{fileName(1, segmentExt)}}
+			fulldisk.Inject(t, fault, func(path string) {
+				dir, err := OpenDir(path)
+				if err == nil {
+					_, _, err = open(dir)
+				}
+				wantLine(t, err, append(want, path)...)
+			})
+		})
+	}
+}

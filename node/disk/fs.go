@@ -6,6 +6,8 @@ import (
 	"io"
 	"io/fs"
 	"syscall"
+
+	"parking/node/mapped"
 )
 
 // An FS has the files of one journal. It is a directory of this computer ([Dir]) or a simulated disk ([Memory]). It is
@@ -42,6 +44,10 @@ var errGone = errors.New("it was removed, or its disk was taken away")
 func explain(action, path string, err error) error {
 	advice := "check the disk, and start the node again"
 	switch {
+	case errors.Is(err, mapped.ErrRefused):
+		advice = "give --data a directory on another file system, such as a local disk"
+	case errors.Is(err, mapped.ErrNoAddressSpace):
+		advice = "raise its limit (ulimit -v), and start the node again"
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		advice = "free some space on this disk, and start the node again"
 	case errors.Is(err, syscall.EROFS), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR):

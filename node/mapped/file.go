@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"syscall"
 )
 
@@ -36,7 +37,8 @@ type File struct {
 func Map(f *os.File, capacity int) (*File, error) {
 	info, err := f.Stat()
 	if err != nil {
-		return nil, errors.Join(err, f.Close())
+		_ = f.Close()
+		return nil, err
 	}
 	var bytes []byte
 	err = retry(func() (err error) {
@@ -44,9 +46,23 @@ func Map(f *os.File, capacity int) (*File, error) {
 		return err
 	})
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("map %s: %w", f.Name(), err), f.Close())
+		_ = f.Close()
+		return nil, &os.PathError{Op: "map", Path: f.Name(), Err: mapCause(err)}
 	}
 	return &File{file: f, size: int(info.Size()), bytes: bytes}, nil
+}
+
+// mapCause explains an error of mmap, whose own text misleads: "no such device", or "permission denied" for a file that
+// is open for writing.
+func mapCause(err error) error {
+	refusals := []error{syscall.ENODEV, syscall.EINVAL, syscall.EACCES, syscall.EPERM, errors.ErrUnsupported}
+	switch {
+	case slices.ContainsFunc(refusals, func(e error) bool { return errors.Is(err, e) }):
+		return fmt.Errorf("%w (mmap: %w)", ErrRefused, err)
+	case errors.Is(err, syscall.ENOMEM):
+		return fmt.Errorf("%w (mmap: %w)", ErrNoAddressSpace, err)
+	}
+	return err
 }
 
 // Room makes the first n bytes writable. It reserves space on the disk by writing zeros to the file, and returns an

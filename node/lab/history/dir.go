@@ -73,6 +73,9 @@ func (d *Dir) Begin(host lot.Host, number uint64) (Segment, error) {
 		return nil, fmt.Errorf("history: %s: %w", f.Name(), err)
 	}
 	s, err := mapped.Map(f, SegmentSize)
+	if errors.Is(err, mapped.ErrRefused) {
+		err = fmt.Errorf("%w; set PARKING_RUNTIME_DIR to a directory on another file system, such as a local disk", err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("history: %w", err)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,6 +46,17 @@ func TestDiskWithoutSize(t *testing.T) {
 		l, err := NewLog(NewDir(d.Dir, "g"), larry, "crdt")
 		if err := errors.Join(err, l.Close()); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+func TestMappingRefused(t *testing.T) {
+	fault := fulldisk.Fault{Calls: []string{"mmap"}, Error: "ENODEV", When: "1+", Files: []string{firstSegment}}
+	fulldisk.Inject(t, fault, func(dir string) {
+		const want = "refuses shared memory mappings (mmap: no such device); set PARKING_RUNTIME_DIR to"
+		_, err := NewLog(NewDir(dir, "g"), larry, "crdt")
+		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), dir) || strings.Contains(err.Error(), "\n") {
+			t.Errorf("the error is %v, want one line with the path and %q", err, want)
 		}
 	})
 }
