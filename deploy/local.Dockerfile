@@ -8,7 +8,7 @@
 FROM scratch AS build
 COPY parking /out/parking
 COPY licences /out/licences
-WORKDIR /out/run
+WORKDIR /out/empty
 
 FROM scratch
 LABEL org.opencontainers.image.title="parking" \
@@ -17,7 +17,9 @@ COPY --from=build /out/parking /parking
 COPY --from=build /out/licences /licences
 # The runtime directory has the sockets through which parking attach reaches the node.
 # If the root file system is read-only, mount a tmpfs here.
-COPY --from=build --chown=65532:65532 /out/run /run/parking
+COPY --from=build --chown=65532:65532 /out/empty /run/parking
+# For --data. A new volume gets the owner of the directory on which Docker mounts it.
+COPY --from=build --chown=65532:65532 /out/empty /data
 ENV PARKING_RUNTIME_DIR=/run/parking
 USER 65532:65532
 EXPOSE 7946/tcp 7946/udp 9102/tcp

@@ -40,6 +40,37 @@ func TestContainers(t *testing.T) {
 	if !t.Failed() {
 		t.Run("figures", func(t *testing.T) { c.forSubtest(t).measure() })
 	}
+	t.Run("volume", func(t *testing.T) { checkVolume(t, c.image) })
+}
+
+// checkVolume checks that the image's user can write to a new named volume, and that the next container finds the lot
+// there.
+func checkVolume(t *testing.T, image string) {
+	name := image + "-volume" // of the volume, and of the containers
+	t.Cleanup(func() {
+		_ = exec.Command("docker", "rm", "--force", name).Run()
+		_ = exec.Command("docker", "volume", "rm", name).Run()
+	})
+	k := newContainer(t, name)
+	start := func() {
+		docker(t, "run", "-d", "--name", name, "-v", name+":/data", "-e", "PARKING_COOKIE=limozeen", image,
+			"serve", "--sname", "larry", "--data", "/data")
+		k.eventually("answering", func(ctx context.Context) (bool, string) {
+			if k.inspect("{{.State.Running}}") != "true" {
+				out, _ := exec.CommandContext(ctx, "docker", "logs", name).CombinedOutput()
+				t.Fatalf("the node has ended: %s", out)
+			}
+			out, err := exec.CommandContext(ctx, "docker", "exec", name, "/parking", "attach", "-c", "status").CombinedOutput()
+			return err == nil, string(out)
+		})
+	}
+	start()
+	k.mustRun("track_entry HEYYOU 1")
+	docker(t, "rm", "--force", name)
+	start()
+	if got := k.plates(); got != "HEYYOU" {
+		t.Errorf("the second container has the vehicles %q", got)
+	}
 }
 
 // measure checks a cluster of three containers, and measures how fast it reacts to faults. The test kills one
