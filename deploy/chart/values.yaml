@@ -2,7 +2,7 @@
 # docs/kubernetes.md explains how to change the values of a running cluster.
 
 # The number of nodes. Each node runs in a pod of its own. The pods are called NAME-0,
-# NAME-1 and so on.
+# NAME-1 and so on. The ledger raft needs at least 2, and 3 to survive the end of a pod.
 replicas: 3
 
 image:
@@ -51,6 +51,14 @@ push: gossip
 profile: lan
 # If true, the nodes refuse kill-node and all other commands that inject faults.
 noFaults: false
+
+# A volume for each pod, in which its node keeps the lot (--data). Without it, the lot is lost
+# when all pods end, and with the ledger raft already when a majority crashes at once. A plain
+# upgrade cannot change these values: see docs/kubernetes.md.
+persistence:
+  enabled: false
+  size: 1Gi
+  storageClass: "" # if it is empty, Kubernetes uses its default class
 
 # If true, each node serves the live page at 127.0.0.1:4000 in its pod. Other pods cannot
 # reach this address. docs/kubernetes.md explains how to open the page with kubectl.
@@ -105,8 +113,8 @@ resources:
   limits:
     memory: 256Mi
 
-# The IDs of the user that runs the program, and of the group that may read the cookie. With
-# null, the platform chooses them. OpenShift requires that.
+# The IDs of the user that runs the program, and of the group that may read the cookie and
+# write to the volume. With null, the platform chooses them. OpenShift requires that.
 runAsUser: 65532
 fsGroup: 65532
 

@@ -288,7 +288,8 @@ func TestNotes(t *testing.T) {
 		}
 	}
 	for text, says := range map[string]string{
-		`replicas: 1`: "WARNING: one node alone",
+		`replicas: 1`:                                "WARNING: one node alone",
+		`persistence: {enabled: true}`:               "kubectl delete pvc -n garage -l app.kubernetes.io/instance=lot,",
 		`metrics: {serviceMonitor: {enabled: true}}`: "WARNING: the NetworkPolicy lets only pods of the namespace garage",
 		`{}`: "kubectl delete secret -n garage lot-parking-cookie",
 	} {

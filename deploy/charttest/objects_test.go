@@ -240,9 +240,18 @@ func TestUserLabels(t *testing.T) {
 func pods(t *testing.T, objects []runtime.Object) []core.Pod {
 	t.Helper()
 	set := onlyObject[*apps.StatefulSet](t, objects)
-	node := core.Pod{ObjectMeta: set.Spec.Template.ObjectMeta, Spec: set.Spec.Template.Spec}
-	node.Name = set.Name + "-0"
-	return []core.Pod{node, *onlyObject[*core.Pod](t, objects)}
+	return []core.Pod{podOf(set, 0), *onlyObject[*core.Pod](t, objects)}
+}
+
+// podOf returns a pod of a StatefulSet as Kubernetes creates it, with a volume for each claim.
+func podOf(set *apps.StatefulSet, number int) core.Pod {
+	pod := core.Pod{ObjectMeta: set.Spec.Template.ObjectMeta, Spec: *set.Spec.Template.Spec.DeepCopy()}
+	pod.Name = fmt.Sprintf("%s-%d", set.Name, number)
+	for _, claim := range set.Spec.VolumeClaimTemplates {
+		source := core.VolumeSource{PersistentVolumeClaim: &core.PersistentVolumeClaimVolumeSource{ClaimName: claim.Name + "-" + pod.Name}}
+		pod.Spec.Volumes = append(pod.Spec.Volumes, core.Volume{Name: claim.Name, VolumeSource: source})
+	}
+	return pod
 }
 
 // The chart creates every object that a pod refers to, unless the values name an existing object.

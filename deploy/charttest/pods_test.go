@@ -30,6 +30,8 @@ import (
 type kubelet struct {
 	files map[string]map[string][]byte // the files of "config NAME" and "secret NAME", by file name
 	names *nameserver
+	// claims is the directory of the persistent volumes, which outlive their pods.
+	claims string
 	// sharedNetwork is true if several pods run at the same time. Each pod then opens the metrics port only on its own
 	// address. Otherwise a pod opens it on all addresses, as in Kubernetes.
 	sharedNetwork bool
@@ -67,14 +69,7 @@ type pod struct {
 // start starts a pod, and kills it when the test ends.
 func (k *kubelet) start(t *testing.T, object core.Pod, ip netip.Addr) *pod {
 	t.Helper()
-	root, err := os.MkdirTemp("", "pod") // a path from t.TempDir is too long for a Unix socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(root) })
-	if err := os.Chmod(root, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	root := publicDir(t)
 	p := &pod{t: t, name: object.Name, ip: ip, root: root, spec: object.Spec.Containers[0], out: new(bytes.Buffer), end: make(chan error, 1)}
 	paths := k.mount(t, root, object.Spec)
 	for _, e := range p.spec.Env {
@@ -108,6 +103,20 @@ func (k *kubelet) start(t *testing.T, object core.Pod, ip netip.Addr) *pod {
 	return p
 }
 
+// publicDir returns a temporary directory that the users of pods can enter.
+func publicDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "pod") // a path from t.TempDir is too long for a Unix socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	if err := os.Chmod(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
 // mount creates the volumes in the directory root. The result replaces each mount path by the real path.
 func (k *kubelet) mount(t *testing.T, root string, spec core.PodSpec) *strings.Replacer {
 	t.Helper()
@@ -125,6 +134,8 @@ func (k *kubelet) mount(t *testing.T, root string, spec core.PodSpec) *strings.R
 				writeFiles(t, dir, k.files["config "+v.ConfigMap.Name], 0o644, nil)
 			case v.Secret != nil:
 				writeFiles(t, dir, k.files["secret "+v.Secret.SecretName], os.FileMode(*v.Secret.DefaultMode), spec.SecurityContext.FSGroup)
+			case v.PersistentVolumeClaim != nil:
+				mountClaim(t, filepath.Join(k.claims, v.PersistentVolumeClaim.ClaimName), dir, *spec.SecurityContext.FSGroup)
 			case v.EmptyDir != nil:
 				if err := os.Chmod(dir, 0o777); err != nil {
 					t.Fatal(err)
@@ -133,6 +144,19 @@ func (k *kubelet) mount(t *testing.T, root string, spec core.PodSpec) *strings.R
 		}
 	}
 	return strings.NewReplacer(moved...)
+}
+
+// mountClaim replaces dir by a link to a persistent volume, and creates the volume if necessary. If root runs the test,
+// the volume belongs to root, and only the group can write to it.
+func mountClaim(t *testing.T, volume, dir string, group int64) {
+	t.Helper()
+	err := errors.Join(os.MkdirAll(volume, 0o770), os.Chmod(volume, 0o770), os.Remove(dir), os.Symlink(volume, dir))
+	if os.Getuid() == 0 {
+		err = errors.Join(err, os.Chown(volume, 0, int(group)))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // writeFiles writes files into a directory that the pod can only read. If root runs the test, the files belong to root
@@ -268,9 +292,7 @@ func TestPods(t *testing.T) {
 	names.setPods(addrs...) // the headless Service includes pods that are not ready
 	pods := make([]*pod, len(addrs))
 	launch := func(i int, ip netip.Addr) {
-		of := core.Pod{ObjectMeta: set.Spec.Template.ObjectMeta, Spec: set.Spec.Template.Spec}
-		of.Name = fmt.Sprintf("%s-%d", set.Name, i)
-		pods[i] = k.start(t, of, ip)
+		pods[i] = k.start(t, podOf(set, i), ip)
 	}
 	for i, ip := range addrs {
 		launch(i, ip)
@@ -301,16 +323,7 @@ func TestPods(t *testing.T) {
 		}
 	}
 
-	test := k.start(t, *onlyObject[*core.Pod](t, objects), netip.AddrFrom4([4]byte{127, 46, 1, 1}))
-	select {
-	case err := <-test.end:
-		test.end <- err
-		if err != nil || !strings.Contains(test.out.String(), "ABC 123") {
-			t.Errorf("helm test: %v\n%s", err, test.out)
-		}
-	case <-time.After(2 * time.Minute):
-		t.Fatal("helm test does not end")
-	}
+	runHelmTest(t, k, objects)
 
 	rotateCookie(t, k, pods, objects, launch)
 	launch(2, addrs[2])
@@ -331,6 +344,21 @@ func TestPods(t *testing.T) {
 	}
 	if s := names.unknownNames(); len(s) > 0 {
 		t.Errorf("the nodes have also looked up the names %v", s)
+	}
+}
+
+// runHelmTest runs the pod of helm test, which must succeed and print the vehicle ABC 123.
+func runHelmTest(t *testing.T, k *kubelet, objects []k8s.Object) {
+	t.Helper()
+	test := k.start(t, *onlyObject[*core.Pod](t, objects), netip.AddrFrom4([4]byte{127, 46, 1, 1}))
+	select {
+	case err := <-test.end:
+		test.end <- err
+		if err != nil || !strings.Contains(test.out.String(), "ABC 123") {
+			t.Errorf("helm test: %v\n%s", err, test.out)
+		}
+	case <-time.After(2 * time.Minute):
+		t.Fatal("helm test does not end")
 	}
 }
 

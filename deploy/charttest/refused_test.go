@@ -21,6 +21,13 @@ func TestInvalidValues(t *testing.T) {
 		{`ack: -1`, "/ack': minimum: got -1, want 0"},
 		{`ledger: paxos`, "/ledger': value must be one of 'crdt', 'raft'"},
 		{`{ledger: raft, ack: 1}`, "ack is only for the ledger crdt; with raft, a majority of the nodes stores each write"},
+		{`{ledger: raft, replicas: 1}`, "replicas is 1, but a single node of the ledger raft never becomes ready; set replicas to 3"},
+		{`{ledger: raft, replicas: 1, persistence: {enabled: true}}`, "never becomes ready"},
+		{`{ledger: raft, replicas: 1, extraEnv: [{name: PARKING_JOIN, value: ""}]}`, "never becomes ready"},
+		{`{replicas: 1, extraEnv: [{name: PARKING_LEDGER, value: raft}]}`, "never becomes ready"},
+		{`persistence: {size: 1GB}`, "/persistence/size': '1GB' does not match pattern"},
+		{`persistence: {storageClass: Fast}`, "/persistence/storageClass': 'Fast' does not match pattern"},
+		{`{persistence: {enabled: true}, extraEnv: [{name: PARKING_DATA, value: /x}]}`, "extraEnv sets PARKING_DATA, which the chart sets"},
 		{`push: pigeon`, "/push': value must be one of 'gossip', 'fanout'"},
 		{`profile: wan`, "/profile': value must be one of 'lan', 'laptop'"},
 		{`log: {level: loud}`, "/log/level': value must be one of 'debug', 'info', 'warn', 'error'"},
@@ -89,9 +96,21 @@ func TestNullValues(t *testing.T) {
 
 // helm upgrade --reuse-values takes the values of the chart that runs, which may lack those that this chart has added.
 func TestValuesOfEarlierChart(t *testing.T) {
-	r := release{name: "lot", values: values(t, "{ledger: null, livePage: null}")}
+	r := release{name: "lot", values: values(t, "{ledger: null, livePage: null, persistence: null}")}
 	if _, err := r.render(); err != nil {
 		t.Error(err)
+	}
+}
+
+// The chart accepts values that only resemble refused ones.
+func TestValidValues(t *testing.T) {
+	for _, text := range []string{
+		`{ledger: raft, replicas: 2}`,
+		`{ledger: raft, replicas: 1, extraEnv: [{name: PARKING_JOIN, value: "larry.example:7946"}]}`,
+		`{replicas: 1, extraEnv: [{name: PARKING_LEDGER, value: crdt}]}`,
+		`extraEnv: [{name: PARKING_DATA, value: /run/parking/data}]`,
+	} {
+		t.Run(text, func(t *testing.T) { release{name: "lot", values: values(t, text)}.objects(t) })
 	}
 }
 

@@ -13,6 +13,7 @@ that differ between pods are in their environment instead.
 {{- if and (eq $ledger "raft") (int .Values.ack) -}}
 {{- fail "ack is only for the ledger crdt; with raft, a majority of the nodes stores each write" -}}
 {{- end -}}
+{{- include "parking.enoughReplicas" . -}}
 cluster: {{ default (include "parking.fullname" .) .Values.cluster | quote }}
 discover: {{ include "parking.discover" . | quote }}
 bind: {{ printf ":%d" (int .Values.gossip.port) | quote }} # of the pod's address
@@ -35,6 +36,20 @@ ui: "127.0.0.1:4000"
 {{- end }}
 
 {{/*
+Refuses raft with one pod. extraEnv can choose raft too, and can name nodes outside the
+release, with which one pod is enough.
+*/}}
+{{- define "parking.enoughReplicas" -}}
+{{- $env := dict "PARKING_LEDGER" .Values.ledger -}}
+{{- range .Values.extraEnv -}}
+{{- if or .value .valueFrom -}}{{- $_ := set $env .name (default "unknown" .value) -}}{{- end -}}
+{{- end -}}
+{{- if and (eq (toString $env.PARKING_LEDGER) "raft") (eq (int .Values.replicas) 1) (not $env.PARKING_JOIN) -}}
+{{- fail "replicas is 1, but a single node of the ledger raft never becomes ready; set replicas to 3 or more, or use the ledger crdt" -}}
+{{- end -}}
+{{- end }}
+
+{{/*
 The DNS name and the port at which a node finds the others. The name has the addresses
 of all pods, ready or not. The dot at its end prevents a lookup in search domains.
 */}}
@@ -42,16 +57,21 @@ of all pods, ready or not. The dot at its end prevents a lookup in search domain
 dns:{{ include "parking.headless" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}.:{{ int .Values.gossip.port }}
 {{- end }}
 
+{{/* The number of bytes in a quantity such as 256Mi. */}}
+{{- define "parking.bytes" -}}
+{{- $units := dict "" 1 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- $number := regexFind "^[0-9]+" . -}}
+{{- mul (int64 $number) (get $units (trimPrefix $number .)) -}}
+{{- end }}
+
 {{/*
 The soft memory limit of Go in bytes: 90 % of the container's memory limit. The
 downward API could only set it to the whole limit.
 */}}
 {{- define "parking.goMemLimit" -}}
-{{- $units := dict "" 1 "k" 1000 "M" 1000000 "G" 1000000000 "T" 1000000000000 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
 {{- $limit := dig "limits" "memory" "" (default dict .Values.resources) -}}
 {{- if $limit -}}
-{{- $number := regexFind "^[0-9]+" $limit -}}
-{{- div (mul (int64 $number) (get $units (trimPrefix $number $limit)) 9) 10 -}}
+{{- div (mul (include "parking.bytes" $limit) 9) 10 -}}
 {{- end -}}
 {{- end }}
 
@@ -65,6 +85,9 @@ PARKING_Log_Level, because the program would ignore them.
 {{- $own := list "PARKING_SNAME" "PARKING_POD_IP" "PARKING_CONFIG" "PARKING_COOKIE" "PARKING_COOKIE_FILE" "PARKING_RUNTIME_DIR" -}}
 {{- range $setting, $_ := include "parking.settings" . | fromYaml -}}
 {{- $own = append $own (printf "PARKING_%s" ($setting | upper | replace "-" "_")) -}}
+{{- end -}}
+{{- if include "parking.persistence" . -}}
+{{- $own = append $own "PARKING_DATA" -}}
 {{- end -}}
 {{- $given := dict -}}
 {{- range .Values.extraEnv -}}

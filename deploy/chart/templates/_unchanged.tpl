@@ -10,6 +10,7 @@ StatefulSets that this release already has, whatever their names are.
 {{- if and (eq "parking" (get $labels "app.kubernetes.io/part-of")) (eq $.Release.Name (get $labels "app.kubernetes.io/instance")) -}}
 {{- include "parking.sameSettings" (dict "root" $ "set" .) -}}
 {{- include "parking.sameCookie" (dict "root" $ "set" .) -}}
+{{- include "parking.sameVolumes" (dict "root" $ "set" .) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}
@@ -18,6 +19,8 @@ StatefulSets that this release already has, whatever their names are.
 {{- $config := lookup "v1" "ConfigMap" .root.Release.Namespace .set.metadata.name -}}
 {{- $is := include "parking.settings" .root | fromYaml -}}
 {{- $was := get (default dict $config.data) "parking.yaml" | fromYaml | default $is -}}
+{{- $erase := "uninstall the release first" -}}
+{{- if .set.spec.volumeClaimTemplates -}}{{- $erase = "uninstall the release and delete its volumes first" -}}{{- end -}}
 {{- range list
       (list "fullnameOverride or nameOverride" .set.metadata.name (include "parking.fullname" .root))
       (list "nameOverride" (get .set.metadata.labels "app.kubernetes.io/name") (include "parking.name" .root))
@@ -26,7 +29,7 @@ StatefulSets that this release already has, whatever their names are.
       (list "clusterDomain" $was.discover $is.discover)
       (list "ledger" (default "crdt" $was.ledger) (default "crdt" $is.ledger)) -}}
 {{- if ne (index . 1) (index . 2) -}}
-{{- fail (printf "%s: the running pods use %s, and pods with %s could not join them; keep the old value, or uninstall the release first, which deletes all cars" (index . 0) (index . 1) (index . 2)) -}}
+{{- fail (printf "%s: the running pods use %s, and pods with %s could not join them; keep the old value, or %s, which deletes all cars" (index . 0) (index . 1) (index . 2) $erase) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}
@@ -46,5 +49,23 @@ StatefulSets that this release already has, whatever their names are.
 {{- end -}}
 {{- if ne $was (include "parking.cookie" .root) -}}
 {{- fail (printf "cookie: the cookie in the Secret %s differs from that of the running pods, and pods with another cookie could not join them; first copy their cookie from the Secret %s, entry %s; docs/kubernetes.md explains how to replace it afterwards" (include "parking.secret" .root) $secret $key) -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+Kubernetes would refuse other volumes too, but only after Helm has changed other objects,
+and without naming the value. It may spell a size differently: 1024Mi becomes 1Gi.
+*/}}
+{{- define "parking.sameVolumes" -}}
+{{- $was := "" -}}
+{{- range .set.spec.volumeClaimTemplates -}}
+{{- $was = list (include "parking.bytes" .spec.resources.requests.storage) (default "" .spec.storageClassName) | join " " -}}
+{{- end -}}
+{{- $is := "" -}}
+{{- with include "parking.persistence" .root | fromYaml -}}
+{{- $is = list (include "parking.bytes" .size) .storageClass | join " " -}}
+{{- end -}}
+{{- if ne $was $is -}}
+{{- fail (printf "persistence: Kubernetes cannot change the volumes of the StatefulSet %s; keep the old values, or replace the StatefulSet while its pods run, as docs/kubernetes.md explains" .set.metadata.name) -}}
 {{- end -}}
 {{- end }}

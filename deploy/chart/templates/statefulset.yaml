@@ -1,3 +1,4 @@
+{{- $persistence := include "parking.persistence" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -35,6 +36,10 @@ spec:
       terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
       securityContext:
         {{- include "parking.podSecurity" . | nindent 8 }}
+        {{- if $persistence }}
+        # Only a new volume needs the group. Otherwise each start would open the files to it.
+        fsGroupChangePolicy: OnRootMismatch
+        {{- end }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets:
         {{- toYaml . | nindent 8 }}
@@ -50,6 +55,11 @@ spec:
           args: [serve]
           env:
             {{- include "parking.env" . | nindent 12 }}
+            {{- if $persistence }}
+            # This is not in the ConfigMap, because the pod of helm test has no volume.
+            - name: PARKING_DATA
+              value: /data
+            {{- end }}
           ports:
             - name: gossip-tcp
               containerPort: {{ int .Values.gossip.port }}
@@ -90,6 +100,10 @@ spec:
             {{- include "parking.containerSecurity" . | nindent 12 }}
           volumeMounts:
             {{- include "parking.mounts" . | nindent 12 }}
+            {{- if $persistence }}
+            - name: data
+              mountPath: /data
+            {{- end }}
       volumes:
         {{- include "parking.volumes" . | nindent 8 }}
       {{- with .Values.topologySpreadConstraints }}
@@ -114,3 +128,7 @@ spec:
       tolerations:
         {{- toYaml . | nindent 8 }}
       {{- end }}
+  {{- if $persistence }}
+  volumeClaimTemplates:
+    - {{ include "parking.claim" . | nindent 6 | trim }}
+  {{- end }}

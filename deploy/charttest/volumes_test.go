@@ -1,0 +1,140 @@
+package charttest
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+
+	apps "k8s.io/api/apps/v1"
+)
+
+// There are volumes only on request. Their template has nothing that a new version of the chart would change.
+func TestVolumeClaims(t *testing.T) {
+	for text, want := range map[string]string{
+		`{}`:                           "",
+		`persistence: {size: 5Gi}`:     "",
+		`persistence: {enabled: true}`: "1Gi",
+		`persistence: {enabled: true, size: null, storageClass: null}`: "1Gi", // as with helm upgrade --reuse-values
+		`persistence: {enabled: true, size: 5Gi, storageClass: "10"}`:  "5Gi 10",
+	} {
+		set := onlyObject[*apps.StatefulSet](t, release{name: "lot", values: values(t, text)}.objects(t))
+		var got []string
+		for _, claim := range set.Spec.VolumeClaimTemplates {
+			got = append(got, claim.Spec.Resources.Requests.Storage().String())
+			if class := claim.Spec.StorageClassName; class != nil {
+				got = append(got, *class)
+			}
+			if len(claim.Labels)+len(claim.Annotations) > 0 {
+				t.Errorf("%s: the claim has the labels %v and the annotations %v", text, claim.Labels, claim.Annotations)
+			}
+		}
+		checkSame(t, text, got, strings.Fields(want))
+	}
+}
+
+// Helm refuses an upgrade that would change the volumes, and accepts it when the StatefulSet is gone.
+func TestUpgradeKeepsVolumes(t *testing.T) {
+	const (
+		says = "persistence: Kubernetes cannot change the volumes of the StatefulSet lot-parking; keep the old values, or"
+		on   = `persistence: {enabled: true, size: 1024Mi}` // Kubernetes stores 1Gi
+	)
+	api, config := newFakeAPI(t)
+	upgrade := func(text string) release { return release{"lot", values(t, text), true, config} }
+	api.apply(release{name: "lot", cluster: config}.objects(t)...)
+	expectError(t, upgrade(on), says)
+
+	api.sets.Items = nil // kubectl delete statefulset --cascade=orphan
+	for range 2 {
+		api.apply(upgrade(on).objects(t)...)
+	}
+	for _, text := range []string{`{}`, `persistence: {enabled: true, size: 2Gi}`, `persistence: {enabled: true, storageClass: fast}`} {
+		expectError(t, upgrade(text), says)
+	}
+	expectError(t, upgrade(`{ledger: raft, persistence: {enabled: true}}`), "uninstall the release and delete its volumes first")
+}
+
+// A running release gets volumes, in the steps of docs/kubernetes.md. Its lot then survives the crash of two pods, the
+// end of all pods, and the loss of a volume. Each new pod has a new address.
+func TestPodsWithVolumes(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the test needs all addresses of 127.0.0.0/8, which only Linux has")
+	}
+	for _, ledger := range []string{"crdt", "raft"} {
+		t.Run(ledger, func(t *testing.T) { testPodsWithVolumes(t, ledger) })
+	}
+}
+
+func testPodsWithVolumes(t *testing.T, ledger string) {
+	ports := freePorts(t)
+	v := values(t, fmt.Sprintf(`{ledger: %s, gossip: {port: %d}, metrics: {port: %d}, log: {format: text}}`, ledger, ports[0], ports[1]))
+	objects := release{name: "lot", values: v}.objects(t)
+	set := onlyObject[*apps.StatefulSet](t, objects)
+	names := newNameserver(t, set.Spec.ServiceName+"."+namespace+".svc.cluster.local.")
+	k := newKubelet(objects, names)
+	k.sharedNetwork, k.claims = true, publicDir(t)
+
+	pods, addrs, last := make([]*pod, 3), make([]netip.Addr, 3), netip.MustParseAddr("127.46.2.0")
+	// launch starts pods in parallel, and waits until they are ready.
+	launch := func(numbers ...int) {
+		t.Helper()
+		for _, i := range numbers {
+			last = last.Next()
+			addrs[i] = last
+		}
+		names.setPods(addrs...)
+		for _, i := range numbers {
+			pods[i] = k.start(t, podOf(set, i), addrs[i])
+		}
+		for _, i := range numbers {
+			pods[i].await(pods[i].spec.ReadinessProbe)
+		}
+	}
+	replace := func(signal os.Signal, numbers ...int) {
+		t.Helper()
+		for _, i := range numbers {
+			_ = pods[i].cmd.Process.Signal(signal)
+		}
+		for _, i := range numbers {
+			_ = pods[i].stop(syscall.Signal(0)) // only waits
+		}
+		launch(numbers...)
+		for _, p := range pods {
+			p.exec("await members 3 30s")
+			p.exec(`await vehicle "ABC 123" 30s`)
+		}
+	}
+	launch(0, 1, 2)
+	pods[0].exec(`track_entry "ABC 123" 1`)
+	pods[0].exec("await members 3 30s")
+	pods[0].exec("await converged 30s")
+
+	v["persistence"] = map[string]any{"enabled": true}
+	objects = release{name: "lot", values: v}.objects(t)
+	set = onlyObject[*apps.StatefulSet](t, objects)
+	for i := range pods {
+		replace(syscall.SIGTERM, i)
+	}
+	runHelmTest(t, k, objects)
+	replace(os.Kill, 0, 1)
+	pods[0].exec("track_entry TWO 1")
+	replace(os.Kill, 0, 1, 2)
+	pods[1].exec("track_entry KILLED 1")
+	replace(syscall.SIGTERM, 0, 1, 2)
+	pods[2].exec("track_entry STOPPED 1")
+
+	// The volume of one pod is lost.
+	pods[0].exec("await converged 30s")
+	_ = pods[1].stop(os.Kill)
+	if err := os.RemoveAll(filepath.Join(k.claims, "data-"+pods[1].name)); err != nil {
+		t.Fatal(err)
+	}
+	launch(1)
+	for _, plate := range []string{"TWO", "KILLED", "STOPPED"} {
+		pods[1].exec("await vehicle " + plate + " 30s")
+	}
+}
