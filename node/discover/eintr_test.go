@@ -2,6 +2,7 @@ package discover
 
 import (
 	"errors"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -30,6 +31,18 @@ func TestInterruptedCalls(t *testing.T) {
 		}
 		if _, err := ReserveName(dir, larry); !errors.Is(err, ErrNameTaken) {
 			t.Errorf("a second larry: %v", err)
+		}
+	})
+}
+
+// CIFS and FUSE write a file when it is closed, so they may interrupt close too.
+func TestInterruptedClose(t *testing.T) {
+	fault := fulldisk.Fault{Calls: []string{"close"}, Error: "EINTR", When: "1", Files: []string{"larry.tmp"}}
+	fulldisk.Inject(t, fault, func(dir string) {
+		path := filepath.Join(dir, "larry.json")
+		err := ReplaceFile(path, filepath.Join(dir, "larry.tmp"), []byte("{}"))
+		if text, _ := os.ReadFile(path); err != nil || string(text) != "{}" {
+			t.Errorf("the file has %q, %v", text, err)
 		}
 	})
 }

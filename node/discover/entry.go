@@ -15,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"parking/node/mapped"
 )
 
 // An ID identifies a node in a runtime directory, through which the nodes of one host find each other.
@@ -151,7 +153,8 @@ func readFile(path string) ([]byte, error) {
 // a crash of the system.
 func ReplaceFile(path, temp string, data []byte) error {
 	_ = os.Remove(temp) // a killed process may have left this file, or another program may have put a link there
-	err := os.WriteFile(temp, data, 0o600)
+	// An interrupted close may have lost the data, so the whole write is repeated.
+	err := mapped.Retry(func() error { return os.WriteFile(temp, data, 0o600) })
 	if err == nil {
 		err = os.Rename(temp, path)
 	}

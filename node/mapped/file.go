@@ -41,7 +41,7 @@ func Map(f *os.File, capacity int) (*File, error) {
 		return nil, err
 	}
 	var bytes []byte
-	err = retry(func() (err error) {
+	err = Retry(func() (err error) {
 		bytes, err = syscall.Mmap(int(f.Fd()), 0, capacity, syscall.PROT_READ|syscall.PROT_WRITE, syscall.MAP_SHARED)
 		return err
 	})
@@ -87,7 +87,7 @@ func (m *File) Room(n int) error {
 // example with FUSE. There, only a write can tell.
 func (m *File) isAlmostFull() bool {
 	var disk syscall.Statfs_t
-	err := retry(func() error { return syscall.Fstatfs(int(m.file.Fd()), &disk) })
+	err := Retry(func() error { return syscall.Fstatfs(int(m.file.Fd()), &disk) })
 	return err == nil && disk.Blocks > 0 && disk.Bavail*uint64(disk.Bsize) < m.Spare+GrowthSize
 }
 

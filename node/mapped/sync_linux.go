@@ -6,5 +6,5 @@ import "syscall"
 // memory. It does not store the file's modification time, because that would be a second write to the disk.
 // It repeats only an interrupted sync, and never one that has failed.
 func (m *File) Sync() error {
-	return retry(func() error { return syscall.Fdatasync(int(m.file.Fd())) })
+	return Retry(func() error { return syscall.Fdatasync(int(m.file.Fd())) })
 }
