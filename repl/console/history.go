@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/node/discover"
+	"parking/node/mapped"
 	"parking/repl"
 	"parking/repl/prompt"
 	"parking/repl/settings"
@@ -138,7 +139,7 @@ func (h *historyFile) add(line string) error {
 // lines, but this is better than no history.
 func lockDir(dir *os.File) error {
 	for range 400 {
-		if err := unix.Flock(int(dir.Fd()), unix.LOCK_EX|unix.LOCK_NB); !errors.Is(err, unix.EWOULDBLOCK) {
+		if err := mapped.Flock(dir, unix.LOCK_EX|unix.LOCK_NB); !errors.Is(err, unix.EWOULDBLOCK) {
 			return nil
 		}
 		time.Sleep(5 * time.Millisecond)

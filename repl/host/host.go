@@ -27,6 +27,7 @@ import (
 	"parking/node/event"
 	"parking/node/lab/history"
 	"parking/node/lab/news"
+	"parking/node/mapped"
 	"parking/node/member"
 	"parking/node/wait"
 	"parking/repl"
@@ -178,7 +179,7 @@ func lockShared(dir string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return f, os.NewSyscallError("lock "+dir, syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB))
+	return f, os.NewSyscallError("lock "+dir, mapped.Flock(f, syscall.LOCK_SH|syscall.LOCK_NB))
 }
 
 // Start runs the node and its servers until ctx ends or one of them fails. Then the context life ends, and the node

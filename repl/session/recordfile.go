@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"parking/node/mapped"
 	"parking/repl"
 )
 
@@ -28,7 +29,7 @@ func Record(cfg RecordConfig) (*Recording, error) {
 	}
 	err := repl.CheckReplaceable(cfg.Path, "a recording", isRecording)
 	if err == nil {
-		err = unix.Access(filepath.Dir(cfg.Path), unix.W_OK) // report a read-only directory now, and not at the end
+		err = mapped.Access(filepath.Dir(cfg.Path), unix.W_OK) // report a read-only directory now, and not at the end
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", cfg.Path, repl.FileCause(err))

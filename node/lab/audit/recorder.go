@@ -2,12 +2,14 @@ package audit
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"parking/lot"
 	"parking/node/event"
 	"parking/node/lab/history"
 	"parking/node/lab/news"
+	"parking/node/mapped"
 	"parking/node/wait"
 )
 
@@ -22,6 +24,10 @@ func (a *Auditor) OpenHistory(bus *event.Bus) {
 		return
 	}
 	log, err := history.NewLog(a.Archive, a.Self, a.Kind)
+	if errors.Is(err, mapped.ErrRefused) { // this does not pass by itself, so a prompt must show it too
+		bus.Notice("%s keeps no %v", a.Self.Node, err)
+		return
+	}
 	if err != nil {
 		a.Log.Warn("no history is kept", "err", err)
 		return
