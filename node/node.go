@@ -158,8 +158,8 @@ func (n *Node) newLedger(p *core.Parts, initial []lot.Setting, clock *fault.Cloc
 }
 
 // Run joins the cluster and stays in it until ctx ends. Then it hands the gates over and leaves, which takes a few
-// seconds at most. Run returns when everything that it started has stopped. If the node cannot start, the error says
-// in one line why, and what the user can do.
+// seconds at most. Run returns when everything that it started has stopped, except for a sync that hangs. If the node
+// cannot start, the error says in one line why, and what the user can do.
 func (n *Node) Run(ctx context.Context) error {
 	defer n.feed.Close()
 	n.auditor.OpenHistory(n.Bus)
