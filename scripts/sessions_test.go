@@ -119,6 +119,7 @@ func TestSessions(t *testing.T) {
 }
 
 // releases contains the sessions of earlier releases, in a directory for each commit, and without explanations.
+// The directory of a release may leave out the sessions that an earlier one has.
 const releases = "testdata/releases"
 
 // Users keep sessions that expect the answers of earlier releases. These sessions still succeed. If one fails because

@@ -1,7 +1,8 @@
 // Tests the program of the site in Node. TestSite builds the site, and puts its directory into the variable SITE.
 import assert from 'node:assert/strict';
-import { readFileSync, readdirSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import test from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 import { Run } from '../../cmd/site/static/run.js';
 
@@ -47,6 +48,26 @@ for (const ledger of ['crdt', 'raft']) {
     assert.equal(same.digest, run.digest);
     assert.notEqual((await repeat(run.inputs.slice(0, 1), seed + 1)).events[0].life, run.events[0].life);
   });
+}
+
+// Users keep links. A file links.json has links that the site of a release has made. Beside each link it has the lesson
+// that the link has opened, or the outcome of each command and the lot that the last command, read, has shown.
+const { decode } = await import(pathToFileURL(`${SITE}/link.js`)), releases = new URL('releases/', import.meta.url);
+for (const release of readdirSync(releases)) {
+  const file = new URL(`${release}/links.json`, releases);
+  if (!existsSync(file)) continue;
+  JSON.parse(readFileSync(file, 'utf8')).forEach(({ link, lesson, commands, lot }, i) => test(`link ${i + 1} of ${release}`, async () => {
+    const [page, hash] = link.split(/(?=#)/), scenario = await decode(hash), run = await Run.start(program, scenario);
+    assert.ok(existsSync(`${SITE}/${page}`), `the site has ${page}`);
+    run.advance(scenario.until);
+    assert.equal(run.failure ?? run.replies.get(0).answer, '');
+    if (lesson) return assert.equal(run.events.findLast(event => event.slide).slide.session, lesson);
+    run.advance(LONGEST, () => run.replies.has(run.inputs.length));
+    const outcomes = run.inputs.map(({ node, line }, k) => line && `${node}> ${line}: ${run.replies.get(k + 1)?.ok ? 'ok' : 'error'}`);
+    assert.deepEqual(outcomes.filter(Boolean), commands);
+    const { answer } = run.replies.get(run.inputs.length);
+    for (const words of lot) assert.ok(answer.includes(words), `${words} is missing in\n${answer}`);
+  }));
 }
 
 readdirSync(course).filter(name => /^\d/.test(name)).forEach((file, i) => {
