@@ -38,7 +38,7 @@ func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates i
 	}
 	if n.raftLedger == nil {
 		ms := saved.Load(n.Replica, missing)
-		err = n.Replica.AwaitAcks(ctx, ms, n.RequiredAcks(ctx))
+		err = saved.AwaitAcks(ctx, n.Replica, ms, n.RequiredAcks(ctx))
 		if err == nil && n.onDisk != nil {
 			err = n.onDisk.crdt.CheckStored()
 		}

@@ -4,6 +4,7 @@ package saved
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -36,10 +37,15 @@ func Author(node, seed string) lot.Host {
 // that are in the lot already.
 //
 // Two nodes that load the same vehicles at the same time make identical changes. So every vehicle is in the lot once.
-// The caller must have checked that the vehicles are valid.
+// The caller must have checked that the vehicles are valid, and that their plates differ.
 func Load(l *ledger.Ledger, vehicles []lot.Vehicle) []crdt.Mutation {
 	return l.Update(func(d *crdt.Document) []crdt.Mutation {
-		missing := slices.DeleteFunc(slices.Clone(vehicles), func(v lot.Vehicle) bool { return d.In(v.Plate) })
+		var missing []*lot.Vehicle
+		for i := range vehicles {
+			if v := &vehicles[i]; !d.In(v.Plate) {
+				missing = append(missing, v)
+			}
+		}
 		ms := loadingChanges(d, missing)
 		for _, m := range ms {
 			d.Join(m)
@@ -48,10 +54,39 @@ func Load(l *ledger.Ledger, vehicles []lot.Vehicle) []crdt.Mutation {
 	})
 }
 
+// changesPerWait is how many changes of a load other nodes must fetch in the time that a write waits for acks.
+const changesPerWait = 50_000
+
+// AwaitAcks is l.AwaitAcks for the changes of a load. Its time limit grows with their number.
+func AwaitAcks(ctx context.Context, l *ledger.Ledger, ms []crdt.Mutation, nodes int) error {
+	for waits := len(ms) / changesPerWait; ; waits-- {
+		if err := l.AwaitAcks(ctx, ms, nodes); err == nil || waits == 0 || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// An authorKey identifies one of the authors of a load. A process never makes two concurrent entries of a plate. So if
+// the file has two entries of a plate by one node, two processes of this node made them, and they need two authors.
+type authorKey struct {
+	node    string
+	process uint64 // counts the entries of a plate by this node, from the oldest one
+}
+
+func countEntriesOf(node string, entries []lot.Entry) (count uint64) {
+	for _, e := range entries {
+		if e.Node == node {
+			count++
+		}
+	}
+	return count
+}
+
 // loadingChanges returns a change for each entry of the vehicles. No change supersedes another one, so conflicting
 // entries stay in conflict.
-func loadingChanges(d *crdt.Document, vehicles []lot.Vehicle) (ms []crdt.Mutation) {
-	slices.SortFunc(vehicles, func(a, b lot.Vehicle) int { return cmp.Compare(a.Plate, b.Plate) })
+func loadingChanges(d *crdt.Document, vehicles []*lot.Vehicle) (ms []crdt.Mutation) {
+	slices.SortFunc(vehicles, func(a, b *lot.Vehicle) int { return cmp.Compare(a.Plate, b.Plate) })
+	ms = make([]crdt.Mutation, 0, len(vehicles))
 	seed := fnv.New64a()
 	for _, v := range vehicles {
 		entries := append([]lot.Entry{v.Entry}, v.Conflicts...)
@@ -67,25 +102,26 @@ func loadingChanges(d *crdt.Document, vehicles []lot.Vehicle) (ms []crdt.Mutatio
 				Kind: crdt.Entry, Plate: v.Plate, Gate: e.Gate, Wall: e.Since.UnixMilli(),
 				// The first entry of a saved vehicle has won over the others. It gets the highest stamp, so that it wins again.
 				Stamp: crdt.Stamp(newest.UnixMilli())<<16 + crdt.Stamp(len(entries)-1-i),
-				Dot:   crdt.Dot{Replica: crdt.NewReplica(e.Node, 0)},
+				// Until the changes are sorted, the dot holds only the authorKey.
+				Dot: crdt.Dot{Replica: crdt.NewReplica(e.Node, 0), Seq: countEntriesOf(e.Node, entries[i+1:])},
 			})
 		}
 	}
 	// A replica makes its changes in the order of their stamps.
-	slices.SortStableFunc(ms, func(a, b crdt.Mutation) int { return cmp.Compare(a.Stamp, b.Stamp) })
-	seen, authors := d.Version(), make(map[string]crdt.Replica)
+	slices.SortFunc(ms, func(a, b crdt.Mutation) int {
+		if a.Stamp != b.Stamp {
+			return cmp.Compare(a.Stamp, b.Stamp)
+		}
+		return cmp.Compare(a.Plate, b.Plate)
+	})
+	seen, authors := d.Version(), make(map[authorKey]crdt.Replica)
 	made := make(map[crdt.Replica]uint64)
-	entriesOf := make(map[string]int) // the number of entries for each node and plate
 	for i := range ms {
 		m := &ms[i]
-		node := m.Dot.Replica.Node()
-		key := fmt.Sprint(node, " ", m.Plate)
-		// A process never makes two concurrent entries of a plate. So if the file has two entries of a plate by one node, two
-		// processes of this node made them, and they need two authors.
-		key, entriesOf[key] = fmt.Sprint(node, " ", entriesOf[key]), entriesOf[key]+1
+		key := authorKey{m.Dot.Replica.Node(), m.Dot.Seq}
 		author, isKnown := authors[key]
 		for try := 0; !isKnown; try++ { // skip authors that the lot already has, because users have loaded the file before
-			h := Author(node, fmt.Sprint(seed.Sum64(), key, try))
+			h := Author(key.node, fmt.Sprintf("%d%s %d%d", seed.Sum64(), key.node, key.process, try))
 			author = crdt.ReplicaOf(h)
 			isKnown = seen.Max(author) == 0
 		}

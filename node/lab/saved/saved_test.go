@@ -1,9 +1,11 @@
 package saved
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"parking/lot"
@@ -66,6 +68,26 @@ func TestSameLotIsLoadedAgain(t *testing.T) {
 		if nodes[0].Digest() != nodes[1].Digest() || nodes[0].Spaces().Taken != 0 {
 			t.Errorf("round %d: after all vehicles have left, the nodes have %d and %d", round, nodes[0].Spaces().Taken, nodes[1].Spaces().Taken)
 		}
+	}
+}
+
+// Another node needs five seconds to fetch the changes. A large load waits for it, and a small one does not.
+func TestLargeLoadWaitsLongerForAcks(t *testing.T) {
+	for count, isConfirmed := range map[int]bool{10: false, changesPerWait: false, 2 * changesPerWait: true} {
+		synctest.Test(t, func(t *testing.T) {
+			larry, fetched := newLedger("larry"), time.After(5*time.Second)
+			larry.Replicate(nil, func(ctx context.Context, _ []crdt.Mutation, _ int) int {
+				select {
+				case <-fetched:
+					return 1
+				case <-ctx.Done():
+					return 0
+				}
+			})
+			if err := AwaitAcks(t.Context(), larry, make([]crdt.Mutation, count), 1); (err == nil) != isConfirmed {
+				t.Errorf("with %d changes: %v", count, err)
+			}
+		})
 	}
 }
 
