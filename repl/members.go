@@ -51,10 +51,6 @@ func showMembers(c *call) (answer, error) {
 
 func showStatus(c *call) (answer, error) {
 	s := c.node.Status()
-	var version []string
-	for _, replica := range slices.Sorted(maps.Keys(s.Version)) {
-		version = append(version, fmt.Sprintf("%s=%d", replica, s.Version[replica]))
-	}
 	cells := []cell{
 		{field{"node", s.Node}, "node", c.paintNode(s.Node)},
 		plainCell("cluster", s.Cluster, "cluster"),
@@ -62,7 +58,7 @@ func showStatus(c *call) (answer, error) {
 		plainCell("pid", os.Getpid(), "process"),
 		plainCell("ledger", s.Ledger, "ledger"),
 		plainCell("incarnation", fmt.Sprintf("%016x", s.Incarnation), "incarnation"),
-		{field{"version", s.Version}, "version", strings.Join(version, " ")},
+		{field{"version", s.Version}, "version", describeVersion(s.Version)},
 		{field{"digest", digestHex(s.Digest)}, "digest", s.Digest.String()},
 		{field{"lag", s.Lag}, "lag", Count(int(s.Lag), "change")},
 		{field{"queue_depth", s.Queue}, "queue", Count(s.Queue, "change")},
@@ -94,6 +90,29 @@ func showStatus(c *call) (answer, error) {
 		}
 	}
 	return answer{documentOf(cells), c.RenderTable(nil, rows)}, nil
+}
+
+// maxVersionEntries limits the line "version" of status. The version vector itself grows with each start of a node.
+const maxVersionEntries = 8
+
+// describeVersion returns a short version vector as it is. Of a long one, it returns the sum for each node.
+func describeVersion(vector map[string]uint64) string {
+	list := func(numbers map[string]uint64) []string {
+		return mapSlice(slices.Sorted(maps.Keys(numbers)), func(name string) string { return fmt.Sprintf("%s=%d", name, numbers[name]) })
+	}
+	if len(vector) <= maxVersionEntries {
+		return strings.Join(list(vector), " ")
+	}
+	sums := make(map[string]uint64)
+	for replica, seq := range vector {
+		name, _, _ := strings.Cut(replica, "/")
+		sums[name+"/*"] += seq
+	}
+	words := list(sums)
+	if len(words) > maxVersionEntries {
+		words = append(words[:maxVersionEntries], "and "+Count(len(sums)-maxVersionEntries, "more node"))
+	}
+	return fmt.Sprintf("%s (%d replicas; --format json lists each)", strings.Join(words, " "), len(vector))
 }
 
 func killNode(c *call) (answer, error) {
