@@ -76,8 +76,8 @@ var functionCall = regexp.MustCompile(`(?s)^[\s\v\x{85}\pZ]*([\pL_-]+)\((.*)\)[;
 // semicolon at the end, and the form of a function call.
 func parse(line string) (l CommandLine, err error) {
 	// For the command load, the terminal sends the content of a file, which can be longer than maxLine.
-	if content, isLoad := strings.CutPrefix(line, "load "+fileContentMark); isLoad {
-		return CommandLine{name: "load", Args: []string{fileContentMark + content}, Text: line, offsets: []int{len("load ")}}, nil
+	if strings.HasPrefix(line, "load "+fileContentMark) {
+		return CommandLine{name: "load", Args: []string{line[len("load "):]}, Text: line, offsets: []int{len("load ")}}, nil
 	}
 	if len(line) > maxLine {
 		return l, lot.Refuse(lot.Usage, "the line has %d bytes; %d is the most", len(line), maxLine)

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -28,14 +29,16 @@ func TestSavedLot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text, err := want.encode(); err != nil || string(text) != exampleLot {
-		t.Errorf("%v, written again, the file is\n%s", err, text)
+	var again strings.Builder
+	if err := want.write(&again, slices.Values(want.Vehicles), MaxSavedLotSize); err != nil || again.String() != exampleLot {
+		t.Errorf("%v, written again, the file is\n%s", err, &again)
 	}
 	windows, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(exampleLot, "\n", "\r\n"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, text := range map[string]string{"UTF-16": windows, "a byte-order mark": "\ufeff" + exampleLot} {
+	edited := "\n\t" + strings.Replace(exampleLot, `"vehicles":`, `"Vehicles" : `, 1)
+	for name, text := range map[string]string{"UTF-16": windows, "a byte-order mark": "\ufeff" + exampleLot, "edits": edited} {
 		if got, err := readSavedLot("x", strings.NewReader(text)); err != nil || len(got.Vehicles) != 2 || got.Vehicles[1].Plate != want.Vehicles[1].Plate {
 			t.Errorf("with %s: %v, %+v", name, err, got)
 		}

@@ -23,10 +23,13 @@ import (
 
 const (
 	maxMessage   = 1 << 20     // maximum size of a message that the node sends, in bytes
-	maxRequest   = 32 << 20    // maximum size of a request; the command load sends a whole file
 	maxChunkSize = 64 << 10    // maximum number of bytes of an answer in one message
 	answerGrace  = time.Second // how long an ending node waits for its terminals to receive the last answers
 )
+
+// maxRequest is the maximum size of a request. The command load sends a whole file, which base64 makes a third larger if
+// it cannot be compressed.
+const maxRequest = repl.MaxSavedLotSize * 3 / 2
 
 // A Server serves the terminals of one node.
 type Server struct {

@@ -1,0 +1,164 @@
+package repl
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parking/lot"
+)
+
+// longestVehicle returns a vehicle without conflicts whose line in a saved lot is as long as possible.
+func longestVehicle(i int) lot.Vehicle {
+	plate := []rune(strings.Repeat("🚗", lot.MaxPlate))
+	for at := 0; i > 0; at, i = at+1, i/64 {
+		plate[at] = '😀' + rune(i%64)
+	}
+	entry := lot.Entry{Gate: lot.MaxGates, Node: strings.Repeat("n", lot.MaxName), Since: time.UnixMilli(946_684_800_001)}
+	return vehicleDocument(lot.Vehicle{Plate: lot.Plate(plate), Entry: entry})
+}
+
+var largestHead = savedLot{Format: savedFormat, Version: savedVersion, Ledger: "crdt", Spaces: lot.MaxSpaces, Gates: lot.MaxGates}
+
+// writtenSize returns the size of a saved lot with the given number of the longest vehicles.
+func writtenSize(count, limit int) (size int, err error) {
+	out := &countingWriter{Writer: io.Discard}
+	err = largestHead.write(out, func(yield func(lot.Vehicle) bool) {
+		for i := 0; i < count && yield(longestVehicle(i)); i++ {
+		}
+	}, limit)
+	return out.size, err
+}
+
+func TestMillionLongestVehiclesFit(t *testing.T) {
+	one, _ := writtenSize(1, MaxSavedLotSize)
+	two, err := writtenSize(2, MaxSavedLotSize)
+	if line := two - one; err != nil || line != 181 || one+1_000_000*line > MaxSavedLotSize {
+		t.Errorf("a vehicle takes %d bytes, and a file at most %d: %v", line, MaxSavedLotSize, err)
+	}
+}
+
+// save accepts exactly the sizes that load accepts, and does not go through the rest of a lot that is too large.
+func TestSaveStopsAtLimit(t *testing.T) {
+	limit, _ := writtenSize(10, MaxSavedLotSize)
+	if _, err := writtenSize(10, limit); err != nil {
+		t.Errorf("at the limit: %v", err)
+	}
+	if _, err := writtenSize(10, limit-1); err == nil || !strings.Contains(err.Error(), "the most that load reads") {
+		t.Errorf("one byte above the limit: %v", err)
+	}
+	if size, err := writtenSize(1000, limit); err == nil || size > 2*limit {
+		t.Errorf("far above the limit of %d, save has written %d bytes: %v", limit, size, err)
+	}
+}
+
+func TestLoadRefusesLargeFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "lot.json")
+	if err := os.WriteFile(file, []byte(exampleLot), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Truncate(file, MaxSavedLotSize+1); err != nil { // a sparse file
+		t.Fatal(err)
+	}
+	want := fmt.Sprintf("%q is too large: a saved lot has at most 256 MiB; nothing was loaded", file)
+	if err := newTestShell(Options{}).Exec(t.Context(), "load "+file); err == nil || err.Error() != want {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+// The node finds the errors in a file, but the answer has the name that the user has typed.
+func TestLoadNamesDamagedFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "lot.json")
+	if err := os.WriteFile(file, []byte(exampleLot[:200]), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		s := &Shell{Session: l.start("larry").Engine, Name: "larry", Out: io.Discard, Remarks: io.Discard}
+		err := s.Exec(t.Context(), "load "+file)
+		if lot.CodeOf(err) != lot.Usage || !strings.HasPrefix(err.Error(), fmt.Sprintf("%q ends too early", file)) {
+			t.Errorf("the error is %v", err)
+		}
+	})
+}
+
+// A brokenLot is a session whose answer to read is the given text, followed by the given error.
+type brokenLot struct {
+	Session
+	text string
+	err  error
+}
+
+func (s brokenLot) Exec(ctx context.Context, line CommandLine, opt Options, out, remarks io.Writer) error {
+	if line.Text == "gates" {
+		return smallLot{}.Exec(ctx, line, opt, out, remarks)
+	}
+	_, _ = io.WriteString(out, s.text)
+	return s.err
+}
+
+// save keeps the older file if the node ends anywhere in its answer, or if load would refuse the new file.
+func TestSaveKeepsOlderFile(t *testing.T) {
+	var whole strings.Builder
+	_ = smallLot{}.Exec(t.Context(), Parse("read"), Options{}, &whole, nil)
+	gone := lot.Refuse(lot.Unknown, "larry ended before it answered")
+	cases := map[brokenLot]string{
+		{text: strings.Replace(whole.String(), "2026-", "2926-", 1)}: "load would refuse ABC 123, because it came in at 2926-",
+		{text: strings.TrimSuffix(whole.String(), "]}")}:             "EOF",
+	}
+	for end := range whole.Len() + 1 {
+		cases[brokenLot{text: whole.String()[:end], err: gone}] = gone.Error()
+	}
+	dir := t.TempDir()
+	file := filepath.Join(dir, "lot.json")
+	if err := os.WriteFile(file, []byte(exampleLot), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for session, want := range cases {
+		s := newTestShell(Options{})
+		s.Session = session
+		err := s.Exec(t.Context(), "save "+file)
+		text, _ := os.ReadFile(file)
+		files, _ := os.ReadDir(dir)
+		if err == nil || !strings.Contains(err.Error(), want) || string(text) != exampleLot || len(files) != 1 {
+			t.Fatalf("after %s: %v, want %q; the directory has %v, and the file\n%s", session.text, err, want, files, text)
+		}
+	}
+}
+
+// A file of 18 MB comes back as it was.
+func TestLargeLotComesBack(t *testing.T) {
+	if testing.Short() {
+		t.Skip("loads 100,000 vehicles")
+	}
+	vehicles := make([]lot.Vehicle, 100_000)
+	for i := range vehicles {
+		vehicles[i] = longestVehicle(i)
+	}
+	slices.SortFunc(vehicles, func(a, b lot.Vehicle) int { return strings.Compare(string(a.Plate), string(b.Plate)) })
+	file := filepath.Join(t.TempDir(), "lot.json")
+	err := streamToFile(file, 0o600, func(w io.Writer) error { return largestHead.write(w, slices.Values(vehicles), MaxSavedLotSize) })
+	if err != nil {
+		t.Fatal(err)
+	}
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		s := &Shell{Session: l.start("larry").Engine, Name: "larry", Out: io.Discard, Remarks: io.Discard}
+		if err := s.Exec(t.Context(), fmt.Sprintf("load %s\nsave %[1]s.2", file)); err != nil {
+			t.Fatal(err)
+		}
+	})
+	var lists []string
+	for _, path := range []string{file, file + ".2"} {
+		text, _ := os.ReadFile(path)
+		_, list, _ := strings.Cut(string(text), "\n")
+		lists = append(lists, list)
+	}
+	if lists[0] != lists[1] {
+		t.Errorf("%d bytes were loaded, and %d other bytes saved", len(lists[0]), len(lists[1]))
+	}
+}

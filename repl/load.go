@@ -1,0 +1,98 @@
+package repl
+
+import (
+	"cmp"
+	"compress/gzip"
+	"encoding/base64"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"parking/lot"
+)
+
+// When a user types "load FILE", the terminal sends the content of the file to the node, because the node cannot open
+// files of the user. In the line that the node receives, fileContentMark and the compressed content in base64 replace
+// the name of the file.
+const fileContentMark = "gzip:"
+
+// sentFileName names the file in the errors of the node. The terminal replaces it by the name that the user has typed.
+const sentFileName = "the file"
+
+// sendSavedLot sends the file of a saved lot to the node, which decodes and checks it.
+func sendSavedLot(c *call) (answer, error) {
+	s, name := c.shell, c.Args[0]
+	path, err := s.savedLotPath(name, c.quoted)
+	if err != nil {
+		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, FileCause(err))
+	}
+	// If this session has not saved the file, look for it in the current directory.
+	if _, failed := os.Stat(path); failed != nil && s.SaveDir != "" {
+		path = name
+	}
+	switch info, err := os.Stat(path); {
+	case err != nil: // OpenText explains it
+	case info.IsDir():
+		return answer{}, lot.Refuse(lot.Usage, "%q is a directory; name a file that save has written", name)
+	case info.Size() > MaxSavedLotSize:
+		return answer{}, tooLargeToLoad(name)
+	}
+	f, err := OpenText("the lot", name, path, false)
+	if err != nil {
+		return answer{}, err
+	}
+	defer f.Close()
+	content := func() io.Reader { return io.NewSectionReader(f, 0, MaxSavedLotSize+1) }
+	if !isSavedLot(DecodeText(content())) {
+		_, err := readSavedLot(name, content()) // says what the file is instead
+		return answer{}, err
+	}
+	var b strings.Builder
+	b.WriteString("load " + fileContentMark)
+	encoder := base64.NewEncoder(base64.RawStdEncoding, &b)
+	packer, _ := gzip.NewWriterLevel(encoder, gzip.BestSpeed) // fails only for an invalid level
+	_, err = io.Copy(packer, content())
+	if err := cmp.Or(err, packer.Close(), encoder.Close()); err != nil {
+		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, FileCause(err))
+	}
+	err = s.Session.Exec(c.ctx, Parse(b.String()), s.Options, s.Out, s.Remarks)
+	if lot.CodeOf(err) == lot.Usage {
+		if fault, isOfFile := strings.CutPrefix(err.Error(), strconv.Quote(sentFileName)); isOfFile {
+			err = lot.Refuse(lot.Usage, "%q%s", name, fault)
+		}
+	}
+	return answer{}, err
+}
+
+// loadLot adds the vehicles of a saved lot, which a terminal has sent.
+func loadLot(c *call) (answer, error) {
+	packed, isContent := strings.CutPrefix(c.Args[0], fileContentMark)
+	if !isContent {
+		return answer{}, lot.Refuse(lot.Usage,
+			"load reads a file, which only a prompt in a terminal can do; type parking attach %s there", c.node.Name())
+	}
+	unpacker, err := gzip.NewReader(base64.NewDecoder(base64.RawStdEncoding, strings.NewReader(packed)))
+	if err != nil {
+		return answer{}, lot.Refuse(lot.Usage, "the terminal has sent a damaged file: %v", err)
+	}
+	saved, err := readSavedLot(sentFileName, unpacker)
+	if err != nil {
+		return answer{}, err
+	}
+	vehicles := normalizeVehicles(saved.Vehicles, func(plate string) bool { _, in := c.node.Vehicle(lot.Plate(plate)); return in })
+	r, err := c.node.Load(c.ctx, vehicles, saved.Spaces, saved.Gates)
+	if err != nil {
+		return answer{}, err
+	}
+	if r.Dropped > 0 {
+		c.printRemark("note: the ledger raft keeps only one entry of each vehicle; conflicting entries left out: %d", r.Dropped)
+	}
+	c.warnIfOver(r.Spaces)
+	text := Count(r.Loaded, "vehicle") + " loaded"
+	if r.Present > 0 {
+		text += ", " + Count(r.Present, "vehicle") + " already in the lot"
+	}
+	fields := object{{"loaded", r.Loaded}, {"present", r.Present}, {"left_out", r.Dropped}}
+	return c.answerWith(fields, nil, "%s; %s", text, describeFreeSpaces(r.Spaces))
+}

@@ -1,0 +1,78 @@
+package repl
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"github.com/google/renameio/v2"
+)
+
+// CheckReplaceable returns an error if path is a file that this program has not written. The function isOwn recognizes
+// the content of the program's files, and kind says what they are, as in "a saved lot".
+func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
+	info, err := os.Stat(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case info.IsDir():
+		return errors.New("it is a directory; name a file in it")
+	case !info.Mode().IsRegular():
+		return errors.New("it is not a regular file")
+	case info.Size() == 0:
+		return nil
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if !isOwn(DecodeText(f)) {
+		return fmt.Errorf("the file exists and is not %s; choose another name, or delete the file", kind)
+	}
+	return nil
+}
+
+// ReplaceFile writes content to a file. If the file exists, it keeps its permissions. If an error occurs, the file
+// stays as it was, and ReplaceFile returns the cause. If path is a link, ReplaceFile replaces the linked file, and not
+// the link.
+func ReplaceFile(path string, content []byte, permissions fs.FileMode) error {
+	return streamToFile(path, permissions, func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	})
+}
+
+// streamToFile is ReplaceFile for content that a function writes. The function may ignore the errors of w.
+func streamToFile(path string, permissions fs.FileMode, write func(w io.Writer) error) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	f, err := renameio.NewPendingFile(path, renameio.WithPermissions(permissions), renameio.WithExistingPermissions())
+	if err != nil {
+		return FileCause(err)
+	}
+	defer func() { _ = f.Cleanup() }()
+	w := bufio.NewWriterSize(f, 64<<10)
+	if err := cmp.Or(write(w), w.Flush()); err != nil {
+		return FileCause(err)
+	}
+	return FileCause(f.CloseAtomicallyReplace())
+}
+
+// FileCause returns the cause of a file error, without the path. The caller names the path that the user knows, because
+// the error can name a temporary file.
+func FileCause(err error) error {
+	if cause, ok := errors.AsType[syscall.Errno](err); ok {
+		return cause
+	}
+	return err
+}
