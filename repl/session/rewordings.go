@@ -21,6 +21,10 @@ type rewording struct {
 // counts for earlier releases, because earlierAnswers goes back from release to release. TestOldSessions in the package
 // scripts finds missing rows.
 var rewordings = []rewording{
+	{"314b13b6", regexp.MustCompile(`which cannot load so large a file`), "which does not know load"},
+	// The row cannot bring back the incarnations in a long version vector. They are random, so no session expects them.
+	{"314b13b6", regexp.MustCompile(`(?: and \d+ more nodes?)? \(\d+ replicas; --format json lists each\)`), ""},
+
 	{"1d11378", regexp.MustCompile(`, (?:since|beginning during) `), ", during "},
 	{"1d11378", regexp.MustCompile(`; (?:same on(?: [^\s,]+)+, )?(?:differs on|no answer from)((?: [^\s,;]+)+)`), "; another digest, or no answer, on$1"},
 

@@ -24,6 +24,8 @@ func checkAnswer(t *testing.T, text string, expected ...string) error {
 // A session may expect an answer in the words of an earlier release, but only with the right names and numbers.
 func TestWordsOfEarlierReleases(t *testing.T) {
 	for _, c := range []struct{ answer, expected, wrong string }{
+		{"error: gary runs an earlier version of parking, which cannot load so large a file; start gary again with this version",
+			"gary runs ... which does not know load", "larry runs ... which does not know load"},
 		{"capacity   over   up to 2 vehicles in 1 space for 0.43 s, since partition larry | gary",
 			"2 vehicles in 1 space for ... during partition larry | gary", "3 vehicles in 1 space for ... during partition larry | gary"},
 		{"gates   split   gate 1 ran on two nodes for 31 s, beginning during isolate gary", "two nodes for 31 s, during isolate gary", "during isolate larry"},
@@ -71,6 +73,15 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 	}
 }
 
+// The release 314b13b6 has printed only the entries of a version vector.
+func TestVersionOfEarlierRelease(t *testing.T) {
+	for _, note := range []string{" (303 replicas; --format json lists each)", " and 2 more nodes (10 replicas; --format json lists each)"} {
+		if got := earlierAnswers("version   gary/*=5" + note)[0]; got != "version   gary/*=5" {
+			t.Errorf("with %q, the earlier answer is %q", note, got)
+		}
+	}
+}
+
 // All expected lines of a command come from the same release. An answer in other words is shown as it is.
 func TestSeveralLinesOfAnEarlierRelease(t *testing.T) {
 	const answer = "kept: no promise of crdt was broken\n lost   none   the nodes have all 2 acknowledged changes\n capacity   kept   at most 2 of 9 spaces taken\n"
@@ -85,7 +96,7 @@ func TestSeveralLinesOfAnEarlierRelease(t *testing.T) {
 
 // A row only counts for releases in which the old phrase was used, so the releases must be in order.
 func TestRewordingsAreInOrder(t *testing.T) {
-	releases := []string{"1d11378", "e425a28"}
+	releases := []string{"314b13b6", "1d11378", "e425a28"}
 	at := 0
 	for _, r := range rewordings {
 		i := slices.Index(releases, r.release)
