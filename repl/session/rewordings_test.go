@@ -26,6 +26,17 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 	for _, c := range []struct{ answer, expected, wrong string }{
 		{"error: gary runs an earlier version of parking, which cannot load so large a file; start gary again with this version",
 			"gary runs ... which does not know load", "larry runs ... which does not know load"},
+		{"error: there are two lots; gary keeps the older one; quit moe, and start it again with another --data to join that lot, but first keep",
+			"the network was cut ... gary keeps the older one; quit moe, move ... away, and start it again to join", "the network was cut ... moe keeps"},
+		{"error: there are two lots, and nobody has changed this one; if moe does not join that of gary by itself, quit moe, and start it again",
+			"so there are two lots; gary keeps the older one; quit moe, and start it again to join that lot", "moe keeps the older one"},
+		{"error: this lot cannot go on, because gary ended, and 2 of 2 voters must agree; start gary again with the --data of this lot; " +
+			"if those directories are lost, save FILE keeps the copy of larry, and nodes with another --data can load it",
+			"2 of 2 voters must agree; read --stale shows the copy of larry", "read --stale shows the copy of gary"},
+		{"error: larry sees too few nodes, and changes nothing: 2 of 3 voters must agree; it cannot reach gary or harry\n",
+			"it waits for gary or harry to come back", "it waits for moe"},
+		{"error: gary has no answer from a leader, and changes nothing: 2 of 3 voters must agree; try again in a moment",
+			"gary sees too few nodes, and changes nothing: 2 of 3", "gary sees too few nodes, and changes nothing: 3 of 5"},
 		{"capacity   over   up to 2 vehicles in 1 space for 0.43 s, since partition larry | gary",
 			"2 vehicles in 1 space for ... during partition larry | gary", "3 vehicles in 1 space for ... during partition larry | gary"},
 		{"gates   split   gate 1 ran on two nodes for 31 s, beginning during isolate gary", "two nodes for 31 s, during isolate gary", "during isolate larry"},
