@@ -24,14 +24,16 @@ func (m *GroupMember) isUnchanged() bool {
 	if m.hasUserChange || !m.isRecovering {
 		return !m.hasUserChange
 	}
-	for _, b := range batches(m.uncommitted) {
-		for _, command := range b.Commands {
-			if m.Machine.IsFromUser(command) {
-				return false
-			}
+	return !slices.ContainsFunc(batches(m.uncommitted), m.hasUserCommand)
+}
+
+func (m *GroupMember) hasUserCommand(b Batch) bool {
+	for _, command := range b.Commands {
+		if m.Machine.IsFromUser(command) {
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 // yieldToOtherGroup makes this member refuse all requests while it sees a group that outranks its own.

@@ -117,7 +117,7 @@ func (r roster) configChanges(next roster) (all []*raftpb.ConfChangeSingle) {
 
 // improveRoster proposes the next change of the roster, if this member leads the group.
 func (m *GroupMember) improveRoster() {
-	if m.leader != m.id || m.isSuperseded || m.isJoint || m.now.Sub(m.lastProposal) < electionTimeout {
+	if m.leader != m.id || m.isSuperseded || m.isJoint || m.now.Sub(m.lastProposal) < electionTimeout || m.isRosterSettled() {
 		return
 	}
 	if !m.seesMajority() {
@@ -142,6 +142,16 @@ func (m *GroupMember) improveRoster() {
 	if len(changes) > 0 && m.node.ProposeConfChange(&raftpb.ConfChangeV2{Changes: changes}) == nil {
 		m.lastProposal = m.now
 	}
+}
+
+// isRosterSettled reports whether exactly the living processes vote, and none of them leaves. This is the usual case, in
+// which the leader need not plan a roster for each message.
+func (m *GroupMember) isRosterSettled() bool {
+	r := m.roster
+	return !m.isLeaving && len(r.learners) == 0 && len(r.voters) == len(m.peers)+1 &&
+		!slices.ContainsFunc(m.peers, func(p Peer) bool {
+			return p.IsLeaving || p.Group != m.group || p.ID == m.id || !slices.Contains(r.voters, p.ID)
+		})
 }
 
 // expectedProcesses returns the processes for which the leader plans the roster. A voter with a Disk will probably come

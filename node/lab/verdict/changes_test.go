@@ -54,7 +54,7 @@ func TestChanges(t *testing.T) {
 			e := l.acknowledge(l.enter("A"), 0)
 			g.receive(e)
 			h.receive(e)
-			g.log.Add(history.Record{Kind: history.Answered, Text: "track_entry", Plate: "B", Host: e.dot.host, First: e.dot.seq, Last: e.dot.seq})
+			g.log.Add(history.Record{Kind: history.Answered, Text: "track_entry", Plate: "B", Host: e.host, First: e.seq, Last: e.seq})
 		}, map[string]Level{"lost": Broken}, "lost", "gary acknowledged track_entry B, but the answer belongs to another change"},
 		{"a node dies before another node has its entry", func(_ *cluster, _, g, _ *node) {
 			g.acknowledge(g.enter("A"), 0)
