@@ -118,7 +118,7 @@ func CheckOwner(records []disk.Record, dir, self string) error {
 	}
 	if owner != "" && owner != self {
 		return fmt.Errorf("%s has the log of %.40s, whatever its file format says, and two nodes must not share a log; "+
-			"start %s with an empty directory, so that it copies the lot from the other nodes", dir, owner, self)
+			"give it its old name, or, if it is a copy, start %s with an empty directory", dir, owner, self)
 	}
 	return nil
 }
