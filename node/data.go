@@ -54,7 +54,8 @@ func (n *Node) recoverLot(records []disk.Record) (err error) {
 	}
 	if err != nil {
 		return cmp.Or(n.onDisk.journal.Err(),
-			fmt.Errorf("%s has a record that this parking cannot use (%w); upgrade parking, or undo any change to its file format", n.cfg.Data, err))
+			fmt.Errorf("%s has a record that this parking cannot use (%w); upgrade parking, or undo any change to its file format",
+				n.cfg.Data, err))
 	}
 	return nil
 }

@@ -60,10 +60,12 @@ func (l *Ledger) explainTwoLots() string {
 		again += " with another --data"
 	}
 	if l.loop.Status().Self.IsUnchanged {
-		return fmt.Sprintf("there are two lots, and nobody has changed this one; if %s does not join that of %s by itself, quit %[1]s, and %[3]s",
+		return fmt.Sprintf("there are two lots, and nobody has changed this one; "+
+			"if %s does not join that of %s by itself, quit %[1]s, and %[3]s",
 			self, keeper, again)
 	}
-	return fmt.Sprintf("there are two lots; %s keeps the older one; quit %s, and %s to join that lot, but first keep the vehicles of this one by save FILE",
+	return fmt.Sprintf("there are two lots; %s keeps the older one; quit %s, and %s to join that lot, "+
+		"but first keep the vehicles of this one by save FILE",
 		keeper, self, again)
 }
 
@@ -75,7 +77,8 @@ func (l *Ledger) explainNoGroup() string {
 	}
 	switch {
 	case keeper != "":
-		return fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; type status at %[1]s to see why", keeper, self)
+		return fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; "+
+			"type status at %[1]s to see why", keeper, self)
 	case len(l.View.Live()) < 2:
 		return fmt.Sprintf("this lot takes entries once 2 nodes run; start another: parking --sname %s --ledger %s%s",
 			lot.FreeName(append(l.View.Others(), self)), Name, dataFlag)
@@ -113,7 +116,8 @@ func (l *Ledger) explainEndedVoters(c headcount) string {
 	self, ended := l.Self.Node, strings.Join(c.ended, " and ")
 	if l.Journal != nil { // then a wrong --data is more likely than lost disks
 		return fmt.Sprintf("this lot cannot go on, because %s ended, and %s; start %[1]s again with the --data of this lot; "+
-			"if those directories are lost, save FILE keeps the copy of %[3]s, and nodes with another --data can load it", ended, c.rule(), self)
+			"if those directories are lost, save FILE keeps the copy of %[3]s, and nodes with another --data can load it",
+			ended, c.rule(), self)
 	}
 	return fmt.Sprintf("this lot cannot go on, because %s ended, and %s; read --stale shows the copy of %s, and save FILE keeps it; "+
 		"the others can open a new lot after %[3]s quits", ended, c.rule(), self)
@@ -162,14 +166,17 @@ func (l *Ledger) explainStop(err error) error {
 	self, dir, keeper := l.Self.Node, l.Journal.FS, l.network.findLotKeeper()
 	switch {
 	case errors.Is(err, raft.ErrOtherGroup) && l.loop.Status().Self.IsUnchanged:
-		return fmt.Errorf("%s has another lot than the one that %s keeps, and nobody has changed it; give --data another directory so that %s can join",
+		return fmt.Errorf("%s has another lot than the one that %s keeps, and nobody has changed it; "+
+			"give --data another directory so that %s can join",
 			dir, keeper, self)
 	case errors.Is(err, raft.ErrOtherGroup):
-		return fmt.Errorf("%s has another lot than the one that %s keeps, and users have changed both; to go on with the lot of %s, type save FILE at %[2]s, "+
-			"end all nodes, and start them with the --data of that lot; to join %[2]s, give --data another directory", dir, keeper, self)
+		return fmt.Errorf("%s has another lot than the one that %s keeps, and users have changed both; "+
+			"to go on with the lot of %s, type save FILE at %[2]s, end all nodes, "+
+			"and start them with the --data of that lot; to join %[2]s, give --data another directory", dir, keeper, self)
 	case errors.Is(err, raft.ErrLostEntries):
-		return fmt.Errorf("%s lacks entries that %s had confirmed, as an old copy would; give --data the directory that %[2]s has used last, "+
-			"or an empty one, so that it copies the lot from the other nodes", dir, self)
+		return fmt.Errorf("%s lacks entries that %s had confirmed, as an old copy would; "+
+			"give --data the directory that %[2]s has used last, or an empty one, "+
+			"so that it copies the lot from the other nodes", dir, self)
 	}
 	return err
 }

@@ -13,7 +13,8 @@ func (l *Ledger) publishStatus(before, now raft.Status) {
 		l.QuorumChanged()
 	}
 	if before.IsFounded && before.Self.ID != now.Self.ID {
-		l.Bus.Notice("two lots had opened, because some nodes found each other late or have another --data; nobody had changed anything in this one, so %s joins the other", l.Self.Node)
+		l.Bus.Notice("two lots had opened, because some nodes found each other late or have another --data; "+
+			"nobody had changed anything in this one, so %s joins the other", l.Self.Node)
 	}
 	if event.On[news.GroupChanged](l.Bus).HasListeners() {
 		event.On[news.GroupChanged](l.Bus).Emit(l.describeGroup(now))

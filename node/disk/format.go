@@ -44,19 +44,23 @@ func (j *Journal) checkOwner(text []byte) error {
 	case err != nil || version != formatVersion:
 		return j.damageError("its file %s is missing or unreadable", formatFile)
 	case cluster != j.Cluster:
-		return fmt.Errorf("%s belongs to the cluster %.40q, and not to %q; give --cluster %.40[2]s, or give --data another directory", j.FS, cluster, j.Cluster)
+		return fmt.Errorf("%s belongs to the cluster %.40q, and not to %q; give --cluster %.40[2]s, or give --data another directory",
+			j.FS, cluster, j.Cluster)
 	case node != j.Node:
-		return fmt.Errorf("%s belongs to the node %.40q, and not to %q; give the directory its old name, or, if it is a copy, start %[3]s with an empty one",
+		return fmt.Errorf("%s belongs to the node %.40q, and not to %q; "+
+			"give the directory its old name, or, if it is a copy, start %[3]s with an empty one",
 			j.FS, node, j.Node)
 	case ledger != j.Ledger:
-		return fmt.Errorf("%s has a lot of the ledger %.40q, and not of %q; give --ledger %.40[2]s, or give --data another directory", j.FS, ledger, j.Ledger)
+		return fmt.Errorf("%s has a lot of the ledger %.40q, and not of %q; give --ledger %.40[2]s, or give --data another directory",
+			j.FS, ledger, j.Ledger)
 	}
 	return nil
 }
 
 // damageError returns the error for a directory whose files are damaged.
 func (j *Journal) damageError(format string, args ...any) error {
-	return fmt.Errorf("%s is damaged: %s; keep it, and start %s with an empty directory, so that it copies the lot from other nodes if they have it",
+	return fmt.Errorf("%s is damaged: %s; keep it, and start %s with an empty directory, "+
+		"so that it copies the lot from other nodes if they have it",
 		j.FS, fmt.Sprintf(format, args...), j.Node)
 }
 

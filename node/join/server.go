@@ -40,8 +40,8 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		return answer("the cluster's cookie is being rotated by " + by + "; start this node again in a moment, with the new one")
 	}
 	if l := req.Msg.GetLedger(); l != j.Kind {
-		return answer(fmt.Sprintf("this cluster runs --ledger %[1]s, not %[2]s; start this node with --ledger %[1]s, or %[3]s with --ledger %[2]s",
-			j.Kind, l, j.Self.Node))
+		return answer(fmt.Sprintf("this cluster runs --ledger %[1]s, not %[2]s; "+
+			"start this node with --ledger %[1]s, or %[3]s with --ledger %[2]s", j.Kind, l, j.Self.Node))
 	}
 	if m, _ := j.View.Find(caller.Node); m.Host() != caller {
 		why, err := j.checkAddress(ctx, caller.Node, addr, req.Peer().Addr)

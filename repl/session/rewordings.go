@@ -26,15 +26,17 @@ var rewordings = []rewording{
 	{"314b13b6", regexp.MustCompile(`(?: and \d+ more nodes?)? \(\d+ replicas; --format json lists each\)`), ""},
 
 	// refusals of the ledger raft; DIR stands for a path, which differs in each run of a session
-	{"314b13b6", regexp.MustCompile(`there are two lots, and nobody has changed this one; if \S+ does not join that of (\S+) by itself, (quit .*)`),
+	{"314b13b6", regexp.MustCompile(`there are two lots, and nobody has changed this one; ` +
+		`if \S+ does not join that of (\S+) by itself, (quit .*)`),
 		"there are two lots; $1 keeps the older one; $2 to join that lot"},
 	{"314b13b6", regexp.MustCompile(`there are two lots; `), "the network was cut while the nodes started, so there are two lots; "},
 	{"314b13b6", regexp.MustCompile(`and start it again with another --data to join`), "move DIR away, and start it again to join"},
 	{"314b13b6", regexp.MustCompile(`found each other late or have another --data`), "found each other late"},
 	{"314b13b6", regexp.MustCompile(`must agree until a change of the voters is complete`), "must agree"},
-	{"314b13b6", regexp.MustCompile(`start .* again with the --data of this lot; .* the copy of (\S+), and nodes with another --data can load it`),
+	{"314b13b6", regexp.MustCompile(`start .* again with the --data of this lot; .* the copy of (\S+), .* can load it`),
 		"read --stale shows the copy of $1, and save FILE keeps it; the others can open a new lot after $1 quits and you move DIR away"},
-	{"314b13b6", regexp.MustCompile(`(?m)must agree; it cannot reach (\S+(?: or \S+)*)$`), "must agree; it waits for $1 to come back with the same --data"},
+	{"314b13b6", regexp.MustCompile(`(?m)must agree; it cannot reach (\S+(?: or \S+)*)$`),
+		"must agree; it waits for $1 to come back with the same --data"},
 	{"314b13b6", regexp.MustCompile(`has no answer from a leader, and changes nothing`), "sees too few nodes, and changes nothing"},
 	{"314b13b6", regexp.MustCompile(`in time, because (?:a sync hangs|the disk of) [^;]*;`), "in time, but some nodes may have it;"},
 
