@@ -147,7 +147,7 @@ func (s site) addProgram(program []byte) {
 	version := fmt.Sprintf("%.6x", sha256.Sum256(slices.Concat(program, s["clock.js"], s["run.js"], s["wasm_exec.js"])))
 	name := "parking-" + version + ".wasm.gz"
 	var packed bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&packed, 7) // higher levels take much longer, and save little; a buffer never fails
+	w, _ := gzip.NewWriterLevel(&packed, 8) // level 9 saves only 1 kB more; a buffer never fails
 	_, _ = w.Write(program)
 	_ = w.Close()
 	s[versionFile] = fmt.Appendf(nil, "export const VERSION = %q, PROGRAM = %q, PROGRAM_SIZES = [%d, %d];\n", version, name, packed.Len(), len(program))
