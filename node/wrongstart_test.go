@@ -24,9 +24,13 @@ var mistakes = map[string]func(l *lab, name string) *testNode{
 // One, two or all nodes start with a wrong flag, and then with the right one. The user restarts them together or one
 // after the other, and the other nodes run meanwhile or start last. Each time, the vehicle is back in the end.
 func TestCorrectedStartBringsLotBack(t *testing.T) {
+	counts := []int{1, 2, 3}
+	if testing.Short() {
+		counts = []int{2}
+	}
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
 		for what, startWrong := range mistakes {
-			for count := 1; count <= 3; count++ {
+			for _, count := range counts {
 				t.Run(fmt.Sprint(ledger, " ", what, " ", count), func(t *testing.T) {
 					inLabs(t, 5, func(t *testing.T, l *lab) { playWrongStart(l.addDisks(ledger, 0), startWrong, count) })
 				})
