@@ -89,6 +89,9 @@ func (s *raftSim) endSeveral() {
 	for _, i := range order {
 		if x := s.slots[i]; x.up {
 			s.logf("%s ends: %s", x.name, what)
+			if what != "leave" {
+				s.saveHistory(x.node) // the goroutines of a dead node may still finish a sync, which its disk will lack
+			}
 			s.end(x, how)
 		}
 	}
