@@ -106,7 +106,7 @@ func (s *raftSim) endSeveral() {
 func (s *raftSim) leaveOrGiveUp(name string) {
 	n := s.get(name)
 	n.stop()
-	if err := s.awaitEnd(n, 10*time.Second); err != nil && !strings.Contains(err.Error(), "the disk has not answered") {
+	if err := s.awaitEnd(n, 10*time.Second+2*s.syncTime); err != nil && !strings.Contains(err.Error(), "the disk has not answered") {
 		s.fail(fmt.Sprintf("%s left with %v", name, err))
 	}
 	s.disks.byName[name] = s.disks.byName[name].AfterKill() // a sync that has stayed behind must not change the disk

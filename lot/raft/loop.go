@@ -149,6 +149,7 @@ func (in *Input) add(more Input) {
 	in.Missed = append(in.Missed, more.Missed...)
 	in.Saved = append(in.Saved, more.Saved...)
 	in.IsLeaving = in.IsLeaving || more.IsLeaving
+	in.MustHurry = in.MustHurry || more.MustHurry
 	in.RoundTrip = cmp.Or(more.RoundTrip, in.RoundTrip)
 	if more.Peers != nil {
 		in.Peers = more.Peers

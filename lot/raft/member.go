@@ -81,6 +81,7 @@ type GroupMember struct {
 	roundTrip      time.Duration // how long a message and its answer take on the slowest link to a peer
 	lastPeerChange time.Time     // when a peer last came or went
 	isLeaving      bool
+	mustHurry      bool
 	restarts       uint32 // the number of processes that have used the Disk before this one
 	saves          pendingSaves
 	err            error // why this member has stopped
@@ -161,6 +162,7 @@ type Input struct {
 	Lost      []ID   // the peers whose connection has broken
 	Ended     []ID   // the members that have certainly ended, and have lost their log
 	IsLeaving bool   // this process is about to end
+	MustHurry bool   // this process will leave soon, so slow links and disks no longer stretch the wait of its requests
 	Saved     []SaveResult
 	// RoundTrip is how long a message and its answer take on the slowest link to a peer; 0 if nothing has changed.
 	RoundTrip time.Duration
@@ -193,7 +195,7 @@ func New(c Config, now time.Time) *GroupMember {
 // call Step again, even without new input.
 func (m *GroupMember) Step(now time.Time, in Input) (out []Frame, wake time.Time) {
 	m.now, m.out, m.isLeaving = now, nil, m.isLeaving || in.IsLeaving
-	m.roundTrip = cmp.Or(in.RoundTrip, m.roundTrip)
+	m.roundTrip, m.mustHurry = cmp.Or(in.RoundTrip, m.roundTrip), m.mustHurry || in.MustHurry
 	for _, result := range in.Saved {
 		m.finishSaves(result)
 	}

@@ -129,3 +129,21 @@ func TestMessagesFollowSyncs(t *testing.T) {
 		w.enter(w.follower(), "2")
 	})
 }
+
+// On slow disks, a request waits longer than usual, unless its process is about to leave.
+func TestLeavingProcessWaitsLess(t *testing.T) {
+	play(t, 1, func(w *world) {
+		w.hasDisks, w.syncTime = true, time.Second
+		w.startGroup(2)
+		w.enter(w.leader(), "1")
+		w.follower().disk.isBusy = true
+		var result error
+		w.step(w.leader(), Input{Writes: []*Write{{Command: []byte("+2"), Answer: func(_ any, err error) { result = err }}}})
+		if w.run(minRequestTimeout + tick); result != nil {
+			w.fail("the request has ended early: %v", result)
+		}
+		if w.step(w.leader(), Input{MustHurry: true}); !errors.Is(result, ErrUnknown) {
+			w.fail("the request has the result %v", result)
+		}
+	})
+}

@@ -43,7 +43,12 @@ func RequestTimeout(syncedTrip time.Duration) time.Duration {
 	return min(max(minRequestTimeout, 6*syncedTrip), maxRequestTimeout)
 }
 
-func (m *GroupMember) requestTimeout() time.Duration { return RequestTimeout(m.syncedTrip()) }
+func (m *GroupMember) requestTimeout() time.Duration {
+	if m.mustHurry {
+		return minRequestTimeout
+	}
+	return RequestTimeout(m.syncedTrip())
+}
 
 // repeatDelay returns how long this member waits for an answer of the leader before it sends a message again.
 func (m *GroupMember) repeatDelay() time.Duration { return max(electionTimeout, 3*m.syncedTrip()) }

@@ -86,6 +86,9 @@ func (*Ledger) Confirm(context.Context, lot.Receipt, int) error { return nil }
 
 // Run keeps this node in the Raft group until ctx ends.
 func (l *Ledger) Run(ctx context.Context, _ replicate.Gossip) {
+	// A leaving node waits for the requests of its gates, one after the other.
+	detach := l.Bus.Leaving.Attach(func(event.Leaving) { l.loop.Add(raft.Input{MustHurry: true}) })
+	defer detach()
 	l.network.start(ctx, l.loop.Add)
 	l.network.running.Go(func() { l.openLot(ctx) })
 	l.network.running.Go(func() { l.reportLeader(ctx) })

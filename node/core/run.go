@@ -136,10 +136,12 @@ func (n *Node) membersChanged(ctx context.Context) {
 func (n *Node) leave() {
 	n.Life.Enter(lifecycle.Leaving, "leaving")
 	n.Bus.Leaving.Emit(event.Leaving{})
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 7*time.Second)
 	defer cancel()
-	n.Controller.Retire(ctx)
-	if len(n.View.Others()) > 0 && !n.Ledger.HandOver(context.Background()) {
+	retiring, endRetiring := context.WithTimeout(ctx, 3*time.Second)
+	defer endRetiring()
+	n.Controller.Retire(retiring)
+	if len(n.View.Others()) > 0 && !n.Ledger.HandOver(ctx) {
 		n.cfg.Log.Warn("left before another node had everything that was recorded here")
 	}
 	if err := n.Agent.Leave(); err != nil {
