@@ -46,3 +46,32 @@ func TestNodesReturnAfterLeave(t *testing.T) {
 		}
 	}
 }
+
+// A voter returns without --join, so it is alone until the others call it. It refuses requests meanwhile, but not from
+// the moment in which it lists the others as alive.
+func TestVoterAnswersAsSoonAsItListsOthers(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Ledger, c.Directory = node.RaftLedger, nil }
+		l.addDisks(node.RaftLedger, 0)
+		l.await(l.launchAt(7001, "larry"))
+		for i, name := range []string{"gary", "harry"} {
+			l.await(l.launchAt(7002+i, name, func(c *node.Config) { c.Join = []string{"10.0.0.1:7001"} }))
+		}
+		l.settled(10 * time.Second)
+		mustEnter(t, l.get("larry"), "CAR")
+		l.leave("larry")
+
+		larry := l.launchAt(7001, "larry")
+		l.cut([]string{"larry"}, []string{"gary", "harry"})
+		if err := l.await(larry).CatchUp(t.Context()); err == nil {
+			t.Fatal("larry has answered without a majority")
+		}
+		l.heal([]string{"larry"}, []string{"gary", "harry"})
+		for deadline := time.Now().Add(time.Minute); len(larry.Members()) < 2; time.Sleep(100 * time.Microsecond) {
+			if time.Now().After(deadline) {
+				t.Fatal("nobody has called larry")
+			}
+		}
+		wantVehicles(t, larry, 1)
+	})
+}

@@ -150,6 +150,7 @@ func (in *Input) add(more Input) {
 	in.Saved = append(in.Saved, more.Saved...)
 	in.IsLeaving = in.IsLeaving || more.IsLeaving
 	in.MustHurry = in.MustHurry || more.MustHurry
+	in.HasStranger = in.HasStranger || more.HasStranger
 	in.RoundTrip = cmp.Or(more.RoundTrip, in.RoundTrip)
 	if more.Peers != nil {
 		in.Peers = more.Peers

@@ -80,6 +80,7 @@ type GroupMember struct {
 	formerIDs      []ID          // all former IDs that peers have reported
 	roundTrip      time.Duration // how long a message and its answer take on the slowest link to a peer
 	lastPeerChange time.Time     // when a peer last came or went
+	lastStranger   time.Time     // when Input.HasStranger was last true
 	isLeaving      bool
 	mustHurry      bool
 	restarts       uint32 // the number of processes that have used the Disk before this one
@@ -166,6 +167,8 @@ type Input struct {
 	Saved     []SaveResult
 	// RoundTrip is how long a message and its answer take on the slowest link to a peer; 0 if nothing has changed.
 	RoundTrip time.Duration
+	// HasStranger says that a process has appeared which has not described itself yet. It may be a missing voter.
+	HasStranger bool
 
 	// The next two fields say what has happened to the snapshots that this member has sent.
 	Receiving []ID // the members that have received another part
@@ -201,6 +204,9 @@ func (m *GroupMember) Step(now time.Time, in Input) (out []Frame, wake time.Time
 	}
 	for _, id := range in.Ended {
 		m.ended[id] = true
+	}
+	if in.HasStranger {
+		m.lastStranger = now
 	}
 	if in.Peers != nil {
 		m.setPeers(in.Peers)

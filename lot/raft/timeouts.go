@@ -57,6 +57,7 @@ func (m *GroupMember) repeatDelay() time.Duration { return max(electionTimeout, 
 // this time. Writes that this member has already sent to the leader have another limit: see pendingWrites.expire.
 func (m *GroupMember) waitLimit() (limit time.Duration, reason error) {
 	isFounded := m.hasServed && len(m.roster.voters) > 1
+	mayGetLeader := m.now.Sub(m.leaderlessSince) <= newLeaderTimeout || m.now.Sub(m.lastStranger) <= minRequestTimeout
 	switch {
 	case m.isSuperseded && m.hasUserChange:
 		return 0, ErrTwoLogs
@@ -66,7 +67,7 @@ func (m *GroupMember) waitLimit() (limit time.Duration, reason error) {
 		return 0, ErrTooFew
 	case !isFounded:
 		return m.requestTimeout(), ErrTooFew // the group is about to begin
-	case m.leader == etcd.None && m.now.Sub(m.leaderlessSince) > newLeaderTimeout && !m.seesMajority():
+	case m.leader == etcd.None && !mayGetLeader && !m.seesMajority():
 		return 0, ErrNoLeader
 	}
 	return m.requestTimeout(), ErrNoLeader

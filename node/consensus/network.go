@@ -120,16 +120,18 @@ func (n *network) updateNodes(names []string) {
 			}
 		}
 	}
+	hasStranger := false
 	for _, name := range names {
 		if n.nodes[name] == nil {
 			o := &peerNode{name: name, peer: n.unseenPeers[name], mustDescribe: true}
+			hasStranger = hasStranger || o.peer.ID == 0
 			delete(n.unseenPeers, name)
 			o.ctx, o.stop = context.WithCancel(n.ctx)
 			n.nodes[name] = o
 			n.startSending(o)
 		}
 	}
-	n.addInput(raft.Input{Peers: n.peers(), Lost: lost, Ended: ended})
+	n.addInput(raft.Input{Peers: n.peers(), Lost: lost, Ended: ended, HasStranger: hasStranger})
 }
 
 // scheduleDescriptions makes this node describe itself to all others again, because they may not have received the last
