@@ -29,7 +29,7 @@ func TestRefusalNamesMissingVoters(t *testing.T) {
 		want("it cannot reach gary or harry")
 		d.heal([]string{"larry"}, others)
 		d.settled(10 * time.Second)
-		d.eventually(10*time.Second, "Serf to notice the heal", func() bool {
+		d.eventually(3*time.Second, "Serf to notice the heal", func() bool {
 			return larry.InSerf("gary").Status == member.Alive && larry.InSerf("harry").Status == member.Alive
 		})
 		d.endAll(d.kill, others...)

@@ -172,6 +172,19 @@ func (v *View) KeepAlive(h lot.Host) {
 	}
 }
 
+// KeptAlive returns the members that Serf lists as failed, and that only KeepAlive keeps alive in this view.
+func (v *View) KeptAlive() (kept []Member) {
+	for _, listed := range v.agent.Members() {
+		if listed.Status != member.Failed {
+			continue
+		}
+		if m, _ := v.Find(listed.Name); m.Status == member.Alive && m.Incarnation == listed.Incarnation {
+			kept = append(kept, m)
+		}
+	}
+	return kept
+}
+
 // MarkAlive removes the evidence that a process is dead, because the process has answered.
 func (v *View) MarkAlive(h lot.Host) {
 	v.mu.Lock()

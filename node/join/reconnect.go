@@ -44,7 +44,7 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 		case <-j.reconnect:
 		case <-time.After(interval):
 		}
-		var failed []cluster.Member
+		failed := j.View.KeptAlive() // Serf does not probe these members, so only a join brings them back there
 		for _, m := range j.View.All() {
 			if m.Status != member.Leaving {
 				delete(leaving, m.Host())
