@@ -319,7 +319,9 @@ func (n *network) storeDescription(from string, s *wire.GroupMember) (changed []
 	if before == peer {
 		return nil, nil
 	}
-	delete(n.endedMembers, peer.ID) // an old ID comes back if the node has run without its disk in between
+	if peer.HasDisk { // an old ID comes back if the node has run without its disk in between
+		delete(n.endedMembers, peer.ID)
+	}
 	for id, name := range n.memberNames {
 		if name == from && id != peer.ID && !n.endedMembers[id] {
 			n.endedMembers[id] = true

@@ -70,6 +70,19 @@ func TestEachFieldOfDescription(t *testing.T) {
 	}
 }
 
+// A description may arrive after the death of its sender. Only a member with a disk can come back.
+func TestDescriptionOfEndedMember(t *testing.T) {
+	for _, hasDisk := range []bool{false, true} {
+		n := newNetwork(Config{})
+		n.endedMembers[2] = true
+		m, _ := encodeMessage(raft.Peer{ID: 2, HasDisk: hasDisk}, nil)
+		n.storeDescription("gary", m.GetGroup().GetSender())
+		if c := n.count([]raft.ID{2}); slices.Contains(c.ended, "gary") == hasDisk {
+			t.Errorf("with a disk: %v; the headcount is %+v", hasDisk, c)
+		}
+	}
+}
+
 // A frame keeps each of its fields, whether it travels with others or is divided into parts.
 func TestEachFieldOfFrame(t *testing.T) {
 	for _, hasServed := range []bool{false, true} {
