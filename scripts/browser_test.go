@@ -26,7 +26,7 @@ import (
 )
 
 // startBrowser starts Chromium without a window, and ends it with the test. It skips the test if Chromium is missing.
-func startBrowser(t *testing.T) context.Context {
+func startBrowser(t testing.TB) context.Context {
 	t.Helper()
 	var path string
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
@@ -55,7 +55,7 @@ func startBrowser(t *testing.T) context.Context {
 
 // A tab is a browser window that shows a live page.
 type tab struct {
-	t      *testing.T
+	t      testing.TB
 	ctx    context.Context
 	server string // the name of the node that serves the page
 
@@ -71,14 +71,14 @@ var pageScript string
 
 // openTab opens the page of a node. The browser says that its user prefers reduced motion, so the page shows each event
 // at once.
-func openTab(t *testing.T, browser context.Context, n *pageNode) *tab {
+func openTab(t testing.TB, browser context.Context, n *pageNode) *tab {
 	t.Helper()
 	p := openAddress(t, browser, n.Name, n.address)
 	p.await("the page shows the nodes", `observer.nodes().length > 0`)
 	return p
 }
 
-func openAddress(t *testing.T, browser context.Context, server, address string) *tab {
+func openAddress(t testing.TB, browser context.Context, server, address string) *tab {
 	t.Helper()
 	p := &tab{t: t, server: server}
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithListener(p.listen))

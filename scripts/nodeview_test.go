@@ -15,7 +15,7 @@ import (
 
 // nodeView runs commands on one node, to find out what this node knows about the cluster.
 type nodeView struct {
-	t    *testing.T
+	t    testing.TB
 	name string
 	run  func(line string, out io.Writer) error // runs a command on the node, and writes the answer as JSON to out
 }

@@ -22,7 +22,6 @@ func TestPage(t *testing.T) {
 	c.step("history", c.testHistory)
 	c.step("keyboard", c.testKeyboard)
 	c.step("widths", c.testWidths)
-	c.step("speed", c.testSpeed)
 	c.step("requests and errors", func() {
 		for _, p := range c.tabs {
 			p.wantClean()

@@ -66,7 +66,7 @@ func (n *pageNode) mustReach(line string) {
 }
 
 // startPageNodes starts nodes with the given --ledger. They share a lot with four spaces.
-func startPageNodes(t *testing.T, ledger string, names ...string) (all []*pageNode) {
+func startPageNodes(t testing.TB, ledger string, names ...string) (all []*pageNode) {
 	t.Helper()
 	start := openPageGroup(t, ledger)
 	for _, name := range names { // one after the other, so that their order on the page is known
@@ -77,7 +77,7 @@ func startPageNodes(t *testing.T, ledger string, names ...string) (all []*pageNo
 
 // openPageGroup returns a function that starts a node. All nodes that it starts have the given --ledger, and share a lot
 // with four spaces.
-func openPageGroup(t *testing.T, ledger string) (start func(name string) *pageNode) {
+func openPageGroup(t testing.TB, ledger string) (start func(name string) *pageNode) {
 	t.Helper()
 	group, err := process.Open(process.Config{Exe: parking, Env: os.Environ(), Temp: "/tmp"})
 	if err != nil {

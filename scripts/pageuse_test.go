@@ -46,7 +46,7 @@ func (c *pageTest) testMarkup() {
 }
 
 // parsePicture returns the texts and the names of the elements of an SVG picture.
-func parsePicture(t *testing.T, picture string) (texts, elements []string) {
+func parsePicture(t testing.TB, picture string) (texts, elements []string) {
 	t.Helper()
 	for d := xml.NewDecoder(strings.NewReader(picture)); ; {
 		token, err := d.Token()

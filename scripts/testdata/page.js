@@ -147,7 +147,7 @@ globalThis.observer = {
     return violations.map(({ help, nodes }) => `${help}: ${nodes.map(node => node.html).join(', ')}`);
   },
 
-  /** Adds events to the page: each node lets vehicles in, and sends them to the others. */
+  /** Adds events to the page: each node lets vehicles in, and sends them to the others. Then the page stands still. */
   addEvents(events) {
     const names = parking.history.running().map(node => node.name), begin = parking.history.latest;
     for (let i = 0; i < events; i++) {
@@ -158,7 +158,26 @@ globalThis.observer = {
       else parking.add({ ...common, kind: 'merge', node: names.filter(name => name !== author)[i % names.length - 1], from: author, sent: at - .4, lane: 'gossip', dots: [dot] });
     }
     parking.zoomBy(0); // shows as much time as possible
+    const now = Math.max(Date.now(), begin + events), uptime = performance.now();
+    Date.now = () => now;
+    performance.now = () => uptime;
+    parking.add = parking.frame = () => {};
   },
+
+  /** Counts in canvasCalls how often the page calls a method of a canvas, or sets one of its styles. */
+  watchCanvas() {
+    const { prototype } = CanvasRenderingContext2D;
+    for (const [name, property] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
+      const part = property.set ? 'set' : 'value', original = property[part];
+      if (typeof original !== 'function') continue;
+      property[part] = function (...args) {
+        observer.canvasCalls++;
+        return original.apply(this, args);
+      };
+      Object.defineProperty(prototype, name, property);
+    }
+  },
+  canvasCalls: 0,
 
   /** Draws the page at many moments near the present. */
   drawFrames(frames) {
