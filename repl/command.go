@@ -185,7 +185,7 @@ func findCommand(name string) (*Command, error) {
 var commandSynonyms = map[string]string{
 	"?": "help", "man": "help", "ls": "read", "list": "read", "show": "read", "cars": "read", "vehicles": "read", "ps": "members", "nodes": "members",
 	"add": "track_entry", "park": "track_entry", "remove": "track_exit", "cut": "partition", "start": "parking --sname NAME in another terminal",
-	"enter": "gate 1 enter PLATE", "leave": "gate 1 exit PLATE", "cls": "clear", "bye": "quit",
+	"enter": "gate 1 enter PLATE", "leave": "gate 1 exit PLATE", "cls": "clear", "bye": "quit", "deltacrdt.read": "read",
 }
 
 // DidYouMean returns a question that suggests the candidate most similar to word, or fallback if no candidate is

@@ -3,7 +3,6 @@ package repl
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -21,7 +20,7 @@ const lineEnds = "\r\n\u0085\u2028\u2029"
 
 // A CommandLine is a line that Parse has split into a command and its arguments.
 type CommandLine struct {
-	Text    string   // the line as typed, but without a pasted prompt
+	Text    string   // the line as typed, but without a pasted prompt, and with words in place of a function call
 	Prompt  string   // the node whose prompt was pasted with the command, as in "larry> read"; usually empty
 	Command *Command // nil if the line has no words, or no valid command
 	Args    []string // the arguments without quotes
@@ -65,9 +64,6 @@ func (l CommandLine) lineFrom(i int) string {
 	return l.Text[l.offsets[i]:]
 }
 
-// functionCall matches a command in the form of a function call: track_entry("ABC 123", 1).
-var functionCall = regexp.MustCompile(`(?s)^[\s\v\x{85}\pZ]*([\pL_-]+)\((.*)\)[;\s\v\x{85}\pZ]*$`)
-
 // parse splits a line as a shell does: quotes and backslashes protect blanks, and a word that begins with # begins a
 // comment. If the line has no words, l.name is empty.
 //
@@ -86,7 +82,9 @@ func parse(line string) (l CommandLine, err error) {
 		return l, lot.Refuse(lot.Usage, "there is a line end in the command; write each command on a line of its own")
 	}
 	l.Prompt, line = cutPrompt(line)
-	line = functionCall.ReplaceAllString(line, "$1 $2")
+	if line, err = rewriteCall(line); err != nil {
+		return CommandLine{}, err
+	}
 	l.Text = line
 	for at := 0; ; {
 		at += len(line[at:]) - len(strings.TrimLeftFunc(line[at:], unicode.IsSpace))
@@ -116,7 +114,7 @@ func parse(line string) (l CommandLine, err error) {
 // copied it more than once, cutPrompt returns the last name.
 func cutPrompt(line string) (node, rest string) {
 	for {
-		begin := strings.TrimLeftFunc(line, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
+		begin := strings.TrimLeftFunc(line, IsBlank)
 		name, after, isPrompt := strings.Cut(begin, ">")
 		next, _ := utf8.DecodeRuneInString(after)
 		if !isPrompt || !lot.ValidName(name) || after != "" && !unicode.IsSpace(next) {
@@ -195,17 +193,9 @@ func endsLine(rest string) bool {
 
 // beginsCommand reports whether the first word of s is a command's name.
 func beginsCommand(s string) bool {
-	first := strings.Fields(s + " ;")[0]
-	_, err := findCommand(strings.TrimRight(first, ";"))
+	s, _ = rewriteCall(s)
+	_, err := findCommand(strings.TrimRight(strings.Fields(s + " ;")[0], ";"))
 	return err == nil
-}
-
-// closingQuotes maps each opening typographic quote to the quotes that can close it, the most usual first.
-var closingQuotes = map[rune]string{
-	'“': "”“\"", '”': "”\"", '„': "“”\"", '‟': "”\"", '＂': "＂\"",
-	'«': "»", '»': "«»",
-	'‘': "’‘'", '’': "’'", '‚': "‘’'", '‛': "’'",
-	'‹': "›", '›': "‹›", '´': "´`'", '`': "`´'", '′': "′", '″': "″", '「': "」", '『': "』",
 }
 
 // closesQuote reports whether r closes the open quote. rest is the text after r. A typographic quote closes only at
@@ -268,15 +258,7 @@ func normalizePlate(typed string, known func(string) bool) string {
 	if !utf8.ValidString(typed) {
 		return typed // ParsePlate refuses invalid UTF-8
 	}
-	visible := strings.Map(func(r rune) rune {
-		switch {
-		case unicode.Is(unicode.Cf, r):
-			return -1
-		case unicode.Is(unicode.Zs, r):
-			return ' '
-		}
-		return r
-	}, typed)
+	visible := VisibleText(typed)
 	composed := norm.NFC.String(visible)
 	for _, form := range []string{visible, norm.NFD.String(visible)} {
 		if form != composed && !known(composed) && known(form) {

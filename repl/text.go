@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	encoding "golang.org/x/text/encoding/unicode"
@@ -39,4 +41,47 @@ func CheckLines(text []byte) (number int, err error) {
 		}
 	}
 	return 0, nil
+}
+
+// IsBlank reports whether r is white space or invisible, such as a no-break space or a byte-order mark.
+func IsBlank(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
+
+// VisibleText returns text with ordinary blanks, and without invisible characters such as soft hyphens.
+func VisibleText(text string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.Is(unicode.Cf, r):
+			return -1
+		case unicode.Is(unicode.Zs, r):
+			return ' '
+		}
+		return r
+	}, text)
+}
+
+// closingQuotes maps each opening typographic quote to the quotes that can close it, the most usual first.
+var closingQuotes = map[rune]string{
+	'“': "”“\"", '”': "”\"", '„': "“”\"", '‟': "”\"", '＂': "＂\"",
+	'«': "»", '»': "«»",
+	'‘': "’‘'", '’': "’'", '‚': "‘’'", '‛': "’'",
+	'‹': "›", '›': "‹›", '´': "´`'", '`': "`´'", '′': "′", '″': "″", '「': "」", '『': "』",
+}
+
+// Unquote returns a value without the blanks around it, and without one pair of plain or typographic quotes around it.
+func Unquote(value string) string {
+	value = strings.TrimFunc(value, IsBlank)
+	quote, size := utf8.DecodeRuneInString(value)
+	closers := closingQuotes[quote]
+	switch quote { // an editor may have replaced only one quote of the pair
+	case '"':
+		closers = `"”`
+	case '\'':
+		closers = `'’`
+	}
+	inner := value[size:]
+	last, size := utf8.DecodeLastRuneInString(inner)
+	if inner == "" || !strings.ContainsRune(closers, last) || strings.ContainsRune(inner[:len(inner)-size], quote) {
+		return value
+	}
+	return strings.TrimFunc(inner[:len(inner)-size], IsBlank) // French has blanks inside the quotes
 }
