@@ -30,6 +30,7 @@ type field struct {
 	path          string // where the document has the field, in the syntax of gjson
 	value         any    // the expected value, as encoding/json decodes it
 	before, after string // the text of the expectation before and after the value
+	straight      *field // the same field with plain quotes and dashes; may be nil
 }
 
 const (
@@ -43,7 +44,15 @@ var numberRange = regexp.MustCompile(`^([1-9][0-9]{0,2})[-–]([1-9][0-9]{0,2})$
 func newExpectation(line int, text string, words []string) (e expectation, err error) {
 	e = expectation{line: line, text: text}
 	if isField(text) {
-		e.field, err = newField(text)
+		text = normalize(text)
+		if e.field, err = newField(text); err != nil {
+			e.field, err = newField(doubleQuotes.Replace(text))
+		}
+		if straight, failed := newField(straighten(text)); failed == nil && err != nil {
+			e.field, err = straight, nil
+		} else if failed == nil {
+			e.straight = &straight
+		}
 		return e, err
 	}
 	row := strings.ReplaceAll(strings.Join(words, " "), "…", anyWords) // word processors turn ... into this character
@@ -134,16 +143,18 @@ func containsWords(row, want []string) bool {
 		part, rest = want[:i], want[i+1:]
 	}
 	for ; len(row) >= len(part); row = row[1:] {
-		if slices.Equal(row[:len(part)], part) {
+		if slices.EqualFunc(row[:len(part)], part, isSameWord) {
 			return containsWords(row[len(part):], rest)
 		}
 	}
 	return false
 }
 
+func isSameWord(got, want string) bool { return got == want || got == straighten(want) }
+
 // bareWords returns the words of a line, without the punctuation around them.
 func bareWords(line string) []string {
-	words := strings.Fields(line)
+	words := strings.Fields(normalize(line))
 	for i, w := range words {
 		if b := strings.Trim(w, punctuation); b != "" {
 			words[i] = b
@@ -174,7 +185,7 @@ func newField(text string) (field, error) {
 	if err := value.Decode(&f.value); err != nil {
 		reason := err.Error()
 		switch {
-		case strings.ContainsAny(right, "“”„«»"):
+		case strings.ContainsAny(right, "‘’‚"):
 			reason = "its quotes are a word processor's"
 		case errors.Is(err, io.ErrUnexpectedEOF):
 			reason = "it ends too early"
@@ -190,7 +201,12 @@ func newField(text string) (field, error) {
 
 // compare reports whether the field has the expected value in the document, and returns the actual value as text.
 func (f *field) compare(document string) (seen string, ok bool) {
-	got := gjson.Get(document, f.path)
+	if f.straight != nil {
+		if seen, ok := f.straight.compare(document); ok {
+			return seen, true
+		}
+	}
+	got := gjson.Get(normalize(document), f.path)
 	if !got.Exists() {
 		return "no field ." + f.path, false
 	}

@@ -37,16 +37,12 @@ var ErrNoSession = errors.New("the page has no session; it would stand in fenced
 // Parse reads a script, or a Markdown page with a script, from r. It also checks that each node runs where the script
 // uses the node. Unless r fails, the error contains the file name. For a wrong line, the error is a *repl.LineError.
 func Parse(file string, r io.Reader) (*Script, error) {
-	text, err := io.ReadAll(io.LimitReader(repl.DecodeText(r), maxScript+1))
+	text, err := readSource(r)
 	if err != nil {
 		return nil, err
 	}
 	if len(text) > maxScript {
 		return nil, fmt.Errorf("%s has more than %d bytes; split it into several sessions", file, maxScript)
-	}
-	if bytes.IndexByte(text, '\r') >= 0 && bytes.IndexByte(text, '\n') < 0 {
-		return nil, &repl.LineError{Source: file, Line: 1, Err: errors.New(
-			"the lines end as on an old Macintosh, by CR alone; save the file with the line ends of Unix or Windows")}
 	}
 	p := newParser(file, string(text))
 	script := p.script
@@ -82,7 +78,7 @@ func newParser(file, source string) *parser {
 // parseLines reads lines until one is wrong. The number of the first line is n. The error is a *repl.LineError.
 func (p *parser) parseLines(n int, text []byte) error {
 	for line := range bytes.Lines(text) {
-		if err := p.parseLine(n, strings.TrimRightFunc(string(line), unicode.IsSpace)); err != nil {
+		if err := p.parseLine(n, strings.TrimRightFunc(string(line), repl.IsBlank)); err != nil {
 			return &repl.LineError{Source: p.script.File, Line: n, Err: err}
 		}
 		n++
@@ -95,10 +91,11 @@ func (p *parser) parseLine(n int, text string) error {
 		r, size := utf8.DecodeRuneInString(text[i:])
 		return cmp.Or(repl.CheckText([]byte(text[i:i+size])), fmt.Errorf("a control character (%U) stands here; a session is plain text", r))
 	}
-	words, content := splitWords(text), strings.TrimLeftFunc(text, unicode.IsSpace)
-	if err := repl.CheckText([]byte(strings.Join(words, " "))); err != nil {
+	if err := repl.CheckText([]byte(strings.Join(splitWords(text), " "))); err != nil {
 		return err
 	}
+	text = strings.TrimLeftFunc(text, isInvisible) // such as the byte-order mark of an appended file
+	words, content := splitWords(repl.VisibleText(text)), strings.TrimLeftFunc(text, repl.IsBlank)
 	switch {
 	case text == "":
 		p.addLine(line{number: n})
@@ -119,6 +116,8 @@ func (p *parser) parseLine(n int, text string) error {
 }
 
 func isControl(r rune) bool { return unicode.IsControl(r) && r != '\t' }
+
+func isInvisible(r rune) bool { return unicode.Is(unicode.Cf, r) }
 
 func (p *parser) addLine(l line) { p.script.lines = append(p.script.lines, l) }
 

@@ -170,9 +170,8 @@ func TestParseTypographicCharacters(t *testing.T) {
 		t.Errorf("%d expectations hold, %v", held, err)
 	}
 	for text, want := range map[string]string{
-		"start a\na> read\n .x = “y”":        `3: “y” is no JSON (its quotes are a word processor's); strings are quoted: .code = "full"`,
+		"start a\na> read\n .x = ‘y’":        `3: ‘y’ is no JSON (its quotes are a word processor's); strings are quoted: .code = "full"`,
 		"start a\na> track_entry \"\xdc\" 1": "2: a letter here is not in UTF-8, but in the code page of another system; save the file as UTF-8",
-		"start a\ra> read\r":                 "1: the lines end as on an old Macintosh, by CR alone; save the file with the line ends of Unix or Windows",
 	} {
 		if _, err := Parse("x.park", strings.NewReader(text)); err == nil || err.Error() != "x.park:"+want {
 			t.Errorf("%q gives %v", text, err)

@@ -61,9 +61,6 @@ type action func(ctx context.Context, p *player) error
 // promptLine matches a line such as "larry> read". A ! before the name says that the node must refuse the command.
 var promptLine = regexp.MustCompile(`^(!?)[\s\pZ]*([^\s\pZ>]*)[\s\pZ]*>[\s\pZ]*(.*)$`)
 
-// longDash matches the long dash into which word processors turn the -- of a flag.
-var longDash = regexp.MustCompile(`^[–—]([a-z])`)
-
 // namePattern matches a name in the arguments of start, such as larry+gary moe.
 var namePattern = regexp.MustCompile(`[^ +]+`)
 
@@ -77,7 +74,7 @@ func (p *parser) parseStep(text string, words []string) (l line, err error) {
 	}
 	verb, names, flags := words[0], words[1:], []string(nil)
 	for i, w := range names {
-		names[i] = longDash.ReplaceAllString(w, "--$1")
+		names[i] = longDash.ReplaceAllString(repl.Unquote(w), "$1--$2")
 	}
 	if i := slices.IndexFunc(names, func(w string) bool { return strings.HasPrefix(w, "-") }); i >= 0 {
 		names, flags = names[:i], names[i:]

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"os"
 	"regexp"
 	"strings"
@@ -47,7 +46,7 @@ func (r Report) Save(path string) error {
 		return err
 	}
 	defer f.Close()
-	now, err := io.ReadAll(repl.DecodeText(f))
+	now, err := readSource(f)
 	if err != nil {
 		return err
 	}
