@@ -100,6 +100,9 @@ func (b *benchmark) run(ctx context.Context, sig *console.Signals, flags *pflag.
 	if err := b.Validate(); err != nil {
 		return settings.Usagef("%w", err)
 	}
+	if b.plotDir, err = b.Expand(b.plotDir); err != nil {
+		return settings.Usagef("--plots: %w", err)
+	}
 	if b.plotDir != "" {
 		if err := os.MkdirAll(b.plotDir, 0o755); err != nil {
 			return fmt.Errorf("no plots can be written: %w", err)

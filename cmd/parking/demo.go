@@ -47,7 +47,11 @@ func demoCommand(from settings.Sources) *cobra.Command {
 			if err := node.CheckLedger(d.Ledger); err != nil {
 				return d.SettingError("ledger", err)
 			}
-			if err := session.CheckRecording(d.RecordPath); err != nil && d.RecordPath != "" {
+			var err error
+			if d.RecordPath, err = d.Expand(d.RecordPath); err == nil && d.RecordPath != "" {
+				err = session.CheckRecording(d.RecordPath)
+			}
+			if err != nil {
 				return d.SettingError("record", err)
 			}
 			if len(args) == 0 {

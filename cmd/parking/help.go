@@ -23,6 +23,10 @@ func noArgs(c *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 0:
 		return nil
+	case strings.ContainsAny(strings.Join(args, ""), "“”„‘’«»"):
+		return settings.Usagef("%.40q is no flag: the shell does not know typographic quotes; replace them by plain ones", args[0])
+	case strings.HasPrefix(args[0], "–"), strings.HasPrefix(args[0], "—"):
+		return settings.Usagef("%.40q is no flag: it begins with a typographic dash; replace it by --", args[0])
 	case !c.HasSubCommands():
 		return settings.Usagef("%s takes no argument %.40q", c.Name(), args[0])
 	}

@@ -84,7 +84,7 @@ func (g *Group) placeData(flags []string) []string {
 		if dir, ok := strings.CutPrefix(flag, "--data="); ok {
 			prefix, flag, isData = "--data=", dir, true
 		}
-		if isData && filepath.IsLocal(flag) && flag[0] != '~' {
+		if isData && filepath.IsLocal(flag) && flag[0] != '~' && flag[0] != '$' {
 			flags[i] = prefix + filepath.Join(g.dir, "data", flag)
 		}
 	}

@@ -71,7 +71,7 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 		case isSet && (text != "" || name == "cookie"): // keep an empty cookie, which Settings.Check refuses
 			s[name], values = "env "+EnvVariable(name), []string{text}
 			if name == "join" {
-				values = strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' })
+				values = strings.FieldsFunc(repl.Unquote(text), func(r rune) bool { return r == ',' || r == ' ' })
 			}
 		case inFile:
 			s[name] = "file " + path
@@ -87,6 +87,13 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 
 // setFlag sets a flag to the values from the environment or the configuration file.
 func setFlag(f *pflag.Flag, values []string) (err error) {
+	// YAML keeps typographic quotes, and docker run --env-file keeps all quotes. They count in a cookie, and in a path
+	// if such a file exists.
+	if kind, _ := pflag.UnquoteUsage(f); kind != "SECRET" && kind != "FILE" && kind != "DIR" {
+		for i, v := range values {
+			values[i] = repl.Unquote(v)
+		}
+	}
 	if list, ok := f.Value.(pflag.SliceValue); ok {
 		return list.Replace(values)
 	}
@@ -168,6 +175,19 @@ func (e Env) UnknownVariables(root *cobra.Command) (notes []string) {
 	return notes
 }
 
+// Notes returns notes about settings that probably do not say what the user means.
+func (s *Settings) Notes(root *cobra.Command) []string {
+	notes := s.UnknownVariables(root)
+	if s.IsSet("data") && s.Data == "" {
+		note := fmt.Sprintf("note: --data has no value (%s), so the lot stays in memory", s.Sources["data"])
+		if s.SourceKind("data") == "file" {
+			note += "; in YAML, ~ means no value, and ~/ is the home directory"
+		}
+		notes = append(notes, note)
+	}
+	return notes
+}
+
 const maxConfigSize = 1 << 20 // in bytes
 
 // settingName matches text that could be the name of a setting. Errors do not quote any other text from a
@@ -214,6 +234,8 @@ func readConfig(env Env, path string, names []string) (map[string][]string, erro
 			return nil, Usagef("%s: there is no setting %q; %s", path, name, hint)
 		case tag == "!!null" && name == "cookie":
 			values[name] = []string{""} // keep the empty cookie, which Settings.Check refuses
+		case tag == "!!null" && name == "data" && n.Value == "~":
+			values[name] = []string{""} // the user may mean the home directory, so Settings.Notes explains it
 		case tag == "!!null": // the setting keeps its default value
 		case n.Kind == yaml.ScalarNode && strings.HasPrefix(tag, "!!"):
 			values[name] = []string{n.Value}
@@ -266,6 +288,8 @@ func configFileError(path string, text []byte, err error) error {
 	}
 	if bytes.ContainsRune(text, '\u00a0') { // YAML treats a no-break space as a letter
 		hint = ", and replace no-break spaces by ordinary ones"
+	} else if bytes.ContainsAny(text, "“”„‘’«»") {
+		hint = ", and replace typographic quotes by plain ones"
 	}
 	return Usagef("the settings in %s are no YAML of settings; look at line %s%s", path, line, hint)
 }

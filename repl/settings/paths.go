@@ -34,7 +34,7 @@ func (e Env) RuntimeDir() (dir, source string, err error) {
 	own, xdg := EnvPrefix+"RUNTIME_DIR", "XDG_RUNTIME_DIR"
 	given, err := e.Expand(e.Get(own))
 	if err != nil {
-		return "", "", err
+		return "", "", fmt.Errorf("%w (env %s)", err, own)
 	}
 	dir, err = discover.RuntimeDir(given, e.Get(xdg))
 	switch {
@@ -60,26 +60,18 @@ func (e Env) StateDir() (dir, source string, err error) {
 // DataDir returns the directory in which this node keeps the lot, or "" if it keeps the lot only in memory.
 func (s *Settings) DataDir() (string, error) {
 	dir, err := s.Expand(s.Data)
-	if dir == "" {
+	if err != nil || dir == "" {
 		return "", err
 	}
 	return filepath.Abs(filepath.Join(dir, s.Name))
 }
 
-// ErrNoHome means that a path begins with ~, and the variable HOME is not set.
-var ErrNoHome = errors.New("no home directory")
-
-// Expand replaces ~ at the beginning of a path by the home directory.
-func (e Env) Expand(path string) (string, error) {
-	rest, ok := strings.CutPrefix(path, "~/")
-	if !ok {
-		return path, nil
+// checkPath returns an error if Expand refuses the spelling of a path. A missing home directory is no wrong setting.
+func (e Env) checkPath(path string) error {
+	if _, err := e.Expand(path); !errors.Is(err, ErrNoHome) {
+		return err
 	}
-	home := e.Get("HOME")
-	if home == "" {
-		return "", fmt.Errorf("%w for %s: $HOME is not defined", ErrNoHome, path)
-	}
-	return filepath.Join(home, rest), nil
+	return nil
 }
 
 // absolutePath returns the absolute form of path. After an error, it returns path unchanged.

@@ -1,0 +1,101 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"parking/repl"
+)
+
+// ErrNoHome means that a path begins with ~, and the variable HOME is not set.
+var ErrNoHome = errors.New("no home directory")
+
+// Expand returns the path that a user means. No shell reads a configuration file, an environment file or a prompt, and
+// no shell knows typographic quotes. So Expand removes quotes and blanks around the path, replaces ~ and $VARIABLE, and
+// refuses what would create a file with a surprising name. The part of the path that exists is always taken literally.
+func (e Env) Expand(typed string) (string, error) {
+	path, err := e.expandHome(typed)
+	if err != nil {
+		return "", err
+	}
+	dir, rest := splitExisting(path)
+	if rest == "" {
+		return path, nil
+	}
+	rest = pathVariable.ReplaceAllStringFunc(repl.Unquote(rest), func(reference string) string {
+		value := e.Get(strings.Trim(reference, "${}"))
+		if value == "" {
+			err = fmt.Errorf("the path %.200q contains %s, which is not set; set it, or write the whole path", typed, reference)
+		}
+		return value
+	})
+	if path = dir + rest; path == "~" {
+		path = "~/"
+	}
+	if err == nil {
+		path, err = e.expandHome(path)
+	}
+	if err != nil {
+		return "", err
+	}
+	return path, checkNewPart(typed, path)
+}
+
+// pathVariable matches $HOME and ${home}.
+var pathVariable = regexp.MustCompile(`\$(?:[A-Z_][A-Z0-9_]*\b|\{\w+\})`)
+
+// expandHome replaces ~/ at the beginning of a path by the home directory.
+func (e Env) expandHome(path string) (string, error) {
+	rest, ok := strings.CutPrefix(path, "~/")
+	if !ok {
+		return path, nil
+	}
+	home := e.Get("HOME")
+	if home == "" {
+		return "", fmt.Errorf("%w for %s: $HOME is not defined", ErrNoHome, path)
+	}
+	return filepath.Join(home, rest), nil
+}
+
+// splitExisting splits a path behind its longest part that exists.
+func splitExisting(path string) (existing, rest string) {
+	for existing = path; existing != ""; existing, _ = filepath.Split(strings.TrimRight(existing, "/")) {
+		if _, err := os.Lstat(existing); err == nil {
+			break
+		}
+	}
+	return existing, path[len(existing):]
+}
+
+// pathMistakes are spellings that hardly anybody wants in the name of a new file.
+var pathMistakes = []struct {
+	pattern *regexp.Regexp
+	problem string
+}{
+	{regexp.MustCompile(`(?:^|/)["'“”„‘’‚«»]|^[^"“„«»]*["”“»]$`), "has a stray quote; put the whole path in plain quotes"},
+	{regexp.MustCompile(`[\p{Cc}\x{a0}\x{ad}\x{200b}\x{202f}\x{2060}\x{feff}]`), "has an invisible character or a no-break space; type the path again"},
+	{regexp.MustCompile(`^[A-Za-z]:[/\\]|%[A-Za-z_]+%`), "is a path of Windows; write it as in ~/lots or /var/lib/parking"},
+	{regexp.MustCompile(`\\`), "has a backslash; separate directories by /, and quote the path to keep its blanks"},
+	{regexp.MustCompile(`^[a-z][a-z0-9]+:/`), "is a URL; give a path on this computer"},
+	{regexp.MustCompile(`^(?:~[\w-]+(?:/|$)|[˜∼～〜]/|%h/)`), "begins with an unknown form of ~; write ~/ or the whole path"},
+	{regexp.MustCompile(`^\$|\$[({]`), "has a $ that only a shell could replace; write $NAME, ${NAME} or the whole path"},
+	{regexp.MustCompile(`^(?:--|[–—])[a-z]`), "looks like a flag; put a path behind the flag before it"},
+}
+
+// checkNewPart returns an error if the part of a path that does not exist has a mistake.
+func checkNewPart(typed, path string) error {
+	if path == "" {
+		return fmt.Errorf("the path %.200q is empty; give a path, or leave it out", typed)
+	}
+	_, rest := splitExisting(path)
+	for _, m := range pathMistakes {
+		if m.pattern.MatchString(rest) {
+			return fmt.Errorf("the path %.200q %s", typed, m.problem)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package settings
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// inNewDirectory changes to a new directory with the given subdirectories, and returns an environment for Expand.
+func inNewDirectory(t *testing.T, existing ...string) Env {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	for _, dir := range existing {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return Env{"HOME=home", "USER=larry", "place=there", "EMPTY="}
+}
+
+func TestExpandFindsWhatUsersMean(t *testing.T) {
+	env := inNewDirectory(t, "home", "srv", "“old”", "$OLD", `odd\dir`)
+	for typed, want := range map[string]string{
+		"":                   "",
+		"“lots”":             "lots",
+		"„my lots“":          "my lots",
+		"‘lots’":             "lots",
+		"«\u00a0lots\u00a0»": "lots",
+		`"srv/lots"`:         "srv/lots",
+		`“srv/lots"`:         "srv/lots",
+		`'lots'`:             "lots",
+		"srv/“lots”":         "srv/lots",
+		"\u200blots \r":      "lots",
+		"~":                  "home",
+		"~/lots":             "home/lots",
+		"“~/my lots”":        "home/my lots",
+		"$HOME/lots":         "home/lots",
+		"srv/$USER/${place}": "srv/larry/there",
+
+		// These are names as they stand.
+		"larry's lots": "larry's lots",
+		`my "lots"`:    `my "lots"`,
+		"a$b,c:d #1":   "a$b,c:d #1",
+		"~lot.json":    "~lot.json",
+		"srv/~":        "srv/~",
+
+		// A release has created these directories, so they contain data.
+		"“old”":        "“old”",
+		"$OLD/lots":    "$OLD/lots",
+		`odd\dir/lots`: `odd\dir/lots`,
+	} {
+		if got, err := env.Expand(typed); got != want || err != nil {
+			t.Errorf("%q: %q, %v; want %q", typed, got, err, want)
+		}
+	}
+}
+
+func TestExpandNamesMistakes(t *testing.T) {
+	env := inNewDirectory(t, "home")
+	for typed, want := range map[string]string{
+		"“lots":              "has a stray quote",
+		"lots”":              "has a stray quote",
+		`"$HOME"/lots`:       "has a stray quote",
+		"“”":                 "is empty",
+		"my\u00a0lots":       "has an invisible character or a no-break space",
+		`C:\lots`:            "is a path of Windows",
+		"%USERPROFILE%/lots": "is a path of Windows",
+		`~/my\ lots`:         "has a backslash",
+		`.\lots`:             "has a backslash",
+		"file:///srv/lots":   "is a URL",
+		"~gary/lots":         "begins with an unknown form of ~",
+		"˜/lots":             "begins with an unknown form of ~",
+		"$EMPTY/lots":        "contains $EMPTY, which is not set",
+		"$(pwd)/lots":        "has a $ that only a shell could replace",
+		"--no-faults":        "looks like a flag",
+	} {
+		if got, err := env.Expand(typed); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %q, %v; want an error with %q", typed, got, err, want)
+		}
+	}
+}
