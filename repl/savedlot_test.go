@@ -44,29 +44,29 @@ func TestSavedLot(t *testing.T) {
 		}
 	}
 	for old, c := range map[string]struct{ replacement, want string }{
-		`"version":1`:              {`"version":2`, "has format version 2, and this program reads version 1"},
-		`"version":1,`:             {``, `has an error: the field "version" is missing; write it as in "version":1`},
+		`"version":1`:              {`"version":2`, "has format version 2 in line 1, and this program reads version 1"},
+		`"version":1,`:             {``, `has an error in line 1: the field "version" is missing; write it as in "version":1`},
 		`parking lot`:              {`car park`, "is not a saved lot"},
-		`"gate":4`:                 {`"gate":0`, `has an error at Ü "1": gate 0: `},
-		`"gate":4,`:                {`"gate":"4",`, `has an error at Ü "1": the field "gate" cannot be a string; write it as in "gate":1`},
-		`"gate":2`:                 {`"gate":null`, `has an error at ABC 123: gate 0: `},
-		`"node":"gary","since"`:    {`"nod":"gary","since"`, `has an error at ABC 123: the name "" is not`},
-		`"plate":"ABC 123","gate"`: {`"plait":"ABC 123","gate"`, `has an error at vehicle 1: the field "plait" must be "plate"`},
-		`"plate":"ABC 123",`:       {``, `has an error at vehicle 1: the field "plate" is missing; write it as in "plate":"ABC 123"`},
-		`"conflicts":[{`:           {`"conflict":[{`, `has an error at ABC 123: the field "conflict" must be "conflicts"`},
-		`"spaces":20`:              {`"spaces":"20"`, `has an error: the field "spaces" cannot be a string; write it as in "spaces":100`},
-		`"gates":4`:                {`"gates":0`, "has a wrong value: gates 0: a lot has 1 to "},
-		`"saved":"2026`:            {`"saved":"March`, `has an error: the field "saved" is not a time; write it as in "saved":"2026-`},
-		`"vehicles"`:               {`"vehicle"`, `has an error: the field "vehicle" must be "vehicles"`},
-		`"gates":4,"vehicles":`:    {`"vehicles":4,"cars":`, `has an error: the field "gates" is missing`},
-		`,"vehicles":`:             {`,"cars":`, `has an error: the field "vehicles" is missing; write it as in "vehicles":[]`},
-		`"vehicles":[`:             {`"vehicles":null,"cars":[`, `has an error: the field "vehicles" is missing`},
-		`{"plate":"Ü \"1\"",`:      {"[\n\"ABC 124\"],{", `has an error at vehicle 2: [?"ABC 124"] is not an object such as {"plate":"ABC 123"}`},
-		`Ü \"1\"`:                  {`ABC 123`, "ABC 123 is in the list twice"},
+		`"gate":4`:                 {`"gate":0`, `has an error in line 3 at Ü "1": gate 0: `},
+		`"gate":4,`:                {`"gate":"4",`, `has an error in line 3 at Ü "1": the field "gate" cannot be a string; write it as in "gate":1`},
+		`"gate":2`:                 {`"gate":null`, `has an error in line 2 at ABC 123: gate 0: `},
+		`"node":"gary","since"`:    {`"nod":"gary","since"`, `has an error in line 2 at ABC 123: the name "" is not`},
+		`"plate":"ABC 123","gate"`: {`"plait":"ABC 123","gate"`, `has an error in line 2 at vehicle 1: the field "plait" must be "plate"`},
+		`"plate":"ABC 123",`:       {``, `has an error in line 2 at vehicle 1: the field "plate" is missing; write it as in "plate":"ABC 123"`},
+		`"conflicts":[{`:           {`"conflict":[{`, `has an error in line 2 at ABC 123: the field "conflict" must be "conflicts"`},
+		`"spaces":20`:              {`"spaces":"20"`, `has an error in line 1: the field "spaces" cannot be a string; write it as in "spaces":100`},
+		`"gates":4`:                {`"gates":0`, "has a wrong value in line 1: gates 0: a lot has 1 to "},
+		`"saved":"2026`:            {`"saved":"March`, `has an error in line 1: the field "saved" is not a time; write it as in "saved":"2026-`},
+		`"vehicles"`:               {`"vehicle"`, `has an error in line 1: the field "vehicle" must be "vehicles"`},
+		`"gates":4,"vehicles":`:    {`"vehicles":4,"cars":`, `has an error in line 1: the field "gates" is missing`},
+		`,"vehicles":`:             {`,"cars":`, `has an error in line 1: the field "vehicles" is missing; write it as in "vehicles":[]`},
+		`"vehicles":[`:             {`"vehicles":null,"cars":[`, `has an error in line 1: the field "vehicles" is missing`},
+		`{"plate":"Ü \"1\"",`:      {"[\n\"ABC 124\"],{", `has an error in line 3 at vehicle 2: [?"ABC 124"] is not an object such as {"plate":"ABC 123"}`},
+		`Ü \"1\"`:                  {`ABC 123`, "in line 3: ABC 123 is in the list twice"},
 		`Ü`:                        {"\xdc", "has an error in line 3: a letter here is not in UTF-8, but in the code page of another system; save the file as UTF-8"},
-		`2026-03-01T11:59:00Z`:     {`yesterday`, `has an error at Ü "1": the field "since" is not a time; write it as in "since":"2026-`},
-		`2026-03-01T11:58:21Z`:     {`1926-03-01T11:58:21Z`, "has an error at ABC 123: it came in at 1926-03-01T11:58:21Z, which is not a possible time"},
-		"]}\n":                     {"", "ends too early"},
+		`2026-03-01T11:59:00Z`:     {`yesterday`, `has an error in line 3 at Ü "1": the field "since" is not a time; write it as in "since":"2026-`},
+		`2026-03-01T11:58:21Z`:     {`1926-03-01T11:58:21Z`, "has an error in line 2 at ABC 123: it came in at 1926-03-01T11:58:21Z, which is not a possible time"},
+		"]}\n":                     {"", "ends too early in line 3"},
 		"[]}\n]}\n":                {"[]}\n],}", "has an error in line 4: invalid character '}'"},
 		`"gate":1,`:                {`"gate":1;`, "has an error in line 2"},
 	} {
@@ -78,6 +78,48 @@ func TestSavedLot(t *testing.T) {
 		if err == nil || !strings.HasPrefix(err.Error(), `"x" `) || !strings.Contains(err.Error(), c.want) ||
 			strings.Contains(err.Error(), "\n") || !strings.HasSuffix(err.Error(), "; nothing was loaded") {
 			t.Errorf("with %s for %s: %v, want %q", c.replacement, old, err, c.want)
+		}
+	}
+}
+
+// Editors indent a saved lot, and change its line ends and its quotes.
+func TestRefusedLotNamesLineAndReason(t *testing.T) {
+	const indented = `
+{
+  "format": "parking lot",
+  "version": 1,
+  "spaces": 20,
+  "gates": 4,
+  "vehicles": [
+    {
+      "plate": "ABC 123",
+      "gate": 1,
+      "node": "larry",
+      "since": "2026-03-01T11:59:00Z"
+    }
+  ]
+}
+`
+	for _, c := range []struct{ old, replacement, want string }{
+		{`"`, `“`, `line 3: it has typographic quotes; replace them by "`},
+		{`123"`, `123”`, `line 9: it has typographic quotes`},
+		{`"larry"`, `„larry“`, `line 11: it has typographic quotes`},
+		{`"larry"`, `‘larry’`, `line 11: '‘' stands outside a text`},
+		{`: `, ":\u00a0", "line 3: it has a no-break space or an invisible character (U+00A0)"},
+		{"    }\n", "    },\n", "line 13: invalid character ']' looking for beginning of value; remove the last comma"},
+		{"\n{", "my lot\n{", "line 1: invalid character 'm'"},
+		{"parking lot", "Parking Lot", `line 3: the file must be one object with "format":"parking lot"`},
+		{`"spaces": 20`, `"spaces": -1`, "line 5: spaces -1"},
+		{`"gates": 4`, `"gates": "4"`, `line 6: the field "gates" cannot be a string`},
+		{`"node"`, `"nod"`, `line 11 at ABC 123: the field "nod" must be "node"`},
+		{`"2026-03-01T11:59:00Z"`, `"1.3.2026"`, `line 12 at ABC 123: the field "since" is not a time`},
+		{`"gate": 1`, `"gate": 0`, "line 8 at ABC 123: gate 0"},
+	} {
+		for _, end := range []string{"\n", "\r\n", "\r"} {
+			text := strings.ReplaceAll(strings.ReplaceAll(indented, c.old, c.replacement), "\n", end)
+			if _, err := readSavedLot("x", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("with %q for %q, and the line end %q: %v, want %s", c.replacement, c.old, end, err, c.want)
+			}
 		}
 	}
 }

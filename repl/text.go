@@ -34,6 +34,9 @@ func CheckText(text []byte) error {
 
 // CheckLines returns the number of the first line for which CheckText returns an error, and this error.
 func CheckLines(text []byte) (number int, err error) {
+	if bytes.IndexByte(text, '\n') < 0 && CheckText(text) != nil {
+		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
+	}
 	for line := range bytes.Lines(text) {
 		number++
 		if err := CheckText(line); err != nil {

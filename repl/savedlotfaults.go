@@ -1,0 +1,127 @@
+package repl
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/tidwall/gjson"
+)
+
+// This file finds the line and the reason of a fault in a saved lot.
+
+// damagedHead matches the field "format" of a saved lot, even if an editor has changed its quotes, blanks or letter case.
+var damagedHead = regexp.MustCompile(`(?i)format\PL{1,8}parking\PL?lot`)
+
+// describeForeignFile explains why load refuses a file that is not a saved lot, and what the user can do instead.
+func describeForeignFile(name string, content []byte) string {
+	switch {
+	case len(bytes.TrimSpace(content)) == 0:
+		return "is empty; load reads only files that save has written"
+	case bytes.IndexByte(content, 0) >= 0:
+		return fmt.Sprintf("is not a saved lot: %v", CheckText(content))
+	case strings.EqualFold(filepath.Ext(name), ".park"):
+		return "is a scripted session; type parking demo FILE in a terminal to play it"
+	}
+	return "is not a saved lot, which save writes; for a list of vehicles, write a track_entry command for each vehicle into a file, and type source FILE"
+}
+
+// lineAt returns the number of the line that has the byte text[at].
+func lineAt(text string, at int) int {
+	before := text[:at]
+	return 1 + max(strings.Count(before, "\n"), strings.Count(before, "\r"))
+}
+
+// findSyntaxError returns nil if content is JSON.
+func findSyntaxError(content []byte) (syntax *json.SyntaxError) {
+	if !json.Valid(content) { // twice as fast as Unmarshal
+		syntax, _ = errors.AsType[*json.SyntaxError](json.Unmarshal(content, new(struct{})))
+	}
+	return syntax
+}
+
+// explainSyntaxError returns the place and the cause of a syntax error. encoding/json names only the byte at which it
+// gave up, and calls the first byte of a typographic quote â.
+func explainSyntaxError(text string, syntax *json.SyntaxError) (at int, reason string) {
+	const longestValue = 80 // bytes; after a wrong closing quote, a string goes on to the next quote
+	at = int(syntax.Offset) - 1
+	r, size := utf8.DecodeRuneInString(text[at:])
+	before := strings.TrimSpace(text[:at])
+	switch {
+	case strings.ContainsAny(text[max(at-longestValue, strings.LastIndexAny(text[:at], "\r\n")+1):at+size], "“”„«»"):
+		return at, `it has typographic quotes; replace them by "`
+	case r >= utf8.RuneSelf && IsBlank(r):
+		return at, fmt.Sprintf("it has a no-break space or an invisible character (%U); remove it", r)
+	case r >= utf8.RuneSelf:
+		return at, fmt.Sprintf(`%q stands outside a text; put each text between two "`, r)
+	case (r == ']' || r == '}') && strings.HasSuffix(before, ","):
+		return len(before), syntax.Error() + "; remove the last comma of the list"
+	}
+	return at, syntax.Error()
+}
+
+// findField returns the value of a field of an object. If the field is missing, it returns the object.
+func findField(object gjson.Result, field string) gjson.Result {
+	found := object
+	for name, value := range object.ForEach {
+		if object.IsObject() && strings.EqualFold(name.Str, field) { // as encoding/json compares names
+			found = value
+		}
+	}
+	return found
+}
+
+// fieldExamples has a correct value for each field of a saved lot and of its vehicles. Errors show these values.
+var fieldExamples = map[string]string{
+	"version": "1", "spaces": "100", "gates": "4", "vehicles": "[]",
+	"plate": `"ABC 123"`, "gate": "1", "node": `"larry"`, "since": `"2026-01-31T12:00:00Z"`, "conflicts": "[]",
+	"saved": `"2026-01-31T12:00:00Z"`, "ledger": `"crdt"`, "format": `"parking lot"`,
+}
+
+// unmarshalFields decodes a JSON object into v. The error is about a required field that is missing, or a field with
+// a value of a wrong type. field is its name.
+func unmarshalFields(object []byte, v any, required ...string) (field string, _ error) {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(object, &fields) != nil {
+		value := strings.Join(strings.Fields(replaceControls(string(object))), " ")
+		return "", fmt.Errorf("%.40s is not an object such as {%q:%s}", value, required[0], fieldExamples[required[0]])
+	}
+	for _, want := range append(slices.Clip(required), "conflicts") {
+		isMissing := true
+		misspelt := ""
+		for _, name := range slices.Sorted(maps.Keys(fields)) {
+			switch {
+			case strings.EqualFold(name, want): // as encoding/json compares names
+				isMissing = string(fields[name]) == "null"
+			case fieldExamples[name] == "" && DidYouMean(name, []string{want}, "") != "":
+				misspelt = name
+			}
+		}
+		switch {
+		case isMissing && misspelt != "":
+			return misspelt, fmt.Errorf("the field %q must be %q", misspelt, want)
+		case isMissing && want != "conflicts": // a vehicle without conflicting entries may lack this field
+			return want, fmt.Errorf("the field %q is missing; write it as in %[1]q:%s", want, fieldExamples[want])
+		}
+	}
+	err := json.Unmarshal(object, v)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		name := wrong.Field[strings.LastIndex(wrong.Field, ".")+1:] // without the names of Go types
+		return name, fmt.Errorf("the field %q cannot be a %s; write it as in %[1]q:%[3]s", name, wrong.Value, fieldExamples[name])
+	}
+	if err != nil { // only times can cause other errors
+		name := "saved"
+		if slices.Contains(required, "since") {
+			name = "since"
+		}
+		return name, fmt.Errorf("the field %q is not a time; write it as in %[1]q:%s", name, fieldExamples[name])
+	}
+	return "", nil
+}
