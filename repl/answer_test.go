@@ -170,7 +170,7 @@ func TestDocumentsHaveNoNull(t *testing.T) {
 		{showStatus, stub{status: node.Status{Ledger: node.Ledger}}, fmt.Sprintf(`{"node":"","cluster":"","addr":"","pid":%d,"ledger":"crdt","incarnation":"0000000000000000","version":{},`+
 			`"digest":"00000000000000000000000000000000","lag":0,"queue_depth":0,"uptime_seconds":0}`, os.Getpid())},
 	} {
-		a, err := c.run(&call{node: c.node})
+		a, err := c.run(&call{node: c.node, engine: new(Engine)})
 		if err != nil {
 			t.Error(err)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"compress/gzip"
 	"encoding/base64"
+	"fmt"
 	"io"
 	"os"
 	"strconv"
@@ -87,6 +88,9 @@ func loadLot(c *call) (answer, error) {
 	}
 	if r.Dropped > 0 {
 		c.printRemark("note: the ledger raft keeps only one entry of each vehicle; conflicting entries left out: %d", r.Dropped)
+	}
+	if now := c.node.Read(); r.Present == 0 && now.Spaces.Taken == r.Loaded { // the file has the whole lot
+		c.engine.savedDigest.Store(fmt.Sprintf("%x", now.Digest[:]))
 	}
 	c.warnIfOver(r.Spaces)
 	text := Count(r.Loaded, "vehicle") + " loaded"

@@ -138,7 +138,7 @@ func pauseNode(c *call) (answer, error) {
 		until = "for " + d.String()
 	}
 	isolated, err := c.node.Pause(c.ctx, name, d, "pause "+strings.Join(c.Args, " "))
-	if c.isInTab {
+	if c.engine.IsInTab {
 		return c.answerOK(err, "all traffic of %s is cut, %s: a browser tab cannot stop one node", name, until)
 	}
 	if isolated {
@@ -182,7 +182,7 @@ func restartNode(c *call) (answer, error) {
 	if err := c.node.Consents(c.ctx, name); err != nil && lot.CodeOf(err) == lot.Refused {
 		return answer{}, err
 	}
-	err := c.restart(c.ctx, name)
+	err := c.engine.Restart(c.ctx, name)
 	if e, ok := errors.AsType[*StartError](err); ok && c.Width > 0 && c.Format != JSON {
 		fmt.Fprintln(c.remarks, e.Line) // outside the error, because users could not copy the command from wrapped lines
 		text := e.Why + "; the line above starts it in a terminal"

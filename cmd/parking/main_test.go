@@ -77,7 +77,7 @@ func stopIgnoringHangup() {
 //	exits CODE COMMAND...   run a command, which must end with this exit code
 //	node NAME [FLAG...]     start a node whose standard input stays open, and wait until it is ready
 //	starting NAME [FLAG...] start a node in the same way, but do not wait until it is ready
-//	prints NAME REGEXP      wait until the standard error of the node matches
+//	prints NAME REGEXP      wait until the standard error of the node matches; with !, it must not match so far
 //	signal SIGNAL NAME      send a signal to the node
 //	ended NAME CODE         wait until the node has ended with this exit code
 //	removed GLOB            wait until no file name matches
@@ -194,8 +194,14 @@ func scriptNode(ts *testscript.TestScript, name string) *runningNode {
 	return b
 }
 
-func cmdPrints(ts *testscript.TestScript, _ bool, args []string) {
+func cmdPrints(ts *testscript.TestScript, neg bool, args []string) {
 	b, want := scriptNode(ts, args[0]), regexp.MustCompile("(?m)"+args[1])
+	if neg {
+		if want.MatchString(b.stderr.String()) {
+			ts.Fatalf("%s has printed %s:\n%s", args[0], want, b.stderr.String())
+		}
+		return
+	}
 	if !b.stderr.await(func(s string) bool { return want.MatchString(s) }) {
 		ts.Fatalf("%s has not printed %s, but:\n%s", args[0], want, b.stderr.String())
 	}

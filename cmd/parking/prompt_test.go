@@ -51,7 +51,7 @@ func TestNoticesAboveLine(t *testing.T) {
 	larry.send("half")
 	larry.expect("half")
 	stranger := h.open(24, "--sname", "stranger", "--cookie", "other")
-	stranger.expect("^note: larry runs on this host with another cookie; left alone$")
+	stranger.expect("^note: larry runs on this host with another cookie; left alone, so stranger has a")
 	larry.expect(`^note: stranger runs on this host with another cookie; left alone\n.*?larry> half`)
 	larry.send("\x03\x04")
 	larry.expectExit(0)

@@ -33,8 +33,8 @@ type Console struct {
 
 	Cluster string
 	Die     func() // ends this process; nil if the node runs in another process
-	// LotEnds returns the number of vehicles that get lost if this node ends, and the digest of its list. The number is 0
-	// while other nodes run. LotEnds is nil in an attached terminal.
+	// LotEnds returns the number of vehicles that get lost if this node ends, and the digest of its list. LotEnds is
+	// nil in an attached terminal.
 	LotEnds      func() (vehicles int, digest string)
 	warnedDigest string // the digest of the lot when offerToKeepLot last warned the user
 }

@@ -26,6 +26,7 @@ type directory struct {
 	ownID      discover.ID
 	accepted   []string             // fingerprints of other cookies that this node accepts
 	notedNodes map[discover.ID]bool // nodes about which Neighbours has already printed a note
+	isDeciding bool                 // if the next call of Neighbours finds nobody, this node begins a lot of its own
 }
 
 // id returns the present ID of this node. Its fingerprint changes with the cookie.
@@ -52,6 +53,7 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 	entries, err := discover.List(d.path)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	var strangers []discover.ID
 	for _, e := range entries {
 		inCluster := e.Cluster == d.ownID.Cluster
 		switch {
@@ -62,14 +64,33 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 			err = cmp.Or(err, fmt.Errorf("the cookie of the cluster %s, to which %s on this host belongs, was rotated, and this node has the old one; give it the new one: in its cookie file, or by --cookie", e.Cluster, e.Name))
 		case !d.notedNodes[e.ID]:
 			d.notedNodes[e.ID] = true
-			difference := "with another cookie"
-			if !inCluster {
-				difference = "in the cluster " + e.Cluster
-			}
-			d.note(fmt.Sprintf("note: %s runs on this host %s; left alone", e.Name, difference))
+			strangers = append(strangers, e.ID)
 		}
 	}
+	for i, stranger := range strangers {
+		d.noteStranger(stranger, i == 0 && d.isDeciding && len(out) == 0 && err == nil)
+	}
+	d.isDeciding = false
 	return out, err
+}
+
+// noteStranger prints a note about a node of another cluster, or with another cookie. If this node begins a lot of its
+// own beside the stranger, the user has probably forgotten a flag, and changes would go to the wrong lot.
+func (d *directory) noteStranger(stranger discover.ID, beginsOwnLot bool) {
+	difference, remedy := "with another cookie", "the same --cookie or --cookie-file"
+	if stranger.Cluster != d.ownID.Cluster {
+		difference = "in the cluster " + stranger.Cluster
+		if flag := "--cluster " + stranger.Cluster; stranger.Fingerprint == d.ownID.Fingerprint {
+			remedy = flag
+		} else {
+			remedy = flag + " and " + remedy
+		}
+	}
+	text := fmt.Sprintf("note: %s runs on this host %s; left alone", stranger.Name, difference)
+	if beginsOwnLot {
+		text += fmt.Sprintf(", so %s has a lot of its own; to join %s, start %[1]s with %[3]s", d.ownID.Name, stranger.Name, remedy)
+	}
+	d.note(text)
 }
 
 // A cookieStore writes a new cookie to the cookie file, so that the next start of this node uses it. If the cookie

@@ -75,6 +75,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	}
 	h := &Node{Program: p, settings: s, fingerprint: keys.Fingerprint(), log: log, Engine: new(repl.Engine)}
 	h.directory = &directory{Reservation: reservation, path: dir, ownID: id, notedNodes: map[discover.ID]bool{}, note: note}
+	h.directory.isDeciding = s.JoinLocal && len(s.Join) == 0
 	var network member.Transport
 	defer func() {
 		if err != nil && network != nil {

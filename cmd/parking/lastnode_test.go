@@ -1,0 +1,24 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+// Of two services without --data, only the one that leaves last logs that the lot is gone.
+func TestLastServiceLogsLoss(t *testing.T) {
+	h := newHost(t)
+	larry := h.serve("larry", "--profile", "laptop").awaitReady()
+	gary := h.serve("gary", "--profile", "laptop").awaitReady()
+	h.open(24, "attach", "larry", "-c", "await members 2", "-c", "track_entry W1 1", "-c", "await converged").expectExit(0)
+	larry.terminate()
+	if strings.Contains(larry.log.String(), "is gone") {
+		t.Error("larry says that the lot is gone, although gary has it")
+	}
+	h.open(24, "attach", "gary", "-c", "await members 1").expectExit(0)
+	gary.terminate()
+	const want = "gary was the last node, so the lot with 1 vehicle is gone; --data DIR or save FILE keeps a lot"
+	if level := gary.awaitLog(want, "level"); level != "WARN" {
+		t.Errorf("the level is %s", level)
+	}
+}
