@@ -53,7 +53,8 @@ func TestPauseExplainsForeground(t *testing.T) {
 		parsed := Parse(line)
 		for width, want := range map[int]string{200: want, 0: want[:strings.Index(want, ";")] + "\n"} {
 			var out strings.Builder
-			c := &call{Options: Options{Width: width}, CommandLine: parsed, ctx: t.Context(), out: &out, node: pausing{}, engine: new(Engine)}
+			c := &call{Options: Options{Width: width}, CommandLine: parsed, ctx: t.Context(), out: &out, node: pausing{}}
+			c.engine = new(Engine)
 			if err := c.execute(parsed.Command.run); err != nil {
 				t.Fatal(err)
 			}

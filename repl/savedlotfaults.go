@@ -17,8 +17,8 @@ import (
 
 // This file finds the line and the reason of a fault in a saved lot.
 
-// damagedHead matches the field "format" of a saved lot, even if an editor has changed its quotes, blanks or letter case.
-var damagedHead = regexp.MustCompile(`(?i)format\PL{1,8}parking\PL?lot`)
+// damagedHead matches the beginning of a saved lot, even if an editor has changed its quotes, blanks or field "format".
+var damagedHead = regexp.MustCompile(`(?i)format\PL{1,8}parking\PL?lot|spaces["”“]\s*:\s*\d`)
 
 // describeForeignFile explains why load refuses a file that is not a saved lot, and what the user can do instead.
 func describeForeignFile(name string, content []byte) string {
@@ -30,7 +30,8 @@ func describeForeignFile(name string, content []byte) string {
 	case strings.EqualFold(filepath.Ext(name), ".park"):
 		return "is a scripted session; type parking demo FILE in a terminal to play it"
 	}
-	return "is not a saved lot, which save writes; for a list of vehicles, write a track_entry command for each vehicle into a file, and type source FILE"
+	return "is not a saved lot, which save writes; " +
+		"for a list of vehicles, write a track_entry command for each vehicle into a file, and type source FILE"
 }
 
 // lineAt returns the number of the line that has the byte text[at].

@@ -77,7 +77,7 @@ var pathMistakes = []struct {
 	problem string
 }{
 	{regexp.MustCompile(`(?:^|/)["'“”„‘’‚«»]|^[^"“„«»]*["”“»]$`), "has a stray quote; put the whole path in plain quotes"},
-	{regexp.MustCompile(`[\p{Cc}\x{a0}\x{ad}\x{200b}\x{202f}\x{2060}\x{feff}]`), "has an invisible character or a no-break space; type the path again"},
+	{regexp.MustCompile("[\\p{Cc}\u00a0\u00ad\u200b\u202f\u2060\ufeff]"), "has an invisible character or a no-break space; type it again"},
 	{regexp.MustCompile(`^[A-Za-z]:[/\\]|%[A-Za-z_]+%`), "is a path of Windows; write it as in ~/lots or /var/lib/parking"},
 	{regexp.MustCompile(`\\`), "has a backslash; separate directories by /, and quote the path to keep its blanks"},
 	{regexp.MustCompile(`^[a-z][a-z0-9]+:/`), "is a URL; give a path on this computer"},
