@@ -31,7 +31,7 @@ func uiCommand() *cobra.Command {
 				return err
 			}
 			fmt.Fprint(c.OutOrStdout(), address)
-			host.OpenBrowser(env(), strings.TrimSpace(address))
+			host.OpenPage(c.Context(), env(), strings.TrimSpace(address))
 			return nil
 		},
 	}

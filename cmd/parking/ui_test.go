@@ -7,12 +7,16 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/creack/pty"
 )
 
 // A visitor is a browser that has opened the live page of a node.
@@ -125,6 +129,69 @@ func TestPageOfService(t *testing.T) {
 	}
 	if strings.Contains(larry.log.String(), browser.key) {
 		t.Errorf("the log contains the key:\n%s", larry.log.String())
+	}
+}
+
+// runAtDesktop starts parking at a terminal on a desktop. It returns the address that parking prints, and the arguments
+// of the browser that parking opens. The terminal controls no process, so the end of parking does not end the browser.
+func (h *testHost) runAtDesktop(args ...string) (printed, opened string) {
+	h.t.Helper()
+	master, terminal, err := pty.Open()
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	h.t.Cleanup(func() { terminal.Close(); master.Close() })
+	for _, opener := range []string{"xdg-open", "open"} {
+		script := "#!/bin/sh\necho \"browser: $*\" >" + terminal.Name() + "\n"
+		if err := os.WriteFile(filepath.Join(h.dir, opener), []byte(script), 0o700); err != nil {
+			h.t.Fatal(err)
+		}
+	}
+	cmd := exec.Command("parking", args...)
+	cmd.Env = append(h.env, "DISPLAY=:0", "PATH="+h.dir+":"+os.Getenv("PATH"))
+	cmd.Stdout, cmd.Stderr = terminal, terminal
+	if err := cmd.Start(); err != nil {
+		h.t.Fatal(err)
+	}
+	h.t.Cleanup(func() { _ = cmd.Process.Signal(syscall.SIGTERM); _ = cmd.Wait() })
+	var screen output
+	go func() { _, _ = io.Copy(&screen, master) }()
+	addresses := regexp.MustCompile(`(?s)(http://\S+).*browser: (.*?)\r?\n`)
+	if !screen.await(addresses.MatchString) {
+		h.t.Fatalf("parking %s opens no browser:\n%s", args[0], screen.String())
+	}
+	found := addresses.FindStringSubmatch(screen.String())
+	return found[1], found[2]
+}
+
+// A browser gets an address that works once. All users could read a key in its command line, and a browser from snap
+// could not read a file.
+func TestBrowserGetsTicket(t *testing.T) {
+	for _, args := range [][]string{{"ui", "larry"}, {"demo", "partition", "--ui"}} {
+		t.Run(args[0], func(t *testing.T) {
+			h := newHost(t)
+			if args[0] == "ui" {
+				h.serve("larry", "--ui", "127.0.0.1:0").awaitReady()
+			}
+			printed, opened := h.runAtDesktop(args...)
+			base, key, _ := strings.Cut(printed, "?key=")
+			query, isAddress := strings.CutPrefix(opened, base)
+			if !isAddress || strings.Contains(opened, key) {
+				t.Fatalf("parking prints %s, and the browser gets %s", printed, opened)
+			}
+			jar, _ := cookiejar.New(nil) // cannot fail
+			browser := &visitor{t: t, http: &http.Client{Jar: jar}, base: base}
+			browser.get(query)
+			browser.get("/info")
+			again, err := http.Get(opened)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer again.Body.Close()
+			if again.StatusCode != http.StatusGone {
+				t.Errorf("the second use answers %s", again.Status)
+			}
+		})
 	}
 }
 

@@ -7,16 +7,12 @@ import (
 	"net/http"
 	"net/http/cookiejar"
 	"net/netip"
-	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"parking/lot"
 	"parking/repl"
 	"parking/repl/page"
-	"parking/repl/settings"
 )
 
 // A waitingCluster runs commands that end only when somebody cancels them.
@@ -71,15 +67,20 @@ func TestPageAnswersWhenItEnds(t *testing.T) {
 	}
 }
 
-// If the page listens on all addresses of the host, the printed address is one that other machines can reach.
+// If the page listens on all addresses of the host, the printed address is one that other machines can reach, and
+// tickets lead to loopback.
 func TestPageAddress(t *testing.T) {
-	for at, want := range map[string]string{
-		"0.0.0.0:4000": "http://10.0.0.5:4000/ui?key=", "[::]:4000": "http://10.0.0.5:4000/ui?key=",
-		"127.0.0.1:4001": "http://127.0.0.1:4001/ui?key=", "[::1]:4000": "http://[::1]:4000/ui?key=",
+	for _, c := range []struct{ at, printed, local string }{
+		{"0.0.0.0:4000", "10.0.0.5:4000", "127.0.0.1"},
+		{"[::]:4000", "10.0.0.5:4000", "127.0.0.1"},
+		{"127.0.0.1:4001", "127.0.0.1:4001", "127.0.0.1"},
+		{"[::1]:4000", "[::1]:4000", "::1"},
+		{"10.0.0.6:4000", "10.0.0.6:4000", "10.0.0.6"},
 	} {
-		l := addrListener{addr: net.TCPAddrFromAddrPort(netip.MustParseAddrPort(at))}
-		if _, got := NewPageServer(l, netip.MustParseAddr("10.0.0.5"), nil, page.Info{}); !strings.HasPrefix(got, want) {
-			t.Errorf("at %s, the page's address is %s", at, got)
+		l := addrListener{addr: net.TCPAddrFromAddrPort(netip.MustParseAddrPort(c.at))}
+		s, got := NewPageServer(l, netip.MustParseAddr("10.0.0.5"), nil, page.Info{})
+		if !strings.HasPrefix(got, "http://"+c.printed+"/ui?key=") || s.LocalIP.String() != c.local {
+			t.Errorf("at %s, the page's address is %s, and tickets lead to %s", c.at, got, s.LocalIP)
 		}
 	}
 }
@@ -91,21 +92,3 @@ type addrListener struct {
 }
 
 func (l addrListener) Addr() net.Addr { return l.addr }
-
-// All users of the host can see the command line of a browser. So the browser opens a file that only its user can read,
-// and the file has the address with the key.
-func TestRedirectFileIsPrivate(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "run")
-	address := (&url.URL{Scheme: "http", Host: "127.0.0.1:4000", Path: "/ui", RawQuery: "key=K&x=1"}).String()
-	path, err := writeRedirect(settings.Env{"PARKING_RUNTIME_DIR=" + dir}, address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	info, err := os.Stat(path)
-	if err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("%s: %v, %v", path, info.Mode(), err)
-	}
-	if b, err := os.ReadFile(path); err != nil || !strings.Contains(string(b), `url=http://127.0.0.1:4000/ui?key=K&amp;x=1"`) {
-		t.Errorf("%s contains %s, %v", path, b, err)
-	}
-}

@@ -4,18 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"fmt"
-	"html"
 	"net"
 	"net/netip"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"runtime"
 
-	"golang.org/x/term"
-
-	"parking/repl"
 	"parking/repl/page"
 	"parking/repl/settings"
 )
@@ -38,10 +29,12 @@ func NewPageServer(l net.Listener, host netip.Addr, c page.Cluster, info page.In
 
 func newPageServer(l net.Listener, host netip.Addr, c page.Cluster, info page.Info, key string) *PageServer {
 	at := netip.MustParseAddrPort(l.Addr().String())
+	local := settings.Loopback
 	if !at.Addr().IsUnspecified() {
-		host = at.Addr()
+		host, local = at.Addr(), at.Addr()
 	}
 	p := page.New(c, info, netip.AddrPortFrom(host.Unmap(), at.Port()), key)
+	p.LocalIP = local
 	return &PageServer{p, &webServer{l, p.Handler()}}
 }
 
@@ -78,41 +71,4 @@ func ListenUI(at netip.AddrPort, isDefault bool) (l net.Listener, err error) {
 		at = netip.AddrPortFrom(at.Addr(), at.Port()+1)
 	}
 	return l, err
-}
-
-// OpenBrowser opens the live page if the user has a terminal on a desktop. The caller also prints the address, so an
-// error does not matter.
-func OpenBrowser(env settings.Env, address string) {
-	program := "xdg-open"
-	switch {
-	case !term.IsTerminal(int(os.Stdout.Fd())):
-		return
-	case runtime.GOOS == "darwin":
-		program = "open"
-	case env.Get("DISPLAY") == "" && env.Get("WAYLAND_DISPLAY") == "":
-		return
-	}
-	file, err := writeRedirect(env, address)
-	if err != nil {
-		return
-	}
-	if c := exec.Command(program, file); c.Start() == nil {
-		_ = c.Process.Release()
-	}
-}
-
-// writeRedirect writes a file that leads a browser to an address. The command line of the browser then contains the
-// name of the file and not the address: every user of this host can read command lines, and the address contains the
-// key.
-func writeRedirect(env settings.Env, address string) (path string, err error) {
-	dir, _, err := env.RuntimeDir()
-	if err != nil {
-		return "", err
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil { // it may not exist yet: the nodes of a demo use another directory
-		return "", err
-	}
-	path = filepath.Join(dir, "page.html")
-	text := fmt.Sprintf("<!doctype html><meta http-equiv=\"refresh\" content=\"0; url=%s\">\n", html.EscapeString(address))
-	return path, repl.ReplaceFile(path, []byte(text), 0o600)
 }

@@ -33,6 +33,8 @@ func (s *Server) requireKey(next http.Handler) http.Handler {
 			http.Error(w, "this page has no name; open it by the IP address that parking ui prints", http.StatusMisdirectedRequest)
 		case r.URL.Path == loginPath && s.isKey(r.URL.Query().Get("key")):
 			s.logIn(w, r)
+		case r.URL.Path == loginPath && r.URL.Query().Has("ticket"):
+			s.logInWithTicket(w, r)
 		case !isSameOrigin(r):
 			http.Error(w, "the page takes no requests from other sites; open the address that parking ui prints", http.StatusForbidden)
 		case r.URL.Path == "/":

@@ -55,10 +55,15 @@ type Info struct {
 
 // A Server serves the page of one process.
 type Server struct {
+	// LocalIP is the IP address in the addresses with a ticket. New takes it from the page's address. Set it to loopback
+	// if the page listens there, too: tickets work only from loopback and from LocalIP.
+	LocalIP netip.Addr
+
 	cluster atomic.Pointer[Cluster]
 	info    atomic.Pointer[Info]
 	address netip.AddrPort
 	key     string
+	tickets ticketList
 	streams chan struct{} // has one element for each stream of events
 	opened  wait.Signal   // sent when a stream begins
 	used    atomic.Int64  // when a stream last ended, in nanoseconds since 1970
@@ -68,7 +73,7 @@ type Server struct {
 
 // New returns a server for browsers that know the key. They reach it at the given address.
 func New(c Cluster, info Info, address netip.AddrPort, key string) *Server {
-	s := &Server{address: address, key: key, streams: make(chan struct{}, maxStreams), writeTimeout: writeTimeout}
+	s := &Server{LocalIP: address.Addr(), address: address, key: key, streams: make(chan struct{}, maxStreams), writeTimeout: writeTimeout}
 	if info.Session == "" {
 		info.Session = fmt.Sprintf("%.8x", sha256.Sum256([]byte(s.key)))
 	}
@@ -119,6 +124,7 @@ func (s *Server) Handler() http.Handler {
 	mux.HandleFunc("GET /ui/events", s.streamEvents)
 	mux.HandleFunc("POST /ui/command", s.serveCommand)
 	mux.HandleFunc("POST /ui/next", s.serveNext)
+	mux.HandleFunc("POST "+ticketPath, s.serveTicket)
 	mux.HandleFunc("GET /ui/story.park", s.serveStory)
 	return s.requireKey(mux)
 }

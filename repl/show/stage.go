@@ -68,7 +68,7 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 		hint = "the session begins when you open the page"
 	}
 	fmt.Fprintf(os.Stderr, "live page %s\n%s\n", address, hint)
-	host.OpenBrowser(env, address)
+	host.OpenPage(ctx, env, address)
 	if awaitBrowser {
 		select {
 		case <-opened:

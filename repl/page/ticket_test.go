@@ -1,0 +1,128 @@
+package page
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A ticketTest calls the handler of a page without a network, so it can choose the address of the browser.
+type ticketTest struct {
+	*testing.T
+	server *Server
+}
+
+func newTicketTest(t *testing.T, at string) ticketTest {
+	return ticketTest{t, New(nil, Info{}, netip.MustParseAddrPort(at), "SECRETKEY")}
+}
+
+// issue returns an address with a new ticket.
+func (t ticketTest) issue() string {
+	t.Helper()
+	r, w := httptest.NewRequest("POST", "http://127.0.0.1:4000"+ticketPath, nil), httptest.NewRecorder()
+	r.Header.Set("Cookie", "parking-4000=SECRETKEY")
+	t.server.Handler().ServeHTTP(w, r)
+	var reply ticketReply
+	if err := json.Unmarshal(w.Body.Bytes(), &reply); err != nil || strings.Contains(reply.Address, "SECRETKEY") {
+		t.Fatalf("the request for a ticket answers %d %s", w.Code, w.Body)
+	}
+	return reply.Address
+}
+
+// expect sends a request from an IP address, and checks the answer. Only an answer with the status 200 has the key.
+func (t ticketTest) expect(method, address, from string, status int, text string, headers ...string) {
+	t.Helper()
+	r, w := httptest.NewRequest(method, address, nil), httptest.NewRecorder()
+	r.RemoteAddr = netip.AddrPortFrom(netip.MustParseAddr(from), 50000).String()
+	for i := 0; i < len(headers); i += 2 {
+		r.Header.Set(headers[i], headers[i+1])
+	}
+	t.server.Handler().ServeHTTP(w, r)
+	cookie := w.Header().Get("Set-Cookie")
+	if w.Code != status || !strings.Contains(w.Body.String(), text) || strings.Contains(cookie, "SECRETKEY") != (status == http.StatusOK) {
+		t.Errorf("%s %s from %s with %q: %d %q, cookie %q; want %d %q", method, address, from, headers, w.Code, w.Body, cookie, status, text)
+	}
+}
+
+func TestTicketWorksOnceFor30Seconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newTicketTest(t, "127.0.0.1:4000")
+		first, second := p.issue(), p.issue()
+		time.Sleep(30 * time.Second)
+		p.expect("GET", first, "127.0.0.1", 200, "url=/ui/", "Sec-Fetch-Site", "none")
+		p.expect("GET", first, "127.0.0.1", 410, "somebody has taken")
+		time.Sleep(time.Millisecond)
+		p.expect("GET", second, "127.0.0.1", 410, "has expired after 30s")
+		p.expect("GET", second, "127.0.0.1", 410, "has expired after 30s")
+		p.issue()
+		p.expect("GET", first, "127.0.0.1", 410, "somebody has taken") // a slow browser still gets the warning
+	})
+}
+
+func TestRefusedRequestLeavesTicket(t *testing.T) {
+	p := newTicketTest(t, "10.0.0.5:4000")
+	p.server.LocalIP = netip.MustParseAddr("127.0.0.1") // the page listens on all addresses
+	address := p.issue()
+	p.expect("GET", address, "10.0.0.6", 403, "only from loopback", "X-Forwarded-For", "127.0.0.1")
+	p.expect("GET", address, "10.0.0.5", 403, "only from loopback")
+	p.expect("HEAD", address, "127.0.0.1", 403, "")
+	p.expect("POST", address, "127.0.0.1", 403, "only once")
+	p.expect("GET", address, "127.0.0.1", 403, "prefetch", "Sec-Purpose", "prefetch;prerender")
+	p.expect("GET", address, "127.0.0.1", 403, "prefetch", "Purpose", "prefetch")
+	p.expect("GET", strings.Replace(address, "127.0.0.1", "evil.example", 1), "127.0.0.1", 421, "no name")
+	p.expect("GET", strings.Replace(address, "?ticket=", "?key=", 1), "127.0.0.1", 401, "needs its key")
+	p.expect("GET", address+"A", "127.0.0.1", 410, "is wrong")
+	p.expect("GET", "http://127.0.0.1:4000/ui?ticket=", "127.0.0.1", 410, "is wrong")
+	p.expect("GET", address, "::1", 200, "url=/ui/")
+}
+
+// If a page listens on one address, the browsers of its host connect from that address.
+func TestTicketOfPageWithoutLoopback(t *testing.T) {
+	p := newTicketTest(t, "10.0.0.5:4000")
+	address := p.issue()
+	if !strings.HasPrefix(address, "http://10.0.0.5:4000/ui?ticket=") {
+		t.Errorf("the address is %s", address)
+	}
+	p.expect("GET", address, "10.0.0.6", 403, "only from loopback")
+	p.expect("GET", address, "10.0.0.5", 200, "url=/ui/")
+}
+
+func TestTicketsNeedKeyAndHaveLimit(t *testing.T) {
+	p := newTicketTest(t, "127.0.0.1:4000")
+	p.expect("POST", "http://127.0.0.1:4000"+ticketPath, "127.0.0.1", 401, "needs its key")
+	p.expect("POST", "http://127.0.0.1:4000"+ticketPath, "127.0.0.1", 403, "other sites",
+		"Cookie", "parking-4000=SECRETKEY", "Origin", "http://127.0.0.1:1")
+	oldest, next := p.issue(), p.issue()
+	for range maxTickets - 1 {
+		p.issue()
+	}
+	p.expect("GET", oldest, "127.0.0.1", 410, "has expired")
+	p.expect("GET", next, "127.0.0.1", 200, "url=/ui/")
+}
+
+func TestRequestTicket(t *testing.T) {
+	p := newTestPage(t, nil)
+	address, err := RequestTicket(t.Context(), p.Address())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := p.request("GET", strings.TrimPrefix(address, p.http.URL), "", "Cookie", ""); r.status != http.StatusOK {
+		t.Errorf("%s answers %d %s", address, r.status, r.body)
+	}
+	if address, err := RequestTicket(t.Context(), p.Address()+"A"); err == nil {
+		t.Errorf("a wrong key gets %s", address)
+	}
+	earlier := newTestPage(t, func(s *http.Server) {
+		mux := http.NewServeMux()
+		mux.Handle("GET /ui/", s.Handler) // the only route of earlier versions that matches ticketPath
+		s.Handler = mux
+	})
+	if address, err := RequestTicket(t.Context(), earlier.Address()); err == nil || !strings.Contains(err.Error(), "earlier version") {
+		t.Errorf("a page without tickets answers %q, %v", address, err)
+	}
+}
