@@ -29,6 +29,14 @@ func (s Set) Covers(x Span) bool {
 	return i < len(s) && s[i].First <= x.First
 }
 
+// Beyond returns the lowest number that is at least n and not in the set.
+func (s Set) Beyond(n uint64) uint64 {
+	if i := s.search(n); i < len(s) && s[i].First <= n {
+		return s[i].Last + 1
+	}
+	return n
+}
+
 // Max returns the highest n for which the set has all numbers from 1 to n, or 0 if the set lacks 1.
 func (s Set) Max() uint64 {
 	if len(s) > 0 && s[0].First == 1 {

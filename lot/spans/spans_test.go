@@ -48,8 +48,12 @@ func difference(s Set, want mapSet) string {
 		}
 	}
 	for n := range uint64(40) {
-		if s.Has(n) != want[n] {
-			return fmt.Sprintf("%v has %d: %v", s, n, s.Has(n))
+		next := n
+		for want[next] {
+			next++
+		}
+		if s.Has(n) != want[n] || s.Beyond(n) != next {
+			return fmt.Sprintf("%v has %d: %v; beyond it comes %d", s, n, s.Has(n), s.Beyond(n))
 		}
 	}
 	return ""
