@@ -82,8 +82,8 @@ func (b *Bus) NoticeOnce(key, format string, args ...any) {
 // A Topic passes events of one type to the functions that are attached to it. The zero value
 // is ready to use, and all methods are safe for concurrent use.
 type Topic[E any] struct {
-	mu       sync.Mutex
-	attached []*func(E) // never changes in place, because Emit reads the slice without the lock
+	mu       sync.Mutex                 // held while Attach or detach replaces the slice
+	attached atomic.Pointer[[]*func(E)] // never changes in place, because Emit reads the slice without the lock
 }
 
 // On returns the topic for events of type E, which another package has defined. The first call makes the topic.
@@ -98,13 +98,15 @@ func On[E any](b *Bus) *Topic[E] {
 
 // listeners returns the attached functions.
 func (t *Topic[E]) listeners() []*func(E) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.attached
+	if all := t.attached.Load(); all != nil {
+		return *all
+	}
+	return nil
 }
 
 // Emit calls the attached functions in the order in which they were attached.
 func (t *Topic[E]) Emit(e E) {
+	fillDeprecated(&e)
 	for _, f := range t.listeners() {
 		(*f)(e)
 	}
@@ -119,10 +121,10 @@ func (t *Topic[E]) HasListeners() bool { return len(t.listeners()) > 0 }
 func (t *Topic[E]) Attach(f func(E)) (detach func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.attached = append(slices.Clone(t.attached), &f)
+	t.attached.Store(new(append(slices.Clone(t.listeners()), &f)))
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.attached = slices.DeleteFunc(slices.Clone(t.attached), func(o *func(E)) bool { return o == &f })
+		t.attached.Store(new(slices.DeleteFunc(slices.Clone(t.listeners()), func(o *func(E)) bool { return o == &f })))
 	}
 }

@@ -104,6 +104,9 @@ type Sent struct {
 	Deltas  int
 	Changes int // 0 if the delta is a whole state
 	Bytes   int // the encoded size before encryption
+
+	// Deprecated: use Way.
+	Lane Way
 }
 
 // Merged describes a delta from another node that this replica has merged, in one step or in several. The fields New,
@@ -114,6 +117,9 @@ type Merged struct {
 	Changes            []crdt.Mutation // nil if the delta is a whole state; listeners must not change or keep the slice
 	Bytes              int
 	New, Known, Forged int // the numbers of changes that were new, known already, and forged
+
+	// Deprecated: use Way.
+	Lane Way
 }
 
 // Applied describes what a replica has applied in one step: the changes that this node made for one command, the new
@@ -133,6 +139,11 @@ type Applied struct {
 	Emptied        bool                            // this replica has dropped all its changes, for example because its Raft group has ended
 	Added, Removed int                             // the numbers of vehicles that a whole state has added and removed
 	Seen           iter.Seq2[lot.Host, spans.Span] // all changes that the replica has after it merged a whole state
+
+	// Deprecated: use Way, which Lane equals unless this node made the changes. Then Lane is empty.
+	Lane Way
+	// Deprecated: compare Way with the constant Served.
+	Served bool
 }
 
 // Announced says that this node had too many changes to push. It gossiped only its version,

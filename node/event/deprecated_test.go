@@ -1,0 +1,39 @@
+package event
+
+import "testing"
+
+// received returns an event as a listener of the topic gets it.
+func received[E any](topic *Topic[E], emitted E) (got E) {
+	defer topic.Attach(func(e E) { got = e })()
+	topic.Emit(emitted)
+	return got
+}
+
+// Programs for the release 1d11378 read Lane and Served, which no emitter sets.
+func TestLaneAndServed(t *testing.T) {
+	var bus Bus
+	for _, way := range []Way{Gossip, Fanout, Pull, State, Log, Answer} {
+		sent, merged := received(&bus.Sent, Sent{Way: way}), received(&bus.Merged, Merged{Way: way})
+		applied := received(&bus.Applied, Applied{Way: way})
+		if sent.Lane != way || merged.Lane != way || applied.Lane != way || applied.Served {
+			t.Errorf("%s: the lanes are %q, %q and %q; Served is %v", way, sent.Lane, merged.Lane, applied.Lane, applied.Served)
+		}
+	}
+	for way, isServed := range map[Way]bool{Own: false, Served: true} {
+		if e := received(&bus.Applied, Applied{Way: way}); e.Lane != "" || e.Served != isServed {
+			t.Errorf("%s: Lane is %q, and Served is %v", way, e.Lane, e.Served)
+		}
+	}
+	if e := received(&bus.Applied, Applied{Lane: Pull}); e.Lane != Pull {
+		t.Errorf("a program has emitted the lane pull, and receives %q", e.Lane)
+	}
+}
+
+// Each change of the lot passes Emit.
+func TestEmitDoesNotAllocate(t *testing.T) {
+	var bus Bus
+	bus.Applied.Attach(func(Applied) {})
+	if n := testing.AllocsPerRun(100, func() { bus.Applied.Emit(Applied{Way: Gossip}) }); n > 0 {
+		t.Errorf("Emit allocates %v times", n)
+	}
+}
