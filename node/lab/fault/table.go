@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"parking/lot"
@@ -169,8 +170,8 @@ const MaxFaults = 256
 type Table struct {
 	changed wait.Signal // sent when the faults have changed
 
-	mu     sync.Mutex
-	faults []Fault // the oldest first
+	mu     sync.Mutex              // held while Add or Remove replaces the slice
+	faults atomic.Pointer[[]Fault] // the oldest first
 }
 
 // combinedEffect returns the effect that all the faults together have on a link.
@@ -188,9 +189,10 @@ func (t *Table) DropsPushes(from, to string) bool {
 
 // Faults returns the faults in the table, the oldest first.
 func (t *Table) Faults() []Fault {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slices.Clone(t.faults)
+	if all := t.faults.Load(); all != nil {
+		return slices.Clone(*all)
+	}
+	return nil
 }
 
 // Add adds a fault, which replaces a fault with the same ID. It reports false if the table is full.
@@ -198,9 +200,9 @@ func (t *Table) Add(f Fault) (ok bool) {
 	defer t.changed.Send()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.faults = slices.DeleteFunc(t.faults, func(o Fault) bool { return o.ID == f.ID })
-	if ok = len(t.faults) < MaxFaults; ok {
-		t.faults = append(t.faults, f)
+	others := slices.DeleteFunc(t.Faults(), func(o Fault) bool { return o.ID == f.ID })
+	if ok = len(others) < MaxFaults; ok {
+		t.faults.Store(new(append(others, f)))
 	}
 	return ok
 }
@@ -210,6 +212,10 @@ type Healing struct {
 	Fault  Fault  // the fault before the call
 	Healed []Link // sorted
 	Rest   Fault  // the fault after the call; without links if all are healed
+	Whole  bool   // all links are healed
+
+	// Deprecated: use Healed.
+	Links []Link
 }
 
 // Remove heals the selected links of each fault. It returns the sorted links that had faults, and a Healing
@@ -219,7 +225,7 @@ func (t *Table) Remove(selected func(Fault, Link) bool) (links []Link, healings 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var left []Fault
-	for _, f := range t.faults {
+	for _, f := range t.Faults() {
 		h := Healing{Fault: f, Rest: f}
 		h.Rest.Links = maps.Clone(f.Links)
 		for l := range f.Links {
@@ -231,6 +237,7 @@ func (t *Table) Remove(selected func(Fault, Link) bool) (links []Link, healings 
 		if len(h.Healed) > 0 {
 			h.Rest.Healed = true
 			slices.SortFunc(h.Healed, Link.Compare)
+			h.Whole, h.Links = len(h.Rest.Links) == 0, h.Healed
 			healings = append(healings, h)
 			links = append(links, h.Healed...)
 		}
@@ -238,7 +245,7 @@ func (t *Table) Remove(selected func(Fault, Link) bool) (links []Link, healings 
 			left = append(left, h.Rest)
 		}
 	}
-	t.faults = left
+	t.faults.Store(&left)
 	slices.SortFunc(links, Link.Compare)
 	return slices.Compact(links), healings
 }

@@ -108,6 +108,9 @@ func TestHealLinkByLink(t *testing.T) {
 				if (len(h.Rest.Links) == 0) != (i == 2) || len(h.Fault.Links) != 3-i || !slices.Equal(h.Healed, []fault.Link{link}) {
 					t.Fatalf("after %d links, a healing is %+v", i, h)
 				}
+				if h.Whole != (i == 2) || !slices.Equal(h.Links, h.Healed) {
+					t.Fatalf("after %d links, a healing has Whole %v and Links %v", i, h.Whole, h.Links)
+				}
 			}
 		}
 		for j, to := range names[1:] {
