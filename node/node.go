@@ -123,7 +123,7 @@ func New(cfg Config) (*Node, error) {
 		n.auditor.Data = n.onDisk.origin
 	}
 	n.tracer = n.newTracer()
-	n.hub = &watch.Hub{From: n.Self.Node, Sources: n.watchSources, Past: n.auditor.Past, Log: cfg.Log}
+	n.hub = &watch.Hub{From: n.Self.Node, Sources: n.watchSources, Changed: n.View.Changed, Past: n.auditor.Past, Log: cfg.Log}
 	n.WrapCalls(func(calls wireconnect.PeerHandler) wireconnect.PeerHandler {
 		calls = rotation.Server{PeerHandler: calls, Rotations: n.rotations}
 		calls = audit.Server{PeerHandler: calls, Auditor: n.auditor}

@@ -33,6 +33,9 @@ const (
 type Hub struct {
 	From    string          // the name of the process that serves the page
 	Sources func() []Source // the nodes to follow; while the hub has readers, it calls Sources every releaseInterval
+	// Changed returns a channel that closes when Sources may return other nodes. The hub then calls Sources at once.
+	// Changed may be nil.
+	Changed func() <-chan struct{}
 	// Past returns the histories of the nodes, and the processes that still run. The hub calls it once when it begins to
 	// follow the nodes. If Past is nil, the hub has no events from before.
 	Past func(ctx context.Context) ([]history.History, map[lot.Host]bool)
@@ -88,6 +91,10 @@ func (h *Hub) followAll(ctx context.Context) {
 	tick := time.NewTicker(releaseInterval)
 	defer tick.Stop()
 	for {
+		var changed <-chan struct{}
+		if h.Changed != nil {
+			changed = h.Changed()
+		}
 		for _, s := range h.Sources() {
 			if !followed[s.Host] {
 				followed[s.Host] = true
@@ -98,6 +105,7 @@ func (h *Hub) followAll(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
+		case <-changed:
 		case now := <-tick.C:
 			if h.closeIfIdle(now) {
 				return

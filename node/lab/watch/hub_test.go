@@ -209,6 +209,26 @@ func TestHubFollows(t *testing.T) {
 	})
 }
 
+// With Changed, the hub follows a new node without waiting for its next tick.
+func TestHubHearsOfNewSources(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var changed wait.Signal
+		h := &testHub{t: t}
+		h.Hub = &Hub{Sources: h.all, Changed: changed.Next, Log: slog.New(slog.DiscardHandler)}
+		go h.Run(t.Context())
+		defer h.Join()()
+		for _, name := range []string{"larry", "gary"} {
+			synctest.Wait()
+			s := silentSource(name)
+			h.add(s)
+			changed.Send()
+			if synctest.Wait(); !h.isAwaited(s.Host) {
+				t.Errorf("the hub does not follow %s", name)
+			}
+		}
+	})
+}
+
 // node returns what the hub knows about a node.
 func (h *testHub) node(name string) NodeState {
 	h.Hub.mu.Lock()

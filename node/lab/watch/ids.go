@@ -2,6 +2,7 @@ package watch
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 
 	"parking/lot"
@@ -15,6 +16,11 @@ func millis(t time.Time) Millis {
 		return 0
 	}
 	return Millis(float64(t.UnixMicro()) / 1000)
+}
+
+// MarshalJSON writes the time without an exponent.
+func (m Millis) MarshalJSON() ([]byte, error) {
+	return strconv.AppendFloat(make([]byte, 0, len("1700000000000.001")), float64(m), 'f', -1, 64), nil
 }
 
 // A FaultID identifies a fault. In JSON it is a number that JavaScript can represent exactly.
