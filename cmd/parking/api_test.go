@@ -178,7 +178,7 @@ func breaks(release, present listing) (found []string) {
 					compare("type "+before[i], "type "+after[i])
 				case "type " + after[i]:
 				default:
-					found = append(found, fmt.Sprintf("%s: %s has %s for %s, but other places have %s", owner, name, after[i], before[i], known))
+					found = append(found, fmt.Sprintf("%s: %s has %s for %s, elsewhere %s", owner, name, after[i], before[i], known))
 				}
 			}
 		}
