@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/cookiejar"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -129,6 +130,17 @@ func TestPageOfService(t *testing.T) {
 	}
 	if strings.Contains(larry.log.String(), browser.key) {
 		t.Errorf("the log contains the key:\n%s", larry.log.String())
+	}
+}
+
+// Browsers refuse the address 0.0.0.0, so a node that listens on all addresses prints one of them.
+func TestPageOnAllAddresses(t *testing.T) {
+	h := newHost(t)
+	h.serve("larry", "--ui", "0.0.0.0:0", "--bind", "0.0.0.0:0").awaitReady()
+	address := h.run("ui", "larry")
+	host, _, _ := strings.Cut(strings.TrimPrefix(address, "http://"), "/")
+	if at, err := netip.ParseAddrPort(host); err != nil || at.Addr().IsUnspecified() {
+		t.Errorf("the address of the page is %s", address)
 	}
 }
 

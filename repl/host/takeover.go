@@ -1,10 +1,13 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"os"
@@ -106,9 +109,13 @@ func readRecord(path string) (r pageRecord, touched time.Time, err error) {
 // port back.
 func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bool) (l net.Listener, key string, err error) {
 	records := k.records()
+	// A record of this node's earlier process counts, too: its stand-in may have opened the port a moment ago.
+	standIns := slices.DeleteFunc(overlapping(records, at), func(r pageRecord) bool { return !r.IsStandIn && r.ID != k.id() })
 	l, err = ListenUI(at, isDefault)
-	for end := time.Now().Add(takeoverPeriod); err != nil && records[at].IsStandIn && time.Now().Before(end); {
-		_ = os.Remove(k.path(at)) // asks the other node to close the port
+	for end := time.Now().Add(takeoverPeriod); errors.Is(err, errInUse) && len(standIns) > 0 && time.Now().Before(end); {
+		for _, r := range standIns {
+			_ = os.Remove(k.path(r.Port)) // asks the other node to close the port
+		}
 		if !wait.For(ctx, takeoverInterval) {
 			break
 		}
@@ -117,7 +124,23 @@ func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bo
 	if err != nil {
 		return nil, "", err
 	}
-	return l, records[netip.MustParseAddrPort(l.Addr().String())].Key, nil
+	for _, r := range overlapping(records, netip.MustParseAddrPort(l.Addr().String())) {
+		key = cmp.Or(key, r.Key)
+		_ = os.Remove(k.path(r.Port)) // otherwise a stand-in could later open an address that the user has given up
+	}
+	return l, key, nil
+}
+
+// overlapping returns the records whose listeners compete with a listener at the given address, sorted by address. Go
+// listens on all addresses of IPv4 and IPv6 for both 0.0.0.0 and [::], and such a listener calls itself [::].
+func overlapping(records map[netip.AddrPort]pageRecord, at netip.AddrPort) (found []pageRecord) {
+	ip := at.Addr().Unmap()
+	for _, port := range slices.SortedFunc(maps.Keys(records), netip.AddrPort.Compare) {
+		if port.Port() == at.Port() && (port.Addr() == ip || port.Addr().IsUnspecified() || ip.IsUnspecified()) {
+			found = append(found, records[port])
+		}
+	}
+	return found
 }
 
 // takeOver serves the pages of other nodes on this host after these nodes have ended. It looks for such pages each time

@@ -17,6 +17,7 @@ import (
 	"parking/node/lab/watch"
 	"parking/node/wait"
 	"parking/repl/page"
+	"parking/repl/settings"
 )
 
 // A pageCluster is the cluster of a page in these tests. Its hub has no nodes.
@@ -31,6 +32,16 @@ func (c pageCluster) Hub() *watch.Hub { return c.hub }
 type keeperTest struct {
 	*testing.T
 	dir string
+}
+
+func newKeeperTest(t *testing.T) keeperTest {
+	t.Helper()
+	dir, err := os.MkdirTemp("", "pk") // t.TempDir is too long for the path of a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return keeperTest{t, dir}
 }
 
 // start reserves the name of a node, and returns its pageKeeper. The node runs until the test calls end.
@@ -118,7 +129,7 @@ func exists(path string) bool {
 // When a node ends, one of the others serves its page at the same port, with the same key. When this one ends, too, the
 // next one does. A new node gets the port and the key back.
 func TestPageMovesOn(t *testing.T) {
-	k := keeperTest{t, t.TempDir()}
+	k := newKeeperTest(t)
 	larry, endLarry := k.start("larry", "parking")
 	p, stop := k.serve(larry)
 	port := portOf(p)
@@ -161,9 +172,116 @@ func TestPageMovesOn(t *testing.T) {
 	_ = l.Close()
 }
 
+// standIn serves a page at any free port of an IP address, in place of a node that has ended. It returns when a node that
+// starts can find the record. The channel ended closes when the stand-in has closed the port.
+func (t keeperTest) standIn(k *pageKeeper, ip string) (port netip.AddrPort, ended <-chan struct{}) {
+	t.Helper()
+	l, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
+	if err != nil {
+		t.Skipf("this host cannot listen on %s: %v", ip, err)
+	}
+	p, done := k.newServer(l, "KEY"), make(chan struct{})
+	p.MarkUsed()
+	t.run(func(ctx context.Context) { _ = k.serve(ctx, p, true); close(done) })
+	// The clock of the file system is coarse, so a new record can look older than its node.
+	t.await("the stand-in has written a record", func() bool { return os.Chtimes(k.path(portOf(p)), time.Now(), time.Now()) == nil })
+	return portOf(p), done
+}
+
+// A node gets its port and its key back, however it spells the address, and also if it moves to or from all addresses.
+func TestNodeReturnsWithAnySpelling(t *testing.T) {
+	for _, c := range []struct{ before, after string }{
+		{"0.0.0.0", "0.0.0.0"}, {"0.0.0.0", "::"}, {"::", "0.0.0.0"}, {"0.0.0.0", "127.0.0.1"}, {"127.0.0.1", "0.0.0.0"},
+		{"::1", "::1"}, {"::1", "0.0.0.0"}, {"127.0.0.1", "::ffff:127.0.0.1"},
+	} {
+		t.Run(c.before+" then "+c.after, func(t *testing.T) {
+			k := newKeeperTest(t)
+			gary, _ := k.start("gary", "parking")
+			port, ended := k.standIn(gary, c.before)
+			larry, _ := k.start("larry", "parking")
+			l, key, err := larry.listen(t.Context(), netip.AddrPortFrom(netip.MustParseAddr(c.after), port.Port()), false)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = l.Close()
+			if key != "KEY" {
+				t.Fatalf("larry gets the key %q", key)
+			}
+			<-ended
+		})
+	}
+}
+
+// If nobody has taken the page over, the node still finds its key. No record of the former address remains.
+func TestNodeReturnsBeforeTakeover(t *testing.T) {
+	k := newKeeperTest(t)
+	gary, _ := k.start("gary", "parking")
+	larry, _ := k.start("larry", "parking")
+	l, err := net.Listen("tcp", "0.0.0.0:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := larry.newServer(l, "KEY")
+	p.MarkUsed()
+	stop := k.run(func(ctx context.Context) { _ = larry.serve(ctx, p, false) })
+	k.await("there is a record", func() bool { return gary.records()[portOf(p)].Key == "KEY" })
+	stop()
+	l, key, err := larry.listen(t.Context(), netip.AddrPortFrom(settings.Loopback, portOf(p).Port()), false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	if left := gary.records(); key != "KEY" || len(left) > 0 {
+		t.Errorf("larry gets the key %q, and leaves the records %v", key, left)
+	}
+}
+
+// A node that returns at once can find the port at a stand-in that has not written its record yet.
+func TestNodeReturnsDuringTakeover(t *testing.T) {
+	k := newKeeperTest(t)
+	gary, _ := k.start("gary", "parking")
+	larry, _ := k.start("larry", "parking")
+	p, stop := k.serve(larry)
+	k.await("there is a record", func() bool { return gary.records()[portOf(p)].Key == "KEY" })
+	stop()
+	standIn, err := net.Listen("tcp", portOf(p).String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	k.run(func(ctx context.Context) {
+		for exists(gary.path(portOf(p))) && wait.For(ctx, time.Millisecond) {
+		}
+		_ = standIn.Close() // as takeOver does if the record is gone
+	})
+	l, key, err := larry.listen(t.Context(), portOf(p), false)
+	if err != nil || key != "KEY" {
+		t.Fatalf("larry gets the key %q: %v", key, err)
+	}
+	_ = l.Close()
+}
+
+// A stand-in keeps its page if the new node cannot use the port anyway, or does not need it.
+func TestStandInStays(t *testing.T) {
+	for _, c := range []struct{ standIn, node string }{{"0.0.0.0", "192.0.2.77"}, {"::1", "127.0.0.1"}} {
+		t.Run(c.standIn, func(t *testing.T) {
+			k := newKeeperTest(t)
+			gary, _ := k.start("gary", "parking")
+			port, _ := k.standIn(gary, c.standIn)
+			larry, _ := k.start("larry", "parking")
+			l, key, err := larry.listen(t.Context(), netip.AddrPortFrom(netip.MustParseAddr(c.node), port.Port()), false)
+			if err == nil {
+				_ = l.Close()
+			}
+			if key != "" || !exists(gary.path(port)) {
+				t.Errorf("a node at %s takes the page with the key %q: %v", c.node, key, err)
+			}
+		})
+	}
+}
+
 // A node that starts does not ask another node for its own page.
 func TestPageOfLiveNodeStays(t *testing.T) {
-	k := keeperTest{t, t.TempDir()}
+	k := newKeeperTest(t)
 	larry, _ := k.start("larry", "parking")
 	p, _ := k.serve(larry)
 	gary, _ := k.start("gary", "parking")
@@ -184,7 +302,7 @@ func TestPageOfLiveNodeStays(t *testing.T) {
 // A node leaves a page alone if its cluster has ended in the meantime, or if it belongs to another cluster. It also
 // leaves the port alone if another program uses it.
 func TestOtherRecords(t *testing.T) {
-	k := keeperTest{t, t.TempDir()}
+	k := newKeeperTest(t)
 	old, endOld := k.start("old", "parking")
 	p, stop := k.serve(old)
 	port := portOf(p)
@@ -216,7 +334,7 @@ func TestOtherRecords(t *testing.T) {
 
 // Without a browser, a page has no record, so no other node takes it over. A stand-in closes the port.
 func TestUnusedPagesEnd(t *testing.T) {
-	k := keeperTest{t, t.TempDir()}
+	k := newKeeperTest(t)
 	larry, _ := k.start("larry", "parking")
 	l, _, err := larry.listen(t.Context(), netip.MustParseAddrPort("127.0.0.1:0"), false)
 	if err != nil {

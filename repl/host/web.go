@@ -53,12 +53,15 @@ func (h *Node) listenWeb(note func(string)) error {
 	return nil
 }
 
+// errInUse is a part of the error of listenAt if another listener has the port.
+var errInUse = errors.New("in use")
+
 // listenAt listens at an address that the user can set by a flag.
 func listenAt(flag string, at netip.AddrPort) (net.Listener, error) {
 	l, err := net.Listen("tcp", at.String())
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("port %d on %s is in use; give --%s another, or off", at.Port(), at.Addr(), flag)
+		return nil, fmt.Errorf("port %d on %s is %w; give --%s another, or off", at.Port(), at.Addr(), errInUse, flag)
 	case err != nil:
 		return nil, fmt.Errorf("cannot listen on %s: %w; give --%s an address of this host, or off", at, err, flag)
 	}
