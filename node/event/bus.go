@@ -28,6 +28,8 @@ type Bus struct {
 	ClusterJoined Topic[ClusterJoined]
 	Leaving       Topic[Leaving]
 	End           Topic[End]
+	Fault         Topic[Fault]
+	Typed         Topic[Typed]
 
 	Sent      Topic[Sent]
 	Merged    Topic[Merged]
@@ -87,7 +89,13 @@ type Topic[E any] struct {
 }
 
 // On returns the topic for events of type E, which another package has defined. The first call makes the topic.
+// For Fault and Typed, On returns the field of the bus.
 func On[E any](b *Bus) *Topic[E] {
+	for _, field := range []any{&b.Fault, &b.Typed} {
+		if topic, ok := field.(*Topic[E]); ok {
+			return topic
+		}
+	}
 	key := reflect.TypeFor[E]()
 	topic, ok := b.otherTopics.Load(key)
 	if !ok {

@@ -37,3 +37,10 @@ func TestEmitDoesNotAllocate(t *testing.T) {
 		t.Errorf("Emit allocates %v times", n)
 	}
 }
+
+// Programs for one release listen to the fields, and those for the other one call On.
+func TestOnFindsFields(t *testing.T) {
+	if bus := new(Bus); On[Fault](bus) != &bus.Fault || On[Typed](bus) != &bus.Typed {
+		t.Error("On has made a second topic")
+	}
+}

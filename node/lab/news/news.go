@@ -1,5 +1,5 @@
-// Package news turns the events of a node into messages for people. It also declares the events that the core of a node
-// does not know: those about faults, typed lines and the Raft group.
+// Package news turns the events of a node into messages for people. It also names the events that the core of a node
+// does not emit: those about faults, typed lines and the Raft group.
 package news
 
 import (
@@ -11,23 +11,12 @@ import (
 
 // The ways in which a fault can change.
 const (
-	Injected event.Transition = "imposed" // a fault is in force here now
-	Healed   event.Transition = "lifted"  // a fault, or a part of it, has ended here
+	Injected = event.Injected // a fault is in force here now
+	Healed   = event.Healed   // a fault, or a part of it, has ended here
 )
 
 // FaultChanged describes an injected fault that has come into force or ended on this node.
-type FaultChanged struct {
-	Transition event.Transition
-	ID         uint64
-	What       string   // the command that injected the fault
-	Part       string   // a description of the part that has ended; empty if the whole fault has ended
-	Reason     string   // why the fault ended without the heal command, for people to read
-	By         string   // the node whose user typed the command; empty if no user did
-	Hinders    bool     // the fault keeps replicas from converging
-	Cut        []string // the links that this fault still cuts after the event, as in "larry>gary"
-	Pauses     string   // the node whose process the fault has stopped; empty if it has stopped none
-	Replaced   bool     // another fault of the same kind replaces this one at once, so the feed omits this event
-}
+type FaultChanged = event.Fault
 
 // LeaderChanged says that the Raft group has another leader.
 type LeaderChanged struct {
@@ -36,12 +25,7 @@ type LeaderChanged struct {
 }
 
 // Typed describes a line that a user has typed at a prompt of this node, after the command has ended.
-type Typed struct {
-	Line   string
-	Began  time.Time
-	Answer string // the beginning of the answer, or the error
-	Failed bool
-}
+type Typed = event.Typed
 
 // Read says that this node answers linearizable reads. After these reads had begun, the node asked the leader how far
 // the replicated log is committed. Now the node has all changes up to that point.
