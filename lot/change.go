@@ -32,4 +32,11 @@ type Change struct {
 	Setting    Setting
 	Supersedes []ChangeID // the changes that this change replaces
 	Overtaken  bool       // a later change that supersedes this one reached this replica first
+
+	// Deprecated: use ChangeID. Only the changes on a node's bus have Dot, Value and Replaces.
+	Dot ChangeID
+	// Deprecated: use Setting.Value.
+	Value int
+	// Deprecated: use Supersedes.
+	Replaces []ChangeID
 }

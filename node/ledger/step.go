@@ -30,6 +30,7 @@ func (l *Ledger) addChange(m *crdt.Mutation, outcome crdt.Outcome) {
 		l.superseded = append(l.superseded, lot.ChangeID{Host: d.Replica.Host(), Seq: d.Seq})
 	}
 	c.Supersedes = l.superseded[first:]
+	c.Dot, c.Value, c.Replaces = c.ChangeID, c.Setting.Value, c.Supersedes // deprecated, but programs read them
 	l.changes = append(l.changes, c)
 }
 
