@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"parking/node/discover"
+	"parking/node/shortdir"
 	"parking/scripts"
 )
 
@@ -74,11 +75,7 @@ func startDemo(t *testing.T, args ...string) *demo {
 // newDemo prepares a run of parking demo, but does not start the process.
 func newDemo(t *testing.T, args ...string) *demo {
 	t.Helper()
-	temp, err := os.MkdirTemp("/tmp", "demo") // a path from t.TempDir is too long for a Unix socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(temp) })
+	temp := shortdir.New(t)
 	d := &demo{Cmd: exec.Command(parking, append([]string{"demo"}, args...)...), tempDir: temp}
 	d.Env = append(os.Environ(), "TMPDIR="+temp)
 	d.Stderr = &d.stderr

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/shortdir"
 	"parking/repl/process"
 )
 
@@ -30,11 +31,7 @@ var hostNames = []string{"larry", "gary", "harry"}
 // startHosts starts a cluster. It waits until the nodes agree with each other and each of them runs a gate.
 func startHosts(t *testing.T, what string) *hostCluster {
 	t.Helper()
-	dir, err := os.MkdirTemp("/tmp", "hosts") // a path from t.TempDir is too long for a Unix socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := shortdir.New(t)
 	cookie := filepath.Join(dir, "cookie")
 	if err := os.WriteFile(cookie, []byte("limozeen"), 0o600); err != nil {
 		t.Fatal(err)

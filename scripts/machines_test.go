@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/node/discover/dns/dnstest"
+	"parking/node/shortdir"
 )
 
 // machine is a simulated host on which a user starts nodes. It has its own address, runtime
@@ -32,11 +33,7 @@ type machine struct {
 
 func newMachine(t *testing.T, n *hostNetwork, name string) *machine {
 	t.Helper()
-	dir, err := os.MkdirTemp("/tmp", name) // a path from t.TempDir is too long for a Unix socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := shortdir.New(t)
 	m := &machine{t, n, name, dir}
 	m.setNameServers()
 	return m

@@ -4,11 +4,12 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"os"
 	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
+
+	"parking/node/shortdir"
 )
 
 // Prometheus collects metrics from three nodes while they run commands. The metrics must agree with these commands. A
@@ -20,11 +21,7 @@ func TestPrometheus(t *testing.T) {
 		}
 	}
 	t.Parallel()
-	dir, err := os.MkdirTemp("/tmp", "prom") // a path from t.TempDir is too long for a Unix socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := shortdir.New(t)
 
 	larry := serve(t, dir, "larry", "parking")
 	gary, harry := serve(t, dir, "gary", "parking"), serve(t, dir, "harry", "parking")

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/shortdir"
 	"parking/repl"
 	"parking/repl/process"
 )
@@ -109,11 +110,7 @@ func runClusters(t *testing.T, names, flags []string, f func(*testing.T, context
 }
 
 func runCluster(t *testing.T, names, flags []string, f func(*testing.T, context.Context, *process.Group, []*process.Node)) {
-	temp, err := os.MkdirTemp("/tmp", "raft") // a path from t.TempDir is too long for a Unix socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(temp)
+	temp := shortdir.New(t)
 	group, err := process.Open(process.Config{Exe: parking, Env: os.Environ(), Temp: temp, Ledger: "raft"})
 	if err != nil {
 		t.Fatal(err)

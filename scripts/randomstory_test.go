@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"parking/node"
+	"parking/node/shortdir"
 	"parking/repl"
 	"parking/repl/process"
 )
@@ -50,11 +51,7 @@ func randomStory(t *testing.T, seed uint64) string {
 	t.Helper()
 	playSlots <- struct{}{}
 	defer func() { <-playSlots }()
-	temp, err := os.MkdirTemp("/tmp", "story") // a path from t.TempDir is too long for a Unix socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(temp)
+	temp := shortdir.New(t)
 	group, err := process.Open(process.Config{Exe: parking, Env: os.Environ(), Ledger: *storyLedger, Temp: temp})
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"parking/node/shortdir"
 	"parking/repl"
 	"parking/repl/session"
 )
@@ -20,11 +21,7 @@ func play(t *testing.T, name, text string) (story string) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
-	temp, err := os.MkdirTemp("/tmp", "story") // a path from t.TempDir is too long for a Unix socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(temp)
+	temp := shortdir.New(t)
 	var transcript, answer strings.Builder
 	cfg := session.DefaultConfig()
 	cfg.Exe, cfg.Env, cfg.Temp, cfg.Show = parking, os.Environ(), temp, (&session.Screen{Out: &transcript}).Show

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"parking/node/discover"
+	"parking/node/shortdir"
 	"parking/repl"
 	"parking/repl/attach"
 )
@@ -24,11 +25,7 @@ import (
 // If a signal interrupts bench, it prints the results that it has, ends all its nodes and deletes their files.
 func TestInterruptedBench(t *testing.T) {
 	skipIfShort(t)
-	temp, err := os.MkdirTemp("/tmp", "bench") // a path from t.TempDir is too long for a Unix socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(temp) })
+	temp := shortdir.New(t)
 	var stdout, stderr bytes.Buffer
 	bench := exec.Command("parking", "bench", "convergence", "idle", "--duration", "1m")
 	bench.Env = append(os.Environ(), "TMPDIR="+temp, "HOME="+temp)

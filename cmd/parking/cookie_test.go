@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"parking/node/cookie"
+	"parking/node/shortdir"
 	"parking/repl"
 	"parking/repl/process"
 )
@@ -29,11 +30,7 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	temp, err := os.MkdirTemp("", "cookie") // a path from t.TempDir is too long for a Unix socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer os.RemoveAll(temp)
+	temp := shortdir.New(t)
 	g, err := process.Open(process.Config{Exe: exe, Env: []string{"HOME=" + t.TempDir(), "GORACE=atexit_sleep_ms=0"}, Temp: temp})
 	if err != nil {
 		t.Fatal(err)

@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/node/discover/dns/dnstest"
+	"parking/node/shortdir"
 	"parking/repl/console"
 	"parking/repl/prompt"
 	"parking/repl/tmux"
@@ -93,7 +94,8 @@ func TestScripts(t *testing.T) {
 	names.Set("lot.test. A 127.0.0.2", "lot.test. A 127.0.0.3", srv+" a.lot.test.", srv+" b.lot.test.",
 		"a.lot.test. A 127.0.0.2", "b.lot.test. A 127.0.0.3")
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata",
+		Dir:         "testdata",
+		WorkdirRoot: shortdir.New(t),
 		Setup: func(e *testscript.Env) error {
 			home := filepath.Join(e.WorkDir, "home")
 			e.Setenv("HOME", home)

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/creack/pty"
+
+	"parking/node/shortdir"
 )
 
 // testHost is the environment of one test, with its own home directory and runtime directory.
@@ -27,11 +29,7 @@ func newHost(t *testing.T, env ...string) *testHost {
 	t.Helper()
 	skipIfShort(t)
 	t.Parallel()
-	dir, err := os.MkdirTemp("", "pk")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := shortdir.New(t)
 	env = append([]string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "PARKING_RUNTIME_DIR=" + filepath.Join(dir, "run"),
 		"TERM=xterm", "GORACE=atexit_sleep_ms=0",

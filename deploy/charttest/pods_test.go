@@ -106,7 +106,7 @@ func (k *kubelet) start(t *testing.T, object core.Pod, ip netip.Addr) *pod {
 // publicDir returns a temporary directory that the users of pods can enter.
 func publicDir(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "pod") // a path from t.TempDir is too long for a Unix socket
+	dir, err := os.MkdirTemp("/tmp", "pod") // a path from t.TempDir is too long for a Unix socket
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parking/node/shortdir"
 )
 
 const next = "5ffa49192afa42ba" // the fingerprint of the next cookie
@@ -14,7 +16,7 @@ const next = "5ffa49192afa42ba" // the fingerprint of the next cookie
 // After ChangeCookie, List returns the node with the new fingerprint, and terminals can connect to its
 // socket. A node with the old cookie can claim the same name.
 func TestChangeCookie(t *testing.T) {
-	dir := runDir(t)
+	dir := shortdir.New(t)
 	c := reserve(t, dir, id("larry"))
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: c.Socket()})
 	if err != nil {
@@ -76,7 +78,7 @@ func TestChangeCookie(t *testing.T) {
 
 // If a node with the new cookie already uses the name, ChangeCookie changes nothing.
 func TestChangeCookieToTakenName(t *testing.T) {
-	dir := runDir(t)
+	dir := shortdir.New(t)
 	c := reserve(t, dir, id("larry"))
 	if err := c.Publish("127.0.0.1:7946", 1); err != nil {
 		t.Fatal(err)

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"parking/node/shortdir"
 )
 
 // If somebody removes the lock file after a process has opened it, the process must not get the lock. Another
@@ -96,7 +98,7 @@ func TestUnusualFilesAreRefused(t *testing.T) {
 // A stopped process that holds the lock of the directory does not keep other nodes from starting, ending and finding
 // each other.
 func TestStoppedProcessHoldsLock(t *testing.T) {
-	dir := t.TempDir()
+	dir := shortdir.New(t)
 	stopped, err := tryLock(dir, os.O_RDONLY, fs.ModeDir)
 	if err != nil {
 		t.Fatal(err)

@@ -125,17 +125,6 @@ func (p process) kill() {
 	p.Wait()
 }
 
-// runDir returns an empty directory. Unlike t.TempDir, its path is short enough for sockets.
-func runDir(t testing.TB) string {
-	t.Helper()
-	dir, err := os.MkdirTemp("/tmp", "discover")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return dir
-}
-
 // claim claims a free name.
 func reserve(t testing.TB, dir string, id ID) *Reservation {
 	t.Helper()

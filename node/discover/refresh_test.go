@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"parking/node/shortdir"
 )
 
 // socketExists is an argument for Refresh. It reports that the socket exists and needs no renewal.
@@ -26,7 +28,7 @@ func TestRefreshRestoresFiles(t *testing.T) {
 		"the entry":     func(dir string) error { return os.Remove(pathsOf(dir, id("larry").fileStem()).entry) },
 	} {
 		t.Run(what, func(t *testing.T) {
-			dir := filepath.Join(runDir(t), "run")
+			dir := filepath.Join(shortdir.New(t), "run")
 			c := publish(t, dir, id("larry"), "127.0.0.1:7946")
 			if restored, err := c.Refresh(socketExists); restored || err != nil {
 				t.Errorf("nothing was missing: %v, %v", restored, err)
@@ -55,7 +57,7 @@ func TestRefreshRestoresFiles(t *testing.T) {
 
 // Refresh does not touch the files of another process that has claimed the name meanwhile.
 func TestRefreshOfTakenName(t *testing.T) {
-	dir := filepath.Join(runDir(t), "run")
+	dir := filepath.Join(shortdir.New(t), "run")
 	old := publish(t, dir, id("larry"), "127.0.0.1:1")
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
@@ -72,7 +74,7 @@ func TestRefreshOfTakenName(t *testing.T) {
 
 // Refresh updates the times of the files, so that programs that remove old files do not remove them.
 func TestRefreshUpdatesTimes(t *testing.T) {
-	dir := runDir(t)
+	dir := shortdir.New(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")
 	socket := c.Socket()
 	if err := os.WriteFile(socket, nil, 0o600); err != nil {

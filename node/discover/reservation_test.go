@@ -11,10 +11,12 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"parking/node/shortdir"
 )
 
 func TestClaim(t *testing.T) {
-	dir := filepath.Join(runDir(t), "run") // ReserveName creates it
+	dir := filepath.Join(shortdir.New(t), "run") // ReserveName creates it
 	if got, err := List(dir); err != nil || len(got) != 0 {
 		t.Fatalf("List of no directory: %v, %v", got, err)
 	}
@@ -72,7 +74,7 @@ func TestClaim(t *testing.T) {
 }
 
 func TestNameTaken(t *testing.T) {
-	dir := runDir(t)
+	dir := shortdir.New(t)
 	refused := func(want string) {
 		t.Helper()
 		_, err := ReserveName(dir, id("larry"))
@@ -100,7 +102,7 @@ func TestNameTaken(t *testing.T) {
 }
 
 func TestMalformedClaims(t *testing.T) {
-	dir := runDir(t)
+	dir := shortdir.New(t)
 	for _, id := range []ID{{}, id("Larry"), id("a/b"), id(".."), id(strings.Repeat("l", 33)),
 		{"larry", "", home}, {"larry", "parking", "123"}} {
 		if _, err := ReserveName(dir, id); err == nil || strings.Contains(err.Error(), "\n") {
@@ -121,7 +123,7 @@ func TestMalformedClaims(t *testing.T) {
 // A node with the longest possible name can listen at its socket. If the directory makes the path of the
 // socket too long, ReserveName returns an error that says so.
 func TestSocketPathLength(t *testing.T) {
-	base := runDir(t)
+	base := shortdir.New(t)
 	name := strings.Repeat("n", 32)
 	fits := maxSocketPath - len("/") - len(name) - len("-1a2b3c4d.sock")
 	dir := base + "/" + strings.Repeat("d", fits-len(base)-1)
@@ -137,7 +139,7 @@ func TestSocketPathLength(t *testing.T) {
 }
 
 func TestTwentyProcessesClaimOneName(t *testing.T) {
-	dir := runDir(t)
+	dir := shortdir.New(t)
 	gate, open, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -162,7 +164,7 @@ func TestTwentyProcessesClaimOneName(t *testing.T) {
 
 // A name never has two reservations at the same time.
 func TestNameHasOneHolder(t *testing.T) {
-	dir := runDir(t)
+	dir := shortdir.New(t)
 	var holder sync.Mutex
 	runTogether(8, func(int) {
 		for won := 0; won < 25; {
@@ -202,7 +204,7 @@ func runTogether(n int, run func(i int)) {
 // If somebody removes the directory, another process can claim the same name. The old reservation then does not
 // change the files of that process.
 func TestClaimInRemovedDirectory(t *testing.T) {
-	dir := filepath.Join(runDir(t), "run")
+	dir := filepath.Join(shortdir.New(t), "run")
 	old := publish(t, dir, id("larry"), "127.0.0.1:1")
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)

@@ -6,10 +6,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"parking/node/shortdir"
 )
 
 func TestRuntimeDir(t *testing.T) {
-	base := runDir(t)
+	base := shortdir.New(t)
 	t.Chdir(base)
 	if err := errors.Join(os.Mkdir("xdg", 0o700), os.Mkdir("closed", 0o500), os.WriteFile("file", nil, 0o600)); err != nil {
 		t.Fatal(err)
@@ -45,7 +47,7 @@ func TestRuntimeDir(t *testing.T) {
 }
 
 func TestUnusableRuntimeDir(t *testing.T) {
-	base := t.TempDir()
+	base := shortdir.New(t)
 	file := filepath.Join(base, "file")
 	closed := filepath.Join(base, "closed")
 	if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Mkdir(closed, 0o500)); err != nil {

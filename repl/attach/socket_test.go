@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"parking/node/shortdir"
 )
 
 // listedByKernel reports whether /proc/net/unix lists the path. systemd-tmpfiles deletes sockets that this file does
@@ -30,7 +32,7 @@ func listedByKernel(t *testing.T, path string) bool {
 }
 
 func TestListenBindsAtTheFinalPath(t *testing.T) {
-	path := filepath.Join(shortDir(t), "larry.sock")
+	path := filepath.Join(shortdir.New(t), "larry.sock")
 	s, err := Listen(path)
 	if err != nil {
 		t.Fatal(err)
@@ -46,7 +48,7 @@ func TestListenBindsAtTheFinalPath(t *testing.T) {
 
 // Terminals stay connected when the socket's file is removed, and new ones connect after Renew.
 func TestRenewAfterTheFileWasRemoved(t *testing.T) {
-	path := filepath.Join(shortDir(t), "larry.sock")
+	path := filepath.Join(shortdir.New(t), "larry.sock")
 	s, err := Listen(path)
 	if err != nil {
 		t.Fatal(err)

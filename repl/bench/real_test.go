@@ -28,6 +28,7 @@ import (
 	"parking/node/cookie"
 	"parking/node/discover"
 	status "parking/node/member"
+	"parking/node/shortdir"
 	"parking/repl"
 	"parking/repl/attach"
 	"parking/repl/process"
@@ -133,10 +134,7 @@ func smallConfig(t *testing.T, workloads ...string) Config {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	temp, err := os.MkdirTemp("/tmp", "bench") // t.TempDir is too long for sockets
-	if err != nil {
-		t.Fatal(err)
-	}
+	temp := shortdir.New(t)
 	cfg := DefaultConfig()
 	cfg.Workloads = workloads
 	cfg.Process = process.Config{Exe: os.Args[0], Env: os.Environ(), Temp: temp}
@@ -147,7 +145,6 @@ func smallConfig(t *testing.T, workloads ...string) Config {
 		if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
 			t.Errorf("left over: %v, %v", left, err)
 		}
-		os.RemoveAll(temp)
 	})
 	return cfg
 }

@@ -15,6 +15,7 @@ import (
 
 	"parking/lot"
 	"parking/node/discover"
+	"parking/node/shortdir"
 	"parking/repl"
 	"parking/repl/attach"
 )
@@ -77,11 +78,7 @@ func (environment) Exec(_ context.Context, _ repl.CommandLine, _ repl.Options, o
 // open returns a group whose nodes are copies of the test binary.
 func open(t *testing.T, ledger string) *Group {
 	t.Helper()
-	temp, err := os.MkdirTemp("/tmp", "process") // t.TempDir is too long for sockets
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(temp) })
+	temp := shortdir.New(t)
 	g, err := Open(Config{Exe: os.Args[0], Env: append(os.Environ(), "PARKING_JOIN=elsewhere:1"), Ledger: ledger, Temp: temp})
 	if err != nil {
 		t.Fatal(err)

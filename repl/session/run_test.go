@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/shortdir"
 	"parking/repl/process"
 )
 
@@ -24,11 +25,7 @@ func testConfig(t *testing.T, out io.Writer) Config {
 	cfg := DefaultConfig()
 	cfg.Exe, cfg.Show = os.Args[0], (&Screen{Out: out}).Show
 	cfg.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0")
-	var err error
-	if cfg.Temp, err = os.MkdirTemp("/tmp", "session"); err != nil { // t.TempDir is too long for sockets
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(cfg.Temp) })
+	cfg.Temp = shortdir.New(t)
 	return cfg
 }
 
