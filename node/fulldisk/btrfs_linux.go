@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"parking/node/shortdir"
 )
 
 // btrfsSize is a little more than the smallest size that mkfs.btrfs accepts.
@@ -24,7 +26,7 @@ func RunOnBtrfs(t *testing.T, test func(*Disk)) {
 		runTest(t, cmd)
 		return
 	}
-	image, dir := filepath.Join(t.TempDir(), "image"), t.TempDir()
+	image, dir := filepath.Join(t.TempDir(), "image"), shortdir.New(t)
 	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, btrfsSize)); err != nil {
 		t.Fatal(err)
 	}

@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"parking/node/shortdir"
 )
 
 // dirVariable is the environment variable with the directory that Inject has made for a test.
@@ -26,10 +28,7 @@ func Inject(t *testing.T, f Fault, test func(dir string)) {
 	if err := exec.Command("strace", "-o", os.DevNull, "true").Run(); err != nil {
 		t.Skip("this test needs strace: ", err)
 	}
-	dir, err := filepath.EvalSymlinks(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	dir := shortdir.New(t)
 	trace, calls := filepath.Join(t.TempDir(), "trace"), strings.Join(f.Calls, ",")
 	inject := "inject=" + calls + ":error=" + f.Error + ":when=" + f.When
 	strace := []string{"strace", "-f", "-o", trace, "-e", "trace=" + calls, "-e", inject}

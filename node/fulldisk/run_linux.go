@@ -12,6 +12,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"parking/node/shortdir"
 )
 
 // testVariable is the environment variable by which a process knows that this package has started it for one test.
@@ -23,7 +25,7 @@ const testVariable = "TEST_ON_FULL_DISK"
 func Run(t *testing.T, size int, test func(*Disk)) {
 	t.Helper()
 	if os.Getenv(testVariable) == t.Name() {
-		dir := t.TempDir()
+		dir := shortdir.New(t)
 		if err := unix.Mount("parking", dir, "tmpfs", 0, fmt.Sprint("size=", size)); err != nil {
 			t.Skip("this system does not allow tests to mount a disk: ", err)
 		}
