@@ -43,6 +43,9 @@ const (
 	maxSocketPath = 103  // limits the path of a unix socket in bytes, as macOS does; Linux allows 107
 )
 
+// MaxDirPath is the length in bytes up to which the path of a runtime directory leaves room for the socket of any node.
+const MaxDirPath = maxSocketPath - len("/") - 32 - len("-1a2b3c4d.sock") // a name has up to 32 bytes
+
 var (
 	namePattern        = regexp.MustCompile(`^[a-z0-9-]{1,32}$`)
 	fingerprintPattern = regexp.MustCompile(`^[0-9a-f]{16}$`)

@@ -125,8 +125,7 @@ func TestMalformedClaims(t *testing.T) {
 func TestSocketPathLength(t *testing.T) {
 	base := shortdir.New(t)
 	name := strings.Repeat("n", 32)
-	fits := maxSocketPath - len("/") - len(name) - len("-1a2b3c4d.sock")
-	dir := base + "/" + strings.Repeat("d", fits-len(base)-1)
+	dir := base + "/" + strings.Repeat("d", MaxDirPath-len(base)-1)
 	listener, err := net.Listen("unix", reserve(t, dir, id(name)).Socket())
 	if err != nil {
 		t.Fatal(err)

@@ -52,7 +52,7 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 	args := append([]string{"node", "--sname", name, "--cookie-file", CookieFile(g.dir), "--cluster", Cluster}, g.placeData(flags)...)
 	n := &Node{Name: name, group: g, flags: flags, cmd: exec.Command(g.cfg.Exe, args...), logPath: log.Name(), exited: make(chan struct{})}
 	env := slices.DeleteFunc(slices.Clone(g.cfg.Env), func(v string) bool { return strings.HasPrefix(v, "PARKING_") })
-	n.cmd.Env = append(env, "PARKING_RUNTIME_DIR="+g.dir, "PARKING_UI=off")
+	n.cmd.Env = append(env, "PARKING_RUNTIME_DIR="+g.runtimeDir, "PARKING_UI=off")
 	if g.cfg.Ledger != "" {
 		n.cmd.Env = append(n.cmd.Env, "PARKING_LEDGER="+g.cfg.Ledger)
 	}
@@ -109,7 +109,7 @@ func (n *Node) Connect(ctx context.Context) error {
 
 // tryConnect tries once to connect to the node. It returns false if the node is not ready yet.
 func (n *Node) tryConnect(ctx context.Context) bool {
-	entries, _ := discover.List(n.group.dir)
+	entries, _ := discover.List(n.group.runtimeDir)
 	i := slices.IndexFunc(entries, func(e discover.LiveNode) bool { return e.PID == n.PID() })
 	if i < 0 {
 		return false

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"parking/node/discover"
 )
 
 // Cluster is the name of the cluster that the nodes of each group form.
@@ -24,15 +26,16 @@ type Config struct {
 	Exe    string   // the parking program
 	Env    []string // the nodes' environment; Start ignores variables that begin with PARKING_
 	Ledger string   // the nodes' --ledger, unless their flags have another one
-	Temp   string   // parent of the group's directory; must be short, because the path of a socket has a maximum length
+	Temp   string   // parent of the group's directory
 }
 
 // A Group is a set of nodes with a runtime directory of their own. Only one goroutine at a time may start and end
 // nodes, but any goroutine may call Nodes, Running and Find. If this process is killed, the nodes leave, because their
 // standard input ends. The directory then remains.
 type Group struct {
-	cfg Config
-	dir string
+	cfg        Config
+	dir        string
+	runtimeDir string // dir, or a symbolic link to it if dir is too long for sockets
 
 	mu    sync.Mutex
 	nodes []*Node // all processes that the group has started, also those that have ended
@@ -47,7 +50,18 @@ func Open(cfg Config) (*Group, error) {
 	if err := os.WriteFile(CookieFile(dir), []byte(rand.Text()+"\n"), 0o600); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	return &Group{cfg: cfg, dir: dir}, nil
+	return &Group{cfg: cfg, dir: dir, runtimeDir: shorten(dir)}, nil
+}
+
+// shorten returns a path to dir that is short enough for sockets, which a path in the TMPDIR of macOS is not. The files
+// stay on the disk that the user has chosen. If /tmp refuses the link, nodes with short names may still fit into dir.
+func shorten(dir string) string {
+	target, err := filepath.Abs(dir)
+	link := "/tmp/parking-" + rand.Text()
+	if err != nil || len(target) <= discover.MaxDirPath || os.Symlink(target, link) != nil {
+		return dir
+	}
+	return link
 }
 
 // Dir returns the group's directory, which Close removes.
@@ -123,7 +137,7 @@ func (g *Group) Close(ctx context.Context, grace time.Duration) error {
 			<-n.exited
 		}
 	}
-	err := os.RemoveAll(g.dir)
+	err := errors.Join(os.RemoveAll(g.dir), os.RemoveAll(g.runtimeDir))
 	if len(killed) > 0 && ctx.Err() == nil {
 		err = errors.Join(fmt.Errorf("within %v of SIGTERM these did not leave and were killed: %s", grace, strings.Join(killed, " ")), err)
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -129,6 +130,32 @@ func TestRestartAgainAndAgain(t *testing.T) {
 	}
 	if _, err := os.Stat(g.Dir()); !errors.Is(err, os.ErrNotExist) || len(g.Running()) > 0 {
 		t.Errorf("the group leaves its directory (%v) or %d processes", err, len(g.Running()))
+	}
+}
+
+// A node with the longest name starts, however long the temporary directory is. Its files are in that directory, and
+// Close leaves nothing behind.
+func TestLongTemporaryDirectory(t *testing.T) {
+	for _, length := range []int{37, 49, 200} {
+		temp := shortdir.New(t)
+		temp += "/" + strings.Repeat("t", length-len(temp)-1)
+		if err := os.Mkdir(temp, 0o700); err != nil {
+			t.Fatal(err)
+		}
+		g, err := Open(Config{Exe: os.Args[0], Env: os.Environ(), Temp: temp})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = g.Start(t.Context(), []string{strings.Repeat("n", 32)}, nil)
+		sockets, _ := filepath.Glob(filepath.Join(temp, "*", "*.sock"))
+		if err := errors.Join(err, g.Close(t.Context(), time.Minute)); err != nil || len(sockets) != 1 {
+			t.Errorf("%d bytes: the sockets are %q, %v", length, sockets, err)
+		}
+		for _, path := range []string{g.dir, g.runtimeDir} {
+			if _, err := os.Lstat(path); !errors.Is(err, os.ErrNotExist) {
+				t.Errorf("%d bytes: the group leaves %s, %v", length, path, err)
+			}
+		}
 	}
 }
 
