@@ -332,7 +332,8 @@ func startInTerminal(t *testing.T, args ...string) (d *demo, keyboard io.Writer,
 	if err != nil {
 		t.Skip(err)
 	}
-	t.Cleanup(func() { _ = d.Process.Kill(); _ = d.Wait(); screen.Close() })
+	// Close comes before Wait: on macOS, a session leader ends only when its terminal has no unread output.
+	t.Cleanup(func() { _ = d.Process.Kill(); screen.Close(); _ = d.Wait() })
 	var shown bytes.Buffer
 	return d, screen, func(text string) {
 		t.Helper()

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -87,6 +88,9 @@ func TestInterruptDuringStep(t *testing.T) {
 // The transcript at a terminal does not contain the Enter keys that the user presses. When the demo ends, the
 // terminal has its old settings again.
 func TestStepsAtATerminal(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux lets the test read a terminal after its session has ended")
+	}
 	t.Parallel()
 	for name, c := range map[string]struct {
 		keys     []string // for each step

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -104,6 +105,9 @@ func TestPrintedStartCommandsWork(t *testing.T) {
 		"the defaults":    nil,
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name == "another address" && runtime.GOOS != "linux" {
+				t.Skip("only Linux has the loopback address 127.0.0.2")
+			}
 			h := newHost(t)
 			larry := h.open(24, append([]string{"--sname", "larry"}, flags...)...)
 			hint := larry.expect(`(?s)another node:\s+(.*?)\s*\n.*larry> `)

@@ -41,11 +41,15 @@ func tmuxCommands(t *testing.T, w *window) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	resolved, err := filepath.EvalSymlinks(exe) // os.Executable resolves links on Linux, but not on macOS
+	if err != nil {
+		t.Fatal(err)
+	}
 	wd, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)
 	}
-	same := strings.NewReplacer(exe, "EXE", wd, "WD", w.dir, "HOME")
+	same := strings.NewReplacer(exe, "EXE", resolved, "EXE", wd, "WD", w.dir, "HOME")
 	var lines []string
 	for line := range strings.Lines(string(b)) {
 		line = strings.TrimSuffix(line, "\n")

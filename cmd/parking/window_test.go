@@ -161,7 +161,8 @@ func (w *window) expectExit(code int) {
 		w.t.Errorf("exit code %s, not %d:\n%s", m[1], code, w.text())
 	}
 	before := regexp.MustCompile(`(?m)^before (\S+)$`).FindStringSubmatch(w.text())
-	if before == nil || before[1] != m[2] {
+	// macOS itself sets PENDIN, 0x20000000, when a terminal returns to canonical mode.
+	if before == nil || before[1] != strings.Replace(m[2], ":lflag=20000", ":lflag=", 1) {
 		w.t.Errorf("the terminal's modes were %q, and now are %q", before, m[2])
 	}
 }

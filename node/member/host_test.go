@@ -69,7 +69,11 @@ func TestHostPackets(t *testing.T) {
 	from, sender := listen(t, net.IPv4(127, 0, 0, 1))
 	var sent [][]byte
 	var received []*member.Packet
-	for i, size := range []int{1400, 1, 60000, 9, 1400, 65507} { // the last size is the maximum of UDP
+	largest := 65507 // the maximum of UDP
+	if runtime.GOOS == "darwin" {
+		largest = 9216 // net.inet.udp.maxdgram
+	}
+	for i, size := range []int{1400, 1, min(60000, largest), 9, 1400, largest} {
 		b := bytes.Repeat([]byte{byte('a' + i)}, size)
 		for _, b := range [][]byte{nil, b} {
 			if _, err := from.WriteTo(b, addr); err != nil {

@@ -117,10 +117,16 @@ func modes(t *testing.T, f *os.File) (m unix.Termios) {
 	control(t, f, func(fd int) error {
 		now, err := unix.IoctlGetTermios(fd, getTermios)
 		if err == nil {
-			m = *now
+			m = withoutPendin(*now)
 		}
 		return err
 	})
+	return m
+}
+
+// withoutPendin clears the flag that macOS itself sets when a terminal returns to canonical mode.
+func withoutPendin(m unix.Termios) unix.Termios {
+	m.Lflag &^= unix.PENDIN
 	return m
 }
 

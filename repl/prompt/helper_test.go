@@ -67,7 +67,7 @@ func helper(mode string) (code int) {
 	err = run(ctx, cfg, out)
 	// A terminal that is gone has no modes to compare.
 	after, gone := unix.IoctlGetTermios(0, getTermios)
-	restored := gone != nil || *before == *after
+	restored := gone != nil || withoutPendin(*before) == withoutPendin(*after)
 	out.printf("return %v, restored %v, leak %v", err, restored, goleak.Find(others))
 	return 0
 }
