@@ -1,0 +1,86 @@
+package scripts_test
+
+import (
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// linuxOnly matches common commands and syntax that macOS lacks, with its bash 3.2 and BSD tools.
+var linuxOnly = regexp.MustCompile(`(?m)^[^#\n]*?(\b(nproc|readarray|mapfile|realpath|tac|unshare|apt-get|inherit_errexit|globstar|` +
+	`timeout \d|wait -n|(declare|local) -[An]|sed -i|stat -c|date -d|grep -P|cp --\w+)|/proc/|\$\{\w+(,,|\^\^|@Q)|&>>)`)
+
+// writeFiles writes executable files, given by their paths below a new directory, and returns that directory.
+func writeFiles(t *testing.T, files map[string]string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for name, text := range files {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+// A script that uses what only Linux has says so on macOS, before it does anything else.
+func TestScriptsOnMacOS(t *testing.T) {
+	bin := writeFiles(t, map[string]string{"uname": "#!/bin/sh\necho Darwin\n"})
+	repo, refusing := os.DirFS(".."), 0
+	check := func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		text, err := fs.ReadFile(repo, path)
+		use := linuxOnly.FindSubmatch(text)
+		if !strings.HasPrefix(string(text), "#!") || use == nil {
+			return err
+		}
+		refusing++
+		c := exec.Command("bash", filepath.Join("..", path))
+		c.Env = []string{"PATH=" + bin} // so a script that goes on finds no program to run
+		if out, err := c.CombinedOutput(); err == nil || !regexp.MustCompile(`^`+path+` needs Linux.*\n$`).Match(out) {
+			t.Errorf("%s uses %s, and on macOS it prints %q, %v", path, use[1], out, err)
+		}
+		return nil
+	}
+	for _, dir := range []string{".ci", "scripts", "deploy"} {
+		if err := fs.WalkDir(repo, dir, check); err != nil {
+			t.Error(err)
+		}
+	}
+	if refusing == 0 {
+		t.Error("the test has found no script that needs Linux")
+	}
+}
+
+// scripts/licences finds the licence of Go wherever a package manager has put it.
+func TestLicenceOfPackagedGo(t *testing.T) {
+	const fakeGo = `#!/bin/sh
+case "$1 $2" in
+"env GOROOT") echo "$HOME/go/libexec" ;;
+"list -m") echo "$HOME/sys" ;;
+*) echo "golang.org/x/sys v1 $HOME/sys" ;;
+esac`
+	for system, licence := range map[string]string{"go.dev": "go/libexec/LICENSE", "Homebrew": "go/LICENSE", "Debian": "sys/LICENSE"} {
+		files := map[string]string{"bin/go": fakeGo, "go/libexec/PATENTS": "patents", "sys/LICENSE": "another"}
+		files[licence] = "licence"
+		home := writeFiles(t, files)
+		dir, err := copyLicences(t, "HOME="+home, "PATH="+filepath.Join(home, "bin")+":"+os.Getenv("PATH"))
+		if err != nil {
+			t.Errorf("%s: %v", system, err)
+		}
+		for name, want := range map[string]string{"LICENSE": "licence", "PATENTS": "patents"} {
+			if text, err := os.ReadFile(filepath.Join(dir, "go", name)); string(text) != want {
+				t.Errorf("%s: %s has %q, %v", system, name, text, err)
+			}
+		}
+	}
+}
