@@ -15,6 +15,7 @@ import (
 
 	"parking/node/discover"
 	"parking/node/lab/watch"
+	"parking/node/shortdir"
 	"parking/node/wait"
 	"parking/repl/page"
 	"parking/repl/settings"
@@ -36,12 +37,7 @@ type keeperTest struct {
 
 func newKeeperTest(t *testing.T) keeperTest {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "pk") // t.TempDir is too long for the path of a socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return keeperTest{t, dir}
+	return keeperTest{t, shortdir.New(t)}
 }
 
 // start reserves the name of a node, and returns its pageKeeper. The node runs until the test calls end.
