@@ -99,7 +99,9 @@ func compile(ctx context.Context) (program, goSupport []byte, err error) {
 	if goSupport, err = os.ReadFile(filepath.Join(strings.TrimSpace(string(root)), "lib", "wasm", "wasm_exec.js")); err != nil {
 		return nil, nil, err
 	}
-	program, err = os.ReadFile(filepath.Join(dir, "tab"))
+	if program, err = os.ReadFile(filepath.Join(dir, "tab")); err == nil {
+		program, err = mergeDataSegments(program)
+	}
 	return program, goSupport, err
 }
 

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+)
+
+// Parts of the binary format of WebAssembly: https://webassembly.github.io/spec/core/binary/modules.html
+const (
+	wasmHeaderSize = 8
+	dataSection    = 11
+	opI32Const     = 0x41
+	opEnd          = 0x0b
+)
+
+var errWasm = errors.New("the compiler has written WebAssembly of an unknown form; use the version of Go in go.mod")
+
+// mergeDataSegments returns the same program with one data segment. Go's linker leaves out each run of zeros, which gives
+// 100,000 segments. gzip packs the zeros far better than the addresses of these segments: it saves 200 kB.
+func mergeDataSegments(program []byte) ([]byte, error) {
+	for rest := program[wasmHeaderSize:]; len(rest) > 0; {
+		content, after, ok := cutVector(rest[1:])
+		if !ok {
+			break
+		}
+		if rest[0] != dataSection {
+			rest = after
+			continue
+		}
+		memory, err := initialMemory(content)
+		section := appendVector([]byte{1, 0, opI32Const, 0, opEnd}, memory) // one segment, for memory 0 at address 0
+		return slices.Concat(program[:len(program)-len(rest)], appendVector([]byte{dataSection}, section), after), err
+	}
+	return nil, errWasm
+}
+
+// initialMemory returns the memory that the segments of a data section fill.
+func initialMemory(section []byte) (memory []byte, err error) {
+	_, n := binary.Uvarint(section) // the number of segments
+	for rest := section[n:]; len(rest) > 0; {
+		if len(rest) < 2 || rest[0] != 0 || rest[1] != opI32Const {
+			return nil, errWasm
+		}
+		address, n := binary.Uvarint(rest[2:]) // signed, but never negative
+		data, after, ok := cutVector(rest[min(2+n+1, len(rest)):])
+		if !ok {
+			return nil, errWasm
+		}
+		memory = append(memory, make([]byte, max(0, int(address)+len(data)-len(memory)))...)
+		copy(memory[address:], data)
+		rest = after
+	}
+	return memory, nil
+}
+
+// cutVector splits b behind the bytes whose number stands at its beginning.
+func cutVector(b []byte) (content, after []byte, ok bool) {
+	size, n := binary.Uvarint(b)
+	if n <= 0 || size > uint64(len(b)-n) {
+		return nil, nil, false
+	}
+	return b[n:][:size], b[n:][size:], true
+}
+
+func appendVector(b, content []byte) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(content))), content...)
+}
