@@ -189,11 +189,15 @@ func TestLongLogDropsItsOldestSegment(t *testing.T) {
 	if !ok || h.Damaged || h.Missing == 0 || len(stored[0].Segments()) != 2 {
 		t.Fatalf("ok %v damaged %v cut %d, %d segments", ok, h.Damaged, h.Missing, len(stored[0].Segments()))
 	}
-	var own, seen uint64
+	var own, seen, earlier uint64
 	for _, r := range h.Records.All() {
 		switch {
 		case r.Kind == Entered:
-			own++
+			if own++; r.First <= earlier {
+				t.Fatalf("a segment lists the change %d as an earlier one, and then records it", r.First)
+			}
+		case r.Host == larry:
+			earlier = r.Last
 		case r.Host.Node == "gary":
 			seen = r.Last
 		}

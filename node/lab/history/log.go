@@ -107,14 +107,14 @@ func (l *Log) Add(r Record) {
 		return
 	}
 	l.flush()
-	switch {
-	case r.Kind == Saw || r.IsRead():
+	if r.Kind == Saw || r.IsRead() {
 		l.pending = r
 		return
-	case r.Kind.IsChange():
-		l.addSeen(l.host, spans.Span{First: r.First, Last: r.First})
 	}
 	l.write(&r)
+	if r.Kind.IsChange() { // after write: a segment that begins with this change must not list it as an earlier one
+		l.addSeen(l.host, spans.Span{First: r.First, Last: r.First})
+	}
 }
 
 // Restart deletes all records. A node calls it after its Raft group has dissolved, because the node then numbers its
