@@ -117,6 +117,7 @@ func New(cfg Config) (*Node, error) {
 	n.auditor = &audit.Auditor{
 		Self: n.Self, Ready: n.Life.Await, Ledger: n.Replica, Kind: cfg.Ledger, View: n.View, Direct: n.direct(),
 		HasMajority: func() bool { return n.raftLedger != nil && n.raftLedger.HasQuorum() },
+		IsHindered:  n.isHindered,
 		Running:     n.Controller.Running, Faults: n.InForce, Archive: cfg.History, Log: cfg.Log,
 	}
 	if n.onDisk != nil {
@@ -188,6 +189,11 @@ func (n *Node) Err() error {
 		return cmp.Or(n.onDisk.journal.Err(), n.Life.Err())
 	}
 	return n.Life.Err()
+}
+
+// isHindered reports whether this node may need long to claim a gate or to take a change: see history.Hindered.
+func (n *Node) isHindered() bool {
+	return !n.Life.IsReady() || n.Joiner.IsJoining() || n.raftLedger != nil && (!n.raftLedger.HasQuorum() || n.raftLedger.IsSlow())
 }
 
 // direct returns a fault.Direct, whose calls to other nodes ignore injected faults.

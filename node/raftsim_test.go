@@ -180,8 +180,10 @@ func (s *raftSim) round(sum *raftTally) {
 	if wrong := slices.Concat(s.replays.wrong, s.history.check()); len(wrong) > 0 {
 		s.fail(wrong...)
 	}
-	for _, c := range s.verdict(s.slots[0].node).Checks {
-		if c.Worst() == verdict.Broken && c.Name != "gates" { // the verdict does not know the faults of this test, which stop gates
+	report := s.verdict(s.slots[0].node) // may be inconclusive, because the verdict does not know the faults of this test
+	s.count("verdict " + string(report.Outcome))
+	for _, c := range report.Checks {
+		if c.Worst() == verdict.Broken {
 			s.fail(fmt.Sprintf("the verdict on %s: %s", c.Name, c.Text))
 		}
 	}

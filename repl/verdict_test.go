@@ -106,6 +106,27 @@ func TestVerdict(t *testing.T) {
 	})
 }
 
+// Without histories, the verdict says what the states show, and nothing about the past.
+func TestVerdictWithoutHistories(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry := l.start("larry")
+		larry.mustExec("track_entry A 1")
+		const missing = "the history of larry is incomplete"
+		checkEqual(t, "the verdict", larry.mustExec("verdict --details"), strings.Join([]string{
+			"inconclusive: not everything could be checked; see lost resurrected capacity gates refusals",
+			" converged    yes   1 of 1 node in the same state",
+			" lost         open  " + missing + "; 1 entry cannot be checked",
+			" resurrected  open  " + missing,
+			" capacity     open  1 of 100 spaces taken now; " + missing,
+			" gates        open  " + missing,
+			" refusals     open  " + missing,
+			" judged by the histories of no live node; no history from larry",
+			promises["crdt"],
+			"",
+		}, "\n"))
+	})
+}
+
 // Only findings that the ledger allows have an explanation.
 func TestVerdictExplainsWhatIsAllowed(t *testing.T) {
 	allowed, broken := []verdict.Finding{{Level: verdict.Allowed}}, []verdict.Finding{{Level: verdict.Broken}}

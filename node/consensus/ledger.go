@@ -124,6 +124,9 @@ func (l *Ledger) openLot(ctx context.Context) {
 // RequestTimeout returns how long a request may wait for the group now. Slow links and slow disks stretch this time.
 func (l *Ledger) RequestTimeout() time.Duration { return raft.RequestTimeout(l.network.syncedTrip()) }
 
+// IsSlow reports whether a link or a disk is so slow that requests get more time than usual.
+func (l *Ledger) IsSlow() bool { return l.RequestTimeout() > raft.RequestTimeout(0) }
+
 // awaitOpening waits until the lot has its first settings.
 func (l *Ledger) awaitOpening() error {
 	if l.loop.Status().Leader == 0 {

@@ -21,6 +21,25 @@ type rewording struct {
 // counts for earlier releases, because earlierAnswers goes back from release to release. TestOldSessions in the package
 // scripts finds missing rows.
 var rewordings = []rewording{
+	// answers of the command verdict
+	{"314b13b6", regexp.MustCompile(`, as far as the histories show`), ""},
+	{"314b13b6", regexp.MustCompile(`(gates \d[\d, ]*) and( \d+ ran on)`), "$1$2"}, // expectations ignore the commas
+	{"314b13b6", regexp.MustCompile(`ran on up to \d+ nodes`), "ran on two nodes"},
+	{"314b13b6", regexp.MustCompile(`(ran on (?:two nodes|no node) for) up to`), "$1"},
+	{"314b13b6", regexp.MustCompile(`(\d m?s) in \d+ periods`), "$1"},
+	{"314b13b6", regexp.MustCompile(`(ran on no node for [\d.]+ m?s after \S+) left`), "$1 died"},
+	{"314b13b6", regexp.MustCompile(`no gate has run`), "each gate always ran on one node"},
+	{"314b13b6", regexp.MustCompile(`and no gate let one in`), "and no gate was used"},
+	{"314b13b6", regexp.MustCompile(`the nodes have \d+ changes? by load`), "no node has acknowledged a change"},
+	{"314b13b6", regexp.MustCompile(` and \d+ changes? by load`), ""},
+	{"314b13b6", regexp.MustCompile(`(\d+ of \d+ spaces? taken) now`), "at most $1"},
+	{"314b13b6", regexp.MustCompile(`(\d+ vehicles in \d+ spaces?) now`), "up to $1"},
+	{"314b13b6", regexp.MustCompile(`(lost +open +)(the history)`), "${1}no node has acknowledged a change; $2"},
+	{"314b13b6", regexp.MustCompile(`(resurrected +open +)(the history)`), "${1}no vehicle has left the lot; $2"},
+	{"314b13b6", regexp.MustCompile(`(gates +open +)(the history)`), "${1}each gate always ran on one node; $2"},
+	{"314b13b6", regexp.MustCompile(`(order +)open`), "${1}one"},
+	{"314b13b6", regexp.MustCompile(`(judged by the histories of) (?:no live node)?(.*); no history from`), "$1 $2"},
+
 	{"314b13b6", regexp.MustCompile(`which cannot load so large a file`), "which does not know load"},
 	// The row cannot bring back the incarnations in a long version vector. They are random, so no session expects them.
 	{"314b13b6", regexp.MustCompile(`(?: and \d+ more nodes?)? \(\d+ replicas; --format json lists each\)`), ""},
@@ -63,8 +82,8 @@ var rewordings = []rewording{
 	{"e425a28", regexp.MustCompile(`at most (\d+) of (\d+) spaces? taken`), "$1 of $2 at most"},
 	{"e425a28", regexp.MustCompile(`up to (\d+) vehicles? in (\d+) spaces? for`), "$1 of $2 at most,"},
 	{"e425a28", regexp.MustCompile(`each gate always ran on one node`), "each had one owner throughout"},
-	{"e425a28", regexp.MustCompile(`(gates? \d[-\d ]*) ran on two nodes for`), "$1 had two owners for"},
-	{"e425a28", regexp.MustCompile(`gates? \d[-\d ]* ran on no node for ([\d.]+ m?s)`), "no owner for $1 at most"},
+	{"e425a28", regexp.MustCompile(`(gates? \d[-\d, ]*) ran on two nodes for`), "$1 had two owners for"},
+	{"e425a28", regexp.MustCompile(`gates? \d[-\d, ]* ran on no node for ([\d.]+ m?s)`), "no owner for $1 at most"},
 	{"e425a28", regexp.MustCompile(`nodes refused or admitted (1) vehicle, correctly by what each node knew`), "$1 decision justified by what the node could know"},
 	{"e425a28", regexp.MustCompile(`nodes refused or admitted (\d+) vehicles, correctly by what each node knew`), "$1 decisions justified by what the node could know"},
 	{"e425a28", regexp.MustCompile(`no vehicle was refused as present, absent or full, and no gate was used`), "nothing was refused, and no gate let anything in"},

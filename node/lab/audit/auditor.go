@@ -45,6 +45,7 @@ type Auditor struct {
 	Direct fault.Direct
 	// HasMajority reports whether this node has a replicated log, and belongs to the majority of its Raft group.
 	HasMajority func() bool
+	IsHindered  func() bool          // see history.Hindered
 	Running     func() []lot.GateID  // the gates that run on this node
 	Faults      func() []fault.Fault // the faults in force on this node
 	History     *history.Log         // what has happened on this node; nil if nothing is recorded
@@ -110,7 +111,7 @@ func (a *Auditor) Past(ctx context.Context) ([]history.History, map[lot.Host]boo
 		histories.add(hosts[name], r.segments())
 		e.Running[hosts[name]] = true
 	})
-	return a.completeHistories(histories.all, e.Running), e.Running
+	return a.completeHistories(histories.all, nil, e.Running), e.Running
 }
 
 // collect fills the evidence with the states and the histories of all nodes.
@@ -137,7 +138,7 @@ func (a *Auditor) collect(ctx context.Context, e *verdict.Evidence) error {
 		}
 	}
 	a.addStoredHistories(e, histories)
-	e.Histories = a.completeHistories(histories.all, e.Running)
+	e.Histories = a.completeHistories(histories.all, e.States, e.Running)
 	return nil
 }
 

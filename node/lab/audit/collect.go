@@ -6,6 +6,7 @@ import (
 	"maps"
 	"runtime/debug"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 
@@ -18,7 +19,6 @@ import (
 	"parking/node/lab/history"
 	"parking/node/lab/saved"
 	"parking/node/lab/verdict"
-	"parking/node/ledger"
 	"parking/node/member"
 )
 
@@ -191,8 +191,9 @@ func sizeOf(h history.History) int {
 // dropOldest drops one segment. Among the histories with two segments it chooses the largest, and drops the older
 // segment. If all histories have only one segment, it drops the largest history.
 func (hs *histories) dropOldest() {
-	slices.SortFunc(hs.all, func(a, b history.History) int {
-		return cmp.Or(cmp.Compare(len(a.Segments), len(b.Segments)), cmp.Compare(sizeOf(a), sizeOf(b)))
+	sort.Slice(hs.all, func(i, j int) bool {
+		a, b := hs.all[i], hs.all[j]
+		return cmp.Or(cmp.Compare(len(a.Segments), len(b.Segments)), cmp.Compare(sizeOf(a), sizeOf(b))) < 0
 	})
 	last := len(hs.all) - 1
 	rest := hs.all[last].Segments[1:]
@@ -200,43 +201,4 @@ func (hs *histories) dropOldest() {
 	if h, ok := history.Read(rest); ok {
 		hs.all = append(hs.all, h)
 	}
-}
-
-// completeHistories adds changes that no process has recorded:
-//   - Entries from a saved lot have a made-up author, which is no process and keeps no history. These entries count
-//     from the moment at which the first process received them.
-//   - With a replicated log, the other nodes carry out the last requests of a process that has died. These changes
-//     count from the moment at which the process was last seen.
-func (a *Auditor) completeHistories(all []history.History, running map[lot.Host]bool) []history.History {
-	loaded := make(map[lot.Host]history.History)
-	for _, h := range all {
-		for _, r := range h.Records.All() {
-			if r.Kind != history.Saw || !saved.IsAuthor(r.Host) {
-				continue
-			}
-			if l, ok := loaded[r.Host]; !ok || r.Real.Before(l.From) {
-				loaded[r.Host] = history.History{Host: r.Host, Ledger: a.Kind, From: r.Real, LastSeen: r.Real, LoadedBy: h.Host}
-			}
-		}
-	}
-	all = slices.AppendSeq(all, maps.Values(loaded))
-	slices.SortFunc(all, func(a, b history.History) int { return a.Host.Compare(b.Host) })
-	for i := range all {
-		h := &all[i]
-		isDead := a.Kind != ledger.Name && !running[h.Host] && h.Missing == 0 && !h.Damaged
-		if h.LoadedBy == (lot.Host{}) && !isDead {
-			continue
-		}
-		var records []history.Record
-		for _, c := range saved.Changes(a.Ledger, h.Host, uint64(h.Records.Changes())) {
-			r := history.Made(&c)
-			r.Real = h.LastSeen
-			records = append(records, r)
-			if c.Stamp == 0 && h.LoadedBy == (lot.Host{}) {
-				h.Damaged = true // a snapshot has brought this change without its details, so it may be the exit of any vehicle
-			}
-		}
-		h.Records.Add(records)
-	}
-	return all
 }

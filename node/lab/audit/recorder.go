@@ -9,6 +9,7 @@ import (
 	"parking/node/event"
 	"parking/node/lab/history"
 	"parking/node/lab/news"
+	"parking/node/lab/saved"
 	"parking/node/mapped"
 	"parking/node/wait"
 )
@@ -46,10 +47,19 @@ func (a *Auditor) OpenHistory(bus *event.Bus) {
 	bus.End.Attach(func(e event.End) { log.Add(history.Record{Kind: history.Ended, Text: e.Why}) })
 }
 
-// Run writes heartbeats into the history until ctx ends.
+// Run writes heartbeats into the history until ctx ends. It also records when this node is hindered.
 func (a *Auditor) Run(ctx context.Context) {
+	recorded := ""
 	for a.History != nil && wait.For(ctx, heartbeat) {
 		a.History.Heartbeat()
+		state := history.Unhindered
+		if a.IsHindered() {
+			state = history.Hindered
+		}
+		if state != recorded {
+			a.History.Add(history.Record{Kind: history.Member, Host: a.Self, Text: state})
+			recorded = state
+		}
 	}
 }
 
@@ -114,6 +124,11 @@ func (a *Auditor) recordChanges(e event.Applied) {
 		c, count := &rest[0], 1
 		record := history.Record{Kind: history.Saw, Host: c.Host, First: c.Seq}
 		if c.Host == a.Self {
+			for _, entry := range c.Supersedes {
+				if saved.IsAuthor(entry.Host) { // the replicas forget the plate of this entry at their next snapshot
+					a.History.Add(history.Record{Kind: history.Present, Real: now, Host: entry.Host, First: entry.Seq, Plate: c.Plate})
+				}
+			}
 			record = history.Made(c)
 		} else { // consecutive changes of another process become one record
 			for count < len(rest) && rest[count].ChangeID == (lot.ChangeID{Host: c.Host, Seq: c.Seq + uint64(count)}) {

@@ -126,7 +126,7 @@ func (s *session) start(name string) *node {
 		Self: self, Ready: func(context.Context) error { return nil }, Kind: s.kind,
 		Ledger: ledger.New(self, crdt.DefaultLog, time.Now, n.bus),
 		View:   cluster.NewView(self, n.bus), Direct: fault.Direct{Network: host, Credentials: certificate},
-		HasMajority: func() bool { return true }, Running: n.running,
+		HasMajority: func() bool { return true }, IsHindered: func() bool { return false }, Running: n.running,
 		Faults: n.inForce, Archive: s.archive, Log: slog.New(slog.DiscardHandler),
 	}
 	n.OpenHistory(n.bus)

@@ -143,7 +143,7 @@ func TestOtherHistoriesAreNotCompleted(t *testing.T) {
 		}{{added: 1}, {running: true}, {damaged: true}, {missing: 1}, {running: true, missing: 1}} {
 			h := recorded
 			h.Damaged, h.Missing = c.damaged, c.missing
-			all := n.completeHistories([]history.History{h}, map[lot.Host]bool{n.Self: c.running})
+			all := n.completeHistories([]history.History{h}, nil, map[lot.Host]bool{n.Self: c.running})
 			if got := all[0].Records.Changes() - recorded.Records.Changes(); got != c.added {
 				t.Errorf("a history with %+v got %d more changes", c, got)
 			}

@@ -39,8 +39,9 @@ const (
 	FaultEnded  // the fault with the number First has ended
 	Member      // the member Host has the status Text now
 	Ended       // the process stops for the reason Text
-	// Present says that Plate is in the lot, because of the change First by the process Host. Logs never contain this
-	// kind. Package verdict uses it to store which vehicles are in a node's replica.
+	// Present says that Plate is in the lot, because of the change First by the process Host. Package verdict uses it to
+	// store which vehicles are in a node's replica. A log has it before the exit of a loaded vehicle, because no log has
+	// the entry of such a vehicle.
 	Present
 )
 
@@ -58,6 +59,14 @@ func Made(c *lot.Change) Record {
 const (
 	CreatedData   = "created its data"
 	RecoveredData = "recovered its data"
+)
+
+// With a record of the kind Member about itself, a process also says whether it can claim gates and take changes without
+// delay. It is hindered while it joins. With a replicated log, it is hindered from its start, and whenever it lacks a
+// majority or has slow links or disks.
+const (
+	Hindered   = "is hindered"
+	Unhindered = "is not hindered"
 )
 
 // Data returns CreatedData or RecoveredData if the record has this text, and otherwise "".

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"parking/lot"
 )
 
 // An excess is a period in which the lot had more vehicles than spaces.
@@ -20,9 +22,15 @@ type excess struct {
 // node knew of all of them. It also reports when users set fewer spaces than there were vehicles.
 func (s *session) checkCapacity() Check {
 	c := Check{Name: "capacity", Word: "kept"}
+	if s.completeSince > 0 { // without all entries and exits, a count can be too high or too low
+		s.reportPresentVehicles(&c)
+		s.noteIncomplete(&c, 0)
+		return c
+	}
 	steps := s.steps(func(c *changeRecord) bool { return c.setting == nil || c.setting.Name == "spaces" })
 	present := make([]int32, len(s.groups)) // the number of entries in the lot for each plate
-	taken, total, most, isOver := 0, 0, 0, false
+	taken, total, isOver := 0, 0, false
+	var peak lot.Spaces // at the latest moment with the most vehicles
 	var all []excess
 	var spaces []*changeRecord // the changes of the setting "spaces" that count at the current moment
 	var causes []*changeRecord // the changes that raised the number of vehicles or set the spaces at the current moment
@@ -47,7 +55,9 @@ func (s *session) checkCapacity() Check {
 		if i+1 < len(steps) && steps[i+1].at == step.at {
 			continue
 		}
-		most = max(most, taken)
+		if taken >= peak.Taken {
+			peak = lot.Spaces{Taken: taken, Total: total}
+		}
 		at, wasOver := time.UnixMicro(step.at), isOver
 		if isOver = total > 0 && taken > total; isOver {
 			if !wasOver {
@@ -66,38 +76,60 @@ func (s *session) checkCapacity() Check {
 		}
 		causes = causes[:0]
 	}
-	if len(all) > 0 {
+	if total < peak.Taken { // users have removed spaces since the peak
+		total = peak.Total
+	}
+	switch {
+	case len(all) > 0:
 		s.reportExcess(&c, all)
-	} else if c.Text = fmt.Sprintf("at most %d of %s taken", most, pluralize(total, "space")); total == 0 {
-		c.Text = "at most " + pluralize(most, "vehicle")
+	case total > 0:
+		c.Text = fmt.Sprintf("at most %d of %s taken", peak.Taken, pluralize(total, "space"))
+	default:
+		c.Text = s.ifComplete("at most " + pluralize(peak.Taken, "vehicle"))
 	}
 	s.noteIncomplete(&c, 0)
 	return c
 }
 
+// reportPresentVehicles describes the fullest lot that a node has now.
+func (s *session) reportPresentVehicles(c *Check) {
+	var most lot.Spaces
+	for _, st := range s.distinctStates {
+		plates := make(map[lot.Plate]bool, st.Entries.Len())
+		for _, e := range st.Entries.All() {
+			plates[e.Plate] = true
+		}
+		if st.Spaces > 0 && len(plates) >= most.Taken {
+			most = lot.Spaces{Taken: len(plates), Total: st.Spaces}
+		}
+	}
+	if s.figures.Over = most.Over(); most.Over() > 0 {
+		c.Word, c.Text = "over", fmt.Sprintf("%s in %s now", pluralize(most.Taken, "vehicle"), pluralize(most.Total, "space"))
+	} else if most.Total > 0 {
+		c.Text = fmt.Sprintf("%d of %s taken now", most.Taken, pluralize(most.Total, "space"))
+	}
+}
+
 // reportExcess adds a finding for each excess to the check, and sums them up.
 func (s *session) reportExcess(c *Check, all []excess) {
-	var sum time.Duration
+	var episodes []episode
 	for _, e := range all {
-		sum += e.duration()
+		cause := s.excessCauseClause(e)
+		episodes = append(episodes, episode{e.period, cause})
 		level := Allowed
 		if e.hasEntry && !s.isOptimistic() {
 			level = Broken
-			if s.completeSince > 0 { // the histories may lack an exit
-				level = Inconclusive
-			}
 		}
 		if c.hasRoomFor(level) {
 			c.add(level, e.events, "up to %s in %s for %s (%s-%s)%s", pluralize(e.taken, "vehicle"),
-				pluralize(e.total, "space"), formatDuration(e.duration()), formatTime(e.from), formatTime(e.to),
-				s.excessCauseClause(e))
+				pluralize(e.total, "space"), formatDuration(e.duration()), formatTime(e.from), formatTime(e.to), cause)
 		}
 	}
 	worst := slices.MaxFunc(all, func(a, b excess) int { return cmp.Compare(a.taken-a.total, b.taken-b.total) })
-	longest := longest(all)
+	_, sum := sumUp(episodes)
 	s.figures.Over = worst.taken - worst.total
 	c.Word = "over"
-	c.Text = fmt.Sprintf("up to %s in %s for %s%s", pluralize(worst.taken, "vehicle"), pluralize(worst.total, "space"), formatDuration(sum), s.excessCauseClause(longest))
+	c.Text = fmt.Sprintf("up to %s in %s for %s", pluralize(worst.taken, "vehicle"), pluralize(worst.total, "space"), sum)
 }
 
 // excessCauseClause returns the end of a sentence, which says why the excess began. It returns "" if the reason is

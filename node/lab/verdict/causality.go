@@ -174,7 +174,7 @@ func (s *session) steps(include func(*changeRecord) bool) []step {
 		end := s.lostAt(c)
 		isLost := end < math.MaxInt64
 		for _, x := range s.removers(c) {
-			if isLost || s.lostAt(x) == math.MaxInt64 {
+			if isLost || !s.isOptimistic() || s.lostAt(x) == math.MaxInt64 { // in a log, later entries rely on a lost exit, too
 				end = min(end, x.micros)
 			}
 		}

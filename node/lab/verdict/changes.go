@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"strings"
 
 	"parking/lot"
 	"parking/lot/spans"
@@ -14,7 +15,7 @@ func (s *session) checkLost() Check {
 	c := Check{Name: "lost", Word: "none"}
 	acknowledged, unchecked := 0, 0
 	for at, r := range s.answers() {
-		if r.Code != "" || at.place >= at.firstAfterState || r.First == 0 && r.Plate == "" {
+		if r.Code != "" || r.First == 0 && r.Plate == "" {
 			continue
 		}
 		acknowledged++
@@ -65,26 +66,41 @@ func (s *session) checkLost() Check {
 		}
 	}
 	if c.count > 0 {
-		c.Word, c.Text = fmt.Sprint(c.count), c.worstFinding().Text
-		if c.count > 1 {
-			c.Text += fmt.Sprintf("; and %d more", c.count-1)
-		}
+		c.Word, c.Text = fmt.Sprint(c.count), c.summary()
 	} else {
-		c.Text = "no node has acknowledged a change"
-		if acknowledged > 0 {
-			c.Text = "the nodes have " + pluralizeAll(acknowledged, "acknowledged change")
-		}
+		c.Text = s.describeKept(acknowledged)
 	}
 	if len(lagging) > 0 {
 		text := lagging[0].Node + " has not learned yet that the others have carried out its request, so no history has this change; heal the network, and ask again"
 		if c.count == 0 {
 			c.Word = "open"
 		}
-		c.Text += "; " + text
+		c.Text = joinClauses(c.Text, text)
 		c.add(Inconclusive, nil, "%s", text)
 	}
 	s.noteIncomplete(&c, unchecked)
 	return c
+}
+
+// describeKept returns the line of the check "lost" if it has no findings.
+func (s *session) describeKept(acknowledged int) string {
+	var parts []string
+	if acknowledged > 0 {
+		parts = append(parts, pluralizeAll(acknowledged, "acknowledged change"))
+	}
+	loaded := 0
+	for _, p := range s.withHistory {
+		if p.isSavedAuthor() {
+			loaded += int(s.lastInStates(p))
+		}
+	}
+	if loaded > 0 {
+		parts = append(parts, pluralize(loaded, "change")+" by load")
+	}
+	if len(parts) == 0 {
+		return s.ifComplete("no node has acknowledged a change")
+	}
+	return s.qualify("the nodes have " + strings.Join(parts, " and "))
 }
 
 // findLaggingAuthor returns a live process that lacks one of its own changes, although the given state has it. Otherwise
@@ -129,7 +145,13 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 		why = fmt.Sprintf(", but %s had the change and has lost it", forgot)
 	case maker != nil && maker.unreached || p.unreached:
 		level, why = Inconclusive, ", and only an unreachable node has the change"
-	case r.Need > 0 && len(dead) <= r.Need:
+	case len(s.unreached) > 0:
+		level, why = Inconclusive, ", but no reachable node has the change"
+	case s.hasSeveralLogs:
+		level, why = Inconclusive, ", but perhaps in another lot"
+	case len(dead) <= r.Need && len(dead)+s.countPossibleHolders(r, seq) > r.Need:
+		level, why = Inconclusive, ", but no live node has the change, and the histories do not show which dead nodes had it"
+	case len(dead) <= r.Need:
 		why = fmt.Sprintf(" when %s had the change, but no node has it now", pluralize(r.Need, "other node"))
 	case s.HasMajority:
 		why = " when a majority had the change, but no node has it now"
@@ -141,6 +163,9 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 		level, why = Allowed, fmt.Sprintf(", but only %s had the change, and they have died", joinNames(dead))
 	default:
 		level, why = Allowed, fmt.Sprintf(", but %s died before another node had the change", r.Host.Node)
+	}
+	if level == Allowed {
+		why = s.qualify(why)
 	}
 	events := []HistoryEvent{{At: r.Real, Node: p.Node, Text: fmt.Sprintf("%s %s: ok", r.Text, r.Plate)}}
 	c.add(level, events, "%s acknowledged %s %s%s", p.Node, r.Text, r.Plate, why)
@@ -163,6 +188,21 @@ func (s *session) formerHolders(origin lot.Host, seq uint64) (dead []string, for
 		}
 	}
 	return dead, forgot
+}
+
+// countPossibleHolders returns how many dead processes may have had the change seq of an answer, although no history says
+// so. Their histories are missing or incomplete, or they died before they wrote the record.
+func (s *session) countPossibleHolders(answer *history.Record, seq uint64) (count int) {
+	maker := s.byHost[answer.Host]
+	for _, p := range s.processes {
+		if p == maker || p.state != nil || p.isSavedAuthor() || p.arrival(maker, seq) != neverSeen {
+			continue
+		}
+		if p.history == nil || p.isIncomplete() || p.history.LastSeen.Sub(answer.Real).Abs() < arrivalDelay {
+			count++
+		}
+	}
+	return count
 }
 
 // checkResurrected checks that no entry came back after an exit had removed it.
@@ -188,7 +228,7 @@ func (s *session) checkResurrected() Check {
 		}
 	}
 	if c.count > 0 {
-		c.Word, c.Text = fmt.Sprint(c.count), c.Findings[0].Text
+		c.Word, c.Text = fmt.Sprint(c.count), c.summary()
 	} else {
 		exits := 0
 		for i := range s.changes {
@@ -196,9 +236,9 @@ func (s *session) checkResurrected() Check {
 				exits++
 			}
 		}
-		c.Text = "no vehicle has left the lot"
+		c.Text = s.ifComplete("no vehicle has left the lot")
 		if exits > 0 {
-			c.Text = pluralize(exits, "exit") + ", and no vehicle came back without a new entry"
+			c.Text = s.qualify(pluralize(exits, "exit") + ", and no vehicle came back without a new entry")
 		}
 	}
 	s.noteIncomplete(&c, 0)

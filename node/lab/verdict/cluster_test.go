@@ -51,6 +51,9 @@ type node struct {
 	finalHistory *history.History // the history of this node if it has crashed, else nil
 	unreached    bool             // the verdict cannot reach this node
 	hidden       bool             // the verdict does not get the history of this node
+	remote       bool             // the node runs on another computer
+	skew         time.Duration    // how far the clock of that computer is ahead when the verdict gets the history
+	loadedBy     *node            // set if this is no node, but the author of loaded entries
 
 	seq     uint64
 	stamp   uint64
@@ -75,6 +78,9 @@ func (w *cluster) start(name string) *node {
 	var err error
 	if n.log, err = history.NewLog(new(history.Memory), n.host, "crdt"); err != nil {
 		w.t.Fatal(err)
+	}
+	if w.e.Ledger == "raft" {
+		n.note(n, history.Unhindered)
 	}
 	w.nodes = append(w.nodes, n)
 	return n
@@ -255,6 +261,11 @@ func (n *node) stopGates(gates ...lot.GateID) {
 	}
 }
 
+// note records the status of a member.
+func (n *node) note(about *node, status string) {
+	n.log.Add(history.Record{Kind: history.Member, Host: about.host, Text: status})
+}
+
 func (n *node) injectFault(id uint64, what string) {
 	n.faults[id] = what
 	n.log.Add(history.Record{Kind: history.FaultBegan, First: id, Text: what})
@@ -355,7 +366,7 @@ func (w *cluster) evidence() Evidence {
 	e.Requested = e.Now.Add(time.Microsecond)
 	e.Local, e.Running = make(map[lot.Host]bool), make(map[lot.Host]bool)
 	for _, n := range w.nodes {
-		e.Local[n.host] = true
+		e.Local[n.host] = !n.remote
 		switch {
 		case n.unreached:
 			e.Running[n.host] = true
@@ -367,7 +378,10 @@ func (w *cluster) evidence() Evidence {
 			if n.missing > 0 {
 				h = withoutFirst(w.t, h, n.missing)
 			}
-			h.Damaged = n.damaged
+			h.Damaged, h.LastSeen = n.damaged, h.LastSeen.Add(n.skew)
+			if n.loadedBy != nil {
+				h.LoadedBy = n.loadedBy.host
+			}
 			e.Histories = append(e.Histories, h)
 		}
 	}

@@ -2,7 +2,9 @@ package verdict
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -12,14 +14,19 @@ import (
 // A period is the time between two moments.
 type period struct {
 	from, to time.Time
-	fault    string // the description of the fault, if this is the period of a fault
+	fault    string // the description of the fault or the doubt, if this is the period of one
 }
 
 func (p period) duration() time.Duration { return p.to.Sub(p.from) }
 
-// longest returns the first element with the longest duration. The slice must not be empty.
-func longest[T interface{ duration() time.Duration }](all []T) T {
-	return slices.MaxFunc(all, func(a, b T) int { return cmp.Compare(a.duration(), b.duration()) })
+// sortStable is slices.SortStableFunc without an instance of the algorithm for each type. Each instance would add
+// some kilobytes to the program that the web site downloads.
+func sortStable[T any](all []T, compare func(a, b T) int) {
+	sort.SliceStable(all, func(i, j int) bool { return compare(all[i], all[j]) < 0 })
+}
+
+func comparePeriods(a, b period) int {
+	return cmp.Or(a.from.Compare(b.from), a.to.Compare(b.to), cmp.Compare(a.fault, b.fault))
 }
 
 func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
@@ -38,17 +45,51 @@ func mergePeriods(all []period) (out []period) {
 	return out
 }
 
-// totalDuration returns the total time in which there was at least one anomaly. The anomalies must be sorted by their
-// beginning.
-func totalDuration(all []anomaly) (d time.Duration) {
+// unite returns the periods in which at least one of the given periods lasts.
+func unite(all ...[]period) []period {
+	periods := slices.Concat(all...)
+	sortStable(periods, comparePeriods)
+	return mergePeriods(periods)
+}
+
+// An episode is a period in which something was wrong.
+type episode struct {
+	period
+	cause string // the end of a sentence, which says why; "" if the cause is unknown
+}
+
+// maxCauses limits the causes in one line.
+const maxCauses = 3
+
+// sumUp sorts episodes, the longest first, and returns the total time in which there was at least one. The text has this
+// time, the number of separate periods, and the causes: "5 s in 2 periods after gary died, and during pause larry".
+func sumUp(all []episode) (total time.Duration, text string) {
 	var periods []period
-	for _, a := range all {
-		periods = append(periods, a.period)
+	var causes []string
+	sortStable(all, func(a, b episode) int { return cmp.Compare(b.duration(), a.duration()) })
+	for _, e := range all {
+		periods = append(periods, e.period)
+		if e.cause != "" && len(causes) <= maxCauses && !slices.Contains(causes, e.cause) {
+			causes = append(causes, e.cause)
+		}
 	}
-	for _, p := range mergePeriods(periods) {
-		d += p.duration()
+	periods = unite(periods)
+	for _, p := range periods {
+		total += p.duration()
 	}
-	return d
+	if text = formatDuration(total); len(periods) > 1 {
+		text += fmt.Sprintf(" in %d periods", len(periods))
+	}
+	if len(causes) > maxCauses || len(causes) > 0 && slices.ContainsFunc(all, func(e episode) bool { return e.cause == "" }) {
+		causes = append(causes[:min(len(causes), maxCauses)], " at other times")
+	}
+	for i, cause := range causes {
+		if i > 0 {
+			cause = ", and" + strings.TrimPrefix(cause, ",")
+		}
+		text += cause
+	}
+	return total, text
 }
 
 // endOf returns the time at which the process died, or the present time if the process is alive.
@@ -87,22 +128,28 @@ func (s *session) readFaults() {
 	for _, f := range byID {
 		s.faults = append(s.faults, *f)
 	}
-	slices.SortFunc(s.faults, func(a, b period) int { return cmp.Or(a.from.Compare(b.from), a.to.Compare(b.to)) })
+	sortStable(s.faults, comparePeriods)
 	s.faultTimes = mergePeriods(s.faults)
 }
 
-// faultClause returns the end of a sentence, such as ", during pause larry". It names the fault that was in force for
-// the longest part of a period. If two faults were in force for the same time, it prefers the one that a user injected,
-// because such a fault can be the reason why a process stood still.
-func (s *session) faultClause(p period) string {
-	var cause period
+// mostOverlapping returns the fault that was in force for the longest part of the period p, or the zero period. If two
+// faults were in force for the same time, it prefers the one that a user injected, because such a fault can be the reason
+// why a process stood still.
+func mostOverlapping(faults []period, p period) (cause period) {
 	most := time.Duration(-1)
-	for _, f := range s.faults {
+	for _, f := range faults {
 		overlap := earliest(p.to, f.to).Sub(latest(p.from, f.from))
 		if overlap > most || overlap >= 0 && overlap == most && !strings.HasSuffix(f.fault, history.Stalled) {
 			cause, most = f, overlap
 		}
 	}
+	return cause
+}
+
+// faultClause returns the end of a sentence, such as ", during pause larry". It names the fault that was in force for
+// the longest part of a period.
+func (s *session) faultClause(p period) string {
+	cause := mostOverlapping(s.faults, p)
 	switch isLasting := !p.to.Before(s.Now); {
 	case cause.fault == "":
 		return ""

@@ -37,8 +37,8 @@ func TestFigures(t *testing.T) {
 
 func TestTotalOfOverlappingAnomalies(t *testing.T) {
 	at := func(seconds int) time.Time { return time.Unix(int64(seconds), 0) }
-	all := []anomaly{{period: period{from: at(1), to: at(4)}}, {period: period{from: at(2), to: at(3)}}, {period: period{from: at(3), to: at(6)}}, {period: period{from: at(9), to: at(10)}}}
-	if got := totalDuration(all); got != 6*time.Second {
+	between := func(from, to int) episode { return episode{period: period{from: at(from), to: at(to)}} }
+	if got, _ := sumUp([]episode{between(1, 4), between(2, 3), between(3, 6), between(9, 10)}); got != 6*time.Second {
 		t.Errorf("the anomalies last %v, want 6s", got)
 	}
 }

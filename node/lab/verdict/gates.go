@@ -35,8 +35,9 @@ type transition struct {
 
 // An anomaly is a period in which some gates had several owners, or had none.
 type anomaly struct {
-	period
-	gates []lot.GateID
+	episode
+	gates  []lot.GateID
+	owners int // the highest number of owners that one of the gates had
 }
 
 // checkGates checks that each gate had exactly one owner at any time.
@@ -44,38 +45,85 @@ func (s *session) checkGates() Check {
 	c := Check{Name: "gates", Word: "one each"}
 	transitions := s.transitions()
 	split, orphaned := findAnomalies(transitions)
-	s.figures.TwoOwners, s.figures.NoOwner = totalDuration(split), totalDuration(orphaned)
-	for _, a := range split {
-		if level := s.anomalyLevel(a.period, splitGrace, s.faultTimes); c.hasRoomFor(level) {
-			c.add(level, a.events(transitions), "%s ran on two nodes for %s (%s-%s)%s",
-				a.names(), formatDuration(a.duration()), formatTime(a.from), formatTime(a.to), s.faultClause(a.period))
+	doubt := "" // why the first inconclusive finding is not broken
+	judge := func(a anomaly, grace time.Duration, excuses, doubts []period) Level {
+		switch {
+		case unexplainedTime(a.period, grace, excuses) <= grace:
+			return Allowed
+		case s.missing != "" || len(s.unreached) > 0 || s.clockDoubt() != "":
+			return Inconclusive
+		case unexplainedTime(a.period, grace, doubts) <= grace:
+			doubt = cmp.Or(doubt, mostOverlapping(s.doubts, period{from: a.from.Add(-grace), to: a.to}).fault)
+			return Inconclusive
+		}
+		return Broken
+	}
+	doubts := unite(s.faultTimes, s.doubts)
+	for i := range split {
+		a := &split[i]
+		a.cause = s.faultClause(a.period)
+		if level := judge(*a, splitGrace, s.faultTimes, doubts); c.hasRoomFor(level) {
+			c.add(level, a.events(transitions), "%s for %s (%s-%s)%s",
+				a.describe(), formatDuration(a.duration()), formatTime(a.from), formatTime(a.to), a.cause)
 		}
 	}
-	excuses := slices.Concat(s.faultTimes, s.minorityTimes(transitions))
-	slices.SortFunc(excuses, func(a, b period) int { return a.from.Compare(b.from) })
-	excuses = mergePeriods(excuses)
-	for _, a := range orphaned {
-		level := s.anomalyLevel(a.period, orphanGrace, excuses)
-		if !s.isOptimistic() && !s.HasMajority && !a.to.Before(s.Now) {
-			level = Allowed // the majority is still missing, even if new processes without a log have started
+	excuses := unite(s.faultTimes, s.minorityTimes(transitions))
+	doubts = unite(excuses, s.doubts)
+	for i := range orphaned {
+		a := &orphaned[i]
+		a.cause = s.orphanCauseClause(a.period)
+		level := Allowed // if the majority is still missing, even if new processes without a log have started
+		if s.isOptimistic() || s.HasMajority || a.to.Before(s.Now) {
+			level = judge(*a, orphanGrace, excuses, doubts)
 		}
 		if c.hasRoomFor(level) {
-			c.add(level, a.events(transitions), "%s ran on no node for %s%s", a.names(), formatDuration(a.duration()), s.orphanCauseClause(a.period))
+			c.add(level, a.events(transitions), "%s for %s%s", a.describe(), formatDuration(a.duration()), a.cause)
 		}
 	}
-	if len(orphaned) > 0 {
-		a := longest(orphaned)
-		c.Word, c.Text = "gap", fmt.Sprintf("%s ran on no node for %s%s", a.names(), formatDuration(a.duration()), s.orphanCauseClause(a.period))
+	var splitText, orphanText string
+	if s.figures.NoOwner, orphanText = sumUpAnomalies(orphaned); orphanText != "" {
+		c.Word = "gap"
 	}
-	if len(split) > 0 {
-		a := longest(split)
-		text := fmt.Sprintf("%s ran on two nodes for %s%s", a.names(), formatDuration(a.duration()), s.faultClause(a.period))
-		c.Word, c.Text = "split", strings.TrimSuffix(text+"; "+c.Text, "; ")
+	if s.figures.TwoOwners, splitText = sumUpAnomalies(split); splitText != "" {
+		c.Word = "split"
 	}
-	s.checkPresentOwners(&c)
-	c.Text = cmp.Or(c.Text, "each gate always ran on one node")
+	if text := joinClauses(splitText, orphanText); text != "" {
+		if c.Text = s.qualify(text); s.clockDoubt() != "" {
+			doubt = s.clockDoubt()
+			c.add(Inconclusive, nil, "%s", doubt)
+		}
+	}
+	doubt = cmp.Or(s.checkPresentOwners(&c), doubt)
+	switch {
+	case doubt != "" && c.Worst() == Inconclusive:
+		c.Text += doubtClause(doubt)
+	case c.Text != "":
+	case slices.ContainsFunc(transitions, func(t transition) bool { return t.ownerDelta > 0 }):
+		c.Text = s.qualify("each gate always ran on one node")
+	default:
+		c.Text = s.ifComplete("no gate has run")
+	}
 	s.noteIncomplete(&c, 0)
 	return c
+}
+
+// sumUpAnomalies returns the total time in which there was at least one anomaly, and a text that names the gates of all
+// anomalies. The text is empty if there are none.
+func sumUpAnomalies(all []anomaly) (total time.Duration, text string) {
+	if len(all) == 0 {
+		return 0, ""
+	}
+	var sum anomaly
+	var episodes []episode
+	for _, a := range all {
+		sum.gates, sum.owners = append(sum.gates, a.gates...), max(sum.owners, a.owners)
+		episodes = append(episodes, a.episode)
+	}
+	total, text = sumUp(episodes)
+	if slices.ContainsFunc(all, func(a anomaly) bool { return !slices.Equal(a.gates, all[0].gates) }) {
+		text = "up to " + text // not every gate was affected all the time
+	}
+	return total, sum.describe() + " for " + text
 }
 
 // transitions returns the transitions that the histories record, in order of time.
@@ -113,7 +161,7 @@ func (s *session) transitions() (out []transition) {
 		out = append(out, transition{at: time.UnixMicro(step.at), gateDelta: value - total})
 		total = value
 	}
-	slices.SortStableFunc(out, func(a, b transition) int { return a.at.Compare(b.at) })
+	sortStable(out, func(a, b transition) int { return a.at.Compare(b.at) })
 	return out
 }
 
@@ -122,6 +170,7 @@ func (s *session) transitions() (out []transition) {
 func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 	var gates [lot.MaxGates + 1]struct {
 		owners  int
+		most    int // the highest number of owners during the current anomaly
 		started bool
 		found   *[]anomaly // the list for the gate's current anomaly: &split or &orphaned; nil if the gate has one owner
 		since   time.Time
@@ -146,12 +195,13 @@ func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 				found = &orphaned
 			}
 			if found == g.found {
+				g.most = max(g.most, g.owners)
 				continue
 			}
 			if g.found != nil && t.at.Sub(g.since) >= handoverTime {
-				*g.found = append(*g.found, anomaly{period{from: g.since, to: t.at}, []lot.GateID{lot.GateID(id)}})
+				*g.found = append(*g.found, anomaly{episode{period: period{from: g.since, to: t.at}}, []lot.GateID{lot.GateID(id)}, g.most})
 			}
-			g.found, g.since = found, t.at
+			g.found, g.since, g.most = found, t.at, g.owners
 		}
 	}
 	return mergeAnomalies(split), mergeAnomalies(orphaned)
@@ -160,7 +210,7 @@ func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 // mergeAnomalies combines anomalies of different gates that began and ended at about the same time.
 func mergeAnomalies(all []anomaly) (out []anomaly) {
 	const tolerance = 250 * time.Millisecond
-	slices.SortFunc(all, func(a, b anomaly) int {
+	sortStable(all, func(a, b anomaly) int {
 		return cmp.Or(a.from.Compare(b.from), cmp.Compare(a.gates[0], b.gates[0]))
 	})
 next:
@@ -168,7 +218,8 @@ next:
 		for i := len(out) - 1; i >= 0 && a.from.Sub(out[i].from) <= tolerance; i-- {
 			if o := &out[i]; o.to.Sub(a.to).Abs() <= tolerance && !slices.Contains(o.gates, a.gates[0]) {
 				o.gates = append(o.gates, a.gates[0])
-				o.to = latest(o.to, a.to)
+				slices.Sort(o.gates)
+				o.to, o.owners = latest(o.to, a.to), max(o.owners, a.owners)
 				continue next
 			}
 		}
@@ -177,17 +228,29 @@ next:
 	return out
 }
 
-// names returns the names of the gates for users: "gate 1", "gates 1-3" or "gates 1 3".
-func (a anomaly) names() string {
-	slices.Sort(a.gates)
-	first, last := a.gates[0], a.gates[len(a.gates)-1]
+// describe says what was wrong: "gate 1 ran on no node", or "gates 1-3 ran on two nodes".
+func (a anomaly) describe() string {
+	switch names := gateNames(a.gates); a.owners {
+	case 0:
+		return names + " ran on no node"
+	case 2:
+		return names + " ran on two nodes"
+	default:
+		return fmt.Sprintf("%s ran on up to %d nodes", names, a.owners)
+	}
+}
+
+// gateNames returns "gate 1", "gates 1-3" or "gates 1, 2 and 4".
+func gateNames(gates []lot.GateID) string {
+	gates = slices.Compact(slices.Sorted(slices.Values(gates)))
+	others, first, last := gates[:len(gates)-1], gates[0], gates[len(gates)-1]
 	switch {
 	case first == last:
 		return fmt.Sprintf("gate %d", first)
-	case int(last-first) == len(a.gates)-1:
+	case int(last-first) == len(others):
 		return fmt.Sprintf("gates %d-%d", first, last)
 	}
-	return "gates " + strings.Trim(fmt.Sprint(a.gates), "[]")
+	return fmt.Sprintf("gates %s and %d", strings.ReplaceAll(strings.Trim(fmt.Sprint(others), "[]"), " ", ", "), last)
 }
 
 // events returns the starts and stops of the gates near the beginning and the end of the anomaly.
@@ -207,34 +270,26 @@ func (a anomaly) events(transitions []transition) (out []HistoryEvent) {
 	return out
 }
 
-// anomalyLevel returns the level of a finding about an anomaly in the period p. The level is Allowed if the periods in
-// excuses explain the whole period, or if the unexplained part is not longer than grace.
-func (s *session) anomalyLevel(p period, grace time.Duration, excuses []period) Level {
-	switch {
-	case unexplainedTime(p, grace, excuses) <= grace:
-		return Allowed
-	case len(s.incompleteNodes) > 0: // the gate may have run on a node without a history
-		return Inconclusive
-	}
-	return Broken
-}
-
-// orphanCauseClause returns the end of a sentence, which says why a gate had no owner. It names the node whose death
-// was the cause. If no node died at that time, it names the fault that was in force.
+// orphanCauseClause returns the end of a sentence, which says why a gate had no owner. It names the node whose end
+// was the cause. If no node ended at that time, it names the fault that was in force.
 func (s *session) orphanCauseClause(p period) string {
 	const near = 500 * time.Millisecond
 	for _, process := range s.withHistory {
-		if process.state == nil && !process.unreached && !process.isSavedAuthor() && process.history.LastSeen.Sub(p.from).Abs() < near {
+		if process.state == nil && !process.unreached && process.hasRunGates && process.history.LastSeen.Sub(p.from).Abs() < near {
+			if process.hasLeft {
+				return fmt.Sprintf(" after %s left", process.Node)
+			}
 			return fmt.Sprintf(" after %s died", process.Node)
 		}
 	}
 	return s.faultClause(p)
 }
 
-// checkPresentOwners adds a finding for each gate that does not run on exactly one node now.
-func (s *session) checkPresentOwners(c *Check) {
+// checkPresentOwners adds a finding for each gate that does not run on exactly one node now. If a doubt makes these
+// findings inconclusive, it returns the doubt.
+func (s *session) checkPresentOwners(c *Check) (doubt string) {
 	if s.hasFaults() || len(s.unreached) > 0 || len(s.States) == 0 {
-		return
+		return ""
 	}
 	for g := range s.States[0].Gates {
 		var owners []string
@@ -258,11 +313,14 @@ func (s *session) checkPresentOwners(c *Check) {
 		case len(owners) == 0 && !s.isOptimistic() && !s.HasMajority:
 			level = Allowed
 			text += ", because no gate runs without a majority"
-		case s.Waited:
+		case s.presentDoubt() != "":
+			doubt = s.presentDoubt()
+		case s.Waited && !s.Writing && !s.hasSeveralLogs:
 			level = Broken
 			text += ", although no fault is active"
 		}
-		c.Text = strings.TrimSuffix(text+"; "+c.Text, "; ")
+		c.Text = joinClauses(text, c.Text)
 		c.add(level, nil, "%s", text)
 	}
+	return doubt
 }

@@ -9,7 +9,6 @@ package verdict
 import (
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -31,6 +30,9 @@ func Judge(e Evidence) Report {
 	r.Outcome, r.Figures = outcome(r.Checks), s.figures
 	for _, st := range e.States {
 		r.Reached = append(r.Reached, st.Host.Node)
+		if s.byHost[st.Host].history == nil {
+			r.NoHistory = append(r.NoHistory, st.Host.Node)
+		}
 	}
 	r.Unreached = nodeNames(s.unreached)
 	for _, p := range s.withHistory {
@@ -98,7 +100,10 @@ func (s *session) checkConverged() Check {
 			c.add(Allowed, nil, "the nodes have different states while faults are active")
 		case !s.isOptimistic() && !s.HasMajority:
 			c.add(Allowed, nil, "the nodes have different states, because they have no majority")
-		case s.Waited && !s.Writing:
+		case s.presentDoubt() != "":
+			c.Text += doubtClause(s.presentDoubt())
+			c.add(Inconclusive, nil, "%s", c.Text)
+		case s.Waited && !s.Writing && !s.hasSeveralLogs:
 			c.add(Broken, nil, "the nodes still have different states, although no fault is active and no user changes the lot")
 		default:
 			c.add(Inconclusive, nil, "%s", c.Text)
@@ -135,28 +140,4 @@ func (st *NodeState) has(c *changeRecord) bool { return st.Seen[c.process.Host].
 // isSeenByAny reports whether any live node that the verdict could reach has seen the change.
 func (s *session) isSeenByAny(c *changeRecord) bool {
 	return slices.ContainsFunc(s.distinctStates, func(st *NodeState) bool { return st.has(c) })
-}
-
-// noteIncomplete adds a finding to a check if histories are incomplete. unchecked is the number of entries that the
-// check had to leave out for this reason.
-func (s *session) noteIncomplete(c *Check, unchecked int) {
-	if len(s.incompleteNodes) == 0 {
-		return
-	}
-	text := fmt.Sprintf("the history of %s is incomplete", joinNames(s.incompleteNodes))
-	if h := s.completeSince; h > 0 && h < math.MaxUint64 {
-		// The upper bits of a stamp are the time in milliseconds.
-		text += " before " + formatTime(time.UnixMilli(int64(h>>16)))
-	}
-	if unchecked > 0 {
-		text += fmt.Sprintf("; %s cannot be checked", pluralize(unchecked, "entry"))
-	}
-	if slices.Contains([]string{"none", "kept", "fair", "one each"}, c.Word) {
-		c.Word = "open"
-	}
-	if c.Text != "" {
-		c.Text += "; "
-	}
-	c.Text += text
-	c.add(Inconclusive, nil, "%s", text)
 }

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -45,25 +46,30 @@ var plateModel = porcupine.Model{
 // that asks a majority before each answer promises this.
 func (s *session) checkOrder() Check {
 	c := Check{Name: "order", Word: "one"}
-	if s.completeSince > 0 || len(s.incompleteNodes) > 0 {
+	if s.missing != "" {
 		s.noteIncomplete(&c, 0)
 		return c
 	}
-	total := 0
-	for plate, history := range s.requestsByPlate() {
-		total += len(history)
-		switch porcupine.CheckOperationsTimeout(plateModel, history, orderTimeout) {
-		case porcupine.Illegal:
-			c.Word = "none"
+	requests, answers, isRemote := s.requestsByPlate()
+	for _, plate := range slices.Sorted(maps.Keys(requests)) {
+		switch result := porcupine.CheckOperationsTimeout(plateModel, requests[plate], orderTimeout); {
+		case result == porcupine.Illegal && isRemote[plate]:
+			c.add(Inconclusive, s.plateEvents(plate),
+				"the answers about %s contradict each other, unless the computers' clocks differ", plate)
+		case result == porcupine.Illegal:
 			c.add(Broken, s.plateEvents(plate), "the answers about %s contradict each other", plate)
-		case porcupine.Unknown:
-			c.add(Inconclusive, nil, "the search for an order of the %d answers about %s took too long", len(history), plate)
+		case result == porcupine.Unknown:
+			c.add(Inconclusive, nil, "the search for an order of the %d answers about %s took too long", len(requests[plate]), plate)
 		}
 	}
 	s.checkReads(&c)
-	c.Text = "one order of all requests explains " + pluralizeAll(total, "answer") + ", and respects real time"
-	if len(c.Findings) > 0 {
-		c.Text = c.worstFinding().Text
+	switch c.Worst() {
+	case Broken:
+		c.Word, c.Text = "none", c.summary()
+	case Inconclusive:
+		c.Word, c.Text = "open", c.summary()
+	default:
+		c.Text = "one order of all requests explains " + pluralizeAll(answers, "answer") + ", and respects real time"
 	}
 	return c
 }
@@ -84,7 +90,7 @@ func (s *session) checkReads(c *Check) {
 			confirmed = append(confirmed, confirmation{r.Real.UnixMicro(), c})
 		}
 	}
-	slices.SortFunc(confirmed, func(a, b confirmation) int { return cmp.Compare(a.at, b.at) })
+	sortStable(confirmed, func(a, b confirmation) int { return cmp.Compare(a.at, b.at) })
 	for i := 1; i < len(confirmed); i++ {
 		if before := confirmed[i-1].latest; before.stamp > confirmed[i].latest.stamp {
 			confirmed[i].latest = before
@@ -100,10 +106,27 @@ func (s *session) checkReads(c *Check) {
 			continue
 		}
 		missing := confirmed[i-1].latest.event()
-		c.Word = "none"
 		c.add(Broken, []HistoryEvent{missing, {r.Real, at.Node, "answered a read"}},
 			"%s answered a read at %s from an old copy, which lacked an earlier change by %s: %s",
 			at.Node, formatTime(r.Real), missing.Node, missing.Text)
+	}
+}
+
+// stampLoadedEntries gives a stamp to each loaded entry that lacks one. In the log, such an entry comes before every
+// change that a process made after it had seen the entry. The order among loaded entries does not matter.
+func (s *session) stampLoadedEntries() {
+	for i := range s.changes {
+		entry := &s.changes[i]
+		if entry.stamp != 0 || !entry.process.isSavedAuthor() {
+			continue
+		}
+		entry.stamp = math.MaxUint64 - 1
+		for _, p := range s.withHistory {
+			arrival := p.arrival(entry.process, entry.seq)
+			if next := sort.Search(len(p.changes), func(i int) bool { return p.changes[i].place > arrival }); next < len(p.changes) {
+				entry.stamp = min(entry.stamp, p.changes[next].stamp-1)
+			}
+		}
 	}
 }
 
@@ -124,13 +147,19 @@ func (s *session) alignTimesWithLog() {
 }
 
 // requestsByPlate returns the requests about each plate. Each request took effect at some time between Call and Return.
-func (s *session) requestsByPlate() map[lot.Plate][]porcupine.Operation {
-	all := make(map[lot.Plate][]porcupine.Operation)
+// answers counts the requests that are not part of a load. isRemote has the plates about which another computer has
+// answered, with the times of its own clock.
+func (s *session) requestsByPlate() (all map[lot.Plate][]porcupine.Operation, answers int, isRemote map[lot.Plate]bool) {
+	all, isRemote = make(map[lot.Plate][]porcupine.Operation), make(map[lot.Plate]bool)
 	add := func(p lot.Plate, r plateRequest, from, to int64) {
 		all[p] = append(all[p], porcupine.Operation{ClientId: len(all[p]), Input: r, Call: from, Return: to})
+		answers++
 	}
 	isAnswered := make(map[*changeRecord]bool)
-	for _, r := range s.answers() {
+	for at, r := range s.answers() {
+		if !s.Local[at.Host] {
+			isRemote[r.Plate] = true
+		}
 		from, to := r.Received.UnixMicro(), r.Real.UnixMicro()
 		switch r.Code {
 		case "":
@@ -146,14 +175,19 @@ func (s *session) requestsByPlate() map[lot.Plate][]porcupine.Operation {
 		if c.setting == nil && !isAnswered[c] { // the answer was unknown, but the change has happened
 			add(c.plate, plateRequest{out: c.kind == history.Exited}, 0, math.MaxInt64)
 		}
+		if c.process.isSavedAuthor() {
+			answers--
+		}
 	}
-	return all
+	return all, answers, isRemote
 }
 
 // plateEvents describes the changes of a plate for users.
 func (s *session) plateEvents(p lot.Plate) (events []HistoryEvent) {
-	for _, c := range s.groups[s.findGroup(p)] {
-		events = append(events, c.event())
+	if i := s.findGroup(p); i >= 0 {
+		for _, c := range s.groups[i] {
+			events = append(events, c.event())
+		}
 	}
 	return events
 }

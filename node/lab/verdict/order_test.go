@@ -112,6 +112,7 @@ func TestPromiseOfConsensus(t *testing.T) {
 		{"a gate runs nowhere, although a majority lives", func(w *cluster, l, _, _ *node) {
 			w.e.Waited, w.e.HasMajority = true, true
 			l.stopGates(1)
+			time.Sleep(6 * time.Second)
 		}, map[string]Level{"gates": Broken}, "gates", "gate 1 runs on no node, although no fault is active"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

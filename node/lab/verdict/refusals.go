@@ -23,6 +23,9 @@ func (s *session) checkRefusals() Check {
 		}
 		r := &replica{s: s, process: p, groups: make([][]*changeRecord, len(s.groups))}
 		for place, record := range p.history.Records.All() {
+			if int32(place) >= p.firstAfterState {
+				break
+			}
 			switch record.Kind {
 			case history.Saw:
 				r.receive(record, int32(place))
@@ -50,13 +53,26 @@ func (s *session) checkRefusals() Check {
 	}
 	switch {
 	case c.count > 0:
-		c.Word, c.Text = fmt.Sprint(c.count), c.Findings[0].Text
+		c.Word, c.Text = fmt.Sprint(c.count), c.summary()
 	case decisions > 0:
-		c.Text = "nodes refused or admitted " + pluralize(decisions, "vehicle") + ", correctly by what each node knew"
+		c.Text = s.qualify("nodes refused or admitted " + pluralize(decisions, "vehicle") + ", correctly by what each node knew")
+	case s.hasGateRequests():
+		c.Word, c.Text = "none", s.ifComplete("no vehicle was refused as present, absent or full, and no gate let one in")
 	default:
-		c.Word, c.Text = "none", "no vehicle was refused as present, absent or full, and no gate was used"
+		c.Word, c.Text = "none", s.ifComplete("no vehicle was refused as present, absent or full, and no gate was used")
 	}
+	s.noteIncomplete(&c, 0)
 	return c
+}
+
+// hasGateRequests reports whether a user has sent a vehicle to a gate.
+func (s *session) hasGateRequests() bool {
+	for _, r := range s.answers() {
+		if r.Text == gateEnter || r.Text == gateExit {
+			return true
+		}
+	}
+	return false
 }
 
 // A replica replays the history of a process. After each record it is in the state that the process had then.

@@ -28,6 +28,7 @@ type Report struct {
 	Reached   []string
 	Dead      []string // the node names of all dead processes whose history was found
 	Unreached []string
+	NoHistory []string // the nodes in Reached whose history is missing
 	Checks    []Check
 	Figures   Figures
 }
@@ -99,6 +100,14 @@ func (c Check) worstFinding() Finding {
 	return slices.MaxFunc(c.Findings, func(a, b Finding) int { return a.Level.severity() - b.Level.severity() })
 }
 
+// summary returns the most severe finding, and says how many others there are. There must be at least one finding.
+func (c Check) summary() string {
+	if c.count == 1 {
+		return c.worstFinding().Text
+	}
+	return fmt.Sprintf("%s; and %d more", c.worstFinding().Text, c.count-1)
+}
+
 // Worst returns the level of the most severe finding, or Kept if there is none.
 func (c Check) Worst() Level {
 	if len(c.Findings) == 0 {
@@ -158,6 +167,14 @@ func pluralizeAll(n int, noun string) string {
 		return pluralize(n, noun)
 	}
 	return "all " + pluralize(n, noun)
+}
+
+// joinClauses joins two parts of a line, either of which may be empty.
+func joinClauses(a, b string) string {
+	if a == "" || b == "" {
+		return a + b
+	}
+	return a + "; " + b
 }
 
 // joinNames returns the names in one text. It includes at most six of them, so that the text fits on a line.

@@ -82,7 +82,7 @@ func TestOutcomes(t *testing.T) {
 // Users read numbers, times and lists in these forms.
 func TestTextsForUsers(t *testing.T) {
 	names := strings.Fields("a b c d e f g h")
-	gates := func(all ...lot.GateID) string { return anomaly{gates: all}.names() }
+	gates := func(all ...lot.GateID) string { return gateNames(all) }
 	for got, want := range map[string]string{
 		pluralize(0, "entry"): "0 entries", pluralize(1, "entry"): "1 entry", pluralize(2, "entry"): "2 entries", pluralize(2, "node"): "2 nodes",
 		pluralizeAll(1, "answer"): "1 answer", pluralizeAll(2, "answer"): "all 2 answers",
@@ -90,7 +90,7 @@ func TestTextsForUsers(t *testing.T) {
 		formatDuration(time.Millisecond - 1): "less than 1 ms", formatDuration(time.Millisecond): "1 ms", formatDuration(100*time.Millisecond - 1): "99 ms",
 		formatDuration(100 * time.Millisecond): "0.1 s", formatDuration(9900 * time.Millisecond): "9.9 s", formatDuration(10 * time.Second): "10 s", formatDuration(100 * time.Second): "100 s",
 		shortDigest("0123456"): "0123456", shortDigest("01234567"): "0123 4567", shortDigest("0123456789"): "0123 4567",
-		gates(7): "gate 7", gates(12, 10, 11): "gates 10-12", gates(2, 12, 10): "gates 2 10 12",
+		gates(7): "gate 7", gates(12, 10, 11): "gates 10-12", gates(2, 12, 10): "gates 2, 10 and 12",
 	} {
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)

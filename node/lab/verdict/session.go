@@ -18,21 +18,24 @@ const (
 	neverSeen = math.MaxInt32
 	// maxProcesses limits the number of processes that histories may name.
 	maxProcesses = 1 << 14
-	// gateEnter is the command name in the history record of a vehicle that a gate let in.
-	gateEnter = "gate enter"
+	// gateEnter and gateExit are the command names in the history records of vehicles at a gate.
+	gateEnter, gateExit = "gate enter", "gate exit"
+	// arrivalDelay is an upper bound of how long a process collects arrivals in one record before it writes them.
+	arrivalDelay = time.Second
 )
 
 // A session combines the evidence: which process made which change, and when each process saw the changes by other
 // processes.
 type session struct {
 	Evidence
-	processes       []*process
-	byHost          map[lot.Host]*process
-	withHistory     []*process   // the processes with a history
-	distinctStates  []*NodeState // the states without duplicates
-	unreached       []lot.Host   // the running processes that the verdict could not reach
-	incompleteNodes []string     // the nodes whose history is missing or incomplete
-	completeSince   uint64       // changes with a lower stamp may be missing in the histories
+	processes      []*process
+	byHost         map[lot.Host]*process
+	withHistory    []*process   // the processes with a history
+	distinctStates []*NodeState // the states without duplicates
+	unreached      []lot.Host   // the running processes that the verdict could not reach
+	missing        string       // says which evidence the histories lack; empty if they are complete
+	hasSeveralLogs bool         // the histories belong to several replicated logs, which no order connects
+	completeSince  uint64       // changes with a lower stamp may be missing in the histories
 
 	changes []changeRecord
 	// groups has a slice for each vehicle and for each setting, with all changes of this vehicle or setting. The slices
@@ -43,6 +46,7 @@ type session struct {
 
 	faults     []period // sorted by their beginning
 	faultTimes []period // the periods in which at least one fault was in force
+	doubts     []period // see readDoubts; sorted by their beginning
 }
 
 // A process is one run of a node, from its start to its end.
@@ -54,10 +58,13 @@ type process struct {
 	unreached       bool                   // the process runs, but the verdict could not reach it
 	changes         []changeRecord         // the changes that this process made, in their order; a part of session.changes
 	arrivals        map[*process][]arrival // for each other process, when its changes arrived here; sorted by First
-	firstAfterState int32                  // the place of the first record that may be newer than state
+	firstAfterState int32                  // the place of the first record that may be newer than the states
+	lacksChanges    bool                   // other processes have seen changes by this one that its history does not describe
 	isMentioned     bool                   // some process has seen a change by this process
 	data            string                 // history.CreatedData or history.RecoveredData; empty if the process had the lot only in memory
-	hasDecisions    bool                   // the history has a refusal, or an entry through a gate
+	hasRunGates     bool
+	hasLeft         bool // a user has stopped the process
+	hasDecisions    bool // the history has a refusal, or an entry through a gate
 }
 
 // An arrival records at which place in its history a process saw some changes by another process.
@@ -123,24 +130,19 @@ func newSession(e Evidence) *session {
 			p.history.Damaged = true
 		}
 		for origin, arrivals := range p.arrivals {
-			slices.SortFunc(arrivals, func(a, b arrival) int { return cmp.Compare(a.First, b.First) })
+			sortStable(arrivals, func(a, b arrival) int { return cmp.Compare(a.First, b.First) })
 			origin.isMentioned = true
 		}
 	}
 	if !s.isOptimistic() {
+		s.stampLoadedEntries()
 		s.alignTimesWithLog()
 	}
 	s.groupChanges()
 	s.markGateEntries()
-	for _, p := range s.processes {
-		s.completeSince = max(s.completeSince, p.completeSince())
-		if p.isIncomplete() {
-			s.incompleteNodes = append(s.incompleteNodes, p.Node)
-		}
-	}
-	slices.Sort(s.incompleteNodes)
-	s.incompleteNodes = slices.Compact(s.incompleteNodes)
+	s.findMissing()
 	s.readFaults()
+	s.readDoubts()
 	return s
 }
 
@@ -157,28 +159,43 @@ func (s *session) process(h lot.Host) *process {
 
 // readHistory adds the changes and arrivals that a history records. If the history contradicts itself, readHistory
 // ignores the rest of it and returns false.
+//
+// Users may go on while the verdict fetches the histories one after the other, so one history can depend on changes that
+// another one lacks. Therefore the session ends with the states: it leaves out later changes, answers and decisions.
 func (s *session) readHistory(p *process) bool {
 	requested := s.Requested
-	if p.state != nil { // convert Requested to the clock of p, which showed LastSeen when our clock showed Now
+	if p.state != nil && !s.Local[p.Host] { // convert Requested to the clock of p, which showed LastSeen when our clock showed Now
 		requested = p.history.LastSeen.Add(s.Requested.Sub(s.Now))
 	}
 	seen := make(map[*process]spans.Set)
-	start := len(s.changes)
+	start, lastInStates := len(s.changes), s.lastInStates(p)
+	recent := requested.Add(-arrivalDelay)
+	isAhead := false // the process has a change that all states lack
 	for i, r := range p.history.Records.All() {
 		place := int32(i)
-		if p.firstAfterState == neverSeen && !s.Requested.IsZero() && r.Real.After(requested) {
-			p.firstAfterState = place
+		if p.firstAfterState == neverSeen && !s.Requested.IsZero() && r.Real.After(recent) {
+			isAhead = isAhead || r.Kind.IsChange() && r.First > lastInStates ||
+				(r.Kind == history.Saw || r.Kind == history.Answered) && s.firstUnseen(r) > 0
+			if isAhead && r.Real.After(requested) {
+				p.firstAfterState = place
+			}
 		}
 		switch r.Kind {
 		case history.Refused:
 			p.hasDecisions = true
+		case history.GateStarted:
+			p.hasRunGates = true
+		case history.Ended:
+			p.hasLeft = r.Text == "left"
 		case history.Member:
-			p.data = cmp.Or(r.Data(), p.data)
+			if p.data = cmp.Or(r.Data(), p.data); len(s.processes) < maxProcesses {
+				s.process(r.Host)
+			}
 		case history.Saw:
 			if len(s.processes) >= maxProcesses && s.byHost[r.Host] == nil {
 				return false
 			}
-			if r.Host == p.Host && p.history.Missing == 0 && r.Last > uint64(len(p.changes)) {
+			if r.Host == p.Host && p.history.Missing == 0 && r.Last > uint64(len(p.changes)) && place < p.firstAfterState {
 				return false // a snapshot of the log has brought changes of this process, so no history says what they were
 			}
 			origin := s.process(r.Host)
@@ -188,6 +205,10 @@ func (s *session) readHistory(p *process) bool {
 			}
 			seen[origin] = set
 		case history.Entered, history.Exited, history.Set, history.Other:
+			// The entries of a load all have one time, so in a replicated log only the states show which of them are too new.
+			if r.First > lastInStates && (place >= p.firstAfterState || p.isSavedAuthor() && !s.isOptimistic()) {
+				continue
+			}
 			if n := len(p.changes); n > 0 && r.First != p.changes[n-1].seq+1 {
 				return false
 			}
@@ -205,18 +226,26 @@ func (s *session) readHistory(p *process) bool {
 	return true
 }
 
+// lastInStates returns the number of the latest change by p that any state has.
+func (s *session) lastInStates(p *process) (last uint64) {
+	for _, st := range s.distinctStates {
+		last = max(last, st.Seen[p.Host].Last())
+	}
+	return last
+}
+
 // A position is the place of a record in the history of a process.
 type position struct {
 	*process
 	place int32
 }
 
-// answers yields the answers to commands in all histories.
+// answers yields the answers to commands in all histories, up to the states.
 func (s *session) answers() iter.Seq2[position, *history.Record] {
 	return func(yield func(position, *history.Record) bool) {
 		for _, p := range s.withHistory {
 			for i, r := range p.history.Records.All() {
-				if r.Kind == history.Answered && !yield(position{p, int32(i)}, r) {
+				if r.Kind == history.Answered && int32(i) < p.firstAfterState && !yield(position{p, int32(i)}, r) {
 					return
 				}
 			}
@@ -285,28 +314,5 @@ func (s *session) answeredChange(r *history.Record) *changeRecord {
 	return nil
 }
 
-// completeSince returns the stamp below which changes by the process may be missing.
-func (p *process) completeSince() uint64 {
-	switch h := p.history; {
-	case h != nil && h.Damaged:
-		return math.MaxUint64
-	case h != nil && h.Missing == 0:
-		return 0
-	case len(p.changes) > 0:
-		return p.changes[0].stamp
-	case p.isMentioned:
-		return math.MaxUint64
-	}
-	return 0
-}
-
 // isSavedAuthor reports whether p is not a real process, but stands for the author of entries from a saved lot.
 func (p *process) isSavedAuthor() bool { return p.history != nil && p.history.LoadedBy != lot.Host{} }
-
-// isIncomplete reports whether records of the process are missing.
-func (p *process) isIncomplete() bool {
-	if h := p.history; h != nil {
-		return h.Missing > 0 || h.Damaged
-	}
-	return p.isMentioned || p.state != nil || p.unreached
-}

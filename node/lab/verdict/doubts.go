@@ -1,0 +1,124 @@
+package verdict
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"parking/lot"
+	"parking/node/lab/history"
+)
+
+const (
+	// minWrongView is how long a node must be wrong about another one before this raises a doubt. Every start and every
+	// death makes the other nodes wrong for a moment.
+	minWrongView = time.Second
+	// slowFetch is how long the states and histories may take to arrive before the network counts as slow.
+	slowFetch = 2 * time.Second
+	// maxSkew is how much the clocks of two computers may differ before their times cannot be compared.
+	maxSkew = time.Second
+)
+
+// readDoubts fills session.doubts.
+//
+// Gates and copies recover in time only if the network and the disks work. A doubt is a period in which the histories
+// suggest that they did not, although no user had injected a fault. A bug could look the same, so a doubt makes a
+// finding inconclusive, and not allowed.
+func (s *session) readDoubts() {
+	for _, p := range s.processes {
+		if p.history != nil && !p.isSavedAuthor() {
+			s.readHindrances(p)
+			s.readWrongViews(p)
+		} else if p.state != nil && !s.isOptimistic() {
+			s.addDoubt(time.Time{}, s.Now, p.Node+" may have been slow")
+		}
+	}
+	if took := s.Now.Sub(s.Requested); !s.Requested.IsZero() && took > slowFetch {
+		s.addDoubt(s.Requested, s.Now, "the evidence took "+formatDuration(took)+" to arrive")
+	}
+	sortStable(s.doubts, comparePeriods)
+}
+
+func (s *session) addDoubt(from, to time.Time, what string) {
+	s.doubts = append(s.doubts, period{from, latest(from, to), what})
+}
+
+// readHindrances adds the periods in which a process was hindered. Earlier versions of parking do not record these
+// periods, so with a replicated log their whole life is in doubt.
+func (s *session) readHindrances(p *process) {
+	what, since, isHindered := p.Node+" was still joining", p.history.From, !s.isOptimistic()
+	if !s.isOptimistic() {
+		what = p.Node + " may have lacked a majority with fast links and disks"
+	}
+	for _, r := range p.history.Records.All() {
+		switch {
+		case r.Kind != history.Member:
+		case r.Text == history.Hindered && !isHindered:
+			since, isHindered = r.Real, true
+		case r.Text == history.Unhindered && isHindered:
+			s.addDoubt(since, r.Real, what)
+			isHindered = false
+		}
+	}
+	if isHindered {
+		s.addDoubt(since, s.endOf(p), what)
+	}
+}
+
+// readWrongViews adds the periods in which a process did not see a live process, or took a dead one for alive.
+func (s *session) readWrongViews(p *process) {
+	type view struct {
+		of      lot.Host
+		since   time.Time
+		isAlive bool
+	}
+	check := func(v view, until time.Time) {
+		o := s.byHost[v.of]
+		if o == nil || o.history == nil {
+			return
+		}
+		from, to, what := latest(v.since, o.history.From), earliest(until, s.endOf(o)), "%s did not see %s"
+		if v.isAlive {
+			from, to, what = latest(v.since, s.endOf(o)), until, "%s had not noticed the end of %s"
+		}
+		if to.Sub(from) >= minWrongView {
+			s.addDoubt(from, to, fmt.Sprintf(what, p.Node, o.Node))
+		}
+	}
+	views := make(map[string]view) // by node name
+	for _, r := range p.history.Records.All() {
+		if r.Kind != history.Member || r.Host == p.Host {
+			continue
+		}
+		last := views[r.Host.Node]
+		if check(last, r.Real); last.of != r.Host {
+			check(view{of: r.Host, since: p.history.From}, r.Real)
+		}
+		views[r.Host.Node] = view{r.Host, r.Real, strings.HasPrefix(r.Text, "alive") || strings.HasPrefix(r.Text, "leaving")}
+	}
+	for _, v := range views {
+		check(v, s.endOf(p))
+	}
+}
+
+// presentDoubt describes a doubt that arose or lasted while the verdict waited for the nodes, or returns "".
+func (s *session) presentDoubt() string {
+	return mostOverlapping(s.doubts, period{from: s.Requested.Add(-splitGrace), to: s.Now}).fault
+}
+
+// doubtClause returns the end of a line, which says why a finding is inconclusive.
+func doubtClause(doubt string) string { return "; the verdict cannot judge this, because " + doubt }
+
+// clockDoubt names a node whose clock differs from the clock of this computer, or returns "". The history of a live
+// process was last seen between the request for the states and now.
+func (s *session) clockDoubt() string {
+	for _, p := range s.withHistory {
+		if p.state == nil || s.Local[p.Host] || s.Requested.IsZero() {
+			continue
+		}
+		if skew := max(s.Requested.Sub(p.history.LastSeen), p.history.LastSeen.Sub(s.Now)); skew > maxSkew {
+			return fmt.Sprintf("the clock of %s differs by %s", p.Node, formatDuration(skew))
+		}
+	}
+	return ""
+}

@@ -1,0 +1,131 @@
+package verdict
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"parking/node/lab/history"
+)
+
+// findMissing finds out which evidence the histories lack. It sets session.missing, completeSince and hasSeveralLogs.
+func (s *session) findMissing() {
+	var nodes, parts []string
+	lacksLoad := false
+	for _, p := range s.processes {
+		p.lacksChanges = s.lacksChanges(p)
+		s.completeSince = max(s.completeSince, p.completeSince())
+		if p.isIncomplete() && p.isSavedAuthor() {
+			lacksLoad = true
+		} else if p.isIncomplete() {
+			nodes = append(nodes, p.Node)
+		}
+	}
+	if len(nodes) > 0 {
+		slices.Sort(nodes)
+		text := fmt.Sprintf("the history of %s is incomplete", joinNames(slices.Compact(nodes)))
+		if h := s.completeSince; h > 0 && h < math.MaxUint64 {
+			text += " before " + formatTime(time.UnixMilli(int64(h>>16))) // the upper bits of a stamp are the time in milliseconds
+		}
+		parts = append(parts, text)
+	}
+	if lacksLoad {
+		parts = append(parts, "the plates of some loaded vehicles are unknown")
+	}
+	if logs := s.countLogs(); logs > 1 {
+		s.hasSeveralLogs, s.completeSince = true, math.MaxUint64
+		parts = append(parts, fmt.Sprintf("the histories belong to %d lots", logs))
+	}
+	s.missing = strings.Join(parts, "; ")
+}
+
+// countLogs returns the number of replicated logs that the histories show. Each log sets the first number of gates once.
+func (s *session) countLogs() (count int) {
+	if i := s.findGroup(settingPlate("gates")); i >= 0 && !s.isOptimistic() {
+		for _, c := range s.groups[i] {
+			if c.setting != nil && c.setting.Initial {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+// lacksChanges reports whether other processes have seen changes by p that its history does not describe, although p may
+// have made them. A live process records a change before others get it. But a replicated log can bring a change to the
+// others first, and the history of a dead process may have lost its end.
+func (s *session) lacksChanges(p *process) bool {
+	if p.isSavedAuthor() && slices.ContainsFunc(p.changes, func(c changeRecord) bool { return c.kind == history.Other }) {
+		return true
+	}
+	last := s.lastInStates(p)
+	for _, o := range s.withHistory {
+		for _, a := range o.arrivals[p] {
+			if o.state == nil && a.place < o.firstAfterState {
+				last = max(last, a.Last)
+			}
+		}
+	}
+	if p.history == nil || last == 0 || len(p.changes) > 0 && last <= p.changes[len(p.changes)-1].seq {
+		return false
+	}
+	return p.state == nil || !s.isOptimistic() && (p.history.Missing > 0 || !p.state.Seen[p.Host].Has(last))
+}
+
+// completeSince returns the stamp below which changes by the process may be missing.
+func (p *process) completeSince() uint64 {
+	switch h := p.history; {
+	case h != nil && h.Damaged || p.lacksChanges:
+		return math.MaxUint64
+	case h != nil && h.Missing == 0:
+		return 0
+	case len(p.changes) > 0:
+		return p.changes[0].stamp
+	case p.isMentioned:
+		return math.MaxUint64
+	}
+	return 0
+}
+
+// isIncomplete reports whether records of the process are missing.
+func (p *process) isIncomplete() bool {
+	if h := p.history; h != nil {
+		return h.Missing > 0 || h.Damaged || p.lacksChanges
+	}
+	return p.isMentioned || p.state != nil || p.unreached
+}
+
+// qualify marks a statement about the whole session as uncertain if the histories are incomplete.
+func (s *session) qualify(statement string) string {
+	if s.missing == "" {
+		return statement
+	}
+	return statement + ", as far as the histories show"
+}
+
+// ifComplete returns a statement that nothing has happened, or "" if the histories are incomplete.
+func (s *session) ifComplete(statement string) string {
+	if s.missing != "" {
+		return ""
+	}
+	return statement
+}
+
+// noteIncomplete adds a finding to a check if histories are incomplete. unchecked is the number of entries that the
+// check had to leave out for this reason.
+func (s *session) noteIncomplete(c *Check, unchecked int) {
+	text := s.missing
+	if text == "" {
+		return
+	}
+	if unchecked > 0 {
+		text += fmt.Sprintf("; %s cannot be checked", pluralize(unchecked, "entry"))
+	}
+	if slices.Contains([]string{"none", "kept", "fair", "one each", "one"}, c.Word) {
+		c.Word = "open"
+	}
+	c.Text = joinClauses(c.Text, text)
+	c.add(Inconclusive, nil, "%s", text)
+}

@@ -1,0 +1,294 @@
+package verdict
+
+import (
+	"testing"
+	"time"
+
+	"parking/lot"
+	"parking/node/lab/history"
+)
+
+// A lineCase is a session of three nodes, with the outcome of its verdict and the whole lines of some checks.
+type lineCase struct {
+	name, ledger string
+	play         func(w *cluster, larry, gary, harry *node)
+	outcome      Level
+	lines        map[string]string
+}
+
+// checkLines plays each case in a lot with two spaces.
+func checkLines(t *testing.T, all []lineCase) {
+	for _, c := range all {
+		t.Run(c.name, func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *cluster) {
+				w.e.Ledger, w.e.HasMajority = c.ledger, c.ledger == "raft"
+				larry, gary, harry := w.startThree(2)
+				time.Sleep(time.Minute)
+				c.play(w, larry, gary, harry)
+				r := Judge(w.evidence())
+				if r.Outcome != c.outcome {
+					t.Errorf("the outcome is %s, want %s: %+v", r.Outcome, c.outcome, r.Checks)
+				}
+				for _, k := range r.Checks {
+					if want, ok := c.lines[k.Name]; ok && k.Word+": "+k.Text != want {
+						t.Errorf("the line of %s is\n%s: %s, want\n%s", k.Name, k.Word, k.Text, want)
+					}
+				}
+			})
+		})
+	}
+}
+
+// share brings changes to all live nodes.
+func (w *cluster) share(all ...*mutation) {
+	for _, n := range w.nodes {
+		if n.finalHistory == nil {
+			n.receive(all...)
+		}
+	}
+}
+
+// Each of these clusters is correct, although the evidence may suggest otherwise.
+func TestMissingEvidence(t *testing.T) {
+	const noHistories, noGary = "the history of gary harry larry is incomplete", "the history of gary is incomplete"
+	checkLines(t, []lineCase{
+		{"no node has a history", "raft", func(w *cluster, l, g, h *node) {
+			w.share(l.acknowledge(l.enter("A"), 0))
+			l.hidden, g.hidden, h.hidden = true, true, true
+		}, Inconclusive, map[string]string{
+			"lost": "open: " + noHistories + "; 1 entry cannot be checked", "resurrected": "open: " + noHistories,
+			"capacity": "open: 1 of 2 spaces taken now; " + noHistories, "gates": "open: " + noHistories,
+			"refusals": "open: " + noHistories, "order": "open: " + noHistories,
+		}},
+		{"a node without changes has no history", "crdt", func(w *cluster, l, g, _ *node) {
+			w.share(l.acknowledge(l.enter("A"), 0))
+			g.hidden = true
+		}, Inconclusive, map[string]string{
+			"lost":  "open: the nodes have 1 acknowledged change, as far as the histories show; " + noGary,
+			"gates": "open: each gate always ran on one node, as far as the histories show; " + noGary, "refusals": "open: " + noGary,
+		}},
+		{"the exits are in a missing history", "crdt", func(w *cluster, l, g, _ *node) {
+			for _, p := range []lot.Plate{"A", "B", "C"} {
+				w.share(l.enter(p))
+				w.share(g.exit(p))
+			}
+			g.hidden = true
+		}, Inconclusive, map[string]string{"capacity": "open: 0 of 2 spaces taken now; " + noGary}},
+		{"the history of a dead node has lost its end", "crdt", func(w *cluster, l, g, _ *node) {
+			w.share(l.enter("A"))
+			g.crash()
+			w.share(g.exit("A"), g.enter("B"))
+		}, Inconclusive, map[string]string{"resurrected": "open: " + noGary}},
+		{"an unreachable node has not learned of its own exit", "raft", func(w *cluster, l, g, h *node) {
+			w.share(l.enter("A"), l.enter("B"))
+			g.crash().unreached = true
+			w.share(g.exit("A"))
+			w.share(h.enter("C"))
+		}, Inconclusive, map[string]string{"capacity": "open: 2 of 2 spaces taken now; " + noGary}},
+		{"a loaded vehicle has left, and nothing has its plate", "raft", func(w *cluster, l, _, _ *node) {
+			author := w.start("moe")
+			author.loadedBy = l
+			entry := author.makeChange(history.Record{Kind: history.Other})
+			author.crash()
+			entry.Kind, entry.Plate = history.Entered, "A"
+			w.share(entry)
+			l.refuse(lot.Present, "A")
+			w.share(l.acknowledge(l.exit("A"), 0))
+		}, Inconclusive, map[string]string{"order": "open: the plates of some loaded vehicles are unknown"}},
+		{"the node that confirmed an entry has died on another computer", "crdt", func(_ *cluster, l, g, h *node) {
+			l.note(h, "alive")
+			h.receive(g.acknowledge(g.enter("A"), 1))
+			g.crash()
+			h.crash().hidden = true
+		}, Inconclusive, nil},
+		{"the node that confirmed an entry has died before it recorded the arrival", "crdt", func(_ *cluster, _, g, h *node) {
+			h.apply(g.acknowledge(g.enter("A"), 1))
+			g.crash()
+			h.crash()
+		}, Inconclusive, nil},
+		{"the only reachable node lags behind", "raft", func(_ *cluster, _, g, h *node) {
+			h.receive(g.acknowledge(g.enter("A"), 0))
+			g.crash()
+			h.unreached = true
+		}, Inconclusive, map[string]string{"lost": "1: gary acknowledged track_entry A, but no reachable node has the change"}},
+		{"the majority dies with an exit and the next entry", "raft", func(w *cluster, l, g, h *node) {
+			w.share(l.enter("A"), l.enter("B"))
+			h.receive(g.exit("A"), g.enter("C"))
+			time.Sleep(time.Second)
+			g.crash()
+			h.crash()
+			w.e.HasMajority = false
+		}, Kept, map[string]string{"capacity": "kept: at most 2 of 2 spaces taken"}},
+		{"new nodes have opened another lot", "raft", func(w *cluster, l, g, h *node) {
+			w.share(l.acknowledge(l.enter("A"), 0))
+			l.crash()
+			g.crash()
+			h.crash()
+			n := w.start("moe")
+			n.set("gates", 1, true)
+			n.acknowledge(n.enter("A"), 0)
+			n.startGates(1)
+		}, Inconclusive, map[string]string{"order": "open: the histories belong to 2 lots"}},
+		{"the times of another computer contradict the order", "raft", func(_ *cluster, l, g, h *node) {
+			l.answerSince(time.Now(), l.spread("A", g, h), "")
+			time.Sleep(time.Millisecond)
+			g.answerSince(time.Now(), nil, lot.Absent)
+			g.remote = true
+		}, Inconclusive, map[string]string{"order": "open: the answers about A contradict each other, unless the computers' clocks differ"}},
+	})
+}
+
+// Users go on while the verdict fetches the histories. The history of larry arrives before his exit, the others after it.
+func TestChangesAfterTheStates(t *testing.T) {
+	for _, ledger := range []string{"crdt", "raft"} {
+		simulate(t, func(t *testing.T, w *cluster) {
+			w.e.Ledger = ledger
+			l, g, h := w.startThree(1)
+			w.share(l.acknowledge(l.enter("A"), 0))
+			time.Sleep(time.Minute)
+			e := w.evidence()
+			time.Sleep(time.Millisecond)
+			w.share(l.exit("A"))
+			g.refuse(lot.Absent, "A")
+			g.answerSince(time.Now(), nil, lot.Absent)
+			h.enterByGate("B")
+			e.Histories[1], e.Histories[2], e.Now = g.history(), h.history(), time.Now()
+			if r := Judge(e); r.Outcome != Kept {
+				t.Errorf("%s: the verdict is %+v", ledger, r)
+			}
+		})
+	}
+}
+
+// The verdict counts an answer that came just before it, however long the histories take to arrive.
+func TestAnswerBeforeSlowVerdict(t *testing.T) {
+	simulate(t, func(t *testing.T, w *cluster) {
+		l, _, _ := w.startThree(1)
+		l.remote = true
+		w.share(l.acknowledge(l.enter("A"), 0))
+		e := w.evidence()
+		e.Now = e.Now.Add(time.Second)
+		checkContains(t, Judge(e), "lost", "the nodes have 1 acknowledged change")
+	})
+}
+
+// A late recovery breaks a promise only if the network and the disks seem to have worked.
+func TestDoubts(t *testing.T) {
+	const cannot, slowGary = "; the verdict cannot judge this, because ", "gary may have lacked a majority with fast links and disks"
+	// around calls f for half a minute between two records of n about a member.
+	around := func(n, about *node, first, second string, f func(wait func())) {
+		f(func() {
+			n.note(about, first)
+			time.Sleep(30 * time.Second)
+			n.note(about, second)
+		})
+		time.Sleep(time.Minute)
+	}
+	gap := func(n *node) func(func()) { return func(wait func()) { n.stopGates(1); wait(); n.startGates(1) } }
+	split := func(n *node) func(func()) { return func(wait func()) { n.startGates(1); wait(); n.stopGates(1) } }
+	checkLines(t, []lineCase{
+		{"a gap in a healthy group", "raft", func(_ *cluster, l, g, _ *node) {
+			around(g, g, history.Unhindered, history.Unhindered, gap(l))
+		}, Broken, map[string]string{"gates": "gap: gate 1 ran on no node for 30 s"}},
+		{"a gap while a node is hindered", "raft", func(_ *cluster, l, g, _ *node) {
+			around(g, g, history.Hindered, history.Unhindered, gap(l))
+		}, Inconclusive, map[string]string{"gates": "gap: gate 1 ran on no node for 30 s" + cannot + slowGary}},
+		{"a gap until now while a node is hindered", "raft", func(w *cluster, l, g, _ *node) {
+			g.note(g, history.Hindered)
+			l.stopGates(1)
+			l.enter("A")
+			w.e.Waited = true
+		}, Inconclusive, map[string]string{"gates": "gap: gate 1 runs on no node" + cannot + slowGary}},
+		{"a gap until a death is noticed", "crdt", func(_ *cluster, l, g, _ *node) {
+			l.crash()
+			around(g, l, "alive", "failed", gap(g))
+		}, Inconclusive, map[string]string{
+			"gates": "gap: gate 1 ran on no node for 30 s after larry died" + cannot + "gary had not noticed the end of larry",
+		}},
+		{"a split while a cable is pulled", "crdt", func(_ *cluster, l, g, _ *node) {
+			around(g, l, "failed", "alive", split(g))
+		}, Inconclusive, map[string]string{"gates": "split: gate 1 ran on two nodes for 30 s" + cannot + "gary did not see larry"}},
+		{"a split while the nodes see each other", "crdt", func(_ *cluster, l, g, _ *node) {
+			around(g, l, "alive", "alive", split(g))
+		}, Broken, nil},
+		{"a split by the clock of another computer", "crdt", func(_ *cluster, l, g, _ *node) {
+			around(g, l, "alive", "alive", split(g))
+			g.remote, g.skew = true, -30*time.Second
+		}, Inconclusive, map[string]string{
+			"gates": "split: gate 1 ran on two nodes for 30 s" + cannot + "the clock of gary differs by 30 s",
+		}},
+	})
+}
+
+// A line covers the whole session, and not only its worst episode.
+func TestLinesSumUp(t *testing.T) {
+	// splitDuring lets n run gates for some seconds during a fault, although larry runs them.
+	splitDuring := func(n *node, id uint64, fault string, seconds time.Duration, gates ...lot.GateID) {
+		n.injectFault(id, fault)
+		n.startGates(gates...)
+		time.Sleep(seconds * time.Second)
+		n.stopGates(gates...)
+		n.heal(id)
+		time.Sleep(time.Minute)
+	}
+	fourGates := func(w *cluster, l *node) {
+		w.share(l.set("gates", 4, false))
+		l.startGates(2, 3, 4)
+	}
+	checkLines(t, []lineCase{
+		{"gates split at different moments of one fault", "crdt", func(w *cluster, l, g, h *node) {
+			fourGates(w, l)
+			g.startGates(2, 4)
+			time.Sleep(time.Second)
+			splitDuring(g, 1, "isolate gary", 2, 1, 3, 2, 4)
+		}, Kept, map[string]string{"gates": "split: gates 1-4 ran on two nodes for up to 3 s, during isolate gary"}},
+		{"gates split in two faults", "crdt", func(w *cluster, l, g, h *node) {
+			fourGates(w, l)
+			splitDuring(g, 1, "isolate gary", 2, 1)
+			splitDuring(h, 2, "isolate harry", 3, 2, 4)
+		}, Kept, map[string]string{
+			"gates": "split: gates 1, 2 and 4 ran on two nodes for up to 5 s in 2 periods, during isolate harry, and during isolate gary",
+		}},
+		{"a gate on three nodes, and later on two without a fault", "crdt", func(_ *cluster, _, g, h *node) {
+			h.startGates(1)
+			g.injectFault(1, "isolate gary")
+			g.startGates(1)
+			time.Sleep(2 * time.Second)
+			h.stopGates(1)
+			splitDuring(g, 1, "isolate gary", 0, 1)
+			g.startGates(1)
+			time.Sleep(time.Second)
+			g.stopGates(1)
+		}, Kept, map[string]string{
+			"gates": "split: gate 1 ran on up to 3 nodes for 3 s in 2 periods, during isolate gary, and at other times",
+		}},
+		{"one owner leaves, and the next one dies", "crdt", func(_ *cluster, l, g, h *node) {
+			l.log.Add(history.Record{Kind: history.Ended, Text: "left"})
+			l.crash()
+			time.Sleep(time.Second)
+			g.startGates(1)
+			time.Sleep(time.Minute)
+			g.crash()
+			time.Sleep(2 * time.Second)
+			h.startGates(1)
+		}, Kept, map[string]string{"gates": "gap: gate 1 ran on no node for 3 s in 2 periods after gary died, and after larry left"}},
+		{"users remove spaces after the peak", "crdt", func(w *cluster, l, _, _ *node) {
+			w.share(l.enter("A"), l.enter("B"))
+			time.Sleep(time.Second)
+			w.share(l.exit("A"), l.set("spaces", 1, false))
+		}, Kept, map[string]string{"capacity": "kept: at most 2 of 2 spaces taken"}},
+		{"a vehicle leaves through a gate", "crdt", func(w *cluster, l, _, _ *node) {
+			entry, exit := l.enter("A"), l.exit("A")
+			w.share(entry, exit)
+			l.answer(exit, gateExit, 0)
+		}, Kept, map[string]string{"refusals": "none: no vehicle was refused as present, absent or full, and no gate let one in"}},
+		{"two wrong refusals", "raft", func(_ *cluster, l, _, _ *node) {
+			l.refuse(lot.Present, "A")
+			l.answerSince(time.Now(), nil, lot.Present)
+			l.refuse(lot.Present, "B")
+		}, Broken, map[string]string{
+			"refusals": "2: larry refused track_entry A, but by what the node had seen, the vehicle was not in the lot; and 1 more",
+			"order":    "none: the answers about A contradict each other",
+		}},
+	})
+}
