@@ -83,7 +83,7 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 	}
 	asNumber := map[bool]float64{false: 0, true: 1}
 	gauge("parking_ready",
-		"1 while this node is ready: it has joined the nodes that it found, has all their changes, and is not leaving. Until it has joined, most other gauges are missing."+compareViews,
+		"1 while this node is ready: it has joined the nodes that it found, has all their changes, and is not leaving. Until it is ready for commands, most other gauges are missing."+compareViews,
 		asNumber[now.Ready])
 	if !now.Known {
 		return
