@@ -40,6 +40,12 @@ var rewordings = []rewording{
 	{"314b13b6", regexp.MustCompile(`(order +)open`), "${1}one"},
 	{"314b13b6", regexp.MustCompile(`(judged by the histories of) (?:no live node)?(.*); no history from`), "$1 $2"},
 
+	// refusals of the command load
+	{"314b13b6", regexp.MustCompile(`(has a wrong value|has format version \S+|ends too early) in line \d+`), "$1"},
+	{"314b13b6", regexp.MustCompile(`has an error in line \d+( at |: the field )`), "has an error$1"},
+	{"314b13b6", regexp.MustCompile(`; remove the last comma of the list`), ""},
+	{"314b13b6", regexp.MustCompile(`is not a saved lot: line \d+ lacks "format":"parking lot"`), "is not a saved lot, which save " +
+		"writes; for a list of vehicles, write a track_entry command for each vehicle into a file, and type source FILE"},
 	{"314b13b6", regexp.MustCompile(`which cannot load so large a file`), "which does not know load"},
 	// The row cannot bring back the incarnations in a long version vector. They are random, so no session expects them.
 	{"314b13b6", regexp.MustCompile(`(?: and \d+ more nodes?)? \(\d+ replicas; --format json lists each\)`), ""},
