@@ -70,8 +70,8 @@ func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeSt
 	findPlates := func(records history.Records) {
 		for _, r := range records.All() {
 			known, isAuthor := changes[r.Host]
-			if r.Kind == history.Present && isAuthor && (r.First-1 >= uint64(len(known)) || known[r.First-1].Kind != lot.Entered) {
-				plates[lot.ChangeID{Host: r.Host, Seq: r.First}] = r.Plate
+			if id, plate, ok := history.EntryIn(r); ok && isAuthor && (id.Seq-1 >= uint64(len(known)) || known[id.Seq-1].Kind != lot.Entered) {
+				plates[id] = plate
 			}
 		}
 	}

@@ -126,7 +126,7 @@ func (a *Auditor) recordChanges(e event.Applied) {
 		if c.Host == a.Self {
 			for _, entry := range c.Supersedes {
 				if saved.IsAuthor(entry.Host) { // the replicas forget the plate of this entry at their next snapshot
-					a.History.Add(history.Record{Kind: history.Present, Real: now, Host: entry.Host, First: entry.Seq, Plate: c.Plate})
+					a.History.Add(history.LoadedEntry(now, entry, c.Plate))
 				}
 			}
 			record = history.Made(c)

@@ -3,7 +3,9 @@ package history
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"math"
+	"strconv"
 	"strings"
 	"time"
 
@@ -39,9 +41,9 @@ const (
 	FaultEnded  // the fault with the number First has ended
 	Member      // the member Host has the status Text now
 	Ended       // the process stops for the reason Text
-	// Present says that Plate is in the lot, because of the change First by the process Host. Package verdict uses it to
-	// store which vehicles are in a node's replica. A log has it before the exit of a loaded vehicle, because no log has
-	// the entry of such a vehicle.
+	// Present says that Plate is in the lot, because of the change First by the process Host. Logs never contain this
+	// kind, because earlier versions would call them damaged. Package verdict uses it to store which vehicles are in a
+	// node's replica.
 	Present
 )
 
@@ -65,9 +67,27 @@ const (
 // delay. It is hindered while it joins. With a replicated log, it is hindered from its start, and whenever it lacks a
 // majority or has slow links or disks.
 const (
-	Hindered   = "is hindered"
-	Unhindered = "is not hindered"
+	Hindered   = ignoredStatus + "hindered"
+	Unhindered = ignoredStatus + "not hindered"
 )
+
+// ignoredStatus begins the Text of a record of the kind Member from which earlier versions of parking conclude nothing.
+const ignoredStatus = "alive, "
+
+// LoadedEntry returns the record that precedes the exit of a loaded vehicle, because no log has the entry of this vehicle.
+func LoadedEntry(at time.Time, entry lot.ChangeID, p lot.Plate) Record {
+	return Record{Kind: Member, Real: at, Host: entry.Host, Text: fmt.Sprintf("%s%d is %s", ignoredStatus, entry.Seq, p)}
+}
+
+// EntryIn returns the entry and the plate in a record of the kind Present, or in one from LoadedEntry.
+func EntryIn(r *Record) (entry lot.ChangeID, p lot.Plate, ok bool) {
+	if r.Kind != Member {
+		return lot.ChangeID{Host: r.Host, Seq: r.First}, r.Plate, r.Kind == Present
+	}
+	number, plate, _ := strings.Cut(strings.TrimPrefix(r.Text, ignoredStatus), " is ")
+	seq, err := strconv.ParseUint(number, 10, 64)
+	return lot.ChangeID{Host: r.Host, Seq: seq}, lot.Plate(plate), err == nil
+}
 
 // Data returns CreatedData or RecoveredData if the record has this text, and otherwise "".
 func (r *Record) Data() string {

@@ -87,7 +87,7 @@ func (s *session) readWrongViews(p *process) {
 	}
 	views := make(map[string]view) // by node name
 	for _, r := range p.history.Records.All() {
-		if r.Kind != history.Member || r.Host == p.Host {
+		if _, _, isEntry := history.EntryIn(r); r.Kind != history.Member || r.Host == p.Host || isEntry {
 			continue
 		}
 		last := views[r.Host.Node]

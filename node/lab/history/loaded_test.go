@@ -1,0 +1,24 @@
+package history
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"parking/lot"
+)
+
+// A node of the release 1d11378 calls a log with a newer kind of record damaged, and takes a member for dead unless its
+// status begins with "alive".
+func TestEarlierReleasesIgnoreNewRecords(t *testing.T) {
+	want := lot.ChangeID{Host: lot.Host{Node: "larry", Incarnation: 7}, Seq: 12}
+	loaded := LoadedEntry(time.Now(), want, "A is 1")
+	for _, r := range []Record{loaded, {Kind: Member, Text: Hindered}, {Kind: Member, Text: Unhindered}} {
+		if r.Kind != Member || !strings.HasPrefix(r.Text, "alive") {
+			t.Errorf("an earlier release misreads %+v", r)
+		}
+		if entry, plate, ok := EntryIn(&r); ok != (r == loaded) || ok && (entry != want || plate != "A is 1") {
+			t.Errorf("%q has the entry %v of %q: %v", r.Text, entry, plate, ok)
+		}
+	}
+}
