@@ -6,7 +6,6 @@ import (
 	"maps"
 	"runtime/debug"
 	"slices"
-	"sort"
 	"sync"
 	"time"
 
@@ -191,9 +190,8 @@ func sizeOf(h history.History) int {
 // dropOldest drops one segment. Among the histories with two segments it chooses the largest, and drops the older
 // segment. If all histories have only one segment, it drops the largest history.
 func (hs *histories) dropOldest() {
-	sort.Slice(hs.all, func(i, j int) bool {
-		a, b := hs.all[i], hs.all[j]
-		return cmp.Or(cmp.Compare(len(a.Segments), len(b.Segments)), cmp.Compare(sizeOf(a), sizeOf(b))) < 0
+	slices.SortFunc(hs.all, func(a, b history.History) int {
+		return cmp.Or(cmp.Compare(len(a.Segments), len(b.Segments)), cmp.Compare(sizeOf(a), sizeOf(b)))
 	})
 	last := len(hs.all) - 1
 	rest := hs.all[last].Segments[1:]

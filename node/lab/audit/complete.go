@@ -3,7 +3,6 @@ package audit
 import (
 	"maps"
 	"slices"
-	"sort"
 
 	"parking/lot"
 	"parking/node/lab/history"
@@ -29,7 +28,7 @@ func (a *Auditor) completeHistories(all []history.History, states []verdict.Node
 		addChanges(h, changes)
 	}
 	all = append(all, a.authorHistories(all, states)...)
-	sort.Slice(all, func(i, j int) bool { return all[i].Host.Compare(all[j].Host) < 0 })
+	slices.SortFunc(all, func(a, b history.History) int { return a.Host.Compare(b.Host) })
 	return all
 }
 

@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,7 +37,7 @@ func (s *session) readDoubts() {
 	if took := s.Now.Sub(s.Requested); !s.Requested.IsZero() && took > slowFetch {
 		s.addDoubt(s.Requested, s.Now, "the evidence took "+formatDuration(took)+" to arrive")
 	}
-	sortStable(s.doubts, comparePeriods)
+	slices.SortStableFunc(s.doubts, comparePeriods)
 }
 
 func (s *session) addDoubt(from, to time.Time, what string) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 
@@ -18,12 +17,6 @@ type period struct {
 }
 
 func (p period) duration() time.Duration { return p.to.Sub(p.from) }
-
-// sortStable is slices.SortStableFunc without an instance of the algorithm for each type. Each instance would add
-// some kilobytes to the program that the web site downloads.
-func sortStable[T any](all []T, compare func(a, b T) int) {
-	sort.SliceStable(all, func(i, j int) bool { return compare(all[i], all[j]) < 0 })
-}
 
 func comparePeriods(a, b period) int {
 	return cmp.Or(a.from.Compare(b.from), a.to.Compare(b.to), cmp.Compare(a.fault, b.fault))
@@ -48,7 +41,7 @@ func mergePeriods(all []period) (out []period) {
 // unite returns the periods in which at least one of the given periods lasts.
 func unite(all ...[]period) []period {
 	periods := slices.Concat(all...)
-	sortStable(periods, comparePeriods)
+	slices.SortStableFunc(periods, comparePeriods)
 	return mergePeriods(periods)
 }
 
@@ -66,7 +59,7 @@ const maxCauses = 3
 func sumUp(all []episode) (total time.Duration, text string) {
 	var periods []period
 	var causes []string
-	sortStable(all, func(a, b episode) int { return cmp.Compare(b.duration(), a.duration()) })
+	slices.SortStableFunc(all, func(a, b episode) int { return cmp.Compare(b.duration(), a.duration()) })
 	for _, e := range all {
 		periods = append(periods, e.period)
 		if e.cause != "" && len(causes) <= maxCauses && !slices.Contains(causes, e.cause) {
@@ -128,7 +121,7 @@ func (s *session) readFaults() {
 	for _, f := range byID {
 		s.faults = append(s.faults, *f)
 	}
-	sortStable(s.faults, comparePeriods)
+	slices.SortStableFunc(s.faults, comparePeriods)
 	s.faultTimes = mergePeriods(s.faults)
 }
 

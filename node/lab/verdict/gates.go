@@ -161,7 +161,7 @@ func (s *session) transitions() (out []transition) {
 		out = append(out, transition{at: time.UnixMicro(step.at), gateDelta: value - total})
 		total = value
 	}
-	sortStable(out, func(a, b transition) int { return a.at.Compare(b.at) })
+	slices.SortStableFunc(out, func(a, b transition) int { return a.at.Compare(b.at) })
 	return out
 }
 
@@ -210,7 +210,7 @@ func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 // mergeAnomalies combines anomalies of different gates that began and ended at about the same time.
 func mergeAnomalies(all []anomaly) (out []anomaly) {
 	const tolerance = 250 * time.Millisecond
-	sortStable(all, func(a, b anomaly) int {
+	slices.SortStableFunc(all, func(a, b anomaly) int {
 		return cmp.Or(a.from.Compare(b.from), cmp.Compare(a.gates[0], b.gates[0]))
 	})
 next:

@@ -90,7 +90,7 @@ func (s *session) checkReads(c *Check) {
 			confirmed = append(confirmed, confirmation{r.Real.UnixMicro(), c})
 		}
 	}
-	sortStable(confirmed, func(a, b confirmation) int { return cmp.Compare(a.at, b.at) })
+	slices.SortStableFunc(confirmed, func(a, b confirmation) int { return cmp.Compare(a.at, b.at) })
 	for i := 1; i < len(confirmed); i++ {
 		if before := confirmed[i-1].latest; before.stamp > confirmed[i].latest.stamp {
 			confirmed[i].latest = before

@@ -130,7 +130,7 @@ func newSession(e Evidence) *session {
 			p.history.Damaged = true
 		}
 		for origin, arrivals := range p.arrivals {
-			sortStable(arrivals, func(a, b arrival) int { return cmp.Compare(a.First, b.First) })
+			slices.SortStableFunc(arrivals, func(a, b arrival) int { return cmp.Compare(a.First, b.First) })
 			origin.isMentioned = true
 		}
 	}
