@@ -200,7 +200,7 @@ func completeSession(_ *cobra.Command, _ []string, word string) (names []string,
 			names = append(names, cobra.CompletionWithDesc(name, s.Title))
 		}
 	}
-	for _, path := range repl.Files(word, env().Expand) {
+	for _, path := range repl.Files(word, env().ExpandHome) {
 		isDir := strings.HasSuffix(path, "/")
 		if isDir {
 			d |= cobra.ShellCompDirectiveNoSpace // add no blank, because the user may type more of the path

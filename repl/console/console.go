@@ -53,7 +53,7 @@ func New(t settings.TerminalFlags, sig *Signals) (*Console, error) {
 		}
 		c.scriptFiles = append(c.scriptFiles, f)
 	}
-	c.Shell = &repl.Shell{Options: opt, Out: os.Stdout, Remarks: os.Stderr, Events: c.showEvents.Store, Expand: t.Expand}
+	c.Shell = &repl.Shell{Options: opt, Out: os.Stdout, Remarks: os.Stderr, Events: c.showEvents.Store, Expand: t.ExpandHome}
 	return c, nil
 }
 

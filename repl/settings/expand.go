@@ -14,11 +14,11 @@ import (
 // ErrNoHome means that a path begins with ~, and the variable HOME is not set.
 var ErrNoHome = errors.New("no home directory")
 
-// Expand returns the path that a user means. No shell reads a configuration file, an environment file or a prompt, and
+// Expand returns the path that a user means in a setting. No shell reads a configuration file or an environment file, and
 // no shell knows typographic quotes. So Expand removes quotes and blanks around the path, replaces ~ and $VARIABLE, and
 // refuses what would create a file with a surprising name. The part of the path that exists is always taken literally.
 func (e Env) Expand(typed string) (string, error) {
-	path, err := e.expandHome(typed)
+	path, err := e.ExpandHome(typed)
 	if err != nil {
 		return "", err
 	}
@@ -37,7 +37,7 @@ func (e Env) Expand(typed string) (string, error) {
 		path = "~/"
 	}
 	if err == nil {
-		path, err = e.expandHome(path)
+		path, err = e.ExpandHome(path)
 	}
 	if err != nil {
 		return "", err
@@ -48,8 +48,9 @@ func (e Env) Expand(typed string) (string, error) {
 // pathVariable matches $HOME and ${home}.
 var pathVariable = regexp.MustCompile(`\$(?:[A-Z_][A-Z0-9_]*\b|\{\w+\})`)
 
-// expandHome replaces ~/ at the beginning of a path by the home directory.
-func (e Env) expandHome(path string) (string, error) {
+// ExpandHome replaces ~/ at the beginning of a path by the home directory. It is enough for the arguments of commands,
+// whose quotes a shell or the prompt has removed.
+func (e Env) ExpandHome(path string) (string, error) {
 	rest, ok := strings.CutPrefix(path, "~/")
 	if !ok {
 		return path, nil

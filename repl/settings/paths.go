@@ -53,7 +53,7 @@ func (e Env) StateDir() (dir, source string, err error) {
 	if dir := e.Get(xdg); filepath.IsAbs(dir) { // the XDG specification says to ignore a relative path
 		return filepath.Join(dir, "parking"), "env " + xdg, nil
 	}
-	dir, err = e.Expand("~/.local/state/parking")
+	dir, err = e.ExpandHome("~/.local/state/parking")
 	return dir, "default", err
 }
 

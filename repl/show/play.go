@@ -226,7 +226,7 @@ func isStory(r io.Reader) bool { return storyHead.MatchReader(bufio.NewReader(r)
 // SaveStory writes a story to a file: the scripted session that repeats what has happened in the cluster. It can
 // replace the file of an older story, but no other file.
 func SaveStory(env settings.Env, path, text string) error {
-	path, err := env.Expand(path)
+	path, err := env.ExpandHome(path)
 	if err != nil {
 		return err
 	}
