@@ -1,8 +1,11 @@
 package session
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -243,6 +246,8 @@ func FuzzParse(f *testing.F) {
 	f.Add(false, "start a\na> kill-node \"a\"\n\t0-0 ... ()\n")
 	f.Add(false, "start a\na> read\n .a.#(b==\"=\")#.c|@reverse = [{\"a\":1e3}] # x\n .b = 1\n")
 	f.Add(false, "!>\n> \n#\n \x00\n#\r\n\f")
+	f.Add(false, "start a\r\r0")
+	f.Add(false, "\xff\xfe#\x00\n\x01\r\x00\r\x000\x00") // UTF-16, and the byte of a line feed is half of a letter
 	f.Add(true, testPage)
 	f.Fuzz(func(t *testing.T, page bool, text string) {
 		file := "x.park"
@@ -252,7 +257,8 @@ func FuzzParse(f *testing.F) {
 		s, err := Parse(file, strings.NewReader(text))
 		if err != nil {
 			line, ok := errors.AsType[*repl.LineError](err)
-			if !errors.Is(err, ErrNoSession) && !errors.Is(err, errEmpty) && (!ok || line.Line < 1 || line.Line > 1+strings.Count(text, "\n") || strings.Contains(err.Error(), "\n")) {
+			hasLine := ok && line.Line >= 1 && line.Line <= countLines(t, text) && !strings.Contains(err.Error(), "\n")
+			if !hasLine && !errors.Is(err, ErrNoSession) && !errors.Is(err, errEmpty) {
 				t.Fatalf("the error %q has no line of the script", err)
 			}
 			return
@@ -263,6 +269,16 @@ func FuzzParse(f *testing.F) {
 			}
 		}
 	})
+}
+
+// countLines returns how many lines an editor shows for a file. In a file without line feeds, carriage returns end the lines.
+func countLines(t *testing.T, file string) int {
+	t.Helper()
+	text, err := io.ReadAll(repl.DecodeText(strings.NewReader(file)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return 1 + cmp.Or(bytes.Count(text, []byte("\n")), bytes.Count(text, []byte("\r")))
 }
 
 func stepText(l line) string {
