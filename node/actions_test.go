@@ -12,8 +12,8 @@ import (
 	"parking/lot/crdt"
 	"parking/node"
 	"parking/node/lab/fault"
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // perform starts one action of the schedule. Slow actions continue in the background.

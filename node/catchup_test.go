@@ -13,7 +13,7 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node"
-	"parking/node/peer"
+	"parking/node/core/peer"
 )
 
 // failingPulls refuses harry's pull requests as long as fails() returns true.

@@ -9,17 +9,17 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/cluster"
 	"parking/node/consensus"
 	"parking/node/cookie"
+	"parking/node/cookie/rotation"
 	"parking/node/core"
+	"parking/node/core/cluster"
+	"parking/node/core/join"
+	"parking/node/core/ledger"
 	"parking/node/disk"
-	"parking/node/join"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
-	"parking/node/ledger"
 	"parking/node/member"
-	"parking/node/rotation"
 )
 
 // The kinds of ledger. Ledger is the default.

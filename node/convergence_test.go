@@ -9,7 +9,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/replicate"
+	"parking/node/core/replicate"
 )
 
 // faultyGossip drops, duplicates and delays events.

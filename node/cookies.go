@@ -6,10 +6,10 @@ import (
 	"errors"
 	"io"
 
-	"parking/node/cluster"
 	"parking/node/cookie"
-	"parking/node/lifecycle"
-	"parking/node/peer"
+	"parking/node/core/cluster"
+	"parking/node/core/lifecycle"
+	"parking/node/core/peer"
 )
 
 // On its own, the core uses one certificate as long as it runs. The code in this file gives it a cookie.Ring instead,

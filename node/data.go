@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"parking/node/consensus"
+	"parking/node/core/wait"
 	"parking/node/disk"
+	"parking/node/disk/persist"
 	"parking/node/lab/history"
-	"parking/node/persist"
-	"parking/node/wait"
 )
 
 // syncTimeouts says for each ledger how long a sync may hang before the node ends. Under "raft", the gates of this node

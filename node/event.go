@@ -2,7 +2,7 @@ package node
 
 import (
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 )
 
 // An Event is something that happened in the cluster, as this node saw it.

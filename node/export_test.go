@@ -6,13 +6,13 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/cluster"
 	"parking/node/cookie"
 	"parking/node/core"
+	"parking/node/core/cluster"
+	"parking/node/core/replicate"
 	"parking/node/event"
 	"parking/node/lab/history"
 	"parking/node/member"
-	"parking/node/replicate"
 )
 
 // Many test nodes have the same cookie, and deriving keys is slow, so the tests cache the keys.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"parking/lot"
-	"parking/node/lifecycle"
+	"parking/node/core/lifecycle"
 	"parking/node/member"
 )
 

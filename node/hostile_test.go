@@ -23,9 +23,9 @@ import (
 	"parking/lot/wire"
 	"parking/node"
 	"parking/node/cookie"
-	"parking/node/peer"
-	"parking/node/replicate"
-	"parking/node/simnet"
+	"parking/node/core/peer"
+	"parking/node/core/replicate"
+	"parking/node/lab/simnet"
 )
 
 // A node that has the cookie sends invalid events. The others refuse them, count them and log at

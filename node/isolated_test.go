@@ -7,7 +7,7 @@ import (
 
 	"parking/node"
 	"parking/node/lab/fault"
-	"parking/node/simnet"
+	"parking/node/lab/simnet"
 )
 
 // cutFrom makes a node start without a connection to the given hosts.

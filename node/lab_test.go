@@ -18,7 +18,7 @@ import (
 	"parking/node"
 	"parking/node/cookie"
 	"parking/node/lab/history"
-	"parking/node/simnet"
+	"parking/node/lab/simnet"
 )
 
 // lab is a cluster in memory and in virtual time. It runs real nodes with real Serf on a simulated

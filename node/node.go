@@ -17,17 +17,17 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/consensus"
 	"parking/node/cookie"
+	"parking/node/cookie/rotation"
 	"parking/node/core"
 	"parking/node/discover/dns"
 	"parking/node/disk"
+	"parking/node/disk/persist"
+	"parking/node/event/news"
 	"parking/node/lab/audit"
 	"parking/node/lab/fault"
 	"parking/node/lab/inspect"
-	"parking/node/lab/news"
 	"parking/node/lab/watch"
 	"parking/node/member"
-	"parking/node/persist"
-	"parking/node/rotation"
 )
 
 // A Node is one member of a cluster. Its methods are safe for concurrent use. Methods that change something or call

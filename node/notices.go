@@ -7,9 +7,9 @@ import (
 
 	"parking/gates"
 	"parking/lot"
+	"parking/node/core/wait"
 	"parking/node/event"
-	"parking/node/lab/news"
-	"parking/node/wait"
+	"parking/node/event/news"
 )
 
 // transferPause is the shortest time between two printed lines about moved gates. One line reports all gates that have

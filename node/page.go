@@ -8,10 +8,10 @@ import (
 	"connectrpc.com/connect"
 
 	"parking/lot"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/peer"
 	"parking/node/lab/watch"
 	"parking/node/member"
-	"parking/node/peer"
 )
 
 // Exec runs a command on a node, as the prompt of that node does. If the command fails, answer is the text of the

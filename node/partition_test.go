@@ -12,7 +12,7 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node"
-	"parking/node/replicate"
+	"parking/node/core/replicate"
 )
 
 // During a network split of several minutes, both sides admit vehicles and run every gate. After

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"parking/node"
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // configurePods configures nodes as if they ran in pods: they use the settings for a LAN, and find

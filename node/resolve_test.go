@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"parking/node"
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // labTest turns f into a test function with a cluster of its own.

@@ -12,7 +12,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/simnet"
+	"parking/node/lab/simnet"
 )
 
 // Each of three nodes leaves in turn and starts again at another address, under load. No

@@ -17,8 +17,8 @@ import (
 
 	"parking/lot/crdt"
 	"parking/node"
+	"parking/node/lab/simnet"
 	"parking/node/lab/verdict"
-	"parking/node/simnet"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/core/wait"
 	"parking/node/member"
-	"parking/node/wait"
 )
 
 const (

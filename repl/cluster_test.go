@@ -18,7 +18,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/cookie"
-	"parking/node/simnet"
+	"parking/node/lab/simnet"
 )
 
 func TestMain(m *testing.M) {

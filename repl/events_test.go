@@ -15,7 +15,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 )
 
 // passing returns an event about a vehicle.

@@ -12,7 +12,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/simnet"
+	"parking/node/lab/simnet"
 )
 
 // heapMeter is a writer that discards the bytes and measures the heap every 512 KiB.

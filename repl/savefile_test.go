@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/fulldisk"
+	"parking/node/disk/fulldisk"
 )
 
 // A smallLot is a session whose node has one vehicle.

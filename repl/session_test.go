@@ -13,7 +13,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 )
 
 func TestRenderEvent(t *testing.T) {

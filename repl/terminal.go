@@ -15,7 +15,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/wait"
+	"parking/node/core/wait"
 )
 
 const (

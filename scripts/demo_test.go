@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"parking/node/discover"
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 	"parking/scripts"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parking/repl"
-	"parking/repl/process"
+	"parking/repl/lab/process"
 )
 
 // host is a simulated machine with one node. Each host has its own address and runtime directory. All hosts share one

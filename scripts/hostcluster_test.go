@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/shortdir"
-	"parking/repl/process"
+	"parking/node/lab/shortdir"
+	"parking/repl/lab/process"
 )
 
 // hostTimeout limits each wait for a node on a simulated host.

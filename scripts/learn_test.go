@@ -12,9 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"parking/repl/exercise"
-	"parking/repl/session"
-	"parking/repl/show"
+	"parking/repl/lab/exercise"
+	"parking/repl/lab/session"
+	"parking/repl/lab/show"
 )
 
 var exercises = flag.String("exercises", "", "in TestExercises, judge all stored answers to these exercises, for example 3,8 or all")
@@ -28,7 +28,7 @@ func learnCommand(t *testing.T, args ...string) *exec.Cmd {
 }
 
 // TestExercises judges answers with real processes. Without the flag -exercises, it only plays the answer that each lesson
-// gives, and only with the right program, because a program with a bug takes long to build. The package repl/tab judges
+// gives, and only with the right program, because a program with a bug takes long to build. The package repl/lab/tab judges
 // all answers with the right program in virtual time.
 func TestExercises(t *testing.T) {
 	t.Parallel()
@@ -76,7 +76,7 @@ func judgeAnswers(t *testing.T, lesson int) {
 		t.Cleanup(remove)
 		buggyExe = exe
 	}
-	files, err := filepath.Glob(fmt.Sprintf("../repl/exercise/testdata/%d-*.park", lesson))
+	files, err := filepath.Glob(fmt.Sprintf("../repl/lab/exercise/testdata/%d-*.park", lesson))
 	if err != nil || len(files) < 10 {
 		t.Fatalf("there are only %d answers: %v", len(files), err)
 	}

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/node/discover/dns/dnstest"
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 // machine is a simulated host on which a user starts nodes. It has its own address, runtime

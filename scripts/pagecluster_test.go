@@ -11,7 +11,7 @@ import (
 
 	"parking/lot"
 	"parking/repl"
-	"parking/repl/process"
+	"parking/repl/lab/process"
 )
 
 // A pageNode is a real node that serves a live page.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 // Prometheus collects metrics from three nodes while they run commands. The metrics must agree with these commands. A

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 	"parking/repl"
-	"parking/repl/process"
+	"parking/repl/lab/process"
 )
 
 var consensusRounds = flag.Int("rounds", 0, "let TestRandomConsensus, TestRandomCrashes and TestFounding run this many clusters")

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"parking/node"
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 	"parking/repl"
-	"parking/repl/process"
+	"parking/repl/lab/process"
 )
 
 var (

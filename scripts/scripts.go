@@ -1,4 +1,4 @@
-// Package scripts contains the scripted sessions that parking demo plays by name. Package repl/session describes
+// Package scripts contains the scripted sessions that parking demo plays by name. Package repl/lab/session describes
 // their language.
 package scripts
 

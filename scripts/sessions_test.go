@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"parking/node"
-	"parking/repl/session"
+	"parking/repl/lab/session"
 )
 
 var update = flag.Bool("update", false, "replace wrong expectations in sessions and pages by the real answers")
@@ -123,7 +123,7 @@ func TestSessions(t *testing.T) {
 const releases = "testdata/releases"
 
 // Users keep sessions that expect the answers of earlier releases. These sessions still succeed. If one fails because
-// an answer has new words, add a row to repl/session/rewordings.go.
+// an answer has new words, add a row to repl/lab/session/rewordings.go.
 func TestOldSessions(t *testing.T) {
 	t.Parallel()
 	played := make(map[string]bool) // the sessions that TestSessions or this test plays

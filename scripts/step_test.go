@@ -14,7 +14,7 @@ import (
 	"github.com/creack/pty"
 	"golang.org/x/term"
 
-	"parking/repl/show"
+	"parking/repl/lab/show"
 	"parking/scripts"
 )
 

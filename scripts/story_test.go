@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 	"parking/repl"
-	"parking/repl/session"
+	"parking/repl/lab/session"
 )
 
 // play plays a session, and returns what the command story answers at its end.

@@ -17,9 +17,9 @@ import (
 
 	"parking/node/discover"
 	"parking/repl"
-	"parking/repl/bench"
 	"parking/repl/console"
 	"parking/repl/host"
+	"parking/repl/lab/bench"
 	"parking/repl/settings"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"parking/node/discover"
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 	"parking/repl"
 	"parking/repl/attach"
 )

@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"parking/node/cookie"
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 	"parking/repl"
-	"parking/repl/process"
+	"parking/repl/lab/process"
 )
 
 // Clients write to three nodes without a pause while two of the nodes rotate the cookie, which is the cluster's shared

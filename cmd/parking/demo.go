@@ -9,9 +9,9 @@ import (
 
 	"parking/node"
 	"parking/repl/console"
-	"parking/repl/session"
+	"parking/repl/lab/session"
+	"parking/repl/lab/show"
 	"parking/repl/settings"
-	"parking/repl/show"
 	"parking/scripts"
 )
 

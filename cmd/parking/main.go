@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"parking/repl"
-	"parking/repl/bench"
 	"parking/repl/console"
 	"parking/repl/host"
+	"parking/repl/lab/bench"
+	"parking/repl/lab/show"
 	"parking/repl/settings"
-	"parking/repl/show"
 	"parking/scripts"
 )
 

@@ -23,10 +23,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/node/discover/dns/dnstest"
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 	"parking/repl/console"
+	"parking/repl/lab/tmux"
 	"parking/repl/prompt"
-	"parking/repl/tmux"
 )
 
 // patience is the longest time that a test waits for a condition. It is long because the machine may be busy.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"parking/repl/show"
+	"parking/repl/lab/show"
 
 	"parking/repl/host"
 	"parking/repl/settings"

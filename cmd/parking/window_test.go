@@ -15,7 +15,7 @@ import (
 
 	"github.com/creack/pty"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 // testHost is the environment of one test, with its own home directory and runtime directory.

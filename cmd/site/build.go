@@ -20,10 +20,10 @@ import (
 	"slices"
 	"strings"
 
-	"parking/repl/exercise"
-	"parking/repl/page"
-	"parking/repl/session"
-	"parking/repl/slides"
+	"parking/repl/lab/exercise"
+	"parking/repl/lab/page"
+	"parking/repl/lab/session"
+	"parking/repl/lab/slides"
 )
 
 //go:embed tab.html static/*.js static/*.css

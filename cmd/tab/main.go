@@ -3,7 +3,7 @@
 // Post-quantum key exchange would double the time of each handshake, and no message leaves the tab.
 //go:debug tlsmlkem=0
 
-// Command tab is the program that the web site runs in a browser tab: see package repl/tab. cmd/site builds it
+// Command tab is the program that the web site runs in a browser tab: see package repl/lab/tab. cmd/site builds it
 // for WebAssembly, and cmd/site/static/run.js starts it.
 package main
 
@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"parking/repl"
-	"parking/repl/tab"
+	"parking/repl/lab/tab"
 )
 
 func main() {

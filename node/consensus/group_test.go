@@ -19,14 +19,14 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/cluster"
 	"parking/node/cookie"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
+	"parking/node/core/peer"
 	"parking/node/event"
-	"parking/node/lab/news"
-	"parking/node/ledger"
+	"parking/node/event/news"
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/peer"
-	"parking/node/simnet"
 )
 
 // A memberList is the list of members that all nodes of a test share.

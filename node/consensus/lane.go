@@ -6,8 +6,8 @@ import (
 
 	"parking/lot/raft"
 	"parking/lot/wire"
-	"parking/node/peer"
-	"parking/node/replicate"
+	"parking/node/core/peer"
+	"parking/node/core/replicate"
 )
 
 const (

@@ -15,13 +15,13 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/raft"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
+	"parking/node/core/replicate"
+	"parking/node/core/wait"
 	"parking/node/disk"
 	"parking/node/event"
-	"parking/node/lab/news"
-	"parking/node/ledger"
-	"parking/node/replicate"
-	"parking/node/wait"
+	"parking/node/event/news"
 )
 
 // Name identifies this kind of ledger in flags, histories and messages.

@@ -12,10 +12,10 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/node/core/ledger"
 	"parking/node/event"
-	"parking/node/ledger"
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // Each node in turn dies or leaves, and starts again as a new process, while vehicles come. The group goes on, and each new

@@ -7,7 +7,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/raft"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
 	"parking/node/event"
 )
 

@@ -14,8 +14,8 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/raft"
 	"parking/lot/wire"
+	"parking/node/core/ledger"
 	"parking/node/event"
-	"parking/node/ledger"
 )
 
 // machine carries out the requests of the group on this node's replica.

@@ -10,8 +10,8 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
+	"parking/node/core/ledger"
 	"parking/node/event"
-	"parking/node/ledger"
 )
 
 var (

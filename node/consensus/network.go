@@ -10,10 +10,10 @@ import (
 	"parking/lot"
 	"parking/lot/raft"
 	"parking/lot/wire"
+	"parking/node/core/peer"
+	"parking/node/core/wait"
 	"parking/node/disk"
 	"parking/node/member"
-	"parking/node/peer"
-	"parking/node/wait"
 )
 
 const (

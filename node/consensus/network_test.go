@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"parking/lot/raft"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 )
 
 // A node describes itself to another one. When any field of the description changes, the other node passes all

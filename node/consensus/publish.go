@@ -3,7 +3,7 @@ package consensus
 import (
 	"parking/lot/raft"
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 )
 
 // publishStatus informs the other parts of this node that the status of the Raft group has changed.

@@ -9,8 +9,8 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/raft"
 	"parking/lot/wire/wireconnect"
-	"parking/node/ledger"
-	"parking/node/wait"
+	"parking/node/core/ledger"
+	"parking/node/core/wait"
 )
 
 // The methods in this file bring this replica up to date. With the ledger "crdt", a node asks other nodes for changes.

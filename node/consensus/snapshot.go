@@ -9,8 +9,8 @@ import (
 
 	"parking/lot/raft"
 	"parking/lot/wire"
-	"parking/node/peer"
-	"parking/node/wait"
+	"parking/node/core/peer"
+	"parking/node/core/wait"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/raft"
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 )
 
 // Age returns the time since this node last heard from the leader. This node's copy of the lot may lack later changes.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/fulldisk"
+	"parking/node/disk/fulldisk"
 )
 
 // If the disk is full, Load makes no file, and Replace keeps the former cookie.

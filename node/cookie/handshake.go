@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"parking/node/credential"
+	"parking/node/core/credential"
 )
 
 // fingerprintPrefix begins some names in the list of protocols that a dialler offers (ALPN, RFC 7301). These names do

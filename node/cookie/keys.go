@@ -19,7 +19,7 @@ import (
 	"golang.org/x/crypto/argon2"
 	"golang.org/x/text/unicode/norm"
 
-	"parking/node/credential"
+	"parking/node/core/credential"
 )
 
 // MaxLen is the maximum length of a cookie, in bytes.

@@ -3,7 +3,7 @@ package cookie
 import (
 	"crypto/tls"
 
-	"parking/node/credential"
+	"parking/node/core/credential"
 )
 
 // Programs that use parking as a library find the keys and certificates under these names.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"parking/node/wait"
+	"parking/node/core/wait"
 )
 
 // maxRetired limits the replaced cookies that a Ring remembers. If a node still uses one of them, the Ring can say why

@@ -7,8 +7,8 @@ import (
 
 	"parking/gates"
 	"parking/lot"
+	"parking/node/core/ledger"
 	"parking/node/event"
-	"parking/node/ledger"
 )
 
 type ackKey struct{}

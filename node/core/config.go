@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/credential"
-	"parking/node/join"
-	"parking/node/ledger"
+	"parking/node/core/credential"
+	"parking/node/core/join"
+	"parking/node/core/ledger"
+	"parking/node/core/peer"
 	"parking/node/member"
-	"parking/node/peer"
 )
 
 // A Config configures a Node. Start with DefaultConfig.

@@ -6,11 +6,11 @@ import (
 
 	"parking/lot"
 	"parking/lot/wire"
-	"parking/node/gaterpc"
-	"parking/node/join"
-	"parking/node/ledger"
-	"parking/node/peer"
-	"parking/node/replicate"
+	"parking/node/core/gaterpc"
+	"parking/node/core/join"
+	"parking/node/core/ledger"
+	"parking/node/core/peer"
+	"parking/node/core/replicate"
 )
 
 // A Ledger records changes to the lot, and exchanges them with the other nodes. The kinds of ledger differ in what they

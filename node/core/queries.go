@@ -7,9 +7,9 @@ import (
 
 	"parking/gates"
 	"parking/lot"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
 	"parking/node/event"
-	"parking/node/ledger"
 	"parking/node/member"
 )
 

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"parking/lot/wire/wireconnect"
+	"parking/node/core/gaterpc"
+	"parking/node/core/join"
+	"parking/node/core/lifecycle"
+	"parking/node/core/peer"
+	"parking/node/core/replicate"
 	"parking/node/event"
-	"parking/node/gaterpc"
-	"parking/node/join"
-	"parking/node/lifecycle"
 	"parking/node/member"
-	"parking/node/peer"
-	"parking/node/replicate"
 )
 
 // A server answers the calls of other nodes. It consists of one server for each package that makes such calls.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 const next = "5ffa49192afa42ba" // the fingerprint of the next cookie

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"parking/node/fulldisk"
+	"parking/node/disk/fulldisk"
 )
 
 // CIFS and FUSE may interrupt any call. Here they interrupt each one once.

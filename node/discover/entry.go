@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"parking/node/mapped"
+	"parking/node/disk/mapped"
 )
 
 // An ID identifies a node in a runtime directory, through which the nodes of one host find each other.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/fulldisk"
+	"parking/node/disk/fulldisk"
 )
 
 // If the disk is full, the entry of a node stays as it was.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 // If there are too many port files, List removes the oldest ones.

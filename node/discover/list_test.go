@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 func TestListRemovesKilledNode(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 // If somebody removes the lock file after a process has opened it, the process must not get the lock. Another

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 // socketExists is an argument for Refresh. It reports that the socket exists and needs no renewal.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 // changedID returns larry's ID after the n-th change of the cookie.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 func TestClaim(t *testing.T) {

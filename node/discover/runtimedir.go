@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"parking/node/mapped"
+	"parking/node/disk/mapped"
 )
 
 // ErrRuntimeDir means that this node cannot use the directory through which the nodes of one host find each other. Such

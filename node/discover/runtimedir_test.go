@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 func TestRuntimeDir(t *testing.T) {

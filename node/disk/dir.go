@@ -11,7 +11,7 @@ import (
 	"strings"
 	"syscall"
 
-	"parking/node/mapped"
+	"parking/node/disk/mapped"
 )
 
 // mappedSize is the size of the part of a segment that is mapped into memory. A write beyond this part needs a system

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/fulldisk"
+	"parking/node/disk/fulldisk"
 )
 
 // openDir opens a journal in a real directory. The test closes the directory at its end.

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"syscall"
 
-	"parking/node/mapped"
+	"parking/node/disk/mapped"
 )
 
 // An FS has the files of one journal. It is a directory of this computer ([Dir]) or a simulated disk ([Memory]). It is

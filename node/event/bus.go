@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 
 	"parking/lot"
-	"parking/node/wait"
+	"parking/node/core/wait"
 )
 
 // A Bus has a topic for each type of event. Other packages can add types of their own: see [On].

@@ -15,7 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
 
-	"parking/node/wait"
+	"parking/node/core/wait"
 )
 
 // MaxEvent is the maximum size of a gossip event, in bytes. Serf accepts larger events, but never sends them.

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // Two agents change their keys again and again, in the order of a real rotation. After each step, events still arrive

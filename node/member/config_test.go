@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // sizeRecorder is a host that records the size of the largest packet that it has sent.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"parking/node/wait"
+	"parking/node/core/wait"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // hop is the travel time of a packet.

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // cluster returns agents that have joined each other. The end of the test closes them.

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // startingHost calls atStart when memberlist asks for the host's address. A starting memberlist does this

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // The first byte of a connection tells the mux whether the connection is for the agent or for other packages.

@@ -14,8 +14,8 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/peer"
-	"parking/node/wait"
+	"parking/node/core/peer"
+	"parking/node/core/wait"
 	"parking/repl"
 	"parking/repl/attach/wire"
 	"parking/repl/attach/wire/wireconnect"

@@ -19,7 +19,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 	"parking/repl"
 	"parking/repl/attach/wire"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 )
 
 // listedByKernel reports whether /proc/net/unix lists the path. systemd-tmpfiles deletes sockets that this file does

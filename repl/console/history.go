@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/node/discover"
-	"parking/node/mapped"
+	"parking/node/disk/mapped"
 	"parking/repl"
 	"parking/repl/prompt"
 	"parking/repl/settings"

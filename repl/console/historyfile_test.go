@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/fulldisk"
+	"parking/node/disk/fulldisk"
 	"parking/repl/prompt"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 
 	"parking/node/discover"
-	"parking/node/shortdir"
+	"parking/node/lab/shortdir"
 	"parking/repl/settings"
 )
 

@@ -16,8 +16,8 @@ import (
 	"parking/node/discover/dns"
 	"parking/repl/settings"
 
+	"parking/node/core/wait"
 	"parking/node/member"
-	"parking/node/wait"
 )
 
 const (

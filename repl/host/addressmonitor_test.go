@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // movingHost runs an addressMonitor on a simulated host, which can lose the node's address.

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"parking/repl/page"
+	"parking/repl/lab/page"
 	"parking/repl/settings"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"parking/node/cookie"
-	"parking/node/fulldisk"
+	"parking/node/disk/fulldisk"
 )
 
 // During a rotation, a node cannot write the new cookie to its file, because the disk is full. It says where the user

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node/core/hedge"
+	"parking/node/core/wait"
 	"parking/node/discover"
-	"parking/node/hedge"
-	"parking/node/wait"
 	"parking/repl"
 	"parking/repl/attach"
 	"parking/repl/console"

@@ -8,8 +8,8 @@ import (
 	"parking/lot"
 	"parking/repl"
 	"parking/repl/console"
+	"parking/repl/lab/tmux"
 	"parking/repl/settings"
-	"parking/repl/tmux"
 )
 
 // GreetingText describes the node, its members and the gates. At a terminal it also suggests the next commands.

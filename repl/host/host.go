@@ -22,17 +22,17 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"parking/node"
+	"parking/node/core/wait"
 	"parking/node/discover"
 	"parking/node/disk"
+	"parking/node/disk/mapped"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/history"
-	"parking/node/lab/news"
-	"parking/node/mapped"
 	"parking/node/member"
-	"parking/node/wait"
 	"parking/repl"
 	"parking/repl/attach"
-	"parking/repl/bench"
+	"parking/repl/lab/bench"
 	"parking/repl/settings"
 )
 

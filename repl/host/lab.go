@@ -14,8 +14,8 @@ import (
 
 	"parking/node/discover"
 	"parking/repl/console"
+	"parking/repl/lab/tmux"
 	"parking/repl/settings"
-	"parking/repl/tmux"
 )
 
 // RunLab starts the nodes in tmux. If the user runs parking lab outside tmux, RunLab also shows the nodes until the

@@ -7,8 +7,8 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/core/wait"
 	"parking/node/discover"
-	"parking/node/wait"
 	"parking/repl"
 	"parking/repl/settings"
 )

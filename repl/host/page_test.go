@@ -12,7 +12,7 @@ import (
 
 	"parking/lot"
 	"parking/repl"
-	"parking/repl/page"
+	"parking/repl/lab/page"
 )
 
 // A waitingCluster runs commands that end only when somebody cancels them.

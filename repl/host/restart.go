@@ -16,11 +16,11 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/core/wait"
 	"parking/node/member"
-	"parking/node/wait"
 	"parking/repl"
+	"parking/repl/lab/tmux"
 	"parking/repl/settings"
-	"parking/repl/tmux"
 )
 
 // restart runs the command restart. If the named node is in the same lab, which is a tmux window with nodes, restart

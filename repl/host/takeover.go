@@ -18,8 +18,8 @@ import (
 	"syscall"
 	"time"
 
+	"parking/node/core/wait"
 	"parking/node/discover"
-	"parking/node/wait"
 	"parking/repl"
 )
 

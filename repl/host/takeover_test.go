@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/core/wait"
 	"parking/node/discover"
+	"parking/node/lab/shortdir"
 	"parking/node/lab/watch"
-	"parking/node/shortdir"
-	"parking/node/wait"
-	"parking/repl/page"
+	"parking/repl/lab/page"
 	"parking/repl/settings"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net"
 	"net/netip"
 
-	"parking/repl/page"
+	"parking/repl/lab/page"
 	"parking/repl/settings"
 )
 

@@ -25,7 +25,7 @@ import (
 	miekg "github.com/miekg/dns"
 	"golang.org/x/sync/errgroup"
 
-	"parking/node/hedge"
+	"parking/node/core/hedge"
 )
 
 const (

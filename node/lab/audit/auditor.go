@@ -14,13 +14,13 @@ import (
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
+	"parking/node/core/wait"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
 	"parking/node/lab/story"
 	"parking/node/lab/verdict"
-	"parking/node/ledger"
-	"parking/node/wait"
 )
 
 const (

@@ -14,7 +14,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/wire"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
 	"parking/node/lab/history"
 	"parking/node/lab/saved"
 	"parking/node/lab/verdict"

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"parking/lot"
+	"parking/node/core/ledger"
 	"parking/node/lab/history"
-	"parking/node/ledger"
 )
 
 // If histories need too much memory, the oldest records are dropped first.

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"parking/lot"
+	"parking/node/core/ledger"
 	"parking/node/lab/history"
 	"parking/node/lab/saved"
 	"parking/node/lab/verdict"
-	"parking/node/ledger"
 )
 
 // completeHistories adds changes that no process has recorded:

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node/core/wait"
+	"parking/node/disk/mapped"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/history"
-	"parking/node/lab/news"
 	"parking/node/lab/saved"
-	"parking/node/mapped"
-	"parking/node/wait"
 )
 
 // heartbeat is the interval at which a node records in its history that it still runs.

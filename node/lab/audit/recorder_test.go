@@ -9,8 +9,8 @@ import (
 	"parking/lot"
 	"parking/lot/spans"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/history"
-	"parking/node/lab/news"
 )
 
 // The history has a record of each event, with all that a verdict needs. It leaves out the events that no verdict

@@ -12,12 +12,12 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
 	"parking/node/event"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
 	"parking/node/lab/verdict"
-	"parking/node/ledger"
 )
 
 // readReport returns the state and the history in the report of a node.

@@ -17,15 +17,15 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/cluster"
 	"parking/node/cookie"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
+	"parking/node/core/peer"
 	"parking/node/event"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
-	"parking/node/ledger"
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/peer"
-	"parking/node/simnet"
 )
 
 // A session has the auditors of several nodes on one simulated computer. It runs in a bubble of testing/synctest. The

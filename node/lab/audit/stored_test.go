@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node/core/ledger"
 	"parking/node/event"
 	"parking/node/lab/history"
 	"parking/node/lab/saved"
-	"parking/node/ledger"
 	"parking/node/member"
 )
 

@@ -16,9 +16,9 @@ import (
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/peer"
 	"parking/node/member"
-	"parking/node/peer"
 )
 
 const (

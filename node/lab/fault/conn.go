@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // maxPipeSize limits the bytes that are on their way in one direction of a slow stream. Writers wait while the pipe is

@@ -20,11 +20,11 @@ import (
 
 	"parking/lot"
 	"parking/lot/wire"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/wait"
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 	"parking/node/member"
-	"parking/node/wait"
 )
 
 // A Config has the dependencies of a Controller. They all belong to the same node.

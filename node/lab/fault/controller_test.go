@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/core/peer"
 	"parking/node/lab/fault"
 	"parking/node/member"
-	"parking/node/peer"
 )
 
 var cut = fault.Effect{Cut: true}

@@ -2,9 +2,9 @@ package fault
 
 import (
 	"net"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/peer"
 	"parking/node/member"
-	"parking/node/peer"
 	"time"
 )
 

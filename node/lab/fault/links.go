@@ -13,11 +13,11 @@ import (
 
 	"parking/lot"
 	"parking/lot/wire"
-	"parking/node/cluster"
-	"parking/node/lab/news"
+	"parking/node/core/cluster"
+	"parking/node/core/peer"
+	"parking/node/core/wait"
+	"parking/node/event/news"
 	"parking/node/member"
-	"parking/node/peer"
-	"parking/node/wait"
 )
 
 // Sides returns the sides of a partition: each group of names, and then all other nodes as one more side. It

@@ -14,14 +14,14 @@ import (
 
 	"parking/lot"
 	"parking/lot/wire/wireconnect"
-	"parking/node/cluster"
 	"parking/node/cookie"
+	"parking/node/core/cluster"
+	"parking/node/core/peer"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/fault"
-	"parking/node/lab/news"
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/peer"
-	"parking/node/simnet"
 )
 
 // A lab is a group of controllers on a simulated network, in virtual time. It runs without Serf, so the test

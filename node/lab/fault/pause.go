@@ -9,9 +9,9 @@ import (
 
 	"parking/lot"
 	"parking/lot/wire"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/peer"
 	"parking/node/member"
-	"parking/node/peer"
 )
 
 // MaxPause is the longest duration of a pause. A pause without a duration lasts until Resume.

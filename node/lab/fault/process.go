@@ -13,12 +13,12 @@ import (
 
 	"parking/lot"
 	"parking/lot/wire"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/peer"
+	"parking/node/core/wait"
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 	"parking/node/member"
-	"parking/node/peer"
-	"parking/node/wait"
 )
 
 // A pause is a fault: this node has stopped the process of another node on the same host.

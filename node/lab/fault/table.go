@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/wait"
+	"parking/node/core/wait"
 )
 
 // A Link is one direction between two nodes. From and To are their names.

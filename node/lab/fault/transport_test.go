@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"parking/node/lab/fault"
+	"parking/node/lab/simnet"
 	"parking/node/member"
-	"parking/node/simnet"
 )
 
 // A pair is two hosts in virtual time. Only the host larry applies faults.

@@ -18,7 +18,7 @@ import (
 	"syscall"
 
 	"parking/lot"
-	"parking/node/mapped"
+	"parking/node/disk/mapped"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"parking/node/fulldisk"
-	"parking/node/mapped"
+	"parking/node/disk/fulldisk"
+	"parking/node/disk/mapped"
 )
 
 // firstSegment is the name of the first file of larry's history in the cluster g.

@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/fulldisk"
-	"parking/node/mapped"
+	"parking/node/disk/fulldisk"
+	"parking/node/disk/mapped"
 )
 
 // A segment has space on the disk for all its bytes before the log writes to them. Otherwise a full disk would kill the

@@ -15,7 +15,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/spans"
-	"parking/node/mapped"
+	"parking/node/disk/mapped"
 )
 
 var larry = lot.Host{Node: "larry", Incarnation: 0x1234567890abcdef}

@@ -15,7 +15,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/spans"
-	"parking/node/mapped"
+	"parking/node/disk/mapped"
 )
 
 // An Archive stores the logs of all nodes of one cluster on this host, also of dead nodes. It is safe

@@ -6,8 +6,8 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/node/core/ledger"
 	"parking/node/event"
-	"parking/node/ledger"
 	"parking/node/member"
 )
 

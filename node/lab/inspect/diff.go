@@ -10,9 +10,9 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/cluster"
-	"parking/node/ledger"
-	"parking/node/peer"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
+	"parking/node/core/peer"
 )
 
 // MaxDiff limits the number of changes that a Difference lists for each replica.

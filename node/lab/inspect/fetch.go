@@ -12,8 +12,8 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/ledger"
-	"parking/node/replicate"
+	"parking/node/core/ledger"
+	"parking/node/core/replicate"
 )
 
 const (

@@ -5,10 +5,10 @@ package inspect
 import (
 	"context"
 
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
 	"parking/node/event"
 	"parking/node/lab/fault"
-	"parking/node/ledger"
 	"parking/node/member"
 )
 

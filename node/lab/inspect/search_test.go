@@ -8,8 +8,8 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/node/core/ledger"
 	"parking/node/event"
-	"parking/node/ledger"
 )
 
 func newLedger(name string) *ledger.Ledger {

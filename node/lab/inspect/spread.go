@@ -13,7 +13,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
 	"parking/node/event"
 	"parking/node/member"
 )

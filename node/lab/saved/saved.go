@@ -11,7 +11,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/ledger"
+	"parking/node/core/ledger"
 )
 
 // Each change in a lot names the replica that made it. But the node of a saved entry may not run any more. So this

@@ -9,9 +9,9 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/node/core/ledger"
 	"parking/node/event"
 	"parking/node/lab/history"
-	"parking/node/ledger"
 )
 
 // A process is one run of a node. It has the history of this run, and the state that the node has at the current point

@@ -10,8 +10,8 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/node/core/ledger"
 	"parking/node/event"
-	"parking/node/ledger"
 )
 
 // BenchmarkInstruments measures how much time the metrics add to a change by this replica, and to a merge of

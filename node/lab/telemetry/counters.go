@@ -8,7 +8,7 @@ import (
 
 	"parking/lot"
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 )
 
 // countEvents attaches counters to the events on the bus. It creates all counters before the

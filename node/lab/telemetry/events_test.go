@@ -15,7 +15,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 	"parking/node/lab/telemetry"
 	"parking/node/member"
 )

@@ -15,8 +15,8 @@ import (
 
 	"parking/node"
 	"parking/node/cookie"
+	"parking/node/lab/simnet"
 	"parking/node/lab/telemetry"
-	"parking/node/simnet"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

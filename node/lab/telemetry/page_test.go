@@ -19,8 +19,8 @@ import (
 
 	"parking/node"
 	"parking/node/cookie"
+	"parking/node/lab/simnet"
 	"parking/node/lab/telemetry"
-	"parking/node/simnet"
 )
 
 // A row of docs/telemetry.md describes a metric: its labels, and how to aggregate it over several nodes.

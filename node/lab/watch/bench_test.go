@@ -9,8 +9,8 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/node/core/ledger"
 	"parking/node/event"
-	"parking/node/ledger"
 )
 
 // Each iteration records a change at one node and merges a change of another node. The metric cpu-ns/op is the

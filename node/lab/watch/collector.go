@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 	"parking/node/lab/verdict"
 )
 

@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"parking/lot"
+	"parking/node/core/peer"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/fault"
-	"parking/node/lab/news"
 	"parking/node/lab/verdict"
-	"parking/node/peer"
 )
 
 var changeNames = map[lot.ChangeKind]string{

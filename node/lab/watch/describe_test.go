@@ -8,8 +8,8 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/fault"
-	"parking/node/lab/news"
 	"parking/node/lab/verdict"
 )
 

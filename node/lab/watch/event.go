@@ -8,7 +8,7 @@ import (
 	"encoding/json"
 
 	"parking/lot"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 	"parking/node/lab/verdict"
 )
 

@@ -2,7 +2,7 @@ package watch
 
 import (
 	"parking/lot"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 )
 
 // A GroupState is the state of one node in the Raft group, which keeps the replicated log.

@@ -10,8 +10,8 @@ import (
 
 	"parking/lot"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/fault"
-	"parking/node/lab/news"
 )
 
 // newGroupNode returns a node that has the given state in its group.

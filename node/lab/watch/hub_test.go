@@ -18,10 +18,10 @@ import (
 	"connectrpc.com/connect"
 
 	"parking/lot"
+	"parking/node/core/wait"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/fault"
-	"parking/node/lab/news"
-	"parking/node/wait"
 )
 
 // A testHub is a running hub with a reader.

@@ -10,9 +10,9 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/node/core/ledger"
 	"parking/node/event"
 	"parking/node/lab/history"
-	"parking/node/ledger"
 )
 
 // recordVehicles returns the histories of some nodes after so many vehicles have come in.

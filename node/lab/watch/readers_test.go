@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 	"slices"
 	"sync/atomic"
 	"testing"

@@ -12,10 +12,10 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/node/core/ledger"
 	"parking/node/event"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
-	"parking/node/ledger"
 	"parking/node/member"
 )
 

@@ -13,9 +13,9 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
 	"parking/node/event"
-	"parking/node/lab/news"
+	"parking/node/event/news"
 	"parking/node/member"
 )
 

@@ -10,7 +10,7 @@ import (
 	"connectrpc.com/connect"
 
 	"parking/lot"
-	"parking/node/wait"
+	"parking/node/core/wait"
 )
 
 const (

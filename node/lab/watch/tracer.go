@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
+	"parking/node/core/wait"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/fault"
-	"parking/node/lab/news"
-	"parking/node/ledger"
-	"parking/node/wait"
 )
 
 const (

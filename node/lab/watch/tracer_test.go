@@ -11,12 +11,12 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/cluster"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/fault"
-	"parking/node/lab/news"
 	"parking/node/lab/verdict"
-	"parking/node/ledger"
 )
 
 // A testNode has the parts of a node that a tracer watches, but no network.

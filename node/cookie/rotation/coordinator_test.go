@@ -1,0 +1,169 @@
+package rotation
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node/cookie"
+	"parking/node/core/cluster"
+	"parking/node/event"
+	"parking/node/member"
+)
+
+// quickKeys returns the keys of a cookie, and is much faster than cookie.Derive.
+func quickKeys(text string) (*cookie.Keys, error) {
+	secret := sha256.Sum256([]byte(text))
+	return cookie.FromSecret(secret[:])
+}
+
+// A fakeStore is a CookieStore in memory.
+type fakeStore struct {
+	noStore
+	text string
+}
+
+func (*fakeStore) Check(string) error       { return nil }
+func (m *fakeStore) Keep(text string) error { m.text = text; return nil }
+
+// A fakeClient calls a controller in the same process. While deaf is true its calls get lost.
+type fakeClient struct {
+	wireconnect.PeerClient
+	to   *Controller
+	deaf *bool
+}
+
+func (c fakeClient) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequest]) (*connect.Response[wire.CookieReply], error) {
+	if *c.deaf {
+		return nil, connect.NewError(connect.CodeUnavailable, errors.New("lost"))
+	}
+	return Server{Rotations: c.to}.Cookie(ctx, req)
+}
+
+// startControllers starts the controllers of a cluster with the cookie "old". While deaf[name] is true, the
+// named node receives no calls.
+func startControllers(t *testing.T, names ...string) (nodes []*Controller, stores []*fakeStore, deaf map[string]*bool) {
+	members := make([]cluster.Member, len(names))
+	clients := make(map[string]fakeClient)
+	deaf = make(map[string]*bool)
+	ctx, stop := context.WithCancel(t.Context())
+	t.Cleanup(stop)
+	for i, name := range names {
+		members[i] = cluster.Member{Member: member.Member{Name: name, Status: member.Alive}}
+		keys, err := quickKeys("old")
+		if err != nil {
+			t.Fatal(err)
+		}
+		ring, err := cookie.NewRing(keys, cookie.Identity{Cluster: "parking", Name: name}, rand.Reader)
+		if err != nil {
+			t.Fatal(err)
+		}
+		store := &fakeStore{text: "old"}
+		c := New(Config{
+			Self: name, Ring: ring, Store: store, Derive: quickKeys, Bus: &event.Bus{}, Log: slog.New(slog.DiscardHandler),
+			Ready: func(context.Context) error { return nil }, Members: func() []cluster.Member { return members },
+			Client:  func(name string) (wireconnect.PeerClient, bool) { c, ok := clients[name]; return c, ok },
+			Changed: func(bool) {},
+		})
+		deaf[name] = new(bool)
+		clients[name] = fakeClient{to: c, deaf: deaf[name]}
+		nodes, stores = append(nodes, c), append(stores, store)
+		go c.Run(ctx)
+	}
+	return nodes, stores, deaf
+}
+
+// checkCookie checks that all nodes accept the cookie with this text, and no other cookie.
+func checkCookie(t *testing.T, nodes []*Controller, text string) {
+	t.Helper()
+	keys, err := quickKeys(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range nodes {
+		if k, err := c.Cookie(t.Context()); err != nil || !slices.Equal(k.Accepted, []string{keys.Fingerprint()}) {
+			t.Errorf("%s has %+v, %v, want the cookie %q", c.cfg.Self, k, err, text)
+		}
+	}
+}
+
+func TestRotateCookie(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes, stores, _ := startControllers(t, "gary", "larry", "moe")
+		r, err := nodes[1].RotateCookie(t.Context(), "new")
+		if err != nil || len(r.Nodes) != 3 {
+			t.Fatalf("%+v, %v", r, err)
+		}
+		checkCookie(t, nodes, "new")
+		for i, n := range r.Nodes {
+			if !n.Turned || !n.Kept || stores[i].text != "new" {
+				t.Errorf("%+v has %q in its store", n, stores[i].text)
+			}
+		}
+	})
+}
+
+func TestSilentNodePreventsRotation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _, deaf := startControllers(t, "gary", "larry", "moe")
+		*deaf["moe"] = true
+		_, err := nodes[0].RotateCookie(t.Context(), "new")
+		if lot.CodeOf(err) != lot.Unreachable || !strings.HasPrefix(err.Error(), "moe cannot be reached") {
+			t.Errorf("%v", err)
+		}
+		checkCookie(t, nodes, "old")
+	})
+}
+
+func TestOneOfSeveralRotationsWins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _, _ := startControllers(t, "gary", "larry", "moe")
+		errs := make([]error, len(nodes))
+		var all sync.WaitGroup
+		for i, c := range nodes {
+			all.Go(func() { _, errs[i] = c.RotateCookie(t.Context(), "of "+c.cfg.Self) })
+		}
+		all.Wait()
+		won := slices.Index(errs, nil)
+		if won < 0 {
+			t.Fatal(errs)
+		}
+		checkCookie(t, nodes, "of "+nodes[won].cfg.Self)
+		for i, err := range errs {
+			if i != won && (err == nil || !strings.Contains(err.Error(), "is under way")) {
+				t.Errorf("%s: %v", nodes[i].cfg.Self, err)
+			}
+		}
+	})
+}
+
+// A user changes the cookie of one node alone. After that, the node still takes part in rotations.
+func TestAcceptCookie(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes, stores, _ := startControllers(t, "gary", "larry")
+		if _, unsaved, err := nodes[0].AcceptCookie(t.Context(), "new"); err != nil || unsaved != nil || stores[0].text != "new" {
+			t.Errorf("%v, %v", unsaved, err)
+		}
+		if k, err := nodes[0].Cookie(t.Context()); err != nil || k.Former == "" || k.Staged != "" || k.Rotating != "" {
+			t.Errorf("%+v, %v", k, err)
+		}
+		if _, err := nodes[1].RotateCookie(t.Context(), "newer"); err != nil {
+			t.Error(err)
+		}
+		time.Sleep(2 * formerLease)
+		checkCookie(t, nodes, "newer")
+	})
+}

@@ -1,0 +1,137 @@
+package gaterpc
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+
+	"connectrpc.com/connect"
+
+	"parking/gates"
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/lot/wire"
+	"parking/node/core/ledger"
+	"parking/node/core/peer"
+	"parking/node/event"
+)
+
+const (
+	// serveTimeout limits the time for one request on this node. It is shorter than the caller's timeout, so that the
+	// caller always gets an answer.
+	serveTimeout = gates.CallTimeout * 3 / 4
+	// catchUpTimeout limits how long a gate waits for changes that the caller has and this replica lacks.
+	catchUpTimeout = gates.CallTimeout / 4
+)
+
+// A Server handles requests from other nodes to the gates of this node.
+type Server struct {
+	Gates   *gates.Controller
+	Replica *ledger.Ledger
+	Ledger  Replicator
+	Bus     *event.Bus
+	Log     *slog.Logger
+}
+
+// Pass sends a vehicle through a gate that runs on this node.
+func (s Server) Pass(ctx context.Context, req *connect.Request[wire.PassRequest]) (*connect.Response[wire.PassReply], error) {
+	g, caller := lot.GateID(req.Msg.GetGate()), peer.Caller(ctx).Name
+	plate, err := lot.ParsePlate(req.Msg.GetPlate())
+	if err != nil {
+		return connect.NewResponse(&wire.PassReply{Verdict: verdictOf(g, err)}), nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
+	defer cancel()
+	theirs, err := crdt.DecodeVersion(req.Msg.GetVersion())
+	if err != nil {
+		return nil, connect.NewError(connect.CodeInvalidArgument, err)
+	}
+	s.catchUp(ctx, caller, theirs)
+	s.Ledger.Pace(ctx)
+	receipt, err := s.Gates.Keeper.Pass(ctx, g, gates.Passage{Plate: plate, Out: req.Msg.GetOut(), For: caller})
+	s.emitSent(receipt)
+	return connect.NewResponse(&wire.PassReply{Verdict: verdictOf(g, err), Delta: receipt.Delta}), nil
+}
+
+// catchUp waits until this replica has all changes of the caller's replica, because the gate must not
+// deny what the caller's user has just seen. After catchUpTimeout the gate decides without the missing
+// changes, so that it stays available.
+func (s Server) catchUp(ctx context.Context, caller string, theirs crdt.Version) {
+	if s.Replica.Covers(theirs) {
+		return
+	}
+	s.Ledger.RequestPull(caller)
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	if !s.Replica.WaitUntil(ctx, func(d *crdt.Document) bool { return d.Covers(theirs) }) {
+		s.Log.Info("a gate decides without all changes that its caller has", "caller", caller)
+	}
+}
+
+// emitSent announces on the event bus how many changes an answer carries to the caller, unless it carries none.
+func (s Server) emitSent(r lot.Receipt) {
+	if len(r.Delta) > 0 {
+		s.Bus.Sent.Emit(event.Sent{Way: event.Answer, Deltas: 1, Changes: int(r.Last - r.First + 1), Bytes: len(r.Delta)})
+	}
+}
+
+// Take starts a gate on this node after the caller has stopped it.
+func (s Server) Take(ctx context.Context, req *connect.Request[wire.TakeRequest]) (*connect.Response[wire.TakeReply], error) {
+	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
+	defer cancel()
+	g := lot.GateID(req.Msg.GetGate())
+	claim, err := s.take(ctx, peer.Caller(ctx).Name, g, req.Msg)
+	s.emitSent(claim)
+	return connect.NewResponse(&wire.TakeReply{Verdict: verdictOf(g, err), Delta: claim.Delta}), nil
+}
+
+// take starts a gate after this replica has received everything that the gate recorded on the caller's
+// node.
+func (s Server) take(ctx context.Context, caller string, g lot.GateID, req *wire.TakeRequest) (claim lot.Receipt, err error) {
+	theirs, err := crdt.DecodeVersion(req.GetVersion())
+	if err != nil {
+		return claim, err
+	}
+	if err := s.Gates.Ready(ctx); err != nil {
+		return claim, err
+	}
+	if err := lot.CheckGate(g, s.Replica.Gates()); err != nil {
+		return claim, err
+	}
+	self := s.Replica.Self().Node()
+	if !s.Replica.Covers(theirs) {
+		if err := s.Ledger.PullFrom(ctx, caller); err != nil {
+			return claim, lot.Refuse(lot.Refused, "%s could not catch up with %s: %v", self, caller, peer.Cause(err))
+		}
+		if !s.Replica.Covers(theirs) {
+			return claim, lot.Refuse(lot.Refused, "%s has not got what gate %d admitted on %s", self, g, caller)
+		}
+	}
+	return s.Gates.Take(ctx, caller, g, peer.Clip(req.GetReason()))
+}
+
+// Order crashes a gate that runs on this node, or hands the gate over to another node.
+func (s Server) Order(ctx context.Context, req *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error) {
+	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
+	defer cancel()
+	g := lot.GateID(req.Msg.GetGate())
+	var claim lot.Receipt
+	var err error
+	switch o := req.Msg.GetOrder().(type) {
+	case *wire.OrderRequest_Crash:
+		err = s.Gates.Keeper.Crash(ctx, g)
+	case *wire.OrderRequest_MoveTo:
+		claim, err = s.Gates.HandOver(ctx, g, o.MoveTo, peer.Clip(req.Msg.GetReason()))
+	default:
+		err = lot.Refuse(lot.Usage, "%s does not know that order; give all nodes the same version of parking", s.Replica.Self().Node())
+	}
+	return connect.NewResponse(&wire.OrderReply{Verdict: verdictOf(g, err), Delta: claim.Delta}), nil
+}
+
+// verdictOf encodes the result of a request to a gate.
+func verdictOf(g lot.GateID, err error) *wire.Verdict {
+	if errors.Is(err, gates.ErrElsewhere) {
+		return &wire.Verdict{Elsewhere: true}
+	}
+	return peer.Verdict(gates.Refusal(g, err))
+}

@@ -1,0 +1,176 @@
+package join
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+	"time"
+
+	"parking/lot"
+	"parking/node/core/peer"
+	"parking/node/core/wait"
+	"parking/node/member"
+)
+
+// All members must reach each other at the addresses that they announce. Serf does not check that, and reports an
+// unreachable member as failed again and again. So both nodes of a handshake check their addresses before the newcomer
+// joins. Later, each node checks whether it can connect to all other members.
+
+const (
+	checkInterval   = time.Second             // between two checks of the members
+	checksToConnect = 3                       // if a new member has no connection after so many checks, this node dials it
+	dialTimeout     = 1500 * time.Millisecond // limits a dial; TCP repeats a lost packet only after 1 s
+)
+
+// An endpoint has the addresses of a node.
+type endpoint struct {
+	name string
+	addr netip.Addr // the address that the node announces
+	seen netip.Addr // the address that this node has seen on a connection to or from that node
+}
+
+// A sourceAddrFunc returns the local address from which this host sends packets to another address, as
+// [member.SourceAddr] does.
+type sourceAddrFunc func(to netip.Addr) (netip.Addr, error)
+
+// isOnThisHost reports whether a node runs on this host. If it does, this host sends packets to the node from the
+// node's own address.
+func (r sourceAddrFunc) isOnThisHost(e endpoint) bool {
+	if e.seen.IsLoopback() {
+		return true
+	}
+	from, err := r(e.seen)
+	return err == nil && from == e.seen
+}
+
+// mismatch returns "" if a newcomer and a member can exchange gossip at their addresses. Otherwise it says
+// why they cannot, and what the user should do.
+func (r sourceAddrFunc) mismatch(newcomer, member endpoint) string {
+	local := newcomer.addr.IsLoopback() || member.addr.IsLoopback()
+	switch {
+	case newcomer.addr.Is4() != member.addr.Is4():
+		return fmt.Sprintf("%s listens on %s and %s on %s, and gossip does not pass between IPv4 and IPv6; start %s with %s",
+			newcomer.name, newcomer.addr, member.name, member.addr, newcomer.name, r.bindFlag(newcomer, member))
+	case !local || r.isOnThisHost(newcomer) == r.isOnThisHost(member):
+		return ""
+	case !newcomer.addr.IsLoopback():
+		newcomer, member = member, newcomer
+	}
+	return fmt.Sprintf("%s listens on %s, where only its own machine reaches it, and %s is on another one; start %s with %s",
+		newcomer.name, newcomer.addr, member.name, newcomer.name, r.bindFlag(newcomer, member))
+}
+
+// bindFlag returns the flag --bind with which the user should start the node e, so that the other node can reach it.
+func (r sourceAddrFunc) bindFlag(e, other endpoint) string {
+	at := e.seen
+	if r.isOnThisHost(e) {
+		at, _ = r(other.seen)
+		if !other.addr.IsLoopback() && (!at.IsValid() || at.Is4() != other.addr.Is4()) {
+			at, _ = r(other.addr) // other.seen has no route or another IP version, so use the announced address
+		}
+	}
+	if at.IsValid() && at.Is4() == other.addr.Is4() {
+		return "--bind " + at.String()
+	}
+	return "--bind and an address that " + other.name + " can reach"
+}
+
+// addressMismatch compares the addresses of another node with those of the live members. If that node and a member
+// cannot exchange gossip, addressMismatch says why, and what the user should do. Otherwise it returns "". isNewcomer is
+// true if the other node wants to join this one, and false if this node wants to join the other one.
+func (j *Joiner) addressMismatch(other endpoint, isNewcomer bool) string {
+	ends := []endpoint{{j.Self.Node, j.Addr.Addr(), j.Addr.Addr()}}
+	for _, m := range j.View.All() {
+		if a, err := netip.ParseAddrPort(m.Addr); err == nil && m.Status == member.Alive && !m.Self && m.Name != other.name {
+			ends = append(ends, endpoint{m.Name, a.Addr(), a.Addr()})
+		}
+	}
+	for _, e := range ends {
+		newcomer, old := e, other
+		if isNewcomer {
+			newcomer, old = other, e
+		}
+		if why := sourceAddrFunc(member.SourceAddr).mismatch(newcomer, old); why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+// checkAddress checks whether the members could exchange gossip with a caller. It compares the address that the caller
+// announces with the address from which it calls. It returns a refusal if the announced address cannot be right, and an
+// error if this node cannot connect to that address now.
+func (j *Joiner) checkAddress(ctx context.Context, name, announced, from string) (refusal string, err error) {
+	addr, err := netip.ParseAddrPort(announced)
+	if err != nil {
+		return "", nil // a node of an old version does not send its address
+	}
+	seen := addr.Addr()
+	if a, err := netip.ParseAddrPort(from); err == nil {
+		seen = a.Addr().Unmap().WithZone("")
+	}
+	if name == j.Self.Node { // otherwise the message would give both nodes the same name
+		name = "the new node"
+	}
+	if why := j.addressMismatch(endpoint{name, addr.Addr(), seen}, true); why != "" {
+		return why, nil
+	}
+	return "", j.dialBack(ctx, name, announced)
+}
+
+// dialBack checks that this node can connect to the announced address of another node. The error tells the user what to
+// do.
+func (j *Joiner) dialBack(ctx context.Context, name, announced string) error {
+	timeout := dialTimeout
+	if d, ok := ctx.Deadline(); ok {
+		timeout = min(timeout, time.Until(d)*3/4)
+	}
+	if err := j.dial(name, announced, timeout); err != nil {
+		return fmt.Errorf("%s cannot connect to %s at %s (%w); let TCP and UDP through to that port, or start %s with --bind and another address",
+			j.Self.Node, name, announced, peer.Cause(err), name)
+	}
+	return nil
+}
+
+// dial returns an error if this node cannot connect to another one. It ignores network faults that the user has
+// injected, because the user knows about them, and because such a fault may have been meant for a former process of
+// that node.
+func (j *Joiner) dial(name, addr string, timeout time.Duration) error {
+	c, err := j.Network.DialAddressTimeout(member.Address{Addr: addr, Name: name}, timeout)
+	if err == nil {
+		_ = c.Close()
+	}
+	return err
+}
+
+// Until ctx ends, checkConnections warns the user of each new member to which this node cannot connect. The handshake
+// has checked only the connection between the newcomer and one member. Serf does not notice such a fault either,
+// because it also probes a member through other members.
+func (j *Joiner) checkConnections(ctx context.Context) {
+	checks := make(map[lot.Host]int) // the number of checks in a row in which each member was alive
+	for wait.For(ctx, checkInterval) {
+		last := checks
+		checks = make(map[lot.Host]int)
+		var unreachable []string
+		for _, m := range j.View.All() {
+			if m.Self || m.Status != member.Alive {
+				continue
+			}
+			checks[m.Host()] = last[m.Host()] + 1
+			link, ok := j.Links.Link(m.Name)
+			hasConnected := ok && link.Host == m.Host() && link.Peer().Name != ""
+			if checks[m.Host()] != checksToConnect || hasConnected {
+				continue
+			}
+			err := j.dial(m.Name, m.Addr, dialTimeout)
+			if now, _ := j.View.Find(m.Name); err != nil && now.Host() == m.Host() && now.Status == member.Alive {
+				unreachable = append(unreachable, fmt.Sprintf("%s at %s (%v)", m.Name, m.Addr, peer.Cause(err)))
+			}
+		}
+		if len(unreachable) > 0 {
+			j.Bus.Notice("%s cannot connect to %s, although both are members; let TCP and UDP through to that port, "+
+				"or use a network that lets all computers connect to each other", j.Self.Node, strings.Join(unreachable, ", "))
+		}
+	}
+}

@@ -1,0 +1,214 @@
+package join
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/node/core/credential"
+	"parking/node/core/hedge"
+	"parking/node/core/peer"
+)
+
+const (
+	helloTimeout  = 3 * time.Second        // limits the call Hello to a node that is not a member yet
+	answerTimeout = 500 * time.Millisecond // limits a call to a member
+	greetDelay    = 250 * time.Millisecond // time before greet also tries the next address of a host, as in RFC 8305
+)
+
+// The reasons why a handshake fails.
+var (
+	errSilent   = errors.New("node: cannot reach a node")
+	errRefused  = errors.New("node: refused")  // another attempt would fail, too, unless the error is errRotating
+	errStranger = fmt.Errorf("%w", errRefused) // the node has another cookie or cluster, or the name of a member
+	errAddress  = fmt.Errorf("%w", errRefused) // the node cannot exchange gossip with this node or with the members
+	errRotating = fmt.Errorf("%w", errRefused) // the cluster is rotating its cookie
+	errSelf     = errors.New("node: this node itself has answered")
+)
+
+// A NameTakenError means that another live node of the cluster has this node's name.
+type NameTakenError struct {
+	error
+	Members []string // names of live members; empty if a node of an old version has refused this one
+}
+
+// Unwrap returns the refusal.
+func (e *NameTakenError) Unwrap() error { return e.error }
+
+// An UnreachableError means that this node could not join a node in Config.Join. Another attempt may succeed.
+type UnreachableError struct{ error }
+
+// Unwrap returns the cause.
+func (e *UnreachableError) Unwrap() error { return e.error }
+
+// A greeting is the answer of a node that accepts this one as a member.
+type greeting struct {
+	*peer.Link
+	host  lot.Host
+	addr  string // the address that the node announces; Link may use another one
+	reply *wire.HelloReply
+}
+
+// greet asks the node at addr, as HOST:PORT, whether this node may join. If HOST is a name with several addresses,
+// greet tries them one after another, and returns the first answer that accepts this node. The caller must close the
+// greeting.
+func (j *Joiner) greet(ctx context.Context, addr string) (*greeting, error) {
+	if at, err := netip.ParseAddrPort(addr); err == nil {
+		return j.greetAt(ctx, at, addr)
+	}
+	addrs, err := j.resolve(ctx, addr)
+	if err != nil {
+		return nil, fmt.Errorf("%w at %s: %w", errSilent, addr, peer.Cause(err))
+	}
+	var tries []func(context.Context) (*greeting, error)
+	for _, at := range addrs {
+		tries = append(tries, func(ctx context.Context) (*greeting, error) {
+			return j.greetAt(ctx, at, fmt.Sprintf("%s (%s)", addr, at.Addr()))
+		})
+	}
+	g, err := hedge.First(ctx, greetDelay, tries, func(late *greeting) { late.Close() })
+	if several, ok := err.(interface{ Unwrap() []error }); ok {
+		err = slices.MaxFunc(several.Unwrap(), func(a, b error) int { return cmp.Compare(usefulness(a), usefulness(b)) })
+	}
+	return g, err
+}
+
+// usefulness returns a higher number for an error that tells the user more about the problem.
+func usefulness(err error) int {
+	switch {
+	case errors.Is(err, errSilent):
+		return 0
+	case errors.Is(err, errSelf):
+		return 1
+	case errors.Is(err, errRotating):
+		return 4
+	case errors.Is(err, errRefused):
+		return 3
+	}
+	return 2
+}
+
+// resolve returns the addresses of HOST:PORT. Addresses with the IP version that this node uses come first.
+func (j *Joiner) resolve(ctx context.Context, addr string) (addrs []netip.AddrPort, err error) {
+	host, text, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	port, err := net.DefaultResolver.LookupPort(ctx, "tcp", text)
+	if err != nil {
+		return nil, err
+	}
+	found, err := j.Lookup(ctx, host)
+	for _, sameFamily := range []bool{true, false} {
+		for _, a := range found {
+			if a = a.Unmap(); (a.Is4() == j.Addr.Addr().Is4()) == sameFamily {
+				addrs = append(addrs, netip.AddrPortFrom(a, uint16(port)))
+			}
+		}
+	}
+	return addrs, err
+}
+
+// greetAt asks the node at one address whether this node may join. label is the address as error texts show it.
+func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (_ *greeting, err error) {
+	link := peer.NewLink(j.Dialer, j.Credentials, "", at.String())
+	defer func() {
+		if err != nil {
+			link.Close()
+		}
+	}()
+	reply, err := j.hello(ctx, link, helloTimeout)
+	if reply == nil {
+		return nil, explainHello(err, at, label)
+	}
+	listens := at
+	if a, err := netip.ParseAddrPort(reply.GetAddr()); err == nil { // a node of an old version does not send its address
+		listens = a
+	}
+	g := &greeting{Link: link, host: lot.Host{Node: reply.GetNode(), Incarnation: reply.GetIncarnation()}, addr: listens.String(), reply: reply}
+	if g.host == j.Self {
+		return nil, errSelf
+	}
+	name := g.host.Node
+	if name == j.Self.Node {
+		name = "the node at " + label
+	}
+	if why := j.addressMismatch(endpoint{name, listens.Addr(), at.Addr().WithZone("")}, false); why != "" {
+		return nil, fmt.Errorf("%w: %s", errAddress, why)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if listens != at {
+		if err := j.dialBack(ctx, g.host.Node, g.addr); err != nil {
+			return nil, fmt.Errorf("node: cannot join the node at %s: %w", label, err)
+		}
+	}
+	// The other node has checked that its cluster has no node with this node's name. Now this node checks the
+	// other node's name in the same way, because the merged cluster must not have two nodes of one name.
+	switch owner, taken, err := j.nameOwner(ctx, g.host, g.addr); {
+	case err != nil:
+		return nil, fmt.Errorf("node: cannot join the node at %s: %w", label, err)
+	case taken:
+		return nil, fmt.Errorf("%w: the node at %s is called %s, as is the one at %s; end one of them",
+			errStranger, label, g.host.Node, owner.Addr)
+	}
+	return g, nil
+}
+
+// hello asks another node, by the call Hello, whether this node may join. After a refusal it returns the reply and an
+// error that wraps errRefused.
+func (j *Joiner) hello(ctx context.Context, to *peer.Link, timeout time.Duration) (*wire.HelloReply, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	reply, err := to.Hello(ctx, connect.NewRequest(&wire.HelloRequest{Schema: wire.Schema, Ledger: j.Kind, Addr: j.Addr.String()}))
+	if err != nil {
+		return nil, err
+	}
+	refused := errRefused
+	if reply.Msg.GetPassing() {
+		refused = errRotating
+	}
+	if why := reply.Msg.GetRefusal(); why != "" {
+		err := fmt.Errorf("%w: %s", refused, why)
+		if reply.Msg.GetTaken() != "" {
+			err = &NameTakenError{err, reply.Msg.GetMembers()}
+		}
+		return reply.Msg, err
+	}
+	return reply.Msg, nil
+}
+
+// explainHello returns an error that tells the user why the call Hello has failed.
+func explainHello(err error, at netip.AddrPort, label string) error {
+	switch {
+	case errors.Is(err, credential.ErrReplaced):
+		return fmt.Errorf("%w: the node at %s does not know this one's cookie any more: %w", errStranger, label, peer.Cause(err))
+	case errors.Is(err, credential.ErrCluster):
+		return fmt.Errorf("%w: the node at %s is in another cluster; give --cluster as it has it", errStranger, label)
+	case errors.Is(err, credential.ErrCookie), errors.Is(err, credential.ErrRejected):
+		return fmt.Errorf("%w: the node at %s has another cookie; give --cookie as it has it", errStranger, label)
+	case connect.IsWireError(err): // the node has answered with an error
+		return fmt.Errorf("node: cannot join the node at %s: %w", label, peer.Cause(err))
+	}
+	hint := ""
+	switch {
+	case !at.Addr().IsGlobalUnicast():
+	case errors.Is(err, syscall.ECONNREFUSED): // a node at this address probably listens only on its loopback address
+		hint = fmt.Sprintf("; a node that was started without --bind is reached from its own machine only: start it there with --bind %s", at)
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, syscall.EHOSTUNREACH):
+		hint = fmt.Sprintf("; check the address, and whether a firewall lets TCP and UDP through to port %d there", at.Port())
+	}
+	return fmt.Errorf("%w at %s: %w%s", errSilent, label, peer.Cause(err), hint)
+}

@@ -1,0 +1,259 @@
+// Package join finds the other nodes of a cluster, joins them, and keeps this node joined.
+//
+// A node joins another one in three steps. In a handshake both nodes compare their cookies, clusters, names
+// and addresses. Then Serf exchanges the lists of members. Finally the node pulls the state of each member,
+// so that it claims no gate that another node has.
+package join
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"parking/lot"
+	"parking/lot/wire/wireconnect"
+	"parking/node/core/cluster"
+	"parking/node/core/ledger"
+	"parking/node/core/lifecycle"
+	"parking/node/core/peer"
+	"parking/node/core/wait"
+	"parking/node/event"
+	"parking/node/member"
+)
+
+// A Directory lists the nodes of this host that belong to this node's cluster.
+type Directory interface {
+	// Publish adds this node to the list, with the address at which it listens.
+	Publish(addr string, incarnation uint64) error
+	// Neighbours returns the other nodes. If two nodes both call Publish before Neighbours, at least one sees the
+	// other.
+	Neighbours() ([]cluster.Neighbour, error)
+}
+
+// A Lookup returns the addresses of a host, the preferred ones first. It takes a few seconds at most.
+type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
+
+// A Replicator brings this node's replica, which is its copy of the cluster's state, up to date.
+type Replicator interface {
+	// PullWith asks the named node for the changes that this replica lacks, and adds them. The node need not be a
+	// member yet. PullFrom does the same with a member.
+	PullWith(ctx context.Context, client wireconnect.PeerClient, name string) error
+	PullFrom(ctx context.Context, name string) error
+	// PullChanges does the same as PullFrom, but never fetches a whole state. behind reports whether this replica needs
+	// a whole state.
+	PullChanges(ctx context.Context, name string) (behind bool, err error)
+	// Open lets the replicator merge gossip and pull changes by itself. Before Open, it ignores gossip, and pulls only
+	// when one of the methods above is called.
+	Open()
+	// AdoptCluster gives this node the settings and gate claims of the cluster that it has joined.
+	AdoptCluster() (changed bool)
+}
+
+// Gates controls the gates of this node. Between Hold and Release no gate starts or stops.
+type Gates interface {
+	Hold()
+	Release()
+}
+
+// Options say which other nodes a node joins.
+type Options struct {
+	Directory Directory // lists the nodes of this host; nil: this node does not use such a list
+	Apart     bool      // publish this node in Directory, but do not join the nodes there
+	Join      []string  // HOST:PORT of nodes to join
+	MustJoin  bool      // fail if a node in Join, or every other node in Seeds, cannot be reached
+	Lookup    Lookup    // resolves the host names in Join
+	Seeds     Seeds     // lists more nodes to join; nil: none
+
+	// Rotating returns the name of the node that is replacing the cluster's cookie (its shared secret) now, or "".
+	// Newcomers must wait until the replacement ends. Nil means that the cookie never changes.
+	Rotating func() string
+	// OnOtherCookie is called if a failed member answers again, but has another cookie than this node. It may be nil.
+	OnOtherCookie func(m cluster.Member, err error)
+}
+
+// Config has the options of a Joiner, and the parts of the node that it uses.
+type Config struct {
+	Options
+	Self        lot.Host
+	Addr        netip.AddrPort   // the address at which this node listens
+	Network     member.Transport // dials without the network faults that users inject
+	Dialer      peer.Dialer
+	Credentials peer.Credentials
+	View        *cluster.View
+	Links       *cluster.Links
+	Replica     *ledger.Ledger
+	Ledger      Replicator
+	Kind        string // the kind of ledger, which is the same on all nodes of a cluster
+	Gates       Gates
+	Life        *lifecycle.Lifecycle
+	Bus         *event.Bus
+	Log         *slog.Logger
+}
+
+// A Joiner joins the cluster and keeps this node joined.
+type Joiner struct {
+	Config
+	search    *search
+	reconnect chan struct{} // Reconnect sends a value here, to check the failed members at once
+	hasJoined atomic.Bool   // this node has joined another node that was ready
+
+	welcomed     time.Time  // when another node first accepted this one; it does not change after the start
+	hasFullState bool       // Start has pulled the complete state of the cluster from one node
+	unsynced     []lot.Host // live members whose state this node still has to pull
+}
+
+// New returns a Joiner that does nothing before Start.
+func New(cfg Config) *Joiner {
+	if cfg.Rotating == nil {
+		cfg.Rotating = func() string { return "" }
+	}
+	j := &Joiner{Config: cfg, reconnect: make(chan struct{}, 1)}
+	j.search = newSearch(&j.Config, j.greet, j.joinNode)
+	return j
+}
+
+const (
+	neighbourTimeout = 300 * time.Millisecond // how long Start tries to join a silent node of this host
+	maxCallers       = 64                     // limits the callers of Hello that this node has not called back yet
+	rotationTimeout  = time.Minute            // how long Start waits until the nodes in Join have rotated the cookie
+)
+
+// These texts tell people why a node is not ready.
+const (
+	joining          = "joining"
+	awaitingRotation = "waiting for the cookie to be rotated"
+	nobodyAnswers    = "nobody answers of those that it was to join"
+)
+
+// Start joins the nodes that it finds and pulls their state. If this node cannot start, or must not, Start
+// returns an error of one line that tells the user what to do.
+func (j *Joiner) Start(ctx context.Context) error {
+	var neighbours []cluster.Neighbour
+	if j.Directory != nil {
+		err := j.Directory.Publish(j.Addr.String(), j.Self.Incarnation)
+		if err == nil && !j.Apart {
+			neighbours, err = j.Directory.Neighbours()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, join := range []func() error{
+		func() error { return j.joinConfigured(ctx) },
+		func() error { return j.joinNeighbours(ctx, neighbours) },
+		func() error { return j.search.start(ctx, j.hasJoined.Load) },
+		func() error { return j.pullAll(ctx) },
+		ctx.Err,
+	} {
+		if err := join(); err != nil {
+			return err
+		}
+	}
+	j.Ledger.Open()
+	if len(j.unsynced) > 0 {
+		j.Gates.Hold()
+		j.reportSyncing()
+	}
+	return nil
+}
+
+// joinConfigured joins the nodes in the setting Join. It calls Hello on all of them before it joins any. So if one of
+// them refuses this node, none of them lists this node as a member yet.
+func (j *Joiner) joinConfigured(ctx context.Context) error {
+	var accepted []*greeting
+	defer func() {
+		for _, g := range accepted {
+			g.Close()
+		}
+	}()
+	deadline := time.Now().Add(rotationTimeout)
+	for _, addr := range j.Join {
+		g, err := j.greet(ctx, addr)
+		for errors.Is(err, errRotating) && time.Now().Before(deadline) {
+			j.Life.Enter(lifecycle.Joining, awaitingRotation)
+			wait.For(ctx, searchInterval)
+			g, err = j.greet(ctx, addr)
+		}
+		j.Life.Enter(lifecycle.Joining, joining)
+		switch p := j.search.target(addr); {
+		case err == nil:
+			accepted = append(accepted, g)
+			p.name = g.host.Node
+		case errors.Is(err, errSelf):
+			p.self = true
+		case errors.Is(err, errRefused):
+			return err
+		case j.MustJoin:
+			return &UnreachableError{err}
+		case ctx.Err() == nil:
+			j.Bus.Notice("%v; trying again", err)
+			j.Life.Enter(lifecycle.Isolated, nobodyAnswers)
+		}
+	}
+	for _, g := range accepted {
+		if err := j.joinNode(ctx, g); err != nil && j.MustJoin {
+			return &UnreachableError{err}
+		} else if err != nil && ctx.Err() == nil {
+			j.Bus.Notice("%v; trying again", err)
+		}
+	}
+	return nil
+}
+
+// joinNeighbours joins the nodes of this host that this node does not list as members yet.
+func (j *Joiner) joinNeighbours(ctx context.Context, neighbours []cluster.Neighbour) error {
+	for _, n := range neighbours {
+		for deadline := time.Now().Add(neighbourTimeout); ctx.Err() == nil; wait.For(ctx, 100*time.Millisecond) {
+			m, _ := j.View.Find(n.Name)
+			if m.Addr == n.Addr && (m.Status == member.Alive || m.Incarnation == n.Incarnation) {
+				break
+			}
+			g, err := j.greet(ctx, n.Addr)
+			if err == nil {
+				err = j.joinNode(ctx, g)
+				g.Close()
+			}
+			if errors.Is(err, errStranger) || // a node of another cluster may use the port now
+				errors.Is(err, errAddress) && len(j.View.Others()) > 0 { // this node has other members, so it need not end
+				j.reportRefusal(n.Addr, err)
+			} else if errors.Is(err, errRefused) {
+				return err
+			} else if err != nil && time.Now().Before(deadline) {
+				continue
+			}
+			break
+		}
+	}
+	return nil
+}
+
+// Run joins nodes that are not members yet, and looks for members that have failed or left. It returns when ctx ends.
+func (j *Joiner) Run(ctx context.Context) {
+	var loops sync.WaitGroup
+	loops.Go(func() { j.search.run(ctx) })
+	loops.Go(func() { j.reconnectFailed(ctx) })
+	loops.Go(func() { j.recallLeft(ctx) })
+	loops.Go(func() { j.mergeClusters(ctx) })
+	loops.Go(func() { j.pullMissing(ctx) })
+	loops.Go(func() { j.checkConnections(ctx) })
+	loops.Wait()
+}
+
+// Welcomed returns the time when another node first accepted this one, or zero. Call it only after Start.
+func (j *Joiner) Welcomed() time.Time { return j.welcomed }
+
+// Close waits for the goroutines of Start. The caller must end the context of Start first.
+func (j *Joiner) Close() { j.search.close() }
+
+// reportRefusal tells people once why this node does not join the node at an address.
+func (c *Config) reportRefusal(addr string, err error) {
+	ending := ""
+	if errors.Is(err, errStranger) {
+		ending = "; it is left alone"
+	}
+	c.Bus.NoticeOnce(addr, "%v%s", err, ending)
+}

@@ -1,0 +1,313 @@
+package join
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node/core/cluster"
+	"parking/node/core/credential"
+	"parking/node/core/ledger"
+	"parking/node/core/lifecycle"
+	"parking/node/core/peer"
+	"parking/node/event"
+	"parking/node/event/news"
+	"parking/node/lab/fault"
+	"parking/node/lab/simnet"
+	"parking/node/member"
+)
+
+// A lab has nodes on a simulated network, in virtual time. They really call each other, but a simple model replaces
+// Serf: if one node joins another one, their lists of members become one.
+type lab struct {
+	t       *testing.T
+	network *simnet.Network
+	keys    *credential.Keys
+
+	mu    sync.Mutex
+	nodes []*node
+}
+
+type node struct {
+	*Joiner
+	lab     *lab
+	host    *simnet.Host
+	changes chan struct{}
+	ctx     context.Context
+	stop    func() // ends the process and waits until its goroutines have returned
+
+	// The mutex of the lab guards these fields.
+	members  map[string]member.Member // what the node's Serf lists
+	joinErr  error                    // the result of each exchange of member lists
+	pullErrs map[string]error         // the results of pulls, by the name of the other node
+	behind   bool                     // the node needs whole states
+	digest   []byte                   // what the node answers to Digest; nil: its real digest
+	rotating string
+	log      []string // what the node asked its other parts to do
+	held     int      // how often the gates are held
+	notices  []string
+}
+
+// set changes or reads fields of nodes.
+func (l *lab) set(f func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f()
+}
+
+func (n *node) Members() (all []member.Member) {
+	n.lab.set(func() {
+		all = slices.SortedFunc(maps.Values(n.members), func(a, b member.Member) int { return strings.Compare(a.Name, b.Name) })
+	})
+	return all
+}
+func (n *node) Changes() <-chan struct{}                      { return n.changes }
+func (*node) Deaths() <-chan member.Death                     { return nil }
+func (*node) ReportDeath(member.Death) error                  { return nil }
+func (n *node) RefuteLeave(name string)                       { n.note("stays " + name) }
+func (n *node) PullFrom(_ context.Context, name string) error { return n.pull("pull", name) }
+func (n *node) Open()                                         { n.note("open") }
+func (n *node) AdoptCluster() bool                            { n.note("adopt"); return true }
+func (n *node) Hold()                                         { n.lab.set(func() { n.held++ }) }
+func (n *node) Release()                                      { n.lab.set(func() { n.held-- }) }
+
+func (n *node) getRotating() (by string) {
+	n.lab.set(func() { by = n.rotating })
+	return by
+}
+
+func (n *node) note(what string) { n.lab.set(func() { n.log = append(n.log, what) }) }
+
+func (n *node) pull(how, name string) (err error) {
+	n.note(how + " " + name)
+	n.lab.set(func() { err = n.pullErrs[name] })
+	return err
+}
+
+func (n *node) PullWith(_ context.Context, c wireconnect.PeerClient, name string) error {
+	if c == nil {
+		panic("no client")
+	}
+	return n.pull("first pull", name)
+}
+
+func (n *node) PullChanges(_ context.Context, name string) (behind bool, err error) {
+	err = n.pull("catch up", name)
+	n.lab.set(func() { behind = n.behind })
+	return behind, err
+}
+
+// Join makes one list of the members that this node and the node at addr list.
+func (n *node) Join(addr string) error {
+	n.note("join " + addr)
+	l := n.lab
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if n.joinErr != nil {
+		return n.joinErr
+	}
+	i := slices.IndexFunc(l.nodes, func(o *node) bool { return o.host.Addr() == addr && o.ctx.Err() == nil })
+	if i < 0 {
+		return errors.New("nobody answers")
+	}
+	all := maps.Clone(n.members)
+	for name, m := range l.nodes[i].members {
+		if all[name].Status != member.Alive {
+			all[name] = m
+		}
+	}
+	all[l.nodes[i].Self.Node] = member.Member{Name: l.nodes[i].Self.Node, Addr: addr, Incarnation: l.nodes[i].Self.Incarnation, Status: member.Alive}
+	for _, o := range l.nodes {
+		if m, ok := all[o.Self.Node]; ok && m.Incarnation == o.Self.Incarnation {
+			o.list(slices.Collect(maps.Values(all))...)
+		}
+	}
+	return nil
+}
+
+// list adds or changes members that this node lists. The caller holds the mutex of the lab.
+func (n *node) list(members ...member.Member) {
+	n.members = maps.Clone(n.members)
+	for _, m := range members {
+		n.members[m.Name] = m
+	}
+	select {
+	case n.changes <- struct{}{}:
+	default:
+	}
+}
+
+type unimplemented struct {
+	wireconnect.UnimplementedPeerHandler
+}
+
+// A handler answers the calls of other nodes.
+type handler struct {
+	unimplemented
+	Server
+	n *node
+}
+
+func (h handler) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
+	own := h.n.Replica.Digest()
+	reply := &wire.DigestReply{Digest: own[:]}
+	h.n.lab.set(func() {
+		if h.n.digest != nil {
+			reply.Digest = h.n.digest
+		}
+	})
+	return connect.NewResponse(reply), nil
+}
+
+// inLab runs f in virtual time, and then ends all nodes.
+func inLab(t *testing.T, f func(l *lab)) {
+	synctest.Test(t, func(t *testing.T) {
+		keys, err := credential.FromSecret([]byte(strings.Repeat("k", credential.SecretSize)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		l := &lab{t: t, network: simnet.New(1, time.Millisecond), keys: keys}
+		f(l)
+		for _, n := range l.nodes {
+			n.stop()
+			if n.held != 0 {
+				t.Errorf("%s has held its gates %d times more often than it released them", n.Self.Node, n.held)
+			}
+		}
+		time.Sleep(time.Minute) // idle connections end in this time
+	})
+}
+
+// addr returns an address of the simulated network. Its address is local, so that no test looks for a route elsewhere.
+func addr(id uint64) string { return fmt.Sprintf("127.0.0.%d:7000", id) }
+
+// start starts a node that answers others, but does not look for them yet. at is its
+// incarnation, and also the last number of its address. change may be nil.
+func (l *lab) start(name string, at uint64, change func(*Config)) *node {
+	l.t.Helper()
+	host, err := l.network.Host(fmt.Sprintf("127.0.0.%d", at), 7000)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	self := lot.Host{Node: name, Incarnation: at}
+	bus := event.NewBus(self)
+	certificate, err := l.keys.Certify(credential.Identity{Cluster: "parking", Name: name, Incarnation: at}, rand.Reader)
+	if err != nil {
+		l.t.Fatal(err)
+	}
+	n := &node{lab: l, host: host, changes: make(chan struct{}, 1), pullErrs: make(map[string]error)}
+	n.members = map[string]member.Member{name: {Name: name, Addr: host.Addr(), Incarnation: at, Status: member.Alive}}
+	log := slog.New(slog.DiscardHandler)
+	view := cluster.NewView(self, bus)
+	direct := fault.Direct{Network: host, Credentials: certificate}
+	cfg := Config{
+		Self: self, Addr: netip.MustParseAddrPort(host.Addr()), Network: host, Dialer: direct, Credentials: certificate,
+		View: view, Links: cluster.NewLinks(direct, certificate, view, log), Replica: ledger.New(self, 100, time.Now, bus),
+		Ledger: n, Kind: "crdt", Gates: n, Life: lifecycle.New(name), Bus: bus, Log: log,
+		Options: Options{Rotating: n.getRotating, Lookup: func(_ context.Context, host string) ([]netip.Addr, error) {
+			a, err := netip.ParseAddr(host)
+			return []netip.Addr{a}, err
+		}},
+	}
+	if change != nil {
+		change(&cfg)
+	}
+	n.Joiner = New(cfg)
+	bus.ClusterJoined.Attach(func(event.ClusterJoined) { n.note("joined") })
+	ctx, cancel := context.WithCancel(l.t.Context())
+	n.ctx = ctx
+	view.Open(n)
+	var running sync.WaitGroup
+	running.Go(func() { view.Run(ctx, func() { n.Links.Sync() }) })
+	running.Go(func() {
+		_ = peer.Serve(ctx, host.Mux(ctx), certificate, peer.Handlers{Calls: handler{Server: Server{n.Joiner}, n: n}}, log)
+	})
+	sub := news.NewFeed(bus).Follow(false)
+	running.Go(func() {
+		for {
+			events, _ := sub.Next(ctx)
+			if events == nil {
+				return
+			}
+			l.set(func() {
+				for _, e := range events {
+					if e.Kind == news.Notice {
+						n.notices = append(n.notices, e.Reason)
+					}
+				}
+			})
+		}
+	})
+	n.stop = sync.OnceFunc(func() {
+		_ = host.Shutdown()
+		cancel()
+		n.Links.Close()
+		running.Wait()
+		n.Close()
+		synctest.Wait()
+	})
+	l.set(func() { l.nodes = append(l.nodes, n) })
+	return n
+}
+
+// join makes the node join others. If it succeeds, the node is ready and looks for further nodes.
+func (n *node) join() error {
+	err := n.Start(n.ctx)
+	if err == nil {
+		n.Life.Enter(lifecycle.Ready, "")
+		n.Bus.SetReady()
+		go n.Run(n.ctx)
+	}
+	return err
+}
+
+// found makes the node ready without a search for others.
+func (l *lab) found(name string, at uint64) *node {
+	l.t.Helper()
+	n := l.start(name, at, nil)
+	if err := n.join(); err != nil {
+		l.t.Fatal(err)
+	}
+	return n
+}
+
+func (l *lab) sleep(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+// takeLog returns what the node has asked its other parts to do since the last call.
+func (n *node) takeLog() (log string) {
+	n.lab.set(func() { log, n.log = strings.Join(n.log, ", "), nil })
+	return log
+}
+
+// read returns the messages to people.
+func (n *node) read() (text string) {
+	n.lab.set(func() { text = strings.Join(n.notices, "\n") })
+	return text
+}
+
+// sees returns the members that the node sees.
+func (n *node) sees() string {
+	var all []string
+	for _, m := range n.View.All() {
+		all = append(all, fmt.Sprintf("%s.%d %s", m.Name, m.Incarnation, m.Status))
+	}
+	return strings.Join(all, ", ")
+}

@@ -1,0 +1,286 @@
+package join
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parking/node/core/cluster"
+	"parking/node/core/credential"
+	"parking/node/core/lifecycle"
+	"parking/node/member"
+)
+
+// mark makes the members of a cluster list a process as failed, or with another status.
+func (l *lab) mark(who *node, status member.Status) {
+	l.set(func() {
+		for _, n := range l.nodes {
+			if m, ok := n.members[who.Self.Node]; ok && n != who {
+				m.Status = status
+				n.list(m)
+			}
+		}
+	})
+	l.sleep(time.Millisecond)
+}
+
+// If a node lists a live member as failed or left, it soon corrects its list, each time.
+func TestLiveMembersReturn(t *testing.T) {
+	inLab(t, func(l *lab) {
+		larry := l.found("larry", 1)
+		gary := l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
+		if err := gary.join(); err != nil {
+			t.Fatal(err)
+		}
+		l.sleep(5 * time.Second)
+		for range 2 {
+			larry.takeLog()
+			l.mark(gary, member.Failed)
+			l.sleep(2 * reconnectInterval)
+			l.want("gary had failed, larry sees", larry.sees(), "gary.2 alive, larry.1 alive")
+			l.want("larry joins gary", larry.takeLog(), "join 127.0.0.2:7000")
+
+			l.mark(gary, member.Leaving)
+			l.sleep(leaveTimeout - reconnectInterval)
+			l.want("gary has just begun to leave", larry.takeLog(), "")
+			l.sleep(3 * reconnectInterval)
+			if log := larry.takeLog(); !strings.HasPrefix(log, "stays gary") {
+				t.Errorf("gary answers long after it began to leave, and larry did this: %q", log)
+			}
+			l.mark(gary, member.Alive)
+
+			larry.View.MarkFailed(gary.Self, "connection refused")
+			synctest.Wait()
+			l.want("larry has marked gary, and sees", larry.sees(), "gary.2 failed, larry.1 alive")
+			l.sleep(2 * reconnectInterval)
+			l.want("gary answers, and larry sees", larry.sees(), "gary.2 alive, larry.1 alive")
+			l.want("larry need not join gary", larry.takeLog(), "")
+		}
+	})
+}
+
+// A node that lacks the state of a member says so, holds its gates for a limited time, and pulls the state later.
+func TestMissingStates(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.found("larry", 1)
+		moe := l.start("moe", 3, func(c *Config) { c.Join = []string{addr(1)} })
+		if err := moe.join(); err != nil {
+			t.Fatal(err)
+		}
+		for id, c := range []struct {
+			what         string
+			harm, repair func(*node)
+		}{
+			{"moe sends no state for a while", func(n *node) { n.pullErrs["moe"] = errPull }, func(n *node) { n.pullErrs["moe"] = nil }},
+			{"other nodes have sent the missing changes", func(n *node) { n.pullErrs["moe"], moe.digest = errPull, []byte("another") }, func(*node) { moe.digest = nil }},
+		} {
+			gary := l.start(fmt.Sprint("gary", id), uint64(10+id), func(c *Config) { c.Join = []string{addr(1)} })
+			l.set(func() { moe.digest = []byte("another"); c.harm(gary) })
+			if err := gary.join(); err != nil {
+				t.Fatal(err)
+			}
+			held := func(what string, want int) {
+				t.Helper()
+				l.set(func() {
+					if gary.held != want {
+						t.Errorf("%s, %s: the gates are held %d times, want %d", c.what, what, gary.held, want)
+					}
+				})
+			}
+			l.sleep(maxClaimDelay - time.Second)
+			l.want(c.what, gary.Life.State().Reason(), "catching up from moe")
+			held("almost a minute later", 1)
+			l.sleep(2 * time.Second)
+			held("a minute later", 0)
+			l.want(c.what, gary.Life.State().Reason(), "catching up from moe")
+			l.set(func() { c.repair(gary) })
+			l.sleep(maxPull)
+			l.want(c.what+" and then does", gary.Life.State().Reason(), "")
+			held("at the end", 0)
+		}
+		// A node that needs a whole state pulls it, although it could read the changes.
+		harry := l.start("harry", 20, func(c *Config) { c.Join = []string{addr(1)} })
+		harry.behind = true
+		if err := harry.join(); err != nil {
+			t.Fatal(err)
+		}
+		l.sleep(time.Second)
+		if log := harry.takeLog(); !strings.Contains(log, "pull moe") || harry.Life.State().Reason() != "" {
+			t.Errorf("harry was behind: %s; it is %q", log, harry.Life.State().Reason())
+		}
+	})
+}
+
+// otherCookie starts a node with another cookie.
+func (l *lab) otherCookie(name string, at uint64) *node {
+	l.t.Helper()
+	own := l.keys
+	defer func() { l.keys = own }()
+	var err error
+	if l.keys, err = credential.FromSecret([]byte(strings.Repeat("x", credential.SecretSize))); err != nil {
+		l.t.Fatal(err)
+	}
+	return l.found(name, at)
+}
+
+// Two nodes of one name join at the same moment, through different members. The one with the lower incarnation stays.
+func TestTwoNodesOfOneName(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.found("larry", 1)
+		moe := l.start("moe", 2, func(c *Config) { c.Join = []string{addr(1)} })
+		if err := moe.join(); err != nil {
+			t.Fatal(err)
+		}
+		first := l.start("gary", 3, nil)
+		second := l.start("gary", 4, nil)
+		for _, c := range []struct {
+			n    *node
+			addr string
+			want bool
+		}{{first, addr(4), true}, {second, addr(3), false}, {second, addr(99), true}, {first, addr(1), true}} {
+			if keeps := c.n.keepsName(c.n.ctx, c.addr); keeps != c.want {
+				t.Errorf("gary.%d keeps its name, although %s has it: %v", c.n.Self.Incarnation, c.addr, keeps)
+			}
+		}
+		second.Life.Enter(lifecycle.Ready, "")
+		if first.keepsName(first.ctx, addr(4)) || second.keepsName(second.ctx, addr(3)) {
+			t.Error("a node does not give way to a ready one, or a ready one gives way")
+		}
+	})
+}
+
+// A node warns its user once of all new members to which it cannot connect, and of further ones later.
+func TestUnreachableMembers(t *testing.T) {
+	inLab(t, func(l *lab) {
+		larry := l.found("larry", 1)
+		for round, ids := range [][]uint64{{12, 11}, {13}} {
+			var names []string
+			for _, id := range ids {
+				n := l.start(fmt.Sprint("n", id), id, nil)
+				l.network.Cut(larry.host, n.host)
+				l.set(func() { larry.list(n.members[n.Self.Node]) })
+				names = append(names, fmt.Sprintf("n%d at 127.0.0.%d:7000 (no answer)", id, id))
+			}
+			slices.Sort(names)
+			l.sleep(20 * time.Second)
+			if text := larry.read(); strings.Count(text, "although both are members") != round+1 ||
+				!strings.Contains(text, "larry cannot connect to "+strings.Join(names, ", ")+", although") {
+				t.Errorf("round %d: larry reports %q, want a warning about %s", round, text, names)
+			}
+		}
+	})
+}
+
+// A node reports that a failed member answers with another cookie.
+func TestMemberWithOtherCookie(t *testing.T) {
+	inLab(t, func(l *lab) {
+		met := make(map[string]bool)
+		larry := l.start("larry", 1, func(c *Config) {
+			c.OnOtherCookie = func(m cluster.Member, err error) {
+				l.set(func() { met[m.Name] = errors.Is(err, credential.ErrCookie) || errors.Is(err, credential.ErrRejected) })
+			}
+		})
+		if err := larry.join(); err != nil {
+			t.Fatal(err)
+		}
+		l.otherCookie("gary", 2)
+		l.set(func() { larry.list(member.Member{Name: "gary", Addr: addr(2), Incarnation: 2, Status: member.Failed}) })
+		l.sleep(time.Minute)
+		l.set(func() {
+			if !met["gary"] || len(met) != 1 {
+				t.Errorf("larry has met these members with another cookie: %v", met)
+			}
+		})
+	})
+}
+
+// A failed member that answers may refuse this node. The user learns that once, unless the refusal is only due to a
+// rotation, after which the two join again.
+func TestFailedMemberRefuses(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind, rotating string
+		notice, sees   string
+	}{
+		"another ledger": {"raft", "", "this cluster runs --ledger raft, not crdt; start this node with --ledger raft, or gary with --ledger crdt; what was recorded here meanwhile is here alone", "gary.2 failed, larry.1 alive"},
+		"a rotation":     {"crdt", "moe", "", "gary.2 alive, larry.1 alive"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLab(t, func(l *lab) {
+				larry := l.found("larry", 1)
+				gary := l.start("gary", 2, func(c2 *Config) { c2.Kind = c.kind })
+				if err := gary.join(); err != nil {
+					t.Fatal(err)
+				}
+				l.set(func() {
+					gary.rotating = c.rotating
+					larry.list(member.Member{Name: "gary", Addr: addr(2), Incarnation: 2, Status: member.Failed})
+				})
+				l.sleep(20 * time.Second)
+				if text := larry.read(); strings.Count(text, "alone") != strings.Count(c.notice, "alone") || !strings.Contains(text, c.notice) {
+					t.Errorf("larry reports %q, want %q once", text, c.notice)
+				}
+				gary.set("")
+				l.sleep(20 * time.Second)
+				l.want("later larry sees", larry.sees(), c.sees)
+			})
+		})
+	}
+}
+
+// If another process has taken over this node's name while the network was cut, this node says so. When that process
+// ends, this node gets its name back.
+func TestNameIsTakenMeanwhile(t *testing.T) {
+	inLab(t, func(l *lab) {
+		larry, gary := l.found("larry", 1), l.found("gary", 2)
+		for id := uint64(11); id < 13; id++ {
+			second := l.start("larry", id, nil)
+			l.set(func() {
+				gary.list(second.members["larry"])
+				larry.list(member.Member{Name: "gary", Addr: addr(2), Incarnation: 2, Status: member.Failed})
+			})
+			l.sleep(5 * time.Second)
+			l.want("larry's problem", larry.Life.State().Reason(), "its name is another's, at "+addr(id))
+			second.stop()
+			l.set(func() {
+				gone := second.members["larry"]
+				gone.Status = member.Failed
+				gary.list(gone)
+			})
+			l.sleep(20 * time.Second)
+			l.want("when the other one has ended", larry.Life.State().Reason(), "")
+		}
+	})
+}
+
+// A second process joins with the name gary. When this process is ready, larry ends the stream of the first gary, and
+// tells him the address of the second one.
+func TestOwnerOfName(t *testing.T) {
+	inLab(t, func(l *lab) {
+		larry := l.found("larry", 1)
+		gary := l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
+		if err := gary.join(); err != nil {
+			t.Fatal(err)
+		}
+		l.sleep(time.Second)
+		second := l.start("gary", 3, nil)
+		l.set(func() { larry.list(second.members["gary"]) })
+		l.sleep(3 * time.Second)
+		if len(gary.Links.Conflict()) > 0 {
+			t.Error("larry tells gary to end, although the other process is still starting")
+		}
+		second.Life.Enter(lifecycle.Ready, "")
+		l.sleep(1200 * time.Millisecond)
+		select {
+		case err := <-gary.Links.Conflict():
+			if !strings.Contains(err.Error(), "larry has another node called gary in its view, at 127.0.0.3:7000") {
+				t.Errorf("gary learns %v", err)
+			}
+		default:
+			t.Error("gary does not learn that another process has its name")
+		}
+	})
+}

@@ -1,0 +1,252 @@
+package ledger
+
+import (
+	"encoding/binary"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"time"
+
+	"parking/gates"
+	"parking/lot"
+	"parking/lot/crdt"
+)
+
+// simWorld simulates several replicas of the CRDT and the placement of gates, without real nodes and on one
+// goroutine. Replicas have short logs and wrong clocks, and they crash. The network loses, duplicates and
+// reorders packets, breaks off transfers, and is partitioned.
+//
+// The simulation consists of episodes of a few thousand steps, each with new replicas. At the end of an
+// episode, all replicas must agree. The seed determines every step. A test checks this with a hash.
+type simWorld struct {
+	rng     *rand.Rand
+	steps   uint64
+	hash    uint64
+	trace   [64]simStep // the latest steps, in a ring buffer
+	episode int
+
+	config    episodeConfig
+	now       int64 // milliseconds since 1970
+	model     *simModel
+	replicas  []*simReplica
+	blocked   [][]bool // blocked[from][to]: packets in that direction are lost
+	packets   []simPacket
+	transfers []*simTransfer
+	scratch   []int32
+
+	opCounts [simOpCount]uint64
+}
+
+// episodeConfig has the random parameters of one episode.
+type episodeConfig struct {
+	replicas, log, plates, steps int
+	exits                        int    // the percentage of exits among entries and exits
+	loss, dup, breaks            uint32 // in 1000: packets lost, packets duplicated, transfers broken off
+	order                        int    // the next packet to arrive: 0 any, 1 the latest, 2 one of the latest eight
+	weights                      [simOpCount]uint32
+	totalWeight                  uint32
+}
+
+// simReplica is the replica of one node. According to the model, it has the mutations in seen.
+type simReplica struct {
+	index      int
+	self       lot.Host
+	now        func() time.Time
+	doc        *crdt.Document
+	seen       seenSet
+	restarts   int
+	lastStamp  crdt.Stamp // the stamp of the replica's latest mutation
+	skewMillis int64
+	down       bool
+	joined     bool // the replica has merged the changes of another one, or has started without others
+	view       []gates.Member
+	runs       []bool // runs[g]: gate g runs on this node
+}
+
+// simPacket is a mutation on its way from one replica to another.
+type simPacket struct {
+	from, to int32
+	id       int32
+}
+
+// simStep describes one step in the report about a failed simulation.
+type simStep struct {
+	op      simOp
+	replica int32
+	detail  int32
+	step    uint64
+}
+
+// errViolation marks a failed check of the simulation. Other panics come from the tested code.
+var errViolation = errors.New("kernel simulation")
+
+func (w *simWorld) fail(format string, args ...any) {
+	panic(fmt.Errorf("%w: %s", errViolation, fmt.Sprintf(format, args...)))
+}
+
+func newSimWorld(seed uint64) *simWorld {
+	return &simWorld{model: &simModel{}, rng: rand.New(rand.NewPCG(seed, 0x6b65726e656c))}
+}
+
+// simulate performs at least the given number of steps. It always completes the last episode.
+func (w *simWorld) simulate(steps uint64) (err error) {
+	defer func() {
+		switch p := recover(); e := p.(type) {
+		case nil:
+		case error:
+			if !errors.Is(e, errViolation) {
+				e = fmt.Errorf("%w\n%s", e, debug.Stack())
+			}
+			err = fmt.Errorf("world %d, step %d: %w\nthe steps before:\n%s", w.episode, w.steps, e, w.recentSteps())
+		default:
+			panic(p)
+		}
+	}()
+	for w.steps < steps {
+		w.startEpisode()
+		for end := min(steps, w.steps+uint64(w.config.steps)); w.steps < end; {
+			w.step()
+		}
+		w.endEpisode()
+		w.episode++
+	}
+	return nil
+}
+
+// record counts a step, and adds it to the trace and to the hash of all steps.
+func (w *simWorld) record(op simOp, r *simReplica, detail int32) {
+	w.trace[w.steps%uint64(len(w.trace))] = simStep{op, int32(r.index), detail, w.steps}
+	w.steps++
+	w.opCounts[op]++
+	d := r.doc.Digest()
+	h := w.hash ^ uint64(op)<<56 ^ uint64(r.index)<<48 ^ uint64(uint32(detail))
+	for _, half := range [][]byte{d[:8], d[8:]} {
+		h = (h ^ binary.BigEndian.Uint64(half)) * 0x9e3779b97f4a7c15
+		h ^= h >> 32
+	}
+	w.hash = h
+}
+
+// recentSteps describes the latest steps.
+func (w *simWorld) recentSteps() string {
+	var b strings.Builder
+	for i := range uint64(len(w.trace)) {
+		if e := w.trace[(w.steps+i)%uint64(len(w.trace))]; e.step+uint64(len(w.trace)) >= w.steps && w.steps > 0 {
+			fmt.Fprintf(&b, "%d %v at %d: %d\n", e.step, e.op, e.replica, e.detail)
+		}
+	}
+	return b.String()
+}
+
+// chance returns true with a probability of perMille in 1000.
+func (w *simWorld) chance(perMille uint32) bool { return w.rng.Uint32N(1000) < perMille }
+
+func oneOf[T any](w *simWorld, all ...T) T { return all[w.rng.IntN(len(all))] }
+
+// startEpisode creates new replicas with random parameters.
+func (w *simWorld) startEpisode() {
+	l := episodeConfig{
+		replicas: 3 + w.rng.IntN(5),
+		log:      oneOf(w, 4, 16, 64, 256, 1024),
+		plates:   oneOf(w, 2, 20, 100, 500),
+		steps:    10000 + w.rng.IntN(50000),
+		exits:    oneOf(w, 20, 45, 60),
+		loss:     oneOf[uint32](w, 0, 20, 150),
+		dup:      oneOf[uint32](w, 300, 600, 850),
+		breaks:   oneOf[uint32](w, 0, 100, 400),
+		order:    w.rng.IntN(3),
+		weights:  simOpWeights,
+	}
+	if l.plates == 2 { // few plates give long chains of mutations, which are slow to check
+		l.steps /= 8
+	}
+	if w.chance(12) { // in a large lot, a transfer of the state has many parts
+		l.plates, l.steps, l.exits, l.log = len(simPlates), 25000, 5, 8
+		l.weights[opMutate] *= 4
+	}
+	for op := range l.weights { // some kinds of steps are frequent in one episode and rare in the next
+		l.weights[op] *= oneOf[uint32](w, 1, 2, 2, 2, 6)
+		l.totalWeight += l.weights[op]
+	}
+	w.config = l
+	w.now = time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()
+	w.model = newSimModel(w.model)
+	w.packets, w.transfers, w.replicas = w.packets[:0], nil, nil
+	w.blocked = make([][]bool, l.replicas)
+	for i := range l.replicas {
+		w.blocked[i] = make([]bool, l.replicas)
+		w.replicas = append(w.replicas, &simReplica{index: i, restarts: -1})
+		w.restart(w.replicas[i])
+	}
+	for _, r := range w.replicas {
+		w.updateView(r)
+	}
+	w.startAlone(w.replicas[0])
+}
+
+// restart starts a new process of a replica, with an empty state.
+func (w *simWorld) restart(r *simReplica) {
+	name := string(rune('a'+r.index)) + "arry"
+	incarnation := w.rng.Uint64()
+	*r = simReplica{index: r.index, restarts: r.restarts + 1, skewMillis: r.skewMillis, runs: make([]bool, maxSimGates+1)}
+	r.self = lot.Host{Node: name, Incarnation: incarnation}
+	r.now = func() time.Time { return time.UnixMilli(w.now + r.skewMillis) }
+	r.doc = crdt.New(crdt.NewReplica(name, incarnation), w.config.log)
+}
+
+// Flags of the simulation.
+var (
+	simSeed  = flag.Uint64("sim.seed", 0, "seed of the kernel simulation (0: three fixed ones and a random one)")
+	simSteps = flag.Uint64("sim.steps", 0, "steps of the kernel simulation (0: a few seconds)")
+)
+
+func TestKernelSimulation(t *testing.T) {
+	seeds, steps := []uint64{1, 2, 3, rand.Uint64()}, uint64(500_000)
+	if *simSeed != 0 {
+		seeds = []uint64{*simSeed}
+	}
+	switch {
+	case *simSteps != 0:
+		steps = *simSteps
+	case testing.Short() || raceEnabled:
+		steps /= 5
+	}
+	for _, seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { simulateKernel(t, seed, steps) })
+	}
+}
+
+func simulateKernel(t *testing.T, seed, steps uint64) (hash uint64) {
+	t.Helper()
+	w := newSimWorld(seed)
+	defer debug.SetGCPercent(debug.SetGCPercent(3000)) // fewer garbage collections make the simulation faster
+	began := time.Now()
+	err := w.simulate(steps)
+	took := time.Since(began)
+	t.Logf("seed %d: %d steps in %d worlds, hash %016x, %.2f million steps/s", seed, w.steps, w.episode, w.hash, float64(w.steps)/took.Seconds()/1e6)
+	var did strings.Builder
+	for op, n := range w.opCounts {
+		fmt.Fprintf(&did, "%d %v, ", n, simOp(op))
+	}
+	t.Log(did.String())
+	if err != nil {
+		t.Fatalf("%v\nrepeat it with: go test ./node/core/ledger -run KernelSimulation -sim.seed=%d -sim.steps=%d", err, seed, steps)
+	}
+	return w.hash
+}
+
+// The same seed always gives the same steps, although Go iterates over maps in random order.
+func TestKernelSimulationReplays(t *testing.T) {
+	seed := *simSeed
+	if seed == 0 {
+		seed = rand.Uint64()
+	}
+	const steps = 50_000
+	if a, b := simulateKernel(t, seed, steps), simulateKernel(t, seed, steps); a != b {
+		t.Errorf("seed %d gives the hashes %016x and %016x", seed, a, b)
+	}
+}

@@ -1,0 +1,54 @@
+package replicate
+
+import (
+	"log/slog"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/lot/wire"
+	"parking/node/core/ledger"
+	"parking/node/event"
+)
+
+// FuzzEvent passes arbitrary bytes to a replicator, as if they came by gossip. The replica must refuse mutations that
+// claim to be its own. An event that the replica refuses completely must not change the replica.
+func FuzzEvent(f *testing.F) {
+	self, other := crdt.NewReplica("moe", 1), crdt.NewReplica("larry", 2)
+	theirs := crdt.New(other, crdt.DefaultLog)
+	entry := theirs.Enter(time.Unix(1, 0), "ABC 123", 1)
+	exit := theirs.Exit(time.Unix(2, 0), "ABC 123", 2)
+	f.Add(crdt.Encode([]crdt.Mutation{entry, exit}))
+	f.Add(crdt.Encode([]crdt.Mutation{exit}))
+	own := crdt.New(self, crdt.DefaultLog)
+	f.Add(crdt.Encode([]crdt.Mutation{own.Enter(time.Unix(1, 0), "FORGED", 1)}))
+	for _, a := range []*wire.Announcement{
+		{Node: "larry", Version: crdt.EncodeVersion(theirs.Version())}, {Node: "larry"}, {Node: "moe"}, {},
+	} {
+		b, err := proto.Marshal(a)
+		if err != nil {
+			f.Fatal(err)
+		}
+		f.Add(append([]byte{versionEvent}, b...))
+	}
+	f.Fuzz(func(t *testing.T, data []byte) {
+		s := ledger.New(lot.Host{Node: "moe", Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
+		r := New(Config{Self: self.Node(), Interval: time.Second, Rand: rand.New(rand.NewPCG(1, 2)), Log: slog.New(slog.DiscardHandler)}, s, new(event.Bus), &fakePeers{})
+		r.isGapTimerSet.Store(true) // do not start timers that look for missing mutations
+		before := s.Digest()
+		_, err := r.receiveEvent(data)
+		if v := s.Version(); v.Max(self) != 0 {
+			t.Fatalf("moe believes that it made %d mutations", v.Max(self))
+		}
+		if len(data) > 0 && data[0]&3 == versionEvent && s.Digest() != before {
+			t.Fatal("an announcement changed the replica")
+		}
+		if _, malformed := crdt.Decode(data); err != nil && !crdt.Joinable(malformed) && s.Digest() != before {
+			t.Fatalf("what was refused changed the replica: %v", err)
+		}
+	})
+}

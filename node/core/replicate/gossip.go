@@ -1,0 +1,185 @@
+package replicate
+
+import (
+	"context"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"parking/lot/crdt"
+	"parking/lot/wire"
+	"parking/node/core/ledger"
+	"parking/node/core/wait"
+	"parking/node/event"
+)
+
+const (
+	// gossipPause is the pause between two rounds of gossip. New mutations wait for the next round.
+	gossipPause = 2 * time.Millisecond
+	// If more than maxQueue gossip events are waiting, this node gossips only its version vector, which says what
+	// mutations it has.
+	maxQueue = 256
+	// If this node gossips more than eventRate bytes per second, or eventBurst bytes at once, it sends only its
+	// version vector, and other nodes pull. A pull transfers each mutation once, but gossip forwards each event
+	// several times. eventCost is the overhead of one event in bytes.
+	eventRate  = 256 << 10
+	eventBurst = 64 << 10
+	eventCost  = 200
+	// queueCheckInterval is the interval at which gossipVersion checks the length of the gossip queue.
+	queueCheckInterval = 5 * time.Millisecond
+	// gapPause is how long this node waits for a missing mutation before it pulls. Gossip reorders events, so the
+	// mutation may still arrive.
+	gapPause = 30 * time.Millisecond
+)
+
+// push hands new mutations of this node to the senders of sender.go, and does not block. Usually the sender "everyone"
+// gossips them: see gossipBatch. With Config.Direct, each node has a sender of its own. If other nodes must acknowledge
+// the mutations, the ledger also calls confirm, which sends them directly. In this case, push sends nothing itself,
+// unless the cluster has more nodes than confirm reaches.
+func (r *Replicator) push(ms []crdt.Mutation, acks int) {
+	names := r.peers.Names()
+	switch {
+	case len(names) == 0 && ms[0].Dot.Seq == 1 && ms[0].Key != "": // nodes pull the initial settings: see docs/crdt.md
+	case len(names) > maxDirect || acks == 0 && !r.cfg.Direct:
+		r.senders.send([]string{everyone}, ms, nil)
+	case acks == 0:
+		r.senders.send(names, ms, nil)
+	}
+}
+
+const (
+	// The two low bits of an event's first byte give the kind of the event. A node ignores unknown kinds, because
+	// newer versions of parking may send them.
+	deltaEvent   = 1 // the event is a batch of the sender's own mutations; crdt.Encode writes this byte
+	versionEvent = 2 // a wire.Announcement follows the first byte
+)
+
+// gossipBatch gossips the mutations in a batch. If there are too many, it gossips only the version vector.
+func (r *Replicator) gossipBatch(to *sender, b *batch) {
+	wait.TrySend(r.gossiped, struct{}{})
+	events, size := crdt.Pack(r.cfg.MaxEvent, b.groups...), 0
+	for _, e := range events {
+		size += len(e)
+	}
+	if b.pull || !r.budget.AllowN(time.Now(), size+len(events)*eventCost) || r.gossip.QueueDepth() > maxQueue {
+		r.gossipVersion(to)
+		return
+	}
+	for _, e := range events {
+		r.broadcast(e)
+	}
+	r.bus.Sent.Emit(event.Sent{Way: event.Gossip, Deltas: len(events), Changes: b.size, Bytes: size})
+	wait.For(to.ctx, gossipPause)
+}
+
+// gossipVersion gossips the version vector of this replica, so that other nodes pull what they lack. Before that, it
+// waits a moment for a long gossip queue to shrink.
+func (r *Replicator) gossipVersion(to *sender) {
+	for range 20 {
+		if !wait.For(to.ctx, queueCheckInterval) {
+			return
+		}
+		if r.gossip.QueueDepth() < maxQueue/2 {
+			break
+		}
+	}
+	r.senders.mu.Lock()
+	to.queue = nil // the version vector includes these mutations
+	r.senders.mu.Unlock()
+	a := &wire.Announcement{Node: r.cfg.Self, Version: crdt.EncodeVersion(r.store.Version())}
+	if proto.Size(a) >= r.cfg.MaxEvent {
+		a.Version = nil
+	}
+	if b, err := proto.Marshal(a); err == nil {
+		r.bus.Announced.Emit(event.Announced{})
+		r.broadcast(append([]byte{versionEvent}, b...))
+	}
+}
+
+func (r *Replicator) broadcast(event []byte) {
+	if err := r.gossip.Broadcast(event); err != nil {
+		r.cfg.Log.Debug("event not sent, other nodes will pull", "err", err)
+	}
+}
+
+// receiveGossip merges the mutations that other nodes gossip, until ctx ends.
+func (r *Replicator) receiveGossip(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case b := <-r.gossip.Events():
+			if !r.opened.Load() {
+				continue
+			}
+			if from, err := r.receiveEvent(b); err != nil {
+				_ = r.refuse("event", from, err)
+			}
+		}
+	}
+}
+
+// receiveEvent handles one gossip event, and returns the name of the node that sent it.
+func (r *Replicator) receiveEvent(b []byte) (from string, err error) {
+	if len(b) == 0 {
+		return "", crdt.ErrMalformed
+	}
+	switch b[0] & 3 {
+	case deltaEvent:
+		ms, partial := crdt.Decode(b)
+		if !crdt.Joinable(partial) || len(ms) == 0 {
+			return "", partial
+		}
+		if from = ms[0].Dot.Replica.Node(); from == r.cfg.Self || r.isPushLost(from) {
+			return from, nil
+		}
+		if err := r.store.Merge(ms, ledger.Delivery{Way: event.Gossip, From: from, Bytes: len(b)}); err != nil {
+			return from, err
+		}
+		wait.TrySend(r.gossiped, struct{}{})
+		r.closeGap(from, ms)
+		return from, partial
+	case versionEvent:
+		var a wire.Announcement
+		if err := proto.Unmarshal(b[1:], &a); err != nil {
+			return "", err
+		}
+		if from = a.GetNode(); from == r.cfg.Self || r.isPushLost(from) {
+			return from, nil
+		}
+		theirs, err := crdt.DecodeVersion(a.GetVersion())
+		if err != nil {
+			return from, err
+		}
+		if a.GetVersion() == nil || !r.store.Covers(theirs.Of(from)) {
+			r.requestPull(from, ownOnly)
+		}
+	}
+	return from, nil
+}
+
+// closeGap handles mutations that arrived before their direct predecessors. If such a predecessor is still missing
+// after gapPause, closeGap pulls from the node that sent the mutations. Older missing mutations alone do not cause a
+// pull, because perhaps no live node has them. While it waits, it ignores further gaps, which regular pulls will close.
+func (r *Replicator) closeGap(node string, sent []crdt.Mutation) {
+	if !r.hasGap(sent) || !r.isGapTimerSet.CompareAndSwap(false, true) {
+		return
+	}
+	time.AfterFunc(gapPause, func() {
+		r.isGapTimerSet.Store(false)
+		if r.hasGap(sent) {
+			r.requestPull(node, ownOnly)
+		}
+	})
+}
+
+// hasGap reports whether this replica lacks the direct predecessor of any of the mutations.
+func (r *Replicator) hasGap(ms []crdt.Mutation) (missing bool) {
+	r.store.View(func(d *crdt.Document) {
+		for _, m := range ms {
+			before := crdt.Dot{Replica: m.Dot.Replica, Seq: m.Dot.Seq - 1}
+			missing = missing || before.Seq > 0 && !d.Has(before)
+		}
+	})
+	return missing
+}

@@ -1,0 +1,190 @@
+package replicate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node/core/ledger"
+	"parking/node/core/wait"
+	"parking/node/event"
+)
+
+// fakePeers are the peers of a replicator under test.
+type fakePeers struct {
+	all  map[string]*fakePeer
+	gone atomic.Value // the name of a peer that has left, if any
+}
+
+func (m *fakePeers) Names() (names []string) {
+	for name := range m.all {
+		if name != m.gone.Load() {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (m *fakePeers) Client(name string) (wireconnect.PeerClient, bool) { return m.all[name], true }
+
+// A fakePeer acknowledges pushes and records them.
+type fakePeer struct {
+	wireconnect.PeerClient
+	mu      sync.Mutex
+	pushes  []*wire.PushRequest
+	delay   time.Duration                 // the time between a push and its acknowledgement
+	err     error                         // the result of each push
+	handle  func(*wire.PushRequest) error // returns the result of each push; nil if err does not change from push to push
+	digest  crdt.Digest
+	digests int // number of requests for the digest
+	pulls   int // number of requests for a pull
+	onPull  func(*wire.PullRequest)
+}
+
+// A fakeLane carries pushes to a fakePeer.
+type fakeLane struct {
+	*fakePeer
+	ctx context.Context
+}
+
+func (m *fakePeers) Lane(ctx context.Context, name string) (PushStream, error) {
+	return fakeLane{m.all[name], ctx}, nil
+}
+
+func (l fakeLane) Carry(m *wire.PushRequest, _ time.Duration) error {
+	l.mu.Lock()
+	l.pushes = append(l.pushes, m)
+	delay, err, handle := l.delay, l.err, l.handle
+	l.mu.Unlock()
+	if !wait.For(l.ctx, delay) {
+		return l.ctx.Err()
+	}
+	if handle != nil {
+		return handle(m)
+	}
+	return err
+}
+
+func (l fakeLane) Close() {}
+
+func (m *fakePeer) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.digests++
+	return connect.NewResponse(&wire.DigestReply{Digest: m.digest[:]}), nil
+}
+
+func (m *fakePeer) Pull(_ context.Context, r *connect.Request[wire.PullRequest]) (*connect.ServerStreamForClient[wire.PullChunk], error) {
+	if m.onPull != nil {
+		m.onPull(r.Msg)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.pulls++
+	return nil, errors.New("not now")
+}
+
+func (m *fakePeer) set(delay time.Duration, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.delay, m.err = delay, err
+}
+
+// pushed returns the number of mutations in each push, or -1 for a push that made the node pull.
+func (m *fakePeer) pushed(t *testing.T) (sizes []int) {
+	t.Helper()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, p := range m.pushes {
+		ms, err := crdt.Decode(p.GetDelta())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n := len(ms); p.GetVersion() == nil {
+			sizes = append(sizes, n)
+		} else {
+			sizes = append(sizes, -1)
+		}
+	}
+	return sizes
+}
+
+// fakeGossip counts broadcasts, and delivers only the events that the test sends.
+type fakeGossip struct {
+	broadcast atomic.Int64
+	events    chan []byte
+}
+
+func (q *fakeGossip) Broadcast([]byte) error { q.broadcast.Add(1); return nil }
+func (q *fakeGossip) Events() <-chan []byte  { return q.events }
+func (q *fakeGossip) QueueDepth() int        { return 0 }
+
+// A testReplicator is a replicator with fake peers.
+type testReplicator struct {
+	*Replicator
+	peers  fakePeers
+	gossip *fakeGossip
+	t      *testing.T
+	plates int
+	stop   func() // ends Run, and waits until it has returned
+}
+
+func withPeers(t *testing.T, others int, f func(*testReplicator)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		d := &testReplicator{gossip: &fakeGossip{events: make(chan []byte)}, t: t}
+		d.peers.all = make(map[string]*fakePeer)
+		for i := range others {
+			d.peers.all[fmt.Sprintf("peer-%02d", i)] = &fakePeer{delay: time.Millisecond}
+		}
+		s := ledger.New(lot.Host{Node: "larry", Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
+		d.Replicator = New(Config{
+			Self: "larry", MaxEvent: 1000, Direct: true, Interval: time.Minute,
+			Rand: rand.New(rand.NewPCG(1, 1)), Log: slog.New(slog.DiscardHandler),
+		}, s, new(event.Bus), &d.peers)
+		ctx, cancel := context.WithCancel(t.Context())
+		var ran sync.WaitGroup
+		d.Open()
+		ran.Go(func() { d.Run(ctx, d.gossip) })
+		d.stop = func() {
+			cancel()
+			ran.Wait()
+		}
+		defer d.stop()
+		synctest.Wait()
+		f(d)
+	})
+}
+
+// write records n mutations in one step.
+func (d *testReplicator) write(n int) []crdt.Mutation {
+	return d.store.Update(func(doc *crdt.Document) (ms []crdt.Mutation) {
+		for range n {
+			d.plates++
+			ms = append(ms, doc.Enter(time.Now(), lot.Plate(fmt.Sprint("P", d.plates)), 1))
+		}
+		return ms
+	})
+}
+
+func (d *testReplicator) wantPushes(what string, name string, want ...int) {
+	d.t.Helper()
+	if got := d.peers.all[name].pushed(d.t); !slices.Equal(got, want) {
+		d.t.Errorf("%s: %s was told %v, want %v", what, name, got, want)
+	}
+}

@@ -1,0 +1,88 @@
+package fulldisk
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"parking/node/lab/shortdir"
+)
+
+// testVariable is the environment variable by which a process knows that this package has started it for one test.
+// Its value is the name of the test.
+const testVariable = "TEST_ON_FULL_DISK"
+
+// Run calls test with a disk of the given size in bytes. For this it starts the test binary again, as a process with a
+// user namespace, in which every user may mount a disk. If the system does not allow that, the test skips itself.
+func Run(t *testing.T, size int, test func(*Disk)) {
+	t.Helper()
+	if os.Getenv(testVariable) == t.Name() {
+		dir := shortdir.New(t)
+		if err := unix.Mount("parking", dir, "tmpfs", 0, fmt.Sprint("size=", size)); err != nil {
+			t.Skip("this system does not allow tests to mount a disk: ", err)
+		}
+		t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
+		t.Setenv("TMPDIR", dir) // so that the test also finds files that the program leaves there
+		test(&Disk{dir, t})
+		return
+	}
+	cmd := testCommand(t)
+	cmd.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS,
+		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
+		GidMappings: []syscall.SysProcIDMap{{HostID: os.Getgid(), Size: 1}},
+	}
+	runTest(t, cmd)
+}
+
+// testCommand returns a command that runs only the test t, in a new process. wrapper is a program that starts this
+// process, with its arguments.
+func testCommand(t *testing.T, wrapper ...string) *exec.Cmd {
+	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+	args := append(wrapper, os.Args[0], "-test.run="+pattern, "-test.v", "-test.timeout=60s")
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Env = append(os.Environ(), testVariable+"="+t.Name())
+	return cmd
+}
+
+// runTest runs a command from testCommand, and passes its result on to t.
+func runTest(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	out, err := cmd.CombinedOutput()
+	switch {
+	case cmd.Process == nil:
+		t.Skip("this system does not allow tests to mount a disk: ", err)
+	case strings.Contains(string(out), "--- SKIP: "+t.Name()):
+		t.Skipf("%s", out)
+	case err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()):
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// failSyscall makes a system call return the error of a full disk from now on, in all threads of this process.
+func failSyscall(t *testing.T, s Syscall) {
+	t.Helper()
+	call := map[Syscall]uint32{Sync: unix.SYS_FSYNC, SyncData: unix.SYS_FDATASYNC, Close: unix.SYS_CLOSE, Rename: unix.SYS_RENAMEAT}[s]
+	program := []unix.SockFilter{ // the kernel runs this filter before each system call
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: 0}, // load the number of the call
+		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: call, Jf: 1},
+		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSPC)},
+		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
+	}
+	filter := unix.SockFprog{Len: uint16(len(program)), Filter: &program[0]}
+	runtime.LockOSThread() // the next two calls must come from one thread
+	defer runtime.UnlockOSThread()
+	err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
+	_, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&filter)))
+	if err != nil || errno != 0 {
+		t.Skip("this system does not allow tests to filter system calls: ", err, errno)
+	}
+}

@@ -1,0 +1,193 @@
+package simnet
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"syscall"
+	"time"
+
+	"parking/node/core/wait"
+	"parking/node/member"
+)
+
+// A Host is the member.Transport that connects one node to the simulated network.
+type Host struct {
+	net     *Network
+	addr    string
+	ip      net.IP
+	port    int
+	packets chan *member.Packet
+	streams chan net.Conn
+	ctx     context.Context // ends when the host dies
+	die     context.CancelFunc
+
+	// The mutex of the network guards these fields.
+	frozen   bool
+	heldBack []func() // functions that deliver the packets held back while the host is frozen
+}
+
+var _ member.Transport = (*Host)(nil)
+
+// Addr returns the host's address as HOST:PORT.
+func (h *Host) Addr() string { return h.addr }
+
+// Mux connects a member.Mux to the host, and shuts both down when ctx ends. So a test can connect a part of a node to
+// the network, without the rest of the node.
+func (h *Host) Mux(ctx context.Context) *member.Mux {
+	m, _ := member.NewMux(h) // fails only for a transport without an address
+	context.AfterFunc(ctx, func() { _ = m.Shutdown() })
+	return m
+}
+
+// The exported methods below, except Freeze, implement member.Transport.
+
+func (h *Host) FinalAdvertiseAddr(string, int) (net.IP, int, error) { return h.ip, h.port, nil }
+func (h *Host) PacketCh() <-chan *member.Packet                     { return h.packets }
+func (h *Host) StreamCh() <-chan net.Conn                           { return h.streams }
+
+// Freeze stops the host or lets it go on, as SIGSTOP and SIGCONT do to a process. The network holds back
+// packets and streams in both directions, and dials hang. The timers of the node still run.
+func (h *Host) Freeze(frozen bool) {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	if h.ctx.Err() != nil || frozen == h.frozen {
+		return
+	}
+	h.frozen = frozen
+	h.net.changed.Send()
+	if !frozen {
+		for _, deliver := range h.heldBack {
+			deliver()
+		}
+		h.heldBack = nil
+	}
+}
+
+// deliver calls f at once, or as soon as the host is no longer frozen. The caller must hold h.net.mu.
+func (h *Host) deliver(f func()) {
+	switch {
+	case !h.frozen:
+		f()
+	case len(h.heldBack) < 2*maxPackets: // maxPackets in each direction
+		h.heldBack = append(h.heldBack, f)
+	}
+}
+
+func (h *Host) WriteTo(b []byte, addr string) (time.Time, error) {
+	return h.WriteToAddress(b, member.Address{Addr: addr})
+}
+
+// WriteToAddress sends a packet. It never blocks.
+func (h *Host) WriteToAddress(b []byte, a member.Address) (time.Time, error) {
+	n := h.net
+	link := [2]string{h.addr, a.Addr}
+	packet := &member.Packet{Buf: append([]byte(nil), b...), From: &net.UDPAddr{IP: h.ip, Port: h.port}}
+	arrive := func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		to := n.hosts[a.Addr]
+		if to == nil || n.cut[link] {
+			return
+		}
+		to.deliver(func() {
+			packet.Timestamp = time.Now()
+			wait.TrySend(to.packets, packet)
+		})
+	}
+	n.mu.Lock()
+	isSent := h.ctx.Err() == nil && !n.cut[link] && n.rand.Float64() >= n.loss
+	if isSent && n.Carrier == nil {
+		h.deliver(func() { time.AfterFunc(n.delay(), arrive) })
+	}
+	n.mu.Unlock()
+	if isSent && n.Carrier != nil {
+		n.Carrier.CarryPacket(h.addr, a.Addr, packet.Buf, arrive)
+	}
+	return time.Now(), nil
+}
+
+func (h *Host) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	return h.DialAddressTimeout(member.Address{Addr: addr}, timeout)
+}
+
+// DialAddressTimeout implements member.Transport. Dead hosts refuse connections; cut links cause a timeout.
+func (h *Host) DialAddressTimeout(a member.Address, timeout time.Duration) (net.Conn, error) {
+	s, err := h.dial(a.Addr, timeout)
+	if err == nil {
+		select {
+		case s.to.streams <- s.far:
+			return s.near, nil
+		default:
+			s.close(net.ErrClosed)
+			err = errors.New("backlog full")
+		}
+	}
+	return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}
+}
+
+func (h *Host) dial(addr string, timeout time.Duration) (*stream, error) {
+	n := h.net
+	ctx, cancel := context.WithTimeout(h.ctx, timeout)
+	defer cancel()
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if h.ctx.Err() == nil { // the goroutines of a crashed node go on for a while, but a real process would not dial any more
+		n.dials[dialKey{[2]string{h.addr, addr}, time.Now().Unix()}]++
+	}
+	for wait := n.blockedUntil(h, addr); wait != nil && h.ctx.Err() == nil; wait = n.blockedUntil(h, addr) {
+		n.mu.Unlock()
+		select {
+		case <-wait:
+		case <-ctx.Done():
+		}
+		n.mu.Lock()
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return nil, os.ErrDeadlineExceeded
+		}
+	}
+	n.mu.Unlock()
+	time.Sleep(n.delay())
+	n.mu.Lock()
+	to := n.hosts[addr]
+	switch {
+	case h.ctx.Err() != nil:
+		return nil, net.ErrClosed
+	case to == nil:
+		return nil, os.NewSyscallError("connect", syscall.ECONNREFUSED)
+	}
+	return newStream(h, to), nil
+}
+
+// Shutdown implements member.Transport. All streams of the host break, and dials to the host fail.
+func (h *Host) Shutdown() error {
+	n := h.net
+	n.mu.Lock()
+	if h.ctx.Err() != nil {
+		n.mu.Unlock()
+		return nil
+	}
+	h.die()
+	delete(n.hosts, h.addr)
+	h.heldBack, h.frozen = nil, false // a frozen process that is killed sends nothing more
+	n.changed.Send()
+	var broken []*stream
+	for s := range n.streams {
+		if s.from == h || s.to == h {
+			broken = append(broken, s)
+		}
+	}
+	n.mu.Unlock()
+	for _, s := range broken {
+		s.close(syscall.ECONNRESET)
+	}
+	for {
+		select {
+		case c := <-h.streams:
+			c.Close()
+		default:
+			return nil
+		}
+	}
+}

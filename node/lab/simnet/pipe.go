@@ -1,0 +1,167 @@
+package simnet
+
+import (
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"parking/node/core/wait"
+)
+
+// A Pipe carries bytes in memory. Writers choose when their bytes arrive, but the order never changes.
+type Pipe struct {
+	maxSize int
+	blocked func() <-chan struct{}
+	changed wait.Signal
+
+	mu            sync.Mutex
+	parts         []pipePart
+	size          int   // the total size of all parts, in bytes
+	ended         bool  // End was called
+	err           error // the error of Close, or nil
+	readDeadline  time.Time
+	writeDeadline time.Time
+}
+
+// A pipePart is the data of one write, or the error of End.
+type pipePart struct {
+	data   []byte
+	err    error
+	due    time.Time // when readers get the part
+	isHeld *bool     // readers wait while it points to true; nil unless Hold has added the part
+}
+
+// NewPipe returns a pipe that holds about maxSize bytes, or any number if maxSize is 0. Writers wait while the pipe is
+// full. Readers wait for data. If blocked returns a channel, readers also wait until this channel closes.
+func NewPipe(maxSize int, blocked func() <-chan struct{}) *Pipe {
+	return &Pipe{maxSize: maxSize, blocked: blocked}
+}
+
+// Write copies b into the pipe. Readers get the copy at the time due.
+func (p *Pipe) Write(b []byte, due time.Time) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for p.err == nil && !p.ended && p.maxSize > 0 && p.size >= p.maxSize {
+		if hasPassed(p.writeDeadline) {
+			return 0, os.ErrDeadlineExceeded
+		}
+		p.wait(nil, p.writeDeadline)
+	}
+	if p.err != nil || p.ended {
+		return 0, io.ErrClosedPipe
+	}
+	p.add(pipePart{data: append([]byte(nil), b...), due: due})
+	return len(b), nil
+}
+
+// Hold copies b into the pipe, even if the pipe is full. Readers get the copy when the caller calls release.
+func (p *Pipe) Hold(b []byte) (release func(), err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.err != nil || p.ended {
+		return nil, io.ErrClosedPipe
+	}
+	isHeld := new(true)
+	p.add(pipePart{data: append([]byte(nil), b...), isHeld: isHeld})
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		*isHeld = false
+		p.changed.Send()
+	}, nil
+}
+
+// End ends the pipe. Readers get err after everything that was written, and not before the time due.
+func (p *Pipe) End(err error, due time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.ended {
+		p.ended = true
+		p.add(pipePart{err: err, due: due})
+	}
+}
+
+// add appends a part to the pipe. The caller must hold p.mu.
+func (p *Pipe) add(next pipePart) {
+	if n := len(p.parts); n > 0 && next.due.Before(p.parts[n-1].due) {
+		next.due = p.parts[n-1].due
+	}
+	p.parts = append(p.parts, next)
+	p.size += len(next.data)
+	p.changed.Send()
+}
+
+// Close ends the pipe at once. Readers get err, and no more data.
+func (p *Pipe) Close(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.err == nil {
+		p.err = err
+		p.changed.Send()
+	}
+}
+
+// Read reads data that has arrived. It blocks until data arrives, or until the deadline.
+func (p *Pipe) Read(b []byte) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for {
+		until := p.readDeadline
+		blocked := p.blocked()
+		switch {
+		case p.err != nil:
+			return 0, p.err
+		case hasPassed(until):
+			return 0, os.ErrDeadlineExceeded
+		case blocked != nil || len(p.parts) == 0 || p.parts[0].isHeld != nil && *p.parts[0].isHeld:
+		case time.Now().Before(p.parts[0].due):
+			if due := p.parts[0].due; until.IsZero() || due.Before(until) {
+				until = due
+			}
+		case p.parts[0].err != nil:
+			return 0, p.parts[0].err
+		default:
+			first := &p.parts[0]
+			n := copy(b, first.data)
+			p.size -= n
+			if first.data = first.data[n:]; len(first.data) == 0 {
+				p.parts = p.parts[1:]
+			}
+			p.changed.Send()
+			return n, nil
+		}
+		p.wait(blocked, until)
+	}
+}
+
+// SetReadDeadline works like the method of a net.Conn.
+func (p *Pipe) SetReadDeadline(t time.Time) { p.setDeadline(&p.readDeadline, t) }
+
+// SetWriteDeadline works like the method of a net.Conn.
+func (p *Pipe) SetWriteDeadline(t time.Time) { p.setDeadline(&p.writeDeadline, t) }
+
+func (p *Pipe) setDeadline(deadline *time.Time, t time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	*deadline = t
+	p.changed.Send()
+}
+
+// wait returns when the pipe changes, when the given channel closes, or at the given time. It unlocks p.mu meanwhile.
+func (p *Pipe) wait(blocked <-chan struct{}, until time.Time) {
+	changed := p.changed.Next()
+	p.mu.Unlock()
+	defer p.mu.Lock()
+	var due <-chan time.Time
+	if !until.IsZero() {
+		due = time.After(time.Until(until))
+	}
+	select {
+	case <-changed:
+	case <-blocked:
+	case <-due:
+	}
+}
+
+func hasPassed(deadline time.Time) bool { return !deadline.IsZero() && !time.Now().Before(deadline) }

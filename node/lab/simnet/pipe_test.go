@@ -1,0 +1,45 @@
+package simnet_test
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parking/node/lab/simnet"
+)
+
+// A pipe delivers each part at its own time, and never before an earlier part. It holds a limited number of bytes, and
+// takes more as soon as a reader has made room, again and again.
+func TestPipe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 10
+		p := simnet.NewPipe(size, func() <-chan struct{} { return nil })
+		for round := range 20 {
+			began := time.Now()
+			for i, delay := range []time.Duration{2, 1, 4, 3, 5} {
+				if _, err := p.Write([]byte{byte(i), byte(round)}, began.Add(delay*time.Second)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			p.SetWriteDeadline(time.Now())
+			if _, err := p.Write([]byte("more"), began); err == nil {
+				t.Errorf("round %d: a full pipe takes more", round)
+			}
+			p.SetWriteDeadline(time.Time{})
+			for i, want := range []time.Duration{2, 2, 4, 4, 5} {
+				var b [3]byte
+				n, err := p.Read(b[:])
+				if at := time.Since(began); n != 2 || err != nil || b[0] != byte(i) || b[1] != byte(round) || at != want*time.Second {
+					t.Errorf("round %d: %v, %v after %v, want part %d after %ds", round, b[:n], err, at, i, want)
+				}
+			}
+		}
+		p.End(fmt.Errorf("the end"), time.Now().Add(time.Second))
+		for range 2 {
+			if _, err := p.Read(make([]byte, 1)); err == nil || err.Error() != "the end" {
+				t.Errorf("after the end: %v", err)
+			}
+		}
+	})
+}

@@ -1,0 +1,156 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"parking/node/core/wait"
+	"parking/repl/lab/bench/wire"
+)
+
+// minForMemory is the minimum number of vehicles for which bench reports the memory per vehicle. Fewer vehicles need
+// less memory than the random difference between two processes.
+const minForMemory = 10_000
+
+// throughput records entries at every node as fast as possible, and then waits until all replicas are equal.
+func (t *trial) throughput(ctx context.Context) error {
+	first, begin := t.nextPlate.Load(), time.Now()
+	defer t.startTimedProgressBar(t.label, t.cfg.Duration)()
+	writers, writing := errgroup.WithContext(ctx)
+	for _, m := range t.members {
+		for range t.cfg.Writers {
+			writers.Go(func() error {
+				for sent := time.Now(); sent.Before(begin.Add(t.cfg.Duration)); sent = time.Now() {
+					if err := t.recordEntries(writing, m, t.cfg.Batch); err != nil {
+						return err
+					}
+					t.addLatency("a batch recorded (closed loop)", time.Since(sent))
+				}
+				return nil
+			})
+		}
+	}
+	if err := writers.Wait(); err != nil {
+		return err
+	}
+	written := time.Now()
+	if _, err := awaitEqualDigests(ctx, t.members); err != nil {
+		return err
+	}
+	end := time.Now()
+	changes := float64(t.nextPlate.Load() - first)
+	t.addValue("changes that all replicas have", "changes/s", changes/end.Sub(begin).Seconds())
+	t.addValue("changes as they were acknowledged", "changes/s", changes/written.Sub(begin).Seconds())
+	t.addValue("from the last one until all are equal", "s", end.Sub(written).Seconds())
+	highest, err := t.addCosts(ctx, int(changes), "change")
+	if changes >= minForMemory {
+		t.addValue("memory per entry, the node that grew most", "B", highest.rss/changes)
+	}
+	return err
+}
+
+// fillBatch is the number of entries that fillLot records at once.
+const fillBatch = 4096
+
+// fillLot records the vehicles with which the workload begins, and blocks until all nodes have them.
+func (t *trial) fillLot(ctx context.Context) error {
+	first := t.members[0]
+	if _, _, err := t.measureUsage(ctx, t.members); err != nil {
+		return err
+	}
+	before := t.lastUsage[first].rss
+	t.emptyMemory = t.averageMemory()
+	if err := t.repeatWithProgress(t.label+", filling the lot", (t.size()+fillBatch-1)/fillBatch, func(i int) error {
+		return t.recordEntries(ctx, first, min(fillBatch, t.size()-i*fillBatch))
+	}); err != nil {
+		return err
+	}
+	if _, err := awaitEqualDigests(ctx, t.members); err != nil {
+		return err
+	}
+	_, _, err := t.measureUsage(ctx, t.members)
+	t.filledMemory = t.lastUsage[first].rss - before
+	return err
+}
+
+// joiningNode is the name of the node that joins in the catch-up workload.
+const joiningNode = "fresh"
+
+// catchUp starts one more node and measures how long the node takes to receive the whole lot.
+func (t *trial) catchUp(ctx context.Context) error {
+	first := t.members[0]
+	loading, stop := context.WithCancel(ctx)
+	var load errgroup.Group
+	load.Go(func() error { return t.generateChanges(ctx, loading, first) })
+	err := t.measureJoiner(ctx, first)
+	stop()
+	if err := cmp.Or(err, load.Wait()); err != nil {
+		return err
+	}
+	joiner := t.members[len(t.members)-1]
+	return cmp.Or(joiner.proc.Signal(syscall.SIGTERM), t.awaitExit(ctx, joiner), t.awaitAgreement(ctx))
+}
+
+// measureJoiner starts a new node and measures how long the node takes to catch up with the first node. If the lot
+// changes meanwhile, the new node only has to receive the changes made before its start.
+func (t *trial) measureJoiner(ctx context.Context, first *instance) error {
+	goal, err := first.fetchStats(ctx)
+	if err != nil {
+		return err
+	}
+	begin := time.Now()
+	if err := t.startNodes(ctx, joiningNode); err != nil {
+		return err
+	}
+	joiner := t.members[len(t.members)-1]
+	stats, err := awaitStats(ctx, []*instance{joiner, first}, "catching up", func(now []*wire.StatsReply) bool {
+		if t.cfg.UnderLoad > 0 {
+			return now[0].GetLag() == 0 && now[0].GetChanges() >= goal.GetChanges()
+		}
+		return equalDigests(now)
+	})
+	if err != nil {
+		return err
+	}
+	t.addValue("from its start until it has all", "s", time.Since(begin).Seconds())
+	ready := time.Unix(0, stats[0].GetReady())
+	t.addValue("from its start until it is ready", "s", ready.Sub(begin).Seconds())
+	if welcomed := stats[0].GetWelcomed(); welcomed > 0 {
+		t.addValue("from its welcome until it is ready", "s", ready.Sub(time.Unix(0, welcomed)).Seconds())
+	} else {
+		t.addNote("nobody welcomed the node before it was ready")
+	}
+	_, err = t.addCosts(ctx, t.size(), "entry")
+	if size := float64(t.size()); err == nil && size >= minForMemory {
+		t.addValue("memory per entry, the node that joined", "B", (t.lastUsage[joiner].rss-t.emptyMemory)/size)
+		t.addValue("memory per entry, the node that was loaded", "B", t.filledMemory/size)
+	}
+	return err
+}
+
+// generateChanges records Config.UnderLoad changes per second at the node target until the context loading ends. It
+// runs at the same time as measureJoiner, which changes t.members. Therefore it must not use t.members.
+func (t *trial) generateChanges(ctx, loading context.Context, target *instance) error {
+	if t.cfg.UnderLoad == 0 {
+		return nil
+	}
+	// Each turn makes two changes for each of its vehicles: an entry and an exit.
+	vehicles := 1 + t.cfg.UnderLoad/100
+	interval := 2 * time.Duration(vehicles) * time.Second / time.Duration(t.cfg.UnderLoad)
+	number, begin, turns := t.reservePlates(vehicles), time.Now(), 0
+	for wait.For(loading, time.Until(begin.Add(time.Duration(turns)*interval))) && loading.Err() == nil {
+		for _, out := range []bool{false, true} {
+			if _, err := target.recordMovements(ctx, t.prefix, number, vehicles, out); err != nil {
+				return fmt.Errorf("the changes that were to go on: %w", err)
+			}
+		}
+		turns++
+	}
+	t.addValue("changes meanwhile", "changes/s", float64(turns*vehicles*2)/time.Since(begin).Seconds())
+	return nil
+}

@@ -1,0 +1,72 @@
+package bench
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"connectrpc.com/connect"
+	"golang.org/x/sync/errgroup"
+
+	"parking/node"
+	"parking/repl/lab/bench/wire"
+)
+
+// maxClients is the maximum number of clients in one Clients call.
+const maxClients = 4096
+
+func (s *server) Clients(ctx context.Context, req *connect.Request[wire.ClientsRequest]) (*connect.Response[wire.ClientsReply], error) {
+	m := req.Msg
+	if err := checkPlates(m.GetFirst(), m.GetClients(), maxClients); err != nil {
+		return nil, err
+	}
+	all := make([][]uint64, m.GetClients())
+	begin := time.Now()
+	end := begin.Add(time.Duration(m.GetDuration()))
+	group, ctx := errgroup.WithContext(ctx)
+	for i := range all {
+		request := s.recordNextMovement
+		if m.GetReads() {
+			request = s.readVehicle
+		}
+		vehicle := s.newEntry(m.GetPrefix(), m.GetFirst()+uint64(i))
+		group.Go(func() (err error) {
+			all[i], err = runClient(ctx, end, maxEntries/len(all), func() error { return request(ctx, &vehicle) })
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return nil, connect.NewError(connect.CodeFailedPrecondition, err)
+	}
+	elapsed := time.Since(begin)
+	return connect.NewResponse(&wire.ClientsReply{Latencies: slices.Concat(all...), Elapsed: uint64(elapsed)}), nil
+}
+
+// runClient sends requests one after another until end, but at most limit requests. It returns their latencies. It
+// always sends an even number, so that a client which records entries and exits in turns leaves no vehicle in the lot.
+func runClient(ctx context.Context, end time.Time, limit int, request func() error) (latencies []uint64, err error) {
+	for begin := time.Now(); len(latencies)%2 == 1 || begin.Before(end) && len(latencies) < limit && ctx.Err() == nil; {
+		if err := request(); err != nil {
+			return nil, err
+		}
+		now := time.Now()
+		latencies = append(latencies, uint64(now.Sub(begin)))
+		begin = now
+	}
+	return latencies, context.Cause(ctx)
+}
+
+// recordNextMovement records the movement in next. Then it changes next for the following call: an entry becomes an
+// exit, and an exit becomes an entry.
+func (s *server) recordNextMovement(ctx context.Context, next *node.Movement) error {
+	_, err := s.node.Track(ctx, *next)
+	next.Out = !next.Out
+	return err
+}
+
+// readVehicle reads a vehicle, as the command "read PLATE" does.
+func (s *server) readVehicle(ctx context.Context, m *node.Movement) error {
+	err := s.node.CatchUp(ctx)
+	s.node.Vehicle(m.Plate)
+	return err
+}

@@ -1,0 +1,164 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"parking/lot"
+	"parking/repl"
+	"parking/repl/attach"
+	"parking/repl/lab/process"
+)
+
+// clusterTimeout limits each wait for the cluster, such as for a start or for equal digests. On an idle machine, such
+// a wait takes only seconds.
+const clusterTimeout = 2 * time.Minute
+
+// A cluster is the set of nodes that bench measures. Only one goroutine may change members.
+type cluster struct {
+	members   []*instance    // in the order of their start
+	group     *process.Group // the nodes that bench started; nil: the cluster was already running
+	flags     []string       // command-line flags for each new node
+	prefix    string         // random prefix of all plates, so that several benchmarks can load the same cluster
+	nextPlate atomic.Uint64  // number of the next plate
+	vehicles  atomic.Int64   // number of vehicles that the lot has if the cluster has lost none
+}
+
+// openCluster connects to the running cluster that cfg names. If cfg names no cluster, openCluster returns a cluster
+// without nodes. startNodes passes the flags to each node that it starts in this cluster.
+func openCluster(ctx context.Context, cfg *Config, flags []string) (c *cluster, err error) {
+	c = &cluster{flags: flags, prefix: fmt.Sprintf("~%c", 'a'+rand.IntN(26))}
+	if !cfg.usesRunningCluster() {
+		c.group, err = process.Open(cfg.Process)
+		return c, err
+	}
+	for _, t := range cfg.Targets {
+		client, err := attach.Dial(ctx, t.Socket)
+		if err != nil {
+			c.disconnect()
+			return nil, fmt.Errorf("%s does not answer: %w", t.Name, err)
+		}
+		c.members = append(c.members, newInstance(client, t.PID, nil))
+	}
+	stats, err := awaitEqualDigests(ctx, c.members)
+	if err != nil {
+		c.disconnect()
+		return nil, err
+	}
+	c.vehicles.Store(int64(stats[0].GetTaken()))
+	return c, nil
+}
+
+func (c *cluster) disconnect() {
+	for _, m := range c.members {
+		m.client.Close()
+	}
+}
+
+// reservePlates reserves successive plate numbers and returns the lowest. It is safe for concurrent use.
+func (c *cluster) reservePlates(count int) (first uint64) {
+	return c.nextPlate.Add(uint64(count)) - uint64(count)
+}
+
+// nodeNames returns the given number of names for nodes.
+func nodeNames(count int) []string {
+	names := []string{"larry", "gary", "harry", "moe", "curly", "shemp"}
+	for i := len(names); i < count; i++ {
+		names = append(names, fmt.Sprintf("node%d", i+1))
+	}
+	return names[:count]
+}
+
+// startNodes starts nodes at the same moment and blocks until they are ready. Unless c.flags say otherwise, the lot has
+// the maximum number of spaces, so that it never becomes full.
+func (c *cluster) startNodes(ctx context.Context, names ...string) error {
+	ctx, cancel := repl.WithTimeLimit(ctx, "a start", clusterTimeout)
+	defer cancel()
+	started, err := c.group.Start(ctx, names, append([]string{"--spaces", fmt.Sprint(lot.MaxSpaces)}, c.flags...))
+	if err != nil {
+		return err
+	}
+	for _, n := range started {
+		c.members = append(c.members, newInstance(n.Client, n.PID(), n))
+	}
+	return nil
+}
+
+// startAll starts the initial nodes of the cluster and blocks until they agree on the vehicles and gates. The first
+// node starts alone, so that it runs all gates.
+func (c *cluster) startAll(ctx context.Context, nodes int) error {
+	names := nodeNames(nodes)
+	for _, together := range [][]string{names[:1], names[1:]} {
+		if err := c.startNodes(ctx, together...); err != nil {
+			return err
+		}
+	}
+	return c.awaitAgreement(ctx)
+}
+
+// awaitExit blocks until a node's process has ended, and removes the node from the members.
+func (c *cluster) awaitExit(ctx context.Context, m *instance) error {
+	ctx, cancel := repl.WithTimeLimit(ctx, "the end of a node", clusterTimeout)
+	defer cancel()
+	c.members = withoutMember(c.members, m)
+	return m.proc.Wait(ctx)
+}
+
+// recordEntries records entries of new vehicles at a node.
+func (c *cluster) recordEntries(ctx context.Context, m *instance, count int) error {
+	moved, err := m.recordMovements(ctx, c.prefix, c.reservePlates(count), count, false)
+	c.vehicles.Add(int64(moved))
+	return err
+}
+
+// close ends the nodes that bench started. If others started the cluster, close only removes the vehicles that bench
+// recorded, and stops when ctx ends.
+func (c *cluster) close(ctx context.Context) error {
+	if c.group != nil {
+		now, cancel := context.WithCancel(ctx)
+		cancel() // so that Close kills the nodes at once instead of waiting until they leave
+		return c.group.Close(now, time.Second)
+	}
+	defer c.disconnect()
+	ctx, cancel := repl.WithTimeLimit(ctx, "the removal of what was recorded", clusterTimeout)
+	defer cancel()
+	for removed := 1; removed > 0; {
+		// A node can remove only entries that have reached it.
+		if _, err := awaitEqualDigests(ctx, c.members); err != nil {
+			return err
+		}
+		removed = 0
+		for first := uint64(0); first < c.nextPlate.Load(); first += maxBatch {
+			n, err := c.members[0].recordMovements(ctx, c.prefix, first, maxBatch, true)
+			if err != nil {
+				return err
+			}
+			removed += n
+		}
+	}
+	return nil
+}
+
+func withoutMember(members []*instance, excluded *instance) []*instance {
+	return slices.DeleteFunc(slices.Clone(members), func(m *instance) bool { return m == excluded })
+}
+
+// platesPerPrefix is the number of plates with the same prefix: one for each number of six digits in base 36.
+const platesPerPrefix = 36 * 36 * 36 * 36 * 36 * 36
+
+// formatPlate returns the prefix, followed by the number as six digits in base 36. No real vehicle has such a plate.
+func formatPlate(prefix string, number uint64) lot.Plate {
+	return lot.Plate(prefix + strconv.FormatUint(platesPerPrefix+number, 36)[1:]) // [1:] removes the 1 of platesPerPrefix
+}
+
+// parsePlate returns the number of a plate with the given prefix. ok is false if p is not such a plate.
+func parsePlate(p lot.Plate, prefix string) (number uint64, ok bool) {
+	number, err := strconv.ParseUint(strings.TrimPrefix(string(p), prefix), 36, 64)
+	return number, err == nil && formatPlate(prefix, number) == p
+}

@@ -1,0 +1,130 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"connectrpc.com/connect"
+	"golang.org/x/sync/errgroup"
+
+	"parking/lot"
+	"parking/node/core/wait"
+	"parking/node/event"
+	"parking/repl/lab/bench/wire"
+)
+
+const (
+	// maxEntries is the maximum number of plates in one Entries call.
+	maxEntries = 1 << 22
+	// flushInterval is the interval between messages about arrivals. Each message reports several arrivals with their
+	// exact times, because a message for each arrival would disturb the measurement.
+	flushInterval = 100 * time.Millisecond
+)
+
+func (s *server) Entries(ctx context.Context, req *connect.Request[wire.EntriesRequest], stream *connect.ServerStream[wire.EntriesReply]) error {
+	m := req.Msg
+	if err := checkPlates(m.GetFirst(), m.GetCount(), maxEntries); err != nil {
+		return err
+	}
+	a := arrivals{prefix: m.GetPrefix(), first: m.GetFirst(), seen: make([]bool, m.GetCount()), unsent: &wire.EntriesReply{}}
+	defer s.node.Events().Applied.Attach(a.addChanges)()
+	a.hasGap.Store(time.Now().UnixNano() > m.GetBegin()) // addChanges may have missed the first entries
+	group, recording := errgroup.WithContext(ctx)
+	group.Go(func() error { return s.recordEntries(recording, m, &a) })
+	for missing := len(a.seen); missing > 0 && wait.For(recording, flushInterval); {
+		if a.hasGap.Swap(false) {
+			s.searchLot(&a)
+		}
+		reply := a.takeUnsent()
+		if missing -= len(reply.Entries); len(reply.Entries) > 0 && stream.Send(reply) != nil {
+			break // the caller has gone, so ctx ends
+		}
+	}
+	return cmp.Or(group.Wait(), ctx.Err())
+}
+
+// searchLot searches the lot for requested plates that other nodes have recorded, and adds them to the arrivals.
+func (s *server) searchLot(a *arrivals) {
+	for i := range a.seen {
+		number := a.first + uint64(i)
+		if v, in := s.node.Vehicle(formatPlate(a.prefix, number)); in && v.Node != s.node.Name() {
+			a.add(number, time.Now(), true)
+		}
+	}
+}
+
+// recordEntries records the entries that the request m assigns to this node, each when it is due or as soon as possible
+// after that.
+func (s *server) recordEntries(ctx context.Context, m *wire.EntriesRequest, a *arrivals) error {
+	alarm, err := newAlarm()
+	if err != nil {
+		return connect.NewError(connect.CodeUnavailable, err)
+	}
+	defer alarm.close()
+	for i := uint64(m.GetOffset()); i < uint64(m.GetCount()); i += uint64(max(1, m.GetStride())) {
+		if !alarm.sleepUntil(ctx, time.Unix(0, m.GetBegin()+int64(i*m.GetInterval()))) {
+			return context.Cause(ctx)
+		}
+		number := m.GetFirst() + i
+		if _, err := s.node.Track(ctx, s.newEntry(m.GetPrefix(), number)); err != nil {
+			return connect.NewError(connect.CodeFailedPrecondition, err)
+		}
+		a.add(number, time.Now(), false)
+	}
+	return nil
+}
+
+// arrivals collects the requested plates that have appeared in the lot.
+type arrivals struct {
+	prefix string
+	first  uint64      // lowest number of the requested plates
+	hasGap atomic.Bool // whether requested plates may have appeared that addChanges has not seen
+
+	mu     sync.Mutex
+	seen   []bool // whether the plate with the number first+i has appeared
+	unsent *wire.EntriesReply
+}
+
+// addChanges adds requested plates that a step has brought into the lot. It leaves out this node's own entries, because
+// recordEntries adds them.
+func (a *arrivals) addChanges(step event.Applied) {
+	if step.Way == event.Own {
+		return
+	}
+	now := time.Now()
+	for _, c := range step.Changes {
+		if number, ok := parsePlate(c.Plate, a.prefix); ok && c.Kind == lot.Entered {
+			a.add(number, now, false)
+		}
+	}
+	if step.Whole {
+		a.hasGap.Store(true)
+	}
+}
+
+// add records that a plate has appeared. It ignores plates that were not requested or had already appeared. late is
+// true if only searchLot has found the plate, so that the plate appeared before the time at.
+func (a *arrivals) add(number uint64, at time.Time, late bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	i := number - a.first // wraps around to a very large number if number is below first
+	if i >= uint64(len(a.seen)) || a.seen[i] {
+		return
+	}
+	a.seen[i] = true
+	a.unsent.Entries, a.unsent.At = append(a.unsent.Entries, uint32(i)), append(a.unsent.At, at.UnixNano())
+	if late {
+		a.unsent.Late++
+	}
+}
+
+// takeUnsent returns the plates that have appeared since the last call.
+func (a *arrivals) takeUnsent() (reply *wire.EntriesReply) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	reply, a.unsent = a.unsent, &wire.EntriesReply{}
+	return reply
+}

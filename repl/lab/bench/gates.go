@@ -1,0 +1,78 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"parking/node/core/wait"
+)
+
+// remoteGates measures how long vehicles take to enter and exit through gates of other nodes.
+func (t *trial) remoteGates(ctx context.Context) error {
+	routes, err := findRoutes(ctx, t.members)
+	if err != nil {
+		return err
+	}
+	total := t.cfg.entryCount() / 2 // vehicles enter in the first half of the time and exit in the second half
+	first := t.reservePlates(total)
+	defer t.startTimedProgressBar(t.label, t.cfg.Duration)()
+	for _, verb := range []string{"enter", "exit"} {
+		if err := openLoop(ctx, total, time.Second/time.Duration(t.cfg.Rate), func(ctx context.Context, i int, due time.Time) error {
+			r := routes[i%len(routes)]
+			err := r.sender.exec(ctx, fmt.Sprintf("gate %d %s %s", r.gate, verb, formatPlate(t.prefix, first+uint64(i))))
+			if err == nil {
+				t.addLatency(verb+" through another node's gate", time.Since(due))
+			}
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+	_, err = t.addCosts(ctx, 2*total, "change")
+	return err
+}
+
+// A route leads from a member to a gate on another member.
+type route struct {
+	gate   int
+	sender *instance
+}
+
+// findRoutes returns a route from each member to each gate that runs on another member.
+func findRoutes(ctx context.Context, members []*instance) (routes []route, err error) {
+	stats, err := members[0].fetchStats(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range members {
+		for i, owner := range stats.GetOwners() {
+			if owner != m.name {
+				routes = append(routes, route{i + 1, m})
+			}
+		}
+	}
+	if len(routes) == 0 {
+		return nil, errors.New("no node can send vehicles to a gate of another node")
+	}
+	return routes, nil
+}
+
+// openLoop calls the function do for each operation when the operation is due, even if earlier operations still run.
+// After an error it starts no more operations. It returns when all started operations have finished.
+func openLoop(ctx context.Context, operations int, interval time.Duration, do func(ctx context.Context, i int, due time.Time) error) error {
+	group, running := errgroup.WithContext(ctx)
+	begin := time.Now()
+	for i := range operations {
+		due := begin.Add(time.Duration(i) * interval)
+		if !wait.For(running, time.Until(due)) || running.Err() != nil {
+			break
+		}
+		group.Go(func() error { return do(running, i, due) })
+	}
+	return cmp.Or(group.Wait(), context.Cause(ctx))
+}

@@ -1,0 +1,119 @@
+package bench
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"connectrpc.com/connect"
+	"github.com/tidwall/gjson"
+
+	"parking/lot"
+	"parking/repl"
+	"parking/repl/attach"
+	"parking/repl/lab/bench/wire"
+	"parking/repl/lab/bench/wire/wireconnect"
+	"parking/repl/lab/process"
+)
+
+// An instance is a running node of the measured cluster.
+type instance struct {
+	name   string
+	pid    int
+	proc   *process.Node // nil: bench did not start the node
+	client *attach.Client
+	rpc    wireconnect.BenchClient
+}
+
+// newInstance returns the node to which client is connected.
+func newInstance(client *attach.Client, pid int, proc *process.Node) *instance {
+	return &instance{client.Node, pid, proc, client, wireconnect.NewBenchClient(client.HTTP, attach.BaseURL,
+		connect.WithAcceptCompression("gzip", nil, nil))} // no compression, because the messages stay on this host
+}
+
+// callError adds the node's name to the error of a call. If ctx or the node has ended, it returns the reason instead.
+func (m *instance) callError(ctx context.Context, err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return context.Cause(ctx)
+	case m.proc != nil && m.proc.Exited():
+		return m.proc.ExitError("ended by itself")
+	case connect.CodeOf(err) == connect.CodeUnimplemented:
+		return fmt.Errorf("%s is a version of parking that cannot be measured; restart it with this one", m.name)
+	}
+	if c, ok := errors.AsType[*connect.Error](err); ok {
+		err = errors.New(c.Message()) // the method Error would also return the name of the error code
+	}
+	return fmt.Errorf("%s: %w", m.name, err)
+}
+
+// recordMovements records entries of successive plates. If out is true, it records exits instead, and ignores plates
+// that are not in the lot. It returns the number of recorded movements.
+func (m *instance) recordMovements(ctx context.Context, prefix string, first uint64, count int, out bool) (moved int, err error) {
+	reply, err := m.rpc.Load(ctx, connect.NewRequest(&wire.LoadRequest{Prefix: prefix, First: first, Count: uint32(count), Out: out}))
+	if err != nil {
+		return 0, m.callError(ctx, err)
+	}
+	return int(reply.Msg.GetMoved()), nil
+}
+
+func (m *instance) fetchStats(ctx context.Context) (*wire.StatsReply, error) {
+	reply, err := m.rpc.Stats(ctx, connect.NewRequest(&wire.StatsRequest{}))
+	if err != nil {
+		return nil, m.callError(ctx, err)
+	}
+	return reply.Msg, nil
+}
+
+// receiveEntries asks the node to record entries, and passes each message about them to handle.
+func (m *instance) receiveEntries(ctx context.Context, req *wire.EntriesRequest, handle func(*wire.EntriesReply)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := m.rpc.Entries(ctx, connect.NewRequest(req))
+	if err != nil {
+		return m.callError(ctx, err)
+	}
+	defer stream.Close()
+	defer cancel() // ends the stream before Close waits for its end
+	for stream.Receive() {
+		handle(stream.Msg())
+	}
+	return m.callError(ctx, stream.Err())
+}
+
+// query runs a command on the node, and returns the answer, which is JSON.
+func (m *instance) query(ctx context.Context, line string) (answer gjson.Result, err error) {
+	var out bytes.Buffer
+	err = m.client.Exec(ctx, repl.Parse(line), repl.Options{Format: repl.JSON}, &out, io.Discard)
+	return gjson.ParseBytes(out.Bytes()), err
+}
+
+func (m *instance) exec(ctx context.Context, line string) error {
+	_, err := m.query(ctx, line)
+	return m.callError(ctx, err)
+}
+
+// noteVerdict runs the command verdict on the node, and adds the outcome to the notes of r. It returns an error if
+// the cluster broke a promise.
+func (m *instance) noteVerdict(ctx context.Context, r *Result) error {
+	verdict, broken := m.query(ctx, "verdict")
+	if broken != nil && !errors.Is(broken, lot.Broken) {
+		return m.callError(ctx, broken)
+	}
+	r.addNote("verdict: %s", verdict.Get("outcome"))
+	for _, check := range verdict.Get("checks").Array() {
+		for _, finding := range check.Get("findings").Array() {
+			if level := finding.Get("level").String(); level == "broken" || level == "inconclusive" {
+				r.addNote("verdict: %s: %s", check.Get("name"), finding.Get("text"))
+			}
+		}
+	}
+	if broken != nil {
+		return fmt.Errorf("%s: %w", m.name, broken)
+	}
+	return nil
+}

@@ -1,0 +1,452 @@
+package bench
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	mathrand "math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	gopsutil "github.com/shirou/gopsutil/v4/process"
+	"go.uber.org/goleak"
+	"golang.org/x/sync/errgroup"
+
+	"parking/node"
+	"parking/node/cookie"
+	"parking/node/discover"
+	"parking/node/lab/shortdir"
+	status "parking/node/member"
+	"parking/repl"
+	"parking/repl/attach"
+	"parking/repl/lab/process"
+)
+
+// TestMain runs a node instead of the tests if the first argument is "node". Therefore the tests can use
+// their own binary where bench needs the program.
+func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == "node" {
+		if err := runNode(os.Args[2:]); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+			os.Exit(1)
+		}
+		return
+	}
+	// The tests mostly wait for node processes, so run all of them at once. The flag -parallel changes that.
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		panic(err)
+	}
+	goleak.VerifyTestMain(m)
+}
+
+// runNode runs a real node until SIGTERM or the end of its input.
+func runNode(args []string) error {
+	flags := flag.NewFlagSet("node", flag.ExitOnError)
+	name := flags.String("sname", "", "")
+	cluster := flags.String("cluster", "", "")
+	file := flags.String("cookie-file", "", "")
+	spaces := flags.Int("spaces", 100, "")
+	ledger := flags.String("ledger", "crdt", "")
+	_ = flags.Parse(args)
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		stop()
+	}()
+
+	secret, _, err := cookie.Load(*file)
+	if err != nil {
+		return err
+	}
+	keys, err := cookie.Derive(secret)
+	if err != nil {
+		return err
+	}
+	dir := os.Getenv("PARKING_RUNTIME_DIR")
+	claim, err := discover.ReserveName(dir, discover.ID{Name: *name, Cluster: *cluster, Fingerprint: keys.Fingerprint()})
+	if err != nil {
+		return err
+	}
+	cfg := node.DefaultConfig()
+	if cfg.Network, err = status.Listen(net.IPv4(127, 0, 0, 1), 0, cfg.Log); err != nil {
+		return err
+	}
+	cfg.Name, cfg.Cluster, cfg.Keys, cfg.Ledger = *name, *cluster, keys, *ledger
+	cfg.Directory = &directory{claim, dir, *name}
+	cfg.Spaces = node.Setting{Value: *spaces, Given: true}
+	var seed [8]byte
+	_, _ = rand.Read(seed[:])
+	cfg.Rand = mathrand.New(mathrand.NewPCG(binary.LittleEndian.Uint64(seed[:]), 0))
+	n, err := node.New(cfg)
+	if err != nil {
+		return err
+	}
+	socket, err := attach.Listen(claim.Socket())
+	if err != nil {
+		return err
+	}
+	path, service := Handler(n, "test")
+	server := &attach.Server{
+		Session: &repl.Engine{Node: n}, Node: *name, Cluster: *cluster, Die: func() { os.Exit(137) },
+		Services: map[string]http.Handler{path: service},
+	}
+	group, life := errgroup.WithContext(ctx)
+	group.Go(func() error { return n.Run(life) })
+	group.Go(func() error { return server.Serve(life, socket) })
+	return errors.Join(group.Wait(), claim.Release())
+}
+
+// directory is a runtime directory in which all nodes belong to one cluster.
+type directory struct {
+	*discover.Reservation
+	dir, name string
+}
+
+func (*directory) Accept(_, _ []string) error { return nil }
+
+func (d *directory) Neighbours() (out []node.Neighbour, err error) {
+	all, err := discover.List(d.dir)
+	for _, e := range all {
+		if e.Name != d.name {
+			out = append(out, node.Neighbour{Name: e.Name, Addr: e.Addr})
+		}
+	}
+	return out, err
+}
+
+// smallConfig returns a configuration for a short measurement. At the end of the test, it checks that
+// the measurement has removed all its files.
+func smallConfig(t *testing.T, workloads ...string) Config {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	temp := shortdir.New(t)
+	cfg := DefaultConfig()
+	cfg.Workloads = workloads
+	cfg.Process = process.Config{Exe: os.Args[0], Env: os.Environ(), Temp: temp}
+	cfg.Program = "test"
+	cfg.Duration, cfg.Rate, cfg.Batch, cfg.Times, cfg.Sizes = 500*time.Millisecond, 200, 16, 1, []int{300}
+	cfg.Quiet, cfg.Idle, cfg.Broken, cfg.Stable = 50*time.Millisecond, 100*time.Millisecond, 300*time.Millisecond, 50*time.Millisecond
+	t.Cleanup(func() {
+		if left, err := os.ReadDir(temp); err != nil || len(left) > 0 {
+			t.Errorf("left over: %v, %v", left, err)
+		}
+	})
+	return cfg
+}
+
+func ignoreResult(*Report) error { return nil }
+
+func TestEveryWorkload(t *testing.T) {
+	t.Parallel()
+	cfg := smallConfig(t, Names()...)
+	cfg.UnderLoad = 100
+	calls := 0
+	r, err := Run(t.Context(), cfg, func(*Report) error { calls++; return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if calls != len(Names()) || len(r.Results) != calls {
+		t.Errorf("%d results and %d calls for %d workloads", len(r.Results), calls, len(Names()))
+	}
+	for _, x := range r.Results {
+		if x.Nodes != 3 || x.Runs != 1 || len(x.Versions) > 0 {
+			t.Errorf("%s: %+v", x.Workload, x)
+		}
+		for _, n := range x.Values {
+			if n.Median < 0 {
+				t.Errorf("%s: %s is %v", x.Workload, n.Name, n.Median)
+			}
+		}
+		for _, d := range x.Latencies {
+			if most := d.Quantiles["max"].Median; most <= 0 || most < d.Quantiles["p50"].Median || most > clusterTimeout.Seconds() {
+				t.Errorf("%s: %s took %v at most", x.Workload, d.Name, most)
+			}
+		}
+	}
+	if d := r.Results[0].Latencies; len(d) != 2 || d[0].Count != 100 || d[1].Count != 100 {
+		t.Errorf("latencies of 100 entries: %+v", d)
+	}
+	dir := t.TempDir()
+	if err := r.WritePlots(dir); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(filepath.Join(dir, "convergence-3-nodes-latency.svg")); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestRequestsAtLeader checks that bench measures the leader if the cluster has one, and the first node otherwise.
+func TestRequestsAtLeader(t *testing.T) {
+	t.Parallel()
+	for ledger, want := range map[string]string{"raft": "changes at the leader", "crdt": "changes at the first node"} {
+		cfg := smallConfig(t, "requests", "failover")
+		cfg.Clients, cfg.Flags = 4, []string{"--ledger", ledger}
+		r, err := Run(t.Context(), cfg, ignoreResult)
+		if err != nil {
+			t.Fatalf("%s: %v", ledger, err)
+		}
+		if values := r.Results[0].Values; values[0].Name != want || values[0].Median < 1 {
+			t.Errorf("%s: %+v, want %s", ledger, values[0], want)
+		}
+		for _, l := range r.Results[0].Latencies {
+			if l.Count < 2 || l.Count%2 == 1 {
+				t.Errorf("%s: %d times for %s", ledger, l.Count, l.Name)
+			}
+		}
+	}
+}
+
+func TestSweepHasResultsAndPlots(t *testing.T) {
+	t.Parallel()
+	cfg := smallConfig(t, "idle")
+	cfg.Nodes, cfg.Sizes, cfg.Runs = []int{1, 2}, []int{0, 100}, 2
+	r, err := Run(t.Context(), cfg, ignoreResult)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var at []string
+	for _, x := range r.Results {
+		at = append(at, fmt.Sprint(x.Nodes, x.size(), x.Runs))
+	}
+	if want := []string{"1 0 2", "1 100 2", "2 0 2", "2 100 2"}; !slices.Equal(at, want) {
+		t.Errorf("nodes, size and runs were %q, want %q", at, want)
+	}
+	dir := t.TempDir()
+	if err := r.WritePlots(dir); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"idle-by-nodes.svg", "idle-by-size.svg"} {
+		if b, err := os.ReadFile(filepath.Join(dir, name)); err != nil || !strings.Contains(string(b), "sent per node") {
+			t.Errorf("%s: %d bytes, %v", name, len(b), err)
+		}
+	}
+}
+
+func TestReportAfterInterruption(t *testing.T) {
+	t.Parallel()
+	cfg := smallConfig(t, "convergence", "throughput")
+	cfg.Duration = time.Minute
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var r *Report
+	ended := make(chan error, 1)
+	go func() {
+		var err error
+		r, err = Run(ctx, cfg, ignoreResult)
+		ended <- err
+	}()
+	awaitEntries(t, awaitNodes(t, cfg, 3)[0])
+	cancel()
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		t.Errorf("Run: %v", err)
+	}
+	if !r.Interrupted || len(r.Results) != 1 || r.Results[0].Latencies[0].Count == 0 {
+		t.Errorf("the report is %+v", r)
+	}
+}
+
+// TestFreeze checks that the freeze workload reports both of its phases, and that no frozen process
+// remains after an interruption.
+func TestFreeze(t *testing.T) {
+	t.Parallel()
+	for _, interrupted := range []bool{false, true} {
+		cfg := smallConfig(t, "freeze")
+		if interrupted {
+			cfg.Duration = 2 * time.Second
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var r *Report
+		ended := make(chan error, 1)
+		go func() {
+			var err error
+			r, err = Run(ctx, cfg, ignoreResult)
+			ended <- err
+		}()
+		nodes := awaitNodes(t, cfg, 3)
+		i := slices.IndexFunc(nodes, func(e discover.LiveNode) bool { return e.Name == nodeNames(3)[2] })
+		awaitFrozen(t, nodes[i])
+		if interrupted {
+			cancel()
+		}
+		if err := <-ended; interrupted != errors.Is(err, context.Canceled) || interrupted != (err != nil) {
+			t.Fatalf("interrupted %v: %v", interrupted, err)
+		}
+		for _, n := range nodes {
+			if err := syscall.Kill(n.PID, 0); err == nil {
+				t.Errorf("interrupted %v: %s still runs", interrupted, n.Name)
+			}
+		}
+		x := r.Results[0]
+		var complete []string
+		for _, d := range x.Latencies {
+			if d.Count == cfg.entryCount() {
+				complete = append(complete, d.Name)
+			}
+		}
+		for _, n := range x.Values {
+			complete = append(complete, n.Name)
+		}
+		want := []string{
+			"visible on the others, all running", "recorded at its own, all running",
+			"visible on the others, one stands still", "recorded at its own, one stands still",
+			"memory that the busiest of the others grew by, all running",
+			"memory that the busiest of the others grew by, one stands still",
+			"from its thaw until it has all",
+		}
+		if interrupted {
+			want = []string{want[0], want[1], want[4]}
+		}
+		if !slices.Equal(complete, want) {
+			t.Errorf("interrupted %v: complete figures are %q, want %q", interrupted, complete, want)
+		}
+	}
+}
+
+// awaitFrozen blocks until the node's process is stopped.
+func awaitFrozen(t *testing.T, e discover.LiveNode) {
+	t.Helper()
+	ps, err := gopsutil.NewProcess(int32(e.PID))
+	if err != nil {
+		t.Fatal(err)
+	}
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for until := time.Now().Add(clusterTimeout); time.Now().Before(until); <-tick.C {
+		if status, err := ps.Status(); err != nil {
+			break
+		} else if slices.Contains(status, gopsutil.Stop) {
+			return
+		}
+	}
+	t.Errorf("%s was not frozen", e.Name)
+}
+
+// awaitNodes blocks until the runtime directory lists the given number of nodes.
+func awaitNodes(t *testing.T, cfg Config, count int) (found []discover.LiveNode) {
+	t.Helper()
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for until := time.Now().Add(clusterTimeout); time.Now().Before(until); <-tick.C {
+		dirs, _ := filepath.Glob(filepath.Join(cfg.Process.Temp, "parking-*"))
+		if len(dirs) != 1 {
+			continue
+		}
+		if found, _ = discover.List(dirs[0]); len(found) == count {
+			return found
+		}
+	}
+	t.Fatalf("found %d nodes, want %d", len(found), count)
+	return nil
+}
+
+// awaitEntries blocks until a node has 100 vehicles.
+func awaitEntries(t *testing.T, e discover.LiveNode) {
+	t.Helper()
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for until := time.Now().Add(clusterTimeout); time.Now().Before(until); <-tick.C {
+		client, err := attach.Dial(t.Context(), e.Socket)
+		if err != nil {
+			continue
+		}
+		var taken uint64
+		if s, err := newInstance(client, e.PID, nil).fetchStats(t.Context()); err == nil {
+			taken = s.GetTaken()
+		}
+		client.Close()
+		if taken >= 100 {
+			return
+		}
+	}
+	t.Errorf("%s has fewer than 100 vehicles", e.Name)
+}
+
+// TestMeasureRunningCluster checks that bench leaves the lot of a running cluster as it was, even after
+// an interruption.
+func TestMeasureRunningCluster(t *testing.T) {
+	t.Parallel()
+	cfg := smallConfig(t, "convergence", "throughput", "gates", "idle")
+	group, err := process.Open(cfg.Process)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		if err := group.Close(context.Background(), clusterTimeout); err != nil {
+			t.Error(err)
+		}
+	}()
+	nodes, err := group.Start(t.Context(), []string{"ann", "bob"}, []string{"--spaces", "1000000"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	exec := func(line string) string {
+		var out strings.Builder
+		if err := nodes[0].Client.Exec(t.Context(), repl.Parse(line), repl.Options{Format: repl.JSON}, &out, io.Discard); err != nil {
+			t.Fatalf("%s: %v", line, err)
+		}
+		return out.String()
+	}
+	for _, line := range []string{"await members 2", `track_entry "ABC 123" 1`, "await converged"} {
+		exec(line)
+	}
+	entries := awaitNodes(t, cfg, 2)
+	cfg.Targets = entries
+	for _, interrupted := range []bool{false, true} {
+		ctx, cancel := context.WithCancel(t.Context())
+		if interrupted {
+			cfg.Workloads, cfg.Duration = []string{"throughput"}, time.Minute
+			go func() {
+				awaitEntries(t, entries[0])
+				cancel()
+			}()
+		}
+		r, err := Run(ctx, cfg, ignoreResult)
+		if interrupted != (err != nil) || interrupted != r.Interrupted || len(r.Results) != len(cfg.Workloads) {
+			t.Errorf("interrupted %v: %v, %+v", interrupted, err, r)
+		}
+		exec("await converged")
+		if all := exec("read"); !strings.Contains(all, `"taken":1,`) || !strings.Contains(all, "ABC 123") {
+			t.Errorf("interrupted %v: the lot is now %.300s", interrupted, all)
+		}
+		cancel()
+	}
+	cfg.Workloads = []string{"failover"}
+	if err := cfg.Validate(); err == nil {
+		t.Error("Validate allows failover on a running cluster")
+	}
+}
+
+func TestErrorNamesKilledNode(t *testing.T) {
+	t.Parallel()
+	cfg := smallConfig(t, "convergence")
+	cfg.Duration = time.Minute
+	ended := make(chan error, 1)
+	go func() {
+		_, err := Run(t.Context(), cfg, ignoreResult)
+		ended <- err
+	}()
+	victim := awaitNodes(t, cfg, 3)[2]
+	awaitEntries(t, victim)
+	if err := syscall.Kill(victim.PID, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-ended; err == nil || !strings.Contains(err.Error(), victim.Name) {
+		t.Errorf("%s was killed, and the error is %v", victim.Name, err)
+	}
+}

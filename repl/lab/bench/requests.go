@@ -1,0 +1,78 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/repl"
+	"parking/repl/lab/bench/wire"
+)
+
+// requests measures how long clients wait for answers. The clients run inside a node, and each client waits for an
+// answer before it sends the next request. If the cluster has a leader, requests measures clients at the leader, and
+// also at another node, which must ask the leader.
+func (t *trial) requests(ctx context.Context) error {
+	leader, err := findLeader(ctx, t.members)
+	if err != nil {
+		return err
+	}
+	type place struct {
+		node *instance
+		name string
+	}
+	places := []place{{t.members[0], "at the first node"}}
+	if leader != nil {
+		places[0] = place{leader, "at the leader"}
+	}
+	if len(t.members) > 1 {
+		places = append(places, place{withoutMember(t.members, places[0].node)[0], "at another node"})
+	}
+	defer t.startTimedProgressBar(t.label, t.cfg.Duration)()
+	duration := t.cfg.Duration / time.Duration(4*len(places))
+	for _, count := range []int{t.cfg.Clients, 1} {
+		for _, reads := range []bool{false, true} {
+			for _, p := range places {
+				if err := t.runClients(ctx, p.node, p.name, count, reads, duration); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// runClients runs clients inside the member m. If reads is true, the clients read vehicles. Otherwise they record
+// entries and exits. runClients adds their latencies to the result. For several clients, it also adds the number of
+// requests per second and the CPU time per request.
+func (t *trial) runClients(ctx context.Context, m *instance, at string, clients int, reads bool, duration time.Duration) error {
+	unit := "change"
+	if reads {
+		unit = "read"
+	}
+	if _, _, err := t.measureUsage(ctx, t.members); err != nil {
+		return err
+	}
+	reply, err := m.rpc.Clients(ctx, connect.NewRequest(&wire.ClientsRequest{
+		Clients: uint32(clients), Duration: uint64(duration), Reads: reads, Prefix: t.prefix, First: t.reservePlates(clients),
+	}))
+	if err != nil {
+		return m.callError(ctx, err)
+	}
+	total, _, err := t.measureUsage(ctx, t.members)
+	if err != nil {
+		return err
+	}
+	latencies := reply.Msg.GetLatencies()
+	for _, l := range latencies {
+		t.addLatency(fmt.Sprintf("a %s %s, %s", unit, at, repl.Count(clients, "client")), time.Duration(l))
+	}
+	if clients > 1 {
+		count := float64(len(latencies))
+		t.addValue(unit+"s "+at, unit+"s/s", count/time.Duration(reply.Msg.GetElapsed()).Seconds())
+		t.addValue("CPU per "+unit+" "+at+", all nodes", "s", total.cpu/count)
+	}
+	return nil
+}

@@ -1,0 +1,232 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kballard/go-shellquote"
+	"github.com/schollz/progressbar/v3"
+
+	"parking/node/core/wait"
+	"parking/repl"
+)
+
+// Run measures all workloads of cfg. After an error, or when ctx ends, it stops and returns a report of
+// the results so far. It calls show after each result, and also stops if show returns an error. Before it returns,
+// it ends the nodes that it has started, and removes the vehicles that it has recorded.
+func Run(ctx context.Context, cfg Config, show func(*Report) error) (*Report, error) {
+	report := &Report{
+		Date: time.Now().UTC().Truncate(time.Second), Program: cfg.Program, Options: cfg.Options,
+		Machine: thisMachine(ctx), LoadBefore: loadAverage(ctx), Results: []*Result{},
+	}
+	if err := cfg.Validate(); err != nil {
+		return report, err
+	}
+	if cfg.usesRunningCluster() {
+		cfg.Nodes = []int{len(cfg.Targets)}
+	}
+	cfg.CleanupContext = cmp.Or(cfg.CleanupContext, context.WithoutCancel(ctx))
+	for _, w := range cfg.selectedWorkloads() {
+		sizes := cfg.Sizes
+		if w.size == 0 || len(sizes) == 0 {
+			sizes = []int{w.size}
+		}
+		for _, nodes := range cfg.Nodes {
+			for _, size := range sizes {
+				results := []*Result{newResult(w, &cfg, nodes, size, nil)}
+				if len(cfg.Versus) > 0 {
+					results = append(results, newResult(w, &cfg, nodes, size, cfg.Versus))
+				}
+				err := w.measure(ctx, &cfg, results)
+				for _, r := range results {
+					if r.Runs > 0 {
+						report.Results = append(report.Results, r)
+						err = cmp.Or(err, show(report))
+					}
+				}
+				if err != nil {
+					report.Interrupted = ctx.Err() != nil
+					return report, fmt.Errorf("%s: %w", w.name, err)
+				}
+			}
+		}
+	}
+	return report, nil
+}
+
+// newResult returns a result that has no figures yet. versus has the flags from --versus for this result. It is nil for
+// the result without these flags.
+func newResult(w workload, c *Config, nodes, size int, versus []string) *Result {
+	r := &Result{
+		Workload: w.name, Nodes: nodes, Setup: repl.Count(nodes, "node"), ExtraFlags: shellquote.Join(versus...),
+		Versions: []string{}, Latencies: []*distribution{}, Values: []*metric{}, Notes: []string{},
+		nodeFlags: slices.Concat(c.Flags, versus),
+	}
+	if c.usesRunningCluster() {
+		r.Setup += " that run already"
+	}
+	if w.size > 0 {
+		r.Size = &size
+		r.Setup += ", " + formatCount(size) + " vehicles"
+	}
+	if load := c.describeLoad(w); load != "" {
+		r.Setup += ", " + load
+	}
+	if r.ExtraFlags != "" {
+		r.Setup += ", with " + r.ExtraFlags
+	}
+	return r
+}
+
+// measure runs the workload cfg.Runs times for each result. If there are two results to compare, their
+// runs alternate, so that other programs on this machine affect both results equally.
+func (w workload) measure(ctx context.Context, cfg *Config, results []*Result) error {
+	before := loadAverage(ctx)
+	highest := before
+	watching, stop := context.WithCancel(ctx)
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for wait.For(watching, time.Second) {
+			highest = max(highest, loadAverage(ctx))
+		}
+	})
+	defer func() {
+		stop()
+		watcher.Wait()
+		for _, r := range results {
+			r.LoadBefore, r.LoadDuring = before, highest
+		}
+	}()
+	clusters, runsEach := cfg.Runs, 1
+	if w.size > 0 && len(results) == 1 { // one cluster for all runs, because filling a lot takes long
+		clusters, runsEach = 1, cfg.Runs
+	}
+	turns := slices.Clone(results)
+	for range clusters {
+		for _, r := range turns {
+			if err := w.runOnCluster(ctx, cfg, r, runsEach); err != nil {
+				return err
+			}
+		}
+		slices.Reverse(turns) // so that neither result is always measured first, on a cooler machine
+	}
+	return nil
+}
+
+// A trial is the execution of a workload on one cluster.
+type trial struct {
+	*cluster
+	*Result
+	cfg   *Config
+	label string // text beside the progress bar
+
+	lastUsage    map[*instance]resources // the resources that each member had used at the last call of measureUsage
+	emptyMemory  float64                 // average memory of the members before bench filled the lot, in bytes
+	filledMemory float64                 // memory that the first member needed for the vehicles in the lot, in bytes
+}
+
+// runOnCluster prepares a cluster and runs the workload on it.
+func (w workload) runOnCluster(ctx context.Context, cfg *Config, r *Result, runs int) (err error) {
+	t := &trial{cfg: cfg, label: w.name, Result: r}
+	if t.cluster, err = openCluster(ctx, cfg, r.nodeFlags); err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, t.close(cfg.CleanupContext)) }()
+	if !cfg.usesRunningCluster() && !w.startsAllNodes {
+		err = t.startAll(ctx, r.Nodes)
+	}
+	if err == nil && r.Size != nil {
+		err = t.fillLot(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	for range runs {
+		if cfg.Runs > 1 {
+			t.label = fmt.Sprintf("%s %d/%d", w.name, r.Runs+1, cfg.Runs)
+		}
+		if _, _, err := t.measureUsage(ctx, t.members); err != nil {
+			return err
+		}
+		err := w.run(t, ctx)
+		if err == nil {
+			err = t.checkNodes(ctx)
+		}
+		if r.endRun() && err != nil {
+			t.addNote("the last run did not come to its end")
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if cfg.Verdict && len(t.members) > 0 {
+		return t.members[0].noteVerdict(ctx, r)
+	}
+	return nil
+}
+
+// checkNodes returns an error if the cluster has lost vehicles. If others started the cluster, checkNodes only adds a
+// note, because other users may have changed the lot. It also notes the versions of the nodes.
+func (t *trial) checkNodes(ctx context.Context) error {
+	stats, err := awaitEqualDigests(ctx, t.members)
+	if err != nil {
+		return err
+	}
+	want := uint64(t.vehicles.Load())
+	for _, s := range stats {
+		if v := s.GetVersion(); v != t.cfg.Program && !slices.Contains(t.Versions, v) {
+			t.Versions = append(t.Versions, v)
+		}
+		switch got := s.GetTaken(); {
+		case got == want:
+		case t.cfg.usesRunningCluster():
+			t.addNote("%s has %d vehicles, and %d were there or recorded here: others use this cluster", s.GetNode(), got, want)
+		default:
+			return fmt.Errorf("%s has %d vehicles, and %d were acknowledged", s.GetNode(), got, want)
+		}
+	}
+	return nil
+}
+
+// repeatWithProgress calls the function do several times, shows a progress bar, and stops at the first error.
+func (t *trial) repeatWithProgress(label string, times int, do func(i int) error) error {
+	bar := progressbar.NewOptions(times,
+		progressbar.OptionSetWriter(t.cfg.Progress),
+		progressbar.OptionSetDescription(label),
+		progressbar.OptionSetWidth(30),
+		progressbar.OptionThrottle(100*time.Millisecond),
+		progressbar.OptionSetPredictTime(true),
+		progressbar.OptionClearOnFinish(),
+	)
+	defer func() { _ = bar.Clear() }()
+	_ = bar.RenderBlank()
+	for i := range times {
+		if err := do(i); err != nil {
+			return err
+		}
+		_ = bar.Add(1)
+	}
+	return nil
+}
+
+// waitWithProgress waits for the duration d and shows a progress bar.
+func (t *trial) waitWithProgress(ctx context.Context, label string, d time.Duration) error {
+	const part = 100 * time.Millisecond
+	return t.repeatWithProgress(label, int((d+part-1)/part), func(i int) error {
+		wait.For(ctx, min(part, d-time.Duration(i)*part))
+		return context.Cause(ctx)
+	})
+}
+
+// startTimedProgressBar shows a progress bar that fills by itself during d. The caller must call stop, which clears the
+// bar.
+func (t *trial) startTimedProgressBar(label string, d time.Duration) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var filling sync.WaitGroup
+	filling.Go(func() { _ = t.waitWithProgress(ctx, label, d) })
+	return func() { cancel(); filling.Wait() }
+}

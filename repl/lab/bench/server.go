@@ -1,0 +1,115 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/event"
+	"parking/node/member"
+	"parking/repl/lab/bench/wire"
+	"parking/repl/lab/bench/wire/wireconnect"
+)
+
+// maxBatch is the maximum number of movements in one Load call.
+const maxBatch = 1 << 14
+
+// Handler returns the service through which bench loads and observes the node, and the service's path.
+func Handler(n *node.Node, version string) (path string, h http.Handler) {
+	s := &server{node: n, version: version}
+	settle := func() { s.settled.Store(time.Now().UnixNano()) }
+	n.Events().Member.Attach(func(m event.MemberChanged) {
+		if s.alive.Swap(int64(m.Alive)) != int64(m.Alive) {
+			settle()
+		}
+	})
+	n.Events().Gate.Attach(func(event.Gate) { settle() })
+	n.Events().Applied.Attach(func(step event.Applied) {
+		if step.Whole || slices.ContainsFunc(step.Changes, func(c lot.Change) bool { return c.Kind == lot.Claimed }) {
+			settle()
+		}
+	})
+	return wireconnect.NewBenchHandler(s, connect.WithReadMaxBytes(1<<16))
+}
+
+// server implements the calls that bench.proto describes.
+type server struct {
+	node    *node.Node
+	version string
+	alive   atomic.Int64 // the number of living nodes that this node sees
+	settled atomic.Int64 // when the node's view of the members and gates last changed, in Unix nanoseconds
+}
+
+// newEntry returns an entry of the plate with the given number. Successive numbers use different gates.
+func (s *server) newEntry(prefix string, number uint64) node.Movement {
+	return node.Movement{Plate: formatPlate(prefix, number), Gate: lot.GateID(1 + number%uint64(max(1, s.node.Gates())))}
+}
+
+// checkPlates returns an error if a call is about too many plates, or about numbers that no plate has.
+func checkPlates(first uint64, count uint32, maxCount int) error {
+	if int(count) > maxCount || first >= platesPerPrefix-uint64(maxCount) {
+		return connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("bench: %d plates from number %d on are more than one call takes", count, first))
+	}
+	return nil
+}
+
+func (s *server) Load(ctx context.Context, req *connect.Request[wire.LoadRequest]) (*connect.Response[wire.LoadReply], error) {
+	m := req.Msg
+	if err := checkPlates(m.GetFirst(), m.GetCount(), maxBatch); err != nil {
+		return nil, err
+	}
+	moves := make([]node.Movement, 0, m.GetCount())
+	for i := range uint64(m.GetCount()) {
+		move := s.newEntry(m.GetPrefix(), m.GetFirst()+i)
+		if move.Out = m.GetOut(); move.Out {
+			if _, in := s.node.Vehicle(move.Plate); !in {
+				continue
+			}
+		}
+		moves = append(moves, move)
+	}
+	if len(moves) > 0 {
+		if _, err := s.node.Track(ctx, moves...); err != nil {
+			return nil, connect.NewError(connect.CodeFailedPrecondition, err)
+		}
+	}
+	return connect.NewResponse(&wire.LoadReply{Moved: uint32(len(moves))}), nil
+}
+
+func (s *server) Stats(context.Context, *connect.Request[wire.StatsRequest]) (*connect.Response[wire.StatsReply], error) {
+	now := s.node.Status()
+	m := &wire.StatsReply{
+		Node: now.Node, Version: s.version, Digest: now.Digest[:],
+		Lag: now.Lag, Queue: uint64(max(0, now.Queue)), Taken: uint64(s.node.Spaces().Taken),
+		Packets: now.Sent.Packets, Gossip: now.Sent.Gossip, Streams: now.Sent.Streams,
+		Welcomed: unixNano(now.Welcomed), Ready: unixNano(now.Ready), Ledger: now.Ledger, Leader: now.Group.Leader, Settled: s.settled.Load(),
+	}
+	for _, seq := range now.Version {
+		m.Changes += seq
+	}
+	for _, other := range s.node.Members() { // sorted by name
+		if other.Status == member.Alive {
+			m.Alive = append(m.Alive, other.Name)
+		}
+	}
+	for _, g := range s.node.GateStates() {
+		m.Owners = append(m.Owners, strings.Join(g.Owners, "+"))
+	}
+	return connect.NewResponse(m), nil
+}
+
+// unixNano returns t in Unix nanoseconds, or 0 for the zero time.
+func unixNano(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixNano()
+}

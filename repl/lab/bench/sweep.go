@@ -1,0 +1,214 @@
+package bench
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/google/renameio/v2"
+	"github.com/jedib0t/go-pretty/v6/text"
+
+	"parking/repl"
+	"parking/repl/lab/bench/chart"
+)
+
+// minForPlot is the minimum number of latencies for a plot of their distribution.
+const minForPlot = 10
+
+// WritePlots writes SVG files to dir. They show the latencies of each result, and how each figure depends on the number
+// of nodes or vehicles.
+func (r *Report) WritePlots(dir string) error {
+	plots, _ := r.compareResults()
+	for _, result := range r.Results {
+		name := fmt.Sprintf("%s-%s-nodes-", result.Workload, formatCount(result.Nodes))
+		if result.Size != nil {
+			name += formatCount(*result.Size) + "-"
+		}
+		if c := result.plotLatencies(); len(c.Lines) > 0 {
+			plots[name+"latency.svg"] = []*chart.Chart{c}
+		}
+	}
+	for name, charts := range plots {
+		if err := renameio.WriteFile(filepath.Join(dir, name), chart.SVG(charts), 0o644); err != nil {
+			return fmt.Errorf("bench: cannot write the plot: %w", err)
+		}
+	}
+	return nil
+}
+
+// plotLatencies draws a line for each distribution that has enough latencies. On the horizontal axis, 1 means that
+// one in ten latencies is longer, and 2 means one in a hundred.
+func (r *Result) plotLatencies() *chart.Chart {
+	axis := chart.Axis{Label: "share of times that are no slower", Ticks: []chart.Tick{
+		{At: 0, Label: "0 %"}, {At: math.Log10(2), Label: "50 %"}, {At: 1, Label: "90 %"}, {At: 2, Label: "99 %"},
+		{At: 3, Label: "99.9 %"}, {At: 4, Label: "99.99 %"}, {At: 5, Label: "99.999 %"},
+	}}
+	c := &chart.Chart{Title: r.Workload + ": " + r.Setup, X: axis, Y: axisLabels("s")}
+	for _, d := range r.Latencies {
+		if d.Count < minForPlot {
+			continue
+		}
+		line := &chart.Line{Label: d.Name}
+		times := slices.Sorted(slices.Values(d.completedRuns))
+		const pixel = 0.01
+		for x := 0.0; x < math.Log10(float64(d.Count))+pixel; x += pixel {
+			line.Points = append(line.Points, chart.Point{X: x, Y: percentile(times, 100-100*math.Pow(10, -x)).Seconds()})
+		}
+		c.Lines = append(c.Lines, line)
+	}
+	return c
+}
+
+// axisLabels returns a function that formats the labels of an axis in the given unit.
+func axisLabels(unit string) func(float64) string {
+	return func(v float64) string { return formatQuantity(v, unit) }
+}
+
+// A sweep is a series of measurements of one workload with different numbers of nodes, or of vehicles.
+type sweep struct {
+	dimension string
+	xValue    func(*Result) int
+	lineGroup func(*Result) int // the other dimension, which stays the same along a line of the chart
+	unit      string            // what lineGroup counts: vehicle or node
+}
+
+var sweeps = []sweep{
+	{"nodes", func(r *Result) int { return r.Nodes }, (*Result).size, "vehicle"},
+	{"size", (*Result).size, func(r *Result) int { return r.Nodes }, "node"},
+}
+
+func (r *Result) size() int {
+	if r.Size == nil {
+		return 0
+	}
+	return *r.Size
+}
+
+// drawCharts draws a chart for each latency and each value of a workload. The horizontal axis shows the number of nodes
+// or vehicles. It also fits a power law to each line. It returns nil if all results have the same number of nodes or
+// vehicles.
+func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart, growths []powerLaw) {
+	results := slices.DeleteFunc(slices.Clone(all), func(r *Result) bool { return r.Workload != workload })
+	slices.SortStableFunc(results, func(a, b *Result) int {
+		return cmp.Or(cmp.Compare(s.lineGroup(a), s.lineGroup(b)), cmp.Compare(s.xValue(a), s.xValue(b)))
+	})
+	var xs []int
+	for _, r := range results {
+		xs = append(xs, s.xValue(r))
+	}
+	slices.Sort(xs)
+	xs = slices.Compact(xs)
+	if len(xs) < 2 {
+		return nil, nil
+	}
+	axis := chart.Axis{Label: s.dimension, Log: xs[0] > 0 && xs[len(xs)-1] >= 20*xs[0]}
+	for _, x := range xs {
+		axis.Ticks = append(axis.Ticks, chart.Tick{At: float64(x), Label: formatCount(x)})
+	}
+	for _, r := range results {
+		group := ""
+		if s.lineGroup(results[0]) != s.lineGroup(results[len(results)-1]) {
+			group = ", " + repl.Count(s.lineGroup(r), s.unit)
+		}
+		add := func(name, unit, label string, v runSpread) {
+			c := findOrAdd(&charts, func(c *chart.Chart) bool { return c.Title == name },
+				&chart.Chart{Title: name, X: axis, Y: axisLabels(unit)})
+			l := findOrAdd(&c.Lines, func(l *chart.Line) bool { return l.Label == label }, &chart.Line{Label: label, Dots: true})
+			l.Points = append(l.Points, chart.Point{X: float64(s.xValue(r)), Y: v.Median, Low: v.Min, High: v.Max})
+		}
+		for _, d := range r.Latencies {
+			add(d.Name, d.Unit, ", p50"+group, d.Quantiles["p50"])
+			if d.isReliable(p99) {
+				add(d.Name, d.Unit, ", p99"+group, d.Quantiles["p99"])
+			}
+		}
+		for _, v := range r.Values {
+			add(v.Name, v.Unit, group, v.runSpread)
+		}
+	}
+	for _, c := range charts {
+		for _, l := range c.Lines {
+			label := strings.ReplaceAll(l.Label, ",", "")
+			if g, ok := fitPowerLaw(l.Points); ok {
+				g.Workload, g.Along, g.Figure = workload, s.dimension, c.Title+l.Label
+				growths = append(growths, g)
+				label += " ~ n^" + g.exponentText()
+			}
+			l.Label = strings.TrimSpace(label)
+		}
+	}
+	return charts, growths
+}
+
+// A powerLaw says that a figure grows as a power of the number of nodes or vehicles.
+type powerLaw struct {
+	Workload string  `json:"workload"`
+	Figure   string  `json:"figure"`
+	Along    string  `json:"along"`
+	From     int     `json:"from"`
+	To       int     `json:"to"`
+	Exponent float64 `json:"exponent"`
+}
+
+func (g powerLaw) exponentText() string {
+	return fmt.Sprintf("%.2f", math.Round(g.Exponent*100)/100+0) // + 0 turns -0 into 0
+}
+
+// fitPowerLaw fits a power law to the points: a straight line through their logarithms, by least squares. It ignores
+// points at x = 0. ok is false if a value has no logarithm, or if fewer than three different x remain: a power law fits
+// any two points.
+func fitPowerLaw(points []chart.Point) (g powerLaw, ok bool) {
+	var n, sumX, sumY, sumXX, sumXY float64
+	different := 0
+	for _, p := range points {
+		if p.X == 0 {
+			continue
+		}
+		if int(p.X) != g.To {
+			different++
+		}
+		g.From, g.To = cmp.Or(g.From, int(p.X)), int(p.X)
+		x, y := math.Log(p.X), math.Log(p.Y)
+		n, sumX, sumY, sumXX, sumXY = n+1, sumX+x, sumY+y, sumXX+x*x, sumXY+x*y
+	}
+	g.Exponent = (n*sumXY - sumX*sumY) / (n*sumXX - sumX*sumX)
+	return g, different >= 3 && !math.IsNaN(g.Exponent) && !math.IsInf(g.Exponent, 0)
+}
+
+// compareResults compares the results of each workload with different numbers of nodes or vehicles. It returns the
+// charts of each SVG file, and a power law for each figure that has results for at least three different numbers.
+func (r *Report) compareResults() (plots map[string][]*chart.Chart, growths []powerLaw) {
+	plots, growths = make(map[string][]*chart.Chart), []powerLaw{}
+	for _, w := range workloads {
+		for _, s := range sweeps {
+			charts, laws := s.drawCharts(w.name, r.Results)
+			if growths = append(growths, laws...); charts != nil {
+				plots[w.name+"-by-"+s.dimension+".svg"] = charts
+			}
+		}
+	}
+	return plots, growths
+}
+
+// WriteGrowth writes a table for people, which shows how fast each figure grows with the number of nodes or vehicles.
+func (r *Report) WriteGrowth(w io.Writer, color bool) error {
+	out := ""
+	_, laws := r.compareResults()
+	for _, measured := range workloads {
+		var rows [][]string
+		for _, g := range laws {
+			if g.Workload == measured.name {
+				rows = append(rows, []string{g.Figure, g.Along + "^" + g.exponentText(), fmt.Sprintf("from %s to %s", formatCount(g.From), formatCount(g.To))})
+			}
+		}
+		if rows != nil {
+			out += fmt.Sprintf("\n%s   grows as\n%s", styleText(measured.name, text.Bold, color), renderTable(rows))
+		}
+	}
+	_, err := io.WriteString(w, out)
+	return err
+}

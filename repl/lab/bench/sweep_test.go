@@ -1,0 +1,124 @@
+package bench
+
+import (
+	"encoding/json"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parking/repl/lab/bench/chart"
+)
+
+// plotFunction returns a point of the function y at each x.
+func plotFunction(xs []float64, y func(x float64) float64) (points []chart.Point) {
+	for _, x := range xs {
+		points = append(points, chart.Point{X: x, Y: y(x)})
+	}
+	return points
+}
+
+func TestFitPowerLaw(t *testing.T) {
+	for exponent, want := range map[float64]string{0: "0.00", 0.5: "0.50", 1: "1.00", 2: "2.00", -0.75: "-0.75", 0.623: "0.62", -0.001: "0.00"} {
+		for from, xs := range map[int][]float64{2: {2, 3, 5, 10, 50}, 1000: {0, 1e3, 1e4, 1e5, 1e6}} {
+			g, ok := fitPowerLaw(plotFunction(xs, func(x float64) float64 { return 3e-4 * math.Pow(max(x, 1), exponent) }))
+			if !ok || math.Abs(g.Exponent-exponent) > 1e-9 || g.exponentText() != want || g.From != from || g.To != int(xs[len(xs)-1]) {
+				t.Errorf("x^%v at %v: %+v %v, written as %s", exponent, xs, g, ok, g.exponentText())
+			}
+		}
+	}
+	// Errors that are equally large above and below the fitted line do not change its exponent.
+	g, ok := fitPowerLaw(plotFunction([]float64{1, 2, 4, 8}, func(x float64) float64 {
+		return x * x * map[float64]float64{1: 2, 2: 0.5, 4: 0.5, 8: 2}[x]
+	}))
+	if !ok || math.Abs(g.Exponent-2) > 1e-9 {
+		t.Errorf("%+v, %v", g, ok)
+	}
+	for name, points := range map[string][]chart.Point{
+		"no points":         nil,
+		"two":               plotFunction([]float64{3, 10}, math.Sqrt),
+		"two, twice":        plotFunction([]float64{3, 3, 10, 10}, math.Sqrt),
+		"two, and 0":        plotFunction([]float64{0, 3, 10}, math.Sqrt),
+		"a figure 0":        plotFunction([]float64{3, 10, 30}, func(x float64) float64 { return x - 3 }),
+		"a negative figure": plotFunction([]float64{3, 10, 30}, func(x float64) float64 { return x - 10 }),
+	} {
+		if g, ok := fitPowerLaw(points); ok {
+			t.Errorf("%s: %+v", name, g)
+		}
+	}
+}
+
+// sweepReport returns a report of a sweep over three cluster sizes and two lot sizes. A latency and a
+// value grow with the number of nodes. A second value is always 0, so it has no logarithm.
+func sweepReport() *Report {
+	r := testReport()
+	r.Results = nil
+	for _, size := range []int{1000, 50_000} {
+		for _, nodes := range []int{3, 10, 50} {
+			result := &Result{Workload: "idle", Nodes: nodes, Size: &size}
+			for range 50 { // a reliable p99 needs 100 latencies
+				result.addLatency("until it is so", time.Duration(nodes*nodes)*time.Millisecond)
+			}
+			result.addValue("sent", "B", 7*math.Sqrt(float64(nodes)))
+			result.addValue("never", "B", 0)
+			result.endRun()
+			r.Results = append(r.Results, result)
+		}
+	}
+	return r
+}
+
+// TestGrowth checks that the text, the JSON document and the labels of the charts show how figures grow.
+func TestGrowth(t *testing.T) {
+	r := sweepReport()
+	var out strings.Builder
+	if err := r.WriteGrowth(&out, false); err != nil {
+		t.Fatal(err)
+	}
+	want := `
+idle   grows as
+  until it is so, p50, 1000 vehicles    nodes^2.00   from 3 to 50
+  until it is so, p50, 50000 vehicles   nodes^2.00   from 3 to 50
+  sent, 1000 vehicles                   nodes^0.50   from 3 to 50
+  sent, 50000 vehicles                  nodes^0.50   from 3 to 50
+`
+	if got := out.String(); got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+	out.Reset()
+	if err := r.WriteJSON(&out); err != nil {
+		t.Fatal(err)
+	}
+	var doc struct {
+		Growth []struct {
+			Workload, Figure, Along string
+			From, To                int
+			Exponent                float64
+		}
+	}
+	if err := json.Unmarshal([]byte(out.String()), &doc); err != nil {
+		t.Fatal(err)
+	}
+	if g := doc.Growth; len(g) != 4 || math.Abs(g[2].Exponent-0.5) > 1e-9 || g[2].Workload != "idle" ||
+		g[2].Figure != "sent, 1000 vehicles" || g[2].Along != "nodes" || g[2].From != 3 || g[2].To != 50 {
+		t.Errorf("%+v", doc.Growth)
+	}
+	var labels []string
+	charts, _ := sweeps[0].drawCharts("idle", r.Results)
+	for _, c := range charts {
+		for _, l := range c.Lines {
+			labels = append(labels, l.Label)
+		}
+	}
+	if want := []string{
+		"p50 1000 vehicles ~ n^2.00", "p50 50000 vehicles ~ n^2.00",
+		"1000 vehicles ~ n^0.50", "50000 vehicles ~ n^0.50", "1000 vehicles", "50000 vehicles",
+	}; !slices.Equal(labels, want) {
+		t.Errorf("the lines are %q, want %q", labels, want)
+	}
+	out.Reset()
+	if err := testReport().WriteGrowth(&out, false); err != nil || out.Len() > 0 {
+		t.Errorf("without a sweep: %q, %v", out.String(), err)
+	}
+}

@@ -1,0 +1,98 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	gopsutil "github.com/shirou/gopsutil/v4/process"
+
+	"parking/repl/lab/bench/wire"
+)
+
+// resources has the traffic, CPU time and memory of one process, or of several processes together.
+type resources struct {
+	sent float64 // bytes on the network
+	cpu  float64 // seconds
+	rss  float64 // bytes of resident memory
+}
+
+// measureUsage returns the resources that the members have used since the previous call of measureUsage, or since their
+// start if they started later. total is the sum over all members. For each resource, highest has the amount of the
+// member that has used the most.
+func (t *trial) measureUsage(ctx context.Context, members []*instance) (total, highest resources, err error) {
+	stats, err := fetchStats(ctx, members)
+	if err != nil {
+		return total, highest, err
+	}
+	now := make(map[*instance]resources)
+	for i, m := range members {
+		osProcess := &gopsutil.Process{Pid: int32(m.pid)}
+		times, err := osProcess.TimesWithContext(ctx)
+		memory, memoryErr := osProcess.MemoryInfoWithContext(ctx)
+		if err = cmp.Or(err, memoryErr); err != nil {
+			return total, highest, fmt.Errorf("cannot measure the process of %s: %w", m.name, err)
+		}
+		sent := stats[i].GetPackets() + stats[i].GetGossip() + stats[i].GetStreams()
+		now[m] = resources{float64(sent), times.User + times.System, float64(memory.RSS)}
+		before := t.lastUsage[m]
+		used := resources{now[m].sent - before.sent, now[m].cpu - before.cpu, now[m].rss - before.rss}
+		total = resources{total.sent + used.sent, total.cpu + used.cpu, total.rss + used.rss}
+		highest = resources{max(highest.sent, used.sent), max(highest.cpu, used.cpu), max(highest.rss, used.rss)}
+	}
+	t.lastUsage = now
+	return total, highest, nil
+}
+
+// addCosts measures the resources that all members have used since the last measurement, and adds the average traffic
+// and CPU time per operation to the result. unit is the name of an operation in the report, such as "change".
+func (t *trial) addCosts(ctx context.Context, operations int, unit string) (highest resources, err error) {
+	total, highest, err := t.measureUsage(ctx, t.members)
+	if err == nil && operations > 0 {
+		t.addValue("sent per "+unit+", all nodes", "B", total.sent/float64(operations))
+		t.addValue("CPU per "+unit+", all nodes", "s", total.cpu/float64(operations))
+	}
+	return highest, err
+}
+
+// idle measures the CPU time, the traffic and the memory of a cluster without work.
+func (t *trial) idle(ctx context.Context) error {
+	if _, err := awaitStats(ctx, t.members, "coming to rest", func(now []*wire.StatsReply) bool {
+		return equalDigests(now) && !slices.ContainsFunc(now, func(s *wire.StatsReply) bool {
+			return s.GetLag() > 0 || s.GetQueue() > 0 && len(now) > 1 // a single node never empties its queue
+		})
+	}); err != nil {
+		return err
+	}
+	if err := t.waitWithProgress(ctx, t.label+", coming to rest", t.cfg.Quiet); err != nil {
+		return err
+	}
+	if _, _, err := t.measureUsage(ctx, t.members); err != nil {
+		return err
+	}
+	begin := time.Now()
+	if err := t.waitWithProgress(ctx, t.label, t.cfg.Idle); err != nil {
+		return err
+	}
+	total, highest, err := t.measureUsage(ctx, t.members)
+	if err != nil {
+		return err
+	}
+	seconds, nodes := time.Since(begin).Seconds(), float64(len(t.members))
+	t.addValue("CPU per node, of a core", "%", 100*total.cpu/seconds/nodes)
+	t.addValue("sent per node", "B/s", total.sent/seconds/nodes)
+	t.addValue("CPU of the busiest node, of a core", "%", 100*highest.cpu/seconds)
+	t.addValue("sent by the loudest node", "B/s", highest.sent/seconds)
+	t.addValue("memory per node", "B", t.averageMemory())
+	return nil
+}
+
+// averageMemory returns the average memory of the members at the last measurement.
+func (t *trial) averageMemory() (average float64) {
+	for _, r := range t.lastUsage {
+		average += r.rss / float64(len(t.lastUsage))
+	}
+	return average
+}

@@ -1,0 +1,118 @@
+package bench
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"parking/node"
+	"parking/node/core/wait"
+	"parking/repl"
+	"parking/repl/lab/bench/wire"
+)
+
+// fetchStats fetches the statistics of all members at the same time.
+func fetchStats(ctx context.Context, members []*instance) ([]*wire.StatsReply, error) {
+	var calls errgroup.Group
+	stats := make([]*wire.StatsReply, len(members))
+	for i, m := range members {
+		calls.Go(func() (err error) {
+			stats[i], err = m.fetchStats(ctx)
+			return err
+		})
+	}
+	return stats, calls.Wait()
+}
+
+// awaitStats polls the statistics of the members until done returns true. activity names the wait in the timeout error.
+func awaitStats(ctx context.Context, members []*instance, activity string, done func([]*wire.StatsReply) bool) ([]*wire.StatsReply, error) {
+	ctx, cancel := repl.WithTimeLimit(ctx, activity, clusterTimeout)
+	defer cancel()
+	// With more nodes, bench polls less often, so that the polls do not keep the machine busy.
+	interval := time.Duration(max(2, len(members))) * time.Millisecond
+	var last []*wire.StatsReply
+	for {
+		now, err := fetchStats(ctx, members)
+		switch {
+		case err != nil && ctx.Err() != nil && last != nil:
+			var states []string
+			for _, s := range last {
+				states = append(states, fmt.Sprintf("%s has %d vehicles, %d changes, %d to push, digest %x, sees %s alive, gates on %s", s.GetNode(),
+					s.GetTaken(), s.GetChanges(), s.GetQueue(), s.GetDigest()[:2], strings.Join(s.GetAlive(), " "), strings.Join(s.GetOwners(), " ")))
+			}
+			return nil, fmt.Errorf("%w; %s", context.Cause(ctx), strings.Join(states, ", "))
+		case err != nil:
+			return nil, err
+		case done(now):
+			return now, nil
+		}
+		last = now
+		wait.For(ctx, interval) // if ctx ends, fetchStats returns the error
+	}
+}
+
+// awaitEqualDigests blocks until all members have the same digest.
+func awaitEqualDigests(ctx context.Context, members []*instance) ([]*wire.StatsReply, error) {
+	return awaitStats(ctx, members, "agreeing on a digest", equalDigests)
+}
+
+func equalDigests(stats []*wire.StatsReply) bool {
+	return !slices.ContainsFunc(stats, func(s *wire.StatsReply) bool { return !bytes.Equal(s.GetDigest(), stats[0].GetDigest()) })
+}
+
+// awaitOwners blocks until the members agree on the gates, and returns the time at which they began to agree.
+func awaitOwners(ctx context.Context, members []*instance) (since time.Time, err error) {
+	_, err = awaitStats(ctx, members, "settling who runs the gates", func(now []*wire.StatsReply) (agree bool) {
+		since, agree = sameOwners(now)
+		return agree
+	})
+	return since, err
+}
+
+// sameOwners reports whether all nodes have the same view: all of them are alive, and each gate has one owner, which is
+// the same in every view. since is the time at which the last node got this view.
+func sameOwners(stats []*wire.StatsReply) (since time.Time, agree bool) {
+	var names []string
+	for _, s := range stats {
+		names = append(names, s.GetNode())
+	}
+	slices.Sort(names)
+	last := int64(0)
+	for _, s := range stats {
+		owners := s.GetOwners()
+		if len(owners) == 0 || !slices.Equal(owners, stats[0].GetOwners()) || !slices.Equal(s.GetAlive(), names) ||
+			slices.ContainsFunc(owners, func(owner string) bool { return !slices.Contains(names, owner) }) {
+			return since, false
+		}
+		last = max(last, s.GetSettled())
+	}
+	return time.Unix(0, last), true
+}
+
+// awaitAgreement blocks until all members have the same digest and agree on the gates.
+func (c *cluster) awaitAgreement(ctx context.Context) error {
+	_, err := awaitStats(ctx, c.members, "agreeing on vehicles and gates", func(now []*wire.StatsReply) bool {
+		_, agree := sameOwners(now)
+		return agree && equalDigests(now)
+	})
+	return err
+}
+
+// findLeader returns the leader of the Raft group, and waits for an election if necessary. It returns nil if the nodes
+// run without Raft, or if the leader runs on another host.
+func findLeader(ctx context.Context, members []*instance) (*instance, error) {
+	stats, err := awaitStats(ctx, members, "electing a leader", func(now []*wire.StatsReply) bool {
+		return now[0].GetLedger() != node.RaftLedger || slices.ContainsFunc(now, func(s *wire.StatsReply) bool { return s.GetLeader() != "" })
+	})
+	for _, s := range stats {
+		if i := slices.IndexFunc(members, func(m *instance) bool { return m.name == s.GetLeader() }); i >= 0 {
+			return members[i], nil
+		}
+	}
+	return nil, err
+}

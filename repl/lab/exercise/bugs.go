@@ -1,0 +1,66 @@
+package exercise
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"parking/node/core/wait"
+	"parking/repl/lab/session"
+)
+
+// checkHasFault checks that an answer to an exercise with a bug causes a fault. None of these bugs shows reliably in a healthy cluster.
+func checkHasFault(_ context.Context, r *run) error {
+	if r.lastStep(func(s step) bool { return s.is("partition", "isolate", "link", "pause") || s.endsNode() }) < 0 {
+		return unsolved("it causes no fault, but the bug %s needs a fault to show", r.exercise.Bug)
+	}
+	return nil
+}
+
+// checkLostPush checks the exercise of lesson 3: the session first waits for the nodes, and then loses a push.
+func checkLostPush(ctx context.Context, r *run) error {
+	change := r.lastStep(func(s step) bool { return s.is("track_entry", "track_exit", "gate", "set", "rebalance", "load") })
+	if change >= 0 && !slices.ContainsFunc(r.steps[:change], func(s step) bool { return s.is("await") }) {
+		return unsolved("line %d changes the lot before any step has waited for equal replicas; begin with await converged", r.steps[change].Line)
+	}
+	return checkHasFault(ctx, r)
+}
+
+// awaitEndOfGossip waits before a heal until the nodes have stopped repeating their pushes. Otherwise a push would survive
+// a partition that lasts only for a few steps, and the session of lesson 3 would not need a pull.
+func awaitEndOfGossip(ctx context.Context, r *run, s session.Step) {
+	if s.Name != "heal" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	for _, name := range r.now.running {
+		for !r.now.paused[name] && r.ask(ctx, name, "status").Get("queue_depth").Int() > 0 {
+			wait.For(ctx, 10*time.Millisecond)
+		}
+	}
+}
+
+// compareCounters records whether the next step is the command gates, and will show more vehicles than have passed a gate.
+func compareCounters(ctx context.Context, r *run, s session.Step) {
+	if s.Name != "gates" || r.now.paused[s.Node] {
+		return
+	}
+	for _, gate := range r.ask(ctx, s.Node, "gates").Get("gates").Array() {
+		passed := make(map[string]int64) // by direction
+		for _, earlier := range r.steps {
+			if earlier.is("gate") && earlier.arg(0) == gate.Get("gate").String() {
+				passed[earlier.arg(1)]++
+			}
+		}
+		r.hasSeenOvercount = r.hasSeenOvercount || gate.Get("in").Int() > passed["enter"] || gate.Get("out").Int() > passed["exit"]
+	}
+}
+
+// checkOvercount checks that a session of lesson 4 has failed because a gate counted too many vehicles, and not too few.
+func checkOvercount(r *run) error {
+	if !r.hasSeenOvercount {
+		return unsolved("it fails with the bug, but gates never shows too many vehicles; let the gate count a vehicle before the partition")
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+//go:build unix
+
+package exercise
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"parking/node/core/wait"
+	"parking/repl/lab/session"
+)
+
+const (
+	// If a session only drops pushes, a pull sometimes delivers a change before the last step. Then Judge plays the
+	// session again. maxRuns limits the number of these runs.
+	maxRuns = 3
+	// slowPace is the pause before each step of a slow run. In this time, messages arrive unless a fault stops them.
+	slowPace = 20 * time.Millisecond
+)
+
+// Judge plays a session with processes, and returns nil if it solves the exercise. For a wrong answer, the error is an
+// *Unsolved. If the exercise has a bug, buggyExe is the path of a program with this bug.
+func (e Exercise) Judge(ctx context.Context, cfg session.Config, script *session.Script, buggyExe string) (err error) {
+	show := cfg.Show
+	for range maxRuns {
+		cfg.Observer = &run{exercise: e, options: cfg.Options}
+		var report session.Report
+		if report, err = play(ctx, cfg, script); err == nil {
+			err = e.explain(ctx, report)
+		}
+		if missing, ok := errors.AsType[*Unsolved](err); !ok || !missing.maybePulled {
+			break
+		}
+		cfg.Show = session.ShowNothing
+	}
+	if err != nil || e.Bug == "" {
+		return err
+	}
+	cfg.Exe = buggyExe
+	failure, err := e.exposeBug(ctx, cfg, script)
+	if err != nil {
+		return err
+	}
+	return show(ctx, session.Scene{Answer: "your session exposes the bug " + e.Bug + ":\n" + failure.Error() + "\n"})
+}
+
+// exposeBug plays a session with the bug, and returns how it has failed. It plays the session twice, at full speed and
+// slowly. If only the fast run fails, the failure depends on a race.
+func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *session.Script) (failure, err error) {
+	for _, pace := range []time.Duration{0, slowPace} {
+		cfg.Show = func(ctx context.Context, c session.Scene) error {
+			if c.Command != "" {
+				wait.For(ctx, pace)
+			}
+			return nil
+		}
+		// This run has no checks, so that only the session itself can fail.
+		played := &run{exercise: Exercise{beforeStep: e.beforeStep}, options: cfg.Options}
+		cfg.Observer = played
+		r, err := play(ctx, cfg, script)
+		switch {
+		case err != nil:
+			return nil, err
+		case r.Err == nil && failure == nil:
+			return nil, unsolved("it also passes with the bug %s; it must check an answer that the bug makes wrong", e.Bug)
+		case r.Err == nil:
+			return nil, unsolved("it fails with the bug %s only if a command is faster than a message; let a fault delay or stop this message", e.Bug)
+		case e.checkFailure != nil:
+			if err := e.checkFailure(played); err != nil {
+				return nil, err
+			}
+		}
+		failure = r.Err
+	}
+	return failure, nil
+}
+
+// play plays a session, and ends its nodes. The error says why it could not play the session, or that ctx has ended.
+func play(ctx context.Context, cfg session.Config, script *session.Script) (session.Report, error) {
+	p, err := session.Open(cfg, script)
+	if err != nil {
+		return session.Report{}, err
+	}
+	defer p.Close() // a slow link may keep a node from leaving in time, and that does not make the answer wrong
+	return p.Play(ctx), ctx.Err()
+}

@@ -1,0 +1,38 @@
+//go:build unix
+
+package session
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"path/filepath"
+	"regexp"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"parking/node/disk/mapped"
+	"parking/repl"
+)
+
+// recordingHead matches the beginning of a file that Record has written.
+var recordingHead = regexp.MustCompile(`^(\{"version":2,"width":\d+,"height":\d+,"timestamp":\d+,"title":|<svg [^>]*>\n<title>[^<]*</title>\n<style>text\{white-space:pre\}</style>\n)`)
+
+func isRecording(r io.Reader) bool { return recordingHead.MatchReader(bufio.NewReader(r)) }
+
+// Record begins a recording. The new file can replace an older recording, but no other file. The caller must close the
+// recording.
+func Record(cfg RecordConfig) (*Recording, error) {
+	if err := CheckRecording(cfg.Path); err != nil {
+		return nil, err
+	}
+	err := repl.CheckReplaceable(cfg.Path, "a recording", isRecording)
+	if err == nil {
+		err = mapped.Access(filepath.Dir(cfg.Path), unix.W_OK) // report a read-only directory now, and not at the end
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", cfg.Path, repl.FileCause(err))
+	}
+	return &Recording{cfg: cfg, began: time.Now()}, nil
+}

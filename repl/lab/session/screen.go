@@ -1,0 +1,154 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"github.com/jedib0t/go-pretty/v6/text"
+
+	"parking/node/core/wait"
+	"parking/repl"
+)
+
+// ReadingTime is how long people need for each letter of a session, on average: more in a sentence, less in a table.
+const ReadingTime = 40 * time.Millisecond
+
+// A Screen shows a session as text: as it would look in a terminal if somebody typed the commands. It can record the
+// text, too. The nodes' events never interrupt a line or an answer. Its methods are safe for concurrent use.
+type Screen struct {
+	Out    io.Writer
+	Color  bool                        // whether Out gets colours
+	Pace   time.Duration               // pause before each line, which is then typed key by key; 0: no pauses
+	Pause  func(context.Context, int)  // replaces this pause; gets the number of letters since the last one; may be nil
+	Next   func(context.Context) error // blocks until the audience wants the answer to the typed command; may be nil
+	Record *Recording                  // stores the text, too; the caller closes the recording; may be nil
+
+	mu      sync.Mutex
+	err     error // the first error of Out, after which Out gets nothing
+	letters int   // number of characters that have appeared since the last pause, without blanks
+
+	hasFailed bool // the last step has failed, and the audience wants to read why
+}
+
+// Show shows a scene of a session. It returns when the audience has had time to read it.
+func (s *Screen) Show(ctx context.Context, c Scene) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	isLine := c.Title+c.Prose+c.Command != ""
+	if isLine && s.Record != nil {
+		s.Record.skip(s.Record.cfg.Pace)
+	}
+	atOnce := s.playsAtOnce(c)
+	if isLine && !atOnce {
+		letters := s.letters
+		s.letters = 0
+		s.mu.Unlock() // so that events can appear during the pause
+		if s.Pause != nil {
+			s.Pause(ctx, letters)
+		} else {
+			wait.For(ctx, s.Pace)
+		}
+		s.mu.Lock()
+	}
+	switch {
+	case c.Command != "":
+		s.hasFailed = false
+		return s.typeCommand(ctx, c, atOnce)
+	case isLine:
+		s.write(Bold(c.Title+c.Prose) + "\n")
+	case c.Answer != "":
+		s.write(c.Answer)
+	case c.Failure != "":
+		s.hasFailed = true
+		s.write(c.Failure + "\n")
+	default: // an event, or an empty line
+		s.write(c.Event + "\n")
+	}
+	return s.err
+}
+
+// playsAtOnce reports whether the screen plays a step without waiting for a person who reads along or presses keys. It
+// does so for await, because this command prints how long it has waited for the effect of the step before it.
+func (s *Screen) playsAtOnce(c Scene) bool {
+	return IsAwait(c.Command) && !s.hasFailed && (s.Next != nil || s.Pause != nil)
+}
+
+// IsAwait reports whether a command only waits for the effect of the commands before it.
+func IsAwait(command string) bool { return repl.Parse(command).Name() == "await" }
+
+// typeCommand types a command key by key. It presses Enter when the audience wants to see the answer. The caller must
+// hold mu, so that events wait for the end of the line. If too many events wait, the node drops some of them, and
+// reports how many.
+func (s *Screen) typeCommand(ctx context.Context, c Scene, atOnce bool) (err error) {
+	if c.Node != "" {
+		s.write(paintNode(c.Node, c.Node+"> "))
+	}
+	for _, key := range keyPattern.FindAllString(c.Command, -1) {
+		if !atOnce {
+			wait.For(ctx, keyDelay(s.Pace))
+		}
+		if s.Record != nil {
+			s.Record.skip(keyDelay(s.Record.cfg.Pace))
+		}
+		s.write(key)
+	}
+	if s.Next != nil && !atOnce {
+		err = s.Next(ctx)
+	}
+	s.write("\n")
+	if s.Record != nil {
+		s.Record.startedAt = time.Now()
+	}
+	return cmp.Or(err, s.err)
+}
+
+// keyDelay returns the time between two typed keys.
+func keyDelay(pace time.Duration) time.Duration { return min(pace/20, 80*time.Millisecond) }
+
+// write writes to the recording and to Out. The caller must hold mu.
+func (s *Screen) write(line string) {
+	if s.Record != nil {
+		_, _ = s.Record.Write([]byte(line))
+	}
+	plain := text.StripEscape(line)
+	if !s.Color {
+		line = plain
+	}
+	s.letters += utf8.RuneCountInString(strings.Join(strings.Fields(plain), ""))
+	if s.err == nil && line != "" {
+		_, s.err = s.Out.Write([]byte(line))
+	}
+}
+
+// keyPattern matches a character with the colour sequences beside it.
+var keyPattern = regexp.MustCompile(`(?:\x1b\[[0-9;]*m)*[^\x1b](?:\x1b\[[0-9;]*m)*`)
+
+// A Scene is one thing that the player shows to its audience. Only the fields of one group below are set. A Scene
+// without any field is an empty line. Command, Answer and Event can contain colours.
+type Scene struct {
+	Title       string // a heading
+	Prose       string // a line of text between the steps
+	Explanation string // a heading, paragraph, list, table or block of code of a lesson, in Markdown
+	Prediction  string // a question of a lesson, in Markdown, which the reader answers before the next step
+	Result      string // the right answer to the last prediction, in Markdown, and why a common wrong answer is wrong
+
+	Node    string // the node at whose prompt Command is typed; empty if Command starts or ends nodes
+	Command string
+
+	Answer  string // the answer to the last command
+	Failure string // why the last step has failed, if the session goes on
+
+	Event string // what a node has reported; it can come at any time
+}
+
+// paintNode returns text in the colour of a node.
+func paintNode(name, text string) string { return repl.NodeColor(name).Paint(text) }
+
+// Bold returns a text for a terminal in bold letters.
+func Bold(s string) string { return "\x1b[1m" + s + "\x1b[22m" }

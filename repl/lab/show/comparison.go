@@ -1,0 +1,114 @@
+package show
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"html"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+
+	"parking/node/core/wait"
+	"parking/node/lab/watch"
+	"parking/repl/console"
+	"parking/repl/lab/process"
+	"parking/repl/lab/session"
+	"parking/repl/lab/slides"
+)
+
+// FullLotInTwoHalves returns the session that the command compare plays if the user names none. A partition separates
+// the nodes when the lot is almost full, and then vehicles arrive on both sides.
+func FullLotInTwoHalves() string {
+	var b strings.Builder
+	enter := func(node, plate string, count int) {
+		for i := range count {
+			fmt.Fprintf(&b, "%s> gate %d enter \"%s %d\"\n", node, i%4+1, plate, i+1)
+		}
+	}
+	fmt.Fprintln(&b, "start larry gary harry --spaces 100\nharry> await members 3")
+	enter("larry", "CAR", 95)
+	fmt.Fprintln(&b, "harry> await converged\ngary> partition larry | gary harry\nlarry> await members 1\ngary> await members 2\ngary> await gates 2 nodes")
+	enter("larry", "LARRY", 10)
+	enter("gary", "GARY", 10)
+	fmt.Fprintln(&b, "gary> heal\nlarry> await members 3\nlarry> await converged")
+	return b.String()
+}
+
+// CompareLedgers plays a session with --ledger crdt and with --ledger raft, and prints the figures of both in a table.
+func CompareLedgers(ctx context.Context, sig *console.Signals, script *session.Script) error {
+	results := make(map[string]session.Figures)
+	for _, ledger := range []string{"crdt", "raft"} {
+		fmt.Fprintf(os.Stderr, "playing %s with --ledger %s\n", script.Name, ledger)
+		var err error
+		if results[ledger], err = playWithLedger(ctx, sig, script, ledger); err != nil {
+			return fmt.Errorf("with --ledger %s: %w", ledger, err)
+		}
+	}
+	session.PrintComparison(os.Stdout, results["crdt"], results["raft"])
+	return nil
+}
+
+// playWithLedger plays a session with the given ledger, and returns the figures at its end. It accepts any answer of
+// the nodes.
+func playWithLedger(ctx context.Context, sig *console.Signals, script *session.Script, ledger string) (session.Figures, error) {
+	d := &Demo{Config: session.DefaultConfig()}
+	d.Ledger, d.AnyAnswer, d.Show = ledger, true, session.ShowNothing
+	if _, err := d.useProgram(ctx, sig); err != nil {
+		return nil, err
+	}
+	player, err := session.Open(d.Config, script)
+	if err != nil {
+		return nil, err
+	}
+	var got session.Figures
+	if err = player.Play(ctx).Err; err == nil {
+		got, err = measure(ctx, player.Group)
+	}
+	return got, cmp.Or(err, player.Close())
+}
+
+// measure returns the figures that the nodes have recorded so far.
+func measure(ctx context.Context, nodes *process.Group) (session.Figures, error) {
+	running := nodes.Running()
+	if len(running) == 0 {
+		return nil, nil
+	}
+	return session.Measure(ctx, running[0].Client)
+}
+
+// CompareOnPage plays a session on the live page, first with --ledger crdt and then with --ledger raft. At the end, the
+// page shows the figures of both.
+func (d Demo) CompareOnPage(ctx context.Context, sig *console.Signals, script *session.Script) error {
+	d.UI, d.AnyAnswer, d.Ledger, d.StepByStep = true, true, "crdt", term.IsTerminal(int(os.Stdin.Fd()))
+	d.afterwards = func(ctx context.Context, s *demoCluster, screen *session.Screen) error {
+		crdt, err := measure(ctx, s.group)
+		if err != nil {
+			return err
+		}
+		s.Update(func(slide *watch.Slide) { slide.Section, slide.Outcome = "the same session with --ledger raft", "" })
+		if screen.Next == nil {
+			wait.For(ctx, 2*slides.MinPause)
+		} else if err := screen.Next(ctx); err != nil {
+			return err
+		}
+		again := d
+		again.Ledger, again.server = "raft", s.server
+		again.afterwards = func(ctx context.Context, s *demoCluster, _ *session.Screen) error {
+			raft, err := measure(ctx, s.group)
+			if err != nil {
+				return err
+			}
+			var table strings.Builder
+			session.PrintComparison(&table, crdt, raft)
+			fmt.Print("\n", &table)
+			s.Update(func(slide *watch.Slide) {
+				slide.Text, slide.Last, slide.Outcome = "<pre>"+html.EscapeString(table.String())+"</pre>", nil, slides.SessionOver
+			})
+			return d.keepNodes(ctx, sig, s)
+		}
+		return again.play(ctx, sig, []*session.Script{script})
+	}
+	return d.play(ctx, sig, []*session.Script{script})
+}

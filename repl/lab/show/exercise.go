@@ -1,0 +1,120 @@
+package show
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"parking/repl/console"
+	"parking/repl/lab/exercise"
+	"parking/repl/lab/session"
+	"parking/repl/settings"
+)
+
+// A Learn is a run of the command parking learn. Its fields are the flags of the command.
+type Learn struct {
+	Demo
+	Restart bool
+	Answer  bool
+}
+
+// Run lists the lessons if there are no arguments. Otherwise, args has the number of a lesson, and may have the file
+// with the reader's answer to its exercise.
+func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, args []string) error {
+	progress, err := readProgress(l.Env)
+	if err != nil {
+		return err
+	}
+	if len(args) == 0 {
+		return l.printLessons(out, progress)
+	}
+	lessons := session.Lessons()
+	n, err := strconv.Atoi(args[0])
+	if err != nil || n < 1 || n > len(lessons) {
+		return settings.Usagef("there is no lesson %q; give a number from 1 to %d", args[0], len(lessons))
+	}
+	of := lessons[n-1]
+	switch {
+	case l.Answer:
+		_, err = fmt.Fprint(out, of.Answer)
+		return err
+	case len(args) == 2:
+		return l.checkAnswer(ctx, sig, n, args[1], progress)
+	}
+	d := l.Demo
+	d.lesson = &lesson{number: n, progress: progress}
+	d.StepByStep, d.KeepNodes = true, true
+	if !l.Restart {
+		d.lesson.skippedSteps = progress.Lessons[n].Steps
+	}
+	return d.play(ctx, sig, []*session.Script{of.Script})
+}
+
+// printLessons prints the titles of all lessons, and which lessons the reader has finished.
+func (l *Learn) printLessons(out io.Writer, p *progress) error {
+	next := 0
+	for _, of := range session.Lessons() {
+		done, state := p.Lessons[of.Number], ""
+		switch {
+		case done.Steps > 0:
+			state = fmt.Sprintf("   you stopped at step %d", done.Steps+1)
+		case done.Solved:
+			state = "   done, with its exercise"
+		case done.Done:
+			state = "   done"
+		}
+		if next == 0 && (!done.Done || done.Steps > 0) {
+			next = of.Number
+		}
+		if _, err := fmt.Fprintf(out, "%2d. %s%s\n", of.Number, strings.TrimPrefix(of.Title, strconv.Itoa(of.Number)+". "), state); err != nil {
+			return err
+		}
+	}
+	_, err := fmt.Fprintf(out, "\n%s learn %d plays the next lesson.\n", l.ProgramName(), cmp.Or(next, 1))
+	return err
+}
+
+// checkAnswer plays the reader's session, and prints whether it solves the exercise of a lesson.
+func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson int, file string, p *progress) error {
+	f, err := os.Open(file)
+	if err != nil {
+		return fmt.Errorf("cannot read your session: %w", err)
+	}
+	defer f.Close()
+	script, err := session.Parse(file, f)
+	if err != nil {
+		return err
+	}
+	d, task, buggyExe := l.Demo, exercise.Of(lesson), ""
+	if task.Bug != "" { // first, so that a reader without the source does not wait for the session in vain
+		exe, remove, err := BuildWithBug(ctx, task.Bug)
+		if err != nil {
+			return fmt.Errorf("the exercise of lesson %d needs parking's source: %w", lesson, err)
+		}
+		defer remove()
+		buggyExe = exe
+	}
+	if _, err := d.useProgram(ctx, sig); err != nil {
+		return err
+	}
+	d.UI = false
+	d.openScreen(false, script)
+	err = task.Judge(ctx, d.Config, script, buggyExe)
+	if missing, ok := errors.AsType[*exercise.Unsolved](err); ok {
+		if missing.Failure != nil {
+			fmt.Fprintln(os.Stderr, missing.Failure)
+		}
+		fmt.Fprintf(os.Stderr, "%s does not solve the exercise yet: %s. %s learn %d --answer prints an answer.\n", file, missing, l.ProgramName(), lesson)
+		return console.ErrReported
+	}
+	if err != nil {
+		return err
+	}
+	fmt.Printf("%s solves the exercise of lesson %d\n", file, lesson)
+	return p.update(lesson, func(p *lessonProgress) { p.Solved = true })
+}

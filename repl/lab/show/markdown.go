@@ -1,0 +1,73 @@
+package show
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"parking/repl"
+	"parking/repl/lab/session"
+)
+
+// codeColor is the colour of commands in a text. No node has this colour.
+const codeColor repl.Color = 67
+
+var (
+	listMark = regexp.MustCompile(`^(?:-|\d+\.) `)
+	emphasis = regexp.MustCompile(`\*{1,2}([^*]+)\*{1,2}`)
+)
+
+// renderMarkdown renders a heading, paragraph, list, table or block of code for a terminal of this width. The result
+// ends with an empty line. renderMarkdown supports only what the lessons use: for example, no lists inside lists. If
+// color is false, it puts quotes around code, but the caller has to remove the control sequences for bold letters.
+func renderMarkdown(markdown string, width int, color bool) string {
+	lines := strings.Split(strings.Trim(markdown, "\n"), "\n")
+	switch {
+	case strings.HasPrefix(lines[0], "```"):
+		return "    " + strings.Join(lines[1:len(lines)-1], "\n    ") + "\n\n"
+	case strings.HasPrefix(lines[0], "    "): // also a block of code
+		return strings.Join(lines, "\n") + "\n\n"
+	case strings.HasPrefix(lines[0], "#"):
+		return session.Bold(renderSpans(strings.TrimLeft(lines[0], "# "), color)) + "\n\n"
+	case strings.HasPrefix(lines[0], "|"):
+		var rows [][]string
+		for _, line := range slices.Delete(lines, 1, 2) { // the second line only separates the header
+			cells := strings.Split(strings.Trim(line, "|"), "|")
+			for i, cell := range cells {
+				cells[i] = renderSpans(strings.TrimSpace(cell), color)
+			}
+			rows = append(rows, cells)
+		}
+		return repl.Options{Width: width, Color: color}.RenderTable(rows[0], rows[1:]) + "\n"
+	}
+	var items []string // the items of a list; a paragraph is a single item
+	for _, line := range lines {
+		if len(items) == 0 || listMark.MatchString(line) {
+			items = append(items, line)
+		} else {
+			items[len(items)-1] += " " + strings.TrimSpace(line)
+		}
+	}
+	for i, item := range items {
+		mark := listMark.FindString(item)
+		items[i] = mark + repl.Wrap(renderSpans(item[len(mark):], color), len(mark), width) + "\n"
+	}
+	return strings.Join(items, "") + "\n"
+}
+
+// renderSpans renders code, emphasis and links in a text. The address follows the text of an external link.
+func renderSpans(markdown string, color bool) string {
+	markdown = session.Link.ReplaceAllString(session.ExternalLink.ReplaceAllString(markdown, "$1 ($2)"), "$1")
+	parts := strings.Split(markdown, "`")
+	for i, part := range parts {
+		switch {
+		case i%2 == 0:
+			parts[i] = emphasis.ReplaceAllString(part, session.Bold("$1"))
+		case color:
+			parts[i] = codeColor.Paint(part)
+		default:
+			parts[i] = "`" + part + "`"
+		}
+	}
+	return strings.Join(parts, "")
+}

@@ -1,0 +1,240 @@
+// Package show plays scripted sessions and the lessons of the course for people: at a terminal, on the live page, and
+// in recordings.
+package show
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/term"
+
+	"parking/node/lab/watch"
+	"parking/repl"
+	"parking/repl/console"
+	"parking/repl/host"
+	"parking/repl/lab/session"
+	"parking/repl/lab/slides"
+	"parking/repl/prompt"
+	"parking/repl/settings"
+	"parking/scripts"
+)
+
+// A Demo plays sessions at a terminal. Its fields are the flags of parking demo.
+type Demo struct {
+	session.Config
+	settings.TerminalFlags
+	settings.Sources
+	Version    string
+	Pace       time.Duration
+	StepByStep bool // wait for a key before each step
+	RecordPath string
+	UI         bool
+	KeepNodes  bool
+	Bug        string // name of the planted bug that the nodes have; empty: none
+
+	lesson       *lesson                                                    // the lesson to which the session belongs; may be nil
+	presentation *slides.Presentation                                       // shows the session on the live page; nil without --ui
+	server       *host.PageServer                                           // shows the session before this one; nil: this one is the first
+	afterwards   func(context.Context, *demoCluster, *session.Screen) error // follows the session instead of a prompt; may be nil
+}
+
+// FirstSession is the name of the session for newcomers.
+const FirstSession = "walkthrough"
+
+// Run reads sessions and plays them. It continues after a failed session, but stops after a signal.
+func (d *Demo) Run(ctx context.Context, sig *console.Signals, names []string) error {
+	all := make([]*session.Script, 0, len(names))
+	for _, name := range names {
+		script, err := ReadSession(name)
+		if err != nil {
+			return err
+		}
+		if d.Update && slices.Contains(scripts.Names(), name) {
+			return fmt.Errorf("%s comes along with the program and has no file to update; give the path of one", name)
+		}
+		if asked := script.Ledger; asked != "" && asked != d.Ledger && d.IsSet("ledger") {
+			fmt.Fprintf(os.Stderr, "the nodes of %s keep --ledger %s, because the session asks for it\n", script.Name, asked)
+		}
+		all = append(all, script)
+	}
+	return d.play(ctx, sig, all)
+}
+
+// useProgram sets which program the nodes run: this one, or a program that has the planted bug. The caller must call
+// remove when the nodes have ended.
+func (d *Demo) useProgram(ctx context.Context, sig *console.Signals) (remove func(), err error) {
+	d.Config.Env, d.Temp, d.CleanupContext = d.Env, os.TempDir(), sig.Hurry
+	if d.Bug != "" {
+		d.Exe, remove, err = BuildWithBug(ctx, d.Bug)
+		return remove, err
+	}
+	d.Exe, err = os.Executable()
+	return func() {}, err
+}
+
+// play plays parsed sessions one after another.
+func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Script) (err error) {
+	removeProgram, err := d.useProgram(ctx, sig)
+	if err != nil {
+		return err
+	}
+	defer removeProgram()
+	hasReader := d.hasReader(len(all))
+	screen, restoreEcho := d.openScreen(hasReader, all[0])
+	defer restoreEcho()
+	sig.Restore.Store(&restoreEcho)
+	out, failures := io.Writer(os.Stdout), io.Writer(os.Stderr)
+	if d.RecordPath != "" {
+		if screen.Record, err = d.startRecording(all[0].Title); err != nil {
+			return fmt.Errorf("cannot record: %w", err)
+		}
+		defer func() {
+			if closeErr := screen.Record.Close(err == nil); closeErr != nil {
+				fmt.Fprintf(os.Stderr, "parking: %s: %s\n", d.RecordPath, repl.Plain(closeErr))
+				err = cmp.Or(err, console.ErrReported)
+			}
+		}()
+		out, failures = io.MultiWriter(out, screen.Record), io.MultiWriter(failures, screen.Record)
+	}
+	if d.UI || d.KeepNodes {
+		return d.playAndStay(ctx, sig, all[0], screen, restoreEcho)
+	}
+	var failed error
+	for _, script := range all {
+		r := session.Run(ctx, d.Config, script)
+		if r.Err != nil {
+			failed = console.ErrReported
+		}
+		if errors.Is(r.Err, syscall.EPIPE) {
+			break // nobody can read the rest of the transcript
+		}
+		printReport(out, failures, r)
+		if ctx.Err() != nil {
+			break
+		}
+		if r.Updated() > 0 {
+			if err := r.Save(script.File); err != nil {
+				return err
+			}
+			fmt.Fprintf(out, "%s: updated lines: %d\n", script.File, r.Updated())
+		}
+	}
+	if hasReader && failed == nil && all[0].Name == FirstSession {
+		d.suggestCommands()
+	}
+	return failed
+}
+
+// openScreen returns the screen that shows the sessions at the terminal. If the user asks for it, the live page shows the
+// first session, too. The caller must call restoreEcho at the end.
+func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *session.Screen, restoreEcho func()) {
+	if d.UI && d.KeepNodes && !d.IsSet("pace") && term.IsTerminal(int(os.Stdin.Fd())) {
+		d.StepByStep = true // somebody presents the session
+	}
+	screen = &session.Screen{Out: os.Stdout, Color: d.UseColor(term.IsTerminal(int(os.Stdout.Fd()))), Pace: d.Pace}
+	restoreEcho = func() {}
+	switch {
+	case d.StepByStep:
+		if term.IsTerminal(int(os.Stderr.Fd())) {
+			fmt.Fprintln(os.Stderr, stepHint)
+		}
+		restoreEcho = prompt.Quiet(os.Stdin) // otherwise the echo of Enter breaks lines of the transcript
+		screen.Out, screen.Next = stepByStep(os.Stdin, screen.Out)
+	case hasReader:
+		restoreEcho = waitForReader(screen)
+	}
+	d.Show = screen.Show
+	if d.UI {
+		d.presentation = slides.New(first, &watch.Hub{Log: slog.New(slog.DiscardHandler)})
+		if d.afterwards != nil { // this is one of two runs
+			d.presentation.Introduce("<p>The nodes of this run have <code>--ledger " + d.Ledger + "</code>.</p>\n")
+		}
+		switch {
+		case screen.Next != nil:
+			screen.Next = d.presentation.OrViewer(screen.Next)
+		case !d.IsSet("pace"):
+			screen.Pace, d.presentation.PlaysItself = typingPace, true
+		}
+	}
+	if d.lesson != nil {
+		d.lesson.connect(screen, restoreEcho, d.presentation)
+		d.Show = d.lesson.Show
+	}
+	if d.UI {
+		d.presentation.Terminal, d.Show, d.GoOn = d.Show, d.presentation.Show, d.StepByStep
+	}
+	return screen, restoreEcho
+}
+
+func printReport(out, failures io.Writer, r session.Report) {
+	if r.Err != nil && !r.Interrupted() {
+		fmt.Fprintln(failures, r.Err)
+	}
+	fmt.Fprintln(out, r)
+}
+
+func (d *Demo) startRecording(title string) (*session.Recording, error) {
+	cfg := session.RecordConfig{
+		Path: d.RecordPath, Title: title, Width: 100, Height: 30,
+		Term: d.Get("TERM"), Shell: d.Get("SHELL"),
+		Color: !d.NoColor && d.Get("NO_COLOR") == "", Pace: 700 * time.Millisecond,
+	}
+	if d.IsSet("pace") {
+		cfg.Pace = d.Pace
+	}
+	if w, h, err := term.GetSize(int(os.Stdout.Fd())); err == nil && w > 0 && h > 0 {
+		cfg.Width, cfg.Height = w, h
+	}
+	return session.Record(cfg)
+}
+
+// ReadSession parses the built-in session with this name, or the file at this path.
+func ReadSession(name string) (*session.Script, error) {
+	file := name + scripts.Ext
+	f, err := scripts.Open(name)
+	if err != nil {
+		file = name
+		f, err = os.Open(name)
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("there is no file %q, nor is it one of the sessions that come along: %s", name, strings.Join(scripts.Names(), ", "))
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return session.Parse(file, f)
+}
+
+// storyHead matches the first line of each file that SaveStory writes.
+var storyHead = regexp.MustCompile(`^# A session of \d+ [A-Z][a-z]+ \d{4}, \d\d:\d\d UTC\r?\n`)
+
+func isStory(r io.Reader) bool { return storyHead.MatchReader(bufio.NewReader(r)) }
+
+// SaveStory writes a story to a file: the scripted session that repeats what has happened in the cluster. It can
+// replace the file of an older story, but no other file.
+func SaveStory(env settings.Env, path, text string) error {
+	path, err := env.ExpandHome(path)
+	if err != nil {
+		return err
+	}
+	if err = repl.CheckReplaceable(path, "a story", isStory); err == nil {
+		err = repl.ReplaceFile(path, []byte(text), 0o644)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot write %s: %w", path, repl.FileCause(err))
+	}
+	return nil
+}

@@ -1,0 +1,140 @@
+package show
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"sync"
+	"testing"
+
+	"parking/node/disk/fulldisk"
+	"parking/repl/lab/session"
+	"parking/repl/settings"
+)
+
+// Two terminals can change the progress of lessons in turns. Neither of them forgets what the other one has saved.
+func TestProgressOfTwoTerminals(t *testing.T) {
+	dir := t.TempDir()
+	open := func() *progress {
+		t.Helper()
+		p, err := readProgress(settings.Env{"XDG_STATE_HOME=" + dir})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+	one, two := open(), open()
+	for i, step := range []struct {
+		terminal *progress
+		lesson   int
+		change   func(*lessonProgress)
+		want     map[int]lessonProgress
+	}{
+		{one, 1, func(l *lessonProgress) { l.Solved = true }, map[int]lessonProgress{1: {Solved: true}}},
+		{two, 2, func(l *lessonProgress) { l.Steps = 3 }, map[int]lessonProgress{1: {Solved: true}, 2: {Steps: 3}}},
+		{two, 1, func(l *lessonProgress) { l.Steps = 4 }, map[int]lessonProgress{1: {Steps: 4, Solved: true}, 2: {Steps: 3}}},
+		{one, 1, func(l *lessonProgress) { l.Steps, l.Done = 0, true }, map[int]lessonProgress{1: {Done: true, Solved: true}, 2: {Steps: 3}}},
+		{one, 2, func(l *lessonProgress) { l.Solved = true }, map[int]lessonProgress{1: {Done: true, Solved: true}, 2: {Steps: 3, Solved: true}}},
+	} {
+		if err := step.terminal.update(step.lesson, step.change); err != nil {
+			t.Fatal(err)
+		}
+		if got := open().Lessons; !reflect.DeepEqual(got, step.want) {
+			t.Errorf("after change %d: %+v, want %+v", i+1, got, step.want)
+		}
+	}
+	var terminals sync.WaitGroup
+	for lesson := range 10 {
+		terminals.Go(func() {
+			p := &progress{path: one.path}
+			if err := p.update(lesson+1, func(l *lessonProgress) { l.Done = true }); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	terminals.Wait()
+	for lesson, done := range open().Lessons {
+		if !done.Done {
+			t.Errorf("lesson %d lost its mark", lesson)
+		}
+	}
+	if n := len(open().Lessons); n != 10 {
+		t.Errorf("%d lessons are marked, want 10", n)
+	}
+}
+
+func TestUnusualProgressFile(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "parking", "lessons.json")
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for text, isValid := range map[string]bool{`null`: true, `{}`: true, `{"1":null}`: true, ``: false, `[]`: false, `{"1":`: false} {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p, err := readProgress(settings.Env{"XDG_STATE_HOME=" + dir})
+		if isValid && err == nil {
+			err = p.update(1, func(l *lessonProgress) { l.Done = true })
+		}
+		if isValid != (err == nil) {
+			t.Errorf("%q: the error is %v", text, err)
+		}
+		if isValid && !p.Lessons[1].Done {
+			t.Errorf("%q: the change is lost", text)
+		}
+	}
+}
+
+// A lesson that a reader has left continues at the same step, also when the reader plays it for the second time.
+func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
+	dir := t.TempDir()
+	of := session.Lessons()[0]
+	// play runs the steps until the given one, and returns how often the lesson waited for a key.
+	play := func(last int) (l *lesson, waits int) {
+		p, err := readProgress(settings.Env{"XDG_STATE_HOME=" + dir})
+		if err != nil {
+			t.Fatal(err)
+		}
+		l = &lesson{number: of.Number, progress: p, skippedSteps: p.Lessons[of.Number].Steps}
+		l.connect(&session.Screen{Out: io.Discard, Next: func(context.Context) error { waits++; return nil }}, func() {}, nil)
+		for range last {
+			if err := l.Show(t.Context(), session.Scene{Node: "larry", Command: "read"}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return l, waits
+	}
+	for round := range 3 {
+		if _, waits := play(3); waits != 3 {
+			t.Errorf("round %d: the lesson waited %d times before it was left", round, waits)
+		}
+		l, waits := play(5)
+		if waits != 3 {
+			t.Errorf("round %d: the lesson waited %d times after it went on", round, waits)
+		}
+		if got, want := l.progress.Lessons[of.Number], (lessonProgress{Steps: 4, Done: round > 0}); got != want {
+			t.Errorf("round %d: in the middle, the progress is %+v, want %+v", round, got, want)
+		}
+		if err := l.finish(); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := l.progress.Lessons[of.Number], (lessonProgress{Done: true}); got != want {
+			t.Errorf("round %d: at the end, the progress is %+v, want %+v", round, got, want)
+		}
+	}
+}
+
+// If the disk is full, parking learn keeps the progress that the reader has already made.
+func TestProgressOnFullDisk(t *testing.T) {
+	fulldisk.TestWriter(t, "lessons.json", func(path string) error {
+		p := &progress{path: path, Lessons: make(map[int]lessonProgress)}
+		if err := p.update(1, func(l *lessonProgress) { l.Done = true }); err != nil {
+			return fmt.Errorf("%s: %w", path, err) // the error itself names a temporary file
+		}
+		return nil
+	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
+}

@@ -1,0 +1,57 @@
+package show
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/term"
+
+	"parking/repl/lab/session"
+	"parking/repl/prompt"
+)
+
+const (
+	typingPace  = 400 * time.Millisecond // the value of Screen.Pace for a speed of typing that people can follow
+	readingHint = "Press Enter to skip a pause. --pace 0 leaves out all pauses."
+)
+
+// hasReader reports whether a person reads the session while it plays. Several sessions are probably a test.
+func (d *Demo) hasReader(sessions int) bool {
+	return sessions == 1 && !d.IsSet("pace") && !d.StepByStep && !d.UI && !d.Update && d.RecordPath == "" && term.IsTerminal(int(os.Stdout.Fd()))
+}
+
+// waitForReader makes the screen pause before each line until a person has had the time to read the text above it. Any
+// key ends the pause. The caller must call restoreEcho at the end of the session.
+func waitForReader(screen *session.Screen) (restoreEcho func()) {
+	hasKeys := term.IsTerminal(int(os.Stdin.Fd())) && !prompt.IsBackgroundJob(int(os.Stdin.Fd()))
+	screen.Pace = typingPace
+	screen.Pause = func(ctx context.Context, letters int) {
+		ctx, cancel := context.WithTimeout(ctx, time.Duration(letters)*session.ReadingTime)
+		defer cancel()
+		if hasKeys {
+			_, _ = readInput(ctx, os.Stdin, false)
+		} else {
+			<-ctx.Done()
+		}
+	}
+	if !hasKeys {
+		return func() {}
+	}
+	fmt.Fprintf(os.Stderr, "%s\n\n", readingHint)
+	return prompt.Quiet(os.Stdin)
+}
+
+// suggestCommands prints what a newcomer can try after the first session.
+func (d *Demo) suggestCommands() {
+	program := d.ProgramName()
+	if dir, err := os.Getwd(); err == nil {
+		program = strings.Replace(program, dir+"/", "./", 1)
+	}
+	fmt.Printf("\nTry next:\n"+
+		"  %[1]s                      starts a node; type this in three terminals\n"+
+		"  %[1]s demo partition --ui  cuts the network, and shows it in your browser\n"+
+		"  %[1]s learn 1              plays the first lesson of a course\n", program)
+}

@@ -1,0 +1,161 @@
+package show
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/netip"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"parking/lot"
+	"parking/node/lab/watch"
+	"parking/repl"
+	"parking/repl/attach"
+	"parking/repl/host"
+	"parking/repl/lab/page"
+	"parking/repl/lab/process"
+	"parking/repl/lab/slides"
+	"parking/repl/settings"
+)
+
+// A demoCluster runs commands on the nodes of a session. Users type them on the live page, or at the prompt that --stay
+// shows after the session.
+type demoCluster struct {
+	group                *process.Group
+	*slides.Presentation                  // nil without a page
+	server               *host.PageServer // nil without a page
+
+	sessionOver atomic.Bool // the session is over, so users may start and end nodes
+	changing    sync.Mutex  // held while a command starts or ends a node
+}
+
+func (s *demoCluster) sources() (all []watch.Source) {
+	for _, n := range s.group.Nodes() {
+		all = append(all, watch.Source{Host: n.Host, Events: watch.NewClient(n.Client.HTTP, attach.BaseURL).Events, Dead: func() bool {
+			// The hub calls Dead when a connection to the process breaks. Connections can break shortly before the
+			// process ends, so wait a little.
+			ending, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
+			defer cancel()
+			return n.Wait(ending) == nil
+		}})
+	}
+	return all
+}
+
+// openPage serves the live page. If awaitBrowser is true, it blocks until a browser has opened the page, so that the
+// audience sees the session from its first step. This process serves the page, so the page also works after nodes have
+// ended. The caller must call stop. Afterwards, open browsers still show the events that they have received.
+func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version string, awaitBrowser bool) (stop func(), err error) {
+	l, err := host.ListenUI(netip.MustParseAddrPort(settings.DefaultUI), true)
+	if err != nil {
+		return nil, err
+	}
+	var address string
+	s.server, address = host.NewPageServer(l, netip.Addr{}, s, page.Info{Node: "parking demo", Version: version, Faults: true})
+	serving, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	opened := s.server.Opened()
+	running.Go(func() { _ = s.server.Serve(serving) })
+	stopHub := s.runHub(ctx)
+
+	hint := "open the page in a browser; you can read and play the steps there, or in this terminal"
+	if awaitBrowser {
+		hint = "the session begins when you open the page"
+	}
+	fmt.Fprintf(os.Stderr, "live page %s\n%s\n", address, hint)
+	host.OpenPage(ctx, env, address)
+	if awaitBrowser {
+		select {
+		case <-opened:
+		case <-ctx.Done():
+		}
+	}
+	return sync.OnceFunc(func() { cancel(); running.Wait(); stopHub() }), nil
+}
+
+// runHub merges the events of all nodes until the caller calls stop. The hub keeps the events for browsers that open the
+// page later.
+func (s *demoCluster) runHub(ctx context.Context) (stop func()) {
+	s.Presentation.Hub.Sources = s.sources
+	running, cancel := context.WithCancel(ctx)
+	ended := make(chan struct{})
+	go func() { defer close(ended); s.Presentation.Hub.Run(running) }()
+	leave := s.Presentation.Hub.Join()
+	return func() { leave(); cancel(); <-ended }
+}
+
+// Hub returns the hub that merges the events of all nodes.
+func (s *demoCluster) Hub() *watch.Hub { return s.Presentation.Hub }
+
+// ExecOn runs a command of the page at the prompt of a node.
+func (s *demoCluster) ExecOn(ctx context.Context, node, typed string) (string, lot.Code) {
+	return repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+		return s.exec(ctx, node, line, opt, out, remarks)
+	}, func(string) {})(ctx, typed) // the function is empty, because after kill-node the process of the node ends itself
+}
+
+// Story returns a scripted session that repeats what has happened in the cluster.
+func (s *demoCluster) Story(ctx context.Context) (string, error) {
+	nodes := s.group.Running()
+	if len(nodes) == 0 {
+		return "", lot.Refuse(lot.Unreachable, "no node runs, and only a node can write the story")
+	}
+	text, code := s.ExecOn(ctx, nodes[0].Name, "story")
+	if code != "" {
+		return "", lot.Refuse(code, "%s", text)
+	}
+	return text, nil
+}
+
+// exec runs a command that a user has typed at the prompt of a node. This process has started the nodes, so it runs
+// restart and quit itself.
+func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+	command, target, n := line.Name(), strings.Join(line.Args, " "), s.group.Find(node)
+	runs := n != nil && !n.Exited()
+	switch {
+	case command == "restart" && target == node && runs:
+		return lot.Refuse(lot.Refused, "%s does not restart itself; type restart %[1]s at another node", node)
+	case command == "restart" && s.group.Find(target) != nil:
+		return s.change(ctx, line, out, target+" starts again", func(ctx context.Context) error { return s.group.Restart(ctx, target) })
+	case command == "quit" && runs && (line.Prompt == "" || line.Prompt == node):
+		return s.change(ctx, line, out, node+" has left", func(ctx context.Context) error { return n.End(ctx, syscall.SIGTERM) })
+	case command == "resume" && target == node: // a paused node cannot run this command, so another node does
+		for _, other := range s.group.Running() {
+			if other != n {
+				n = other
+			}
+		}
+	}
+	if n == nil || n.Exited() {
+		return lot.Refuse(lot.Unreachable, "%s does not run; restart %[1]s starts it again", node)
+	}
+	// A command may take minutes, so the call of Exec has no time limit. First make sure that the node answers at all: a
+	// paused node does not.
+	hello, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if _, err := n.Client.WaitsFor(hello); err != nil {
+		return lot.Refuse(lot.Unreachable, "%s does not answer; if it is paused, type resume %[1]s", n.Name)
+	}
+	return n.Client.Exec(ctx, line, opt, out, remarks)
+}
+
+// change runs a command that starts or ends a node, and prints what it has done.
+func (s *demoCluster) change(ctx context.Context, line repl.CommandLine, out io.Writer, done string, run func(context.Context) error) error {
+	if !s.sessionOver.Load() {
+		return lot.Refuse(lot.Refused, "the session starts and ends the nodes; type %s again when the session is over", line.Text)
+	}
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	ctx, cancel := repl.WithTimeLimit(ctx, line.Name(), 15*time.Second)
+	defer cancel()
+	if err := run(ctx); err != nil {
+		return lot.Refuse(lot.Refused, "%s", repl.Plain(err))
+	}
+	_, err := fmt.Fprintln(out, "ok   "+done)
+	return err
+}

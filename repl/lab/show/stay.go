@@ -1,0 +1,120 @@
+package show
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"syscall"
+	"time"
+
+	"parking/lot"
+	"parking/repl"
+	"parking/repl/attach"
+	"parking/repl/console"
+	"parking/repl/lab/process"
+	"parking/repl/lab/session"
+)
+
+// playAndStay plays a session, and then keeps the nodes running, so that the audience can type commands.
+func (d *Demo) playAndStay(ctx context.Context, sig *console.Signals, script *session.Script, screen *session.Screen, restoreEcho func()) error {
+	player, err := session.Open(d.Config, script)
+	if err != nil {
+		return err
+	}
+	s, stopPage := &demoCluster{group: player.Group, Presentation: d.presentation, server: d.server}, func() {}
+	if d.server != nil {
+		stopPage = s.runHub(ctx)
+		d.server.StartSession(s)
+	} else if d.UI {
+		if stopPage, err = s.openPage(ctx, d.Env, d.Version, d.lesson == nil); err != nil {
+			return errors.Join(err, player.Close())
+		}
+	}
+	defer stopPage()
+	r := player.Play(ctx)
+	if d.UI {
+		d.presentation.Finish(r, len(player.Group.Running()) > 0)
+	}
+	var failed error
+	if d.lesson != nil && r.Err == nil {
+		failed = d.lesson.finish()
+	} else {
+		printReport(os.Stdout, os.Stderr, r)
+	}
+	if r.Err != nil {
+		failed = console.ErrReported
+	}
+	if ctx.Err() == nil && !errors.Is(r.Err, syscall.EPIPE) {
+		restoreEcho()
+		s.sessionOver.Store(true)
+		if d.afterwards != nil {
+			failed = cmp.Or(failed, d.afterwards(ctx, s, screen))
+		} else {
+			failed = cmp.Or(failed, d.keepNodes(ctx, sig, s))
+		}
+		stopPage() // before the nodes end, so that the page keeps its last picture
+	}
+	s.changing.Lock()                                      // no command may start a node any more
+	if err := player.Close(); err != nil && r.Err == nil { // if a step has failed, this error is only a consequence
+		fmt.Fprintln(os.Stderr, err)
+		failed = console.ErrReported
+	}
+	return failed
+}
+
+// keepNodes keeps the nodes running after a session. With --stay, it shows a prompt on the first node. When this node
+// ends, the prompt continues on the next one, until the user quits it. Without a prompt, a signal ends the demo.
+func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoCluster) error {
+	d.Format = string(repl.Table)
+	for nodes := s.group.Running(); d.KeepNodes && len(nodes) > 0; nodes = s.group.Running() {
+		n := nodes[0]
+		c, err := console.New(d.TerminalFlags, sig)
+		if err != nil {
+			return err
+		}
+		if c.Interactive() {
+			fmt.Printf("\nthis is a prompt on %s; quit ends all nodes\n", n.Name)
+			c.Shell.Connect = s.connect
+		}
+		c.Shell.Session, c.Shell.Name, c.Cluster = demoSession{n.Client, s}, n.Name, process.Cluster
+		err = c.Run(ctx)
+		isGone := errors.Is(err, repl.ErrGone) || errors.Is(err, repl.ErrDie)
+		if !isGone || !c.Interactive() {
+			return c.Report(err)
+		}
+		ending, cancel := context.WithTimeout(ctx, 5*time.Second)
+		_ = n.Wait(ending)
+		cancel()
+	}
+	if d.KeepNodes {
+		fmt.Fprintln(os.Stderr, "no node runs any more")
+	}
+	if d.UI {
+		fmt.Fprintln(os.Stderr, "the live page and its nodes stay until you press Ctrl-C")
+		<-ctx.Done()
+	}
+	return nil
+}
+
+// connect connects a prompt to another node of the demo. It implements repl.Connector.
+func (s *demoCluster) connect(_ context.Context, node string) (repl.Session, func(), error) {
+	n := s.group.Find(node)
+	if n == nil {
+		return nil, nil, lot.Refuse(lot.Usage, "this demo has no node called %s", node)
+	}
+	return demoSession{n.Client, s}, func() {}, nil
+}
+
+// A demoSession connects a prompt to a node of a demo.
+type demoSession struct {
+	*attach.Client
+	cluster *demoCluster
+}
+
+// Exec implements repl.Session.
+func (s demoSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+	return s.cluster.exec(ctx, s.Node, line, opt, out, remarks)
+}

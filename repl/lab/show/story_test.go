@@ -1,0 +1,61 @@
+package show
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"parking/node/disk/fulldisk"
+)
+
+// A story replaces only an older story.
+func TestSaveStory(t *testing.T) {
+	const story = "# A session of 1 March 2026, 08:30 UTC\n\nstart larry\n"
+	dir := t.TempDir()
+	at := func(name string) string { return filepath.Join(dir, name) }
+	err := errors.Join(
+		os.WriteFile(at("old.park"), []byte(story+"old"), 0o600),
+		os.WriteFile(at("empty.park"), nil, 0o600),
+		os.WriteFile(at("own.park"), []byte("# My session\nstart larry\n"), 0o600),
+		os.Symlink(at("old.park"), at("link.park")),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for path, want := range map[string]string{
+		at("old.park"):      "",
+		at("empty.park"):    "",
+		at("link.park"):     "",
+		at(`C:\new.park`):   "",
+		at("own.park"):      "cannot write " + at("own.park") + ": the file exists and is not a story; choose another name, or delete the file",
+		dir:                 "cannot write " + dir + ": it is a directory; name a file in it",
+		at("none/new.park"): "cannot write " + at("none/new.park") + ": no such file or directory",
+	} {
+		got := ""
+		if err := SaveStory(nil, path, story); err != nil {
+			got = err.Error()
+		}
+		if got != want {
+			t.Errorf("%s: error %q, want %q", path, got, want)
+		}
+		if text, err := os.ReadFile(path); want == "" && (err != nil || string(text) != story) {
+			t.Errorf("%s has %q, %v", path, text, err)
+		}
+	}
+	if text, err := os.ReadFile(at("own.park")); err != nil || string(text) != "# My session\nstart larry\n" {
+		t.Errorf("the user's session is now %q, %v", text, err)
+	}
+	if info, err := os.Lstat(at("old.park")); err != nil || info.Mode() != 0o600 {
+		t.Errorf("the mode of the old file is now %v, %v", info.Mode(), err)
+	}
+	if info, err := os.Lstat(at("link.park")); err != nil || info.Mode()&os.ModeSymlink == 0 {
+		t.Errorf("the link is %v, %v", info.Mode(), err)
+	}
+}
+
+func TestStoryOnFullDisk(t *testing.T) {
+	fulldisk.TestWriter(t, "x.park", func(path string) error {
+		return SaveStory(nil, path, "# A session of 1 March 2026, 08:30 UTC\n")
+	}, fulldisk.Sync, fulldisk.Close, fulldisk.Rename)
+}

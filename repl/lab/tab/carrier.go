@@ -1,0 +1,153 @@
+package tab
+
+import (
+	"sync"
+	"time"
+
+	"parking/node/event"
+	"parking/node/lab/simnet"
+	"parking/node/lab/watch"
+)
+
+const (
+	// latency is the time that a message takes. At a thousandth of the real speed, people have the time to click it.
+	latency = 3 * time.Millisecond
+	// retransmitTimeout is the time after which TCP sends lost data again.
+	retransmitTimeout = 200 * time.Millisecond
+	// maxFirstPackets limits the size of carrier.firstPackets. The carrier needs an entry only until the next merge.
+	maxFirstPackets = 10_000
+)
+
+// A message is a packet, or the data of one write to a stream. The page gets it as an event whenever its State changes.
+type message struct {
+	Kind  string       `json:"kind"`
+	At    watch.Millis `json:"at"`
+	ID    int          `json:"id"`
+	State string       `json:"state"` // sent, held, lost or arrived
+	Due   watch.Millis `json:"due"`   // when the message will arrive, if the state is "sent"
+	From  string       `json:"from"`
+	To    string       `json:"to"`
+	IsTCP bool         `json:"tcp,omitempty"`
+	contents
+
+	sent    watch.Millis
+	left    time.Duration // the time that a held message still needs
+	timer   *time.Timer
+	deliver func()
+}
+
+// A carrier carries the messages between the nodes, and lets the user lose them or hold them back. It implements
+// simnet.Carrier.
+//
+// It delivers at once what people learn nothing from: handshakes, the acknowledgements of HTTP/2, and the calls that
+// inject faults or collect a verdict. So these commands need no time, even in slow motion.
+type carrier struct {
+	nodes *nodes
+	emit  func(event any)
+
+	mu           sync.Mutex
+	lastID       int
+	inFlight     map[int]*message
+	firstPackets map[string]*message // by receiver and dot: the first packet that has brought a change to a node
+}
+
+func newCarrier(n *nodes, emit func(any)) *carrier {
+	c := &carrier{nodes: n, emit: emit, inFlight: make(map[int]*message), firstPackets: make(map[string]*message)}
+	n.network.Carrier = c
+	return c
+}
+
+// CarryPacket implements simnet.Carrier.
+func (c *carrier) CarryPacket(from, to string, packet []byte, deliver func()) {
+	c.carry(from, to, &message{contents: readPacket(c.nodes.keys, packet, c.nodes.find(to).node.Replica), deliver: deliver})
+}
+
+// OpenStream implements simnet.Carrier.
+func (c *carrier) OpenStream(from, to string) (there, back simnet.CarryWrite) {
+	s := &streamReader{keyLog: &c.nodes.keyLog}
+	direction := func(from, to string, isAnswer bool) simnet.CarryWrite {
+		return func(data []byte, deliver func()) {
+			c.carry(from, to, &message{contents: s.read(data, isAnswer), IsTCP: true, deliver: deliver})
+		}
+	}
+	return direction(from, to, false), direction(to, from, true)
+}
+
+// carry sends a new message on its way from one address to another.
+func (c *carrier) carry(from, to string, m *message) {
+	if m.What == "" {
+		m.deliver()
+		return
+	}
+	m.Kind, m.From, m.To = "message", c.nodes.find(from).node.Name(), c.nodes.find(to).node.Name()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lastID++
+	m.ID, m.sent, c.inFlight[c.lastID] = c.lastID, now(), m
+	c.send(m, latency)
+}
+
+// send makes a message arrive after the time d. The caller must hold c.mu.
+func (c *carrier) send(m *message, d time.Duration) {
+	m.Due = now() + watch.Millis(d.Seconds()*1000)
+	c.report(m, "sent")
+	m.timer = time.AfterFunc(d, func() {
+		c.mu.Lock()
+		delete(c.inFlight, m.ID)
+		if len(c.firstPackets) > maxFirstPackets {
+			clear(c.firstPackets)
+		}
+		for _, dot := range m.Dots {
+			if !m.IsTCP && c.firstPackets[m.To+dot] == nil {
+				c.firstPackets[m.To+dot] = m
+			}
+		}
+		c.report(m, "arrived")
+		c.mu.Unlock()
+		m.deliver()
+	})
+}
+
+func (c *carrier) report(m *message, state string) {
+	m.At, m.State = now(), state
+	c.emit(m)
+}
+
+// handle loses a message, holds it back or releases it. It does nothing if the message has arrived.
+func (c *carrier) handle(action string, id int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch m := c.inFlight[id]; {
+	case m == nil:
+	case action == "release" && m.State == "held":
+		c.send(m, m.left)
+	case action == "hold" && m.timer.Stop():
+		m.left = time.Duration(float64(m.Due-now()) * float64(time.Millisecond))
+		c.report(m, "held")
+	case action == "lose" && (m.timer.Stop() || m.State == "held"):
+		c.report(m, "lost")
+		if !m.IsTCP {
+			delete(c.inFlight, id)
+			return
+		}
+		m.timer = time.AfterFunc(retransmitTimeout, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.send(m, latency)
+		})
+	}
+}
+
+// addSender completes an event about gossip with the node that has sent the packet, and with the time of sending. A
+// node itself knows only the author of a gossiped change.
+func (c *carrier) addSender(e *watch.Event) *watch.Event {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, dot := range e.Dots {
+		if m := c.firstPackets[e.Node+dot]; m != nil && e.Kind == watch.KindMerge && e.Lane == string(event.Gossip) {
+			e.From, e.Sent = m.From, m.sent
+			delete(c.firstPackets, e.Node+dot)
+		}
+	}
+	return e
+}

@@ -1,0 +1,293 @@
+package tab
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/cookie"
+	"parking/node/core/wait"
+	"parking/node/disk"
+	"parking/node/event"
+	"parking/node/event/news"
+	"parking/node/lab/history"
+	"parking/node/lab/simnet"
+	"parking/node/lab/watch"
+	"parking/repl"
+	"parking/repl/lab/session"
+)
+
+// launchTime is how long a process needs to start. Without this time, nodes that start one after the other would have
+// the same age, and Raft could not make the oldest one its first leader.
+const launchTime = 20 * time.Millisecond
+
+// nodes starts and ends the nodes of a tab. It implements session.Nodes.
+type nodes struct {
+	ledger    string // the ledger of the nodes whose flags name none; it does not change after the first start
+	keys      *cookie.Keys
+	keyLog    keyLog
+	network   *simnet.Network
+	hub       *watch.Hub
+	histories history.Memory
+	running   sync.WaitGroup
+
+	mu     sync.Mutex
+	latest []*process                 // the latest process of each node, in the order in which the nodes first started
+	disks  map[[2]string]*disk.Memory // the simulated disks, by the value of --data and the name of the node
+}
+
+func newNodes(ledger string, hub *watch.Hub) (*nodes, error) {
+	keys, err := cookie.FromSecret(make([]byte, cookie.SecretSize)) // the secret may be known, because no message leaves the tab
+	return &nodes{ledger: ledger, keys: keys, network: simnet.New(0, 0), hub: hub, disks: make(map[[2]string]*disk.Memory)}, errors.Join(err, node.CheckLedger(ledger))
+}
+
+// A process is one run of a node, from its start to its end. It implements repl.Session.
+type process struct {
+	repl.Engine
+	node  *node.Node
+	host  *simnet.Host
+	flags []string
+	disk  [2]string // the key in nodes.disks; empty without --data
+	shell repl.Shell
+	leave context.CancelFunc
+	kill  func()
+	life  context.Context // ends with the process
+	end   context.CancelFunc
+
+	isListed bool // other nodes can find this one; guarded by nodes.mu
+}
+
+func (p *process) runs() bool { return p.life.Err() == nil }
+
+// Exec implements repl.Session.
+func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) (err error) {
+	if line.Name() == "cookie" && len(line.Args) > 0 {
+		return lot.Refuse(lot.Refused, "the nodes in a browser tab keep their cookie; parking demo cookie shows how real processes change it")
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(p.life, cancel)()
+	if p.runs() {
+		err = p.Engine.Exec(ctx, line, opt, out, remarks)
+	}
+	switch {
+	case !p.runs():
+		return lot.Refuse(lot.Unreachable, "%s does not run; restart %[1]s starts it again", p.node.Name())
+	case errors.Is(err, repl.ErrDie):
+		time.AfterFunc(time.Millisecond, p.kill) // so that the page gets the event about this command
+	}
+	return err
+}
+
+// parseFlags sets those parts of a node's configuration that make sense in a tab. It returns the value of --data.
+func parseFlags(cfg *node.Config, flags []string) (data string, err error) {
+	f := flag.NewFlagSet("", flag.ContinueOnError)
+	f.SetOutput(io.Discard)
+	f.StringVar(&cfg.Ledger, "ledger", cfg.Ledger, "")
+	f.StringVar(&data, "data", "", "")
+	f.IntVar(&cfg.Spaces.Value, "spaces", cfg.Spaces.Value, "")
+	f.IntVar(&cfg.Gates.Value, "gates", cfg.Gates.Value, "")
+	f.IntVar(&cfg.Ack, "ack", cfg.Ack, "")
+	f.StringVar((*string)(&cfg.Push), "push", string(cfg.Push), "")
+	f.StringVar((*string)(&cfg.Profile), "profile", string(cfg.Profile), "")
+	f.BoolVar(&cfg.NoFaults, "no-faults", false, "")
+	if f.Parse(flags) != nil || f.NArg() > 0 {
+		return "", fmt.Errorf("a node in a browser tab cannot use %q; it takes --ledger, --data, --push and --profile with a word, --spaces, --gates and --ack with a number, and --no-faults", flags)
+	}
+	return data, nil
+}
+
+// launch starts a node, and does not wait until it is ready. A node keeps its address when it starts again.
+func (n *nodes) launch(name string, flags []string) (p *process, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	i := slices.IndexFunc(n.latest, func(p *process) bool { return p.node.Name() == name })
+	if i < 0 {
+		i = len(n.latest)
+	} else if n.latest[i].runs() {
+		return nil, lot.Refuse(lot.Refused, "%s runs already", name)
+	}
+	p = &process{flags: flags}
+	cfg := node.DefaultConfig()
+	cfg.Name, cfg.Ledger, cfg.Keys, cfg.KeyLog = name, n.ledger, n.keys, &n.keyLog
+	cfg.Directory, cfg.History, cfg.Die = directory{n, p}, &n.histories, func() { p.kill() }
+	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
+	data, err := parseFlags(&cfg, flags)
+	if err != nil {
+		return nil, err
+	}
+	if data != "" {
+		p.disk = [2]string{data, name}
+		n.disks[p.disk] = cmp.Or(n.disks[p.disk], new(disk.Memory))
+		cfg.Data = n.disks[p.disk]
+	}
+	if p.host, err = n.network.Host("10.0.0.1", 7001+i); err != nil {
+		return nil, err
+	}
+	cfg.Network = p.host
+	if p.node, err = node.New(cfg); err != nil {
+		return nil, err
+	}
+	p.Engine = repl.Engine{Node: p.node, Restart: n.restart, IsInTab: true, Typed: event.On[news.Typed](p.node.Events())}
+	p.shell = repl.Shell{Session: p, Name: name}
+	n.latest = slices.Replace(n.latest, i, min(i+1, len(n.latest)), p)
+	n.run(p)
+	return p, nil
+}
+
+// run runs a process, and sends its events to the hub.
+func (n *nodes) run(p *process) {
+	member, leave := context.WithCancel(context.Background())
+	p.life, p.end = context.WithCancel(context.Background())
+	p.leave, p.kill = leave, func() {
+		n.histories.MarkKilled(p.node.Self, p.node.History())
+		n.detachDisk(p)
+		p.end()
+		_ = p.host.Shutdown()
+		leave() // Go cannot kill goroutines, so the node leaves, but without a network
+	}
+	tracer := p.node.Tracer()
+	tracer.AtOnce = true
+	n.running.Go(func() {
+		n.hub.Follow(context.Background(), watch.Source{
+			Host: p.node.Self, Dead: func() bool { return !p.runs() },
+			Events: func(_ context.Context, receive func([]*watch.Event, time.Time) error) error {
+				return tracer.Follow(p.life, func(events []*watch.Event, now time.Time) error {
+					if err := p.life.Err(); err != nil {
+						return err
+					}
+					return receive(events, now)
+				})
+			},
+		})
+	})
+	n.running.Go(func() {
+		defer p.end()
+		_ = p.node.Run(member) // Start reports why a node has not started
+	})
+}
+
+// detachDisk copies the disk of a process for the next start. The goroutines of a killed process go on for a while, and
+// must not change this copy.
+func (n *nodes) detachDisk(p *process) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if d := n.disks[p.disk]; d != nil && p.runs() {
+		n.disks[p.disk] = d.AfterKill()
+	}
+}
+
+// Start implements session.Nodes.
+func (n *nodes) Start(ctx context.Context, names, flags []string) error {
+	wait.For(ctx, launchTime)
+	var started []*process
+	for _, name := range names {
+		p, err := n.launch(name, flags)
+		if err != nil {
+			return err
+		}
+		started = append(started, p)
+	}
+	for _, p := range started {
+		select {
+		case <-p.node.Ready():
+		case <-p.node.Done():
+			return fmt.Errorf("%s did not start: %w", p.node.Name(), p.node.Err())
+		case <-ctx.Done():
+			return fmt.Errorf("%s is not ready: %w", p.node.Name(), context.Cause(ctx))
+		}
+	}
+	return nil
+}
+
+// End implements session.Nodes.
+func (n *nodes) End(ctx context.Context, name string, how session.Ending) error {
+	p := n.find(name)
+	switch {
+	case how == session.Kill && p.runs():
+		p.kill()
+	case how == session.Leave:
+		p.leave()
+	}
+	if !wait.Until(ctx, p.life.Done()) {
+		return fmt.Errorf("%s still runs: %w", name, context.Cause(ctx))
+	}
+	return nil
+}
+
+// restart starts a node again, with the flags of its last start. If the node runs, it leaves first.
+func (n *nodes) restart(ctx context.Context, name string) error {
+	p := n.find(name)
+	if p == nil {
+		return lot.Refuse(lot.Usage, "%.40q has never run here; name one of the nodes in the picture", name)
+	}
+	if err := n.End(ctx, name, session.Leave); err != nil {
+		return err
+	}
+	return n.Start(ctx, []string{name}, p.flags)
+}
+
+// Shell implements session.Nodes.
+func (n *nodes) Shell(name string) *repl.Shell { return &n.find(name).shell }
+
+// Running implements session.Nodes.
+func (n *nodes) Running() (names []string) {
+	for _, p := range n.all((*process).runs) {
+		names = append(names, p.node.Name())
+	}
+	return names
+}
+
+// Check implements session.Nodes. It finds no error, because the user may kill any node while a session plays.
+func (n *nodes) Check() error { return nil }
+
+// all returns the latest processes that fulfil a condition.
+func (n *nodes) all(isWanted func(*process) bool) []*process {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(n.latest), func(p *process) bool { return !isWanted(p) })
+}
+
+// find returns the latest process of the node with this name or this address, or nil.
+func (n *nodes) find(nameOrAddr string) *process {
+	return append(n.all(func(p *process) bool { return p.node.Name() == nameOrAddr || p.host.Addr() == nameOrAddr }), nil)[0]
+}
+
+// close makes all nodes leave, and waits for their end.
+func (n *nodes) close() {
+	for _, p := range n.all((*process).runs) {
+		p.leave()
+	}
+	n.running.Wait()
+}
+
+// A directory lets one process find the others. It implements node.Directory.
+type directory struct {
+	nodes *nodes
+	self  *process
+}
+
+func (directory) Accept(_, _ []string) error { return nil }
+
+func (d directory) Publish(string, uint64) error {
+	d.nodes.mu.Lock()
+	defer d.nodes.mu.Unlock()
+	d.self.isListed = true
+	return nil
+}
+
+func (d directory) Neighbours() (all []node.Neighbour, err error) {
+	for _, p := range d.nodes.all(func(p *process) bool { return p != d.self && p.isListed && p.runs() }) {
+		all = append(all, node.Neighbour{Name: p.node.Name(), Addr: p.host.Addr(), Incarnation: p.node.Self.Incarnation})
+	}
+	return all, nil
+}

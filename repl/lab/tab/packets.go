@@ -1,0 +1,95 @@
+package tab
+
+import (
+	"bytes"
+	"crypto/aes"
+	"crypto/cipher"
+	"encoding/binary"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/node/cookie"
+	"parking/node/core/ledger"
+	"parking/node/lab/watch"
+)
+
+// The nodes do not report their messages. Like a packet sniffer that has the keys, the code in this file and in
+// streams.go decrypts what they send, in order to describe it.
+
+// contents says what a message contains.
+type contents struct {
+	What      string   `json:"what"`              // completes "larry sends gary"; empty: the page does not show the message
+	IsRoutine bool     `json:"routine,omitempty"` // the nodes send such messages all the time, or the receiver knows everything in it
+	Dots      []string `json:"dots,omitempty"`    // the changes in the message
+}
+
+// or returns the more important one of two descriptions.
+func (c contents) or(other contents) contents {
+	if c.What == "" || c.IsRoutine && other.What != "" && !other.IsRoutine {
+		return other
+	}
+	return c
+}
+
+// swimMessages describes the messages of the library memberlist by their first byte.
+var swimMessages = map[byte]contents{
+	0: {What: "a probe", IsRoutine: true}, 1: {What: "a request for an indirect probe"}, 2: {What: "the answer to a probe", IsRoutine: true},
+	3: {What: "a suspicion"}, 4: {What: "news that a node is alive"}, 5: {What: "news that a node has failed or left"},
+	11: {What: "news that an indirect probe has failed"},
+}
+
+// These first bytes begin messages that contain other messages.
+const compoundMessage, serfMessage, checkedMessage = 7, 8, 12
+
+// readPacket describes a packet of Serf for a node with this replica. The packet has two bytes, the name of the cluster,
+// one byte, a nonce, and the encrypted message.
+func readPacket(keys *cookie.Keys, packet []byte, receiver *ledger.Ledger) contents {
+	block, _ := aes.NewCipher(keys.Gossip()) // fails only for a key of the wrong length
+	gcm, _ := cipher.NewGCM(block)
+	cluster, sealed := packet[2:2+packet[1]], packet[3+packet[1]:]
+	plain, _ := gcm.Open(nil, sealed[:gcm.NonceSize()], sealed[gcm.NonceSize():], cluster)
+	return readGossip(plain, receiver).or(contents{What: "news about the members", IsRoutine: true})
+}
+
+func readGossip(m []byte, receiver *ledger.Ledger) (c contents) {
+	switch {
+	case len(m) < 2:
+	case m[0] == checkedMessage:
+		return readGossip(m[5:], receiver)
+	case m[0] == compoundMessage: // the number of messages, their lengths, and the messages
+		count := int(m[1])
+		for i, rest := 0, m[2+2*count:]; i < count; i++ {
+			length := binary.BigEndian.Uint16(m[2+2*i:])
+			c, rest = c.or(readGossip(rest[:length], receiver)), rest[length:]
+		}
+	case m[0] == serfMessage:
+		var event struct{ Payload []byte }
+		_ = codec.NewDecoder(bytes.NewReader(m[2:]), new(codec.MsgpackHandle)).Decode(&event) // other events have no changes
+		changes, _ := crdt.Decode(event.Payload)
+		if c = describeChanges(changes); c.What != "" {
+			receiver.View(func(d *crdt.Document) { c.IsRoutine = c.IsRoutine || d.Has(changes[len(changes)-1].Dot) })
+		}
+	default:
+		return swimMessages[m[0]]
+	}
+	return c
+}
+
+func describeChanges(changes []crdt.Mutation) (c contents) {
+	var dots []string
+	for _, m := range changes {
+		dots = append(dots, watch.DotID(lot.ChangeID{Host: m.Dot.Replica.Host(), Seq: m.Dot.Seq}))
+		switch m.Kind {
+		case crdt.Entry:
+			c = c.or(contents{What: "the entry of " + string(m.Plate)})
+		case crdt.Exit:
+			c = c.or(contents{What: "the exit of " + string(m.Plate)})
+		default:
+			c = c.or(contents{What: "a change of a gate or a setting", IsRoutine: true})
+		}
+	}
+	c.Dots = dots
+	return c
+}

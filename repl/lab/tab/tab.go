@@ -1,0 +1,227 @@
+// Package tab runs a whole cluster in one process, on a network in memory. The web site runs it in a browser tab.
+//
+// The page sends the cluster inputs, such as commands, and the cluster sends events. The page never asks for an event,
+// because each call into the program changes the order of its goroutines. So the same inputs at the same moments repeat
+// a run exactly, if the browser provides the same clock and the same random numbers: see cmd/site/static/clock.js.
+package tab
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/core/wait"
+	"parking/node/lab/watch"
+	"parking/repl"
+	"parking/repl/lab/exercise"
+	"parking/repl/lab/session"
+	"parking/repl/lab/slides"
+)
+
+// A Setup says what a tab runs. The zero Setup starts three nodes with the ledger crdt.
+type Setup struct {
+	Ledger string  // the ledger of the three nodes
+	Lesson int     // the number of the lesson to play instead; 0: none
+	Answer *string // the reader's answer to the exercise of this lesson, to check instead; may be nil
+}
+
+// An Input is something that the user of the page does.
+type Input struct {
+	Kind       string // command, measure, next, lose, hold or release
+	Number     int    // counts the inputs; the reply to a command or to measure has the same number
+	Node, Line string // command: the line, and the node at whose prompt the user has typed it
+	Slide      int    // next: the slide whose step to play
+	Text       string // next: the reader's prediction
+	Messages   []int  // lose, hold and release: the IDs of the messages
+}
+
+// A reply is the event that answers an input. The reply with the number 0 says that the setup is complete.
+type reply struct {
+	Kind    string      `json:"kind"`
+	Number  int         `json:"number"`
+	OK      bool        `json:"ok"`
+	Answer  string      `json:"answer"`
+	Figures [][2]string `json:"figures,omitempty"` // answers measure: the meaning and the value of each figure
+}
+
+// A Tab is a cluster with one user.
+type Tab struct {
+	setup   Setup
+	lesson  session.Lesson
+	nodes   *nodes
+	carrier *carrier
+	slides  *slides.Presentation // nil without a lesson
+	ready   chan struct{}        // closes when the setup is complete
+	running sync.WaitGroup
+
+	mu   sync.Mutex
+	send func(event []byte)
+}
+
+// startTime is the time that the tab gives three nodes to start. It does not depend on the ledger, so a comparison can
+// repeat each input at the same moment under both ledgers.
+const startTime = time.Second
+
+// New returns a tab that has not started. The tab calls send with each event, as JSON: with the events of the live page,
+// with those about messages, and with replies.
+func New(s Setup, send func(event []byte)) (t *Tab, err error) {
+	t = &Tab{setup: s, send: send, ready: make(chan struct{})}
+	if s.Lesson != 0 {
+		all := session.Lessons()
+		if s.Lesson < 1 || s.Lesson > len(all) {
+			return nil, fmt.Errorf("there is no lesson %d; the lessons have the numbers 1 to %d", s.Lesson, len(all))
+		}
+		t.lesson = all[s.Lesson-1]
+	}
+	hub := watch.NewLocalHub(func(e *watch.Event) { t.emit(t.carrier.addSender(e)) })
+	if t.nodes, err = newNodes(cmp.Or(s.Ledger, node.Ledger), hub); err != nil {
+		return nil, err
+	}
+	t.carrier = newCarrier(t.nodes, t.emit)
+	if s.Lesson != 0 {
+		t.slides = slides.New(t.lesson.Script, hub)
+	}
+	return t, nil
+}
+
+// start carries out the setup. A lesson goes on after start has returned, because it waits for its reader.
+func (t *Tab) start(ctx context.Context) error {
+	options := session.DefaultOptions()
+	options.Resume = 3 * time.Second // a paused node is only cut off, so it can answer or refuse a command before the pause ends
+	switch {
+	case t.slides == nil:
+		defer wait.Until(ctx, time.After(startTime))
+		for _, name := range []string{"larry", "gary", "harry"} {
+			if err := t.nodes.Start(ctx, []string{name}, nil); err != nil {
+				return err
+			}
+		}
+	case t.setup.Answer == nil:
+		options.Show, options.GoOn = t.showLesson, true
+		t.nodes.ledger = t.lesson.Ledger
+		t.running.Go(func() {
+			report := session.Play(ctx, options, t.lesson.Script, t.nodes, t.nodes.ledger)
+			t.slides.Finish(report, len(t.nodes.Running()) > 0)
+		})
+	default:
+		options.Show = func(ctx context.Context, _ session.Scene) error { wait.For(ctx, typingTime); return nil }
+		script, err := session.Parse("my.park", strings.NewReader(*t.setup.Answer))
+		if err == nil {
+			t.nodes.ledger = cmp.Or(script.Ledger, t.nodes.ledger)
+			err = exercise.Of(t.lesson.Number).Check(ctx, options, script, t.nodes, t.nodes.ledger)
+		}
+		t.judge(err)
+	}
+	return nil
+}
+
+// Run starts the nodes, and handles inputs until ctx ends. It returns when all nodes have ended.
+func (t *Tab) Run(ctx context.Context, inputs <-chan Input) {
+	defer t.nodes.close()
+	defer t.running.Wait()
+	t.running.Go(func() {
+		defer close(t.ready)
+		t.emit(newReply(0, t.start(ctx)))
+	})
+	for {
+		select {
+		case in := <-inputs:
+			t.running.Go(func() { t.handle(ctx, in) })
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func newReply(number int, err error) reply {
+	r := reply{Kind: "reply", Number: number, OK: err == nil}
+	if err != nil {
+		r.Answer = repl.Plain(err)
+	}
+	return r
+}
+
+func (t *Tab) handle(ctx context.Context, in Input) {
+	<-t.ready
+	switch in.Kind {
+	case "command":
+		if repl.Parse(in.Line).Name() == "ui" {
+			t.emit(newReply(in.Number, errors.New("this page is the live page of these nodes; the button Link gives you its address")))
+			return
+		}
+		answer, code := repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+			return t.exec(ctx, cmp.Or(line.Prompt, in.Node), line, opt, out, remarks)
+		}, func(string) {})(ctx, in.Line) // the function is empty, because a process ends itself after kill-node
+		t.emit(reply{Kind: "reply", Number: in.Number, OK: code == "", Answer: answer})
+	case "measure":
+		figures, err := t.measure(ctx)
+		r := newReply(in.Number, err)
+		r.Figures = figures.Rows()
+		t.emit(r)
+	case "next":
+		if t.slides != nil {
+			t.slides.Next(in.Slide, in.Text)
+		}
+	default:
+		for _, id := range in.Messages {
+			t.carrier.handle(in.Kind, id)
+		}
+	}
+}
+
+// measure returns the figures that the nodes have recorded so far.
+func (t *Tab) measure(ctx context.Context) (session.Figures, error) {
+	running := t.nodes.all((*process).runs)
+	if len(running) == 0 {
+		return nil, lot.Refuse(lot.Unreachable, "no node runs, so none can report the figures; restart a node")
+	}
+	return session.Measure(ctx, running[0])
+}
+
+// exec runs a command that the user has typed at the prompt of a node. A node cannot restart, pause or end
+// itself, so exec does that for it.
+func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+	p := t.nodes.find(name)
+	others := t.nodes.all(func(other *process) bool { return other != p && other.runs() })
+	var err error
+	var done string
+	switch target := strings.Join(line.Args, " "); {
+	case p == nil:
+		return lot.Refuse(lot.Usage, "no node is called %.40s; these run: %s", name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
+	case line.Name() == "restart" && (target == name || !p.runs()):
+		err, done = t.nodes.restart(ctx, target), target+" starts again"
+	case line.Name() == "pause" && len(line.Args) > 0 && line.Args[0] == name && len(others) > 0:
+		line.Prompt = "" // a node cannot pause itself
+		return others[0].Exec(ctx, line, opt, out, remarks)
+	case line.Name() == "quit" && p.runs():
+		err, done = t.nodes.End(ctx, name, session.Leave), name+" has left"
+	default:
+		return p.Exec(ctx, line, opt, out, remarks)
+	}
+	if err == nil {
+		_, err = fmt.Fprintln(out, "ok   "+done)
+	}
+	return err
+}
+
+// emit sends an event to the page.
+func (t *Tab) emit(event any) {
+	text, err := json.Marshal(event)
+	if err != nil {
+		panic(err) // impossible: all events can be encoded
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.send(text)
+}
+
+// now returns the current time in the format that events use.
+func now() watch.Millis { return watch.Millis(float64(time.Now().UnixMicro()) / 1000) }

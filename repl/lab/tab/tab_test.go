@@ -1,0 +1,245 @@
+package tab
+
+import (
+	"context"
+	"encoding/json"
+	"html"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parking/node/lab/watch"
+	"parking/repl/lab/exercise"
+	"parking/repl/lab/session"
+)
+
+// reported has the fields of all kinds of events that a tab sends.
+type reported struct {
+	Kind, Node, From, To, State, What, Answer, Turn, Lane string
+	At, Sent                                              float64
+	ID, Number                                            int
+	OK, Routine, TCP                                      bool
+	Figures                                               [][2]string
+	Slide                                                 *watch.Slide
+}
+
+// page replaces the web page in these tests: it sends inputs to a Tab, and collects the events.
+type page struct {
+	t      *testing.T
+	inputs chan Input
+	count  int
+
+	mu     sync.Mutex
+	events []reported
+}
+
+// inTab calls f when the setup of a tab is complete.
+func inTab(t *testing.T, s Setup, f func(*page)) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := &page{t: t, inputs: make(chan Input)}
+		tab, err := New(s, func(event []byte) {
+			var e reported
+			if err := json.Unmarshal(event, &e); err != nil {
+				t.Errorf("%s: %v", event, err)
+			}
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.events = append(p.events, e)
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { tab.Run(ctx, p.inputs) })
+		defer time.Sleep(15 * time.Second) // memberlist's last probes still wait for timers
+		defer running.Wait()
+		defer stop()
+		if r := p.await("the setup", func(e reported) bool { return e.Kind == "reply" }); !r.OK {
+			t.Fatal(r.Answer)
+		}
+		f(p)
+	})
+}
+
+// find returns the events so far that fulfil a condition.
+func (p *page) find(isWanted func(reported) bool) []reported {
+	synctest.Wait()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(p.events), func(e reported) bool { return !isWanted(e) })
+}
+
+// await returns the first event that fulfils a condition.
+func (p *page) await(what string, isWanted func(reported) bool) reported {
+	p.t.Helper()
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(latency / 3) {
+		if found := p.find(isWanted); len(found) > 0 {
+			return found[0]
+		}
+	}
+	p.t.Fatalf("no event about %s", what)
+	return reported{}
+}
+
+// ask gives the tab an input, and returns the reply.
+func (p *page) ask(in Input) reported {
+	p.t.Helper()
+	p.count++
+	in.Number = p.count
+	p.inputs <- in
+	return p.await(in.Kind+" "+in.Line, func(e reported) bool { return e.Kind == "reply" && e.Number == in.Number })
+}
+
+// want types a line such as "larry> read". The answer must contain a text. If the text begins with "error: ", the
+// command must fail.
+func (p *page) want(typed, text string) {
+	p.t.Helper()
+	node, line, _ := strings.Cut(typed, "> ")
+	text, mustFail := strings.CutPrefix(text, "error: ")
+	if r := p.ask(Input{Kind: "command", Node: node, Line: line}); r.OK == mustFail || !strings.Contains(r.Answer, text) {
+		p.t.Fatalf("%s: ok is %v, and the answer is\n%s\nwant %q", typed, r.OK, r.Answer, text)
+	}
+}
+
+func TestNodesEndAndStartAgain(t *testing.T) {
+	inTab(t, Setup{}, func(p *page) {
+		p.want(`larry> track_entry "ABC 123" 1`, "99 of 100")
+		p.want("larry> await converged", "same on gary harry")
+		p.want("gary> kill-node larry", "larry was killed")
+		p.want("gary> await gates 2 nodes", "ok")
+		p.want("larry> read", "error: larry does not run; restart larry")
+		p.want("gary> verdict", "have 1 acknowledged change") // only larry's history has the answer to its user
+		p.want("gary> restart larry", "larry starts again")
+		p.want("gary> larry> read", "ABC 123")
+		p.want("harry> kill-node", "harry dies")
+		p.want("gary> await members 2", "ok")
+		p.want("gary> story", "gary> kill-node larry")
+		p.want("larry> quit", "larry has left")
+		p.want("gary> kill-node", "gary dies")
+		p.await("gary's death", func(e reported) bool { return e.Turn == "died" && e.Node == "gary" })
+		if r := p.ask(Input{Kind: "measure"}); r.OK {
+			t.Errorf("without nodes, the figures are %v", r.Figures)
+		}
+		p.want("gary> restart harry", "harry starts again")
+		p.want("harry> read", "0 of 100 taken")
+		var lives []string
+		for _, e := range p.find(func(e reported) bool { return e.Kind == "life" }) {
+			lives = append(lives, e.Node+" "+e.Turn)
+		}
+		const want = "larry started, gary started, harry started, larry died, larry started, harry died, larry leaving, larry left, gary died, harry started"
+		if got := strings.Join(lives, ", "); got != want {
+			t.Errorf("the page shows\n%s, want\n%s", got, want)
+		}
+	})
+}
+
+func TestFaults(t *testing.T) {
+	inTab(t, Setup{}, func(p *page) {
+		p.want("gary> pause larry", "all traffic of larry is cut, until resume larry: a browser tab cannot stop one node")
+		p.want("gary> await members 2", "ok")
+		p.want("gary> resume larry", "larry goes on")
+		p.want("harry> pause harry 1s", "all traffic of harry is cut, for 1s")
+		p.want("gary> clock gary +5m", "off by +5m")
+		p.want("gary> link larry>gary delay 1s", "ok")
+		p.want("gary> heal", "gary's clock is right")
+		p.want("gary> cookie rotate", "error: keep their cookie")
+		p.want("gary> ui", "error: this page")
+		p.want("gary> restart moe", `error: "moe" has never run here`)
+		p.want("moe> read", "error: no node is called moe; these run: larry gary harry")
+	})
+}
+
+// The same commands give other figures with each ledger.
+func TestFigures(t *testing.T) {
+	for ledger, accepted := range map[string]string{"crdt": "1", "raft": "0"} {
+		t.Run(ledger, func(t *testing.T) {
+			inTab(t, Setup{Ledger: ledger}, func(p *page) {
+				p.want("larry> isolate larry", "ok")
+				p.ask(Input{Kind: "command", Node: "larry", Line: "track_entry A 1"})
+				if got := p.ask(Input{Kind: "measure"}).Figures[0]; got != [2]string{"vehicles let in or out", accepted} {
+					t.Errorf("the first figure is %q, want %s", got, accepted)
+				}
+			})
+		})
+	}
+}
+
+func TestExercises(t *testing.T) {
+	lessons := session.Lessons()
+	for name, c := range map[string]struct {
+		lesson       int
+		answer, want string
+	}{
+		"right":           {1, lessons[0].Answer, "Your session solves the exercise."},
+		"with CR and BOM": {1, "\ufeff" + strings.ReplaceAll(lessons[0].Answer, "\n", "\r\n"), "Your session solves the exercise."},
+		"wrong":           {1, "start larry gary --ledger crdt", "no step records its exit"},
+		"failed step":     {1, "start larry\nlarry> spaces\n   <7>", "expected   &lt;7&gt;"},
+		"no session":      {1, "<b>hello", "my.park:1: &#34;&lt;b&#34; does not run here"},
+		"unusable flag":   {1, "start larry gary --bind 0.0.0.0", "a node in a browser tab cannot use"},
+		"with a bug":      {7, lessons[6].Answer, "go run ./cmd/parking learn 7 my.park"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inTab(t, Setup{Lesson: c.lesson, Answer: &c.answer}, func(p *page) {
+				s := p.await("the result", func(e reported) bool { return e.Slide != nil && e.Slide.Outcome != "" }).Slide
+				if !strings.Contains(s.Text+s.Outcome, c.want) {
+					t.Errorf("the page says %q and %q, want %q", s.Text, s.Outcome, c.want)
+				}
+			})
+		})
+	}
+}
+
+// The tab judges the stored answers as parking learn does, except that it cannot play them with a bug.
+func TestStoredAnswers(t *testing.T) {
+	files, err := filepath.Glob("../exercise/testdata/*.park")
+	if err != nil || len(files) < 100 {
+		t.Fatalf("there are only %d answers: %v", len(files), err)
+	}
+	for i, file := range files {
+		if testing.Short() && i%20 != 0 {
+			continue
+		}
+		content, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer, name := string(content), filepath.Base(file)
+		lesson, _ := strconv.Atoi(strings.Split(name, "-")[0])
+		_, want, isWrong := strings.Cut(strings.TrimSpace(answer), "\n# missing: ")
+		if isWrong != strings.Contains(name, "-wrong-") {
+			t.Fatalf("%s: only a wrong answer must end with a line that says what is missing", name)
+		}
+		switch {
+		case name == "7-right-follower-after-move.park": // expects an answer that only a really paused node gives
+			want = pauseNote
+		case exercise.Of(lesson).Bug != "" && (!isWrong || strings.Contains(want, "with the bug")):
+			want = "Your session passes with the right program."
+		case !isWrong:
+			want = "Your session solves the exercise."
+		}
+		t.Run(name, func(t *testing.T) {
+			inTab(t, Setup{Lesson: lesson, Answer: &answer}, func(p *page) {
+				s := p.await("the result", func(e reported) bool { return e.Slide != nil && e.Slide.Outcome != "" }).Slide
+				if got := html.UnescapeString(s.Text) + s.Outcome; !strings.Contains(got, want) {
+					t.Errorf("the page says %q, want %q", got, want)
+				}
+			})
+		})
+	}
+}
+
+func TestUnusableSetup(t *testing.T) {
+	for want, s := range map[string]Setup{"there is no lesson 11": {Lesson: 11}, "there is no lesson -1": {Lesson: -1}, "is not crdt or raft": {Ledger: "paxos"}} {
+		if _, err := New(s, nil); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%+v gives %v, want %q", s, err, want)
+		}
+	}
+}
