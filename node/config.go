@@ -17,6 +17,7 @@ import (
 	"parking/node/core/join"
 	"parking/node/core/ledger"
 	"parking/node/disk"
+	"parking/node/internal/private"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
 	"parking/node/member"
@@ -71,8 +72,7 @@ type Config struct {
 	Rand     *rand.Rand // New takes ownership of it
 	Log      *slog.Logger
 
-	logSize     int // the number of recent changes that this node keeps for others; 0: the default
-	segmentSize int // see disk.Config.SegmentSize
+	sizes private.Sizes
 }
 
 // CheckLedger returns an error unless name is a kind of ledger.
@@ -139,7 +139,7 @@ func (c *Config) coreConfig() core.Config {
 		Name: c.Name, Cluster: c.Cluster, Keys: c.Keys, Network: c.Network,
 		Options: join.Options{Apart: c.Apart, Join: c.Join, MustJoin: c.MustJoin, Lookup: c.Lookup, Seeds: c.Seeds},
 		Gates:   c.Gates, Spaces: c.Spaces, Push: c.Push, Profile: c.Profile, Ack: c.Ack,
-		Gossip: c.Gossip, Pull: c.Pull, Now: c.Now, Rand: c.Rand, Log: c.Log, LogSize: c.logSize,
+		Gossip: c.Gossip, Pull: c.Pull, Now: c.Now, Rand: c.Rand, Log: c.Log, LogSize: c.sizes.Log,
 	}
 	if c.Directory != nil {
 		inner.Directory = c.Directory

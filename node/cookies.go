@@ -37,9 +37,6 @@ func (k keyLogger) Client(name string, protocols ...string) *tls.Config {
 	return config
 }
 
-// deriveKeys computes the keys that belong to a cookie. Tests replace it, because cookie.Derive is slow.
-var deriveKeys = cookie.Derive
-
 // onCookiesChanged passes the cookies that this node accepts to the Serf agent and to the directory of this host. If
 // this node now uses another cookie, onCookiesChanged also renews all connections.
 func (n *Node) onCookiesChanged(usesAnother bool) {

@@ -31,7 +31,7 @@ func (c *Config) openJournal() (*lotOnDisk, []disk.Record, error) {
 		return nil, nil, nil
 	}
 	journal, records, err := disk.Open(disk.Config{
-		FS: c.Data, Cluster: c.Cluster, Node: c.Name, Ledger: c.Ledger, SegmentSize: c.segmentSize, Timeout: syncTimeouts[c.Ledger],
+		FS: c.Data, Cluster: c.Cluster, Node: c.Name, Ledger: c.Ledger, SegmentSize: c.sizes.Segment, Timeout: syncTimeouts[c.Ledger],
 		IsUnused: persist.IsUnused,
 		Check:    func(records []disk.Record) error { return consensus.CheckOwner(records, c.Data.String(), c.Name) },
 	})

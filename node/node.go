@@ -23,6 +23,7 @@ import (
 	"parking/node/disk"
 	"parking/node/disk/persist"
 	"parking/node/event/news"
+	"parking/node/internal/private"
 	"parking/node/lab/audit"
 	"parking/node/lab/fault"
 	"parking/node/lab/inspect"
@@ -105,7 +106,7 @@ func New(cfg Config) (*Node, error) {
 	n.feed, n.reporter = news.NewFeed(n.Bus), newReporter(n, inner.Settings())
 	n.faults = n.newFaults(links, clock)
 	n.rotations = rotation.New(rotation.Config{
-		Self: n.Self.Node, Ring: n.ring, Store: cfg.Vault, Derive: deriveKeys,
+		Self: n.Self.Node, Ring: n.ring, Store: cfg.Vault, Derive: private.DeriveKeys,
 		Ready: n.Life.Await, Members: n.View.All, Client: n.Parts.Links.Client, Changed: n.onCookiesChanged,
 		Bus: n.Bus, Log: cfg.Log,
 	})

@@ -10,6 +10,16 @@ import (
 	"testing"
 )
 
+// readRepoFile returns the text of a file. The path starts at the root of the repository.
+func readRepoFile(t *testing.T, path string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join("..", path))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
 // textWithoutCode returns the text of a Markdown page without its code blocks. A block between four backticks can
 // contain one between three.
 func textWithoutCode(t *testing.T, path string) string {

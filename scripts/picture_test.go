@@ -18,7 +18,7 @@ func TestReadmePictureMatchesSession(t *testing.T) {
 		t.Fatal(err)
 	}
 	picture := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(string(b), ""))
-	for line := range strings.Lines(sessionText(t, "glance")) {
+	for line := range strings.Lines(readRepoFile(t, "scripts/glance.park")) {
 		step := strings.TrimPrefix(strings.TrimRight(line, "\n"), "# ")
 		if step == "" || step[0] == ' ' { // the picture need not show expected answers
 			continue

@@ -1,7 +1,8 @@
 package scripts_test
 
 import (
-	"debug/buildinfo"
+	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -103,42 +104,10 @@ func copyLicences(t *testing.T, env ...string) (dir string, err error) {
 	dir = t.TempDir()
 	c := exec.Command("./licences", dir)
 	c.Env = append(os.Environ(), env...)
-	return dir, runQuietly(c)
-}
-
-// Archives and images contain the licence of each library that the program reports as part of itself.
-func TestLicences(t *testing.T) {
-	t.Parallel()
-	dir, err := copyLicences(t)
-	if err != nil {
-		t.Fatal(err)
+	if out, err := c.CombinedOutput(); err != nil {
+		return dir, fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
 	}
-	program, err := buildinfo.ReadFile(parking)
-	if err != nil || len(program.Deps) == 0 {
-		t.Fatalf("the program reports %d libraries: %v", len(program.Deps), err)
-	}
-	sources, err := os.ReadFile(filepath.Join(dir, "SOURCES"))
-	if err != nil {
-		t.Error(err)
-	}
-	names := []string{"go"}
-	for _, library := range program.Deps {
-		names = append(names, library.Path)
-		if !strings.Contains(string(sources), " "+library.Path+"@"+library.Version+"\n") {
-			t.Errorf("SOURCES does not name %s %s", library.Path, library.Version)
-		}
-	}
-	for _, name := range names {
-		found := false
-		texts, _ := filepath.Glob(filepath.Join(dir, name, "*"))
-		for _, path := range texts {
-			text, err := os.ReadFile(path)
-			found = found || err == nil && regexp.MustCompile(`(?i)redistribution|permission is hereby granted|public license`).Match(text)
-		}
-		if !found {
-			t.Errorf("%s has no licence among the files %q", name, texts)
-		}
-	}
+	return dir, nil
 }
 
 // A release fails if a library has no licence file. The test replaces a library with a copy that lacks this file.

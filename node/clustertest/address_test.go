@@ -1,0 +1,173 @@
+package clustertest
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node"
+	"parking/node/member"
+)
+
+// atIP makes a node listen at the given IP address. Tests use addresses that begin with 192.0.2 or
+// 2001:db8. These are reserved for documentation, so no real host has them.
+func (l *lab) atIP(ip string) func(*node.Config) {
+	return func(c *node.Config) {
+		l.mu.Lock()
+		l.port++
+		port := l.port
+		l.mu.Unlock()
+		h, err := l.net.Host(ip, port)
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		c.Network = h
+	}
+}
+
+// olderNode answers the call Hello like an older version of parking, which does not check
+// addresses.
+type olderNode struct{ wireconnect.PeerHandler }
+
+func (o olderNode) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
+	req.Msg.Addr = ""
+	reply, err := o.PeerHandler.Hello(ctx, req)
+	if err == nil {
+		reply.Msg.Addr = ""
+	}
+	return reply, err
+}
+
+// A node cannot join if the members cannot reach its address. Its error says which option to
+// change. Both sides check the address, so the check works even if one side runs an older version.
+func TestUnreachableAddressIsRefused(t *testing.T) {
+	needsRealNetwork(t)
+	for _, c := range []struct{ larry, gary, want string }{
+		{"192.0.2.1", "127.0.0.1", "gary listens on 127.0.0.1, where only its own machine reaches it, and larry is on another one; start gary with --bind "},
+		{"192.0.2.1", "2001:db8::2", "gary listens on 2001:db8::2 and larry on 192.0.2.1, and gossip does not pass between IPv4 and IPv6; start gary with --bind "},
+		{"127.0.0.1", "::1", "start gary with --bind 127.0.0.1"},
+		{"::1", "127.0.0.1", "start gary with --bind ::1"},
+	} {
+		for _, old := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s to %s, older %t", c.gary, c.larry, old), labTest(func(t *testing.T, l *lab) {
+				l.beforeRun = func(n *testNode) {
+					if old && n.Name() == "larry" {
+						n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler { return olderNode{h} })
+					}
+				}
+				larry := l.start("larry", withoutDirectory, l.atIP(c.larry))
+				err := l.awaitRefusal(l.launch("gary", joining(larry.Addr()), l.atIP(c.gary)))
+				if !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "\n") {
+					t.Errorf("gary at %s was refused by larry at %s with %v", c.gary, c.larry, err)
+				}
+				if err := l.awaitRefusal(l.launch("gary", l.atIP(c.gary), func(c *node.Config) {
+					c.Directory = neighbour{"larry", larry.Addr()}
+				})); !strings.Contains(err.Error(), c.want) {
+					t.Errorf("gary at %s was refused by its neighbour at %s with %v", c.gary, c.larry, err)
+				}
+				time.Sleep(10 * time.Second)
+				if events := larry.received(node.NodeJoined, node.NodeFailed); len(events) > 0 {
+					t.Errorf("larry listed gary nevertheless: %v", events)
+				}
+			}))
+		}
+	}
+}
+
+// neighbour is a node.Directory that lists one other node.
+type neighbour struct{ name, addr string }
+
+func (neighbour) Publish(string, uint64) error { return nil }
+func (neighbour) Accept(_, _ []string) error   { return nil }
+func (d neighbour) Neighbours() ([]node.Neighbour, error) {
+	return []node.Neighbour{{Name: d.name, Addr: d.addr}}, nil
+}
+
+// A neighbour listens on an address that other machines cannot reach. A node that has joined a
+// cluster on another machine does not join that neighbour, and tells its user how to restart the
+// neighbour.
+func TestUnreachableNeighbour(t *testing.T) {
+	for _, c := range []struct{ moe, larry, gary string }{
+		{"127.0.0.1", "192.0.2.1", "192.0.2.2"},
+		{"127.0.0.1", "2001:db8::1", "2001:db8::2"},
+	} {
+		t.Run(c.larry, labTest(func(t *testing.T, l *lab) {
+			moe := l.start("moe", l.atIP(c.moe))
+			larry := l.start("larry", withoutDirectory, l.atIP(c.larry))
+			gary := l.start("gary", l.atIP(c.gary), func(c *node.Config) {
+				c.Join, c.Directory = []string{larry.Addr()}, neighbour{"moe", moe.Addr()}
+			})
+			time.Sleep(10 * time.Second)
+			if n := gary.countNotices("moe"); n != 1 || gary.countAlive() != 2 || moe.countAlive() != 1 {
+				t.Errorf("gary lists %d, moe %d; gary announced %+v", gary.countAlive(), moe.countAlive(), gary.received(node.Notice))
+			}
+			if moe.countNotices("left alone") > 0 { // the cause is moe's own address
+				t.Errorf("moe announced %+v", moe.received(node.Notice))
+			}
+		}))
+	}
+}
+
+// unreachable is a transport that announces a wrong address, which refuses connections.
+type unreachable struct{ member.Transport }
+
+func (unreachable) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+	return net.IPv4(10, 0, 0, 1), 9999, nil
+}
+
+func announceWrongAddress(c *node.Config) { c.Network = unreachable{c.Network} }
+
+// A node announces an address at which it does not answer, for example because of a firewall. It
+// does not become a member, because the members would list it as failed again and again. Both sides
+// check the address, and the newcomer's error names the cause.
+func TestWrongAnnouncedAddress(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		larry := l.start("larry", withoutDirectory)
+		gary := l.start("gary", joining(larry.Addr()), announceWrongAddress)
+		moe := l.start("moe", withoutDirectory, announceWrongAddress)
+		curly := l.start("curly", joining(moe.host.Addr()))
+		time.Sleep(20 * time.Second)
+		for _, c := range []struct {
+			n    *testNode
+			want string
+		}{
+			{gary, "larry cannot connect to gary at 10.0.0.1:9999"},
+			{curly, "curly cannot connect to moe at 10.0.0.1:9999"},
+		} {
+			if c.n.countNotices(c.want) != 1 || c.n.countAlive() != 1 {
+				t.Errorf("%s lists %d and announced %+v", c.n.Name(), c.n.countAlive(), c.n.received(node.Notice))
+			}
+		}
+		for _, n := range []*testNode{larry, moe} {
+			if events := n.received(node.NodeJoined, node.NodeFailed); len(events) > 0 {
+				t.Errorf("%s announced %+v", n.Name(), events)
+			}
+		}
+		err := l.awaitRefusal(l.launch("harry", joining(larry.Addr()), announceWrongAddress, func(c *node.Config) { c.MustJoin = true }))
+		if !strings.Contains(err.Error(), "larry cannot connect to harry") {
+			t.Errorf("harry, which has to join, ended with %v", err)
+		}
+	})
+}
+
+// If a node on another machine refuses the connection, the error names the likely cause and says
+// what to type on that machine.
+func TestHintForOtherMachine(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		gary := l.start("gary", joining("192.0.2.1:7001"))
+		if gary.countNotices("start it there with --bind 192.0.2.1:7001; trying again") != 1 {
+			t.Errorf("gary announced %+v", gary.received(node.Notice))
+		}
+		moe := l.start("moe", l.atIP("127.0.0.1"), joining("127.0.0.1:1"))
+		if moe.countNotices("cannot reach") != 1 || moe.countNotices("--bind") != 0 {
+			t.Errorf("moe announced %+v", moe.received(node.Notice))
+		}
+	})
+}

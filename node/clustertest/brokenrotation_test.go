@@ -1,0 +1,154 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node"
+)
+
+func stepName(req *wire.CookieRequest) string {
+	switch req.GetStep().(type) {
+	case *wire.CookieRequest_Stage:
+		return "stage"
+	case *wire.CookieRequest_Use:
+		return "use"
+	case *wire.CookieRequest_Drop:
+		return "drop"
+	}
+	return "forget"
+}
+
+// cookieHook lets a test run its own code around each rotation step that another node requests.
+type cookieHook struct {
+	wireconnect.PeerHandler
+	around func(ctx context.Context, req *connect.Request[wire.CookieRequest], step func() (*connect.Response[wire.CookieReply], error)) (*connect.Response[wire.CookieReply], error)
+}
+
+func (h cookieHook) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequest]) (*connect.Response[wire.CookieReply], error) {
+	return h.around(ctx, req, func() (*connect.Response[wire.CookieReply], error) { return h.PeerHandler.Cookie(ctx, req) })
+}
+
+// A node that rotates the cookie crashes after one of the steps. All other nodes then use the same
+// cookie.
+func TestRotatingNodeCrashes(t *testing.T) {
+	for _, after := range []string{"stage", "use", "drop"} {
+		t.Run(after, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				var steps atomic.Int32
+				l.configure = func(c *node.Config) { c.Spaces = node.Setting{Value: 1000} }
+				l.beforeRun = func(n *testNode) {
+					if n.Name() == "moe" {
+						return
+					}
+					n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler {
+						return cookieHook{h, func(_ context.Context, req *connect.Request[wire.CookieRequest], step func() (*connect.Response[wire.CookieReply], error)) (*connect.Response[wire.CookieReply], error) {
+							reply, err := step()
+							if stepName(req.Msg) == after {
+								if steps.Add(1) == 1 { // the first node has done this step
+									go l.crash("moe")
+								}
+							}
+							return reply, err
+						}}
+					})
+				}
+				nodes := l.cluster("larry", "gary", "harry", "moe")
+				go nodes[3].RotateCookie(t.Context(), "next")
+				l.eventually(time.Minute, "moe's death", func() bool { return len(l.living()) == 3 })
+				stop := l.startWriting(time.Second, nodes[:3]...)
+				time.Sleep(2 * time.Minute)
+				if acked, failed := stop(); len(failed) > 0 {
+					t.Errorf("%d of %d writes were not answered: %v", len(failed), len(failed)+len(acked), failed[0])
+				}
+				c, _ := nodes[0].Cookie(t.Context())
+				for _, n := range nodes[:3] {
+					if is, _ := n.Cookie(t.Context()); is.Fingerprint != c.Fingerprint || after != "stage" && len(is.Accepted) != 1 {
+						t.Fatalf("two minutes later: %s", l.acceptedCookies())
+					}
+				}
+				if (c.Fingerprint != testKeys().Fingerprint()) != (after != "stage") {
+					t.Errorf("the cookie is now %s", c.Fingerprint)
+				}
+				r, err := nodes[1].RotateCookie(t.Context(), "another")
+				if err != nil || !l.allAccept(r.To) {
+					t.Errorf("a rotation after that: %v, %s", err, l.acceptedCookies())
+				}
+				l.settled(10 * time.Second)
+			})
+		})
+	}
+}
+
+// A node misses one step of a rotation. It catches up as soon as it reaches nodes that have done
+// the step.
+func TestNodeMissesRotationStep(t *testing.T) {
+	for _, missed := range []string{"use", "drop"} {
+		t.Run(missed, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				l.beforeRun = func(n *testNode) {
+					if n.Name() != "gary" {
+						return
+					}
+					n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler {
+						return cookieHook{h, func(_ context.Context, req *connect.Request[wire.CookieRequest], step func() (*connect.Response[wire.CookieReply], error)) (*connect.Response[wire.CookieReply], error) {
+							if stepName(req.Msg) == missed {
+								return nil, connect.NewError(connect.CodeUnavailable, errors.New("lost"))
+							}
+							return step()
+						}}
+					})
+				}
+				nodes := l.cluster("larry", "gary", "harry")
+				for _, n := range nodes {
+					n.clearEvents()
+				}
+				r, err := nodes[0].RotateCookie(t.Context(), "next")
+				if err != nil {
+					t.Fatal(err)
+				}
+				l.eventually(3*time.Minute, "gary to follow", func() bool { return l.allAccept(r.To) })
+				l.settled(10 * time.Second)
+				for _, n := range nodes {
+					if e := n.received(node.NodeFailed); len(e) > 0 {
+						t.Errorf("%s: %+v", n.Name(), e)
+					}
+				}
+			})
+		})
+	}
+}
+
+// If one node runs a version that cannot rotate cookies, the cluster refuses the rotation and keeps
+// its cookie.
+func TestRotationWithOlderNode(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.beforeRun = func(n *testNode) {
+			if n.Name() == "gary" {
+				n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler {
+					return cookieHook{h, func(ctx context.Context, req *connect.Request[wire.CookieRequest], _ func() (*connect.Response[wire.CookieReply], error)) (*connect.Response[wire.CookieReply], error) {
+						return wireconnect.UnimplementedPeerHandler{}.Cookie(ctx, req)
+					}}
+				})
+			}
+		}
+		nodes := l.cluster("larry", "gary", "harry")
+		_, err := nodes[0].RotateCookie(t.Context(), "next")
+		if lot.CodeOf(err) != lot.Refused || !strings.Contains(err.Error(), "gary cannot rotate") || !strings.Contains(err.Error(), "upgrade") {
+			t.Errorf("%v", err)
+		}
+		if !l.allAccept(testKeys().Fingerprint()) {
+			t.Error(l.acceptedCookies())
+		}
+		l.settled(5 * time.Second)
+	})
+}

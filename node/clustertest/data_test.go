@@ -1,0 +1,338 @@
+package clustertest
+
+import (
+	"context"
+	"embed"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/disk"
+	"parking/node/event"
+	"parking/node/internal/private"
+	"parking/node/lab/verdict"
+)
+
+// disks has a simulated disk for each node of a lab.
+type disks struct {
+	*lab
+	byName map[string]*disk.Memory // for the test's goroutine only
+}
+
+// addDisks gives each node of a lab a disk, whose journal needs a snapshot after segmentSize bytes.
+func (l *lab) addDisks(ledger string, segmentSize int) *disks {
+	d, configure := &disks{l, make(map[string]*disk.Memory)}, l.configure
+	l.configure = func(c *node.Config) {
+		if configure != nil {
+			configure(c)
+		}
+		if d.byName[c.Name] == nil {
+			d.byName[c.Name] = new(disk.Memory)
+		}
+		c.Ledger, c.Data = ledger, d.byName[c.Name]
+		private.SizesOf(c).Segment = segmentSize
+	}
+	return d
+}
+
+// kill ends a node like kill -9.
+func (d *disks) kill(name string) {
+	d.crash(name)
+	d.byName[name] = d.byName[name].AfterKill()
+}
+
+// cutPower ends a node, and drops a random part of what it has not synced.
+func (d *disks) cutPower(name string) {
+	d.crash(name)
+	d.byName[name] = d.byName[name].AfterPowerCut(d.rand)
+}
+
+// endAll ends nodes at the same moment, and waits until their goroutines have returned.
+func (d *disks) endAll(how func(name string), names ...string) {
+	var ended []*testNode
+	for _, name := range names {
+		ended = append(ended, d.get(name))
+		d.saveHistory(d.get(name))
+	}
+	for _, name := range names {
+		how(name)
+	}
+	for _, n := range ended {
+		n.done <- <-n.done
+	}
+}
+
+func inLabWithEachLedger(t *testing.T, f func(t *testing.T, d *disks, ledger string)) {
+	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
+		t.Run(ledger, func(t *testing.T) { inLab(t, func(t *testing.T, l *lab) { f(t, l.addDisks(ledger, 0), ledger) }) })
+	}
+}
+
+// startAll starts nodes at the same moment, and waits until they agree.
+func (l *lab) startAll(names ...string) (all []*testNode) {
+	l.t.Helper()
+	for _, name := range names {
+		all = append(all, l.launch(name))
+	}
+	for _, n := range all {
+		l.await(n)
+	}
+	l.settled(10 * time.Second)
+	return all
+}
+
+func mustEnter(t *testing.T, n *testNode, p lot.Plate) {
+	t.Helper()
+	if _, err := n.TrackEntry(t.Context(), p, 1); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantVehicles(t *testing.T, n *testNode, want int) {
+	t.Helper()
+	if err := n.CatchUp(t.Context()); err != nil || n.Read().Spaces.Taken != want {
+		t.Fatalf("%s has %d vehicles, want %d: %v", n.Name(), n.Read().Spaces.Taken, want, err)
+	}
+}
+
+// All nodes die or leave. Any two of them bring the lot back, even if the second one starts minutes later. The verdict
+// judges all processes together.
+func TestLotComesBack(t *testing.T) {
+	inLabWithEachLedger(t, func(t *testing.T, d *disks, ledger string) {
+		names := []string{"larry", "gary", "harry"}
+		d.startAll(names...)
+		for round := range 2 {
+			mustEnter(t, d.get(names[0]), lot.Plate(fmt.Sprint("CAR ", round)))
+			if round == 0 {
+				d.endAll(d.kill, names...)
+			} else {
+				for _, name := range names {
+					d.leave(name)
+				}
+			}
+			time.Sleep(time.Hour)
+			if age := d.start(names[0]).Read().Age; ledger == node.RaftLedger && age < time.Hour {
+				t.Errorf("the copy from the disk seems only %v old", age)
+			}
+			time.Sleep(2 * time.Minute)
+			wantVehicles(t, d.startAll(names[1])[0], round+1)
+			d.startAll(names[2])
+		}
+		if r := d.verdict(d.get("harry")); r.Outcome != verdict.Kept || !strings.Contains(fmt.Sprint(r.Checks), "all 2 acknowledged changes") {
+			t.Errorf("the verdict is %+v", r)
+		}
+	})
+}
+
+// Only the disk of a dead node has a change. The verdict is inconclusive until this node is back, and is broken if the
+// disk has lost the change.
+func TestVerdictOnDisks(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		d := l.addDisks(node.Ledger, 0)
+		all := d.startAll("larry", "gary")
+		oldCopy := d.byName["gary"].AfterKill()
+		d.cut([]string{"larry"}, []string{"gary"})
+		mustEnter(t, all[1], "ABC 123")
+		d.endAll(d.kill, "gary")
+		d.settled(30 * time.Second)
+		wantLost := func(level verdict.Level, text string) {
+			t.Helper()
+			checks := d.verdict(all[0]).Checks
+			if c := checks[slices.IndexFunc(checks, func(c verdict.Check) bool { return c.Name == "lost" })]; c.Worst() != level || !strings.Contains(c.Text, text) {
+				t.Errorf("the check is %+v, want %q", c, text)
+			}
+		}
+		wantLost(verdict.Inconclusive, "only a disk has the change")
+		d.byName["gary"] = oldCopy
+		d.startAll("gary")
+		wantLost(verdict.Broken, "gary has not found the change on its disk")
+	})
+}
+
+// Without disks, the lot cannot go on after a majority of its voters has died. The verdict reports no broken promise.
+func TestVerdictAfterLostLogs(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
+		all := l.startAll("larry", "gary", "harry")
+		mustEnter(t, all[0], "ABC 123")
+		l.settled(time.Second)
+		(&disks{lab: l}).endAll(l.crash, "larry", "gary")
+		l.start("larry")
+		l.start("gary")
+		time.Sleep(time.Minute)
+		if r := l.verdict(all[2]); r.Outcome != verdict.Kept {
+			t.Errorf("the verdict is %+v", r)
+		}
+	})
+}
+
+// A node that has lost its directory starts with a new ID. The leader replaces the old ID by the new one at once.
+func TestVoterWithEmptyDisk(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		d := l.addDisks(node.RaftLedger, 0)
+		mustEnter(t, d.startAll("larry", "gary", "harry")[0], "ABC 123")
+		d.endAll(d.kill, "larry", "gary", "harry")
+		delete(d.byName, "harry")
+		harry := d.startAll("larry", "gary", "harry")[2]
+		d.eventually(10*time.Second, "harry votes", func() bool { return harry.Status().Group.IsVoter })
+		wantVehicles(t, harry, 1)
+	})
+}
+
+// A node with a disk prints a warning if another node has no disk.
+func TestNoticeOfVoterWithoutDisk(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		var notices logLines
+		l.addDisks(node.RaftLedger, 0)
+		l.start("larry").Events().Notices.Attach(func(n event.Notice) { _, _ = notices.Write([]byte(n.Text)) })
+		l.start("gary")
+		l.start("harry", func(c *node.Config) { c.Data = nil })
+		if l.settled(10 * time.Second); notices.count("without --data") != 1 || notices.count("harry runs") != 1 {
+			t.Errorf("the notices are %q", notices.all)
+		}
+	})
+}
+
+// After a failed sync, the node confirms no change, and ends. The others go on.
+func TestNodeEndsAfterFailedSync(t *testing.T) {
+	inLabWithEachLedger(t, func(t *testing.T, d *disks, ledger string) {
+		var fails atomic.Bool
+		d.byName["larry"] = &disk.Memory{BeforeSync: func() error {
+			if fails.Swap(false) {
+				return syscall.EIO
+			}
+			return nil
+		}}
+		d.start("larry")
+		gary, larry := d.startAll("gary", "harry")[0], d.get("larry")
+		fails.Store(true)
+		for i := 0; fails.Load(); i++ {
+			_, err := larry.TrackEntry(t.Context(), lot.Plate(fmt.Sprint("CAR ", i)), 1)
+			if err == nil && ledger == node.RaftLedger {
+				t.Fatal("larry has confirmed a change that it could not sync")
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		if _, err := larry.TrackEntry(t.Context(), "LATE", 1); err == nil {
+			t.Error("larry has confirmed a change after the error")
+		}
+		d.eventually(10*time.Second, "larry has ended", func() bool { return len(larry.done) > 0 })
+		d.markDead(larry)
+		if err := <-larry.done; !errors.Is(err, syscall.EIO) || !errors.Is(larry.Err(), syscall.EIO) {
+			t.Errorf("larry has ended with %v", err)
+		}
+		larry.done <- nil
+		d.settled(10 * time.Second)
+		mustEnter(t, gary, "ABC 123")
+	})
+}
+
+// Users record entries and exits at three nodes with the ledger "crdt", until all nodes end at the same moment. After
+// kill -9, the lot has every confirmed change. After a power cut, the lot has every change that a node had confirmed at
+// least a second earlier.
+func TestDocumentSurvivesCrashes(t *testing.T) {
+	inLabs(t, 10, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Spaces.Value = lot.MaxSpaces }
+		d, names := l.addDisks(node.Ledger, 2000), []string{"larry", "gary", "harry"}
+		all := d.startAll(names...)
+		for round := range 4 {
+			if d.rand.IntN(2) == 0 { // then only the disk of larry has its changes
+				d.cut(names[:1], names[1:])
+			}
+			var users sync.WaitGroup
+			var confirmed [3][]confirmedMovement
+			for i, n := range all {
+				users.Go(func() { confirmed[i] = d.useUntilDeath(n, round) })
+			}
+			time.Sleep(time.Duration(d.rand.Int64N(int64(4 * time.Second))))
+			how, safeUntil := d.kill, time.Now()
+			if round%2 == 1 {
+				how, safeUntil = d.cutPower, safeUntil.Add(-time.Second)
+			}
+			d.endAll(how, names...)
+			users.Wait()
+			all = d.startAll(names...)
+			for _, m := range slices.Concat(confirmed[:]...) {
+				if _, isIn := all[0].Vehicle(m.Plate); isIn == m.Out && !m.at.After(safeUntil) {
+					t.Fatalf("round %d: the lot lacks %+v, %v before the safe time ended", round, m.Movement, safeUntil.Sub(m.at))
+				}
+			}
+		}
+	})
+}
+
+// A confirmedMovement is the last movement of a vehicle.
+type confirmedMovement struct {
+	lot.Movement
+	at time.Time
+}
+
+// useUntilDeath lets vehicles enter at a node, and lets half of them leave again.
+func (d *disks) useUntilDeath(n *testNode, round int) (all []confirmedMovement) {
+	r := rand.New(rand.NewPCG(d.seed, uint64(round)))
+	for ; ; time.Sleep(time.Duration(r.Int64N(int64(40 * time.Millisecond)))) {
+		m := lot.Movement{Plate: lot.Plate(fmt.Sprint(n.Name(), round, " ", len(all))), Gate: 1}
+		_, err := n.Track(context.Background(), m)
+		if m.Out = r.IntN(2) == 0; m.Out && err == nil {
+			_, err = n.Track(context.Background(), m)
+		}
+		if err != nil || d.isDead(n) {
+			return all
+		}
+		all = append(all, confirmedMovement{m, time.Now()})
+	}
+}
+
+// A new node gets the lot as a whole state, and not as single changes. This state reaches its disk, too.
+func TestWholeStateReachesDisk(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		larry := l.start("larry", func(c *node.Config) { private.SizesOf(c).Log = 2 })
+		for i := range 10 {
+			mustEnter(t, larry, lot.Plate(fmt.Sprint("CAR ", i)))
+		}
+		d := l.addDisks(node.Ledger, 0)
+		d.start("gary")
+		time.Sleep(time.Second)
+		d.endAll(d.crash, "larry")
+		d.endAll(d.cutPower, "gary")
+		wantVehicles(t, d.start("gary"), 10)
+	})
+}
+
+// Each directory in testdata/data has the files of two nodes in one version of the format.
+// All later versions must open these files. Never change them.
+//
+//go:embed testdata/data
+var oldData embed.FS
+
+func TestDataOfEarlierFormats(t *testing.T) {
+	inLabWithEachLedger(t, func(t *testing.T, d *disks, ledger string) {
+		for _, name := range []string{"larry", "gary"} {
+			d.byName[name] = new(disk.Memory)
+			dir := path.Join("testdata/data/1", ledger, name)
+			files, _ := oldData.ReadDir(dir)
+			for _, file := range files {
+				content, _ := oldData.ReadFile(path.Join(dir, file.Name()))
+				f, _ := d.byName[name].Open(file.Name())
+				_, _ = f.WriteAt(content, 0)
+			}
+		}
+		for _, n := range d.startAll("larry", "gary") {
+			wantVehicles(t, n, 2)
+			v, _ := n.Vehicle("ABC 123")
+			if _, isIn := n.Vehicle("LAST 1"); !isIn || v.Gate != 2 || v.Node != "larry" || n.Read().Spaces.Total != 7 {
+				t.Errorf("%s has %+v in %d spaces", n.Name(), v, n.Read().Spaces.Total)
+			}
+		}
+	})
+}

@@ -1,0 +1,91 @@
+package clustertest
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"parking/node"
+	"parking/node/core/cluster"
+)
+
+// In a large cluster only a few nodes watch each node. The gates of a crashed node still move to
+// other nodes within a moment, even if all nodes that watched it have crashed too.
+func TestOwnerCrashesInLargeCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a large cluster")
+	}
+	inLab(t, func(t *testing.T, l *lab) {
+		size := 40
+		if raceEnabled { // the race detector makes the code slower
+			size = cluster.MaxWatchAll + 2
+		}
+		l.start("node-01")
+		for i := 2; i <= size; i++ {
+			l.launch(fmt.Sprintf("node-%02d", i))
+		}
+		for _, n := range l.living() {
+			l.await(n)
+		}
+		t.Logf("settled after %v", l.settled(30*time.Second))
+		// The gates must run elsewhere within 500 ms, while SWIM would need seconds to notice the
+		// crash. Gossip about it may be a little late, because so many nodes have just joined.
+		l.whileWatchingGates(4, 500*time.Millisecond, 0, func() {
+			l.crash("node-01")
+			t.Logf("settled after %v", l.settled(3*time.Second))
+		})
+		// The owner crashes together with the three nodes that watch it.
+		l.whileWatchingGates(4, 500*time.Millisecond, 50*time.Millisecond, func() {
+			living, owner := l.living(), l.owner(1)
+			at := slices.Index(living, owner) + len(living)
+			for i := range 4 {
+				l.crash(living[(at-i)%len(living)].Name())
+			}
+			t.Logf("settled after %v", l.settled(3*time.Second))
+		})
+	})
+}
+
+// A wrong report that a node is dead has no effect on nodes that reach it.
+func TestWrongReportOfDeath(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary", "harry")
+		for _, n := range nodes {
+			n.clearEvents()
+		}
+		if err := nodes[1].ReportDeath("larry"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		for _, n := range nodes {
+			if got := n.received(node.NodeFailed); len(got) > 0 {
+				t.Errorf("%s announced %+v", n.Name(), got)
+			}
+		}
+		l.settled(0)
+	})
+}
+
+// In a small cluster every node watches all others; in a larger one three nodes watch each node.
+func TestWatchedBy(t *testing.T) {
+	for _, c := range []struct{ size, watchers int }{{1, 0}, {2, 1}, {cluster.MaxWatchAll, cluster.MaxWatchAll - 1}, {cluster.MaxWatchAll + 1, 3}, {500, 3}} {
+		var all []string
+		for i := range c.size {
+			all = append(all, fmt.Sprintf("node-%03d", i))
+		}
+		watched := make(map[string]int)
+		for i, self := range all {
+			for _, name := range cluster.WatchedBy(self, slices.Delete(slices.Clone(all), i, i+1)) {
+				if watched[name]++; name == self {
+					t.Errorf("%s watches itself", self)
+				}
+			}
+		}
+		for _, name := range all {
+			if watched[name] != c.watchers {
+				t.Errorf("of %d nodes %d watch %s, want %d", c.size, watched[name], name, c.watchers)
+			}
+		}
+	}
+}

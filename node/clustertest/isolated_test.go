@@ -1,0 +1,82 @@
+package clustertest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"parking/node"
+	"parking/node/lab/fault"
+	"parking/node/lab/simnet"
+)
+
+// cutFrom makes a node start without a connection to the given hosts.
+func (l *lab) cutFrom(hosts ...*simnet.Host) func(*node.Config) {
+	return func(c *node.Config) {
+		for _, h := range hosts {
+			l.net.Cut(c.Network.(*simnet.Host), h)
+		}
+	}
+}
+
+// A network may let gary and harry connect to larry, but not to each other. Then all three become members. Gary and
+// harry each warn their user once, whichever of them came first. Larry has nothing to report.
+func TestIsolatedMembersWarn(t *testing.T) {
+	for _, atOnce := range []bool{false, true} {
+		for _, profile := range []node.Profile{node.Laptop, node.LAN} {
+			t.Run(fmt.Sprintf("%s, at once %t", profile, atOnce), labTest(func(t *testing.T, l *lab) {
+				l.configure = func(c *node.Config) { c.Profile = profile }
+				larry := l.start("larry", withoutDirectory)
+				gary := l.launch("gary", joining(larry.Addr()))
+				if !atOnce {
+					l.await(gary)
+				}
+				harry := l.await(l.launch("harry", joining(larry.Addr()), l.cutFrom(gary.host)))
+				l.await(gary)
+				time.Sleep(time.Minute)
+				for _, n := range []*testNode{larry, gary, harry} {
+					if n.countAlive() != 3 {
+						t.Errorf("%s lists %d members", n.Name(), n.countAlive())
+					}
+				}
+				for _, c := range []struct {
+					from   *testNode
+					others string
+					want   int
+				}{
+					{larry, "larry cannot connect to ", 0},
+					{gary, "gary cannot connect to harry at " + harry.host.Addr(), 1},
+					{harry, "harry cannot connect to gary at " + gary.host.Addr(), 1},
+				} {
+					if got := c.from.countNotices(c.others); got != c.want {
+						t.Errorf("%d notices contain %q, want %d: %+v", got, c.others, c.want, c.from.received(node.Notice))
+					}
+				}
+			}))
+		}
+	}
+}
+
+// A user isolates harry, and then heals only the link between harry and gary. So harry is a member again, but larry
+// does not reach it. Nobody warns of that, because the user knows of the fault.
+func TestInjectedCutCausesNoWarning(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		all := l.cluster("larry", "gary", "harry")
+		toLarry := []fault.Link{{From: "larry", To: "harry"}, {From: "harry", To: "larry"}}
+		toGary := []fault.Link{{From: "gary", To: "harry"}, {From: "harry", To: "gary"}}
+		l.inject(all[1], "isolate harry", fault.Effect{Cut: true}, append(toLarry, toGary...)...)
+		time.Sleep(time.Minute)
+		if n := all[2].countAlive(); n != 1 {
+			t.Fatalf("the isolated harry lists %d members", n)
+		}
+		if _, _, _, err := all[1].Heal(t.Context(), node.Selection{Links: toGary}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		for _, n := range all {
+			if n.countAlive() != 3 || n.countNotices("cannot connect") > 0 {
+				t.Errorf("%s lists %d members and announced %+v", n.Name(), n.countAlive(), n.received(node.Notice))
+			}
+		}
+	})
+}

@@ -1,0 +1,76 @@
+package clustertest
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"parking/lot"
+)
+
+// largeLot returns so many vehicles that a snapshot has more than 4 MB, which is the limit for one message.
+func largeLot() []lot.Vehicle {
+	all := make([]lot.Vehicle, 85_000)
+	for i := range all {
+		plate := strings.Repeat("𠮷", 11) + fmt.Sprintf("%05d", i) // 49 bytes
+		all[i] = lot.Vehicle{Plate: lot.Plate(plate), Entry: lot.Entry{Gate: 1, Node: "larry", Since: time.Now()}}
+	}
+	return all
+}
+
+// All nodes restart, one after the other. The log no longer has the first entries, so each node gets a snapshot.
+func TestLargeLotSurvivesRollingRestart(t *testing.T) {
+	if raceEnabled || testing.Short() {
+		t.Skip("a lot with 85,000 vehicles")
+	}
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		names := []string{"larry", "gary", "harry"}
+		nodes, all := l.cluster(names...), largeLot()
+		if r, err := nodes[0].Load(t.Context(), all, len(all)+len(names), 4); err != nil || r.Loaded != len(all) {
+			t.Fatalf("%+v, %v", r, err)
+		}
+		var users sync.WaitGroup
+		for i, n := range nodes {
+			users.Go(func() {
+				for range 3500 { // together more entries than the log keeps
+					n.enterVehicle(t, plate(i), "")
+					if _, err := n.TrackExit(t.Context(), plate(i), 1); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		users.Wait()
+		for _, name := range names {
+			l.leave(name)
+			n := l.start(name)
+			if err := n.CatchUp(t.Context()); err != nil || n.Spaces().Taken != len(all) {
+				t.Fatalf("%s has %v, %v", name, n.Spaces(), err)
+			}
+		}
+	})
+}
+
+// The leader dies while another node loads saved vehicles.
+func TestLoadSurvivesDeathOfLeader(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		nodes, all := l.cluster("larry", "gary", "harry"), largeLot()[:10_000]
+		loader, leader := nodes[0], nodes[0].Status().Group.Leader
+		if leader == loader.Name() {
+			loader = nodes[1]
+		}
+		var death sync.WaitGroup
+		death.Go(func() {
+			for changed := loader.Changed(); loader.Spaces().Taken < len(all)/2; changed = loader.Changed() {
+				<-changed
+			}
+			l.crash(leader)
+		})
+		if r, err := loader.Load(t.Context(), all, len(all), 4); err != nil || r.Loaded != len(all) || r.Spaces.Taken != len(all) {
+			t.Errorf("%+v, %v", r, err)
+		}
+		death.Wait()
+	})
+}

@@ -1,0 +1,170 @@
+package clustertest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/lab/fault"
+	"parking/node/lab/verdict"
+	"parking/node/member"
+)
+
+// inRaftLab runs f with an empty cluster whose nodes keep the ledger "raft".
+func inRaftLab(t *testing.T, f func(*testing.T, *lab)) {
+	t.Helper()
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
+		f(t, l)
+	})
+}
+
+// enterVehicle lets a vehicle in at a node, and checks the refusal. An empty refusal means that the vehicle must get
+// in.
+func (n *testNode) enterVehicle(t *testing.T, p lot.Plate, refusal string) {
+	t.Helper()
+	begin := time.Now()
+	_, err := n.TrackEntry(t.Context(), p, 1)
+	switch took := time.Since(begin); {
+	case took > 2*time.Second:
+		t.Errorf("%s answers after %v", n.Name(), took)
+	case err == nil && refusal != "", err != nil && (refusal == "" || !strings.Contains(err.Error(), refusal)):
+		t.Errorf("%s answers %v, want %q", n.Name(), err, refusal)
+	}
+}
+
+// A single node has no majority. It says how to get one, and accepts entries as soon as a second node runs.
+func TestLotOpensWithSecondNode(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		larry := l.start("larry")
+		larry.enterVehicle(t, "A", "this lot takes entries once 2 nodes run; start another: parking --sname gary --ledger raft")
+		gary := l.start("gary")
+		gary.enterVehicle(t, "A", "")
+		larry.enterVehicle(t, "A", "A is already in the lot")
+		if _, err := larry.TrackEntry(node.WithAck(t.Context(), 1), "B", 1); err == nil || !strings.Contains(err.Error(), "set ack 0") {
+			t.Errorf("a write that waits for one other node gives %v", err)
+		}
+		l.leave("gary")
+		larry.enterVehicle(t, "B", "start another: parking --sname gary")
+		if err := larry.CatchUp(t.Context()); err != nil || larry.Spaces().Taken != 1 {
+			t.Errorf("the last node reads %v, %v", larry.Spaces(), err)
+		}
+	})
+}
+
+// A node that is cut off from the majority refuses, and its gates move to the others.
+func TestMinorityRefuses(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary", "harry")
+		l.cut([]string{"larry"}, []string{"gary", "harry"})
+		l.eventually(15*time.Second, "the gates to move", func() bool {
+			_, isComplete := gatesOn(nodes[1:]...)
+			return isComplete && len(nodes[0].GateStates()[0].Owners) == 0
+		})
+		nodes[0].enterVehicle(t, "A", "larry sees too few nodes, and changes nothing: 2 of 3 voters must agree")
+		nodes[1].enterVehicle(t, "A", "")
+		l.heal([]string{"larry"}, []string{"gary", "harry"})
+		l.settled(10 * time.Second)
+		nodes[0].enterVehicle(t, "A", "A is already in the lot")
+	})
+}
+
+// If two of three voters die at once, no later answer can be certain. The survivor says so. It does not found another
+// lot, even if the dead nodes start again. The other nodes open a new lot after the survivor has left.
+func TestSurvivorOfTwoDeaths(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		larry := l.cluster("larry", "gary", "harry")[0]
+		larry.enterVehicle(t, "A", "")
+		l.crash("gary")
+		l.crash("harry")
+		l.eventually(10*time.Second, "larry to notice", func() bool { return larry.Status().Group.Problem != "" })
+		const reason = "this lot cannot go on, because gary and harry ended, and 2 of 3 voters must agree"
+		larry.enterVehicle(t, "B", reason)
+		l.eventually(3*time.Second, "a line at the prompt", func() bool {
+			notices := larry.received(node.Notice)
+			return len(notices) > 0 && strings.Contains(notices[len(notices)-1].Reason, reason)
+		})
+		if got := larry.Read(); got.Spaces.Taken != 1 {
+			t.Errorf("larry's copy has %v", got.Spaces)
+		}
+		gary, harry := l.start("gary"), l.start("harry")
+		larry.enterVehicle(t, "B", reason)
+		gary.enterVehicle(t, "B", "larry keeps the lot, but has no majority now, and so cannot take gary in")
+		l.leave("larry")
+		l.eventually(5*time.Second, "a new lot", func() bool { return harry.CatchUp(t.Context()) == nil })
+		harry.enterVehicle(t, "A", "")
+	})
+}
+
+// A node with a replicated log does not refuse an entry when it sees the other node again after a partition, although
+// the two have no leader yet.
+func TestEntryRightAfterHeal(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary")
+		larry, gary := nodes[0], nodes[1]
+		sees := func(n *testNode, other int) bool { return n.Members()[other].Status == member.Alive }
+		// Now a new connection takes longer than the ping that shows that the other node is alive.
+		l.inject(larry, "slow", fault.Effect{Delay: 50 * time.Millisecond}, fault.Link{From: "larry", To: "gary"}, fault.Link{From: "gary", To: "larry"})
+		l.cut([]string{"larry"}, []string{"gary"})
+		l.eventually(15*time.Second, "both to be alone", func() bool { return !sees(larry, 0) && !sees(gary, 1) })
+		l.heal([]string{"larry"}, []string{"gary"})
+		for !sees(larry, 0) {
+			<-larry.Changed()
+		}
+		larry.enterVehicle(t, "A", "")
+	})
+}
+
+// If the network is cut while the nodes start, each side opens a lot. After the heal, the nodes with the younger lot
+// say so, and join the older one when they start again.
+func TestTwoLotsAfterPartition(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		older, younger := []string{"larry", "gary"}, []string{"moe", "curly"}
+		for _, name := range append(slices.Clone(older), younger...) {
+			l.launch(name)
+			time.Sleep(time.Millisecond)
+		}
+		l.cut(older, younger)
+		l.eventually(20*time.Second, "two lots", func() bool {
+			return l.get("gary").Status().Group.Leader != "" && l.get("curly").Status().Group.Leader != "" && l.get("curly").Gates() > 0
+		})
+		l.get("gary").enterVehicle(t, "A", "")
+		l.get("curly").enterVehicle(t, "A", "")
+		l.heal(older, younger)
+		const reason = "there are two lots; gary keeps the older one; quit curly, and start it again to join that lot"
+		l.eventually(20*time.Second, "curly to notice", func() bool { return strings.Contains(l.get("curly").Status().Group.Problem, reason) })
+		l.get("curly").enterVehicle(t, "B", reason)
+		l.get("gary").enterVehicle(t, "B", "")
+		for _, name := range younger {
+			l.crash(name)
+			l.start(name)
+		}
+		l.get("curly").enterVehicle(t, "B", "B is already in the lot")
+	})
+}
+
+// The leader sends an entry, but hears nothing from the others any more. They elect another leader and carry the entry
+// out, but its author does not know this. That breaks no promise.
+func TestVerdictOnUnconfirmedEntry(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary", "harry")
+		larry, gary := nodes[0], nodes[1]
+		larry.enterVehicle(t, "A", "")
+		late := fault.Effect{Delay: time.Minute}
+		if _, err := larry.Inject(t.Context(), "link", map[fault.Link]fault.Effect{{From: "gary", To: "larry"}: late, {From: "harry", To: "larry"}: late}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := larry.TrackEntry(t.Context(), "B", 1); lot.CodeOf(err) != lot.Unknown {
+			t.Fatalf("larry answers %v", err)
+		}
+		if _, isIn := gary.Vehicle("B"); !isIn {
+			t.Fatal("gary lacks the entry")
+		}
+		if r := l.verdict(larry); r.Outcome != verdict.Inconclusive {
+			t.Errorf("the verdict is %s", r.Outcome)
+		}
+	})
+}

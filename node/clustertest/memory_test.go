@@ -1,0 +1,57 @@
+package clustertest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"parking/node"
+)
+
+// Serf forgets failed members after an hour. After a longer partition, the two sides still find
+// each other through the addresses in --join.
+func TestPartitionOutlastsSerfMemory(t *testing.T) {
+	if raceEnabled || testing.Short() {
+		t.Skip("an hour of four nodes")
+	}
+	inLab(t, func(t *testing.T, l *lab) {
+		// An hour with the default intervals would take too long to simulate.
+		l.configure = func(c *node.Config) { c.Gossip, c.Pull = time.Second, time.Minute }
+		first := l.start("node-1", func(c *node.Config) { c.Directory = nil })
+		for _, name := range []string{"node-2", "node-3", "node-4"} {
+			l.start(name, func(c *node.Config) {
+				c.Directory, c.Join = nil, []string{first.Addr()}
+			})
+		}
+		l.settled(5 * time.Second)
+		left, right := []string{"node-1", "node-2"}, []string{"node-3", "node-4"}
+		l.cut(left, right)
+		time.Sleep(65 * time.Minute)
+		if n := len(first.Members()); n != 2 {
+			t.Fatalf("node-1 still knows of %d members: the cut was too short for this test", n)
+		}
+		l.heal(left, right)
+		t.Logf("together %v after the heal", l.eventually(20*time.Second, "each to see each", func() bool { return l.allListAlive(4) }))
+		l.settled(3 * time.Second)
+	})
+}
+
+// In a large cluster, each node watches only some peers. Nodes that have left do not make a cluster
+// large, so the others still notice a crash at once.
+func TestCrashNoticedAfterManyLeaves(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.cluster("larry", "gary")
+		for i := range 33 {
+			name := fmt.Sprintf("guest-%d", i)
+			l.start(name)
+			l.leave(name)
+		}
+		l.start("harry")
+		l.settled(5 * time.Second)
+		l.crash("larry")
+		took := l.eventually(5*time.Second, "the crash to be noticed", func() bool { return l.allListAlive(2) })
+		if took > 200*time.Millisecond {
+			t.Errorf("noticed after %v", took)
+		}
+	})
+}

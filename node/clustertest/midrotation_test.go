@@ -1,0 +1,161 @@
+package clustertest
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node"
+)
+
+// Nodes start in the middle of a cookie rotation. They wait until the rotation has succeeded or has
+// been rolled back. One of them finds the cluster by a name, the other one by --join.
+func TestStartDuringRotation(t *testing.T) {
+	for _, tt := range []struct {
+		what string
+		with string // the cookie of the starting nodes
+		use  bool   // whether the rotation succeeds
+	}{
+		{"with the new cookie", "next", true},
+		{"with the old one, and the rotation is rolled back", "", false},
+	} {
+		t.Run(tt.what, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				b := &fakeDNS{}
+				b.set(nil, addrs(7001, 3)...)
+				l.configure = func(c *node.Config) { c.Directory = nil }
+				nodes := []*testNode{l.start("larry"), l.start("gary", func(c *node.Config) { c.Join = addrs(7001, 1) })}
+				l.settled(3 * time.Second)
+				zed := l.peerClient("zed")
+				order := func(step func(*wire.CookieRequest)) {
+					t.Helper()
+					req := &wire.CookieRequest{Rotation: 7}
+					step(req)
+					for _, n := range nodes {
+						link := zed(n.Addr())
+						r, err := link.Cookie(t.Context(), connect.NewRequest(req))
+						link.Close()
+						if err != nil || r.Msg.GetVerdict().GetCode() != "" {
+							t.Fatal(r, err)
+						}
+					}
+				}
+				keys := testKeys()
+				next, err := deriveKeys("next")
+				if err != nil {
+					t.Fatal(err)
+				}
+				if tt.with != "" {
+					keys = next
+				}
+				order(func(r *wire.CookieRequest) { r.Step = &wire.CookieRequest_Stage{Stage: []byte("next")} })
+				has := func(c *node.Config) { c.Keys = keys }
+				starters := []*testNode{
+					l.launch("named", searchWith(b), has),
+					l.launch("joiner", has, func(c *node.Config) {
+						c.Join = []string{nodes[0].Addr(), nodes[1].Addr()}
+					}),
+				}
+				time.Sleep(20 * time.Second)
+				for _, n := range starters {
+					if ready, why := n.Readiness(); ready || n.Addr() != "" || !strings.Contains(why, "rotat") {
+						t.Errorf("%s is %v, %q", n.Name(), ready, why)
+					}
+					select {
+					case err := <-n.done:
+						n.done <- err
+						t.Fatalf("%s ended: %v", n.Name(), err)
+					default:
+					}
+				}
+				if !tt.use { // otherwise the members have adopted the new cookie from the starting nodes
+					order(func(r *wire.CookieRequest) { r.Step = &wire.CookieRequest_Forget{Forget: next.Fingerprint()} })
+				}
+				for _, n := range starters {
+					l.await(n)
+				}
+				l.settled(10 * time.Second)
+				time.Sleep(time.Minute)
+				if !l.allAccept(keys.Fingerprint()) {
+					t.Error(l.acceptedCookies())
+				}
+			})
+		})
+	}
+}
+
+// A rotation does not end. A node that starts meanwhile gives up after a while, and its error says
+// what to do.
+func TestRotationNeverEnds(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		larry := l.start("larry")
+		link := l.peerClient("zed")(larry.Addr())
+		defer link.Close()
+		ctx, stop := context.WithCancel(t.Context())
+		defer stop()
+		go func() {
+			for ctx.Err() == nil {
+				_, _ = link.Cookie(ctx, connect.NewRequest(&wire.CookieRequest{Rotation: 7, Step: &wire.CookieRequest_Stage{Stage: []byte("next")}}))
+				time.Sleep(10 * time.Second)
+			}
+		}()
+		time.Sleep(time.Second)
+		late := l.launch("late", func(c *node.Config) { c.Directory, c.Join = nil, []string{larry.Addr()} })
+		select {
+		case err := <-late.done:
+			late.done <- err
+			l.markDead(late)
+			if err == nil || !strings.Contains(err.Error(), "is being rotated by zed; start this node again in a moment") {
+				t.Errorf("%v", err)
+			}
+		case <-time.After(3 * time.Minute):
+			t.Error("late waits for ever")
+		}
+	})
+}
+
+// A node that joins in the middle of a rotation either ends with an error that says to start it
+// again, or becomes a member with the new cookie.
+func TestJoinDuringRotation(t *testing.T) {
+	inLabs(t, 3, func(t *testing.T, l *lab) {
+		var late *testNode
+		l.beforeRun = func(n *testNode) {
+			if n.Name() != "gary" {
+				return
+			}
+			n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler {
+				return cookieHook{h, func(_ context.Context, req *connect.Request[wire.CookieRequest], step func() (*connect.Response[wire.CookieReply], error)) (*connect.Response[wire.CookieReply], error) {
+					reply, err := step()
+					if stepName(req.Msg) == "stage" && late == nil {
+						late = l.launch("late")
+						time.Sleep(100 * time.Millisecond)
+					}
+					return reply, err
+				}}
+			})
+		}
+		nodes := l.cluster("larry", "gary", "harry")
+		r, err := nodes[0].RotateCookie(t.Context(), "next")
+		if err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case <-late.Ready():
+		case err := <-late.done:
+			late.done <- err
+			l.markDead(late)
+			if err == nil || !strings.Contains(err.Error(), "is being rotated by larry") {
+				t.Errorf("%v", err)
+			}
+		case <-time.After(time.Minute):
+			t.Error("late is neither ready nor ended")
+		}
+		l.eventually(time.Minute, "the rotation", func() bool { return l.allAccept(r.To) })
+		l.settled(10 * time.Second)
+	})
+}

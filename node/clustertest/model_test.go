@@ -1,0 +1,298 @@
+package clustertest
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/node/lab/verdict"
+)
+
+// checkSimulation checks a cluster whose nodes agree, and returns the errors. The lot must match
+// the answers that users got.
+func checkSimulation(s *sim) []string {
+	nodes := s.living()
+	now := nodes[0].EntryDots()
+	for _, n := range nodes[1:] {
+		if theirs := n.EntryDots(); !maps.EqualFunc(now, theirs, sameDots) {
+			s.t.Errorf("%s and %s have the same digest, but different lots: %v, %v", nodes[0].Name(), n.Name(), now, theirs)
+		}
+	}
+	wrong := s.model.checkAgreed(now, nodes[0].Version(), nodes[0].Spaces(), nodes[0].Gates())
+	return append(wrong, checkVerdict(s, nodes[s.sum.phases%len(nodes)])...)
+}
+
+// checkVerdict asks a node for a verdict, and returns the findings that the ledger does not allow.
+// The verdict uses only the histories of the nodes, and nothing from the test.
+func checkVerdict(s *sim, n *testNode) (wrong []string) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	r, err := n.Verdict(ctx)
+	if err != nil {
+		return []string{"no verdict: " + err.Error()}
+	}
+	for _, c := range r.Checks {
+		for _, f := range c.Findings {
+			if f.Level != verdict.Allowed {
+				wrong = append(wrong, fmt.Sprintf("verdict at %s: %s, %s: %s %v", n.Name(), c.Name, f.Level, f.Text, f.Events))
+			}
+		}
+	}
+	s.sum.verdicts[r.Outcome]++
+	return wrong
+}
+
+func sameDots(a, b []crdt.Dot) bool {
+	return len(a) == len(b) && !slices.ContainsFunc(a, func(d crdt.Dot) bool { return !slices.Contains(b, d) })
+}
+
+// model is a simple model of the lot. It knows what was in the lot when all nodes last agreed, and
+// the answers that users got since then. It uses nothing but what a user could read at a node.
+type model struct {
+	mu            sync.Mutex
+	requests      []*request
+	agreedLot     map[lot.Plate][]crdt.Dot // what was in the lot when all nodes last agreed
+	lost          map[crdt.Dot]bool        // entries of agreedLot that are lost because all nodes that had them have ended
+	agreedVersion crdt.Version             // the version that all nodes had when they last agreed
+	shortLogs     bool                     // nodes keep only a few changes in their logs
+	departed      map[crdt.Dot]bool        // entries that have left the lot
+
+	spaces, gates []int // possible values: the last agreed one, and each one set since then
+	wrong         []string
+}
+
+func newModel() *model {
+	return &model{
+		agreedLot: make(map[lot.Plate][]crdt.Dot), lost: make(map[crdt.Dot]bool), departed: make(map[crdt.Dot]bool),
+		spaces: []int{100}, gates: []int{4},
+	}
+}
+
+func (m *model) failf(format string, args ...any) {
+	m.wrong = append(m.wrong, fmt.Sprintf(format, args...))
+}
+
+func (m *model) addRequest(x *request) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.requests = append(m.requests, x)
+}
+
+// checkAnswer compares the answer to x with the changes that the answering node shows.
+func (m *model) checkAnswer(x *request) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !x.answered {
+		return
+	}
+	kind := crdt.Entry
+	if x.out {
+		kind = crdt.Exit
+	}
+	knew := make(map[crdt.Dot]bool)
+	for _, t := range x.before {
+		knew[t.Dot] = t.Told
+	}
+	if x.err == nil {
+		for _, t := range x.after {
+			own := t.Dot.Replica.Node() == x.node.Name()
+			if t.Kind == kind && t.Told && !knew[t.Dot] && (x.byGate || own) {
+				x.dots = append(x.dots, t.Dot)
+			}
+		}
+		// An exit does not name its plate, so a node that lacks the entry cannot show the exit.
+		// Nodes also forget exits and removed entries when their log is full.
+		forgotten := m.shortLogs && (x.out || x.byGate && m.concurrentExit(x))
+		if len(x.dots) == 0 && !forgotten && (!x.out || !x.byGate || x.exclusive && len(liveDots(x.before)) > 0) {
+			m.failf("accepted, but missing on its own node: %v", x)
+		}
+		if x.out && !x.byGate {
+			for _, d := range liveDots(x.before) {
+				if slices.Contains(liveDots(x.after), d) {
+					m.failf("exit accepted, but %v is still in the lot of that node: %v", d, x)
+				}
+			}
+		}
+		return
+	}
+	moment := x.begin.Equal(x.end)
+	in0, in1 := len(liveDots(x.before)) > 0, len(liveDots(x.after)) > 0
+	switch code := lot.CodeOf(x.err); {
+	case code == lot.Present && !x.out && x.exclusive && !m.otherEntry(x):
+		m.failf("refused as present, but no user ever entered it: %v", x)
+	case code == lot.Present && !x.byGate && !in0 && !in1 && (moment || x.exclusive):
+		m.failf("refused as present, but it was not in the lot of that node: %v", x)
+	case code == lot.Absent && !x.byGate && in0 && in1 && (moment || x.exclusive):
+		m.failf("refused as absent, but it was in the lot of that node: %v", x)
+	case code == lot.Absent && x.byGate && x.exclusive && m.inEveryLot(x):
+		m.failf("refused as absent, but it was in the lot of every node: %v", x)
+	case code == lot.Range && int(x.gate) <= min(x.gateCounts[0], x.gateCounts[1]):
+		m.failf("refused because of its gate, but the lot had %v gates: %v", x.gateCounts, x)
+	case code == lot.Full && (!x.byGate || x.out || !x.wasFull):
+		m.failf("refused as full, but the lot was full on no node: %v", x)
+	case code == lot.Unknown && x.acks > 0: // the answering node has the change, and perhaps others too
+	case code != lot.Present && code != lot.Absent && code != lot.Range && !x.byGate:
+		m.failf("refused for a reason that its node could not have: %v", x)
+	}
+}
+
+// checkAcks checks that the node and at least x.acks others have the change that x wrote. had is
+// the number of nodes that have it.
+func (m *model) checkAcks(x *request, had int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(x.dots) > 0 && had <= x.acks {
+		m.failf("accepted, but only %d nodes have it: %v", had, x)
+	}
+}
+
+// otherEntry reports whether a request other than x may have recorded an entry of the same plate.
+func (m *model) otherEntry(x *request) bool {
+	return len(m.agreedLot[x.plate]) > 0 || slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && !o.out })
+}
+
+// concurrentExit reports whether a user requested an exit of x's plate before x was answered.
+func (m *model) concurrentExit(x *request) bool {
+	return slices.ContainsFunc(m.requests, func(o *request) bool {
+		return o.plate == x.plate && o.out && (o.end.IsZero() || !o.end.Before(x.begin))
+	})
+}
+
+// inEveryLot reports whether x's plate was in the lot when all nodes agreed, and no other request
+// has asked for its exit since then.
+func (m *model) inEveryLot(x *request) bool {
+	return len(m.agreedLot[x.plate]) > 0 && !m.lost[m.agreedLot[x.plate][0]] &&
+		!slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && o.out })
+}
+
+// recordLosses records the changes that are lost because n has ended and none of the remaining
+// nodes has them.
+func (m *model) recordLosses(n *testNode, stay []*testNode) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	versions := make([]crdt.Version, len(stay))
+	for i, o := range stay {
+		versions[i] = o.Version()
+	}
+	had := n.Version()
+	goes := func(d crdt.Dot) bool {
+		return had.Contains(d) && !slices.ContainsFunc(versions, func(v crdt.Version) bool { return v.Contains(d) })
+	}
+	covers := func(v crdt.Version) bool { return v.Covers(m.agreedVersion) }
+	if covers(had) && !slices.ContainsFunc(versions, covers) { // the settings are lost too: the other nodes start again with the defaults
+		m.spaces, m.gates = append(m.spaces, 100), append(m.gates, 4)
+	}
+	for _, x := range m.requests {
+		if slices.ContainsFunc(x.dots, goes) {
+			x.lost = true
+		}
+	}
+	for _, dots := range m.agreedLot {
+		for _, d := range dots {
+			if goes(d) {
+				m.lost[d] = true
+			}
+		}
+	}
+}
+
+// checkAgreed checks the state that all nodes agree on, and returns the errors since the last call.
+// The model then continues from that state.
+func (m *model) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version, spaces lot.Spaces, gates int) (wrong []string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	by := make(map[lot.Plate][]*request)
+	for _, x := range m.requests {
+		by[x.plate] = append(by[x.plate], x)
+	}
+	in := make(map[crdt.Dot]bool)
+	for _, dots := range now {
+		for _, d := range dots {
+			in[d] = true
+		}
+	}
+	story := func(p lot.Plate) (s string) {
+		for _, x := range by[p] {
+			s += "\n    " + x.String()
+		}
+		return s + fmt.Sprintf("\n    in the lot before: %v, now: %v", m.agreedLot[p], now[p])
+	}
+	stays := func(p lot.Plate, d crdt.Dot, asked time.Time) {
+		if !in[d] && !slices.ContainsFunc(by[p], func(x *request) bool { return x.couldRemove(d, asked) }) {
+			m.failf("the entry %v of %s was lost:%s", d, p, story(p))
+		}
+	}
+	for p, dots := range m.agreedLot {
+		for _, d := range dots {
+			if !m.lost[d] {
+				stays(p, d, time.Time{})
+			}
+		}
+	}
+	for _, x := range m.requests {
+		switch {
+		case !x.accepted() || x.lost:
+		case !x.out && len(x.dots) == 1:
+			stays(x.plate, x.dots[0], x.begin)
+		case x.out:
+			for _, d := range liveDots(x.before) {
+				if in[d] && (!x.byGate || !slices.Contains(liveDots(x.after), d)) {
+					m.failf("the entry %v is in the lot again after its exit: %v%s", d, x, story(x.plate))
+				}
+			}
+		}
+	}
+	for p, dots := range now {
+		for _, d := range dots {
+			if m.departed[d] {
+				m.failf("the entry %v of %s left the lot in an earlier phase:%s", d, p, story(p))
+			}
+			if !slices.Contains(m.agreedLot[p], d) && !slices.ContainsFunc(by[p], func(x *request) bool {
+				return !x.out && !x.refused() && (len(x.dots) == 0 || slices.Contains(x.dots, d))
+			}) {
+				m.failf("no user entered %v of %s:%s", d, p, story(p))
+			}
+		}
+	}
+	if spaces.Taken != len(now) {
+		m.failf("%d spaces are taken, but %d vehicles are in the lot", spaces.Taken, len(now))
+	}
+	if !slices.Contains(m.spaces, spaces.Total) || !slices.Contains(m.gates, gates) {
+		m.failf("%d spaces and %d gates, want one of %v and %v", spaces.Total, gates, m.spaces, m.gates)
+	}
+	for _, dots := range m.agreedLot {
+		for _, d := range dots {
+			m.departed[d] = !in[d] && !m.lost[d] || m.departed[d]
+		}
+	}
+	for _, x := range m.requests {
+		for _, d := range x.dots {
+			if !x.out && !in[d] && !x.lost {
+				m.departed[d] = true
+			}
+		}
+	}
+	// Keep requests whose outcome is unknown, because they may still take effect. On a link that
+	// loses half of the packets, that can happen a minute later.
+	m.requests = slices.DeleteFunc(m.requests, func(x *request) bool { return x.accepted() || x.refused() })
+	m.agreedLot, m.agreedVersion, m.lost = now, seen, make(map[crdt.Dot]bool)
+	m.spaces, m.gates = []int{spaces.Total}, []int{gates}
+	wrong, m.wrong = m.wrong, nil
+	return wrong
+}
+
+// addSetting records a value that a user has set, and that may now be in force.
+func (m *model) addSetting(spaces bool, v int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if spaces {
+		m.spaces = append(m.spaces, v)
+	} else {
+		m.gates = append(m.gates, v)
+	}
+}

@@ -1,0 +1,254 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"parking/node"
+	"parking/node/discover/dns"
+	"parking/node/discover/dns/dnstest"
+	"parking/node/member"
+)
+
+// hostNode is a node that uses the real network of this host.
+type hostNode struct {
+	*node.Node
+	port int
+	done chan error
+
+	mu      sync.Mutex
+	notices []string
+}
+
+// onHost starts a node at an address; port 0 stands for a free port. The node leaves when the test
+// ends.
+func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config)) *hostNode {
+	t.Helper()
+	network, err := member.Listen(net.ParseIP(ip), port, slog.New(slog.DiscardHandler))
+	if err != nil {
+		cannotListen(t, ip, err)
+	}
+	_, port, _ = network.FinalAdvertiseAddr("", 0)
+	cfg := node.DefaultConfig()
+	cfg.Name, cfg.Keys, cfg.Network = name, testKeys(), network
+	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), 1))
+	for _, c := range change {
+		c(&cfg)
+	}
+	n, err := node.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := &hostNode{Node: n, port: port, done: make(chan error, 1)}
+	ctx, stop := context.WithCancel(context.Background())
+	sub, ended := n.Subscribe(), make(chan struct{})
+	go func() {
+		defer close(ended)
+		for {
+			events, _ := sub.Next(context.Background())
+			if events == nil {
+				return
+			}
+			h.mu.Lock()
+			for _, e := range events {
+				if e.Kind == node.Notice {
+					h.notices = append(h.notices, e.Reason)
+				}
+			}
+			h.mu.Unlock()
+		}
+	}()
+	go func() { h.done <- n.Run(ctx) }()
+	t.Cleanup(func() {
+		stop()
+		if err := <-h.done; err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		<-ended
+	})
+	return h
+}
+
+// freePort returns a port that is free at all these addresses.
+func freePort(t *testing.T, ips ...string) int {
+	t.Helper()
+	for try := 0; ; try++ {
+		port, err := portOf(ips)
+		switch {
+		case err == nil:
+			return port
+		case !errors.Is(err, syscall.EADDRINUSE) || try == 50:
+			cannotListen(t, fmt.Sprint(ips), err)
+		}
+	}
+}
+
+func portOf(ips []string) (port int, err error) {
+	for _, ip := range ips {
+		l, err := net.Listen("tcp", net.JoinHostPort(ip, strconv.Itoa(port)))
+		if err != nil {
+			return 0, err
+		}
+		defer l.Close()
+		port = l.Addr().(*net.TCPAddr).Port
+	}
+	return port, nil
+}
+
+// cannotListen ends the test because a node could not listen on ip. It skips the test if this host
+// does not have that address.
+func cannotListen(t *testing.T, ip string, err error) {
+	t.Helper()
+	if errors.Is(err, syscall.EADDRNOTAVAIL) || strings.Contains(err.Error(), syscall.EADDRNOTAVAIL.Error()) {
+		t.Skipf("no node can listen on %s here: %v", ip, err)
+	}
+	t.Fatalf("listening on %s: %v", ip, err)
+}
+
+// joinByDNS makes a node look up the other nodes by a DNS name, at the given name server.
+func joinByDNS(t *testing.T, s *dnstest.Server, name string) func(*node.Config) {
+	t.Helper()
+	seeds, err := dns.New(name, s.Addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return func(c *node.Config) { c.Seeds = seeds }
+}
+
+// countNotices counts the notices that contain a text.
+func (h *hostNode) countNotices(substr string) (n int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, text := range h.notices {
+		if strings.Contains(text, substr) {
+			n++
+		}
+	}
+	return n
+}
+
+// aliveNames returns the names of the members that this node lists as alive.
+func (h *hostNode) aliveNames() (names []string) {
+	if !h.isReady() {
+		return nil
+	}
+	for _, m := range h.Members() {
+		if m.Status == member.Alive {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+func (h *hostNode) isReady() bool {
+	select {
+	case <-h.Ready():
+		return true
+	default:
+		return false
+	}
+}
+
+// awaitOnHost waits in real time until holds() returns true. It waits up to a minute, because the
+// machine may be busy.
+func awaitOnHost(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	begin := time.Now()
+	for tick := time.NewTicker(10 * time.Millisecond); !holds(); <-tick.C {
+		if time.Since(begin) > time.Minute {
+			t.Fatalf("not within a minute: %s", what)
+		}
+	}
+	t.Logf("%s: after %v", what, time.Since(begin).Round(10*time.Millisecond))
+}
+
+// membersAre returns a function that reports whether all given nodes list exactly these names as
+// alive.
+func membersAre(names string, nodes ...*hostNode) func() bool {
+	return func() bool {
+		return !slices.ContainsFunc(nodes, func(h *hostNode) bool { return fmt.Sprint(h.aliveNames()) != names })
+	}
+}
+
+// Nodes find each other by the A records of a name server. The server changes the records, and
+// sometimes answers late or not at all. A node on another port uses SRV records.
+func TestJoinByNameServer(t *testing.T) {
+	needsRealNetwork(t)
+	t.Parallel()
+	s := dnstest.Start(t)
+	port := freePort(t, "127.0.0.2", "127.0.0.3", "127.0.0.5", "127.0.0.6")
+	name := fmt.Sprint("lot.test:", port)
+	larry := onHost(t, "larry", "127.0.0.2", port, joinByDNS(t, s, name))
+	gary := onHost(t, "gary", "127.0.0.3", port, joinByDNS(t, s, name))
+	awaitOnHost(t, "both to report that there is no such name", func() bool { return larry.countNotices("no such name") == 1 && gary.countNotices("no such name") == 1 })
+	s.SetMode(dnstest.Silent)
+	awaitOnHost(t, "both to report that there is no answer", func() bool { return larry.countNotices("no answer") == 1 && gary.countNotices("no answer") == 1 })
+	s.SetMode(dnstest.Answer)
+	s.Set("lot.test. A 127.0.0.2", "lot.test. A 127.0.0.3", "lot.test. A 127.0.0.99")
+	awaitOnHost(t, "the two find each other", membersAre("[gary larry]", larry, gary))
+
+	s.Set("lot.test. A 127.0.0.2", "_gossip._tcp.lot.test. SRV 0 0 "+fmt.Sprint(port)+" gary.lot.test.", "gary.lot.test. A 127.0.0.3")
+	harry := onHost(t, "harry", "127.0.0.4", 0, joinByDNS(t, s, "_gossip._tcp.lot.test"))
+	awaitOnHost(t, "harry finds them by SRV", membersAre("[gary harry larry]", larry, gary, harry))
+
+	mary := onHost(t, "mary", "127.0.0.5", port) // does not search
+	awaitOnHost(t, "mary is alone", membersAre("[mary]", mary))
+	s.Set("lot.test. A 127.0.0.2", "lot.test. A 127.0.0.5")
+	awaitOnHost(t, "they follow the name to mary", membersAre("[gary harry larry mary]", larry, gary, harry, mary))
+
+	s.SetMode(dnstest.Fail)
+	awaitOnHost(t, "larry to report that the server fails", func() bool { return larry.countNotices("the name server failed") > 0 })
+	if !membersAre("[gary harry larry mary]", larry, gary, harry, mary)() {
+		t.Error("a name server that fails has cost a member")
+	}
+	many := []string{"lot.test. A 127.0.0.6"}
+	for i := range 60 { // too many addresses for one DNS packet; no node listens there
+		many = append(many, fmt.Sprintf("lot.test. A 127.0.1.%d", i+1))
+	}
+	s.Set(many...)
+	moe := onHost(t, "moe", "127.0.0.6", port)
+	s.SetMode(dnstest.Answer)
+	awaitOnHost(t, "moe is found in an answer that was cut short", membersAre("[gary harry larry mary moe]", larry, gary, harry, mary, moe))
+	if s.Queries("tcp") == 0 {
+		t.Error("no node has asked over TCP")
+	}
+	for _, h := range []*hostNode{larry, gary} {
+		if n := h.countNotices("no such name"); n > 1 {
+			t.Errorf("%s reported %d times that there is no such name", h.Name(), n)
+		}
+	}
+}
+
+// Nodes join over IPv6: by an address, and by AAAA and SRV records.
+func TestIPv6(t *testing.T) {
+	needsRealNetwork(t)
+	t.Parallel()
+	s := dnstest.Start(t)
+	larry := onHost(t, "larry", "::1", 0)
+	awaitOnHost(t, "larry is alone", membersAre("[larry]", larry))
+	if want := fmt.Sprintf("[::1]:%d", larry.port); larry.Addr() != want {
+		t.Errorf("larry is at %s, want %s", larry.Addr(), want)
+	}
+	gary := onHost(t, "gary", "::1", 0, func(c *node.Config) { c.Join = []string{larry.Addr()} })
+	awaitOnHost(t, "gary joins by address", membersAre("[gary larry]", larry, gary))
+	s.Set("six.test. AAAA ::1", "six.test. A 127.0.0.1",
+		fmt.Sprintf("_gossip._tcp.six.test. SRV 0 0 %d six.test.", larry.port))
+	harry := onHost(t, "harry", "::1", 0, joinByDNS(t, s, fmt.Sprint("six.test:", gary.port)))
+	mary := onHost(t, "mary", "::1", 0, joinByDNS(t, s, "_gossip._tcp.six.test"))
+	awaitOnHost(t, "harry finds them by AAAA, mary by SRV", membersAre("[gary harry larry mary]", larry, gary, harry, mary))
+	if _, err := harry.TrackEntry(t.Context(), "SIX", 1); err != nil {
+		t.Fatal(err)
+	}
+	awaitOnHost(t, "equal digests", func() bool { return larry.Digest() == harry.Digest() && mary.Digest() == harry.Digest() })
+}

@@ -1,0 +1,25 @@
+package clustertest
+
+import (
+	"testing"
+	"time"
+
+	"parking/lot"
+)
+
+// A program that embeds a node need not know about live pages. The node then has no page, and runs no commands for the
+// pages of other nodes.
+func TestNodeWithoutPage(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		larry, gary := l.start("larry"), l.start("gary")
+		time.Sleep(time.Second) // until larry knows gary
+		if address := larry.Page(); address != "" {
+			t.Errorf("larry's page is %s", address)
+		}
+		for _, n := range []*testNode{larry, gary} {
+			if answer, code := n.ExecOn(t.Context(), "gary", "set spaces 5"); code != lot.Refused || answer != "gary runs no commands of live pages" {
+				t.Errorf("gary answers %q with the code %q", answer, code)
+			}
+		}
+	})
+}

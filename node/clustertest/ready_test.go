@@ -1,0 +1,107 @@
+package clustertest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+)
+
+// A rolling restart kills the next node as soon as the new node is ready. With the ledger "raft", no confirmed vehicle
+// gets lost, although links are slow or cut while the nodes start. To run many clusters, type
+// go test ./node/clustertest -run '^TestReadyMeansReplaceable$' -sim.rounds=500.
+func TestReadyMeansReplaceable(t *testing.T) {
+	rounds := cmp.Or(*simRounds, 8)
+	if raceEnabled {
+		rounds = 1
+	}
+	for i := range rounds {
+		t.Run(fmt.Sprint(i), func(t *testing.T) { inLab(t, replaceAll) })
+	}
+}
+
+func replaceAll(t *testing.T, l *lab) {
+	l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
+	names := []string{"larry", "gary", "harry", "moe", "joe"}[:3+l.rand.IntN(3)]
+	for _, n := range l.cluster(names...) {
+		l.awaitReadiness(n, 0)
+	}
+	var confirmed []lot.Plate
+	for i := range 12 {
+		name := names[i%len(names)]
+		l.crash(name)
+		time.Sleep(time.Duration(l.rand.IntN(400)) * time.Millisecond)
+		others := slices.DeleteFunc(slices.Clone(names), func(o string) bool { return o == name })
+		n := l.launch(name)
+		switch l.rand.IntN(3) {
+		case 0:
+			l.cut([]string{name}, others)
+			time.Sleep(time.Duration(l.rand.IntN(12000)) * time.Millisecond)
+			l.heal([]string{name}, others)
+		case 1:
+			l.net.SetDelay(time.Duration(l.rand.IntN(400)) * time.Millisecond)
+			time.Sleep(time.Duration(l.rand.IntN(4000)) * time.Millisecond)
+			l.net.SetDelay(200 * time.Microsecond)
+		}
+		l.awaitReadiness(n, i+1)
+		if l.rand.IntN(2) == 0 {
+			plate := lot.Plate(fmt.Sprint("CAR ", i))
+			if _, err := n.TrackEntry(t.Context(), plate, 1); err == nil {
+				confirmed = append(confirmed, plate)
+			} else if !errors.Is(err, lot.Unknown) {
+				t.Fatalf("after %d kills, %s is ready, and refuses a vehicle: %v", i+1, name, err)
+			}
+		}
+	}
+	for _, n := range l.living() {
+		if err := n.CatchUp(t.Context()); err != nil {
+			t.Fatalf("the lot has ended: %v", err)
+		}
+		for _, plate := range confirmed {
+			if _, isIn := n.Vehicle(plate); !isIn {
+				t.Errorf("%s lacks %s", n.Name(), plate)
+			}
+		}
+	}
+}
+
+// awaitReadiness waits until a node says that it is ready, as a probe does.
+func (l *lab) awaitReadiness(n *testNode, kills int) {
+	l.t.Helper()
+	for begin := time.Now(); ; time.Sleep(time.Millisecond) {
+		ready, why := n.Readiness()
+		if ready {
+			return
+		}
+		if time.Since(begin) > 30*time.Second {
+			l.t.Fatalf("after %d kills, %s is not ready: %s\n%s", kills, n.Name(), why, l.dump())
+		}
+	}
+}
+
+// A node that leaves over a slow link takes the time to give its vote back. Otherwise the other node would wait for
+// this vote for ever.
+func TestLeaveOverSlowLink(t *testing.T) {
+	inLabs(t, 10, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
+		larry := l.cluster("larry", "gary")[0]
+		if _, err := larry.TrackEntry(t.Context(), "ABC 123", 1); err != nil {
+			t.Fatal(err)
+		}
+		l.net.SetDelay(400 * time.Millisecond)
+		time.Sleep(2 * time.Second) // the nodes measure their links all the time
+		leader := larry.Status().Group.Leader
+		l.leave(leader)
+		l.net.SetDelay(200 * time.Microsecond)
+		n := l.start(leader)
+		l.awaitReadiness(n, 0)
+		if _, isIn := n.Vehicle("ABC 123"); !isIn {
+			t.Errorf("%s lacks the vehicle", leader)
+		}
+	})
+}

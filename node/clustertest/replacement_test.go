@@ -1,0 +1,283 @@
+package clustertest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parking/node"
+	"parking/node/lab/simnet"
+	"parking/node/member"
+)
+
+// configurePods configures nodes as if they ran in pods: they use the settings for a LAN, and find
+// each other by a DNS name.
+func configurePods(l *lab) *fakeDNS {
+	b := &fakeDNS{}
+	b.set(nil, addrs(7001, 9)...)
+	l.configure = func(c *node.Config) {
+		c.Apart, c.Seeds, c.Profile, c.Gossip = true, b, node.LAN, 0
+	}
+	return b
+}
+
+// vanish cuts a node off silently: all packets from and to it are lost. appear undoes that.
+func (l *lab) vanish(n *testNode) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n.dead = true
+	l.unlist(n.Name())
+	for _, o := range l.all {
+		if o != n {
+			l.net.Cut(n.host, o.host)
+		}
+	}
+	l.vanished = append(l.vanished, n)
+}
+
+func (l *lab) appear(n *testNode) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n.dead = false
+	for _, o := range l.all {
+		if o != n {
+			l.net.Heal(n.host, o.host)
+		}
+	}
+	l.vanished = slices.DeleteFunc(l.vanished, func(g *testNode) bool { return g == n })
+}
+
+// cutFromVanished cuts a new host off from the nodes that have vanished.
+func (l *lab) cutFromVanished(h *simnet.Host) {
+	for _, g := range l.vanished {
+		l.net.Cut(g.host, h)
+	}
+}
+
+// hasInView reports whether a node lists this process of another node as alive.
+func (n *testNode) hasInView(other *testNode) bool {
+	return slices.ContainsFunc(n.Members(), func(m node.Member) bool {
+		return m.Name == other.Name() && m.Addr == other.host.Addr() && m.Status == member.Alive
+	})
+}
+
+// A pod vanishes silently and restarts at another address, long before SWIM notices. The others
+// list the new process at once. It receives the state, and gets gates when a user rebalances them.
+// When SWIM notices the death of the former process, nothing changes.
+func TestPodRestartsElsewhere(t *testing.T) {
+	inLabs(t, 10, func(t *testing.T, l *lab) {
+		b := configurePods(l)
+		c := l.cluster("larry", "gary", "harry")
+		if _, err := c[0].TrackEntry(t.Context(), "BEFORE", 1); err != nil {
+			t.Fatal(err)
+		}
+		l.eventually(time.Second, "equal digests", l.converged)
+		l.vanish(c[0])
+		time.Sleep(time.Duration(l.rand.Int64N(int64(time.Second))))
+		begin := time.Now()
+		back := l.start("larry")
+		b.set(nil, append(addrs(7002, 2), back.host.Addr())...)
+		gary, harry := l.get("gary"), l.get("harry")
+		gary.clearEvents()
+		took := l.eventually(3*time.Second, "both others to see the new larry", func() bool { return gary.hasInView(back) && harry.hasInView(back) })
+		t.Logf("in view after %v, %v since it started", took, time.Since(begin))
+		if since := time.Since(begin); since > 4*time.Second {
+			t.Errorf("it is in view %v after it started", since)
+		}
+		if serf := gary.InSerf("larry"); serf.Addr == back.host.Addr() || serf.Status != member.Alive {
+			t.Errorf("Serf has ruled already: %+v", serf)
+		}
+		if !back.has("BEFORE") {
+			t.Error("it lacks the state")
+		}
+		l.eventually(5*time.Second, "one owner of each gate", func() bool { _, ok := l.gatesPerNode(); return ok })
+		if _, err := gary.Rebalance(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		l.eventually(3*time.Second, "gates on the new larry", func() bool { got, ok := l.gatesPerNode(); return ok && got["larry"] > 0 })
+		if _, err := back.TrackEntry(t.Context(), "AFTER", 1); err != nil {
+			t.Fatal(err)
+		}
+		l.eventually(3*time.Second, "its entry everywhere", func() bool { return gary.has("AFTER") && harry.has("AFTER") })
+		if serf := gary.InSerf("larry"); serf.Addr == back.host.Addr() || serf.Status != member.Alive {
+			t.Errorf("Serf has ruled already: %+v", serf)
+		}
+		epochs := l.gateEpochs()
+		gary.clearEvents()
+		took = l.eventually(30*time.Second, "Serf to admit it", func() bool {
+			return gary.InSerf("larry").Addr == back.host.Addr() && harry.InSerf("larry").Addr == back.host.Addr()
+		})
+		t.Logf("admitted by Serf after %v more", took)
+		time.Sleep(35 * time.Second)
+		l.settled(0)
+		// After memberlist has accepted the new process, it may still receive the news that the
+		// former one is dead. It then lists the node as failed for a moment.
+		got := gary.received(node.NodeFailed, node.NodeJoined, node.NodeLeft)
+		if len(got) > 0 && (len(got) != 2 || got[0].Kind != node.NodeFailed || got[1].Kind != node.NodeJoined || got[1].At.Sub(got[0].At) > time.Second) {
+			t.Errorf("gary announced %+v when Serf had ruled", got)
+		}
+		if now := l.gateEpochs(); now != epochs && len(got) == 0 {
+			t.Errorf("gates moved when Serf had ruled: epochs %s, then %s", epochs, now)
+		}
+	})
+}
+
+// A new node takes the name of a node that is silent for a while. When the silent node answers
+// again, it gets its name back. The new node ends with an error that says why. No vehicle is lost.
+func TestSilentNodeRegainsName(t *testing.T) {
+	inLabs(t, 5, func(t *testing.T, l *lab) {
+		configurePods(l)
+		c := l.cluster("larry", "gary", "harry")
+		l.vanish(c[0])
+		second := l.start("larry")
+		if _, err := second.TrackEntry(t.Context(), "SECOND", 1); err != nil {
+			t.Fatal(err)
+		}
+		l.eventually(3*time.Second, "the second larry in view", func() bool { return c[1].hasInView(second) && c[2].hasInView(second) })
+		l.mu.Lock()
+		l.nodes["larry"] = c[0]
+		l.mu.Unlock()
+		l.appear(c[0])
+		err := error(nil)
+		select {
+		case err = <-second.done:
+			second.done <- err
+		case <-time.After(10 * time.Second):
+			t.Fatal("the second larry goes on")
+		}
+		l.mu.Lock()
+		second.dead = true
+		l.mu.Unlock()
+		if err == nil || !strings.Contains(err.Error(), "another node called larry") || !strings.Contains(err.Error(), c[0].host.Addr()) || strings.Contains(err.Error(), "\n") {
+			t.Errorf("the second larry ended with %v", err)
+		}
+		l.settled(10 * time.Second)
+		if !c[0].has("SECOND") {
+			t.Error("what the second larry recorded is lost")
+		}
+		time.Sleep(30 * time.Second)
+		l.settled(0)
+	})
+}
+
+// SWIM declares a silent node dead, and another node takes its name. When the silent node answers
+// again, it reports why it is not a member any more, and the cluster continues as before.
+func TestNameLostToAnotherNode(t *testing.T) {
+	inLabs(t, 5, func(t *testing.T, l *lab) {
+		configurePods(l)
+		c := l.cluster("larry", "gary", "harry")
+		l.vanish(c[0])
+		second := l.start("larry")
+		l.eventually(30*time.Second, "Serf to admit the second", func() bool { return c[1].InSerf("larry").Addr == second.host.Addr() })
+		time.Sleep(20 * time.Second)
+		l.settled(0)
+		epochs := l.gateEpochs()
+		l.appear(c[0])
+		l.mu.Lock()
+		c[0].dead = true // so that the checks below ignore it
+		l.mu.Unlock()
+		l.eventually(10*time.Second, "the first larry to report the cause", func() bool {
+			return c[0].countNotices("called larry already") > 0 || len(c[0].done) > 0
+		})
+		time.Sleep(30 * time.Second)
+		l.settled(0)
+		if now := l.gateEpochs(); now != epochs {
+			t.Errorf("gates moved: epochs %s, then %s", epochs, now)
+		}
+		if n := c[0].countNotices("called larry already"); n > 3 {
+			t.Errorf("it was reported %d times", n)
+		}
+		if len(c[0].done) > 0 {
+			return
+		}
+		if ready, why := c[0].Readiness(); ready || why != "its name is another's, at "+second.host.Addr() {
+			t.Errorf("the first is ready: %v, %q", ready, why)
+		}
+		l.crash("larry")
+		l.mu.Lock()
+		c[0].dead = false
+		l.nodes["larry"] = c[0]
+		l.mu.Unlock()
+		l.eventually(time.Minute, "the first to be ready again", func() bool { ready, _ := c[0].Readiness(); return ready })
+		l.settled(time.Minute)
+	})
+}
+
+// A slow node keeps its name.
+func TestSlowNodeKeepsName(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		configurePods(l)
+		l.cluster("larry", "gary", "harry")
+		l.net.SetDelay(60 * time.Millisecond)
+		for range 10 { // each newcomer stops early, and must not get the name
+			x := l.launch("larry")
+			time.Sleep(time.Duration(300+l.rand.IntN(400)) * time.Millisecond)
+			x.stop()
+			err := <-x.done
+			x.done <- err
+			l.markDead(x)
+		}
+		err := l.awaitRefusal(l.launch("larry"))
+		if err == nil || !strings.Contains(err.Error(), "called larry") {
+			t.Errorf("the second larry was refused with %v", err)
+		}
+		l.net.SetDelay(time.Millisecond)
+		l.settled(5 * time.Second)
+		for _, n := range l.all {
+			if got := n.received(node.NodeFailed); len(got) > 0 {
+				t.Errorf("%s announced %+v", n.Name(), got)
+			}
+		}
+	})
+}
+
+// Many pods vanish silently at once and restart at other addresses before SWIM notices. All become
+// members, and stay members.
+func TestManyPodsRestartElsewhere(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		many := 12
+		if raceEnabled || testing.Short() { // the race detector makes the code slower
+			many = 4
+		}
+		b := configurePods(l)
+		b.set(nil, addrs(7001, 3)...)
+		c := l.cluster("larry", "gary", "harry")
+		pods := names("pod", many)
+		for _, name := range pods {
+			l.start(name)
+		}
+		l.settled(30 * time.Second)
+		for _, name := range pods {
+			l.vanish(l.get(name))
+		}
+		time.Sleep(300 * time.Millisecond)
+		var back []*testNode
+		for _, name := range pods {
+			back = append(back, l.launch(name))
+		}
+		for _, p := range back {
+			l.await(p)
+		}
+		l.eventually(10*time.Second, "the others to see all of them", func() bool {
+			for _, n := range c {
+				if slices.ContainsFunc(back, func(p *testNode) bool { return !n.hasInView(p) }) {
+					return false
+				}
+			}
+			return true
+		})
+		time.Sleep(40 * time.Second)
+		l.settled(20 * time.Second)
+		for _, p := range back {
+			if len(p.done) > 0 {
+				t.Errorf("%s has ended", p.Name())
+			}
+		}
+		for _, n := range c {
+			if got := n.warnings.count("two nodes of one name"); got > 0 {
+				t.Errorf("%s has disowned %d", n.Name(), got)
+			}
+		}
+	})
+}

@@ -1,0 +1,93 @@
+package clustertest
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"parking/lot"
+	"parking/lot/crdt"
+)
+
+// request is one request that a user sends to one process of a node, with the answer. It also
+// records what that process knew of the plate before and after.
+type request struct {
+	node       *testNode
+	plate      lot.Plate
+	out        bool
+	gate       lot.GateID
+	byGate     bool // the request went through a gate, which may run on another node
+	exclusive  bool // no other request enters this plate
+	acks       int  // requested number of acknowledgements
+	begin, end time.Time
+
+	before, after []crdt.Trace
+	gateCounts    [2]int // the number of gates before and after the request
+	wasFull       bool   // the lot was full on some node during the request
+	answered      bool   // false if the node crashed or the request timed out
+	err           error
+	dots          []crdt.Dot // changes that an accepted request wrote
+	lost          bool       // all nodes that had the changes have ended
+}
+
+func (x *request) accepted() bool { return x.answered && x.err == nil }
+
+// refused reports whether the node answered that it changed nothing.
+func (x *request) refused() bool {
+	return x.answered && x.err != nil && !errors.Is(x.err, lot.Unknown)
+}
+
+func (x *request) String() string {
+	verb := "enter"
+	if x.out {
+		verb = "exit"
+	}
+	if !x.byGate {
+		verb = "track_" + verb
+	}
+	answer := "not answered"
+	switch {
+	case x.accepted():
+		answer = "ok"
+	case x.answered:
+		answer = x.err.Error()
+	}
+	if x.acks > 0 {
+		verb += fmt.Sprint(" ack ", x.acks)
+	}
+	s := fmt.Sprintf("%s %s gate %d at %s (%v to %v): %s", verb, x.plate, x.gate, x.node.Name(), x.begin.Format("04:05.000"), x.end.Format("04:05.000"), answer)
+	if len(x.dots) > 0 {
+		s += fmt.Sprint(" ", x.dots)
+	}
+	if x.lost {
+		s += " (lost with its node)"
+	}
+	return s
+}
+
+// liveDots returns the dots of the changes that no later change has superseded.
+func liveDots(all []crdt.Trace) (dots []crdt.Dot) {
+	for _, t := range all {
+		if t.Live {
+			dots = append(dots, t.Dot)
+		}
+	}
+	return dots
+}
+
+// couldRemove reports whether the exit x could have removed the entry d, which a user requested at
+// the given time.
+func (x *request) couldRemove(d crdt.Dot, asked time.Time) bool {
+	switch {
+	case !x.out || x.refused():
+		return false
+	case !x.accepted():
+		return true
+	case x.end.Before(asked):
+		return false
+	case x.byGate:
+		return true
+	}
+	return slices.ContainsFunc(slices.Concat(x.before, x.after), func(t crdt.Trace) bool { return t.Dot == d && t.Seen })
+}

@@ -1,0 +1,77 @@
+package clustertest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+)
+
+// Three nodes run on three computers, and the first one has no --join. They leave and start again one after the other,
+// in a random order and with the same flags. Each node is back in the cluster within seconds, and no vehicle is lost.
+func TestNodesReturnAfterLeave(t *testing.T) {
+	names := []string{"larry", "gary", "harry"}
+	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
+		for _, hasDisks := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s disks=%v", ledger, hasDisks), func(t *testing.T) {
+				inLabs(t, 6, func(t *testing.T, l *lab) {
+					l.configure = func(c *node.Config) { c.Ledger, c.Directory = ledger, nil }
+					if hasDisks {
+						l.addDisks(ledger, 0)
+					}
+					start := func(i int) *testNode {
+						return l.await(l.launchAt(7001+i, names[i], func(c *node.Config) {
+							if i > 0 {
+								c.Join = []string{"10.0.0.1:7001"}
+							}
+						}))
+					}
+					for i := range names {
+						start(i)
+					}
+					l.settled(10 * time.Second)
+					for round, i := range l.rand.Perm(len(names)) {
+						l.eventually(10*time.Second, "ready nodes", func() bool { return l.areReady(names...) })
+						mustEnter(t, l.get(names[i]), lot.Plate(names[i]))
+						l.leave(names[i])
+						time.Sleep(time.Duration(l.rand.Int64N(int64(5 * time.Second))))
+						back := start(i)
+						l.settled(6 * time.Second)
+						wantVehicles(t, back, round+1)
+					}
+				})
+			})
+		}
+	}
+}
+
+// A voter returns without --join, so it is alone until the others call it. It refuses requests meanwhile, but not from
+// the moment in which it lists the others as alive.
+func TestVoterAnswersAsSoonAsItListsOthers(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Ledger, c.Directory = node.RaftLedger, nil }
+		l.addDisks(node.RaftLedger, 0)
+		l.await(l.launchAt(7001, "larry"))
+		for i, name := range []string{"gary", "harry"} {
+			l.await(l.launchAt(7002+i, name, func(c *node.Config) { c.Join = []string{"10.0.0.1:7001"} }))
+		}
+		l.settled(10 * time.Second)
+		mustEnter(t, l.get("larry"), "CAR")
+		l.leave("larry")
+
+		larry := l.launchAt(7001, "larry")
+		l.cut([]string{"larry"}, []string{"gary", "harry"})
+		if err := l.await(larry).CatchUp(t.Context()); err == nil {
+			t.Fatal("larry has answered without a majority")
+		}
+		l.heal([]string{"larry"}, []string{"gary", "harry"})
+		for deadline := time.Now().Add(time.Minute); len(larry.Members()) < 2; time.Sleep(100 * time.Microsecond) {
+			if time.Now().After(deadline) {
+				t.Fatal("nobody has called larry")
+			}
+		}
+		wantVehicles(t, larry, 1)
+	})
+}

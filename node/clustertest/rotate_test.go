@@ -1,0 +1,307 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/cookie"
+)
+
+// cookieFile stands for a file with the cookie, which several nodes may share.
+type cookieFile struct {
+	mu       sync.Mutex
+	text     string
+	writeErr error // the error of each write, nil if writing works
+}
+
+func (v *cookieFile) Source() string     { return "the file of a test" }
+func (v *cookieFile) Check(string) error { return v.writeErr }
+
+func (v *cookieFile) Keep(text string) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.writeErr == nil {
+		v.text = text
+	}
+	return v.writeErr
+}
+
+func (v *cookieFile) Load() (string, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.text, nil
+}
+
+// allAccept reports whether each live node accepts exactly the cookies with these fingerprints.
+func (l *lab) allAccept(want ...string) bool {
+	for _, n := range l.living() {
+		c, err := n.Cookie(l.t.Context())
+		if err != nil || !slices.Equal(c.Accepted, want) {
+			return false
+		}
+	}
+	return true
+}
+
+// startWriting makes each node write at the given interval, alternately on its own replica and
+// through a gate that may run elsewhere. The returned function stops the writes. It returns the
+// plates of the successful ones, and the errors of the others.
+func (l *lab) startWriting(every time.Duration, nodes ...*testNode) (stop func() (acked []lot.Plate, failed []error)) {
+	ctx, cancel := context.WithCancel(l.t.Context())
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	var acked []lot.Plate
+	var failed []error
+	for i, n := range nodes {
+		wg.Go(func() {
+			for k := 0; ctx.Err() == nil; k++ {
+				p := lot.Plate(fmt.Sprintf("%s%d", strings.ToUpper(n.Name()), k))
+				var err error
+				if k%2 == 0 {
+					_, err = n.TrackEntry(node.WithAck(l.t.Context(), 1), p, 1)
+				} else {
+					err = n.Enter(l.t.Context(), lot.GateID(1+(i+k)%4), p)
+				}
+				mu.Lock()
+				if err == nil {
+					acked = append(acked, p)
+				} else {
+					failed = append(failed, fmt.Errorf("%s: %w", p, err))
+				}
+				mu.Unlock()
+				time.Sleep(every)
+			}
+		})
+	}
+	return func() ([]lot.Plate, []error) {
+		cancel()
+		wg.Wait()
+		return acked, failed
+	}
+}
+
+// While the nodes rotate the cookie, all writes succeed and none is lost, and no node lists another
+// one as failed.
+func TestRotateCookieUnderLoad(t *testing.T) {
+	for _, names := range [][]string{
+		{"larry", "gary", "harry"},
+		{"larry", "gary", "harry", "moe", "curly", "shemp", "joe"},
+	} {
+		for _, push := range []node.Push{node.Gossip, node.Fanout} {
+			t.Run(fmt.Sprintf("%d nodes, %s", len(names), push), func(t *testing.T) {
+				inLab(t, func(t *testing.T, l *lab) {
+					file := &cookieFile{text: "k"}
+					l.configure = func(c *node.Config) {
+						c.Vault, c.Push, c.Spaces = file, push, node.Setting{Value: 100000}
+					}
+					nodes := l.cluster(names...)
+					before := testKeys().Fingerprint()
+					for _, n := range nodes {
+						n.clearEvents()
+					}
+					stop := l.startWriting(40*time.Millisecond, nodes...)
+					time.Sleep(500 * time.Millisecond)
+					r, err := nodes[0].RotateCookie(t.Context(), "")
+					if err != nil {
+						t.Fatal(err)
+					}
+					if !l.allAccept(r.To) || r.From != before {
+						t.Errorf("after a rotation from %s to %s: %s", r.From, r.To, l.acceptedCookies())
+					}
+					for _, at := range r.Nodes {
+						if !at.Turned || !at.Kept {
+							t.Errorf("%+v", at)
+						}
+					}
+					if len(r.Nodes) != len(names) {
+						t.Errorf("the result lists %d nodes: %+v", len(r.Nodes), r.Nodes)
+					}
+					time.Sleep(7 * time.Second) // wait until the nodes have closed the connections made with the old cookie
+					acked, failed := stop()
+					if len(failed) > 0 {
+						t.Errorf("%d of %d writes were not answered: %v", len(failed), len(failed)+len(acked), failed[0])
+					}
+					l.settled(5 * time.Second)
+					for _, n := range nodes {
+						has := n.EntryDots()
+						for _, p := range acked {
+							if len(has[p]) == 0 {
+								t.Fatalf("%s lacks %s", n.Name(), p)
+							}
+						}
+						if n.warnings.count("were cut") > 0 {
+							t.Errorf("%s had to cut connections", n.Name())
+						}
+						if e := n.received(node.NodeFailed, node.NodeLeft, node.GatesClosed); len(e) > 0 {
+							t.Errorf("%s: %+v", n.Name(), e)
+						}
+					}
+					text, _ := file.Load()
+					if keys, err := deriveKeys(text); err != nil || keys.Fingerprint() != r.To {
+						t.Errorf("%v was kept: %v", keys, err)
+					}
+				})
+			})
+		}
+	}
+}
+
+// acceptedCookies lists the cookies that each live node accepts, for failure messages.
+func (l *lab) acceptedCookies() string {
+	var b strings.Builder
+	for _, n := range l.living() {
+		c, err := n.Cookie(l.t.Context())
+		fmt.Fprintf(&b, "%s accepts %v %v; ", n.Name(), c.Accepted, err)
+	}
+	return b.String()
+}
+
+// A node that starts with the old cookie ends with an error, which says when the cookie was rotated
+// and what to do. A node with the new cookie joins.
+func TestOldCookieIsRefused(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary")
+		if _, err := nodes[1].RotateCookie(t.Context(), "brandnew"); err != nil {
+			t.Fatal(err)
+		}
+		join := func(c *node.Config) { c.Directory, c.Join = nil, []string{nodes[0].Addr()} }
+		err := l.awaitRefusal(l.launch("late", join))
+		for _, want := range []string{"rotated at 2000-", "at gary", "cookie file"} {
+			if !strings.Contains(err.Error(), want) {
+				t.Errorf("the old cookie was refused with %v", err)
+			}
+		}
+		if strings.Contains(err.Error(), "\n") {
+			t.Errorf("%v has lines", err)
+		}
+		// A node that finds the cluster by a name must not start a second cluster.
+		b := &fakeDNS{}
+		b.set(nil, nodes[0].Addr(), nodes[1].Addr())
+		if err := l.awaitRefusal(l.launch("later", searchWith(b))); !strings.Contains(err.Error(), "rotated at 2000-") {
+			t.Errorf("the old cookie was refused by a name with %v", err)
+		}
+		keys, err := deriveKeys("brandnew")
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.start("harry", join, func(c *node.Config) { c.Keys = keys })
+		l.settled(5 * time.Second)
+		if err := l.awaitRefusal(l.launch("stranger", join, func(c *node.Config) { c.Keys = keysOf("x") })); !strings.Contains(err.Error(), "another cookie") {
+			t.Errorf("a third cookie was refused with %v", err)
+		}
+	})
+}
+
+// If no node can save the new cookie, the cluster refuses to rotate to a random one, because no
+// user could find out what it is.
+func TestRandomCookieNeedsFile(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary")
+		_, err := nodes[0].RotateCookie(t.Context(), "")
+		if err == nil || !strings.Contains(err.Error(), "cookie rotate FILE") {
+			t.Errorf("%v", err)
+		}
+		if _, err := nodes[0].RotateCookie(t.Context(), strings.Repeat("x", cookie.MaxLen+1)); lot.CodeOf(err) != lot.Usage {
+			t.Errorf("a long cookie: %v", err)
+		}
+		if !l.allAccept(testKeys().Fingerprint()) {
+			t.Error(l.acceptedCookies())
+		}
+		r, err := nodes[0].RotateCookie(t.Context(), "given")
+		if err != nil || !r.Nodes[0].Turned || r.Nodes[0].Kept || r.Nodes[0].Why == "" {
+			t.Errorf("%+v, %v", r, err)
+		}
+		if _, err := nodes[0].RotateCookie(t.Context(), "given"); lot.CodeOf(err) != lot.Refused {
+			t.Errorf("a rotation to the same cookie: %v", err)
+		}
+		l.settled(5 * time.Second)
+	})
+}
+
+// fullDisk is a cookie file on a full disk. Its method Check succeeds, and only writing fails.
+type fullDisk struct{ cookieFile }
+
+func (v *fullDisk) Keep(string) error { return errors.New("no space left on device") }
+
+// After a rotation to a random cookie, it turns out that no node can save the cookie. The result
+// asks the user to rotate again, to a cookie of their own, because new nodes could not know the
+// random one.
+func TestRandomCookieNotSaved(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Vault = &fullDisk{} }
+		nodes := l.cluster("larry", "gary")
+		r, err := nodes[0].RotateCookie(t.Context(), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, at := range r.Nodes {
+			if at.Kept || !strings.Contains(at.Why, "cookie rotate FILE") {
+				t.Errorf("%+v", at)
+			}
+		}
+		r, err = nodes[0].RotateCookie(t.Context(), "given")
+		if err != nil || r.Nodes[0].Why != "no space left on device" {
+			t.Errorf("%+v, %v", r, err)
+		}
+	})
+}
+
+// A rotation changes nothing if a live member cannot be reached.
+func TestRotationWithUnreachableNode(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary", "harry")
+		l.cut([]string{"harry"}, []string{"larry"})
+		_, err := nodes[0].RotateCookie(t.Context(), "next")
+		if lot.CodeOf(err) != lot.Unreachable || !strings.Contains(err.Error(), "harry") {
+			t.Errorf("%v", err)
+		}
+		l.heal([]string{"harry"}, []string{"larry"})
+		time.Sleep(3 * time.Second) // the delayed order reaches harry, and the nodes roll it back
+		l.eventually(10*time.Second, "all nodes to accept only the old cookie", func() bool { return l.allAccept(testKeys().Fingerprint()) })
+		l.settled(10 * time.Second)
+		if _, err := nodes[1].RotateCookie(t.Context(), "next"); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// Of several rotations at once, one succeeds and the others are refused.
+func TestConcurrentRotations(t *testing.T) {
+	inLabs(t, 3, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary", "harry")
+		var wg sync.WaitGroup
+		var mu sync.Mutex
+		var won []string
+		var lost []error
+		for _, n := range nodes {
+			wg.Go(func() {
+				r, err := n.RotateCookie(t.Context(), "of "+n.Name())
+				mu.Lock()
+				defer mu.Unlock()
+				if err == nil {
+					won = append(won, r.To)
+				} else {
+					lost = append(lost, err)
+				}
+			})
+		}
+		wg.Wait()
+		if len(won) != 1 || !l.allAccept(won[0]) {
+			t.Errorf("%d rotations succeeded: %s", len(won), l.acceptedCookies())
+		}
+		for _, err := range lost {
+			if lot.CodeOf(err) != lot.Refused || !strings.Contains(err.Error(), "is under way; try again") {
+				t.Errorf("%v", err)
+			}
+		}
+		l.settled(5 * time.Second)
+	})
+}

@@ -1,0 +1,106 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node"
+	"parking/node/lab/fault"
+)
+
+// latin1 is a cookie that an editor has saved in Latin-1, which is not valid UTF-8.
+const latin1 = "sch\xf6n"
+
+// latin1File is a cookie file whose name is not valid UTF-8.
+type latin1File struct{ cookieFile }
+
+func (v *latin1File) Source() string     { return "the file /home/" + latin1 }
+func (v *latin1File) Check(string) error { return errors.New("put it into /home/" + latin1) }
+func (v *latin1File) Keep(string) error  { return v.Check("") }
+
+// Cookies and names of cookie files may consist of any bytes. A rotation to such a cookie reaches
+// every node.
+func TestRotateToNonUTF8Cookie(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Vault = &latin1File{} }
+		nodes := l.cluster("larry", "gary", "harry")
+		r, err := nodes[0].RotateCookie(t.Context(), latin1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys, err := deriveKeys(latin1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want := keys.Fingerprint(); r.To != want || !l.allAccept(want) {
+			t.Errorf("rotated to %s, want %s: %s", r.To, want, l.acceptedCookies())
+		}
+		for _, at := range r.Nodes {
+			if !at.Turned || at.Node != "larry" && !utf8.ValidString(at.Source+at.Why) {
+				t.Errorf("%+v", at)
+			}
+		}
+		l.settled(5 * time.Second)
+	})
+}
+
+// An older node receives the cookie as a Protobuf string, which must be UTF-8. A rotation to a
+// cookie that is not UTF-8 fails, names the cause and changes nothing.
+func TestNodeAcceptsOnlyUTF8Cookies(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.beforeRun = func(n *testNode) {
+			if n.Name() != "gary" {
+				return
+			}
+			n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler {
+				return cookieHook{h, func(_ context.Context, req *connect.Request[wire.CookieRequest], step func() (*connect.Response[wire.CookieReply], error)) (*connect.Response[wire.CookieReply], error) {
+					if !utf8.Valid(req.Msg.GetStage()) {
+						return nil, connect.NewError(connect.CodeInvalidArgument, errors.New("unmarshal message: string field contains invalid UTF-8"))
+					}
+					if string(req.Msg.GetStage()) == "broken" {
+						return nil, connect.NewError(connect.CodeInternal, errors.New("out of order"))
+					}
+					return step()
+				}}
+			})
+		}
+		nodes := l.cluster("larry", "gary", "harry")
+		for text, want := range map[string]string{
+			latin1:   "the cookie is not UTF-8 text, and gary cannot take such a cookie",
+			"broken": "gary cannot take the cookie: internal: out of order",
+		} {
+			_, err := nodes[0].RotateCookie(t.Context(), text)
+			if lot.CodeOf(err) != lot.Refused || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "nothing was changed") {
+				t.Errorf("%q: %v, want %s", text, err, want)
+			}
+			if !l.allAccept(testKeys().Fingerprint()) {
+				t.Errorf("%q: %s", text, l.acceptedCookies())
+			}
+		}
+		if r, err := nodes[0].RotateCookie(t.Context(), "schön"); err != nil || !l.allAccept(r.To) {
+			t.Errorf("a cookie that is UTF-8: %v, %s", err, l.acceptedCookies())
+		}
+	})
+}
+
+// A program that embeds a node may describe a fault with any bytes. The fault still reaches the
+// other nodes.
+func TestFaultWithNonUTF8Description(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary")
+		l.inject(nodes[0], latin1, fault.Effect{Delay: time.Millisecond}, fault.Link{From: "gary", To: "larry"})
+		l.wantActiveFaults(nodes[1], "sch\uFFFDn on gary larry")
+		if err := nodes[0].SetClock(t.Context(), "gary", time.Second, latin1); err != nil {
+			t.Error(err)
+		}
+	})
+}

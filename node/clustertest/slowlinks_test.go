@@ -1,0 +1,34 @@
+package clustertest
+
+import (
+	"testing"
+	"time"
+
+	"parking/lot"
+	"parking/node/lab/fault"
+)
+
+// With a replicated log, an entry at a follower takes as long as four messages: to the leader, to a voter, and both
+// ways back. It must not also wait until earlier messages have an answer.
+func TestEntryOnSlowLinks(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary", "harry")
+		const delay = 100 * time.Millisecond
+		var links []fault.Link
+		for _, from := range nodes {
+			for _, to := range nodes {
+				if from != to {
+					links = append(links, fault.Link{From: from.Name(), To: to.Name()})
+				}
+			}
+		}
+		l.inject(nodes[0], "slow", fault.Effect{Delay: delay}, links...)
+		for i, n := range nodes {
+			begin := time.Now()
+			n.enterVehicle(t, lot.Plate("ABCDEF"[i:i+1]), "")
+			if took := time.Since(begin); took > 4*delay+10*time.Millisecond {
+				t.Errorf("an entry at %s takes %v", n.Name(), took)
+			}
+		}
+	})
+}

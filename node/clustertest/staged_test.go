@@ -1,0 +1,82 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node"
+)
+
+// A node starts to rotate the cookie on gary, and ends before it has finished. gary forgets the new
+// cookie after ten minutes, and then refuses nodes that use it.
+func TestStagedCookieIsForgotten(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		nodes := l.cluster("larry", "gary", "harry")
+		link := l.peerClient("zed")(nodes[1].Addr())
+		r, err := link.Cookie(t.Context(), connect.NewRequest(&wire.CookieRequest{Rotation: 7, Step: &wire.CookieRequest_Stage{Stage: []byte("next")}}))
+		if err != nil || r.Msg.GetVerdict().GetCode() != "" {
+			t.Fatal(r, err)
+		}
+		link.Close()
+		keys, err := deriveKeys("next")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if k, err := nodes[1].Cookie(t.Context()); err != nil || k.Staged != keys.Fingerprint() || k.Former != "" {
+			t.Errorf("%+v, %v", k, err)
+		}
+		time.Sleep(11 * time.Minute)
+		if !l.allAccept(testKeys().Fingerprint()) {
+			t.Fatal(l.acceptedCookies())
+		}
+		err = l.awaitRefusal(l.launch("dora", func(c *node.Config) {
+			c.Directory, c.Join, c.Keys = nil, []string{nodes[1].Addr()}, keys
+		}))
+		if !strings.Contains(err.Error(), "another cookie") {
+			t.Errorf("%v", err)
+		}
+		time.Sleep(time.Minute)
+		if !l.allAccept(testKeys().Fingerprint()) {
+			t.Error(l.acceptedCookies())
+		}
+		l.settled(5 * time.Second)
+	})
+}
+
+// A node forgets a staged cookie by itself if it never learns how the rotation ended.
+func TestStagedCookieExpires(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.beforeRun = func(n *testNode) {
+			if n.Name() != "harry" && n.Name() != "gary" {
+				return
+			}
+			n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler {
+				return cookieHook{h, func(_ context.Context, req *connect.Request[wire.CookieRequest], step func() (*connect.Response[wire.CookieReply], error)) (*connect.Response[wire.CookieReply], error) {
+					if n.Name() == "harry" || stepName(req.Msg) == "forget" {
+						return nil, connect.NewError(connect.CodeUnavailable, errors.New("lost"))
+					}
+					return step()
+				}}
+			})
+		}
+		nodes := l.cluster("larry", "gary", "harry")
+		if _, err := nodes[0].RotateCookie(t.Context(), "next"); err == nil {
+			t.Fatal("the cookie was rotated without harry")
+		}
+		if k, _ := nodes[1].Cookie(t.Context()); k.Staged == "" {
+			t.Fatal("gary has not staged the cookie")
+		}
+		time.Sleep(11 * time.Minute)
+		if !l.allAccept(testKeys().Fingerprint()) {
+			t.Error(l.acceptedCookies())
+		}
+		l.settled(5 * time.Second)
+	})
+}

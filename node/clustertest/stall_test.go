@@ -1,0 +1,194 @@
+package clustertest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/disk"
+	"parking/node/event"
+)
+
+// A stall lets the syncs of a simulated disk hang.
+type stall struct {
+	skipped atomic.Int32 // the number of syncs that still succeed, minus the number of those that hang
+	over    chan struct{}
+}
+
+// addStall gives a node a disk whose syncs succeed until the test calls begin. The test must close over at its end.
+func (d *disks) addStall(name string) *stall {
+	s := &stall{over: make(chan struct{})}
+	s.skipped.Store(1e9)
+	d.byName[name] = &disk.Memory{BeforeSync: func() error {
+		if s.skipped.Add(-1) < 0 {
+			<-s.over
+		}
+		return nil
+	}}
+	return s
+}
+
+// begin lets all syncs hang, except for the given number of next ones.
+func (s *stall) begin(skipped int32) { s.skipped.Store(skipped) }
+
+// awaitEnd waits until a node has ended by itself, and returns its error.
+func (l *lab) awaitEnd(n *testNode, within time.Duration) error {
+	l.t.Helper()
+	l.eventually(within, "the end of "+n.Name(), func() bool { return len(n.done) > 0 })
+	l.mu.Lock()
+	n.dead = true
+	l.unlist(n.Name())
+	l.mu.Unlock()
+	err := <-n.done
+	n.done <- err
+	return err
+}
+
+// noticesOf collects the later notices of a node.
+func noticesOf(n *testNode) *logLines {
+	notices := new(logLines)
+	n.Events().Notices.Attach(func(e event.Notice) { _, _ = notices.Write([]byte(e.Text)) })
+	return notices
+}
+
+func wantError(t *testing.T, err error, part string) {
+	t.Helper()
+	if err == nil || !strings.Contains(err.Error(), part) {
+		t.Errorf("the error is %v, want one with %q", err, part)
+	}
+}
+
+// Under "raft", commands at a node with a hanging sync fail in time, and name the disk. Then the node ends, and its
+// gates move.
+func TestHangingSyncOfVoter(t *testing.T) {
+	inLabs(t, 10, func(t *testing.T, l *lab) {
+		d, names := l.addDisks(node.RaftLedger, 0), []string{"larry", "gary", "harry"}
+		s := d.addStall("larry")
+		defer close(s.over)
+		l.rand.Shuffle(len(names), func(i, k int) { names[i], names[k] = names[k], names[i] }) // larry may lead or follow
+		d.startAll(names...)
+		larry, gary := d.get("larry"), d.get("gary")
+		_ = larry.Move(t.Context(), 1, "larry") // the gate may run there already
+		s.begin(0)
+		began := time.Now()
+		_, err := larry.TrackEntry(t.Context(), "A", 1)
+		if wantError(t, err, "a sync hangs on larry"); lot.CodeOf(err) != lot.Unknown || time.Since(began) > 2*time.Second {
+			t.Errorf("after %v, the code is %q", time.Since(began), lot.CodeOf(err))
+		}
+		wantError(t, larry.CatchUp(t.Context()), "a sync hangs on larry")
+		mustEnter(t, gary, "B")
+		wantError(t, d.awaitEnd(larry, 13*time.Second-time.Since(began)), "the disk has not answered for 8 s")
+		d.settled(time.Second)
+		if err := gary.Enter(t.Context(), 1, "C"); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// Under "crdt", a node with a hanging sync goes on, warns, and ends after a minute.
+func TestHangingSyncOfDocument(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		d := l.addDisks(node.Ledger, 0)
+		s := d.addStall("larry")
+		defer close(s.over)
+		larry := d.start("larry")
+		notices := noticesOf(larry)
+		s.begin(0)
+		mustEnter(t, larry, "A")
+		time.Sleep(55 * time.Second)
+		if mustEnter(t, larry, "B"); notices.count("has hung for 3 s") != 1 {
+			t.Errorf("the notices are %q", notices.all)
+		}
+		wantError(t, d.awaitEnd(larry, 7*time.Second), "the disk has not answered for 60 s")
+	})
+}
+
+// Whichever sync hangs, also one with which the journal begins a segment or ends a snapshot, commands and the leave
+// keep their time limits. After kill -9, the disk has each confirmed vehicle.
+func TestTimeLimitsWhileSyncHangs(t *testing.T) {
+	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
+		for skipped := range int32(4) {
+			t.Run(fmt.Sprint(ledger, " ", skipped), func(t *testing.T) {
+				inLab(t, func(t *testing.T, l *lab) {
+					d := l.addDisks(ledger, 100)
+					s := d.addStall("larry")
+					defer close(s.over)
+					larry := d.startAll("larry", "gary", "harry")[0]
+					time.Sleep(2 * time.Second)
+					s.begin(skipped)
+					var confirmed []lot.Plate
+					for i := 0; s.skipped.Load() >= 0 || i%100 > 0; i++ {
+						plate, began := lot.Plate(fmt.Sprint("CAR ", i)), time.Now()
+						_, err := larry.TrackEntry(t.Context(), plate, 1)
+						if took := time.Since(began); took > 3*time.Second || err != nil && lot.CodeOf(err) != lot.Unknown {
+							t.Fatalf("after %v, the entry has the result %v", took, err)
+						}
+						if err != nil {
+							break
+						}
+						confirmed = append(confirmed, plate)
+						time.Sleep(20 * time.Millisecond)
+					}
+					killed := d.byName["larry"].AfterKill()
+					larry.stop()
+					wantError(t, d.awaitEnd(larry, 4*time.Second), "the disk has not answered")
+					killed.BeforeSync, d.byName["larry"] = nil, killed
+					alone := d.start("larry", func(c *node.Config) { c.Directory = nil })
+					for _, plate := range confirmed {
+						if _, isIn := alone.Vehicle(plate); !isIn && ledger == node.Ledger {
+							t.Errorf("the disk lacks %s", plate)
+						}
+					}
+				})
+			})
+		}
+	}
+}
+
+// With syncs of a second, three nodes open a lot, and let vehicles through a gate from each node. They go on after the
+// death of the leader, and after the death of all nodes.
+func TestLotOnSlowDisks(t *testing.T) {
+	inLabs(t, 5, func(t *testing.T, l *lab) {
+		d, names := l.addDisks(node.RaftLedger, 0), []string{"larry", "gary", "harry"}
+		for _, name := range names {
+			d.byName[name] = &disk.Memory{BeforeSync: func() error { time.Sleep(time.Second); return nil }}
+			d.launch(name)
+		}
+		count := 0
+		useEachNode := func() {
+			t.Helper()
+			d.settled(30 * time.Second)
+			d.eventually(10*time.Second, "a leader at each node", func() bool {
+				return !slices.ContainsFunc(d.living(), func(n *testNode) bool { return n.Status().Group.Leader == "" })
+			})
+			var users errgroup.Group
+			for _, n := range d.living() {
+				count++
+				plate, gate := lot.Plate(fmt.Sprint("CAR ", count)), lot.GateID(1+count%4)
+				users.Go(func() error { return n.Enter(t.Context(), gate, plate) })
+				time.Sleep(100 * time.Millisecond)
+			}
+			if err := users.Wait(); err != nil {
+				t.Fatal(err)
+			}
+			wantVehicles(t, d.living()[0], count)
+		}
+		useEachNode()
+		d.endAll(d.kill, d.get("larry").Status().Group.Leader)
+		useEachNode()
+		for _, n := range d.living() {
+			d.endAll(d.cutPower, n.Name())
+		}
+		for _, name := range names {
+			d.launch(name)
+		}
+		useEachNode()
+	})
+}

@@ -1,0 +1,60 @@
+package clustertest
+
+import (
+	"testing"
+	"time"
+
+	"parking/node"
+)
+
+// During a partition, the other nodes take over larry's gates, because they list larry as failed.
+// After the heal, all nodes list larry as alive, so none of them says that the gates moved because
+// larry failed.
+func TestGatesTakenOverDuringPartition(t *testing.T) {
+	inLabs(t, 3, func(t *testing.T, l *lab) {
+		all := l.cluster("larry", "gary", "harry")
+		larry, gary, harry := all[0], all[1], all[2]
+		l.isolate(larry)
+		for _, n := range all {
+			n.clearEvents()
+		}
+		l.healAll(larry)
+		l.settled(5 * time.Second)
+		time.Sleep(time.Second)
+		taken := 0
+		for _, e := range larry.received(node.GatesRun) {
+			if e.Reason == "larry failed" {
+				t.Errorf("larry reports its own failure: %+v", e)
+			}
+			if e.Yours && e.From == "larry" {
+				taken += len(e.Gates)
+			}
+		}
+		if taken != 4 {
+			t.Errorf("larry reports %d gates taken over, want 4: %+v", taken, larry.received(node.GatesRun))
+		}
+		for _, n := range []*testNode{gary, harry} {
+			for _, e := range n.received(node.GatesRun) {
+				if e.Reason == "larry failed" || e.Yours {
+					t.Errorf("%s lists larry as alive, but reports: %+v", n.Name(), e)
+				}
+			}
+		}
+	})
+}
+
+// After a crash, the nodes report the failure as the reason why the gates moved.
+func TestGatesTakenOverAfterCrash(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		all := l.cluster("larry", "gary", "harry")
+		all[2].clearEvents()
+		l.crash("larry")
+		l.settled(5 * time.Second)
+		time.Sleep(time.Second)
+		for _, e := range all[2].received(node.GatesRun) {
+			if e.From != "" || e.Reason != "larry failed" {
+				t.Errorf("harry reports %+v", e)
+			}
+		}
+	})
+}

@@ -1,0 +1,424 @@
+package e2e
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/cookiejar"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/creack/pty"
+
+	"parking/node/lab/watch"
+)
+
+// A pageDemo is a demo with --ui, and a client of its live page.
+type pageDemo struct {
+	*demo
+	address string
+	browser http.Client
+	notes   *bufio.Scanner   // the lines of stderr
+	events  <-chan pageEvent // nil until the page is open
+}
+
+type pageEvent = watch.Event
+
+// startPageDemo starts parking demo with --ui and without input, and waits until it prints the address of the page.
+func startPageDemo(t *testing.T, args ...string) *pageDemo {
+	t.Helper()
+	return startPageDemoWith(t, nil, args...)
+}
+
+func startPageDemoWith(t *testing.T, stdin io.Reader, args ...string) *pageDemo {
+	t.Helper()
+	d := &pageDemo{demo: newDemo(t, append(args, "--ui")...)}
+	d.Stdin = stdin
+	d.start(t)
+	return d
+}
+
+// start starts the command, and waits until it prints the address of its page.
+func (d *pageDemo) start(t *testing.T) {
+	t.Helper()
+	stderr, out, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { stderr.Close() })
+	d.Stderr, d.notes = out, bufio.NewScanner(stderr)
+	d.run(t)
+	out.Close()
+	d.address = strings.TrimPrefix(d.awaitNote(t, "live page "), "live page ")
+	if d.browser.Jar, err = cookiejar.New(nil); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// awaitNote waits for a line of stderr that begins with the given text.
+func (d *pageDemo) awaitNote(t *testing.T, begin string) string {
+	t.Helper()
+	slow := time.AfterFunc(30*time.Second, func() { _ = d.Process.Kill() })
+	defer slow.Stop()
+	for d.notes.Scan() {
+		if strings.HasPrefix(d.notes.Text(), begin) {
+			return d.notes.Text()
+		}
+	}
+	t.Fatalf("stderr ends without %q", begin)
+	return ""
+}
+
+// open opens the page as a browser does, and follows its events.
+func (d *pageDemo) open(t *testing.T) {
+	t.Helper()
+	page, err := d.browser.Get(d.address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	page.Body.Close()
+	base, _, _ := strings.Cut(d.address, "?")
+	events := make(chan pageEvent, 10_000)
+	d.events = events
+	go func() {
+		defer close(events)
+		stream, err := d.browser.Get(base + "/events")
+		if err != nil {
+			return
+		}
+		defer stream.Body.Close()
+		for lines := bufio.NewReader(stream.Body); ; {
+			line, err := lines.ReadBytes('\n')
+			if err != nil {
+				return
+			}
+			var e pageEvent
+			if data, isData := bytes.CutPrefix(line, []byte("data: ")); isData && json.Unmarshal(data, &e) == nil {
+				events <- e
+			}
+		}
+	}()
+}
+
+// awaitLife waits until the page shows that a node has started, died or left.
+func (d *pageDemo) awaitLife(t *testing.T, node string, turns ...string) {
+	t.Helper()
+	late := time.After(30 * time.Second)
+	for {
+		select {
+		case e, ok := <-d.events:
+			if !ok {
+				t.Fatalf("the events end before %s has %v", node, turns)
+			}
+			if e.Kind == watch.KindLife && e.Node == node && strings.Contains(strings.Join(turns, " "), e.Turn) {
+				return
+			}
+		case <-late:
+			t.Fatalf("the page does not show that %s has %v", node, turns)
+		}
+	}
+}
+
+// exec types a command at a node's prompt on the page, and checks how the answer begins.
+func (d *pageDemo) exec(t *testing.T, node, line, want string) {
+	t.Helper()
+	if got := d.post(t, "/command", map[string]any{"node": node, "line": line}); !strings.HasPrefix(got, want) {
+		t.Errorf("%s> %s answers %q; want %q", node, line, got, want)
+	}
+}
+
+// post sends a JSON document to the page, and returns the answer.
+func (d *pageDemo) post(t *testing.T, path string, document map[string]any) string {
+	t.Helper()
+	request, err := json.Marshal(document)
+	if err != nil {
+		t.Fatal(err)
+	}
+	base, _, _ := strings.Cut(d.address, "?")
+	reply, err := d.browser.Post(base+path, "application/json", bytes.NewReader(request))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reply.Body.Close()
+	var got struct{ Answer string }
+	if err := json.NewDecoder(reply.Body).Decode(&got); err != nil {
+		t.Fatal(err)
+	}
+	return got.Answer
+}
+
+// awaitSlide waits until the page shows a slide that satisfies a condition.
+func (d *pageDemo) awaitSlide(t *testing.T, what string, isWanted func(watch.Slide) bool) watch.Slide {
+	t.Helper()
+	late := time.After(30 * time.Second)
+	for {
+		select {
+		case e, ok := <-d.events:
+			if !ok {
+				t.Fatalf("the events end before a slide that %s", what)
+			}
+			if e.Slide != nil && isWanted(*e.Slide) {
+				return *e.Slide
+			}
+		case <-late:
+			t.Fatalf("the page has no slide that %s", what)
+		}
+	}
+}
+
+// Somebody plays a session on its page, and the terminal gets no key. A command fails, and the next steps follow.
+func TestShowOnPage(t *testing.T) {
+	t.Parallel()
+	stdin, keyboard, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stdin.Close()
+	defer keyboard.Close()
+	d := startPageDemoWith(t, stdin, "--stay", "--step", sessionFile(t, `# A talk.
+
+# The first node starts.
+start larry
+larry> track_entry A 1
+   nothing of this kind
+larry> await members 1
+larry> spaces
+`))
+	d.open(t)
+	// After a failure, the session waits even before an await, so that the viewers can read why the step has failed.
+	for _, want := range []string{"start larry", `track_entry A 1`, "await members 1", "spaces"} {
+		s := d.awaitSlide(t, "waits before "+want, func(s watch.Slide) bool { return s.Waits && s.Command == want })
+		hasFailed := want == "await members 1" || want == "spaces"
+		if s.Session != "A talk." || !strings.Contains(s.Text, "The first node starts.") || hasFailed != (s.Failures == 1) || hasFailed != (s.Last != nil && s.Last.Failure != "") {
+			t.Errorf("before %s, the page shows %+v", want, s)
+		}
+		d.post(t, "/next", map[string]any{"slide": s.Number})
+	}
+	d.awaitSlide(t, "shows the end", func(s watch.Slide) bool { return s.Outcome != "" && s.Failures == 1 })
+	keyboard.Close() // the prompt at the end gets no command
+	d.awaitExit(t, 1)
+}
+
+// The page of a demo shows the whole session. Then its users can stop and restart every node, and the page survives.
+func TestPageOfDemo(t *testing.T) {
+	t.Parallel()
+	d := startPageDemo(t, "--pace", "0", sessionFile(t, `start larry gary harry
+gary> await vehicle "FROM PAGE" 25s
+kill larry
+`))
+	for range 3 { // requests without the key do not start the session
+		if reply, err := http.Get(strings.Split(d.address, "?")[0] + "/events"); err != nil || reply.StatusCode != http.StatusUnauthorized {
+			t.Fatal(reply, err)
+		} else {
+			reply.Body.Close()
+		}
+	}
+	if begun, err := filepath.Glob(filepath.Join(d.tempDir, "parking-*", "*.log")); err != nil || len(begun) > 0 {
+		t.Errorf("the session has begun before the page is open: %v, %v", begun, err)
+	}
+	d.open(t)
+	for _, name := range []string{"larry", "gary", "harry"} {
+		d.awaitLife(t, name, watch.TurnStarted)
+	}
+	d.exec(t, "larry", "restart gary", "the session starts and ends the nodes; type restart gary again when the session is over")
+	d.exec(t, "harry", `track_entry "FROM PAGE" 1`, "ok   99 of 100 spaces free")
+	d.awaitLife(t, "larry", watch.TurnDied)
+
+	d.awaitNote(t, "the live page and its nodes stay until you press Ctrl-C")
+	d.exec(t, "larry", "spaces", "larry does not run; restart larry starts it again")
+	d.exec(t, "gary", "restart gary", "gary does not restart itself; type restart gary at another node")
+	d.exec(t, "harry", "pause gary", "ok ")
+	d.exec(t, "harry", "await members 1", "ok ") // gary still answers for a moment after the pause command
+	d.exec(t, "gary", "spaces", "gary does not answer; if it is paused, type resume gary")
+	d.exec(t, "gary", "resume gary", "ok   gary goes on")
+	d.exec(t, "harry", "restart gary", "ok   gary starts again")
+	d.awaitLife(t, "gary", watch.TurnStarted)
+	d.exec(t, "gary", "kill-node", "ok   gary dies")
+	d.awaitLife(t, "gary", watch.TurnDied)
+	d.exec(t, "harry", "quit", "ok   harry has left")
+	d.awaitLife(t, "harry", watch.TurnDied, watch.TurnLeft)
+	d.exec(t, "larry", "restart larry", "ok   larry starts again")
+	d.awaitLife(t, "larry", watch.TurnStarted)
+	d.exec(t, "larry", "spaces", "100 spaces: 0 taken, 100 free")
+
+	if err := d.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	d.awaitExit(t, 130)
+	d.wantLastPicture(t)
+}
+
+// wantLastPicture checks that the page gets no events about the nodes that end because the demo ends.
+func (d *pageDemo) wantLastPicture(t *testing.T) {
+	t.Helper()
+	for e := range d.events {
+		if e.Kind == watch.KindLife && e.Turn != watch.TurnStarted {
+			t.Errorf("the last picture of the page shows that %s has %s", e.Node, e.Turn)
+		}
+	}
+}
+
+// parking compare --ui plays a session twice on the same page. The page of the first run must not show the second one.
+func TestComparisonOnPage(t *testing.T) {
+	t.Parallel()
+	d := &pageDemo{demo: newDemo(t, sessionFile(t, "start larry gary harry\nlarry> track_entry A 1\n"), "--ui")}
+	d.Args[1] = "compare"
+	d.start(t)
+	for _, ledger := range []string{"crdt", "raft"} {
+		d.open(t)
+		d.awaitSlide(t, "names the ledger", func(s watch.Slide) bool { return strings.Contains(s.Text, "--ledger "+ledger) })
+		d.awaitSlide(t, "shows the end with "+ledger, func(s watch.Slide) bool { return s.Outcome != "" })
+		if ledger == "crdt" {
+			for range d.events { // ends with the first run
+			}
+		}
+	}
+	s := d.awaitSlide(t, "compares the ledgers", func(s watch.Slide) bool { return strings.Contains(s.Text, "crdt     raft") })
+	if !regexp.MustCompile(`vehicles let in or out +1 +1\n`).MatchString(s.Text) {
+		t.Errorf("the page compares\n%s", s.Text)
+	}
+	if err := d.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	d.awaitExit(t, 130)
+}
+
+func TestPageKeepsLastPicture(t *testing.T) {
+	t.Parallel()
+	d := startPageDemo(t, "--pace", "0", "--stay", sessionFile(t, "start larry gary\n")) // --stay ends at once, because stdin is empty
+	d.open(t)
+	d.awaitExit(t, 0)
+	d.wantLastPicture(t)
+}
+
+// Whenever Ctrl-C ends a demo with a page, no process and no file remains.
+func TestInterruptWithPage(t *testing.T) {
+	for name, await := range map[string]func(*testing.T, *pageDemo){
+		"before the page is open": func(*testing.T, *pageDemo) {},
+		"during a start":          func(t *testing.T, d *pageDemo) { d.open(t); d.readUntil(t, "harry") },
+		"during a step":           func(t *testing.T, d *pageDemo) { d.open(t); d.readUntil(t, "25s") },
+		"after a failed step": func(t *testing.T, d *pageDemo) {
+			d.open(t)
+			d.awaitLife(t, "gary", watch.TurnStarted)
+			d.exec(t, "gary", "kill-node larry", "ok ")
+			d.awaitNote(t, "the live page and its nodes stay")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := startPageDemo(t, "--pace", "0", sessionFile(t, "start larry gary harry\nlarry> status\ngary> status\nlarry> await vehicle NONE 25s\n"))
+			await(t, d)
+			if err := d.Process.Signal(os.Interrupt); err != nil {
+				t.Fatal(err)
+			}
+			d.awaitExit(t, 130)
+		})
+	}
+}
+
+// startInTerminal starts a demo in a terminal of its own. The function await blocks until the terminal shows a text.
+func startInTerminal(t *testing.T, args ...string) (d *demo, keyboard io.Writer, await func(text string)) {
+	t.Helper()
+	d = newDemo(t, args...)
+	d.Env = append(d.Env, "TERM=xterm", "XDG_STATE_HOME="+t.TempDir())
+	d.Stderr = nil
+	screen, err := pty.StartWithSize(d.Cmd, &pty.Winsize{Rows: 50, Cols: 100})
+	if err != nil {
+		t.Skip(err)
+	}
+	// Close comes before Wait: on macOS, a session leader ends only when its terminal has no unread output.
+	t.Cleanup(func() { _ = d.Process.Kill(); screen.Close(); _ = d.Wait() })
+	var shown bytes.Buffer
+	return d, screen, func(text string) {
+		t.Helper()
+		slow := time.AfterFunc(30*time.Second, func() { _ = d.Process.Kill() })
+		defer slow.Stop()
+		for part := make([]byte, 4096); ; {
+			if _, rest, found := strings.Cut(shown.String(), text); found {
+				shown.Reset()
+				shown.WriteString(rest)
+				return
+			}
+			n, err := screen.Read(part)
+			if err != nil {
+				t.Fatalf("the terminal shows no %q:\n%s", text, shown.String())
+			}
+			shown.Write(part[:n])
+		}
+	}
+}
+
+// With --stay, the prompt moves to another node when its node dies, and quit ends all nodes. With --step, the user
+// presses Enter for each step, and all later keys go to the prompt.
+func TestPromptAfterSession(t *testing.T) {
+	t.Parallel()
+	d, keyboard, await := startInTerminal(t, "--stay", "--step", "--no-color", sessionFile(t, "start larry gary\nlarry> spaces\n"))
+	for _, dialogue := range []struct{ await, keys string }{
+		{"start larry gary", "\r"},
+		{"larry> spaces", "\r"},
+		{"this is a prompt on larry; quit ends all nodes", ""},
+		{"larry> ", "kill-node\r"},
+		{"this is a prompt on gary; quit ends all nodes", ""},
+		{"gary> ", "restart larry\r"},
+		{"ok   larry starts again", "kill-node gary\r"},
+		{"this is a prompt on larry; quit ends all nodes", ""},
+		{"larry> ", "quit\r"},
+	} {
+		await(dialogue.await)
+		if _, err := io.WriteString(keyboard, dialogue.keys); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, _ = io.Copy(io.Discard, keyboard.(*os.File))
+	_ = d.Wait()
+	if left, err := os.ReadDir(d.tempDir); d.ProcessState.ExitCode() != 0 || err != nil || len(left) > 0 {
+		t.Errorf("the demo ended with %v and left %v, %v", d.ProcessState, left, err)
+	}
+}
+
+// Without a terminal, the commands after the session come from standard input.
+func TestCommandsAfterSession(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		session, input string
+		code           int
+		stdout, stderr string
+	}{
+		"none":               {"start larry\n", "", 0, ", ok\n", ""},
+		"some":               {"start larry\n", "spaces\nquit\n", 0, ", ok\n100 spaces: 0 taken, 100 free\n", ""},
+		"a wrong one":        {"start larry\n", "track_exit X\n", 1, ", ok\n", "stdin:1: X is not in the lot"},
+		"after a failure":    {"start larry\n! larry> spaces\n", "spaces\n", 1, ", failed\n100 spaces: 0 taken, 100 free\n", "the command did not fail"},
+		"without a node":     {"start larry\nkill larry\n", "spaces\n", 0, ", ok\n", "no node runs any more\n"},
+		"for the first left": {"start larry gary\nkill larry\n", "status\n", 0, " node          gary\n", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := newDemo(t, "--stay", sessionFile(t, c.session))
+			d.Stdin = strings.NewReader(c.input)
+			d.run(t)
+			if got := d.awaitExit(t, c.code); !strings.Contains(got, c.stdout) || !strings.Contains(d.stderr.String(), c.stderr) {
+				t.Errorf("the output is\n%s%s", got, d.stderr.String())
+			}
+		})
+	}
+}
+
+func TestFlagsWithoutAudience(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"--ui crash pause":             "--ui and --stay take one session, not 2",
+		"--stay crash --record x.cast": "--record and --update do not work with --ui or --stay; use them in a run of their own",
+		"--ui README.md --update":      "--record and --update do not work with --ui or --stay; use them in a run of their own",
+	} {
+		d := startDemo(t, strings.Fields(args)...)
+		if got := d.awaitExit(t, 2); got != "" || !strings.HasPrefix(d.stderr.String(), "parking: "+want) {
+			t.Errorf("demo %s prints\n%s%s", args, got, d.stderr.String())
+		}
+	}
+}

@@ -1,0 +1,165 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// containerTimeout limits each wait for a container.
+const containerTimeout = 60 * time.Second
+
+// needDocker skips the test with a reason if this machine cannot run containers. It returns the command that runs
+// Docker Compose.
+func needDocker(t *testing.T) (compose []string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	if runtime.GOOS != "linux" {
+		t.Skip("on this system containers run in a virtual machine, so the test cannot see their processes or reach their addresses")
+	}
+	if _, err := exec.LookPath("docker"); err != nil {
+		t.Skip("containers need docker, which is missing (Debian: docker.io, docker-compose)")
+	}
+	if exec.CommandContext(ctx, "docker", "version").Run() != nil {
+		t.Skip("no Docker daemon answers; scripts/withdocker go test ./scripts/e2e starts one, as root")
+	}
+	for _, name := range hostNames {
+		if exec.CommandContext(ctx, "docker", "container", "inspect", name).Run() == nil {
+			t.Skipf("this test needs the container name %s, which is in use", name)
+		}
+	}
+	for _, c := range [][]string{{"docker", "compose"}, {"docker-compose"}} {
+		if exec.CommandContext(ctx, c[0], append(c[1:], "version")...).Run() == nil {
+			return c
+		}
+	}
+	t.Skip("Docker Compose is missing (Debian: docker-compose)")
+	return nil
+}
+
+// composition is the cluster that deploy/compose.yaml describes.
+type composition struct {
+	t          *testing.T
+	compose    []string // the command that runs Docker Compose
+	env        []string
+	project    string
+	image      string
+	containers map[string]*container
+}
+
+// newComposition builds the image from the current source, but starts no container. When the test ends, it removes the
+// image and all containers.
+func newComposition(t *testing.T) *composition {
+	t.Helper()
+	compose := needDocker(t)
+	project := "parking-test-" + strconv.Itoa(os.Getpid())
+	c := &composition{t: t, compose: compose, project: project, image: project}
+	c.env = append(os.Environ(), "COMPOSE_PROJECT_NAME="+project, "PARKING_IMAGE="+c.image, "PARKING_COOKIE=limozeen")
+	dir := t.TempDir()
+	build := exec.CommandContext(t.Context(), "go", "build", "-trimpath", "-ldflags=-s -w", "-o", filepath.Join(dir, "parking"), "./cmd/parking")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if err := runQuietly(build); err != nil {
+		t.Fatal(err)
+	}
+	if err := runQuietly(exec.CommandContext(t.Context(), "scripts/licences", filepath.Join(dir, "licences"))); err != nil {
+		t.Fatal(err)
+	}
+	if err := runQuietly(exec.CommandContext(t.Context(), "docker", "build", "--tag", c.image, "--file", "deploy/local.Dockerfile", dir)); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), containerTimeout)
+		defer cancel()
+		if t.Failed() {
+			out, _ := c.command(ctx, "logs", "--no-color", "--tail=60").CombinedOutput()
+			t.Logf("the nodes logged\n%s", out)
+		}
+		if err := runQuietly(c.command(ctx, "down", "--timeout", "1", "--volumes")); err != nil {
+			t.Error(err)
+		}
+		if err := runQuietly(exec.CommandContext(ctx, "docker", "image", "rm", "--force", c.image)); err != nil {
+			t.Error(err)
+		}
+	})
+	return c
+}
+
+// forSubtest returns a copy of the composition that reports its errors to the subtest t.
+func (c *composition) forSubtest(t *testing.T) *composition {
+	part := *c
+	part.t, part.containers = t, make(map[string]*container)
+	for _, name := range hostNames {
+		part.containers[name] = newContainer(t, name)
+	}
+	return &part
+}
+
+// shell returns a command that starts bash. In this shell, the command docker-compose works with any version of
+// Compose.
+func (c *composition) shell() *exec.Cmd {
+	sh := exec.CommandContext(c.t.Context(), "bash")
+	if c.compose[0] == "docker" { // Compose is part of docker, so the shell needs a function with the old name
+		sh.Args = append(sh.Args, "-c", `docker-compose() { docker compose "$@"; }; export -f docker-compose; exec bash`)
+	}
+	sh.Env = c.env
+	return sh
+}
+
+// command returns a Docker Compose command that uses deploy/compose.yaml.
+func (c *composition) command(ctx context.Context, args ...string) *exec.Cmd {
+	args = slices.Concat(c.compose[1:], []string{"--file", "deploy/compose.yaml"}, args)
+	cmd := exec.CommandContext(ctx, c.compose[0], args...)
+	cmd.Env = c.env
+	return cmd
+}
+
+// up starts the named services. Without names, it starts all services.
+func (c *composition) up(names ...string) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), containerTimeout)
+	defer cancel()
+	if err := runQuietly(c.command(ctx, append([]string{"up", "--detach"}, names...)...)); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// network is the name of the Docker network of all containers.
+const network = "parking"
+
+// running returns a nodeView for each node whose container runs.
+func (c *composition) running() (all []*nodeView) {
+	for _, name := range hostNames {
+		if k := c.containers[name]; k.inspect("{{.State.Running}}") == "true" {
+			all = append(all, &k.nodeView)
+		}
+	}
+	return all
+}
+
+// awaitCluster waits until all running nodes report the same members, the same state and the same owner of each gate.
+func (c *composition) awaitCluster() {
+	c.t.Helper()
+	late := time.After(containerTimeout)
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	for all := c.running(); !agree(all); {
+		select {
+		case <-tick.C:
+		case <-late:
+			var state strings.Builder
+			for _, v := range all {
+				fmt.Fprintf(&state, "\n%s lists %s as alive; gates %s; vehicles %s", v.name, v.aliveNodes(), v.gateOwners(), v.plates())
+			}
+			c.t.Fatalf("the nodes do not agree after %v%s", containerTimeout, state.String())
+		}
+	}
+}

@@ -1,0 +1,308 @@
+package e2e
+
+import (
+	"bufio"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"parking/node/discover"
+	"parking/node/lab/shortdir"
+	"parking/scripts"
+)
+
+// parking is the path of the program under test, which TestMain builds.
+var parking string
+
+func TestMain(m *testing.M) {
+	// The tests mostly wait for nodes, so more of them can run at once than there are processors.
+	if err := flag.Set("test.parallel", "4"); err != nil {
+		panic(err)
+	}
+	flag.Parse()
+	if testing.Short() && flag.Lookup("test.run").Value.String() == "" {
+		return // the tests start processes
+	}
+	// The tests run commands as the manual shows them: from the root of the repository.
+	if err := os.Chdir("../.."); err != nil {
+		panic(err)
+	}
+	os.Exit(runTests(m))
+}
+
+func runTests(m *testing.M) int {
+	dir, err := os.MkdirTemp("", "parking-test-")
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer os.RemoveAll(dir)
+	parking = filepath.Join(dir, "parking")
+	if out, err := exec.Command("go", "build", "-o", parking, "parking/cmd/parking").CombinedOutput(); err != nil {
+		fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
+		return 1
+	}
+	return m.Run()
+}
+
+// demo is a run of parking demo with its own temporary directory.
+type demo struct {
+	*exec.Cmd
+	tempDir string
+	stdout  io.Closer
+	lines   *bufio.Scanner // the lines of stdout
+	stderr  strings.Builder
+}
+
+// startDemo starts parking demo with these arguments.
+func startDemo(t *testing.T, args ...string) *demo {
+	t.Helper()
+	d := newDemo(t, args...)
+	d.run(t)
+	return d
+}
+
+// newDemo prepares a run of parking demo, but does not start the process.
+func newDemo(t *testing.T, args ...string) *demo {
+	t.Helper()
+	temp := shortdir.New(t)
+	d := &demo{Cmd: exec.Command(parking, append([]string{"demo"}, args...)...), tempDir: temp}
+	d.Env = append(os.Environ(), "TMPDIR="+temp)
+	d.Stderr = &d.stderr
+	return d
+}
+
+// run starts the demo. When the test ends, it kills the process.
+func (d *demo) run(t *testing.T) {
+	t.Helper()
+	stdout, err := d.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	d.stdout, d.lines = stdout, bufio.NewScanner(stdout)
+	if err := d.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = d.Process.Kill(); _ = d.Wait() })
+}
+
+// readUntil reads the transcript up to the first line with the suffix end. If end is "", it reads the whole rest.
+// After 30 seconds it kills the demo, and the test fails.
+func (d *demo) readUntil(t *testing.T, end string) string {
+	t.Helper()
+	slow := time.AfterFunc(30*time.Second, func() { _ = d.Process.Kill() })
+	defer slow.Stop()
+	var text strings.Builder
+	for d.lines.Scan() {
+		fmt.Fprintln(&text, d.lines.Text())
+		if end != "" && strings.HasSuffix(d.lines.Text(), end) {
+			return text.String()
+		}
+	}
+	if end != "" {
+		t.Fatalf("the demo ended before %q:\n%s%s", end, text.String(), d.stderr.String())
+	}
+	return text.String()
+}
+
+// awaitExit waits until the demo ends, and returns the rest of the transcript. It checks the exit code, and that no
+// file or process of the demo remains.
+func (d *demo) awaitExit(t *testing.T, code int) (transcript string) {
+	t.Helper()
+	transcript = d.readUntil(t, "")
+	_ = d.Wait()
+	if got := d.ProcessState.ExitCode(); got != code {
+		t.Errorf("exit code %d, want %d\n%s%s", got, code, transcript, d.stderr.String())
+	}
+	if left, err := os.ReadDir(d.tempDir); err != nil || len(left) > 0 {
+		t.Errorf("the demo left %v, %v", left, err)
+	}
+	for _, pid := range pidsIn(transcript) {
+		if !isGone(pid) {
+			t.Errorf("the demo left the process %d", pid)
+		}
+	}
+	return transcript
+}
+
+// pidsIn returns the process IDs in a transcript. They come from the answers to the command "status".
+func pidsIn(transcript string) (pids []int) {
+	for _, m := range regexp.MustCompile(`(?m)^ *process +([0-9]+)$`).FindAllStringSubmatch(transcript, -1) {
+		pid, _ := strconv.Atoi(m[1])
+		pids = append(pids, pid)
+	}
+	return pids
+}
+
+// isGone reports whether no process has this ID.
+func isGone(pid int) bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) }
+
+// awaitGone waits until a process has ended.
+func awaitGone(t *testing.T, pid int) {
+	t.Helper()
+	until := time.After(20 * time.Second)
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for !isGone(pid) {
+		select {
+		case <-tick.C:
+		case <-until:
+			t.Fatalf("the process %d still runs", pid)
+		}
+	}
+}
+
+// sessionFile writes a session into a temporary file and returns its path.
+func sessionFile(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "test"+scripts.Ext)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// sessionText returns the text of a built-in session.
+func sessionText(t *testing.T, name string) string {
+	t.Helper()
+	f, err := scripts.Open(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	b, err := io.ReadAll(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+func TestDemoPlaysWalkthroughByDefault(t *testing.T) {
+	t.Parallel()
+	title, _, _ := strings.Cut(sessionText(t, "walkthrough"), "\n")
+	if got := startDemo(t).awaitExit(t, 0); !strings.HasPrefix(got, strings.TrimPrefix(title, "# ")+"\n") {
+		t.Errorf("the transcript is\n%s", got)
+	}
+}
+
+func TestHelpListsSessions(t *testing.T) {
+	t.Parallel()
+	help := startDemo(t, "--help").awaitExit(t, 0)
+	for _, name := range scripts.Names() {
+		title, _, _ := strings.Cut(sessionText(t, name), "\n")
+		if want := regexp.MustCompile(name + ` +` + strings.TrimPrefix(title, "# ")); !want.MatchString(help) {
+			t.Errorf("no %q with its title in\n%s", name, help)
+		}
+	}
+}
+
+func TestInvalidSessions(t *testing.T) {
+	t.Parallel()
+	file := sessionFile(t, "start larry\nlary> read\n")
+	notes := filepath.Join(t.TempDir(), "notes.md")
+	if err := os.WriteFile(notes, []byte("# Notes\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ arg, want string }{
+		{file, file + ":2: \"lary\" does not run here"},
+		{"nowhere", "there is no file \"nowhere\", nor is it one of the sessions that come along: clock, cookie, crash, disk, failover, "},
+		{notes, notes + ": the page has no session; it would stand in fenced blocks that begin with ```parking"},
+		{os.TempDir(), "is a directory"},
+	} {
+		d := startDemo(t, "walkthrough", c.arg) // if one session is invalid, the demo does not play the others either
+		if got := d.awaitExit(t, 1); got != "" || !strings.Contains(d.stderr.String(), c.want) || strings.Count(d.stderr.String(), "\n") != 1 {
+			t.Errorf("demo %s prints\n%s%s", c.arg, got, d.stderr.String())
+		}
+	}
+}
+
+// waitingSession is a session that prints the process IDs of its nodes and then waits for 25
+// seconds.
+const waitingSession = "start larry gary\nlarry> status\ngary> status\nlarry> await vehicle NONE 25s\n"
+
+func TestSignalCleansUp(t *testing.T) {
+	t.Parallel()
+	for sig, code := range map[syscall.Signal]int{syscall.SIGINT: 130, syscall.SIGTERM: 143} {
+		d := startDemo(t, sessionFile(t, waitingSession))
+		before := d.readUntil(t, "25s")
+		if err := d.Process.Signal(sig); err != nil {
+			t.Fatal(err)
+		}
+		if got := before + d.awaitExit(t, code); !strings.Contains(got, ", interrupted\n") {
+			t.Errorf("%v: the transcript is\n%s", sig, got)
+		}
+	}
+}
+
+// After Ctrl-C, the demo ends all nodes, even a node that SIGSTOP has paused.
+func TestStoppedNodeIsCleanedUp(t *testing.T) {
+	t.Parallel()
+	d := startDemo(t, sessionFile(t, waitingSession))
+	pids := pidsIn(d.readUntil(t, "25s"))
+	if len(pids) != 2 {
+		t.Fatalf("the nodes' processes are %v", pids)
+	}
+	if err := errors.Join(syscall.Kill(pids[0], syscall.SIGSTOP), d.Process.Signal(os.Interrupt)); err != nil {
+		t.Fatal(err)
+	}
+	d.awaitExit(t, 130)
+	if !isGone(pids[0]) {
+		t.Error("the stopped process still runs")
+	}
+}
+
+func TestNodesEndWithKilledDemo(t *testing.T) {
+	t.Parallel()
+	d := startDemo(t, sessionFile(t, waitingSession))
+	d.readUntil(t, "25s")
+	dirs, err := filepath.Glob(filepath.Join(d.tempDir, "parking-*"))
+	if err != nil || len(dirs) != 1 {
+		t.Fatal(dirs, err)
+	}
+	if nodes, err := discover.List(dirs[0]); err != nil || len(nodes) != 2 {
+		t.Fatalf("%v run, %v", nodes, err)
+	}
+	if err := d.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	until := time.After(20 * time.Second)
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		nodes, err := discover.List(dirs[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(nodes) == 0 {
+			return
+		}
+		select {
+		case <-tick.C:
+		case <-until:
+			t.Fatalf("these nodes still run: %v", nodes)
+		}
+	}
+}
+
+func TestClosedOutput(t *testing.T) {
+	t.Parallel()
+	d := startDemo(t, "walkthrough", "failover")
+	d.readUntil(t, "larry> gates")
+	d.stdout.Close()
+	if _ = d.Wait(); d.ProcessState.ExitCode() != 1 || d.stderr.Len() > 0 {
+		t.Errorf("the demo ended with %v and stderr %s", d.ProcessState, d.stderr.String())
+	}
+	if left, err := os.ReadDir(d.tempDir); err != nil || len(left) > 0 {
+		t.Errorf("the demo left %v, %v", left, err)
+	}
+}

@@ -1,0 +1,158 @@
+package e2e
+
+import (
+	"debug/buildinfo"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"parking/node/lab/history"
+)
+
+// readRepoFile returns the text of a file. The path starts at the root of the repository.
+func readRepoFile(t *testing.T, path string) string {
+	t.Helper()
+	b, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(b)
+}
+
+// finalStage returns the last stage of a Dockerfile without its comments.
+func finalStage(t *testing.T, path string) string {
+	t.Helper()
+	all := readRepoFile(t, path)
+	at := strings.LastIndex(all, "\nFROM ")
+	if at < 0 {
+		t.Fatalf("%s has only one stage", path)
+	}
+	return regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(all[at+1:], "")
+}
+
+// The Dockerfile for local tests has the same last stage as the Dockerfile for releases.
+func TestImagesAreEqual(t *testing.T) {
+	t.Parallel()
+	built, local := finalStage(t, "Dockerfile"), finalStage(t, "deploy/local.Dockerfile")
+	if built != local {
+		t.Errorf("the last stage of Dockerfile is\n%s\nbut the last stage of deploy/local.Dockerfile is\n%s", built, local)
+	}
+	for _, line := range []string{"FROM scratch\n", "\nUSER 65532:65532\n", "\nENV PARKING_RUNTIME_DIR=/run/parking\n", "\nENTRYPOINT [\"/parking\"]\n", "\nCMD [\"serve\"]\n"} {
+		if !strings.Contains(built, line) {
+			t.Errorf("the last stage has no %q", line)
+		}
+	}
+	needs := regexp.MustCompile(`(?m)^go ([0-9]+\.[0-9]+)`).FindStringSubmatch(readRepoFile(t, "go.mod"))[1]
+	if !strings.Contains(readRepoFile(t, "Dockerfile"), " golang:"+needs+" AS build\n") {
+		t.Errorf("the Dockerfile does not build with golang:%s, which go.mod requires", needs)
+	}
+}
+
+// Docker must ignore the same files as Git. If Docker ignored a file that Git tracks, Go would mark the program as
+// built from modified source. If Docker copied a file that Git ignores, the file could be large.
+func TestDockerignoreMatchesGitignore(t *testing.T) {
+	t.Parallel()
+	var want, got []string
+	for line := range strings.Lines(readRepoFile(t, ".gitignore")) {
+		line = strings.TrimSuffix(strings.TrimSpace(line), "/")
+		if !strings.HasPrefix(line, "/") {
+			line = "**/" + line
+		}
+		want = append(want, line)
+	}
+	for line := range strings.Lines(readRepoFile(t, ".dockerignore")) {
+		if line = strings.TrimSpace(line); !strings.HasPrefix(line, "#") {
+			got = append(got, line)
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf(".dockerignore has %q, want %q as in .gitignore", got, want)
+	}
+}
+
+// composeService holds the settings that restrict a service in deploy/compose.yaml.
+type composeService struct {
+	ReadOnly    bool `yaml:"read_only"`
+	Tmpfs       []string
+	CapDrop     []string          `yaml:"cap_drop"`
+	SecurityOpt []string          `yaml:"security_opt"`
+	MemLimit    string            `yaml:"mem_limit"`
+	Environment map[string]string `yaml:"environment"`
+}
+
+// parseMebibytes returns the number at the end of a setting such as size=40m or 60MiB.
+func parseMebibytes(t *testing.T, setting string) int {
+	t.Helper()
+	m := regexp.MustCompile(`([0-9]+)(m|MiB)$`).FindStringSubmatch(setting)
+	if m == nil {
+		t.Fatalf("%q does not end in a size", setting)
+	}
+	n, _ := strconv.Atoi(m[1])
+	return n
+}
+
+func TestComposeServicesAreRestricted(t *testing.T) {
+	t.Parallel()
+	var file struct{ Services map[string]composeService }
+	if err := yaml.Unmarshal([]byte(readRepoFile(t, "deploy/compose.yaml")), &file); err != nil {
+		t.Fatal(err)
+	}
+	if len(file.Services) != len(hostNames) {
+		t.Errorf("there are %d services", len(file.Services))
+	}
+	for _, name := range hostNames {
+		s := file.Services[name]
+		tmpfs := len(s.Tmpfs) == 1 && strings.HasPrefix(s.Tmpfs[0], "/run/parking:uid=65532,gid=65532,mode=0700")
+		if !s.ReadOnly || !tmpfs || !slices.Equal(s.CapDrop, []string{"ALL"}) || !slices.Equal(s.SecurityOpt, []string{"no-new-privileges:true"}) {
+			t.Errorf("%s has more rights than it needs: %+v", name, s)
+		}
+		if mib, limit := parseMebibytes(t, s.Tmpfs[0]), parseMebibytes(t, s.MemLimit); mib < 2*history.SegmentSize>>20+8 || limit < mib+parseMebibytes(t, s.Environment["GOMEMLIMIT"])+16 {
+			t.Errorf("%s has a runtime directory of %d MiB and memory of %d MiB; a history has two segments of %d MiB", name, mib, limit, history.SegmentSize>>20)
+		}
+		if s.Environment["PARKING_SNAME"] != name || !strings.HasPrefix(s.Environment["PARKING_COOKIE"], "${PARKING_COOKIE:?") {
+			t.Errorf("%s has the environment %q", name, s.Environment)
+		}
+	}
+}
+
+// Archives and images contain the licence of each library that the program reports as part of itself.
+func TestLicences(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := runQuietly(exec.Command("scripts/licences", dir)); err != nil {
+		t.Fatal(err)
+	}
+	program, err := buildinfo.ReadFile(parking)
+	if err != nil || len(program.Deps) == 0 {
+		t.Fatalf("the program reports %d libraries: %v", len(program.Deps), err)
+	}
+	sources, err := os.ReadFile(filepath.Join(dir, "SOURCES"))
+	if err != nil {
+		t.Error(err)
+	}
+	names := []string{"go"}
+	for _, library := range program.Deps {
+		names = append(names, library.Path)
+		if !strings.Contains(string(sources), " "+library.Path+"@"+library.Version+"\n") {
+			t.Errorf("SOURCES does not name %s %s", library.Path, library.Version)
+		}
+	}
+	for _, name := range names {
+		found := false
+		texts, _ := filepath.Glob(filepath.Join(dir, name, "*"))
+		for _, path := range texts {
+			text, err := os.ReadFile(path)
+			found = found || err == nil && regexp.MustCompile(`(?i)redistribution|permission is hereby granted|public license`).Match(text)
+		}
+		if !found {
+			t.Errorf("%s has no licence among the files %q", name, texts)
+		}
+	}
+}

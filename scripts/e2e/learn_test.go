@@ -1,0 +1,161 @@
+package e2e
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"parking/repl/lab/exercise"
+	"parking/repl/lab/session"
+	"parking/repl/lab/show"
+)
+
+var exercises = flag.String("exercises", "", "in TestExercises, judge all stored answers to these exercises, for example 3,8 or all")
+
+// learnCommand returns the command parking learn with its own directory for the reader's progress.
+func learnCommand(t *testing.T, args ...string) *exec.Cmd {
+	t.Helper()
+	c := exec.Command(parking, append([]string{"learn"}, args...)...)
+	c.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir())
+	return c
+}
+
+// TestExercises judges answers with real processes. Without the flag -exercises, it only plays the answer that each lesson
+// gives, and only with the right program, because a program with a bug takes long to build. The package repl/lab/tab judges
+// all answers with the right program in virtual time.
+func TestExercises(t *testing.T) {
+	t.Parallel()
+	for _, l := range session.Lessons() {
+		isChosen := slices.Contains(strings.Split(*exercises, ","), strconv.Itoa(l.Number)) || *exercises == "all"
+		if *exercises != "" && !isChosen {
+			continue
+		}
+		t.Run(strconv.Itoa(l.Number), func(t *testing.T) {
+			t.Parallel()
+			t.Run("given", func(t *testing.T) {
+				playSlots <- struct{}{}
+				defer func() { <-playSlots }()
+				if isChosen || exercise.Of(l.Number).Bug == "" {
+					wantSolved(t, l)
+				} else {
+					wantPass(t, sessionFile(t, l.Answer))
+				}
+			})
+			if isChosen {
+				judgeAnswers(t, l.Number)
+			}
+		})
+	}
+}
+
+func wantSolved(t *testing.T, l session.Lesson) {
+	t.Helper()
+	learn := learnCommand(t, strconv.Itoa(l.Number), sessionFile(t, l.Answer))
+	if out, err := learn.CombinedOutput(); err != nil || !strings.Contains(string(out), "solves the exercise of") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// judgeAnswers judges the files with answers to one exercise. Their names say whether they are right or wrong. The last
+// line of a wrong answer has words that the refusal must contain. The answers are model-labelled.
+func judgeAnswers(t *testing.T, lesson int) {
+	task, buggyExe := exercise.Of(lesson), ""
+	if task.Bug != "" {
+		exe, remove, err := show.BuildWithBug(t.Context(), task.Bug)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(remove)
+		buggyExe = exe
+	}
+	files, err := filepath.Glob(fmt.Sprintf("repl/lab/exercise/testdata/%d-*.park", lesson))
+	if err != nil || len(files) < 10 {
+		t.Fatalf("there are only %d answers: %v", len(files), err)
+	}
+	for _, file := range files {
+		t.Run(filepath.Base(file), func(t *testing.T) {
+			t.Parallel()
+			playSlots <- struct{}{}
+			defer func() { <-playSlots }()
+			script, err := parse(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			cfg := session.DefaultConfig()
+			cfg.Exe, cfg.Env, cfg.Temp, cfg.Show = parking, os.Environ(), os.TempDir(), session.ShowNothing
+			err = task.Judge(t.Context(), cfg, script, buggyExe)
+			_, missing, _ := strings.Cut(readRepoFile(t, file), "\n# missing: ")
+			switch refusal, isRefused := errors.AsType[*exercise.Unsolved](err); {
+			case strings.Contains(file, "-right-") && isRefused:
+				t.Errorf("the right answer is refused: %v\n%v", refusal, refusal.Failure)
+			case strings.Contains(file, "-right-") && err == nil:
+			case !isRefused || missing == "" || !strings.Contains(refusal.Missing, strings.TrimSpace(missing)):
+				t.Errorf("the judgement is %v, want a refusal with %q", err, missing)
+			}
+		})
+	}
+}
+
+// A reader predicts, plays some steps and stops. Later the lesson continues at the same step. Steps 2 and 4 are await
+// commands, which need no key.
+func TestLessonContinues(t *testing.T) {
+	t.Parallel()
+	first := learnCommand(t, "1", "--ui=false")
+	first.Stdin = strings.NewReader("gary lists it\n\n\n")
+	out, err := first.CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "Your prediction, in your own words: ") || !strings.Contains(string(out), "standard input has ended") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	second := learnCommand(t, "1", "--ui=false")
+	// Each line is a prediction or plays a step. The prompt behind the lesson reads the last lines, and ignores comments.
+	second.Env, second.Stdin = first.Env, strings.NewReader(strings.Repeat("# an error\n", 100))
+	out, err = second.CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "You stopped at step 5. ") || !strings.Contains(string(out), "\nPapers\n") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	if !strings.Contains(string(out), "\nYour prediction was: # an error\n\nResult. gary prints no error") {
+		t.Errorf("the lesson does not show the prediction with its result:\n%s", out)
+	}
+	list := learnCommand(t)
+	list.Env = first.Env
+	out, err = list.Output()
+	if err != nil || !strings.Contains(string(out), "converge   done\n") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestWrongAnswerToExercise(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "my.park")
+	if err := os.WriteFile(file, []byte("start larry gary\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	out, err := learnCommand(t, "1", file).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "does not solve the exercise yet: the vehicle ABC 123 must come in and leave again") ||
+		!strings.Contains(string(out), " learn 1 --answer ") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// Without the source, an exercise with a bug says so before it plays anything.
+func TestExerciseWithoutSource(t *testing.T) {
+	t.Parallel()
+	learn := learnCommand(t, "3", sessionFile(t, "start larry gary\n"))
+	learn.Dir = t.TempDir()
+	if out, err := learn.CombinedOutput(); err == nil || !strings.HasPrefix(string(out), "parking: the exercise of lesson 3 needs parking's source: ") {
+		t.Errorf("%v\n%s", err, out)
+	}
+	for _, l := range session.Lessons() {
+		bug := exercise.Of(l.Number).Bug
+		if strings.HasPrefix(l.Task, "\nThis exercise needs Go and a clone") != (bug != "") || !strings.Contains(l.Task, bug) {
+			t.Errorf("%s: the exercise has the bug %q, and its text is\n%s", l.File, bug, l.Task)
+		}
+	}
+}

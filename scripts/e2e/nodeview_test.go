@@ -1,0 +1,166 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"parking/lot"
+)
+
+// nodeView runs commands on one node, to find out what this node knows about the cluster.
+type nodeView struct {
+	t    testing.TB
+	name string
+	run  func(line string, out io.Writer) error // runs a command on the node, and writes the answer as JSON to out
+}
+
+// ask runs a command on the node. If answer is not nil, ask decodes the JSON answer into it.
+func (v *nodeView) ask(line string, answer any) error {
+	var out bytes.Buffer
+	if err := v.run(line, &out); err != nil {
+		return err
+	}
+	if answer == nil {
+		return nil
+	}
+	return json.Unmarshal(out.Bytes(), answer)
+}
+
+// mustRun runs a command on the node. The command must succeed.
+func (v *nodeView) mustRun(line string) {
+	v.t.Helper()
+	if err := v.ask(line, nil); err != nil {
+		v.t.Fatalf("%s> %s: %v", v.name, line, err)
+	}
+}
+
+// outcome runs a command and returns "ok", or the error code if the command fails.
+func (v *nodeView) outcome(line string) string {
+	err := v.ask(line, nil)
+	if err == nil {
+		return "ok"
+	}
+	v.t.Logf("%s> %s: %v", v.name, line, err)
+	return string(lot.CodeOf(err))
+}
+
+// get runs a command and decodes the JSON answer into answer. If the command fails, it reports an error, but the test
+// continues.
+func (v *nodeView) get(line string, answer any) {
+	v.t.Helper()
+	if err := v.ask(line, answer); err != nil {
+		v.t.Errorf("%s> %s: %v", v.name, line, err)
+	}
+}
+
+// aliveNodes returns the names of all nodes that this node lists as alive.
+func (v *nodeView) aliveNodes() string {
+	var all struct {
+		Members []struct{ Name, Status string }
+	}
+	v.get("members", &all)
+	var alive []string
+	for _, m := range all.Members {
+		if m.Status == "alive" {
+			alive = append(alive, m.Name)
+		}
+	}
+	return strings.Join(alive, " ")
+}
+
+// gateOwners returns the owners of all gates, as this node sees them, in the order of the gates. A "!" after an owner
+// means that the gate does not run on exactly one node.
+func (v *nodeView) gateOwners() string {
+	var all struct {
+		Gates []struct {
+			Owners []string
+			State  string
+		}
+	}
+	v.get("gates", &all)
+	var on []string
+	for _, g := range all.Gates {
+		where := strings.Join(g.Owners, "+")
+		if g.State != "running" {
+			where += "!"
+		}
+		on = append(on, where)
+	}
+	return strings.Join(on, " ")
+}
+
+// readAnswer is the answer to the command read.
+type readAnswer struct {
+	Digest   string
+	Vehicles []struct {
+		Plate     string
+		Conflicts []struct{}
+	}
+}
+
+func (v *nodeView) read() (r readAnswer) {
+	v.t.Helper()
+	v.get("read", &r)
+	return r
+}
+
+func (v *nodeView) digest() string { return v.read().Digest }
+
+// unknownPrefix is the start of the plates of vehicles that may or may not be in the lot, because a fault can
+// interrupt the command that records them.
+const unknownPrefix = "MAYBE"
+
+// plates returns the plates that the node lists. A number after a plate is the number of its conflicts. Plates that
+// begin with unknownPrefix are not included.
+func (v *nodeView) plates() string {
+	var plates []string
+	for _, vehicle := range v.read().Vehicles {
+		if n := len(vehicle.Conflicts); n > 0 {
+			vehicle.Plate += fmt.Sprintf("+%d", n)
+		}
+		if !strings.HasPrefix(vehicle.Plate, unknownPrefix) {
+			plates = append(plates, vehicle.Plate)
+		}
+	}
+	return strings.Join(plates, " ")
+}
+
+// unknownPlates returns the node's plates that begin with unknownPrefix.
+func (v *nodeView) unknownPlates() (plates []string) {
+	for _, vehicle := range v.read().Vehicles {
+		if strings.HasPrefix(vehicle.Plate, unknownPrefix) {
+			plates = append(plates, vehicle.Plate)
+		}
+	}
+	return plates
+}
+
+// agree reports whether the nodes have the same state and name the same owner for each gate. Each node must list
+// exactly these nodes as alive. agree asks all nodes at the same time.
+func agree(all []*nodeView) bool {
+	var names []string
+	for _, v := range all {
+		names = append(names, v.name)
+	}
+	slices.Sort(names)
+	answers := make([][3]string, len(all))
+	var asking sync.WaitGroup
+	for i, v := range all {
+		asking.Go(func() { answers[i] = [3]string{v.aliveNodes(), v.gateOwners(), v.digest()} })
+	}
+	asking.Wait()
+	return answers[0][0] == strings.Join(names, " ") && !strings.Contains(answers[0][1], "!") &&
+		!slices.ContainsFunc(answers, func(other [3]string) bool { return other != answers[0] })
+}
+
+// equalStates reports whether the nodes have the same state.
+func equalStates(all []*nodeView) bool {
+	want := all[0].digest()
+	return !slices.ContainsFunc(all[1:], func(v *nodeView) bool { return v.digest() != want })
+}

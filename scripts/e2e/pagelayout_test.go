@@ -1,0 +1,125 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// windowSizes are the sizes of the browser's window for which the page must work, from a phone to a projector.
+var windowSizes = [][2]int64{{400, 800}, {768, 1024}, {1024, 768}, {1280, 720}, {1366, 768}, {1440, 900}, {1920, 1080}, {2560, 1440}}
+
+// The live page has a good layout at each size of the window, while nodes come and go and the network breaks.
+func TestPageLayout(t *testing.T) {
+	t.Parallel()
+	for _, ledger := range []string{"crdt", "raft"} {
+		t.Run(ledger, func(t *testing.T) {
+			t.Parallel()
+			browser, start := startBrowser(t), openPageGroup(t, ledger)
+			larry := start("larry")
+			p := openTab(t, browser, larry)
+			evaluate[any](p, "observer.watchButtons()")
+			p.checkLayout("larry runs alone")
+			gary, harry := start("gary"), start("harry")
+			p.await("the page shows three nodes", "observer.nodes().length === 3")
+			for _, plate := range []string{"ABC 123", "KLM 42"} {
+				gary.mustRun(fmt.Sprintf("track_entry %q 1", plate))
+			}
+			p.await("larry has two vehicles", "observer.node('larry').vehicles.length === 2")
+			p.checkLayout("three nodes run")
+
+			harry.mustReach("partition larry | gary harry")
+			for _, plate := range []string{"2FAST4U", "HARRY 1"} {
+				harry.mustRun(fmt.Sprintf("track_entry %q 2", plate))
+				larry.outcome(fmt.Sprintf("track_entry %q 1", strings.Replace(plate, "HARRY", "LARRY", 1))) // raft refuses it
+			}
+			p.await("harry has four vehicles", "observer.node('harry').vehicles.length === 4")
+			p.await("larry misses the others", "!['running', 'follows gary', 'follows harry'].includes(observer.node('larry').state)")
+			p.checkLayout("the network is cut")
+
+			harry.mustReach("heal")
+			p.await("all have the same vehicles", "new Set(observer.nodes().map(node => node.digest)).size === 1")
+			evaluate[any](p, "parking.prompt.run('gary', 'verdict')")
+			p.await("the page shows the verdict", "document.querySelector('#verdict').checkVisibility()")
+			p.checkLayout("the verdict is there")
+
+			larry.mustRun("kill-node harry")
+			p.await("harry is dead", "observer.node('harry').isDead")
+			p.checkLayout("harry is dead")
+			if covered := evaluate[[]string](p, "[...observer.everCovered]"); len(covered) > 0 {
+				t.Errorf("while the nodes came and went, something lay for a moment on %s", strings.Join(covered, ", "))
+			}
+		})
+	}
+}
+
+// At each size of the window, people can read why a step of a session has failed, and play the next one.
+func TestLayoutOfShow(t *testing.T) {
+	t.Parallel()
+	browser := startBrowser(t)
+	stdin, keyboard, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stdin.Close()
+	defer keyboard.Close()
+	d := startPageDemoWith(t, stdin, "--stay", "--step", sessionFile(t, "# A talk.\n\n# A node starts.\nstart larry\nlarry> spaces\n   wrong\nlarry> read\n"))
+	p := openAddress(t, browser, "parking demo", d.address)
+	for _, step := range []struct{ command, part string }{{"start larry", ".text"}, {"spaces", ".text"}, {"read", ".failure"}} {
+		p.await("the page waits before "+step.command, fmt.Sprintf("parking.show.canPlay && parking.show.slide.command === %q", step.command))
+		p.checkLayout("before " + step.command)
+		for _, size := range windowSizes {
+			p.do(chromedp.EmulateViewport(size[0], size[1]))
+			if !evaluate[bool](p, fmt.Sprintf("['button', '.next', %q].every(part => document.querySelector('#show ' + part).checkVisibility())", step.part)) {
+				t.Errorf("before %s, %d x %d: the page hides a part of the session", step.command, size[0], size[1])
+			}
+		}
+		p.send(kb.PageDown)
+	}
+	p.await("the session is over", "parking.show.slide.outcome")
+	p.wantClean()
+}
+
+// checkLayout checks at each size of the window that nothing lies on the buttons of the page and that all texts fit, and
+// then the page's accessibility.
+func (p *tab) checkLayout(situation string) {
+	p.t.Helper()
+	for _, size := range windowSizes {
+		p.do(chromedp.EmulateViewport(size[0], size[1]))
+		p.await("the window has its size", fmt.Sprintf("innerWidth === %d && innerHeight === %d", size[0], size[1]))
+		// The page notices its new size in the first frame, and draws itself again in the second one.
+		evaluate[any](p, "new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))")
+		if covered := evaluate[[]string](p, "observer.covered()"); len(covered) > 0 {
+			p.t.Errorf("%s, %d x %d: something lies on %s", situation, size[0], size[1], strings.Join(covered, ", "))
+		}
+		if cut := evaluate[[]string](p, "observer.cutOff()"); len(cut) > 0 {
+			p.t.Errorf("%s, %d x %d: there is no room for the whole text of %s", situation, size[0], size[1], strings.Join(cut, ", "))
+		}
+	}
+	p.checkAccessibility(situation)
+}
+
+// checkAccessibility checks the page with axe-core, in the dark and in the light theme. The environment variable AXE_CORE
+// is the path of its file axe.min.js. Without this variable, the test leaves the check out.
+func (p *tab) checkAccessibility(situation string) {
+	p.t.Helper()
+	file := os.Getenv("AXE_CORE")
+	if file == "" {
+		return
+	}
+	axe, err := os.ReadFile(file)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.do(chromedp.Evaluate[chromedp.Void](string(axe)))
+	for _, theme := range []string{"dark", "light"} {
+		p.setTheme(theme)
+		for _, problem := range evaluate[[]string](p, "observer.checkAccessibility()") {
+			p.t.Errorf("%s, in the %s theme: %s", situation, theme, problem)
+		}
+	}
+}

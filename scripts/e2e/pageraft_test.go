@@ -1,0 +1,166 @@
+package e2e
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"parking/lot"
+)
+
+// With --ledger raft, the live page shows how three nodes agree: an entry waits for a majority, and the nodes elect a
+// leader.
+func TestPageRaft(t *testing.T) {
+	t.Parallel()
+	c := newPageTest(t, "raft")
+	c.step("a majority has an entry", c.testCommit)
+	c.step("an entry without a majority", c.testMinority)
+	c.step("requests and errors", func() {
+		for _, p := range c.tabs {
+			p.wantClean()
+		}
+	})
+	c.step("the leader dies", c.testElection)
+}
+
+// leader returns the leader that a node follows, and its term.
+func (n *pageNode) leader() (l *leadership) {
+	n.t.Helper()
+	l = new(leadership)
+	n.get("status", l)
+	return l
+}
+
+type leadership struct {
+	Leader string
+	Term   int
+}
+
+// split waits until a node leads, and returns this node and the other two.
+func (c *pageTest) split() (leader *pageNode, others []*pageNode) {
+	c.larry.t.Helper()
+	for end := time.Now().Add(timeout); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		if i := slices.IndexFunc(c.nodes(), func(n *pageNode) bool { return n.leader().Leader == n.Name }); i >= 0 {
+			return c.nodes()[i], slices.Delete(c.nodes(), i, i+1)
+		}
+	}
+	c.larry.t.Fatalf("after %v no node leads", timeout)
+	return nil, nil
+}
+
+// A request is what a page shows about a request in the log of one node.
+type request struct {
+	Node          string
+	Index         int
+	Stored, Ended float64
+	Outcome       string
+}
+
+// testCommit lets a vehicle in. No node may treat the entry as committed before two nodes have it in their logs.
+func (c *pageTest) testCommit() {
+	c.gary.mustRun(`track_entry "ABC 123" 2`)
+	c.awaitLots(c.everywhere("ABC 123"))
+	for _, p := range c.tabs {
+		// On a busy machine, the page may not hear a node while the entry waits there. Then another vehicle comes in.
+		plate := "ABC 123"
+		for i, end := 1, time.Now().Add(timeout); !p.showsMajority(plate); i++ {
+			if time.Now().After(end) {
+				p.t.Fatalf("the page of %s shows no entry that waited on three nodes", p.server)
+			}
+			plate = fmt.Sprintf("TRY %d", i)
+			c.gary.mustRun(fmt.Sprintf("track_entry %q 2", plate))
+			c.awaitLots(c.everywhere("ABC 123, " + plate))
+			c.gary.mustRun(fmt.Sprintf("track_exit %q 2", plate))
+			c.awaitLots(c.everywhere("ABC 123"))
+		}
+	}
+}
+
+// showsMajority reports whether the page shows that a request for a plate waited on all three nodes. It checks that the
+// wait ended nowhere before the second node had the request.
+func (p *tab) showsMajority(plate string) (found bool) {
+	p.t.Helper()
+	p.await("the request for "+plate+" waits nowhere", fmt.Sprintf("observer.requests(%q).every(r => r.ended)", plate))
+	requests := make(map[int][]request) // by index: on a busy machine, gary may need to send its request again
+	for _, r := range evaluate[[]request](p, fmt.Sprintf("observer.requests(%q)", plate)) {
+		if r.Outcome == "committed" {
+			requests[r.Index] = append(requests[r.Index], r)
+		}
+	}
+	for _, all := range requests {
+		if len(all) < 3 { // the node that is missing may belong to the majority
+			continue
+		}
+		found = true
+		slices.SortFunc(all, func(a, b request) int { return cmp.Compare(a.Stored, b.Stored) })
+		for _, r := range all {
+			if r.Ended < all[1].Stored {
+				p.t.Errorf("on the page of %s, %s counts on an entry before a majority has it: %+v", p.server, r.Node, all)
+			}
+		}
+	}
+	return found
+}
+
+// testMinority cuts the leader off. For a moment the leader still stores requests, but a new leader replaces them.
+func (c *pageTest) testMinority() {
+	var leader *pageNode
+	// On a busy machine, the leader may step down before the request comes. Then the test cuts a leader off again.
+	for outcome := ""; outcome != string(lot.Unknown); {
+		var others []*pageNode
+		leader, others = c.split()
+		others[0].mustReach(fmt.Sprintf("partition %s | %s %s", leader.Name, others[0].Name, others[1].Name))
+		outcome = leader.outcome(`track_entry "LONELY" 1`)
+		if outcome == "ok" {
+			leader.t.Fatalf("%s has let a vehicle in without a majority", leader.Name)
+		}
+		if outcome == string(lot.Unknown) {
+			for _, p := range c.tabs {
+				p.await("the entry waits", fmt.Sprintf("observer.requests('LONELY').some(r => r.node === %q && !r.ended)", leader.Name))
+			}
+			late := ""
+			for end := time.Now().Add(timeout); late != string(lot.Unreachable) && time.Now().Before(end); {
+				late = leader.outcome(`track_entry "LATE" 1`) // the leader can take a moment to notice that it has no majority
+			}
+			if late != string(lot.Unreachable) {
+				leader.t.Errorf("without a majority, %s answers %q", leader.Name, late)
+			}
+		}
+		others[0].mustReach("heal")
+		c.awaitLots(c.everywhere("ABC 123"))
+	}
+	for _, p := range c.tabs {
+		p.await("the entry is dropped", fmt.Sprintf("observer.requests('LONELY').every(r => r.node === %q && r.ended && r.outcome !== 'committed') && observer.requests('LONELY').some(r => r.outcome === 'replaced')", leader.Name))
+		p.stepBackTo("the headline says so", fmt.Sprintf("observer.headline().includes('%s dropped the request for LONELY')", leader.Name))
+		p.stepBackTo("the headline gives the reason for a refusal", fmt.Sprintf("observer.headline().includes('%s has no leader, and 2 of 3 voters must agree')", leader.Name))
+	}
+}
+
+// testElection kills the leader. One of the other nodes gets the vote of the third, and leads.
+func (c *pageTest) testElection() {
+	leader, others := c.split()
+	before := leader.leader().Term
+	others[0].mustRun("kill-node " + leader.Name)
+	for _, p := range c.tabs {
+		if p.server == leader.Name {
+			continue
+		}
+		var now *leadership
+		var voter string
+		for end := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) { // there can be more than one election
+			now, voter = others[0].leader(), others[0].Name
+			if now.Leader == voter {
+				voter = others[1].Name
+			}
+			if now.Term > before && evaluate[bool](p, fmt.Sprintf("observer.node(%q)?.state === 'leads in term %d' && observer.node(%q).state === 'follows %s'", now.Leader, now.Term, voter, now.Leader)) {
+				break
+			}
+			if time.Now().After(end) {
+				p.t.Fatalf("%s says that %q leads in term %d, after term %d. The page of %s shows %+v", others[0].Name, now.Leader, now.Term, before, p.server, p.nodes())
+			}
+		}
+		p.stepBackTo("the headline names the vote", fmt.Sprintf("observer.headline().includes('%s voted for %s in term %d')", voter, now.Leader, now.Term))
+	}
+}

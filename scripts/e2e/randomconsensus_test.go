@@ -1,0 +1,197 @@
+package e2e
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"parking/node/lab/shortdir"
+	"parking/repl"
+	"parking/repl/lab/process"
+)
+
+var consensusRounds = flag.Int("rounds", 0, "let TestRandomConsensus, TestRandomCrashes and TestFounding run this many clusters")
+
+// Each round starts three nodes with the ledger "raft" at the same instant. 16 users let vehicles in and out, while
+// nodes stop, lose links, and die. The nodes write down all answers, and the command verdict checks whether these fit
+// one order.
+func TestRandomConsensus(t *testing.T) {
+	runClusters(t, []string{"larry", "gary", "harry"}, nil, useAndDisturb)
+}
+
+// Five nodes that start at the same instant always found one group.
+func TestFounding(t *testing.T) {
+	runClusters(t, []string{"larry", "gary", "harry", "moe", "curly"}, nil, func(t *testing.T, ctx context.Context, _ *process.Group, nodes []*process.Node) {
+		for _, n := range nodes {
+			mustExec(t, ctx, n, "await members 5")
+			mustExec(t, ctx, n, "track_entry "+n.Name+" 1")
+		}
+		for _, n := range nodes {
+			if text := mustExec(t, ctx, n, "spaces"); !strings.Contains(text, "5 taken") {
+				t.Errorf("%s> spaces: %s", n.Name, text)
+			}
+		}
+	})
+}
+
+// Each round starts three nodes with --data. While 16 users let vehicles in and out, some or all nodes die at the same
+// instant, and start again. Then the command verdict checks the answers of all processes.
+func TestRandomCrashes(t *testing.T) {
+	t.Parallel()
+	for _, ledger := range []string{"crdt", "raft"} {
+		t.Run(ledger, func(t *testing.T) {
+			runClusters(t, []string{"larry", "gary", "harry"}, []string{"--data", "lots", "--ledger", ledger}, useAndCrash)
+		})
+	}
+}
+
+func useAndCrash(t *testing.T, ctx context.Context, group *process.Group, nodes []*process.Node) {
+	for round := range 3 {
+		busy, stop := context.WithCancel(ctx)
+		var users sync.WaitGroup
+		for i := range 16 {
+			n := group.Find(nodes[i%len(nodes)].Name)
+			users.Go(func() { useNode(busy, n) })
+		}
+		time.Sleep(time.Duration(rand.Int64N(int64(1500 * time.Millisecond))))
+		killed := group.Running()
+		rand.Shuffle(len(killed), func(i, j int) { killed[i], killed[j] = killed[j], killed[i] })
+		if round > 0 {
+			killed = killed[:1+rand.IntN(len(killed))]
+		}
+		for _, n := range killed {
+			_ = syscall.Kill(n.PID(), syscall.SIGKILL) // unlike n.Signal, this does not close the connections of the users first
+		}
+		stop()
+		for _, n := range killed {
+			if err := group.Restart(ctx, n.Name); err != nil {
+				t.Fatal(err)
+			}
+		}
+		users.Wait()
+	}
+	wantKept(t, ctx, group.Find(nodes[0].Name))
+}
+
+// wantKept waits until three nodes agree, and then fails the test unless they have kept their promises.
+func wantKept(t *testing.T, ctx context.Context, judge *process.Node) {
+	for _, line := range []string{"heal", "await members 3", "await converged", "read"} {
+		mustExec(t, ctx, judge, line)
+	}
+	if text := mustExec(t, ctx, judge, "verdict"); !strings.HasPrefix(text, "kept: ") {
+		t.Errorf("the verdict is\n%s", text)
+	} else {
+		t.Log(text)
+	}
+}
+
+// runClusters runs clusters, a few at a time. They have the ledger "raft", unless the flags choose another one.
+func runClusters(t *testing.T, names, flags []string, f func(*testing.T, context.Context, *process.Group, []*process.Node)) {
+	t.Parallel()
+	if *consensusRounds == 0 {
+		t.Skip("this test needs a number of rounds, as in -rounds 100")
+	}
+	for i := range *consensusRounds {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			t.Parallel()
+			playSlots <- struct{}{}
+			defer func() { <-playSlots }()
+			runCluster(t, names, flags, f)
+		})
+	}
+}
+
+func runCluster(t *testing.T, names, flags []string, f func(*testing.T, context.Context, *process.Group, []*process.Node)) {
+	temp := shortdir.New(t)
+	group, err := process.Open(process.Config{Exe: parking, Env: os.Environ(), Temp: temp, Ledger: "raft"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer group.Close(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	nodes, err := group.Start(ctx, names, append([]string{"--spaces", "6"}, flags...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	f(t, ctx, group, nodes)
+}
+
+func useAndDisturb(t *testing.T, ctx context.Context, group *process.Group, nodes []*process.Node) {
+	busy, stop := context.WithCancel(ctx)
+	var users sync.WaitGroup
+	for i := range 16 {
+		users.Go(func() { useNode(busy, nodes[i%len(nodes)]) })
+	}
+	killed := disturbNodes(t, ctx, nodes)
+	stop()
+	users.Wait()
+
+	if err := group.Restart(ctx, killed.Name); err != nil {
+		t.Fatal(err)
+	}
+	wantKept(t, ctx, group.Find(nodes[0].Name))
+}
+
+// useNode types random commands at a node until ctx ends. The node may refuse them.
+func useNode(ctx context.Context, n *process.Node) {
+	for ctx.Err() == nil {
+		plate, gate := 1+rand.IntN(10), 1+rand.IntN(4)
+		line := []string{
+			fmt.Sprintf("track_entry CAR%d %d", plate, gate),
+			fmt.Sprintf("track_exit CAR%d", plate),
+			fmt.Sprintf("gate %d enter CAR%d", gate, plate),
+			fmt.Sprintf("gate %d exit CAR%d", gate, plate),
+		}[rand.IntN(4)]
+		// The command has no time limit. It ends when it has an answer, or when the node is dead.
+		_ = n.Client.Exec(context.WithoutCancel(ctx), repl.Parse(line), repl.Options{Format: repl.Table}, io.Discard, io.Discard)
+		time.Sleep(time.Duration(rand.IntN(40)) * time.Millisecond)
+	}
+}
+
+// disturbNodes causes some faults, and then kills a node. Two dead nodes of three would end the lot.
+func disturbNodes(t *testing.T, ctx context.Context, nodes []*process.Node) (killed *process.Node) {
+	pause := func(most time.Duration) { time.Sleep(time.Duration(rand.Int64N(int64(most)))) }
+	for range 2 {
+		pause(time.Second)
+		n, other := nodes[rand.IntN(3)], nodes[rand.IntN(3)]
+		switch rand.IntN(3) {
+		case 0: // the node stands still, and its gates may move
+			_ = n.Signal(syscall.SIGSTOP)
+			pause(4 * time.Second)
+			_ = n.Signal(syscall.SIGCONT)
+		case 1:
+			mustExec(t, ctx, n, "isolate "+other.Name)
+			pause(3 * time.Second)
+			mustExec(t, ctx, n, "heal")
+		case 2:
+			mustExec(t, ctx, n, "link "+nodes[0].Name+">"+nodes[1].Name+" delay 300ms")
+			pause(3 * time.Second)
+			mustExec(t, ctx, n, "heal")
+		}
+	}
+	pause(time.Second)
+	killed = nodes[rand.IntN(3)]
+	if err := killed.Signal(syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	pause(time.Second)
+	return killed
+}
+
+func mustExec(t *testing.T, ctx context.Context, n *process.Node, line string) string {
+	t.Helper()
+	var answer strings.Builder
+	if err := n.Client.Exec(ctx, repl.Parse(line), repl.Options{Format: repl.Table}, &answer, io.Discard); err != nil {
+		t.Fatalf("%s> %s: %v\n%s", n.Name, line, err, answer.String())
+	}
+	return answer.String()
+}

@@ -1,0 +1,214 @@
+package e2e
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// loggingProcess is a process whose standard error the test reads and keeps.
+type loggingProcess struct {
+	*exec.Cmd
+	mu    sync.Mutex
+	lines []string
+	ended chan struct{} // closed when stderr ends
+}
+
+// startProcess starts a process, and kills it when the test ends.
+func startProcess(t *testing.T, c *exec.Cmd) *loggingProcess {
+	t.Helper()
+	p := &loggingProcess{Cmd: c, ended: make(chan struct{})}
+	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	stderr, err := c.StderrPipe()
+	if err == nil {
+		err = c.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		defer close(p.ended)
+		for s := bufio.NewScanner(stderr); s.Scan(); {
+			p.mu.Lock()
+			p.lines = append(p.lines, s.Text())
+			p.mu.Unlock()
+		}
+	}()
+	t.Cleanup(func() {
+		_ = c.Process.Kill()
+		<-p.ended
+		_ = c.Wait()
+	})
+	return p
+}
+
+// awaitLine waits until a line of standard error matches the pattern, and returns the first group of the match.
+func (p *loggingProcess) awaitLine(t *testing.T, pattern *regexp.Regexp) string {
+	t.Helper()
+	for end := time.Now().Add(timeout); ; time.Sleep(10 * time.Millisecond) {
+		p.mu.Lock()
+		text := strings.Join(p.lines, "\n")
+		p.mu.Unlock()
+		if m := pattern.FindStringSubmatch(text); m != nil {
+			return m[1]
+		}
+		select {
+		case <-p.ended:
+			t.Fatalf("%s has ended and did not write %s:\n%s", p.Path, pattern, text)
+		default:
+		}
+		if time.Now().After(end) {
+			t.Fatalf("%s did not write %s:\n%s", p.Path, pattern, text)
+		}
+	}
+}
+
+// timeout limits each wait of a test. It is long, because the machine may be busy.
+const timeout = time.Minute
+
+// serviceNode is a node without a prompt, which parking serve runs.
+type serviceNode struct {
+	*loggingProcess
+	name    string
+	webAddr string // address of its HTTP server
+}
+
+// serve starts a node and waits until it is ready.
+func serve(t *testing.T, dir, name, cluster string) *serviceNode {
+	t.Helper()
+	c := exec.Command(parking, "serve", "--sname", name, "--cluster", cluster, "--cookie", "of-this-test", "--metrics", "127.0.0.1:0", "--log-format", "json", "--log-level", "info")
+	c.Env = append(os.Environ(), "PARKING_RUNTIME_DIR="+dir)
+	n := &serviceNode{loggingProcess: startProcess(t, c), name: name}
+	n.webAddr = n.awaitLine(t, regexp.MustCompile(`"web":"([^"]+)"`))
+	n.awaitLine(t, regexp.MustCompile(`"msg":"(ready)"`))
+	return n
+}
+
+// run runs commands on the node. If one fails, the test fails.
+func (n *serviceNode) run(t *testing.T, lines ...string) {
+	t.Helper()
+	if out, err := n.attach(lines...); err != nil {
+		t.Fatalf("%s> %s: %v\n%s", n.name, strings.Join(lines, "; "), err, out)
+	}
+}
+
+// wantRefusal runs a command on the node. The test fails unless the command fails.
+func (n *serviceNode) wantRefusal(t *testing.T, line string) {
+	t.Helper()
+	if out, err := n.attach(line); err == nil {
+		t.Fatalf("%s> %s: %s", n.name, line, out)
+	}
+}
+
+func (n *serviceNode) attach(lines ...string) ([]byte, error) {
+	args := []string{"attach", n.name}
+	for _, l := range lines {
+		args = append(args, "-c", l)
+	}
+	c := exec.Command(parking, args...)
+	c.Env = n.Env
+	return c.CombinedOutput()
+}
+
+// prometheus is a running Prometheus server.
+type prometheus struct{ addr string }
+
+// startPrometheus starts a Prometheus server that scrapes the given nodes.
+func startPrometheus(t *testing.T, dir string, nodes []*serviceNode) *prometheus {
+	t.Helper()
+	var targets []string
+	for _, n := range nodes {
+		targets = append(targets, strconv.Quote(n.webAddr))
+	}
+	config := filepath.Join(dir, "prometheus.yml")
+	text := fmt.Sprintf("global: {scrape_interval: 2s, scrape_timeout: 2s}\nscrape_configs: [{job_name: parking, static_configs: [{targets: [%s]}]}]\n", strings.Join(targets, ", "))
+	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p := startProcess(t, exec.Command("prometheus", "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", "127.0.0.1:0"))
+	return &prometheus{p.awaitLine(t, regexp.MustCompile(`msg="Listening on" address=(\S+)`))}
+}
+
+// sample is one value in Prometheus' answer to a query.
+type sample struct {
+	labels map[string]string
+	value  float64
+}
+
+// query sends a query to Prometheus and returns the answer.
+func (p *prometheus) query(t *testing.T, query string) (out []sample) {
+	t.Helper()
+	resp, err := http.Get("http://" + p.addr + "/api/v1/query?query=" + url.QueryEscape(query))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	var answer struct {
+		Error string
+		Data  struct {
+			Result []struct {
+				Metric map[string]string
+				Value  [2]any
+			}
+		}
+	}
+	if resp.StatusCode == http.StatusServiceUnavailable { // Prometheus is still starting
+		return nil
+	}
+	if err := json.NewDecoder(resp.Body).Decode(&answer); err != nil || answer.Error != "" {
+		t.Fatalf("%s: %v, %s", query, err, answer.Error)
+	}
+	for _, r := range answer.Data.Result {
+		v, err := strconv.ParseFloat(fmt.Sprint(r.Value[1]), 64)
+		if err != nil {
+			t.Fatalf("%s: %v", query, err)
+		}
+		out = append(out, sample{r.Metric, v})
+	}
+	return out
+}
+
+// eventually calls the function check again and again until it returns "". Any other result describes a problem.
+// Several scrapes may be necessary, because a slow scrape leaves a gap in the data.
+func (p *prometheus) eventually(t *testing.T, check func() (problem string)) {
+	t.Helper()
+	for end := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
+		problem := check()
+		if problem == "" {
+			return
+		}
+		if time.Now().After(end) {
+			t.Errorf("after %v: %s", timeout, problem)
+			return
+		}
+	}
+}
+
+// wantAnswers waits until Prometheus answers each query with the expected number. All answers must be right in one
+// round.
+func (p *prometheus) wantAnswers(t *testing.T, what string, expected map[string]float64) {
+	t.Helper()
+	p.eventually(t, func() (wrong string) {
+		for query, want := range expected {
+			if got := p.query(t, query); len(got) != 1 || got[0].value != want {
+				wrong += fmt.Sprintf("\n%s is %v, want %v", query, got, want)
+			}
+		}
+		if wrong != "" {
+			wrong = what + wrong
+		}
+		return wrong
+	})
+}

@@ -1,0 +1,297 @@
+package e2e
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"parking/node"
+	"parking/repl/lab/session"
+)
+
+var update = flag.Bool("update", false, "replace wrong expectations in sessions and pages by the real answers")
+
+// playSlots is a semaphore that limits how many sessions run at the same time.
+var playSlots = make(chan struct{}, 3)
+
+// sessionFiles returns the paths of the *.park files and of all documentation pages.
+func sessionFiles(t *testing.T) (all []string) {
+	t.Helper()
+	for _, pattern := range []string{"scripts/*.park", "README.md", "docs/*.md", "docs/course/*.md"} {
+		paths, err := filepath.Glob(pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, paths...)
+	}
+	return all
+}
+
+// eachFile runs the function test for each *.park file, and for each documentation page that contains a session.
+func eachFile(t *testing.T, test func(t *testing.T, path string)) {
+	t.Helper()
+	found := 0
+	for _, path := range sessionFiles(t) {
+		s, err := parse(path)
+		if errors.Is(err, session.ErrNoSession) {
+			continue
+		}
+		if found++; err != nil {
+			t.Error(err)
+			continue
+		}
+		if s.Title == s.Name {
+			t.Errorf("%s has no title", path)
+		}
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			t.Parallel()
+			playSlots <- struct{}{}
+			defer func() { <-playSlots }()
+			test(t, path)
+		})
+	}
+	if found < 9 {
+		t.Errorf("only %d files have a session", found)
+	}
+}
+
+func parse(path string) (*session.Script, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return session.Parse(path, f)
+}
+
+// wantPass plays a session. If the session fails, the test fails.
+func wantPass(t *testing.T, path string, flags ...string) {
+	t.Helper()
+	startDemo(t, append(flags, path)...).wantPass(t, path)
+}
+
+// wantPass waits until the demo has played the session at the path. If the session fails, the test fails.
+func (d *demo) wantPass(t *testing.T, path string) {
+	t.Helper()
+	got := d.awaitExit(t, 0)
+	name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+	if !regexp.MustCompile(`\n` + name + `: [0-9]+ steps, [0-9]+ checks?, [0-9]+\.[0-9] s, ok\n`).MatchString(got) {
+		t.Errorf("the transcript is\n%s", got)
+	}
+	if d.stderr.Len() > 0 {
+		t.Errorf("stderr has %s", d.stderr.String())
+	}
+}
+
+// TestSessions plays each session under both ledgers, unless the session itself asks for a ledger.
+func TestSessions(t *testing.T) {
+	t.Parallel()
+	eachFile(t, func(t *testing.T, path string) {
+		s, err := parse(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ledgers := []string{node.Ledger, node.RaftLedger}
+		if s.Ledger != "" {
+			ledgers = []string{s.Ledger}
+		}
+		if *update {
+			for _, ledger := range ledgers { // one after the other, because each writes the file
+				wantPass(t, path, "--update", "--ledger", ledger)
+			}
+			return
+		}
+		var playing []*demo
+		for _, ledger := range ledgers {
+			playing = append(playing, startDemo(t, "--ledger", ledger, path))
+		}
+		for i, d := range playing {
+			t.Log("with --ledger", ledgers[i])
+			d.wantPass(t, path)
+		}
+	})
+}
+
+// releases contains the sessions of earlier releases, in a directory for each commit, and without explanations.
+// The directory of a release may leave out the sessions that an earlier one has.
+const releases = "scripts/e2e/testdata/releases"
+
+// Users keep sessions that expect the answers of earlier releases. These sessions still succeed. If one fails because
+// an answer has new words, add a row to repl/lab/session/rewordings.go.
+func TestOldSessions(t *testing.T) {
+	t.Parallel()
+	played := make(map[string]bool) // the sessions that TestSessions or this test plays
+	content := func(path string) string {
+		var text strings.Builder
+		lines, _ := readSession(t, path)
+		for _, l := range lines {
+			fmt.Fprintln(&text, l.isAnswer, strings.Fields(comment.ReplaceAllString(l.text, "")))
+		}
+		return text.String()
+	}
+	for _, path := range sessionFiles(t) {
+		played[content(path)] = true
+	}
+	old, err := filepath.Glob(releases + "/*/*.park")
+	if err != nil || len(old) < 50 {
+		t.Fatalf("there are only %d old sessions: %v", len(old), err)
+	}
+	for _, path := range old {
+		file := sessionFile(t, addAwaits(readRepoFile(t, path)))
+		if text := content(file); !played[text] {
+			played[text] = true
+			t.Run(strings.TrimPrefix(path, releases+"/"), func(t *testing.T) {
+				t.Parallel()
+				playSlots <- struct{}{}
+				defer func() { <-playSlots }()
+				wantPass(t, file)
+			})
+		}
+	}
+}
+
+// addAwaits inserts the await commands that some old sessions lack. Without them, a node on a busy computer may run a
+// command before it has noticed a change, a death or a broken connection. Then the node gives another answer.
+func addAwaits(text string) string {
+	for _, gap := range []struct{ above, await, below string }{
+		{`gary> gate 1 enter "2FAST4U"`, `harry> await vehicle "2FAST4U"`, `harry> gate 2 enter "HARRY 1"` + "\n   0 of 3"},
+		{"harry> track_entry 2FAST4U 2", `gary> await vehicle "ABC 123"`, "gary> await vehicle 2FAST4U"},
+		{"moe> track_exit CUT", "harry> await no vehicle CUT\ngary> await converged", "harry> track_entry"},
+		{"larry> await converged", "gary> await converged", `gary> gate 1 enter "XYZ 789"`},
+		{"kill larry", "gary> await members 2", "gary> gate 1 enter"},
+		{"kill gary", "larry> await members 2", "larry> gate 1 enter"},
+	} {
+		text = strings.ReplaceAll(text, gap.above+"\n"+gap.below, gap.above+"\n"+gap.await+"\n"+gap.below)
+	}
+	return text
+}
+
+// sessionLine is a line in a session file that contains a step or an expected answer.
+type sessionLine struct {
+	index    int // index of the line in the file; the first line is 0
+	text     string
+	isAnswer bool
+}
+
+var (
+	fencePattern = regexp.MustCompile("^(\\s*)(```+|~~~+)\\s*(.*?)\\s*$")
+	fieldPattern = regexp.MustCompile(`^(\s+\.[^.].* = ).*$`)
+	comment      = regexp.MustCompile(`\s+#.*$`)
+)
+
+// falsified returns a copy of the line with a wrong expected answer.
+func (e sessionLine) falsified() string {
+	if fieldPattern.MatchString(e.text) {
+		return fieldPattern.ReplaceAllString(e.text, `$1"falsified"`)
+	}
+	return comment.ReplaceAllString(e.text, "") + " falsified"
+}
+
+// readSession reads a session file. It returns the lines with a step or an expected answer, and then all lines of the
+// file.
+func readSession(t *testing.T, path string) (all []sessionLine, lines []string) {
+	t.Helper()
+	b, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines = strings.Split(string(b), "\n")
+	page := filepath.Ext(path) == ".md"
+	fence, margin, info := "", "", ""
+	for i, line := range lines {
+		words := strings.TrimSpace(line)
+		if m := fencePattern.FindStringSubmatch(line); page && m != nil {
+			switch {
+			case fence == "":
+				margin, fence, info = m[1], m[2], m[3]
+				continue
+			case strings.HasPrefix(m[2], fence) && m[3] == "":
+				fence = ""
+				continue
+			}
+		}
+		if page && (fence == "" || info != "parking") || words == "" || words[0] == '#' {
+			continue
+		}
+		line = strings.TrimPrefix(line, margin)
+		all = append(all, sessionLine{i, line, strings.TrimLeft(line, " \t") != line})
+	}
+	return all, lines
+}
+
+// falsify writes a copy of a session in which the first expected answer is wrong. It returns the path of the copy,
+// the text before and after the wrong line, and the number of this line.
+func falsify(t *testing.T, path string) (file, before, after string, line int) {
+	t.Helper()
+	all, lines := readSession(t, path)
+	first := slices.IndexFunc(all, func(l sessionLine) bool { return l.isAnswer }) // the first one, so that the session fails early
+	if first < 0 {
+		t.Fatalf("%s has no expected answers", path)
+	}
+	wrong := all[first]
+	before, after = strings.Join(lines[:wrong.index], "\n"), strings.Join(lines[wrong.index+1:], "\n")
+	lines[wrong.index] = wrong.falsified()
+	file = filepath.Join(t.TempDir(), filepath.Base(path))
+	if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o640); err != nil {
+		t.Fatal(err)
+	}
+	return file, before, after, wrong.index + 1
+}
+
+// If an expected answer in a session is wrong, the session fails with a clear message. The flag --update corrects the
+// answer in the file. The test uses three sessions. They expect plain text, JSON fields, and an answer in a Markdown
+// page.
+func TestWrongExpectation(t *testing.T) {
+	t.Parallel()
+	for _, path := range []string{"scripts/crash.park", "scripts/full.park", "docs/scripting.md"} {
+		t.Run(filepath.Base(path), func(t *testing.T) {
+			t.Parallel()
+			file, before, after, line := falsify(t, path)
+			d := startDemo(t, file)
+			if got := d.awaitExit(t, 1); !strings.Contains(got, ", failed\n") {
+				t.Errorf("the transcript is\n%s", got)
+			}
+			want := fmt.Sprintf("%s:%d: the answer is another\n  expected   ", file, line)
+			if got := d.stderr.String(); !strings.HasPrefix(got, want) || !strings.Contains(got, "falsified\n  seen     ") && !strings.Contains(got, "\"falsified\"\n  seen     ") {
+				t.Errorf("stderr has\n%s\nwant\n%s...", got, want)
+			}
+
+			wantPass(t, file, "--update")
+			now, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := string(now); !strings.HasPrefix(got, before) || !strings.HasSuffix(got, after) || strings.Contains(got, "falsified") {
+				t.Errorf("the updated file is\n%s", got)
+			}
+			if info, err := os.Stat(file); err != nil || info.Mode() != 0o640 {
+				t.Errorf("the file's mode is now %v, %v", info.Mode(), err)
+			}
+			wantPass(t, file)
+		})
+	}
+}
+
+func TestInvalidUpdate(t *testing.T) {
+	t.Parallel()
+	d := startDemo(t, "--update", "failover")
+	if got := d.awaitExit(t, 1); got != "" || d.stderr.String() != "parking: failover comes along with the program and has no file to update; give the path of one\n" {
+		t.Errorf("the output is\n%s%s", got, d.stderr.String())
+	}
+	for name, text := range map[string]string{
+		"a refusal":     "start larry\nlarry> spaces\n   7 spaces\nlarry> track_exit A\n",
+		"no such field": "start larry\nlarry> spaces\n   7 spaces\nlarry> spaces\n   .space = 1\n",
+	} {
+		file := sessionFile(t, text)
+		startDemo(t, "--update", file).awaitExit(t, 1)
+		if now, err := os.ReadFile(file); err != nil || string(now) != text {
+			t.Errorf("%s: the file is now, %v\n%s", name, err, now)
+		}
+	}
+}

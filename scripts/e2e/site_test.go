@@ -1,0 +1,214 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// maxSiteSize limits what a visitor of the site downloads, in bytes.
+const maxSiteSize = 7_000_000
+
+// The web site runs a cluster in a browser tab.
+func TestSite(t *testing.T) {
+	t.Parallel()
+	builder, dir := filepath.Join(t.TempDir(), "site"), t.TempDir()
+	for _, c := range []*exec.Cmd{exec.Command("go", "build", "-o", builder, "parking/cmd/site"), exec.Command(builder, dir)} {
+		if err := runQuietly(c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Run("size", func(t *testing.T) {
+		var size int64
+		err := filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+			if err == nil && !info.IsDir() {
+				size += info.Size()
+			}
+			return err
+		})
+		if t.Logf("the site has %d bytes", size); err != nil || size > maxSiteSize {
+			t.Errorf("the limit is %d bytes (%v)", maxSiteSize, err)
+		}
+	})
+	t.Run("other files stay", func(t *testing.T) {
+		own := filepath.Join(t.TempDir(), "index.html")
+		os.WriteFile(own, []byte("mine"), 0o644)
+		out, err := exec.Command(builder, filepath.Dir(own)).CombinedOutput()
+		if text, _ := os.ReadFile(own); err == nil || string(text) != "mine" || !strings.Contains(string(out), "name a new or an empty directory") {
+			t.Errorf("%v: %s", err, out)
+		}
+	})
+	t.Run("runs", func(t *testing.T) {
+		if _, err := exec.LookPath("node"); err != nil {
+			t.Skip("Node is missing (Debian: nodejs)")
+		}
+		c := exec.Command("node", "--test", "--test-reporter=spec", "scripts/e2e/testdata/runs.test.mjs")
+		c.Env = append(os.Environ(), "SITE="+dir)
+		if out, err := c.CombinedOutput(); err != nil {
+			t.Errorf("%v\n%s", err, out)
+		}
+	})
+	t.Run("browser", func(t *testing.T) { testSiteInBrowser(t, dir) })
+}
+
+// serveSite serves the files of the site below a path, as a plain web server does. With unpacks, it makes the browser
+// unpack the program, as some servers do. downloads counts the requests for the program.
+func serveSite(t *testing.T, dir string, unpacks bool) (s *httptest.Server, downloads *atomic.Int32) {
+	downloads = new(atomic.Int32)
+	files := http.StripPrefix("/some/where", http.FileServer(http.Dir(dir)))
+	s = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, ".gz") {
+			if downloads.Add(1); unpacks {
+				w.Header().Set("Content-Encoding", "gzip")
+			}
+		}
+		w.Header().Set("Cache-Control", "no-store") // so only the site's own cache can work without a network
+		files.ServeHTTP(w, r)
+	}))
+	t.Cleanup(s.Close)
+	return s, downloads
+}
+
+// openSite opens a page of the site, and waits until its cluster is ready.
+func openSite(t *testing.T, browser context.Context, address string) *tab {
+	t.Helper()
+	p := openAddress(t, browser, "the site", address)
+	p.awaitRun()
+	return p
+}
+
+func (p *tab) awaitRun() {
+	p.t.Helper()
+	p.await("the worker has started or repeated the run", `parking.stream.isOpening === false`)
+}
+
+// click clicks the visible button whose text begins with the given words.
+func (p *tab) click(text string) {
+	p.t.Helper()
+	button := fmt.Sprintf(`[...document.querySelectorAll('button')].find(b => b.textContent.startsWith(%q) && b.checkVisibility())`, text)
+	p.await("there is a button "+text, button)
+	at := evaluate[[2]float64](p, `(b => { b.scrollIntoView({block: 'nearest'}); const r = b.getBoundingClientRect(); return [r.x + r.width / 2, r.y + r.height / 2]; })(`+button+`)`)
+	p.do(chromedp.MouseClickXY(at[0], at[1]))
+}
+
+// awaitText waits until an element contains a text.
+func (p *tab) awaitText(selector, text string) {
+	p.t.Helper()
+	p.await(selector+" says "+text, fmt.Sprintf(`document.querySelector(%q).textContent.includes(%q)`, selector, text))
+}
+
+// stepToMessage clicks "Next message", and waits until the cluster has made the step.
+func (p *tab) stepToMessage() {
+	p.t.Helper()
+	before := evaluate[int](p, `parking.stream.state.now`)
+	p.click("Next message")
+	p.await("time has passed", fmt.Sprintf(`parking.stream.state.now > %d`, before))
+}
+
+// countCopies returns how many packets with the entry of B 52 are on their way from larry to gary.
+func (p *tab) countCopies() int {
+	p.t.Helper()
+	return evaluate[int](p, `parking.stream.state.messages.filter(m => m.from === 'larry' && m.to === 'gary' && m.what === 'the entry of B 52').length`)
+}
+
+func testSiteInBrowser(t *testing.T, dir string) {
+	browser := startBrowser(t)
+	server, downloads := serveSite(t, dir, false)
+	home := server.URL + "/some/where/"
+	p := openSite(t, browser, home)
+	p.checkAccessibility("the first page")
+
+	// The page draws a random seed, and the moment of a click depends on the computer. So the test opens a run of its
+	// own, which is the same each time until the click on Play.
+	p.click("Pause")
+	evaluate[bool](p, `!parking.stream.open({ ...parking.stream.scenario, seed: 1, until: 1e6 })`)
+	p.awaitRun()
+
+	// larry sends gary the entry in two packets, and the test loses both. "Next message" may stop at a probe before
+	// larry has sent the second packet.
+	p.click("Let a vehicle in")
+	p.await("larry has the vehicle", `observer.node('larry').vehicles.length === 1`)
+	for p.countCopies() == 1 {
+		p.stepToMessage()
+	}
+	p.await("both copies are on their way", `document.querySelector('.message[title="larry sends gary the entry of B 52 (2 copies)"]')`)
+	p.click("the entry of B 52 → gary")
+	p.checkAccessibility("the choice about a message")
+	p.click("Lose it")
+	p.await("the page shows the loss", `parking.history.drops.length === 1`)
+	p.click("Play")
+	const passedOn = `observer.node('gary').vehicles.length === 1 && parking.history.arrows.findLast(a => a.to === 'gary')`
+	p.await("gary gets the change in a later message", passedOn+`.start > parking.history.drops[0].x`)
+	p.await("Raft, too, would have recorded the vehicle by now", `parking.stream.state.now > 1.2e6`)
+	p.click("Cut the network")
+	p.awaitText("#last", "partitioned")
+	p.click("Let a vehicle in")
+	p.await("larry has two vehicles", `observer.node('larry').vehicles.length === 2`)
+	p.click("Link")
+	p.await("the page shows a link", `document.querySelector('#link textarea').value`)
+	link := evaluate[string](p, `document.querySelector('#link textarea').value`)
+	p.send(kb.Escape)
+
+	p.click("The same under Raft")
+	p.await("only crdt lets the second vehicle in", `document.querySelector('#comparison tbody tr')?.textContent === 'vehicles let in or out21'`)
+	p.await("the second picture shows a leader", `document.querySelector('.raft iframe').contentDocument.body.textContent.includes('leads in term')`)
+	p.send(kb.Escape)
+
+	p.click("Go back…")
+	p.checkAccessibility("the list of moments")
+	evaluate[bool](p, `!([...document.querySelectorAll('#moments li')].find(li => li.textContent.includes('you lose')).querySelector('button').click())`)
+	p.awaitRun()
+	p.await("the lost message is on its way again", `document.querySelector('.message[title^="larry sends gary"]') && !parking.history.drops.length && !parking.history.faults.size`)
+	p.click("Play")
+	p.await("the first message brings gary the change", passedOn+`.from === 'larry'`)
+	p.wantClean()
+
+	// The browser needs the server only once.
+	p.await("the service worker has all files", `navigator.serviceWorker.controller`)
+	if server.Close(); downloads.Load() != 1 {
+		t.Errorf("the browser has downloaded the program %d times", downloads.Load())
+	}
+	p = openSite(t, browser, link)
+	p.await("the link repeats the run", `parking.stream.state.digest === parking.stream.scenario.digest && document.querySelector('#notice').hidden &&
+		observer.node('larry').vehicles.length === 2 && observer.node('gary').vehicles.length === 1 && parking.history.drops.some(drop => drop.what)`)
+	other := evaluate[string](p, `(async scenario => {
+		const packed = await new Response(new Blob([JSON.stringify(scenario)]).stream().pipeThrough(new CompressionStream('deflate'))).bytes();
+		return packed.toBase64({ alphabet: 'base64url', omitPadding: true });
+	})({ ...parking.stream.scenario, version: 'another' })`)
+	openSite(t, browser, home+"#run="+other).awaitText("#notice", "another version of the site")
+	openSite(t, browser, link[:len(link)-20]).awaitText("#notice", "This link is damaged")
+
+	server, _ = serveSite(t, dir, true)
+	testLessonOnPhone(openSite(t, browser, server.URL+"/some/where/lesson-1.html"))
+}
+
+func testLessonOnPhone(p *tab) {
+	p.do(chromedp.EmulateViewport(390, 844))
+	p.awaitText("#show .question", "A moment later, you list the vehicles")
+	p.do(chromedp.Focus(chromedp.CSS("#show input")))
+	p.send("it does", kb.Enter)
+	p.awaitText("#show .next", "start larry harry gary")
+	p.send(kb.PageDown)
+	p.awaitText("#show .next", "track_entry")
+	p.awaitText("#show .prediction", "it does")
+	p.await("the page is not wider than the screen", `observer.nodes().length === 3 && document.documentElement.scrollWidth <= innerWidth`)
+	p.checkAccessibility("a lesson")
+	p.click("Exercise")
+	p.checkAccessibility("an exercise")
+	p.do(chromedp.Focus(chromedp.CSS("#exercise textarea")))
+	p.send(evaluate[string](p, `document.querySelector('#exercise details pre').textContent`))
+	p.click("Check my session")
+	p.awaitText("#show .outcome", "Your session solves the exercise.")
+	p.wantClean()
+}

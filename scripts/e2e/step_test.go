@@ -1,0 +1,177 @@
+package e2e
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"runtime"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/creack/pty"
+	"golang.org/x/term"
+
+	"parking/repl/lab/show"
+	"parking/scripts"
+)
+
+// In a terminal, a session leaves time to read, unless the user presses Enter. Then it suggests what to do next.
+func TestReaderSkipsPause(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), show.FirstSession+scripts.Ext)
+	text := "# " + strings.Repeat("A long text. ", 200) + "\nstart larry\n" // its pause is longer than await waits
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, keyboard, await := startInTerminal(t, "--no-color", path)
+	await("Press Enter to skip a pause")
+	await("A long text.\r\n")
+	if _, err := io.WriteString(keyboard, "\r"); err != nil {
+		t.Fatal(err)
+	}
+	await(", ok")
+	await(" learn 1 ")
+}
+
+func TestStepWaitsForEnter(t *testing.T) {
+	t.Parallel()
+	const text = "start larry\nlarry> status\nlarry> spaces\nlarry> await members 1\n" // await needs no Enter
+	for name, c := range map[string]struct {
+		input  string
+		code   int
+		stderr string
+	}{
+		"to the end": {"\nyes\n\n", 0, ""},
+		"not at all": {"", 1, ":1: standard input has ended before this step; each step needs an Enter\n"},
+		"part way":   {"\n\nlast", 1, ":3: standard input has ended before this step; each step needs an Enter\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			file := sessionFile(t, text)
+			d := newDemo(t, file, "--step")
+			d.Stdin = strings.NewReader(c.input)
+			d.run(t)
+			got := d.awaitExit(t, c.code)
+			if !strings.HasSuffix(d.stderr.String(), c.stderr) || strings.Count(d.stderr.String(), "\n") != strings.Count(c.stderr, "\n") {
+				t.Errorf("stderr has %q", d.stderr.String())
+			}
+			if c.code == 0 && !strings.HasPrefix(got, "start larry\nlarry> status\n node ") {
+				t.Errorf("the transcript is\n%s", got)
+			}
+		})
+	}
+}
+
+func TestInterruptDuringStep(t *testing.T) {
+	t.Parallel()
+	d := newDemo(t, sessionFile(t, "start larry\nlarry> spaces\nlarry> status\n"), "--step")
+	keys, err := d.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer keys.Close()
+	d.run(t)
+	if _, err := io.WriteString(keys, "\n\n"); err != nil {
+		t.Fatal(err)
+	}
+	before := d.readUntil(t, "100 free")
+	if err := d.Process.Signal(syscall.SIGINT); err != nil {
+		t.Fatal(err)
+	}
+	if got := before + d.awaitExit(t, 130); !strings.HasSuffix(strings.TrimRight(got, "\n"), "s, interrupted") {
+		t.Errorf("the transcript is\n%s", got)
+	}
+}
+
+// The transcript at a terminal does not contain the Enter keys that the user presses. When the demo ends, the
+// terminal has its old settings again.
+func TestStepsAtATerminal(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux lets the test read a terminal after its session has ended")
+	}
+	t.Parallel()
+	for name, c := range map[string]struct {
+		keys     []string // for each step
+		code     int
+		want     string
+		leftDirs int // number of temporary directories that the demo does not delete
+	}{
+		"a clicker":    {[]string{"\x1b[6~", " "}, 0, "start larry\nlarry> spaces\n100 spaces: 0 taken", 0},
+		"to the end":   {[]string{"\n", "\n"}, 0, "start larry\nlarry> spaces\n100 spaces: 0 taken, 100 free\ntest: 2 steps, 0 checks, ", 0},
+		"end of input": {[]string{"\x04"}, 1, "start larry\n", 0},
+		"an interrupt": {[]string{"\x03"}, 130, "start larry", 0},
+		"no stop":      {[]string{"\x1a\n", "\n"}, 0, "start larry\nlarry> spaces\n", 0},
+		"a dump":       {[]string{"\x1c"}, 2, "start larry", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			keyboard, tty, err := pty.Open()
+			if err != nil {
+				t.Skip(err)
+			}
+			defer keyboard.Close()
+			defer tty.Close()
+			before, err := term.GetState(int(tty.Fd()))
+			if err != nil {
+				t.Fatal(err)
+			}
+			d := newDemo(t, sessionFile(t, "start larry\nlarry> spaces\n"), "--step", "--no-color")
+			d.Stdin, d.Stdout = tty, tty
+			// Ctrl-Z stops the demo only if a shell with job control has started it.
+			d.Path, d.Args = "/bin/sh", append([]string{"sh", "-mc", `"$@"; exit $?`, "sh"}, d.Args...)
+			d.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+			if err := d.Start(); err != nil {
+				t.Fatal(err)
+			}
+			slow := time.AfterFunc(30*time.Second, func() { _ = d.Process.Kill(); tty.Close() })
+			defer slow.Stop()
+			var first []byte
+			for i, keys := range c.keys {
+				step := make([]byte, len([]string{"start larry", "\r\nlarry> spaces"}[i]))
+				if _, err := io.ReadFull(keyboard, step); err != nil {
+					t.Fatal(err)
+				}
+				first = append(first, step...)
+				if _, err := io.WriteString(keyboard, keys); err != nil {
+					t.Fatal(err)
+				}
+			}
+			_ = d.Wait()
+			if got := d.ProcessState.ExitCode(); got != c.code {
+				t.Errorf("exit code %d, want %d; stderr has %s", got, c.code, d.stderr.String())
+			}
+			awaitState(t, tty, before)
+			if left, err := os.ReadDir(d.tempDir); err != nil || len(left) != c.leftDirs {
+				t.Errorf("the demo left %v, %v", left, err)
+			}
+			tty.Close()
+			shown, _ := io.ReadAll(keyboard) // ignore the error at the end of a closed pseudo-terminal
+			if got := strings.ReplaceAll(string(first)+string(shown), "\r\n", "\n"); !strings.HasPrefix(got, c.want) {
+				t.Errorf("the terminal shows\n%s\nwant\n%s", got, c.want)
+			}
+		})
+	}
+}
+
+// awaitState waits until the terminal has the wanted settings.
+func awaitState(t *testing.T, tty *os.File, want *term.State) {
+	t.Helper()
+	until := time.After(20 * time.Second)
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	for {
+		now, err := term.GetState(int(tty.Fd()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if reflect.DeepEqual(now, want) {
+			return
+		}
+		select {
+		case <-tick.C:
+		case <-until:
+			t.Fatal("the terminal does not have its old settings again")
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package e2e
+
+import (
+	"errors"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"parking/node/lab/shortdir"
+	"parking/repl"
+	"parking/repl/lab/session"
+)
+
+// play plays a session, and returns what the command story answers at its end.
+func play(t *testing.T, name, text string) (story string) {
+	t.Helper()
+	playSlots <- struct{}{}
+	defer func() { <-playSlots }()
+	script, err := session.Parse(name, strings.NewReader(text))
+	if err != nil {
+		t.Fatalf("%v\n%s", err, text)
+	}
+	temp := shortdir.New(t)
+	var transcript, answer strings.Builder
+	cfg := session.DefaultConfig()
+	cfg.Exe, cfg.Env, cfg.Temp, cfg.Show = parking, os.Environ(), temp, (&session.Screen{Out: &transcript}).Show
+	player, err := session.Open(cfg, script)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = player.Play(t.Context()).Err
+	if err == nil {
+		err = player.Group.Running()[0].Client.Exec(t.Context(), repl.Parse("story"), repl.Options{Format: repl.Table}, &answer, &transcript)
+	}
+	if err = errors.Join(err, player.Close()); err != nil {
+		t.Fatalf("%v\n%s\nThe session is\n%s", err, transcript.String(), text)
+	}
+	return answer.String()
+}
+
+// The command story writes what has happened as a new session. The new session passes, too, with the same ledger.
+func TestStories(t *testing.T) {
+	t.Parallel()
+	for _, start := range []string{"move", "partition", "partition --ledger raft", "pause", "restart"} {
+		t.Run(start, func(t *testing.T) {
+			t.Parallel()
+			name, flags, _ := strings.Cut(start, " ")
+			text := regexp.MustCompile(`(?m)^start .*`).ReplaceAllString(sessionText(t, name), "$0 "+flags)
+			story := play(t, name+".park", text)
+			if !strings.Contains(story, flags) {
+				t.Errorf("no start has %s in\n%s", flags, story)
+			}
+			play(t, "story.park", story)
+		})
+	}
+}

@@ -1,0 +1,91 @@
+// Tests the program of the site in Node. TestSite builds the site, and puts its directory into the variable SITE.
+import assert from 'node:assert/strict';
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
+import test from 'node:test';
+import { pathToFileURL } from 'node:url';
+import { gunzipSync } from 'node:zlib';
+import { Run } from '../../../cmd/site/static/run.js';
+
+const { SITE, SEED = 1 } = process.env, seed = Number(SEED), course = new URL('../../../docs/course/', import.meta.url);
+new Function(readFileSync(`${SITE}/wasm_exec.js`, 'utf8'))();
+const program = await WebAssembly.compile(gunzipSync(readFileSync(`${SITE}/${readdirSync(SITE).find(name => name.endsWith('.gz'))}`)));
+
+const SECOND = 1e6, LONGEST = 600 * SECOND;
+
+async function start(setup, runSeed = seed) {
+  const run = await Run.start(program, { seed: runSeed, setup, inputs: [] });
+  run.advance(LONGEST, () => run.replies.has(0));
+  assert.equal(run.failure ?? run.replies.get(0).answer, '');
+  return run;
+}
+
+for (const ledger of ['crdt', 'raft']) {
+  test(`a scenario repeats a run of ${ledger}, however the time is divided (SEED=${seed})`, async () => {
+    const run = await start({ ledger });
+    let longest = 0;
+    const pass = time => { // in steps of many lengths, as a page does
+      for (const end = run.now + time; run.now < end;) run.advance(run.now + 1 + (longest += 7919) % 30_000);
+    };
+    const type = (node, line) => run.add({ kind: 'command', node, line });
+    for (const kind of ['lose', 'hold']) {
+      type('gary', `gate 1 enter ${kind}`);
+      run.advance(run.now + 1000);
+      assert.ok(run.messages.size > 0, 'a message is on its way');
+      run.add({ kind, messages: [...run.messages.keys()] });
+      pass(SECOND / 3);
+    }
+    for (const line of ['partition larry | gary harry', 'track_entry B 1', 'heal', 'kill-node larry', 'restart larry', 'verdict']) {
+      type('harry', line);
+      pass(2 * SECOND);
+    }
+    const repeat = async (inputs, runSeed) => {
+      const again = await Run.start(program, { seed: runSeed, setup: { ledger }, inputs });
+      again.advance(run.now);
+      return again;
+    };
+    const same = await repeat(run.inputs, seed);
+    assert.deepEqual(same.events, run.events);
+    assert.equal(same.digest, run.digest);
+    assert.notEqual((await repeat(run.inputs.slice(0, 1), seed + 1)).events[0].life, run.events[0].life);
+  });
+}
+
+// Users keep links. A file links.json has links that the site of a release has made. Beside each link it has the lesson
+// that the link has opened, or the outcome of each command and the lot that the last command, read, has shown.
+const { decode } = await import(pathToFileURL(`${SITE}/link.js`)), releases = new URL('releases/', import.meta.url);
+for (const release of readdirSync(releases)) {
+  const file = new URL(`${release}/links.json`, releases);
+  if (!existsSync(file)) continue;
+  JSON.parse(readFileSync(file, 'utf8')).forEach(({ link, lesson, commands, lot }, i) => test(`link ${i + 1} of ${release}`, async () => {
+    const [page, hash] = link.split(/(?=#)/), scenario = await decode(hash), run = await Run.start(program, scenario);
+    assert.ok(existsSync(`${SITE}/${page}`), `the site has ${page}`);
+    run.advance(scenario.until);
+    assert.equal(run.failure ?? run.replies.get(0).answer, '');
+    if (lesson) return assert.equal(run.events.findLast(event => event.slide).slide.session, lesson);
+    run.advance(LONGEST, () => run.replies.has(run.inputs.length));
+    const outcomes = run.inputs.map(({ node, line }, k) => line && `${node}> ${line}: ${run.replies.get(k + 1)?.ok ? 'ok' : 'error'}`);
+    assert.deepEqual(outcomes.filter(Boolean), commands);
+    const { answer } = run.replies.get(run.inputs.length);
+    for (const words of lot) assert.ok(answer.includes(words), `${words} is missing in\n${answer}`);
+  }));
+}
+
+readdirSync(course).filter(name => /^\d/.test(name)).forEach((file, i) => {
+  const lesson = i + 1, slideOf = run => run.events.findLast(event => event.slide)?.slide ?? {};
+
+  test(`lesson ${lesson} plays to its end (SEED=${seed})`, async () => {
+    const run = await start({ lesson });
+    for (let played = 0; !slideOf(run).outcome && run.now < LONGEST;) {
+      run.advance(LONGEST, () => slideOf(run).outcome || slideOf(run).waits && slideOf(run).number > played);
+      run.advance(run.now + SECOND / 4); // the reader needs some time
+      run.add({ kind: 'next', slide: played = slideOf(run).number });
+    }
+    assert.deepEqual(run.events.map(event => event.slide?.last?.failure).filter(Boolean), []);
+    assert.match(slideOf(run).outcome, /^The session is over/);
+  });
+
+  test(`lesson ${lesson} accepts its own answer (SEED=${seed})`, async () => {
+    const { text, outcome } = slideOf(await start({ lesson, answer: /```parking-answer\n([^`]*)/.exec(readFileSync(new URL(file, course), 'utf8'))[1] }));
+    assert.match(outcome, /^Your session (solves|passes)/, text);
+  });
+});
