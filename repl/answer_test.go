@@ -226,14 +226,14 @@ func TestReadShowsConflicts(t *testing.T) {
 		larry.mustExec("await members 2")
 		larry.mustExec("await converged")
 		waitForMinute()
-		l.net.Cut(larry.host, gary.host)
+		l.Net.Cut(larry.host, gary.host)
 		gary.mustExec(`track_entry "ABC 123" 2`)
 		time.Sleep(time.Second)
 		larry.mustExec(`track_entry "ABC 123" 1`)
 		for _, a := range []*terminal{larry, gary} {
 			a.mustExec("await members 1 1m") // nodes need a varying time to detect a failure
 		}
-		l.net.Heal(larry.host, gary.host)
+		l.Net.Heal(larry.host, gary.host)
 		for _, a := range []*terminal{larry, gary} {
 			a.mustExec("await members 2 1m")
 			a.mustExec("await converged 1m")

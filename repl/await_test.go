@@ -124,7 +124,7 @@ func TestAwaitConvergedTimesOutIfANodeDoesNotAnswer(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry, gary := l.start("larry"), l.start("gary")
 		larry.mustExec("await members 2")
-		l.net.Cut(larry.host, gary.host)
+		l.Net.Cut(larry.host, gary.host)
 		larry.mustExec("track_entry X 1")
 		begin := time.Now()
 		larry.mustFail("await converged 300ms", lot.Timeout, "not within 300ms: converged; no answer from gary")

@@ -1,23 +1,18 @@
 package repl
 
 import (
-	"bytes"
-	"context"
-	"log/slog"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/cookie"
+	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
 )
 
@@ -28,10 +23,9 @@ func TestMain(m *testing.M) {
 
 // testCluster is a cluster of real nodes in virtual time, on a network in memory.
 type testCluster struct {
+	*simcluster.Cluster
 	t    *testing.T
-	net  *simnet.Network
-	port int
-	ends []func()
+	port int // of the latest node
 
 	mu  sync.Mutex
 	dir []node.Neighbour
@@ -41,25 +35,14 @@ type testCluster struct {
 func withCluster(t *testing.T, f func(t *testing.T, l *testCluster)) {
 	t.Helper()
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		l := &testCluster{t: t, net: simnet.New(1, 200*time.Microsecond), port: 7000}
-		defer func() {
-			for _, end := range l.ends {
-				end()
-			}
-			time.Sleep(15 * time.Second) // lets the timers of memberlist's last probes end
-		}()
-		f(t, l)
-	})
+	withLoneCluster(t, f)
 }
 
-var clusterKeys = sync.OnceValue(func() *cookie.Keys {
-	k, err := cookie.FromSecret(bytes.Repeat([]byte("k"), cookie.SecretSize))
-	if err != nil {
-		panic(err)
-	}
-	return k
-})
+// withLoneCluster is withCluster for a test that must not run beside others.
+func withLoneCluster(t *testing.T, f func(t *testing.T, l *testCluster)) {
+	t.Helper()
+	simcluster.Run(t, 1, func(t *testing.T, c *simcluster.Cluster) { f(t, &testCluster{Cluster: c, t: t, port: 7000}) })
+}
 
 // directory is a node.Directory with all nodes that the cluster has started.
 type directory struct{ l *testCluster }
@@ -87,53 +70,41 @@ type terminal struct {
 // newUnstartedNode returns a node that does not run.
 func newUnstartedNode(t *testing.T) *node.Node {
 	t.Helper()
-	l := &testCluster{t: t, net: simnet.New(1, time.Millisecond), port: 7000}
-	n, host := l.build("larry")
+	cfg, host := simcluster.Config(t, simnet.New(1, time.Millisecond), "larry", 7001)
 	t.Cleanup(func() { _ = host.Shutdown() })
-	return n
+	return newNode(t, cfg)
 }
 
 // start starts a node, and returns its terminal when the node is ready.
 func (l *testCluster) start(name string, change ...func(*node.Config)) *terminal {
 	l.t.Helper()
-	n, host := l.build(name, change...)
-	ctx, leave := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- n.Run(ctx) }()
-	l.ends = append(l.ends, func() { leave(); <-done })
-	select {
-	case <-n.Ready():
-	case err := <-done:
-		l.t.Fatalf("%s did not start: %v", name, err)
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.dir = append(l.dir, node.Neighbour{Name: name, Addr: n.Addr()})
-	return &terminal{Engine: &Engine{Node: n}, node: n, t: l.t, opt: Options{Format: Table}, host: host, crash: func() { _ = host.Shutdown(); leave() }}
-}
-
-// build returns a new node on its own host.
-func (l *testCluster) build(name string, change ...func(*node.Config)) (*node.Node, *simnet.Host) {
-	l.t.Helper()
 	l.port++
-	host, err := l.net.Host("10.0.0.1", l.port)
-	if err != nil {
-		l.t.Fatal(err)
-	}
-	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Keys, cfg.Network, cfg.Directory = name, clusterKeys(), host, directory{l}
-	cfg.Gossip = 20 * time.Millisecond
-	cfg.Rand = rand.New(rand.NewPCG(1, uint64(l.port)))
-	cfg.Log = slog.New(slog.DiscardHandler)
+	cfg, host := simcluster.Config(l.t, l.Net, name, l.port)
+	cfg.Directory, cfg.Gossip = directory{l}, 20*time.Millisecond
 	for _, c := range change {
 		c(&cfg)
 	}
+	n := newNode(l.t, cfg)
+	stop, _ := l.Launch(n)
+	l.AwaitReady(n)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.dir = append(l.dir, node.Neighbour{Name: name, Addr: n.Addr()})
+	return &terminal{
+		Engine: &Engine{Node: n}, node: n, t: l.t, opt: Options{Format: Table}, host: host,
+		crash: func() { _ = host.Shutdown(); stop() },
+	}
+}
+
+// newNode returns a node that claims to have a live page.
+func newNode(t *testing.T, cfg node.Config) *node.Node {
+	t.Helper()
 	cfg.Page = func() string { return "http://127.0.0.1:4000/ui?key=K" }
 	n, err := node.New(cfg)
 	if err != nil {
-		l.t.Fatal(err)
+		t.Fatal(err)
 	}
-	return n, host
+	return n
 }
 
 // json returns a terminal for JSON answers on the same node.

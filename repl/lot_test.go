@@ -7,12 +7,9 @@ import (
 	"io"
 	"runtime"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/simnet"
 )
 
 // heapMeter is a writer that discards the bytes and measures the heap every 512 KiB.
@@ -39,8 +36,7 @@ func heapSize() uint64 {
 // The read command writes its answer row by row, so that its memory does not grow with the number of vehicles. This
 // test does not run in parallel with others, because all tests share the heap.
 func TestReadHoldsOneRowAtATime(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := &testCluster{t: t, net: simnet.New(1, 200*time.Microsecond), port: 7000}
+	withLoneCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
 		const vehicles, batch = 40_000, 1000
 		for i := 0; i < vehicles; i += batch {
@@ -84,7 +80,5 @@ func TestReadHoldsOneRowAtATime(t *testing.T) {
 				t.Errorf("read %v: the document begins with %.300s", args, &parts)
 			}
 		}
-		l.ends[0]()
-		time.Sleep(15 * time.Second)
 	})
 }

@@ -11,13 +11,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/kballard/go-shellquote"
 	"github.com/spf13/pflag"
 
 	"parking/node/discover"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/attach"
 )
@@ -25,7 +24,7 @@ import (
 // If a signal interrupts bench, it prints the results that it has, ends all its nodes and deletes their files.
 func TestInterruptedBench(t *testing.T) {
 	skipIfShort(t)
-	temp := shortdir.New(t)
+	temp := testkit.ShortDir(t)
 	var stdout, stderr bytes.Buffer
 	bench := exec.Command("parking", "bench", "convergence", "idle", "--duration", "1m")
 	bench.Env = append(os.Environ(), "TMPDIR="+temp, "HOME="+temp)
@@ -67,33 +66,27 @@ func awaitVehicles(t *testing.T, socket string) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	for until := time.Now().Add(patience); time.Now().Before(until); time.Sleep(5 * time.Millisecond) {
+	testkit.Await(t, "bench has recorded 20 vehicles", func() bool {
 		var out strings.Builder
-		err := client.Exec(t.Context(), repl.Parse("spaces"), repl.Options{Format: repl.Table}, &out, io.Discard)
-		if n := 0; err == nil {
-			if _, err := fmt.Sscanf(out.String(), "100000000 spaces: %d taken", &n); err == nil && n >= 20 {
-				return
-			}
+		taken := 0
+		if client.Exec(t.Context(), repl.Parse("spaces"), repl.Options{Format: repl.Table}, &out, io.Discard) == nil {
+			_, _ = fmt.Sscanf(out.String(), "100000000 spaces: %d taken", &taken)
 		}
-	}
-	t.Fatal("bench has not recorded 20 vehicles")
+		return taken >= 20
+	})
 }
 
 // awaitNodes waits until a runtime directory lists the wanted number of nodes. pattern is a glob that matches
 // only this directory.
 func awaitNodes(t *testing.T, pattern string, count int) (found []discover.LiveNode) {
 	t.Helper()
-	for until := time.Now().Add(patience); time.Now().Before(until); time.Sleep(5 * time.Millisecond) {
-		dirs, _ := filepath.Glob(pattern)
-		if len(dirs) != 1 {
-			continue
+	testkit.Await(t, fmt.Sprint(count, " nodes run"), func() bool {
+		if dirs, _ := filepath.Glob(pattern); len(dirs) == 1 {
+			found, _ = discover.List(dirs[0])
 		}
-		if found, _ = discover.List(dirs[0]); len(found) == count {
-			return found
-		}
-	}
-	t.Fatalf("%d nodes run, want %d", len(found), count)
-	return nil
+		return len(found) == count
+	})
+	return found
 }
 
 // Every bench command in the documentation has valid flags.

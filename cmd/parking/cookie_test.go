@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"parking/node/cookie"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/lab/process"
 )
@@ -30,7 +30,7 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	temp := shortdir.New(t)
+	temp := testkit.ShortDir(t)
 	g, err := process.Open(process.Config{Exe: exe, Env: []string{"HOME=" + t.TempDir(), "GORACE=atexit_sleep_ms=0"}, Temp: temp})
 	if err != nil {
 		t.Fatal(err)
@@ -40,12 +40,12 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 		t.Fatal(dir, err)
 	}
 	defer func() {
-		if err := g.Close(context.Background(), patience); err != nil {
+		if err := g.Close(context.Background(), testkit.Patience); err != nil {
 			t.Error(err)
 		}
 	}()
 	names := []string{"larry", "gary", "harry"}
-	ctx, cancel := context.WithTimeout(context.Background(), 3*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*testkit.Patience)
 	defer cancel()
 	nodes, err := g.Start(ctx, names, []string{"--spaces", "100000"})
 	if err != nil {
@@ -77,7 +77,7 @@ func TestRotateCookieUnderLoad(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var events [3]output
+	var events [3]testkit.Output
 	var watching sync.WaitGroup
 	stopWatch, endWatch := context.WithCancel(ctx)
 	for i, n := range nodes {

@@ -8,7 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"parking/node/lab/testkit"
 )
 
 // tmuxHost is a host for tests that run the command lab in the real tmux.
@@ -40,25 +41,21 @@ func (h tmuxHost) tmux(args ...string) (string, error) {
 // awaitPane waits until the text in a tmux pane matches the pattern.
 func (h tmuxHost) awaitPane(pane, pattern string) {
 	h.t.Helper()
-	re, screen := regexp.MustCompile("(?m)"+pattern), ""
-	for end := time.Now().Add(patience); !re.MatchString(screen); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			h.t.Fatalf("pane %s does not show %q, but\n%s", pane, pattern, screen)
-		}
-		screen, _ = h.tmux("capture-pane", "-p", "-t", pane)
-	}
+	h.awaitAnswer(pattern, "capture-pane", "-p", "-t", pane)
 }
 
 // awaitTitle waits until the title of a tmux pane matches the pattern.
 func (h tmuxHost) awaitTitle(pane, pattern string) {
 	h.t.Helper()
-	re, title := regexp.MustCompile(pattern), ""
-	for end := time.Now().Add(patience); !re.MatchString(title); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			h.t.Fatalf("the title of %s is %q, want %q", pane, title, pattern)
-		}
-		title, _ = h.tmux("display-message", "-p", "-t", pane, "#{pane_title}")
-		title = strings.TrimSpace(title)
+	h.awaitAnswer(pattern, "display-message", "-p", "-t", pane, "#{pane_title}")
+}
+
+// awaitAnswer repeats a tmux command until its answer matches the pattern.
+func (h tmuxHost) awaitAnswer(pattern string, command ...string) {
+	h.t.Helper()
+	re, answer := regexp.MustCompile("(?m)"+pattern), ""
+	if !testkit.Poll(testkit.Patience, func() bool { answer, _ = h.tmux(command...); return re.MatchString(answer) }) {
+		h.t.Fatalf("tmux %s does not show %q, but\n%s", command, pattern, answer)
 	}
 }
 
@@ -107,14 +104,7 @@ func TestLabInTmux(t *testing.T) {
 			t.Fatal(out, err)
 		}
 	}
-	for end := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
-		if _, err := h.tmux("has-session"); err != nil {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal("the tmux server still runs after its last node has ended")
-		}
-	}
+	testkit.Await(t, "the tmux server ends with its last node", func() bool { _, err := h.tmux("has-session"); return err != nil })
 }
 
 // If a signal ends parking lab or its tmux client, the terminal returns to its normal screen and the nodes keep

@@ -12,7 +12,7 @@ func TestLastServiceLogsLoss(t *testing.T) {
 	gary := h.serve("gary", "--profile", "laptop").awaitReady()
 	h.open(24, "attach", "larry", "-c", "await members 2", "-c", "track_entry W1 1", "-c", "await converged").expectExit(0)
 	larry.terminate()
-	if strings.Contains(larry.log.String(), "is gone") {
+	if strings.Contains(larry.Log.String(), "is gone") {
 		t.Error("larry says that the lot is gone, although gary has it")
 	}
 	h.open(24, "attach", "gary", "-c", "await members 1").expectExit(0)

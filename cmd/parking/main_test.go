@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -14,7 +13,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -23,14 +21,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/node/discover/dns/dnstest"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl/console"
 	"parking/repl/lab/tmux"
 	"parking/repl/prompt"
 )
-
-// patience is the longest time that a test waits for a condition. It is long because the machine may be busy.
-const patience = 30 * time.Second
 
 // skipIfShort skips a test that starts processes. With -short, only quick tests run.
 func skipIfShort(t *testing.T) {
@@ -95,7 +90,7 @@ func TestScripts(t *testing.T) {
 		"a.lot.test. A 127.0.0.2", "b.lot.test. A 127.0.0.3")
 	testscript.Run(t, testscript.Params{
 		Dir:         "testdata",
-		WorkdirRoot: shortdir.New(t),
+		WorkdirRoot: testkit.ShortDir(t),
 		Setup: func(e *testscript.Env) error {
 			home := filepath.Join(e.WorkDir, "home")
 			e.Setenv("HOME", home)
@@ -134,16 +129,13 @@ type script struct{ nodes map[string]*runningNode }
 
 // runningNode is a node whose standard input stays open without any input.
 type runningNode struct {
-	cmd    *exec.Cmd
-	input  io.Closer
-	stderr output
-	done   chan struct{}
+	*testkit.Process
+	input io.Closer
 }
 
 func (s *script) close() {
 	for _, b := range s.nodes {
-		_ = b.cmd.Process.Kill()
-		<-b.done
+		b.Kill()
 	}
 }
 
@@ -171,21 +163,15 @@ func cmdNode(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func cmdStarting(ts *testscript.TestScript, _ bool, args []string) {
-	b := &runningNode{cmd: exec.Command("parking", append([]string{"--sname"}, args...)...), done: make(chan struct{})}
-	b.cmd.Dir = ts.Getenv("WORK")
-	b.cmd.Env = []string{"PATH=" + ts.Getenv("PATH"), "GORACE=atexit_sleep_ms=0",
+	c := exec.Command("parking", append([]string{"--sname"}, args...)...)
+	c.Dir = ts.Getenv("WORK")
+	c.Env = []string{"PATH=" + ts.Getenv("PATH"), "GORACE=atexit_sleep_ms=0",
 		"HOME=" + ts.Getenv("HOME"), "PARKING_RUNTIME_DIR=" + ts.Getenv("PARKING_RUNTIME_DIR")}
-	var err error
-	if b.input, err = b.cmd.StdinPipe(); err != nil {
-		ts.Fatalf("%v", err)
-	}
-	b.cmd.Stderr = &b.stderr
-	ts.Check(b.cmd.Start())
-	go func() {
-		_ = b.cmd.Wait()
-		close(b.done)
-	}()
-	ts.Value(scriptKey{}).(*script).nodes[args[0]] = b
+	input, err := c.StdinPipe()
+	ts.Check(err)
+	p, err := testkit.Launch(c)
+	ts.Check(err)
+	ts.Value(scriptKey{}).(*script).nodes[args[0]] = &runningNode{p, input}
 }
 
 func scriptNode(ts *testscript.TestScript, name string) *runningNode {
@@ -199,91 +185,38 @@ func scriptNode(ts *testscript.TestScript, name string) *runningNode {
 func cmdPrints(ts *testscript.TestScript, neg bool, args []string) {
 	b, want := scriptNode(ts, args[0]), regexp.MustCompile("(?m)"+args[1])
 	if neg {
-		if want.MatchString(b.stderr.String()) {
-			ts.Fatalf("%s has printed %s:\n%s", args[0], want, b.stderr.String())
+		if want.MatchString(b.Log.String()) {
+			ts.Fatalf("%s has printed %s:\n%s", args[0], want, b.Log.String())
 		}
 		return
 	}
-	if !b.stderr.await(func(s string) bool { return want.MatchString(s) }) {
-		ts.Fatalf("%s has not printed %s, but:\n%s", args[0], want, b.stderr.String())
+	if !b.Log.Poll(testkit.Patience, want.MatchString) {
+		ts.Fatalf("%s has not printed %s, but:\n%s", args[0], want, b.Log.String())
 	}
 }
 
 func cmdSignal(ts *testscript.TestScript, _ bool, args []string) {
-	ts.Check(scriptNode(ts, args[1]).cmd.Process.Signal(unix.SignalNum("SIG" + args[0])))
+	ts.Check(scriptNode(ts, args[1]).Cmd.Process.Signal(unix.SignalNum("SIG" + args[0])))
 }
 
 func cmdEnded(ts *testscript.TestScript, _ bool, args []string) {
 	b := scriptNode(ts, args[0])
 	select {
-	case <-b.done:
-	case <-time.After(patience):
-		ts.Fatalf("%s still runs:\n%s", args[0], b.stderr.String())
+	case <-b.Ended:
+	case <-time.After(testkit.Patience):
+		ts.Fatalf("%s still runs:\n%s", args[0], b.Log.String())
 	}
-	code := b.cmd.ProcessState.ExitCode()
-	if sig := b.cmd.ProcessState.Sys().(syscall.WaitStatus); sig.Signaled() {
+	code := b.ProcessState.ExitCode()
+	if sig := b.ProcessState.Sys().(syscall.WaitStatus); sig.Signaled() {
 		code = 128 + int(sig.Signal())
 	}
 	if want, _ := strconv.Atoi(args[1]); code != want {
-		ts.Fatalf("%s ended with %d, not with %s:\n%s", args[0], code, args[1], b.stderr.String())
+		ts.Fatalf("%s ended with %d, not with %s:\n%s", args[0], code, args[1], b.Log.String())
 	}
 }
 
 func cmdRemoved(ts *testscript.TestScript, _ bool, args []string) {
-	for end := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
-		if there, _ := filepath.Glob(ts.MkAbs(args[0])); len(there) == 0 {
-			return
-		}
-		if time.Now().After(end) {
-			ts.Fatalf("%s still exists", args[0])
-		}
-	}
-}
-
-// output collects the output of a process, and lets a test wait for parts of it.
-type output struct {
-	mu      sync.Mutex
-	text    bytes.Buffer
-	changed chan struct{}
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.changed != nil {
-		close(o.changed)
-		o.changed = nil
-	}
-	return o.text.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.text.String()
-}
-
-// await calls awaitFor with the usual time limit.
-func (o *output) await(condition func(text string) bool) bool { return o.awaitFor(patience, condition) }
-
-// awaitFor waits until the output satisfies the condition, and returns true. After the time limit it returns false.
-func (o *output) awaitFor(limit time.Duration, condition func(text string) bool) bool {
-	timeout := time.After(limit)
-	for {
-		o.mu.Lock()
-		if condition(o.text.String()) {
-			o.mu.Unlock()
-			return true
-		}
-		if o.changed == nil {
-			o.changed = make(chan struct{})
-		}
-		changed := o.changed
-		o.mu.Unlock()
-		select {
-		case <-changed:
-		case <-timeout:
-			return false
-		}
+	if !testkit.Poll(testkit.Patience, func() bool { there, _ := filepath.Glob(ts.MkAbs(args[0])); return len(there) == 0 }) {
+		ts.Fatalf("%s still exists", args[0])
 	}
 }

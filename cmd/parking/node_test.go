@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 func TestGreeting(t *testing.T) {
@@ -71,10 +73,10 @@ func TestServe(t *testing.T) {
 	gary.terminate()
 	larry.awaitLog("gary left", "alive")
 	h.run("attach", "larry", "-c", "await members 1")
-	_ = larry.cmd.Process.Signal(syscall.SIGTERM)
+	_ = larry.Cmd.Process.Signal(syscall.SIGTERM)
 	larry.expectExit(143)
 	count := make(map[string]int)
-	for _, r := range larry.parseLog(larry.log.String()) {
+	for _, r := range larry.parseLog(larry.Log.String()) {
 		count[fmt.Sprint(r["msg"])]++
 		if r["node"] != "larry" || r["cluster"] != "parking" || r["time"] == nil || r["level"] == nil {
 			t.Errorf("a line without node, cluster, time or level: %v", r)
@@ -90,34 +92,22 @@ func TestServe(t *testing.T) {
 // serve does not read standard input. It keeps running after SIGHUP if nohup started it, and ends after SIGINT.
 func TestServeSignals(t *testing.T) {
 	h := newHost(t)
-	s := &service{testHost: h, name: "larry", done: make(chan struct{})}
-	s.cmd = exec.Command("sh", "-c", `trap '' HUP; exec parking serve --sname larry --metrics off --log-format json`)
-	s.cmd.Env, s.cmd.Stderr = append(h.env, "PARKING_COOKIE="+secret), &s.log
+	c := exec.Command("sh", "-c", `trap '' HUP; exec parking serve --sname larry --metrics off --log-format json`)
 	in, typed, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer typed.Close()
-	s.cmd.Stdin = in
-	if err := s.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		defer close(s.done)
-		_ = s.cmd.Wait()
-	}()
-	t.Cleanup(func() {
-		_ = s.cmd.Process.Kill()
-		<-s.done
-	})
+	c.Env, c.Stdin = append(h.env, "PARKING_COOKIE="+secret), in
+	s := &service{testHost: h, Process: testkit.Start(t, c), name: "larry"}
 	const line = "kill-node\n"
 	if _, err := typed.WriteString(line); err != nil {
 		t.Fatal(err)
 	}
 	s.awaitLog("ready", "addr")
-	_ = s.cmd.Process.Signal(syscall.SIGHUP)
+	_ = s.Cmd.Process.Signal(syscall.SIGHUP)
 	h.run("attach", "larry", "-c", "read")
-	_ = s.cmd.Process.Signal(syscall.SIGINT)
+	_ = s.Cmd.Process.Signal(syscall.SIGINT)
 	s.expectExit(130)
 	left := make([]byte, 100)
 	if n, err := in.Read(left); err != nil || string(left[:n]) != line {
@@ -160,7 +150,7 @@ func TestServeErrors(t *testing.T) {
 	} {
 		s := h.startService("larry", c.flags...)
 		s.expectExit(c.code)
-		text := s.log.String()
+		text := s.Log.String()
 		if !regexp.MustCompile(c.want).MatchString(text) || strings.Count(text, "\n") != 1 {
 			t.Errorf("%v: %q, want one line that matches %s", c.flags, text, c.want)
 		}

@@ -174,7 +174,7 @@ func (w *window) expectMenu(typed, menu string) {
 	from := len(w.text())
 	w.send(typed)
 	for range 10 {
-		if w.output.awaitFor(3*time.Second, func(s string) bool {
+		if w.output.Poll(3*time.Second, func(s string) bool {
 			return re.MatchString(s[from:])
 		}) {
 			return

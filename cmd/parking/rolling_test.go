@@ -17,6 +17,7 @@ import (
 
 	"parking/lot"
 	"parking/node/discover"
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/attach"
 )
@@ -58,7 +59,7 @@ func TestRollingRestart(t *testing.T) {
 		if moved := h.gatesMovedAt(services, name+" left"); ready.After(moved) {
 			t.Errorf("%s was ready at %v, after its gates had moved at %v", name, ready, moved)
 		}
-		if !strings.Contains(s.log.String(), `"msg":"left"`) {
+		if !strings.Contains(s.Log.String(), `"msg":"left"`) {
 			t.Errorf("%s did not log that it left", name)
 		}
 		// The other nodes stay ready.
@@ -171,9 +172,9 @@ func (w *plateList) plates() []string {
 // returns the time of the first such log line.
 func (h *testHost) gatesMovedAt(services map[string]*service, why string) (first time.Time) {
 	h.t.Helper()
-	for late := time.Now().Add(patience); first.IsZero(); time.Sleep(5 * time.Millisecond) {
+	for late := time.Now().Add(testkit.Patience); first.IsZero(); time.Sleep(5 * time.Millisecond) {
 		for _, s := range services {
-			for _, r := range s.parseLog(s.log.String()) {
+			for _, r := range s.parseLog(s.Log.String()) {
 				if r["owner"] == nil || !strings.Contains(fmt.Sprint(r["msg"]), "("+why+")") {
 					continue
 				}

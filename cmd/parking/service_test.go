@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"parking/node/lab/testkit"
 )
 
 // secret is the cookie of all nodes that startService starts. It must not appear in any log.
@@ -18,10 +20,8 @@ const secret = "S3CR3T-of-the-lot"
 // service is a node without a prompt, which the command serve runs.
 type service struct {
 	*testHost
+	*testkit.Process
 	name   string
-	cmd    *exec.Cmd
-	log    output
-	done   chan struct{}
 	webURL string // the base URL of the HTTP probes
 }
 
@@ -37,27 +37,15 @@ func (h *testHost) serve(name string, flags ...string) *service {
 // free port.
 func (h *testHost) startService(name string, flags ...string) *service {
 	h.t.Helper()
-	s := &service{testHost: h, name: name, done: make(chan struct{})}
-	s.cmd = exec.Command("parking", append([]string{"serve", "--sname", name, "--metrics", "127.0.0.1:0", "--log-format", "json"}, flags...)...)
+	args := []string{"serve", "--sname", name, "--metrics", "127.0.0.1:0", "--log-format", "json"}
+	c := exec.Command("parking", append(args, flags...)...)
 	// The node runs as in a container: without a home directory or a terminal, in the root directory.
-	s.cmd.Dir = "/"
-	s.cmd.Env = append(slices.DeleteFunc(slices.Clone(h.env), func(v string) bool { return strings.HasPrefix(v, "HOME=") || strings.HasPrefix(v, "TERM=") }),
-		"PARKING_COOKIE="+secret)
-	s.cmd.Stderr = &s.log
-	if err := s.cmd.Start(); err != nil {
-		h.t.Fatal(err)
-	}
-	go func() {
-		defer close(s.done)
-		_ = s.cmd.Wait()
-	}()
+	isMissing := func(v string) bool { return strings.HasPrefix(v, "HOME=") || strings.HasPrefix(v, "TERM=") }
+	c.Dir, c.Env = "/", append(slices.DeleteFunc(slices.Clone(h.env), isMissing), "PARKING_COOKIE="+secret)
+	s := &service{testHost: h, Process: testkit.Start(h.t, c), name: name}
 	h.t.Cleanup(func() {
-		_ = s.cmd.Process.Kill()
-		<-s.done
-		if text := s.log.String(); strings.Contains(text, secret) {
-			h.t.Errorf("the log of %s has the cookie:\n%s", name, text)
-		} else if h.t.Failed() {
-			h.t.Logf("%s logged\n%s", name, text)
+		if s.Kill(); strings.Contains(s.Log.String(), secret) {
+			h.t.Errorf("the log of %s has the cookie", name)
 		}
 	})
 	return s
@@ -82,7 +70,7 @@ func (s *service) parseLog(text string) (all []logLine) {
 // awaitLog waits until the node logs the message, and returns the value of one attribute of this log line.
 func (s *service) awaitLog(message, attr string) (value string) {
 	s.t.Helper()
-	if !s.log.await(func(text string) bool {
+	if !s.Log.Poll(testkit.Patience, func(text string) bool {
 		for _, r := range s.parseLog(text) {
 			if r["msg"] == message {
 				value = fmt.Sprint(r[attr])
@@ -96,7 +84,7 @@ func (s *service) awaitLog(message, attr string) (value string) {
 	return value
 }
 
-var probeClient = &http.Client{Timeout: patience}
+var probeClient = &http.Client{Timeout: testkit.Patience}
 
 // probe requests a page from the HTTP server of the node. The code is 0 if there is no answer.
 func (s *service) probe(path string) (code int, text string) {
@@ -124,17 +112,15 @@ func (s *service) awaitProbe(path string, condition func(code int, text string) 
 	s.t.Helper()
 	var code int
 	var text string
-	for late := time.Now().Add(patience); time.Now().Before(late); {
-		if code, text = s.probe(path); condition(code, text) {
-			return
+	if !testkit.Poll(testkit.Patience, func() bool {
+		if s.HasEnded() {
+			s.t.Fatalf("%s has ended: %v", s.name, s.ProcessState)
 		}
-		select {
-		case <-s.done:
-			s.t.Fatalf("%s has ended: %v", s.name, s.cmd.ProcessState)
-		case <-time.After(5 * time.Millisecond):
-		}
+		code, text = s.probe(path)
+		return condition(code, text)
+	}) {
+		s.t.Fatalf("%s answers %s with %d %s", s.name, path, code, text)
 	}
-	s.t.Fatalf("%s answers %s with %d %s", s.name, path, code, text)
 }
 
 // watchReadiness polls /readyz until the node ends or the test calls stopWatching. The function stopWatching returns
@@ -160,7 +146,7 @@ func (s *service) watchReadiness() (stopWatching func() (answers string, ready t
 			select {
 			case <-stop:
 				return
-			case <-s.done:
+			case <-s.Ended:
 				return
 			case <-time.After(10 * time.Millisecond):
 			}
@@ -184,7 +170,7 @@ func (s *service) expectProbe(path string, code int, text string) {
 // terminate sends SIGTERM, which makes the node leave the cluster, and waits until the process has ended.
 func (s *service) terminate() {
 	s.t.Helper()
-	_ = s.cmd.Process.Signal(syscall.SIGTERM)
+	_ = s.Cmd.Process.Signal(syscall.SIGTERM)
 	s.expectExit(143)
 }
 
@@ -192,11 +178,11 @@ func (s *service) terminate() {
 func (s *service) expectExit(code int) {
 	s.t.Helper()
 	select {
-	case <-s.done:
-	case <-time.After(patience):
+	case <-s.Ended:
+	case <-time.After(testkit.Patience):
 		s.t.Fatalf("%s still runs", s.name)
 	}
-	if got := s.cmd.ProcessState.ExitCode(); got != code {
+	if got := s.ProcessState.ExitCode(); got != code {
 		s.t.Errorf("%s ended with %d, want %d", s.name, got, code)
 	}
 }

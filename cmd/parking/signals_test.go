@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/lab/testkit"
 	"parking/repl/console"
 )
 
@@ -49,7 +50,7 @@ func TestSecondSignalHurriesCleanup(t *testing.T) {
 		}
 		select {
 		case <-s.Hurry.Done():
-		case <-time.After(patience):
+		case <-time.After(testkit.Patience):
 			t.Error("the second signal does not cancel Hurry")
 		}
 		return nil

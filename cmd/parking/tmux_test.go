@@ -10,7 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
+
+	"parking/node/lab/testkit"
 )
 
 // fakeTmux is a shell script that replaces tmux. It logs its arguments, then a "<" and the commands from standard
@@ -164,11 +165,7 @@ func TestInterruptedLabClosesWindow(t *testing.T) {
 		b, _ := os.ReadFile(filepath.Join(w.dir, "tmux.log"))
 		return string(b)
 	}
-	for end := time.Now().Add(patience); !strings.Contains(log(), "new-session"); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("lab has opened no session")
-		}
-	}
+	testkit.Await(t, "lab opens a session", func() bool { return strings.Contains(log(), "new-session") })
 	pid, err := os.ReadFile(filepath.Join(w.dir, "lab.pid"))
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/lab/testkit"
+
 	"github.com/creack/pty"
 )
 
@@ -128,8 +130,8 @@ func TestPageOfService(t *testing.T) {
 			t.Errorf("the port for metrics answers %s with %d", path, code)
 		}
 	}
-	if strings.Contains(larry.log.String(), browser.key) {
-		t.Errorf("the log contains the key:\n%s", larry.log.String())
+	if strings.Contains(larry.Log.String(), browser.key) {
+		t.Errorf("the log contains the key:\n%s", larry.Log.String())
 	}
 }
 
@@ -166,10 +168,10 @@ func (h *testHost) runAtDesktop(args ...string) (printed, opened string) {
 		h.t.Fatal(err)
 	}
 	h.t.Cleanup(func() { _ = cmd.Process.Signal(syscall.SIGTERM); _ = cmd.Wait() })
-	var screen output
+	var screen testkit.Output
 	go func() { _, _ = io.Copy(&screen, master) }()
 	addresses := regexp.MustCompile(`(?s)(http://\S+).*browser: (.*?)\r?\n`)
-	if !screen.await(addresses.MatchString) {
+	if !screen.Poll(testkit.Patience, addresses.MatchString) {
 		h.t.Fatalf("parking %s opens no browser:\n%s", args[0], screen.String())
 	}
 	found := addresses.FindStringSubmatch(screen.String())
@@ -251,7 +253,7 @@ func TestPageOutlivesItsNode(t *testing.T) {
 		go browser.follow(sync.OnceFunc(func() { close(begun) }))
 		<-begun
 		port := strings.TrimSuffix(strings.TrimPrefix(browser.base, "http://"), "/ui")
-		for late := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
+		for late := time.Now().Add(testkit.Patience); ; time.Sleep(5 * time.Millisecond) {
 			if text, _ := os.ReadFile(filepath.Join(h.dir, "run", port+".page")); strings.Contains(string(text), `"name":"`+info.Node+`"`) {
 				return
 			}
@@ -264,12 +266,12 @@ func TestPageOutlivesItsNode(t *testing.T) {
 		show()
 		former := info.Node
 		h.signal(former, signal)
-		for late := time.Now().Add(patience); info.Node == "" || info.Node == former; read() {
+		for late := time.Now().Add(testkit.Patience); info.Node == "" || info.Node == former; read() {
 			if time.Now().After(late) {
 				t.Fatalf("after %v for %s, nobody else serves its page", signal, former)
 			}
 		}
-		<-nodes[former].done
+		<-nodes[former].Ended
 		delete(nodes, former)
 	}
 	show()

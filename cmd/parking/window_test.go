@@ -15,7 +15,7 @@ import (
 
 	"github.com/creack/pty"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // testHost is the environment of one test, with its own home directory and runtime directory.
@@ -29,7 +29,7 @@ func newHost(t *testing.T, env ...string) *testHost {
 	t.Helper()
 	skipIfShort(t)
 	t.Parallel()
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	env = append([]string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "PARKING_RUNTIME_DIR=" + filepath.Join(dir, "run"),
 		"TERM=xterm", "GORACE=atexit_sleep_ms=0",
@@ -71,11 +71,11 @@ type window struct {
 	*testHost
 	pty           *os.File
 	shell         *exec.Cmd
-	raw           output        // everything that parking has written
-	output        output        // everything that parking has written, without escape sequences
-	partialEscape []byte        // the start of an escape sequence whose end has not arrived yet
-	matchedLen    int           // length of the output that expect has already matched
-	outputEnded   chan struct{} // closed when all output has been read
+	raw           testkit.Output // everything that parking has written
+	output        testkit.Output // everything that parking has written, without escape sequences
+	partialEscape []byte         // the start of an escape sequence whose end has not arrived yet
+	matchedLen    int            // length of the output that expect has already matched
+	outputEnded   chan struct{}  // closed when all output has been read
 }
 
 const windowScript = `trap : INT HUP TERM; echo "before $(stty -g)"; parking "$@"; code=$?; echo; echo "code $code after $(stty -g)"`
@@ -126,7 +126,7 @@ func (w *window) expect(pattern string) []string {
 	w.t.Helper()
 	re := regexp.MustCompile("(?ms)" + pattern)
 	var found []string
-	if !w.output.await(func(s string) bool {
+	if !w.output.Poll(testkit.Patience, func(s string) bool {
 		at := re.FindStringSubmatchIndex(s[w.matchedLen:])
 		if at == nil {
 			return false

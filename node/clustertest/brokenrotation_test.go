@@ -14,6 +14,7 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node"
+	"parking/node/lab/simcluster"
 )
 
 func stepName(req *wire.CookieRequest) string {
@@ -76,7 +77,7 @@ func TestRotatingNodeCrashes(t *testing.T) {
 						t.Fatalf("two minutes later: %s", l.acceptedCookies())
 					}
 				}
-				if (c.Fingerprint != testKeys().Fingerprint()) != (after != "stage") {
+				if (c.Fingerprint != simcluster.Keys().Fingerprint()) != (after != "stage") {
 					t.Errorf("the cookie is now %s", c.Fingerprint)
 				}
 				r, err := nodes[1].RotateCookie(t.Context(), "another")
@@ -146,7 +147,7 @@ func TestRotationWithOlderNode(t *testing.T) {
 		if lot.CodeOf(err) != lot.Refused || !strings.Contains(err.Error(), "gary cannot rotate") || !strings.Contains(err.Error(), "upgrade") {
 			t.Errorf("%v", err)
 		}
-		if !l.allAccept(testKeys().Fingerprint()) {
+		if !l.allAccept(simcluster.Keys().Fingerprint()) {
 			t.Error(l.acceptedCookies())
 		}
 		l.settled(5 * time.Second)

@@ -15,6 +15,7 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node"
+	"parking/node/lab/simcluster"
 )
 
 // All peers list a node as failed, and the node does not receive that news. It notices this when it
@@ -102,7 +103,7 @@ func (l *lab) reportDead(name string, to []*testNode) {
 	m = text(text(text(text(m, "Node"), name), "From"), to[0].Name())
 
 	const cluster = "parking"
-	key := testKeys().Gossip()
+	key := simcluster.Keys().Gossip()
 	block, err := aes.NewCipher(key[:])
 	if err != nil {
 		l.t.Fatal(err)

@@ -13,6 +13,8 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/lab/simcluster"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -34,7 +36,7 @@ func TestNodesOnRealNetwork(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg := node.DefaultConfig()
-		cfg.Name, cfg.Keys, cfg.Network, cfg.Join = name, testKeys(), network, join
+		cfg.Name, cfg.Keys, cfg.Network, cfg.Join = name, simcluster.Keys(), network, join
 		cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), 1))
 		n, err := node.New(cfg)
 		if err != nil {
@@ -55,12 +57,7 @@ func TestNodesOnRealNetwork(t *testing.T) {
 	eventually := func(what string, holds func() bool) time.Duration {
 		t.Helper()
 		begin := time.Now()
-		for !holds() {
-			if time.Since(begin) > 10*time.Second {
-				t.Fatalf("not within 10s: %s", what)
-			}
-			time.Sleep(time.Millisecond)
-		}
+		testkit.Await(t, what, holds)
 		return time.Since(begin).Round(time.Millisecond)
 	}
 	runs := func(n *running) int { return len(n.Controller.Running()) }

@@ -25,6 +25,7 @@ import (
 	"parking/node/cookie"
 	"parking/node/core/peer"
 	"parking/node/core/replicate"
+	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
 )
 
@@ -204,7 +205,7 @@ func (l *lab) peerClient(name string) (dial func(addr string) *peer.Link) {
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	cert, err := testKeys().Certify(cookie.Identity{Cluster: "parking", Name: name, Incarnation: 7}, rand.Reader)
+	cert, err := simcluster.Keys().Certify(cookie.Identity{Cluster: "parking", Name: name, Incarnation: 7}, rand.Reader)
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -330,7 +331,7 @@ func TestHostilePushStreams(t *testing.T) {
 			"a forged dot":        frame(&wire.PushRequest{Delta: encodeEntry("larry", larry.Status().Incarnation, 1000, "FORGED")}),
 			"a malformed version": frame(&wire.PushRequest{Version: &wire.Version{Rows: []*wire.Version_Row{{}}}}),
 		} {
-			c, err := open(testKeys())
+			c, err := open(simcluster.Keys())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -341,7 +342,7 @@ func TestHostilePushStreams(t *testing.T) {
 				t.Errorf("%s: %d refusals were counted, want %d", what, larry.Status().Refused, refused)
 			}
 		}
-		if c, err := open(keysOf("x")); err == nil {
+		if c, err := open(simcluster.KeysOf("x")); err == nil {
 			if answer, err := send(c, frame(&wire.PushRequest{Delta: honest})); err == nil {
 				t.Errorf("a stranger was answered %d", answer)
 			}
@@ -349,7 +350,7 @@ func TestHostilePushStreams(t *testing.T) {
 		if refused++; larry.Status().Refused != refused {
 			t.Errorf("a stranger: %d refusals were counted, want %d", larry.Status().Refused, refused)
 		}
-		unfinished, err := open(testKeys())
+		unfinished, err := open(simcluster.Keys())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -359,7 +360,7 @@ func TestHostilePushStreams(t *testing.T) {
 		if larry.Digest() != before {
 			t.Errorf("hostile messages changed the lot: %+v", slices.Collect(larry.Read().Vehicles("")))
 		}
-		c, err := open(testKeys())
+		c, err := open(simcluster.Keys())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -31,11 +32,8 @@ func (l *lab) living() (out []*testNode) {
 func (l *lab) eventually(within time.Duration, what string, holds func() bool) time.Duration {
 	l.t.Helper()
 	begin := time.Now()
-	for !holds() {
-		if time.Since(begin) > within {
-			l.t.Fatalf("not within %v: %s\n%s", within, what, l.dump())
-		}
-		time.Sleep(5 * time.Millisecond)
+	if !testkit.Poll(within, holds) {
+		l.t.Fatalf("not within %v: %s\n%s", within, what, l.dump())
 	}
 	return time.Since(begin)
 }

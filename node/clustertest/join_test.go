@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parking/node"
+	"parking/node/lab/simcluster"
 )
 
 func withoutDirectory(c *node.Config) { c.Directory = nil }
@@ -126,7 +127,7 @@ func TestJoinStartingNode(t *testing.T) {
 func TestRefusedBySecondSeed(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		c := l.cluster("larry", "gary")
-		other := l.start("loner", withoutDirectory, func(c *node.Config) { c.Keys = keysOf("x") })
+		other := l.start("loner", withoutDirectory, func(c *node.Config) { c.Keys = simcluster.KeysOf("x") })
 		other.dead = true
 		epochs := l.gateEpochs()
 		c[1].clearEvents()

@@ -16,14 +16,15 @@ import (
 	"time"
 
 	"parking/node"
-	"parking/node/cookie"
 	"parking/node/lab/history"
+	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
 )
 
 // lab is a cluster in memory and in virtual time. It runs real nodes with real Serf on a simulated
 // network.
 type lab struct {
+	sim  *simcluster.Cluster
 	t    *testing.T
 	net  *simnet.Network
 	seed uint64
@@ -74,13 +75,16 @@ func inLab(t *testing.T, f func(*testing.T, *lab)) {
 // inLabWithSeed does the same as inLab, with the given seed.
 func inLabWithSeed(t *testing.T, seed uint64, f func(*testing.T, *lab)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	simcluster.Run(t, seed, func(t *testing.T, c *simcluster.Cluster) {
 		l := &lab{
-			t: t, net: simnet.New(seed, 200*time.Microsecond), seed: seed,
+			sim: c, t: t, net: c.Net, seed: seed,
 			rand: rand.New(rand.NewPCG(seed, 2)), port: 7000, nodes: make(map[string]*testNode), histories: new(history.Memory),
 		}
-		defer l.close()
 		f(t, l)
+		if !t.Failed() {
+			l.wantNoStreamLeaks()
+			l.wantPausesBetweenDials()
+		}
 	})
 }
 
@@ -99,22 +103,6 @@ func inLabs(t *testing.T, n int, f func(*testing.T, *lab)) {
 	for i := range n {
 		t.Run(strconv.Itoa(i), func(t *testing.T) { inLab(t, f) })
 	}
-}
-
-func (l *lab) close() {
-	if !l.t.Failed() {
-		l.wantNoStreamLeaks()
-		l.wantPausesBetweenDials()
-	}
-	for _, n := range l.all {
-		n.stop()
-	}
-	for _, n := range l.all {
-		<-n.done
-	}
-	// memberlist's last probes still wait for timers, but virtual time stops when this goroutine
-	// returns.
-	time.Sleep(15 * time.Second)
 }
 
 // directory replaces the runtime directory, in which the nodes of one host find each other.
@@ -168,16 +156,6 @@ func (l *lab) unlist(name string) {
 	l.listed = slices.DeleteFunc(l.listed, func(n node.Neighbour) bool { return n.Name == name })
 }
 
-func keysOf(secret string) *cookie.Keys {
-	k, err := cookie.FromSecret([]byte(strings.Repeat(secret, cookie.SecretSize)))
-	if err != nil {
-		panic(err)
-	}
-	return k
-}
-
-var testKeys = sync.OnceValue(func() *cookie.Keys { return keysOf("k") })
-
 // launch starts a node on a new port and returns at once.
 func (l *lab) launch(name string, change ...func(*node.Config)) *testNode {
 	l.t.Helper()
@@ -191,18 +169,13 @@ func (l *lab) launch(name string, change ...func(*node.Config)) *testNode {
 // launchAt starts a node on the given port and returns at once.
 func (l *lab) launchAt(port int, name string, change ...func(*node.Config)) *testNode {
 	l.t.Helper()
-	host, err := l.net.Host("10.0.0.1", port)
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	cfg, host := simcluster.Config(l.t, l.net, name, port)
 	l.mu.Lock()
 	l.cutFromVanished(host)
 	l.starts++
 	life := l.starts
 	l.mu.Unlock()
-	n := &testNode{host: host, done: make(chan error, 1)}
-	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Keys, cfg.Network = name, testKeys(), host
+	n := &testNode{host: host}
 	cfg.Directory, cfg.History, cfg.Signal = directory{l, name}, l.histories, func(pid int, stop bool) error { return l.signal(n, pid, stop) }
 	cfg.Gossip = 20 * time.Millisecond
 	cfg.Rand = rand.New(rand.NewPCG(l.seed, uint64(port)<<32|uint64(life)))
@@ -217,6 +190,7 @@ func (l *lab) launchAt(port int, name string, change ...func(*node.Config)) *tes
 	for _, c := range change {
 		c(&cfg)
 	}
+	var err error
 	if n.Node, err = node.New(cfg); err != nil {
 		l.t.Fatal(err)
 	}
@@ -236,9 +210,7 @@ func (l *lab) launchAt(port int, name string, change ...func(*node.Config)) *tes
 			n.mu.Unlock()
 		}
 	}()
-	ctx, cancel := context.WithCancel(context.Background())
-	n.stop = cancel
-	go func() { n.done <- n.Run(ctx) }()
+	n.stop, n.done = l.sim.Launch(n.Node)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.nodes[name] = n
@@ -255,14 +227,7 @@ func (l *lab) start(name string, change ...func(*node.Config)) *testNode {
 // await waits until a node is ready.
 func (l *lab) await(n *testNode) *testNode {
 	l.t.Helper()
-	select {
-	case <-n.Ready():
-	case err := <-n.done:
-		n.done <- err
-		l.t.Fatalf("%s did not start: %v", n.Name(), err)
-	case <-time.After(time.Minute):
-		l.t.Fatalf("%s did not become ready", n.Name())
-	}
+	l.sim.AwaitReady(n.Node)
 	return n
 }
 

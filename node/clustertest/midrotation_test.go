@@ -11,6 +11,7 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node"
+	"parking/node/lab/simcluster"
 )
 
 // Nodes start in the middle of a cookie rotation. They wait until the rotation has succeeded or has
@@ -45,7 +46,7 @@ func TestStartDuringRotation(t *testing.T) {
 						}
 					}
 				}
-				keys := testKeys()
+				keys := simcluster.Keys()
 				next, err := deriveKeys("next")
 				if err != nil {
 					t.Fatal(err)

@@ -13,11 +13,12 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"parking/node"
 	"parking/node/discover/dns"
 	"parking/node/discover/dns/dnstest"
+	"parking/node/lab/simcluster"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -41,7 +42,7 @@ func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config
 	}
 	_, port, _ = network.FinalAdvertiseAddr("", 0)
 	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Keys, cfg.Network = name, testKeys(), network
+	cfg.Name, cfg.Keys, cfg.Network = name, simcluster.Keys(), network
 	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), 1))
 	for _, c := range change {
 		c(&cfg)
@@ -160,19 +161,6 @@ func (h *hostNode) isReady() bool {
 	}
 }
 
-// awaitOnHost waits in real time until holds() returns true. It waits up to a minute, because the
-// machine may be busy.
-func awaitOnHost(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	begin := time.Now()
-	for tick := time.NewTicker(10 * time.Millisecond); !holds(); <-tick.C {
-		if time.Since(begin) > time.Minute {
-			t.Fatalf("not within a minute: %s", what)
-		}
-	}
-	t.Logf("%s: after %v", what, time.Since(begin).Round(10*time.Millisecond))
-}
-
 // membersAre returns a function that reports whether all given nodes list exactly these names as
 // alive.
 func membersAre(names string, nodes ...*hostNode) func() bool {
@@ -191,24 +179,24 @@ func TestJoinByNameServer(t *testing.T) {
 	name := fmt.Sprint("lot.test:", port)
 	larry := onHost(t, "larry", "127.0.0.2", port, joinByDNS(t, s, name))
 	gary := onHost(t, "gary", "127.0.0.3", port, joinByDNS(t, s, name))
-	awaitOnHost(t, "both to report that there is no such name", func() bool { return larry.countNotices("no such name") == 1 && gary.countNotices("no such name") == 1 })
+	testkit.Await(t, "both to report that there is no such name", func() bool { return larry.countNotices("no such name") == 1 && gary.countNotices("no such name") == 1 })
 	s.SetMode(dnstest.Silent)
-	awaitOnHost(t, "both to report that there is no answer", func() bool { return larry.countNotices("no answer") == 1 && gary.countNotices("no answer") == 1 })
+	testkit.Await(t, "both to report that there is no answer", func() bool { return larry.countNotices("no answer") == 1 && gary.countNotices("no answer") == 1 })
 	s.SetMode(dnstest.Answer)
 	s.Set("lot.test. A 127.0.0.2", "lot.test. A 127.0.0.3", "lot.test. A 127.0.0.99")
-	awaitOnHost(t, "the two find each other", membersAre("[gary larry]", larry, gary))
+	testkit.Await(t, "the two find each other", membersAre("[gary larry]", larry, gary))
 
 	s.Set("lot.test. A 127.0.0.2", "_gossip._tcp.lot.test. SRV 0 0 "+fmt.Sprint(port)+" gary.lot.test.", "gary.lot.test. A 127.0.0.3")
 	harry := onHost(t, "harry", "127.0.0.4", 0, joinByDNS(t, s, "_gossip._tcp.lot.test"))
-	awaitOnHost(t, "harry finds them by SRV", membersAre("[gary harry larry]", larry, gary, harry))
+	testkit.Await(t, "harry finds them by SRV", membersAre("[gary harry larry]", larry, gary, harry))
 
 	mary := onHost(t, "mary", "127.0.0.5", port) // does not search
-	awaitOnHost(t, "mary is alone", membersAre("[mary]", mary))
+	testkit.Await(t, "mary is alone", membersAre("[mary]", mary))
 	s.Set("lot.test. A 127.0.0.2", "lot.test. A 127.0.0.5")
-	awaitOnHost(t, "they follow the name to mary", membersAre("[gary harry larry mary]", larry, gary, harry, mary))
+	testkit.Await(t, "they follow the name to mary", membersAre("[gary harry larry mary]", larry, gary, harry, mary))
 
 	s.SetMode(dnstest.Fail)
-	awaitOnHost(t, "larry to report that the server fails", func() bool { return larry.countNotices("the name server failed") > 0 })
+	testkit.Await(t, "larry to report that the server fails", func() bool { return larry.countNotices("the name server failed") > 0 })
 	if !membersAre("[gary harry larry mary]", larry, gary, harry, mary)() {
 		t.Error("a name server that fails has cost a member")
 	}
@@ -219,7 +207,7 @@ func TestJoinByNameServer(t *testing.T) {
 	s.Set(many...)
 	moe := onHost(t, "moe", "127.0.0.6", port)
 	s.SetMode(dnstest.Answer)
-	awaitOnHost(t, "moe is found in an answer that was cut short", membersAre("[gary harry larry mary moe]", larry, gary, harry, mary, moe))
+	testkit.Await(t, "moe is found in an answer that was cut short", membersAre("[gary harry larry mary moe]", larry, gary, harry, mary, moe))
 	if s.Queries("tcp") == 0 {
 		t.Error("no node has asked over TCP")
 	}
@@ -236,19 +224,19 @@ func TestIPv6(t *testing.T) {
 	t.Parallel()
 	s := dnstest.Start(t)
 	larry := onHost(t, "larry", "::1", 0)
-	awaitOnHost(t, "larry is alone", membersAre("[larry]", larry))
+	testkit.Await(t, "larry is alone", membersAre("[larry]", larry))
 	if want := fmt.Sprintf("[::1]:%d", larry.port); larry.Addr() != want {
 		t.Errorf("larry is at %s, want %s", larry.Addr(), want)
 	}
 	gary := onHost(t, "gary", "::1", 0, func(c *node.Config) { c.Join = []string{larry.Addr()} })
-	awaitOnHost(t, "gary joins by address", membersAre("[gary larry]", larry, gary))
+	testkit.Await(t, "gary joins by address", membersAre("[gary larry]", larry, gary))
 	s.Set("six.test. AAAA ::1", "six.test. A 127.0.0.1",
 		fmt.Sprintf("_gossip._tcp.six.test. SRV 0 0 %d six.test.", larry.port))
 	harry := onHost(t, "harry", "::1", 0, joinByDNS(t, s, fmt.Sprint("six.test:", gary.port)))
 	mary := onHost(t, "mary", "::1", 0, joinByDNS(t, s, "_gossip._tcp.six.test"))
-	awaitOnHost(t, "harry finds them by AAAA, mary by SRV", membersAre("[gary harry larry mary]", larry, gary, harry, mary))
+	testkit.Await(t, "harry finds them by AAAA, mary by SRV", membersAre("[gary harry larry mary]", larry, gary, harry, mary))
 	if _, err := harry.TrackEntry(t.Context(), "SIX", 1); err != nil {
 		t.Fatal(err)
 	}
-	awaitOnHost(t, "equal digests", func() bool { return larry.Digest() == harry.Digest() && mary.Digest() == harry.Digest() })
+	testkit.Await(t, "equal digests", func() bool { return larry.Digest() == harry.Digest() && mary.Digest() == harry.Digest() })
 }

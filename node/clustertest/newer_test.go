@@ -23,6 +23,7 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node"
 	"parking/node/cookie"
+	"parking/node/lab/simcluster"
 )
 
 // These tests send messages that only a newer version of parking could send.
@@ -152,7 +153,7 @@ func (l *lab) clientHost(name string) (dial func(addr string) net.Conn, cert *co
 	if err != nil {
 		l.t.Fatal(err)
 	}
-	if cert, err = testKeys().Certify(cookie.Identity{Cluster: "parking", Name: name, Incarnation: 7}, rand.Reader); err != nil {
+	if cert, err = simcluster.Keys().Certify(cookie.Identity{Cluster: "parking", Name: name, Incarnation: 7}, rand.Reader); err != nil {
 		l.t.Fatal(err)
 	}
 	return func(addr string) net.Conn {

@@ -14,6 +14,7 @@ import (
 
 	"parking/node"
 	"parking/node/disk"
+	"parking/node/lab/testkit"
 	"parking/node/lab/verdict"
 )
 
@@ -201,10 +202,8 @@ func (s *raftSim) count(what string) {
 func (s *raftSim) await(what string, limit time.Duration, holds func() bool) {
 	s.t.Helper()
 	limit += 20 * s.syncTime
-	for begin := time.Now(); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(begin) > limit {
-			s.fail(fmt.Sprintf("after %v there is still not %s", limit, what))
-		}
+	if !testkit.Poll(limit, holds) {
+		s.fail(fmt.Sprintf("after %v there is still not %s", limit, what))
 	}
 }
 

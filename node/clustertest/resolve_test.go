@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parking/node"
+	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
 	"parking/node/member"
 )
@@ -95,7 +96,7 @@ func TestNameOfMemberAndStrangers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.Network, c.Keys = h, keysOf("x")
+			c.Network, c.Keys = h, simcluster.KeysOf("x")
 		})
 		stranger.dead = true // so that the checks below ignore it
 		names := hostsFile(map[string][]string{
@@ -153,7 +154,7 @@ func TestJoinOwnNameWithStranger(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			c.Network, c.Keys = h, keysOf("x")
+			c.Network, c.Keys = h, simcluster.KeysOf("x")
 		})
 		stranger.dead = true // so that the checks below ignore it
 		names := hostsFile(map[string][]string{"lot.test": {"10.0.0.1", "10.0.0.2"}})

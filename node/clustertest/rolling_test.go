@@ -3,7 +3,6 @@ package clustertest
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"runtime"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
 )
 
@@ -163,13 +163,8 @@ func TestAliveWhileCutOff(t *testing.T) {
 // If the replica is stuck, the node is not alive, and the error names the replica. Even after many
 // checks, only one goroutine waits for the replica.
 func TestStuckReplicaIsNotAlive(t *testing.T) {
-	host, err := simnet.New(1, 0).Host("10.0.0.1", 7000)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cfg, host := simcluster.Config(t, simnet.New(1, 0), "larry", 7000)
 	defer host.Shutdown()
-	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Keys, cfg.Network, cfg.Rand = "larry", testKeys(), host, rand.New(rand.NewPCG(1, 1))
 	n, err := node.New(cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -15,6 +15,7 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node"
 	"parking/node/lab/fault"
+	"parking/node/lab/simcluster"
 )
 
 // latin1 is a cookie that an editor has saved in Latin-1, which is not valid UTF-8.
@@ -82,7 +83,7 @@ func TestNodeAcceptsOnlyUTF8Cookies(t *testing.T) {
 			if lot.CodeOf(err) != lot.Refused || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "nothing was changed") {
 				t.Errorf("%q: %v, want %s", text, err, want)
 			}
-			if !l.allAccept(testKeys().Fingerprint()) {
+			if !l.allAccept(simcluster.Keys().Fingerprint()) {
 				t.Errorf("%q: %s", text, l.acceptedCookies())
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/lab/simcluster"
 )
 
 // The cookie is rotated several times while packets are lost, links are cut and nodes crash. Each
@@ -18,7 +19,7 @@ func TestRotationsOnBadNetwork(t *testing.T) {
 		names := []string{"larry", "gary", "harry", "moe", "curly"}
 		l.cluster(names...)
 		texts := map[string]string{} // all cookies so far, by fingerprint
-		now := testKeys()            // the current cookie, according to the results of the rotations
+		now := simcluster.Keys()     // the current cookie, according to the results of the rotations
 		acked := []string{}
 		for round := range 4 {
 			text := fmt.Sprintf("cookie %d", round)

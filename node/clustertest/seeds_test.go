@@ -14,6 +14,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/lab/simcluster"
 	"parking/node/member"
 )
 
@@ -321,7 +322,7 @@ func TestFoundersMerge(t *testing.T) {
 func TestNameOfOtherClusters(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		b := &fakeDNS{}
-		l.start("moe", func(c *node.Config) { c.Directory, c.Keys = nil, keysOf("x") })
+		l.start("moe", func(c *node.Config) { c.Directory, c.Keys = nil, simcluster.KeysOf("x") })
 		l.start("curly", func(c *node.Config) { c.Directory, c.Cluster = nil, "elsewhere" })
 		b.set(nil, append(addrs(7001, 3), "nonsense", "10.0.0.1:0", "[fd00::1]:7001")...)
 		larry := l.start("larry", searchWith(b))

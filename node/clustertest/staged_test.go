@@ -12,6 +12,7 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node"
+	"parking/node/lab/simcluster"
 )
 
 // A node starts to rotate the cookie on gary, and ends before it has finished. gary forgets the new
@@ -33,7 +34,7 @@ func TestStagedCookieIsForgotten(t *testing.T) {
 			t.Errorf("%+v, %v", k, err)
 		}
 		time.Sleep(11 * time.Minute)
-		if !l.allAccept(testKeys().Fingerprint()) {
+		if !l.allAccept(simcluster.Keys().Fingerprint()) {
 			t.Fatal(l.acceptedCookies())
 		}
 		err = l.awaitRefusal(l.launch("dora", func(c *node.Config) {
@@ -43,7 +44,7 @@ func TestStagedCookieIsForgotten(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 		time.Sleep(time.Minute)
-		if !l.allAccept(testKeys().Fingerprint()) {
+		if !l.allAccept(simcluster.Keys().Fingerprint()) {
 			t.Error(l.acceptedCookies())
 		}
 		l.settled(5 * time.Second)
@@ -74,7 +75,7 @@ func TestStagedCookieExpires(t *testing.T) {
 			t.Fatal("gary has not staged the cookie")
 		}
 		time.Sleep(11 * time.Minute)
-		if !l.allAccept(testKeys().Fingerprint()) {
+		if !l.allAccept(simcluster.Keys().Fingerprint()) {
 			t.Error(l.acceptedCookies())
 		}
 		l.settled(5 * time.Second)

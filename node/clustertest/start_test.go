@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parking/node"
+	"parking/node/lab/simcluster"
 )
 
 func TestWalkThrough(t *testing.T) {
@@ -90,7 +91,7 @@ func TestStrangersAreRefused(t *testing.T) {
 		c := l.cluster("larry", "gary", "harry")
 		before := l.gateEpochs()
 		for what, change := range map[string]func(*node.Config){
-			"cookie":  func(c *node.Config) { c.Keys = keysOf("x") },
+			"cookie":  func(c *node.Config) { c.Keys = simcluster.KeysOf("x") },
 			"cluster": func(c *node.Config) { c.Cluster = "elsewhere" },
 		} {
 			stranger := l.launch("stranger-"+what, change, func(cfg *node.Config) {
@@ -103,7 +104,7 @@ func TestStrangersAreRefused(t *testing.T) {
 			}
 		}
 		// A stranger listens at the address of a neighbour in the directory.
-		l.start("loner", func(c *node.Config) { c.Keys = keysOf("x"); c.Directory = nil })
+		l.start("loner", func(c *node.Config) { c.Keys = simcluster.KeysOf("x"); c.Directory = nil })
 		l.mu.Lock()
 		l.listed = append(l.listed, node.Neighbour{Name: "loner", Addr: l.nodes["loner"].Addr()})
 		l.mu.Unlock()

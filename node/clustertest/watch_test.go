@@ -12,6 +12,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/lab/testkit"
 	"parking/node/lab/watch"
 )
 
@@ -52,16 +53,13 @@ func view(t *testing.T, hub *watch.Hub, read func(ctx context.Context, after uin
 // await waits until the page has received an event for which is(event) is true.
 func (v *viewer) await(t *testing.T, what string, is func(*watch.Event) bool) {
 	t.Helper()
-	for range 1000 {
+	if !testkit.Poll(20*time.Second, func() bool {
 		v.mu.Lock()
-		found := slices.ContainsFunc(v.events, func(e watch.Event) bool { return is(&e) })
-		v.mu.Unlock()
-		if found {
-			return
-		}
-		time.Sleep(20 * time.Millisecond)
+		defer v.mu.Unlock()
+		return slices.ContainsFunc(v.events, func(e watch.Event) bool { return is(&e) })
+	}) {
+		t.Fatalf("the page shows no %s", what)
 	}
-	t.Fatalf("the page shows no %s", what)
 }
 
 // A partition separates larry from the others. The pages of larry and gary both show what happens on each side.

@@ -9,6 +9,7 @@ import (
 
 	"parking/node"
 	"parking/node/disk"
+	"parking/node/lab/simcluster"
 )
 
 // mistakes lists the wrong flags with which a node starts. Wrong values of --cluster and --ledger are not here, because
@@ -85,7 +86,7 @@ func (l *lab) newNodeError(name string, data disk.FS, change func(*node.Config))
 		l.t.Fatal(err)
 	}
 	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Keys, cfg.Network, cfg.Data, cfg.Rand = name, testKeys(), host, data, rand.New(rand.NewPCG(l.seed, 9))
+	cfg.Name, cfg.Keys, cfg.Network, cfg.Data, cfg.Rand = name, simcluster.Keys(), host, data, rand.New(rand.NewPCG(l.seed, 9))
 	change(&cfg)
 	if _, err = node.New(cfg); err == nil {
 		l.t.Fatalf("%s accepts its directory", name)

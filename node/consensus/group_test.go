@@ -26,6 +26,7 @@ import (
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/simnet"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -210,20 +211,10 @@ func (g *group) refresh() {
 	}
 }
 
-// await waits until a condition holds. It fails after a minute of virtual time.
-func (g *group) await(what string, isDone func() bool) {
-	g.t.Helper()
-	for end := time.Now().Add(time.Minute); !isDone(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			g.t.Fatalf("after a minute, there is no %s", what)
-		}
-	}
-}
-
 // awaitQuorum waits until all running nodes accept requests.
 func (g *group) awaitQuorum() {
 	g.t.Helper()
-	g.await("quorum", func() bool {
+	testkit.Await(g.t, "quorum", func() bool {
 		for _, n := range g.nodes {
 			if !n.HasQuorum() || n.Awaited() != "" {
 				return false

@@ -15,6 +15,7 @@ import (
 	"parking/node/core/ledger"
 	"parking/node/event"
 	"parking/node/lab/simnet"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -66,7 +67,7 @@ func TestNodesRestartAgainAndAgain(t *testing.T) {
 			}
 			g.awaitQuorum()
 			for _, n := range g.nodes {
-				g.await(fmt.Sprintf("group with all voters at %s after round %d", n.Self.Node, round), func() bool {
+				testkit.Await(g.t, fmt.Sprintf("group with all voters at %s after round %d", n.Self.Node, round), func() bool {
 					s := n.Describe()
 					return slices.Equal(s.Voters, all) && len(s.Learners) == 0 && s.IsVoter && s.Problem == ""
 				})
@@ -250,7 +251,7 @@ func TestTwoLots(t *testing.T) {
 				time.Sleep(10 * time.Millisecond) // so that the first group is the older one
 			}
 			for _, n := range g.nodes {
-				g.await("quorum on each side", n.HasQuorum)
+				testkit.Await(g.t, "quorum on each side", n.HasQuorum)
 				if s := n.Describe(); len(s.Voters) != 2 || s.Problem != "" {
 					t.Errorf("before the heal, %s describes the group as %+v", n.Self.Node, s)
 				}
@@ -272,7 +273,7 @@ func TestTwoLots(t *testing.T) {
 				}
 			}
 			if !isUsed {
-				g.await("common group", func() bool { return len(g.nodes["larry"].Describe().Voters) == 3 })
+				testkit.Await(g.t, "common group", func() bool { return len(g.nodes["larry"].Describe().Voters) == 3 })
 				g.awaitQuorum()
 			}
 			time.Sleep(3 * time.Second)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 const next = "5ffa49192afa42ba" // the fingerprint of the next cookie
@@ -16,7 +16,7 @@ const next = "5ffa49192afa42ba" // the fingerprint of the next cookie
 // After ChangeCookie, List returns the node with the new fingerprint, and terminals can connect to its
 // socket. A node with the old cookie can claim the same name.
 func TestChangeCookie(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	c := reserve(t, dir, id("larry"))
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: c.Socket()})
 	if err != nil {
@@ -78,7 +78,7 @@ func TestChangeCookie(t *testing.T) {
 
 // If a node with the new cookie already uses the name, ChangeCookie changes nothing.
 func TestChangeCookieToTakenName(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	c := reserve(t, dir, id("larry"))
 	if err := c.Publish("127.0.0.1:7946", 1); err != nil {
 		t.Fatal(err)

@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // If there are too many port files, List removes the oldest ones.
 func TestListKeepsLatestPorts(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	reserve(t, dir, id("larry")) // creates the directory
 	const extra = 20
 	node := func(i int) paths { return pathsOf(dir, id(fmt.Sprintf("node-%d", i)).fileStem()) }
@@ -41,7 +41,7 @@ func TestListKeepsLatestPorts(t *testing.T) {
 
 // If a node has too many retired cookies for its entry, the entry has only the latest ones.
 func TestEntryHasLatestRetiredCookies(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")
 	var retired []string
 	for i := range maxRetired + 3 {
@@ -60,7 +60,7 @@ func TestEntryHasLatestRetiredCookies(t *testing.T) {
 
 // A claim gets the port of the process that was killed last, not the port of an earlier process.
 func TestPortOfKilledProcess(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	for port := 7946; port < 7950; port++ {
 		c := reserve(t, dir, id("larry"))
 		want := port - 1

@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 func TestListRemovesKilledNode(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	publish(t, dir, id("moe"), "127.0.0.1:1")
 	larry := start(t, nil, "node", dir, "larry")
 	if got := larry.readLine(t); got != "published" {
@@ -40,7 +40,7 @@ func TestListRemovesKilledNode(t *testing.T) {
 
 // If a killed node starts again, it removes the files of its former process, even if no node has called List.
 func TestKilledNodeReturns(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	for range 3 {
 		larry := start(t, nil, "node", dir, "larry")
 		if got := larry.readLine(t); got != "published" { // larry can listen only if the path of its socket is free
@@ -58,7 +58,7 @@ func TestKilledNodeReturns(t *testing.T) {
 }
 
 func TestNodeKilledBeforePublish(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	larry := start(t, nil, "claim", dir, "larry")
 	if got := larry.readLine(t); got != "claimed" {
 		t.Fatal(got)
@@ -82,7 +82,7 @@ func TestNodeKilledBeforePublish(t *testing.T) {
 
 // List always returns all live nodes, while other nodes start, stop and get killed.
 func TestLiveNodesStayListed(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	var live []string
 	for i := range 5 {
 		name := fmt.Sprintf("live-%d", i)
@@ -142,7 +142,7 @@ func TestLiveNodesStayListed(t *testing.T) {
 // List locks the lock file of a dead node for a moment. A claim of the name at that moment must succeed, and
 // List must not remove the files of the new process.
 func TestClaimDuringList(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	var done atomic.Bool
 	runTogether(4, func(i int) {
 		if i > 0 {
@@ -174,7 +174,7 @@ func TestClaimDuringList(t *testing.T) {
 
 // If two nodes start at the same moment, at least one of them lists the other.
 func TestSimultaneousStarts(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	const n = 12
 	var seen [n]string
 	runTogether(n, func(i int) {
@@ -214,7 +214,7 @@ func writeDeadNode(t *testing.T, dir, name string, port int) paths {
 }
 
 func TestManyDeadNodes(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	for i := range 300 {
 		writeDeadNode(t, dir, fmt.Sprintf("n%d", i), 1000+i)
 	}
@@ -230,7 +230,7 @@ func TestManyDeadNodes(t *testing.T) {
 }
 
 func TestPortIsKeptForOneDay(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	for name, age := range map[string]time.Duration{"larry": 23 * time.Hour, "moe": 25 * time.Hour} {
 		p := writeDeadNode(t, dir, name, 7946)
 		listedNames(t, dir)
@@ -250,9 +250,9 @@ func TestPortIsKeptForOneDay(t *testing.T) {
 
 // List neither removes the files of other programs nor blocks on them, and still finds the live nodes.
 func TestListLeavesForeignFilesAlone(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	outside := filepath.Join(t.TempDir(), "precious")
-	other := writeDeadNode(t, shortdir.New(t), "other", 1)
+	other := writeDeadNode(t, testkit.ShortDir(t), "other", 1)
 	otherEntry, err := os.ReadFile(other.entry)
 	if err != nil {
 		t.Fatal(err)
@@ -311,7 +311,7 @@ func TestListLeavesForeignFilesAlone(t *testing.T) {
 
 // A claim replaces malformed files at the node's own paths, and does not follow links there.
 func TestClaimReplacesMalformedFiles(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	p := pathsOf(dir, id("larry").fileStem())
 	outside := filepath.Join(t.TempDir(), "precious")
 	for _, err := range []error{
@@ -344,7 +344,7 @@ func TestClaimReplacesMalformedFiles(t *testing.T) {
 }
 
 func BenchmarkList(b *testing.B) {
-	dir := shortdir.New(b)
+	dir := testkit.ShortDir(b)
 	for i := range 30 {
 		publish(b, dir, id(fmt.Sprintf("n%d", i)), "127.0.0.1:1")
 	}

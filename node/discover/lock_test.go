@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // If somebody removes the lock file after a process has opened it, the process must not get the lock. Another
@@ -98,7 +98,7 @@ func TestUnusualFilesAreRefused(t *testing.T) {
 // A stopped process that holds the lock of the directory does not keep other nodes from starting, ending and finding
 // each other.
 func TestStoppedProcessHoldsLock(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	stopped, err := tryLock(dir, os.O_RDONLY, fs.ModeDir)
 	if err != nil {
 		t.Fatal(err)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // socketExists is an argument for Refresh. It reports that the socket exists and needs no renewal.
@@ -28,7 +28,7 @@ func TestRefreshRestoresFiles(t *testing.T) {
 		"the entry":     func(dir string) error { return os.Remove(pathsOf(dir, id("larry").fileStem()).entry) },
 	} {
 		t.Run(what, func(t *testing.T) {
-			dir := filepath.Join(shortdir.New(t), "run")
+			dir := filepath.Join(testkit.ShortDir(t), "run")
 			c := publish(t, dir, id("larry"), "127.0.0.1:7946")
 			if restored, err := c.Refresh(socketExists); restored || err != nil {
 				t.Errorf("nothing was missing: %v, %v", restored, err)
@@ -57,7 +57,7 @@ func TestRefreshRestoresFiles(t *testing.T) {
 
 // Refresh does not touch the files of another process that has claimed the name meanwhile.
 func TestRefreshOfTakenName(t *testing.T) {
-	dir := filepath.Join(shortdir.New(t), "run")
+	dir := filepath.Join(testkit.ShortDir(t), "run")
 	old := publish(t, dir, id("larry"), "127.0.0.1:1")
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
@@ -74,7 +74,7 @@ func TestRefreshOfTakenName(t *testing.T) {
 
 // Refresh updates the times of the files, so that programs that remove old files do not remove them.
 func TestRefreshUpdatesTimes(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")
 	socket := c.Socket()
 	if err := os.WriteFile(socket, nil, 0o600); err != nil {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // changedID returns larry's ID after the n-th change of the cookie.
@@ -19,7 +19,7 @@ func changedID(n int) ID { return ID{"larry", "parking", fmt.Sprintf("%016x", n)
 // However often a node changes its cookie, the directory has one entry, one lock and one socket for it. Terminals reach
 // the node at its present socket.
 func TestCookieChangesAgainAndAgain(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")
 	listener, err := net.Listen("unix", c.Socket())
 	if err != nil {
@@ -62,7 +62,7 @@ func TestCookieChangesAgainAndAgain(t *testing.T) {
 // If a change of the cookie fails, the node keeps its entry, and the name with the new cookie stays free. Later the
 // change succeeds.
 func TestFailedChangeOfCookie(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	c := publish(t, dir, id("larry"), "127.0.0.1:7946")
 	listener, err := net.Listen("unix", c.Socket())
 	if err != nil {
@@ -105,7 +105,7 @@ func TestFailedChangeOfCookie(t *testing.T) {
 
 // One call of List removes a limited number of dead nodes, and the next calls remove the others.
 func TestEachListRemovesSomeDeadNodes(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	const dead = 2*maxPruned + 1
 	for i := range dead {
 		if err := os.WriteFile(pathsOf(dir, id(fmt.Sprint("n", i)).fileStem()).lock, nil, 0o600); err != nil {

@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 func TestClaim(t *testing.T) {
-	dir := filepath.Join(shortdir.New(t), "run") // ReserveName creates it
+	dir := filepath.Join(testkit.ShortDir(t), "run") // ReserveName creates it
 	if got, err := List(dir); err != nil || len(got) != 0 {
 		t.Fatalf("List of no directory: %v, %v", got, err)
 	}
@@ -74,7 +74,7 @@ func TestClaim(t *testing.T) {
 }
 
 func TestNameTaken(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	refused := func(want string) {
 		t.Helper()
 		_, err := ReserveName(dir, id("larry"))
@@ -102,7 +102,7 @@ func TestNameTaken(t *testing.T) {
 }
 
 func TestMalformedClaims(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	for _, id := range []ID{{}, id("Larry"), id("a/b"), id(".."), id(strings.Repeat("l", 33)),
 		{"larry", "", home}, {"larry", "parking", "123"}} {
 		if _, err := ReserveName(dir, id); err == nil || strings.Contains(err.Error(), "\n") {
@@ -123,7 +123,7 @@ func TestMalformedClaims(t *testing.T) {
 // A node with the longest possible name can listen at its socket. If the directory makes the path of the
 // socket too long, ReserveName returns an error that says so.
 func TestSocketPathLength(t *testing.T) {
-	base := shortdir.New(t)
+	base := testkit.ShortDir(t)
 	name := strings.Repeat("n", 32)
 	dir := base + "/" + strings.Repeat("d", MaxDirPath-len(base)-1)
 	listener, err := net.Listen("unix", reserve(t, dir, id(name)).Socket())
@@ -138,7 +138,7 @@ func TestSocketPathLength(t *testing.T) {
 }
 
 func TestTwentyProcessesClaimOneName(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	gate, open, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -163,7 +163,7 @@ func TestTwentyProcessesClaimOneName(t *testing.T) {
 
 // A name never has two reservations at the same time.
 func TestNameHasOneHolder(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	var holder sync.Mutex
 	runTogether(8, func(int) {
 		for won := 0; won < 25; {
@@ -203,7 +203,7 @@ func runTogether(n int, run func(i int)) {
 // If somebody removes the directory, another process can claim the same name. The old reservation then does not
 // change the files of that process.
 func TestClaimInRemovedDirectory(t *testing.T) {
-	dir := filepath.Join(shortdir.New(t), "run")
+	dir := filepath.Join(testkit.ShortDir(t), "run")
 	old := publish(t, dir, id("larry"), "127.0.0.1:1")
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)

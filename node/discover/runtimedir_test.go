@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 func TestRuntimeDir(t *testing.T) {
-	base := shortdir.New(t)
+	base := testkit.ShortDir(t)
 	t.Chdir(base)
 	if err := errors.Join(os.Mkdir("xdg", 0o700), os.Mkdir("closed", 0o500), os.WriteFile("file", nil, 0o600)); err != nil {
 		t.Fatal(err)
@@ -47,7 +47,7 @@ func TestRuntimeDir(t *testing.T) {
 }
 
 func TestUnusableRuntimeDir(t *testing.T) {
-	base := shortdir.New(t)
+	base := testkit.ShortDir(t)
 	file := filepath.Join(base, "file")
 	closed := filepath.Join(base, "closed")
 	if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Mkdir(closed, 0o500)); err != nil {

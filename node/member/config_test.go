@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"parking/node/lab/simnet"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -106,7 +106,7 @@ func TestMaximumMessagesPerPacket(t *testing.T) {
 		t.Run(string(profile), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				network := simnet.New(1, hop)
-				var log syncBuffer
+				var log testkit.Output
 				var agents []*member.Agent
 				for i := range 3 {
 					host, err := network.Host("10.0.0.1", 7000+i)
@@ -141,22 +141,4 @@ func TestMaximumMessagesPerPacket(t *testing.T) {
 			})
 		})
 	}
-}
-
-// A syncBuffer is a buffer for concurrent writers.
-type syncBuffer struct {
-	mu sync.Mutex
-	bytes.Buffer
-}
-
-func (b *syncBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.Buffer.Write(p)
-}
-
-func (b *syncBuffer) String() string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.Buffer.String()
 }

@@ -19,7 +19,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/attach/wire"
 )
@@ -43,7 +43,7 @@ func (*scriptedSession) Complete(context.Context, string) []repl.Suggestion { re
 // serveSession serves a session, and returns a client. stop ends the server, and returns the result of Serve.
 func serveSession(t *testing.T, s *Server) (c *Client, stop func() error) {
 	t.Helper()
-	path := filepath.Join(shortdir.New(t), "larry.sock")
+	path := filepath.Join(testkit.ShortDir(t), "larry.sock")
 	l, err := Listen(path)
 	if err != nil {
 		t.Fatal(err)
@@ -257,7 +257,7 @@ func TestServices(t *testing.T) {
 	if why, err := c.WaitsFor(t.Context()); why != "" || err != nil {
 		t.Errorf("the node waits for %q, %v", why, err)
 	}
-	l, err := Listen(filepath.Join(shortdir.New(t), "s"))
+	l, err := Listen(filepath.Join(testkit.ShortDir(t), "s"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -272,7 +272,7 @@ func TestServices(t *testing.T) {
 // Somebody removes or replaces the socket's file again and again. Each time, Renew makes a new one, and Accept goes
 // on. If Renew fails, the old listener still works. Close leaves the file of another socket.
 func TestRenewAgainAndAgain(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	path := filepath.Join(dir, "s")
 	s, err := Listen(path)
 	if err != nil {

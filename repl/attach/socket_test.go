@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // listedByKernel reports whether /proc/net/unix lists the path. systemd-tmpfiles deletes sockets that this file does
@@ -32,7 +32,7 @@ func listedByKernel(t *testing.T, path string) bool {
 }
 
 func TestListenBindsAtTheFinalPath(t *testing.T) {
-	path := filepath.Join(shortdir.New(t), "larry.sock")
+	path := filepath.Join(testkit.ShortDir(t), "larry.sock")
 	s, err := Listen(path)
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +48,7 @@ func TestListenBindsAtTheFinalPath(t *testing.T) {
 
 // Terminals stay connected when the socket's file is removed, and new ones connect after Renew.
 func TestRenewAfterTheFileWasRemoved(t *testing.T) {
-	path := filepath.Join(shortdir.New(t), "larry.sock")
+	path := filepath.Join(testkit.ShortDir(t), "larry.sock")
 	s, err := Listen(path)
 	if err != nil {
 		t.Fatal(err)

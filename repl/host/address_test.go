@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 
 	"parking/node/discover"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl/settings"
 )
 
@@ -60,7 +60,7 @@ func testDirectory(path string, id discover.ID) *directory {
 // If --bind contains no address, a node listens at an address that its peers can reach. The peers are the nodes in
 // --join, or the nodes on this host that have the same cluster and cookie.
 func TestListenAddress(t *testing.T) {
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	if err := os.Chmod(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 
 	"parking/node/core/wait"
 	"parking/node/discover"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/node/lab/watch"
 	"parking/repl/lab/page"
 	"parking/repl/settings"
@@ -37,7 +37,7 @@ type keeperTest struct {
 
 func newKeeperTest(t *testing.T) keeperTest {
 	t.Helper()
-	return keeperTest{t, shortdir.New(t)}
+	return keeperTest{t, testkit.ShortDir(t)}
 }
 
 // start reserves the name of a node, and returns its pageKeeper. The node runs until the test calls end.
@@ -83,16 +83,6 @@ func (t keeperTest) run(f func(context.Context)) (stop func()) {
 	return stop
 }
 
-// await waits until a condition holds.
-func (t keeperTest) await(what string, condition func() bool) {
-	t.Helper()
-	for end := time.Now().Add(30 * time.Second); !condition(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("after 30 s this does not hold: %s", what)
-		}
-	}
-}
-
 // get sends a request to the page at a port.
 func (t keeperTest) get(port netip.AddrPort, path string) (*http.Response, error) {
 	r, err := http.NewRequestWithContext(t.Context(), "GET", "http://"+port.String()+"/ui/"+path, nil)
@@ -129,7 +119,7 @@ func TestPageMovesOn(t *testing.T) {
 	larry, endLarry := k.start("larry", "parking")
 	p, stop := k.serve(larry)
 	port := portOf(p)
-	k.await("larry has written a record", func() bool { return exists(larry.path(port)) })
+	testkit.Await(k, "larry has written a record", func() bool { return exists(larry.path(port)) })
 	if info, err := os.Stat(larry.path(port)); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("other users can read the key: %v %v", info.Mode(), err)
 	}
@@ -142,7 +132,7 @@ func TestPageMovesOn(t *testing.T) {
 		stops[name] = func() { stopOther(); end() }
 	}
 	begin := time.Now()
-	k.await("a browser shows the page while the others run", func() bool {
+	testkit.Await(k, "a browser shows the page while the others run", func() bool {
 		_, touched, err := readRecord(larry.path(port))
 		return err == nil && touched.After(begin)
 	})
@@ -151,16 +141,16 @@ func TestPageMovesOn(t *testing.T) {
 	for len(stops) > 0 {
 		ended.Send()
 		var server string
-		k.await("another node serves the page", func() bool { server = k.serverAt(port); return stops[server] != nil })
+		testkit.Await(k, "another node serves the page", func() bool { server = k.serverAt(port); return stops[server] != nil })
 		if len(stops) == 1 {
 			break
 		}
-		k.await("it has written the record", func() bool { return larry.records()[port].Name == server })
+		testkit.Await(k, "it has written the record", func() bool { return larry.records()[port].Name == server })
 		stops[server]()
 		delete(stops, server)
 	}
 	again, _ := k.start("larry", "parking")
-	k.await("the record says that the page has moved", func() bool { return again.records()[port].IsStandIn })
+	testkit.Await(k, "the record says that the page has moved", func() bool { return again.records()[port].IsStandIn })
 	l, key, err := again.listen(t.Context(), port, false)
 	if err != nil || key != "KEY" {
 		t.Fatalf("the new process of larry gets the key %q: %v", key, err)
@@ -180,7 +170,7 @@ func (t keeperTest) standIn(k *pageKeeper, ip string) (port netip.AddrPort, ende
 	p.MarkUsed()
 	t.run(func(ctx context.Context) { _ = k.serve(ctx, p, true); close(done) })
 	// The clock of the file system is coarse, so a new record can look older than its node.
-	t.await("the stand-in has written a record", func() bool { return os.Chtimes(k.path(portOf(p)), time.Now(), time.Now()) == nil })
+	testkit.Await(t, "the stand-in has written a record", func() bool { return os.Chtimes(k.path(portOf(p)), time.Now(), time.Now()) == nil })
 	return portOf(p), done
 }
 
@@ -220,7 +210,7 @@ func TestNodeReturnsBeforeTakeover(t *testing.T) {
 	p := larry.newServer(l, "KEY")
 	p.MarkUsed()
 	stop := k.run(func(ctx context.Context) { _ = larry.serve(ctx, p, false) })
-	k.await("there is a record", func() bool { return gary.records()[portOf(p)].Key == "KEY" })
+	testkit.Await(k, "there is a record", func() bool { return gary.records()[portOf(p)].Key == "KEY" })
 	stop()
 	l, key, err := larry.listen(t.Context(), netip.AddrPortFrom(settings.Loopback, portOf(p).Port()), false)
 	if err != nil {
@@ -238,7 +228,7 @@ func TestNodeReturnsDuringTakeover(t *testing.T) {
 	gary, _ := k.start("gary", "parking")
 	larry, _ := k.start("larry", "parking")
 	p, stop := k.serve(larry)
-	k.await("there is a record", func() bool { return gary.records()[portOf(p)].Key == "KEY" })
+	testkit.Await(k, "there is a record", func() bool { return gary.records()[portOf(p)].Key == "KEY" })
 	stop()
 	standIn, err := net.Listen("tcp", portOf(p).String())
 	if err != nil {
@@ -281,7 +271,7 @@ func TestPageOfLiveNodeStays(t *testing.T) {
 	larry, _ := k.start("larry", "parking")
 	p, _ := k.serve(larry)
 	gary, _ := k.start("gary", "parking")
-	k.await("gary finds the record", func() bool { return gary.records()[portOf(p)].Key == "KEY" })
+	testkit.Await(k, "gary finds the record", func() bool { return gary.records()[portOf(p)].Key == "KEY" })
 	if _, _, err := gary.listen(t.Context(), portOf(p), false); err == nil || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("gary listens at the port of larry: %v", err)
 	}
@@ -302,7 +292,7 @@ func TestOtherRecords(t *testing.T) {
 	old, endOld := k.start("old", "parking")
 	p, stop := k.serve(old)
 	port := portOf(p)
-	k.await("there is a record", func() bool { return exists(old.path(port)) })
+	testkit.Await(k, "there is a record", func() bool { return exists(old.path(port)) })
 	stop()
 	stranger, _ := k.start("larry", "another")
 	if got := stranger.records(); len(got) > 0 {
@@ -340,13 +330,13 @@ func TestUnusedPagesEnd(t *testing.T) {
 	if err := larry.serve(t.Context(), p, true); err != nil || exists(larry.path(portOf(p))) {
 		t.Errorf("a stand-in without a browser ends with %v", err)
 	}
-	k.await("the port is free again", func() bool {
+	testkit.Await(k, "the port is free again", func() bool {
 		l, err = net.Listen("tcp", portOf(p).String())
 		return err == nil
 	})
 	p = larry.newServer(l, "KEY")
 	k.run(func(ctx context.Context) { _ = larry.serve(ctx, p, false) })
-	k.await("larry serves the page", func() bool { return k.serverAt(portOf(p)) == "larry" })
+	testkit.Await(k, "larry serves the page", func() bool { return k.serverAt(portOf(p)) == "larry" })
 	if exists(larry.path(portOf(p))) {
 		t.Error("there is a record, although no browser shows the page")
 	}
@@ -355,5 +345,5 @@ func TestUnusedPagesEnd(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer answer.Body.Close()
-	k.await("a browser shows the page, so there is a record", func() bool { return exists(larry.path(portOf(p))) })
+	testkit.Await(k, "a browser shows the page, so there is a record", func() bool { return exists(larry.path(portOf(p))) })
 }

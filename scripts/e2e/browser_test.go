@@ -11,8 +11,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 	"unicode/utf8"
+
+	"parking/node/lab/testkit"
 
 	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/emulation"
@@ -37,7 +38,7 @@ func startBrowser(t testing.TB) context.Context {
 	if path == "" {
 		t.Skip("the live page needs a browser, and Chromium is missing (Debian: chromium)")
 	}
-	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.StartTimeout(timeout),
+	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.StartTimeout(testkit.Patience),
 		// The browser can reach only 127.0.0.1, whatever the page or the browser itself asks for.
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
 	if os.Getuid() == 0 {
@@ -175,18 +176,18 @@ func evaluate[T any](p *tab, expression string) T {
 // await waits until a JavaScript expression is true.
 func (p *tab) await(what, expression string) {
 	p.t.Helper()
-	for end := time.Now().Add(timeout); ; time.Sleep(10 * time.Millisecond) {
-		ok, err := chromedp.Run(p.ctx, chromedp.Evaluate[bool]("!!("+expression+")"))
-		if ok {
-			return
-		}
-		if time.Now().After(end) {
-			text, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string]("document.body.innerText"))
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			p.t.Fatalf("after %v this condition does not hold: %s (%s, %v)\nthe page shows\n%s\nand the console\n%s", timeout, what, expression, err, text, strings.Join(p.errors, "\n"))
-		}
+	var err error
+	if testkit.Poll(testkit.Patience, func() (ok bool) {
+		ok, err = chromedp.Run(p.ctx, chromedp.Evaluate[bool]("!!("+expression+")"))
+		return ok
+	}) {
+		return
 	}
+	text, _ := chromedp.Run(p.ctx, chromedp.Evaluate[string]("document.body.innerText"))
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.t.Fatalf("after %v this condition does not hold: %s (%s, %v)\nthe page shows\n%s\nand the console\n%s",
+		testkit.Patience, what, expression, err, text, strings.Join(p.errors, "\n"))
 }
 
 // press presses keys while the diagram has the focus.

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"parking/node/lab/testkit"
 )
 
 // containerTimeout limits each wait for a container.
@@ -148,18 +150,11 @@ func (c *composition) running() (all []*nodeView) {
 // awaitCluster waits until all running nodes report the same members, the same state and the same owner of each gate.
 func (c *composition) awaitCluster() {
 	c.t.Helper()
-	late := time.After(containerTimeout)
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for all := c.running(); !agree(all); {
-		select {
-		case <-tick.C:
-		case <-late:
-			var state strings.Builder
-			for _, v := range all {
-				fmt.Fprintf(&state, "\n%s lists %s as alive; gates %s; vehicles %s", v.name, v.aliveNodes(), v.gateOwners(), v.plates())
-			}
-			c.t.Fatalf("the nodes do not agree after %v%s", containerTimeout, state.String())
+	if all := c.running(); !testkit.Poll(containerTimeout, func() bool { return agree(all) }) {
+		var state strings.Builder
+		for _, v := range all {
+			fmt.Fprintf(&state, "\n%s lists %s as alive; gates %s; vehicles %s", v.name, v.aliveNodes(), v.gateOwners(), v.plates())
 		}
+		c.t.Fatalf("the nodes do not agree after %v%s", containerTimeout, state.String())
 	}
 }

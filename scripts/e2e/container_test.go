@@ -17,6 +17,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"parking/node/lab/testkit"
 )
 
 // container is a Docker container with one node. To run a command on the node, a test starts parking attach in the
@@ -180,18 +182,9 @@ func (c *container) eventually(what string, condition func(context.Context) (hol
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(c.t.Context(), containerTimeout)
 	defer cancel()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		holds, state := condition(ctx)
-		if holds {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			c.t.Fatalf("%s is not %s: %s", c.name, what, state)
-		}
+	var state string
+	if !testkit.Poll(containerTimeout, func() (holds bool) { holds, state = condition(ctx); return holds }) {
+		c.t.Fatalf("%s is not %s: %s", c.name, what, state)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"parking/node/discover"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/scripts"
 )
 
@@ -75,7 +75,7 @@ func startDemo(t *testing.T, args ...string) *demo {
 // newDemo prepares a run of parking demo, but does not start the process.
 func newDemo(t *testing.T, args ...string) *demo {
 	t.Helper()
-	temp := shortdir.New(t)
+	temp := testkit.ShortDir(t)
 	d := &demo{Cmd: exec.Command(parking, append([]string{"demo"}, args...)...), tempDir: temp}
 	d.Env = append(os.Environ(), "TMPDIR="+temp)
 	d.Stderr = &d.stderr
@@ -150,16 +150,7 @@ func isGone(pid int) bool { return errors.Is(syscall.Kill(pid, 0), syscall.ESRCH
 // awaitGone waits until a process has ended.
 func awaitGone(t *testing.T, pid int) {
 	t.Helper()
-	until := time.After(20 * time.Second)
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for !isGone(pid) {
-		select {
-		case <-tick.C:
-		case <-until:
-			t.Fatalf("the process %d still runs", pid)
-		}
-	}
+	testkit.Await(t, fmt.Sprintf("the process %d ends", pid), func() bool { return isGone(pid) })
 }
 
 // sessionFile writes a session into a temporary file and returns its path.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl/lab/process"
 )
 
@@ -31,7 +31,7 @@ var hostNames = []string{"larry", "gary", "harry"}
 // startHosts starts a cluster. It waits until the nodes agree with each other and each of them runs a gate.
 func startHosts(t *testing.T, what string) *hostCluster {
 	t.Helper()
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	cookie := filepath.Join(dir, "cookie")
 	if err := os.WriteFile(cookie, []byte("limozeen"), 0o600); err != nil {
 		t.Fatal(err)
@@ -87,20 +87,14 @@ func (c *hostCluster) spreadGates() {
 func (c *hostCluster) eventually(what string, condition func() bool) time.Duration {
 	c.t.Helper()
 	begin := time.Now()
-	late := time.After(hostTimeout)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
-		select {
-		case <-tick.C:
-		case <-late:
-			var state strings.Builder
-			for _, name := range c.running() {
-				h := c.hosts[name]
-				fmt.Fprintf(&state, "\n%s lists %s as alive; gates %s; vehicles %s; failures %v", name, h.aliveNodes(), h.gateOwners(), h.plates(), h.failures())
-			}
-			c.t.Fatalf("after %v this condition does not hold: %s%s", hostTimeout, what, state.String())
+	if !testkit.Poll(hostTimeout, condition) {
+		var state strings.Builder
+		for _, name := range c.running() {
+			h := c.hosts[name]
+			fmt.Fprintf(&state, "\n%s lists %s as alive; gates %s; vehicles %s; failures %v",
+				name, h.aliveNodes(), h.gateOwners(), h.plates(), h.failures())
 		}
+		c.t.Fatalf("after %v this condition does not hold: %s%s", hostTimeout, what, state.String())
 	}
 	return time.Since(begin)
 }

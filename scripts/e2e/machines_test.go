@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"bytes"
 	"net"
 	"os"
 	"os/exec"
@@ -19,7 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"parking/node/discover/dns/dnstest"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // machine is a simulated host on which a user starts nodes. It has its own address, runtime
@@ -33,7 +32,7 @@ type machine struct {
 
 func newMachine(t *testing.T, n *hostNetwork, name string) *machine {
 	t.Helper()
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	m := &machine{t, n, name, dir}
 	m.setNameServers()
 	return m
@@ -83,42 +82,15 @@ func (m *machine) mustRun(args ...string) string {
 // logText returns the node's log.
 func (m *machine) serve(name string, args ...string) (stop func(), logText func() string) {
 	m.t.Helper()
-	var log lockedBuffer
-	c := m.command(append([]string{"serve", "--sname", name, "--metrics", "off", "--profile", "laptop"}, args...)...)
-	c.Stderr = &log
-	if err := c.Start(); err != nil {
-		m.t.Fatal(err)
+	p := testkit.Start(m.t, m.command(append([]string{"serve", "--sname", name, "--metrics", "off", "--profile", "laptop"}, args...)...))
+	stop = func() {
+		_ = p.Cmd.Process.Signal(syscall.SIGTERM)
+		<-p.Ended
 	}
-	stop = sync.OnceFunc(func() {
-		_ = c.Process.Signal(syscall.SIGTERM)
-		_ = c.Wait()
-		if m.t.Failed() {
-			m.t.Logf("%s on %s's machine:\n%s", name, m.name, log.String())
-		}
-	})
-	m.t.Cleanup(stop)
-	if !m.awaitText(log.String, " msg=ready ") {
+	if !m.awaitText(p.Log.String, " msg=ready ") {
 		m.t.FailNow()
 	}
-	return stop, log.String
-}
-
-// lockedBuffer is a bytes.Buffer that is safe for concurrent use.
-type lockedBuffer struct {
-	mu     sync.Mutex
-	buffer bytes.Buffer
-}
-
-func (l *lockedBuffer) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buffer.Write(p)
-}
-
-func (l *lockedBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buffer.String()
+	return stop, p.Log.String
 }
 
 // startNameServer starts a DNS server on port 53 of an address of the machine.
@@ -239,35 +211,21 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 // open starts a node as a user does who types nothing afterwards, and waits until the node prints the given text. The
 // function text returns everything that the node has printed.
 func (m *machine) open(want string, args ...string) (text func() string) {
-	var printed lockedBuffer
 	c := m.command(args...)
-	c.Stderr = &printed
-	_, err := c.StdinPipe() // stays open
-	if err == nil {
-		err = c.Start()
+	if _, err := c.StdinPipe(); err != nil { // stays open
+		m.t.Fatal(err)
 	}
-	if err != nil {
-		m.t.Error(err)
-		return printed.String
-	}
-	m.t.Cleanup(func() {
-		_ = c.Process.Signal(syscall.SIGTERM)
-		_ = c.Wait()
-	})
-	m.awaitText(printed.String, want)
-	return printed.String
+	p := testkit.Start(m.t, c)
+	m.awaitText(p.Log.String, want)
+	return p.Log.String
 }
 
 // awaitText waits until a node on this machine has printed the text want. It reports whether that happened in time.
 func (m *machine) awaitText(printed func() string, want string) bool {
 	m.t.Helper()
-	for late := time.After(hostTimeout); !strings.Contains(printed(), want); {
-		select {
-		case <-late:
-			m.t.Errorf("a node on %s's machine has not printed %q, but:\n%s", m.name, want, printed())
-			return false
-		case <-time.After(20 * time.Millisecond):
-		}
+	hasPrinted := testkit.Poll(hostTimeout, func() bool { return strings.Contains(printed(), want) })
+	if !hasPrinted {
+		m.t.Errorf("a node on %s's machine has not printed %q, but:\n%s", m.name, want, printed())
 	}
-	return true
+	return hasPrinted
 }

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"parking/node/lab/testkit"
 )
 
 // The live page shows what really happens on three nodes. The test opens the pages of two nodes. Each step changes
@@ -83,7 +85,7 @@ func (c *pageTest) testHeal() {
 // testDeath kills harry.
 func (c *pageTest) testDeath() {
 	// The command fails if harry has the gate already, or if another node moves it at this moment.
-	for end := time.Now().Add(timeout); !strings.HasSuffix(c.larry.gateOwners(), " harry") && time.Now().Before(end); {
+	for end := time.Now().Add(testkit.Patience); !strings.HasSuffix(c.larry.gateOwners(), " harry") && time.Now().Before(end); {
 		_ = c.larry.ask("gate 4 move harry", nil)
 	}
 	for _, p := range c.tabs {

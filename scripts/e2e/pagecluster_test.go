@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/lab/process"
 )
@@ -27,7 +28,7 @@ type pageNode struct {
 func (n *pageNode) mustRun(line string) {
 	n.t.Helper()
 	mayBeDone := false
-	for end := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(testkit.Patience); ; time.Sleep(20 * time.Millisecond) {
 		outcome := n.outcome(line)
 		switch lot.Code(outcome) {
 		case "ok":
@@ -50,9 +51,9 @@ func (n *pageNode) mustRun(line string) {
 // may not answer in time. Then the command succeeds with a warning, and the fault is in force on some nodes only.
 func (n *pageNode) mustReach(line string) {
 	n.t.Helper()
-	for end := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(testkit.Patience); ; time.Sleep(20 * time.Millisecond) {
 		var warnings strings.Builder
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 		err := n.Client.Exec(ctx, repl.Parse(line), repl.Options{Format: repl.JSON}, io.Discard, &warnings)
 		cancel()
 		if err == nil && warnings.Len() == 0 {
@@ -84,13 +85,13 @@ func openPageGroup(t testing.TB, ledger string) (start func(name string) *pageNo
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := group.Close(context.Background(), timeout); err != nil {
+		if err := group.Close(context.Background(), testkit.Patience); err != nil {
 			t.Error(err)
 		}
 	})
 	return func(name string) *pageNode {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 		defer cancel()
 		started, err := group.Start(ctx, []string{name}, []string{"--ledger", ledger, "--spaces", "4", "--ui", "127.0.0.1:0"})
 		if err != nil {
@@ -98,7 +99,7 @@ func openPageGroup(t testing.TB, ledger string) (start func(name string) *pageNo
 		}
 		n := &pageNode{Node: started[0]}
 		n.nodeView = nodeView{t, name, func(line string, out io.Writer) error {
-			ctx, cancel := context.WithTimeout(context.Background(), timeout)
+			ctx, cancel := context.WithTimeout(context.Background(), testkit.Patience)
 			defer cancel()
 			return n.Client.Exec(ctx, repl.Parse(line), repl.Options{Format: repl.JSON}, out, io.Discard)
 		}}
@@ -194,17 +195,15 @@ func byName(nodes []shownNode) map[string]shownNode {
 func (c *pageTest) awaitLots(want map[*pageNode]string) {
 	c.larry.t.Helper()
 	var problem string
-	for end := time.Now().Add(timeout); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if problem = c.compareLots(want); problem == "" {
-			return
-		}
+	if testkit.Poll(testkit.Patience, func() bool { problem = c.compareLots(want); return problem == "" }) {
+		return
 	}
 	for n := range want {
 		var own readAnswer
 		err := n.ask("read", &own)
 		problem += fmt.Sprintf("\n%s itself has %+v, %v", n.Name, own.Vehicles, err)
 	}
-	c.larry.t.Fatalf("after %v %s", timeout, problem)
+	c.larry.t.Fatalf("after %v %s", testkit.Patience, problem)
 }
 
 func (c *pageTest) compareLots(want map[*pageNode]string) (problem string) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node/lab/testkit"
 )
 
 // With --ledger raft, the live page shows how three nodes agree: an entry waits for a majority, and the nodes elect a
@@ -41,13 +42,12 @@ type leadership struct {
 // split waits until a node leads, and returns this node and the other two.
 func (c *pageTest) split() (leader *pageNode, others []*pageNode) {
 	c.larry.t.Helper()
-	for end := time.Now().Add(timeout); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if i := slices.IndexFunc(c.nodes(), func(n *pageNode) bool { return n.leader().Leader == n.Name }); i >= 0 {
-			return c.nodes()[i], slices.Delete(c.nodes(), i, i+1)
-		}
-	}
-	c.larry.t.Fatalf("after %v no node leads", timeout)
-	return nil, nil
+	var i int
+	testkit.Await(c.larry.t, "a node leads", func() bool {
+		i = slices.IndexFunc(c.nodes(), func(n *pageNode) bool { return n.leader().Leader == n.Name })
+		return i >= 0
+	})
+	return c.nodes()[i], slices.Delete(c.nodes(), i, i+1)
 }
 
 // A request is what a page shows about a request in the log of one node.
@@ -65,7 +65,7 @@ func (c *pageTest) testCommit() {
 	for _, p := range c.tabs {
 		// On a busy machine, the page may not hear a node while the entry waits there. Then another vehicle comes in.
 		plate := "ABC 123"
-		for i, end := 1, time.Now().Add(timeout); !p.showsMajority(plate); i++ {
+		for i, end := 1, time.Now().Add(testkit.Patience); !p.showsMajority(plate); i++ {
 			if time.Now().After(end) {
 				p.t.Fatalf("the page of %s shows no entry that waited on three nodes", p.server)
 			}
@@ -121,7 +121,7 @@ func (c *pageTest) testMinority() {
 				p.await("the entry waits", fmt.Sprintf("observer.requests('LONELY').some(r => r.node === %q && !r.ended)", leader.Name))
 			}
 			late := ""
-			for end := time.Now().Add(timeout); late != string(lot.Unreachable) && time.Now().Before(end); {
+			for end := time.Now().Add(testkit.Patience); late != string(lot.Unreachable) && time.Now().Before(end); {
 				late = leader.outcome(`track_entry "LATE" 1`) // the leader can take a moment to notice that it has no majority
 			}
 			if late != string(lot.Unreachable) {
@@ -149,7 +149,7 @@ func (c *pageTest) testElection() {
 		}
 		var now *leadership
 		var voter string
-		for end := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) { // there can be more than one election
+		for end := time.Now().Add(testkit.Patience); ; time.Sleep(20 * time.Millisecond) { // there can be more than one election
 			now, voter = others[0].leader(), others[0].Name
 			if now.Leader == voter {
 				voter = others[1].Name

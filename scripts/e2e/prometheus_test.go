@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // Prometheus collects metrics from three nodes while they run commands. The metrics must agree with these commands. A
@@ -21,7 +21,7 @@ func TestPrometheus(t *testing.T) {
 		}
 	}
 	t.Parallel()
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 
 	larry := serve(t, dir, "larry", "parking")
 	gary, harry := serve(t, dir, "gary", "parking"), serve(t, dir, "harry", "parking")

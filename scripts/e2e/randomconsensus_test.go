@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/lab/process"
 )
@@ -110,7 +110,7 @@ func runClusters(t *testing.T, names, flags []string, f func(*testing.T, context
 }
 
 func runCluster(t *testing.T, names, flags []string, f func(*testing.T, context.Context, *process.Group, []*process.Node)) {
-	temp := shortdir.New(t)
+	temp := testkit.ShortDir(t)
 	group, err := process.Open(process.Config{Exe: parking, Env: os.Environ(), Temp: temp, Ledger: "raft"})
 	if err != nil {
 		t.Fatal(err)

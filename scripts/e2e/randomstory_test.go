@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"parking/node"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/lab/process"
 )
@@ -51,7 +51,7 @@ func randomStory(t *testing.T, seed uint64) string {
 	t.Helper()
 	playSlots <- struct{}{}
 	defer func() { <-playSlots }()
-	temp := shortdir.New(t)
+	temp := testkit.ShortDir(t)
 	group, err := process.Open(process.Config{Exe: parking, Env: os.Environ(), Ledger: *storyLedger, Temp: temp})
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"bufio"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -9,78 +8,16 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
-	"time"
+
+	"parking/node/lab/testkit"
 )
-
-// loggingProcess is a process whose standard error the test reads and keeps.
-type loggingProcess struct {
-	*exec.Cmd
-	mu    sync.Mutex
-	lines []string
-	ended chan struct{} // closed when stderr ends
-}
-
-// startProcess starts a process, and kills it when the test ends.
-func startProcess(t *testing.T, c *exec.Cmd) *loggingProcess {
-	t.Helper()
-	p := &loggingProcess{Cmd: c, ended: make(chan struct{})}
-	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	stderr, err := c.StderrPipe()
-	if err == nil {
-		err = c.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	go func() {
-		defer close(p.ended)
-		for s := bufio.NewScanner(stderr); s.Scan(); {
-			p.mu.Lock()
-			p.lines = append(p.lines, s.Text())
-			p.mu.Unlock()
-		}
-	}()
-	t.Cleanup(func() {
-		_ = c.Process.Kill()
-		<-p.ended
-		_ = c.Wait()
-	})
-	return p
-}
-
-// awaitLine waits until a line of standard error matches the pattern, and returns the first group of the match.
-func (p *loggingProcess) awaitLine(t *testing.T, pattern *regexp.Regexp) string {
-	t.Helper()
-	for end := time.Now().Add(timeout); ; time.Sleep(10 * time.Millisecond) {
-		p.mu.Lock()
-		text := strings.Join(p.lines, "\n")
-		p.mu.Unlock()
-		if m := pattern.FindStringSubmatch(text); m != nil {
-			return m[1]
-		}
-		select {
-		case <-p.ended:
-			t.Fatalf("%s has ended and did not write %s:\n%s", p.Path, pattern, text)
-		default:
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s did not write %s:\n%s", p.Path, pattern, text)
-		}
-	}
-}
-
-// timeout limits each wait of a test. It is long, because the machine may be busy.
-const timeout = time.Minute
 
 // serviceNode is a node without a prompt, which parking serve runs.
 type serviceNode struct {
-	*loggingProcess
+	*testkit.Process
 	name    string
 	webAddr string // address of its HTTP server
 }
@@ -90,9 +27,9 @@ func serve(t *testing.T, dir, name, cluster string) *serviceNode {
 	t.Helper()
 	c := exec.Command(parking, "serve", "--sname", name, "--cluster", cluster, "--cookie", "of-this-test", "--metrics", "127.0.0.1:0", "--log-format", "json", "--log-level", "info")
 	c.Env = append(os.Environ(), "PARKING_RUNTIME_DIR="+dir)
-	n := &serviceNode{loggingProcess: startProcess(t, c), name: name}
-	n.webAddr = n.awaitLine(t, regexp.MustCompile(`"web":"([^"]+)"`))
-	n.awaitLine(t, regexp.MustCompile(`"msg":"(ready)"`))
+	n := &serviceNode{Process: testkit.Start(t, c), name: name}
+	n.webAddr = n.AwaitLog(t, `"web":"([^"]+)"`)
+	n.AwaitLog(t, `"msg":"(ready)"`)
 	return n
 }
 
@@ -137,8 +74,8 @@ func startPrometheus(t *testing.T, dir string, nodes []*serviceNode) *prometheus
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	p := startProcess(t, exec.Command("prometheus", "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", "127.0.0.1:0"))
-	return &prometheus{p.awaitLine(t, regexp.MustCompile(`msg="Listening on" address=(\S+)`))}
+	p := testkit.Start(t, exec.Command("prometheus", "--config.file", config, "--storage.tsdb.path", filepath.Join(dir, "data"), "--web.listen-address", "127.0.0.1:0"))
+	return &prometheus{p.AwaitLog(t, `msg="Listening on" address=(\S+)`)}
 }
 
 // sample is one value in Prometheus' answer to a query.
@@ -184,15 +121,9 @@ func (p *prometheus) query(t *testing.T, query string) (out []sample) {
 // Several scrapes may be necessary, because a slow scrape leaves a gap in the data.
 func (p *prometheus) eventually(t *testing.T, check func() (problem string)) {
 	t.Helper()
-	for end := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
-		problem := check()
-		if problem == "" {
-			return
-		}
-		if time.Now().After(end) {
-			t.Errorf("after %v: %s", timeout, problem)
-			return
-		}
+	var problem string
+	if !testkit.Poll(testkit.Patience, func() bool { problem = check(); return problem == "" }) {
+		t.Errorf("after %v: %s", testkit.Patience, problem)
 	}
 }
 

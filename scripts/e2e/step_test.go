@@ -14,6 +14,7 @@ import (
 	"github.com/creack/pty"
 	"golang.org/x/term"
 
+	"parking/node/lab/testkit"
 	"parking/repl/lab/show"
 	"parking/scripts"
 )
@@ -157,21 +158,11 @@ func TestStepsAtATerminal(t *testing.T) {
 // awaitState waits until the terminal has the wanted settings.
 func awaitState(t *testing.T, tty *os.File, want *term.State) {
 	t.Helper()
-	until := time.After(20 * time.Second)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	testkit.Await(t, "the terminal has its old settings again", func() bool {
 		now, err := term.GetState(int(tty.Fd()))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if reflect.DeepEqual(now, want) {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-until:
-			t.Fatal("the terminal does not have its old settings again")
-		}
-	}
+		return reflect.DeepEqual(now, want)
+	})
 }

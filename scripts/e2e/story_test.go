@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/lab/session"
 )
@@ -21,7 +21,7 @@ func play(t *testing.T, name, text string) (story string) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}
-	temp := shortdir.New(t)
+	temp := testkit.ShortDir(t)
 	var transcript, answer strings.Builder
 	cfg := session.DefaultConfig()
 	cfg.Exe, cfg.Env, cfg.Temp, cfg.Show = parking, os.Environ(), temp, (&session.Screen{Out: &transcript}).Show

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // btrfsSize is a little more than the smallest size that mkfs.btrfs accepts.
@@ -26,7 +26,7 @@ func RunOnBtrfs(t *testing.T, test func(*Disk)) {
 		runTest(t, cmd)
 		return
 	}
-	image, dir := filepath.Join(t.TempDir(), "image"), shortdir.New(t)
+	image, dir := filepath.Join(t.TempDir(), "image"), testkit.ShortDir(t)
 	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, btrfsSize)); err != nil {
 		t.Fatal(err)
 	}

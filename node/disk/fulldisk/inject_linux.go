@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // dirVariable is the environment variable with the directory that Inject has made for a test.
@@ -28,7 +28,7 @@ func Inject(t *testing.T, f Fault, test func(dir string)) {
 	if err := exec.Command("strace", "-o", os.DevNull, "true").Run(); err != nil {
 		t.Skip("this test needs strace: ", err)
 	}
-	dir := shortdir.New(t)
+	dir := testkit.ShortDir(t)
 	trace, calls := filepath.Join(t.TempDir(), "trace"), strings.Join(f.Calls, ",")
 	inject := "inject=" + calls + ":error=" + f.Error + ":when=" + f.When
 	strace := []string{"strace", "-f", "-o", trace, "-e", "trace=" + calls, "-e", inject}

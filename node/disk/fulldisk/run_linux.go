@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 )
 
 // testVariable is the environment variable by which a process knows that this package has started it for one test.
@@ -25,7 +25,7 @@ const testVariable = "TEST_ON_FULL_DISK"
 func Run(t *testing.T, size int, test func(*Disk)) {
 	t.Helper()
 	if os.Getenv(testVariable) == t.Name() {
-		dir := shortdir.New(t)
+		dir := testkit.ShortDir(t)
 		if err := unix.Mount("parking", dir, "tmpfs", 0, fmt.Sprint("size=", size)); err != nil {
 			t.Skip("this system does not allow tests to mount a disk: ", err)
 		}

@@ -1,22 +1,19 @@
 package telemetry_test
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
 	"parking/node"
-	"parking/node/cookie"
-	"parking/node/lab/simnet"
+	"parking/node/lab/simcluster"
 	"parking/node/lab/telemetry"
+	"parking/node/lab/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -25,9 +22,19 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 type meteredNode struct {
 	*node.Node
 	*telemetry.Telemetry
-	host *simnet.Host
-	stop context.CancelFunc
-	done chan error
+}
+
+func newMeteredNode(t *testing.T, cfg node.Config) *meteredNode {
+	t.Helper()
+	n, err := node.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	metrics, err := telemetry.New(n, "1", slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &meteredNode{n, metrics}
 }
 
 // options configure the nodes of a test.
@@ -39,57 +46,25 @@ type options struct {
 // inCluster calls f with a cluster of real nodes, including Serf, in virtual time.
 func inCluster(t *testing.T, o options, f func(*testing.T, []*meteredNode)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		seed := rand.Uint64()
-		t.Logf("seed %d", seed)
-		keys, err := cookie.FromSecret([]byte(strings.Repeat("k", cookie.SecretSize)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		net := simnet.New(seed, 200*time.Microsecond)
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	simcluster.Run(t, seed, func(t *testing.T, c *simcluster.Cluster) {
 		var all []*meteredNode
-		defer func() {
-			for _, n := range all {
-				n.stop()
-			}
-			for _, n := range all {
-				<-n.done
-			}
-			time.Sleep(15 * time.Second) // until memberlist has sent its last probes
-		}()
 		for i, name := range o.names {
-			host, err := net.Host("10.0.0.1", 7001+i)
-			if err != nil {
-				t.Fatal(err)
-			}
-			cfg := node.DefaultConfig()
-			cfg.Name, cfg.Keys, cfg.Network = name, keys, host
+			cfg, _ := simcluster.Config(t, c.Net, name, 7001+i)
 			cfg.Rand = rand.New(rand.NewPCG(seed, uint64(i)))
 			if i > 0 {
-				cfg.Join = []string{"10.0.0.1:7001"}
+				cfg.Join = []string{simcluster.IP + ":7001"}
 			}
 			if o.change != nil {
 				o.change(&cfg)
 			}
-			n := &meteredNode{host: host, done: make(chan error, 1)}
-			if n.Node, err = node.New(cfg); err != nil {
-				t.Fatal(err)
-			}
-			if n.Telemetry, err = telemetry.New(n.Node, "1", slog.New(slog.DiscardHandler)); err != nil {
-				t.Fatal(err)
-			}
-			ctx, cancel := context.WithCancel(context.Background())
-			n.stop = cancel
+			n := newMeteredNode(t, cfg)
+			c.Launch(n.Node)
+			c.AwaitReady(n.Node)
 			all = append(all, n)
-			go func() { n.done <- n.Run(ctx) }()
-			select {
-			case <-n.Ready():
-			case err := <-n.done:
-				n.done <- err
-				t.Fatalf("%s did not start: %v", name, err)
-			}
 		}
-		eventually(t, "all nodes see each other", func() bool {
+		testkit.Await(t, "all nodes see each other", func() bool {
 			for _, n := range all {
 				if countAlive(n.Node) != len(all) {
 					return false
@@ -117,16 +92,6 @@ func haveSameState(all []*meteredNode) bool {
 		}
 	}
 	return true
-}
-
-// eventually waits for a condition in virtual time.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for begin := time.Now(); !holds(); time.Sleep(time.Millisecond) {
-		if time.Since(begin) > time.Minute {
-			t.Fatalf("not within a minute: %s", what)
-		}
-	}
 }
 
 // A scrape maps the name and labels of each series, such as a{b="c"}, to the value of the series. A histogram with

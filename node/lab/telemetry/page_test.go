@@ -2,9 +2,7 @@ package telemetry_test
 
 import (
 	"io"
-	"log/slog"
 	"maps"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -17,10 +15,9 @@ import (
 	"github.com/hashicorp/go-metrics"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"parking/node"
-	"parking/node/cookie"
+	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
-	"parking/node/lab/telemetry"
+	"parking/node/lab/testkit"
 )
 
 // A row of docs/telemetry.md describes a metric: its labels, and how to aggregate it over several nodes.
@@ -164,7 +161,7 @@ func TestSerfMetrics(t *testing.T) { // not parallel, because it would count the
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
-		eventually(t, "equal", func() bool { return haveSameState(all) })
+		testkit.Await(t, "equal", func() bool { return haveSameState(all) })
 		time.Sleep(time.Second)
 		s := last.scrape(t)
 		// Each of the two nodes receives each event once, including its own.
@@ -254,34 +251,12 @@ func TestScrapes(t *testing.T) {
 func inProcess(t *testing.T, f func(*testing.T, *meteredNode)) {
 	t.Helper()
 	t.Cleanup(discardMetrics)
-	n, err := node.New(configOf(t, "larry", simnet.New(1, 0)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	metrics, err := telemetry.New(n, "1", slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	f(t, &meteredNode{Node: n, Telemetry: metrics})
+	cfg, host := simcluster.Config(t, simnet.New(1, 0), "larry", 7009)
+	t.Cleanup(func() { _ = host.Shutdown() })
+	f(t, newMeteredNode(t, cfg))
 }
 
 // discardMetrics discards what Serf and memberlist record from now on.
 func discardMetrics() {
 	_, _ = metrics.NewGlobal(&metrics.Config{FilterDefault: true}, &metrics.BlackholeSink{})
-}
-
-func configOf(t *testing.T, name string, net *simnet.Network) node.Config {
-	t.Helper()
-	keys, err := cookie.FromSecret([]byte(strings.Repeat("k", cookie.SecretSize)))
-	if err != nil {
-		t.Fatal(err)
-	}
-	host, err := net.Host("10.0.0.9", 7009)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = host.Shutdown() })
-	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Keys, cfg.Network, cfg.Rand = name, keys, host, rand.New(rand.NewPCG(1, 2))
-	return cfg
 }

@@ -8,6 +8,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/lab/testkit"
 )
 
 var three = []string{"larry", "gary", "harry"}
@@ -32,7 +33,7 @@ func TestMetricsOfReplicatedLog(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		eventually(t, "equal", func() bool { return haveSameState(all) })
+		testkit.Await(t, "equal", func() bool { return haveSameState(all) })
 		if got := sumSeries(t, all, "parking_entries_total"); got != 3 {
 			t.Errorf("%v entries on all nodes, want 3", got)
 		}
@@ -65,7 +66,7 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 		}
 		settle := func() {
 			t.Helper()
-			eventually(t, "equal", func() bool { return haveSameState(all) })
+			testkit.Await(t, "equal", func() bool { return haveSameState(all) })
 		}
 		for i := range 10 {
 			_, err := all[i%3].TrackEntry(ctx, plate(i), 1)
@@ -91,7 +92,7 @@ func checkCommandMetrics(push node.Push) func(*testing.T, []*meteredNode) {
 		must(gary.Crash(ctx, 1))
 		must(larry.Move(ctx, 4, "harry"))
 		settle()
-		eventually(t, "gate 4 runs on harry", func() bool { return harry.scrape(t)["parking_gates_here"] == 1 })
+		testkit.Await(t, "gate 4 runs on harry", func() bool { return harry.scrape(t)["parking_gates_here"] == 1 })
 
 		for series, want := range map[string]float64{
 			"parking_entries_total":                                       13,
@@ -174,7 +175,7 @@ func TestMetricsOfAPartition(t *testing.T) {
 		if _, err := larry.Partition(ctx, [][]string{{"larry", "gary"}, {"harry"}}, "partition"); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "harry is alone", func() bool { return countAlive(harry.Node) == 1 && countAlive(larry.Node) == 2 })
+		testkit.Await(t, "harry is alone", func() bool { return countAlive(harry.Node) == 1 && countAlive(larry.Node) == 2 })
 		const entries = 200 // too many for Serf to send again after the heal
 		for i := range entries {
 			if _, err := larry.TrackEntry(ctx, lot.Plate(fmt.Sprint(i)), 1); err != nil {
@@ -193,7 +194,7 @@ func TestMetricsOfAPartition(t *testing.T) {
 		if _, _, _, err := gary.Heal(ctx, node.Selection{All: true}); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "equal again", func() bool { return haveSameState(all) && countAlive(harry.Node) == 3 })
+		testkit.Await(t, "equal again", func() bool { return haveSameState(all) && countAlive(harry.Node) == 3 })
 		s = harry.scrape(t)
 		if got := s["parking_convergence_seconds_count"]; got != entries {
 			t.Errorf("harry, healed: received %v changes, want %d", got, entries)

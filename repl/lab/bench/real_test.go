@@ -27,7 +27,7 @@ import (
 	"parking/node"
 	"parking/node/cookie"
 	"parking/node/discover"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	status "parking/node/member"
 	"parking/repl"
 	"parking/repl/attach"
@@ -134,7 +134,7 @@ func smallConfig(t *testing.T, workloads ...string) Config {
 	if testing.Short() {
 		t.Skip("starts processes")
 	}
-	temp := shortdir.New(t)
+	temp := testkit.ShortDir(t)
 	cfg := DefaultConfig()
 	cfg.Workloads = workloads
 	cfg.Process = process.Config{Exe: os.Args[0], Env: os.Environ(), Temp: temp}
@@ -325,56 +325,38 @@ func awaitFrozen(t *testing.T, e discover.LiveNode) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for until := time.Now().Add(clusterTimeout); time.Now().Before(until); <-tick.C {
-		if status, err := ps.Status(); err != nil {
-			break
-		} else if slices.Contains(status, gopsutil.Stop) {
-			return
-		}
+	isFrozen := func() bool { status, _ := ps.Status(); return slices.Contains(status, gopsutil.Stop) }
+	if !testkit.Poll(clusterTimeout, isFrozen) {
+		t.Errorf("%s was not frozen", e.Name)
 	}
-	t.Errorf("%s was not frozen", e.Name)
 }
 
 // awaitNodes blocks until the runtime directory lists the given number of nodes.
 func awaitNodes(t *testing.T, cfg Config, count int) (found []discover.LiveNode) {
 	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for until := time.Now().Add(clusterTimeout); time.Now().Before(until); <-tick.C {
-		dirs, _ := filepath.Glob(filepath.Join(cfg.Process.Temp, "parking-*"))
-		if len(dirs) != 1 {
-			continue
+	testkit.Await(t, fmt.Sprint(count, " nodes run"), func() bool {
+		if dirs, _ := filepath.Glob(filepath.Join(cfg.Process.Temp, "parking-*")); len(dirs) == 1 {
+			found, _ = discover.List(dirs[0])
 		}
-		if found, _ = discover.List(dirs[0]); len(found) == count {
-			return found
-		}
-	}
-	t.Fatalf("found %d nodes, want %d", len(found), count)
-	return nil
+		return len(found) == count
+	})
+	return found
 }
 
 // awaitEntries blocks until a node has 100 vehicles.
 func awaitEntries(t *testing.T, e discover.LiveNode) {
 	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for until := time.Now().Add(clusterTimeout); time.Now().Before(until); <-tick.C {
+	if !testkit.Poll(clusterTimeout, func() bool {
 		client, err := attach.Dial(t.Context(), e.Socket)
 		if err != nil {
-			continue
+			return false
 		}
-		var taken uint64
-		if s, err := newInstance(client, e.PID, nil).fetchStats(t.Context()); err == nil {
-			taken = s.GetTaken()
-		}
-		client.Close()
-		if taken >= 100 {
-			return
-		}
+		defer client.Close()
+		s, err := newInstance(client, e.PID, nil).fetchStats(t.Context())
+		return err == nil && s.GetTaken() >= 100
+	}) {
+		t.Errorf("%s has fewer than 100 vehicles", e.Name)
 	}
-	t.Errorf("%s has fewer than 100 vehicles", e.Name)
 }
 
 // TestMeasureRunningCluster checks that bench leaves the lot of a running cluster as it was, even after

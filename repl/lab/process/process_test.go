@@ -16,7 +16,7 @@ import (
 
 	"parking/lot"
 	"parking/node/discover"
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/attach"
 )
@@ -79,7 +79,7 @@ func (environment) Exec(_ context.Context, _ repl.CommandLine, _ repl.Options, o
 // open returns a group whose nodes are copies of the test binary.
 func open(t *testing.T, ledger string) *Group {
 	t.Helper()
-	temp := shortdir.New(t)
+	temp := testkit.ShortDir(t)
 	g, err := Open(Config{Exe: os.Args[0], Env: append(os.Environ(), "PARKING_JOIN=elsewhere:1"), Ledger: ledger, Temp: temp})
 	if err != nil {
 		t.Fatal(err)
@@ -137,7 +137,7 @@ func TestRestartAgainAndAgain(t *testing.T) {
 // Close leaves nothing behind.
 func TestLongTemporaryDirectory(t *testing.T) {
 	for _, length := range []int{37, 49, 200} {
-		temp := shortdir.New(t)
+		temp := testkit.ShortDir(t)
 		temp += "/" + strings.Repeat("t", length-len(temp)-1)
 		if err := os.Mkdir(temp, 0o700); err != nil {
 			t.Fatal(err)

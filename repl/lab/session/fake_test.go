@@ -21,6 +21,7 @@ import (
 
 	"parking/lot"
 	"parking/node/discover"
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/attach"
 	"parking/repl/lab/process"
@@ -80,12 +81,7 @@ func awaitSecondNode(name string) bool {
 	if err := os.WriteFile(filepath.Join(dir, name+".pair"), nil, 0o600); err != nil {
 		return false
 	}
-	for deadline := time.Now().Add(5 * time.Second); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
-		if pairs, _ := filepath.Glob(filepath.Join(dir, "*.pair")); len(pairs) > 1 {
-			return true
-		}
-	}
-	return false
+	return testkit.Poll(5*time.Second, func() bool { pairs, _ := filepath.Glob(filepath.Join(dir, "*.pair")); return len(pairs) > 1 })
 }
 
 // serve answers terminals until the caller calls stop.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"parking/node/lab/shortdir"
+	"parking/node/lab/testkit"
 	"parking/repl/lab/process"
 )
 
@@ -25,7 +25,7 @@ func testConfig(t *testing.T, out io.Writer) Config {
 	cfg := DefaultConfig()
 	cfg.Exe, cfg.Show = os.Args[0], (&Screen{Out: out}).Show
 	cfg.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0")
-	cfg.Temp = shortdir.New(t)
+	cfg.Temp = testkit.ShortDir(t)
 	return cfg
 }
 

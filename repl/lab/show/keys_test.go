@@ -3,41 +3,12 @@ package show
 import (
 	"errors"
 	"io"
-	"strings"
-	"sync"
 	"testing"
-	"time"
+
+	"parking/node/lab/testkit"
 
 	"github.com/creack/pty"
 )
-
-// A screen stores what is written to it.
-type screen struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (s *screen) Write(p []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.text.Write(p)
-}
-
-func (s *screen) String() string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.text.String()
-}
-
-// await waits up to 30 seconds until the screen has this text, and reports whether it has.
-func (s *screen) await(text string) bool {
-	for end := time.Now().Add(30 * time.Second); s.String() != text; time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			return false
-		}
-	}
-	return true
-}
 
 // A clicker plays the steps of a session, and shows earlier steps again. Keys that arrive together play only one step.
 func TestClickerPlaysSteps(t *testing.T) {
@@ -52,7 +23,7 @@ func TestClickerPlaysSteps(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	var shown screen
+	var shown testkit.Output
 	transcript, next := stepByStep(tty, &shown)
 	for _, step := range []struct{ shown, keys string }{
 		{"start larry", "a pasted line\nand another one\n"},
@@ -70,7 +41,8 @@ func TestClickerPlaysSteps(t *testing.T) {
 		played := make(chan error)
 		go func() { played <- next(t.Context()) }()
 		const again = "\n--- step 2 again ---\nlarry> spaces\n100 spaces\n--- step 3 is next ---\nlarry> read"
-		if !shown.await("start larry\nlarry> spaces\n100 spaces\nlarry> read" + again) {
+		want := "start larry\nlarry> spaces\n100 spaces\nlarry> read" + again
+		if !shown.Poll(testkit.Patience, func(text string) bool { return text == want }) {
 			t.Fatalf("after PageUp, the screen has\n%s", shown.String())
 		}
 		select {

@@ -1,0 +1,38 @@
+package testkit
+
+import (
+	"strings"
+	"sync"
+	"time"
+)
+
+// An Output collects what a process or a logger writes. It is safe for concurrent use.
+type Output struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+// Write appends p, and never fails.
+func (o *Output) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.Write(p)
+}
+
+// String returns the text so far.
+func (o *Output) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
+}
+
+// Poll reports whether the text satisfies a condition within the limit. It asks again only when the text has grown.
+func (o *Output) Poll(limit time.Duration, holds func(text string) bool) bool {
+	checked := -1
+	return Poll(limit, func() bool {
+		text := o.String()
+		hasGrown := len(text) > checked
+		checked = len(text)
+		return hasGrown && holds(text)
+	})
+}
