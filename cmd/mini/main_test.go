@@ -1,0 +1,252 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/creack/pty"
+	"golang.org/x/term"
+)
+
+// TestMain runs mini instead of the tests if a test has started the process.
+func TestMain(m *testing.M) {
+	if port, err := strconv.Atoi(os.Getenv("MINI_FIRST_PORT")); err == nil {
+		firstPort = port
+		main()
+	}
+	m.Run()
+}
+
+// A computer has its own ports for minis, so tests meet neither each other nor the minis of their user.
+type computer struct {
+	t         *testing.T
+	firstPort int
+}
+
+func newComputer(t *testing.T) computer {
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	t.Parallel()
+	return computer{t, 10_000 + maxNodes*rand.N(1000)}
+}
+
+// A process is a running mini.
+type process struct {
+	*exec.Cmd
+	t      *testing.T
+	input  io.Writer
+	output *os.File
+}
+
+// launch starts a mini. Its input is tty, or a pipe if tty is nil.
+func (c computer) launch(tty *os.File, name, cookie string) *process {
+	c.t.Helper()
+	p := &process{Cmd: exec.Command(os.Args[0], "--sname", name, "--cookie", cookie), t: c.t}
+	p.Env = append(os.Environ(), fmt.Sprint("MINI_FIRST_PORT=", c.firstPort), "NO_COLOR=1", "GORACE=atexit_sleep_ms=0")
+	var err error
+	if p.output, err = os.Create(filepath.Join(c.t.TempDir(), name)); err != nil {
+		c.t.Fatal(err)
+	}
+	if p.Stdout, p.Stderr = p.output, p.output; tty == nil {
+		p.input, err = p.StdinPipe()
+	} else {
+		p.Stdin, p.Stdout, p.SysProcAttr = tty, tty, &syscall.SysProcAttr{Setsid: true, Setctty: true}
+	}
+	if err = cmp.Or(err, p.Start()); err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(func() { p.Process.Kill(); p.Wait(); p.output.Close() })
+	return p
+}
+
+// start starts a mini, and waits until it runs commands.
+func (c computer) start(name string) *process {
+	c.t.Helper()
+	p := c.launch(nil, name, "limozeen")
+	p.await("gates", "gate 4 on")
+	return p
+}
+
+// await types a line, which may be empty, until the new output contains the wanted text.
+func (p *process) await(line, want string) {
+	p.t.Helper()
+	before := 0
+	if line != "" {
+		before = len(p.printed())
+	}
+	for end := time.Now().Add(30 * time.Second); !strings.Contains(p.printed()[before:], want); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(end) {
+			p.t.Fatalf("%s has not printed %q:\n%s", p.Args[2], want, p.printed())
+		}
+		if line != "" {
+			fmt.Fprintln(p.input, line)
+		}
+	}
+}
+
+func (p *process) printed() string {
+	text, _ := os.ReadFile(p.output.Name())
+	return string(text)
+}
+
+func (p *process) wantExit(code int) {
+	p.t.Helper()
+	defer time.AfterFunc(30*time.Second, func() { p.Process.Kill() }).Stop()
+	if p.Wait(); p.ProcessState.ExitCode() != code {
+		p.t.Fatalf("%s has ended with %v, want %d:\n%s", p.Args[2], p.ProcessState, code, p.printed())
+	}
+}
+
+func TestWalkthrough(t *testing.T) {
+	c := newComputer(t)
+	larry, gary, harry := c.start("larry"), c.start("gary"), c.start("harry")
+	for _, p := range []*process{larry, gary, harry} {
+		p.await("gates", "gate 1 on larry, gate 2 on gary, gate 3 on gary, gate 4 on harry\n")
+	}
+	fmt.Fprintln(larry.input, `track_entry "ABC 123" 1`)
+	gary.await("read", "ABC 123           gate 1  larry\n1 of 100")
+	fmt.Fprintln(gary.input, `track_exit "ABC 123" 1`)
+	harry.await("gate 1 enter 2FAST4U", "2FAST4U is in the lot already\n")
+	gary.await("read", "2FAST4U           gate 1  larry\n1 of 100")
+
+	fmt.Fprintln(larry.input, "kill-node")
+	larry.wantExit(137)
+	harry.await("gates", "gate 1 on gary, gate 2 on gary, gate 3 on gary, gate 4 on harry\n")
+	harry.await("gate 1 exit 2FAST4U", "2FAST4U is not in the lot")
+	gary.await("", "2FAST4U left at gate 1 (on this node)\n")
+
+	// In its second life, larry numbers its changes from 1 again.
+	fmt.Fprintln(c.start("larry").input, "track_entry AGAIN 2")
+	harry.await("read", "AGAIN             gate 2  larry\n1 of 100")
+	fmt.Fprintln(gary.input, "quit")
+	gary.wantExit(0)
+	harry.await("", "gary left: ")
+}
+
+// larry has gossiped its changes and ended before harry starts. They fill several packets.
+func TestPullServesLateNode(t *testing.T) {
+	c := newComputer(t)
+	larry, gary := c.start("larry"), c.start("gary")
+	for i := range 300 {
+		fmt.Fprintf(larry.input, "track_entry CAR%d 1\n", i)
+	}
+	gary.await("read", "300 of 100 spaces taken")
+	gary.await("gate 2 enter MORE", "the lot is full")
+	fmt.Fprintln(larry.input, "quit")
+	larry.wantExit(0)
+
+	harry := c.launch(nil, "harry", "limozeen")
+	fmt.Fprintln(harry.input, "read\nquit")
+	harry.wantExit(0)
+	if got := harry.printed(); !strings.Contains(got, "300 of 100") || !strings.Contains(got, "(from larry, by pull)") {
+		t.Errorf("harry has printed\n%s", got)
+	}
+}
+
+// The test's own process is the third node. It records a change, and never pushes it.
+func TestPullRepairsLostPush(t *testing.T) {
+	c := newComputer(t)
+	firstPort = c.firstPort
+	larry, err := start("larry", "limozeen")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer larry.serf.Shutdown()
+	gary, harry := c.start("gary"), c.start("harry")
+	larry.mu.Lock()
+	larry.lot.Record(larry.id, Change{Plate: "LOST", Gate: 1})
+	larry.mu.Unlock()
+	gary.await("", "LOST entered at gate 1 (from larry, by pull)\n")
+	harry.await("", "LOST entered at gate 1 (from larry, by pull)\n")
+}
+
+func TestStrangersStayOut(t *testing.T) {
+	c := newComputer(t)
+	larry := c.start("larry")
+	larry.await("track_entry SECRET 1", "ok\n")
+
+	moe := c.launch(nil, "moe", "another")
+	moe.await("read", "0 of 100")
+	moe.await("", "has another cookie")
+	if strings.Contains(larry.printed(), "moe") {
+		t.Errorf("larry has printed\n%s", larry.printed())
+	}
+	twin := c.launch(nil, "larry", "limozeen")
+	twin.wantExit(1)
+	twin.await("", "mini: another mini is called larry; choose another --sname\n")
+	c.launch(nil, "la.rry", "limozeen").wantExit(2)
+}
+
+func TestBadInputGetsOneLine(t *testing.T) {
+	p := newComputer(t).launch(nil, "larry", "limozeen")
+	cases := [][2]string{
+		{"fly", `cannot run "fly"; type track_entry PLATE GATE`},
+		{"track_entry ABC 123 1", "cannot run"},
+		{"gate 1 open A", "cannot run"},
+		{strings.Repeat("x", 100_000), "cannot run"},
+		{`track_entry "ABC 1`, "a quote is not closed"},
+		{`track_entry " " 1`, "does not have 1 to 16 printable characters"},
+		{"track_entry 12345678901234567 1", "does not have 1 to 16"},
+		{"track_entry M\xfcller 1", "does not have 1 to 16"},
+		{"track_entry A\x1b 1", "does not have 1 to 16"},
+		{"track_entry A 5", `there is no gate "5"; the gates are 1 to 4`},
+		{"gate one enter A", `there is no gate "one"`},
+		{"track_exit A 1", "A is not in the lot"},
+		{"read", "0 of 100 spaces taken"},
+		{"\ufeffTRACK_ENTRY “ABC 123” 1\r", "ok"},
+	}
+	for _, c := range cases {
+		fmt.Fprintln(p.input, c[0])
+	}
+	p.input.(io.Closer).Close()
+	p.wantExit(0)
+	lines := strings.Split(strings.TrimSpace(p.printed()), "\n")
+	for i, c := range cases {
+		if len(lines) != len(cases) || !strings.Contains(lines[i], c[1]) {
+			t.Fatalf("%.40q does not get one line with %q:\n%s", c[0], c[1], p.printed())
+		}
+	}
+}
+
+// The prompt runs pasted lines one by one, and the terminal is as before after each way to end.
+func TestTerminal(t *testing.T) {
+	for name, way := range map[string]struct {
+		keys string
+		code int
+	}{"quit": {"quit\r", 0}, "Ctrl-D": {"\x04", 0}, "kill-node": {"kill-node\r", 137}, "SIGTERM": {"", 143}} {
+		t.Run(name, func(t *testing.T) {
+			c := newComputer(t)
+			keyboard, tty, err := pty.Open()
+			if err != nil {
+				t.Skip(err)
+			}
+			defer tty.Close()
+			defer keyboard.Close()
+			pty.Setsize(tty, &pty.Winsize{Rows: 24, Cols: 80})
+			before, _ := term.GetState(int(tty.Fd()))
+			p := c.launch(tty, "larry", "limozeen")
+			go io.Copy(p.output, keyboard)
+			p.await("", "larry> ")
+			fmt.Fprint(keyboard, "track_entry A 1\rtrack_entry B 1\rread\r")
+			p.await("", "2 of 100 spaces taken")
+			if fmt.Fprint(keyboard, way.keys); way.keys == "" {
+				p.Process.Signal(syscall.SIGTERM)
+			}
+			p.wantExit(way.code)
+			if after, err := term.GetState(int(tty.Fd())); err == nil && *after != *before { // macOS revokes the terminal
+				t.Errorf("the terminal was %v, and is %v", before, after)
+			}
+		})
+	}
+}
