@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node/lab/testkit"
 )
 
 // longestVehicle returns a vehicle without conflicts whose line in a saved lot is as long as possible.
@@ -133,9 +134,7 @@ func TestSaveKeepsOlderFile(t *testing.T) {
 
 // A file of 18 MB comes back as it was.
 func TestLargeLotComesBack(t *testing.T) {
-	if testing.Short() {
-		t.Skip("loads 100,000 vehicles")
-	}
+	testkit.NeedsLong(t, "loads 100,000 vehicles")
 	vehicles := make([]lot.Vehicle, 100_000)
 	for i := range vehicles {
 		vehicles[i] = longestVehicle(i)

@@ -23,7 +23,7 @@ import (
 
 // If a signal interrupts bench, it prints the results that it has, ends all its nodes and deletes their files.
 func TestInterruptedBench(t *testing.T) {
-	skipIfShort(t)
+	testkit.NeedsLong(t, "runs a benchmark")
 	temp := testkit.ShortDir(t)
 	var stdout, stderr bytes.Buffer
 	bench := exec.Command("parking", "bench", "convergence", "idle", "--duration", "1m")

@@ -25,7 +25,7 @@ import (
 // key. Every write must succeed and reach all nodes, and no node may report another as failed. Afterwards a node that
 // starts with the first cookie must fail with an error that mentions the rotation.
 func TestRotateCookieUnderLoad(t *testing.T) {
-	skipIfShort(t)
+	testkit.NeedsLong(t, "puts nodes under load")
 	exe, err := exec.LookPath("parking")
 	if err != nil {
 		t.Fatal(err)

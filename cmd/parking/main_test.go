@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -27,20 +26,10 @@ import (
 	"parking/repl/prompt"
 )
 
-// skipIfShort skips a test that starts processes. With -short, only quick tests run.
-func skipIfShort(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
-}
-
 // TestMain makes the test binary run as the program parking if a test starts it under that name. Eight tests run at
 // once, because they mostly wait for the processes that they start.
 func TestMain(m *testing.M) {
-	if err := flag.Set("test.parallel", "8"); err != nil {
-		panic(err)
-	}
+	testkit.SetParallel(8)
 	testscript.Main(m, map[string]func(){
 		"parking": func() {
 			if os.Getenv("TEST_NO_NODE") != "" { // the fake tmux starts no nodes, so lab must not wait for them
@@ -78,11 +67,15 @@ func stopIgnoringHangup() {
 //	ended NAME CODE         wait until the node has ended with this exit code
 //	removed GLOB            wait until no file name matches
 //
+// The condition [long] holds with -tags long.
+//
 // $NAMESERVER is the address of a DNS server. There, lot.test has the addresses 127.0.0.2 and 127.0.0.3, and
 // _gossip._tcp.lot.test has an SRV record with the port $PORT for each address. No process listens on $PORT when a
 // script starts.
 func TestScripts(t *testing.T) {
-	skipIfShort(t)
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
 	stopIgnoringHangup()
 	names, port := dnstest.Start(t), freePort(t)
 	srv := "_gossip._tcp.lot.test. SRV 0 0 " + port
@@ -102,6 +95,12 @@ func TestScripts(t *testing.T) {
 			e.Values[scriptKey{}] = s
 			e.Defer(s.close)
 			return os.MkdirAll(home, 0o700)
+		},
+		Condition: func(name string) (bool, error) {
+			if name != "long" {
+				return false, fmt.Errorf("there is no condition %s", name)
+			}
+			return testkit.Long, nil
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": cmdExits, "node": cmdNode, "starting": cmdStarting, "prints": cmdPrints, "signal": cmdSignal,

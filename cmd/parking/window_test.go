@@ -27,7 +27,7 @@ type testHost struct {
 
 func newHost(t *testing.T, env ...string) *testHost {
 	t.Helper()
-	skipIfShort(t)
+	testkit.NeedsLong(t, "runs nodes in terminals or as services")
 	t.Parallel()
 	dir := testkit.ShortDir(t)
 	env = append([]string{

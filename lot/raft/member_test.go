@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/lab/testkit"
+
 	"go.etcd.io/raft/v3/raftpb"
 )
 
@@ -23,7 +25,7 @@ var (
 // run.
 func play(t *testing.T, rounds int, f func(*world)) {
 	seed := cmp.Or(*simSeed, rand.Uint64())
-	if testing.Short() {
+	if !testkit.Long {
 		rounds = (rounds + 19) / 20
 	}
 	for i := range cmp.Or(*simRounds, rounds) {

@@ -15,6 +15,7 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node"
 	"parking/node/lab/simcluster"
+	"parking/node/lab/testkit"
 )
 
 func stepName(req *wire.CookieRequest) string {
@@ -42,6 +43,7 @@ func (h cookieHook) Cookie(ctx context.Context, req *connect.Request[wire.Cookie
 // A node that rotates the cookie crashes after one of the steps. All other nodes then use the same
 // cookie.
 func TestRotatingNodeCrashes(t *testing.T) {
+	testkit.NeedsLong(t, "runs a cluster for each moment of a crash")
 	for _, after := range []string{"stage", "use", "drop"} {
 		t.Run(after, func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {

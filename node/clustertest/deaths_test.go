@@ -8,14 +8,13 @@ import (
 
 	"parking/node"
 	"parking/node/core/cluster"
+	"parking/node/lab/testkit"
 )
 
 // In a large cluster only a few nodes watch each node. The gates of a crashed node still move to
 // other nodes within a moment, even if all nodes that watched it have crashed too.
 func TestOwnerCrashesInLargeCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a large cluster")
-	}
+	testkit.NeedsLong(t, "starts a large cluster")
 	inLab(t, func(t *testing.T, l *lab) {
 		size := 40
 		if raceEnabled { // the race detector makes the code slower

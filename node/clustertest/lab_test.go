@@ -19,6 +19,7 @@ import (
 	"parking/node/lab/history"
 	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
+	"parking/node/lab/testkit"
 )
 
 // lab is a cluster in memory and in virtual time. It runs real nodes with real Serf on a simulated
@@ -88,14 +89,14 @@ func inLabWithSeed(t *testing.T, seed uint64, f func(*testing.T, *lab)) {
 	})
 }
 
-// inLabs runs f in n clusters, each with another seed. Without -sim.full it runs only a fifth of
-// them, because each test run uses new seeds. With -short it runs one, and also with the race detector,
-// because more seeds rarely find more races.
+// inLabs runs f in n clusters, each with another seed, and needs -tags long. Without -sim.full it runs only a fifth of
+// them, because each test run uses new seeds. With the race detector it runs one, because more seeds rarely find more races.
 func inLabs(t *testing.T, n int, f func(*testing.T, *lab)) {
 	t.Helper()
+	testkit.NeedsLong(t, "needs many seeds")
 	switch {
 	case *simFull:
-	case raceEnabled, testing.Short():
+	case raceEnabled:
 		n = 1
 	default:
 		n = (n + 4) / 5

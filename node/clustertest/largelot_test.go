@@ -22,9 +22,7 @@ func largeLot() []lot.Vehicle {
 
 // All nodes restart, one after the other. The log no longer has the first entries, so each node gets a snapshot.
 func TestLargeLotSurvivesRollingRestart(t *testing.T) {
-	if raceEnabled || testing.Short() {
-		t.Skip("a lot with 85,000 vehicles")
-	}
+	needsLongWithoutRace(t, "a lot with 85,000 vehicles")
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		names := []string{"larry", "gary", "harry"}
 		nodes, all := l.cluster(names...), largeLot()

@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // These tests start thousands of nodes. Two settings save a third of the CPU time. The program
@@ -24,5 +26,13 @@ func needsRealNetwork(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS == "js" {
 		t.Skip("the test needs a real network")
+	}
+}
+
+// needsLongWithoutRace skips a test that is slow, and far too slow with the race detector.
+func needsLongWithoutRace(t *testing.T, why string) {
+	t.Helper()
+	if testkit.NeedsLong(t, why); raceEnabled {
+		t.Skipf("%s; run it without -race", why)
 	}
 }

@@ -172,6 +172,7 @@ func membersAre(names string, nodes ...*hostNode) func() bool {
 // Nodes find each other by the A records of a name server. The server changes the records, and
 // sometimes answers late or not at all. A node on another port uses SRV records.
 func TestJoinByNameServer(t *testing.T) {
+	testkit.NeedsLong(t, "waits for name servers in real time")
 	needsRealNetwork(t)
 	t.Parallel()
 	s := dnstest.Start(t)

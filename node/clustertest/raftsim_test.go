@@ -57,7 +57,7 @@ func TestSimulationOfDisks(t *testing.T) {
 
 // playRaftRounds plays the given number of clusters, unless flags ask for another number.
 func playRaftRounds(t *testing.T, rounds int, newSim func(*lab) *raftSim) {
-	if raceEnabled || testing.Short() {
+	if raceEnabled || !testkit.Long {
 		rounds /= 4
 	}
 	rounds = cmp.Or(*simRounds, rounds)

@@ -10,17 +10,18 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/lab/testkit"
 )
 
 // A rolling restart kills the next node as soon as the new node is ready. With the ledger "raft", no confirmed vehicle
 // gets lost, although links are slow or cut while the nodes start. To run many clusters, type
 // go test ./node/clustertest -run '^TestReadyMeansReplaceable$' -sim.rounds=500.
 func TestReadyMeansReplaceable(t *testing.T) {
-	rounds := cmp.Or(*simRounds, 8)
-	if raceEnabled {
+	rounds := 8
+	if raceEnabled || !testkit.Long {
 		rounds = 1
 	}
-	for i := range rounds {
+	for i := range cmp.Or(*simRounds, rounds) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) { inLab(t, replaceAll) })
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"parking/node"
 	"parking/node/lab/simnet"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -237,7 +238,7 @@ func TestSlowNodeKeepsName(t *testing.T) {
 func TestManyPodsRestartElsewhere(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		many := 12
-		if raceEnabled || testing.Short() { // the race detector makes the code slower
+		if raceEnabled || !testkit.Long { // the race detector makes the code slower
 			many = 4
 		}
 		b := configurePods(l)

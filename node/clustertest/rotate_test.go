@@ -14,6 +14,7 @@ import (
 	"parking/node"
 	"parking/node/cookie"
 	"parking/node/lab/simcluster"
+	"parking/node/lab/testkit"
 )
 
 // cookieFile stands for a file with the cookie, which several nodes may share.
@@ -92,6 +93,7 @@ func (l *lab) startWriting(every time.Duration, nodes ...*testNode) (stop func()
 // While the nodes rotate the cookie, all writes succeed and none is lost, and no node lists another
 // one as failed.
 func TestRotateCookieUnderLoad(t *testing.T) {
+	testkit.NeedsLong(t, "puts nodes under load")
 	for _, names := range [][]string{
 		{"larry", "gary", "harry"},
 		{"larry", "gary", "harry", "moe", "curly", "shemp", "joe"},

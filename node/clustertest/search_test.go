@@ -38,9 +38,7 @@ func plates(vs []lot.Vehicle) []lot.Plate {
 // A search looks at a limited number of vehicles. It still finds a vehicle if the user types its
 // complete plate.
 func TestSearchInALargeLot(t *testing.T) {
-	if raceEnabled || testing.Short() {
-		t.Skip("a hundred thousand vehicles")
-	}
+	needsLongWithoutRace(t, "a hundred thousand vehicles")
 	inLab(t, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
 		const vehicles = 100_000

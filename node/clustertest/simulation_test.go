@@ -19,6 +19,7 @@ import (
 	"parking/node"
 	"parking/node/internal/private"
 	"parking/node/lab/simnet"
+	"parking/node/lab/testkit"
 	"parking/node/lab/verdict"
 )
 
@@ -47,7 +48,7 @@ const (
 // the order of goroutines and the random numbers of Serf only under scripts/replay.
 func TestSimulation(t *testing.T) {
 	for size, long := range map[int]time.Duration{3: time.Minute, 7: 30 * time.Second, 20: 10 * time.Second} {
-		if testing.Short() || raceEnabled {
+		if !testkit.Long || raceEnabled {
 			long = long * 2 / 3
 		}
 		if raceEnabled { // the race detector makes the code slower
@@ -57,6 +58,9 @@ func TestSimulation(t *testing.T) {
 			long = *simDuration
 		}
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			if size > 3 {
+				testkit.NeedsLong(t, "simulates a large cluster")
+			}
 			t.Parallel()
 			seed := *simSeed
 			if s, err := strconv.ParseUint(os.Getenv("PARKING_TEST_SEED"), 10, 64); err == nil && seed == 0 {

@@ -10,6 +10,7 @@ import (
 	"parking/node"
 	"parking/node/disk"
 	"parking/node/lab/simcluster"
+	"parking/node/lab/testkit"
 )
 
 // mistakes lists the wrong flags with which a node starts. Wrong values of --cluster and --ledger are not here, because
@@ -26,7 +27,7 @@ var mistakes = map[string]func(l *lab, name string) *testNode{
 // after the other, and the other nodes run meanwhile or start last. Each time, the vehicle is back in the end.
 func TestCorrectedStartBringsLotBack(t *testing.T) {
 	counts := []int{1, 2, 3}
-	if testing.Short() {
+	if raceEnabled || !testkit.Long {
 		counts = []int{2}
 	}
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {

@@ -98,6 +98,7 @@ func TestUnusualFilesAreRefused(t *testing.T) {
 // A stopped process that holds the lock of the directory does not keep other nodes from starting, ending and finding
 // each other.
 func TestStoppedProcessHoldsLock(t *testing.T) {
+	testkit.NeedsLong(t, "waits for timeouts in real time")
 	dir := testkit.ShortDir(t)
 	stopped, err := tryLock(dir, os.O_RDONLY, fs.ModeDir)
 	if err != nil {

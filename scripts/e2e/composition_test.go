@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -32,7 +34,7 @@ func needDocker(t *testing.T) (compose []string) {
 		t.Skip("containers need docker, which is missing (Debian: docker.io, docker-compose)")
 	}
 	if exec.CommandContext(ctx, "docker", "version").Run() != nil {
-		t.Skip("no Docker daemon answers; scripts/withdocker go test ./scripts/e2e starts one, as root")
+		t.Skip("no Docker daemon answers; scripts/withdocker go test -tags long ./scripts/e2e starts one, as root")
 	}
 	for _, name := range hostNames {
 		if exec.CommandContext(ctx, "docker", "container", "inspect", name).Run() == nil {

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -40,16 +42,6 @@ func newContainer(t *testing.T, name string) *container {
 		}
 		return nil
 	}}}
-}
-
-// runQuietly runs a command. The error includes what the command printed to stderr.
-func runQuietly(c *exec.Cmd) error {
-	var stderr strings.Builder
-	c.Stderr, c.WaitDelay = &stderr, time.Second
-	if err := c.Run(); err != nil {
-		return fmt.Errorf("%s: %w: %s", strings.Join(c.Args, " "), err, strings.TrimSpace(stderr.String()))
-	}
-	return nil
 }
 
 // docker runs a docker command, which must succeed, and returns its output.

@@ -25,10 +25,7 @@ import (
 var parking string
 
 func TestMain(m *testing.M) {
-	// The tests mostly wait for nodes, so more of them can run at once than there are processors.
-	if err := flag.Set("test.parallel", "4"); err != nil {
-		panic(err)
-	}
+	testkit.SetParallel(4)
 	flag.Parse()
 	if testing.Short() && flag.Lookup("test.run").Value.String() == "" {
 		return // the tests start processes
@@ -296,4 +293,14 @@ func TestClosedOutput(t *testing.T) {
 	if left, err := os.ReadDir(d.tempDir); err != nil || len(left) > 0 {
 		t.Errorf("the demo left %v, %v", left, err)
 	}
+}
+
+// runQuietly runs a command. The error includes what the command printed to stderr.
+func runQuietly(c *exec.Cmd) error {
+	var stderr strings.Builder
+	c.Stderr, c.WaitDelay = &stderr, time.Second
+	if err := c.Run(); err != nil {
+		return fmt.Errorf("%s: %w: %s", strings.Join(c.Args, " "), err, strings.TrimSpace(stderr.String()))
+	}
+	return nil
 }

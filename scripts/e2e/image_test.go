@@ -104,10 +104,11 @@ func TestComposeServicesAreRestricted(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(readRepoFile(t, "deploy/compose.yaml")), &file); err != nil {
 		t.Fatal(err)
 	}
-	if len(file.Services) != len(hostNames) {
+	names := []string{"larry", "gary", "harry"}
+	if len(file.Services) != len(names) {
 		t.Errorf("there are %d services", len(file.Services))
 	}
-	for _, name := range hostNames {
+	for _, name := range names {
 		s := file.Services[name]
 		tmpfs := len(s.Tmpfs) == 1 && strings.HasPrefix(s.Tmpfs[0], "/run/parking:uid=65532,gid=65532,mode=0700")
 		if !s.ReadOnly || !tmpfs || !slices.Equal(s.CapDrop, []string{"ALL"}) || !slices.Equal(s.SecurityOpt, []string{"no-new-privileges:true"}) {

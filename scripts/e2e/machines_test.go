@@ -1,4 +1,4 @@
-//go:build linux
+//go:build long && linux
 
 package e2e
 
@@ -84,7 +84,7 @@ func (m *machine) serve(name string, args ...string) (stop func(), logText func(
 	m.t.Helper()
 	p := testkit.Start(m.t, m.command(append([]string{"serve", "--sname", name, "--metrics", "off", "--profile", "laptop"}, args...)...))
 	stop = func() {
-		_ = p.Cmd.Process.Signal(syscall.SIGTERM)
+		_ = p.Process.Signal(syscall.SIGTERM)
 		<-p.Ended
 	}
 	if !m.awaitText(p.Log.String, " msg=ready ") {

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -22,7 +24,7 @@ var picture = flag.Bool("picture", false, "take the pictures of the live page in
 // The README shows the live page in the dark and in the light theme. After a change to the look of the page, take the
 // pictures again. This command starts three real nodes and Chromium:
 //
-//	go test -run TestReadmeShowsPage ./scripts/e2e -picture
+//	go test -tags long -run TestReadmeShowsPage ./scripts/e2e -picture
 func TestReadmeShowsPage(t *testing.T) {
 	t.Parallel()
 	if *picture {

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"testing"
 
 	"parking/node"
+	"parking/node/lab/testkit"
 	"parking/repl/lab/session"
 )
 
@@ -50,6 +52,9 @@ func eachFile(t *testing.T, test func(t *testing.T, path string)) {
 			t.Errorf("%s has no title", path)
 		}
 		t.Run(filepath.Base(path), func(t *testing.T) {
+			if strings.HasPrefix(path, "docs/") && !*update {
+				testkit.NeedsLong(t, "plays a page of the manual")
+			}
 			t.Parallel()
 			playSlots <- struct{}{}
 			defer func() { <-playSlots }()
@@ -89,7 +94,8 @@ func (d *demo) wantPass(t *testing.T, path string) {
 	}
 }
 
-// TestSessions plays each session under both ledgers, unless the session itself asks for a ledger.
+// TestSessions plays each session under the ledger that it asks for. It plays the others under crdt, and with -tags long
+// or -update also under raft.
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	eachFile(t, func(t *testing.T, path string) {
@@ -97,9 +103,9 @@ func TestSessions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		ledgers := []string{node.Ledger, node.RaftLedger}
-		if s.Ledger != "" {
-			ledgers = []string{s.Ledger}
+		ledgers := []string{cmp.Or(s.Ledger, node.Ledger)}
+		if s.Ledger == "" && (testkit.Long || *update) {
+			ledgers = append(ledgers, node.RaftLedger)
 		}
 		if *update {
 			for _, ledger := range ledgers { // one after the other, because each writes the file
@@ -125,6 +131,7 @@ const releases = "scripts/e2e/testdata/releases"
 // Users keep sessions that expect the answers of earlier releases. These sessions still succeed. If one fails because
 // an answer has new words, add a row to repl/lab/session/rewordings.go.
 func TestOldSessions(t *testing.T) {
+	testkit.NeedsLong(t, "plays the sessions of all releases")
 	t.Parallel()
 	played := make(map[string]bool) // the sessions that TestSessions or this test plays
 	content := func(path string) string {
@@ -248,6 +255,7 @@ func falsify(t *testing.T, path string) (file, before, after string, line int) {
 // answer in the file. The test uses three sessions. They expect plain text, JSON fields, and an answer in a Markdown
 // page.
 func TestWrongExpectation(t *testing.T) {
+	testkit.NeedsLong(t, "plays three sessions three times")
 	t.Parallel()
 	for _, path := range []string{"scripts/crash.park", "scripts/full.park", "docs/scripting.md"} {
 		t.Run(filepath.Base(path), func(t *testing.T) {

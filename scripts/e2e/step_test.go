@@ -1,6 +1,9 @@
+//go:build long
+
 package e2e
 
 import (
+	"bytes"
 	"io"
 	"os"
 	"path/filepath"
@@ -165,4 +168,36 @@ func awaitState(t *testing.T, tty *os.File, want *term.State) {
 		}
 		return reflect.DeepEqual(now, want)
 	})
+}
+
+// startInTerminal starts a demo in a terminal of its own. The function await blocks until the terminal shows a text.
+func startInTerminal(t *testing.T, args ...string) (d *demo, keyboard io.Writer, await func(text string)) {
+	t.Helper()
+	d = newDemo(t, args...)
+	d.Env = append(d.Env, "TERM=xterm", "XDG_STATE_HOME="+t.TempDir())
+	d.Stderr = nil
+	screen, err := pty.StartWithSize(d.Cmd, &pty.Winsize{Rows: 50, Cols: 100})
+	if err != nil {
+		t.Skip(err)
+	}
+	// Close comes before Wait: on macOS, a session leader ends only when its terminal has no unread output.
+	t.Cleanup(func() { _ = d.Process.Kill(); screen.Close(); _ = d.Wait() })
+	var shown bytes.Buffer
+	return d, screen, func(text string) {
+		t.Helper()
+		slow := time.AfterFunc(30*time.Second, func() { _ = d.Process.Kill() })
+		defer slow.Stop()
+		for part := make([]byte, 4096); ; {
+			if _, rest, found := strings.Cut(shown.String(), text); found {
+				shown.Reset()
+				shown.WriteString(rest)
+				return
+			}
+			n, err := screen.Read(part)
+			if err != nil {
+				t.Fatalf("the terminal shows no %q:\n%s", text, shown.String())
+			}
+			shown.Write(part[:n])
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parking/node/cookie"
+	"parking/node/lab/testkit"
 )
 
 // begin is the time at which each test of the state machine starts.
@@ -192,7 +193,7 @@ func TestSteps(t *testing.T) {
 // cookie.
 func TestTwoNodesAlwaysHaveACookieInCommon(t *testing.T) {
 	seeds := uint64(2000)
-	if testing.Short() {
+	if !testkit.Long {
 		seeds = 200
 	}
 	for seed := range seeds {

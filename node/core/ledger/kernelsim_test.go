@@ -14,6 +14,7 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/node/lab/testkit"
 )
 
 // simWorld simulates several replicas of the CRDT and the placement of gates, without real nodes and on one
@@ -212,7 +213,7 @@ func TestKernelSimulation(t *testing.T) {
 	switch {
 	case *simSteps != 0:
 		steps = *simSteps
-	case testing.Short() || raceEnabled:
+	case !testkit.Long || raceEnabled:
 		steps /= 5
 	}
 	for _, seed := range seeds {

@@ -12,9 +12,13 @@ import (
 
 	"parking/node/discover/dns"
 	"parking/node/discover/dns/dnstest"
+	"parking/node/lab/testkit"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testkit.SetParallel(8)
+	goleak.VerifyTestMain(m)
+}
 
 // resolver returns a resolver for name that asks the server s.
 func resolver(t *testing.T, s *dnstest.Server, name string) *dns.Resolver {

@@ -9,6 +9,7 @@ import (
 	"parking/lot"
 	"parking/lot/spans"
 	"parking/node/lab/history"
+	"parking/node/lab/testkit"
 )
 
 // largeSession returns the evidence of a session in which one of two nodes made n changes.
@@ -65,18 +66,10 @@ var sessions = []struct {
 	{"one plate", func(int) lot.Plate { return "P" }},
 }
 
-// skipIfShort skips a test that only measures what a verdict costs. With the race detector, a verdict costs many times
-// more.
-func skipIfShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("measures a large session")
-	}
-}
-
 // The time for a verdict grows in proportion to the number of changes in the session. If it grew
 // with the square of that number, this test would take hours.
 func TestTimeIsLinear(t *testing.T) {
-	skipIfShort(t)
+	testkit.NeedsLong(t, "measures a large session")
 	for _, c := range sessions {
 		t.Run(c.name, func(t *testing.T) {
 			e := largeSession(t, 200_000, c.plate)
@@ -102,7 +95,7 @@ func BenchmarkJudge(b *testing.B) {
 }
 
 func TestTimeForManyGateAndFaultRecords(t *testing.T) {
-	skipIfShort(t)
+	testkit.NeedsLong(t, "measures a large session")
 	larry, gary := lot.Host{Node: "larry", Incarnation: 1}, lot.Host{Node: "gary", Incarnation: 2}
 	at := time.UnixMilli(1700000000000)
 	begin := at
@@ -142,7 +135,7 @@ func TestTimeForManyGateAndFaultRecords(t *testing.T) {
 // The memory for a verdict is bounded, so that a verdict does not kill the node. Other tests must not run at the
 // same time, because they share the heap.
 func TestMemoryForEachVehicle(t *testing.T) {
-	skipIfShort(t)
+	testkit.NeedsLong(t, "measures a large session")
 	const vehicles = 100_000
 	var before, held, judged runtime.MemStats
 	runtime.GC()

@@ -10,6 +10,7 @@ import (
 
 	"parking/lot"
 	"parking/node/lab/history"
+	"parking/node/lab/testkit"
 )
 
 var seedFlag = flag.Uint64("verdict.seed", 0, "replay the random session of that seed")
@@ -134,7 +135,7 @@ func repeatSessions(t *testing.T, n int, planted bug, judge func(w *cluster, see
 // Judge never reports a broken promise if the replicas are correct.
 func TestCorrectReplicasBreakNoPromise(t *testing.T) {
 	n := 600
-	if testing.Short() {
+	if !testkit.Long {
 		n = 100
 	}
 	kept := 0

@@ -13,6 +13,7 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node/discover"
+	"parking/node/lab/testkit"
 	"parking/repl/attach"
 	"parking/repl/lab/process"
 )
@@ -22,6 +23,7 @@ var vehicles = flag.Int("vehicles", 100_000, "number of vehicles in the lot of T
 // TestKilledJoiner kills a joining node at different moments while it receives a large lot. After each
 // restart, the node must have the whole lot.
 func TestKilledJoiner(t *testing.T) {
+	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
 	cfg := smallConfig(t)
 	c, err := openCluster(t.Context(), &cfg, nil)

@@ -44,10 +44,7 @@ func TestMain(m *testing.M) {
 		}
 		return
 	}
-	// The tests mostly wait for node processes, so run all of them at once. The flag -parallel changes that.
-	if err := flag.Set("test.parallel", "8"); err != nil {
-		panic(err)
-	}
+	testkit.SetParallel(8)
 	goleak.VerifyTestMain(m)
 }
 
@@ -152,6 +149,7 @@ func smallConfig(t *testing.T, workloads ...string) Config {
 func ignoreResult(*Report) error { return nil }
 
 func TestEveryWorkload(t *testing.T) {
+	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
 	cfg := smallConfig(t, Names()...)
 	cfg.UnderLoad = 100
@@ -192,6 +190,7 @@ func TestEveryWorkload(t *testing.T) {
 
 // TestRequestsAtLeader checks that bench measures the leader if the cluster has one, and the first node otherwise.
 func TestRequestsAtLeader(t *testing.T) {
+	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
 	for ledger, want := range map[string]string{"raft": "changes at the leader", "crdt": "changes at the first node"} {
 		cfg := smallConfig(t, "requests", "failover")
@@ -212,6 +211,7 @@ func TestRequestsAtLeader(t *testing.T) {
 }
 
 func TestSweepHasResultsAndPlots(t *testing.T) {
+	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
 	cfg := smallConfig(t, "idle")
 	cfg.Nodes, cfg.Sizes, cfg.Runs = []int{1, 2}, []int{0, 100}, 2
@@ -263,6 +263,7 @@ func TestReportAfterInterruption(t *testing.T) {
 // TestFreeze checks that the freeze workload reports both of its phases, and that no frozen process
 // remains after an interruption.
 func TestFreeze(t *testing.T) {
+	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
 	for _, interrupted := range []bool{false, true} {
 		cfg := smallConfig(t, "freeze")
@@ -362,6 +363,7 @@ func awaitEntries(t *testing.T, e discover.LiveNode) {
 // TestMeasureRunningCluster checks that bench leaves the lot of a running cluster as it was, even after
 // an interruption.
 func TestMeasureRunningCluster(t *testing.T) {
+	testkit.NeedsLong(t, "runs a benchmark")
 	t.Parallel()
 	cfg := smallConfig(t, "convergence", "throughput", "gates", "idle")
 	group, err := process.Open(cfg.Process)

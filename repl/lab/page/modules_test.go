@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // oldestNode is the oldest major version of Node that has all functions that the page uses.
@@ -22,6 +24,7 @@ const oldestNode = 20
 //
 //	UPDATE=1 node --test repl/lab/page/static/tests/*.test.js
 func TestModules(t *testing.T) {
+	testkit.NeedsLong(t, "runs the JavaScript of the live page")
 	t.Parallel()
 	version, err := exec.Command("node", "--version").Output()
 	var major int

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // checkAnswer compares an answer with expected lines, and returns the error.
@@ -149,6 +151,7 @@ func TestRewordingsAreInOrder(t *testing.T) {
 
 // An update replaces the words of an earlier release, although the session succeeds with them.
 func TestUpdateReplacesOldWords(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	cfg := testConfig(t, new(strings.Builder))
 	const script, want = "start a\na> set spaces 9\n   spaces 9, everywhere\n", "start a\na> set spaces 9\n   ok   spaces 9, for all nodes\n"
 	if r := playScript(t.Context(), t, cfg, script); r.Err != nil {

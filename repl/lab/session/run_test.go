@@ -133,6 +133,7 @@ larry> gates # all
 // Lines that begin with raft: replace the other expectations, and also decide whether the command may fail, but only if
 // the nodes run with --ledger raft.
 func TestExpectationsUnderRaft(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	const script = `start larry
 larry> track_entry X
    ok
@@ -164,6 +165,7 @@ larry> gates
 
 // In a paragraph of prose, the lines from "raft:" on replace the lines above them if the nodes run with --ledger raft.
 func TestProseUnderRaft(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	const script = "# Title\n\n# Each side\n# goes on.\n# raft: One side\n# stops.\nstart larry\n# The end.\n"
 	for ledger, want := range map[string]string{
 		"":     "Title\n\nEach side\ngoes on.\nstart larry\nThe end.\n",
@@ -181,6 +183,7 @@ func TestProseUnderRaft(t *testing.T) {
 
 // TestLedgerOfSession checks that --ledger in any start line counts for all nodes, and overrides Config.Ledger.
 func TestLedgerOfSession(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	const script = `start larry
 start gary --ledger=raft --be good
 larry> status
@@ -230,6 +233,7 @@ func TestExpectationsOfLastAnswer(t *testing.T) {
 }
 
 func TestFailures(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	const short = 300 * time.Millisecond // time limit for steps that must fail because they take longer
 	for _, c := range []struct {
 		name, script, want string
@@ -296,6 +300,7 @@ func TestFailures(t *testing.T) {
 
 // The player repeats the command read only if it prints "no answer from" where the session expects "same on".
 func TestReadWithLateDigest(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	for _, c := range []struct {
 		expected, shown string
 		passes          bool
@@ -325,6 +330,7 @@ func TestHurriedCleanup(t *testing.T) {
 }
 
 func TestExpectedEndsOfNodes(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	for name, script := range map[string]string{
 		"by their own command": "start larry\nlarry> kill-node\n  dies\nstart larry\nlarry> kill-node\n",
 		"by another's command": "start larry gary\ngary> kill-node larry\nstart larry\nlarry> gates\n",
@@ -347,6 +353,7 @@ func TestGroupStartsTogether(t *testing.T) {
 }
 
 func TestRestartKeepsFlags(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	var out bytes.Buffer
 	r := playScript(t.Context(), t, testConfig(t, &out), `start larry+gary --be good
 restart larry
@@ -368,6 +375,7 @@ gary> status
 }
 
 func TestNodesAreIsolated(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	var out bytes.Buffer
 	cfg := testConfig(t, &out)
 	cfg.Env = append(cfg.Env, "PARKING_JOIN=elsewhere:1", "PARKING_RUNTIME_DIR=/elsewhere", "OTHER=1")
@@ -444,6 +452,7 @@ func TestInvalidConfig(t *testing.T) {
 
 // A command at a paused node ends the pause. Otherwise the session would wait for the answer until its time limit.
 func TestCommandResumesPausedNode(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	cfg := testConfig(t, io.Discard)
 	cfg.Step = 5 * time.Second
 	r := playScript(t.Context(), t, cfg, "start larry gary\ngary> pause larry\nlarry> gates\n   4 larry\nlarry> gates")

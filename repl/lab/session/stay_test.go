@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"parking/node/lab/testkit"
 	"parking/repl"
 	"parking/repl/lab/process"
 )
@@ -35,6 +36,7 @@ func openPlayer(t *testing.T, script string) *Player {
 }
 
 func TestNodesStayAfterLastStep(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	for name, c := range map[string]struct{ script, running, outcome string }{
 		"after a session that passed": {"start larry gary harry\nkill larry\n", "gary harry", "2 steps, 0 checks, 0.0 s, ok"},
 		"after a step that failed":    {"start larry gary\nlarry> track_exit X\n", "larry gary", "1 step, 0 checks, 0.0 s, failed"},
@@ -57,6 +59,7 @@ func TestNodesStayAfterLastStep(t *testing.T) {
 }
 
 func TestRestartInGroup(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	p := openPlayer(t, "start larry gary --be good\n")
 	if r := p.Play(t.Context()); r.Err != nil {
 		t.Error(r.Err)

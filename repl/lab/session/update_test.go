@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"parking/node/lab/testkit"
 )
 
 // updateScript changes the expectations of the first command to match the answer, and returns the new script.
@@ -135,6 +137,7 @@ func TestSave(t *testing.T) {
 // TestUpdateUnderRaft checks that an update with --ledger raft changes only lines that begin with "raft:", unless the
 // session itself asks for this ledger. All other lines also count for the ledger crdt.
 func TestUpdateUnderRaft(t *testing.T) {
+	testkit.NeedsLong(t, "waits a second for each node to end")
 	cfg := testConfig(t, new(strings.Builder))
 	cfg.Update, cfg.Ledger = true, "raft"
 	for script, want := range map[string]string{

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parking/node/lab/testkit"
 	"parking/node/lab/watch"
 	"parking/repl/lab/exercise"
 	"parking/repl/lab/session"
@@ -204,7 +205,7 @@ func TestStoredAnswers(t *testing.T) {
 		t.Fatalf("there are only %d answers: %v", len(files), err)
 	}
 	for i, file := range files {
-		if testing.Short() && i%20 != 0 {
+		if !testkit.Long && i%20 != 0 {
 			continue
 		}
 		content, err := os.ReadFile(file)
