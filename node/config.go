@@ -15,7 +15,7 @@ import (
 	"parking/node/core"
 	"parking/node/core/cluster"
 	"parking/node/core/join"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/disk"
 	"parking/node/internal/private"
 	"parking/node/lab/fault"
@@ -25,7 +25,7 @@ import (
 
 // The kinds of ledger. Ledger is the default.
 const (
-	Ledger     = ledger.Name
+	Ledger     = replica.DefaultLedger
 	RaftLedger = consensus.Name
 )
 
@@ -76,7 +76,9 @@ type Config struct {
 }
 
 // CheckLedger returns an error unless name is a kind of ledger.
-func CheckLedger(name string) error { return checkName("ledger", name, ledger.Name, consensus.Name) }
+func CheckLedger(name string) error {
+	return checkName("ledger", name, replica.DefaultLedger, consensus.Name)
+}
 
 // checkName returns an error unless name is one of the two valid names.
 func checkName[S ~string](what string, name, valid, other S) error {
@@ -113,10 +115,10 @@ func ParseProfile(s string) (Profile, error) {
 }
 
 // MaxAck is the largest number of other nodes that a write can wait for.
-const MaxAck = ledger.MaxAcks
+const MaxAck = replica.MaxAcks
 
 // CheckAck returns an error unless n is from 0 to MaxAck.
-func CheckAck(n int) error { return ledger.CheckAcks(n) }
+func CheckAck(n int) error { return replica.CheckAcks(n) }
 
 // WithAck returns a context for writes that wait until the given number of other nodes has confirmed them. It
 // overrides Config.Ack.

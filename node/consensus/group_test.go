@@ -21,8 +21,8 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/cookie"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/simnet"
@@ -151,7 +151,7 @@ func (g *group) connect(name string) *endpoint {
 	links := cluster.NewLinks(h.Mux(ctx), certificate, view, log)
 	links.Sync()
 	e := &endpoint{host: h, certificate: certificate, ctx: ctx, Config: Config{
-		Self: self, Replica: ledger.New(self, crdt.DefaultLog, time.Now, bus), View: view, Links: links, Bus: bus, Now: time.Now,
+		Self: self, Replica: replica.New(self, crdt.DefaultLog, time.Now, bus), View: view, Links: links, Bus: bus, Now: time.Now,
 		Initial:       []lot.Setting{{Name: "spaces", Value: 1000, Initial: true}, {Name: "gates", Value: 12, Initial: true}},
 		QuorumChanged: func() {}, Rand: rand.New(rand.NewPCG(self.Incarnation, 1)), Log: log,
 	}}

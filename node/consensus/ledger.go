@@ -16,7 +16,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/raft"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/core/replicate"
 	"parking/node/core/wait"
 	"parking/node/disk"
@@ -30,7 +30,7 @@ const Name = "raft"
 // Config has what a Ledger needs from the other parts of the node.
 type Config struct {
 	Self    lot.Host
-	Replica *ledger.Ledger // this node's copy of the lot; only the Ledger may change it
+	Replica *replica.Store // this node's copy of the lot; only the Ledger may change it
 	Journal *disk.Journal  // keeps the log on the disk; nil: the log is only in memory
 	Initial []lot.Setting  // the first settings of the lot, from this node's configuration
 	View    *cluster.View
@@ -75,7 +75,7 @@ func (*Ledger) Check(r lot.Request) error {
 	if r.Acks > 0 {
 		return lot.Refuse(lot.Usage, "a majority of the nodes confirms each write with --ledger raft; set ack 0")
 	}
-	return ledger.CheckRequest(r)
+	return replica.CheckRequest(r)
 }
 
 // Found has no effect, because the first leader gives the lot its settings: see openLot.
@@ -152,7 +152,7 @@ func (l *Ledger) awaitOpening() error {
 
 // Record implements lot.Ledger. It blocks until the leader has committed the request and this replica has carried it out.
 func (l *Ledger) Record(_ context.Context, r lot.Request) (receipt lot.Receipt, err error) {
-	if err := ledger.CheckRequest(r); err != nil {
+	if err := replica.CheckRequest(r); err != nil {
 		return receipt, err
 	}
 	if isFirst := len(r.Settings) > 0 && r.Settings[0].Initial; !isFirst {

@@ -12,7 +12,7 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/simnet"
 	"parking/node/lab/testkit"
@@ -218,11 +218,11 @@ func TestMergeWaitsForLog(t *testing.T) {
 			if err != nil || len(ms) == 0 {
 				t.Fatalf("the answer has %d changes, %v", len(ms), err)
 			}
-			if err := to.Merge(ms, ledger.Delivery{Way: event.Answer}); err != nil || !to.Replica.WaitUntil(t.Context(), func(d *crdt.Document) bool { return d.Has(ms[0].Dot) }) {
+			if err := to.Merge(ms, replica.Delivery{Way: event.Answer}); err != nil || !to.Replica.WaitUntil(t.Context(), func(d *crdt.Document) bool { return d.Has(ms[0].Dot) }) {
 				t.Errorf("the changes do not come: %v", err)
 			}
 			ms[0].Dot.Seq += 1000
-			if err := to.Merge(ms, ledger.Delivery{Way: event.Answer}); !errors.Is(err, lot.Unknown) {
+			if err := to.Merge(ms, replica.Delivery{Way: event.Answer}); !errors.Is(err, lot.Unknown) {
 				t.Errorf("changes that do not exist: %v", err)
 			}
 			reads := to.reads.Load()

@@ -14,12 +14,12 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/raft"
 	"parking/lot/wire"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
 // machine carries out the requests of the group on this node's replica.
-type machine struct{ replica *ledger.Ledger }
+type machine struct{ replica *replica.Store }
 
 // A requestResult is the answer to a request.
 type requestResult struct {
@@ -81,7 +81,7 @@ func (m machine) Restore(snapshot []byte) error {
 	}
 	// The snapshot has everything that this replica has, so a merge replaces the state. MergeState does not check a state
 	// from the log, so it returns no error.
-	_ = m.replica.MergeState(stager.State(), ledger.Delivery{Way: event.Log})
+	_ = m.replica.MergeState(stager.State(), replica.Delivery{Way: event.Log})
 	m.replica.Update(func(d *crdt.Document) []crdt.Mutation {
 		d.SetClock(crdt.Stamp(s.GetClock()))
 		return nil

@@ -10,7 +10,7 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -20,7 +20,7 @@ var (
 )
 
 func newMachine(h lot.Host) machine {
-	return machine{ledger.New(h, crdt.DefaultLog, time.Now, new(event.Bus))}
+	return machine{replica.New(h, crdt.DefaultLog, time.Now, new(event.Bus))}
 }
 
 func TestEncodingOfRequest(t *testing.T) {
@@ -134,7 +134,7 @@ func TestSnapshotsKeepWholeState(t *testing.T) {
 func BenchmarkApply(b *testing.B) {
 	for _, self := range []lot.Host{larry, gary} {
 		b.Run("request of larry at "+self.Node, func(b *testing.B) {
-			m := machine{ledger.New(self, crdt.DefaultLog, time.Now, new(event.Bus))}
+			m := machine{replica.New(self, crdt.DefaultLog, time.Now, new(event.Bus))}
 			apply := func(r lot.Request) {
 				if a := m.Apply(0, encodeRequest(larry, time.Now(), r)).(requestResult); a.err != nil {
 					b.Fatal(a.err)
@@ -152,7 +152,7 @@ func BenchmarkApply(b *testing.B) {
 // BenchmarkSnapshot measures the copy of a large lot. Snapshot and Restore block the group, and encode does not.
 func BenchmarkSnapshot(b *testing.B) {
 	for _, size := range []int{240_000, 1_000_000} {
-		m := machine{ledger.New(larry, crdt.DefaultLog, time.Now, new(event.Bus))}
+		m := machine{replica.New(larry, crdt.DefaultLog, time.Now, new(event.Bus))}
 		apply := func(r lot.Request) {
 			if a := m.Apply(0, encodeRequest(larry, time.Now(), r)).(requestResult); a.err != nil {
 				b.Fatal(a.err)
@@ -178,7 +178,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		b.Run(fmt.Sprint(size, " vehicles/Restore"), func(b *testing.B) {
 			for b.Loop() {
 				b.StopTimer()
-				m := machine{ledger.New(gary, crdt.DefaultLog, time.Now, new(event.Bus))}
+				m := machine{replica.New(gary, crdt.DefaultLog, time.Now, new(event.Bus))}
 				b.StartTimer()
 				if err := m.Restore(snapshot); err != nil {
 					b.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/raft"
 	"parking/lot/wire/wireconnect"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/core/wait"
 )
 
@@ -60,7 +60,7 @@ func (l *Ledger) PullFrom(ctx context.Context, node string) error {
 
 // Merge does not merge the changes that a gate has sent with its answer. It waits until the log has brought them to
 // this replica.
-func (l *Ledger) Merge(ms []crdt.Mutation, _ ledger.Delivery) error {
+func (l *Ledger) Merge(ms []crdt.Mutation, _ replica.Delivery) error {
 	ctx, cancel := context.WithTimeout(context.Background(), groupTimeout)
 	defer cancel()
 	hasAll := func(d *crdt.Document) bool {

@@ -7,7 +7,7 @@ import (
 
 	"parking/gates"
 	"parking/lot"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -113,7 +113,7 @@ func (n *Node) runCommand(ctx context.Context, r lot.Request, m lot.Movement, ru
 		return lot.Receipt{}, err
 	}
 	c := event.Command{
-		Name: ledger.CommandName(r, m), Plate: m.Plate, Gate: m.Gate, Acks: r.Acks,
+		Name: replica.CommandName(r, m), Plate: m.Plate, Gate: m.Gate, Acks: r.Acks,
 		Start: time.Now(), StartStamp: n.Replica.Clock(),
 	}
 	n.Ledger.Pace(ctx)

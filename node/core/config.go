@@ -14,8 +14,8 @@ import (
 	"parking/lot"
 	"parking/node/core/credential"
 	"parking/node/core/join"
-	"parking/node/core/ledger"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/member"
 )
 
@@ -34,7 +34,7 @@ type Config struct {
 	LogSize int            // the number of recent changes that the node keeps for others; 0: crdt.DefaultLog
 	Push    Push           // how this node sends its changes to the other nodes
 	Profile member.Profile // the kind of network between the nodes
-	Ack     int            // the number of other nodes that must confirm a write, at most ledger.MaxAcks
+	Ack     int            // the number of other nodes that must confirm a write, at most replica.MaxAcks
 	Gossip  time.Duration  // the interval between rounds of gossip; 0: the default of Profile
 	Pull    time.Duration  // the mean interval between pulls
 	Now     func() time.Time
@@ -102,7 +102,7 @@ func (c *Config) validate() error {
 	case c.Gossip < 0 || c.Pull <= 0:
 		return errors.New("node: the intervals must be positive")
 	}
-	return errors.Join(ledger.CheckAcks(c.Ack), lot.CheckGates(c.Gates.Value), lot.CheckSpaces(c.Spaces.Value))
+	return errors.Join(replica.CheckAcks(c.Ack), lot.CheckGates(c.Gates.Value), lot.CheckSpaces(c.Spaces.Value))
 }
 
 // Settings returns the initial settings of the lot.

@@ -5,7 +5,7 @@
 //
 //   - [credential.Certificate] proves that the node belongs to the cluster,
 //   - [cluster.View] knows which nodes are alive, and [cluster.Links] has a connection to each of them,
-//   - [ledger.Ledger] is this node's copy of the list, and [replicate.Replicator] exchanges changes with other copies,
+//   - [replica.Store] is this node's copy of the list, and [replicate.Replicator] exchanges changes with other copies,
 //   - [gates.Controller] decides which gates this node runs, and runs them,
 //   - [join.Joiner] finds the cluster, joins it, and keeps this node in it.
 //
@@ -28,9 +28,9 @@ import (
 	"parking/node/core/credential"
 	"parking/node/core/gaterpc"
 	"parking/node/core/join"
-	"parking/node/core/ledger"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/core/replicate"
 	"parking/node/event"
 	"parking/node/member"
@@ -54,7 +54,7 @@ type Parts struct {
 	Mux         *member.Mux // the network, which gossip and calls share
 	View        *cluster.View
 	Links       *cluster.Links
-	Replica     *ledger.Ledger // this node's copy of the list
+	Replica     *replica.Store // this node's copy of the list
 	Replicator  *replicate.Replicator
 	Ledger      Ledger // records what this node changes: in Replica alone, or together with other nodes
 	Controller  *gates.Controller
@@ -122,7 +122,7 @@ func NewRand(from *mathrand.Rand) *mathrand.Rand {
 
 // initLedger makes the parts that keep the list of vehicles.
 func (n *Node) initLedger() {
-	n.Replica = ledger.New(n.Self, cmp.Or(n.cfg.LogSize, crdt.DefaultLog), n.cfg.Now, n.Bus)
+	n.Replica = replica.New(n.Self, cmp.Or(n.cfg.LogSize, crdt.DefaultLog), n.cfg.Now, n.Bus)
 	n.Replicator = replicate.New(replicate.Config{
 		Self: n.Self.Node, MaxEvent: member.MaxEvent, Direct: n.cfg.Push == Fanout, Interval: n.cfg.Pull,
 		Rand: NewRand(n.cfg.Rand), Log: n.cfg.Log, DropsPushes: n.cfg.LosesPush,

@@ -8,8 +8,8 @@ import (
 	"parking/lot/wire"
 	"parking/node/core/gaterpc"
 	"parking/node/core/join"
-	"parking/node/core/ledger"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/core/replicate"
 )
 
@@ -47,12 +47,12 @@ const pushTimeout = 1500 * time.Millisecond
 // A crdtLedger answers as soon as this node has recorded a change, and sends the change to the other nodes afterwards.
 // So it works on every node at any time, and the nodes agree later.
 type crdtLedger struct {
-	*ledger.Ledger
+	*replica.Store
 	*replicate.Replicator
 }
 
-func (crdtLedger) Kind() string              { return ledger.Name }
-func (crdtLedger) Check(r lot.Request) error { return ledger.CheckRequest(r) }
+func (crdtLedger) Kind() string              { return replica.DefaultLedger }
+func (crdtLedger) Check(r lot.Request) error { return replica.CheckRequest(r) }
 func (crdtLedger) HasQuorum() bool           { return true }
 func (crdtLedger) CheckQuorum() error        { return nil }
 

@@ -8,7 +8,7 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/member"
 )
@@ -34,7 +34,7 @@ func (n *Node) withSpaces(s lot.Spaces) lot.Spaces {
 }
 
 // Read returns this replica's lot.
-func (n *Node) Read() ledger.Reading {
+func (n *Node) Read() replica.Reading {
 	r := n.Replica.Read()
 	r.Ledger, r.Spaces = n.Ledger.Kind(), n.withSpaces(r.Spaces)
 	return r

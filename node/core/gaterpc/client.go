@@ -21,8 +21,8 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -31,16 +31,16 @@ const pingTimeout = 500 * time.Millisecond
 
 // A Replicator brings this node's replica, which is its copy of the cluster's state, up to date.
 type Replicator interface {
-	Pace(ctx context.Context)                                // slows down a writer that is faster than the other nodes
-	RequestPull(node string)                                 // gets missing changes from a node soon; does not block
-	PullFrom(ctx context.Context, node string) error         // gets missing changes from a node
-	Merge(ms []crdt.Mutation, d ledger.Delivery) (err error) // adds the changes that a gate has sent with its answer
+	Pace(ctx context.Context)                                 // slows down a writer that is faster than the other nodes
+	RequestPull(node string)                                  // gets missing changes from a node soon; does not block
+	PullFrom(ctx context.Context, node string) error          // gets missing changes from a node
+	Merge(ms []crdt.Mutation, d replica.Delivery) (err error) // adds the changes that a gate has sent with its answer
 }
 
 // A Client sends requests to the gates of other nodes. It implements gates.Peers.
 type Client struct {
 	Links   *cluster.Links
-	Replica *ledger.Ledger
+	Replica *replica.Store
 	Ledger  Replicator
 	Refuse  func(what, from string, err error) // called when an answer contains changes that this node cannot read
 	Log     *slog.Logger
@@ -79,7 +79,7 @@ func (c *Client) Pass(ctx context.Context, node string, g lot.GateID, p gates.Pa
 	if refusal := refusalOf(reply.Msg.GetVerdict()); refusal != nil {
 		return r, refusal
 	}
-	r = ledger.Receipt(ms)
+	r = replica.Receipt(ms)
 	r.Delta = reply.Msg.GetDelta()
 	switch {
 	case err == nil || slices.ContainsFunc(ms, func(m crdt.Mutation) bool { return m.Plate == p.Plate }):
@@ -149,7 +149,7 @@ func (c *Client) merge(node string, delta []byte) ([]crdt.Mutation, error) {
 	if err != nil {
 		c.Refuse("answer", "a gate's node", err)
 	}
-	if forged := c.Ledger.Merge(ms, ledger.Delivery{Way: event.Answer, From: node, Bytes: len(delta)}); forged != nil {
+	if forged := c.Ledger.Merge(ms, replica.Delivery{Way: event.Answer, From: node, Bytes: len(delta)}); forged != nil {
 		return nil, forged
 	}
 	return ms, err

@@ -22,8 +22,8 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
 	"parking/node/core/credential"
-	"parking/node/core/ledger"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/simnet"
 	"parking/node/member"
@@ -44,7 +44,7 @@ func (fixedMembers) Deaths() <-chan member.Death    { return nil }
 type gateNode struct {
 	name   string
 	host   *simnet.Host
-	ledger *ledger.Ledger
+	ledger *replica.Store
 	gates  *gates.Controller
 	client *Client
 	others map[string]*gateNode
@@ -76,10 +76,10 @@ func (n *gateNode) PullFrom(_ context.Context, node string) error {
 	}
 	var ms []crdt.Mutation
 	n.others[node].ledger.View(func(d *crdt.Document) { ms, _ = d.Since(n.ledger.Version()) })
-	return n.ledger.Merge(ms, ledger.Delivery{Way: event.Pull, From: node})
+	return n.ledger.Merge(ms, replica.Delivery{Way: event.Pull, From: node})
 }
 
-func (n *gateNode) Merge(ms []crdt.Mutation, d ledger.Delivery) error {
+func (n *gateNode) Merge(ms []crdt.Mutation, d replica.Delivery) error {
 	if n.mergeErr != nil {
 		return n.mergeErr
 	}
@@ -157,7 +157,7 @@ func withNodes(t *testing.T, f func(t *testing.T, network *simnet.Network, gary,
 				}
 				n.sent = append(n.sent, e.Changes)
 			})
-			n.ledger = ledger.New(self, crdt.DefaultLog, time.Now, bus)
+			n.ledger = replica.New(self, crdt.DefaultLog, time.Now, bus)
 			view := cluster.NewView(self, bus)
 			view.Open(members)
 			links := cluster.NewLinks(n.host.Mux(ctx), certificate, view, log)

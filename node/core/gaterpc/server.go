@@ -11,8 +11,8 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
-	"parking/node/core/ledger"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -27,7 +27,7 @@ const (
 // A Server handles requests from other nodes to the gates of this node.
 type Server struct {
 	Gates   *gates.Controller
-	Replica *ledger.Ledger
+	Replica *replica.Store
 	Ledger  Replicator
 	Bus     *event.Bus
 	Log     *slog.Logger

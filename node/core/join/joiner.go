@@ -17,9 +17,9 @@ import (
 	"parking/lot"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/core/wait"
 	"parking/node/event"
 	"parking/node/member"
@@ -85,7 +85,7 @@ type Config struct {
 	Credentials peer.Credentials
 	View        *cluster.View
 	Links       *cluster.Links
-	Replica     *ledger.Ledger
+	Replica     *replica.Store
 	Ledger      Replicator
 	Kind        string // the kind of ledger, which is the same on all nodes of a cluster
 	Gates       Gates

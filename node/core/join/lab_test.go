@@ -22,9 +22,9 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
 	"parking/node/core/credential"
-	"parking/node/core/ledger"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/fault"
@@ -217,7 +217,7 @@ func (l *lab) start(name string, at uint64, change func(*Config)) *node {
 	direct := fault.Direct{Network: host, Credentials: certificate}
 	cfg := Config{
 		Self: self, Addr: netip.MustParseAddrPort(host.Addr()), Network: host, Dialer: direct, Credentials: certificate,
-		View: view, Links: cluster.NewLinks(direct, certificate, view, log), Replica: ledger.New(self, 100, time.Now, bus),
+		View: view, Links: cluster.NewLinks(direct, certificate, view, log), Replica: replica.New(self, 100, time.Now, bus),
 		Ledger: n, Kind: "crdt", Gates: n, Life: lifecycle.New(name), Bus: bus, Log: log,
 		Options: Options{Rotating: n.getRotating, Lookup: func(_ context.Context, host string) ([]netip.Addr, error) {
 			a, err := netip.ParseAddr(host)

@@ -10,13 +10,13 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
 // newAnswerer returns a replicator with so many vehicles. It is only good for answers to pulls.
 func newAnswerer(log, vehicles int) *Replicator {
-	s := ledger.New(lot.Host{Node: "larry", Incarnation: 1}, log, time.Now, new(event.Bus))
+	s := replica.New(lot.Host{Node: "larry", Incarnation: 1}, log, time.Now, new(event.Bus))
 	r := New(Config{Self: "larry", Log: slog.New(slog.DiscardHandler)}, s, new(event.Bus), &fakePeers{})
 	s.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 		for i := range vehicles {

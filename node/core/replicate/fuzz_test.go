@@ -11,7 +11,7 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -36,7 +36,7 @@ func FuzzEvent(f *testing.F) {
 		f.Add(append([]byte{versionEvent}, b...))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		s := ledger.New(lot.Host{Node: "moe", Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
+		s := replica.New(lot.Host{Node: "moe", Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
 		r := New(Config{Self: self.Node(), Interval: time.Second, Rand: rand.New(rand.NewPCG(1, 2)), Log: slog.New(slog.DiscardHandler)}, s, new(event.Bus), &fakePeers{})
 		r.isGapTimerSet.Store(true) // do not start timers that look for missing mutations
 		before := s.Digest()

@@ -8,7 +8,7 @@ import (
 
 	"parking/lot/crdt"
 	"parking/lot/wire"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/core/wait"
 	"parking/node/event"
 )
@@ -32,21 +32,6 @@ const (
 	gapPause = 30 * time.Millisecond
 )
 
-// push hands new mutations of this node to the senders of sender.go, and does not block. Usually the sender "everyone"
-// gossips them: see gossipBatch. With Config.Direct, each node has a sender of its own. If other nodes must acknowledge
-// the mutations, the ledger also calls confirm, which sends them directly. In this case, push sends nothing itself,
-// unless the cluster has more nodes than confirm reaches.
-func (r *Replicator) push(ms []crdt.Mutation, acks int) {
-	names := r.peers.Names()
-	switch {
-	case len(names) == 0 && ms[0].Dot.Seq == 1 && ms[0].Key != "": // nodes pull the initial settings: see docs/crdt.md
-	case len(names) > maxDirect || acks == 0 && !r.cfg.Direct:
-		r.senders.send([]string{everyone}, ms, nil)
-	case acks == 0:
-		r.senders.send(names, ms, nil)
-	}
-}
-
 const (
 	// The two low bits of an event's first byte give the kind of the event. A node ignores unknown kinds, because
 	// newer versions of parking may send them.
@@ -54,38 +39,43 @@ const (
 	versionEvent = 2 // a wire.Announcement follows the first byte
 )
 
-// gossipBatch gossips the mutations in a batch. If there are too many, it gossips only the version vector.
-func (r *Replicator) gossipBatch(to *sender, b *batch) {
-	wait.TrySend(r.gossiped, struct{}{})
-	events, size := crdt.Pack(r.cfg.MaxEvent, b.groups...), 0
-	for _, e := range events {
-		size += len(e)
+// sendGossip gossips the mutations in the outbox until ctx ends. So a quiet writer sends each mutation at once, and a busy
+// one sends many in one event. If there are too many, it gossips only the version vector.
+func (r *Replicator) sendGossip(ctx context.Context) {
+	for wait.Until(ctx, r.outbox.filled) {
+		groups, count := r.outbox.take()
+		if count == 0 {
+			continue
+		}
+		wait.TrySend(r.gossiped, struct{}{})
+		events, size := crdt.Pack(r.cfg.MaxEvent, groups...), 0
+		for _, e := range events {
+			size += len(e)
+		}
+		if count > maxOutbox || !r.budget.AllowN(time.Now(), size+len(events)*eventCost) || r.gossip.QueueDepth() > maxQueue {
+			r.gossipVersion(ctx)
+			continue
+		}
+		for _, e := range events {
+			r.broadcast(e)
+		}
+		r.bus.Sent.Emit(event.Sent{Way: event.Gossip, Deltas: len(events), Changes: count, Bytes: size})
+		wait.For(ctx, gossipPause)
 	}
-	if b.pull || !r.budget.AllowN(time.Now(), size+len(events)*eventCost) || r.gossip.QueueDepth() > maxQueue {
-		r.gossipVersion(to)
-		return
-	}
-	for _, e := range events {
-		r.broadcast(e)
-	}
-	r.bus.Sent.Emit(event.Sent{Way: event.Gossip, Deltas: len(events), Changes: b.size, Bytes: size})
-	wait.For(to.ctx, gossipPause)
 }
 
 // gossipVersion gossips the version vector of this replica, so that other nodes pull what they lack. Before that, it
 // waits a moment for a long gossip queue to shrink.
-func (r *Replicator) gossipVersion(to *sender) {
+func (r *Replicator) gossipVersion(ctx context.Context) {
 	for range 20 {
-		if !wait.For(to.ctx, queueCheckInterval) {
+		if !wait.For(ctx, queueCheckInterval) {
 			return
 		}
 		if r.gossip.QueueDepth() < maxQueue/2 {
 			break
 		}
 	}
-	r.senders.mu.Lock()
-	to.queue = nil // the version vector includes these mutations
-	r.senders.mu.Unlock()
+	r.outbox.take() // the version vector includes these mutations
 	a := &wire.Announcement{Node: r.cfg.Self, Version: crdt.EncodeVersion(r.store.Version())}
 	if proto.Size(a) >= r.cfg.MaxEvent {
 		a.Version = nil
@@ -133,7 +123,7 @@ func (r *Replicator) receiveEvent(b []byte) (from string, err error) {
 		if from = ms[0].Dot.Replica.Node(); from == r.cfg.Self || r.isPushLost(from) {
 			return from, nil
 		}
-		if err := r.store.Merge(ms, ledger.Delivery{Way: event.Gossip, From: from, Bytes: len(b)}); err != nil {
+		if err := r.store.Merge(ms, replica.Delivery{Way: event.Gossip, From: from, Bytes: len(b)}); err != nil {
 			return from, err
 		}
 		wait.TrySend(r.gossiped, struct{}{})

@@ -20,7 +20,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -174,7 +174,7 @@ func inMesh(t *testing.T, count int, configure func(*Config), f func(t *testing.
 					n.news.Add(1)
 				}
 			})
-			s := ledger.New(lot.Host{Node: n.name, Incarnation: uint64(i + 1)}, meshLog, time.Now, bus)
+			s := replica.New(lot.Host{Node: n.name, Incarnation: uint64(i + 1)}, meshLog, time.Now, bus)
 			cfg := Config{
 				Self: n.name, MaxEvent: 1000, Interval: 10 * time.Second, Rand: rand.New(rand.NewPCG(uint64(i), 1)), Log: slog.New(slog.DiscardHandler),
 			}

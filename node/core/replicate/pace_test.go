@@ -14,7 +14,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -48,7 +48,7 @@ func TestPaceDoesNotDependOnGossip(t *testing.T) {
 		defer cancel()
 		start := func(name string, p *onlyPeer) *Replicator {
 			bus := new(event.Bus)
-			l := ledger.New(lot.Host{Node: name, Incarnation: 1}, crdt.DefaultLog, time.Now, bus)
+			l := replica.New(lot.Host{Node: name, Incarnation: 1}, crdt.DefaultLog, time.Now, bus)
 			r := New(Config{
 				Self: name, MaxEvent: 1000, Interval: time.Hour, Rand: rand.New(rand.NewPCG(1, 1)), Log: slog.New(slog.DiscardHandler),
 			}, l, bus, p)

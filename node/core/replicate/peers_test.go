@@ -19,7 +19,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/core/wait"
 	"parking/node/event"
 )
@@ -152,7 +152,7 @@ func withPeers(t *testing.T, others int, f func(*testReplicator)) {
 		for i := range others {
 			d.peers.all[fmt.Sprintf("peer-%02d", i)] = &fakePeer{delay: time.Millisecond}
 		}
-		s := ledger.New(lot.Host{Node: "larry", Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
+		s := replica.New(lot.Host{Node: "larry", Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
 		d.Replicator = New(Config{
 			Self: "larry", MaxEvent: 1000, Direct: true, Interval: time.Minute,
 			Rand: rand.New(rand.NewPCG(1, 1)), Log: slog.New(slog.DiscardHandler),

@@ -19,7 +19,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -80,7 +80,7 @@ func TestDeltasAreAnnounced(t *testing.T) {
 		replica := func(name string, log int) *Replicator {
 			bus := new(event.Bus)
 			events.listen(name, bus)
-			s := ledger.New(lot.Host{Node: name, Incarnation: 1}, log, time.Now, bus)
+			s := replica.New(lot.Host{Node: name, Incarnation: 1}, log, time.Now, bus)
 			return New(Config{Self: name, Interval: time.Second, Rand: rand.New(rand.NewPCG(1, 2)), Log: slog.New(slog.DiscardHandler)}, s, bus, &fakePeers{})
 		}
 		larry, moe := replica("larry", 64), replica("moe", 64)

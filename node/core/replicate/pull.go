@@ -11,7 +11,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/core/wait"
 	"parking/node/event"
 )
@@ -96,7 +96,7 @@ func (r *Replicator) pullRegularly(ctx context.Context) {
 			}
 		case <-timer.C:
 			names := r.peers.Names()
-			r.senders.keepOnly(append(names, everyone))
+			r.senders.keepOnly(names)
 			if len(names) > 0 && r.opened.Load() {
 				start(names[r.cfg.Rand.IntN(len(names))], ifDifferent)
 			}
@@ -248,8 +248,8 @@ type answer struct {
 // errStaging is the error of a pull that cannot receive a whole state, because another pull is receiving one.
 var errStaging = errors.New("replicate: another state is on its way")
 
-func (a *answer) delivery(size int) ledger.Delivery {
-	return ledger.Delivery{Way: event.Pull, From: a.name, Asked: a.begin, Bytes: size}
+func (a *answer) delivery(size int) replica.Delivery {
+	return replica.Delivery{Way: event.Pull, From: a.name, Asked: a.begin, Bytes: size}
 }
 
 // countRefused counts a refused part of the answer, unless err is nil.

@@ -1,4 +1,4 @@
-// Package replicate keeps this node's ledger in sync with the ledgers of the other nodes.
+// Package replicate keeps this node's replica in sync with the replicas of the other nodes.
 //
 // Each node pushes its mutations, by gossip or directly. Pushes are fast but may get lost. Each node also pulls what
 // it lacks: regularly from a random peer, and at once when a message shows that something is missing. Pulls alone
@@ -20,7 +20,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -54,67 +54,54 @@ type Config struct {
 	Direct   bool          // push directly while the cluster is small, and do not gossip
 	Interval time.Duration // the mean time between regular pulls
 	Rand     *rand.Rand    // only the replicator may use it
-	// DropsPushes reports whether an injected fault loses the changes that a node pushes to this one. Nil means that
-	// nothing gets lost in this way.
+	// DropsPushes reports whether an injected fault loses the changes that a node pushes to this one. It is
+	// core.Extensions.LosesPush, which node.New fills from fault.Table.DropsPushes. Nil means that nothing gets lost.
 	DropsPushes func(from string) bool
 	Log         *slog.Logger
 }
 
-// A Replicator exchanges a ledger's mutations with other nodes.
+// A Replicator exchanges the mutations of a replica with other nodes.
 type Replicator struct {
-	cfg           Config
-	store         *ledger.Ledger
-	bus           *event.Bus
-	gossip        Gossip
-	peers         Peers
-	requests      chan pullRequest
-	gossiped      chan struct{} // has a value after this node has sent or received gossip
+	cfg    Config
+	store  *replica.Store
+	bus    *event.Bus
+	peers  Peers
+	gossip Gossip // nil before Run
+
+	opened  atomic.Bool // Open was called; until then, the node ignores gossip and requests to pull
+	leaving atomic.Bool // HandOver was called
+
+	// Pushes. Any of them may get lost.
+	outbox        outbox        // the mutations that wait for sendGossip
 	budget        *rate.Limiter // the bytes that this node may still gossip
+	senders       *senders      // the mutations that wait for a direct push, by node
 	isGapTimerSet atomic.Bool   // closeGap has started a timer that has not ended yet
-	opened        atomic.Bool   // Open was called
-	leaving       atomic.Bool
-	senders       *senders
-	staging       chan struct{} // has a value while a pull receives a whole state
+
+	// Pulls. Invariant: at most one pull receives a whole state at a time.
+	requests chan pullRequest // for pullRegularly, which may miss a request, because it pulls regularly anyway
+	gossiped chan struct{}    // has a value after this node has sent or received gossip
+	staging  chan struct{}    // has a value while a pull receives a whole state
 
 	refusedCount atomic.Uint64
 	lastWarning  atomic.Int64 // Unix time in nanoseconds of the latest log entry about a refusal
 }
 
 // New returns a replicator that does nothing before Run.
-func New(cfg Config, s *ledger.Ledger, bus *event.Bus, p Peers) *Replicator {
+func New(cfg Config, s *replica.Store, bus *event.Bus, p Peers) *Replicator {
 	r := &Replicator{
-		cfg: cfg, store: s, bus: bus, peers: p, budget: rate.NewLimiter(eventRate, eventBurst),
+		cfg:      cfg,
+		store:    s,
+		bus:      bus,
+		peers:    p,
+		outbox:   outbox{filled: make(chan struct{}, 1)},
+		budget:   rate.NewLimiter(eventRate, eventBurst),
 		requests: make(chan pullRequest, 64),
 		gossiped: make(chan struct{}, 1),
 		staging:  make(chan struct{}, 1),
 	}
 	r.senders = &senders{r: r, all: make(map[string]*sender)}
-	s.Replicate(r.push, r.confirm)
+	replica.Connect(s, pusher{r})
 	return r
-}
-
-// confirm sends mutations from this replica to the other nodes. It blocks until n nodes have acknowledged the
-// mutations or ctx ends, and returns the number of acknowledgements.
-func (r *Replicator) confirm(ctx context.Context, ms []crdt.Mutation, n int) (have int) {
-	names := r.peers.Names()
-	if len(names) > maxDirect {
-		names = names[:max(maxDirect, min(n, len(names)))]
-	}
-	acks := make(chan bool, len(names))
-	for range r.senders.send(names, ms, acks) {
-		select {
-		case isAcked := <-acks:
-			if isAcked {
-				have++
-			}
-		case <-ctx.Done():
-			return have
-		}
-		if have >= n {
-			break
-		}
-	}
-	return have
 }
 
 // Open lets the replicator merge gossip and pull by itself. Before Open, it pulls only for calls of PullWith, PullFrom
@@ -125,9 +112,10 @@ func (r *Replicator) Open() { r.opened.Store(true) }
 func (r *Replicator) Run(ctx context.Context, gossip Gossip) {
 	r.gossip = gossip
 	var running sync.WaitGroup
-	for _, f := range []func(context.Context){r.receiveGossip, r.pullRegularly, r.senders.run} {
-		running.Go(func() { f(ctx) })
-	}
+	running.Go(func() { r.sendGossip(ctx) })
+	running.Go(func() { r.receiveGossip(ctx) })
+	running.Go(func() { r.pullRegularly(ctx) })
+	running.Go(func() { r.senders.run(ctx) })
 	running.Wait()
 }
 
@@ -138,6 +126,7 @@ func (r *Replicator) isPushLost(from string) bool {
 
 // WaitingMutations returns the number of mutations that wait to be pushed.
 func (r *Replicator) WaitingMutations() (waiting int) {
+	waiting = r.outbox.waiting()
 	r.senders.mu.Lock()
 	defer r.senders.mu.Unlock()
 	for _, to := range r.senders.all {

@@ -10,14 +10,12 @@ import (
 
 	"parking/lot/crdt"
 	"parking/lot/wire"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/core/wait"
 	"parking/node/event"
 )
 
 const (
-	// maxDirect is the largest number of other nodes to which a node pushes directly. Larger clusters gossip.
-	maxDirect = 32
 	// batchSize is the largest number of mutations in one message, and maxBatches the largest number of messages
 	// that wait for one node. If more mutations come, one further message makes the node pull them.
 	batchSize  = 8192
@@ -26,12 +24,8 @@ const (
 	senderPause = 100 * time.Millisecond
 )
 
-// everyone is the name of the sender that gossips to all nodes.
-const everyone = ""
-
-// senders push mutations to other nodes, by gossip or directly over connections that stay open. While one batch is on
-// its way, new mutations gather in the next batch. So a busy writer sends large batches, and a quiet writer sends each
-// mutation at once.
+// senders push mutations directly to other nodes, over connections that stay open. While one batch is on its way, new
+// mutations gather in the next batch. So a busy writer sends large batches, and a quiet writer sends each mutation at once.
 //
 // A node receives the mutations without gaps: after a failed push, the next message makes the node pull.
 type senders struct {
@@ -44,11 +38,11 @@ type senders struct {
 	reported wait.Signal // sent after each progressReport
 }
 
-// A sender pushes mutations to one node, or to everyone.
+// A sender pushes mutations to one node.
 type sender struct {
-	queue []*batch
-	busy  bool // a goroutine is sending the queue
-	lost  bool // a batch failed, so the next batch must make the node pull
+	queue []*batch // Invariant: len(queue) <= maxBatches+1
+	busy  bool     // a goroutine is sending the queue. Invariant: true if queue is not empty
+	lost  bool     // a batch failed, so the next batch must make the node pull
 
 	progress progressReport // the latest report of the node
 
@@ -206,10 +200,6 @@ func (s *senders) keepOnly(names []string) {
 // deliver sends a batch and waits for the acknowledgement. If an open connection fails, deliver tries a new one,
 // because the old one may have ended since the last batch.
 func (r *Replicator) deliver(name string, to *sender, b *batch) error {
-	if name == everyone {
-		r.gossipBatch(to, b)
-		return nil
-	}
 	req := &wire.PushRequest{}
 	if b.pull {
 		b.lastOwnSeq = r.store.OwnChanges()
@@ -259,7 +249,7 @@ func (r *Replicator) Receive(ctx context.Context, from string, req *wire.PushReq
 	if !crdt.Joinable(partial) {
 		return r.refuse("push", from, partial)
 	}
-	if err := r.store.Merge(ms, ledger.Delivery{Way: event.Fanout, From: from, Bytes: len(req.GetDelta())}); err != nil {
+	if err := r.store.Merge(ms, replica.Delivery{Way: event.Fanout, From: from, Bytes: len(req.GetDelta())}); err != nil {
 		return r.refuse("push", from, err)
 	}
 	if partial != nil {

@@ -171,7 +171,7 @@ func TestConfirm(t *testing.T) {
 		} {
 			ctx, cancel := context.WithTimeout(d.t.Context(), 500*time.Millisecond)
 			begin := time.Now()
-			have := d.confirm(ctx, d.write(1), c.n)
+			have := (pusher{d.Replicator}).Confirm(ctx, d.write(1), c.n)
 			if took := time.Since(begin); have != c.have || took < c.least || took > c.most {
 				d.t.Errorf("of %d nodes %d had it after %v, want %d after %v to %v", c.n, have, took, c.have, c.least, c.most)
 			}
@@ -181,7 +181,7 @@ func TestConfirm(t *testing.T) {
 		time.Sleep(time.Second)
 		ctx, cancel := context.WithTimeout(d.t.Context(), 100*time.Millisecond)
 		defer cancel()
-		if have := d.confirm(ctx, d.write(1), 2); have != 1 {
+		if have := (pusher{d.Replicator}).Confirm(ctx, d.write(1), 2); have != 1 {
 			d.t.Errorf("%d nodes had it, one of which said no", have)
 		}
 	})
@@ -209,7 +209,7 @@ func TestConfirmReportsThePosition(t *testing.T) {
 	withPeers(t, 1, func(d *testReplicator) {
 		d.cfg.Direct = false
 		d.senders.recordProgress("peer-00", 0)
-		if have := d.confirm(d.t.Context(), d.write(paceWindow+10), 1); have != 1 {
+		if have := (pusher{d.Replicator}).Confirm(d.t.Context(), d.write(paceWindow+10), 1); have != 1 {
 			d.t.Fatalf("%d nodes have it", have)
 		}
 		begin := time.Now()

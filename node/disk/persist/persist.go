@@ -18,7 +18,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/node/core"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/core/replicate"
 	"parking/node/core/wait"
 	"parking/node/disk"
@@ -42,7 +42,7 @@ const writeTimeout = 3 * time.Second
 // A Ledger is a ledger "crdt" whose changes survive the end of the process.
 type Ledger struct {
 	core.Ledger // the ledger in memory
-	replica     *ledger.Ledger
+	replica     *replica.Store
 	bus         *event.Bus
 	journal     *disk.Journal
 	// lacksState means that the journal lacks a whole state that the replica has merged from another node. Only a new
@@ -111,7 +111,7 @@ func IsUnused(records []disk.Record) bool {
 			return false
 		}
 		for i := range mutations {
-			if c := ledger.Describe(&mutations[i]); c.Kind != lot.Claimed && !c.Setting.Initial {
+			if c := replica.Describe(&mutations[i]); c.Kind != lot.Claimed && !c.Setting.Initial {
 				return false
 			}
 		}

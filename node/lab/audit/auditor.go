@@ -15,7 +15,7 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/core/wait"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
@@ -38,7 +38,7 @@ const (
 type Auditor struct {
 	Self   lot.Host
 	Ready  func(context.Context) error
-	Ledger *ledger.Ledger
+	Ledger *replica.Store
 	Kind   string // the kind of ledger that the cluster runs
 	Data   string // history.CreatedData or history.RecoveredData; empty if this node keeps the lot only in memory
 	View   *cluster.View

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"parking/lot"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/lab/history"
 )
 
@@ -14,7 +14,7 @@ import (
 func TestHistoriesAreBounded(t *testing.T) {
 	newHistory := func(name string, changes uint64) (lot.Host, []string) {
 		l := lot.Host{Node: name, Incarnation: 1}
-		log, err := history.NewLog(history.NewDir(t.TempDir(), "test"), l, ledger.Name)
+		log, err := history.NewLog(history.NewDir(t.TempDir(), "test"), l, replica.DefaultLedger)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"parking/lot"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/lab/history"
 	"parking/node/lab/saved"
 	"parking/node/lab/verdict"
@@ -19,7 +19,7 @@ import (
 func (a *Auditor) completeHistories(all []history.History, states []verdict.NodeState, running map[lot.Host]bool) []history.History {
 	for i := range all {
 		h := &all[i]
-		if a.Kind == ledger.Name || running[h.Host] || h.Missing > 0 || h.Damaged {
+		if a.Kind == replica.DefaultLedger || running[h.Host] || h.Missing > 0 || h.Damaged {
 			continue
 		}
 		changes := saved.Changes(a.Ledger, h.Host, uint64(h.Records.Changes()))

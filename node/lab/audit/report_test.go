@@ -13,7 +13,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
@@ -159,7 +159,7 @@ func TestReportHasAllEntries(t *testing.T) {
 	larry := lot.Host{Node: "larry", Incarnation: 1}
 	bus := event.NewBus(larry)
 	a := &Auditor{
-		Self: larry, Ledger: ledger.New(larry, crdt.DefaultLog, time.Now, bus), View: cluster.NewView(larry, bus),
+		Self: larry, Ledger: replica.New(larry, crdt.DefaultLog, time.Now, bus), View: cluster.NewView(larry, bus),
 		Running: func() []lot.GateID { return nil }, Faults: func() []fault.Fault { return nil },
 	}
 	gary := crdt.New(crdt.NewReplica("gary", 2), 1)
@@ -169,7 +169,7 @@ func TestReportHasAllEntries(t *testing.T) {
 			return []crdt.Mutation{d.Enter(time.Now(), lot.Plate(fmt.Sprint("LARRY ", i)), 1)}
 		})
 		entry := gary.Enter(time.Now(), lot.Plate(fmt.Sprint("GARY ", i)), 1)
-		if err := a.Ledger.Merge([]crdt.Mutation{entry}, ledger.Delivery{Way: event.Gossip}); err != nil {
+		if err := a.Ledger.Merge([]crdt.Mutation{entry}, replica.Delivery{Way: event.Gossip}); err != nil {
 			t.Fatal(err)
 		}
 		want[crdt.Dot{Replica: a.Ledger.Self(), Seq: uint64(i) + 1}] = lot.Plate(fmt.Sprint("LARRY ", i))

@@ -19,8 +19,8 @@ import (
 	"parking/lot/wire/wireconnect"
 	"parking/node/cookie"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
@@ -124,7 +124,7 @@ func (s *session) start(name string) *node {
 	n := &node{session: s, host: host, bus: event.NewBus(self), served: make(chan error, 1)}
 	n.Auditor = &Auditor{
 		Self: self, Ready: func(context.Context) error { return nil }, Kind: s.kind,
-		Ledger: ledger.New(self, crdt.DefaultLog, time.Now, n.bus),
+		Ledger: replica.New(self, crdt.DefaultLog, time.Now, n.bus),
 		View:   cluster.NewView(self, n.bus), Direct: fault.Direct{Network: host, Credentials: certificate},
 		HasMajority: func() bool { return true }, IsHindered: func() bool { return false }, Running: n.running,
 		Faults: n.inForce, Archive: s.archive, Log: slog.New(slog.DiscardHandler),
@@ -230,7 +230,7 @@ func (s *session) record(n *node, r lot.Request) {
 	if len(r.Movements) == 1 {
 		m := r.Movements[0]
 		n.bus.Command.Emit(event.Command{
-			Name: ledger.CommandName(r, m), Plate: m.Plate, Gate: m.Gate, Start: start, StartStamp: stamp,
+			Name: replica.CommandName(r, m), Plate: m.Plate, Gate: m.Gate, Start: start, StartStamp: stamp,
 			Stamp: n.Ledger.Clock(), Host: receipt.Host, First: receipt.First, Last: receipt.Last,
 		})
 	}
@@ -258,7 +258,7 @@ func (s *session) exchange() {
 				var ms []crdt.Mutation
 				theirs := to.Ledger.Version()
 				from.Ledger.View(func(d *crdt.Document) { ms, _ = d.Since(theirs) })
-				if err := to.Ledger.Merge(ms, ledger.Delivery{Way: event.Pull, From: from.Self.Node}); err != nil {
+				if err := to.Ledger.Merge(ms, replica.Delivery{Way: event.Pull, From: from.Self.Node}); err != nil {
 					s.t.Fatal(err)
 				}
 			}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/history"
 	"parking/node/lab/saved"
@@ -24,7 +24,7 @@ func TestStoredHistoriesOfSession(t *testing.T) {
 		host := func(name string) lot.Host { return lot.Host{Node: name, Incarnation: 1} }
 		// write writes the history of a process that has known some others.
 		write := func(name string, isAlive bool, known ...lot.Host) {
-			log, err := history.NewLog(s.archive, host(name), ledger.Name)
+			log, err := history.NewLog(s.archive, host(name), replica.DefaultLedger)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -88,7 +88,7 @@ func TestStoredHistoriesOfSession(t *testing.T) {
 // With a replicated log, the other nodes carry out the last requests of a process that has died. A verdict adds these
 // changes to the history of the dead process, and only to this one.
 func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
-	for _, kind := range []string{"raft", ledger.Name} {
+	for _, kind := range []string{"raft", replica.DefaultLedger} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSession(t, kind, 4)
 			defer s.close()
@@ -104,7 +104,7 @@ func TestHistoryOfDeadProcessIsCompleted(t *testing.T) {
 			dead.cutOff()
 			s.setStatus("n4", member.Failed)
 			want := before
-			if kind != ledger.Name {
+			if kind != replica.DefaultLedger {
 				want += 2
 			}
 			for range 2 {

@@ -6,7 +6,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/member"
 )
@@ -55,7 +55,7 @@ func TestRoutes(t *testing.T) {
 	larry := crdt.New(crdt.NewReplica("larry", 1), crdt.DefaultLog)
 	enter := func() []crdt.Mutation { return []crdt.Mutation{larry.Enter(time.Now(), "A", 1)} }
 	receive := func(way event.Way, from string, ms []crdt.Mutation) {
-		if err := moe.Merge(ms, ledger.Delivery{Way: way, From: from}); err != nil {
+		if err := moe.Merge(ms, replica.Delivery{Way: way, From: from}); err != nil {
 			t.Fatal(err)
 		}
 	}

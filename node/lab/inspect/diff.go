@@ -11,8 +11,8 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 )
 
 // MaxDiff limits the number of changes that a Difference lists for each replica.
@@ -86,7 +86,7 @@ func (i *Inspector) Diff(ctx context.Context, name string) (diff Difference, err
 
 // compareReplicas compares a replica with peer, the replica of the node called name. The collector named there already
 // has the changes that the first replica lacks, unless the other node has sent a whole state instead.
-func compareReplicas(replica *ledger.Ledger, name string, peer peerReplica, there *collector) Difference {
+func compareReplicas(replica *replica.Store, name string, peer peerReplica, there *collector) Difference {
 	diff := Difference{Node: name, Theirs: peer.digest}
 	var here collector
 	var ours *crdt.State
@@ -145,7 +145,7 @@ func (p *collector) add(ms []crdt.Mutation) {
 }
 
 func (p *collector) addOne(m crdt.Mutation) {
-	if m.Kind == crdt.Register && ledger.Describe(&m).Kind != lot.SettingChanged {
+	if m.Kind == crdt.Register && replica.Describe(&m).Kind != lot.SettingChanged {
 		p.gateChanges++
 		return
 	}
@@ -203,7 +203,7 @@ func newMissingChange(m *crdt.Mutation) MissingChange {
 	if m.Dot.Seq == 0 {
 		return c
 	}
-	d := ledger.Describe(m)
+	d := replica.Describe(m)
 	c.Node, c.At = d.Host.Node, d.At
 	if d.Kind == lot.SettingChanged {
 		c.Setting = fmt.Sprintf("%s %d", d.Setting.Name, d.Setting.Value)

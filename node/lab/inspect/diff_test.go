@@ -2,37 +2,38 @@ package inspect
 
 import (
 	"fmt"
-	"parking/lot"
-	"parking/lot/crdt"
-	"parking/node/core/ledger"
-	"parking/node/event"
 	"slices"
 	"testing"
 	"time"
+
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/node/core/replica"
+	"parking/node/event"
 )
 
 // Replicas compare whole states if their logs no longer have all changes. The result names the same vehicles, in both
 // directions.
 func TestDifferenceOfStates(t *testing.T) {
 	for _, logSizes := range [][2]int{{crdt.DefaultLog, crdt.DefaultLog}, {1, 1}, {1, crdt.DefaultLog}, {crdt.DefaultLog, 1}} {
-		newReplica := func(name string, logSize int) *ledger.Ledger {
-			return ledger.New(lot.Host{Node: name, Incarnation: 1}, logSize, time.Now, new(event.Bus))
+		newReplica := func(name string, logSize int) *replica.Store {
+			return replica.New(lot.Host{Node: name, Incarnation: 1}, logSize, time.Now, new(event.Bus))
 		}
 		larry, gary := newReplica("larry", logSizes[0]), newReplica("gary", logSizes[1])
 		isWhole := slices.Contains(logSizes[:], 1)
-		enter := func(l *ledger.Ledger, plates ...lot.Plate) {
+		enter := func(l *replica.Store, plates ...lot.Plate) {
 			for _, p := range plates {
 				l.Update(func(d *crdt.Document) []crdt.Mutation { return []crdt.Mutation{d.Enter(time.Now(), p, 12)} })
 			}
 		}
-		exit := func(l *ledger.Ledger, p lot.Plate) {
+		exit := func(l *replica.Store, p lot.Plate) {
 			l.Update(func(d *crdt.Document) []crdt.Mutation { return []crdt.Mutation{d.Exit(time.Now(), p, 11)} })
 		}
 		exchange := func() {
-			for _, l := range [][2]*ledger.Ledger{{larry, gary}, {gary, larry}} {
+			for _, l := range [][2]*replica.Store{{larry, gary}, {gary, larry}} {
 				var state *crdt.State
 				l[0].View(func(d *crdt.Document) { state = d.State() })
-				if err := l[1].MergeState(state, ledger.Delivery{}); err != nil {
+				if err := l[1].MergeState(state, replica.Delivery{}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -43,7 +44,7 @@ func TestDifferenceOfStates(t *testing.T) {
 			enter(larry, lot.Plate(fmt.Sprint("LARRY ", round)))
 			exit(larry, lot.Plate(fmt.Sprint("OLD ", round+1)))
 			enter(gary, lot.Plate(fmt.Sprint("GARY ", round)), lot.Plate(fmt.Sprint("MOE ", round)))
-			for _, pair := range [][2]*ledger.Ledger{{larry, gary}, {gary, larry}} {
+			for _, pair := range [][2]*replica.Store{{larry, gary}, {gary, larry}} {
 				ours, theirs := pair[0], pair[1]
 				there := new(collector)
 				peer := peerReplica{digest: theirs.Digest(), version: theirs.Version()}

@@ -12,7 +12,7 @@ import (
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/core/replicate"
 )
 
@@ -25,7 +25,7 @@ const (
 
 // fetchReplica fetches what the replica of another node has, and changes neither replica. The collector missing
 // receives the changes that only the other node has.
-func fetchReplica(ctx context.Context, ours *ledger.Ledger, client wireconnect.PeerClient, name string, missing *collector) (theirs peerReplica, err error) {
+func fetchReplica(ctx context.Context, ours *replica.Store, client wireconnect.PeerClient, name string, missing *collector) (theirs peerReplica, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, fetchTimeout, fmt.Errorf("inspect: %s takes too long to answer", name))
 	defer cancel()
 	reply, err := client.Digest(ctx, connect.NewRequest(&wire.DigestRequest{}))

@@ -7,17 +7,18 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"parking/lot"
-	"parking/lot/crdt"
-	"parking/lot/wire"
-	"parking/lot/wire/wireconnect"
-	"parking/node/core/ledger"
-	"parking/node/core/replicate"
-	"parking/node/event"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node/core/replica"
+	"parking/node/core/replicate"
+	"parking/node/event"
 
 	"connectrpc.com/connect"
 )
@@ -122,7 +123,7 @@ func TestLookWithWrongAnswers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				defer time.Sleep(2 * time.Second) // wait until the slow peer notices that the connection has ended
-				s := ledger.New(lot.Host{Node: "moe", Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
+				s := replica.New(lot.Host{Node: "moe", Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
 				s.Update(func(d *crdt.Document) []crdt.Mutation {
 					return []crdt.Mutation{d.Enter(time.Now(), "MINE", 1)}
 				})
@@ -171,7 +172,7 @@ func TestLookFindsDifferences(t *testing.T) {
 	server := replicate.Server{Replicator: replicate.New(replicate.Config{Self: "moe", Log: slog.New(slog.DiscardHandler)}, moe, bus, noPeers{})}
 	_, handler := wireconnect.NewPeerHandler(replicaPeer{Server: server})
 	client := wireconnect.NewPeerClient(&http.Client{Transport: inMemory{handler}}, "http://moe")
-	enter := func(l *ledger.Ledger, text string, count int) {
+	enter := func(l *replica.Store, text string, count int) {
 		l.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 			for i := range count {
 				ms = append(ms, d.Enter(time.Now(), lot.Plate(fmt.Sprint(text, i)), 1))
@@ -198,10 +199,10 @@ func TestLookFindsDifferences(t *testing.T) {
 		if after := [2]crdt.Digest{larry.Digest(), moe.Digest()}; after != before {
 			t.Errorf("round %d: the comparison has changed a replica", round)
 		}
-		for _, pair := range [][2]*ledger.Ledger{{larry, moe}, {moe, larry}} {
+		for _, pair := range [][2]*replica.Store{{larry, moe}, {moe, larry}} {
 			var ms []crdt.Mutation
 			pair[0].View(func(d *crdt.Document) { ms, _ = d.Since(pair[1].Version()) })
-			if err := pair[1].Merge(ms, ledger.Delivery{Way: event.Pull}); err != nil {
+			if err := pair[1].Merge(ms, replica.Delivery{Way: event.Pull}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -6,7 +6,7 @@ import (
 	"context"
 
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/fault"
 	"parking/node/member"
@@ -15,7 +15,7 @@ import (
 // A Config has the dependencies of an Inspector. They all belong to the same node.
 type Config struct {
 	Self    string // the name of this node
-	Replica *ledger.Ledger
+	Replica *replica.Store
 	Bus     *event.Bus
 	Ready   func(context.Context) error // blocks until this node has joined
 	Members func() []cluster.Member

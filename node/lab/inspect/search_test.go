@@ -8,12 +8,12 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
-func newLedger(name string) *ledger.Ledger {
-	return ledger.New(lot.Host{Node: name, Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
+func newLedger(name string) *replica.Store {
+	return replica.New(lot.Host{Node: name, Incarnation: 1}, crdt.DefaultLog, time.Now, new(event.Bus))
 }
 
 // In a very large lot, a search compares only some plates. It still finds every plate that is typed completely.

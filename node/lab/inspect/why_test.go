@@ -3,24 +3,25 @@ package inspect
 import (
 	"context"
 	"fmt"
-	"parking/lot"
-	"parking/lot/crdt"
-	"parking/node/core/ledger"
-	"parking/node/event"
-	"parking/node/member"
 	"slices"
 	"testing"
 	"time"
+
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/node/core/replica"
+	"parking/node/event"
+	"parking/node/member"
 )
 
-func newTestLedger(name string) (*ledger.Ledger, *event.Bus) {
+func newTestLedger(name string) (*replica.Store, *event.Bus) {
 	host := lot.Host{Node: name, Incarnation: 1}
 	bus := event.NewBus(host)
-	return ledger.New(host, crdt.DefaultLog, time.Now, bus), bus
+	return replica.New(host, crdt.DefaultLog, time.Now, bus), bus
 }
 
 // newTestInspector returns an Inspector of a replica, whose node has received no gossip.
-func newTestInspector(l *ledger.Ledger, bus *event.Bus) *Inspector {
+func newTestInspector(l *replica.Store, bus *event.Bus) *Inspector {
 	return New(Config{
 		Self: l.Self().Node(), Replica: l, Bus: bus, Ready: func(context.Context) error { return nil },
 		GossipRoute: func(func([]byte) bool) (r member.Route, ok bool) { return r, false },
@@ -80,7 +81,7 @@ func TestAccountOfPlate(t *testing.T) {
 		for i, c := range deliveries { // concurrent entries by several nodes
 			d := crdt.New(crdt.NewReplica(fmt.Sprint("node", len(ways), i), 1), 10)
 			entries = append(entries, d.Enter(tick().Add(2*time.Hour), "A", 12))
-			if err := larry.Merge(entries[i:], ledger.Delivery{Way: c.way}); err != nil {
+			if err := larry.Merge(entries[i:], replica.Delivery{Way: c.way}); err != nil {
 				t.Fatal(err)
 			}
 			ways, fates = append(ways, c.why), append(fates, Live)
@@ -103,7 +104,7 @@ func TestAccountOfPlate(t *testing.T) {
 	gary := crdt.New(crdt.NewReplica("gary", 1), 10)
 	entry, exit := gary.Enter(now, "B", 1), gary.Exit(now, "B", 1)
 	for i, m := range []crdt.Mutation{exit, entry} {
-		if err := larry.Merge([]crdt.Mutation{m}, ledger.Delivery{Way: event.Pull}); err != nil {
+		if err := larry.Merge([]crdt.Mutation{m}, replica.Delivery{Way: event.Pull}); err != nil {
 			t.Fatal(err)
 		}
 		a, err := inspector.Why(t.Context(), "B")
@@ -117,7 +118,7 @@ func TestAccountOfPlate(t *testing.T) {
 	}
 	// A whole state brings an entry.
 	gary.Enter(now, "C", 1)
-	if err := larry.MergeState(gary.State(), ledger.Delivery{}); err != nil {
+	if err := larry.MergeState(gary.State(), replica.Delivery{}); err != nil {
 		t.Fatal(err)
 	}
 	if a, err := inspector.Why(t.Context(), "C"); err != nil || len(a.Stories) != 1 || a.Stories[0].Way != event.State {

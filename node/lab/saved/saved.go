@@ -11,7 +11,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 )
 
 // Each change in a lot names the replica that made it. But the node of a saved entry may not run any more. So this
@@ -38,7 +38,7 @@ func Author(node, seed string) lot.Host {
 //
 // Two nodes that load the same vehicles at the same time make identical changes. So every vehicle is in the lot once.
 // The caller must have checked that the vehicles are valid, and that their plates differ.
-func Load(l *ledger.Ledger, vehicles []lot.Vehicle) []crdt.Mutation {
+func Load(l *replica.Store, vehicles []lot.Vehicle) []crdt.Mutation {
 	return l.Update(func(d *crdt.Document) []crdt.Mutation {
 		var missing []*lot.Vehicle
 		for i := range vehicles {
@@ -58,7 +58,7 @@ func Load(l *ledger.Ledger, vehicles []lot.Vehicle) []crdt.Mutation {
 const changesPerWait = 50_000
 
 // AwaitAcks is l.AwaitAcks for the changes of a load. Its time limit grows with their number.
-func AwaitAcks(ctx context.Context, l *ledger.Ledger, ms []crdt.Mutation, nodes int) error {
+func AwaitAcks(ctx context.Context, l *replica.Store, ms []crdt.Mutation, nodes int) error {
 	for waits := len(ms) / changesPerWait; ; waits-- {
 		if err := l.AwaitAcks(ctx, ms, nodes); err == nil || waits == 0 || ctx.Err() != nil {
 			return err
@@ -135,7 +135,7 @@ func loadingChanges(d *crdt.Document, vehicles []*lot.Vehicle) (ms []crdt.Mutati
 // Changes returns the changes of a process, or of an author of saved entries, whose numbers are higher than after. This
 // replica may not know what a change was, for example because it received a whole state after the vehicle had left. Then
 // the change has only its number, and the kind lot.Counted.
-func Changes(l *ledger.Ledger, author lot.Host, after uint64) (changes []lot.Change) {
+func Changes(l *replica.Store, author lot.Host, after uint64) (changes []lot.Change) {
 	r := crdt.ReplicaOf(author)
 	l.View(func(d *crdt.Document) {
 		last := d.Version().Max(r)
@@ -147,7 +147,7 @@ func Changes(l *ledger.Ledger, author lot.Host, after uint64) (changes []lot.Cha
 		}
 		add := func(m crdt.Mutation) {
 			if m.Dot.Replica == r && m.Dot.Seq > after && m.Dot.Seq <= last {
-				changes[m.Dot.Seq-after-1] = ledger.Describe(&m)
+				changes[m.Dot.Seq-after-1] = replica.Describe(&m)
 			}
 		}
 		for m := range d.Snapshot().Entries {

@@ -10,13 +10,13 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
-func newLedger(name string) *ledger.Ledger {
+func newLedger(name string) *replica.Store {
 	host := lot.Host{Node: name, Incarnation: 1}
-	return ledger.New(host, crdt.DefaultLog, time.Now, event.NewBus(host))
+	return replica.New(host, crdt.DefaultLog, time.Now, event.NewBus(host))
 }
 
 // Users load the same saved lot again and again, at two nodes at the same time. Each vehicle is in the lot once, with
@@ -31,7 +31,7 @@ func TestSameLotIsLoadedAgain(t *testing.T) {
 		}
 		saved = append(saved, v)
 	}
-	var nodes []*ledger.Ledger
+	var nodes []*replica.Store
 	for _, name := range []string{"larry", "gary"} {
 		nodes = append(nodes, newLedger(name))
 	}
@@ -44,7 +44,7 @@ func TestSameLotIsLoadedAgain(t *testing.T) {
 			}
 		}
 		for i, n := range nodes {
-			if err := n.Merge(loaded[1-i], ledger.Delivery{Way: event.Pull}); err != nil {
+			if err := n.Merge(loaded[1-i], replica.Delivery{Way: event.Pull}); err != nil {
 				t.Error(err)
 			}
 			if taken := n.Spaces().Taken; taken != len(saved) {
@@ -62,7 +62,7 @@ func TestSameLotIsLoadedAgain(t *testing.T) {
 			}
 			return ms
 		})
-		if err := nodes[1].Merge(exits, ledger.Delivery{Way: event.Pull}); err != nil {
+		if err := nodes[1].Merge(exits, replica.Delivery{Way: event.Pull}); err != nil {
 			t.Error(err)
 		}
 		if nodes[0].Digest() != nodes[1].Digest() || nodes[0].Spaces().Taken != 0 {
@@ -118,10 +118,10 @@ func TestLoadedChangesAreNumbered(t *testing.T) {
 	gary := newLedger("gary")
 	var state *crdt.State
 	larry.View(func(d *crdt.Document) { state = d.State() })
-	if err := gary.MergeState(state, ledger.Delivery{}); err != nil {
+	if err := gary.MergeState(state, replica.Delivery{}); err != nil {
 		t.Fatal(err)
 	}
-	for _, l := range []*ledger.Ledger{larry, gary} {
+	for _, l := range []*replica.Store{larry, gary} {
 		changes := Changes(l, author, 0)
 		if len(changes) != len(saved) {
 			t.Errorf("%s knows %d loaded changes, want %d", l.Self().Node(), len(changes), len(saved))

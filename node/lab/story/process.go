@@ -9,7 +9,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/history"
 )
@@ -26,7 +26,7 @@ type process struct {
 
 	isUp   bool
 	now    time.Time
-	ledger *ledger.Ledger
+	ledger *replica.Store
 	acks   int // the number of other nodes that must confirm its changes
 
 	peers      []*process // the other running processes that it can reach, directly or through others
@@ -36,7 +36,7 @@ type process struct {
 
 func newProcess(h history.History) *process {
 	p := &process{Host: h.Host, ledgerKind: h.Ledger}
-	p.ledger = ledger.New(h.Host, crdt.DefaultLog, func() time.Time { return p.now }, new(event.Bus))
+	p.ledger = replica.New(h.Host, crdt.DefaultLog, func() time.Time { return p.now }, new(event.Bus))
 	return p
 }
 
@@ -84,13 +84,13 @@ func (p *process) receiveFrom(o *process) bool {
 	version := p.ledger.Version()
 	var changes []crdt.Mutation
 	o.ledger.View(func(d *crdt.Document) { changes, _ = d.Since(version) })
-	_ = p.ledger.Merge(changes, ledger.Delivery{})
+	_ = p.ledger.Merge(changes, replica.Delivery{})
 	return len(changes) > 0
 }
 
 // needsMajority reports whether the process answers only after a majority of the nodes has agreed. Such an answer takes
 // all earlier changes into account, so the script need not wait for them.
-func (p *process) needsMajority() bool { return p.ledgerKind != ledger.Name }
+func (p *process) needsMajority() bool { return p.ledgerKind != replica.DefaultLedger }
 
 // lacksMajority reports whether the process refuses all commands because it needs a majority and reaches no other node.
 // If it reaches another node, lacksMajority returns false, because two nodes can be a majority of three voters.

@@ -10,7 +10,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -32,18 +32,18 @@ func BenchmarkInstruments(b *testing.B) {
 			}
 			deltas = append(deltas, crdt.Encode(ms))
 		}
-		compareCost(b, fmt.Sprint("joined in groups of ", group), true, func(s *ledger.Ledger) {
+		compareCost(b, fmt.Sprint("joined in groups of ", group), true, func(s *replica.Store) {
 			for _, d := range deltas {
 				ms, err := crdt.Decode(d)
 				if err == nil {
-					err = s.Merge(ms, ledger.Delivery{Way: event.Gossip, Bytes: len(d)})
+					err = s.Merge(ms, replica.Delivery{Way: event.Gossip, Bytes: len(d)})
 				}
 				if err != nil {
 					b.Fatal(err)
 				}
 			}
 		})
-		compareCost(b, fmt.Sprint("made in groups of ", group), false, func(s *ledger.Ledger) {
+		compareCost(b, fmt.Sprint("made in groups of ", group), false, func(s *replica.Store) {
 			for some := range slices.Chunk(plates, group) {
 				s.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 					now := time.Now()
@@ -62,14 +62,14 @@ const roundSize = 1 << 11
 
 // compareCost reports how long f takes with and without metrics. If remote is true, f merges changes by another
 // node.
-func compareCost(b *testing.B, name string, remote bool, f func(*ledger.Ledger)) {
+func compareCost(b *testing.B, name string, remote bool, f func(*replica.Store)) {
 	b.Run(name, func(b *testing.B) {
 		off, on := new(event.Bus), new(event.Bus)
 		countEvents(on, promauto.With(nil))
 		fastest := map[*event.Bus]time.Duration{off: time.Hour, on: time.Hour}
 		for b.Loop() {
 			for _, bus := range []*event.Bus{off, on} {
-				s := ledger.New(lot.Host{Node: "gary", Incarnation: 2}, crdt.DefaultLog, time.Now, bus)
+				s := replica.New(lot.Host{Node: "gary", Incarnation: 2}, crdt.DefaultLog, time.Now, bus)
 				if remote {
 					bus.SetReady()
 				}

@@ -9,7 +9,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 )
 
@@ -40,12 +40,12 @@ func BenchmarkChanges(b *testing.B) {
 			for i := 0; b.Loop(); i++ {
 				plate := lot.Plate(fmt.Sprint("CAR ", i/2%1000))
 				r := lot.Request{Movements: []lot.Movement{{Plate: plate, Gate: 1, Out: i%2 == 1}}}
-				for _, l := range []*ledger.Ledger{n.Ledger, other.Ledger} {
+				for _, l := range []*replica.Store{n.Ledger, other.Ledger} {
 					if _, err := l.Record(ctx, r); err != nil {
 						b.Fatal(err)
 					}
 				}
-				if err := n.Ledger.Merge(arriving, ledger.Delivery{Way: event.Gossip, From: "gary"}); err != nil {
+				if err := n.Ledger.Merge(arriving, replica.Delivery{Way: event.Gossip, From: "gary"}); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -10,7 +10,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/history"
 )
@@ -18,11 +18,11 @@ import (
 // recordVehicles returns the histories of some nodes after so many vehicles have come in.
 func recordVehicles(b testing.TB, nodes, vehicles int) (all []history.History) {
 	archive := history.NewDir(b.TempDir(), "test")
-	var ledgers []*ledger.Ledger
+	var ledgers []*replica.Store
 	var logs []*history.Log
 	for i := range nodes {
 		host := lot.Host{Node: fmt.Sprint("node", i), Incarnation: uint64(i+1) << 32}
-		log, err := history.NewLog(archive, host, ledger.Name)
+		log, err := history.NewLog(archive, host, replica.DefaultLedger)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -36,13 +36,13 @@ func recordVehicles(b testing.TB, nodes, vehicles int) (all []history.History) {
 				}
 			}
 		})
-		ledgers, logs = append(ledgers, ledger.New(host, 1, time.Now, bus)), append(logs, log)
+		ledgers, logs = append(ledgers, replica.New(host, 1, time.Now, bus)), append(logs, log)
 	}
 	for i, l := range ledgers {
 		l.Replicate(func(ms []crdt.Mutation, _ int) {
 			for j, other := range ledgers {
 				if j != i {
-					_ = other.Merge(ms, ledger.Delivery{Way: event.Gossip})
+					_ = other.Merge(ms, replica.Delivery{Way: event.Gossip})
 				}
 			}
 		}, nil)

@@ -12,7 +12,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/fault"
 	"parking/node/lab/history"
@@ -68,7 +68,7 @@ func replayHistories(ctx context.Context, histories []history.History, running m
 	for _, h := range histories {
 		next, stop := iter.Pull2(h.Records.All())
 		defer stop()
-		p := &replayed{isRaft: h.Ledger != ledger.Name, isAuthor: h.LoadedBy != lot.Host{}, at: millis(h.From)}
+		p := &replayed{isRaft: h.Ledger != replica.DefaultLedger, isAuthor: h.LoadedBy != lot.Host{}, at: millis(h.From)}
 		p.next = func() (history.Record, bool) {
 			if _, record, ok := next(); ok {
 				return *record, true
@@ -77,12 +77,14 @@ func replayHistories(ctx context.Context, histories []history.History, running m
 		}
 		p.record, _ = p.next()
 		bus := new(event.Bus)
-		p.Tracer = Tracer{Self: h.Host, Bus: bus, Links: new(fault.Table), Ledger: ledger.New(h.Host, 1, func() time.Time { return p.now }, bus)}
-		p.Ledger.Replicate(func(ms []crdt.Mutation, _ int) {
-			p.made = append(p.made, ms...)
-			p.madeAt = append(p.madeAt, slices.Repeat([]Millis{p.at}, len(ms))...)
-		}, nil)
-		bus.Applied.Attach(func(a event.Applied) { r.addStep(p, a) })
+		p.Tracer = Tracer{Self: h.Host, Bus: bus, Links: new(fault.Table), Ledger: replica.New(h.Host, 1, func() time.Time { return p.now }, bus)}
+		bus.Applied.Attach(func(a event.Applied) {
+			r.addStep(p, a)
+			if a.Way.IsLocal() {
+				p.made = append(p.made, a.Mutations...)
+				p.madeAt = append(p.madeAt, slices.Repeat([]Millis{p.at}, len(a.Mutations))...)
+			}
+		})
 		r.processes[h.Host] = p
 		if h.Missing == 0 {
 			r.add(p, &Event{Kind: KindLife, Turn: TurnStarted, Life: lifeID(h.Host)})
@@ -170,7 +172,7 @@ func (r *replay) step(p *replayed) {
 				arrived = append(arrived, r.changesFor(p, record)...)
 			}
 		}
-		_ = p.Ledger.Merge(arrived, ledger.Delivery{})
+		_ = p.Ledger.Merge(arrived, replica.Delivery{})
 	case history.Entered, history.Exited, history.Other:
 		p.Ledger.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 			for _, record := range records {

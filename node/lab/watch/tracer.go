@@ -6,7 +6,7 @@ import (
 
 	"parking/lot"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/core/wait"
 	"parking/node/event"
 	"parking/node/event/news"
@@ -30,7 +30,7 @@ type Tracer struct {
 	Self    lot.Host
 	Started time.Time
 	Bus     *event.Bus
-	Ledger  *ledger.Ledger
+	Ledger  *replica.Store
 	Links   *fault.Table             // the faults on this node's links
 	Faults  func() []fault.Fault     // all faults that this node stores
 	Members func() []cluster.Member  // the members, as this node sees them

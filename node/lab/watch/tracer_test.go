@@ -12,7 +12,7 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node/core/cluster"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/fault"
@@ -31,7 +31,7 @@ func newTestNode(name string) *testNode {
 	n := new(testNode)
 	host, bus := lot.Host{Node: name, Incarnation: 0xabcd1234 << 32}, new(event.Bus)
 	n.Tracer = &Tracer{
-		Self: host, Started: time.Now(), Bus: bus, Ledger: ledger.New(host, crdt.DefaultLog, time.Now, bus), Links: new(fault.Table),
+		Self: host, Started: time.Now(), Bus: bus, Ledger: replica.New(host, crdt.DefaultLog, time.Now, bus), Links: new(fault.Table),
 		Members: func() []cluster.Member {
 			n.mu.Lock()
 			defer n.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node/cookie"
-	"parking/node/core/ledger"
+	"parking/node/core/replica"
 	"parking/node/lab/watch"
 )
 
@@ -45,7 +45,7 @@ const compoundMessage, serfMessage, checkedMessage = 7, 8, 12
 
 // readPacket describes a packet of Serf for a node with this replica. The packet has two bytes, the name of the cluster,
 // one byte, a nonce, and the encrypted message.
-func readPacket(keys *cookie.Keys, packet []byte, receiver *ledger.Ledger) contents {
+func readPacket(keys *cookie.Keys, packet []byte, receiver *replica.Store) contents {
 	block, _ := aes.NewCipher(keys.Gossip()) // fails only for a key of the wrong length
 	gcm, _ := cipher.NewGCM(block)
 	cluster, sealed := packet[2:2+packet[1]], packet[3+packet[1]:]
@@ -53,7 +53,7 @@ func readPacket(keys *cookie.Keys, packet []byte, receiver *ledger.Ledger) conte
 	return readGossip(plain, receiver).or(contents{What: "news about the members", IsRoutine: true})
 }
 
-func readGossip(m []byte, receiver *ledger.Ledger) (c contents) {
+func readGossip(m []byte, receiver *replica.Store) (c contents) {
 	switch {
 	case len(m) < 2:
 	case m[0] == checkedMessage:

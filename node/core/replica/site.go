@@ -1,4 +1,4 @@
-package ledger
+package replica
 
 import (
 	"fmt"
@@ -11,7 +11,6 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
-	"parking/node/event"
 )
 
 // The keys of the document's registers. Each gate has a register for its claims. Each setting has a
@@ -46,7 +45,7 @@ func marshal(m proto.Message) []byte {
 }
 
 // Site implements lot.Ledger.
-func (l *Ledger) Site() lot.Site { return *l.site.Load() }
+func (s *Store) Site() lot.Site { return *s.site.Load() }
 
 // readSite reads the settings and the gate claims from the document's registers.
 func readSite(d *crdt.Document) lot.Site {
@@ -137,9 +136,9 @@ func countPassage(d *crdt.Document, now time.Time, g lot.GateID, out bool) crdt.
 }
 
 // Passed implements lot.Ledger. It adds up the counters that the replicas keep for each gate.
-func (l *Ledger) Passed() map[lot.GateID]lot.Passed {
+func (s *Store) Passed() map[lot.GateID]lot.Passed {
 	sums := make(map[lot.GateID]lot.Passed)
-	l.View(func(d *crdt.Document) {
+	s.View(func(d *crdt.Document) {
 		for _, key := range d.Keys() {
 			var g lot.GateID
 			if _, err := fmt.Sscanf(key, countPrefix+"%d/", &g); err != nil {
@@ -163,40 +162,29 @@ func (l *Ledger) Passed() map[lot.GateID]lot.Passed {
 // needs this if it started alone, with initial settings and claims of its own. Nothing changes for the cluster: if its
 // nodes change a setting or a claim at the same time, their change wins, even if this node's clock is ahead.
 // AdoptCluster reports whether anything changed for this node.
-func (l *Ledger) AdoptCluster() bool {
-	return len(l.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
+func (s *Store) AdoptCluster() bool {
+	return len(s.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 		for _, key := range []string{keyGates, keySpaces} {
 			if value, ok := initialValueOfOther(d, key); ok {
-				ms = append(ms, setSetting(d, l.now(), key, value, true))
+				ms = append(ms, setSetting(d, s.now(), key, value, true))
 			}
 		}
 		for g := lot.GateID(1); int(g) <= lot.MaxGates; g++ {
 			var theirs lot.Claim
 			ours := false
 			for _, c := range claims(d, g) {
-				if c.Host == l.self {
+				if c.Host == s.self {
 					ours = true
 				} else if c.Compare(theirs) > 0 {
 					theirs = c
 				}
 			}
 			if ours && theirs.Epoch > 0 {
-				ms = append(ms, setClaim(d, l.now(), g, theirs))
+				ms = append(ms, setClaim(d, s.now(), g, theirs))
 			}
 		}
 		return ms
 	})) > 0
-}
-
-// Update calls f, which may change the document, and returns these changes. Update does not check the changes. It
-// announces them on the event bus, and sends them to the other nodes.
-func (l *Ledger) Update(f func(*crdt.Document) []crdt.Mutation) []crdt.Mutation {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	ms := f(l.doc)
-	l.announceAll(ms, event.Applied{Way: event.Own})
-	l.share(ms, 0)
-	return ms
 }
 
 // initialValueOfOther returns the initial value that another node wrote for a setting. ok is false unless
@@ -217,7 +205,7 @@ func initialValueOfOther(d *crdt.Document, key string) (value int, ok bool) {
 
 // Setting returns the value of a setting, and whether a user has set it. If not, the value comes from the
 // configuration of the cluster's first node.
-func (l *Ledger) Setting(name string) (value int, byUser bool) {
-	l.View(func(d *crdt.Document) { value, byUser = settingAndSource(d, settingKey(name)) })
+func (s *Store) Setting(name string) (value int, byUser bool) {
+	s.View(func(d *crdt.Document) { value, byUser = settingAndSource(d, settingKey(name)) })
 	return value, byUser
 }

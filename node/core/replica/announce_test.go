@@ -1,4 +1,4 @@
-package ledger
+package replica
 
 import (
 	"context"
@@ -12,14 +12,14 @@ import (
 	"parking/node/event"
 )
 
-func newTestLedger(name string) (*Ledger, *event.Bus) {
+func newTestLedger(name string) (*Store, *event.Bus) {
 	host := lot.Host{Node: name, Incarnation: 1}
 	bus := event.NewBus(host)
 	return New(host, crdt.DefaultLog, time.Now, bus), bus
 }
 
 // found records the settings of the cluster's first node.
-func found(l *Ledger, gates, spaces int) {
+func found(l *Store, gates, spaces int) {
 	_, _ = l.Record(context.Background(), lot.Request{Settings: []lot.Setting{
 		{Name: "gates", Value: gates, Initial: true}, {Name: "spaces", Value: spaces, Initial: true},
 	}})

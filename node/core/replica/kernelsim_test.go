@@ -1,4 +1,4 @@
-package ledger
+package replica
 
 import (
 	"encoding/binary"
@@ -235,7 +235,7 @@ func simulateKernel(t *testing.T, seed, steps uint64) (hash uint64) {
 	}
 	t.Log(did.String())
 	if err != nil {
-		t.Fatalf("%v\nrepeat it with: go test ./node/core/ledger -run KernelSimulation -sim.seed=%d -sim.steps=%d", err, seed, steps)
+		t.Fatalf("%v\nrepeat it with: go test ./node/core/replica -run KernelSimulation -sim.seed=%d -sim.steps=%d", err, seed, steps)
 	}
 	return w.hash
 }

@@ -1,4 +1,4 @@
-package ledger
+package replica
 
 import (
 	"reflect"
@@ -50,12 +50,12 @@ func TestEffectiveSetting(t *testing.T) {
 func TestGateCountsOfBothSidesAddUp(t *testing.T) {
 	larry := New(lot.Host{Node: "larry", Incarnation: 1}, 100, time.Now, new(event.Bus))
 	gary := New(lot.Host{Node: "gary", Incarnation: 2}, 100, time.Now, new(event.Bus))
-	pass := func(l *Ledger) []crdt.Mutation {
+	pass := func(l *Store) []crdt.Mutation {
 		return l.Update(func(d *crdt.Document) []crdt.Mutation {
 			return []crdt.Mutation{countPassage(d, time.Now(), 1, false)}
 		})
 	}
-	merge := func(l *Ledger, ms []crdt.Mutation) {
+	merge := func(l *Store, ms []crdt.Mutation) {
 		if err := l.Merge(ms, Delivery{}); err != nil {
 			t.Fatal(err)
 		}
@@ -64,7 +64,7 @@ func TestGateCountsOfBothSidesAddUp(t *testing.T) {
 	onLarry, onGary := pass(larry), pass(gary)
 	merge(gary, onLarry)
 	merge(larry, onGary)
-	for _, l := range []*Ledger{larry, gary} {
+	for _, l := range []*Store{larry, gary} {
 		if in := l.Passed()[1].In; in != 3 {
 			t.Errorf("%s has counted %d vehicles at gate 1, want 3", l.self.Node, in)
 		}

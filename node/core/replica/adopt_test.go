@@ -1,4 +1,4 @@
-package ledger
+package replica
 
 import (
 	"reflect"
@@ -18,7 +18,7 @@ func TestNodeAdoptsCluster(t *testing.T) {
 		self := lot.Host{Node: "larry", Incarnation: 1}
 		larry := New(self, crdt.DefaultLog, now, new(event.Bus))
 		gary, _ := newTestLedger("gary")
-		record := func(l *Ledger, r lot.Request) {
+		record := func(l *Store, r lot.Request) {
 			t.Helper()
 			if _, err := l.Record(t.Context(), r); err != nil {
 				t.Fatal(err)

@@ -1,4 +1,4 @@
-package ledger
+package replica
 
 import (
 	"slices"
@@ -9,45 +9,45 @@ import (
 	"parking/node/event"
 )
 
-// announceAll announces changes on the event bus after the document has joined them. The caller must hold l.mu.
-func (l *Ledger) announceAll(ms []crdt.Mutation, e event.Applied) {
+// announceAll announces changes on the event bus after the document has joined them. The caller must hold s.mu.
+func (s *Store) announceAll(ms []crdt.Mutation, e event.Applied) {
 	for part := range slices.Chunk(ms, maxStep) {
 		for i := range part {
-			l.addChange(&part[i], crdt.Joined)
+			s.addChange(&part[i], crdt.Joined)
 		}
 		e.Mutations = part
-		l.announceStep(e)
+		s.announceStep(e)
 	}
 }
 
 // addChange adds a change to those that announceStep will announce together (the current step). The caller must hold
-// l.mu, and must call announceStep afterwards.
-func (l *Ledger) addChange(m *crdt.Mutation, outcome crdt.Outcome) {
+// s.mu, and must call announceStep afterwards.
+func (s *Store) addChange(m *crdt.Mutation, outcome crdt.Outcome) {
 	c := Describe(m)
 	c.Overtaken = outcome == crdt.Overtaken
-	first := len(l.superseded)
+	first := len(s.superseded)
 	for _, d := range m.Supersedes {
-		l.superseded = append(l.superseded, lot.ChangeID{Host: d.Replica.Host(), Seq: d.Seq})
+		s.superseded = append(s.superseded, lot.ChangeID{Host: d.Replica.Host(), Seq: d.Seq})
 	}
-	c.Supersedes = l.superseded[first:]
+	c.Supersedes = s.superseded[first:]
 	c.Dot, c.Value, c.Replaces = c.ChangeID, c.Setting.Value, c.Supersedes // deprecated, but programs read them
-	l.changes = append(l.changes, c)
+	s.changes = append(s.changes, c)
 }
 
-// announceStep announces the current step on the event bus, and begins the next one. The caller must hold l.mu.
-func (l *Ledger) announceStep(e event.Applied) {
-	if e.Whole || slices.ContainsFunc(l.changes, func(c lot.Change) bool { return c.Kind == lot.SettingChanged || c.Kind == lot.Claimed }) {
-		l.site.Store(new(readSite(l.doc)))
+// announceStep announces the current step on the event bus, and begins the next one. The caller must hold s.mu.
+func (s *Store) announceStep(e event.Applied) {
+	if e.Whole || slices.ContainsFunc(s.changes, func(c lot.Change) bool { return c.Kind == lot.SettingChanged || c.Kind == lot.Claimed }) {
+		s.site.Store(new(readSite(s.doc)))
 	}
-	l.stamp.Store(max(l.stamp.Load(), uint64(l.doc.Clock())))
-	e.Changes, e.Digest, e.Vehicles, e.Spaces = l.changes, l.doc.Digest(), l.doc.VehicleDigest(), l.occupancy()
-	if over := e.Spaces.Over(); over > l.overbooked {
+	s.stamp.Store(max(s.stamp.Load(), uint64(s.doc.Clock())))
+	e.Changes, e.Digest, e.Vehicles, e.Spaces = s.changes, s.doc.Digest(), s.doc.VehicleDigest(), s.occupancy()
+	if over := e.Spaces.Over(); over > s.overbooked {
 		e.Over = over
 	}
-	l.overbooked = e.Spaces.Over()
-	l.changed.Send()
-	l.bus.Applied.Emit(e)
-	l.changes, l.superseded = l.changes[:0], l.superseded[:0] // the next step uses the same memory
+	s.overbooked = e.Spaces.Over()
+	s.changed.Send()
+	s.bus.Applied.Emit(e)
+	s.changes, s.superseded = s.changes[:0], s.superseded[:0] // the next step uses the same memory
 }
 
 // Describe converts a mutation to the change that it makes to the lot. The result lacks the field Supersedes.

@@ -1,4 +1,4 @@
-package ledger
+package replica
 
 import (
 	"cmp"
@@ -85,7 +85,7 @@ func TestRequestsEqualModel(t *testing.T) {
 		seed := cmp.Or(*simSeed, rand.Uint64())
 		random := rand.New(rand.NewPCG(seed, 0))
 		m := lotModel{in: make(map[lot.Plate]bool), passed: make(map[lot.GateID]lot.Passed)}
-		var replicas []*Ledger
+		var replicas []*Store
 		for _, name := range []string{"larry", "gary"} {
 			l, _ := newTestLedger(name)
 			replicas = append(replicas, l)
@@ -339,7 +339,7 @@ func TestReplicaBeginsAgain(t *testing.T) {
 			emptied++
 		}
 	})
-	apply := func(step int, r lot.Request, replicas ...*Ledger) {
+	apply := func(step int, r lot.Request, replicas ...*Store) {
 		t.Helper()
 		for _, l := range replicas {
 			if _, err := l.Apply(larry.self, time.UnixMilli(int64(step)), r); err != nil { // the clock of larry is far behind its stamps

@@ -1,0 +1,50 @@
+package replicate
+
+import (
+	"context"
+
+	"parking/lot/crdt"
+)
+
+// maxDirect is the largest number of other nodes to which a node pushes directly. Larger clusters gossip.
+const maxDirect = 32
+
+// A pusher is the replica.Pusher of a node. It chooses between gossip (gossip.go) and direct pushes (sender.go).
+type pusher struct{ *Replicator }
+
+// Push queues new mutations for gossip or, with Config.Direct, for each node. It queues nothing if Confirm is about to
+// send the mutations to all nodes.
+func (p pusher) Push(ms []crdt.Mutation, acks int) {
+	names := p.peers.Names()
+	switch {
+	case len(names) == 0 && ms[0].Dot.Seq == 1 && ms[0].Key != "": // nodes pull the initial settings: see docs/crdt.md
+	case len(names) > maxDirect || acks == 0 && !p.cfg.Direct:
+		p.outbox.add(ms)
+	case acks == 0:
+		p.senders.send(names, ms, nil)
+	}
+}
+
+// Confirm pushes mutations directly. It blocks until n nodes have acknowledged them or ctx ends, and returns the number
+// of acknowledgements.
+func (p pusher) Confirm(ctx context.Context, ms []crdt.Mutation, n int) (have int) {
+	names := p.peers.Names()
+	if len(names) > maxDirect {
+		names = names[:max(maxDirect, min(n, len(names)))]
+	}
+	acks := make(chan bool, len(names))
+	for range p.senders.send(names, ms, acks) {
+		select {
+		case isAcked := <-acks:
+			if isAcked {
+				have++
+			}
+		case <-ctx.Done():
+			return have
+		}
+		if have >= n {
+			break
+		}
+	}
+	return have
+}
