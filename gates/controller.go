@@ -9,47 +9,65 @@ import (
 	"parking/lot"
 )
 
-// Config has the parts of the node that a Controller uses.
+// Config has the parts of the node that a Controller uses. In a node, core.Node.initGates fills it. The comment of each
+// function field ends with the function that it has there.
 type Config struct {
-	Self    Host
-	Ledger  lot.Ledger
-	Members func() []Member        // returns the members of the cluster, sorted
-	Changed func() <-chan struct{} // returns a channel that closes at the next change of members, claims or settings
-	Joined  func() bool            // returns false while this node may not know all claims of other nodes
+	Self   Host
+	Ledger lot.Ledger
+	Peers  Peers
+	Log    *slog.Logger
+
+	// Members returns the members of the cluster, sorted: core.Node.gateMembers.
+	Members func() []Member
+	// Changed returns a channel that closes at the next change of members, claims or settings: event.Bus.SiteChanged.Next.
+	Changed func() <-chan struct{}
+	// Joined returns false while this node may not know all claims of other nodes: core.Node.hasJoined.
+	Joined func() bool
 	// HasQuorum returns false while this node must not run gates, because it cannot reach a majority of the nodes. Only
-	// a ledger with a consensus protocol needs a majority. With any other ledger, HasQuorum always returns true.
+	// a ledger with a consensus protocol needs a majority: core.Ledger.HasQuorum.
 	HasQuorum func() bool
 	// RecordTimeout returns how long the ledger may need to record a change now. If this is longer than CallTimeout, a
-	// request to a gate waits as long. It may be nil.
+	// request to a gate waits as long. It may be nil. node.New sets it under raft: consensus.Ledger.RequestTimeout.
 	RecordTimeout func() time.Duration
-	Peers         Peers
-	Ready         func(context.Context) error // blocks until this node has joined
-	Log           *slog.Logger
+	// Ready blocks until this node has joined: lifecycle.Lifecycle.Await.
+	Ready func(context.Context) error
+	// CheckNode returns an error if no member has this name: core.Node.checkMember.
+	CheckNode func(name string) error
 
-	CheckNode func(name string) error // returns an error if no member has this name
-
-	OnRun   func(g lot.GateID, on bool)    // called when a gate has started (on is true) or stopped on this node
-	OnCrash func(g lot.GateID, why string) // called after a gate of this node has crashed
-	OnSplit func([]lot.GateID)             // called after a partition, with the gates that several nodes ran until now
+	// OnRun hears that a gate has started (on is true) or stopped on this node: core.Node.announceRun.
+	OnRun func(g lot.GateID, on bool)
+	// OnCrash hears that a gate of this node has crashed: core.Node.announceCrash.
+	OnCrash func(g lot.GateID, why string)
+	// OnSplit hears after a partition which gates several nodes ran until now: core.Node.announceSplit.
+	OnSplit func([]lot.GateID)
 }
 
 // A Controller starts and stops the gates of this node according to the plan of Decide. It also sends requests to
 // gates on any node.
+//
+// Invariant: a gate starts only after the ledger has a claim of this process to it. Under crdt, that does not keep the
+// other side of a partition from running the gate, too.
 type Controller struct {
 	Config
-	*Keeper[lot.Receipt] // runs the gates of this node
-	wake                 chan struct{}
+	*Keeper[lot.Receipt]               // runs the gates of this node
+	wake                 chan struct{} // has a value after Wake
 
 	mu           lock // guards the fields below; held even while the ledger records a claim
 	gracePeriods gracePeriods
-	moving       map[lot.GateID]bool // gates that this node is handing over to another node
-	holdCount    int                 // the number of calls of Hold minus that of Release
-	retired      bool                // this node is leaving and takes no more gates
+	moving       map[lot.GateID]bool // gates that this node is handing over; Reconcile neither starts nor stops them
+	holdCount    int                 // the calls of Hold minus those of Release; Reconcile does nothing while it is above 0
+	retired      bool                // this node is leaving and takes no more gates; never false again
 }
 
 // NewController returns a controller that does nothing before Run.
 func NewController(cfg Config) *Controller {
-	c := &Controller{Config: cfg, wake: make(chan struct{}, 1), mu: newLock(), gracePeriods: make(gracePeriods), moving: make(map[lot.GateID]bool)}
+	c := &Controller{
+		Config:       cfg,
+		wake:         make(chan struct{}, 1),
+		mu:           newLock(),
+		gracePeriods: make(gracePeriods),
+		moving:       make(map[lot.GateID]bool),
+	}
 	c.Keeper = NewKeeper(c.recordPassage, cfg.OnCrash, cfg.OnRun)
 	return c
 }

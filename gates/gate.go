@@ -40,7 +40,7 @@ type Book[R any] func(lot.GateID, Passage) (receipt R, err error)
 // request. If the gate crashes, the waiting senders reach it after its restart.
 type gate[R any] struct {
 	id      lot.GateID
-	book    Book[R]
+	book    Book[R] // Keeper.Start copies it from the Keeper
 	mailbox chan request[R]
 	cancel  context.CancelFunc // stops the gate after its current request
 	stopped chan struct{}      // closes when the gate has stopped for good

@@ -17,13 +17,14 @@ import (
 // After several crashes the supervisor waits before each restart. A panic in a gate stops neither the other gates
 // nor the node. A Keeper is safe for concurrent use.
 type Keeper[R any] struct {
-	book    Book[R]
-	onCrash func(lot.GateID, string)
-	onRun   func(lot.GateID, bool)
+	// NewController fills these functions.
+	book    Book[R]                  // Controller.recordPassage
+	onCrash func(lot.GateID, string) // Config.OnCrash
+	onRun   func(lot.GateID, bool)   // Config.OnRun
 
 	mu     sync.Mutex
-	gates  map[lot.GateID]*gate[R] // the gates that run on this node
-	closed bool
+	gates  map[lot.GateID]*gate[R] // the gates that run on this node. Invariant: each has one supervisor
+	closed bool                    // Start does nothing any more
 }
 
 // NewKeeper returns a keeper without gates. The keeper calls onRun when a gate starts or has stopped, and onCrash after

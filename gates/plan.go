@@ -38,8 +38,8 @@ type Situation struct {
 	Self    Host
 	Site    lot.Site // the number of gates and the claims to them
 	Members []Member
-	Running func(lot.GateID) bool // whether the gate runs on this node now
-	Moving  func(lot.GateID) bool // whether this node is handing the gate over
+	Running func(lot.GateID) bool // whether the gate runs on this node now; Controller.Reconcile passes Keeper.Runs
+	Moving  func(lot.GateID) bool // whether this node is handing the gate over; Controller.Reconcile reads Controller.moving
 	Waiting map[lot.GateID]bool   // gates that are not orphans yet, because the host that claims them may be alive
 }
 

@@ -3,27 +3,21 @@ package node
 import (
 	"context"
 	"sync"
-	"time"
 
 	"parking/gates"
 	"parking/lot"
 	"parking/node/core/wait"
 	"parking/node/event"
-	"parking/node/event/news"
 )
 
-// transferPause is the shortest time between two printed lines about moved gates. One line reports all gates that have
-// moved in this time.
-const transferPause = 15 * time.Millisecond
-
-// A reporter prints which gates have moved, and which settings from the command line have no effect, because the
-// cluster already has other values.
+// A reporter tells people what their node has found in the cluster: settings that override those from the command line,
+// and gates that move after the node has joined.
 type reporter struct {
-	node *Node
+	node           *Node
+	holdingsAtJoin gates.Holdings // does not change once the node is ready
 
 	mu                 sync.Mutex
-	reportedHoldings   gates.Holdings // the node that runs each gate, as last reported
-	unreportedSettings []lot.Setting  // settings from the command line that are not reported yet
+	unreportedSettings []lot.Setting // settings from the command line that are not reported yet
 }
 
 func newReporter(n *Node, settings []lot.Setting) *reporter {
@@ -35,7 +29,7 @@ func newReporter(n *Node, settings []lot.Setting) *reporter {
 	}
 	n.Bus.ClusterJoined.Attach(func(event.ClusterJoined) {
 		if !n.Life.IsReady() {
-			r.reportedHoldings = n.Controller.Holdings()
+			r.holdingsAtJoin = n.Controller.Holdings()
 		}
 		r.reportSettings(true)
 	})
@@ -48,22 +42,13 @@ func (r *reporter) run(ctx context.Context) {
 	if n.Life.Await(ctx) != nil {
 		return
 	}
+	var transfers sync.WaitGroup
+	defer transfers.Wait()
+	transfers.Go(func() { n.feed.PublishTransfers(ctx, n.Controller, r.holdingsAtJoin) })
 	for {
 		changed := n.Bus.SiteChanged.Next()
 		r.reportSettings(false)
-		holdings := n.Controller.Holdings()
-		for _, t := range holdings.TransfersSince(r.reportedHoldings, n.Self) {
-			e := news.Event{
-				Kind: news.GatesRun, Node: t.To.Node, Here: t.To == n.Self, Gates: t.Gates, Reason: t.Reason,
-				From: t.From.Node, Yours: t.From == n.Self,
-			}
-			if t.Closed {
-				e = news.Event{Kind: news.GatesClosed, Gates: t.Gates, Reason: t.Reason}
-			}
-			n.feed.Publish(e)
-		}
-		r.reportedHoldings = holdings
-		if !wait.Until(ctx, changed) || !wait.For(ctx, transferPause) {
+		if !wait.Until(ctx, changed) {
 			return
 		}
 	}
@@ -82,7 +67,8 @@ func (r *reporter) reportSettings(hasJoined bool) {
 			left = append(left, s)
 			continue
 		}
-		r.node.Bus.Notice("%s %d was given, the cluster has %d: following it; set %s %d changes it for all", s.Name, s.Value, value, s.Name, s.Value)
+		r.node.Bus.Notice("%s %d was given, the cluster has %d: following it; set %s %d changes it for all",
+			s.Name, s.Value, value, s.Name, s.Value)
 	}
 	r.unreportedSettings = left
 }

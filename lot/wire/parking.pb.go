@@ -1102,8 +1102,9 @@ func (x *PushRequest) GetUnconfirmed() bool {
 	return false
 }
 
-// Verdict is the result of a request to another node.
-type Verdict struct {
+// A Result says whether the callee has carried out a request. The fields that contain it keep the name "verdict", because
+// Go programs use it. They have nothing to do with the command verdict.
+type Result struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"` // empty if the callee has carried out the request
 	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
@@ -1112,20 +1113,20 @@ type Verdict struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Verdict) Reset() {
-	*x = Verdict{}
+func (x *Result) Reset() {
+	*x = Result{}
 	mi := &file_lot_wire_parking_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Verdict) String() string {
+func (x *Result) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Verdict) ProtoMessage() {}
+func (*Result) ProtoMessage() {}
 
-func (x *Verdict) ProtoReflect() protoreflect.Message {
+func (x *Result) ProtoReflect() protoreflect.Message {
 	mi := &file_lot_wire_parking_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1137,26 +1138,26 @@ func (x *Verdict) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Verdict.ProtoReflect.Descriptor instead.
-func (*Verdict) Descriptor() ([]byte, []int) {
+// Deprecated: Use Result.ProtoReflect.Descriptor instead.
+func (*Result) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{18}
 }
 
-func (x *Verdict) GetCode() string {
+func (x *Result) GetCode() string {
 	if x != nil {
 		return x.Code
 	}
 	return ""
 }
 
-func (x *Verdict) GetText() string {
+func (x *Result) GetText() string {
 	if x != nil {
 		return x.Text
 	}
 	return ""
 }
 
-func (x *Verdict) GetElsewhere() bool {
+func (x *Result) GetElsewhere() bool {
 	if x != nil {
 		return x.Elsewhere
 	}
@@ -1233,7 +1234,7 @@ func (x *PassRequest) GetVersion() *Version {
 
 type PassReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Verdict               `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	Delta         []byte                 `protobuf:"bytes,2,opt,name=delta,proto3" json:"delta,omitempty"` // the changes that the callee made
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1269,7 +1270,7 @@ func (*PassReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{20}
 }
 
-func (x *PassReply) GetVerdict() *Verdict {
+func (x *PassReply) GetVerdict() *Result {
 	if x != nil {
 		return x.Verdict
 	}
@@ -1347,7 +1348,7 @@ func (x *TakeRequest) GetVersion() *Version {
 
 type TakeReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Verdict               `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	Delta         []byte                 `protobuf:"bytes,2,opt,name=delta,proto3" json:"delta,omitempty"` // the change with the callee's claim
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1383,7 +1384,7 @@ func (*TakeReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{22}
 }
 
-func (x *TakeReply) GetVerdict() *Verdict {
+func (x *TakeReply) GetVerdict() *Result {
 	if x != nil {
 		return x.Verdict
 	}
@@ -1498,7 +1499,7 @@ func (*OrderRequest_MoveTo) isOrderRequest_Order() {}
 
 type OrderReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Verdict               `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	Delta         []byte                 `protobuf:"bytes,2,opt,name=delta,proto3" json:"delta,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1534,7 +1535,7 @@ func (*OrderReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{24}
 }
 
-func (x *OrderReply) GetVerdict() *Verdict {
+func (x *OrderReply) GetVerdict() *Result {
 	if x != nil {
 		return x.Verdict
 	}
@@ -1586,7 +1587,7 @@ func (*KillRequest) Descriptor() ([]byte, []int) {
 
 type KillReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Verdict               `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1621,7 +1622,7 @@ func (*KillReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{26}
 }
 
-func (x *KillReply) GetVerdict() *Verdict {
+func (x *KillReply) GetVerdict() *Result {
 	if x != nil {
 		return x.Verdict
 	}
@@ -1759,7 +1760,7 @@ func (x *InjectRequest) GetFault() *Fault {
 
 type InjectReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Verdict               `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	DropsPushes   bool                   `protobuf:"varint,2,opt,name=drops_pushes,json=dropsPushes,proto3" json:"drops_pushes,omitempty"` // the callee can carry out `drop_pushes`; older versions ignore that field
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1795,7 +1796,7 @@ func (*InjectReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{29}
 }
 
-func (x *InjectReply) GetVerdict() *Verdict {
+func (x *InjectReply) GetVerdict() *Result {
 	if x != nil {
 		return x.Verdict
 	}
@@ -1881,7 +1882,7 @@ func (x *HealRequest) GetId() uint64 {
 
 type HealReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Verdict               `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	Healed        []*Fault_Link          `protobuf:"bytes,2,rep,name=healed,proto3" json:"healed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1917,7 +1918,7 @@ func (*HealReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{31}
 }
 
-func (x *HealReply) GetVerdict() *Verdict {
+func (x *HealReply) GetVerdict() *Result {
 	if x != nil {
 		return x.Verdict
 	}
@@ -2073,7 +2074,7 @@ func (x *ClockRequest) GetWhat() string {
 
 type ClockReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Verdict               `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2108,7 +2109,7 @@ func (*ClockReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{35}
 }
 
-func (x *ClockReply) GetVerdict() *Verdict {
+func (x *ClockReply) GetVerdict() *Result {
 	if x != nil {
 		return x.Verdict
 	}
@@ -2179,7 +2180,7 @@ func (x *PauseRequest) GetWhat() string {
 
 type PauseReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Verdict               `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2214,7 +2215,7 @@ func (*PauseReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{37}
 }
 
-func (x *PauseReply) GetVerdict() *Verdict {
+func (x *PauseReply) GetVerdict() *Result {
 	if x != nil {
 		return x.Verdict
 	}
@@ -2593,7 +2594,7 @@ func (*CookieRequest_Forget) isCookieRequest_Step() {}
 
 type CookieReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Verdict       *Verdict               `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
+	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	Source        string                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"` // where the callee reads its cookie at the next start, for people
 	Kept          bool                   `protobuf:"varint,3,opt,name=kept,proto3" json:"kept,omitempty"`    // the callee has stored the cookie there, or can do so after `stage`
 	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`       // the reason if `kept` is false
@@ -2631,7 +2632,7 @@ func (*CookieReply) Descriptor() ([]byte, []int) {
 	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43}
 }
 
-func (x *CookieReply) GetVerdict() *Verdict {
+func (x *CookieReply) GetVerdict() *Result {
 	if x != nil {
 		return x.Verdict
 	}
@@ -3669,8 +3670,8 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x05delta\x18\x01 \x01(\fR\x05delta\x12-\n" +
 	"\aversion\x18\x02 \x01(\v2\x13.parking.v1.VersionR\aversion\x12.\n" +
 	"\x05group\x18\x03 \x01(\v2\x18.parking.v1.GroupMessageR\x05group\x12 \n" +
-	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\"O\n" +
-	"\aVerdict\x12\x12\n" +
+	"\vunconfirmed\x18\x04 \x01(\bR\vunconfirmed\"N\n" +
+	"\x06Result\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12\x1c\n" +
 	"\telsewhere\x18\x03 \x01(\bR\telsewhere\"x\n" +
@@ -3678,30 +3679,30 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x04gate\x18\x01 \x01(\rR\x04gate\x12\x14\n" +
 	"\x05plate\x18\x02 \x01(\tR\x05plate\x12\x10\n" +
 	"\x03out\x18\x03 \x01(\bR\x03out\x12-\n" +
-	"\aversion\x18\x04 \x01(\v2\x13.parking.v1.VersionR\aversion\"P\n" +
-	"\tPassReply\x12-\n" +
-	"\averdict\x18\x01 \x01(\v2\x13.parking.v1.VerdictR\averdict\x12\x14\n" +
+	"\aversion\x18\x04 \x01(\v2\x13.parking.v1.VersionR\aversion\"O\n" +
+	"\tPassReply\x12,\n" +
+	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12\x14\n" +
 	"\x05delta\x18\x02 \x01(\fR\x05delta\"h\n" +
 	"\vTakeRequest\x12\x12\n" +
 	"\x04gate\x18\x01 \x01(\rR\x04gate\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12-\n" +
-	"\aversion\x18\x03 \x01(\v2\x13.parking.v1.VersionR\aversion\"P\n" +
-	"\tTakeReply\x12-\n" +
-	"\averdict\x18\x01 \x01(\v2\x13.parking.v1.VerdictR\averdict\x12\x14\n" +
+	"\aversion\x18\x03 \x01(\v2\x13.parking.v1.VersionR\aversion\"O\n" +
+	"\tTakeReply\x12,\n" +
+	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12\x14\n" +
 	"\x05delta\x18\x02 \x01(\fR\x05delta\"v\n" +
 	"\fOrderRequest\x12\x12\n" +
 	"\x04gate\x18\x01 \x01(\rR\x04gate\x12\x16\n" +
 	"\x05crash\x18\x02 \x01(\bH\x00R\x05crash\x12\x19\n" +
 	"\amove_to\x18\x03 \x01(\tH\x00R\x06moveTo\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reasonB\a\n" +
-	"\x05order\"Q\n" +
+	"\x05order\"P\n" +
 	"\n" +
-	"OrderReply\x12-\n" +
-	"\averdict\x18\x01 \x01(\v2\x13.parking.v1.VerdictR\averdict\x12\x14\n" +
+	"OrderReply\x12,\n" +
+	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12\x14\n" +
 	"\x05delta\x18\x02 \x01(\fR\x05delta\"\r\n" +
-	"\vKillRequest\":\n" +
-	"\tKillReply\x12-\n" +
-	"\averdict\x18\x01 \x01(\v2\x13.parking.v1.VerdictR\averdict\"\xd6\x02\n" +
+	"\vKillRequest\"9\n" +
+	"\tKillReply\x12,\n" +
+	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\"\xd6\x02\n" +
 	"\x05Fault\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04what\x18\x02 \x01(\tR\x04what\x12\x0e\n" +
@@ -3720,17 +3721,17 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\vdrop_pushes\x18\b \x01(\bR\n" +
 	"dropPushes\"8\n" +
 	"\rInjectRequest\x12'\n" +
-	"\x05fault\x18\x01 \x01(\v2\x11.parking.v1.FaultR\x05fault\"_\n" +
-	"\vInjectReply\x12-\n" +
-	"\averdict\x18\x01 \x01(\v2\x13.parking.v1.VerdictR\averdict\x12!\n" +
+	"\x05fault\x18\x01 \x01(\v2\x11.parking.v1.FaultR\x05fault\"^\n" +
+	"\vInjectReply\x12,\n" +
+	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12!\n" +
 	"\fdrops_pushes\x18\x02 \x01(\bR\vdropsPushes\"s\n" +
 	"\vHealRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x14\n" +
 	"\x05nodes\x18\x02 \x03(\tR\x05nodes\x12,\n" +
 	"\x05links\x18\x03 \x03(\v2\x16.parking.v1.Fault.LinkR\x05links\x12\x0e\n" +
-	"\x02id\x18\x04 \x01(\x06R\x02id\"j\n" +
-	"\tHealReply\x12-\n" +
-	"\averdict\x18\x01 \x01(\v2\x13.parking.v1.VerdictR\averdict\x12.\n" +
+	"\x02id\x18\x04 \x01(\x06R\x02id\"i\n" +
+	"\tHealReply\x12,\n" +
+	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12.\n" +
 	"\x06healed\x18\x02 \x03(\v2\x16.parking.v1.Fault.LinkR\x06healed\"\x0f\n" +
 	"\rFaultsRequest\"L\n" +
 	"\vFaultsReply\x12)\n" +
@@ -3738,17 +3739,17 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x04sees\x18\x03 \x03(\tR\x04sees\"?\n" +
 	"\fClockRequest\x12\x1b\n" +
 	"\toffset_ms\x18\x01 \x01(\x03R\boffsetMs\x12\x12\n" +
-	"\x04what\x18\x02 \x01(\tR\x04what\";\n" +
+	"\x04what\x18\x02 \x01(\tR\x04what\":\n" +
 	"\n" +
-	"ClockReply\x12-\n" +
-	"\averdict\x18\x01 \x01(\v2\x13.parking.v1.VerdictR\averdict\"M\n" +
+	"ClockReply\x12,\n" +
+	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\"M\n" +
 	"\fPauseRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x15\n" +
 	"\x06for_ms\x18\x02 \x01(\x03R\x05forMs\x12\x12\n" +
-	"\x04what\x18\x03 \x01(\tR\x04what\";\n" +
+	"\x04what\x18\x03 \x01(\tR\x04what\":\n" +
 	"\n" +
-	"PauseReply\x12-\n" +
-	"\averdict\x18\x01 \x01(\v2\x13.parking.v1.VerdictR\averdict\"k\n" +
+	"PauseReply\x12,\n" +
+	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\"k\n" +
 	"\rResumeRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x14\n" +
 	"\x05nodes\x18\x02 \x03(\tR\x05nodes\x12\x14\n" +
@@ -3784,9 +3785,9 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x03use\x18\x03 \x01(\fH\x00R\x03use\x12\x14\n" +
 	"\x04drop\x18\x04 \x01(\tH\x00R\x04drop\x12\x18\n" +
 	"\x06forget\x18\x05 \x01(\tH\x00R\x06forgetB\x06\n" +
-	"\x04step\"z\n" +
-	"\vCookieReply\x12-\n" +
-	"\averdict\x18\x01 \x01(\v2\x13.parking.v1.VerdictR\averdict\x12\x16\n" +
+	"\x04step\"y\n" +
+	"\vCookieReply\x12,\n" +
+	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\x12\x12\n" +
 	"\x04kept\x18\x03 \x01(\bR\x04kept\x12\x10\n" +
 	"\x03why\x18\x04 \x01(\tR\x03why\"o\n" +
@@ -3894,7 +3895,7 @@ var file_lot_wire_parking_proto_goTypes = []any{
 	(*RouteRequest)(nil),            // 15: parking.v1.RouteRequest
 	(*RouteReply)(nil),              // 16: parking.v1.RouteReply
 	(*PushRequest)(nil),             // 17: parking.v1.PushRequest
-	(*Verdict)(nil),                 // 18: parking.v1.Verdict
+	(*Result)(nil),                  // 18: parking.v1.Result
 	(*PassRequest)(nil),             // 19: parking.v1.PassRequest
 	(*PassReply)(nil),               // 20: parking.v1.PassReply
 	(*TakeRequest)(nil),             // 21: parking.v1.TakeRequest
@@ -3944,23 +3945,23 @@ var file_lot_wire_parking_proto_depIdxs = []int32{
 	1,  // 7: parking.v1.PushRequest.version:type_name -> parking.v1.Version
 	44, // 8: parking.v1.PushRequest.group:type_name -> parking.v1.GroupMessage
 	1,  // 9: parking.v1.PassRequest.version:type_name -> parking.v1.Version
-	18, // 10: parking.v1.PassReply.verdict:type_name -> parking.v1.Verdict
+	18, // 10: parking.v1.PassReply.verdict:type_name -> parking.v1.Result
 	1,  // 11: parking.v1.TakeRequest.version:type_name -> parking.v1.Version
-	18, // 12: parking.v1.TakeReply.verdict:type_name -> parking.v1.Verdict
-	18, // 13: parking.v1.OrderReply.verdict:type_name -> parking.v1.Verdict
-	18, // 14: parking.v1.KillReply.verdict:type_name -> parking.v1.Verdict
+	18, // 12: parking.v1.TakeReply.verdict:type_name -> parking.v1.Result
+	18, // 13: parking.v1.OrderReply.verdict:type_name -> parking.v1.Result
+	18, // 14: parking.v1.KillReply.verdict:type_name -> parking.v1.Result
 	50, // 15: parking.v1.Fault.links:type_name -> parking.v1.Fault.Link
 	27, // 16: parking.v1.InjectRequest.fault:type_name -> parking.v1.Fault
-	18, // 17: parking.v1.InjectReply.verdict:type_name -> parking.v1.Verdict
+	18, // 17: parking.v1.InjectReply.verdict:type_name -> parking.v1.Result
 	50, // 18: parking.v1.HealRequest.links:type_name -> parking.v1.Fault.Link
-	18, // 19: parking.v1.HealReply.verdict:type_name -> parking.v1.Verdict
+	18, // 19: parking.v1.HealReply.verdict:type_name -> parking.v1.Result
 	50, // 20: parking.v1.HealReply.healed:type_name -> parking.v1.Fault.Link
 	27, // 21: parking.v1.FaultsReply.faults:type_name -> parking.v1.Fault
-	18, // 22: parking.v1.ClockReply.verdict:type_name -> parking.v1.Verdict
-	18, // 23: parking.v1.PauseReply.verdict:type_name -> parking.v1.Verdict
+	18, // 22: parking.v1.ClockReply.verdict:type_name -> parking.v1.Result
+	18, // 23: parking.v1.PauseReply.verdict:type_name -> parking.v1.Result
 	52, // 24: parking.v1.Testimony.state:type_name -> parking.v1.Testimony.State
 	51, // 25: parking.v1.Testimony.live:type_name -> parking.v1.Testimony.Live
-	18, // 26: parking.v1.CookieReply.verdict:type_name -> parking.v1.Verdict
+	18, // 26: parking.v1.CookieReply.verdict:type_name -> parking.v1.Result
 	45, // 27: parking.v1.GroupMessage.sender:type_name -> parking.v1.GroupMember
 	46, // 28: parking.v1.GroupMessage.frames:type_name -> parking.v1.GroupFrame
 	53, // 29: parking.v1.LogRequest.movements:type_name -> parking.v1.LogRequest.Movement

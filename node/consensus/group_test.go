@@ -165,15 +165,23 @@ func (g *group) connect(name string) *endpoint {
 	return e
 }
 
+// A pushHandler passes messages to a function, and fails the test if the node refuses one.
+type pushHandler struct {
+	t    *testing.T
+	name string
+	push func(context.Context, *wire.PushRequest) error
+}
+
+func (r pushHandler) Receive(ctx context.Context, m *wire.PushRequest) error { return r.push(ctx, m) }
+
+func (r pushHandler) Refuse(what, from string, err error) {
+	r.t.Errorf("%s refuses a %s of %s: %v", r.name, what, from, err)
+}
+
 // serve passes the messages of other processes to push.
 func (e *endpoint) serve(t *testing.T, push func(context.Context, *wire.PushRequest) error) {
-	handlers := peer.Handlers{
-		Calls: wireconnect.UnimplementedPeerHandler{},
-		Push:  push,
-		Refuse: func(what, from string, err error) {
-			t.Errorf("%s refuses a %s of %s: %v", e.Self.Node, what, from, err)
-		},
-	}
+	r := pushHandler{t, e.Self.Node, push}
+	handlers := peer.Handlers{Calls: wireconnect.UnimplementedPeerHandler{}, Pushes: r, Refusals: r}
 	e.running.Go(func() {
 		if err := peer.Serve(e.ctx, e.host.Mux(e.ctx), e.certificate, handlers, e.Log); err != nil {
 			t.Error(err)

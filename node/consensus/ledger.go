@@ -37,15 +37,17 @@ type Config struct {
 	Links   *cluster.Links
 	Bus     *event.Bus
 	Now     func() time.Time
-	// The Ledger calls QuorumChanged when the result of HasQuorum may have changed. QuorumChanged must not block.
+	// The Ledger calls QuorumChanged when the result of HasQuorum may have changed. It must not block. node.Node.newLedger
+	// fills it with Bus.SiteChanged.Send, which makes the gates.Controller plan again.
 	QuorumChanged func()
 	Rand          *rand.Rand
 	Log           *slog.Logger
 }
 
-// A Ledger implements lot.Ledger with a replicated log.
+// A Ledger implements core.Ledger with a replicated log.
 type Ledger struct {
 	Config
+	crdtOnly
 	loop          *raft.Loop
 	network       *network
 	leaderChanged wait.Signal
@@ -77,12 +79,6 @@ func (*Ledger) Check(r lot.Request) error {
 	}
 	return replica.CheckRequest(r)
 }
-
-// Found has no effect, because the first leader gives the lot its settings: see openLot.
-func (*Ledger) Found([]lot.Setting) {}
-
-// Confirm returns at once, because a majority has confirmed the changes already.
-func (*Ledger) Confirm(context.Context, lot.Receipt, int) error { return nil }
 
 // Run keeps this node in the Raft group until ctx ends.
 func (l *Ledger) Run(ctx context.Context, _ replicate.Gossip) {

@@ -45,13 +45,15 @@ func (n *Node) Track(ctx context.Context, moves ...lot.Movement) (after lot.Spac
 		first = moves[0]
 	}
 	r := lot.Request{Movements: moves, Acks: n.RequiredAcks(ctx)}
-	receipt, err := n.runCommand(ctx, r, first, func(c *event.Command) (lot.Receipt, error) {
-		receipt, err := n.Ledger.Record(ctx, r)
-		if err != nil && len(moves) > 0 {
-			c.Plate, c.Gate = moves[receipt.Refused].Plate, moves[receipt.Refused].Gate
-		}
-		return receipt, err
-	})
+	c, err := n.beginCommand(ctx, r, first)
+	if err != nil {
+		return after, err
+	}
+	receipt, err := n.Ledger.Record(ctx, r)
+	if err != nil && len(moves) > 0 {
+		c.Plate, c.Gate = moves[receipt.Refused].Plate, moves[receipt.Refused].Gate
+	}
+	n.endCommand(c, receipt, err)
 	return receipt.Spaces, err
 }
 
@@ -68,16 +70,18 @@ func (n *Node) Exit(ctx context.Context, g lot.GateID, p lot.Plate) error {
 
 func (n *Node) sendThroughGate(ctx context.Context, m lot.Movement) error {
 	r := lot.Request{Movements: []lot.Movement{m}, Gate: m.Gate, Acks: n.RequiredAcks(ctx)}
-	_, err := n.runCommand(ctx, r, m, func(c *event.Command) (lot.Receipt, error) {
-		receipt, err := n.Controller.Pass(ctx, m.Gate, gates.Passage{Plate: m.Plate, Out: m.Out, For: n.Self.Node})
-		c.AtGate, c.GateTook = true, time.Since(c.Start)
-		if err == nil {
-			err = n.Ledger.Confirm(ctx, receipt, r.Acks)
-		} else if lot.CodeOf(err) == lot.Unreachable { // if the majority is missing, report this instead
-			err = cmp.Or(n.Ledger.CheckQuorum(), err)
-		}
-		return receipt, err
-	})
+	c, err := n.beginCommand(ctx, r, m)
+	if err != nil {
+		return err
+	}
+	receipt, err := n.Controller.Pass(ctx, m.Gate, gates.Passage{Plate: m.Plate, Out: m.Out, For: n.Self.Node})
+	c.AtGate, c.GateTook = true, time.Since(c.Start)
+	if err == nil {
+		err = n.Ledger.Confirm(ctx, receipt, r.Acks)
+	} else if lot.CodeOf(err) == lot.Unreachable { // if the majority is missing, report this instead
+		err = cmp.Or(n.Ledger.CheckQuorum(), err)
+	}
+	n.endCommand(c, receipt, err)
 	return err
 }
 
@@ -96,32 +100,42 @@ func (n *Node) changeSetting(ctx context.Context, s lot.Setting, invalid error) 
 		return invalid
 	}
 	r := lot.Request{Settings: []lot.Setting{s}, Acks: n.RequiredAcks(ctx)}
-	_, err := n.runCommand(ctx, r, lot.Movement{}, func(*event.Command) (lot.Receipt, error) {
-		receipt, err := n.Ledger.Record(ctx, r)
-		n.Controller.Reconcile()
-		return receipt, err
-	})
+	c, err := n.beginCommand(ctx, r, lot.Movement{})
+	if err != nil {
+		return err
+	}
+	receipt, err := n.Ledger.Record(ctx, r)
+	n.Controller.Reconcile()
+	n.endCommand(c, receipt, err)
 	return err
 }
 
-// runCommand calls run for a command of this node's user, and announces the result on the bus.
-func (n *Node) runCommand(ctx context.Context, r lot.Request, m lot.Movement, run func(*event.Command) (lot.Receipt, error)) (lot.Receipt, error) {
+// beginCommand checks a request of this node's user, and waits until the node is ready and the other nodes have kept
+// pace. Unless it fails, the caller must pass the command to endCommand.
+func (n *Node) beginCommand(ctx context.Context, r lot.Request, m lot.Movement) (event.Command, error) {
 	if err := n.Ledger.Check(r); err != nil {
-		return lot.Receipt{}, err
+		return event.Command{}, err
 	}
 	if err := n.Life.Await(ctx); err != nil {
-		return lot.Receipt{}, err
+		return event.Command{}, err
 	}
 	c := event.Command{
-		Name: replica.CommandName(r, m), Plate: m.Plate, Gate: m.Gate, Acks: r.Acks,
-		Start: time.Now(), StartStamp: n.Replica.Clock(),
+		Name:       replica.CommandName(r, m),
+		Plate:      m.Plate,
+		Gate:       m.Gate,
+		Acks:       r.Acks,
+		Start:      time.Now(),
+		StartStamp: n.Replica.Clock(),
 	}
 	n.Ledger.Pace(ctx)
-	receipt, err := run(&c)
+	return c, nil
+}
+
+// endCommand announces the result of a command on the bus.
+func (n *Node) endCommand(c event.Command, receipt lot.Receipt, err error) {
 	c.Host, c.First, c.Last, c.Stamp = receipt.Host, receipt.First, receipt.Last, n.Replica.Clock()
 	if err != nil {
 		c.Code = lot.CodeOf(err)
 	}
 	n.Bus.Command.Emit(c)
-	return receipt, err
 }

@@ -26,7 +26,6 @@ import (
 	"parking/lot/crdt"
 	"parking/node/core/cluster"
 	"parking/node/core/credential"
-	"parking/node/core/gaterpc"
 	"parking/node/core/join"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
@@ -79,7 +78,8 @@ func New(cfg Config) (*Node, error) {
 		network = cfg.WrapNetwork(network, n.View.NameAt)
 	}
 	var err error
-	if n.Credentials, err = cfg.newCredentials(credential.Identity{Cluster: cfg.Cluster, Name: n.Self.Node, Incarnation: n.Self.Incarnation}); err == nil {
+	n.Credentials, err = cfg.newCredentials(credential.Identity{Cluster: cfg.Cluster, Name: n.Self.Node, Incarnation: n.Self.Incarnation})
+	if err == nil {
 		n.Mux, err = member.NewMux(network)
 	}
 	if err != nil {
@@ -89,20 +89,8 @@ func New(cfg Config) (*Node, error) {
 	n.Links = cluster.NewLinks(n.Mux, n.Credentials, n.View, cfg.Log)
 	n.initLedger()
 	n.initGates()
-	n.Joiner = join.New(join.Config{
-		Options: cfg.Options, Self: n.Self, Addr: netip.MustParseAddrPort(n.Mux.Addr().String()), Network: cfg.Network,
-		Dialer: n.Mux, Credentials: n.Credentials, View: n.View, Links: n.Links, Replica: n.Replica, Ledger: n.Ledger,
-		Kind: n.Ledger.Kind(), Gates: n.Controller, Life: n.Life, Bus: n.Bus, Log: cfg.Log,
-	})
-	calls := server{
-		replicate.Server{Replicator: n.Replicator},
-		gateServer{Gates: n.Controller, Replica: n.Replica, Ledger: n.Ledger, Bus: n.Bus, Log: cfg.Log},
-		joinServer{Joiner: n.Joiner}, unknownCalls{},
-	}
-	n.handlers = peer.Handlers{
-		Calls: calls, Push: n.Ledger.Receive, Refuse: n.Replicator.Refuse,
-		Services: make(map[string]http.Handler), Protocols: make(map[string]func(*tls.Conn)),
-	}
+	n.initJoiner()
+	n.initHandlers()
 	return n, nil
 }
 
@@ -124,8 +112,13 @@ func NewRand(from *mathrand.Rand) *mathrand.Rand {
 func (n *Node) initLedger() {
 	n.Replica = replica.New(n.Self, cmp.Or(n.cfg.LogSize, crdt.DefaultLog), n.cfg.Now, n.Bus)
 	n.Replicator = replicate.New(replicate.Config{
-		Self: n.Self.Node, MaxEvent: member.MaxEvent, Direct: n.cfg.Push == Fanout, Interval: n.cfg.Pull,
-		Rand: NewRand(n.cfg.Rand), Log: n.cfg.Log, DropsPushes: n.cfg.LosesPush,
+		Self:        n.Self.Node,
+		MaxEvent:    member.MaxEvent,
+		Direct:      n.cfg.Push == Fanout,
+		Interval:    n.cfg.Pull,
+		Rand:        NewRand(n.cfg.Rand),
+		DropsPushes: n.cfg.LosesPush,
+		Log:         n.cfg.Log,
 	}, n.Replica, n.Bus, n.Links)
 	n.Ledger = crdtLedger{n.Replica, n.Replicator}
 	if n.cfg.NewLedger != nil {
@@ -133,27 +126,39 @@ func (n *Node) initLedger() {
 	}
 }
 
-// initGates makes the parts that run gates.
-func (n *Node) initGates() {
-	n.Controller = gates.NewController(gates.Config{
-		Self: n.Self, Ledger: n.Ledger, Members: n.gateMembers, Changed: n.Bus.SiteChanged.Next, Log: n.cfg.Log,
-		Peers:  &gaterpc.Client{Links: n.Links, Replica: n.Replica, Ledger: n.Ledger, Refuse: n.Replicator.Refuse, Log: n.cfg.Log},
-		Joined: func() bool { return !n.Joiner.IsJoining() },
-		Ready:  n.Life.Await, HasQuorum: n.Ledger.HasQuorum,
-		CheckNode: func(name string) error {
-			_, err := cluster.Lookup(n.View.All(), name)
-			return err
-		},
-		OnRun: func(g lot.GateID, runs bool) {
-			transition := event.Stopped
-			if runs {
-				transition = event.Started
-			}
-			n.Bus.Gate.Emit(event.Gate{Gate: g, Transition: transition})
-		},
-		OnCrash: func(g lot.GateID, why string) {
-			n.Bus.Gate.Emit(event.Gate{Gate: g, Transition: event.Crashed, Reason: why})
-		},
-		OnSplit: func(all []lot.GateID) { n.Bus.Split.Emit(event.Split{Gates: all}) },
+// initJoiner makes the part that joins the cluster.
+func (n *Node) initJoiner() {
+	n.Joiner = join.New(join.Config{
+		Options:     n.cfg.Options,
+		Self:        n.Self,
+		Addr:        netip.MustParseAddrPort(n.Mux.Addr().String()),
+		Network:     n.cfg.Network,
+		Dialer:      n.Mux,
+		Credentials: n.Credentials,
+		View:        n.View,
+		Links:       n.Links,
+		Replica:     n.Replica,
+		Ledger:      n.Ledger,
+		Kind:        n.Ledger.Kind(),
+		Gates:       n.Controller,
+		Life:        n.Life,
+		Bus:         n.Bus,
+		Log:         n.cfg.Log,
 	})
+}
+
+// initHandlers connects the parts to the calls and pushes of other nodes.
+func (n *Node) initHandlers() {
+	n.handlers = peer.Handlers{
+		Calls: server{
+			Server:      replicate.Server{Replicator: n.Replicator},
+			gateServer:  gateServer{Gates: n.Controller, Replica: n.Replica, Ledger: n.Ledger, Bus: n.Bus, Log: n.cfg.Log},
+			joinServer:  joinServer{Joiner: n.Joiner},
+			watchServer: watchServer{Names: joinServer{Joiner: n.Joiner}},
+		},
+		Pushes:    n.Ledger,
+		Refusals:  n.Replicator,
+		Services:  make(map[string]http.Handler),
+		Protocols: make(map[string]func(*tls.Conn)),
+	}
 }

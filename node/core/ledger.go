@@ -14,11 +14,15 @@ import (
 )
 
 // A Ledger records changes to the lot, and exchanges them with the other nodes. The kinds of ledger differ in what they
-// guarantee when they confirm a change.
+// guarantee when they confirm a change. There are three implementations:
+//
+//   - crdtLedger, below, is the default,
+//   - persist.Ledger adds a journal to it, with --data,
+//   - consensus.Ledger replaces it, with --ledger raft.
 type Ledger interface {
-	lot.Ledger         // for the commands of users, and for gates
-	join.Replicator    // for a node that joins the cluster
-	gaterpc.Replicator // for requests to gates of other nodes
+	lot.Ledger     // for the commands of users, and for gates
+	join.Puller    // for a node that joins the cluster
+	gaterpc.Merger // for requests to gates of other nodes
 
 	// Kind returns the name of this kind of ledger. All nodes of a cluster have the same kind.
 	Kind() string
@@ -45,7 +49,8 @@ type Ledger interface {
 const pushTimeout = 1500 * time.Millisecond
 
 // A crdtLedger answers as soon as this node has recorded a change, and sends the change to the other nodes afterwards.
-// So it works on every node at any time, and the nodes agree later.
+// So it works on every node at any time, and the nodes agree later. The Store has the methods that change this
+// replica, such as Record, and the Replicator has those that need other nodes.
 type crdtLedger struct {
 	*replica.Store
 	*replicate.Replicator

@@ -10,7 +10,6 @@ import (
 	"parking/node/core/cluster"
 	"parking/node/core/replica"
 	"parking/node/event"
-	"parking/node/member"
 )
 
 // Changed returns a channel that closes after the next change to the lot, the gates or the members. Select on Done,
@@ -72,18 +71,6 @@ func (n *Node) Members() []cluster.Member {
 		return nil
 	}
 	return slices.Clone(n.View.All())
-}
-
-// gateMembers returns the members in the form that package gates needs to distribute the gates.
-func (n *Node) gateMembers() (members []gates.Member) {
-	for _, m := range n.View.All() {
-		members = append(members, gates.Member{
-			Host: m.Host(), Alive: m.Status == member.Alive,
-			Left:   m.Status == member.Left || m.Status == member.Leaving,
-			Silent: m.Status == member.Failed && m.Reason == "",
-		})
-	}
-	return members
 }
 
 // Ready returns a channel that closes once the node has joined the nodes that it found and has their state, or has

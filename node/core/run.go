@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"parking/lot/wire/wireconnect"
+	"parking/node/core/cluster"
 	"parking/node/core/gaterpc"
 	"parking/node/core/join"
 	"parking/node/core/lifecycle"
@@ -24,13 +25,15 @@ type server struct {
 	replicate.Server
 	gateServer
 	joinServer
+	watchServer
 	unknownCalls
 }
 
 type (
-	// In their packages, gateServer and joinServer are both called Server. With these aliases, one struct can embed both.
-	gateServer = gaterpc.Server
-	joinServer = join.Server
+	// In their packages, these types are all called Server. With the aliases, one struct can embed them.
+	gateServer  = gaterpc.Server
+	joinServer  = join.Server
+	watchServer = cluster.Server
 	// unknownCalls refuses the calls that this package does not know.
 	unknownCalls struct {
 		wireconnect.UnimplementedPeerHandler

@@ -238,7 +238,7 @@ func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequ
 	if in.kind == stage && err == nil {
 		unsaved = s.Rotations.cfg.Store.Check(in.text)
 	}
-	reply := &wire.CookieReply{Verdict: peer.Verdict(err), Source: peer.ValidText(s.Rotations.cfg.Store.Source()), Kept: unsaved == nil}
+	reply := &wire.CookieReply{Verdict: peer.EncodeResult(err), Source: peer.ValidText(s.Rotations.cfg.Store.Source()), Kept: unsaved == nil}
 	if unsaved != nil {
 		reply.Why = peer.ValidText(unsaved.Error())
 	}

@@ -146,7 +146,7 @@ func (co *coordinator) call(ctx context.Context, name string, step *wire.CookieR
 	}
 	r, err := cookie(ctx, connect.NewRequest(step))
 	if err == nil {
-		err = peer.Refusal(r.Msg.GetVerdict())
+		err = peer.DecodeResult(r.Msg.GetVerdict())
 	}
 	if err != nil {
 		co.cfg.Log.Info("a node has not taken a step of the rotation", "node", name, "err", err)

@@ -2,19 +2,13 @@ package cluster
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
-	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
-	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/peer"
 	"parking/node/core/replicate"
@@ -22,13 +16,8 @@ import (
 	"parking/node/member"
 )
 
-const (
-	// renewTimeout is how long the old links stay open after Renew has replaced them.
-	renewTimeout = 5 * time.Second
-	// watch waits minRetry before it reopens a broken stream, and doubles this delay up to maxRetry. The first delay
-	// is short, because a process that dies stops listening a few milliseconds after its streams break.
-	minRetry, maxRetry = 2 * time.Millisecond, 200 * time.Millisecond
-)
+// renewTimeout is how long the old links stay open after Renew has replaced them.
+const renewTimeout = 5 * time.Second
 
 // Links holds a link to each live member except this node.
 type Links struct {
@@ -40,9 +29,12 @@ type Links struct {
 
 	ctx    context.Context // ends when Close begins
 	cancel context.CancelFunc
-	mu     sync.Mutex
-	byName map[string]*Link
 	wg     sync.WaitGroup
+
+	mu sync.Mutex
+	// Invariant: after Sync, byName has a link for each other member that is alive in view, to its present incarnation and
+	// address. Between a change of view and the next Sync, a link may be missing or old.
+	byName map[string]*Link
 }
 
 // A Link is the connection to another node. A node that restarts gets a new Link.
@@ -102,63 +94,6 @@ func (l *Links) syncLocked() {
 			k.unwatch = nil
 		}
 	}
-}
-
-// watch keeps a stream to a node open until ctx ends. After the stream breaks, watch marks the node as failed if its
-// address refuses connections or another process answers. This takes milliseconds. But if a whole computer dies,
-// nothing is left that could refuse connections. Then only Serf's failure detector (SWIM) notices the death, after some
-// seconds without an answer. In both cases the view changes, and the gates.Controller plans again.
-//
-// In a small cluster, each node watches all others. In a large cluster, it watches only a few nodes, and reports their
-// deaths to all others.
-func (l *Links) watch(ctx context.Context, k *Link) {
-	report := sync.OnceFunc(func() { l.reportDeath(k.Host) })
-	for retry := minRetry; ctx.Err() == nil; retry = min(2*retry, maxRetry) {
-		answered, err := holdStream(ctx, k)
-		switch refusal, _ := errors.AsType[*connect.Error](err); {
-		case ctx.Err() != nil:
-			return
-		case errors.Is(err, errRestarted):
-			l.view.MarkFailed(k.Host, "restarted")
-			return
-		case refusal != nil && refusal.Code() == connect.CodeAlreadyExists:
-			l.reportConflict(k.Host.Node, refusal.Message())
-		}
-		if answered {
-			retry = minRetry
-		}
-		l.log.Debug("watch interrupted", "peer", k.Host.Node, "err", err)
-		if k.RefusesConnections() && ctx.Err() == nil {
-			report()
-			l.view.MarkFailed(k.Host, connectionRefused)
-		}
-		wait.For(ctx, retry)
-	}
-}
-
-var errRestarted = errors.New("cluster: another process answers")
-
-// holdStream opens a stream to a node and blocks until the stream ends. It reports whether the node answered.
-func holdStream(ctx context.Context, k *Link) (answered bool, err error) {
-	stream, err := k.Hold(ctx, connect.NewRequest(&wire.HoldRequest{}))
-	if err != nil {
-		return false, err
-	}
-	defer stream.Close()
-	for stream.Receive() {
-		answered = true
-		if k.Peer().Incarnation != k.Host.Incarnation {
-			return true, errRestarted
-		}
-	}
-	return answered, stream.Err()
-}
-
-func (l *Links) reportConflict(by, addr string) {
-	if _, err := netip.ParseAddrPort(addr); err != nil {
-		addr = "an address it did not tell"
-	}
-	wait.TrySend(l.conflict, fmt.Errorf("node: %s has another node called %s in its view, at %s: one of the two was silent when the other came; give one of them another --sname", by, l.view.self.Node, addr))
 }
 
 // Renew replaces all links after the credentials have changed. Running calls can continue on the old links for some

@@ -63,9 +63,11 @@ type View struct {
 	waiters chan chan struct{} // AwaitRefresh sends a channel here, and Run closes it after the next refresh
 	changed wait.Signal
 
-	mu           sync.Mutex
+	mu sync.Mutex
+	// Invariant: members is sorted by name, and never changes in place, because All returns it. Only refresh replaces it,
+	// and announces each difference on the bus.
 	members      []Member
-	failed       map[lot.Host]evidence
+	failed       map[lot.Host]evidence  // by process, so that it says nothing about a node that has restarted
 	keepAlives   map[lot.Host]time.Time // when each process last sent something
 	expiry       *time.Timer            // refreshes the view when a keep-alive has expired; nil before the first use
 	replacements map[string]Replacement // by the node's name

@@ -29,8 +29,8 @@ import (
 // pingTimeout is how long Ping waits for an answer.
 const pingTimeout = 500 * time.Millisecond
 
-// A Replicator brings this node's replica, which is its copy of the cluster's state, up to date.
-type Replicator interface {
+// A Merger is the part of core.Ledger that brings the changes around a request to a gate into this replica.
+type Merger interface {
 	Pace(ctx context.Context)                                 // slows down a writer that is faster than the other nodes
 	RequestPull(node string)                                  // gets missing changes from a node soon; does not block
 	PullFrom(ctx context.Context, node string) error          // gets missing changes from a node
@@ -39,11 +39,11 @@ type Replicator interface {
 
 // A Client sends requests to the gates of other nodes. It implements gates.Peers.
 type Client struct {
-	Links   *cluster.Links
-	Replica *replica.Store
-	Ledger  Replicator
-	Refuse  func(what, from string, err error) // called when an answer contains changes that this node cannot read
-	Log     *slog.Logger
+	Links    *cluster.Links
+	Replica  *replica.Store
+	Ledger   Merger
+	Refusals peer.Refuser // hears of changes in an answer that this node cannot read
+	Log      *slog.Logger
 }
 
 // Ping returns an error if the node with the given name does not answer.
@@ -76,7 +76,7 @@ func (c *Client) Pass(ctx context.Context, node string, g lot.GateID, p gates.Pa
 	if err != nil && !crdt.Joinable(err) {
 		return r, err
 	}
-	if refusal := refusalOf(reply.Msg.GetVerdict()); refusal != nil {
+	if refusal := decodeResult(reply.Msg.GetVerdict()); refusal != nil {
 		return r, refusal
 	}
 	r = replica.Receipt(ms)
@@ -113,7 +113,7 @@ func (c *Client) sendOrder(ctx context.Context, node string, req *wire.OrderRequ
 	if _, err := c.merge(node, reply.Msg.GetDelta()); !crdt.Joinable(err) {
 		return err
 	}
-	return refusalOf(reply.Msg.GetVerdict())
+	return decodeResult(reply.Msg.GetVerdict())
 }
 
 // Take asks another node to run a gate that this node has stopped.
@@ -136,7 +136,7 @@ func (c *Client) Take(ctx context.Context, node string, g lot.GateID, reason str
 	if _, err := c.merge(node, reply.Msg.GetDelta()); !crdt.Joinable(err) {
 		return r, err
 	}
-	return lot.Receipt{Delta: reply.Msg.GetDelta()}, refusalOf(reply.Msg.GetVerdict())
+	return lot.Receipt{Delta: reply.Msg.GetDelta()}, decodeResult(reply.Msg.GetVerdict())
 }
 
 // merge adds the changes in a node's answer to the ledger. If it returns an error for which crdt.Joinable is
@@ -147,7 +147,7 @@ func (c *Client) merge(node string, delta []byte) ([]crdt.Mutation, error) {
 		return nil, err
 	}
 	if err != nil {
-		c.Refuse("answer", "a gate's node", err)
+		c.Refusals.Refuse("answer", "a gate's node", err)
 	}
 	if forged := c.Ledger.Merge(ms, replica.Delivery{Way: event.Answer, From: node, Bytes: len(delta)}); forged != nil {
 		return nil, forged
@@ -165,10 +165,10 @@ func (c *Client) callError(err error, format string, args ...any) error {
 	return lot.Refuse(lot.Unknown, "unknown: %s and has not answered; read shows whether it was done", fmt.Sprintf(format, args...))
 }
 
-// refusalOf decodes the result that another node has encoded with verdictOf.
-func refusalOf(v *wire.Verdict) error {
+// decodeResult decodes the result that another node has encoded with encodeResult.
+func decodeResult(v *wire.Result) error {
 	if v.GetElsewhere() {
 		return gates.ErrElsewhere
 	}
-	return peer.Refusal(v)
+	return peer.DecodeResult(v)
 }

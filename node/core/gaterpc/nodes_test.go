@@ -39,7 +39,7 @@ func (fixedMembers) ReportDeath(member.Death) error { return nil }
 func (fixedMembers) RefuteLeave(string)             {}
 func (fixedMembers) Deaths() <-chan member.Death    { return nil }
 
-// A gateNode is a node that has only a replica, gates, and connections to the other nodes. It is its own Replicator,
+// A gateNode is a node that has only a replica, gates, and connections to the other nodes. It is its own Merger,
 // which can fail.
 type gateNode struct {
 	name   string
@@ -51,14 +51,14 @@ type gateNode struct {
 
 	paced    int      // the number of calls of Pace
 	sent     []int    // the number of changes in each answer with changes
-	refused  int      // the number of calls of Client.Refuse
+	refused  int      // the number of calls of Refuse
 	requests []string // the nodes for which RequestPull was called
 
 	isBehind   bool  // a pull brings nothing, although it succeeds
 	pullErr    error // the error of PullFrom
 	mergeErr   error // the error of Merge
 	notReady   error // the error of gates.Config.Ready
-	fakeAnswer func() (*wire.Verdict, []byte, error)
+	fakeAnswer func() (*wire.Result, []byte, error)
 }
 
 func (n *gateNode) Pace(context.Context) { n.paced++ }
@@ -163,7 +163,7 @@ func withNodes(t *testing.T, f func(t *testing.T, network *simnet.Network, gary,
 			links := cluster.NewLinks(n.host.Mux(ctx), certificate, view, log)
 			links.Sync()
 			defer links.Close()
-			n.client = &Client{Links: links, Replica: n.ledger, Ledger: n, Log: log, Refuse: func(string, string, error) { n.refused++ }}
+			n.client = &Client{Links: links, Replica: n.ledger, Ledger: n, Log: log, Refusals: n}
 			n.gates = gates.NewController(gates.Config{
 				Self: self, Ledger: n.ledger, Changed: bus.SiteChanged.Next, Log: log, Peers: n.client,
 				Members: func() (all []gates.Member) {
@@ -400,12 +400,12 @@ func TestEachAnswerToEachCall(t *testing.T) {
 				{what: "success again", delta: own},
 			} {
 				larry.mergeErr, larry.refused = c.mergeErr, 0
-				gary.fakeAnswer = func() (*wire.Verdict, []byte, error) { return verdictOf(1, c.err), c.delta, c.failure }
+				gary.fakeAnswer = func() (*wire.Result, []byte, error) { return encodeResult(1, c.err), c.delta, c.failure }
 				if err := call("gary"); !errors.Is(err, c.want) || (larry.refused > 0) != c.isRefused {
 					t.Errorf("%s after %s: %v, want %v; %d refused messages", name, c.what, err, c.want, larry.refused)
 				}
 			}
-			larry.mergeErr, gary.fakeAnswer = nil, func() (*wire.Verdict, []byte, error) { return verdictOf(1, nil), invalid, nil }
+			larry.mergeErr, gary.fakeAnswer = nil, func() (*wire.Result, []byte, error) { return encodeResult(1, nil), invalid, nil }
 			if err := call("gary"); errors.Is(err, crdt.ErrInvalid) != (name == "Pass") {
 				t.Errorf("%s after an unreadable change: %v", name, err)
 			}
@@ -448,3 +448,5 @@ func TestUnknownOrder(t *testing.T) {
 		}
 	})
 }
+
+func (n *gateNode) Refuse(string, string, error) { n.refused++ }

@@ -28,7 +28,7 @@ const (
 type Server struct {
 	Gates   *gates.Controller
 	Replica *replica.Store
-	Ledger  Replicator
+	Ledger  Merger
 	Bus     *event.Bus
 	Log     *slog.Logger
 }
@@ -38,7 +38,7 @@ func (s Server) Pass(ctx context.Context, req *connect.Request[wire.PassRequest]
 	g, caller := lot.GateID(req.Msg.GetGate()), peer.Caller(ctx).Name
 	plate, err := lot.ParsePlate(req.Msg.GetPlate())
 	if err != nil {
-		return connect.NewResponse(&wire.PassReply{Verdict: verdictOf(g, err)}), nil
+		return connect.NewResponse(&wire.PassReply{Verdict: encodeResult(g, err)}), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 	defer cancel()
@@ -50,7 +50,7 @@ func (s Server) Pass(ctx context.Context, req *connect.Request[wire.PassRequest]
 	s.Ledger.Pace(ctx)
 	receipt, err := s.Gates.Keeper.Pass(ctx, g, gates.Passage{Plate: plate, Out: req.Msg.GetOut(), For: caller})
 	s.emitSent(receipt)
-	return connect.NewResponse(&wire.PassReply{Verdict: verdictOf(g, err), Delta: receipt.Delta}), nil
+	return connect.NewResponse(&wire.PassReply{Verdict: encodeResult(g, err), Delta: receipt.Delta}), nil
 }
 
 // catchUp waits until this replica has all changes of the caller's replica, because the gate must not
@@ -82,7 +82,7 @@ func (s Server) Take(ctx context.Context, req *connect.Request[wire.TakeRequest]
 	g := lot.GateID(req.Msg.GetGate())
 	claim, err := s.take(ctx, peer.Caller(ctx).Name, g, req.Msg)
 	s.emitSent(claim)
-	return connect.NewResponse(&wire.TakeReply{Verdict: verdictOf(g, err), Delta: claim.Delta}), nil
+	return connect.NewResponse(&wire.TakeReply{Verdict: encodeResult(g, err), Delta: claim.Delta}), nil
 }
 
 // take starts a gate after this replica has received everything that the gate recorded on the caller's
@@ -125,13 +125,13 @@ func (s Server) Order(ctx context.Context, req *connect.Request[wire.OrderReques
 	default:
 		err = lot.Refuse(lot.Usage, "%s does not know that order; give all nodes the same version of parking", s.Replica.Self().Node())
 	}
-	return connect.NewResponse(&wire.OrderReply{Verdict: verdictOf(g, err), Delta: claim.Delta}), nil
+	return connect.NewResponse(&wire.OrderReply{Verdict: encodeResult(g, err), Delta: claim.Delta}), nil
 }
 
-// verdictOf encodes the result of a request to a gate.
-func verdictOf(g lot.GateID, err error) *wire.Verdict {
+// encodeResult encodes the result of a request to a gate.
+func encodeResult(g lot.GateID, err error) *wire.Result {
 	if errors.Is(err, gates.ErrElsewhere) {
-		return &wire.Verdict{Elsewhere: true}
+		return &wire.Result{Elsewhere: true}
 	}
-	return peer.Verdict(gates.Refusal(g, err))
+	return peer.EncodeResult(gates.Refusal(g, err))
 }

@@ -37,8 +37,8 @@ type Directory interface {
 // A Lookup returns the addresses of a host, the preferred ones first. It takes a few seconds at most.
 type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 
-// A Replicator brings this node's replica, which is its copy of the cluster's state, up to date.
-type Replicator interface {
+// A Puller is the part of core.Ledger that brings the state of the cluster to a node that joins.
+type Puller interface {
 	// PullWith asks the named node for the changes that this replica lacks, and adds them. The node need not be a
 	// member yet. PullFrom does the same with a member.
 	PullWith(ctx context.Context, client wireconnect.PeerClient, name string) error
@@ -46,7 +46,7 @@ type Replicator interface {
 	// PullChanges does the same as PullFrom, but never fetches a whole state. behind reports whether this replica needs
 	// a whole state.
 	PullChanges(ctx context.Context, name string) (behind bool, err error)
-	// Open lets the replicator merge gossip and pull changes by itself. Before Open, it ignores gossip, and pulls only
+	// Open lets the ledger merge gossip and pull changes by itself. Before Open, it ignores gossip, and pulls only
 	// when one of the methods above is called.
 	Open()
 	// AdoptCluster gives this node the settings and gate claims of the cluster that it has joined.
@@ -86,7 +86,7 @@ type Config struct {
 	View        *cluster.View
 	Links       *cluster.Links
 	Replica     *replica.Store
-	Ledger      Replicator
+	Ledger      Puller
 	Kind        string // the kind of ledger, which is the same on all nodes of a cluster
 	Gates       Gates
 	Life        *lifecycle.Lifecycle

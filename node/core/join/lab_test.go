@@ -156,10 +156,13 @@ type unimplemented struct {
 	wireconnect.UnimplementedPeerHandler
 }
 
+type watchServer = cluster.Server
+
 // A handler answers the calls of other nodes.
 type handler struct {
 	unimplemented
 	Server
+	watchServer
 	n *node
 }
 
@@ -235,7 +238,7 @@ func (l *lab) start(name string, at uint64, change func(*Config)) *node {
 	var running sync.WaitGroup
 	running.Go(func() { view.Run(ctx, func() { n.Links.Sync() }) })
 	running.Go(func() {
-		_ = peer.Serve(ctx, host.Mux(ctx), certificate, peer.Handlers{Calls: handler{Server: Server{n.Joiner}, n: n}}, log)
+		_ = peer.Serve(ctx, host.Mux(ctx), certificate, peer.Handlers{Calls: handler{Server: Server{n.Joiner}, watchServer: watchServer{Names: Server{n.Joiner}}, n: n}}, log)
 	})
 	sub := news.NewFeed(bus).Follow(false)
 	running.Go(func() {

@@ -2,7 +2,6 @@ package join
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -19,8 +18,7 @@ import (
 	"parking/node/member"
 )
 
-// A Server answers two calls of other nodes. Hello asks whether the caller may join. Hold keeps a connection open, so
-// that the caller notices when this process dies.
+// A Server decides whether another node may join, and which process owns a name.
 type Server struct{ Joiner *Joiner }
 
 // Hello checks whether the caller may join. The caller needs the same kind of ledger as this node, a name that no
@@ -64,26 +62,22 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 	return answer("")
 }
 
-// Hold keeps its stream open until either node ends, so that the caller notices the death of this process. If
-// another live node owns the caller's name, Hold returns an error with the address of that node. This happens
-// if a node did not answer for a while, and another node has joined with its name. The error ends the caller. So Hold
-// first waits until the new node is ready: a starting node may still give up the name (see keepsName).
-func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], stream *connect.ServerStream[wire.HoldReply]) error {
-	if err := stream.Send(&wire.HoldReply{}); err != nil {
-		return err
-	}
+// AwaitNameOwner implements cluster.Names. A process loses its name if it does not answer for a while, and another one
+// joins with this name. The new process counts only once it is ready, because a starting node may still give up the name:
+// see keepsName.
+func (s Server) AwaitNameOwner(ctx context.Context, h lot.Host) (owner cluster.Member, ok bool) {
 	for {
 		changed := s.Joiner.View.Changed()
 		var again <-chan time.Time
-		if owner, ok := s.Joiner.View.NameOwner(callerOf(ctx)); ok {
+		if owner, ok := s.Joiner.View.NameOwner(h); ok {
 			if s.Joiner.isMemberReady(ctx, owner) {
-				return connect.NewError(connect.CodeAlreadyExists, errors.New(owner.Addr))
+				return owner, true
 			}
 			again = time.After(time.Second)
 		}
 		select {
 		case <-ctx.Done():
-			return nil
+			return cluster.Member{}, false
 		case <-changed:
 		case <-again:
 		}

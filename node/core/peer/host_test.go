@@ -38,20 +38,23 @@ type testServer struct {
 	t       *testing.T
 	network *simnet.Network
 	host    *simnet.Host
-	digest  func(ctx context.Context) error // answers the calls of Digest
-	stop    func()                          // ends the server, and waits until Serve has returned
+	digest  func(ctx context.Context) error                // answers the calls of Digest
+	push    func(context.Context, *wire.PushRequest) error // handles the messages of lanes
+	stop    func()                                         // ends the server, and waits until Serve has returned
 
 	mu      sync.Mutex
-	refused []string // the calls of Handlers.Refuse
+	refused []string // the calls of Refuse
 }
 
-func (s *testServer) refuse(what, from string, err error) {
+func (s *testServer) Receive(ctx context.Context, m *wire.PushRequest) error { return s.push(ctx, m) }
+
+func (s *testServer) Refuse(what, from string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refused = append(s.refused, what+" from "+from+": "+err.Error())
 }
 
-// takeRefused returns the calls of Handlers.Refuse since the last call of takeRefused.
+// takeRefused returns the calls of Refuse since the last call of takeRefused.
 func (s *testServer) takeRefused() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -114,10 +117,11 @@ func withServer(t *testing.T, f func(t *testing.T, s *testServer, larry *testHos
 			t.Fatal(err)
 		}
 		s := &testServer{t: t, network: network, digest: func(context.Context) error { return nil }, stop: func() {}}
+		s.push = func(context.Context, *wire.PushRequest) error { return nil }
 		s.Handlers = Handlers{
-			Calls:  s,
-			Push:   func(context.Context, *wire.PushRequest) error { return nil },
-			Refuse: s.refuse,
+			Calls:    s,
+			Pushes:   s,
+			Refusals: s,
 		}
 		defer func() { s.stop() }() // also after a fatal error, because the test ends only with its goroutines
 		f(t, s, &testHost{Host: h})

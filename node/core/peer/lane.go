@@ -114,8 +114,8 @@ type laneReceiver struct {
 	body bytes.Buffer
 }
 
-// serve calls handle with each message until the lane ends. After an error the caller must close the connection.
-func (l *laneReceiver) serve(handle func(*wire.PushRequest) error) error {
+// serve passes each message to a Receiver until the lane ends. After an error the caller must close the connection.
+func (l *laneReceiver) serve(ctx context.Context, to Receiver) error {
 	for {
 		_ = l.conn.SetReadDeadline(time.Time{})
 		if _, err := l.r.Peek(1); errors.Is(err, io.EOF) {
@@ -124,7 +124,7 @@ func (l *laneReceiver) serve(handle func(*wire.PushRequest) error) error {
 		_ = l.conn.SetReadDeadline(time.Now().Add(laneTimeout))
 		m, err := l.next()
 		if err == nil {
-			err = handle(m)
+			err = to.Receive(ctx, m)
 		}
 		if err == nil && !m.GetUnconfirmed() {
 			_ = l.conn.SetWriteDeadline(time.Now().Add(laneTimeout))

@@ -3,6 +3,7 @@ package peer
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"net"
 	"os"
@@ -21,7 +22,7 @@ func newLane(handle func(*wire.PushRequest) error) (*Lane, <-chan error) {
 	served := make(chan error, 1)
 	go func() {
 		end := laneReceiver{conn: far, r: bufio.NewReader(far)}
-		served <- end.serve(handle)
+		served <- end.serve(context.Background(), &testServer{push: func(_ context.Context, m *wire.PushRequest) error { return handle(m) }})
 		far.Close()
 	}()
 	return &Lane{conn: near, stop: func() bool { return true }}, served

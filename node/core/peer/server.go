@@ -20,17 +20,27 @@ import (
 	"parking/node/core/credential"
 )
 
-// Handlers are the functions that Serve calls for messages of other nodes.
+// Handlers handle what other nodes send to Serve.
 type Handlers struct {
 	Calls    wireconnect.PeerHandler
 	Services map[string]http.Handler // the HTTP handlers of other services, by path
-	// Push handles one message of a lane. After an error the lane ends.
-	Push func(context.Context, *wire.PushRequest) error
+	Pushes   Receiver
 	// Serve calls Refuse("connection", ADDRESS, err) after a failed TLS handshake, and Refuse("lane", NAME, err) after
 	// a malformed message on a lane. ADDRESS and NAME are those of the other node.
-	Refuse func(what, from string, err error)
+	Refusals Refuser
 	// Protocols has the functions that handle connections of other protocols, by the ALPN name of the protocol.
 	Protocols map[string]func(*tls.Conn)
+}
+
+// A Receiver handles the messages of lanes. core.Ledger implements it.
+type Receiver interface {
+	// Receive handles one message. After an error the lane ends.
+	Receive(context.Context, *wire.PushRequest) error
+}
+
+// A Refuser counts and logs the messages that this node refuses. replicate.Replicator implements it.
+type Refuser interface {
+	Refuse(what, from string, err error)
 }
 
 // Serve accepts calls and lanes from other nodes on l until ctx ends, and then waits until all handlers have
@@ -50,11 +60,11 @@ func Serve(ctx context.Context, l net.Listener, creds Credentials, h Handlers, l
 			if err == nil {
 				ctx := context.WithValue(ctx, callerKey{}, id)
 				end := laneReceiver{conn: c, r: bufio.NewReader(c)}
-				err = end.serve(func(m *wire.PushRequest) error { return h.Push(ctx, m) })
+				err = end.serve(ctx, h.Pushes)
 			}
 			switch {
 			case errors.Is(err, errMalformed):
-				h.Refuse("lane", id.Name, err)
+				h.Refusals.Refuse("lane", id.Name, err)
 			case err != nil && ctx.Err() == nil:
 				logger.Debug("lane", "from", id.Name, "err", err)
 			}
@@ -70,7 +80,7 @@ func Serve(ctx context.Context, l net.Listener, creds Credentials, h Handlers, l
 		TLSNextProto:      protocols,
 		Protocols:         &h2,
 		ReadHeaderTimeout: 5 * time.Second,
-		ErrorLog:          log.New(errorLog{logger, h.Refuse}, "", 0),
+		ErrorLog:          log.New(errorLog{logger, h.Refusals}, "", 0),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		HTTP2: &http.HTTP2Config{
 			SendPingTimeout: 15 * time.Second, // send a ping after this much silence
@@ -111,11 +121,11 @@ func Caller(ctx context.Context) credential.Identity {
 	return id
 }
 
-// An errorLog receives the error log of the HTTP server, and calls refuse for each failed handshake. The HTTP server
+// An errorLog receives the error log of the HTTP server, and reports each failed handshake. The HTTP server
 // reports such handshakes nowhere else.
 type errorLog struct {
-	logger *slog.Logger
-	refuse func(what, from string, err error)
+	logger   *slog.Logger
+	refusals Refuser
 }
 
 func (l errorLog) Write(p []byte) (int, error) {
@@ -123,7 +133,7 @@ func (l errorLog) Write(p []byte) (int, error) {
 	if rest, ok := strings.CutPrefix(text, "http: TLS handshake error from "); ok {
 		// If the reason lacks "tls: ", the connection only broke, and the caller may be a member.
 		if from, reason, ok := strings.Cut(rest, ": "); ok && strings.Contains(reason, "tls: ") {
-			l.refuse("connection", from, errors.New(reason))
+			l.refusals.Refuse("connection", from, errors.New(reason))
 			return len(p), nil
 		}
 	}

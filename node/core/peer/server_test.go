@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
@@ -37,7 +36,7 @@ func TestHandlersKnowCaller(t *testing.T) {
 				return nil
 			}
 			s.digest = check
-			s.Push = func(ctx context.Context, _ *wire.PushRequest) error { return check(ctx) }
+			s.push = func(ctx context.Context, _ *wire.PushRequest) error { return check(ctx) }
 			s.Services = map[string]http.Handler{
 				"/one/": http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _ = check(r.Context()) }),
 				"/two/": http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) }),
@@ -90,7 +89,7 @@ func TestServeEndsDuringCalls(t *testing.T) {
 				return nil
 			}
 			s.digest = work
-			s.Push = func(ctx context.Context, _ *wire.PushRequest) error { return work(ctx) }
+			s.push = func(ctx context.Context, _ *wire.PushRequest) error { return work(ctx) }
 			s.start(certify(t, "k", "gary", 1))
 			link := NewLink(larry, certify(t, "k", "larry", 1), "gary", garysAddress)
 			var callers sync.WaitGroup
@@ -158,7 +157,7 @@ func TestDrain(t *testing.T) {
 func TestLanesWithFaults(t *testing.T) {
 	withServer(t, func(t *testing.T, s *testServer, larry *testHost) {
 		pushed := 0
-		s.Push = func(context.Context, *wire.PushRequest) error {
+		s.push = func(context.Context, *wire.PushRequest) error {
 			if pushed++; pushed%2 == 0 {
 				return errors.New("no")
 			}
@@ -233,7 +232,7 @@ func TestServerRefusesStrangers(t *testing.T) {
 			if s.Protocols = nil; hasReason {
 				s.Protocols = map[string]func(*tls.Conn){cookie.Retired: func(c *tls.Conn) {
 					if id, err := garys.RefuseRetired(c); err == nil {
-						s.refuse("connection", id.Name, errors.New("a replaced cookie"))
+						s.Refuse("connection", id.Name, errors.New("a replaced cookie"))
 					}
 				}}
 			}
@@ -270,10 +269,8 @@ func TestServerRefusesStrangers(t *testing.T) {
 
 // The HTTP server writes failed handshakes into its error log. Only those of strangers count as refused.
 func TestErrorLog(t *testing.T) {
-	var refused []string
-	l := errorLog{slog.New(slog.DiscardHandler), func(what, from string, err error) {
-		refused = append(refused, fmt.Sprint(what, "|", from, "|", err))
-	}}
+	var s testServer
+	l := errorLog{slog.New(slog.DiscardHandler), &s}
 	for _, line := range []string{
 		"http: TLS handshake error from 10.0.0.1:7: tls: bad certificate\n",
 		"http: TLS handshake error from 10.0.0.1:7: remote error: tls: bad certificate\n",
@@ -283,7 +280,8 @@ func TestErrorLog(t *testing.T) {
 			t.Errorf("Write returns %d, %v for %q", n, err, line)
 		}
 	}
-	if want := []string{"connection|10.0.0.1:7|tls: bad certificate", "connection|10.0.0.1:7|remote error: tls: bad certificate"}; !slices.Equal(refused, want) {
+	want := []string{"connection from 10.0.0.1:7: tls: bad certificate", "connection from 10.0.0.1:7: remote error: tls: bad certificate"}
+	if refused := s.takeRefused(); !slices.Equal(refused, want) {
 		t.Errorf("the log refuses %q, want %q", refused, want)
 	}
 }

@@ -133,7 +133,7 @@ func (s *session) start(name string) *node {
 	ctx, stop := context.WithCancel(s.t.Context())
 	n.stop = stop
 	go func() {
-		n.served <- peer.Serve(ctx, host.Mux(ctx), certificate, peer.Handlers{Calls: calls{node: n}, Refuse: func(string, string, error) {}}, n.Log)
+		n.served <- peer.Serve(ctx, host.Mux(ctx), certificate, peer.Handlers{Calls: calls{node: n}, Refusals: ignoreRefusals{}}, n.Log)
 	}()
 	s.nodes = append(s.nodes, n)
 	s.members = slices.DeleteFunc(s.members, func(m member.Member) bool { return m.Name == name })
@@ -265,3 +265,7 @@ func (s *session) exchange() {
 		}
 	}
 }
+
+type ignoreRefusals struct{}
+
+func (ignoreRefusals) Refuse(string, string, error) {}

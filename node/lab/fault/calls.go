@@ -75,8 +75,8 @@ func (r remoteCall[Request, Reply]) sendTo(
 	replies, failed = make(map[string]*Reply), make(map[string]error)
 	var mu sync.Mutex
 	add := func(name string, reply *Reply, err error) {
-		if r, ok := any(reply).(interface{ GetVerdict() *wire.Verdict }); ok && err == nil {
-			err = peer.Refusal(r.GetVerdict())
+		if r, ok := any(reply).(interface{ GetVerdict() *wire.Result }); ok && err == nil {
+			err = peer.DecodeResult(r.GetVerdict())
 		}
 		mu.Lock()
 		defer mu.Unlock()

@@ -126,7 +126,7 @@ func (c *Controller) answerInject(_ lot.Host, req *wire.InjectRequest) *wire.Inj
 	if err == nil {
 		c.publish(f, news.FaultChanged{Transition: news.Injected, By: f.By, Cut: f.Cut()})
 	}
-	return &wire.InjectReply{Verdict: peer.Verdict(err), DropsPushes: true}
+	return &wire.InjectReply{Verdict: peer.EncodeResult(err), DropsPushes: true}
 }
 
 // A Selection says which links to heal: all links, the links of some nodes, or single links.

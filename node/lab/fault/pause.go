@@ -113,7 +113,7 @@ func (c *Controller) answerPause(by lot.Host, req *wire.PauseRequest) *wire.Paus
 			})
 		}
 	}
-	return &wire.PauseReply{Verdict: peer.Verdict(err)}
+	return &wire.PauseReply{Verdict: peer.EncodeResult(err)}
 }
 
 // Resume ends the pause of a node, and returns once the node and all others see each other.

@@ -134,7 +134,7 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 	defer cancel()
 	reply, err := link.Kill(ctx, connect.NewRequest(&wire.KillRequest{}))
 	if err == nil {
-		return peer.Refusal(reply.Msg.GetVerdict())
+		return peer.DecodeResult(reply.Msg.GetVerdict())
 	}
 	if errors.Is(err, peer.ErrDial) {
 		return err
@@ -155,7 +155,7 @@ func (c *Controller) answerKill(by lot.Host, _ *wire.KillRequest) *wire.KillRepl
 	if err == nil {
 		time.AfterFunc(killDelay, func() { c.endProcess(by.Node) })
 	}
-	return &wire.KillReply{Verdict: peer.Verdict(err)}
+	return &wire.KillReply{Verdict: peer.EncodeResult(err)}
 }
 
 // endProcess ends this process. by is the node at which a user gave the command.
@@ -213,7 +213,7 @@ func (c *Controller) answerClock(by lot.Host, req *wire.ClockRequest) *wire.Cloc
 	if err == nil {
 		c.setClock(d, by.Node, req.GetWhat())
 	}
-	return &wire.ClockReply{Verdict: peer.Verdict(err)}
+	return &wire.ClockReply{Verdict: peer.EncodeResult(err)}
 }
 
 // setClock sets the clock of this node wrong by d, or right if d is 0. by is the node at which a user gave

@@ -12,13 +12,13 @@ import (
 )
 
 // A refusal keeps its code and its text on the way to another node.
-func TestVerdictKeepsRefusal(t *testing.T) {
-	if err := Refusal(Verdict(nil)); err != nil {
+func TestResultKeepsRefusal(t *testing.T) {
+	if err := DecodeResult(EncodeResult(nil)); err != nil {
 		t.Errorf("a success became %v", err)
 	}
 	for _, code := range []lot.Code{lot.Full, lot.Present, lot.Unknown, lot.Refused} {
 		want := lot.Refuse(code, "100%% of %s", code)
-		if err := Refusal(Verdict(fmt.Errorf("%w", want))); !errors.Is(err, code) || err.Error() != want.Error() {
+		if err := DecodeResult(EncodeResult(fmt.Errorf("%w", want))); !errors.Is(err, code) || err.Error() != want.Error() {
 			t.Errorf("%q became %q", want, err)
 		}
 	}

@@ -10,17 +10,17 @@ import (
 	"parking/lot/wire"
 )
 
-// Verdict encodes the result of a call: success, or the reason why this node refused it.
-func Verdict(err error) *wire.Verdict {
+// EncodeResult encodes the result of a call: success, or the reason why this node refused it.
+func EncodeResult(err error) *wire.Result {
 	if err == nil {
-		return &wire.Verdict{}
+		return &wire.Result{}
 	}
-	return &wire.Verdict{Code: string(lot.CodeOf(err)), Text: err.Error()}
+	return &wire.Result{Code: string(lot.CodeOf(err)), Text: err.Error()}
 }
 
-// Refusal decodes the result that another node has encoded with Verdict. It returns a *lot.Refusal, or nil if the call
+// DecodeResult decodes the result that another node has encoded with EncodeResult. It returns a *lot.Refusal, or nil if the call
 // succeeded.
-func Refusal(v *wire.Verdict) error {
+func DecodeResult(v *wire.Result) error {
 	if v.GetCode() == "" {
 		return nil
 	}

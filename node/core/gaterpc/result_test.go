@@ -15,22 +15,22 @@ import (
 // A user learns from the node of the gate why it has refused a request. The refusal keeps its code and its text on the
 // way, whatever the reason is.
 func TestEachRefusalReachesCaller(t *testing.T) {
-	if err := refusalOf(verdictOf(1, nil)); err != nil {
+	if err := decodeResult(encodeResult(1, nil)); err != nil {
 		t.Errorf("a success became %v", err)
 	}
-	if err := refusalOf(verdictOf(1, fmt.Errorf("%w: gate 1", gates.ErrElsewhere))); !errors.Is(err, gates.ErrElsewhere) {
+	if err := decodeResult(encodeResult(1, fmt.Errorf("%w: gate 1", gates.ErrElsewhere))); !errors.Is(err, gates.ErrElsewhere) {
 		t.Errorf("a gate on another node became %v", err)
 	}
 	for _, code := range []lot.Code{
 		lot.Full, lot.Present, lot.Absent, lot.Range, lot.Unreachable, lot.Unknown, lot.Timeout, lot.Usage, lot.Refused, lot.Broken,
 	} {
 		want := lot.Refuse(code, "gate %d says %s", 12, code)
-		if err := refusalOf(verdictOf(12, want)); !errors.Is(err, code) || err.Error() != want.Error() {
+		if err := decodeResult(encodeResult(12, want)); !errors.Is(err, code) || err.Error() != want.Error() {
 			t.Errorf("the refusal %q with the code %s became %q", want, code, err)
 		}
 	}
 	for err, code := range map[error]lot.Code{gates.ErrBusy: lot.Unreachable, gates.ErrCrashed: lot.Unknown} {
-		if got := refusalOf(verdictOf(12, err)); !errors.Is(got, code) {
+		if got := decodeResult(encodeResult(12, err)); !errors.Is(got, code) {
 			t.Errorf("%v became %v", err, got)
 		}
 	}

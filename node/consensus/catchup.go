@@ -8,29 +8,12 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/raft"
-	"parking/lot/wire/wireconnect"
 	"parking/node/core/replica"
 	"parking/node/core/wait"
 )
 
-// The methods in this file bring this replica up to date. With the ledger "crdt", a node asks other nodes for changes.
-// With the ledger "raft", this replica gets all changes from the log, so the methods only wait for the log, or have no
-// effect.
-
-// Open has no effect, because only the log changes this replica.
-func (*Ledger) Open() {}
-
-// AdoptCluster has no effect, because all nodes get the same settings and claims from the log.
-func (*Ledger) AdoptCluster() (changed bool) { return false }
-
-// Pace has no effect, because each writer already waits for a majority.
-func (*Ledger) Pace(context.Context) {}
-
-// RequestPull has no effect, because the leader sends missing changes without a request.
-func (*Ledger) RequestPull(string) {}
-
-// PullWith has no effect, because it runs before this node is a member of the group, and only members get the log.
-func (*Ledger) PullWith(context.Context, wireconnect.PeerClient, string) error { return nil }
+// With the ledger "crdt", a node asks other nodes for the changes that it lacks. Here all changes come from the log, so the
+// methods with the same names wait for the log.
 
 // PullChanges does the same as PullFrom, and always returns false for behind.
 func (l *Ledger) PullChanges(ctx context.Context, node string) (behind bool, err error) {

@@ -1,0 +1,103 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"sync"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/node/core/peer"
+	"parking/node/core/wait"
+)
+
+// watch waits minRetry before it reopens a broken stream, and doubles this delay up to maxRetry. The first delay
+// is short, because a process that dies stops listening a few milliseconds after its streams break.
+const minRetry, maxRetry = 2 * time.Millisecond, 200 * time.Millisecond
+
+// watch keeps a stream to a node open until ctx ends. After the stream breaks, watch marks the node as failed if its
+// address refuses connections or another process answers. This takes milliseconds. But if a whole computer dies,
+// nothing is left that could refuse connections. Then only Serf's failure detector (SWIM) notices the death, after some
+// seconds without an answer. In both cases the view changes, and the gates.Controller plans again.
+//
+// In a small cluster, each node watches all others. In a large cluster, it watches only a few nodes, and reports their
+// deaths to all others.
+func (l *Links) watch(ctx context.Context, k *Link) {
+	report := sync.OnceFunc(func() { l.reportDeath(k.Host) })
+	for retry := minRetry; ctx.Err() == nil; retry = min(2*retry, maxRetry) {
+		answered, err := holdStream(ctx, k)
+		switch refusal, _ := errors.AsType[*connect.Error](err); {
+		case ctx.Err() != nil:
+			return
+		case errors.Is(err, errRestarted):
+			l.view.MarkFailed(k.Host, "restarted")
+			return
+		case refusal != nil && refusal.Code() == connect.CodeAlreadyExists:
+			l.reportConflict(k.Host.Node, refusal.Message())
+		}
+		if answered {
+			retry = minRetry
+		}
+		l.log.Debug("watch interrupted", "peer", k.Host.Node, "err", err)
+		if k.RefusesConnections() && ctx.Err() == nil {
+			report()
+			l.view.MarkFailed(k.Host, connectionRefused)
+		}
+		wait.For(ctx, retry)
+	}
+}
+
+var errRestarted = errors.New("cluster: another process answers")
+
+// holdStream is the watcher's end of the stream. It blocks until the stream ends, and reports whether the node answered.
+func holdStream(ctx context.Context, k *Link) (answered bool, err error) {
+	stream, err := k.Hold(ctx, connect.NewRequest(&wire.HoldRequest{}))
+	if err != nil {
+		return false, err
+	}
+	defer stream.Close()
+	for stream.Receive() {
+		answered = true
+		if k.Peer().Incarnation != k.Host.Incarnation {
+			return true, errRestarted
+		}
+	}
+	return answered, stream.Err()
+}
+
+// A Server answers the nodes that watch this one.
+type Server struct{ Names Names }
+
+// Names finds out whether a process has lost its name. join.Server implements it.
+type Names interface {
+	// AwaitNameOwner blocks until another process owns the name of h, and returns it. ok is false if ctx ends first.
+	AwaitNameOwner(ctx context.Context, h lot.Host) (owner Member, ok bool)
+}
+
+// Hold is the watched node's end of the stream. It answers once, and then keeps the stream open until either process
+// ends. If the watcher loses its name to another process, Hold returns the address of that process, which ends the
+// watcher: see reportConflict.
+func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], stream *connect.ServerStream[wire.HoldReply]) error {
+	if err := stream.Send(&wire.HoldReply{}); err != nil {
+		return err
+	}
+	watcher := peer.Caller(ctx)
+	if owner, ok := s.Names.AwaitNameOwner(ctx, lot.Host{Node: watcher.Name, Incarnation: watcher.Incarnation}); ok {
+		return connect.NewError(connect.CodeAlreadyExists, errors.New(owner.Addr))
+	}
+	return nil
+}
+
+// reportConflict makes this node end, because the node by lists another process with its name, at addr.
+func (l *Links) reportConflict(by, addr string) {
+	if _, err := netip.ParseAddrPort(addr); err != nil {
+		addr = "an address it did not tell"
+	}
+	wait.TrySend(l.conflict, fmt.Errorf("node: %s has another node called %s in its view, at %s: "+
+		"one of the two was silent when the other came; give one of them another --sname", by, l.view.self.Node, addr))
+}

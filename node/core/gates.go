@@ -1,0 +1,63 @@
+package core
+
+import (
+	"parking/gates"
+	"parking/lot"
+	"parking/node/core/cluster"
+	"parking/node/core/gaterpc"
+	"parking/node/event"
+	"parking/node/member"
+)
+
+// initGates makes the part that runs gates. Package gates imports nothing of a node, so it gets functions.
+func (n *Node) initGates() {
+	n.Controller = gates.NewController(gates.Config{
+		Self:      n.Self,
+		Ledger:    n.Ledger,
+		Members:   n.gateMembers,
+		Changed:   n.Bus.SiteChanged.Next,
+		Joined:    n.hasJoined,
+		HasQuorum: n.Ledger.HasQuorum,
+		Peers:     &gaterpc.Client{Links: n.Links, Replica: n.Replica, Ledger: n.Ledger, Refusals: n.Replicator, Log: n.cfg.Log},
+		Ready:     n.Life.Await,
+		Log:       n.cfg.Log,
+		CheckNode: n.checkMember,
+		OnRun:     n.announceRun,
+		OnCrash:   n.announceCrash,
+		OnSplit:   n.announceSplit,
+	})
+}
+
+// gateMembers returns the members in the form that package gates needs to distribute the gates.
+func (n *Node) gateMembers() (members []gates.Member) {
+	for _, m := range n.View.All() {
+		members = append(members, gates.Member{
+			Host:   m.Host(),
+			Alive:  m.Status == member.Alive,
+			Left:   m.Status == member.Left || m.Status == member.Leaving,
+			Silent: m.Status == member.Failed && m.Reason == "",
+		})
+	}
+	return members
+}
+
+func (n *Node) hasJoined() bool { return !n.Joiner.IsJoining() }
+
+func (n *Node) checkMember(name string) error {
+	_, err := cluster.Lookup(n.View.All(), name)
+	return err
+}
+
+func (n *Node) announceRun(g lot.GateID, runs bool) {
+	transition := event.Stopped
+	if runs {
+		transition = event.Started
+	}
+	n.Bus.Gate.Emit(event.Gate{Gate: g, Transition: transition})
+}
+
+func (n *Node) announceCrash(g lot.GateID, why string) {
+	n.Bus.Gate.Emit(event.Gate{Gate: g, Transition: event.Crashed, Reason: why})
+}
+
+func (n *Node) announceSplit(all []lot.GateID) { n.Bus.Split.Emit(event.Split{Gates: all}) }
