@@ -32,6 +32,7 @@ type Agent struct {
 	serf     *serf.Serf
 	gossip   *gossiper
 	routes   *routeTracker
+	lists    *comparer
 	keys     *memberlist.Keyring
 	events   chan []byte
 	deaths   chan Death
@@ -46,40 +47,38 @@ func New(cfg Config) (*Agent, error) {
 	if err != nil {
 		return nil, fmt.Errorf("member: %w", err)
 	}
-	conf := cfg.serf()
-	sent := &routeTracker{self: hashName(cfg.Name)}
-	transport := newStartupTransport(cfg.Transport, func() {
-		sent.Delegate, conf.MemberlistConfig.Delegate = conf.MemberlistConfig.Delegate, sent
-	})
-	lists := new(comparer)
-	conf.MemberlistConfig.Ping = lists
-	conf.MemberlistConfig.Transport = transport
-	conf.MemberlistConfig.Keyring = keys
-	incoming := make(chan serf.Event, 512)
-	conf.EventCh = incoming
-	s, err := serf.Create(conf)
-	if err != nil {
-		return nil, fmt.Errorf("member: %w", err)
-	}
 	a := &Agent{
-		serf:     s,
-		routes:   sent,
+		routes:   &routeTracker{self: hashName(cfg.Name)},
 		keys:     keys,
 		events:   make(chan []byte, 4096),
 		deaths:   make(chan Death, 256),
 		changes:  make(chan struct{}, 1),
 		done:     make(chan struct{}),
 		joinLock: make(chan struct{}, 1),
-		// The delegate of memberlist returns the messages that Serf has queued for gossip.
-		gossip: newGossiper(s.Memberlist(), func() []memberlist.Node { return peersOf(s) }, conf.MemberlistConfig.Delegate),
 	}
-	lists.agent = a
+	a.gossip = &gossiper{Delegate: a.routes, members: a, wake: make(chan struct{}, 1)}
+	a.lists = &comparer{agent: a, differing: make(chan string, 1)}
+	conf := cfg.serf()
+	// A message from another member passes memberlist, the gossiper, the routeTracker and Serf, in this order.
+	transport := newStartupTransport(cfg.Transport, func() {
+		a.routes.Delegate, conf.MemberlistConfig.Delegate = conf.MemberlistConfig.Delegate, a.gossip
+	})
+	conf.MemberlistConfig.Ping = a.lists
+	conf.MemberlistConfig.Transport = transport
+	conf.MemberlistConfig.Keyring = keys
+	incoming := make(chan serf.Event, 512)
+	conf.EventCh = incoming
+	if a.serf, err = serf.Create(conf); err != nil {
+		return nil, fmt.Errorf("member: %w", err)
+	}
+	a.gossip.list = a.serf.Memberlist()
 	transport.open()
 	go func() {
 		defer close(a.done)
 		var running sync.WaitGroup
 		running.Go(func() { a.receive(incoming) })
-		running.Go(func() { a.gossip.run(s.ShutdownCh()) })
+		running.Go(func() { a.gossip.run(a.serf.ShutdownCh()) })
+		running.Go(func() { a.lists.run(a.serf.ShutdownCh()) })
 		running.Wait()
 	}()
 	return a, nil
@@ -128,7 +127,10 @@ func (a *Agent) Broadcast(payload []byte) error {
 
 // send sends a user event with the given name to all nodes.
 func (a *Agent) send(event string, payload []byte) error {
-	if err := a.serf.UserEvent(event, payload, false); err != nil {
+	a.gossip.queueing.Lock()
+	err := a.serf.UserEvent(event, payload, false)
+	a.gossip.queueing.Unlock()
+	if err != nil {
 		return fmt.Errorf("member: event: %w", err)
 	}
 	a.gossip.sendSoon(len(payload))

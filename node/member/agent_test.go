@@ -117,6 +117,32 @@ func TestMissedMemberIsListed(t *testing.T) {
 	})
 }
 
+// An exchange of member lists with a node that does not answer must not hold up memberlist's probes.
+func TestStalledExchange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := simnet.New(1, hop)
+		a := newAgent(t, network, 0, make([]byte, 32))
+		silent, err := network.Host("10.0.0.1", 7001)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer silent.Shutdown()
+		a.ReceiveOtherHash(7001)
+		time.Sleep(member.ExchangeDelay)
+		begin := time.Now()
+		a.ReceiveOtherHash(7001)
+		if took := time.Since(begin); took > 0 {
+			t.Errorf("the probes have waited for %v", took)
+		}
+		select {
+		case exchange := <-silent.StreamCh():
+			exchange.Close()
+		case <-time.After(time.Second):
+			t.Error("the agent has not begun an exchange")
+		}
+	})
+}
+
 // received returns the events that an agent has received since the last call, one in each line.
 func received(a *member.Agent) string {
 	var all strings.Builder

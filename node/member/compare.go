@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"parking/node/core/wait"
 )
 
 const (
@@ -22,7 +24,10 @@ const (
 // of its member list. If this hash differs from the hash of this node's list, the comparer makes the two nodes exchange
 // their lists. It implements memberlist.PingDelegate.
 type comparer struct {
-	agent    *Agent
+	agent     *Agent
+	differing chan string // the address of a node with which run should exchange lists
+
+	// Only memberlist's probe goroutine uses these fields.
 	last     uint32    // the hash of this node's list when another node last had a different hash
 	next     time.Time // the earliest time of the next exchange
 	interval time.Duration
@@ -42,13 +47,25 @@ func (c *comparer) hash() uint32 {
 // AckPayload returns the hash that this node adds to its answer to a ping.
 func (c *comparer) AckPayload() []byte { return binary.BigEndian.AppendUint32(nil, c.hash()) }
 
-// NotifyPingComplete compares the hash in another node's answer to a ping with the hash of this node's list. Only one
-// goroutine calls it.
+// NotifyPingComplete compares the hash in another node's answer to a ping with the hash of this node's list. It
+// must not block, because memberlist calls it between two probes.
 func (c *comparer) NotifyPingComplete(other *memberlist.Node, _ time.Duration, payload []byte) {
 	own := c.hash()
 	isOlder := len(payload) != 4 // a node of an older version sends no hash
 	if !isOlder && binary.BigEndian.Uint32(payload) != own && c.shouldExchange(own, time.Now()) {
-		_ = c.agent.Join(other.Address()) // after an error, a later check tries again
+		wait.TrySend(c.differing, other.Address())
+	}
+}
+
+// run exchanges member lists until done is closed. If an exchange fails or is left out, a later ping causes another one.
+func (c *comparer) run(done <-chan struct{}) {
+	for {
+		select {
+		case addr := <-c.differing:
+			_ = c.agent.Join(addr)
+		case <-done:
+			return
+		}
 	}
 }
 

@@ -2,7 +2,7 @@ package member
 
 import (
 	"math/rand/v2"
-	"runtime"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,7 +16,6 @@ const (
 	fanout        = 6
 	maxBurst      = 3 * MaxEvent     // limits the bytes in one burst to a member; gossip rounds send the rest
 	burstInterval = time.Millisecond // the minimum time between two bursts
-	maxTries      = 50               // limits the immediate attempts to read a new message from the queue
 	overhead      = 48               // the maximum number of bytes that Serf adds to a payload
 )
 
@@ -28,19 +27,30 @@ const (
 // The gossiper reads the messages from memberlist's queue, which limits the transmissions of each message.
 // The gossip rounds use the remaining transmissions for members that the gossiper has missed.
 type gossiper struct {
-	list  *memberlist.Memberlist
-	peers func() []memberlist.Node // returns copies, because memberlist modifies its own nodes
-	queue memberlist.Delegate
-	size  atomic.Int64 // the total size of the messages to send soon, in bytes
-	wake  chan struct{}
+	memberlist.Delegate // has Serf's queue
+	list                *memberlist.Memberlist
+	members             peerLister
+
+	// Serf reports an event before it adds the event to its queue. Whoever hands Serf an event holds queueing meanwhile.
+	// Invariant: once queueing is free, each reported event is in the queue, unless Serf does not pass it on at all.
+	queueing sync.Mutex
+	size     atomic.Int64 // the total size of the messages to send soon, in bytes
+	wake     chan struct{}
 }
 
-func newGossiper(list *memberlist.Memberlist, peers func() []memberlist.Node, queue memberlist.Delegate) *gossiper {
-	return &gossiper{list: list, peers: peers, queue: queue, wake: make(chan struct{}, 1)}
+// A peerLister lists the other members that can receive messages. An Agent implements it.
+type peerLister interface {
+	peers() []memberlist.Node // copies, because memberlist modifies its own nodes
 }
 
-// sendSoon makes the gossiper send a new message. The message is in the queue, or will be there in a moment. size is
-// the size of its payload.
+// NotifyMsg implements memberlist.Delegate. It hands a message from another member to Serf.
+func (g *gossiper) NotifyMsg(m []byte) {
+	g.queueing.Lock()
+	defer g.queueing.Unlock()
+	g.Delegate.NotifyMsg(m)
+}
+
+// sendSoon makes the gossiper send a message that Serf has queued or reported. size is the size of its payload.
 func (g *gossiper) sendSoon(size int) {
 	g.size.Add(int64(size + overhead))
 	wait.TrySend(g.wake, struct{}{})
@@ -54,23 +64,16 @@ func (g *gossiper) run(done <-chan struct{}) {
 		case <-done:
 			return
 		}
+		g.queueing.Lock()
 		size := g.size.Swap(0)
-		if size == 0 {
+		g.queueing.Unlock()
+		if size == 0 || !g.send(size) {
 			continue
-		}
-		sent := g.send(size)
-		// The queue may still be empty, because Serf reports an event a moment before it adds the event to the queue.
-		for try := 1; !sent && try < maxTries; try++ {
-			runtime.Gosched()
-			sent = g.send(size)
 		}
 		select {
 		case <-time.After(burstInterval):
 		case <-done:
 			return
-		}
-		if !sent {
-			g.send(size)
 		}
 	}
 }
@@ -78,10 +81,10 @@ func (g *gossiper) run(done <-chan struct{}) {
 // send sends messages of up to size bytes to random members, and returns false if the queue is empty. The queue returns
 // new messages first, because they have the fewest transmissions.
 func (g *gossiper) send(size int64) bool {
-	peers := g.peers()
+	peers := g.members.peers()
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
 	for i := range peers[:min(len(peers), fanout)] {
-		messages := g.queue.GetBroadcasts(0, int(min(size, maxBurst)))
+		messages := g.GetBroadcasts(0, int(min(size, maxBurst)))
 		if len(messages) == 0 {
 			return i > 0
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -71,7 +72,7 @@ func inGroup(t *testing.T, others, maxTransmits int, f func(*group)) {
 			}
 			lists = append(lists, list)
 		}
-		g.Gossiper = member.NewGossiper(lists[0], queueDelegate{recorder{}, g.queue})
+		g.Gossiper = member.NewGossiper(lists[0], queueDelegate{recorder{group: g}, g.queue})
 		done, ended := make(chan struct{}), make(chan struct{})
 		go func() {
 			defer close(ended)
@@ -114,6 +115,15 @@ type queueDelegate struct {
 
 func (s queueDelegate) GetBroadcasts(overhead, limit int) [][]byte {
 	return s.queue.GetBroadcasts(overhead, limit)
+}
+
+// NotifyMsg behaves like a slow Serf: it reports the message, lets other goroutines run, and only then queues it.
+func (s queueDelegate) NotifyMsg(m []byte) {
+	s.SendSoon(m)
+	for range 1000 {
+		runtime.Gosched()
+	}
+	s.queue.QueueBroadcast(queuedMessage(m))
 }
 
 // queuedMessage is a message in the queue.
@@ -175,21 +185,24 @@ func TestNewMessage(t *testing.T) {
 	}
 }
 
-// Serf may announce a message before it adds it to the queue. The gossiper then waits for the message, but
-// not longer than one interval.
-func TestAnnouncementBeforeMessage(t *testing.T) {
+// Serf reports an event before it queues it. However long that takes, the gossiper sends the event as soon as it is queued.
+func TestReportBeforeMessage(t *testing.T) {
 	inGroup(t, 1, 1, func(g *group) {
-		g.SendSoon([]byte("news"))
-		synctest.Wait()
-		g.queue.QueueBroadcast(queuedMessage("news"))
-		if received := g.await(2 * member.BurstInterval); len(received["other-1"]) != 1 {
+		g.NotifyMsg([]byte("news"))
+		if received := g.await(time.Second)["other-1"]; !slices.Equal(received, []message{{hop, "news"}}) {
 			t.Errorf("received %v", received)
 		}
-		g.SendSoon([]byte("nothing"))
-		time.Sleep(3 * member.BurstInterval)
-		g.queue.QueueBroadcast(queuedMessage("later"))
-		if received := g.await(time.Second); len(received) > 0 {
-			t.Errorf("received %v, long after the announcement", received)
+	})
+}
+
+// Serf does not queue the events that it learns in an exchange of states. Their reports do not delay the next message.
+func TestReportWithoutMessage(t *testing.T) {
+	inGroup(t, 1, 1, func(g *group) {
+		g.SendSoon([]byte("old"))
+		synctest.Wait()
+		g.send("news")
+		if received := g.await(time.Second)["other-1"]; !slices.Equal(received, []message{{hop, "news"}}) {
+			t.Errorf("received %v", received)
 		}
 	})
 }
@@ -294,8 +307,7 @@ func TestGossiperEnds(t *testing.T) {
 }
 
 // All members receive an event after one hop, although the next gossip round is in an hour. A member that the
-// origin cannot reach receives it after two hops. If Serf adds an event to its queue too late, the event
-// takes one interval longer.
+// origin cannot reach receives it after two hops.
 func TestEventsDoNotWaitForGossipRounds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(1, hop)
@@ -331,7 +343,7 @@ func TestEventsDoNotWaitForGossipRounds(t *testing.T) {
 			for i, hops := range []time.Duration{0, 1, 1, 1, 2} {
 				select {
 				case got := <-agents[i].Events():
-					if took := time.Since(begin); string(got) != text || took > hops*(hop+member.BurstInterval) {
+					if took := time.Since(begin); string(got) != text || took > hops*hop {
 						t.Errorf("node-%[2]d received an event of %[1]d bytes after %[3]v, with %[4]d bytes", size, i, took, len(got))
 					}
 				case <-time.After(time.Second):

@@ -50,10 +50,10 @@ func (a *Agent) Members() []Member {
 	return out
 }
 
-// peersOf returns the other members that can receive messages.
-func peersOf(s *serf.Serf) (out []memberlist.Node) {
-	self := s.LocalMember().Name
-	for _, m := range s.Members() {
+// peers returns the other members that can receive messages.
+func (a *Agent) peers() (out []memberlist.Node) {
+	self := a.serf.LocalMember().Name
+	for _, m := range a.serf.Members() {
 		if m.Name != self && (m.Status == serf.StatusAlive || m.Status == serf.StatusLeaving) {
 			out = append(out, nodeOf(m))
 		}
@@ -105,7 +105,7 @@ func (a *Agent) memberTime() uint64 {
 // RefuteLeave tells all nodes that a member is not leaving. Serf keeps only the latest join or leave message for each
 // name. So a late leave message of a node's former process may replace the join message of its new process.
 func (a *Agent) RefuteLeave(name string) {
-	a.gossip.queue.NotifyMsg(encodeIntent(joinIntent, a.memberTime(), name))
+	a.gossip.NotifyMsg(encodeIntent(joinIntent, a.memberTime(), name))
 	a.gossip.sendSoon(maxIntent)
 }
 
@@ -125,7 +125,8 @@ func (a *Agent) Leave() error {
 			_ = a.gossip.list.SendBestEffort(&node, leave)
 		}
 	}
-	a.gossip.sendSoon(maxIntent)
+	// Serf does not report when it has queued its own leave message. If this timer is too early, a gossip round sends it.
+	time.AfterFunc(burstInterval, func() { a.gossip.sendSoon(maxIntent) })
 	if err := a.serf.Leave(); err != nil {
 		return fmt.Errorf("member: leaving: %w", err)
 	}
@@ -135,7 +136,7 @@ func (a *Agent) Leave() error {
 
 // sendLeaveByTCP sends the given leave message to some members over TCP, because firewalls may drop all UDP packets.
 func (a *Agent) sendLeaveByTCP(leave []byte) {
-	peers := peersOf(a.serf)
+	peers := a.peers()
 	peers = peers[:min(len(peers), fanout)]
 	sent := make(chan struct{}, len(peers))
 	for i := range peers {
