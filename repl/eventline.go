@@ -1,0 +1,158 @@
+package repl
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/text"
+
+	"parking/node"
+)
+
+// eventWidth is the number of columns between the time of an event and the gap before its right column.
+const eventWidth = 32
+
+// renderEvent renders an event as one line: the time, a sign, the text, and on the right a node or a number.
+func renderEvent(e node.Event, opt Options) string {
+	if e.Kind == node.VehicleCame || e.Kind == node.VehicleLeft {
+		return renderMovement(e, opt)
+	}
+	d := describeEvent(e, opt)
+	line := d.sign + " " + d.text
+	if d.right != "" {
+		line = text.Pad(line, eventWidth, ' ') + "  " + d.right
+	}
+	return string(appendTime(nil, e.At, opt)) + "  " + line
+}
+
+// renderMovement is renderEvent for a vehicle. It runs for each change of another node, so it allocates only its result.
+func renderMovement(e node.Event, opt Options) string {
+	sign := "> "
+	if e.Kind == node.VehicleLeft {
+		sign = "< "
+	}
+	line := append(appendTime(make([]byte, 0, 128), e.At, opt), "  "...)
+	begin := len(line)
+	line = appendMovement(append(line, sign...), e)
+	width := len(line) - begin
+	if strings.ContainsFunc(string(e.Plate), func(r rune) bool { return r > '~' }) { // only ASCII has a column for each byte
+		width += text.StringWidthWithoutEscSequences(string(e.Plate)) - len(e.Plate)
+	}
+	for ; width < eventWidth; width++ {
+		line = append(line, ' ')
+	}
+	line = append(line, "  "...)
+	return string(append(line, opt.paintNode(e.Node)...))
+}
+
+// appendMovement appends a text such as "ABC 123 came by gate 1".
+func appendMovement(b []byte, e node.Event) []byte {
+	verb := " came"
+	if e.Kind == node.VehicleLeft {
+		verb = " left"
+	}
+	b = append(append(b, e.Plate...), verb...)
+	if e.Gate == 0 {
+		return b
+	}
+	return strconv.AppendInt(append(b, " by gate "...), int64(e.Gate), 10)
+}
+
+// appendTime appends the time of an event, such as 15:04:05.000. AppendFormat would double the time of renderMovement.
+func appendTime(b []byte, t time.Time, opt Options) []byte {
+	hour, minute, second := t.Local().Clock()
+	millis := t.Nanosecond() / 1e6
+	digit := func(n int) byte { return '0' + byte(n%10) }
+	clock := []byte{
+		digit(hour / 10), digit(hour), ':',
+		digit(minute / 10), digit(minute), ':',
+		digit(second / 10), digit(second), '.',
+		digit(millis / 100), digit(millis / 10), digit(millis),
+	}
+	if opt.Color {
+		return append(b, opt.paintDim(string(clock))...)
+	}
+	return append(b, clock...)
+}
+
+// EventText describes an event for the node's log, without the time and the right column.
+func EventText(e node.Event) string {
+	return strings.Replace(describeEvent(e, Options{}).text, "while you were cut off", "while this node was cut off", 1)
+}
+
+// An eventDescription describes an event for people, as a line, and for programs, as JSON.
+type eventDescription struct {
+	sign, text, right string // the parts of the event's line
+
+	kind   string // the type of the event's JSON document
+	fields object // the fields of the document that depend on its type
+}
+
+func describeEvent(e node.Event, opt Options) eventDescription {
+	name, reason, gates := opt.paintNode(e.Node), Plain(errors.New(e.Reason)), formatGates(e.Gates)
+	by := field{"node", e.Node}
+	switch e.Kind {
+	case node.NodeJoined:
+		return eventDescription{opt.paintGood("+"), name + " joined", Count(e.Count, "node"),
+			"node_joined", object{by, {"alive", e.Count}}}
+	case node.NodeLeft:
+		return eventDescription{opt.paintWarning("-"), name + " left", Count(e.Count, "node"),
+			"node_left", object{by, {"alive", e.Count}}}
+	case node.NodeFailed:
+		return eventDescription{opt.paintBad("x"), fmt.Sprintf("%s failed (%s)", name, reason), Count(e.Count, "node"),
+			"node_failed", object{by, {"alive", e.Count}, {"reason", e.Reason}}}
+	case node.VehicleCame:
+		return eventDescription{">", string(appendMovement(nil, e)), name,
+			"vehicle_entered", object{by, {"plate", e.Plate}, {"gate", e.Gate}}}
+	case node.VehicleLeft:
+		return eventDescription{"<", string(appendMovement(nil, e)), name,
+			"vehicle_left", object{by, {"plate", e.Plate}, {"gate", e.Gate}}}
+	case node.LotOver:
+		return eventDescription{opt.paintWarning("!"), fmt.Sprintf("the lot is over by %d", e.Count), "",
+			"lot_over", object{{"over", e.Count}}}
+	case node.StateJoined:
+		return eventDescription{"=", fmt.Sprintf("caught up: %s came, %d left", Count(e.Count, "vehicle"), e.Gone), "",
+			"caught_up", object{{"entered", e.Count}, {"left", e.Gone}}}
+	case node.SettingSet:
+		return eventDescription{"=", fmt.Sprintf("%s set to %d", reason, e.Count), name,
+			"setting_changed", object{by, {"setting", e.Reason}, {"value", e.Count}}}
+	case node.GatesRun:
+		run := describeRunningGates(e.Gates) + " on " + name
+		if e.Here {
+			run = describeRunningGates(e.Gates) + " here"
+		}
+		switch {
+		case e.Yours:
+			run = fmt.Sprintf("%s took %s while you were cut off", name, gates)
+		case e.From != "":
+			run = fmt.Sprintf("%s took %s because it could not reach %s", name, gates, opt.paintNode(e.From))
+		case reason != "":
+			run += " (" + reason + ")"
+		}
+		return eventDescription{"#", run, "", "gates_started", object{by, {"gates", e.Gates}, {"reason", e.Reason}, {"from", e.From}}}
+	case node.GatesClosed:
+		return eventDescription{"#", fmt.Sprintf("%s closed (%s)", gates, reason), "",
+			"gates_closed", object{{"gates", e.Gates}, {"reason", e.Reason}}}
+	case node.GatesSplit:
+		return eventDescription{opt.paintWarning("!"), gates + " had two nodes each; the higher claim stays", "",
+			"gates_split", object{{"gates", e.Gates}}}
+	case node.GateCrashed:
+		return eventDescription{opt.paintBad("x"), fmt.Sprintf("gate %d crashed here (%s); started again", e.Gate, reason), "",
+			"gate_crashed", object{by, {"gate", e.Gate}, {"reason", e.Reason}}}
+	case node.FaultInjected:
+		return eventDescription{opt.paintWarning("~"), reason, "by " + name, "fault_injected", object{by, {"fault", e.Reason}}}
+	case node.FaultHealed:
+		healer := ""
+		if name != "" {
+			healer = "by " + name
+		}
+		return eventDescription{opt.paintGood("~"), reason + " healed", healer, "fault_healed", object{by, {"fault", e.Reason}}}
+	case node.LeaderElected:
+		return eventDescription{"#", fmt.Sprintf("%s leads (term %d)", name, e.Count), "",
+			"leader_elected", object{by, {"term", e.Count}}}
+	}
+	return eventDescription{opt.paintWarning("!"), reason, "", "notice", object{{"text", reason}}}
+}
