@@ -24,6 +24,7 @@ type Loop struct {
 
 	mu           sync.Mutex
 	pendingInput Input
+	pendingRead  *sharedRead // Invariant: nil, or in pendingInput. So no caller shares a Read that the member has begun
 	status       Status
 	closed       bool
 }
@@ -74,7 +75,7 @@ func (l *Loop) Run(ctx context.Context) error {
 		l.gatherRequests()
 		l.mu.Lock()
 		in := l.pendingInput
-		l.pendingInput = Input{}
+		l.pendingInput, l.pendingRead = Input{}, nil
 		l.mu.Unlock()
 		now := time.Now()
 		out, next := l.member.Step(now, in)
@@ -103,7 +104,10 @@ func (l *Loop) gatherRequests() {
 	for last, now := -1, 0; now != last; {
 		runtime.Gosched()
 		l.mu.Lock()
-		last, now = now, len(l.pendingInput.Writes)+len(l.pendingInput.Reads)
+		last, now = now, len(l.pendingInput.Writes)
+		if l.pendingRead != nil {
+			now += l.pendingRead.callers
+		}
 		l.mu.Unlock()
 	}
 }
@@ -118,6 +122,10 @@ func (l *Loop) Add(in Input) {
 	}
 	l.pendingInput.add(in)
 	l.mu.Unlock()
+	l.wakeUp()
+}
+
+func (l *Loop) wakeUp() {
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -166,27 +174,57 @@ func (in Input) refuse() {
 	}
 }
 
+// A blockedWrite is the Write of a goroutine that waits in Loop.Write.
+type blockedWrite struct {
+	Write
+	result any // set before done closes, like err
+	err    error
+	done   chan struct{}
+}
+
+func (w *blockedWrite) answer(result any, err error) {
+	w.result, w.err = result, err
+	close(w.done)
+}
+
 // Write blocks until the group has carried out a command, and returns the answer of this member's Machine.
 func (l *Loop) Write(command []byte) (answer any, err error) {
-	type result struct {
-		answer any
-		err    error
-	}
-	done := make(chan result, 1)
-	l.Add(Input{Writes: []*Write{{Command: command, Answer: func(answer any, err error) { done <- result{answer, err} }}}})
-	r := <-done
-	return r.answer, r.err
+	w := &blockedWrite{done: make(chan struct{})}
+	w.Write = Write{Command: command, Answer: w.answer}
+	l.Add(Input{Writes: []*Write{&w.Write}})
+	<-w.done
+	return w.result, w.err
+}
+
+// A sharedRead is the one Read of all goroutines that have called Loop.Read since the last step.
+type sharedRead struct {
+	callers int
+	err     error // set before done closes
+	done    chan struct{}
+}
+
+func (r *sharedRead) answer(err error) {
+	r.err = err
+	close(r.done)
 }
 
 // Read blocks until this member has everything that the group had committed when Read was called.
-func (l *Loop) Read() (err error) {
-	done := make(chan struct{})
-	l.Add(Input{Reads: []*Read{{Answer: func(e error) {
-		err = e
-		close(done)
-	}}}})
-	<-done
-	return err
+func (l *Loop) Read() error {
+	l.mu.Lock()
+	if l.closed {
+		l.mu.Unlock()
+		return ErrClosed
+	}
+	if l.pendingRead == nil {
+		l.pendingRead = &sharedRead{done: make(chan struct{})}
+		l.pendingInput.Reads = append(l.pendingInput.Reads, &Read{Answer: l.pendingRead.answer})
+		l.wakeUp()
+	}
+	r := l.pendingRead
+	r.callers++
+	l.mu.Unlock()
+	<-r.done
+	return r.err
 }
 
 // Status returns the member's status.

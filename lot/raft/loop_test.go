@@ -130,6 +130,31 @@ func TestRequestsWhileLoopCloses(t *testing.T) {
 	}
 }
 
+// Goroutines share a Read only until the member begins it. A later caller needs a later answer of the leader.
+func TestLateReadIsNotShared(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var isCut atomic.Bool
+		l := startGroup(t.Context(), &isCut)[0]
+		if err := l.Read(); err != nil {
+			t.Fatal(err)
+		}
+		isCut.Store(true)
+		ended := make(chan time.Time, 2)
+		for range 2 {
+			go func() {
+				if l.Read() == nil {
+					t.Error("a read has succeeded without a majority")
+				}
+				ended <- time.Now()
+			}()
+			time.Sleep(100 * time.Millisecond)
+		}
+		if first, second := <-ended, <-ended; !second.After(first) {
+			t.Error("the second read has ended with the first one")
+		}
+	})
+}
+
 // A member closes while it waits for the leader. It answers all requests, and says whether the group may still carry
 // them out.
 func TestCloseAnswersWaitingRequests(t *testing.T) {
