@@ -158,7 +158,8 @@ func (e *entries) find(dot Dot) uint32 { return e.byDot.find(dot) }
 // add adds an entry. The dot must be new.
 func (e *entries) add(dot Dot, stamp Stamp, wall int64, p lot.Plate, gate lot.GateID) {
 	h := e.hash(p)
-	if e.search(e.byHash[h], p) == 0 {
+	first := e.byHash[h]
+	if e.search(first, p) == 0 {
 		e.plateCount++
 	}
 	n := e.firstFree
@@ -176,7 +177,7 @@ func (e *entries) add(dot Dot, stamp Stamp, wall int64, p lot.Plate, gate lot.Ga
 		e.replicas, e.replicaIndex[dot.Replica] = append(e.replicas, dot.Replica), number
 	}
 	r := e.mutableRecord(n)
-	*r = record{stamp: stamp, wall: wall, seqGate: dot.Seq<<16 | uint64(gate), replica: number, next: e.byHash[h]}
+	*r = record{stamp: stamp, wall: wall, seqGate: dot.Seq<<16 | uint64(gate), replica: number, next: first}
 	e.byHash[h] = n
 	if len(p) <= len(r.plate) {
 		copy(r.plate[:], p)

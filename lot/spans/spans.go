@@ -82,6 +82,10 @@ func (s Set) Each(yield func(uint64) bool) {
 
 // Insert adds n and reports whether n was new. If the number of spans stays the same, Insert changes them in place.
 func (s *Set) Insert(n uint64) bool {
+	if last := len(*s) - 1; last >= 0 && n > 0 && (*s)[last].Last == n-1 { // most numbers come in order
+		(*s)[last].Last = n
+		return true
+	}
 	if s.Has(n) {
 		return false
 	}

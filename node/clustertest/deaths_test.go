@@ -17,7 +17,7 @@ func TestOwnerCrashesInLargeCluster(t *testing.T) {
 	testkit.NeedsLong(t, "starts a large cluster")
 	inLab(t, func(t *testing.T, l *lab) {
 		size := 40
-		if raceEnabled { // the race detector makes the code slower
+		if testkit.Race { // the race detector makes the code slower
 			size = cluster.MaxWatchAll + 2
 		}
 		l.start("node-01")

@@ -96,7 +96,7 @@ func inLabs(t *testing.T, n int, f func(*testing.T, *lab)) {
 	testkit.NeedsLong(t, "needs many seeds")
 	switch {
 	case *simFull:
-	case raceEnabled:
+	case testkit.Race:
 		n = 1
 	default:
 		n = (n + 4) / 5

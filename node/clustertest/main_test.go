@@ -32,7 +32,7 @@ func needsRealNetwork(t *testing.T) {
 // needsLongWithoutRace skips a test that is slow, and far too slow with the race detector.
 func needsLongWithoutRace(t *testing.T, why string) {
 	t.Helper()
-	if testkit.NeedsLong(t, why); raceEnabled {
+	if testkit.NeedsLong(t, why); testkit.Race {
 		t.Skipf("%s; run it without -race", why)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"parking/lot/crdt"
 	"parking/node"
 	"parking/node/core/replicate"
+	"parking/node/lab/testkit"
 )
 
 // During a network split of several minutes, both sides admit vehicles and run every gate. After
@@ -111,7 +112,7 @@ func TestRepeatedNetworkSplits(t *testing.T) {
 		all := names("node-", 5)
 		nodes := l.cluster(all...)
 		entries, cuts := 0, 8
-		if raceEnabled {
+		if testkit.Race {
 			cuts = 3
 		}
 		for range cuts {

@@ -57,7 +57,7 @@ func TestSimulationOfDisks(t *testing.T) {
 
 // playRaftRounds plays the given number of clusters, unless flags ask for another number.
 func playRaftRounds(t *testing.T, rounds int, newSim func(*lab) *raftSim) {
-	if raceEnabled || !testkit.Long {
+	if testkit.Race || !testkit.Long {
 		rounds /= 4
 	}
 	rounds = cmp.Or(*simRounds, rounds)

@@ -18,7 +18,7 @@ import (
 // go test ./node/clustertest -run '^TestReadyMeansReplaceable$' -sim.rounds=500.
 func TestReadyMeansReplaceable(t *testing.T) {
 	rounds := 8
-	if raceEnabled || !testkit.Long {
+	if testkit.Race || !testkit.Long {
 		rounds = 1
 	}
 	for i := range cmp.Or(*simRounds, rounds) {

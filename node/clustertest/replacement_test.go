@@ -238,7 +238,7 @@ func TestSlowNodeKeepsName(t *testing.T) {
 func TestManyPodsRestartElsewhere(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		many := 12
-		if raceEnabled || !testkit.Long { // the race detector makes the code slower
+		if testkit.Race || !testkit.Long { // the race detector makes the code slower
 			many = 4
 		}
 		b := configurePods(l)

@@ -48,10 +48,10 @@ const (
 // the order of goroutines and the random numbers of Serf only under scripts/replay.
 func TestSimulation(t *testing.T) {
 	for size, long := range map[int]time.Duration{3: time.Minute, 7: 30 * time.Second, 20: 10 * time.Second} {
-		if !testkit.Long || raceEnabled {
+		if !testkit.Long || testkit.Race {
 			long = long * 2 / 3
 		}
-		if raceEnabled { // the race detector makes the code slower
+		if testkit.Race { // the race detector makes the code slower
 			long /= 3
 		}
 		if *simDuration > 0 {

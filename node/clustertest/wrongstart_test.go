@@ -27,7 +27,7 @@ var mistakes = map[string]func(l *lab, name string) *testNode{
 // after the other, and the other nodes run meanwhile or start last. Each time, the vehicle is back in the end.
 func TestCorrectedStartBringsLotBack(t *testing.T) {
 	counts := []int{1, 2, 3}
-	if raceEnabled || !testkit.Long {
+	if testkit.Race || !testkit.Long {
 		counts = []int{2}
 	}
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {

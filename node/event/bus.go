@@ -19,7 +19,7 @@ import (
 
 // A Bus has a topic for each type of event. Other packages can add types of their own: see [On].
 type Bus struct {
-	Member        Topic[MemberChanged]
+	Member        Topic[MemberChanged] // from cluster.View.refresh; signalMember passes it on to the gates
 	Gate          Topic[Gate]
 	Command       Topic[Command]
 	Refusal       Topic[Refusal]
@@ -33,13 +33,13 @@ type Bus struct {
 
 	Sent      Topic[Sent]
 	Merged    Topic[Merged]
-	Applied   Topic[Applied]
+	Applied   Topic[Applied] // from replica.Store.announceStep; news.Feed.publishApplied passes it on to the prompts
 	Announced Topic[Announced]
 	Pulled    Topic[Pulled]
 	Rejected  Topic[Rejected]
 
 	Changed     wait.Signal // wakes its waiters after each change to the lot, the gates or the members
-	SiteChanged wait.Signal // wakes its waiters after each change to settings, gate claims or members
+	SiteChanged wait.Signal // wakes gates.Controller.Run and others after each change to settings, gate claims or members
 
 	Self        lot.Host // the node that announces the events
 	ready       atomic.Bool
@@ -50,17 +50,22 @@ type Bus struct {
 // NewBus returns the bus of a node.
 func NewBus(self lot.Host) *Bus {
 	b := &Bus{Self: self}
-	b.Member.Attach(func(MemberChanged) {
-		b.Changed.Send()
-		b.SiteChanged.Send()
-	})
-	b.Applied.Attach(func(a Applied) {
-		b.Changed.Send()
-		if a.Whole || slices.ContainsFunc(a.Changes, func(c lot.Change) bool { return c.Kind == lot.SettingChanged || c.Kind == lot.Claimed }) {
-			b.SiteChanged.Send()
-		}
-	})
+	b.Member.Attach(b.signalMember)
+	b.Applied.Attach(b.signalApplied)
 	return b
+}
+
+func (b *Bus) signalMember(MemberChanged) {
+	b.Changed.Send()
+	b.SiteChanged.Send()
+}
+
+func (b *Bus) signalApplied(a Applied) {
+	b.Changed.Send()
+	changesSite := func(c lot.Change) bool { return c.Kind == lot.SettingChanged || c.Kind == lot.Claimed }
+	if a.Whole || slices.ContainsFunc(a.Changes, changesSite) {
+		b.SiteChanged.Send()
+	}
 }
 
 // SetReady records that the node has joined its cluster.

@@ -24,7 +24,9 @@ func (s *Store) Apply(by lot.Host, at time.Time, r lot.Request) (receipt lot.Rec
 		}
 		return lot.Receipt{Refused: refused, Spaces: s.occupancy()}, err
 	}
-	s.doc.SetAuthor(crdt.ReplicaOf(by))
+	if s.doc.Author().Host() != by { // mostly false within a batch, and cheaper than ReplicaOf
+		s.doc.SetAuthor(crdt.ReplicaOf(by))
+	}
 	ms := s.makeChanges(r, at)
 	s.announceAll(ms, e)
 	return s.receipt(r, ms, e.Way), nil

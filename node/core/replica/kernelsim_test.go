@@ -213,7 +213,7 @@ func TestKernelSimulation(t *testing.T) {
 	switch {
 	case *simSteps != 0:
 		steps = *simSteps
-	case !testkit.Long || raceEnabled:
+	case !testkit.Long || testkit.Race:
 		steps /= 5
 	}
 	for _, seed := range seeds {

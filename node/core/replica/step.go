@@ -23,7 +23,8 @@ func (s *Store) announceAll(ms []crdt.Mutation, e event.Applied) {
 // addChange adds a change to those that announceStep will announce together (the current step). The caller must hold
 // s.mu, and must call announceStep afterwards.
 func (s *Store) addChange(m *crdt.Mutation, outcome crdt.Outcome) {
-	c := Describe(m)
+	s.changes = append(s.changes, Describe(m))
+	c := &s.changes[len(s.changes)-1]
 	c.Overtaken = outcome == crdt.Overtaken
 	first := len(s.superseded)
 	for _, d := range m.Supersedes {
@@ -31,12 +32,12 @@ func (s *Store) addChange(m *crdt.Mutation, outcome crdt.Outcome) {
 	}
 	c.Supersedes = s.superseded[first:]
 	c.Dot, c.Value, c.Replaces = c.ChangeID, c.Setting.Value, c.Supersedes // deprecated, but programs read them
-	s.changes = append(s.changes, c)
 }
 
 // announceStep announces the current step on the event bus, and begins the next one. The caller must hold s.mu.
 func (s *Store) announceStep(e event.Applied) {
-	if e.Whole || slices.ContainsFunc(s.changes, func(c lot.Change) bool { return c.Kind == lot.SettingChanged || c.Kind == lot.Claimed }) {
+	changesSite := func(c lot.Change) bool { return c.Kind == lot.SettingChanged || c.Kind == lot.Claimed }
+	if e.Whole || slices.ContainsFunc(s.changes, changesSite) {
 		s.site.Store(new(readSite(s.doc)))
 	}
 	s.stamp.Store(max(s.stamp.Load(), uint64(s.doc.Clock())))

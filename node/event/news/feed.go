@@ -52,11 +52,12 @@ type Event struct {
 // A Feed turns the events on a node's bus into messages for people, and passes these to its followers.
 type Feed struct {
 	bus       *event.Bus
-	followers event.Topic[Event]
-	ended     chan struct{} // closed by Close
+	followers event.Topic[[]Event] // Follow attaches Follower.add
+	ended     chan struct{}        // closed by Close
 
 	mu      sync.Mutex
 	awaited map[lot.Plate]int // for each plate, the number of unanswered calls to gates
+	step    []Event           // the memory that publishApplied reuses
 }
 
 // NewFeed returns the feed of the node with this bus.
@@ -82,7 +83,7 @@ func (f *Feed) Publish(e Event) {
 	if e.At.IsZero() {
 		e.At = time.Now()
 	}
-	f.followers.Emit(e)
+	f.followers.Emit([]Event{e})
 }
 
 func (f *Feed) publishMember(m event.MemberChanged) {
@@ -130,23 +131,28 @@ func (f *Feed) publishApplied(a event.Applied) {
 	if !f.bus.IsReady() || !f.followers.HasListeners() {
 		return
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now, events := time.Now(), f.step[:0]
 	if a.Added+a.Removed > 0 {
-		f.Publish(Event{Kind: StateJoined, Count: a.Added, Gone: a.Removed})
+		events = append(events, Event{At: now, Kind: StateJoined, Count: a.Added, Gone: a.Removed})
 	}
-	now := time.Now()
 	for i := range a.Changes {
-		f.publishChange(&a.Changes[i], a.Way, now)
+		events = f.appendChange(events, &a.Changes[i], a.Way, now)
 	}
 	if a.Over > 0 {
-		f.Publish(Event{Kind: LotOver, Count: a.Over, Own: a.Way == event.Own})
+		events = append(events, Event{At: now, Kind: LotOver, Count: a.Over, Own: a.Way == event.Own})
 	}
+	f.step = events
+	f.followers.Emit(events)
 }
 
-func (f *Feed) publishChange(c *lot.Change, way event.Way, at time.Time) {
+// appendChange appends the event for a change, unless people need not hear of it. The caller must hold f.mu.
+func (f *Feed) appendChange(events []Event, c *lot.Change, way event.Way, at time.Time) []Event {
 	e := Event{At: at, Node: c.Host.Node, Here: c.Host == f.bus.Self, Plate: c.Plate, Gate: c.Gate}
 	switch {
 	case c.Overtaken:
-		return
+		return events
 	case c.Kind == lot.Entered:
 		e.Kind = VehicleCame
 	case c.Kind == lot.Exited && c.Plate != "":
@@ -154,10 +160,10 @@ func (f *Feed) publishChange(c *lot.Change, way event.Way, at time.Time) {
 	case c.Kind == lot.SettingChanged && !c.Setting.Initial:
 		e.Kind, e.Reason, e.Count = SettingSet, c.Setting.Name, c.Setting.Value
 	default:
-		return
+		return events
 	}
-	e.Own = way == event.Own || way == event.Answer || way != event.Served && c.Plate != "" && f.isAwaited(c.Plate)
-	f.Publish(e)
+	e.Own = way == event.Own || way == event.Answer || way != event.Served && c.Plate != "" && f.awaited[c.Plate] > 0
+	return append(events, e)
 }
 
 // AwaitAnswer records that a user of this node waits until a gate on another node lets plate p pass. The caller must
@@ -173,10 +179,4 @@ func (f *Feed) AwaitAnswer(p lot.Plate) (answered func()) {
 	}
 	add(1)
 	return func() { add(-1) }
-}
-
-func (f *Feed) isAwaited(p lot.Plate) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.awaited[p] > 0
 }

@@ -22,10 +22,11 @@ const (
 type Follower struct {
 	feed       *Feed
 	detach     func()
+	wantsOwn   bool
 	maxWaiting int
 
 	mu           sync.Mutex
-	waiting      []Event
+	waiting      []Event // Invariant: len(waiting) <= maxWaiting
 	taken        []Event // the latest result of Next; the following call reuses its memory
 	droppedCount int     // the number of events that came while the queue was full
 	changed      wait.Signal
@@ -34,14 +35,14 @@ type Follower struct {
 // Follow returns a Follower for all events from now on. If own is false, the Follower is for people: it omits the
 // events that this node's own user has caused, and keeps fewer events.
 func (f *Feed) Follow(own bool) *Follower {
-	follower := &Follower{feed: f, maxWaiting: maxForPeople}
+	follower := &Follower{feed: f, wantsOwn: own, maxWaiting: maxForPeople}
 	if own {
 		follower.maxWaiting = maxForPrograms
 	}
 	reader := weak.Make(follower) // the feed must not keep a Follower in memory after its reader has dropped it
-	follower.detach = f.followers.Attach(func(e Event) {
-		if f := reader.Value(); f != nil && (own || !e.Own) {
-			f.add(e)
+	follower.detach = f.followers.Attach(func(events []Event) {
+		if f := reader.Value(); f != nil {
+			f.add(events)
 		}
 	})
 	runtime.AddCleanup(follower, func(detach func()) { detach() }, follower.detach)
@@ -52,14 +53,21 @@ func (f *Feed) Follow(own bool) *Follower {
 // the Follower.
 func (f *Follower) Stop() { f.detach() }
 
-func (f *Follower) add(e Event) {
+// add copies events into the queue, and wakes the reader.
+func (f *Follower) add(events []Event) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if len(f.waiting) == f.maxWaiting {
-		f.droppedCount++
-		return
+	wasEmpty := len(f.waiting) == 0
+	for i := range events {
+		switch {
+		case events[i].Own && !f.wantsOwn:
+		case len(f.waiting) == f.maxWaiting:
+			f.droppedCount++
+		default:
+			f.waiting = append(f.waiting, events[i])
+		}
 	}
-	if f.waiting = append(f.waiting, e); len(f.waiting) == 1 {
+	if wasEmpty && len(f.waiting) > 0 {
 		f.changed.Send()
 	}
 }

@@ -2,11 +2,12 @@ package news_test
 
 import (
 	"context"
+	"reflect"
+	"testing"
+
 	"parking/lot"
 	"parking/node/event"
 	"parking/node/event/news"
-	"reflect"
-	"testing"
 )
 
 // Each fault is announced on the bus. People hear of the faults that interest them.

@@ -69,6 +69,7 @@ type Log struct {
 	isFull       bool
 	hasFaulted   bool // a write to the memory of a segment has failed, so not even the head changes any more
 	coder        coder
+	encoded      Record    // the record that coder encodes; in a variable, each record would escape to the heap
 	writtenEnd   int       // where the last record in the latest segment ends
 	lastSeen     time.Time // the time of the latest heartbeat
 
@@ -111,9 +112,9 @@ func (l *Log) Add(r Record) {
 		l.pending = r
 		return
 	}
-	l.write(&r)
+	l.write(r)
 	if r.Kind.IsChange() { // after write: a segment that begins with this change must not list it as an earlier one
-		l.addSeen(l.host, spans.Span{First: r.First, Last: r.First})
+		l.seenOf(l.host).Insert(r.First)
 	}
 }
 
@@ -134,29 +135,34 @@ func (l *Log) Restart() {
 
 // flush writes the pending record into the log. It leaves out arrivals that the log already has.
 func (l *Log) flush() {
+	if l.pending.Kind == 0 {
+		return
+	}
 	r := l.pending
 	l.pending = Record{}
 	if r.IsRead() {
-		l.write(&r)
+		l.write(r)
 	}
 	if r.Kind == Saw {
-		for _, s := range l.addSeen(r.Host, spans.Span{First: r.First, Last: r.Last}) {
+		for _, s := range l.seenOf(r.Host).Add(spans.Span{First: r.First, Last: r.Last}) {
 			r.First, r.Last = s.First, s.Last
-			l.write(&r)
+			l.write(r)
 		}
 	}
 }
 
-// addSeen records that the changes in s have arrived, and returns the new ones among them.
-func (l *Log) addSeen(host lot.Host, s spans.Span) []spans.Span {
-	if l.seen[host] == nil {
-		l.seen[host] = new(spans.Set)
+// seenOf returns the numbers of the changes of a process that have arrived.
+func (l *Log) seenOf(host lot.Host) *spans.Set {
+	set := l.seen[host]
+	if set == nil {
+		set = new(spans.Set)
+		l.seen[host] = set
 	}
-	return l.seen[host].Add(s)
+	return set
 }
 
 // write appends a record to the latest segment, or to a new segment if the latest one is full.
-func (l *Log) write(r *Record) {
+func (l *Log) write(r Record) {
 	done := !l.isFull && l.append(r)
 	if !done && !l.isFull && l.beginSegment() == nil {
 		done = l.append(r)
@@ -168,9 +174,10 @@ func (l *Log) write(r *Record) {
 }
 
 // append appends a record to the latest segment. It returns false if there is no room.
-func (l *Log) append(r *Record) bool {
+func (l *Log) append(r Record) bool {
 	l.coder.out = l.coder.out[:0]
-	l.coder.encode(r)
+	l.encoded = r
+	l.coder.encode(&l.encoded)
 	end := l.writtenEnd + len(l.coder.out)
 	if end > SegmentSize {
 		return false
@@ -242,8 +249,8 @@ func (l *Log) beginSegment() error {
 			first = append(first, Record{Kind: Saw, Real: l.lastSeen, Host: host, First: s.First, Last: s.Last})
 		}
 	}
-	for i := range first {
-		l.isFull = l.isFull || !l.append(&first[i])
+	for _, r := range first {
+		l.isFull = l.isFull || !l.append(r)
 	}
 	return nil
 }
@@ -259,8 +266,8 @@ func (l *Log) Heartbeat() {
 	last := l.lastSeen
 	if l.heartbeat(); l.lastSeen.Sub(last) > stallTime {
 		id := rand.Uint64()
-		l.write(&Record{Kind: FaultBegan, Real: last, First: id, Text: l.host.Node + Stalled})
-		l.write(&Record{Kind: FaultEnded, Real: l.lastSeen, First: id})
+		l.write(Record{Kind: FaultBegan, Real: last, First: id, Text: l.host.Node + Stalled})
+		l.write(Record{Kind: FaultEnded, Real: l.lastSeen, First: id})
 	}
 }
 
