@@ -30,6 +30,20 @@ const (
 // for people.
 type condition func(context.Context) (holds bool, state string)
 
+var awaitCommand = &Command{
+	Name:    "await",
+	Args:    "CONDITION [DURATION]",
+	Help:    "wait for a condition",
+	Example: "await members 3 5s",
+	More: "The conditions are: " + conditionsHelp + ". Without a duration, await gives up after 10s. Put a plate in " +
+		"quotes if it looks like a duration.",
+	group:   waitAndRepeat,
+	minArgs: 1,
+	maxArgs: 4,
+	suggest: suggestCondition,
+	run:     normalizePlates(awaitCondition, inLot),
+}
+
 func awaitCondition(c *call) (answer, error) {
 	args, timeout, err := c.splitTimeout()
 	if err != nil {

@@ -10,7 +10,23 @@ import (
 	"parking/node/cookie"
 )
 
-func cookieCommand(c *call) (answer, error) {
+var cookieCommand = &Command{
+	Name:    "cookie",
+	Args:    "[rotate [FILE] | accept [FILE]]",
+	Help:    "show or change the cookie",
+	Example: "cookie rotate",
+	More: "rotate gives all nodes a new cookie while they run: a random one, or the one in FILE. Each node writes it " +
+		"into its cookie file. If a node got its cookie from a flag or a variable, the answer names this node, because " +
+		"you must change the cookie there yourself. accept is for a node that was away during a rotation: it reads the " +
+		"new cookie from FILE, or from its own cookie file, and joins again. FILE is on the computer of the node. " +
+		"parking never prints the cookie.",
+	group:   manageNodes,
+	maxArgs: 2,
+	suggest: suggestCookie,
+	run:     manageCookie,
+}
+
+func manageCookie(c *call) (answer, error) {
 	if len(c.Args) == 0 {
 		return showCookie(c)
 	}

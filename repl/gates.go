@@ -10,6 +10,20 @@ import (
 	"parking/node"
 )
 
+var gateCommand = &Command{
+	Name:    "gate",
+	Args:    "N enter PLATE | N exit PLATE | N crash | N move NODE",
+	Help:    "use a gate on any node",
+	Example: `gate 2 enter "ABC 123"`,
+	More: "enter and exit send a vehicle through the gate. crash makes the gate's process panic, and its node starts it " +
+		"again. move hands the gate over to another node. " + plateRule,
+	group:   startHere,
+	minArgs: 2,
+	maxArgs: 3,
+	suggest: suggestGate,
+	run:     normalizePlates(useGate, inLot),
+}
+
 func useGate(c *call) (answer, error) {
 	g, err := c.parseGate(c.Args[0])
 	if err != nil {
@@ -66,12 +80,29 @@ func parseNumber(s, label string) (int, error) {
 	return v, nil
 }
 
+var rebalanceCommand = &Command{
+	Name:  "rebalance",
+	Help:  "spread gates over nodes",
+	group: manageNodes,
+	run:   rebalanceGates,
+}
+
 func rebalanceGates(c *call) (answer, error) {
 	moved, err := c.node.Rebalance(c.ctx)
 	if err == nil && moved == 0 {
 		return c.answerOK(nil, "the gates are spread already")
 	}
 	return c.answerOK(err, "%s moved", Count(moved, "gate"))
+}
+
+var gatesCommand = &Command{
+	Name: "gates",
+	Help: "which node runs which gate",
+	More: "EPOCH grows by one each time another node takes the gate over. IN and OUT count the vehicles that went " +
+		"through the gate, on all nodes. track_entry does not count, because it only names a gate.",
+	group:         startHere,
+	run:           showGates,
+	hasLongAnswer: true,
 }
 
 func showGates(c *call) (answer, error) {
@@ -89,6 +120,21 @@ func showGates(c *call) (answer, error) {
 			plainCell("epoch", g.Epoch, "EPOCH"), plainCell("in", g.In, "IN"), plainCell("out", g.Out, "OUT"),
 		}
 	})), nil
+}
+
+var setCommand = &Command{
+	Name:    "set",
+	Args:    "spaces N | gates N | ack N",
+	Help:    "set spaces, gates or acks",
+	Example: "set spaces 120",
+	More: "ack N applies only to this terminal: a command that changes the lot then waits until N other nodes have the " +
+		"change.",
+	group:         manageLot,
+	minArgs:       2,
+	maxArgs:       2,
+	suggest:       argumentCompleter(suggestSetting),
+	run:           changeSetting,
+	runAtTerminal: setAtTerminal,
 }
 
 // changeSetting executes the commands "set spaces N" and "set gates N".

@@ -23,6 +23,18 @@ const (
 // groups are all groups, in the order in which help lists them.
 var groups = []group{startHere, manageLot, compareAndCheck, manageNodes, causeFaults, waitAndRepeat}
 
+var helpCommand = &Command{
+	Name:          "help",
+	Args:          "[COMMAND]",
+	Help:          "this list, or one command",
+	Example:       "help gate",
+	group:         waitAndRepeat,
+	maxArgs:       1,
+	suggest:       argumentCompleter(suggestCommands),
+	run:           showHelp,
+	hasLongAnswer: true,
+}
+
 func showHelp(c *call) (answer, error) {
 	if len(c.Args) == 0 {
 		return answer{helpDocument(commands...), c.helpText()}, nil

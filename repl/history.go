@@ -12,6 +12,21 @@ import (
 	"parking/node"
 )
 
+var diffCommand = &Command{
+	Name:    "diff",
+	Args:    "NODE",
+	Help:    "compare with another node",
+	Example: "diff gary",
+	More: "+ marks a change that only this node has, and - a change that only the other node has. diff changes nothing. " +
+		"It also works while a fault separates the two nodes.",
+	group:         compareAndCheck,
+	minArgs:       1,
+	maxArgs:       1,
+	suggest:       argumentCompleter(suggestOtherNodes),
+	run:           diffReplicas,
+	hasLongAnswer: true,
+}
+
 // diffReplicas compares this node's copy of the list with the copy of another node. It shows the changes that only one
 // of the two copies has.
 func diffReplicas(c *call) (answer, error) {
@@ -96,6 +111,23 @@ func describeOmittedChanges(all node.Changes, where string) (text string) {
 // renderFootnote renders an explanation below a table.
 func (c *call) renderFootnote(text string) string {
 	return c.paintDim(" "+Wrap(text, 1, c.Width)) + "\n"
+}
+
+var whyCommand = &Command{
+	Name:    "why",
+	Args:    "PLATE",
+	Help:    "when a plate came and left",
+	Example: `why "ABC 123"`,
+	More: "CLOCK is the time of the change, by a hybrid logical clock. WAY says how the change came here: own = a user " +
+		"of this node made it; served = a gate here made it for a user of another node; answer = with the answer of a " +
+		"gate on another node; event = another node pushed it; pull = this node or the other one asked for missing " +
+		"changes; state = with a copy of the whole lot.",
+	group:         compareAndCheck,
+	minArgs:       1,
+	maxArgs:       1,
+	suggest:       argumentCompleter(suggestPlates),
+	run:           normalizePlates(withPlate(explainPlate), hasHistory),
+	hasLongAnswer: true,
 }
 
 func explainPlate(c *call, p lot.Plate, _ lot.GateID) (answer, error) {

@@ -66,6 +66,20 @@ func sendSavedLot(c *call) (answer, error) {
 	return answer{}, err
 }
 
+var loadCommand = &Command{
+	Name:    "load",
+	Args:    "FILE",
+	Help:    "bring a saved lot back",
+	Example: "load lot.json",
+	More: "load does not change vehicles that are in the lot already. The others come back with the gate, the node and " +
+		"the time of each entry.",
+	group:         manageLot,
+	minArgs:       1,
+	maxArgs:       1,
+	run:           loadLot,
+	runAtTerminal: sendSavedLot,
+}
+
 // loadLot adds the vehicles of a saved lot, which a terminal has sent.
 func loadLot(c *call) (answer, error) {
 	packed, isContent := strings.CutPrefix(c.Args[0], fileContentMark)

@@ -18,6 +18,19 @@ import (
 	"parking/node/member"
 )
 
+var trackEntryCommand = &Command{
+	Name:    "track_entry",
+	Args:    "PLATE GATE",
+	Help:    "record an entry here",
+	Example: `track_entry "ABC 123" 1`,
+	More:    "This node records the entry without asking the gate, so the gate is only a label. " + plateRule,
+	group:   startHere,
+	minArgs: 2,
+	maxArgs: 2,
+	suggest: argumentCompleter(nil, suggestGates),
+	run:     normalizePlates(withPlate(trackEntry), inLot),
+}
+
 func trackEntry(c *call, p lot.Plate, g lot.GateID) (answer, error) {
 	return c.answerEntry(c.node.TrackEntry(c.ctx, p, g))
 }
@@ -38,6 +51,19 @@ func (c *call) warnIfOver(now lot.Spaces) {
 	}
 }
 
+var trackExitCommand = &Command{
+	Name:    "track_exit",
+	Args:    "PLATE [GATE]",
+	Help:    "record an exit here",
+	Example: `track_exit "ABC 123" 1`,
+	More:    "This node records the exit without asking the gate, so the gate is only a label.",
+	group:   startHere,
+	minArgs: 1,
+	maxArgs: 2,
+	suggest: argumentCompleter(suggestPlates, suggestGates),
+	run:     normalizePlates(withPlate(trackExit), inLot),
+}
+
 func trackExit(c *call, p lot.Plate, g lot.GateID) (answer, error) {
 	now, err := c.node.TrackExit(c.ctx, p, g)
 	return c.answerOK(err, "%s", describeFreeSpaces(now))
@@ -53,6 +79,13 @@ func describeExcess(s lot.Spaces) string {
 		return ""
 	}
 	return fmt.Sprintf(", over by %d", s.Over())
+}
+
+var spacesCommand = &Command{
+	Name:  "spaces",
+	Help:  "free and taken spaces",
+	group: manageLot,
+	run:   showSpaces,
 }
 
 func showSpaces(c *call) (answer, error) {
@@ -118,6 +151,20 @@ func (s selection) vehicles(r node.Reading) iter.Seq2[int, lot.Vehicle] {
 			i++
 		}
 	}
+}
+
+var readCommand = &Command{
+	Name:    "read",
+	Args:    "[PLATE | PREFIX*] [--limit N] [--stale]",
+	Help:    "list this node's vehicles",
+	Example: "read ABC* --limit 20",
+	More: "NODE is the node that recorded the entry. If a vehicle came through a gate, this is the node on which the " +
+		"gate ran. With --ledger raft, read asks a majority first, and --stale shows this node's copy without asking.",
+	group:         startHere,
+	maxArgs:       4,
+	suggest:       suggestRead,
+	run:           normalizePlates(listVehicles, inLot),
+	hasLongAnswer: true,
 }
 
 // listVehicles executes the command read. It writes the vehicles one by one, because the whole text of a large lot

@@ -25,6 +25,14 @@ func membersWith(n Node, s member.Status) (names []string) {
 	return names
 }
 
+var membersCommand = &Command{
+	Name:          "members",
+	Help:          "the nodes and their state",
+	group:         manageNodes,
+	run:           showMembers,
+	hasLongAnswer: true,
+}
+
 func showMembers(c *call) (answer, error) {
 	return c.answerList("members", mapSlice(c.node.Members(), func(m node.Member) []cell {
 		status, self := string(m.Status), ""
@@ -47,6 +55,13 @@ func showMembers(c *call) (answer, error) {
 			{field{"status", m.Status}, "STATUS", status}, {field{"self", m.Self}, " ", self},
 		}
 	})), nil
+}
+
+var statusCommand = &Command{
+	Name:  "status",
+	Help:  "address, version, digest",
+	group: manageNodes,
+	run:   showStatus,
 }
 
 func showStatus(c *call) (answer, error) {
@@ -115,6 +130,17 @@ func describeVersion(vector map[string]uint64) string {
 	return fmt.Sprintf("%s (%d replicas; --format json lists each)", strings.Join(words, " "), len(vector))
 }
 
+var killNodeCommand = &Command{
+	Name:    "kill-node",
+	Args:    "[NODE]",
+	Help:    "crash this node or another",
+	Example: "kill-node gary",
+	group:   startHere,
+	maxArgs: 1,
+	suggest: argumentCompleter(suggestAliveNodes),
+	run:     killNode,
+}
+
 func killNode(c *call) (answer, error) {
 	self := c.node.Name()
 	if len(c.Args) > 0 && c.Args[0] != "" && c.Args[0] != self {
@@ -122,6 +148,20 @@ func killNode(c *call) (answer, error) {
 	}
 	a, err := c.answerOK(c.node.CheckFaults(), "%s dies", self)
 	return a, cmp.Or(err, ErrDie)
+}
+
+var pauseCommand = &Command{
+	Name:    "pause",
+	Args:    "NODE [DURATION]",
+	Help:    "freeze a node's process",
+	Example: "pause gary 5s",
+	More: "The process stops if it runs on this host. If it runs on another host, it continues, but all its messages get " +
+		"lost. Without a duration, the pause lasts until resume or heal.",
+	group:   causeFaults,
+	minArgs: 1,
+	maxArgs: 2,
+	suggest: argumentCompleter(suggestAliveNodes),
+	run:     pauseNode,
 }
 
 func pauseNode(c *call) (answer, error) {
@@ -156,9 +196,35 @@ func (c *call) foregroundHint(format, name string) string {
 	return fmt.Sprintf(format, name)
 }
 
+var resumeCommand = &Command{
+	Name:    "resume",
+	Args:    "NODE",
+	Help:    "continue a paused node",
+	Example: "resume gary",
+	group:   causeFaults,
+	minArgs: 1,
+	maxArgs: 1,
+	suggest: argumentCompleter(suggestAliveNodes),
+	run:     resumeNode,
+}
+
 func resumeNode(c *call) (answer, error) {
 	name := c.Args[0]
 	return c.answerOK(c.node.Resume(c.ctx, name), "%s goes on, and the nodes see each other%s", name, c.foregroundHint("; type fg in %s's terminal if it shows the shell", name))
+}
+
+var clockCommand = &Command{
+	Name:    "clock",
+	Args:    "NODE OFFSET",
+	Help:    "shift a node's wall clock",
+	Example: "clock gary +5m",
+	More: "OFFSET is at most 365 days, forwards or backwards, and replaces an earlier one. 0s corrects the clock. The " +
+		"node then writes wrong times into its changes, but no promise depends on these times.",
+	group:   causeFaults,
+	minArgs: 2,
+	maxArgs: 2,
+	suggest: argumentCompleter(suggestAliveNodes),
+	run:     shiftClock,
 }
 
 func shiftClock(c *call) (answer, error) {
@@ -172,6 +238,20 @@ func shiftClock(c *call) (answer, error) {
 		return c.answerOK(err, "%s's clock is right", name)
 	}
 	return c.answerOK(err, "%s's clock is off by %s", name, offset)
+}
+
+var restartCommand = &Command{
+	Name:    "restart",
+	Args:    "NODE",
+	Help:    "restart a node of a lab",
+	Example: "restart gary",
+	More: "If the node still runs, it leaves first. Then it starts again in its pane, with the same flags. For a node " +
+		"that was not started by a lab or a demo, restart prints the command that starts it again.",
+	group:   causeFaults,
+	minArgs: 1,
+	maxArgs: 1,
+	suggest: argumentCompleter(suggestOtherNodes),
+	run:     restartNode,
 }
 
 func restartNode(c *call) (answer, error) {
@@ -205,6 +285,16 @@ type StartError struct {
 // Error returns a text without the cookie, because a log can store errors.
 func (e *StartError) Error() string {
 	return strings.TrimSpace(e.Why+"; this starts it in a terminal "+e.Note) + ": " + e.Masked
+}
+
+var uiCommand = &Command{
+	Name: "ui",
+	Help: "address of the live page",
+	More: "The page shows in a browser what happens on all nodes. Its address contains a key, so that other users of " +
+		"this host cannot open the page.",
+	group:          compareAndCheck,
+	run:            showPage,
+	answerIsSecret: true,
 }
 
 // showPage answers with the address of this node's live page.

@@ -10,6 +10,22 @@ import (
 	"parking/node"
 )
 
+var spreadCommand = &Command{
+	Name:    "spread",
+	Args:    "PLATE",
+	Help:    "how a change spread",
+	Example: `spread "ABC 123"`,
+	More: "For the latest entry or exit of a plate, it shows how each node got this change: directly (1 hop) or through " +
+		"other nodes, and in how many messages. Gossip sends every change several times, so most messages bring " +
+		"nothing new.",
+	group:         compareAndCheck,
+	minArgs:       1,
+	maxArgs:       1,
+	suggest:       argumentCompleter(suggestPlates),
+	run:           normalizePlates(withPlate(showSpread), hasHistory),
+	hasLongAnswer: true,
+}
+
 // showSpread shows how the latest change of a plate has reached each node: over how many hops, and in how many
 // messages.
 func showSpread(c *call, p lot.Plate, _ lot.GateID) (answer, error) {

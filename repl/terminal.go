@@ -23,13 +23,40 @@ const (
 	clearCode      = "\x1b[H\x1b[2J" // moves the cursor to the top left, and clears the screen
 )
 
+var quitCommand = &Command{
+	Name:          "quit",
+	Alias:         "exit",
+	Help:          "end this node; also exit",
+	More:          "Ctrl-D on an empty line does the same. At an attached terminal, quit ends the terminal and not the node.",
+	group:         startHere,
+	runAtTerminal: quit,
+}
+
 func quit(*call) (answer, error) { return answer{document: success}, ErrQuit }
+
+var clearCommand = &Command{
+	Name:          "clear",
+	Help:          "clear the screen",
+	group:         waitAndRepeat,
+	runAtTerminal: clearScreen,
+}
 
 func clearScreen(c *call) (answer, error) {
 	if c.shell.Size == nil {
 		return answer{document: success}, nil
 	}
 	return answer{success, clearCode}, nil
+}
+
+var sourceCommand = &Command{
+	Name:          "source",
+	Args:          "FILE",
+	Help:          "run commands from a file",
+	Example:       "source commands.txt",
+	group:         waitAndRepeat,
+	minArgs:       1,
+	maxArgs:       1,
+	runAtTerminal: sourceFile,
 }
 
 func sourceFile(c *call) (answer, error) {
@@ -55,6 +82,30 @@ func sourceFile(c *call) (answer, error) {
 }
 
 var suggestOnOff = choiceCompleter(choice{word: "on"}, choice{word: "off"})
+
+var timeCommand = &Command{
+	Name:          "time",
+	Args:          "on | off",
+	Help:          "measure each command",
+	Example:       "time on",
+	group:         waitAndRepeat,
+	minArgs:       1,
+	maxArgs:       1,
+	suggest:       suggestOnOff,
+	runAtTerminal: switchOnOff,
+}
+
+var eventsCommand = &Command{
+	Name:          "events",
+	Args:          "on | off",
+	Help:          "show events, or hide them",
+	Example:       "events off",
+	group:         waitAndRepeat,
+	minArgs:       1,
+	maxArgs:       1,
+	suggest:       suggestOnOff,
+	runAtTerminal: switchOnOff,
+}
 
 // switchOnOff executes the commands "time" and "events". Their argument is on or off.
 func switchOnOff(c *call) (answer, error) {
@@ -90,6 +141,13 @@ func setAtTerminal(c *call) (answer, error) {
 		return c.answerOK(nil, "writes from this terminal wait for no other node")
 	}
 	return c.answerOK(nil, "writes from this terminal wait for %s", Count(n, "other node"))
+}
+
+var historyCommand = &Command{
+	Name:          "history",
+	Help:          "the lines typed so far",
+	group:         waitAndRepeat,
+	runAtTerminal: showHistory,
 }
 
 func showHistory(c *call) (answer, error) {
@@ -129,6 +187,19 @@ const (
 	defaultWatchInterval = 2 * time.Second       // between two runs of a watched command, if the user gives no interval
 	minWatchInterval     = 50 * time.Millisecond // the shortest interval that a user can give
 )
+
+var watchCommand = &Command{
+	Name:          "watch",
+	Args:          "[EVERY] COMMAND",
+	Help:          "repeat a command",
+	Example:       "watch 500ms gates",
+	More:          "watch runs the command again and again until Ctrl-C: every 2s, or after another duration.",
+	group:         waitAndRepeat,
+	minArgs:       1,
+	maxArgs:       -1,
+	suggest:       suggestWatch,
+	runAtTerminal: repeatCommand,
+}
 
 // repeatCommand executes the command "watch". It repeats another command until ctx is cancelled.
 func repeatCommand(c *call) (answer, error) {
