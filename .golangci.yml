@@ -7,11 +7,15 @@ linters:
   enable:
     - bodyclose
     - errorlint
+    - lll
     - misspell
     - nolintlint
     - predeclared
     - unconvert
   settings:
+    lll:
+      line-length: 140
+      tab-width: 4
     staticcheck:
       checks: ["all", "-ST1000"]
   exclusions:
@@ -19,6 +23,6 @@ linters:
     presets: [std-error-handling] # ignore errors of Close, os.Remove and similar functions
     rules:
       - path: _test\.go
-        linters: [errcheck]
+        linters: [errcheck, lll]
 formatters:
   enable: [gofmt]

@@ -45,8 +45,8 @@ type Config struct {
 // A Controller starts and stops the gates of this node according to the plan of Decide. It also sends requests to
 // gates on any node.
 //
-// Invariant: a gate starts only after the ledger has a claim of this process to it. Under crdt, that does not keep the
-// other side of a partition from running the gate, too.
+// Reconcile records a claim before it starts a gate. Under crdt, that does not keep the other side of a partition from
+// running the gate, too.
 type Controller struct {
 	Config
 	*Keeper[lot.Receipt]               // runs the gates of this node
@@ -75,7 +75,9 @@ func NewController(cfg Config) *Controller {
 // recordPassage adds the passage of a vehicle through a gate of this node to the ledger.
 func (c *Controller) recordPassage(g lot.GateID, p Passage) (lot.Receipt, error) {
 	return c.Ledger.Record(context.Background(), lot.Request{
-		Movements: []lot.Movement{{Plate: p.Plate, Gate: g, Out: p.Out}}, Gate: g, For: p.For,
+		Movements: []lot.Movement{{Plate: p.Plate, Gate: g, Out: p.Out}},
+		Gate:      g,
+		For:       p.For,
 	})
 }
 

@@ -63,7 +63,10 @@ func Decide(s Situation) Plan {
 	live := Live(s.Members)
 	place := Place(s.Site.Gates, live, Holders(s.Site, live))
 	claim := func(g lot.GateID, reason string) {
-		p.Claims = append(p.Claims, lot.GateClaim{Gate: g, Claim: Claim{Host: s.Self, Epoch: lot.HighestEpoch(s.Site.Claims[g]) + 1, Reason: reason}})
+		p.Claims = append(p.Claims, lot.GateClaim{
+			Gate:  g,
+			Claim: Claim{Host: s.Self, Epoch: lot.HighestEpoch(s.Site.Claims[g]) + 1, Reason: reason},
+		})
 	}
 	for g := lot.GateID(1); int(g) <= s.Site.Gates; g++ {
 		claims := s.Site.Claims[g]

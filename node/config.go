@@ -128,9 +128,16 @@ func WithAck(ctx context.Context, others int) context.Context { return core.With
 func DefaultConfig() Config {
 	c := core.DefaultConfig()
 	return Config{
-		Cluster: c.Cluster, Gates: c.Gates, Spaces: c.Spaces, Ledger: Ledger, Push: c.Push, Profile: c.Profile, Pull: c.Pull,
-		Die: func() { panic("node: nobody said how to die") },
-		Now: c.Now, Log: c.Log,
+		Cluster: c.Cluster,
+		Gates:   c.Gates,
+		Spaces:  c.Spaces,
+		Ledger:  Ledger,
+		Push:    c.Push,
+		Profile: c.Profile,
+		Pull:    c.Pull,
+		Die:     func() { panic("node: nobody said how to die") },
+		Now:     c.Now,
+		Log:     c.Log,
 	}
 }
 
@@ -138,10 +145,22 @@ func DefaultConfig() Config {
 // so that other programs can write a Config as one literal.
 func (c *Config) coreConfig() core.Config {
 	inner := core.Config{
-		Name: c.Name, Cluster: c.Cluster, Keys: c.Keys, Network: c.Network,
+		Name:    c.Name,
+		Cluster: c.Cluster,
+		Keys:    c.Keys,
+		Network: c.Network,
 		Options: join.Options{Apart: c.Apart, Join: c.Join, MustJoin: c.MustJoin, Lookup: c.Lookup, Seeds: c.Seeds},
-		Gates:   c.Gates, Spaces: c.Spaces, Push: c.Push, Profile: c.Profile, Ack: c.Ack,
-		Gossip: c.Gossip, Pull: c.Pull, Now: c.Now, Rand: c.Rand, Log: c.Log, LogSize: c.sizes.Log,
+		Gates:   c.Gates,
+		Spaces:  c.Spaces,
+		Push:    c.Push,
+		Profile: c.Profile,
+		Ack:     c.Ack,
+		Gossip:  c.Gossip,
+		Pull:    c.Pull,
+		Now:     c.Now,
+		Rand:    c.Rand,
+		Log:     c.Log,
+		LogSize: c.sizes.Log,
 	}
 	if c.Directory != nil {
 		inner.Directory = c.Directory

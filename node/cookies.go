@@ -79,5 +79,7 @@ func (n *Node) reportOtherCookie(m cluster.Member, err error) {
 		return
 	}
 	// One message for each member and each cookie of this node is enough.
-	n.Bus.NoticeOnce(m.Name+" "+n.ring.InUse().Fingerprint(), "whoever is at %s's address, %s, has another cookie: if it is %s it missed a rotation, or the cookie was rotated there too; give either side the other's: cookie accept FILE, or cookie rotate FILE for all of a side", m.Name, m.Addr, m.Name)
+	n.Bus.NoticeOnce(m.Name+" "+n.ring.InUse().Fingerprint(), "whoever is at %s's address, %s, has another cookie: "+
+		"if it is %s it missed a rotation, or the cookie was rotated there too; "+
+		"give either side the other's: cookie accept FILE, or cookie rotate FILE for all of a side", m.Name, m.Addr, m.Name)
 }

@@ -31,9 +31,14 @@ func (c *Config) openJournal() (*lotOnDisk, []disk.Record, error) {
 		return nil, nil, nil
 	}
 	journal, records, err := disk.Open(disk.Config{
-		FS: c.Data, Cluster: c.Cluster, Node: c.Name, Ledger: c.Ledger, SegmentSize: c.sizes.Segment, Timeout: syncTimeouts[c.Ledger],
-		IsUnused: persist.IsUnused,
-		Check:    func(records []disk.Record) error { return consensus.CheckOwner(records, c.Data.String(), c.Name) },
+		FS:          c.Data,
+		Cluster:     c.Cluster,
+		Node:        c.Name,
+		Ledger:      c.Ledger,
+		SegmentSize: c.sizes.Segment,
+		Timeout:     syncTimeouts[c.Ledger],
+		IsUnused:    persist.IsUnused,
+		Check:       func(records []disk.Record) error { return consensus.CheckOwner(records, c.Data.String(), c.Name) },
 	})
 	if err != nil {
 		return nil, nil, err
@@ -71,7 +76,8 @@ func (n *Node) runWithJournal(ctx context.Context) error {
 			journal.FS, waited.Seconds(), n.Name(), journal.Timeout.Seconds())
 	}
 	if journal.TornFile != "" {
-		n.Bus.Notice("%s ended with an unfinished write, as after a crash; %s has dropped this write, and has kept all earlier ones", journal.TornFile, n.Name())
+		n.Bus.Notice("%s ended with an unfinished write, as after a crash; %s has dropped this write, and has kept all earlier ones",
+			journal.TornFile, n.Name())
 	}
 	var watching sync.WaitGroup
 	defer watching.Wait()

@@ -31,7 +31,8 @@ func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates i
 		return in
 	})
 	if taken := n.Replica.Spaces().Taken + len(missing); n.raftLedger != nil && taken > spaces {
-		return r, lot.Refuse(lot.Full, "the lot would have %d vehicles in %d spaces, which --ledger raft never allows; nothing was loaded", taken, spaces)
+		return r, lot.Refuse(lot.Full, "the lot would have %d vehicles in %d spaces, which --ledger raft never allows; nothing was loaded",
+			taken, spaces)
 	}
 	if err := n.loadSettings(ctx, spaces, gates); err != nil {
 		return r, err
@@ -46,7 +47,8 @@ func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates i
 	} else {
 		r.Loaded, err = n.raftLedger.Load(ctx, missing)
 		if err != nil {
-			err = lot.Refuse(lot.CodeOf(err), "%d of %d vehicles were loaded, then: %v; load the file again to add the others", r.Loaded, len(missing), err)
+			err = lot.Refuse(lot.CodeOf(err), "%d of %d vehicles were loaded, then: %v; load the file again to add the others",
+				r.Loaded, len(missing), err)
 		}
 		for _, v := range missing {
 			r.Dropped += len(v.Conflicts)

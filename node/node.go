@@ -106,20 +106,40 @@ func New(cfg Config) (*Node, error) {
 	n.feed, n.reporter = news.NewFeed(n.Bus), newReporter(n, inner.Settings())
 	n.faults = n.newFaults(links, clock)
 	n.rotations = rotation.New(rotation.Config{
-		Self: n.Self.Node, Ring: n.ring, Store: cfg.Vault, Derive: private.DeriveKeys,
-		Ready: n.Life.Await, Members: n.View.All, Client: n.Parts.Links.Client, Changed: n.onCookiesChanged,
-		Bus: n.Bus, Log: cfg.Log,
+		Self:    n.Self.Node,
+		Ring:    n.ring,
+		Store:   cfg.Vault,
+		Derive:  private.DeriveKeys,
+		Ready:   n.Life.Await,
+		Members: n.View.All,
+		Client:  n.Parts.Links.Client,
+		Changed: n.onCookiesChanged,
+		Bus:     n.Bus,
+		Log:     cfg.Log,
 	})
 	n.inspector = inspect.New(inspect.Config{
-		Self: n.Self.Node, Replica: n.Replica, Bus: n.Bus, Ready: n.Life.Await, Members: n.View.All, Direct: n.direct(),
+		Self:        n.Self.Node,
+		Replica:     n.Replica,
+		Bus:         n.Bus,
+		Ready:       n.Life.Await,
+		Members:     n.View.All,
+		Direct:      n.direct(),
 		GossipRoute: func(isWanted func([]byte) bool) (member.Route, bool) { return n.Agent.Route(isWanted) },
 		IsRaft:      n.raftLedger != nil,
 	})
 	n.auditor = &audit.Auditor{
-		Self: n.Self, Ready: n.Life.Await, Ledger: n.Replica, Kind: cfg.Ledger, View: n.View, Direct: n.direct(),
+		Self:        n.Self,
+		Ready:       n.Life.Await,
+		Ledger:      n.Replica,
+		Kind:        cfg.Ledger,
+		View:        n.View,
+		Direct:      n.direct(),
 		HasMajority: func() bool { return n.raftLedger != nil && n.raftLedger.HasQuorum() },
 		IsHindered:  n.isHindered,
-		Running:     n.Controller.Running, Faults: n.InForce, Archive: cfg.History, Log: cfg.Log,
+		Running:     n.Controller.Running,
+		Faults:      n.InForce,
+		Archive:     cfg.History,
+		Log:         cfg.Log,
 	}
 	if n.onDisk != nil {
 		n.auditor.Data = n.onDisk.origin
@@ -148,8 +168,17 @@ func (n *Node) newLedger(p *core.Parts, initial []lot.Setting, clock *fault.Cloc
 	switch {
 	case n.cfg.Ledger == RaftLedger:
 		n.raftLedger = consensus.New(consensus.Config{
-			Self: p.Self, Replica: p.Replica, Journal: journal, Initial: initial, View: p.View, Links: p.Links, Bus: p.Bus,
-			Now: clock.Now, Rand: core.NewRand(n.cfg.Rand), Log: n.cfg.Log, QuorumChanged: p.Bus.SiteChanged.Send,
+			Self:          p.Self,
+			Replica:       p.Replica,
+			Journal:       journal,
+			Initial:       initial,
+			View:          p.View,
+			Links:         p.Links,
+			Bus:           p.Bus,
+			Now:           clock.Now,
+			Rand:          core.NewRand(n.cfg.Rand),
+			Log:           n.cfg.Log,
+			QuorumChanged: p.Bus.SiteChanged.Send,
 		})
 		return n.raftLedger
 	case journal != nil:
@@ -204,9 +233,19 @@ func (n *Node) direct() fault.Direct {
 
 func (n *Node) newFaults(links *fault.Table, clock *fault.Clock) *faults {
 	cfg := fault.Config{
-		Self: n.Self.Node, Disabled: n.cfg.NoFaults, Table: links, Clock: clock, Bus: n.Bus, Log: n.cfg.Log,
-		Ready: n.Life.Await, Members: n.View.All, Direct: n.direct(), Reconnect: n.Joiner.Reconnect,
-		Neighbours: func() ([]Neighbour, error) { return nil, nil }, Signal: n.cfg.Signal, Die: n.cfg.Die,
+		Self:       n.Self.Node,
+		Disabled:   n.cfg.NoFaults,
+		Table:      links,
+		Clock:      clock,
+		Bus:        n.Bus,
+		Log:        n.cfg.Log,
+		Ready:      n.Life.Await,
+		Members:    n.View.All,
+		Direct:     n.direct(),
+		Reconnect:  n.Joiner.Reconnect,
+		Neighbours: func() ([]Neighbour, error) { return nil, nil },
+		Signal:     n.cfg.Signal,
+		Die:        n.cfg.Die,
 	}
 	if n.cfg.Directory != nil && n.cfg.Signal != nil {
 		cfg.Neighbours = n.cfg.Directory.Neighbours

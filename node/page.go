@@ -42,8 +42,15 @@ func (n *Node) Tracer() *watch.Tracer { return n.tracer }
 
 func (n *Node) newTracer() *watch.Tracer {
 	t := &watch.Tracer{
-		Self: n.Self, Started: time.Now(), Bus: n.Bus, Ledger: n.Replica, Links: n.Links(), Faults: n.InForce,
-		Members: n.View.All, Running: n.Controller.Running, Page: n.Page,
+		Self:    n.Self,
+		Started: time.Now(),
+		Bus:     n.Bus,
+		Ledger:  n.Replica,
+		Links:   n.Links(),
+		Faults:  n.InForce,
+		Members: n.View.All,
+		Running: n.Controller.Running,
+		Page:    n.Page,
 	}
 	if n.raftLedger != nil {
 		t.Group = n.raftLedger.Group

@@ -99,7 +99,8 @@ func (c *call) splitTimeout() (args []string, timeout time.Duration, err error) 
 	case c.quoted, isPlate && goErr != nil:
 		return args, defaultAwaitTimeout, nil
 	case err != nil && last > 0 && last == needed:
-		return nil, 0, lot.Refuse(lot.Usage, "await %s takes a duration such as 5s or 2m after it, not %.40q", strings.Join(before, " "), word)
+		return nil, 0, lot.Refuse(lot.Usage, "await %s takes a duration such as 5s or 2m after it, not %.40q",
+			strings.Join(before, " "), word)
 	case err != nil, last == 1 && needed > 1: // the 0 in "members 0" is a number, not a duration
 		return args, defaultAwaitTimeout, nil
 	case last == 0:
@@ -114,7 +115,8 @@ func (c *call) splitTimeout() (args []string, timeout time.Duration, err error) 
 
 func (c *call) parseCondition(args []string) (condition, error) {
 	operands := map[string]string{
-		"members": "members N", "gates": "gates N nodes", "vehicle": "vehicle PLATE", "no": "no vehicle PLATE", "no vehicle": "no vehicle PLATE",
+		"members": "members N", "gates": "gates N nodes", "vehicle": "vehicle PLATE", "no": "no vehicle PLATE",
+		"no vehicle": "no vehicle PLATE",
 	}
 	text := strings.Join(args, " ")
 	switch first := args[0]; {
@@ -138,7 +140,8 @@ func (c *call) parseCondition(args []string) (condition, error) {
 			return in == (first == "vehicle"), fmt.Sprintf("%s %s on %s", p, describePresence(in), c.node.Name())
 		}, err
 	case slices.Contains(args, "vehicle"):
-		return nil, lot.Refuse(lot.Usage, `unknown condition %.60q; it takes one plate, in quotes if that has blanks, and a duration: await vehicle "ABC 123" 5s`, text)
+		return nil, lot.Refuse(lot.Usage,
+			`unknown condition %.60q; it takes one plate, in quotes if that has blanks, and a duration: await vehicle "ABC 123" 5s`, text)
 	}
 	hint := "there are " + conditionsHelp
 	if names := []string{"converged", "members", "gates", "vehicle"}; !slices.Contains(names, args[0]) {

@@ -122,7 +122,8 @@ func findCommand(name string) (*Command, error) {
 		}
 	}
 	if strings.HasSuffix(name, ">") {
-		return nil, lot.Refuse(lot.Usage, "unknown command %.40s; if it is the prompt of another program, leave it out", replaceControls(name))
+		return nil, lot.Refuse(lot.Usage, "unknown command %.40s; if it is the prompt of another program, leave it out",
+			replaceControls(name))
 	}
 	hint := DidYouMean(name, names, "help lists the commands")
 	if command := commandSynonyms[canonicalWord(name)]; command != "" {
@@ -133,8 +134,9 @@ func findCommand(name string) (*Command, error) {
 
 // commandSynonyms maps unknown commands that users often try, such as ls, to the command that they probably want.
 var commandSynonyms = map[string]string{
-	"?": "help", "man": "help", "ls": "read", "list": "read", "show": "read", "cars": "read", "vehicles": "read", "ps": "members", "nodes": "members",
-	"add": "track_entry", "park": "track_entry", "remove": "track_exit", "cut": "partition", "start": "parking --sname NAME in another terminal",
+	"?": "help", "man": "help", "ls": "read", "list": "read", "show": "read", "cars": "read", "vehicles": "read",
+	"ps": "members", "nodes": "members", "add": "track_entry", "park": "track_entry", "remove": "track_exit",
+	"cut": "partition", "start": "parking --sname NAME in another terminal",
 	"enter": "gate 1 enter PLATE", "leave": "gate 1 exit PLATE", "cls": "clear", "bye": "quit", "deltacrdt.read": "read",
 }
 
@@ -195,7 +197,8 @@ func (c *Command) checkOptions(l CommandLine) error {
 			return nil
 		}
 		first, _ := utf8.DecodeRuneInString(l.lineFrom(i))
-		if !unicode.Is(unicode.Pd, first) || !optionPattern.MatchString(word) || slices.ContainsFunc(own, func(o string) bool { return strings.Fields(o)[0] == word }) {
+		if !unicode.Is(unicode.Pd, first) || !optionPattern.MatchString(word) ||
+			slices.ContainsFunc(own, func(o string) bool { return strings.Fields(o)[0] == word }) {
 			continue
 		}
 		hint := "see help " + c.Name

@@ -39,7 +39,8 @@ func manageCookie(c *call) (answer, error) {
 		// The new cookie comes from a file and not from the line, because the history stores typed lines.
 		path := c.Args[1]
 		if !filepath.IsAbs(path) {
-			return answer{}, lot.Refuse(lot.Usage, "%s reads the file: give its whole path, as in /run/secrets/cookie, and never the cookie itself", c.node.Name())
+			return answer{}, lot.Refuse(lot.Usage,
+				"%s reads the file: give its whole path, as in /run/secrets/cookie, and never the cookie itself", c.node.Name())
 		}
 		var err error
 		if text, err = cookie.Read(path); err != nil {
@@ -117,7 +118,8 @@ func todoAfterRotation(r node.Rotation, n node.Rotated) string {
 	case n.Away:
 		return "when it is back: cookie accept FILE at its prompt, or start it with the new cookie" + source
 	}
-	return "it follows by itself, if it had the cookie before it went and is back within ten minutes; else cookie accept FILE at its prompt, or start it with the new one" + source
+	return "it follows by itself, if it had the cookie before it went and is back within ten minutes; " +
+		"else cookie accept FILE at its prompt, or start it with the new one" + source
 }
 
 func acceptCookie(c *call, text string) (answer, error) {

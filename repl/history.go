@@ -54,11 +54,13 @@ func diffReplicas(c *call) (answer, error) {
 	text += describeOmittedChanges(d.Here, "only here") + describeOmittedChanges(d.There, there)
 	switch {
 	case d.Whole:
-		text += c.renderFootnote("The logs do not reach back to all of it: what is in the lots was compared, and what came and went since is left out.")
+		text += c.renderFootnote("The logs do not reach back to all of it: what is in the lots was compared, " +
+			"and what came and went since is left out.")
 	case d.Here.None() && d.There.None():
 		text += c.renderFootnote("It is on its way just now: all changes are on both.")
 	case isLog:
-		text += c.renderFootnote("One copy is behind in the log. Both carry out the same changes in the same order, so they cannot contradict each other.")
+		text += c.renderFootnote("One copy is behind in the log. " +
+			"Both carry out the same changes in the same order, so they cannot contradict each other.")
 	}
 	return answer{document, text}, nil
 }

@@ -184,7 +184,8 @@ func pauseNode(c *call) (answer, error) {
 	if isolated {
 		return c.answerOK(err, "%s runs on another host: its process goes on, and all its traffic is cut, %s", name, until)
 	}
-	return c.answerOK(err, "%s's process is stopped, %s%s", name, until, c.foregroundHint("; after the pause, type fg in %s's terminal if it shows the shell", name))
+	return c.answerOK(err, "%s's process is stopped, %s%s", name, until,
+		c.foregroundHint("; after the pause, type fg in %s's terminal if it shows the shell", name))
 }
 
 // foregroundHint formats a hint for the user of a paused node. When a process stops, its shell takes over the terminal,
@@ -210,7 +211,8 @@ var resumeCommand = &Command{
 
 func resumeNode(c *call) (answer, error) {
 	name := c.Args[0]
-	return c.answerOK(c.node.Resume(c.ctx, name), "%s goes on, and the nodes see each other%s", name, c.foregroundHint("; type fg in %s's terminal if it shows the shell", name))
+	return c.answerOK(c.node.Resume(c.ctx, name), "%s goes on, and the nodes see each other%s", name,
+		c.foregroundHint("; type fg in %s's terminal if it shows the shell", name))
 }
 
 var clockCommand = &Command{

@@ -59,7 +59,9 @@ func showSpread(c *call, p lot.Plate, _ lot.GateID) (answer, error) {
 		}
 		return []cell{
 			{field{"node", a.Node}, "NODE", c.paintNode(a.Node)}, {field{"way", a.Way}, "WAY", way}, {field{"hops", a.Hops}, "HOPS", hop},
-			{field{"from", a.From}, "FROM", from}, {field{"messages", a.Copies}, "MESSAGES", copies}, {field: field{"answers", a.Err == nil}},
+			{field{"from", a.From}, "FROM", from},
+			{field{"messages", a.Copies}, "MESSAGES", copies},
+			{field: field{"answers", a.Err == nil}},
 		}
 	}))
 	text := Line(c.Width, string(p), changeKindName(latest.Kind)+byGate(latest.Gate)+" on "+c.paintNode(latest.Dot.Replica.Node()),

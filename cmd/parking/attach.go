@@ -30,7 +30,8 @@ func attachCommand() *cobra.Command {
 					return runAttach(ctx, sig, t, name, cluster)
 				})
 			case args[1] != "events":
-				return settings.Usagef("attach takes one name, not %d; a command goes after -c: parking attach %s -c spaces", len(args), name)
+				return settings.Usagef("attach takes one name, not %d; a command goes after -c: parking attach %s -c spaces",
+					len(args), name)
 			case len(args) > 2:
 				return settings.Usagef("attach %s events takes no further words", name)
 			case t.Scripted():
@@ -62,7 +63,8 @@ func runAttach(ctx context.Context, sig *console.Signals, t settings.TerminalFla
 	}
 	defer client.Close()
 	if c.Interactive() {
-		fmt.Printf("attached to %s %s   cluster %s\nhelp lists commands; quit ends this terminal, not the node\n", e.Name, e.Addr, e.Cluster)
+		fmt.Printf("attached to %s %s   cluster %s\nhelp lists commands; quit ends this terminal, not the node\n",
+			e.Name, e.Addr, e.Cluster)
 		c.Shell.Connect = host.ConnectHere(t.Env, e.Cluster)
 	}
 	c.Shell.Session, c.Shell.Name, c.Cluster = client, e.Name, e.Cluster

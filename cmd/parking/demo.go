@@ -36,7 +36,8 @@ func demoCommand(from settings.Sources) *cobra.Command {
 			"checks the answers. Without a FILE it plays the walkthrough. FILE is the path of a session,\n" +
 			"or of a Markdown page with a session in its ```parking blocks, or one of these names:\n" + builtIn.String(),
 		Example: "  parking demo --pace 700ms                         types slowly, for an audience\n" +
-			"  parking demo partition --ui --stay                explains each step in the browser, and plays it when you press PageDown\n" +
+			"  parking demo partition --ui --stay                explains each step in the browser, " +
+			"and plays it when you press PageDown\n" +
 			"  parking demo failover --step                      waits for a key before each step\n" +
 			"  parking demo failover --verbose                   also shows the events of each node\n" +
 			"  parking demo failover --record failover.cast      records a film for asciinema\n" +
@@ -70,7 +71,8 @@ func demoCommand(from settings.Sources) *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.DurationVar(&d.Pace, "pace", 0, "pause for this `DURATION` before each step, and type it key by key; in a terminal, the default leaves time to read")
+	f.DurationVar(&d.Pace, "pace", 0,
+		"pause for this `DURATION` before each step, and type it key by key; in a terminal, the default leaves time to read")
 	f.BoolVar(&d.StepByStep, "step", false, "show each step and wait for Enter, Space or PageDown before it is played")
 	f.BoolVar(&d.Verbose, "verbose", false, "also show the events of each node, and the duration of slow steps")
 	f.StringVar(&d.RecordPath, "record", "", "record to a `FILE`: .cast for asciinema, or .svg for a picture")

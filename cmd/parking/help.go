@@ -104,7 +104,8 @@ func addHelp(root *cobra.Command, from settings.Sources) {
 		}
 		return noArgs(c, rest)
 	}
-	config := configCommand(from, "config [FLAG...]", "list all settings, their values, and where these come from", (*settings.Settings).AddNodeFlags)
+	config := configCommand(from, "config [FLAG...]", "list all settings, their values, and where these come from",
+		(*settings.Settings).AddNodeFlags)
 	config.Long = "config lists each setting of a node, its value, and where this value comes from: a flag of this\n" +
 		"command, an environment variable, the file of --config, or the default. config serve lists\n" +
 		"the settings of parking serve, some of which have other defaults."

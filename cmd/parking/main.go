@@ -88,7 +88,9 @@ func rootCommand(serve *settings.Settings) *cobra.Command {
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return from.Load(c.Flags(), env()) }
 	node := nodeCommand(from)
 	node.Use, node.Short = "node [--sname NAME]", "run a node with a prompt (the default)"
-	root.AddCommand(node, serveCommand(serve), attachCommand(), demoCommand(from), learnCommand(from), benchCommand(), labCommand(from), uiCommand(), storyCommand(), compareCommand(from), &cobra.Command{
+	root.AddCommand(node, serveCommand(serve), attachCommand(), demoCommand(from), learnCommand(from), benchCommand())
+	root.AddCommand(labCommand(from), uiCommand(), storyCommand(), compareCommand(from))
+	root.AddCommand(&cobra.Command{
 		Use:   "version",
 		Short: "print the version of this program",
 		Args:  noArgs,

@@ -71,7 +71,8 @@ func build(ctx context.Context, dir string) error {
 // inlined lists the packages in which the program spends most of its time. The compiler inlines calls only in these
 // packages, because inlining in all packages makes the download a megabyte larger.
 var inlined = []string{
-	"runtime", "internal/...", "sync/...", "math/bits", "encoding/binary", ".../chacha20", ".../poly1305", "crypto/internal/fips140deps/...",
+	"runtime", "internal/...", "sync/...", "math/bits", "encoding/binary", ".../chacha20", ".../poly1305",
+	"crypto/internal/fips140deps/...",
 	"crypto/internal/fips140/edwards25519/...", "crypto/internal/fips140/aes/...", "crypto/internal/fips140/sha...",
 }
 
@@ -83,7 +84,9 @@ func compile(ctx context.Context) (program, goSupport []byte, err error) {
 	}
 	defer os.RemoveAll(dir)
 	// With these flags, the same source and the same version of Go give the same program, so links stay valid.
-	args := []string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -buildid=", "-o", filepath.Join(dir, "tab"), "-gcflags=all=-l"}
+	args := []string{
+		"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w -buildid=", "-o", filepath.Join(dir, "tab"), "-gcflags=all=-l",
+	}
 	for _, pattern := range inlined {
 		args = append(args, "-gcflags="+pattern+"=")
 	}
@@ -135,7 +138,8 @@ func (s site) addPages() error {
 		var out bytes.Buffer
 		if err == nil {
 			err = t.Execute(&out, map[string]any{
-				"Number": l.Number, "Title": l.Title, "Task": template.HTML(slides.ToHTML(l.Task)), "Bug": exercise.Of(l.Number).Bug, "Answer": l.Answer, "Lessons": lessons,
+				"Number": l.Number, "Title": l.Title, "Task": template.HTML(slides.ToHTML(l.Task)), "Bug": exercise.Of(l.Number).Bug,
+				"Answer": l.Answer, "Lessons": lessons,
 			})
 		}
 		s[name] = out.Bytes()
@@ -152,12 +156,14 @@ func (s site) addProgram(program []byte) {
 	w, _ := gzip.NewWriterLevel(&packed, 8) // level 9 saves only 1 kB more; a buffer never fails
 	_, _ = w.Write(program)
 	_ = w.Close()
-	s[versionFile] = fmt.Appendf(nil, "export const VERSION = %q, PROGRAM = %q, PROGRAM_SIZES = [%d, %d];\n", version, name, packed.Len(), len(program))
+	s[versionFile] = fmt.Appendf(nil, "export const VERSION = %q, PROGRAM = %q, PROGRAM_SIZES = [%d, %d];\n",
+		version, name, packed.Len(), len(program))
 	names, all := slices.Sorted(maps.Keys(s)), sha256.New()
 	for _, name := range names {
 		all.Write(s[name])
 	}
 	files, _ := json.Marshal(append(names, "./"))
-	s["offline.js"] = fmt.Appendf(nil, "const VERSION = %q, FILES = %s; // their hash is %x\n%s", version, files, all.Sum(nil), s["offline.js"])
+	s["offline.js"] = fmt.Appendf(nil, "const VERSION = %q, FILES = %s; // their hash is %x\n%s",
+		version, files, all.Sum(nil), s["offline.js"])
 	s[name] = packed.Bytes()
 }

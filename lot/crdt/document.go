@@ -42,18 +42,22 @@ const DefaultLog = 1 << 17
 // A Document is one replica's copy of the lot: its vehicles, its registers (for example the settings), and the causal
 // context. It is not safe for concurrent use, except that methods which only read may run at the same time.
 type Document struct {
-	self     Replica
-	author   Replica // the replica in whose name Enter, Exit and Set make mutations
-	clock    clock
-	seen     Version
-	seenHash hashSum
+	self   Replica
+	author Replica // the replica in whose name Enter, Exit and Set make mutations
+	clock  clock   // Invariant: not behind the stamp of any mutation that Join has merged
 
+	// The causal context. Invariant: seen has the dot of each live value, and no dot in early.
+	seen     Version
+	seenHash hashSum          // Invariant: seenHash == seen.hash()
+	early    map[Dot]struct{} // the superseded dots whose mutations have not arrived yet
+
+	// The live values. Invariant: a dot is in entries, or in keys, or in neither.
 	entries      *entries
-	registers    map[string][]Sibling
-	keys         map[Dot]string   // for the dot of each live register value, the key of the register
-	early        map[Dot]struct{} // the superseded dots whose mutations have not arrived yet
-	registerHash hashSum          // the hash of the register values and the early removals
-	log          log
+	registers    map[string][]Sibling // Invariant: no slice is empty
+	keys         map[Dot]string       // Invariant: keys[dot] == key exactly if registers[key] has a value with this dot
+	registerHash hashSum              // the hash of the register values and the early removals
+
+	log log // Invariant: seen has the dot of each mutation in log
 }
 
 // A Sibling is one live value of a register.

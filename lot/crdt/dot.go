@@ -172,8 +172,15 @@ func factHash(tag uint64, d Dot) hashSum {
 	return hashSum{mix(h + mix(d.Seq)), mix(mix(h^0x6a09e667f3bcc909) + d.Seq)}
 }
 
-func (s *hashSum) add(f hashSum)    { s.hi += f.hi; s.lo += f.lo }
-func (s *hashSum) remove(f hashSum) { s.hi -= f.hi; s.lo -= f.lo }
+func (s *hashSum) add(f hashSum) {
+	s.hi += f.hi
+	s.lo += f.lo
+}
+
+func (s *hashSum) remove(f hashSum) {
+	s.hi -= f.hi
+	s.lo -= f.lo
+}
 
 func (s hashSum) digest() (d Digest) {
 	binary.BigEndian.PutUint64(d[:8], s.hi)

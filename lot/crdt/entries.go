@@ -59,7 +59,9 @@ type record struct {
 
 func newEntries() *entries {
 	return &entries{
-		seed: maphash.MakeSeed(), byHash: make(map[uint32]uint32), replicaIndex: make(map[Replica]uint32),
+		seed:         maphash.MakeSeed(),
+		byHash:       make(map[uint32]uint32),
+		replicaIndex: make(map[Replica]uint32),
 	}
 }
 
@@ -84,8 +86,11 @@ func (e *entries) mutableRecord(n uint32) *record {
 func (e *entries) freeze() *entries {
 	e.freezes.Add(1)
 	return &entries{
-		pages: slices.Clone(e.pages), used: e.used, longPlates: maps.Clone(e.longPlates),
-		replicas: slices.Clip(e.replicas), count: e.count,
+		pages:      slices.Clone(e.pages),
+		used:       e.used,
+		longPlates: maps.Clone(e.longPlates),
+		replicas:   slices.Clip(e.replicas),
+		count:      e.count,
 	}
 }
 
@@ -139,7 +144,10 @@ func (e *entries) search(n uint32, p lot.Plate) uint32 {
 // withPlate yields the records of plate p.
 func (e *entries) withPlate(p lot.Plate) iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
-		for n := e.firstRecord(p); n != 0 && yield(n); n = e.search(e.at(n).next, p) {
+		for n := e.firstRecord(p); n != 0; n = e.search(e.at(n).next, p) {
+			if !yield(n) {
+				return
+			}
 		}
 	}
 }

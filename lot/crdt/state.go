@@ -29,8 +29,10 @@ func (m Merge) Changed() bool { return m != Merge{} }
 // State returns a copy of the whole document. Callers can read it while the document changes.
 func (d *Document) State() *State {
 	s := &State{
-		Version: d.Version(), entries: d.entries.freeze(),
-		registers: make([]Mutation, 0, len(d.keys)), early: make([]Dot, 0, len(d.early)),
+		Version:   d.Version(),
+		entries:   d.entries.freeze(),
+		registers: make([]Mutation, 0, len(d.keys)),
+		early:     make([]Dot, 0, len(d.early)),
 	}
 	for key, all := range d.registers {
 		for _, v := range all {

@@ -68,7 +68,9 @@ func (s Status) Silence() time.Duration {
 
 // equalsExceptHeard reports whether two statuses are equal, apart from the time of the last message.
 func (s Status) equalsExceptHeard(o Status) bool {
-	return s.Self == o.Self && s.Leader == o.Leader && s.IsFounded == o.IsFounded && s.HasJoined == o.HasJoined && s.IsCurrent == o.IsCurrent && s.IsSuperseded == o.IsSuperseded && s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied && s.IsWaiting == o.IsWaiting &&
+	return s.Self == o.Self && s.Leader == o.Leader && s.IsFounded == o.IsFounded && s.HasJoined == o.HasJoined &&
+		s.IsCurrent == o.IsCurrent && s.IsSuperseded == o.IsSuperseded && s.IsWaiting == o.IsWaiting &&
+		s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied &&
 		slices.Equal(s.Votes, o.Votes) && slices.Equal(s.Voters, o.Voters) && slices.Equal(s.OldVoters, o.OldVoters) &&
 		slices.Equal(s.Learners, o.Learners) && slices.Equal(s.uncommitted, o.uncommitted) && slices.Equal(s.replaced, o.replaced)
 }

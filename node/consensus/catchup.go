@@ -50,7 +50,8 @@ func (l *Ledger) Merge(ms []crdt.Mutation, _ replica.Delivery) error {
 		return !slices.ContainsFunc(ms, func(m crdt.Mutation) bool { return !d.Has(m.Dot) })
 	}
 	if !l.Replica.WaitUntil(ctx, hasAll) {
-		return lot.Refuse(lot.Unknown, "unknown: the gate has sent an answer, but %s has not received the change yet; read shows whether it was done", l.Self.Node)
+		return lot.Refuse(lot.Unknown,
+			"unknown: the gate has sent an answer, but %s has not received the change yet; read shows whether it was done", l.Self.Node)
 	}
 	return nil
 }

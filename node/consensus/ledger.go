@@ -107,7 +107,10 @@ func (l *Ledger) openLot(ctx context.Context) {
 		if s := l.loop.Status(); s.IsFounded && s.Leader == s.Self.ID {
 			r := lot.Request{Settings: l.Initial}
 			for g := 1; g <= l.Site().Gates; g++ {
-				r.Claims = append(r.Claims, lot.GateClaim{Gate: lot.GateID(g), Claim: lot.Claim{Host: l.Self, Epoch: 1, Reason: gates.ReasonFirst}})
+				r.Claims = append(r.Claims, lot.GateClaim{
+					Gate:  lot.GateID(g),
+					Claim: lot.Claim{Host: l.Self, Epoch: 1, Reason: gates.ReasonFirst},
+				})
 			}
 			if _, err := l.Record(ctx, r); err != nil {
 				l.Log.Info("the lot has no settings yet", "err", err)

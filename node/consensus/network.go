@@ -292,7 +292,8 @@ func (l *Ledger) Receive(ctx context.Context, m *wire.PushRequest) error {
 	if s := w.GetSender(); s != nil {
 		in.Peers, in.Ended = l.network.storeDescription(caller.Name, s)
 		if in.Peers != nil && l.Journal != nil && !s.GetHasDisk() {
-			l.Bus.NoticeOnce("no disk "+caller.Name, "%s runs without --data, so it loses its log and its vote when it ends; give --data to all nodes", caller.Name)
+			l.Bus.NoticeOnce("no disk "+caller.Name,
+				"%s runs without --data, so it loses its log and its vote when it ends; give --data to all nodes", caller.Name)
 		}
 	}
 	l.loop.Add(in)

@@ -159,7 +159,8 @@ type Retirement struct {
 
 // Error returns one line that tells the user what to do.
 func (r *Retirement) Error() string {
-	return fmt.Sprintf("the cluster's cookie was rotated at %s, at %s; give this node the new one: in its cookie file, by --cookie, or by cookie accept FILE at its prompt",
+	return fmt.Sprintf("the cluster's cookie was rotated at %s, at %s; "+
+		"give this node the new one: in its cookie file, by --cookie, or by cookie accept FILE at its prompt",
 		r.At.UTC().Format(time.RFC3339), r.By)
 }
 

@@ -1,16 +1,3 @@
-// Package core implements one member of a parking cluster, and nothing else. The member finds the other nodes, keeps
-// the list of parked vehicles, and runs gates.
-//
-// The package connects the parts that do this work. New makes each part after the parts that it needs:
-//
-//   - [credential.Certificate] proves that the node belongs to the cluster,
-//   - [cluster.View] knows which nodes are alive, and [cluster.Links] has a connection to each of them,
-//   - [replica.Store] is this node's copy of the list, and [replicate.Replicator] exchanges changes with other copies,
-//   - [gates.Controller] decides which gates this node runs, and runs them,
-//   - [join.Joiner] finds the cluster, joins it, and keeps this node in it.
-//
-// Other packages add to a node from outside, by means of [Extensions], its events and its server. So faults, histories
-// and other ledgers need no code here.
 package core
 
 import (
@@ -40,25 +27,25 @@ import (
 type Node struct {
 	cfg Config
 	Parts
-	handlers peer.Handlers // answer other nodes
+	handlers peer.Handlers // answer other nodes; no longer change once Run has begun
 }
 
 // Parts are the parts of a node. Other packages use them to observe the node, to call other nodes, or to change what
-// the node does.
+// the node does. Invariant: New sets each field but Agent once, and none changes afterwards.
 type Parts struct {
 	Self        lot.Host
 	Bus         *event.Bus // announces everything that happens on the node
 	Life        *lifecycle.Lifecycle
-	Credentials peer.Credentials
-	Mux         *member.Mux // the network, which gossip and calls share
-	View        *cluster.View
-	Links       *cluster.Links
-	Replica     *replica.Store // this node's copy of the list
-	Replicator  *replicate.Replicator
-	Ledger      Ledger // records what this node changes: in Replica alone, or together with other nodes
-	Controller  *gates.Controller
-	Joiner      *join.Joiner
-	Agent       *member.Agent // nil until Run starts it
+	Credentials peer.Credentials      // prove that the node belongs to the cluster
+	Mux         *member.Mux           // the network, which gossip and calls share
+	View        *cluster.View         // knows which nodes are alive
+	Links       *cluster.Links        // has a connection to each of them
+	Replica     *replica.Store        // this node's copy of the lot
+	Replicator  *replicate.Replicator // exchanges changes with other copies; never runs under raft
+	Ledger      Ledger                // records what this node changes: in Replica alone, or together with other nodes
+	Controller  *gates.Controller     // decides which gates this node runs, and runs them
+	Joiner      *join.Joiner          // finds the cluster, joins it, and keeps this node in it
+	Agent       *member.Agent         // Serf; nil until Run starts it
 }
 
 // New returns a node that has not started. New takes ownership of cfg.Network, even if it returns an error.

@@ -61,8 +61,14 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	n.Life.Enter(lifecycle.Joining, "joining")
 	key := n.cfg.Keys.Gossip()
 	n.Agent, err = member.New(member.Config{
-		Name: n.Self.Node, Incarnation: n.Self.Incarnation, Cluster: n.cfg.Cluster,
-		Key: key[:], Profile: n.cfg.Profile, Gossip: n.cfg.Gossip, Transport: n.Mux, Log: n.cfg.Log,
+		Name:        n.Self.Node,
+		Incarnation: n.Self.Incarnation,
+		Cluster:     n.cfg.Cluster,
+		Key:         key[:],
+		Profile:     n.cfg.Profile,
+		Gossip:      n.cfg.Gossip,
+		Transport:   n.Mux,
+		Log:         n.cfg.Log,
 	})
 	if err != nil {
 		_ = n.Mux.Shutdown()

@@ -29,7 +29,8 @@ func (j *Journal) encodeFormat() []byte {
 func (j *Journal) checkVersion(text []byte) error {
 	words := append(strings.Fields(string(text)), "", "", "")
 	if version, _ := strconv.Atoi(words[2]); words[0] == "parking" && words[1] == "data" && version > formatVersion {
-		return fmt.Errorf("a newer parking has written %s in format %d, and this one reads only format %d; upgrade parking, or give --data another directory",
+		return fmt.Errorf("a newer parking has written %s in format %d, and this one reads only format %d; "+
+			"upgrade parking, or give --data another directory",
 			j.FS, version, formatVersion)
 	}
 	return nil

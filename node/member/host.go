@@ -48,8 +48,13 @@ func Listen(ip net.IP, port int, log *slog.Logger) (Transport, error) {
 	listens, _ := netip.AddrFromSlice(ip)
 	advertised, _ := AdvertisedAddr(listens.Unmap())
 	h := &netTransport{
-		advertised: advertised.AsSlice(), port: tcp.Addr().(*net.TCPAddr).Port, udp: udp, tcp: tcp, log: log,
-		packets: make(chan *Packet), streams: make(chan net.Conn),
+		advertised: advertised.AsSlice(),
+		port:       tcp.Addr().(*net.TCPAddr).Port,
+		udp:        udp,
+		tcp:        tcp,
+		log:        log,
+		packets:    make(chan *Packet),
+		streams:    make(chan net.Conn),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.running.Go(h.receive)

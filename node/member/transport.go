@@ -200,7 +200,10 @@ type startupTransport struct {
 func newStartupTransport(t Transport, configure func()) *startupTransport {
 	opened := make(chan struct{})
 	return &startupTransport{
-		Transport: t, opened: opened, open: sync.OnceFunc(func() { close(opened) }), configure: sync.OnceFunc(configure),
+		Transport: t,
+		opened:    opened,
+		open:      sync.OnceFunc(func() { close(opened) }),
+		configure: sync.OnceFunc(configure),
 	}
 }
 

@@ -45,7 +45,9 @@ type addressMonitor struct {
 // newAddressMonitor returns a monitor of the address that the node announces, and a transport that sends nothing while
 // the host lacks this address. The function listenAddress returns the address at which the node would listen after a
 // restart.
-func newAddressMonitor(name string, t member.Transport, listenAddress func() (netip.Addr, error), log *slog.Logger) (member.Transport, *addressMonitor, error) {
+func newAddressMonitor(
+	name string, t member.Transport, listenAddress func() (netip.Addr, error), log *slog.Logger,
+) (member.Transport, *addressMonitor, error) {
 	ip, _, err := t.FinalAdvertiseAddr("", 0)
 	if err != nil {
 		return t, nil, err
@@ -95,7 +97,8 @@ func (m *addressMonitor) run(ctx context.Context) error {
 			m.adviseNewAddress()
 		case m.IsService && missing >= addressTimeout:
 			if ip := m.newAddr(); ip.IsValid() && ip != m.ip {
-				return fmt.Errorf("this host has had no address %s for %v, by which the others know this node; start it again, and it has %s", m.ip, addressTimeout, ip)
+				return fmt.Errorf("this host has had no address %s for %v, by which the others know this node; "+
+					"start it again, and it has %s", m.ip, addressTimeout, ip)
 			}
 		}
 	}
@@ -130,7 +133,8 @@ func (m *addressMonitor) adviseNewAddress() {
 		flags += " --bind " + other.String()
 	}
 	m.isReported = true
-	m.notice("this computer has lost the address %s, at which the other nodes reach this one, and has %s now; go back to the former network, "+
+	m.notice("this computer has lost the address %s, at which the other nodes reach this one, and has %s now; "+
+		"go back to the former network, "+
 		"or type save lot.json and quit, start this node again as before but with %s, and type load lot.json", m.ip, other, flags)
 }
 

@@ -19,7 +19,8 @@ func (h *Node) openData() error {
 	}
 	h.isDataNew = !disk.HasJournal(path)
 	if parent := filepath.Dir(path); h.isDataNew && disk.HasJournal(parent) { // status shows this path, so users copy it
-		return fmt.Errorf("%s is the directory of one node, and --data needs the one above it; give --data %s", parent, filepath.Dir(parent))
+		return fmt.Errorf("%s is the directory of one node, and --data needs the one above it; give --data %s",
+			parent, filepath.Dir(parent))
 	}
 	h.data, err = disk.OpenDir(path)
 	return err

@@ -23,7 +23,9 @@ import (
 
 // DialNode connects to a node that runs on this host, and waits until it accepts commands. A timeout of 0 means no
 // limit.
-func DialNode(ctx context.Context, env settings.Env, name, cluster string, timeout time.Duration) (*attach.Client, discover.LiveNode, error) {
+func DialNode(
+	ctx context.Context, env settings.Env, name, cluster string, timeout time.Duration,
+) (*attach.Client, discover.LiveNode, error) {
 	e, err := FindNode(env, name, cluster)
 	if err != nil {
 		return nil, e, err
@@ -43,7 +45,9 @@ func DialNode(ctx context.Context, env settings.Env, name, cluster string, timeo
 func ConnectHere(env settings.Env, cluster string) repl.Connector {
 	return func(ctx context.Context, node string) (repl.Session, func(), error) {
 		if found, _ := FindNodes(env, node, cluster); len(found) == 0 {
-			return nil, nil, lot.Refuse(lot.Unreachable, "%s does not run on this computer; type the command at its own prompt, or start it here: %s --sname %[1]s", node, env.ProgramName())
+			return nil, nil, lot.Refuse(lot.Unreachable,
+				"%s does not run on this computer; type the command at its own prompt, or start it here: %s --sname %[1]s",
+				node, env.ProgramName())
 		}
 		client, _, err := DialNode(ctx, env, node, cluster, connectTimeout)
 		if err != nil {

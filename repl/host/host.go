@@ -99,7 +99,8 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 		return nil, err
 	}
 	if s.Addr.IsUnspecified() && h.Address.ip.IsLoopback() {
-		note("note: this computer has no network, so nodes on other computers cannot join this one; connect it to a network, and start the node again")
+		note("note: this computer has no network, so nodes on other computers cannot join this one; " +
+			"connect it to a network, and start the node again")
 	}
 	cfg := node.DefaultConfig()
 	cfg.Name, cfg.Cluster, cfg.Keys, cfg.Vault = s.Name, s.Cluster, keys, cookies

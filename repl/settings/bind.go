@@ -32,7 +32,8 @@ func (s *Settings) ParseBind() error {
 	}
 	if ip, err := netip.ParseAddr(host); err == nil {
 		s.Addr = ip
-		return errorfIf(IsLinkLocal(ip), "--bind %.80s is a link-local address, at which other nodes cannot reach this one; give another address of this host", s.Bind)
+		return errorfIf(IsLinkLocal(ip),
+			"--bind %.80s is a link-local address, at which other nodes cannot reach this one; give another address of this host", s.Bind)
 	}
 	all, err := net.Interfaces()
 	if err != nil {
@@ -46,7 +47,8 @@ func (s *Settings) ParseBind() error {
 				return fmt.Errorf("--bind %s: %w", host, err)
 			}
 			s.Addr = firstReachable(addrs)
-			return errorfIf(!s.Addr.IsValid(), "--bind %s: that interface has no address to listen on; give another, or an IP address", host)
+			return errorfIf(!s.Addr.IsValid(), "--bind %s: that interface has no address to listen on; give another, or an IP address",
+				host)
 		}
 		names = append(names, i.Name)
 	}

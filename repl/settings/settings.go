@@ -76,7 +76,12 @@ func (s *Settings) AddNodeFlags(f *pflag.FlagSet) {
 func (s *Settings) AddServeFlags(f *pflag.FlagSet) {
 	s.addCommonFlags(f)
 	s.Format = string(repl.Table) // parking serve has no --format, but "help config" needs a format
-	for name, value := range map[string]string{"profile": string(node.LAN), "metrics": "127.0.0.1:9102", "ui": ListenerOff, "log-level": "info"} {
+	for name, value := range map[string]string{
+		"profile":   string(node.LAN),
+		"metrics":   "127.0.0.1:9102",
+		"ui":        ListenerOff,
+		"log-level": "info",
+	} {
 		flag := f.Lookup(name)
 		flag.DefValue = value
 		_ = flag.Value.Set(value) // cannot fail, because a string flag accepts any value
@@ -87,7 +92,8 @@ func (s *Settings) addCommonFlags(f *pflag.FlagSet) {
 	f.SortFlags = false // help lists the flags in the order of the calls below
 	f.StringVar(&s.Name, "sname", "", "`NAME` of this node: 1 to 32 of a-z, 0-9 and -; without it, the node takes a free name")
 	f.StringVar(&s.Cookie, "cookie", "", "`SECRET` that all nodes of the cluster share")
-	f.StringVar(&s.CookieFile, "cookie-file", defaultCookieFile, "`FILE` with the cookie, if --cookie is not set; the first start creates it")
+	f.StringVar(&s.CookieFile, "cookie-file", defaultCookieFile,
+		"`FILE` with the cookie, if --cookie is not set; the first start creates it")
 	f.StringVar(&s.Cluster, "cluster", "parking", "`NAME` of the cluster")
 	f.StringArrayVar(&s.Join, "join", nil, "`HOST:PORT` of a node to join (repeatable)")
 	f.StringVar(&s.Discover, "discover", DiscoverHost, "`HOW` to find other nodes: host, dns:NAME[:PORT] or none")
@@ -98,7 +104,8 @@ func (s *Settings) addCommonFlags(f *pflag.FlagSet) {
 	f.IntVar(&s.Spaces, "spaces", 100, "number `N` of spaces in a new lot")
 	f.StringVar(&s.Ledger, "ledger", node.Ledger, "`KIND` of ledger: with crdt, each node answers alone; with raft, a majority must agree")
 	f.StringVar(&s.Data, "data", "", "`DIR` that keeps the lot on disk; this node uses DIR/NAME")
-	f.StringVar(&s.Push, "push", string(node.Gossip), "`LANE` on which changes travel: gossip through other nodes, or fanout to each node directly")
+	f.StringVar(&s.Push, "push", string(node.Gossip),
+		"`LANE` on which changes travel: gossip through other nodes, or fanout to each node directly")
 	f.IntVar(&s.Ack, "ack", 0, "answer a change only when `N` other nodes have it")
 	f.BoolVar(&s.NoFaults, "no-faults", false, "refuse kill-node and other faults")
 	f.StringVar(&s.Profile, "profile", string(node.Laptop), "`PROFILE` of the network between the nodes: laptop or lan")

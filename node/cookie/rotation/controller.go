@@ -229,7 +229,8 @@ func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequ
 	case *wire.CookieRequest_Forget:
 		in.kind, in.fingerprint = drop, step.Forget
 	default:
-		err = lot.Refuse(lot.Usage, "%s does not know that step of a rotation; give all nodes the same version of parking", s.Rotations.cfg.Self)
+		err = lot.Refuse(lot.Usage, "%s does not know that step of a rotation; give all nodes the same version of parking",
+			s.Rotations.cfg.Self)
 	}
 	var unsaved error
 	if err == nil {
@@ -238,7 +239,11 @@ func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequ
 	if in.kind == stage && err == nil {
 		unsaved = s.Rotations.cfg.Store.Check(in.text)
 	}
-	reply := &wire.CookieReply{Verdict: peer.EncodeResult(err), Source: peer.ValidText(s.Rotations.cfg.Store.Source()), Kept: unsaved == nil}
+	reply := &wire.CookieReply{
+		Verdict: peer.EncodeResult(err),
+		Source:  peer.ValidText(s.Rotations.cfg.Store.Source()),
+		Kept:    unsaved == nil,
+	}
 	if unsaved != nil {
 		reply.Why = peer.ValidText(unsaved.Error())
 	}

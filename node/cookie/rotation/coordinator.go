@@ -173,7 +173,8 @@ func (co *coordinator) stage(ctx context.Context, next string, random bool) erro
 			return nil
 		}
 	}
-	return lot.Refuse(lot.Refused, "no node can write a new cookie to its cookie file; put one into a file yourself and give that: cookie rotate FILE")
+	return lot.Refuse(lot.Refused,
+		"no node can write a new cookie to its cookie file; put one into a file yourself and give that: cookie rotate FILE")
 }
 
 // stageError returns an error that says in one line why some of the named nodes have not staged the cookie. isText is
@@ -193,7 +194,7 @@ func (co *coordinator) stageError(names []string, isText bool) error {
 			older = append(older, name)
 		case code == connect.CodeInvalidArgument && !isText:
 			textOnly = append(textOnly, name)
-		case !connect.IsWireError(err), slices.Contains([]connect.Code{connect.CodeUnavailable, connect.CodeDeadlineExceeded, connect.CodeCanceled}, code):
+		case !connect.IsWireError(err), code == connect.CodeUnavailable, code == connect.CodeDeadlineExceeded, code == connect.CodeCanceled:
 			silent = append(silent, name)
 		default:
 			return lot.Refuse(lot.Refused, "%s cannot take the cookie: %s; nothing was changed", name, peer.ClipLine(err.Error()))
@@ -201,11 +202,17 @@ func (co *coordinator) stageError(names []string, isText bool) error {
 	}
 	switch {
 	case len(older) > 0:
-		return lot.Refuse(lot.Refused, "%s cannot rotate the cookie, being of an older version of parking; nothing was changed; upgrade first", strings.Join(older, " "))
+		return lot.Refuse(lot.Refused,
+			"%s cannot rotate the cookie, being of an older version of parking; nothing was changed; upgrade first",
+			strings.Join(older, " "))
 	case len(textOnly) > 0:
-		return lot.Refuse(lot.Refused, "the cookie is not UTF-8 text, and %s cannot take such a cookie, being of an older version of parking; nothing was changed; upgrade first, or give a cookie of plain characters", strings.Join(textOnly, " "))
+		return lot.Refuse(lot.Refused, "the cookie is not UTF-8 text, and %s cannot take such a cookie, "+
+			"being of an older version of parking; nothing was changed; upgrade first, or give a cookie of plain characters",
+			strings.Join(textOnly, " "))
 	case len(silent) > 0:
-		return lot.Refuse(lot.Unreachable, "%s cannot be reached; nothing was changed; rotate again when members shows it alive and reachable, or failed", strings.Join(silent, " "))
+		return lot.Refuse(lot.Unreachable,
+			"%s cannot be reached; nothing was changed; rotate again when members shows it alive and reachable, or failed",
+			strings.Join(silent, " "))
 	}
 	return nil
 }
@@ -228,7 +235,8 @@ func (co *coordinator) results(random bool) (all []NodeResult) {
 	}
 	for i := range all { // no store has kept the cookie, for example because the disks are full
 		if all[i].Turned {
-			all[i].Why = "no node could write the new cookie to its cookie file; put one into a file yourself, and give that before a node ends: cookie rotate FILE"
+			all[i].Why = "no node could write the new cookie to its cookie file; " +
+				"put one into a file yourself, and give that before a node ends: cookie rotate FILE"
 		}
 	}
 	return all

@@ -95,9 +95,14 @@ const evidenceTimeout = time.Minute
 // NewView returns an empty view for the node self.
 func NewView(self lot.Host, bus *event.Bus) *View {
 	return &View{
-		self: self, bus: bus, recheck: make(chan struct{}, 1), waiters: make(chan chan struct{}),
-		failed: make(map[lot.Host]evidence), keepAlives: make(map[lot.Host]time.Time),
-		replacements: make(map[string]Replacement), former: make(map[string]lot.Host),
+		self:         self,
+		bus:          bus,
+		recheck:      make(chan struct{}, 1),
+		waiters:      make(chan chan struct{}),
+		failed:       make(map[lot.Host]evidence),
+		keepAlives:   make(map[lot.Host]time.Time),
+		replacements: make(map[string]Replacement),
+		former:       make(map[string]lot.Host),
 	}
 }
 
@@ -273,7 +278,11 @@ func memberEvents(old, now []Member) (events []event.MemberChanged) {
 		switch {
 		case m.Status == member.Alive && restarted:
 			events = append(events, event.MemberChanged{
-				Host: was.Host(), Transition: event.Lost, Status: string(member.Failed), Reason: "restarted", Alive: alive - 1,
+				Host:       was.Host(),
+				Transition: event.Lost,
+				Status:     string(member.Failed),
+				Reason:     "restarted",
+				Alive:      alive - 1,
 			})
 			e.Transition = event.Joined
 		case m.Status == member.Alive && was.Status != member.Alive:

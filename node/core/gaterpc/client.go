@@ -67,7 +67,10 @@ func (c *Client) Pass(ctx context.Context, node string, g lot.GateID, p gates.Pa
 		return r, gates.ErrElsewhere
 	}
 	reply, err := link.Pass(ctx, connect.NewRequest(&wire.PassRequest{
-		Gate: uint32(g), Plate: string(p.Plate), Out: p.Out, Version: crdt.EncodeVersion(c.Replica.Version()),
+		Gate:    uint32(g),
+		Plate:   string(p.Plate),
+		Out:     p.Out,
+		Version: crdt.EncodeVersion(c.Replica.Version()),
 	}))
 	if err != nil {
 		return r, c.callError(err, "gate %d on %s was asked", g, node)
@@ -85,7 +88,9 @@ func (c *Client) Pass(ctx context.Context, node string, g lot.GateID, p gates.Pa
 	case err == nil || slices.ContainsFunc(ms, func(m crdt.Mutation) bool { return m.Plate == p.Plate }):
 		return r, nil // this node could read the change of this plate
 	case errors.Is(err, crdt.ErrNewer):
-		return r, lot.Refuse(lot.Unknown, "unknown: gate %d has done it, and has recorded it in a way that %s does not know; upgrade this node", g, c.Replica.Self().Node())
+		return r, lot.Refuse(lot.Unknown,
+			"unknown: gate %d has done it, and has recorded it in a way that %s does not know; upgrade this node",
+			g, c.Replica.Self().Node())
 	}
 	return r, err
 }
@@ -125,7 +130,9 @@ func (c *Client) Take(ctx context.Context, node string, g lot.GateID, reason str
 	ctx, cancel := context.WithTimeout(ctx, gates.CallTimeout)
 	defer cancel()
 	reply, err := link.Take(ctx, connect.NewRequest(&wire.TakeRequest{
-		Gate: uint32(g), Reason: reason, Version: crdt.EncodeVersion(c.Replica.Version()),
+		Gate:    uint32(g),
+		Reason:  reason,
+		Version: crdt.EncodeVersion(c.Replica.Version()),
 	}))
 	switch {
 	case errors.Is(err, peer.ErrDial):

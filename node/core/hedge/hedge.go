@@ -15,7 +15,9 @@ import (
 //
 // After the first result, First cancels the context of the other tries and waits until they have returned. If discard
 // is not nil, First calls it with each further result.
-func First[T any](ctx context.Context, delay time.Duration, tries []func(context.Context) (T, error), discard func(T)) (first T, err error) {
+func First[T any](
+	ctx context.Context, delay time.Duration, tries []func(context.Context) (T, error), discard func(T),
+) (first T, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var mu sync.Mutex // guards first, done and errs

@@ -127,7 +127,8 @@ func (j *Joiner) dialBack(ctx context.Context, name, announced string) error {
 		timeout = min(timeout, time.Until(d)*3/4)
 	}
 	if err := j.dial(name, announced, timeout); err != nil {
-		return fmt.Errorf("%s cannot connect to %s at %s (%w); let TCP and UDP through to that port, or start %s with --bind and another address",
+		return fmt.Errorf("%s cannot connect to %s at %s (%w); "+
+			"let TCP and UDP through to that port, or start %s with --bind and another address",
 			j.Self.Node, name, announced, peer.Cause(err), name)
 	}
 	return nil

@@ -136,7 +136,12 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 	if a, err := netip.ParseAddrPort(reply.GetAddr()); err == nil { // a node of an old version does not send its address
 		listens = a
 	}
-	g := &greeting{Link: link, host: lot.Host{Node: reply.GetNode(), Incarnation: reply.GetIncarnation()}, addr: listens.String(), reply: reply}
+	g := &greeting{
+		Link:  link,
+		host:  lot.Host{Node: reply.GetNode(), Incarnation: reply.GetIncarnation()},
+		addr:  listens.String(),
+		reply: reply,
+	}
 	if g.host == j.Self {
 		return nil, errSelf
 	}
@@ -206,7 +211,8 @@ func explainHello(err error, at netip.AddrPort, label string) error {
 	switch {
 	case !at.Addr().IsGlobalUnicast():
 	case errors.Is(err, syscall.ECONNREFUSED): // a node at this address probably listens only on its loopback address
-		hint = fmt.Sprintf("; a node that was started without --bind is reached from its own machine only: start it there with --bind %s", at)
+		hint = fmt.Sprintf("; a node that was started without --bind is reached from its own machine only: "+
+			"start it there with --bind %s", at)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, syscall.EHOSTUNREACH):
 		hint = fmt.Sprintf("; check the address, and whether a firewall lets TCP and UDP through to port %d there", at.Port())
 	}

@@ -6,6 +6,7 @@
 package join
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -142,16 +143,17 @@ func (j *Joiner) Start(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, join := range []func() error{
-		func() error { return j.joinConfigured(ctx) },
-		func() error { return j.joinNeighbours(ctx, neighbours) },
-		func() error { return j.search.start(ctx, j.hasJoined.Load) },
-		func() error { return j.pullAll(ctx) },
-		ctx.Err,
-	} {
-		if err := join(); err != nil {
-			return err
-		}
+	if err := j.joinConfigured(ctx); err != nil {
+		return err
+	}
+	if err := j.joinNeighbours(ctx, neighbours); err != nil {
+		return err
+	}
+	if err := j.search.start(ctx, j.hasJoined.Load); err != nil {
+		return err
+	}
+	if err := cmp.Or(j.pullAll(ctx), ctx.Err()); err != nil {
+		return err
 	}
 	j.Ledger.Open()
 	if len(j.unsynced) > 0 {

@@ -50,10 +50,17 @@ type target struct {
 	next  time.Time     // when to try again
 }
 
-func newSearch(cfg *Config, greet func(context.Context, string) (*greeting, error), joinNode func(context.Context, *greeting) error) *search {
+func newSearch(
+	cfg *Config, greet func(context.Context, string) (*greeting, error), joinNode func(context.Context, *greeting) error,
+) *search {
 	return &search{
-		Config: cfg, callers: make(chan string, maxCallers), greet: greet, joinNode: joinNode,
-		targets: make(map[string]*target), pending: make(map[string]bool), results: make(chan func() error, maxGreetings+1),
+		Config:   cfg,
+		callers:  make(chan string, maxCallers),
+		greet:    greet,
+		joinNode: joinNode,
+		targets:  make(map[string]*target),
+		pending:  make(map[string]bool),
+		results:  make(chan func() error, maxGreetings+1),
 	}
 }
 
@@ -185,7 +192,8 @@ func (s *search) handleAnswer(ctx context.Context, addr string, g *greeting, err
 	}
 	p.next = time.Now().Add(p.retry)
 	if p.self && s.seedsAreSelf() {
-		s.Bus.NoticeOnce("self", "%s leads back to this node, by %s; if that stands for several nodes, give a name that has the addresses of each, as a headless Service has", s.Seeds, addr)
+		s.Bus.NoticeOnce("self", "%s leads back to this node, by %s; "+
+			"if that stands for several nodes, give a name that has the addresses of each, as a headless Service has", s.Seeds, addr)
 	}
 	if errors.Is(err, errRefused) {
 		return err

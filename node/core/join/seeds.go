@@ -117,7 +117,8 @@ func (s *search) storeSeeds(addrs []string, err error) {
 		s.Life.Solve(lifecycle.Isolated) // Seeds does not list the silent nodes any more
 	}
 	if len(s.seeds) == 0 && otherFamily {
-		s.reportTrouble(fmt.Sprintf("%s has addresses of the other family only, and this node is at %s; give --bind one like them", s.Seeds, s.Addr.Addr()), "")
+		s.reportTrouble(fmt.Sprintf("%s has addresses of the other family only, and this node is at %s; give --bind one like them",
+			s.Seeds, s.Addr.Addr()), "")
 	} else {
 		s.reportTrouble("", "")
 	}

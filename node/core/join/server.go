@@ -26,8 +26,12 @@ type Server struct{ Joiner *Joiner }
 func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
 	j, caller, addr := s.Joiner, callerOf(ctx), req.Msg.GetAddr()
 	reply := &wire.HelloReply{
-		Node: j.Self.Node, Incarnation: j.Self.Incarnation, Addr: j.Addr.String(), ReadyMs: j.readyMillis(), Met: j.hasJoined.Load(),
-		Listed: slices.Contains(j.View.Live(), caller),
+		Node:        j.Self.Node,
+		Incarnation: j.Self.Incarnation,
+		Addr:        j.Addr.String(),
+		ReadyMs:     j.readyMillis(),
+		Met:         j.hasJoined.Load(),
+		Listed:      slices.Contains(j.View.Live(), caller),
 	}
 	answer := func(refusal string) (*connect.Response[wire.HelloReply], error) {
 		reply.Refusal = refusal

@@ -81,7 +81,13 @@ func (s *Store) MergeState(state *crdt.State, d Delivery) (forged error) {
 	}
 	if s.doc.Digest() != before { // unlike m.Changed, also true if all new changes were superseded already
 		s.announceStep(event.Applied{
-			Way: event.State, From: d.From, Asked: d.Asked, Whole: true, Added: m.Added, Removed: m.Removed, Seen: s.allChanges,
+			Way:     event.State,
+			From:    d.From,
+			Asked:   d.Asked,
+			Whole:   true,
+			Added:   m.Added,
+			Removed: m.Removed,
+			Seen:    s.allChanges,
 		})
 	}
 	s.bus.Merged.Emit(merged)

@@ -76,7 +76,10 @@ func claims(d *crdt.Document, g lot.GateID) (all []lot.Claim) {
 
 func setClaim(d *crdt.Document, now time.Time, g lot.GateID, c lot.Claim) crdt.Mutation {
 	return d.Set(now, claimKey(g), marshal(&wire.Claim{
-		Node: c.Host.Node, Incarnation: c.Host.Incarnation, Epoch: c.Epoch, Reason: c.Reason,
+		Node:        c.Host.Node,
+		Incarnation: c.Host.Incarnation,
+		Epoch:       c.Epoch,
+		Reason:      c.Reason,
 	}))
 }
 

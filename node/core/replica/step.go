@@ -54,8 +54,11 @@ func (s *Store) announceStep(e event.Applied) {
 // Describe converts a mutation to the change that it makes to the lot. The result lacks the field Supersedes.
 func Describe(m *crdt.Mutation) lot.Change {
 	c := lot.Change{
-		ChangeID: lot.ChangeID{Host: m.Dot.Replica.Host(), Seq: m.Dot.Seq}, Stamp: uint64(m.Stamp), At: m.Since(),
-		Plate: m.Plate, Gate: m.Gate,
+		ChangeID: lot.ChangeID{Host: m.Dot.Replica.Host(), Seq: m.Dot.Seq},
+		Stamp:    uint64(m.Stamp),
+		At:       m.Since(),
+		Plate:    m.Plate,
+		Gate:     m.Gate,
 	}
 	switch {
 	case m.Kind == crdt.Entry:

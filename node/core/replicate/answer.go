@@ -139,7 +139,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 	var peers sync.WaitGroup
 	for _, name := range r.peers.Names() {
 		peers.Go(func() {
-			for ok := true; ok; ok = wait.For(ctx, 10*time.Millisecond) {
+			for {
 				client, known := r.peers.Client(name)
 				if !known {
 					return
@@ -152,6 +152,9 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 				case got.version.Covers(ours):
 					kept.Store(true)
 					cancel()
+					return
+				}
+				if !wait.For(ctx, 10*time.Millisecond) {
 					return
 				}
 			}

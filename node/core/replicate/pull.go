@@ -128,10 +128,15 @@ func (r *Replicator) pullFrom(ctx context.Context, name string, what scope) erro
 			return err
 		}
 	}
-	for isBehind := false; what == ownOnly && !isBehind; {
+	for what == ownOnly {
 		got, err := r.pullOnce(ctx, client, name, ownOnly)
-		if isBehind = got.behind; err != nil || !isBehind && got.changes < busyPeer {
+		switch {
+		case err != nil:
 			return err
+		case got.behind: // the peer's log no longer has what this replica lacks
+			what = everything
+		case got.changes < busyPeer:
+			return nil
 		}
 	}
 	return r.PullWith(ctx, client, name)
@@ -299,7 +304,9 @@ func (a *answer) receive(c *wire.PullChunk) (err error) {
 
 // Stream sends a pull request, and calls receive with each part of the answer. It stops at the first error that receive
 // returns, or if the peer sends nothing for some time.
-func Stream(ctx context.Context, client wireconnect.PeerClient, name string, req *wire.PullRequest, receive func(*wire.PullChunk) error) error {
+func Stream(
+	ctx context.Context, client wireconnect.PeerClient, name string, req *wire.PullRequest, receive func(*wire.PullChunk) error,
+) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	alarm := time.AfterFunc(answerTimeout, func() { cancel(fmt.Errorf("replicate: %s does not answer", name)) })

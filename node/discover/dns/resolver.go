@@ -74,7 +74,8 @@ func New(name string, servers ...string) (*Resolver, error) {
 	isService := strings.HasPrefix(host, "_")
 	switch {
 	case len(strings.TrimSuffix(host, ".")) > 253 || !validHost.MatchString(host):
-		return nil, fmt.Errorf("dns: %.80q is not a name to find nodes by; give a name such as parking.lot or parking.lot:%d", name, defaultPort)
+		return nil, fmt.Errorf("dns: %.80q is not a name to find nodes by; give a name such as parking.lot or parking.lot:%d",
+			name, defaultPort)
 	case net.ParseIP(host) != nil:
 		return nil, fmt.Errorf("dns: %s is an address; --join takes those", host)
 	case isService && hasPort:

@@ -85,7 +85,8 @@ func (d *Disk) mustFail(path, when string, write func(path string) error) {
 	switch err := write(path); {
 	case err == nil:
 		d.t.Errorf("%s: there is no error", when)
-	case !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), syscall.ENOSPC.Error()) || strings.Contains(err.Error(), "\n"):
+	case !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), syscall.ENOSPC.Error()) ||
+		strings.Contains(err.Error(), "\n"):
 		d.t.Errorf("%s: the error %q does not name %s and the cause in one line", when, err, path)
 	}
 	if after := d.files(); fmt.Sprint(after) != fmt.Sprint(before) {

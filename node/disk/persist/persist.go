@@ -150,7 +150,8 @@ func (l *Ledger) Record(ctx context.Context, r lot.Request) (lot.Receipt, error)
 // CheckStored returns an error with the code Unknown if the journal may lack a change that the replica has.
 func (l *Ledger) CheckStored() error {
 	if !l.journal.AwaitWritten(writeTimeout) {
-		return lot.Refuse(lot.Unknown, "unknown: other nodes may get the change, but %s lacks it so far, because a sync hangs", l.journal.FS)
+		return lot.Refuse(lot.Unknown, "unknown: other nodes may get the change, but %s lacks it so far, because a sync hangs",
+			l.journal.FS)
 	}
 	if err := l.journal.Err(); err != nil {
 		return lot.Refuse(lot.Unknown, "unknown: other nodes may get the change, but the disk lacks it: %v", err)

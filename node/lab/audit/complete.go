@@ -69,7 +69,8 @@ func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeSt
 	findPlates := func(records history.Records) {
 		for _, r := range records.All() {
 			known, isAuthor := changes[r.Host]
-			if id, plate, ok := history.EntryIn(r); ok && isAuthor && (id.Seq-1 >= uint64(len(known)) || known[id.Seq-1].Kind != lot.Entered) {
+			if id, plate, ok := history.EntryIn(r); ok && isAuthor &&
+				(id.Seq-1 >= uint64(len(known)) || known[id.Seq-1].Kind != lot.Entered) {
 				plates[id] = plate
 			}
 		}

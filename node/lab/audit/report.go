@@ -67,7 +67,10 @@ func (a *Auditor) reportState(entries bool, send func(*wire.Testimony) error) (e
 	snapshot.Dots(func(d crdt.Dot, _ lot.Plate) bool {
 		if _, ok := rows[d.Replica]; !ok { // the version lacks this replica: a bug that the verdict must see
 			rows[d.Replica] = uint32(len(state.Version.Rows))
-			state.Version.Rows = append(state.Version.Rows, &wire.Version_Row{Replica: &wire.Replica{Node: d.Replica.Node(), Incarnation: d.Replica.Incarnation()}})
+			state.Version.Rows = append(state.Version.Rows, &wire.Version_Row{Replica: &wire.Replica{
+				Node:        d.Replica.Node(),
+				Incarnation: d.Replica.Incarnation(),
+			}})
 		}
 		return true
 	})

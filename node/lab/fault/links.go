@@ -108,7 +108,8 @@ func (c *Controller) Inject(ctx context.Context, command string, links map[Link]
 	for l, e := range links {
 		if reply := replies[l.To]; e.DropPushes && reply != nil && !reply.GetDropsPushes() {
 			c.healEverywhere(ctx, &wire.HealRequest{Id: f.ID})
-			return nil, lot.Refuse(lot.Refused, "%s runs an older version of parking, which cannot drop pushes; restart it with this version", l.To)
+			return nil, lot.Refuse(lot.Refused,
+				"%s runs an older version of parking, which cannot drop pushes; restart it with this version", l.To)
 		}
 	}
 	return unreachedNames(failed), nil

@@ -25,7 +25,9 @@ const (
 
 // fetchReplica fetches what the replica of another node has, and changes neither replica. The collector missing
 // receives the changes that only the other node has.
-func fetchReplica(ctx context.Context, ours *replica.Store, client wireconnect.PeerClient, name string, missing *collector) (theirs peerReplica, err error) {
+func fetchReplica(
+	ctx context.Context, ours *replica.Store, client wireconnect.PeerClient, name string, missing *collector,
+) (theirs peerReplica, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, fetchTimeout, fmt.Errorf("inspect: %s takes too long to answer", name))
 	defer cancel()
 	reply, err := client.Digest(ctx, connect.NewRequest(&wire.DigestRequest{}))
@@ -58,7 +60,8 @@ func fetchReplica(ctx context.Context, ours *replica.Store, client wireconnect.P
 	both := ours.Version().Meet(theirs.version)
 	var state crdt.Stager
 	received := 0
-	err = replicate.Stream(ctx, client, name, &wire.PullRequest{Schema: wire.Schema, Version: crdt.EncodeVersion(both)}, func(c *wire.PullChunk) error {
+	req := &wire.PullRequest{Schema: wire.Schema, Version: crdt.EncodeVersion(both)}
+	err = replicate.Stream(ctx, client, name, req, func(c *wire.PullChunk) error {
 		if c.GetVersion() != nil {
 			return readVersion(c)
 		}

@@ -26,10 +26,12 @@ const (
 	maxRecords = 100_000
 )
 
-var errTooLong = lot.Refuse(lot.Refused, "the session is too long for a story, which has at most %d commands; restart the nodes to begin a new one", maxCommands)
+var errTooLong = lot.Refuse(lot.Refused,
+	"the session is too long for a story, which has at most %d commands; restart the nodes to begin a new one", maxCommands)
 
 func errMissing(node string) error {
-	return lot.Refuse(lot.Refused, "a part of %s's history is missing, and a story needs all of it; restart the nodes to begin a new one", node)
+	return lot.Refuse(lot.Refused, "a part of %s's history is missing, and a story needs all of it; restart the nodes to begin a new one",
+		node)
 }
 
 // Write returns a scripted session with the commands and faults of the histories, and with the answers to expect.

@@ -73,7 +73,8 @@ func (t *teller) start(p *process) {
 	if p == t.processes[0] && p.needsMajority() {
 		flags += " --ledger " + p.ledgerKind // this flag of the first node counts for all nodes of a script
 	}
-	earlier := slices.DeleteFunc(slices.Clone(t.processes[:slices.Index(t.processes, p)]), func(o *process) bool { return o.Node != p.Node })
+	earlier := slices.DeleteFunc(slices.Clone(t.processes[:slices.Index(t.processes, p)]),
+		func(o *process) bool { return o.Node != p.Node })
 	dataFlag := ""
 	if p.chooseDir(earlier); p.dir != "" {
 		dataFlag = " --data " + p.dir

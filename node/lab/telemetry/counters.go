@@ -54,11 +54,13 @@ func countCommands(bus *event.Bus, f promauto.Factory) {
 	})
 	const other lot.Code = "other" // stands for codes that only newer versions of parking know
 	refusals := newCounters(f, "parking_refusals_total",
-		"Commands of this node's users that did not change an entry, an exit or a setting, by the reason. If the reason is unknown, the change may have been made."+useSum,
+		"Commands of this node's users that did not change an entry, an exit or a setting, by the reason. "+
+			"If the reason is unknown, the change may have been made."+useSum,
 		"code", lot.Full, lot.Present, lot.Absent, lot.Range, lot.Unreachable, lot.Unknown, lot.Usage, lot.Refused, other)
 	calls := f.NewHistogramVec(prometheus.HistogramOpts{
-		Name:    "parking_gate_call_seconds",
-		Help:    "Time from a gate command of this node's users until this node has the gate's answer, by outcome. The gate can run on any node." + useSum,
+		Name: "parking_gate_call_seconds",
+		Help: "Time from a gate command of this node's users until this node has the gate's answer, by outcome. " +
+			"The gate can run on any node." + useSum,
 		Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2, 4},
 	}, []string{"outcome"})
 	accepted, refused, unknown := calls.WithLabelValues("accepted"), calls.WithLabelValues("refused"), calls.WithLabelValues("unknown")
@@ -87,7 +89,9 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 		return f.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, []string{"direction", "lane"})
 	}
 	deltas := newVector("parking_deltas_total",
-		"Messages with changes that this node has sent and received, by lane. A message that this node gives to gossip counts as sent once. In the other lanes, it counts once for each receiver."+compareCounts)
+		"Messages with changes that this node has sent and received, by lane. "+
+			"A message that this node gives to gossip counts as sent once. "+
+			"In the other lanes, it counts once for each receiver."+compareCounts)
 	changes := newVector("parking_delta_changes_total",
 		"Changes in the messages of parking_deltas_total, except those in the lane state."+compareCounts)
 	bytes := newVector("parking_delta_bytes_total",
@@ -106,7 +110,8 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 		c.bytes.Add(float64(e.Bytes))
 	})
 	merges := newCounters(f, "parking_merges_total",
-		"Messages with changes that this node has received, by how many of the changes were new to it: all (new), some (partial) or none (known)."+compareCounts,
+		"Messages with changes that this node has received, by how many of the changes were new to it: all (new), "+
+			"some (partial) or none (known)."+compareCounts,
 		"outcome", "new", "partial", "known")
 	bus.Merged.Attach(func(e event.Merged) {
 		outcome := "partial"
@@ -125,8 +130,10 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 		}
 	})
 	ages := f.NewHistogram(prometheus.HistogramOpts{
-		Name:    "parking_convergence_seconds",
-		Help:    "Time from recording an entry or exit on another node until this node has it, in whole milliseconds. Both nodes use their own clocks, so wrong clocks give wrong times. A change that seems to come from the future counts as 0. Changes in a copy of the whole lot, and changes from before this node was ready, do not count." + compareCounts,
+		Name: "parking_convergence_seconds",
+		Help: "Time from recording an entry or exit on another node until this node has it, in whole milliseconds. " +
+			"Both nodes use their own clocks, so wrong clocks give wrong times. A change that seems to come from the future counts as 0. " +
+			"Changes in a copy of the whole lot, and changes from before this node was ready, do not count." + compareCounts,
 		Buckets: []float64{.001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10, 30, 60, 300},
 	})
 	bus.Applied.Attach(func(e event.Applied) {
@@ -141,13 +148,16 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 		}
 	})
 	announcements := newCounter(f, "parking_announcements_total",
-		"How often this node had too many changes for gossip. It then only announces that it has new changes, and other nodes pull them."+useSum)
+		"How often this node had too many changes for gossip. "+
+			"It then only announces that it has new changes, and other nodes pull them."+useSum)
 	bus.Announced.Attach(func(event.Announced) { announcements.Inc() })
 }
 
 func countPulls(bus *event.Bus, f promauto.Factory) {
 	pulls := newCounters(f, "parking_pulls_total",
-		"How often this node has asked another one for missing changes, by outcome: both had the same digest, it got changes (news) or the whole lot (state), it waits for another pull that fetches the whole lot (deferred), or the pull failed."+useSum,
+		"How often this node has asked another one for missing changes, by outcome: both had the same digest, "+
+			"it got changes (news) or the whole lot (state), it waits for another pull that fetches the whole lot (deferred), "+
+			"or the pull failed."+useSum,
 		"outcome", event.Same, event.News, event.Whole, event.Deferred, event.Failed)
 	took := f.NewHistogram(prometheus.HistogramOpts{
 		Name:    "parking_pull_seconds",
@@ -161,7 +171,9 @@ func countPulls(bus *event.Bus, f promauto.Factory) {
 		}
 	})
 	rejected := newCounters(f, "parking_rejected_messages_total",
-		"Messages that this node has rejected, completely or in part: they were malformed, contained changes in the name of this node that it never made (forged), or came from a newer version of parking; or a stranger without the cookie tried to connect."+useSum,
+		"Messages that this node has rejected, completely or in part: they were malformed, "+
+			"contained changes in the name of this node that it never made (forged), or came from a newer version of parking; "+
+			"or a stranger without the cookie tried to connect."+useSum,
 		"reason", event.Malformed, event.Forged, event.Newer, event.Stranger)
 	bus.Rejected.Attach(func(e event.Rejected) { rejected[e.Why].Inc() })
 }
@@ -181,7 +193,8 @@ func countTransitions(bus *event.Bus, f promauto.Factory) {
 		"change", event.Started, event.Stopped, event.Crashed)
 	bus.Gate.Attach(func(e event.Gate) { gates[e.Transition].Inc() })
 	faults := newCounters(f, "parking_fault_changes_total",
-		"How often a user has injected a fault on this node, or has healed one completely. A fault of several links counts on each node that has one of these links."+compareCounts,
+		"How often a user has injected a fault on this node, or has healed one completely. "+
+			"A fault of several links counts on each node that has one of these links."+compareCounts,
 		"change", news.Injected, news.Healed)
 	event.On[news.FaultChanged](bus).Attach(func(e news.FaultChanged) {
 		if e.Part == "" { // otherwise another part of the fault is still in force

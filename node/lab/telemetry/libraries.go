@@ -55,7 +55,8 @@ func newSink(f promauto.Factory) *goMetricsSink {
 		"flap": {"serf", "member", "flap"}, "update": {"serf", "member", "update"},
 	})
 	summary("serf_received_message_bytes", "Size of the messages that Serf has received.", bytes, metricPath{"serf", "msgs", "received"})
-	summary("serf_sent_message_bytes", "Size of the messages that Serf has sent. Each copy counts.", bytes, metricPath{"serf", "msgs", "sent"})
+	summary("serf_sent_message_bytes", "Size of the messages that Serf has sent. Each copy counts.",
+		bytes, metricPath{"serf", "msgs", "sent"})
 	gauges("serf_queue_messages", "Length of Serf's queues when Serf last checked them.", "queue", map[string]metricPath{
 		"intent": {"serf", "queue", "Intent"}, "event": {"serf", "queue", "Event"}, "query": {"serf", "queue", "Query"},
 	})
@@ -68,12 +69,14 @@ func newSink(f promauto.Factory) *goMetricsSink {
 		"alive": {"memberlist", "msg", "alive"}, "suspect": {"memberlist", "msg", "suspect"}, "dead": {"memberlist", "msg", "dead"},
 	})
 	counters("memberlist_degraded_total",
-		"Signs that this node itself is slow: it waited longer for the answer to a probe (probe), or it took another node for failed although too few nodes confirmed that (timeout).", "what",
+		"Signs that this node itself is slow: it waited longer for the answer to a probe (probe), "+
+			"or it took another node for failed although too few nodes confirmed that (timeout).", "what",
 		map[string]metricPath{"probe": {"memberlist", "degraded", "probe"}, "timeout": {"memberlist", "degraded", "timeout"}})
 	summary("memberlist_probe_seconds", "Duration of the probes of other members.", milliseconds, metricPath{"memberlist", "probeNode"})
 	summary("memberlist_gossip_seconds", "Duration of the rounds of gossip.", milliseconds,
 		metricPath{"memberlist", "gossip"})
-	summary("memberlist_push_pull_seconds", "Duration of the exchanges of member lists.", milliseconds, metricPath{"memberlist", "pushPullNode"})
+	summary("memberlist_push_pull_seconds", "Duration of the exchanges of member lists.", milliseconds,
+		metricPath{"memberlist", "pushPullNode"})
 	// There is no metric for sent member lists, because memberlist measures the wrong bytes for them.
 	summary("memberlist_push_pull_received_bytes",
 		"Size of the received member lists, after encryption and with Serf's recent events. Probes by TCP count, too.",
@@ -81,7 +84,8 @@ func newSink(f promauto.Factory) *goMetricsSink {
 	gauge("memberlist_health_score",
 		"0 if this node is healthy. The higher the score, the longer it waits for answers of other nodes.",
 		metricPath{"memberlist", "health", "score"})
-	gauge("memberlist_queue_messages", "Length of memberlist's queue when memberlist last checked it.", metricPath{"memberlist", "queue", "broadcasts"})
+	gauge("memberlist_queue_messages", "Length of memberlist's queue when memberlist last checked it.",
+		metricPath{"memberlist", "queue", "broadcasts"})
 	states := make(map[string]metricPath)
 	for _, state := range []string{"alive", "suspect", "dead", "left"} {
 		states[state] = metricPath{"memberlist", "node", "instances", state}

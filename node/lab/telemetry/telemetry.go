@@ -83,7 +83,8 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 	}
 	asNumber := map[bool]float64{false: 0, true: 1}
 	gauge("parking_ready",
-		"1 while this node is ready: it has joined the nodes that it found, has all their changes, and is not leaving. Until it is ready for commands, most other gauges are missing."+compareViews,
+		"1 while this node is ready: it has joined the nodes that it found, has all their changes, and is not leaving. "+
+			"Until it is ready for commands, most other gauges are missing."+compareViews,
 		asNumber[now.Ready])
 	if !now.Known {
 		return
@@ -96,19 +97,22 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 	gauge("parking_spaces", "Spaces of the lot."+useMaximum, float64(now.Spaces.Total))
 	gauge("parking_gates", "Gates of the lot."+useMaximum, float64(now.Gates))
 	gauge("parking_replica_digest",
-		"The first 48 bits of the digest of this node's lot. Nodes with the same number have the same lot. While users make changes, the numbers can differ, because Prometheus reads the nodes one after the other."+compareViews,
+		"The first 48 bits of the digest of this node's lot. Nodes with the same number have the same lot. "+
+			"While users make changes, the numbers can differ, because Prometheus reads the nodes one after the other."+compareViews,
 		float64(now.Digest))
 	gauge("parking_lag_changes",
 		"Changes of other nodes that this node lacks, although it has later changes of the same nodes."+compareViews,
 		float64(now.Lag))
 	gauge("parking_gates_here",
-		"Gates that run on this node. The sum over all nodes is parking_gates, except during a partition, when both sides run all gates, and for moments while a gate moves."+useSum,
+		"Gates that run on this node. The sum over all nodes is parking_gates, except during a partition, when both sides run all gates, "+
+			"and for moments while a gate moves."+useSum,
 		float64(now.Here))
 	gauge("parking_queue_depth",
 		"Changes and Serf events that this node has not sent yet."+compareViews,
 		float64(now.Waiting+now.Queued))
 	gauge("parking_faults",
-		"Injected faults that are active on this node. A fault of several links is active on each node that has one of these links."+compareViews,
+		"Injected faults that are active on this node. "+
+			"A fault of several links is active on each node that has one of these links."+compareViews,
 		float64(now.Faults))
 	members := prometheus.NewDesc("parking_members",
 		"Nodes that this node knows, including itself, by state. It forgets nodes that have failed or left after a while."+compareViews,
@@ -117,7 +121,8 @@ func (c gauges) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(members, prometheus.GaugeValue, float64(now.Members[state]), state)
 	}
 	sent := prometheus.NewDesc("parking_sent_bytes_total",
-		"Bytes that this node has sent to others, after encryption: UDP packets of Serf (packets), TCP streams of Serf (gossip), and the node's own streams (peer)."+useSum,
+		"Bytes that this node has sent to others, after encryption: UDP packets of Serf (packets), TCP streams of Serf (gossip), "+
+			"and the node's own streams (peer)."+useSum,
 		[]string{"by"}, nil)
 	for by, bytes := range map[string]uint64{"packets": now.Sent.Packets, "gossip": now.Sent.Gossip, "peer": now.Sent.Streams} {
 		to <- prometheus.MustNewConstMetric(sent, prometheus.CounterValue, float64(bytes), by)

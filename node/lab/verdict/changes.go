@@ -71,7 +71,8 @@ func (s *session) checkLost() Check {
 		c.Text = s.describeKept(acknowledged)
 	}
 	if len(lagging) > 0 {
-		text := lagging[0].Node + " has not learned yet that the others have carried out its request, so no history has this change; heal the network, and ask again"
+		text := lagging[0].Node + " has not learned yet that the others have carried out its request, so no history has this change; " +
+			"heal the network, and ask again"
 		if c.count == 0 {
 			c.Word = "open"
 		}

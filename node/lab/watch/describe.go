@@ -156,7 +156,8 @@ func faultEvent(f news.FaultChanged) *Event {
 // mergeGateEvents combines neighbouring events about gates that have started, or stopped, for the same reason.
 func mergeGateEvents(events []*Event) (joined []*Event) {
 	for _, e := range events {
-		if last := len(joined) - 1; last >= 0 && e.Kind == KindGate && joined[last].Kind == KindGate && *joined[last].On == *e.On && joined[last].Why == e.Why {
+		if last := len(joined) - 1; last >= 0 && e.Kind == KindGate && joined[last].Kind == KindGate && *joined[last].On == *e.On &&
+			joined[last].Why == e.Why {
 			joined[last].Gates = append(joined[last].Gates, e.Gates...)
 			continue
 		}

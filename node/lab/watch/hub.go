@@ -173,7 +173,14 @@ func (h *Hub) releaseEvents(now time.Time) (isFirst bool) {
 // describeNodes returns a snapshot with the names, the processes and the states of the nodes. The nodes' own snapshots
 // add the rest later.
 func (h *Hub) describeNodes() *Event {
-	e := &Event{Kind: KindSnapshot, From: h.From, Nodes: []NodeState{}, Lots: make(map[string][]LotChange), Faults: []FaultState{}, Slide: h.slide}
+	e := &Event{
+		Kind:   KindSnapshot,
+		From:   h.From,
+		Nodes:  []NodeState{},
+		Lots:   make(map[string][]LotChange),
+		Faults: []FaultState{},
+		Slide:  h.slide,
+	}
 	for _, name := range slices.Sorted(maps.Keys(h.nodes)) {
 		e.Nodes = append(e.Nodes, *h.nodes[name])
 	}

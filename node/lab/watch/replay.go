@@ -56,7 +56,9 @@ type replayed struct {
 
 // replayHistories returns what the histories record, as events. running has the processes that still run. If the
 // histories have many records, events are missing before the time since.
-func replayHistories(ctx context.Context, histories []history.History, running map[lot.Host]bool) (events []*Event, since Millis, err error) {
+func replayHistories(
+	ctx context.Context, histories []history.History, running map[lot.Host]bool,
+) (events []*Event, since Millis, err error) {
 	changes := 0
 	for i := range histories {
 		changes += histories[i].Records.Changes()
@@ -77,7 +79,12 @@ func replayHistories(ctx context.Context, histories []history.History, running m
 		}
 		p.record, _ = p.next()
 		bus := new(event.Bus)
-		p.Tracer = Tracer{Self: h.Host, Bus: bus, Links: new(fault.Table), Ledger: replica.New(h.Host, 1, func() time.Time { return p.now }, bus)}
+		p.Tracer = Tracer{
+			Self:   h.Host,
+			Bus:    bus,
+			Links:  new(fault.Table),
+			Ledger: replica.New(h.Host, 1, func() time.Time { return p.now }, bus),
+		}
 		bus.Applied.Attach(func(a event.Applied) {
 			r.addStep(p, a)
 			if a.Way.IsLocal() {
@@ -294,7 +301,11 @@ func (p *replayed) describeRecord(r *history.Record) *Event {
 		}
 	case history.Member:
 		status, reason, _ := strings.Cut(r.Text, " (")
-		turns := map[string]event.Transition{string(member.Alive): event.Joined, string(member.Failed): event.Lost, string(member.Left): event.Left}
+		turns := map[string]event.Transition{
+			string(member.Alive):  event.Joined,
+			string(member.Failed): event.Lost,
+			string(member.Left):   event.Left,
+		}
 		if turn := turns[status]; turn != "" {
 			return &Event{Kind: KindMember, Of: r.Host.Node, Turn: string(turn), Why: strings.TrimSuffix(reason, ")")}
 		}

@@ -60,7 +60,13 @@ func latestVehicles(all iter.Seq[crdt.Mutation]) (vehicles []LotChange, since Mi
 	vehicles = []LotChange{}
 	for _, m := range entries {
 		host := m.Dot.Replica.Host()
-		vehicles = append(vehicles, LotChange{Dot: DotID(lot.ChangeID{Host: host, Seq: m.Dot.Seq}), Plate: m.Plate, Gate: m.Gate, Node: host.Node, At: Millis(m.Wall)})
+		vehicles = append(vehicles, LotChange{
+			Dot:   DotID(lot.ChangeID{Host: host, Seq: m.Dot.Seq}),
+			Plate: m.Plate,
+			Gate:  m.Gate,
+			Node:  host.Node,
+			At:    Millis(m.Wall),
+		})
 	}
 	return vehicles, Millis(from)
 }

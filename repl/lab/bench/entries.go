@@ -24,7 +24,9 @@ const (
 	flushInterval = 100 * time.Millisecond
 )
 
-func (s *server) Entries(ctx context.Context, req *connect.Request[wire.EntriesRequest], stream *connect.ServerStream[wire.EntriesReply]) error {
+func (s *server) Entries(
+	ctx context.Context, req *connect.Request[wire.EntriesRequest], stream *connect.ServerStream[wire.EntriesReply],
+) error {
 	m := req.Msg
 	if err := checkPlates(m.GetFirst(), m.GetCount(), maxEntries); err != nil {
 		return err

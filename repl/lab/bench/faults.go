@@ -69,7 +69,8 @@ func (t *trial) mend(ctx context.Context) error {
 			return fmt.Errorf("%s: %w", f.name, err)
 		}
 		if shortAgreements > 0 {
-			t.addNote("%s, healed: %s all agreed for less than %v, and once more after that", f.name, repl.Count(shortAgreements, "time"), t.cfg.Stable)
+			t.addNote("%s, healed: %s all agreed for less than %v, and once more after that",
+				f.name, repl.Count(shortAgreements, "time"), t.cfg.Stable)
 		}
 	}
 	return nil

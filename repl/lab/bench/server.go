@@ -56,7 +56,8 @@ func (s *server) newEntry(prefix string, number uint64) node.Movement {
 // checkPlates returns an error if a call is about too many plates, or about numbers that no plate has.
 func checkPlates(first uint64, count uint32, maxCount int) error {
 	if int(count) > maxCount || first >= platesPerPrefix-uint64(maxCount) {
-		return connect.NewError(connect.CodeInvalidArgument, fmt.Errorf("bench: %d plates from number %d on are more than one call takes", count, first))
+		return connect.NewError(connect.CodeInvalidArgument,
+			fmt.Errorf("bench: %d plates from number %d on are more than one call takes", count, first))
 	}
 	return nil
 }
@@ -90,7 +91,8 @@ func (s *server) Stats(context.Context, *connect.Request[wire.StatsRequest]) (*c
 		Node: now.Node, Version: s.version, Digest: now.Digest[:],
 		Lag: now.Lag, Queue: uint64(max(0, now.Queue)), Taken: uint64(s.node.Spaces().Taken),
 		Packets: now.Sent.Packets, Gossip: now.Sent.Gossip, Streams: now.Sent.Streams,
-		Welcomed: unixNano(now.Welcomed), Ready: unixNano(now.Ready), Ledger: now.Ledger, Leader: now.Group.Leader, Settled: s.settled.Load(),
+		Welcomed: unixNano(now.Welcomed), Ready: unixNano(now.Ready), Ledger: now.Ledger, Leader: now.Group.Leader,
+		Settled: s.settled.Load(),
 	}
 	for _, seq := range now.Version {
 		m.Changes += seq

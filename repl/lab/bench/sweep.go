@@ -202,7 +202,8 @@ func (r *Report) WriteGrowth(w io.Writer, color bool) error {
 		var rows [][]string
 		for _, g := range laws {
 			if g.Workload == measured.name {
-				rows = append(rows, []string{g.Figure, g.Along + "^" + g.exponentText(), fmt.Sprintf("from %s to %s", formatCount(g.From), formatCount(g.To))})
+				rows = append(rows, []string{g.Figure, g.Along + "^" + g.exponentText(),
+					fmt.Sprintf("from %s to %s", formatCount(g.From), formatCount(g.To))})
 			}
 		}
 		if rows != nil {

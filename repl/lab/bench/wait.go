@@ -42,8 +42,9 @@ func awaitStats(ctx context.Context, members []*instance, activity string, done 
 		case err != nil && ctx.Err() != nil && last != nil:
 			var states []string
 			for _, s := range last {
-				states = append(states, fmt.Sprintf("%s has %d vehicles, %d changes, %d to push, digest %x, sees %s alive, gates on %s", s.GetNode(),
-					s.GetTaken(), s.GetChanges(), s.GetQueue(), s.GetDigest()[:2], strings.Join(s.GetAlive(), " "), strings.Join(s.GetOwners(), " ")))
+				states = append(states, fmt.Sprintf("%s has %d vehicles, %d changes, %d to push, digest %x, sees %s alive, gates on %s",
+					s.GetNode(), s.GetTaken(), s.GetChanges(), s.GetQueue(), s.GetDigest()[:2],
+					strings.Join(s.GetAlive(), " "), strings.Join(s.GetOwners(), " ")))
 			}
 			return nil, fmt.Errorf("%w; %s", context.Cause(ctx), strings.Join(states, ", "))
 		case err != nil:
@@ -107,7 +108,8 @@ func (c *cluster) awaitAgreement(ctx context.Context) error {
 // run without Raft, or if the leader runs on another host.
 func findLeader(ctx context.Context, members []*instance) (*instance, error) {
 	stats, err := awaitStats(ctx, members, "electing a leader", func(now []*wire.StatsReply) bool {
-		return now[0].GetLedger() != node.RaftLedger || slices.ContainsFunc(now, func(s *wire.StatsReply) bool { return s.GetLeader() != "" })
+		return now[0].GetLedger() != node.RaftLedger ||
+			slices.ContainsFunc(now, func(s *wire.StatsReply) bool { return s.GetLeader() != "" })
 	})
 	for _, s := range stats {
 		if i := slices.IndexFunc(members, func(m *instance) bool { return m.name == s.GetLeader() }); i >= 0 {

@@ -21,7 +21,8 @@ func checkHasFault(_ context.Context, r *run) error {
 func checkLostPush(ctx context.Context, r *run) error {
 	change := r.lastStep(func(s step) bool { return s.is("track_entry", "track_exit", "gate", "set", "rebalance", "load") })
 	if change >= 0 && !slices.ContainsFunc(r.steps[:change], func(s step) bool { return s.is("await") }) {
-		return unsolved("line %d changes the lot before any step has waited for equal replicas; begin with await converged", r.steps[change].Line)
+		return unsolved("line %d changes the lot before any step has waited for equal replicas; begin with await converged",
+			r.steps[change].Line)
 	}
 	return checkHasFault(ctx, r)
 }

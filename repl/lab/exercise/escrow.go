@@ -20,12 +20,15 @@ func checkEscrowStep(ctx context.Context, r *run, s step) error {
 	case plate == "" || s.refusal != "":
 		return nil
 	case !slices.Contains(share, plate):
-		return unsolved("line %d lets %s in at %s; only LARRY 1 and LARRY 2 may enter at larry, and only GARY 1 and GARY 2 at gary", s.Line, plate, s.Node)
+		return unsolved("line %d lets %s in at %s; only LARRY 1 and LARRY 2 may enter at larry, and only GARY 1 and GARY 2 at gary",
+			s.Line, plate, s.Node)
 	case !isPartitioned(s.before):
-		return unsolved("%s enters in line %d, when there is no partition; cut the network between larry and gary in both directions", plate, s.Line)
+		return unsolved("%s enters in line %d, when there is no partition; cut the network between larry and gary in both directions",
+			plate, s.Line)
 	}
 	if total := r.ask(ctx, s.Node, "spaces").Get("total").Int(); total > int64(len(share)) {
-		return unsolved("%s may use %d spaces when %s enters in line %d; give each node a share of two spaces first", s.Node, total, plate, s.Line)
+		return unsolved("%s may use %d spaces when %s enters in line %d; give each node a share of two spaces first",
+			s.Node, total, plate, s.Line)
 	}
 	return nil
 }
@@ -45,7 +48,8 @@ func checkEscrow(ctx context.Context, r *run) error {
 			lastEntry = max(lastEntry, i)
 		}
 		if r.lastStep(func(s step) bool { return s.Node == name && s.refusal == lot.Full && isPartitioned(s.before) }) < lastEntry {
-			return unsolved(`during the partition, %s must refuse a third vehicle because its share is used up; write ! %[1]s> gate 1 enter "THIRD"`, name)
+			return unsolved(`during the partition, %s must refuse a third vehicle because its share is used up; `+
+				`write ! %[1]s> gate 1 enter "THIRD"`, name)
 		}
 	}
 	if r.now.isCut("larry", "gary") || r.now.isCut("gary", "larry") {
@@ -53,7 +57,8 @@ func checkEscrow(ctx context.Context, r *run) error {
 	}
 	r.ask(ctx, "larry", "await converged")
 	if spaces := r.ask(ctx, "larry", "spaces"); spaces.Get("total").Int() != 4 || spaces.Get("taken").Int() != 4 {
-		return unsolved("the lot must have 4 spaces and 4 vehicles at the end, but it has %s spaces and %s vehicles", spaces.Get("total"), spaces.Get("taken"))
+		return unsolved("the lot must have 4 spaces and 4 vehicles at the end, but it has %s spaces and %s vehicles",
+			spaces.Get("total"), spaces.Get("taken"))
 	}
 	return nil
 }

@@ -28,10 +28,16 @@ type Exercise struct {
 // Of returns the exercise of a lesson. If the lesson has no rules, every session that passes solves its exercise.
 func Of(lesson int) Exercise {
 	return map[int]Exercise{
-		1:  {checkEnd: checkStaleRead},
-		2:  {checkEnd: checkDetour},
-		3:  {Bug: "digests-compared-by-length", ledger: node.Ledger, beforeStep: awaitEndOfGossip, checkEnd: checkLostPush},
-		4:  {Bug: "one-counter-for-all-nodes", ledger: node.Ledger, beforeStep: compareCounters, checkEnd: checkHasFault, checkFailure: checkOvercount},
+		1: {checkEnd: checkStaleRead},
+		2: {checkEnd: checkDetour},
+		3: {Bug: "digests-compared-by-length", ledger: node.Ledger, beforeStep: awaitEndOfGossip, checkEnd: checkLostPush},
+		4: {
+			Bug:          "one-counter-for-all-nodes",
+			ledger:       node.Ledger,
+			beforeStep:   compareCounters,
+			checkEnd:     checkHasFault,
+			checkFailure: checkOvercount,
+		},
 		5:  {Bug: "exit-removes-one-sibling", ledger: node.Ledger, checkEnd: checkHasFault},
 		6:  {checkStep: checkFalseAlarmStep, checkEnd: checkFalseAlarm},
 		7:  {Bug: "old-epoch-admits", ledger: node.RaftLedger, checkEnd: checkHasFault},

@@ -15,13 +15,15 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 	case s.is("gate") && s.arg(1) == "move" && len(s.before.links) > 0:
 		return unsolved("line %d moves a gate by hand, but the nodes must take over the gates by themselves", s.Line)
 	case s.is("partition", "isolate", "pause", "clock", "link") && !isCut:
-		return unsolved("line %d uses the fault %s, but only link A>B cut is allowed", s.Line, strings.Join(append([]string{s.Name}, s.Args...), " "))
+		return unsolved("line %d uses the fault %s, but only link A>B cut is allowed",
+			s.Line, strings.Join(append([]string{s.Name}, s.Args...), " "))
 	case isCut && (to == "larry" || from == "larry<"):
 		return unsolved("line %d stops messages to larry, but only the messages of larry may get lost", s.Line)
 	case isCut && from != "larry":
 		return unsolved("the cut in line %d is not needed; use as few cuts as possible", s.Line)
 	case isCut && isSilenced(r.now) && !isSilenced(s.before) && !larryHasGates(ctx, r, "larry"):
-		return unsolved("larry runs no gate in line %d, so the others have nothing to take over; start larry first, and leave the gates there", s.Line)
+		return unsolved("larry runs no gate in line %d, so the others have nothing to take over; "+
+			"start larry first, and leave the gates there", s.Line)
 	case s.is("await") && s.arg(0) == "gates" && isSilenced(s.before):
 		// The step alone is not enough: await gates 1 node ends at once, while larry still has all gates.
 		if !larryHasGates(ctx, r, s.Node) && r.succeeds(ctx, "gary", "await members 2") && r.succeeds(ctx, "harry", "await members 2") {

@@ -71,7 +71,8 @@ func (n network) pushReaches(from, to string) bool {
 	reached := []string{from}
 	for i := 0; i < len(reached); i++ {
 		for _, next := range n.running {
-			isStopped := n.paused[next] || n.dropsPushes(from, next) || n.has(reached[i], next, func(l link) bool { return l.isCut || l.isSlow })
+			isStopped := n.paused[next] || n.dropsPushes(from, next) ||
+				n.has(reached[i], next, func(l link) bool { return l.isCut || l.isSlow })
 			if !isStopped && !slices.Contains(reached, next) {
 				reached = append(reached, next)
 			}

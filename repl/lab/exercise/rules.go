@@ -79,7 +79,8 @@ func checkLostEntry(ctx context.Context, r *run) error {
 	}
 	r.ask(ctx, "gary", "await converged")
 	if verdict := r.ask(ctx, "gary", "verdict"); verdict.Get("outcome").String() != "kept" {
-		return unsolved("verdict must say kept at the end, but it says %s", cmp.Or(verdict.Get("outcome").String(), verdict.Get("error").String()))
+		return unsolved("verdict must say kept at the end, but it says %s",
+			cmp.Or(verdict.Get("outcome").String(), verdict.Get("error").String()))
 	}
 	return nil
 }

@@ -74,7 +74,8 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Value: s.key, Path: "/ui", HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	// With an empty icon, the browser does not ask for /favicon.ico.
-	_, _ = io.WriteString(w, `<!doctype html><title>parking</title><link rel="icon" href="data:,"><meta http-equiv="refresh" content="0; url=/ui/"><a href="/ui/">the live page</a>`)
+	_, _ = io.WriteString(w, `<!doctype html><title>parking</title><link rel="icon" href="data:,">`+
+		`<meta http-equiv="refresh" content="0; url=/ui/"><a href="/ui/">the live page</a>`)
 }
 
 // cookieName returns a name that contains the port, because browsers send a cookie to all ports of a host, and several

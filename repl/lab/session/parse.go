@@ -89,7 +89,8 @@ func (p *parser) parseLines(n int, text []byte) error {
 func (p *parser) parseLine(n int, text string) error {
 	if i := strings.IndexFunc(text, isControl); i >= 0 {
 		r, size := utf8.DecodeRuneInString(text[i:])
-		return cmp.Or(repl.CheckText([]byte(text[i:i+size])), fmt.Errorf("a control character (%U) stands here; a session is plain text", r))
+		return cmp.Or(repl.CheckText([]byte(text[i:i+size])),
+			fmt.Errorf("a control character (%U) stands here; a session is plain text", r))
 	}
 	if err := repl.CheckText([]byte(strings.Join(splitWords(text), " "))); err != nil {
 		return err

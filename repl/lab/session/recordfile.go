@@ -17,7 +17,8 @@ import (
 )
 
 // recordingHead matches the beginning of a file that Record has written.
-var recordingHead = regexp.MustCompile(`^(\{"version":2,"width":\d+,"height":\d+,"timestamp":\d+,"title":|<svg [^>]*>\n<title>[^<]*</title>\n<style>text\{white-space:pre\}</style>\n)`)
+var recordingHead = regexp.MustCompile(`^(\{"version":2,"width":\d+,"height":\d+,"timestamp":\d+,"title":|` +
+	`<svg [^>]*>\n<title>[^<]*</title>\n<style>text\{white-space:pre\}</style>\n)`)
 
 func isRecording(r io.Reader) bool { return recordingHead.MatchReader(bufio.NewReader(r)) }
 

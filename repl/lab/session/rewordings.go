@@ -66,7 +66,8 @@ var rewordings = []rewording{
 	{"314b13b6", regexp.MustCompile(`in time, because (?:a sync hangs|the disk of) [^;]*;`), "in time, but some nodes may have it;"},
 
 	{"1d11378", regexp.MustCompile(`, (?:since|beginning during) `), ", during "},
-	{"1d11378", regexp.MustCompile(`; (?:same on(?: [^\s,]+)+, )?(?:differs on|no answer from)((?: [^\s,;]+)+)`), "; another digest, or no answer, on$1"},
+	{"1d11378", regexp.MustCompile(`; (?:same on(?: [^\s,]+)+, )?(?:differs on|no answer from)((?: [^\s,;]+)+)`),
+		"; another digest, or no answer, on$1"},
 
 	// answers of the command read
 	{"1d11378", regexp.MustCompile(`(   same on(?: \S+)+)(?:   (?:differs on|no answer from)(?: \S+)+)+`), "$1"},
@@ -90,9 +91,12 @@ var rewordings = []rewording{
 	{"e425a28", regexp.MustCompile(`each gate always ran on one node`), "each had one owner throughout"},
 	{"e425a28", regexp.MustCompile(`(gates? \d[-\d, ]*) ran on two nodes for`), "$1 had two owners for"},
 	{"e425a28", regexp.MustCompile(`gates? \d[-\d, ]* ran on no node for ([\d.]+ m?s)`), "no owner for $1 at most"},
-	{"e425a28", regexp.MustCompile(`nodes refused or admitted (1) vehicle, correctly by what each node knew`), "$1 decision justified by what the node could know"},
-	{"e425a28", regexp.MustCompile(`nodes refused or admitted (\d+) vehicles, correctly by what each node knew`), "$1 decisions justified by what the node could know"},
-	{"e425a28", regexp.MustCompile(`no vehicle was refused as present, absent or full, and no gate was used`), "nothing was refused, and no gate let anything in"},
+	{"e425a28", regexp.MustCompile(`nodes refused or admitted (1) vehicle, correctly by what each node knew`),
+		"$1 decision justified by what the node could know"},
+	{"e425a28", regexp.MustCompile(`nodes refused or admitted (\d+) vehicles, correctly by what each node knew`),
+		"$1 decisions justified by what the node could know"},
+	{"e425a28", regexp.MustCompile(`no vehicle was refused as present, absent or full, and no gate was used`),
+		"nothing was refused, and no gate let anything in"},
 }
 
 // earlierAnswers returns an answer as each earlier release has worded it, the latest release first.

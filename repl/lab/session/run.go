@@ -75,7 +75,8 @@ func (r Report) String() string {
 	case r.Err != nil:
 		outcome = "failed"
 	}
-	return fmt.Sprintf("%s: %s, %s, %.1f s, %s", r.Script, repl.Count(r.Steps, "step"), repl.Count(r.Checks, "check"), r.Took.Seconds(), outcome)
+	return fmt.Sprintf("%s: %s, %s, %.1f s, %s",
+		r.Script, repl.Count(r.Steps, "step"), repl.Count(r.Checks, "check"), r.Took.Seconds(), outcome)
 }
 
 // A player plays one script.

@@ -48,7 +48,8 @@ func renderSVG(title, text string) []byte {
 	// To keep blanks, some renderers need this style and others need xml:space.
 	b.WriteString("<style>text{white-space:pre}</style>\n")
 	fmt.Fprintf(&b, `<rect x="0.5" y="0.5" width="%d" height="%d" rx="8" fill="%s" stroke="#3a414e"/>`+"\n", w-1, h-1, background)
-	fmt.Fprintf(&b, `<g font-family="ui-monospace, SFMono-Regular, Menlo, Consolas, 'DejaVu Sans Mono', monospace" font-size="14" fill="%s">`+"\n", foreground)
+	fmt.Fprintf(&b, `<g font-family="ui-monospace, SFMono-Regular, Menlo, Consolas, 'DejaVu Sans Mono', monospace" `+
+		`font-size="14" fill="%s">`+"\n", foreground)
 	for i, row := range rows {
 		if len(row) == 0 {
 			continue
@@ -57,7 +58,8 @@ func renderSVG(title, text string) []byte {
 		for _, s := range row {
 			n += runewidth.StringWidth(s.text)
 		}
-		fmt.Fprintf(&b, `<text x="%d" y="%d" textLength="%.1f" lengthAdjust="spacingAndGlyphs" xml:space="preserve">`, margin, margin+14+lineHeight*i, float64(n)*columnWidth)
+		fmt.Fprintf(&b, `<text x="%d" y="%d" textLength="%.1f" lengthAdjust="spacingAndGlyphs" xml:space="preserve">`,
+			margin, margin+14+lineHeight*i, float64(n)*columnWidth)
 		for _, s := range row {
 			if s.style == "" {
 				b.WriteString(escapeXML(s.text))

@@ -128,7 +128,8 @@ var (
 	volatileValue = regexp.MustCompile(`^(\s*(?:process|version)\s+|.*\bdigest\s+)(?:[0-9a-f]{4} [0-9a-f]{4}\b|\S+)`)
 	// volatileWord matches words that differ from run to run: times, dates, durations,
 	// incarnations, versions, and addresses with a port.
-	volatileWord = regexp.MustCompile(`^(?:\d\d:\d\d:\d\d(?:\.\d+)?|\d{4}-\d\d-\d\d|(?:\d+(?:\.\d+)?(?:d|h|ms|µs|ns|m|s))+|(?:[a-z0-9-]+/)?[0-9a-f]{16}(?:=\d+)?|[0-9a-f.:\[\]]+:\d+)$`)
+	volatileWord = regexp.MustCompile(`^(?:\d\d:\d\d:\d\d(?:\.\d+)?|\d{4}-\d\d-\d\d|(?:\d+(?:\.\d+)?(?:d|h|ms|µs|ns|m|s))+|` +
+		`(?:[a-z0-9-]+/)?[0-9a-f]{16}(?:=\d+)?|[0-9a-f.:\[\]]+:\d+)$`)
 	// repeatedEllipsis matches several ... in a row.
 	repeatedEllipsis = regexp.MustCompile(`\.\.\.(?:\s+\.\.\.)+(\s|$)`)
 	oneWord          = regexp.MustCompile(`[^\s\pZ\v\x{85}]+`)

@@ -29,7 +29,8 @@ func FullLotInTwoHalves() string {
 	}
 	fmt.Fprintln(&b, "start larry gary harry --spaces 100\nharry> await members 3")
 	enter("larry", "CAR", 95)
-	fmt.Fprintln(&b, "harry> await converged\ngary> partition larry | gary harry\nlarry> await members 1\ngary> await members 2\ngary> await gates 2 nodes")
+	fmt.Fprintln(&b, "harry> await converged\ngary> partition larry | gary harry\n"+
+		"larry> await members 1\ngary> await members 2\ngary> await gates 2 nodes")
 	enter("larry", "LARRY", 10)
 	enter("gary", "GARY", 10)
 	fmt.Fprintln(&b, "gary> heal\nlarry> await members 3\nlarry> await converged")

@@ -71,7 +71,8 @@ func (l *Learn) printLessons(out io.Writer, p *progress) error {
 		if next == 0 && (!done.Done || done.Steps > 0) {
 			next = of.Number
 		}
-		if _, err := fmt.Fprintf(out, "%2d. %s%s\n", of.Number, strings.TrimPrefix(of.Title, strconv.Itoa(of.Number)+". "), state); err != nil {
+		title := strings.TrimPrefix(of.Title, strconv.Itoa(of.Number)+". ")
+		if _, err := fmt.Fprintf(out, "%2d. %s%s\n", of.Number, title, state); err != nil {
 			return err
 		}
 	}
@@ -109,7 +110,8 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 		if missing.Failure != nil {
 			fmt.Fprintln(os.Stderr, missing.Failure)
 		}
-		fmt.Fprintf(os.Stderr, "%s does not solve the exercise yet: %s. %s learn %d --answer prints an answer.\n", file, missing, l.ProgramName(), lesson)
+		fmt.Fprintf(os.Stderr, "%s does not solve the exercise yet: %s. %s learn %d --answer prints an answer.\n",
+			file, missing, l.ProgramName(), lesson)
 		return console.ErrReported
 	}
 	if err != nil {

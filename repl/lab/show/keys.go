@@ -117,7 +117,8 @@ const (
 // keyCodes maps the characters that a terminal sends for a key to the meaning of this key. Clickers send PageUp and
 // PageDown or arrows, and B or a dot to blank the screen.
 var keyCodes = map[string]presenterKey{
-	"\n": keyNext, "\r": keyNext, " ": keyNext, "\x1b[6~": keyNext, "\x1b[C": keyNext, "\x1bOC": keyNext, "\x1b[B": keyNext, "\x1bOB": keyNext,
+	"\n": keyNext, "\r": keyNext, " ": keyNext, "\x1b[6~": keyNext,
+	"\x1b[C": keyNext, "\x1bOC": keyNext, "\x1b[B": keyNext, "\x1bOB": keyNext,
 	"\x1b[5~": keyBack, "\x1b[D": keyBack, "\x1bOD": keyBack, "\x1b[A": keyBack, "\x1bOA": keyBack,
 	"b": keyBlank, "B": keyBlank, ".": keyBlank,
 	"\x04": keyEnd, // Ctrl-D

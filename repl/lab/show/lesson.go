@@ -55,7 +55,8 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 	switch {
 	case c.Title != "":
 		l.printMarkdown("# " + c.Title)
-		fmt.Fprint(l.Out, "This lesson starts nodes of its own. When you see a command, press Enter to run it.\nOnly await runs by itself.\n\n")
+		fmt.Fprint(l.Out,
+			"This lesson starts nodes of its own. When you see a command, press Enter to run it.\nOnly await runs by itself.\n\n")
 		if l.skippedSteps > 0 {
 			fmt.Fprintf(l.Out, "You stopped at step %d. The steps before it run again.\n\n", l.skippedSteps+1)
 		}

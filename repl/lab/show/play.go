@@ -209,7 +209,8 @@ func ReadSession(name string) (*session.Script, error) {
 		f, err = os.Open(name)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no file %q, nor is it one of the sessions that come along: %s", name, strings.Join(scripts.Names(), ", "))
+		return nil, fmt.Errorf("there is no file %q, nor is it one of the sessions that come along: %s",
+			name, strings.Join(scripts.Names(), ", "))
 	}
 	if err != nil {
 		return nil, err

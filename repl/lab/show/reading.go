@@ -20,7 +20,8 @@ const (
 
 // hasReader reports whether a person reads the session while it plays. Several sessions are probably a test.
 func (d *Demo) hasReader(sessions int) bool {
-	return sessions == 1 && !d.IsSet("pace") && !d.StepByStep && !d.UI && !d.Update && d.RecordPath == "" && term.IsTerminal(int(os.Stdout.Fd()))
+	return sessions == 1 && !d.IsSet("pace") && !d.StepByStep && !d.UI && !d.Update && d.RecordPath == "" &&
+		term.IsTerminal(int(os.Stdout.Fd()))
 }
 
 // waitForReader makes the screen pause before each line until a person has had the time to read the text above it. Any

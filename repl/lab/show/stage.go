@@ -145,7 +145,9 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 }
 
 // change runs a command that starts or ends a node, and prints what it has done.
-func (s *demoCluster) change(ctx context.Context, line repl.CommandLine, out io.Writer, done string, run func(context.Context) error) error {
+func (s *demoCluster) change(
+	ctx context.Context, line repl.CommandLine, out io.Writer, done string, run func(context.Context) error,
+) error {
 	if !s.sessionOver.Load() {
 		return lot.Refuse(lot.Refused, "the session starts and ends the nodes; type %s again when the session is over", line.Text)
 	}

@@ -19,7 +19,9 @@ import (
 )
 
 // playAndStay plays a session, and then keeps the nodes running, so that the audience can type commands.
-func (d *Demo) playAndStay(ctx context.Context, sig *console.Signals, script *session.Script, screen *session.Screen, restoreEcho func()) error {
+func (d *Demo) playAndStay(
+	ctx context.Context, sig *console.Signals, script *session.Script, screen *session.Screen, restoreEcho func(),
+) error {
 	player, err := session.Open(d.Config, script)
 	if err != nil {
 		return err

@@ -28,7 +28,8 @@ func (t *Tab) showLesson(ctx context.Context, c session.Scene) error {
 	if err := t.slides.Show(ctx, c); err != nil || !strings.HasPrefix(c.Explanation, "## Exercise") {
 		return err
 	}
-	return t.slides.Show(ctx, session.Scene{Explanation: "On this page, you need no file and no terminal. The button “Exercise” checks your session."})
+	return t.slides.Show(ctx, session.Scene{Explanation: "On this page, you need no file and no terminal. " +
+		"The button “Exercise” checks your session."})
 }
 
 // judge shows whether the reader's session has solved the exercise of the lesson. failure says why it has not.

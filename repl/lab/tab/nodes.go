@@ -47,7 +47,13 @@ type nodes struct {
 
 func newNodes(ledger string, hub *watch.Hub) (*nodes, error) {
 	keys, err := cookie.FromSecret(make([]byte, cookie.SecretSize)) // the secret may be known, because no message leaves the tab
-	return &nodes{ledger: ledger, keys: keys, network: simnet.New(0, 0), hub: hub, disks: make(map[[2]string]*disk.Memory)}, errors.Join(err, node.CheckLedger(ledger))
+	return &nodes{
+		ledger:  ledger,
+		keys:    keys,
+		network: simnet.New(0, 0),
+		hub:     hub,
+		disks:   make(map[[2]string]*disk.Memory),
+	}, errors.Join(err, node.CheckLedger(ledger))
 }
 
 // A process is one run of a node, from its start to its end. It implements repl.Session.
@@ -71,7 +77,8 @@ func (p *process) runs() bool { return p.life.Err() == nil }
 // Exec implements repl.Session.
 func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) (err error) {
 	if line.Name() == "cookie" && len(line.Args) > 0 {
-		return lot.Refuse(lot.Refused, "the nodes in a browser tab keep their cookie; parking demo cookie shows how real processes change it")
+		return lot.Refuse(lot.Refused,
+			"the nodes in a browser tab keep their cookie; parking demo cookie shows how real processes change it")
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -101,7 +108,9 @@ func parseFlags(cfg *node.Config, flags []string) (data string, err error) {
 	f.StringVar((*string)(&cfg.Profile), "profile", string(cfg.Profile), "")
 	f.BoolVar(&cfg.NoFaults, "no-faults", false, "")
 	if f.Parse(flags) != nil || f.NArg() > 0 {
-		return "", fmt.Errorf("a node in a browser tab cannot use %q; it takes --ledger, --data, --push and --profile with a word, --spaces, --gates and --ack with a number, and --no-faults", flags)
+		return "", fmt.Errorf("a node in a browser tab cannot use %q; "+
+			"it takes --ledger, --data, --push and --profile with a word, --spaces, --gates and --ack with a number, and --no-faults",
+			flags)
 	}
 	return data, nil
 }

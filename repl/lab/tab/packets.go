@@ -35,7 +35,8 @@ func (c contents) or(other contents) contents {
 
 // swimMessages describes the messages of the library memberlist by their first byte.
 var swimMessages = map[byte]contents{
-	0: {What: "a probe", IsRoutine: true}, 1: {What: "a request for an indirect probe"}, 2: {What: "the answer to a probe", IsRoutine: true},
+	0: {What: "a probe", IsRoutine: true}, 1: {What: "a request for an indirect probe"},
+	2: {What: "the answer to a probe", IsRoutine: true},
 	3: {What: "a suspicion"}, 4: {What: "news that a node is alive"}, 5: {What: "news that a node has failed or left"},
 	11: {What: "news that an indirect probe has failed"},
 }

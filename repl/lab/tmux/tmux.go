@@ -241,7 +241,8 @@ func LabEnvironment(env settings.Env) []string {
 	args := []string{"-e" + own + "=" + dir}
 	for _, assignment := range env {
 		name, _, _ := strings.Cut(assignment, "=")
-		if name != own && strings.HasPrefix(name, settings.EnvPrefix) || slices.Contains([]string{"HOME", "XDG_STATE_HOME", "NO_COLOR"}, name) {
+		if name != own && strings.HasPrefix(name, settings.EnvPrefix) ||
+			slices.Contains([]string{"HOME", "XDG_STATE_HOME", "NO_COLOR"}, name) {
 			args = append(args, "-e"+assignment)
 		}
 	}

@@ -98,7 +98,8 @@ func SVG(charts []*Chart) []byte {
 	columns := min(2, len(charts))
 	rows := (len(charts) + columns - 1) / columns
 	var b bytes.Buffer
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%d" font-family="system-ui, sans-serif" font-size="11" fill="#333">`+"\n",
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%d" `+
+		`font-family="system-ui, sans-serif" font-size="11" fill="#333">`+"\n",
 		columns*width, rows*height)
 	b.WriteString(`<rect width="100%" height="100%" fill="#fff"/>` + "\n")
 	for i, c := range charts {
