@@ -28,7 +28,8 @@ type Command struct {
 	suggest          completer // completes the arguments; nil: no suggestions
 
 	// run executes the command on the node, and runAtTerminal executes it in the terminal's process. If a command has
-	// both, the shell calls runAtTerminal, which can send the line to the node.
+	// both, the shell calls runAtTerminal, which can send the line to the node. Each command, such as trackEntryCommand,
+	// stands above the function that it names here.
 	run, runAtTerminal func(*call) (answer, error)
 
 	hasLongAnswer  bool // the answer can be longer than a screen

@@ -32,36 +32,46 @@ type historyFile struct {
 	createMissing bool // whether add creates a missing file
 }
 
-// history returns the lines from earlier prompts. The function remember saves a new line, if this prompt can save
-// lines.
-func (c *Console) history() (past *prompt.TypedLines, remember func(line string)) {
-	file := historyFile{createMissing: c.Die != nil} // parking attach, where Die is nil, must not create files
+// A historyKeeper saves the lines of one prompt, until the first error.
+type historyKeeper struct {
+	console *Console
+	file    historyFile
+	err     error
+}
+
+// history returns the lines from earlier prompts, and the keeper of the new lines.
+func (c *Console) history() (past *prompt.TypedLines, k *historyKeeper) {
+	k = &historyKeeper{console: c}
+	k.file.createMissing = c.Die != nil // parking attach, where Die is nil, must not create files
 	dir, _, err := c.StateDir()
-	if err == nil && file.createMissing {
+	if err == nil && k.file.createMissing {
 		err = os.MkdirAll(dir, 0o700)
 	}
 	var lines []string
 	if err == nil {
-		file.path = filepath.Join(dir, c.Cluster+".history")
-		lines, err = file.read()
+		k.file.path = filepath.Join(dir, c.Cluster+".history")
+		lines, err = k.file.read()
 	}
-	past = prompt.NewTypedLines(lines...)
-	report := func(when string) {
-		switch {
-		case err == nil, errors.Is(err, settings.ErrNoHome) && c.Die == nil: // attach in a container may have no home
-			return
-		case errors.Is(err, fs.ErrPermission), errors.Is(err, unix.EROFS):
-			err = fmt.Errorf("%w; set XDG_STATE_HOME to a directory that you can write to", err)
-		}
-		fmt.Fprintf(c.Remarks, "note: the history is not kept%s: %v\n", when, err)
+	k.setError(err, "")
+	return prompt.NewTypedLines(lines...), k
+}
+
+func (k *historyKeeper) remember(line string) {
+	if k.err == nil {
+		k.setError(k.file.add(line), " any more")
 	}
-	report("")
-	return past, func(line string) {
-		if err == nil {
-			err = file.add(line)
-			report(" any more")
-		}
+}
+
+// setError tells the user why the history is not kept, unless err is nil. when follows the word "kept".
+func (k *historyKeeper) setError(err error, when string) {
+	k.err = err
+	switch {
+	case err == nil, errors.Is(err, settings.ErrNoHome) && k.console.Die == nil: // attach in a container may have no home
+		return
+	case errors.Is(err, fs.ErrPermission), errors.Is(err, unix.EROFS):
+		err = fmt.Errorf("%w; set XDG_STATE_HOME to a directory that you can write to", err)
 	}
+	fmt.Fprintf(k.console.Remarks, "note: the history is not kept%s: %v\n", when, err)
 }
 
 // read returns the lines of the file. It accepts CRLF, a byte-order mark and UTF-16, which some editors write. If it

@@ -24,7 +24,7 @@ var RunPrompt = prompt.Run
 // prompt shows a prompt, and runs the commands that the user types. The function run reads the lines: RunPrompt with
 // line editing, and runPlain without.
 func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.Config) error) error {
-	history, remember := c.history()
+	history, keeper := c.history()
 	c.Shell.History = history.Lines
 	events := new(prompt.Events)
 	showAbove := func(line string) {
@@ -46,12 +46,9 @@ func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.C
 	}()
 
 	cfg := prompt.Config{
-		Prompt:  func() (string, int) { return c.Shell.Name + "> ", int(repl.NodeColor(c.Shell.Name)) },
-		NoColor: !c.Shell.Options.Color,
-		Exec: func(ctx context.Context, line string) error {
-			remember(line)
-			return c.exec(ctx, line)
-		},
+		Prompt:   func() (string, int) { return c.Shell.Name + "> ", int(repl.NodeColor(c.Shell.Name)) },
+		NoColor:  !c.Shell.Options.Color,
+		Executor: executor{c, keeper},
 		Complete: func(before string) (word string, all []prompt.Suggestion) {
 			return c.Shell.Complete(ctx, before)
 		},
@@ -77,9 +74,17 @@ func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.C
 // WindowSize returns the size of the window in which this process writes its standard output.
 func WindowSize() (columns, rows int) { return prompt.WindowSize(int(os.Stdout.Fd())) }
 
-// exec runs one line from the prompt, and prints its answer or its error. If the prompt must end, exec returns
+// An executor is the prompt.Executor of a console.
+type executor struct {
+	console *Console
+	history *historyKeeper
+}
+
+// Exec runs one line from the prompt, and prints its answer or its error. If the prompt must end, Exec returns
 // repl.ErrQuit or repl.ErrDie.
-func (c *Console) exec(ctx context.Context, line string) error {
+func (e executor) Exec(ctx context.Context, line string) error {
+	e.history.remember(line)
+	c := e.console
 	c.Shell.Out, c.Shell.Remarks = os.Stdout, os.Stdout
 	err := c.Shell.Exec(ctx, line)
 	switch {
@@ -181,7 +186,7 @@ func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 // runPlain reads lines as prompt.Run does, but without line editing. It never changes printed text, because screen
 // readers and simple terminals (TERM=dumb) cannot follow such changes.
 func runPlain(ctx context.Context, cfg prompt.Config) error {
-	cfg.Events.Notify(func() { fmt.Print(cfg.Events.Drain()) })
+	cfg.Events.Notify(plainDisplay{cfg.Events})
 	lines := make(chan string)
 	go func() {
 		defer close(lines)
@@ -208,6 +213,11 @@ func runPlain(ctx context.Context, cfg prompt.Config) error {
 	}
 }
 
+// A plainDisplay prints each event at once, wherever the cursor is.
+type plainDisplay struct{ events *prompt.Events }
+
+func (d plainDisplay) ShowEvents() { fmt.Print(d.events.Drain()) }
+
 // execInterruptible runs one line. Ctrl-C cancels the command.
 func execInterruptible(ctx context.Context, cfg prompt.Config, line string) error {
 	if strings.TrimSpace(line) == "" {
@@ -224,5 +234,5 @@ func execInterruptible(ctx context.Context, cfg prompt.Config, line string) erro
 		}
 	}()
 	cfg.History.Add(line)
-	return cfg.Exec(ctx, line)
+	return cfg.Executor.Exec(ctx, line)
 }

@@ -15,7 +15,13 @@ type Events struct {
 	mu      sync.Mutex
 	lines   []string
 	dropped int
-	wake    func()
+	display Display // nil before Notify
+}
+
+// A Display shows events. In a prompt with line editing, the terminal is the Display.
+type Display interface {
+	// ShowEvents calls Events.Drain, or makes another goroutine call it soon.
+	ShowEvents()
 }
 
 // Add adds an event, which is a line without its line break.
@@ -26,18 +32,18 @@ func (e *Events) Add(line string) {
 		e.dropped++
 	}
 	e.lines = append(e.lines, line)
-	wake := e.wake
+	display := e.display
 	e.mu.Unlock()
-	if wake != nil {
-		wake()
+	if display != nil {
+		display.ShowEvents()
 	}
 }
 
-// Notify makes Add call the function wake after each event.
-func (e *Events) Notify(wake func()) {
+// Notify makes Add tell d about each event.
+func (e *Events) Notify(d Display) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.wake = wake
+	e.display = d
 }
 
 // Drain removes all events and returns them as lines, oldest first. If events were dropped, the first line says how

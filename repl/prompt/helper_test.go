@@ -43,6 +43,10 @@ func (r *reporter) printf(format string, args ...any) {
 // A value that is sent to release ends the helper's command "wait".
 var release = make(chan struct{})
 
+type execFunc func(ctx context.Context, line string) error
+
+func (f execFunc) Exec(ctx context.Context, line string) error { return f(ctx, line) }
+
 // helper runs a prompt. It reads orders of the test from descriptor 3, and writes reports to
 // descriptor 4.
 func helper(mode string) (code int) {
@@ -58,7 +62,7 @@ func helper(mode string) (code int) {
 	go executeOrders(orders, events, cancel, out)
 	cfg := Config{
 		Prompt: func() (string, int) { return "larry> ", 30 }, NoColor: mode == "nocolor",
-		Exec:     func(ctx context.Context, line string) error { return execute(ctx, line, out) },
+		Executor: execFunc(func(ctx context.Context, line string) error { return execute(ctx, line, out) }),
 		Complete: suggest,
 		Events:   events, Resize: notify(syscall.SIGWINCH, syscall.SIGCONT), Interrupt: notify(syscall.SIGINT),
 		History: NewTypedLines("say one", `enter "OLD 1" 3`, "say two"),
@@ -140,7 +144,7 @@ func execute(ctx context.Context, line string, out *reporter) error {
 	case "nest":
 		out.printf("nested %v", Run(ctx, Config{
 			Prompt:   func() (string, int) { return "> ", 0 },
-			Exec:     func(context.Context, string) error { return errQuit },
+			Executor: execFunc(func(context.Context, string) error { return errQuit }),
 			Complete: suggest, History: NewTypedLines(),
 		}))
 	}

@@ -35,6 +35,15 @@ var (
 // unprintable characters.
 type Suggestion = struct{ Text, Description string }
 
+// An Executor runs the lines that the user types. console.executor implements it.
+type Executor interface {
+	// Exec runs one line, which is not blank. If it returns an error, Run returns this error. Exec may
+	// write whole lines to the terminal, and read keys from it, which arrive at once and without echo.
+	// Keys that it does not read become part of the next line. ctx ends on Interrupt, and when
+	// the context of Run ends. Exec should return soon after that, because Run waits for it.
+	Exec(ctx context.Context, line string) error
+}
+
 // A Config configures a prompt. Only NoColor, Resize and Interrupt are optional. All functions run in the
 // goroutine that has called Run.
 type Config struct {
@@ -42,14 +51,10 @@ type Config struct {
 	// colour. The text must not contain control characters. If a pasted line begins with the same text, Run removes it.
 	Prompt func() (text string, color int)
 
-	// NoColor turns off all colours except those in events and in the output of Exec.
+	// NoColor turns off all colours except those in events and in the output of Executor.
 	NoColor bool
 
-	// Exec runs one line, which is not blank. If it returns an error, Run returns this error. Exec may
-	// write whole lines to the terminal, and read keys from it, which arrive at once and without echo.
-	// Keys that it does not read become part of the next line. ctx ends on Interrupt, and when
-	// the context of Run ends. Exec should return soon after that, because Run waits for it.
-	Exec func(ctx context.Context, line string) error
+	Executor Executor
 
 	// Complete returns the last word before the cursor, which may be empty, and the suggestions
 	// that can replace it. Run calls Complete at each key, unless the cursor is inside a word.
@@ -92,7 +97,7 @@ func Run(ctx context.Context, cfg Config) error {
 	s := newSession(ctx, cfg, tty)
 	s.tty.write(pasteOn)
 	s.signalHandler.Go(s.handleSignals)
-	cfg.Events.Notify(tty.interruptRead)
+	cfg.Events.Notify(tty)
 	defer context.AfterFunc(ctx, func() { tty.limitWriteTime(); tty.interruptRead() })()
 	defer s.close()
 	return s.loop(ctx)

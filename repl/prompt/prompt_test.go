@@ -184,7 +184,7 @@ func TestNotTerminal(t *testing.T) {
 	defer func(in *os.File) { os.Stdin = in }(os.Stdin)
 	os.Stdin = r
 	err = Run(t.Context(), Config{
-		Exec:     func(context.Context, string) error { return errQuit },
+		Executor: execFunc(func(context.Context, string) error { return errQuit }),
 		Complete: suggest, History: NewTypedLines(),
 	})
 	if !errors.Is(err, ErrNotTerminal) {

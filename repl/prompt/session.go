@@ -85,7 +85,7 @@ func (s *session) exec(ctx context.Context, line string) error {
 	if interrupted := s.keyboard.readTypedAhead(); interrupted {
 		cancel()
 	}
-	err := s.cfg.Exec(ctx, line)
+	err := s.cfg.Executor.Exec(ctx, line)
 	if ctx.Err() != nil {
 		s.keyboard.queue = nil
 	}

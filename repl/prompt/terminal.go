@@ -105,6 +105,9 @@ func (t *terminal) read(buf []byte, deadline time.Time) (int, error) {
 	return t.file.Read(buf)
 }
 
+// ShowEvents implements Display. After an interrupted read, go-prompt draws again, and screen.eraseForEvents adds the events.
+func (t *terminal) ShowEvents() { t.interruptRead() }
+
 // interruptRead makes the current call of read return at once, or the next call if read is not running.
 func (t *terminal) interruptRead() {
 	t.mu.Lock()
