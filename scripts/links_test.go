@@ -42,7 +42,7 @@ func anchors(t *testing.T, path string) (all []string) {
 	return all
 }
 
-// Every link in the documentation leads to an existing file and heading.
+// Every link in the documentation leads to an existing file and heading. TestTour checks the links to lines of code.
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	link := regexp.MustCompile(`\]\(([^()\s]+)\)`)
@@ -64,7 +64,7 @@ func TestLinks(t *testing.T) {
 				}
 				if _, err := os.Stat(filepath.Join("..", target)); err != nil {
 					t.Errorf("%s links to %s: %v", page, m[1], err)
-				} else if anchored && !slices.Contains(anchors(t, target), anchor) {
+				} else if anchored && !strings.HasSuffix(file, ".go") && !slices.Contains(anchors(t, target), anchor) {
 					t.Errorf("%s links to %s, and %s has no such heading", page, m[1], target)
 				}
 			}

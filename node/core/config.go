@@ -44,7 +44,8 @@ type Config struct {
 	Extensions
 }
 
-// Extensions let other packages change a node from outside. The zero value changes nothing.
+// Extensions let other packages change a node from outside. The zero value changes nothing. node.New fills
+// all fields; its NewLedger calls node.Node.newLedger.
 type Extensions struct {
 	// WrapNetwork returns the network that the node uses instead of Config.Network. nameAt returns the name of the
 	// member at an address, or "".
