@@ -89,7 +89,7 @@ const (
 // encodeIntent encodes Serf's message that a member leaves or joins. at is the Lamport time of this event.
 func encodeIntent(kind byte, at uint64, name string) []byte {
 	b := bytes.NewBuffer([]byte{kind})
-	_ = codec.NewEncoder(b, &codec.MsgpackHandle{}).Encode(struct { // writes to a buffer never fail
+	_ = codec.NewEncoder(b, &msgpack).Encode(struct { // writes to a buffer never fail
 		LTime uint64
 		Node  string
 	}{at, name})

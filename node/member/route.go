@@ -52,6 +52,9 @@ func hashName(name string) uint32 {
 	return h.Sum32()
 }
 
+// msgpack configures the encoding of Serf's messages. It caches what it learns about each type, so all calls share it.
+var msgpack codec.MsgpackHandle
+
 // splitStamp separates an event about the list of vehicles from its stamp, and returns the payload of the event. It
 // returns a nil payload for all other messages.
 func splitStamp(m []byte) (event, stamp, payload []byte) {
@@ -63,7 +66,7 @@ func splitStamp(m []byte) (event, stamp, payload []byte) {
 		Payload []byte
 	}
 	r := bytes.NewReader(m[1:])
-	if err := codec.NewDecoder(r, &codec.MsgpackHandle{}).Decode(&e); err != nil || e.Name != lotEvent {
+	if err := codec.NewDecoder(r, &msgpack).Decode(&e); err != nil || e.Name != lotEvent {
 		return m, nil, nil
 	}
 	end := len(m) - r.Len()
