@@ -9,21 +9,16 @@ import (
 	"embed"
 	"encoding/json"
 	"fmt"
-	"html/template"
 	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
-	"parking/repl/lab/exercise"
 	"parking/repl/lab/page"
-	"parking/repl/lab/session"
-	"parking/repl/lab/slides"
 )
 
 //go:embed tab.html static/*.js static/*.css
@@ -114,35 +109,6 @@ func (s site) addFiles(files fs.FS, dir string) error {
 		if err == nil {
 			s[path.Join(dir, name)], err = fs.ReadFile(files, name)
 		}
-	}
-	return err
-}
-
-// styleLink matches the beginning of the live page's link to a style sheet.
-var styleLink = regexp.MustCompile(`rel="stylesheet" href="`)
-
-// addPages adds the first page, and a page for each lesson. Each of them is the live page, with the elements of tab.html
-// in place of its script.
-func (s site) addPages() error {
-	live := styleLink.ReplaceAllString(string(s["page/index.html"]), "${0}page/")
-	live = strings.Replace(live, `<script type="module" src="main.js"></script>`, `{{template "tab.html" .}}`, 1)
-	live = strings.Replace(live, "</title>", "{{with .Title}}: {{.}}{{end}}</title>", 1)
-	delete(s, "page/index.html")
-	t, err := template.Must(template.New("page").Parse(live)).ParseFS(source, "tab.html")
-	lessons := session.Lessons()
-	for _, l := range append(lessons, session.Lesson{Script: new(session.Script)}) {
-		name := fmt.Sprintf("lesson-%d.html", l.Number)
-		if l.Number == 0 {
-			name = "index.html"
-		}
-		var out bytes.Buffer
-		if err == nil {
-			err = t.Execute(&out, map[string]any{
-				"Number": l.Number, "Title": l.Title, "Task": template.HTML(slides.ToHTML(l.Task)), "Bug": exercise.Of(l.Number).Bug,
-				"Answer": l.Answer, "Lessons": lessons,
-			})
-		}
-		s[name] = out.Bytes()
 	}
 	return err
 }

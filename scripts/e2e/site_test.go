@@ -127,7 +127,7 @@ func (p *tab) countCopies() int {
 func testSiteInBrowser(t *testing.T, dir string) {
 	browser := startBrowser(t)
 	server, downloads := serveSite(t, dir, false)
-	home := server.URL + "/some/where/"
+	home := server.URL + "/some/where/play.html"
 	p := openSite(t, browser, home)
 	p.checkAccessibility("the first page")
 

@@ -10,6 +10,11 @@ type Slide struct {
 	Step    int    `json:"step"`    // the number of the step that the slide shows, from 1
 	Steps   int    `json:"steps"`   // the number of steps in the session
 
+	// Part counts the parts of a lesson that have begun. A part begins with the first step after a heading or a question.
+	Part int `json:"part,omitempty"`
+	// Hidden names what the page leaves out, because the lesson is about something else: see session.Script.Hidden.
+	Hidden string `json:"hidden,omitempty"`
+
 	Text    string `json:"text"`           // what is about to happen, or what the last steps have shown, in HTML
 	Node    string `json:"node,omitempty"` // the node at whose prompt Command is typed; empty if Command starts or ends nodes
 	Command string `json:"command,omitempty"`
@@ -23,7 +28,8 @@ type Slide struct {
 	Prediction string `json:"prediction,omitempty"` // what the viewer has predicted
 	Result     string `json:"result,omitempty"`     // the right prediction, in HTML
 
-	Outcome string `json:"outcome,omitempty"` // after the last step: how the session has ended
+	Outcome   string `json:"outcome,omitempty"`   // after the last step: how the session has ended
+	IsAborted bool   `json:"isAborted,omitempty"` // the session has ended before its last step
 }
 
 // A PlayedStep is a step of a session, with its answer.

@@ -22,6 +22,16 @@ type Lesson struct {
 	Answer string // one answer to the exercise
 }
 
+// Beginning returns the lines with which a reader begins the exercise: those of the answer up to its first empty line, or
+// else its first line.
+func (l Lesson) Beginning() string {
+	first, _, found := strings.Cut(l.Answer, "\n\n")
+	if !found {
+		first, _, _ = strings.Cut(l.Answer, "\n")
+	}
+	return first + "\n"
+}
+
 // Lessons returns all lessons in their order.
 func Lessons() (all []Lesson) {
 	files, _ := fs.Glob(course.Pages, "*.md") // fails only if the pattern is malformed

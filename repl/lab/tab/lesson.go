@@ -2,20 +2,11 @@ package tab
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"html"
 	"strings"
 
-	"parking/node/lab/watch"
 	"parking/repl"
-	"parking/repl/lab/exercise"
 	"parking/repl/lab/session"
 )
-
-// typingTime is the pause before each line of a reader's session. Without it, the next command would always overtake
-// the messages about the last one.
-const typingTime = 4 * latency
 
 // pauseNote explains why a session with the command pause may give other answers in a tab.
 const pauseNote = "(A browser tab cannot stop one node. So here, pause cuts all its connections, and the node goes on alone.)"
@@ -32,34 +23,9 @@ func (t *Tab) showLesson(ctx context.Context, c session.Scene) error {
 		"The button “Exercise” checks your session."})
 }
 
-// judge shows whether the reader's session has solved the exercise of the lesson. failure says why it has not.
-func (t *Tab) judge(failure error) {
-	l, bug := t.lesson, exercise.Of(t.lesson.Number).Bug
-	t.slides.Update(func(s *watch.Slide) {
-		s.Session = "The exercise of lesson " + l.Title
-		switch {
-		case failure != nil:
-			s.Text = describeFailure(failure, *t.setup.Answer)
-			s.Outcome = "Change your session, and check it again. The button “Exercise” also shows an answer."
-		case bug != "":
-			s.Text = fmt.Sprintf("<p>To solve the exercise, it must also fail with the bug <code>%s</code>. This page cannot check that, "+
-				"because the nodes must be built with the bug. You need Go and a clone of parking. Save your session there as "+
-				"<code>my.park</code>, and type <code>go run ./cmd/parking learn %d my.park</code>.</p>", bug, l.Number)
-			s.Outcome = "Your session passes with the right program."
-		default:
-			s.Outcome = "Your session solves the exercise."
-		}
-	})
-}
-
-// describeFailure returns a text in HTML that explains why a session does not solve the exercise.
-func describeFailure(failure error, answer string) string {
-	text := "<p>Your session does not solve the exercise yet: " + html.EscapeString(failure.Error()) + ".</p>"
-	if missing, ok := errors.AsType[*exercise.Unsolved](failure); ok && missing.Failure != nil {
-		text += "<pre>" + html.EscapeString(missing.Failure.Error()) + "</pre>"
-		if strings.Contains(answer, "> pause ") {
-			text += "<p>" + pauseNote + " <code>parking learn</code> in a terminal may accept your session.</p>"
-		}
-	}
-	return text
+// playLesson plays the lesson at the pace of its reader.
+func (t *Tab) playLesson(ctx context.Context, options session.Options) {
+	options.Show, options.GoOn = t.showLesson, true
+	report := session.Play(ctx, options, t.lesson.Script, t.nodes, t.nodes.ledger)
+	t.slides.Finish(report, len(t.nodes.Running()) > 0)
 }

@@ -21,7 +21,6 @@ import (
 	"parking/node/core/wait"
 	"parking/node/lab/watch"
 	"parking/repl"
-	"parking/repl/lab/exercise"
 	"parking/repl/lab/session"
 	"parking/repl/lab/slides"
 )
@@ -105,20 +104,10 @@ func (t *Tab) start(ctx context.Context) error {
 			}
 		}
 	case t.setup.Answer == nil:
-		options.Show, options.GoOn = t.showLesson, true
 		t.nodes.ledger = t.lesson.Ledger
-		t.running.Go(func() {
-			report := session.Play(ctx, options, t.lesson.Script, t.nodes, t.nodes.ledger)
-			t.slides.Finish(report, len(t.nodes.Running()) > 0)
-		})
+		t.running.Go(func() { t.playLesson(ctx, options) })
 	default:
-		options.Show = func(ctx context.Context, _ session.Scene) error { wait.For(ctx, typingTime); return nil }
-		script, err := session.Parse("my.park", strings.NewReader(*t.setup.Answer))
-		if err == nil {
-			t.nodes.ledger = cmp.Or(script.Ledger, t.nodes.ledger)
-			err = exercise.Of(t.lesson.Number).Check(ctx, options, script, t.nodes, t.nodes.ledger)
-		}
-		t.judge(err)
+		t.checkAnswer(ctx, options)
 	}
 	return nil
 }

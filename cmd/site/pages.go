@@ -1,0 +1,42 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"html/template"
+	"regexp"
+	"strings"
+
+	"parking/repl/lab/exercise"
+	"parking/repl/lab/session"
+	"parking/repl/lab/slides"
+)
+
+// styleLink matches the beginning of the live page's link to a style sheet.
+var styleLink = regexp.MustCompile(`rel="stylesheet" href="`)
+
+// addPages adds the page for free play, and a page for each lesson. Each of them is the live page, with the elements of tab.html
+// in place of its script.
+func (s site) addPages() error {
+	live := styleLink.ReplaceAllString(string(s["page/index.html"]), "${0}page/")
+	live = strings.Replace(live, `<script type="module" src="main.js"></script>`, `{{template "tab.html" .}}`, 1)
+	live = strings.Replace(live, "</title>", "{{with .Title}}: {{.}}{{end}}</title>", 1)
+	delete(s, "page/index.html")
+	t, err := template.Must(template.New("page").Parse(live)).ParseFS(source, "tab.html")
+	lessons := session.Lessons()
+	for _, l := range append(lessons, session.Lesson{Script: new(session.Script)}) {
+		name := fmt.Sprintf("lesson-%d.html", l.Number)
+		if l.Number == 0 {
+			name = "play.html"
+		}
+		var out bytes.Buffer
+		if err == nil {
+			err = t.Execute(&out, map[string]any{
+				"Number": l.Number, "Title": l.Title, "Task": template.HTML(slides.ToHTML(l.Task)), "Bug": exercise.Of(l.Number).Bug,
+				"Answer": l.Answer, "Lessons": lessons,
+			})
+		}
+		s[name] = out.Bytes()
+	}
+	return err
+}

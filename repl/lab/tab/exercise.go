@@ -1,0 +1,62 @@
+package tab
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"html"
+	"strings"
+
+	"parking/node/core/wait"
+	"parking/node/lab/watch"
+	"parking/repl/lab/exercise"
+	"parking/repl/lab/session"
+)
+
+// typingTime is the pause before each line of a reader's session. Without it, the next command would always overtake
+// the messages about the last one.
+const typingTime = 4 * latency
+
+// checkAnswer plays the reader's answer to the exercise, and shows whether it is right.
+func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
+	options.Show = func(ctx context.Context, _ session.Scene) error { wait.For(ctx, typingTime); return nil }
+	script, err := session.Parse("my.park", strings.NewReader(*t.setup.Answer))
+	if err == nil {
+		t.nodes.ledger = cmp.Or(script.Ledger, t.nodes.ledger)
+		err = exercise.Of(t.lesson.Number).Check(ctx, options, script, t.nodes, t.nodes.ledger)
+	}
+	t.judge(err)
+}
+
+// judge shows whether the reader's session has solved the exercise of the lesson. failure says why it has not.
+func (t *Tab) judge(failure error) {
+	l, bug := t.lesson, exercise.Of(t.lesson.Number).Bug
+	t.slides.Update(func(s *watch.Slide) {
+		s.Session = "The exercise of lesson " + l.Title
+		switch {
+		case failure != nil:
+			s.Text = describeFailure(failure, *t.setup.Answer)
+			s.Outcome = "Change your session, and check it again. The button “Exercise” also shows an answer."
+		case bug != "":
+			s.Text = fmt.Sprintf("<p>To solve the exercise, it must also fail with the bug <code>%s</code>. This page cannot check that, "+
+				"because the nodes must be built with the bug. You need Go and a clone of parking. Save your session there as "+
+				"<code>my.park</code>, and type <code>go run ./cmd/parking learn %d my.park</code>.</p>", bug, l.Number)
+			s.Outcome = "Your session passes with the right program."
+		default:
+			s.Outcome = "Your session solves the exercise."
+		}
+	})
+}
+
+// describeFailure returns a text in HTML that explains why a session does not solve the exercise.
+func describeFailure(failure error, answer string) string {
+	text := "<p>Your session does not solve the exercise yet: " + html.EscapeString(failure.Error()) + ".</p>"
+	if missing, ok := errors.AsType[*exercise.Unsolved](failure); ok && missing.Failure != nil {
+		text += "<pre>" + html.EscapeString(missing.Failure.Error()) + "</pre>"
+		if strings.Contains(answer, "> pause ") {
+			text += "<p>" + pauseNote + " <code>parking learn</code> in a terminal may accept your session.</p>"
+		}
+	}
+	return text
+}
