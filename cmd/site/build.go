@@ -21,7 +21,7 @@ import (
 	"parking/repl/lab/page"
 )
 
-//go:embed tab.html static/*.js static/*.css
+//go:embed *.html static/*.html static/*.js static/*.css static/story
 var source embed.FS
 
 // A site maps the path of each file to its content.
@@ -37,7 +37,7 @@ func build(ctx context.Context, dir string) error {
 	if version, _ := os.ReadFile(filepath.Join(dir, versionFile)); len(existing) > 0 && !bytes.Contains(version, []byte("PROGRAM_SIZES")) {
 		return fmt.Errorf("%s contains other files than a site of parking; name a new or an empty directory", dir)
 	}
-	if err := os.MkdirAll(filepath.Join(dir, "page"), 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("%w; name a directory to which you can write", err)
 	}
 	fmt.Fprintln(os.Stderr, "compiling the nodes for the browser; the first time, this takes about a minute")
@@ -56,7 +56,8 @@ func build(ctx context.Context, dir string) error {
 		_ = os.Remove(filepath.Join(dir, name))
 	}
 	for name, content := range s {
-		if err := os.WriteFile(filepath.Join(dir, name), content, 0o644); err != nil {
+		file := filepath.Join(dir, name)
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, content, 0o644)); err != nil {
 			return err
 		}
 	}
@@ -104,13 +105,12 @@ func compile(ctx context.Context) (program, goSupport []byte, err error) {
 }
 
 func (s site) addFiles(files fs.FS, dir string) error {
-	names, err := fs.Glob(files, "*")
-	for _, name := range names {
-		if err == nil {
+	return fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
 			s[path.Join(dir, name)], err = fs.ReadFile(files, name)
 		}
-	}
-	return err
+		return err
+	})
 }
 
 // addProgram adds the packed program, and completes the scripts that need its name or a list of all other files.
@@ -128,7 +128,7 @@ func (s site) addProgram(program []byte) {
 	for _, name := range names {
 		all.Write(s[name])
 	}
-	files, _ := json.Marshal(append(names, "./"))
+	files, _ := json.Marshal(names)
 	s["offline.js"] = fmt.Appendf(nil, "const VERSION = %q, FILES = %s; // their hash is %x\n%s",
 		version, files, all.Sum(nil), s["offline.js"])
 	s[name] = packed.Bytes()

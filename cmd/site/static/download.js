@@ -1,16 +1,38 @@
 // Downloads and compiles the program. The file is packed with gzip, because a plain web server packs nothing.
 import { PROGRAM, PROGRAM_SIZES, VERSION } from './version.js';
 
+const SITE = new URL('.', import.meta.url), ADDRESS = new URL(PROGRAM, SITE);
+
 /** Returns the compiled program. Calls report with the share of the file that has arrived. */
 export async function download(report) {
   // The service worker keeps the other files of the site in the same cache. Only a secure page has caches.
-  const cache = await globalThis.caches?.open(`parking ${new URL('.', location)} ${VERSION}`).catch(() => null);
-  const stored = await cache?.match(PROGRAM), reply = stored ?? await fetch(PROGRAM);
+  const cache = await globalThis.caches?.open(`parking ${SITE} ${VERSION}`).catch(() => null);
+  try {
+    const stored = await cache?.match(ADDRESS);
+    if (stored) return await compile(stored, report);
+  } catch {
+    await cache.delete(ADDRESS).catch(() => {});
+  }
+  // The browser's HTTP cache can hold a damaged copy, too, so the second attempt goes past it.
+  return fetchAndStore('default', cache, report).catch(() => fetchAndStore('reload', cache, report));
+}
+
+/** Fetches and compiles the program. It stores only a file that has compiled. */
+async function fetchAndStore(mode, cache, report) {
+  const reply = await fetch(ADDRESS, { cache: mode }).catch(() => { throw new Error('the server does not answer'); });
   if (!reply.ok) throw new Error(`the server answers with the error ${reply.status}`);
-  if (!stored) cache?.put(PROGRAM, reply.clone()).catch(() => {}); // if there is no room, the next visit downloads it again
+  const copy = cache && reply.clone();
+  const program = await compile(reply, report).catch(cause => {
+    throw cause instanceof TypeError || cause.name === 'AbortError' ? new Error('the download is incomplete or damaged', { cause }) : cause;
+  });
+  await cache?.put(ADDRESS, copy).catch(() => {}); // if there is no room, the next visit downloads it again
+  return program;
+}
+
+async function compile(reply, report) {
   // Some servers make the browser unpack the file. Then it begins with the byte 0, as WebAssembly does.
   const [head, body] = reply.body.tee(), reader = head.getReader(), isPacked = (await reader.read()).value[0] !== 0;
-  reader.cancel();
+  reader.cancel().catch(() => {}); // body reports the same error
   let size = 0;
   const counted = body.pipeThrough(new TransformStream({
     transform(chunk, next) {

@@ -1,0 +1,116 @@
+// Turns the events and the messages of the nodes into a picture, the plain object that drawing.js draws.
+
+const NAMES = ['larry', 'gary', 'harry'];
+const CABLES = [['larry', 'gary'], ['larry', 'harry'], ['gary', 'harry']];
+
+// The descriptions of messages come from repl/lab/tab. The picture leaves out all messages that are not about a car.
+const BRINGS_CARS = /^(the entry of|the missing changes|entries of the log|news of what is committed)/;
+const SIGNS = { 'entries of the log': 'question', 'a confirmation of its log': 'yes' };
+
+const newNode = name => ({
+  name,
+  spaces: 0,
+  entries: new Map(), // by plate
+  gates: [], // their numbers, in the order in which the node has started them
+  openGate: undefined,
+  arrival: undefined, // the car in front of the node
+  isDead: false,
+  leader: '',
+  proposed: undefined, // the plate of an entry that is in Raft's log, but not committed
+});
+
+export class Scene {
+  nodes = Object.fromEntries(NAMES.map(name => [name, newNode(name)]));
+  cuts = []; // such as "larry>gary"
+  losses = []; // the messages that the present cut has stopped
+
+  /** cars has the plate and the colour of each car that may come. */
+  constructor(cars) { this.cars = new Map(cars.map(car => [car.plate, car])); }
+
+  hear(event) {
+    const node = this.nodes[event.node];
+    switch (event.kind) {
+      case 'change':
+      case 'merge':
+        node.spaces = event.spaces;
+        for (const change of event.made ?? []) if (change.what === 'entry') this.park(node, change);
+        break;
+      case 'gate':
+        for (const other of Object.values(this.nodes)) {
+          // A dead node reports nothing, so its gates stay in the picture until another node starts them.
+          if (other === node || other.isDead && event.on) other.gates = other.gates.filter(gate => !event.gates.includes(gate));
+        }
+        if (event.on) node.gates.push(...event.gates);
+        break;
+      case 'refused':
+        if (node.arrival?.plate === event.plate && event.why !== 'unknown') node.arrival = { ...this.cars.get(event.plate), isRefused: true };
+        break;
+      case 'life':
+        node.isDead = event.turn === 'died';
+        break;
+      case 'group':
+        node.leader = event.group.leader;
+        node.proposed = event.group.log.flatMap(entry => entry.wants ?? []).find(change => change.what === 'entry')?.plate;
+        break;
+      case 'fault':
+        this.cuts = event.on ? event.cut : [];
+        this.losses = [];
+        break;
+      case 'lost': {
+        const entry = [...node.entries.values()].find(({ dot }) => event.dots?.includes(dot));
+        if (entry) this.losses.push({ from: node.name, to: event.to, colour: this.cars.get(entry.plate).colour, isLost: true });
+      }
+    }
+  }
+
+  park(node, entry) {
+    node.entries.set(entry.plate, entry);
+    if (node.arrival?.plate !== entry.plate) return;
+    node.arrival = undefined;
+    node.openGate = entry.gate;
+  }
+
+  closeGates() {
+    for (const node of Object.values(this.nodes)) node.openGate = undefined;
+  }
+
+  /** Returns the picture at a time, with the messages that are then on their way. */
+  picture(messages, time) {
+    const travelling = messages.flatMap(message => {
+      const { from, to, sent, latency } = message, contents = this.read(message);
+      return contents ? { from, to, ...contents, share: (time - sent) / latency } : [];
+    });
+    // Gossip sends each change several times. One envelope stands for all copies.
+    const isFirst = (message, i, all) => i === all.findIndex(({ from, to }) => from === message.from && to === message.to);
+    return {
+      lots: Object.values(this.nodes).map(node => this.lot(node)),
+      cables: CABLES.map(([from, to]) => ({ from, to, isCut: this.cuts.includes(`${from}>${to}`) })),
+      messages: [...travelling, ...this.losses].filter(isFirst),
+    };
+  }
+
+  lot({ name, spaces, entries, gates, openGate, arrival, isDead }) {
+    // The nodes do not assign spaces. Cars park in the order of their entries, so equal copies look the same.
+    const parked = [...entries.values()].sort((a, b) => a.at - b.at || a.plate.localeCompare(b.plate));
+    const notes = [];
+    if (arrival?.isWaiting) notes.push({ text: 'the car waits' });
+    if (arrival?.isRefused) notes.push({ text: 'turned away', tone: 'bad' });
+    return {
+      name,
+      spaces,
+      cars: parked.map(entry => this.cars.get(entry.plate)),
+      gates: gates.map(number => ({ number, isOpen: number === openGate })),
+      arrival,
+      isDead,
+      notes,
+    };
+  }
+
+  /** Returns the colour of the car that a message is about, and its sign. Returns nothing for other messages. */
+  read({ from, to, what }) {
+    const sender = this.nodes[from], receiver = this.nodes[to];
+    const news = [...sender.entries.keys()].find(plate => !receiver.entries.has(plate));
+    if (news && BRINGS_CARS.test(what)) return { colour: this.cars.get(news).colour };
+    if (sender.proposed && SIGNS[what]) return { colour: this.cars.get(sender.proposed).colour, sign: SIGNS[what] };
+  }
+}

@@ -1,0 +1,13 @@
+// Downloads the nodes and records the story, outside the thread of the page.
+import '../wasm_exec.js';
+import { download } from '../download.js';
+import { record } from './recorder.js';
+
+onmessage = async ({ data: { seed } }) => {
+  try {
+    const program = await download(share => postMessage({ share }));
+    postMessage({ steps: await record(program, seed) });
+  } catch (error) {
+    postMessage({ failure: error.message });
+  }
+};
