@@ -10,13 +10,17 @@ type Slide struct {
 	Step    int    `json:"step"`    // the number of the step that the slide shows, from 1
 	Steps   int    `json:"steps"`   // the number of steps in the session
 
+	Shown  int `json:"shown,omitempty"`  // how often the session has waited for its viewers so far, from 1
+	Slides int `json:"slides,omitempty"` // how often it does so in all
+
 	// Part counts the parts of a lesson that have begun. A part begins with the first step after a heading or a question.
 	Part int `json:"part,omitempty"`
 	// Hidden names what the page leaves out, because the lesson is about something else: see session.Script.Hidden.
 	Hidden string `json:"hidden,omitempty"`
 
-	Text    string `json:"text"`           // what is about to happen, or what the last steps have shown, in HTML
-	Node    string `json:"node,omitempty"` // the node at whose prompt Command is typed; empty if Command starts or ends nodes
+	Heading string `json:"heading,omitempty"` // the title of the present section
+	Text    string `json:"text"`              // what is about to happen, or what the last steps have shown, in HTML
+	Node    string `json:"node,omitempty"`    // the node at whose prompt Command is typed; empty if Command starts or ends nodes
 	Command string `json:"command,omitempty"`
 	Section string `json:"section,omitempty"` // instead of a command: the title of the next section of a lesson
 	Waits   bool   `json:"waits"`             // the session goes on when a viewer wants the next step
@@ -25,8 +29,11 @@ type Slide struct {
 	Failures int         `json:"failures,omitempty"` // the number of steps that have failed
 
 	Question   string `json:"question,omitempty"`   // asks the viewer for a prediction, in HTML
+	Choices    string `json:"choices,omitempty"`    // until it is answered: buttons or a field in HTML, whose value Next takes
 	Prediction string `json:"prediction,omitempty"` // what the viewer has predicted
-	Result     string `json:"result,omitempty"`     // the right prediction, in HTML
+	Judgement  string `json:"judgement,omitempty"`  // whether the prediction was right, or why not, in HTML
+	IsRight    bool   `json:"isRight,omitempty"`
+	Result     string `json:"result,omitempty"` // what the steps have shown, in HTML
 
 	Outcome   string `json:"outcome,omitempty"`   // after the last step: how the session has ended
 	IsAborted bool   `json:"isAborted,omitempty"` // the session has ended before its last step
@@ -34,6 +41,7 @@ type Slide struct {
 
 // A PlayedStep is a step of a session, with its answer.
 type PlayedStep struct {
+	Step    int    `json:"step"` // the number of the step, from 1
 	Node    string `json:"node,omitempty"`
 	Command string `json:"command"`
 	Answer  string `json:"answer,omitempty"`

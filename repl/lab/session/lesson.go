@@ -2,8 +2,10 @@ package session
 
 import (
 	"bytes"
+	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/yuin/goldmark/text"
 
 	"parking/docs/course"
+	"parking/repl"
 )
 
 // A Lesson is a page of the course: a session with explanations and questions between its steps, and an exercise.
@@ -32,7 +35,7 @@ func (l Lesson) Beginning() string {
 	return first + "\n"
 }
 
-// Lessons returns all lessons in their order.
+// Lessons returns all lessons in their order, cut into slides.
 func Lessons() (all []Lesson) {
 	files, _ := fs.Glob(course.Pages, "*.md") // fails only if the pattern is malformed
 	for _, file := range files {
@@ -44,17 +47,22 @@ func Lessons() (all []Lesson) {
 		if err != nil {
 			panic(err) // impossible, because a test parses all pages
 		}
+		l.Script = l.InSlides(l.Ledger)
 		all = append(all, l)
 	}
 	return all
 }
 
-// These marks begin quoted paragraphs. A prediction asks the reader what the next steps will do. A result stands behind
-// these steps, and says which prediction was right, and why a common one is wrong.
+// These marks begin quotations. A prediction asks the reader what the next steps will do, and its result stands behind these
+// steps. A comment with hideMark sets Script.Hidden.
 const (
 	predictionMark = "> **Predict.** "
 	resultMark     = "> **Result.** "
+	hideMark       = "<!-- hide:"
 )
+
+// hideable lists what the live page can leave out. With takeovers, it draws the gates, but no headline reports them.
+var hideable = []string{"digests", "gates", "takeovers", "members"}
 
 // These patterns match links in the Markdown of a lesson. The first group is the text of the link.
 var (
@@ -65,11 +73,13 @@ var (
 func parseLesson(file string, page []byte) (Lesson, error) {
 	p := newParser(file, string(page))
 	l := Lesson{Script: p.script}
+	l.IsLesson = true
+	question := new(Question) // the latest one
 	_, exercise, _ := strings.Cut(string(page), "\n## Exercise\n")
 	l.Task, _, _ = strings.Cut(exercise, "<details>")
-	// isHidden is true in a part of the page that the reader must click to see. The lesson does not show the text of this
+	// isFolded is true in a part of the page that the reader must click to see. The lesson does not show the text of this
 	// part.
-	isHidden := false
+	isFolded := false
 	lineStart := func(n ast.Node) int { return bytes.LastIndexByte(page[:n.Pos()], '\n') + 1 }
 	for n := goldmark.DefaultParser().Parse(text.NewReader(page)).FirstChild(); n != nil; n = n.NextSibling() {
 		end := len(page)
@@ -78,6 +88,7 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 		}
 		markdown, number := string(page[lineStart(n):end]), 1+bytes.Count(page[:n.Pos()], []byte("\n"))
 		var kind, steps string
+		var err error
 		if block, ok := n.(*ast.FencedCodeBlock); ok {
 			kind, steps = string(block.Language(page)), string(block.Lines().Value(page))
 		}
@@ -89,25 +100,45 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			p.addLine(line{number: number}) // an empty line below the last answer
 		case kind == "parking-answer":
 			l.Answer = steps
+		case strings.HasPrefix(markdown, hideMark):
+			l.Hidden, err = parseHidden(markdown)
 		case strings.HasPrefix(markdown, "<"):
-			isHidden = strings.HasPrefix(markdown, "<details")
-		case isHidden:
+			isFolded = strings.HasPrefix(markdown, "<details")
+		case isFolded:
 		case strings.HasPrefix(markdown, "# "):
 			l.Title = strings.TrimSpace(markdown[2:])
 			l.Number, _ = strconv.Atoi(strings.Split(l.Title, ".")[0]) // a test checks the number
 			p.addLine(line{number: number, Scene: Scene{Title: l.Title}})
 		case strings.HasPrefix(markdown, predictionMark):
-			p.addLine(line{number: number, Scene: Scene{Prediction: unquote(markdown, predictionMark)}})
+			question, err = parseQuestion(unquote(markdown, predictionMark))
+			p.addLine(line{number: number, Scene: Scene{Prediction: question}})
 		case strings.HasPrefix(markdown, resultMark):
-			p.addLine(line{number: number, Scene: Scene{Result: unquote(markdown, resultMark)}})
+			err = question.parseResult(unquote(markdown, resultMark))
+			p.addLine(line{number: number, Scene: Scene{Result: question}})
 		default:
 			p.addLine(line{number: number, Scene: Scene{Explanation: markdown}})
+		}
+		if err != nil {
+			return l, &repl.LineError{Source: file, Line: number, Err: err}
 		}
 	}
 	return l, nil
 }
 
-// unquote returns the text of a quoted paragraph without the mark at its beginning.
+// parseHidden returns the words of a comment with hideMark.
+func parseHidden(comment string) (string, error) {
+	list, _, _ := strings.Cut(strings.TrimPrefix(comment, hideMark), "-->")
+	for word := range strings.FieldsSeq(list) {
+		if !slices.Contains(hideable, word) {
+			return "", fmt.Errorf("the page cannot hide %q; it can hide %s", word, strings.Join(hideable, ", "))
+		}
+	}
+	return strings.TrimSpace(list), nil
+}
+
+var quoteMark = regexp.MustCompile(`(?m)^> ?`)
+
+// unquote returns the text of a quotation without the mark at its beginning.
 func unquote(markdown, mark string) string {
-	return strings.ReplaceAll(strings.TrimPrefix(markdown, mark), "\n> ", "\n")
+	return quoteMark.ReplaceAllString(strings.TrimPrefix(markdown, mark), "")
 }

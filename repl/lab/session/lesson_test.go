@@ -18,6 +18,10 @@ func TestParseLesson(t *testing.T) {
 	if l.Number != 1 || l.Title != "1. A title" || l.Task != "\nTry it.\n\n" || l.Answer != "start gary\n" {
 		t.Errorf("the lesson is %+v", l)
 	}
+	question := l.lines[2].Prediction
+	if question == nil || question.Text != "Is it\nthere?" || question.Result != "It is\nthere." || len(question.Choices) != 0 {
+		t.Fatalf("the question is %+v", question)
+	}
 	var shown []Scene
 	for _, line := range l.lines {
 		if line.action != nil {
@@ -25,8 +29,8 @@ func TestParseLesson(t *testing.T) {
 		}
 		shown = append(shown, line.Scene)
 	}
-	want := []Scene{{Title: "1. A title"}, {Explanation: "Why?\n\n"}, {Prediction: "Is it\nthere?\n\n"}, {Prose: "Look"}, {Command: "start larry"}, {},
-		{Result: "It is\nthere.\n\n"}, {Explanation: "Yes:\n\n"}, {Explanation: "```text\n# no heading\n```\n\n"}, {Explanation: "## Exercise\n\n"}, {Explanation: "Try it.\n\n"}, {Explanation: "## Papers\n"}}
+	want := []Scene{{Title: "1. A title"}, {Explanation: "Why?\n\n"}, {Prediction: question}, {Prose: "Look"}, {Command: "start larry"}, {},
+		{Result: question}, {Explanation: "Yes:\n\n"}, {Explanation: "```text\n# no heading\n```\n\n"}, {Explanation: "## Exercise\n\n"}, {Explanation: "Try it.\n\n"}, {Explanation: "## Papers\n"}}
 	if !slices.Equal(shown, want) {
 		t.Errorf("the lesson shows\n%+v\nwant\n%+v", shown, want)
 	}
@@ -55,11 +59,14 @@ func TestPredictionsHaveResults(t *testing.T) {
 		parts := "" // p: a prediction, s: a step, r: a result, t: other text
 		for _, line := range l.lines {
 			switch {
-			case line.Prediction != "":
+			case line.Prediction != nil:
+				if len(line.Prediction.Choices) == 0 {
+					t.Errorf("%s:%d: the prediction offers no answers", l.File, line.number)
+				}
 				parts += "p"
 			case line.action != nil:
 				parts += "s"
-			case line.Result != "":
+			case line.Result != nil:
 				parts += "r"
 			case line.Explanation != "":
 				parts += "t"
@@ -67,6 +74,36 @@ func TestPredictionsHaveResults(t *testing.T) {
 		}
 		if !rightOrder.MatchString(parts) {
 			t.Errorf("%s has predictions (p), steps (s), results (r) and other text (t) in the order %s", l.File, parts)
+		}
+	}
+}
+
+func TestChoices(t *testing.T) {
+	const page = "> **Predict.** Who?\n>\n> 1. Both.\n> 2. Only\n>    `larry`\n\n> **Result.** Both.\n>\n> 1. Right.\n> 2. gary has\n>    room, too.\n"
+	l, err := parseLesson("01.md", []byte(page))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for typed, want := range map[string]string{
+		"1\r\n": "Both.: Right.", " BOTH ": "Both.: Right.", "2)": "Only `larry`: Not quite. gary has room, too.", "nobody": "nobody: ", "\n": ": ",
+	} {
+		c := l.lines[0].Prediction.Choose(typed)
+		if got := c.Text + ": " + c.Judgement(); got != want || c.IsRight() != strings.HasSuffix(want, "Right.") {
+			t.Errorf("%q chooses %q, want %q", typed, got, want)
+		}
+	}
+}
+
+func TestMistakesInLessons(t *testing.T) {
+	const question = "> **Predict.** Who?\n>\n> 1. Both\n> 2. Nobody\n\n"
+	for page, want := range map[string]string{
+		"> **Predict.** Who?\n>\n> 1. Both\n":                     "01.md:1: a prediction offers two to four answers, not 1",
+		question + "> **Result.** Both.\n":                        "01.md:6: the prediction has 2 answers, but its result has 0 reasons",
+		question + "> **Result.** Both.\n>\n> 1. No.\n> 2. No.\n": "01.md:6: no answer of this result is right",
+		"<!-- hide: gates cars -->\n":                             `01.md:1: the page cannot hide "cars"`,
+	} {
+		if _, err := parseLesson("01.md", []byte(page)); err == nil || !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%q gives %v, want %q", page, err, want)
 		}
 	}
 }

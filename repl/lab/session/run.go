@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"parking/lot"
@@ -88,6 +90,8 @@ type player struct {
 	report  Report
 	failure error    // the first error of a command, if the run has gone on after it
 	refusal lot.Code // the code with which a node has refused the current step; may be empty
+
+	cast map[string]*repl.Shell // in a lesson: the nodes that ran after the last step. A restart gives a node another shell
 }
 
 // Play plays a script until its end, until a step fails, or until ctx ends. The nodes go on afterwards. ledger is the
@@ -114,6 +118,7 @@ func (p *player) playAll(ctx context.Context) error {
 		}
 		if l.action != nil {
 			p.report.Steps++
+			p.rememberCast()
 		}
 	}
 	running := p.nodes.Running()
@@ -130,6 +135,29 @@ func (p *player) playAll(ctx context.Context) error {
 		_ = judge("verdict --details") // show the events now, because the nodes end soon
 	}
 	return err
+}
+
+// ErrCastChanged means that the reader of a lesson has ended one of its nodes.
+var ErrCastChanged = errors.New("has ended, but the lesson needs it")
+
+func (p *player) rememberCast() {
+	if !p.script.IsLesson {
+		return
+	}
+	p.cast = make(map[string]*repl.Shell)
+	for _, name := range p.nodes.Running() {
+		p.cast[name] = p.nodes.Shell(name)
+	}
+}
+
+// checkCast returns an error if a node of a lesson has ended since the last step.
+func (p *player) checkCast() error {
+	for _, name := range slices.Sorted(maps.Keys(p.cast)) {
+		if !slices.Contains(p.nodes.Running(), name) || p.nodes.Shell(name) != p.cast[name] {
+			return fmt.Errorf("%s %w", name, ErrCastChanged)
+		}
+	}
+	return nil
 }
 
 // playObserved plays a line, and reports its step to the observer, if there is one.
@@ -153,8 +181,8 @@ func (l line) play(ctx context.Context, p *player) error {
 	if l.ledger != "" && l.ledger != p.ledger {
 		return nil
 	}
-	err := cmp.Or(p.cfg.Show(ctx, l.Scene), ctx.Err())
-	if l.action == nil {
+	err := cmp.Or(p.cfg.Show(ctx, l.Scene), ctx.Err(), p.checkCast())
+	if l.action == nil || errors.Is(err, ErrCastChanged) {
 		return err
 	}
 	began, isShown := time.Now(), err == nil
@@ -177,7 +205,8 @@ func (l line) play(ctx context.Context, p *player) error {
 		at = d.line
 	}
 	err = fmt.Errorf("%s:%d: %w", p.script.File, at, err)
-	if !p.cfg.GoOn || !isShown || l.command == nil { // after a failed start, the next steps would lack the node
+	// After a failed start, the next steps would lack the node.
+	if !p.cfg.GoOn || p.script.IsLesson || !isShown || l.command == nil {
 		return err
 	}
 	p.failure = cmp.Or(p.failure, err)

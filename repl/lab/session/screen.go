@@ -26,7 +26,7 @@ type Screen struct {
 	Color  bool                        // whether Out gets colours
 	Pace   time.Duration               // pause before each line, which is then typed key by key; 0: no pauses
 	Pause  func(context.Context, int)  // replaces this pause; gets the number of letters since the last one; may be nil
-	Next   func(context.Context) error // blocks until the audience wants the answer to the typed command; may be nil
+	Next   func(context.Context) error // blocks until the audience wants the next answer or slide; may be nil
 	Record *Recording                  // stores the text, too; the caller closes the recording; may be nil
 
 	mu      sync.Mutex
@@ -60,6 +60,10 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	case c.Command != "":
 		s.hasFailed = false
 		return s.typeCommand(ctx, c, atOnce)
+	case c.EndsSlide:
+		if s.Next != nil {
+			return s.Next(ctx)
+		}
 	case isLine:
 		s.write(Bold(c.Title+c.Prose) + "\n")
 	case c.Answer != "":
@@ -73,10 +77,9 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	return s.err
 }
 
-// playsAtOnce reports whether the screen plays a step without waiting for a person who reads along or presses keys. It
-// does so for await, because this command prints how long it has waited for the effect of the step before it.
+// playsAtOnce reports whether the screen plays a step without waiting for a person who reads along or presses keys.
 func (s *Screen) playsAtOnce(c Scene) bool {
-	return IsAwait(c.Command) && !s.hasFailed && (s.Next != nil || s.Pause != nil)
+	return c.Command != "" && !c.Waits() && !s.hasFailed && (s.Next != nil || s.Pause != nil)
 }
 
 // IsAwait reports whether a command only waits for the effect of the commands before it.
@@ -128,24 +131,6 @@ func (s *Screen) write(line string) {
 
 // keyPattern matches a character with the colour sequences beside it.
 var keyPattern = regexp.MustCompile(`(?:\x1b\[[0-9;]*m)*[^\x1b](?:\x1b\[[0-9;]*m)*`)
-
-// A Scene is one thing that the player shows to its audience. Only the fields of one group below are set. A Scene
-// without any field is an empty line. Command, Answer and Event can contain colours.
-type Scene struct {
-	Title       string // a heading
-	Prose       string // a line of text between the steps
-	Explanation string // a heading, paragraph, list, table or block of code of a lesson, in Markdown
-	Prediction  string // a question of a lesson, in Markdown, which the reader answers before the next step
-	Result      string // the right answer to the last prediction, in Markdown, and why a common wrong answer is wrong
-
-	Node    string // the node at whose prompt Command is typed; empty if Command starts or ends nodes
-	Command string
-
-	Answer  string // the answer to the last command
-	Failure string // why the last step has failed, if the session goes on
-
-	Event string // what a node has reported; it can come at any time
-}
 
 // paintNode returns text in the colour of a node.
 func paintNode(name, text string) string { return repl.NodeColor(name).Paint(text) }

@@ -21,6 +21,10 @@ type Script struct {
 	Title  string // the first line of prose; if there is none, the same as Name
 	Ledger string // the value of --ledger in a start line, which all nodes then use; empty: they use Config.Ledger
 
+	IsLesson bool // the texts explain exactly these answers, so the run ends as soon as it goes another way
+	// Hidden names what the live page leaves out, because a lesson is about something else: some of the words in hideable.
+	Hidden string
+
 	File       string // path of the file
 	source     string // text of the whole file
 	lines      []line

@@ -47,7 +47,7 @@ func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, ar
 		return l.checkAnswer(ctx, sig, n, args[1], progress)
 	}
 	d := l.Demo
-	d.lesson = &lesson{number: n, progress: progress}
+	d.lesson = &lesson{Lesson: of, isLast: n == len(lessons), program: l.ProgramName(), progress: progress}
 	d.StepByStep, d.KeepNodes = true, true
 	if !l.Restart {
 		d.lesson.skippedSteps = progress.Lessons[n].Steps

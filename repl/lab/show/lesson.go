@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 
 	"parking/repl/console"
@@ -17,12 +18,16 @@ import (
 // A lesson shows a page of the course to a reader, who plays it step by step.
 type lesson struct {
 	*session.Screen
-	number   int
+	session.Lesson
+	isLast   bool   // no lesson follows this one
+	program  string // how the reader calls parking
 	progress *progress
 
-	skippedSteps int // number of steps to play again without a pause, because the reader has seen them before
-	startedSteps int // number of steps that have begun
-	prediction   string
+	presentation *slides.Presentation // nil without the live page
+
+	skippedSteps int                                   // number of steps to play again without a pause, because the reader has seen them before
+	startedSteps int                                   // number of steps that have begun
+	choice       session.Choice                        // the answer to the latest question
 	awaitKey     func(context.Context) error           // waits until the reader wants to go on
 	readLine     func(context.Context) (string, error) // reads a prediction
 	restoreEcho  func()                                // makes the terminal show what the reader types
@@ -32,10 +37,8 @@ type lesson struct {
 // presentation, readers can also type their predictions on the page.
 func (l *lesson) connect(s *session.Screen, restoreEcho func(), p *slides.Presentation) {
 	l.Screen, l.awaitKey, l.restoreEcho = s, s.Next, restoreEcho
+	l.presentation = p
 	l.readLine = func(ctx context.Context) (string, error) { return readInput(ctx, os.Stdin, true) }
-	if p != nil {
-		l.readLine = p.ReadPrediction(l.readLine)
-	}
 	s.Next = l.awaitNextStep
 }
 
@@ -44,7 +47,7 @@ func (l *lesson) awaitNextStep(ctx context.Context) error {
 	if l.startedSteps <= l.skippedSteps {
 		return nil
 	}
-	if err := l.progress.update(l.number, func(p *lessonProgress) { p.Steps = l.startedSteps - 1 }); err != nil {
+	if err := l.progress.update(l.Number, func(p *lessonProgress) { p.Steps = l.startedSteps - 1 }); err != nil {
 		return err
 	}
 	return l.awaitKey(ctx)
@@ -55,63 +58,88 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 	switch {
 	case c.Title != "":
 		l.printMarkdown("# " + c.Title)
-		fmt.Fprint(l.Out,
-			"This lesson starts nodes of its own. When you see a command, press Enter to run it.\nOnly await runs by itself.\n\n")
+		fmt.Fprint(l.Out, "This lesson starts nodes of its own. Enter shows the next paragraph, or runs the command that you see.\n\n")
 		if l.skippedSteps > 0 {
 			fmt.Fprintf(l.Out, "You stopped at step %d. The steps before it run again.\n\n", l.skippedSteps+1)
 		}
 	case c.Command != "":
 		l.startedSteps++
 		return l.Screen.Show(ctx, c)
-	case c.Explanation+c.Prediction+c.Result == "":
+	case !c.IsText() && !c.EndsSlide, c.Prose != "":
 		return l.Screen.Show(ctx, c)
 	case l.startedSteps < l.skippedSteps: // the reader has seen this text before
-	case c.Prediction != "":
-		l.printMarkdown("**Predict.** " + c.Prediction)
-		l.prediction = l.askPrediction(ctx)
-	case c.Result != "":
-		if l.prediction != "" {
-			fmt.Fprintf(l.Out, "Your prediction was: %s\n\n", l.prediction)
-			l.prediction = ""
+	case c.EndsSlide:
+		return l.awaitKey(ctx)
+	case c.Prediction != nil:
+		l.choice = l.ask(ctx, c.Prediction)
+	case c.Result != nil:
+		if l.choice.Text != "" {
+			l.printMarkdown("Your prediction was: " + l.choice.Text)
 		}
-		l.printMarkdown("**Result.** " + c.Result)
+		if judgement := l.choice.Judgement(); judgement != "" {
+			l.printMarkdown(judgement)
+		}
+		l.printMarkdown("**Result.** " + c.Result.Result)
 	default:
-		return l.explain(ctx, c.Explanation)
+		l.printMarkdown(c.Explanation)
 	}
 	return ctx.Err()
 }
 
-// explain shows a text. Before a new section it waits for a key, so that the reader has time for the answers and the
-// text above.
-func (l *lesson) explain(ctx context.Context, markdown string) error {
-	if title, isSection := strings.CutPrefix(markdown, "## "); isSection {
-		fmt.Fprintf(l.Out, "\nPress Enter for the next part: %s", strings.TrimSpace(title))
-		if err := l.awaitKey(ctx); err != nil {
-			return err
-		}
-		fmt.Fprint(l.Out, "\n\n")
+// finish tells the reader how to go on, and returns the same advice for the live page. If the lesson is complete, finish
+// records that.
+func (l *lesson) finish(isComplete bool) (advice string, err error) {
+	if !isComplete {
+		advice = fmt.Sprintf("%s learn %d starts new nodes, and continues at this step.", l.program, l.Number)
+		fmt.Fprintln(l.Out, advice)
+		return advice, nil
 	}
-	l.printMarkdown(markdown)
-	return nil
+	advice = fmt.Sprintf("%s learn %d FILE checks your answer to the exercise.", l.program, l.Number)
+	fmt.Fprintf(l.Out, "%s Begin the file like this:\n\n", advice)
+	l.printMarkdown("```\n" + l.Beginning() + "```")
+	if !l.isLast {
+		next := fmt.Sprintf("Next lesson: %s learn %d", l.program, l.Number+1)
+		fmt.Fprintln(l.Out, next)
+		advice += " " + next
+	}
+	return advice, l.progress.update(l.Number, func(p *lessonProgress) { p.Steps, p.Done = 0, true })
 }
 
-// finish prints how to check an answer to the exercise, and records that the reader has finished the lesson.
-func (l *lesson) finish() error {
-	fmt.Fprintf(l.Out, "parking learn %d FILE checks your answer to the exercise.\n", l.number)
-	return l.progress.update(l.number, func(p *lessonProgress) { p.Steps, p.Done = 0, true })
-}
-
-// askPrediction asks the reader for a prediction, and returns the typed line.
-func (l *lesson) askPrediction(ctx context.Context) string {
+// ask shows a question, and returns the reader's answer, from the terminal or from the live page.
+func (l *lesson) ask(ctx context.Context, q *session.Question) session.Choice {
+	l.printMarkdown("**Predict.** " + q.Text)
+	request := "Your prediction, in your own words: "
+	if len(q.Choices) > 0 {
+		var list strings.Builder
+		for i, c := range q.Choices {
+			fmt.Fprintf(&list, "%d. %s\n", i+1, c.Text)
+		}
+		l.printMarkdown(list.String())
+		request = fmt.Sprintf("Your prediction (1 to %d): ", len(q.Choices))
+	}
 	l.restoreEcho()
 	defer func() { _ = prompt.Quiet(os.Stdin) }() // the demo restores the echo at its end
-	fmt.Fprint(l.Out, "Your prediction, in your own words: ")
-	answer, err := l.readLine(ctx)
-	if err != nil {
-		fmt.Fprintln(l.Out)
+	isEchoed := false
+	read := func(ctx context.Context) (string, error) {
+		for {
+			fmt.Fprint(l.Out, request)
+			typed, err := l.readLine(ctx)
+			isEchoed = err == nil
+			if n, bad := strconv.Atoi(strings.TrimSpace(typed)); bad != nil || len(q.Choices) == 0 || n >= 1 && n <= len(q.Choices) {
+				return typed, err
+			}
+			fmt.Fprintln(l.Out, "No answer has this number. Type another one, or only Enter to skip the question.")
+		}
+	}
+	if l.presentation != nil {
+		read = l.presentation.ReadPrediction(read)
+	}
+	typed, _ := read(ctx) // the next step reports that the input has ended
+	if !isEchoed {
+		fmt.Fprintln(l.Out, typed)
 	}
 	fmt.Fprintln(l.Out)
-	return strings.TrimSpace(answer)
+	return q.Choose(typed)
 }
 
 // printMarkdown shows Markdown. Its lines have at most 100 columns, because longer lines are hard to read.

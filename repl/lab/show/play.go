@@ -20,6 +20,7 @@ import (
 
 	"golang.org/x/term"
 
+	"parking/node"
 	"parking/node/lab/watch"
 	"parking/repl"
 	"parking/repl/console"
@@ -91,6 +92,9 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 		return err
 	}
 	defer removeProgram()
+	if d.UI && d.lesson == nil {
+		all[0] = all[0].InSlides(cmp.Or(all[0].Ledger, d.Ledger, node.Ledger))
+	}
 	hasReader := d.hasReader(len(all))
 	screen, restoreEcho := d.openScreen(hasReader, all[0])
 	defer restoreEcho()
@@ -159,7 +163,7 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 	if d.UI {
 		d.presentation = slides.New(first, &watch.Hub{Log: slog.New(slog.DiscardHandler)})
 		if d.afterwards != nil { // this is one of two runs
-			d.presentation.Introduce("<p>The nodes of this run have <code>--ledger " + d.Ledger + "</code>.</p>\n")
+			d.presentation.Label("With --ledger " + d.Ledger)
 		}
 		switch {
 		case screen.Next != nil:

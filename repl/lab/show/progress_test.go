@@ -99,7 +99,7 @@ func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l = &lesson{number: of.Number, progress: p, skippedSteps: p.Lessons[of.Number].Steps}
+		l = &lesson{Lesson: of, progress: p, skippedSteps: p.Lessons[of.Number].Steps}
 		l.connect(&session.Screen{Out: io.Discard, Next: func(context.Context) error { waits++; return nil }}, func() {}, nil)
 		for range last {
 			if err := l.Show(t.Context(), session.Scene{Node: "larry", Command: "read"}); err != nil {
@@ -119,7 +119,7 @@ func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
 		if got, want := l.progress.Lessons[of.Number], (lessonProgress{Steps: 4, Done: round > 0}); got != want {
 			t.Errorf("round %d: in the middle, the progress is %+v, want %+v", round, got, want)
 		}
-		if err := l.finish(); err != nil {
+		if _, err := l.finish(true); err != nil {
 			t.Fatal(err)
 		}
 		if got, want := l.progress.Lessons[of.Number], (lessonProgress{Done: true}); got != want {

@@ -37,14 +37,16 @@ func (d *Demo) playAndStay(
 	}
 	defer stopPage()
 	r := player.Play(ctx)
-	if d.UI {
-		d.presentation.Finish(r, len(player.Group.Running()) > 0)
-	}
 	var failed error
-	if d.lesson != nil && r.Err == nil {
-		failed = d.lesson.finish()
-	} else {
+	advice := ""
+	if d.lesson == nil || r.Err != nil {
 		printReport(os.Stdout, os.Stderr, r)
+	}
+	if d.lesson != nil && !r.Interrupted() {
+		advice, failed = d.lesson.finish(r.Err == nil)
+	}
+	if d.UI {
+		d.presentation.Finish(r, len(player.Group.Running()) > 0, advice)
 	}
 	if r.Err != nil {
 		failed = console.ErrReported

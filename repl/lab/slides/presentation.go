@@ -2,16 +2,14 @@
 package slides
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"html"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/text"
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
 
 	"parking/node/core/wait"
 	"parking/node/lab/watch"
@@ -27,66 +25,71 @@ type Presentation struct {
 
 	PlaysItself bool // whether the session pauses before each command until the viewers have read the slide
 
+	script *session.Script
+
 	mu       sync.Mutex
 	slide    watch.Slide
 	letters  int               // the number of letters that the viewers have not had the time to read
 	step     watch.PlayedStep  // the step that the slide shows, with its answer
+	isShown  bool              // the viewers play this step, so they want to see its answer
+	question *session.Question // the latest one
+	choice   session.Choice    // the viewers' answer to it
 	isTitled bool              // the slide has the whole title of the session
 	isRead   bool              // the viewers have read the text, so the next text replaces it
-	isBroken bool              // the step before has failed, and the viewers want to read why
+	isInPart bool              // a step has been played since the last heading or question
 	goOn     func(text string) // called when a viewer wants to go on; nil if the session does not wait
 }
 
 // MinPause is the shortest pause before a command that people watch on the page, if the session plays by itself.
 const MinPause = 1500 * time.Millisecond
 
-// New returns a presentation of a session. Unless the caller sets Terminal, only the viewers of the page play the steps.
+// New returns a presentation of a script that InSlides has returned. Unless the caller sets Terminal, only the viewers of
+// the page play the steps.
 func New(script *session.Script, hub *watch.Hub) *Presentation {
-	p := &Presentation{Hub: hub, slide: watch.Slide{Steps: script.Steps()}}
+	p := &Presentation{Hub: hub, script: script}
+	p.slide = watch.Slide{Steps: script.Steps(), Hidden: script.Hidden}
+	for _, c := range script.Scenes() {
+		if c.Waits() {
+			p.slide.Slides++
+		}
+	}
 	p.Terminal = p.awaitViewer
 	return p
 }
 
-// Without a terminal, awaitViewer waits for a viewer of the page before each prediction, each command and each section.
+// awaitViewer takes the place of a terminal at which nobody presses a key.
 func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err error) {
-	noKey := func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+	noLine := func(ctx context.Context) (string, error) { <-ctx.Done(); return "", ctx.Err() }
 	switch {
-	case c.Prediction != "":
-		_, err = p.ReadPrediction(func(ctx context.Context) (string, error) { return "", noKey(ctx) })(ctx)
-	case c.Command != "", strings.HasPrefix(c.Explanation, "## "):
-		err = p.OrViewer(noKey)(ctx)
+	case c.Prediction != nil:
+		_, err = p.ReadPrediction(noLine)(ctx)
+	case c.Waits():
+		_, err = p.ask(ctx, noLine)
 	}
 	return err
 }
 
-// Introduce adds a text in HTML to the first slide. Call it before Show.
-func (p *Presentation) Introduce(html string) { p.slide.Text += html }
+// Label adds a heading to the slides, until the session has one of its own. Call it before Show.
+func (p *Presentation) Label(heading string) { p.slide.Heading = heading }
 
 // Show shows a scene on the page and at the terminal.
 func (p *Presentation) Show(ctx context.Context, c session.Scene) error {
-	title, isSection := strings.CutPrefix(c.Explanation, "## ")
-	switch {
-	case c.Event != "": // the page has events of its own
-		return p.Terminal(ctx, c)
-	case c.Title+c.Prose != "", c == session.Scene{}: // the viewers see the whole text together with the next command
-		p.mu.Lock()
-		p.add(&p.slide, c)
-		p.mu.Unlock()
-		return p.Terminal(ctx, c)
-	case !isSection:
-		p.Update(func(s *watch.Slide) { p.add(s, c) })
-		if c.Command != "" && p.PlaysItself {
-			wait.For(ctx, p.timeToRead())
-		}
+	if c.Event != "" { // the page has events of its own
 		return p.Terminal(ctx, c)
 	}
-	// Before a new section, the terminal waits until the reader has finished the old one.
-	p.Update(func(s *watch.Slide) { s.Command, s.Section = "", strings.TrimSpace(title) })
+	p.mu.Lock()
+	p.add(&p.slide, c)
+	p.mu.Unlock()
+	if c.Command != "" || c.Waits() { // the viewers see a text when it is complete
+		p.Update(func(*watch.Slide) {})
+		if p.PlaysItself && !c.IsOpening {
+			wait.For(ctx, p.timeToRead(c))
+		}
+	}
 	err := p.Terminal(ctx, c)
-	p.Update(func(s *watch.Slide) {
-		s.Section, s.Question, s.Prediction, s.Result, p.isRead = "", "", "", "", true
-		p.add(s, c)
-	})
+	if c.Command != "" && !c.IsOpening && !p.isInPart && err == nil {
+		p.Update(func(s *watch.Slide) { s.Part, s.Last, p.isInPart = s.Part+1, nil, true })
+	}
 	return err
 }
 
@@ -101,64 +104,84 @@ func (p *Presentation) Update(change func(*watch.Slide)) {
 
 // add adds a scene to a slide.
 func (p *Presentation) add(s *watch.Slide, c session.Scene) {
-	addText := func(html string) {
-		if p.isRead {
-			s.Text, p.isRead = "", false
-		}
-		s.Text += html + "\n"
-		p.letters += len(html)
-	}
-	isText := c.Title+c.Prose != ""
-	switch {
-	case isText && !p.isTitled: // the first paragraph is the title
+	if c.Title+c.Prose != "" && !p.isTitled { // the first paragraph is the title
 		s.Session = strings.TrimSpace(s.Session + " " + c.Title + c.Prose)
-	case c.Title != "":
-		addText("<h2>" + html.EscapeString(c.Title) + "</h2>")
-	case c.Prose != "":
-		addText(html.EscapeString(c.Prose))
-	case c.Explanation != "":
-		addText(ToHTML(c.Explanation))
-	case c.Prediction != "":
+		return
+	}
+	p.isTitled = true
+	if c.IsText() {
 		p.finishStep(s)
-		s.Question, s.Prediction, s.Result, p.isRead = ToHTML(c.Prediction), "", "", true
-	case c.Result != "":
+		p.addText(s, c)
+	}
+	if c.Waits() {
+		s.Shown++
+		p.isRead = true
+	}
+	switch {
+	case c.EndsSlide:
 		p.finishStep(s)
-		s.Result, s.Text = ToHTML(c.Result), ""
+		s.Section = c.NextHeading
 	case c.Command != "":
 		p.finishStep(s)
-		p.isBroken = p.step.Failure != ""
-		p.step = watch.PlayedStep{Node: c.Node, Command: text.StripEscape(c.Command)}
-		s.Node, s.Command, s.Step, p.isRead = p.step.Node, p.step.Command, s.Step+1, true
+		s.Node, s.Command, s.Step = c.Node, text.StripEscape(c.Command), s.Step+1
+		p.step, p.isShown = watch.PlayedStep{Step: s.Step, Node: s.Node, Command: s.Command}, c.Waits()
 	case c.Answer != "":
 		p.step.Answer = text.StripEscape(c.Answer)
 		p.letters += min(maxAnswerLetters, len(strings.Join(strings.Fields(p.step.Answer), "")))
 	case c.Failure != "":
 		p.step.Failure = c.Failure
 		s.Failures++
-	case !p.isRead: // an empty line separates paragraphs
-		s.Text += "<p>"
 	}
-	p.isTitled = p.isTitled || !isText
+}
+
+// addText adds a text to a slide, in place of the one that the viewers have read. A question stays until its result.
+func (p *Presentation) addText(s *watch.Slide, c session.Scene) {
+	if p.isRead {
+		p.clearText(s)
+	}
+	p.letters += len(c.Title + c.Prose + c.Explanation)
+	switch {
+	case c.Heading() != "":
+		s.Heading, p.isInPart = toPlainText(c.Heading()), false
+	case c.Prediction != nil:
+		s.Question, s.Choices, s.Prediction = ToHTML(c.Prediction.Text), renderChoices(c.Prediction), ""
+		p.question, p.choice, p.isInPart = c.Prediction, session.Choice{}, false
+	case c.Result != nil:
+		s.Question, s.Choices, s.Result = "", "", ToHTML(c.Result.Result)
+		s.Judgement, s.IsRight = toInlineHTML(p.choice.Judgement()), p.choice.IsRight()
+	case c.Prose != "":
+		s.Text += html.EscapeString(c.Prose) + "\n"
+	default:
+		s.Text += ToHTML(c.Explanation)
+	}
+}
+
+func (p *Presentation) clearText(s *watch.Slide) {
+	if s.Result != "" {
+		s.Prediction, s.Judgement, s.IsRight, s.Result = "", "", false, ""
+	}
+	s.Text, p.isRead = "", false
 }
 
 // timeToRead returns how long the viewers need for what is new on the slide.
-func (p *Presentation) timeToRead() time.Duration {
+func (p *Presentation) timeToRead(c session.Scene) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	needed := time.Duration(p.letters) * session.ReadingTime
 	p.letters = 0
-	if !session.IsAwait(p.slide.Command) {
+	if c.Waits() {
 		needed = max(needed, MinPause)
 	}
 	return needed
 }
 
-// finishStep shows the last step with its answer above the next one. It leaves out steps that only wait.
+// finishStep shows the last step with its answer above the next one.
 func (p *Presentation) finishStep(s *watch.Slide) {
-	if last := p.step; last.Command != "" && (last.Failure != "" || !session.IsAwait(last.Command)) {
+	if last := p.step; p.isShown || last.Failure != "" {
 		s.Last = &last
 	}
-	s.Node, s.Command = "", ""
+	p.step, p.isShown = watch.PlayedStep{}, false
+	s.Node, s.Command, s.Section = "", "", ""
 }
 
 // maxAnswerLetters is the number of letters that people read in a long answer, which is mostly a table.
@@ -167,39 +190,52 @@ const maxAnswerLetters = 100
 // SessionOver is the last sentence of each session on the page.
 const SessionOver = "The session is over. The nodes go on, so you can try other commands."
 
-// Finish shows the end of the session, and whether nodes still run.
-func (p *Presentation) Finish(r session.Report, hasNodes bool) {
+// Finish shows the end of the session, whether nodes still run, and an advice what to do next, which may be empty.
+func (p *Presentation) Finish(r session.Report, hasNodes bool, advice string) {
 	p.Update(func(s *watch.Slide) {
+		s.IsAborted = r.Err != nil && s.Failures == 0
+		p.isShown = p.step.Answer != "" && (p.isShown || s.IsAborted)
 		p.finishStep(s)
-		s.Outcome = SessionOver
-		if !hasNodes {
-			s.Outcome = "The session is over, and no node runs any more."
+		if p.script.IsLesson { // its last text is read, or is about answers that have not come
+			s.Heading, s.Question, s.Choices, s.Prediction = "", "", "", ""
+			p.clearText(s)
 		}
-		if r.Err != nil && s.Failures == 0 {
-			s.Outcome = "The session has ended before its last step: " + repl.Plain(r.Err)
-		}
+		s.Outcome = strings.TrimSpace(p.describeEnd(r.Err, s.IsAborted, hasNodes) + " " + advice)
 	})
 }
 
-// OrViewer returns a function that waits until the user of the terminal or a viewer of the page wants the next step.
+func (p *Presentation) describeEnd(err error, isAborted, hasNodes bool) string {
+	switch {
+	case errors.Is(err, session.ErrCastChanged):
+		return repl.Plain(err) + ". So the lesson stops here."
+	case isAborted && p.script.IsLesson && !errors.Is(err, context.Canceled):
+		return "The last step has gone otherwise than the lesson expects, perhaps because of a command of yours. So the lesson stops here."
+	case isAborted:
+		return "The session has ended before its last step: " + repl.Plain(err)
+	case !hasNodes:
+		return "The session is over, and no node runs any more."
+	case p.script.IsLesson:
+		return "The lesson is over. The nodes go on, so you can try other commands."
+	}
+	return SessionOver
+}
+
+// OrViewer returns a function that waits until the user of the terminal or a viewer of the page wants to go on.
 func (p *Presentation) OrViewer(terminal func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
-		p.mu.Lock()
-		follows := session.IsAwait(p.slide.Command) && !p.isBroken
-		p.mu.Unlock()
-		if follows { // the viewers want to see the effect of the last command
-			return ctx.Err()
-		}
 		_, err := p.ask(ctx, func(ctx context.Context) (string, error) { return "", terminal(ctx) })
 		return err
 	}
 }
 
-// ReadPrediction returns a function that reads a prediction from the terminal or from the page.
+// ReadPrediction returns a function that reads the answer to the latest question from the terminal or from the page.
 func (p *Presentation) ReadPrediction(terminal func(context.Context) (string, error)) func(context.Context) (string, error) {
 	return func(ctx context.Context) (string, error) {
 		typed, err := p.ask(ctx, terminal)
-		p.Update(func(s *watch.Slide) { s.Prediction = strings.TrimSpace(typed) })
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.choice = p.question.Choose(typed)
+		p.slide.Choices, p.slide.Prediction = "", toPlainText(p.choice.Text)
 		return typed, err
 	}
 }
@@ -228,20 +264,4 @@ func (p *Presentation) Next(slide int, text string) {
 		p.goOn(text)
 		p.goOn, p.slide.Waits = nil, false
 	}
-}
-
-// markdown converts the texts of lessons to HTML. It leaves out HTML inside the Markdown, and links with scripts.
-var markdown = goldmark.New(goldmark.WithExtensions(extension.Table))
-
-// ToHTML renders Markdown for the page. Links to other pages of the manual become plain text.
-func ToHTML(source string) string {
-	source = session.Link.ReplaceAllStringFunc(source, func(link string) string {
-		if session.ExternalLink.MatchString(link) {
-			return link
-		}
-		return session.Link.ReplaceAllString(link, "$1")
-	})
-	var out bytes.Buffer
-	_ = markdown.Convert([]byte(source), &out) // writing to a buffer cannot fail
-	return out.String()
 }

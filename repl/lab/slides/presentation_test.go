@@ -12,11 +12,7 @@ import (
 
 // A viewer of the page plays a lesson without a terminal.
 func TestViewerPlaysLesson(t *testing.T) {
-	script, err := session.Parse("x.park", strings.NewReader("start larry\nlarry> read\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := New(script, new(watch.Hub))
+	p := New(&session.Script{IsLesson: true}, new(watch.Hub))
 	// read returns the slide as soon as it waits for a viewer.
 	read := func() (s watch.Slide) {
 		t.Helper()
@@ -30,14 +26,19 @@ func TestViewerPlaysLesson(t *testing.T) {
 		}
 		return s
 	}
+	choice := &session.Question{Text: "What happens?", Result: "Nothing.", Choices: []session.Choice{
+		{Text: "`read` fails", Reason: "It needs *no* vehicle."}, {Text: "Nothing", Reason: "Right."},
+	}}
+	open := &session.Question{Text: "And now?", Result: "Still nothing."}
 	ended := make(chan error)
 	go func() {
 		for _, c := range []session.Scene{
-			{Title: "A lesson"}, {Explanation: "A [node](../x.md) is a *process*<script>.\n"}, {Prediction: "What happens?"},
-			{Prose: "1 < 2,"}, {Prose: "and so on."}, {Command: "\x1b[38;5;1mstart larry\x1b[0m"},
+			{Title: "A lesson"}, {Command: "\x1b[38;5;1mstart larry\x1b[0m", IsOpening: true},
+			{Explanation: "A [node](../x.md) is a *process*<script>.\n"}, {EndsSlide: true}, {Prediction: choice},
+			{Prose: "1 < 2,"}, {Prose: "and so on."}, {Node: "larry", Command: "read"}, {Answer: "nothing\n"},
 			{Node: "larry", Command: "await members 1"}, {Answer: "ok\n"},
-			{Node: "larry", Command: "read"}, {Answer: "nothing\n"}, {Failure: "x.park:2: wrong"},
-			{Result: "Nothing."}, {Explanation: "## Next\n"},
+			{Result: choice}, {EndsSlide: true, NextHeading: "Next"}, {Explanation: "## Next\n"}, {Prediction: open},
+			{Node: "larry", Command: "spaces"}, {Answer: "3 free\n"}, {Result: open}, {EndsSlide: true},
 		} {
 			if err := p.Show(t.Context(), c); err != nil {
 				ended <- fmt.Errorf("%+v: %w", c, err)
@@ -47,18 +48,21 @@ func TestViewerPlaysLesson(t *testing.T) {
 		ended <- nil
 	}()
 	for _, want := range []struct{ shown, typed string }{
-		{"A lesson: <p>A node is a <em>process</em><!-- raw HTML omitted -->.</p>\n\n | <p>What happens?</p>\n | ", "it reads"},
-		{"A lesson: 1 &lt; 2,\nand so on.\n | <p>What happens?</p>\n | start larry", ""},
-		{"A lesson: 1 &lt; 2,\nand so on.\n | <p>What happens?</p>\n | read", ""},
-		{"A lesson:  | <p>What happens?</p>\n | it reads <p>Nothing.</p>\n read: nothing\n x.park:2: wrong", ""},
+		{"1, part 0: <p>A node is a <em>process</em><!-- raw HTML omitted -->.</p>", ""},
+		{`2, part 0: <p>What happens?</p> <button value="1"><span><code>read</code> fails</span></button><button value="2"><span>Nothing</span></button>`, "1"},
+		{"3, part 0: <p>What happens?</p> read fails 1 &lt; 2, and so on. read", ""},
+		{"4, part 1: read fails Not quite. It needs <em>no</em> vehicle. <p>Nothing.</p> Next read: nothing", ""},
+		{`5, part 1: Next <p>And now?</p> <input aria-label="Your prediction" placeholder="your prediction, in your own words" autocomplete="off"> read: nothing`, "3 spaces"},
+		{"6, part 1: Next <p>And now?</p> 3 spaces spaces read: nothing", ""},
+		{"7, part 2: Next 3 spaces <p>Still nothing.</p> spaces: 3 free", ""},
 	} {
 		s := read()
-		got := s.Session + ": " + s.Text + " | " + s.Question + " | " + s.Command
-		if s.Result != "" {
-			got += fmt.Sprint(s.Prediction, " ", s.Result, " ", s.Last.Command, ": ", s.Last.Answer, " ", s.Last.Failure)
+		parts := []string{fmt.Sprintf("%d, part %d:", s.Shown, s.Part), s.Heading, s.Question, s.Choices, s.Prediction, s.Judgement, s.Result, s.Text, s.Command, s.Section}
+		if s.Last != nil {
+			parts = append(parts, s.Last.Command+":", s.Last.Answer)
 		}
-		if got != want.shown {
-			t.Errorf("the page shows\n%q, want\n%q", got, want.shown)
+		if got := strings.Join(strings.Fields(strings.Join(parts, " ")), " "); got != want.shown || s.Session != "A lesson" {
+			t.Errorf("the page of %q shows\n%s, want\n%s", s.Session, got, want.shown)
 		}
 		p.Next(s.Number-1, "a press on an old slide")
 		p.Next(s.Number, want.typed)
@@ -78,7 +82,7 @@ func TestViewerPlaysLesson(t *testing.T) {
 func TestEndOfSession(t *testing.T) {
 	for hasNodes, want := range map[bool]string{true: SessionOver, false: "The session is over, and no node runs any more."} {
 		p := New(&session.Script{}, new(watch.Hub))
-		p.Finish(session.Report{}, hasNodes)
+		p.Finish(session.Report{}, hasNodes, "")
 		if p.slide.Outcome != want {
 			t.Errorf("the page says %q, want %q", p.slide.Outcome, want)
 		}

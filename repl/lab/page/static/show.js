@@ -1,146 +1,162 @@
-// The show: parking demo plays a session, and this panel explains each step before it is played. PageDown or the button
-// plays the step, so that a presenter needs no terminal.
-import { $, make, setText } from './dom.js';
+// The panel of a lesson or a talk. It explains each step before it is played. PageDown or the button goes on, so that a
+// presenter needs no terminal.
+import { $, setText } from './dom.js';
+import { renderPlayed, renderStep } from './showsteps.js';
 
 const MOST_SLIDES = 1000;
 
 export class Show {
   constructor(page) {
     this.page = page;
-    this.slides = []; // in the order of their times
+    this.slides = []; // each version of each slide, in the order of their times
     this.played = null; // the slide on which a viewer of this page has gone on
-    this.hasWaited = false; // whether the session has ever waited for its viewers; otherwise it plays by itself
-    this.hasMore = false; // whether a part of the text is below the edge of the panel, and the viewers have not read it
-    this.read = ''; // the last text that the viewers have read to its end
+    this.earlier = null; // the slide to which the viewer has gone back, and the position of its picture
+    this.hasMore = false; // whether a part of the slide is below the edge of the panel
     $('#show').onsubmit = event => {
       event.preventDefault();
-      this.goOn();
+      if (event.submitter?.value) this.play(event.submitter.value); // a choice
+      else this.goOn();
     };
-    $('#show .explanation').onscroll = () => this.measure();
-    addEventListener('keydown', event => {
-      if (!this.slides.length || event.ctrlKey || event.metaKey || event.altKey) return;
-      if (event.key === 'PageDown') event.repeat || this.goOn(); // a key that is held down plays one step
-      else if (event.key === 'PageUp') this.goBack();
-      else return;
-      event.preventDefault();
-    });
+    $('#show .back').onclick = () => this.move(-1);
+    $('#show .explanation').onscroll = () => this.renderButtons();
+    $('#unfold').onclick = () => this.unfold(!document.body.classList.contains('unfolded'));
+    $('#line').addEventListener('input', () => this.unfold(true)); // the answer needs room
+    new ResizeObserver(() => this.fit()).observe($('#show .explanation'));
+    addEventListener('keydown', event => this.press(event));
+  }
+
+  press(event) {
+    if (!this.slides.length || event.ctrlKey || event.metaKey || event.altKey) return;
+    const isChoice = /^[1-9]$/.test(event.key) && this.isAsking && !event.target.matches('input, textarea');
+    if (event.key === 'PageDown') event.repeat || this.goOn(); // a key that is held down plays one step
+    else if (event.key === 'PageUp') this.move(-1);
+    else if (isChoice && event.key <= $('#show .choices').children.length) this.play(event.key);
+    else return;
+    event.preventDefault();
   }
 
   /** Takes an event, which can have a slide. */
   hear({ slide, at }) {
     if (!slide) return;
     this.slides.push({ ...slide, at });
-    this.hasWaited ||= slide.waits;
     if (this.slides.length > MOST_SLIDES) this.slides.shift();
   }
 
   /** The slide of the moment that the page shows. In live mode, this is the latest one. */
   get slide() {
-    const { history, mode, position } = this.page;
-    return mode === 'live' ? this.slides.at(-1) : this.slides.findLast(slide => history.scale.position(slide.at) <= position) ?? this.slides[0];
+    const { history, mode, position } = this.page, { slides, earlier } = this;
+    if (mode === 'live') return slides.at(-1);
+    if (earlier?.position === position && slides.includes(earlier.slide)) return earlier.slide; // slides can share a position
+    return slides.findLast(slide => history.scale.position(slide.at) <= position) ?? slides[0];
   }
 
-  get canPlay() { return this.page.mode === 'live' && this.slide.waits && this.slide !== this.played; }
+  get isLive() { return this.page.mode === 'live'; }
+  get canPlay() { return this.isLive && this.slide.waits && this.slide !== this.played; }
+  get isAsking() { return this.isLive && !!this.slide.choices; }
 
-  /** Whether the slide asks for a prediction. */
-  get isAsking() {
-    const { waits, question, command, section } = this.slide;
-    return this.page.mode === 'live' && waits && !!question && !command && !section;
-  }
-
-  /** Finds out whether the viewers still have to read a part of the text that is below the edge of the panel. */
-  measure() {
-    const { scrollHeight, clientHeight, scrollTop } = $('#show .explanation'), { question, result, text, outcome } = this.slide;
-    const all = [question, result, text, outcome].join(), goesOn = scrollHeight - clientHeight - scrollTop > 5;
-    if (!goesOn) this.read = all;
-    this.hasMore = goesOn && this.read !== all;
-    this.renderButton();
-  }
-
-  /** Shows the rest of a long text, returns to the present, or plays the next step. */
+  /** Shows the rest of a long slide, returns towards the present, or goes on. */
   goOn() {
-    const text = $('#show .explanation');
-    this.measure();
+    const box = $('#show .explanation'), words = $('#show input')?.value.trim() ?? '';
     for (const panel of document.querySelectorAll(':popover-open')) panel.hidePopover();
-    if (this.hasMore && !$('#show input').value.trim()) text.scrollBy(0, text.clientHeight * .8);
-    else if (this.page.mode !== 'live') this.move(1);
-    else if (this.canPlay) this.play();
+    if (this.hasMore && !words) box.scrollBy(0, box.clientHeight * .8);
+    else if (this.isLive) this.play(words);
+    else this.move(1);
   }
 
-  async play() {
-    const input = $('#show input'), slide = this.played = this.slide;
+  /** Lets the session go on. prediction is the number of a choice, the viewer's own words, or empty. */
+  async play(prediction) {
+    if (!this.canPlay) return;
+    const slide = this.played = this.slide;
     this.page.isDirty = true;
-    const text = input.value.trim();
-    input.value = '';
-    await this.page.stream.next(slide.number, text).catch(() => { this.played = null; });
+    await this.page.stream.next(slide.number, prediction).catch(() => { this.played = null; });
   }
 
-  goBack() { this.move(-1); }
+  /** The earlier slides as the viewers have last seen them, and the present one. */
+  get stops() {
+    const latest = this.slides.at(-1), waiting = this.slides.filter(slide => slide.waits && slide !== latest);
+    return [...waiting.filter(slide => slide.shown !== latest.shown || latest.outcome), latest];
+  }
 
-  /** Goes to the previous or the next moment at which the session waited for its viewers, or to the present. */
+  /** Goes to the previous or the next slide, and to the picture that the viewers had before they went on from it. */
   move(direction) {
-    const { history, position } = this.page, earlier = this.slides.slice(0, -1); // the present shows the last one
-    const pauses = earlier.filter(slide => slide.waits).map(slide => history.scale.position(slide.at));
-    const next = direction < 0 ? pauses.findLast(x => x < position - 1) : pauses.find(x => x > position + 1);
-    if (next !== undefined) this.page.go(next);
-    else if (direction > 0) this.page.goLive();
+    const { page, slides, stops } = this, index = slides.indexOf(this.slide);
+    const slide = direction < 0 ? stops.findLast(s => slides.indexOf(s) < index) : stops.find(s => slides.indexOf(s) > index);
+    if (direction > 0 && (!slide || slide === stops.at(-1))) page.goLive();
+    else if (slide) {
+      page.go(page.history.scale.position(slides[slides.indexOf(slide) + 1].at));
+      page.mode = 'still';
+      this.earlier = { slide, position: page.position };
+    }
   }
 
-  /** The headline before the first step, in two parts. */
-  get beginning() { return this.slide && [this.slide.session || 'The session begins.', this.slide.waits ? 'PageDown or the button “Next” plays each step.' : '']; }
+  /** Shows or hides the buttons that run commands. */
+  unfold(isOpen) {
+    document.body.classList.toggle('unfolded', isOpen);
+    $('#unfold').setAttribute('aria-expanded', isOpen);
+  }
+
+  /** The headline before the first node runs, in two parts. */
+  get beginning() { return this.slide && [this.slide.session || 'The session begins.', '']; }
 
   render() {
-    const { slide } = this, box = $('#show'), text = $('#show .explanation');
-    box.hidden = !slide;
-    document.body.classList.toggle('opening', !!slide && !this.page.history.nodes.size);
+    const { slide } = this;
+    $('#show').hidden = !slide;
+    document.body.classList.toggle('presenting', !!slide);
     if (!slide) return;
-    this.renderButton();
-    if (this.shown === slide) return;
-    this.shown = slide;
-    const { isAsking } = this, { step, steps, failures, prediction, outcome, section } = slide;
-    for (const part of ['question', 'result', 'text']) renderText($('#show .' + part), slide[part] ?? '');
-    setText($('#show .prediction'), prediction ? `You predicted: ${prediction}` : '');
-    setText($('#show .outcome'), outcome ?? '');
-    renderStep($('#show .last'), slide.last);
-    renderStep($('#show .next'), slide);
-    $('#show .next').classList.toggle('section', !!section);
-    if (section) setText($('#show .next'), `Next part: ${section}`);
-    const progress = outcome || !step ? '' : `Step ${step} of ${steps}` + (failures ? `, ${failures} failed` : '');
-    setText($('#show .progress'), outcome && failures ? `${failures} of ${steps} steps failed` : progress);
-    if (!isAsking && this.page.mode === 'live') $('#show input').value = ''; // another viewer has answered
-    if (isAsking && !document.activeElement.matches('input')) $('#show input').focus({ preventScroll: true });
-    text.classList.toggle('answered', !isAsking);
-    text.scrollTop = 0;
-    this.measure();
+    if (this.shown !== slide) this.renderSlide(this.shown = slide);
+    this.renderButtons();
   }
 
-  renderButton() {
-    const button = $('#show button'), { hasMore, isAsking } = this, { outcome, section } = this.slide, isLive = this.page.mode === 'live';
-    setText(button, hasMore ? 'More' : isAsking ? 'Predict' : isLive ? 'Next' : 'Forward');
-    button.hidden = !hasMore && (!this.hasWaited || isLive && !!outcome && !section);
-    button.disabled = isLive && !this.canPlay && !hasMore;
-    $('#show input').hidden = !isAsking;
+  renderSlide(slide) {
+    const { session, heading, prediction, section, outcome, failures, steps } = slide, hadFocus = $('#show').contains(document.activeElement);
+    setText($('#show .session'), session ?? '');
+    Object.assign($('#show progress'), { max: slide.slides || 1, value: slide.shown ?? 0, hidden: !slide.slides });
+    setText($('#show h2'), heading ?? '');
+    const parts = ['question', 'choices', 'judgement', 'result', 'text'];
+    const isNew = parts.map(part => renderHTML($('#show .' + part), slide[part] ?? '')).includes(true);
+    setText($('#show .prediction'), prediction ? `You predicted: ${prediction}` : '');
+    $('#show .guess').className = 'guess' + (slide.isRight ? ' right' : slide.judgement ? ' wrong' : '');
+    $('#show .guess').hidden = !prediction;
+    setText($('#show .outcome'), (outcome && failures ? `${failures} of ${steps} steps failed. ` : '') + (outcome ?? ''));
+    renderStep($('#show .next'), slide);
+    if (section) setText($('#show .next'), `Next part: ${section}`);
+    $('#show .next').classList.toggle('section', !!section);
+    if (isNew) $('#show .explanation').scrollTop = 0;
+    this.fit();
+    // A choice disappears when it is made. The keyboard must not lose its place then.
+    const field = this.isAsking && !document.activeElement.matches('input, textarea') && $('#show input');
+    if (field) field.focus({ preventScroll: true });
+    else if (hadFocus && !$('#show').contains(document.activeElement)) $('#show .forward').focus({ preventScroll: true });
+  }
+
+  /** Shows as many of the steps that this part has played as fit below the text, but at least the last one. */
+  fit() {
+    const { slide, slides } = this, box = $('#show .explanation');
+    if (!slide) return;
+    const ofPart = slide.last && !slide.choices ? slides.slice(0, slides.indexOf(slide) + 1).filter(s => s.part === slide.part && s.last) : [];
+    const steps = [...new Map(ofPart.map(({ last }) => [last.step, last])).values()];
+    renderPlayed($('#show .played'), steps, () => box.scrollHeight <= box.clientHeight);
+    this.renderButtons();
+  }
+
+  renderButtons() {
+    const { slide, isLive, isAsking, stops } = this, button = $('#show .forward'), box = $('#show .explanation');
+    if (!slide) return;
+    const playsItself = !this.slides.some(s => s.waits), isSkip = isAsking && !$('#show input');
+    this.hasMore = !playsItself && box.scrollHeight - box.clientHeight - box.scrollTop > 5;
+    setText(button, this.hasMore ? 'More' : isSkip ? 'Skip' : isAsking ? 'Predict' : 'Next');
+    button.hidden = playsItself || !this.hasMore && isLive && !!slide.outcome && !slide.section;
+    button.classList.toggle('minor', isSkip);
+    button.setAttribute('aria-disabled', isLive && !this.canPlay && !this.hasMore); // a disabled button would lose the focus
+    $('#show .back').hidden = slide === stops[0] || stops.length < 2;
+    $('#show .choices').inert = !isLive;
   }
 }
 
-/** Shows HTML that the server has made from Markdown. It has no scripts. */
-function renderText(element, html) {
-  if (element.source === html) return;
+/** Shows HTML that the server has made from Markdown. It has no scripts. Returns whether the element has changed. */
+function renderHTML(element, html) {
+  if (element.source === html) return false;
   element.source = element.innerHTML = html;
   for (const link of element.querySelectorAll('a')) link.target = '_blank';
-}
-
-/** Shows a step as a line at a prompt, with its answer. */
-function renderStep(element, step) {
-  element.replaceChildren();
-  if (!step?.command) return;
-  make('span', '', element).textContent = step.node ? step.node + '> ' : '';
-  const command = make('b', '', element);
-  for (const word of step.command.split(' ')) {
-    make('span', '', command).textContent = word;
-    command.append(' ');
-  }
-  const answer = step.answer?.trimEnd();
-  if (step.failure) make('pre', 'failure', element).textContent = step.failure; // it contains the answer
-  else if (answer) make('pre', answer.includes('\n') ? '' : 'sentence', element).textContent = answer;
+  return true;
 }

@@ -1,0 +1,44 @@
+package session
+
+import "strings"
+
+// A Scene is one thing that the player shows to its audience. Only the fields of one group below are set. A Scene
+// without any field is an empty line. Command, Answer and Event can contain colours.
+type Scene struct {
+	Title       string    // a heading
+	Prose       string    // a line of text between the steps
+	Explanation string    // a heading, paragraph, list, table or block of code of a lesson, in Markdown
+	Prediction  *Question // the reader answers this question before the next step
+	Result      *Question // the steps have answered this question
+
+	EndsSlide   bool   // the audience reads the text so far, and says when to go on: see Script.InSlides
+	NextHeading string // the heading of the next slide, if it has one
+
+	Node      string // the node at whose prompt Command is typed; empty if Command starts or ends nodes
+	Command   string
+	IsOpening bool // the step plays before the first slide
+
+	Answer  string // the answer to the last command
+	Failure string // why the last step has failed, if the session goes on
+
+	Event string // what a node has reported; it can come at any time
+}
+
+// IsText reports whether the scene is a heading, an explanation, a question or its result.
+func (c Scene) IsText() bool {
+	return c.Title+c.Prose+c.Explanation != "" || c.Prediction != nil || c.Result != nil
+}
+
+// Heading returns the text of a scene that is a heading, and otherwise nothing.
+func (c Scene) Heading() string {
+	if heading, ok := strings.CutPrefix(c.Explanation, "## "); ok {
+		return strings.TrimSpace(heading)
+	}
+	return c.Title
+}
+
+// Waits reports whether an audience that plays a session step by step decides when this scene ends. An await begins at once,
+// because it prints how long it has waited for the effect of the step before it.
+func (c Scene) Waits() bool {
+	return c.EndsSlide || c.Prediction != nil || c.Command != "" && !c.IsOpening && !IsAwait(c.Command)
+}

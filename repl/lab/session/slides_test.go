@@ -1,0 +1,53 @@
+package session
+
+import (
+	"cmp"
+	"strings"
+	"testing"
+
+	"github.com/jedib0t/go-pretty/v6/text"
+)
+
+// describeSlides returns the texts and commands of a script, with a | wherever the session waits.
+func describeSlides(s *Script) string {
+	var parts []string
+	for _, c := range s.Scenes() {
+		if q := cmp.Or(c.Prediction, c.Result); q != nil {
+			parts = append(parts, map[bool]string{true: q.Text, false: q.Result}[c.Prediction != nil])
+		}
+		parts = append(parts, c.Title, c.Prose, c.Explanation, text.StripEscape(c.Command))
+		if c.Waits() {
+			parts = append(parts, "|"+c.NextHeading)
+		}
+	}
+	return strings.Join(strings.Fields(strings.Join(parts, " ")), " ")
+}
+
+func TestTalkInSlides(t *testing.T) {
+	script, err := Parse("x.park", strings.NewReader("\n# Title\n\n# One,\n# two.\n\n# Three.\nstart a\na> await members 1\na> read\n\n"+
+		"# Four.\n# raft: Five.\na> await converged\n\n# raft: Six.\n\n# Seven.\nstart b\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for ledger, want := range map[string]string{
+		"crdt": "Title start a await members 1 One, two. | Three. read | Four. await converged | Seven. start b |",
+		"raft": "Title start a await members 1 One, two. | Three. read | Five. await converged | Six. | Seven. start b |",
+	} {
+		if got := describeSlides(script.InSlides(ledger)); got != want {
+			t.Errorf("with %s, the slides are\n%s, want\n%s", ledger, got, want)
+		}
+	}
+}
+
+// This lesson has its text before its first step, and a prediction without answers to choose from.
+func TestLessonInSlides(t *testing.T) {
+	l, err := parseLesson("01.md", []byte("# 1. Title\n\nOne.\n\nTwo:\n\n- three\n\n> **Predict.** Four?\n\n```parking\n# Five.\nstart a\na> read\n```\n\n"+
+		"> **Result.** Six.\n\n## Seven\n\nEight.\n\n```parking\n# Nine.\na> spaces\n```\n\nTen.\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "1. Title start a One. | Two: - three | Four? | Five. read | Six. |Seven ## Seven Eight. Nine. spaces | Ten. |"
+	if got := describeSlides(l.InSlides("crdt")); got != want {
+		t.Errorf("the slides are\n%s, want\n%s", got, want)
+	}
+}

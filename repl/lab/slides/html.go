@@ -1,0 +1,48 @@
+package slides
+
+import (
+	"bytes"
+	"fmt"
+	"strings"
+
+	"github.com/yuin/goldmark"
+	"github.com/yuin/goldmark/extension"
+
+	"parking/repl/lab/session"
+)
+
+// markdown converts the texts of lessons to HTML. It leaves out HTML inside the Markdown, and links with scripts.
+var markdown = goldmark.New(goldmark.WithExtensions(extension.Table))
+
+// ToHTML renders Markdown for the page. Links to other pages of the manual become plain text.
+func ToHTML(source string) string {
+	source = session.Link.ReplaceAllStringFunc(source, func(link string) string {
+		if session.ExternalLink.MatchString(link) {
+			return link
+		}
+		return session.Link.ReplaceAllString(link, "$1")
+	})
+	var out bytes.Buffer
+	_ = markdown.Convert([]byte(source), &out) // writing to a buffer cannot fail
+	return out.String()
+}
+
+// toInlineHTML renders one line of Markdown, without a paragraph around it.
+func toInlineHTML(source string) string {
+	return strings.TrimSuffix(strings.TrimPrefix(ToHTML(source), "<p>"), "</p>\n")
+}
+
+// toPlainText removes the marks for code and emphasis from Markdown.
+var toPlainText = strings.NewReplacer("`", "", "*", "").Replace
+
+// renderChoices returns a button for each answer to a question, or a field for the reader's own words.
+func renderChoices(q *session.Question) string {
+	if len(q.Choices) == 0 {
+		return `<input aria-label="Your prediction" placeholder="your prediction, in your own words" autocomplete="off">`
+	}
+	var out strings.Builder
+	for i, c := range q.Choices {
+		fmt.Fprintf(&out, `<button value="%d"><span>%s</span></button>`, i+1, toInlineHTML(c.Text))
+	}
+	return out.String()
+}
