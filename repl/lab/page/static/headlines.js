@@ -8,10 +8,11 @@ import { sides } from './words.js';
 const TOGETHER = 1000; // milliseconds; events of one kind within this time share a headline
 const BUSY = 25; // with more changes in a second, the page only counts them
 const LONG = 500; // milliseconds; a shorter difference between the lots gets no headline
-// A headline stays although a less important one follows. The distance for which it stays is the difference between
-// their weights, times this number.
-const READING = 60; // while the page moves
-const STANDING = 4; // while the page stands still
+// A headline stays although a less important one follows. For each unit by which their weights differ, it stays:
+const READING = 60; // for this distance while the page moves,
+const STANDING = 4; // for this distance while the page stands still,
+const LONGEST = 1000; // and at most for this many milliseconds, because idle time has almost no width
+const RESULTS = new Set(['beginning', 'mark', 'drop', 'full', 'agreement', 'leadership', 'verdict']); // routine never replaces these
 
 export class Headlines {
   constructor(history) {
@@ -29,6 +30,7 @@ export class Headlines {
    * item. If several headlines come together, the page shows the one with the greatest weight.
    */
   add(x, weight, kind, item) {
+    if (this.history.hidden.hasHeadline(kind)) return;
     this.all.push({ x, weight, kind, item });
     this.positions.push(x);
   }
@@ -46,14 +48,26 @@ export class Headlines {
     this.add(x, weight, kind, item);
   }
 
+  /** Whether the latest headline is a result, which the viewer may still be reading about. */
+  get showsResult() { return RESULTS.has(this.all.at(-1)?.kind); }
+
   /** Returns the headline for a position: the latest one, or an older one that is more important and still stays. */
   at(x, isMoving = false) {
-    const reach = isMoving ? READING : STANDING, latest = lastIndexUpTo(this.positions, x);
+    const { scale } = this.history, reach = isMoving ? READING : STANDING, latest = lastIndexUpTo(this.positions, x);
     let best = this.all[latest];
     for (let i = latest - 1; i >= 0 && x - this.positions[i] < 5 * reach; i--) {
-      if (x - this.positions[i] < reach * (this.all[i].weight - best.weight)) best = this.all[i];
+      const older = this.all[i], lead = older.weight - best.weight;
+      if (x - older.x < reach * lead && scale.time(x) - scale.time(older.x) < LONGEST * lead) best = older;
     }
     return best && this.sentences.headline(best, x);
+  }
+
+  /** Reports that a node has started, ended, paused or gone on. While a cluster forms, the headline is about all nodes. */
+  life(life) {
+    const { history } = this, isNew = life.turn === 'started' && !life.isBack;
+    const isForming = isNew && (history.hidden.has('members') || history.running().every(node => !node.now.taken));
+    // The gates of a node that leaves have moved already. The headline about them is more important, and should stay.
+    this.add(life.x, life.turn === 'left' ? 2 : 3, isForming ? 'beginning' : 'life', life);
   }
 
   /** Reports a change of the lot. mark is null if the event only counts its changes. */
@@ -79,23 +93,27 @@ export class Headlines {
   /** Reports that a node wrongly counts another one as failed, and later that it sees the other one again. */
   member({ node, of, turn, why, at }, x) {
     const pair = `${node}>${of}`;
-    if (turn === 'joined' && this.doubts.delete(pair)) this.addReport(x, at, 1, 'reunion', of, { node });
+    if (turn === 'joined' && this.doubts.delete(pair) && !this.showsResult) this.addReport(x, at, 1, 'reunion', of, { node });
     // If why is empty, the other node has only not answered. Then it can still run.
     if (turn !== 'failed' || why || !this.history.running().some(n => n.name === of)) return;
     this.doubts.add(pair);
-    this.addReport(x, at, 1, 'doubt', of, { node });
+    if (!this.showsResult) this.addReport(x, at, 1, 'doubt', of, { node });
   }
 
-  /** Reports that a node has started gates. */
+  /** Reports that a node has started gates. This is routine, unless a user has asked for it, or another node is gone. */
   gates({ node, gates, why = '', at }, x) {
+    const [, failed] = /^(\S+) failed$/.exec(why) ?? [];
+    const isNews = failed ? !this.history.node(node).now.sees.has(failed) : /^moved by |^new gate$| left$/.test(why);
+    if (!isNews && this.showsResult) return;
     this.addReport(x, at, 3, 'takeover', why, { node, gates });
     // A node that leaves has stopped its gates, although the page may not know it yet.
     const ownersOf = gate => this.history.ownersOf(gate, x).filter(name => why !== `${name} left`);
     if (gates.some(gate => ownersOf(gate).length > 1)) this.add(x, 4, 'twice', { x, node, why, groups: this.sentences.sharedGates(x) });
   }
 
-  /** Reports that all running nodes have the same lot again, unless they differed only for a moment. */
+  /** Reports that all running nodes have the same lot again, unless they differed only for a moment, or the odd one has died. */
   agreement(period, at) {
+    if (this.history.lives.at(-1)?.x === period.from) return;
     if (at - period.before.began >= LONG && this.history.running().length > 1) this.add(period.from, 3, 'agreement', period);
   }
 

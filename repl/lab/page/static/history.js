@@ -6,6 +6,7 @@ import { addToBursts } from './bursts.js';
 import { Colours } from './colours.js';
 import { Consensus } from './consensus.js';
 import { Headlines } from './headlines.js';
+import { Hidden } from './hidden.js';
 import { findRoute } from './routes.js';
 import { isFromUser } from './spread.js';
 import { findTakeovers, recordGates } from './takeovers.js';
@@ -13,7 +14,8 @@ import { findTakeovers, recordGates } from './takeovers.js';
 export { isUp };
 
 const MOST_EVENTS = 50_000;
-const INVISIBLE = new Set(['member', 'command']); // the diagram draws nothing for these events
+// Only these events get a width: the diagram draws them, or the arrow keys stop at them.
+const DRAWN = new Set(['snapshot', 'life', 'change', 'merge', 'lost', 'refused', 'gate', 'fault', 'verdict']);
 
 export class History {
   constructor() { this.clear(); }
@@ -40,6 +42,7 @@ export class History {
     this.stops = []; // positions where the arrow keys stop
     this.headlines = new Headlines(this);
     this.consensus = new Consensus(this);
+    this.hidden = new Hidden();
     this.latest = 0; // the time of the latest event
   }
 
@@ -62,10 +65,13 @@ export class History {
   /** The names of the nodes that run a gate at a position. A paused node runs nothing. */
   ownersOf(gate, x) { return this.running(x).filter(n => n.at(x).state === 'up' && n.at(x).gates.includes(gate)).map(n => n.name); }
 
-  add(event) {
-    const isVisible = event.kind === 'group' ? this.consensus.hasNews(event) : !INVISIBLE.has(event.kind);
-    if (isVisible) for (const time of [event.sent, event.at]) if (time) this.scale.mark(time);
-    this.latest = Math.max(this.latest, event.at);
+  add(reported) {
+    this.latest = Math.max(this.latest, reported.at);
+    if (reported.slide) this.hidden = new Hidden(reported.slide.hidden);
+    const event = this.hidden.filter(reported, this.changes);
+    if (!event) return;
+    const isDrawn = event.kind === 'group' ? this.consensus.hasNews(event) : DRAWN.has(event.kind);
+    if (isDrawn) for (const time of [event.sent, event.at]) if (time) this.scale.mark(time);
     const position = this.scale.place(event.at);
     this[event.kind]?.(event, position); // a newer server can send kinds that this page does not know
     this.events.push(position);
@@ -152,8 +158,7 @@ export class History {
     const life = { x, node: event.node, turn: event.turn, gates: before.gates, isBack: !!before.life };
     this.lives.push(life);
     this.stops.push(x);
-    // The gates of a node that leaves have moved already. The headline about them is more important, and should stay.
-    this.headlines.add(x, event.turn === 'left' ? 2 : 3, 'life', life);
+    this.headlines.life(life);
     this.compare(event.at, x);
   }
 
@@ -179,6 +184,13 @@ export class History {
     else this.marks.push({ x, node, colour: view.colour, what: 'merge', dots });
     for (const c of made) this.changes.get(c.dot).seen.push({ node, x, at: event.at, lane, from: sender });
     this.headlines.checkSides(x);
+    this.compare(event.at, x);
+  }
+
+  /** Takes a change or a merge of which the page shows only the new digest: see hidden.js. */
+  unseen(event, x) {
+    for (const c of event.made) this.learn(c, event.from ?? event.node, event.at);
+    this.apply(event, x);
     this.compare(event.at, x);
   }
 

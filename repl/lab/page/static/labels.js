@@ -48,8 +48,8 @@ export class Labels {
     if (places.length) this.labels.push({ item: null, text, places, style });
   }
 
-  /** Draws the labels. right is the right edge, which no label crosses. */
-  draw(pen, right) {
+  /** Draws the labels. No label crosses the edge right, and a label crosses the edge left only if it must. */
+  draw(pen, left, right) {
     const taken = [], chosen = new Map(), isOld = label => this.chosen.has(label.item);
     for (const { item, text, places, style } of [...this.labels.filter(isOld), ...this.labels.filter(l => !isOld(l))]) {
       if (this.chosen.get(item) === NOWHERE) {
@@ -58,7 +58,7 @@ export class Labels {
       }
       const width = pen.textWidth(text, style.size, style.weight);
       const boxes = places.map(([x, y]) => boxAround(x, y, width, style));
-      const place = this.chosen.get(item) ?? this.choose(boxes, taken, right);
+      const place = this.chosen.get(item) ?? this.choose(boxes, taken, left, right);
       // A label without a place can get one later, if one of its places is still beyond the right edge.
       if (item && (place !== NOWHERE || boxes.every(box => box.right < right))) chosen.set(item, place);
       const box = boxes[place];
@@ -74,9 +74,10 @@ export class Labels {
   }
 
   /** Returns the index of the best place, or NOWHERE if each place touches another label or the right edge. */
-  choose(boxes, taken, right) {
+  choose(boxes, taken, left, right) {
     const free = boxes.map((box, i) => i).filter(i => boxes[i].right < right && !taken.some(t => overlap(t, boxes[i])));
-    return free.find(i => !this.lines.some(line => crosses(boxes[i], line))) ?? free[0] ?? NOWHERE;
+    const whole = free.filter(i => boxes[i].left >= left);
+    return whole.find(i => !this.lines.some(line => crosses(boxes[i], line))) ?? whole[0] ?? free[0] ?? NOWHERE;
   }
 }
 

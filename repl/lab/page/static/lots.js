@@ -47,7 +47,7 @@ export class Lots {
       setText(card.name, members.length > 1 ? `${members.length} nodes` : name);
       card.root.classList.toggle('empty', !lot);
       setText(card.reason, isMixed ? 'their lots differ' : lot ? '' : reasonFor(at(name)));
-      setText(card.digest, (lot && at(name).digest || '').replace(/(.{4})/, '$1 '));
+      setText(card.digest, lot && !this.history.hidden.has('digests') ? at(name).digest.replace(/(.{4})/, '$1 ') : '');
       if (lot) this.renderCard(card, lot, lots, chosen, density);
       else for (const plate of card.vehicles.keys()) removeVehicle(card, plate);
     }

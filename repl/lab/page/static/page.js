@@ -3,6 +3,7 @@
 import { $ } from './dom.js';
 import { History } from './history.js';
 import { Diagram } from './diagram.js';
+import { Fit } from './fit.js';
 import { Overview } from './overview.js';
 import { Lots } from './lots.js';
 import { Rows } from './rows.js';
@@ -45,6 +46,7 @@ export class Page {
     listenToSaving(this);
     this.position = 0;
     this.zoom = 1;
+    this.fit = new Fit(this);
     this.mode = 'live'; // or still, or replay
     this.followed = null; // the mark or arrow that the viewer has clicked, to follow its changes through the cluster
     this.isDirty = true;
@@ -74,6 +76,7 @@ export class Page {
     this.history.clear();
     this.rows.update();
     this.show.slides = [];
+    this.fit = new Fit(this);
     this.context = this.followed = this.prompt.own = null;
   }
 
@@ -160,13 +163,14 @@ export class Page {
     this.pointer.render();
   }
 
+  /** Whether the picture changes without motion. The page does not replay the events from before it was opened. */
+  get jumps() { return calm.matches || performance.now() - this.opened < OPENING; }
+
   /** Moves the moment shown towards the present. In live mode, the farther it is behind, the faster it moves. */
   advance(seconds) {
     const behind = this.edge - this.position;
-    // The page does not replay the events from before it was opened. It jumps to their end.
-    const isOpening = performance.now() - this.opened < OPENING;
     if (this.mode === 'replay') this.position += seconds * REPLAY_SPEED;
-    else this.position += calm.matches || isOpening ? behind : Math.min(behind, seconds * (80 + 1.3 * behind));
+    else this.position += this.jumps ? behind : Math.min(behind, seconds * (80 + 1.3 * behind));
     if (this.mode === 'replay' && this.position >= this.edge) this.goLive();
   }
 
@@ -174,6 +178,7 @@ export class Page {
     const passed = Math.max(0, Math.min(100, time - (this.last ?? time)));
     this.last = time;
     if (this.mode !== 'still') this.advance(passed / 1000);
+    this.fit.advance(this.jumps ? Infinity : passed);
     if (this.isDirty || Math.abs(this.position - this.drawn) * this.zoom > .2) this.render();
     requestAnimationFrame(next => this.frame(next));
   }

@@ -47,7 +47,8 @@ export class Rows {
 
   /** Measures the stage, in units. A unit is a sixteenth of the font size of the page. */
   measure() {
-    const style = getComputedStyle(document.documentElement), unit = parseFloat(style.fontSize) / 16, small = narrow.matches;
+    const style = getComputedStyle(this.stage), small = narrow.matches;
+    const unit = parseFloat(getComputedStyle(document.documentElement).fontSize) / 16;
     const column = name => parseFloat(style.getPropertyValue(name)) * 16, old = this.size;
     const width = this.stage.clientWidth / unit, height = small ? TOP + Math.min(this.all.size * SMALL_ROW, MOST_SMALL) : this.stage.clientHeight / unit;
     this.size = { unit, small, width, height, left: column('--left'), lotLeft: width - column('--right') };
@@ -88,9 +89,10 @@ export class Rows {
   /** Shows the nodes as they were at a position. */
   render(position, selected) {
     const at = name => this.history.node(name).at(position), running = this.names.filter(name => isUp(at(name)));
+    const watched = this.history.hidden.has('members') ? [] : running;
     const isTwice = gate => running.filter(name => at(name).gates.includes(gate)).length > 1;
     for (const { name, members } of this.rows) {
-      const row = this.all.get(name), view = at(name), { text, isOdd } = describeState(view, name, running, position);
+      const row = this.all.get(name), view = at(name), { text, isOdd } = describeState(view, name, watched, position);
       setText(row.name, members.length > 1 ? `${members.length} nodes` : name);
       row.name.style.setProperty('--length', row.name.textContent.length);
       row.root.title = members.length > 1 ? members.join(', ') : '';

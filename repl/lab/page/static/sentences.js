@@ -1,6 +1,7 @@
 // The sentences of the page. Each kind of thing has one method, which says what the thing means. The headline and the
 // box beside the pointer show the same sentences, and these say only what the events prove.
-import { describeChanges, describeSpread, hasAsked, isFromUser } from './spread.js';
+import { isUp } from './nodehistory.js';
+import { describeChanges, describeRecovery, describeSpread, hasAsked, isFromUser } from './spread.js';
 import { lastIndexUpTo } from './timescale.js';
 import { SETTINGS, allNodes, capital, clock, count, describeCut, duration, gateList, list, nodeNames, number, sides } from './words.js';
 
@@ -35,7 +36,15 @@ export class Sentences {
   /** Says whether nodes have the same lot, and whether they disagree only about the gates. */
   compareLots(views) {
     if (new Set(views.map(view => view.content)).size > 1) return 'The nodes do not have the same lot.';
-    return compareGates(views) || `${allNodes(views.length)} have the same lot.`;
+    return this.compareGates(views) || `${allNodes(views.length)} have the same lot.`;
+  }
+
+  /** Says which gates run on several nodes that have the same vehicles. Returns '' if there are none. */
+  compareGates(views) {
+    const gates = views.flatMap(view => view.gates).sort((a, b) => a - b);
+    const twice = [...new Set(gates.filter((gate, i) => gate === gates[i + 1]))];
+    if (!twice.length || this.history.hidden.has('takeovers')) return '';
+    return `Same vehicles, different gates: ${gateList(twice)} ${twice.length > 1 ? 'run' : 'runs'} twice.`;
   }
 
   /** Describes a thing at which the viewer points, and says when it happened. */
@@ -115,8 +124,12 @@ export class Sentences {
     return [`${to} ${learned(changes)} from ${from}.`, arrived + detour];
   }
 
-  drop({ node, to, dots, what, x }) {
-    if (what) return [`A message from ${node} to ${to} was lost.`, `It contained ${what}.`];
+  drop({ node, to, dots, what, x }, position) {
+    if (what) {
+      const [change] = this.changes(dots ?? []), recovery = change && describeRecovery(this.history, change, position);
+      if (recovery) return [describeChanges(change.node, [change]), recovery];
+      return [`A message from ${node} to ${to} was lost.`, `It contained ${what}.`];
+    }
     const fault = this.history.allFaults.find(f => f.from <= x && x < f.to && to.some(name => f.cut.has(`${node}>${name}`)));
     return [`A message from ${node} to ${nodeNames(to)} was lost: ${subjects(this.changes(dots))}.`, fault && `Because of: ${fault.what}`];
   }
@@ -243,6 +256,7 @@ export class Sentences {
         return [`${node} runs again.`, pause && `Its process stood still for ${this.lasted(pause.x, x)}.`];
       }
       case 'died': {
+        if (this.history.hidden.has('takeovers')) return [`${node} has died.`];
         const idle = gates.filter(gate => !this.history.ownersOf(gate, position).length);
         return [`${node} has died.`, idle.length ? `Now no node runs ${gateList(idle)}.` : gates.length && `It ran ${gateList(gates)}.`];
       }
@@ -256,7 +270,7 @@ export class Sentences {
     if (!node) return ['All nodes had the same lot.']; // the page has forgotten them
     const { taken, spaces } = node.at(begin), plates = node.vehicles(begin).map(vehicle => vehicle.plate);
     const twice = [...new Set(plates.filter((plate, i) => plates.indexOf(plate) !== i))];
-    const gates = to > position && compareGates(this.history.running(position).map(n => n.at(position)));
+    const gates = to > position && this.compareGates(this.history.running(position).map(n => n.at(position)));
     const what = taken > spaces ? `All nodes agree: ${count(taken, 'vehicle')} in ${count(spaces, 'space')}.` : gates || 'All nodes have the same lot.';
     if (twice.length) return [what, `${nodeNames(twice)} came in twice, because neither node knew of the other entry.`];
     const pull = before && this.history.arrows.findLast(arrow => arrow.asked && arrow.x >= before.from && arrow.x <= from);
@@ -283,18 +297,14 @@ export class Sentences {
 
   /** Describes the nodes with which the page begins. */
   beginning(_, position) {
-    const names = this.history.running(position).map(node => node.name);
-    if (names.length === 1) return [`${names[0]} runs alone.`];
-    return [`${nodeNames(names)} run.`];
+    const nodes = [...this.history.nodes.values()].filter(node => isUp(node.at(position)));
+    if (nodes.length < 2) return nodes.map(node => `${node.name} runs alone.`);
+    const views = this.history.running(position).map(node => node.at(position)), { spaces } = views[0] ?? nodes[0].at(position);
+    const isSame = new Set(views.map(view => view.content)).size < 2 && !this.compareGates(views);
+    return [`${nodes.length} nodes share a lot with ${count(spaces, 'space')}.`, isSame && 'Each keeps its own list of the vehicles.'];
   }
 
   gap() { return ['This page has missed some events.', 'From here on, the picture is complete again.']; }
-}
-
-/** Says which gates run on several nodes that have the same vehicles. Returns '' if there are none. */
-function compareGates(views) {
-  const gates = views.flatMap(view => view.gates).sort((a, b) => a - b), twice = [...new Set(gates.filter((gate, i) => gate === gates[i + 1]))];
-  return twice.length ? `Same vehicles, different gates: ${gateList(twice)} ${twice.length > 1 ? 'run' : 'runs'} twice.` : '';
 }
 
 /**

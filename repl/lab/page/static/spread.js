@@ -53,8 +53,29 @@ export function describeSpread(history, change, position) {
   if (running.length === 1) return 'No other node runs.';
   const all = allNodes(running.length);
   if (!running.every(name => arrivals.has(name))) return `${all} know it.`;
+  const recovery = describeRecovery(history, change, position);
+  if (recovery) return recovery;
   const last = Math.max(...running.map(name => arrivals.get(name).at)), asked = running.filter(name => hasAsked(arrivals.get(name)));
   return `${all} know it ${duration(last - change.at)} later${asked.length ? `; ${list(asked)} had to ask` : ''}.`;
+}
+
+/** Says how a change has reached the nodes that its author's message did not reach. Returns '' if there are none. */
+export function describeRecovery(history, change, position) {
+  const author = change.node, lost = findLosses(history, change, position);
+  const isCut = (node, x) => history.allFaults.some(fault => fault.from <= x && x < fault.to && fault.cut.has(`${author}>${node}`));
+  const late = [...findKnowers(history, change, position).arrivals.values()]
+    .filter(seen => seen.lane && seen.lane !== 'log' && (lost.includes(seen.node) || isCut(seen.node, seen.x)));
+  if (!late.length) return '';
+  const describe = seen => {
+    const askers = late.filter(other => hasAsked(other) && other.from === seen.from).map(other => other.node);
+    if (hasAsked(seen)) return `${nodeNames(askers)} asked ${seen.from ?? 'another node'} for it`;
+    if (seen.from) return seen.from === author ? `${author} sent it again` : `${seen.from} passed it on`;
+    return isCut(seen.node, seen.x) ? 'another node passed it on' : 'another message brought it';
+  };
+  const names = late.map(seen => seen.node), ways = [...new Set(late.map(describe))], later = duration(late.at(-1).at - change.at);
+  const miss = names.every(name => lost.includes(name)) ? `The message to ${nodeNames(names)} was lost`
+    : `${author} could not reach ${nodeNames(names)}`;
+  return `${miss}, but ${later} later ${ways.length > 2 ? 'they had it from other nodes' : list(ways)}.`;
 }
 
 /** Returns the nodes for which a fault has stopped the message about a change. */

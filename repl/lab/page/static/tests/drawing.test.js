@@ -71,7 +71,7 @@ test('labels: no two overlap, and none stands on an arrow if there is another pl
   labels.avoid([300, 0], [300, 45]);
   labels.add({}, 'arrow', [[280, 30], [280, 60]], { size: 16 });
   for (let i = 0; i < 200; i++) labels.add({}, 'label', [[next(900), 100 + next(200)], [next(900), 100 + next(200)]], { size: 16 });
-  labels.draw(pen, 1000);
+  labels.draw(pen, 0, 1000);
   equal(boxes[0][1] > 45, true, 'the first label avoids the arrow');
   boxes.forEach(([l, t, r, b], i) => boxes.slice(i + 1).forEach(([left, top, right, bottom]) => {
     if (l < right && left < r && t < bottom && top < b) throw new Error(`label ${i} overlaps another one`);

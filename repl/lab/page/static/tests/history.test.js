@@ -88,6 +88,7 @@ test('headline: it names the nodes of each gate that runs twice', () => {
 
 test('headline: a node believes that another one has failed only while it does not see it', () => {
   const c = new Cluster(['larry', 'gary']), take = gate => c.history.headlines.at(c.add({ kind: 'gate', node: 'gary', gates: [gate], on: true, why: 'larry failed', after: 2000 })).more;
+  c.add({ kind: 'fault', id: '1', on: true, what: 'loss 10%' });
   equal(take(1), 'Both nodes have the same lot.', 'gary sees larry');
   c.add({ kind: 'member', node: 'gary', of: 'larry', turn: 'failed' });
   equal(take(2), 'gary believes that larry has failed. larry did not answer in time.', 'gary does not see larry');
@@ -160,7 +161,7 @@ test('headline: the page of a node that was always alone says what to do next', 
   c.add({ kind: 'gate', node: 'larry', gates: [1], on: true });
   equal(headline(), 'Start a second node, and this page shows what they tell each other.', 'the headline while larry is alone');
   c.add({ kind: 'life', node: 'gary', turn: 'started', life: 'gary/1', spaces: 4, after: 2000 });
-  equal(headline(), '', 'the headline after gary has started');
+  equal(headline(), 'Each keeps its own list of the vehicles.', 'the headline after gary has started');
 });
 
 test('gates: the last node that ran a gate hands it over', () => {
@@ -330,7 +331,9 @@ test('headlines: more than 25 changes in a second are only counted', () => {
 
 test('headlines: they tell the start of a node from that of a new process', () => {
   const c = new Cluster([]), start = (node, life) => c.history.headlines.at(c.add({ kind: 'life', node, turn: 'started', life, spaces: 4, after: 5000 })).what;
-  equal([start('larry', '1'), start('gary', '1'), start('gary', '2')], ['larry has started.', 'gary has started.', 'gary is back, as a new process.'], 'headlines');
+  equal([start('larry', '1'), start('gary', '1')], ['larry runs alone.', '2 nodes share a lot with 4 spaces.'], 'while the cluster forms');
+  c.enter('larry', 'A');
+  equal([start('moe', '1'), start('gary', '2')], ['moe has started.', 'gary is back, as a new process.'], 'later');
 });
 
 test('headlines: a vehicle that left without a gate', () => {
