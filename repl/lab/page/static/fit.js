@@ -1,5 +1,4 @@
 // While a session plays, chooses the zoom at which the diagram shows all events of the present part.
-import { lastIndexUpTo } from './timescale.js';
 
 const IDLE = 105; // units that the time after the last event can take: five minutes of reading
 const MARGIN = .2; // the share of the width that stays free left of the first event, for its label
@@ -12,12 +11,12 @@ const GLIDE = 200; // milliseconds in which the zoom goes about two thirds of th
  * talks about the part before it.
  */
 function findExtent(scale, slides, part) {
-  // The slide with which a part begins can come after the events of its first step. The slide before it cannot.
-  const before = slides.findLast(slide => (slide.part ?? 0) < part), last = slides.findLast(slide => (slide.part ?? 0) <= part);
-  const first = before ? lastIndexUpTo(scale.times, before.at) + 1 : 0;
-  const end = last === slides.at(-1) ? scale.times.length - 1 : lastIndexUpTo(scale.times, last.at);
-  if (first <= end) return [scale.positions[first], scale.positions[end]];
-  return before ? findExtent(scale, slides, before.part ?? 0) : [0, 0];
+  const [first, next] = [part, part + 1].map(number => {
+    const start = number ? slides.find(slide => slide.part >= number)?.at ?? Infinity : -Infinity;
+    return scale.times.findLastIndex(time => time < start) + 1; // in a tab, a step has the same time as its slide
+  });
+  if (first < next) return [scale.positions[first], scale.positions[next - 1]];
+  return part > 0 ? findExtent(scale, slides, part - 1) : [0, 0];
 }
 
 export class Fit {

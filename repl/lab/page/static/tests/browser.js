@@ -98,6 +98,7 @@ class Element {
       return matchesPart(this, last) && (!parts.length || !!this.parent?.closest(parts.join(' ')));
     });
   }
+  contains(other) { return other === this || !!other?.parent && this.contains(other.parent); }
   closest(selector) { return this.matches(selector) ? this : this.parent?.closest(selector) ?? null; }
   querySelectorAll(selector) { return this.children.flatMap(child => [...child.matches(selector) ? [child] : [], ...child.querySelectorAll(selector)]); }
   querySelector(selector) { return this.querySelectorAll(selector)[0] ?? null; }
