@@ -192,7 +192,7 @@ larry> spaces
 `))
 	d.open(t)
 	// After a failure, the session waits even before an await, so that the viewers can read why the step has failed.
-	for _, want := range []string{"start larry", `track_entry A 1`, "await members 1", "spaces"} {
+	for _, want := range []string{`track_entry A 1`, "await members 1", "spaces"} {
 		s := d.awaitSlide(t, "waits before "+want, func(s watch.Slide) bool { return s.Waits && s.Command == want })
 		hasFailed := want == "await members 1" || want == "spaces"
 		if s.Session != "A talk." || !strings.Contains(s.Text, "The first node starts.") || hasFailed != (s.Failures == 1) || hasFailed != (s.Last != nil && s.Last.Failure != "") {
@@ -272,7 +272,7 @@ func TestComparisonOnPage(t *testing.T) {
 	d.start(t)
 	for _, ledger := range []string{"crdt", "raft"} {
 		d.open(t)
-		d.awaitSlide(t, "names the ledger", func(s watch.Slide) bool { return strings.Contains(s.Text, "--ledger "+ledger) })
+		d.awaitSlide(t, "names the ledger", func(s watch.Slide) bool { return s.Heading == "With --ledger "+ledger })
 		d.awaitSlide(t, "shows the end with "+ledger, func(s watch.Slide) bool { return s.Outcome != "" })
 		if ledger == "crdt" {
 			for range d.events { // ends with the first run

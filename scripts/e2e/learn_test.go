@@ -105,21 +105,24 @@ func judgeAnswers(t *testing.T, lesson int) {
 	}
 }
 
-// A reader predicts, plays some steps and stops. Later the lesson continues at the same step. Steps 2 and 4 are await
-// commands, which need no key.
+// A reader predicts, plays some steps and stops. Later the lesson continues at the same step, which is the sixth: await
+// commands need no key.
 func TestLessonContinues(t *testing.T) {
 	t.Parallel()
 	first := learnCommand(t, "1", "--ui=false")
-	first.Stdin = strings.NewReader("gary lists it\n\n\n")
+	// Any line turns a slide, but the question takes no 7. A wrong answer and two commands follow.
+	first.Stdin = strings.NewReader(strings.Repeat("7\n", 5) + "1\n\n\n")
 	out, err := first.CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "Your prediction, in your own words: ") || !strings.Contains(string(out), "standard input has ended") {
-		t.Fatalf("%v\n%s", err, out)
+	for _, want := range []string{"No answer has this number", "It asks larry for the list.\n\nNot quite. ", "standard input has ended"} {
+		if err == nil || !strings.Contains(string(out), want) {
+			t.Fatalf("%v; want %q in\n%s", err, want, out)
+		}
 	}
 	second := learnCommand(t, "1", "--ui=false")
 	// Each line is a prediction or plays a step. The prompt behind the lesson reads the last lines, and ignores comments.
 	second.Env, second.Stdin = first.Env, strings.NewReader(strings.Repeat("# an error\n", 100))
 	out, err = second.CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "You stopped at step 5. ") || !strings.Contains(string(out), "\nPapers\n") {
+	if err != nil || !strings.Contains(string(out), "You stopped at step 6. ") || !strings.Contains(string(out), "\nPapers\n") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	if !strings.Contains(string(out), "\nYour prediction was: # an error\n\nResult. gary prints no error") {

@@ -3,6 +3,8 @@ package slides
 import (
 	"bytes"
 	"fmt"
+	"html"
+	"regexp"
 	"strings"
 
 	"github.com/yuin/goldmark"
@@ -30,6 +32,13 @@ func ToHTML(source string) string {
 // toInlineHTML renders one line of Markdown, without a paragraph around it.
 func toInlineHTML(source string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(ToHTML(source), "<p>"), "</p>\n")
+}
+
+var backticks = regexp.MustCompile("`([^`]+)`")
+
+// commentToHTML renders a comment of a session. It is plain text, in which backticks mark code.
+func commentToHTML(comment string) string {
+	return backticks.ReplaceAllString(html.EscapeString(comment), "<code>$1</code>")
 }
 
 // toPlainText removes the marks for code and emphasis from Markdown.

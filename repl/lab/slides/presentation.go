@@ -4,7 +4,6 @@ package slides
 import (
 	"context"
 	"errors"
-	"html"
 	"strings"
 	"sync"
 	"time"
@@ -150,7 +149,7 @@ func (p *Presentation) addText(s *watch.Slide, c session.Scene) {
 		s.Question, s.Choices, s.Result = "", "", ToHTML(c.Result.Result)
 		s.Judgement, s.IsRight = toInlineHTML(p.choice.Judgement()), p.choice.IsRight()
 	case c.Prose != "":
-		s.Text += html.EscapeString(c.Prose) + "\n"
+		s.Text += commentToHTML(c.Prose) + "\n"
 	default:
 		s.Text += ToHTML(c.Explanation)
 	}

@@ -108,7 +108,7 @@ export class Show {
   }
 
   renderSlide(slide) {
-    const { session, heading, prediction, section, outcome, failures, steps } = slide, hadFocus = $('#show').contains(document.activeElement);
+    const { session, heading, prediction, section, outcome, failures, steps } = slide, hadFocus = hasFocus();
     setText($('#show .session'), session ?? '');
     Object.assign($('#show progress'), { max: slide.slides || 1, value: slide.shown ?? 0, hidden: !slide.slides });
     setText($('#show h2'), heading ?? '');
@@ -126,7 +126,7 @@ export class Show {
     // A choice disappears when it is made. The keyboard must not lose its place then.
     const field = this.isAsking && !document.activeElement.matches('input, textarea') && $('#show input');
     if (field) field.focus({ preventScroll: true });
-    else if (hadFocus && !$('#show').contains(document.activeElement)) $('#show .forward').focus({ preventScroll: true });
+    else if (hadFocus && !hasFocus()) $('#show .forward').focus({ preventScroll: true });
   }
 
   /** Shows as many of the steps that this part has played as fit below the text, but at least the last one. */
@@ -152,6 +152,8 @@ export class Show {
     $('#show .choices').inert = !isLive;
   }
 }
+
+const hasFocus = () => !!document.activeElement.closest('#show');
 
 /** Shows HTML that the server has made from Markdown. It has no scripts. Returns whether the element has changed. */
 function renderHTML(element, html) {

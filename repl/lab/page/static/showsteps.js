@@ -15,23 +15,14 @@ export function renderStep(element, { node, command, answer = '', failure }) {
   element.replaceChildren();
   if (!command) return;
   make('span', '', element).textContent = node ? node + '> ' : '';
-  const words = make('b', '', element);
-  for (const word of command.split(' ')) {
-    make('span', '', words).textContent = word;
-    words.append(' ');
-  }
+  renderCells(make('b', '', element), command.split(/(?<= )/));
   const text = (failure || answer).trimEnd(); // a failure contains the answer
   if (!text) return;
   const block = make('div', failure ? 'answer failure' : 'answer', element);
-  for (const line of text.split('\n')) {
-    const row = make('div', '', block);
-    row.textContent = line.trimEnd() || ' ';
-    row.style.setProperty('--indent', findIndent(line) + 'ch');
-  }
+  for (const line of text.split('\n')) renderCells(make('div', '', block), (line.trimEnd() || ' ').split(/(?<=\S {2,})(?=\S)/));
 }
 
-/** Returns the column in which a line goes on if it is too long: that of its last cell, if it is a row of a table. */
-function findIndent(line) {
-  const cells = /^ ?.{0,26}\S {2,}(?=\S)/.exec(line);
-  return cells?.[0].length ?? 2;
+/** Shows the words of a command or the cells of a row. A line that is too long breaks between them. */
+function renderCells(element, cells) {
+  for (const cell of cells) make('span', 'cell', element).textContent = cell;
 }

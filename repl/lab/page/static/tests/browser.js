@@ -48,6 +48,7 @@ class Element {
   listeners = [];
   clientWidth = 1440;
   clientHeight = 600;
+  scrollHeight = 600;
   offsetWidth = 100;
   offsetHeight = 600;
   offsetTop = 0;
