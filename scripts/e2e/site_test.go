@@ -62,6 +62,8 @@ func TestSite(t *testing.T) {
 		}
 	})
 	t.Run("browser", func(t *testing.T) { testSiteInBrowser(t, dir) })
+	t.Run("story", func(t *testing.T) { testSiteStory(t, dir) })
+	t.Run("static host", func(t *testing.T) { testSiteOnStaticHost(t, dir) })
 }
 
 // serveSite serves the files of the site below a path, as a plain web server does. With unpacks, it makes the browser
