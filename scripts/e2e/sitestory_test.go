@@ -3,9 +3,18 @@
 package e2e
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
+	"strings"
+	"sync"
 	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 )
 
 // The first page of the site tells a story.
@@ -20,4 +29,120 @@ func testSiteStory(t *testing.T, dir string) {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})
+	t.Run("phone", func(t *testing.T) { testStoryOnPhone(t, dir) })
+}
+
+// serveSiteSlowly serves the site, but holds the program back until the test calls release.
+func serveSiteSlowly(t *testing.T, dir string) (address string, release func()) {
+	released, files := make(chan struct{}), http.FileServer(http.Dir(dir))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasSuffix(r.URL.Path, ".gz") {
+			<-released
+		}
+		files.ServeHTTP(w, r)
+	}))
+	release = sync.OnceFunc(func() { close(released) })
+	t.Cleanup(server.Close)
+	t.Cleanup(release)
+	return server.URL, release
+}
+
+func testStoryOnPhone(t *testing.T, dir string) {
+	browser := startBrowser(t)
+	address, release := serveSiteSlowly(t, dir)
+	p := openAddress(t, browser, "the site", address)
+	p.do(chromedp.EmulateViewport(390, 700))
+	p.wantStep("Three computers share one parking lot.", 4)
+	p.click("Let the taxi in") // the page follows when the program is there
+	release()
+	p.wantStep("larry lets the taxi in", 4)
+	p.awaitText("#commands", "larry> gate 1 enter TAXIok")
+	p.send(kb.Enter)
+	p.wantStep("all three copies agree", 6)
+	p.send(kb.PageDown)
+	p.wantStep("Two cars want the last space", 8)
+	p.click("Only one")
+	p.wantStep("Both get in", 9)
+	p.checkStoryAccessibility()
+
+	p.do(chromedp.Reload())
+	p.wantStep("Both get in", 9)
+	p.awaitText("#chapter.wrong", "Only one?")
+	p.click("←")
+	p.wantStep("Two cars want the last space", 8)
+	p.click("Both")
+	p.awaitText("#chapter.right", "Right")
+
+	for _, step := range []struct {
+		button, title string
+		cars          int
+	}{
+		{"Repair the cables", "four cars in three spaces", 12},
+		{"Crash harry", "takes over its gate", 12},
+		{"Start again with Raft", "larry asks first", 4},
+		{"Deliver the messages", "A majority agrees", 6},
+		{"Cut larry’s cables", "Who gets in now?", 8},
+		{"Neither", "larry refuses", 8},
+		{"Let pink ask gary", "Only the pink car gets in", 9},
+		{"Repair the cables", "three cars in three spaces", 9},
+		{"Compare the two rules", "you have to choose", 7},
+	} {
+		p.click(step.button)
+		p.wantStep(step.title, step.cars)
+		if step.button == "Let pink ask gary" {
+			p.awaitText("#chapter.wrong", "Neither?")
+		}
+	}
+	p.checkStoryAccessibility()
+	p.await("the story has two exits", `[...document.querySelectorAll('#forward a')].map(a => a.pathname) == '/lesson-1.html,/play.html'`)
+	p.wantClean()
+
+	for _, path := range []string{"/", "/index.html"} {
+		old := openAddress(t, browser, "the site", address+"/version.js") // Navigate would wait for the page that forwards
+		evaluate[bool](old, fmt.Sprintf(`!void setTimeout(() => location.assign(%q))`, path+"#run=abc"))
+		old.await("a link to a run leads to free play", `location.pathname + location.hash === '/play.html#run=abc'`)
+	}
+}
+
+// wantStep waits for a step of the story, and checks its picture and that everything fits on the screen.
+func (p *tab) wantStep(title string, cars int) {
+	p.t.Helper()
+	p.awaitText("h1", title)
+	got := evaluate[struct {
+		Cars, Controls int
+		Outside        []string
+	}](p, `(all => ({
+		cars: all('.car').length,
+		controls: all('a, button').length,
+		outside: all('.lot, .car, h1, #text, a, button, #commands, #terminals').filter(element => {
+			const { left, top, right, bottom } = element.getBoundingClientRect();
+			return left < 0 || top < 0 || right > innerWidth || bottom > innerHeight;
+		}).map(element => element.textContent),
+	}))(selector => [...document.querySelectorAll(selector)].filter(element => element.checkVisibility()))`)
+	if got.Cars != cars || got.Controls > 6 || len(got.Outside) > 0 {
+		p.t.Errorf("%s: got %+v, want %d cars, at most 6 controls, and nothing outside of the screen", title, got, cars)
+	}
+}
+
+// checkStoryAccessibility runs axe-core in both themes, if the variable AXE_CORE names its script.
+func (p *tab) checkStoryAccessibility() {
+	p.t.Helper()
+	file := os.Getenv("AXE_CORE")
+	if file == "" {
+		return
+	}
+	axe, err := os.ReadFile(file)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.do(chromedp.Evaluate[chromedp.Void](string(axe)))
+	for _, theme := range []string{"dark", "light"} {
+		p.do(call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
+			{Name: "prefers-color-scheme", Value: theme}, {Name: "prefers-reduced-motion", Value: "reduce"},
+		}}))
+		const findProblems = `axe.run().then(({ violations }) => violations.map(({ help, nodes }) => help + ': ' + nodes[0].html))`
+		for _, problem := range evaluate[[]string](p, findProblems) {
+			p.t.Errorf("the story, in the %s theme: %s", theme, problem)
+		}
+	}
 }

@@ -39,6 +39,9 @@ async function compile(reply, report) {
       report((size += chunk.length) / PROGRAM_SIZES[isPacked ? 0 : 1]);
       next.enqueue(chunk);
     },
+    flush() {
+      if (size !== PROGRAM_SIZES[isPacked ? 0 : 1]) throw new TypeError('wrong size'); // a browser unpacks half a file without an error
+    },
   }));
   const program = isPacked ? counted.pipeThrough(new DecompressionStream('gzip')) : counted;
   return WebAssembly.compileStreaming(new Response(program, { headers: { 'Content-Type': 'application/wasm' } }));

@@ -1,20 +1,23 @@
 // Draws lots from above into an <svg class="lots" viewBox="0 0 810 760">. It needs only drawing.css, and a picture:
 //
-//   lots      three (a triangle) or two (side by side), each { name, spaces, cars, gates, arrival, isDead, notes }
+//   lots      three (a triangle) or two (side by side), each { name, spaces, cars, gates, arrival, isDead, note, verdict }
+//     spaces    at most four fit into a lot
 //     cars      [{ plate, colour }] in the order of the spaces; a car without a space stands in the aisle
-//     gates     [{ number, isOpen }], the gates that this node runs
+//               drawing.css has the colours: white, yellow, blue and pink
+//     gates     [{ number, isOpen }], at most three
 //     arrival   { plate, colour, isRefused }, the car in front of the first gate; optional
-//     notes     [{ text, tone }]; the tone is "good", "bad" or missing
+//     note      { text, tone }, two or three words beside the gate; the tone is "good", "bad" or missing; optional
+//     verdict   { gives, costs }, two lines below a lot that stands side by side with another; optional
 //   cables    [{ from, to, isCut }] with the names of two lots of the triangle
 //   messages  [{ from, to, colour, share, sign, isLost }]; share goes from 0 to 1; the sign is "question", "yes" or missing
 //
 // Each part of the drawing has a key. A part that keeps its key from one picture to the next glides to its new place.
 
-const CORNERS = { 2: [[40, 190], [440, 190]], 3: [[240, 2], [2, 386], [478, 386]] }; // of the lots, by their number
+const CORNERS = { 2: [[20, 130], [450, 130]], 3: [[240, 2], [2, 386], [478, 386]] }; // of the lots, by their number
 const WIDTH = 330, HEIGHT = 250; // of a lot
 const ROW = { left: 21, width: 288 }; // of spaces
 const LANES = [261, 165, 69]; // of the first, second and third gate of a lot
-const Y = { space: 122, aisle: 209, arrival: 318 }; // of the middle of a car
+const Y = { space: 122, aisle: 206, arrival: 318, verdict: 430 }; // from the top of a lot
 
 // Quadratic Bézier curves, by the indices of their lots. They end below the lots, which hide a message at both ends.
 const CURVES = {
@@ -23,24 +26,25 @@ const CURVES = {
   '1 2': [[295, 520], [405, 550], [515, 520]],
 };
 const GAP = .09; // half of the share of a cable that a cut removes
-const LOST_AT = .27; // the share of its cable at which a lost message lies
+const LOST_AT = .27; // the share of a cut cable at which a message stops
 
 const SHAPES = {
-  car: '<rect class="paint" x="-27" y="-47" width="54" height="94" rx="17"/>' +
-    '<path class="glass" d="M-21-22q21-11 42 0l-4 14h-34zM-17 26h34l3 9q-20 7-40 0z"/>' +
-    '<path class="lamps" d="M-19-40l7-3M19-40l-7-3"/>',
+  car: '<path class="tyres" d="M-26-32v11M26-32v11M-26 22v11M26 22v11"/><path class="mirrors" d="M-26-15l-6 2M26-15l6 2"/>' +
+    '<path class="paint" d="M-27-28q0-21 27-21t27 21v62q0 14-14 14h-26q-14 0-14-14z"/>' +
+    '<path class="glass" d="M-22-20q22-12 44 0l-4 14q-18-5-36 0zM-18 24q18 4 36 0l3 10q-21 7-42 0z"/>' +
+    '<path class="lamps" d="M-21-38l7-5M21-38l-7-5"/><path class="lamps rear" d="M-21 42l6 3M21 42l-6 3"/>',
   road: '<rect class="road" x="-38" y="-10" width="76" height="134"/>',
-  arm: '<g class="arm"><path d="M-42 2h78"/><path class="stripes" d="M-22 2h58"/></g>',
+  arm: '<g class="arm"><path class="edge" d="M42 4h-80"/><path d="M42 4h-80"/><path class="stripes" d="M18 4h-56"/></g>',
   closed: '<circle cy="-2" r="19"/><path d="M-10-2h20"/>',
   cut: '<path d="M-11-11l22 22m0-22l-22 22"/>',
   envelope: '<rect class="paint" x="-27" y="-19" width="54" height="38" rx="6"/>',
   flap: '<path d="M-24-15L0 4l24-19"/>',
   question: '<text y="10">?</text>',
   yes: '<path class="tick" d="M-11 0l8 8 14-16"/>',
-  good: '<path d="M2-9l6 7 11-14"/>',
-  bad: '<path d="M3-16l14 14m0-14l-14 14"/>',
+  good: '<path d="M2-11l8 9 13-17"/>',
+  bad: '<path d="M4-19l17 17m0-17l-17 17"/>',
 };
-const FADE = '<linearGradient id="fade" x2="0" y2="1"><stop offset=".2"/><stop offset="1" stop-opacity="0"/></linearGradient>';
+const FADE = '<linearGradient id="fade" x2="0" y2="1"><stop offset=".45"/><stop offset="1" stop-opacity="0"/></linearGradient>';
 
 const escape = text => String(text).replace(/[&<>"]/g, letter => `&#${letter.charCodeAt(0)};`);
 const classes = (...names) => names.filter(Boolean).join(' ');
@@ -68,9 +72,11 @@ function cableParts(cable, curve) {
   ];
 }
 
-function messagePart({ from, to, colour, share, sign = 'flap', isLost }, curve) {
-  const place = blossom(curve, isLost ? LOST_AT : share), kind = classes('message', colour, isLost && 'lost');
-  return part(`${kind} ${sign} ${from} ${to}`, kind, place, SHAPES.envelope + SHAPES[sign], isLost ? -14 : 0);
+function messagePart({ from, to, colour, share, sign = 'flap', isLost }, curve, cables) {
+  const isBlocked = cables.some(cable => cable.isCut && [cable.from, cable.to].every(end => end === from || end === to));
+  const place = blossom(curve, isLost ? LOST_AT : Math.min(share, isBlocked ? LOST_AT : 1));
+  const kind = classes('message', colour, isLost && 'lost');
+  return part(`message ${colour} ${sign} ${from} ${to}`, kind, place, SHAPES.envelope + SHAPES[sign], isLost ? -14 : 0);
 }
 
 function describeRoom({ spaces, cars, isDead }) {
@@ -90,28 +96,37 @@ function lotPart(lot, corner) {
 }
 
 function gateParts(lot, [x, y], lots) {
-  if (lot.arrival && !lot.gates.length) return part(`closed ${lot.name}`, 'closed', [x + LANES[0], y + HEIGHT], SHAPES.road + SHAPES.closed);
-  return lot.gates.map(({ number, isOpen }, i) => {
+  const findPlace = lane => [x + LANES[lane], y + HEIGHT];
+  if (lot.arrival && !lot.gates.length) return part(`closed ${lot.name}`, 'closed', findPlace(0), SHAPES.road + SHAPES.closed);
+  return lot.gates.map(({ number, isOpen }, lane) => {
     const isFirst = lots.find(other => other.gates.some(gate => gate.number === number)) === lot; // a gate can run twice
-    return part(classes('gate', number, !isFirst && lot.name), classes('gate', isOpen && 'open', lot.isDead && 'dead'),
-      [x + LANES[i], y + HEIGHT], `${SHAPES.road}${SHAPES.arm}<circle cx="-42" cy="2" r="16"/><text x="-42" y="10">${escape(number)}</text>`);
+    const kind = classes('gate', lane > 0 && 'further', isOpen && 'open', lot.isDead && 'dead');
+    const post = `<circle cx="42" cy="4" r="17"/><text x="42" y="12">${escape(number)}</text>`;
+    return part(classes('gate', number, !isFirst && lot.name), kind, findPlace(lane), SHAPES.road + SHAPES.arm + post);
   });
 }
 
 function carParts({ name, spaces, cars, arrival, isDead }, [x, y]) {
   const carPart = ({ plate, colour }, state, place, turn) => part(`car ${name} ${plate}`, classes('car', colour, state, isDead && 'dead'),
-    place, `${SHAPES.car}<text y="14">${escape(plate)}</text>`, turn);
+    place, `${SHAPES.car}<text y="15">${escape(plate)}</text>`, turn);
   const parts = cars.map((car, i) => i < spaces
     ? carPart(car, '', [x + ROW.left + (i + .5) * ROW.width / spaces, y + Y.space])
-    : carPart(car, 'extra', [x + WIDTH / 2 - (i - spaces) * 100, y + Y.aisle], -84));
-  if (arrival?.isRefused) parts.push(carPart(arrival, 'outside', [x + LANES[0] + 22, y + Y.arrival + 6], 118));
+    : carPart(car, 'extra', [x + 140 + (i - spaces) * 104, y + Y.aisle], -87));
+  if (arrival?.isRefused) parts.push(carPart(arrival, 'outside', [x + LANES[0] + 16, y + Y.arrival + 6], 130));
   else if (arrival) parts.push(carPart(arrival, 'outside', [x + LANES[0], y + Y.arrival]));
   return parts;
 }
 
-function noteParts({ name, notes }, [x, y]) {
-  return notes.map(({ text, tone }, i) => part(`note ${name} ${text}`, classes('note', tone),
-    [x + 2, y + Y.arrival + 8 + 38 * (i - (notes.length - 1) / 2)], `${SHAPES[tone] ?? ''}<text x="28">${escape(text)}</text>`));
+function notePart({ name, note }, [x, y]) {
+  if (!note) return [];
+  const place = [x + LANES[0] - 52, y + Y.arrival + 14];
+  return part(`note ${name} ${note.text}`, classes('note', note.tone), place, `<text>${escape(note.text)}</text>`);
+}
+
+function verdictParts({ name, verdict }, [x, y]) {
+  if (!verdict) return [];
+  return [['good', verdict.gives], ['bad', verdict.costs]].map(([tone, text], i) =>
+    part(`verdict ${name} ${tone}`, `verdict ${tone}`, [x, y + Y.verdict + 48 * i], `${SHAPES[tone]}<text x="36">${escape(text)}</text>`));
 }
 
 /** Returns the parts of a picture, from the back to the front. */
@@ -120,8 +135,8 @@ function layOut({ lots, cables, messages }) {
   return [
     part('fade', '', [0, 0], FADE),
     ...cables.flatMap(cable => cableParts(cable, findCurve(lots, cable))),
-    ...messages.map(message => messagePart(message, findCurve(lots, message))),
-    ...[lotPart, gateParts, carParts, noteParts].flatMap(ofLots),
+    ...messages.map(message => messagePart(message, findCurve(lots, message), cables)),
+    ...[lotPart, gateParts, carParts, notePart, verdictParts].flatMap(ofLots),
   ];
 }
 
@@ -157,11 +172,12 @@ const list = words => new Intl.ListFormat('en').format(words);
 
 /** Says in words what a picture shows. */
 export function describe({ lots, cables, messages }) {
-  const describeLot = ({ name, spaces, cars, gates, arrival, isDead, notes }) => isDead ? `${name} is dead.` : classes(
+  const describeLot = ({ name, spaces, cars, gates, arrival, isDead, note, verdict }) => isDead ? `${name} is dead.` : classes(
     `${name} has the ${list(cars.map(car => car.colour))} ${cars.length === 1 ? 'car' : 'cars'} in ${spaces} spaces,`,
     `and runs ${list(gates.map(gate => `gate ${gate.number}`)) || 'no gate'}.`,
     arrival && `The ${arrival.colour} car is outside.`,
-    ...notes.map(note => `Note: ${note.text}.`));
+    note && `Beside its gate: ${note.text}.`,
+    verdict && `It ${verdict.gives}, but ${verdict.costs}.`);
   const describeMessage = ({ from, to, colour, isLost }) =>
     `A message about the ${colour} car ${isLost ? 'is lost on its way' : 'travels'} from ${from} to ${to}.`;
   const cuts = cables.filter(cable => cable.isCut).map(({ from, to }) => `The cable between ${from} and ${to} is cut.`);

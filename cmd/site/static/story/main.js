@@ -4,9 +4,12 @@ import { describe, draw } from './drawing.js';
 const $ = selector => document.querySelector(selector);
 const prefersStills = matchMedia('(prefers-reduced-motion: reduce)');
 
-let steps; // the recording; see recorder.js
-let shown = 0; // the index of the step on the screen
+const steps = []; // as far as the worker has recorded them; see recorder.js
+let shown = 0; // the index of the step on the screen; index.html contains the first one
 let timer; // for the next frame
+
+const isLast = step => step !== undefined && !step.button && !step.choices;
+const isWaiting = () => document.body.classList.contains('waiting'); // for a step that the worker has not recorded yet
 
 function create(tag, properties, ...children) {
   const element = Object.assign(document.createElement(tag), properties);
@@ -14,46 +17,64 @@ function create(tag, properties, ...children) {
   return element;
 }
 
+function readAddress() {
+  const address = new URLSearchParams(location.hash.slice(1));
+  return { index: Math.max(0, parseInt(address.get('step')) - 1) || 0, guess: parseInt(address.get('guess')) || undefined };
+}
+
 /** Goes to a step. Steps add nothing to the browser's history, so its Back button leaves the story. */
 function go(index, guess) {
-  history.replaceState(null, '', `#step=${index + 1}` + (guess === undefined ? '' : `&guess=${guess + 1}`));
+  history.replaceState(null, '', `#step=${index + 1}` + (guess ? `&guess=${guess}` : ''));
   showAddress();
 }
 
+/** Takes the guess along, because its reply may come some steps later. A visitor who skips a question has no guess. */
+function goForward() {
+  if (!isLast(steps[shown])) go(shown + 1, steps[shown]?.choices ? undefined : readAddress().guess);
+}
+
+function goBack() {
+  if (shown > 0) go(shown - 1);
+}
+
 function showAddress() {
-  const address = new URLSearchParams(location.hash.slice(1)), wanted = Math.max(0, parseInt(address.get('step')) - 1) || 0;
-  document.body.classList.toggle('waiting', !steps && wanted > 0);
-  if (!steps) return;
-  const index = Math.min(wanted, steps.length - 1), step = steps[index], isNext = index === shown + 1;
+  const { index: wanted, guess } = readAddress();
+  const index = isLast(steps.at(-1)) ? Math.min(wanted, steps.length - 1) : wanted, step = steps[index];
+  document.body.classList.toggle('waiting', !step && index > 0);
+  document.body.classList.toggle('resuming', !step && index > shown + 1);
+  $('#status').hidden = step !== undefined && index > 0;
+  if (!step) return;
+  const isNext = index === shown + 1;
   shown = index;
-  showTexts(step, step.replies?.[address.get('guess') - 1]);
+  showTexts(step, step.replies?.[guess - 1]);
   showControls(step);
+  showDots();
   play(isNext && !prefersStills.matches ? step.frames : step.frames.slice(-1));
 }
 
-function showTexts({ chapter = '', title, text, frames }, reply) {
-  const { picture, commands } = frames.at(-1);
-  $('#chapter').textContent = reply?.text ?? chapter;
+function showTexts(step, reply) {
+  $('#chapter').textContent = reply?.text ?? step.chapter ?? '';
   $('#chapter').className = reply ? reply.isRight ? 'right' : 'wrong' : '';
-  $('h1').textContent = title;
-  $('#text').textContent = text;
-  $('#description').textContent = describe(picture);
-  $('#status').hidden = shown > 0;
-  $('#terminals').hidden = shown === 0 || commands.length > 0;
-  $('#dots').ariaLabel = `Step ${shown + 1} of ${steps.length}`;
-  $('#dots').replaceChildren(...steps.map((_, i) => create('i', { className: i <= shown ? 'seen' : '' })));
+  $('h1').textContent = step.title;
+  $('#text').textContent = step.text;
+  $('#description').textContent = describe(step.frames.at(-1).picture);
+  $('#terminals').hidden = !isLast(step);
 }
 
-function showControls({ button, choices }) {
-  const focused = document.activeElement, isLast = shown === steps.length - 1;
-  let controls = [create('button', { onclick: () => go(shown + 1) }, button)];
-  if (choices) controls = choices.map((choice, i) => create('button', { onclick: () => go(shown + 1, i) }, choice));
-  if (isLast) controls = [...$('#exits').content.cloneNode(true).children];
+function showControls(step) {
+  const focused = document.activeElement;
+  let controls = [create('button', { onclick: goForward }, step.button)];
+  if (step.choices) controls = step.choices.map((choice, i) => create('button', { onclick: () => go(shown + 1, i + 1) }, choice));
+  if (isLast(step)) controls = [...$('#exits').content.cloneNode(true).children];
   $('#forward').replaceChildren(...controls);
   $('#back').hidden = shown === 0;
-  $('nav').hidden = isLast;
-  const keepsFocus = focused.matches('nav a, #back') && !focused.closest('[hidden]');
-  if (!keepsFocus) controls[0].focus({ preventScroll: true });
+  $('nav').hidden = isLast(step);
+  if (!focused.isConnected || focused.closest('[hidden]')) controls[0].focus({ preventScroll: true });
+}
+
+function showDots() {
+  $('#dots').ariaLabel = `Step ${shown + 1} of ${steps.length}`;
+  $('#dots').replaceChildren(...steps.map((_, i) => create('i', { className: i <= shown ? 'seen' : '' })));
 }
 
 function play([{ picture, commands, duration }, ...rest]) {
@@ -73,34 +94,45 @@ function setStatus(sentence) {
 }
 
 function fail(cause) {
+  worker.terminate();
   document.body.classList.add('failed');
-  setStatus(`The story cannot start (${cause}), so please load the page again.`);
+  setStatus(`The story cannot go on: ${cause}. Load the page again.`);
+  $('#status').hidden = false;
+}
+
+function addStep(step) {
+  steps.push(step);
+  // Without the service worker, the site only needs the network again.
+  if (steps.length === 1) navigator.serviceWorker?.register('offline.js').catch(() => {});
+  if (isLast(step)) worker.terminate();
+  if (isWaiting()) showAddress();
+  if (!isWaiting()) setStatus('The three computers are real programs, and run in this tab.');
+  showDots();
 }
 
 const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
 worker.onerror = () => fail('a script is missing, or this browser is too old');
-worker.onmessage = ({ data }) => {
-  if (data.share !== undefined) {
-    $('#status progress').value = data.share;
-    return;
-  }
-  worker.terminate();
-  if (data.failure) return fail(data.failure);
-  steps = data.steps;
-  setStatus('The three computers are real programs, and run in this tab.');
-  showAddress();
-  navigator.serviceWorker?.register('offline.js').catch(() => {}); // without it, the site only needs the network again
+worker.onmessage = ({ data: { share, step, failure } }) => {
+  if (failure) fail(failure);
+  else if (step) addStep(step);
+  else $('#status progress').value = share;
 };
-worker.postMessage({ seed: Number(new URLSearchParams(location.search).get('seed') ?? 1) });
+worker.postMessage({ seed: parseInt(new URLSearchParams(location.search).get('seed')) || 1 });
 
-const KEYS = { ArrowRight: 1, PageDown: 1, ArrowLeft: -1, PageUp: -1 };
+/** Does what a key would do on the first button, while no control has the focus. */
+function pressButton() {
+  if (steps[shown]?.button || shown === 0) goForward();
+  else $('#forward').firstElementChild.focus();
+}
+
+const KEYS = { ArrowRight: goForward, PageDown: goForward, ArrowLeft: goBack, PageUp: goBack };
+const KEYS_WITHOUT_FOCUS = { ...KEYS, Enter: pressButton, ' ': pressButton };
 addEventListener('keydown', event => {
-  const move = KEYS[event.key];
-  if (!move || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
+  const action = (event.target === document.body ? KEYS_WITHOUT_FOCUS : KEYS)[event.key];
+  if (!action || event.altKey || event.ctrlKey || event.metaKey || event.shiftKey) return;
   event.preventDefault();
-  const index = shown + move;
-  if (index >= 0 && index < (steps?.length ?? Infinity)) go(index);
+  action();
 });
 addEventListener('hashchange', showAddress);
-$('#back').onclick = () => go(shown - 1);
+$('#back').onclick = goBack;
 showAddress();

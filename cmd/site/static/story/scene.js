@@ -11,9 +11,11 @@ const newNode = name => ({
   name,
   spaces: 0,
   entries: new Map(), // by plate
-  gates: [], // their numbers, in the order in which the node has started them
+  gates: new Map(), // by number: whether the node runs the gate. A gate that stops and starts again keeps its lane.
   openGate: undefined,
   arrival: undefined, // the car in front of the node
+  askedAt: undefined, // when that car asked to enter
+  note: undefined, // what the node has done in the present step
   isDead: false,
   leader: '',
   proposed: undefined, // the plate of an entry that is in Raft's log, but not committed
@@ -22,6 +24,7 @@ const newNode = name => ({
 export class Scene {
   nodes = Object.fromEntries(NAMES.map(name => [name, newNode(name)]));
   cuts = []; // such as "larry>gary"
+  travelling = []; // the messages about cars that are on their way
   losses = []; // the messages that the present cut has stopped
 
   /** cars has the plate and the colour of each car that may come. */
@@ -33,17 +36,15 @@ export class Scene {
       case 'change':
       case 'merge':
         node.spaces = event.spaces;
-        for (const change of event.made ?? []) if (change.what === 'entry') this.park(node, change);
+        for (const change of event.made ?? []) if (change.what === 'entry') this.park(node, change, event.at);
         break;
       case 'gate':
-        for (const other of Object.values(this.nodes)) {
-          // A dead node reports nothing, so its gates stay in the picture until another node starts them.
-          if (other === node || other.isDead && event.on) other.gates = other.gates.filter(gate => !event.gates.includes(gate));
-        }
-        if (event.on) node.gates.push(...event.gates);
+        for (const gate of event.gates) this.switchGate(node, gate, event.on);
         break;
       case 'refused':
-        if (node.arrival?.plate === event.plate && event.why !== 'unknown') node.arrival = { ...this.cars.get(event.plate), isRefused: true };
+        if (node.arrival?.plate !== event.plate || event.why === 'unknown') break;
+        node.arrival = { ...node.arrival, isRefused: true };
+        node.note = { text: 'turned away', tone: 'bad' };
         break;
       case 'life':
         node.isDead = event.turn === 'died';
@@ -63,46 +64,72 @@ export class Scene {
     }
   }
 
-  park(node, entry) {
+  /** Takes the messages that are on their way at a time. */
+  see(messages, time) {
+    this.travelling = messages.flatMap(message => {
+      const { from, to, sent, latency } = message, contents = this.read(message);
+      return contents ? { from, to, ...contents, share: (time - sent) / latency } : [];
+    });
+    for (const { from, sign } of this.travelling) if (sign === 'yes') this.nodes[from].note ??= { text: 'agrees', tone: 'good' };
+  }
+
+  switchGate(node, gate, isOn) {
+    node.gates.set(gate, Boolean(isOn));
+    // A dead node reports nothing, so its gates stay in the picture until another node starts them.
+    const dead = Object.values(this.nodes).find(other => other.isDead && other.gates.get(gate));
+    if (!isOn || !dead) return;
+    dead.gates.delete(gate);
+    node.note = { text: `takes gate ${gate}`, tone: 'good' };
+  }
+
+  /** Puts a car in front of a node, or takes it away. The nodes know nothing of a car until it asks to enter. */
+  place(name, car) {
+    Object.assign(this.nodes[name], { arrival: car, note: undefined });
+  }
+
+  /** Notes that the car in front of a node has asked to enter. */
+  ask(name, time) {
+    Object.assign(this.nodes[name], { askedAt: time, note: { text: 'the car waits' } });
+  }
+
+  park(node, entry, time) {
     node.entries.set(entry.plate, entry);
     if (node.arrival?.plate !== entry.plate) return;
     node.arrival = undefined;
     node.openGate = entry.gate;
+    const waited = Math.round(time - node.askedAt);
+    node.note = { text: waited ? `in after ${waited} ms` : 'in at once', tone: 'good' };
   }
 
-  closeGates() {
-    for (const node of Object.values(this.nodes)) node.openGate = undefined;
+  /** Closes the gates and removes the notes, except where a car is still outside. */
+  beginStep() {
+    for (const node of Object.values(this.nodes)) {
+      node.openGate = undefined;
+      if (!node.arrival) node.note = undefined;
+    }
   }
 
-  /** Returns the picture at a time, with the messages that are then on their way. */
-  picture(messages, time) {
-    const travelling = messages.flatMap(message => {
-      const { from, to, sent, latency } = message, contents = this.read(message);
-      return contents ? { from, to, ...contents, share: (time - sent) / latency } : [];
-    });
+  picture() {
     // Gossip sends each change several times. One envelope stands for all copies.
     const isFirst = (message, i, all) => i === all.findIndex(({ from, to }) => from === message.from && to === message.to);
     return {
       lots: Object.values(this.nodes).map(node => this.lot(node)),
       cables: CABLES.map(([from, to]) => ({ from, to, isCut: this.cuts.includes(`${from}>${to}`) })),
-      messages: [...travelling, ...this.losses].filter(isFirst),
+      messages: [...this.travelling, ...this.losses].filter(isFirst),
     };
   }
 
-  lot({ name, spaces, entries, gates, openGate, arrival, isDead }) {
+  lot({ name, spaces, entries, gates, openGate, arrival, isDead, note }) {
     // The nodes do not assign spaces. Cars park in the order of their entries, so equal copies look the same.
     const parked = [...entries.values()].sort((a, b) => a.at - b.at || a.plate.localeCompare(b.plate));
-    const notes = [];
-    if (arrival?.isWaiting) notes.push({ text: 'the car waits' });
-    if (arrival?.isRefused) notes.push({ text: 'turned away', tone: 'bad' });
     return {
       name,
       spaces,
       cars: parked.map(entry => this.cars.get(entry.plate)),
-      gates: gates.map(number => ({ number, isOpen: number === openGate })),
+      gates: [...gates.keys()].filter(number => gates.get(number)).map(number => ({ number, isOpen: number === openGate })),
       arrival,
       isDead,
-      notes,
+      note,
     };
   }
 

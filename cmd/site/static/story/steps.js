@@ -24,27 +24,26 @@ export async function tell(nodes) {
   const overfull = await tellCRDT(nodes);
   tellDeath(nodes);
   const refusing = await tellRaft(nodes);
-  const summarize = (lot, name, gives, costs) => ({ ...lot, name, notes: [{ text: gives, tone: 'good' }, { text: costs, tone: 'bad' }] });
   const lots = [
-    summarize(overfull, 'CRDT', 'always answers', 'can overfill'),
-    summarize(refusing, 'Raft', 'never overfills', 'needs a majority'),
+    { ...overfull, name: 'CRDT', verdict: { gives: 'works when cut off', costs: 'can overfill the lot' } },
+    { ...refusing, name: 'Raft', verdict: { gives: 'never overfills the lot', costs: 'refuses when cut off' } },
   ];
   nodes.sayAbout({ lots, cables: [], messages: [] }, {
     chapter: 'The trade-off',
-    title: 'When the network breaks, you have to choose.',
-    text: 'A CRDT keeps every gate working, but can overfill the lot. Raft never overfills it, but a cut-off computer turns cars away.',
+    title: 'When cables break, you have to choose.',
+    text: 'With a CRDT, all computers go on, but their decisions can clash. Raft prevents that, but a cut-off computer must stop.',
   });
 }
 
 /** Returns larry's lot after the merge. */
 async function tellCRDT(nodes) {
-  const chapter = 'Rule 1: each computer decides alone';
+  const chapter = 'Rule 1: each computer decides alone (CRDT)';
   await nodes.start('crdt', SETUP);
   nodes.arrive('larry', TAXI);
   nodes.say({
     chapter: 'A distributed system in two minutes',
     title: 'Three computers share one parking lot.',
-    text: 'Each keeps its own copy of the lot, and runs one of its gates.',
+    text: 'They are called larry, gary and harry. Each keeps its own copy of the lot, and runs one gate.',
     button: 'Let the taxi in',
   });
 
@@ -53,7 +52,7 @@ async function tellCRDT(nodes) {
   nodes.say({
     chapter,
     title: 'larry lets the taxi in, and tells the others.',
-    text: 'Until the messages arrive, only larry’s copy has the taxi.',
+    text: 'larry asks nobody. Until its messages arrive, only its own copy has the taxi.',
     button: 'Deliver the messages',
   });
 
@@ -61,7 +60,7 @@ async function tellCRDT(nodes) {
   nodes.say({
     chapter,
     title: 'Now all three copies agree.',
-    text: 'One space is left. So far, the network has worked.',
+    text: 'One space is left. But what if the messages cannot get through?',
     button: 'Cut larry’s cables',
   });
 
@@ -69,7 +68,7 @@ async function tellCRDT(nodes) {
   nodes.say({
     chapter,
     title: 'Two cars want the last space. Who gets in?',
-    text: 'larry cannot reach the others, and they cannot reach larry.',
+    text: 'The blue car is at larry’s gate, and the pink car is at gary’s. The two computers cannot talk.',
     choices: ['Both', 'Only one', 'Neither'],
   });
 
@@ -84,7 +83,7 @@ async function tellCRDT(nodes) {
       { text: 'Neither? That is safe, but this rule never waits.' },
     ],
     title: 'Both get in.',
-    text: 'Each computer has asked only its own copy, and each copy had a free space.',
+    text: 'Each computer looked only at its own copy, and saw a free space. The messages to the other side are lost.',
     button: 'Repair the cables',
   });
 
@@ -93,26 +92,25 @@ async function tellCRDT(nodes) {
   nodes.say({
     chapter,
     title: 'The copies merge: four cars in three spaces.',
-    text: 'Data that merges by itself is called a CRDT. No car has waited, and none is forgotten, but the lot is too full.',
+    text: 'Data that merges by itself is called a CRDT. No car had to wait, and none is forgotten, but the lot is too full.',
     button: 'Crash harry',
   });
   return nodes.lot('larry');
 }
 
 function tellDeath(nodes) {
-  const findHeir = () => nodes.picture.lots.find(lot => !lot.isDead && lot.gates.some(gate => gate.number === 3));
   nodes.succeed(nodes.type('harry', 'kill-node'));
-  nodes.until(() => nodes.lot('harry').isDead && findHeir());
+  nodes.until(() => nodes.lot('harry').isDead && nodes.owner(3));
   nodes.expect(allHave(nodes, 4));
   nodes.say({
     chapter: 'A computer fails',
-    title: `harry dies, and ${findHeir().name} takes over its gate.`,
+    title: `harry dies, and ${nodes.owner(3).name} takes over its gate.`,
     text: 'The other two copies still have every car. But could a stricter rule have kept the fourth car out?',
     button: 'Start again with Raft',
   });
 }
 
-/** Returns larry's lot while it is cut off. */
+/** Returns larry's lot when it has refused a car. */
 async function tellRaft(nodes) {
   const chapter = 'Rule 2: a majority decides (Raft)';
   await nodes.start('raft', SETUP);
@@ -123,7 +121,7 @@ async function tellRaft(nodes) {
   nodes.say({
     chapter,
     title: 'This time, larry asks first.',
-    text: 'Under Raft, a car waits at the gate until two of the three computers have agreed.',
+    text: 'Under the rule called Raft, a car waits at the gate until a majority agrees: two of the three computers.',
     button: 'Deliver the messages',
   });
 
@@ -132,7 +130,7 @@ async function tellRaft(nodes) {
   nodes.say({
     chapter,
     title: 'A majority agrees, and the gate opens.',
-    text: `The taxi has waited ${Math.round(taxi.took)} milliseconds for the answer. Again, one space is left.`,
+    text: 'The taxi had to wait until an answer came back. Again, one space is left.',
     button: 'Cut larry’s cables',
   });
 
@@ -140,32 +138,43 @@ async function tellRaft(nodes) {
   nodes.say({
     chapter,
     title: 'The same cut, the same cars. Who gets in now?',
-    text: 'Each car needs two of the three computers.',
-    choices: ['Both', 'Only pink', 'Neither'],
+    text: 'Blue asks larry first, and then pink asks gary. Each car needs a yes from two computers.',
+    choices: ['Blue', 'Pink', 'Neither'],
   });
 
   // Until the nodes have noticed the cut, a request may go to the old leader, and then its outcome is unknown.
-  nodes.until(() => !nodes.leader('larry') && ['gary', 'harry'].includes(nodes.leader('gary')));
+  const hasNewLeader = () => !nodes.leader('larry') && ['gary', 'harry'].includes(nodes.leader('gary'));
+  nodes.skipUntil(() => hasNewLeader() && !nodes.lot('larry').gates.length && [1, 2, 3].every(gate => nodes.owner(gate)));
   const blue = nodes.ask('larry', 1);
-  nodes.succeed(nodes.ask('gary', 2));
   nodes.until(() => blue.answer);
-  nodes.expect(nodes.lot('larry').arrival?.isRefused);
+  nodes.expect(!blue.ok && nodes.lot('larry').arrival?.isRefused && allHave(nodes, 2));
+  nodes.say({
+    chapter,
+    title: 'larry refuses, although a space is free.',
+    text: 'Alone, larry is no majority. It must give up its gate, and turn every car away.',
+    button: 'Let pink ask gary',
+  });
+  const refusing = nodes.lot('larry');
+
+  nodes.succeed(nodes.ask('gary', 2));
+  nodes.until(() => nodes.lot('harry').cars.length === 3);
   nodes.say({
     chapter,
     replies: [
-      { text: 'Both? larry finds no second computer to agree.' },
+      { text: 'Blue? It came first, but larry is alone.' },
       { text: 'Right: only one side can have a majority.', isRight: true },
       { text: 'Neither? gary and harry can still agree.' },
     ],
     title: 'Only the pink car gets in.',
-    text: 'gary and harry are a majority, so they go on. larry is alone: it gives up its gate, and refuses every car.',
+    text: 'gary and harry are two of three, so they go on without larry.',
     button: 'Repair the cables',
   });
-  const refusing = nodes.lot('larry');
 
   nodes.leave('larry');
   nodes.succeed(nodes.type('larry', 'heal'));
   nodes.until(() => allHave(nodes, 3));
+  nodes.succeed(nodes.type('larry', 'gate 1 move larry'));
+  nodes.until(() => nodes.owner(1)?.name === 'larry');
   nodes.say({
     chapter,
     title: 'larry catches up: three cars in three spaces.',

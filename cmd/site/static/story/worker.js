@@ -6,7 +6,7 @@ import { record } from './recorder.js';
 onmessage = async ({ data: { seed } }) => {
   try {
     const program = await download(share => postMessage({ share }));
-    postMessage({ steps: await record(program, seed) });
+    await record(program, seed, step => postMessage({ step }));
   } catch (error) {
     postMessage({ failure: error.message });
   }
