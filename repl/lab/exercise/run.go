@@ -133,12 +133,12 @@ func (r *run) ask(ctx context.Context, node, format string, args ...any) gjson.R
 		defer delete(r.now.paused, node)
 		defer session.ResumeAfter(ctx, r.options.Resume, r.nodes.Shell(r.now.firstUnpaused()), node)()
 	}
-	var out bytes.Buffer
-	asJSON := repl.Options{Format: repl.JSON}
-	if err := r.nodes.Shell(node).Session.Exec(ctx, repl.Parse(fmt.Sprintf(format, args...)), asJSON, &out, io.Discard); err != nil {
-		repl.WriteFailure(err, asJSON, &out, io.Discard)
+	var document bytes.Buffer
+	opt := repl.Options{Format: repl.Table, Document: &document} // the live page shows the answer, too
+	if err := r.nodes.Shell(node).Session.Exec(ctx, repl.Parse(fmt.Sprintf(format, args...)), opt, io.Discard, io.Discard); err != nil {
+		repl.WriteFailure(err, repl.Options{Format: repl.JSON}, &document, io.Discard)
 	}
-	return gjson.ParseBytes(out.Bytes())
+	return gjson.ParseBytes(document.Bytes())
 }
 
 // succeeds types a command at a running node, and reports whether the command succeeds.
