@@ -33,15 +33,14 @@ func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
 func (t *Tab) judge(failure error) {
 	l, bug := t.lesson, exercise.Of(t.lesson.Number).Bug
 	t.slides.Update(func(s *watch.Slide) {
-		s.Session = "The exercise of lesson " + l.Title
+		s.Session, s.IsRight = "The exercise of lesson "+l.Title, failure == nil
 		switch {
 		case failure != nil:
 			s.Text = describeFailure(failure, *t.setup.Answer)
-			s.Outcome = "Change your session, and check it again. The button “Exercise” also shows an answer."
+			s.Outcome = "Change your session, and check it again. You find an answer below your session."
 		case bug != "":
-			s.Text = fmt.Sprintf("<p>To solve the exercise, it must also fail with the bug <code>%s</code>. This page cannot check that, "+
-				"because the nodes must be built with the bug. You need Go and a clone of parking. Save your session there as "+
-				"<code>my.park</code>, and type <code>go run ./cmd/parking learn %d my.park</code>.</p>", bug, l.Number)
+			s.Text = fmt.Sprintf("<p>To see whether your session fails with the bug <code>%s</code>, save it as <code>my.park</code> "+
+				"in a clone of parking, and type <code>go run ./cmd/parking learn %d my.park</code>.</p>", bug, l.Number)
 			s.Outcome = "Your session passes with the right program."
 		default:
 			s.Outcome = "Your session solves the exercise."

@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -29,6 +30,9 @@ import (
 // launchTime is how long a process needs to start. Without this time, nodes that start one after the other would have
 // the same age, and Raft could not make the oldest one its first leader.
 const launchTime = 20 * time.Millisecond
+
+// maxNodes limits the cluster to which the user can add a node, because the page has no room for more. A session may start more.
+const maxNodes = 5
 
 // nodes starts and ends the nodes of a tab. It implements session.Nodes.
 type nodes struct {
@@ -115,14 +119,18 @@ func parseFlags(cfg *node.Config, flags []string) (data string, err error) {
 	return data, nil
 }
 
-// launch starts a node, and does not wait until it is ready. A node keeps its address when it starts again.
-func (n *nodes) launch(name string, flags []string) (p *process, err error) {
+// launch starts a node, and does not wait until it is ready. A node keeps its address when it starts again. A new node
+// must find fewer than limit others.
+func (n *nodes) launch(name string, flags []string, limit int) (p *process, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	i := slices.IndexFunc(n.latest, func(p *process) bool { return p.node.Name() == name })
-	if i < 0 {
+	switch {
+	case i < 0 && len(n.latest) >= limit:
+		return nil, lot.Refuse(lot.Refused, "this page has room for %d nodes, including dead ones; parking lab starts more", limit)
+	case i < 0:
 		i = len(n.latest)
-	} else if n.latest[i].runs() {
+	case n.latest[i].runs():
 		return nil, lot.Refuse(lot.Refused, "%s runs already", name)
 	}
 	p = &process{flags: flags}
@@ -197,10 +205,26 @@ func (n *nodes) detachDisk(p *process) {
 
 // Start implements session.Nodes.
 func (n *nodes) Start(ctx context.Context, names, flags []string) error {
+	return n.start(ctx, names, flags, math.MaxInt)
+}
+
+// add starts a node for the user: a dead one with the flags of its last start, or a new one with those of the first node.
+func (n *nodes) add(ctx context.Context, name string) error {
+	if !lot.ValidName(name) {
+		return lot.Refuse(lot.Usage, "start takes the name of one node, of a-z, 0-9 and -, as in: start mary")
+	}
+	var flags []string
+	if model := cmp.Or(n.find(name), n.first(func(*process) bool { return true })); model != nil {
+		flags = model.flags
+	}
+	return n.start(ctx, []string{name}, flags, maxNodes)
+}
+
+func (n *nodes) start(ctx context.Context, names, flags []string, limit int) error {
 	wait.For(ctx, launchTime)
 	var started []*process
 	for _, name := range names {
-		p, err := n.launch(name, flags)
+		p, err := n.launch(name, flags, limit)
 		if err != nil {
 			return err
 		}
@@ -237,7 +261,7 @@ func (n *nodes) End(ctx context.Context, name string, how session.Ending) error 
 func (n *nodes) restart(ctx context.Context, name string) error {
 	p := n.find(name)
 	if p == nil {
-		return lot.Refuse(lot.Usage, "%.40q has never run here; name one of the nodes in the picture", name)
+		return lot.Refuse(lot.Usage, "%.40q has never run here; start NAME starts a new node", name)
 	}
 	if err := n.End(ctx, name, session.Leave); err != nil {
 		return err
@@ -266,9 +290,18 @@ func (n *nodes) all(isWanted func(*process) bool) []*process {
 	return slices.DeleteFunc(slices.Clone(n.latest), func(p *process) bool { return !isWanted(p) })
 }
 
+// first returns the first of the latest processes that fulfils a condition, or nil.
+func (n *nodes) first(isWanted func(*process) bool) *process { return append(n.all(isWanted), nil)[0] }
+
 // find returns the latest process of the node with this name or this address, or nil.
 func (n *nodes) find(nameOrAddr string) *process {
-	return append(n.all(func(p *process) bool { return p.node.Name() == nameOrAddr || p.host.Addr() == nameOrAddr }), nil)[0]
+	return n.first(func(p *process) bool { return p.node.Name() == nameOrAddr || p.host.Addr() == nameOrAddr })
+}
+
+// isDead reports whether a node has run, and runs no more.
+func (n *nodes) isDead(name string) bool {
+	p := n.find(name)
+	return p != nil && !p.runs()
 }
 
 // close makes all nodes leave, and waits for their end.

@@ -12,6 +12,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -19,15 +21,21 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/core/wait"
+	"parking/node/event/news"
 	"parking/node/lab/watch"
 	"parking/repl"
 	"parking/repl/lab/session"
 	"parking/repl/lab/slides"
 )
 
-// A Setup says what a tab runs. The zero Setup starts three nodes with the ledger crdt.
+// A Setup says what a tab runs. The zero Setup starts three nodes with the ledger crdt, and an empty lot whose gates all
+// run on larry. Links contain a Setup, so its fields must keep their meaning.
 type Setup struct {
-	Ledger string  // the ledger of the three nodes
+	Ledger       string      // the ledger of the three nodes
+	Spaces       int         // 0: the default of a node
+	SpreadsGates bool        // each node begins with a gate
+	Vehicles     []lot.Plate // are in the lot at the beginning
+
 	Lesson int     // the number of the lesson to play instead; 0: none
 	Answer *string // the reader's answer to the exercise of this lesson, to check instead; may be nil
 }
@@ -44,11 +52,14 @@ type Input struct {
 
 // A reply is the event that answers an input. The reply with the number 0 says that the setup is complete.
 type reply struct {
-	Kind    string      `json:"kind"`
-	Number  int         `json:"number"`
-	OK      bool        `json:"ok"`
-	Answer  string      `json:"answer"`
-	Figures [][2]string `json:"figures,omitempty"` // answers measure: the meaning and the value of each figure
+	Kind   string `json:"kind"`
+	Number int    `json:"number"`
+	OK     bool   `json:"ok"`
+	Answer string `json:"answer"`
+
+	// These fields answer measure.
+	Figures [][2]string     `json:"figures,omitempty"` // the meaning and the value of each figure, for people
+	Values  session.Figures `json:"values,omitempty"`
 }
 
 // A Tab is a cluster with one user.
@@ -68,6 +79,9 @@ type Tab struct {
 // startTime is the time that the tab gives three nodes to start. It does not depend on the ledger, so a comparison can
 // repeat each input at the same moment under both ledgers.
 const startTime = time.Second
+
+// joinTime is the time in which all nodes learn of a node that has become ready.
+const joinTime = 200 * time.Millisecond
 
 // New returns a tab that has not started. The tab calls send with each event, as JSON: with the events of the live page,
 // with those about messages, and with replies.
@@ -98,16 +112,39 @@ func (t *Tab) start(ctx context.Context) error {
 	switch {
 	case t.slides == nil:
 		defer wait.Until(ctx, time.After(startTime))
-		for _, name := range []string{"larry", "gary", "harry"} {
-			if err := t.nodes.Start(ctx, []string{name}, nil); err != nil {
-				return err
-			}
-		}
+		return t.openLot(ctx)
 	case t.setup.Answer == nil:
 		t.nodes.ledger = t.lesson.Ledger
 		t.running.Go(func() { t.playLesson(ctx, options) })
 	default:
 		t.checkAnswer(ctx, options)
+	}
+	return nil
+}
+
+// openLot starts the three nodes of free play, and prepares their lot.
+func (t *Tab) openLot(ctx context.Context) error {
+	var flags []string
+	if t.setup.Spaces != 0 {
+		flags = []string{"--spaces", strconv.Itoa(t.setup.Spaces)}
+	}
+	for _, name := range []string{"larry", "gary", "harry"} {
+		if err := t.nodes.Start(ctx, []string{name}, flags); err != nil {
+			return err
+		}
+	}
+	larry := t.nodes.find("larry").node
+	if t.setup.SpreadsGates {
+		wait.For(ctx, joinTime)
+		if _, err := larry.Rebalance(ctx); err != nil {
+			return err
+		}
+	}
+	for _, plate := range t.setup.Vehicles {
+		wait.For(ctx, typingTime)
+		if err := larry.Enter(ctx, 1, plate); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -143,7 +180,7 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 	switch in.Kind {
 	case "command":
 		if repl.Parse(in.Line).Name() == "ui" {
-			t.emit(newReply(in.Number, errors.New("this page is the live page of these nodes; the button Link gives you its address")))
+			t.emit(newReply(in.Number, errors.New("this page is the live page of these nodes; its menu has a link to this run")))
 			return
 		}
 		answer, code := repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
@@ -153,7 +190,7 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 	case "measure":
 		figures, err := t.measure(ctx)
 		r := newReply(in.Number, err)
-		r.Figures = figures.Rows()
+		r.Figures, r.Values = figures.Rows(), figures
 		t.emit(r)
 	case "next":
 		if t.slides != nil {
@@ -172,20 +209,31 @@ func (t *Tab) measure(ctx context.Context) (session.Figures, error) {
 	if len(running) == 0 {
 		return nil, lot.Refuse(lot.Unreachable, "no node runs, so none can report the figures; restart a node")
 	}
-	return session.Measure(ctx, running[0])
+	figures, err := session.Measure(ctx, running[0])
+	if figures != nil { // the user has not let in the vehicles of the setup
+		figures["accepted"] = max(0, figures["accepted"]-float64(len(t.setup.Vehicles)))
+	}
+	return figures, err
 }
 
-// exec runs a command that the user has typed at the prompt of a node. A node cannot restart, pause or end
-// itself, so exec does that for it.
+// startLine matches the command start, which only a tab has. The group is its argument.
+var startLine = regexp.MustCompile(`^\s*(?:[a-z0-9-]+>\s*)?start(\s.*)?$`)
+
+// exec runs a command that the user has typed at the prompt of a node. A node cannot start another one, or restart,
+// pause or end itself, so exec does that for it.
 func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	p := t.nodes.find(name)
 	others := t.nodes.all(func(other *process) bool { return other != p && other.runs() })
 	var err error
 	var done string
-	switch target := strings.Join(line.Args, " "); {
+	began := time.Now()
+	switch target, start := strings.Join(line.Args, " "), startLine.FindStringSubmatch(line.Text); {
+	case start != nil:
+		target = repl.Unquote(strings.TrimSpace(start[1]))
+		err, done = t.nodes.add(ctx, target), target+" has started"
 	case p == nil:
 		return lot.Refuse(lot.Usage, "no node is called %.40s; these run: %s", name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
-	case line.Name() == "restart" && (target == name || !p.runs()):
+	case line.Name() == "restart" && (target == name || !p.runs() || t.nodes.isDead(target)): // also with --no-faults
 		err, done = t.nodes.restart(ctx, target), target+" starts again"
 	case line.Name() == "pause" && len(line.Args) > 0 && line.Args[0] == name && len(others) > 0:
 		line.Prompt = "" // a node cannot pause itself
@@ -195,9 +243,12 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 	default:
 		return p.Exec(ctx, line, opt, out, remarks)
 	}
-	if err == nil {
-		_, err = fmt.Fprintln(out, "ok   "+done)
+	if err != nil {
+		return err
 	}
+	answer := "ok   " + done + "\n"
+	p.Typed.Emit(news.Typed{Line: line.Text, Began: began, Answer: answer}) // so that a repeated run shows the command, too
+	_, err = io.WriteString(out, answer)
 	return err
 }
 

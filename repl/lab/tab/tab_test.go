@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parking/lot"
 	"parking/node/lab/testkit"
 	"parking/node/lab/watch"
 	"parking/repl/lab/exercise"
@@ -142,6 +143,70 @@ func TestNodesEndAndStartAgain(t *testing.T) {
 	})
 }
 
+// Both ledgers must have the lot ready at the same moment, or a comparison would delay the inputs of one of them.
+func TestPreparedLot(t *testing.T) {
+	for _, ledger := range []string{"crdt", "raft"} {
+		t.Run(ledger, func(t *testing.T) {
+			inTab(t, Setup{Ledger: ledger, Spaces: 6, SpreadsGates: true, Vehicles: []lot.Plate{"TAXI", "VAN"}}, func(p *page) {
+				first := p.await("the first start", func(e reported) bool { return e.Kind == "life" })
+				if took := float64(now()) - first.At; took > float64(startTime.Milliseconds()) {
+					t.Errorf("the setup has taken %.0f ms", took)
+				}
+				p.want("harry> read", "2 of 6 taken")
+				p.want("harry> await gates 3 nodes 1ms", "ok")
+				p.want("gary> track_exit TAXI", "5 of 6")
+				if got := p.ask(Input{Kind: "measure"}).Figures[0][1]; got != "1" {
+					t.Errorf("the user has let %s vehicles in or out, want 1", got)
+				}
+			})
+		})
+	}
+}
+
+func TestFurtherNodes(t *testing.T) {
+	for _, ledger := range []string{"crdt", "raft"} {
+		t.Run(ledger, func(t *testing.T) {
+			inTab(t, Setup{Ledger: ledger, Spaces: 6, Vehicles: []lot.Plate{"TAXI"}}, func(p *page) {
+				p.want("larry> set spaces 4", "ok")
+				p.want("larry> start mary", "mary has started")
+				p.await("the command", func(e reported) bool { return e.Kind == "command" && strings.Contains(e.Answer, "mary has started") })
+				p.want("mary> read", "1 of 4 taken")
+				p.want("larry> start mary", "error: mary runs already")
+				for _, line := range []string{"start", "start a b", "start Moe", "start moe --ledger raft"} {
+					p.want("larry> "+line, "error: start takes the name of one node")
+				}
+				p.inputs <- Input{Kind: "command", Number: -1, Node: "larry", Line: "gary> start moe"}
+				time.Sleep(time.Millisecond) // moe is not running yet
+				p.want("larry> start curly", "error: room for 5 nodes")
+				p.want("larry> await members 5", "ok")
+				p.want("larry> kill-node mary", "mary was killed")
+				p.want("mary> start mary", "mary has started")
+				p.want("mary> await vehicle TAXI", "ok")
+				p.want("larry> story", "start mary moe")
+			})
+		})
+	}
+}
+
+// The page offers to start each dead node, whichever nodes still run.
+func TestDeadNodesOfASessionStartAgain(t *testing.T) {
+	answer := "start larry gary --spaces 3 --no-faults\nkill larry"
+	inTab(t, Setup{Lesson: 1, Answer: &answer}, func(p *page) {
+		p.want("gary> restart larry", "larry starts again")
+		p.want("larry> read", "0 of 3 taken")
+	})
+}
+
+// The page shows the commands of the check, too.
+func TestCheckPrintsNoJSON(t *testing.T) {
+	inTab(t, Setup{Lesson: 1, Answer: &session.Lessons()[0].Answer}, func(p *page) {
+		p.await("the check's read", func(e reported) bool { return e.Kind == "command" && strings.Contains(e.Answer, "0 of 100 taken") })
+		if found := p.find(func(e reported) bool { return strings.HasPrefix(e.Answer, "{") }); len(found) > 0 {
+			t.Errorf("the page shows the answer %s", found[0].Answer)
+		}
+	})
+}
+
 func TestFaults(t *testing.T) {
 	inTab(t, Setup{}, func(p *page) {
 		p.want("gary> pause larry", "all traffic of larry is cut, until resume larry: a browser tab cannot stop one node")
@@ -192,6 +257,9 @@ func TestExercises(t *testing.T) {
 				s := p.await("the result", func(e reported) bool { return e.Slide != nil && e.Slide.Outcome != "" }).Slide
 				if !strings.Contains(s.Text+s.Outcome, c.want) {
 					t.Errorf("the page says %q and %q, want %q", s.Text, s.Outcome, c.want)
+				}
+				if s.IsRight != strings.HasPrefix(s.Outcome, "Your session") {
+					t.Errorf("IsRight is %v beside %q", s.IsRight, s.Outcome)
 				}
 			})
 		})
