@@ -22,7 +22,8 @@ func (s site) addPages() error {
 	live = strings.Replace(live, `<script type="module" src="main.js"></script>`, `{{template "tab.html" .}}`, 1)
 	live = strings.Replace(live, "</title>", "{{with .Title}}: {{.}}{{end}}</title>", 1)
 	delete(s, "page/index.html")
-	t, err := template.Must(template.New("page").Parse(live)).ParseFS(source, "tab.html")
+	functions := template.FuncMap{"bugOf": func(lesson int) string { return exercise.Of(lesson).Bug }}
+	t, err := template.Must(template.New("page").Funcs(functions).Parse(live)).ParseFS(source, "tab.html")
 	lessons := session.Lessons()
 	for _, l := range append(lessons, session.Lesson{Script: new(session.Script)}) {
 		name := fmt.Sprintf("lesson-%d.html", l.Number)
@@ -32,8 +33,14 @@ func (s site) addPages() error {
 		var out bytes.Buffer
 		if err == nil {
 			err = t.Execute(&out, map[string]any{
-				"Number": l.Number, "Title": l.Title, "Task": template.HTML(slides.ToHTML(l.Task)), "Bug": exercise.Of(l.Number).Bug,
-				"Answer": l.Answer, "Lessons": lessons,
+				"Lessons":   lessons,
+				"Number":    l.Number,
+				"Next":      l.Number + 1,
+				"IsLast":    l.Number == len(lessons),
+				"Title":     l.Title,
+				"Task":      template.HTML(slides.ToHTML(l.Task)),
+				"Beginning": l.Beginning(),
+				"Answer":    l.Answer,
 			})
 		}
 		s[name] = out.Bytes()

@@ -8,6 +8,8 @@ export class Cluster {
   number = 0; // counts the runs
   state = { messages: [], inputs: [] }; // the latest report of the worker
   isOpening = true; // the worker still runs a scenario from its beginning
+  isShared = !!first.isShared; // the run is that of the link in the address bar, and the visitor has added nothing
+  sent = []; // for each input that the worker has not numbered yet: the function that takes its reply
   awaited = new Map(); // by the number of an input: the function that takes its reply
 
   constructor(page) { this.page = page; }
@@ -23,23 +25,30 @@ export class Cluster {
     showProgress(report);
     if (!report.events) return;
     Object.assign(this, { state: report, now: report.time });
+    if (report.added) this.awaited.set(report.added, this.sent.shift());
     for (const event of report.events) {
       if (event.kind === 'reply') this.awaited.get(event.number)?.(event);
       else page.add(event);
     }
     if (report.isOpen) {
-      Object.assign(this, { isOpening: false, inputCount: report.inputs.length, program: report.program });
+      Object.assign(this, { isOpening: false, program: report.program });
       page.begin(report);
     }
     page.isDirty ||= page.showsMessages || report.isResting;
   }
 
-  /** Replaces the run by that of another scenario. */
+  /** Replaces the run by that of another scenario. Inputs after its end play at the viewer's speed. */
   open(scenario) {
-    Object.assign(this, { scenario, isOpening: true, now: 0, awaited: new Map() });
+    Object.assign(this, { scenario, isOpening: true, isShared: false, now: 0, sent: [], awaited: new Map() });
     this.page.clear();
     showProgress({ task: 'Starting the nodes' });
     worker.postMessage({ kind: 'open', scenario, number: ++this.number });
+  }
+
+  /** Plays the run of the link from its start. */
+  watch() {
+    this.open({ ...first.scenario, until: 0 });
+    this.isShared = true;
   }
 
   /** The scenario that repeats the run until now. */
@@ -52,7 +61,8 @@ export class Cluster {
   send(input) {
     if (this.isOpening) return Promise.resolve({ ok: false, answer: 'the nodes are not ready yet' });
     worker.postMessage({ kind: 'input', input });
-    return new Promise(done => this.awaited.set(++this.inputCount, done));
+    this.isShared = false;
+    return new Promise(done => this.sent.push(done));
   }
 
   command(node, line) { return this.send({ kind: 'command', node, line }); }

@@ -1,21 +1,42 @@
 // Repeats the run with both ledgers. Each of the two pictures is this page again, in a frame, with a worker of its own.
-import { $, make } from './page/dom.js';
+import { describeDifference } from './difference.js';
+import { $, make, setText } from './page/dom.js';
 
 const SETTLING = 3e6; // microseconds after the end of the run, in which commands that wait for a majority get their answers
 
 export async function compare({ past, program }) {
-  const until = past.until + SETTLING, table = $('#comparison tbody');
-  table.replaceChildren();
-  const replies = await Promise.all(['crdt', 'raft'].map(ledger => new Promise(measured => {
-    const inputs = past.inputs.filter(input => ledger === 'crdt' || input.kind === 'command'); // raft sends other messages
-    const scenario = { ...past, setup: { ...past.setup, ledger }, inputs: [...inputs, { kind: 'measure', at: until }], until };
-    $(`#comparison .${ledger}`).replaceChildren(Object.assign(make('iframe'), {
-      src: location.pathname, title: `The run with --ledger ${ledger}`, run: { scenario, program }, measured,
-    }));
+  $('#comparison tbody').replaceChildren();
+  $('#comparison dl').replaceChildren();
+  setText($('#difference'), 'The page repeats your commands with both ledgers…');
+  const [crdt, raft] = await Promise.all(['crdt', 'raft'].map(ledger => repeat(past, program, ledger)));
+  const failed = [crdt, raft].find(run => !run.ok);
+  if (failed) return setText($('#difference'), `The page cannot compare the runs: ${failed.answer}.`);
+  const { sentence, example } = describeDifference(crdt, raft);
+  setText($('#difference'), sentence);
+  if (example) renderExample(example);
+  crdt.figures.forEach(([meaning, value], i) => {
+    const other = raft.figures[i][1], row = make('tr', value === other ? '' : 'differs', $('#comparison tbody'));
+    for (const text of [meaning, value, other]) make('td', '', row).textContent = text;
+  });
+}
+
+/** Repeats a run in the frame of a ledger. Returns the reply to measure, and the commands with their replies. */
+async function repeat(past, program, ledger) {
+  const until = past.until + SETTLING;
+  const inputs = past.inputs.filter(input => ledger === 'crdt' || input.kind === 'command'); // raft sends other messages
+  const scenario = { ...past, setup: { ...past.setup, ledger }, inputs: [...inputs, { kind: 'measure', at: until }], until };
+  const replies = await new Promise(finish => $(`#comparison .${ledger}`).replaceChildren(Object.assign(make('iframe'), {
+    src: location.pathname, title: `The run with --ledger ${ledger}`, run: { scenario, program }, finish,
   })));
-  const [crdt, raft] = replies, failed = replies.find(reply => !reply.ok);
-  for (const cells of failed ? [[failed.answer]] : crdt.figures.map((row, i) => [...row, raft.figures[i][1]])) {
-    const row = make('tr', cells[1] === cells[2] ? '' : 'differs', table);
-    for (const text of cells) make('td', '', row).textContent = text;
+  const commands = inputs.map((input, i) => ({ ...input, reply: replies.get(i + 1) })).filter(input => input.kind === 'command');
+  return { ...replies.get(scenario.inputs.length), commands };
+}
+
+/** Shows a command with its answers in both runs. */
+function renderExample(example) {
+  const list = $('#comparison dl');
+  make('dt', '', list).textContent = `${example.node}> ${example.line}`;
+  for (const ledger of ['crdt', 'raft']) {
+    make('dd', '', list).textContent = `${ledger}: ${example[ledger]?.answer.trim().split('\n')[0] ?? 'no answer yet'}`;
   }
 }

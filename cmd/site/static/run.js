@@ -51,7 +51,7 @@ export class Run {
   /** Runs the program until a time, or until isDone returns true. */
   advance(until, isDone = () => false) {
     while (!this.failure) {
-      const input = this.inputs[this.handled], timer = Math.ceil(this.clock.next / 1000), next = Math.min(timer, input?.at ?? Infinity);
+      const input = this.coming, timer = Math.ceil(this.clock.next / 1000), next = Math.min(timer, input?.at ?? Infinity);
       if (next > this.now && isDone()) return;
       this.now = Math.max(this.now, Math.min(next, until));
       if (next > until) return;
@@ -64,13 +64,17 @@ export class Run {
     }
   }
 
-  /** Sends the program an input now. Returns the number of the input. */
+  /** Sends the program an input now. It replaces the inputs of the scenario that are still to come. Returns its number. */
   add(input) {
     const at = this.now + 1;
+    this.inputs.length = this.handled;
     this.inputs.push({ ...input, at });
     this.advance(at);
     return this.inputs.length;
   }
+
+  /** The next input of the scenario, if the run has not reached it yet. */
+  get coming() { return this.inputs[this.handled]; }
 
   /** The time on the program's clock, in milliseconds since 1970. */
   get time() { return START + this.now / 1000; }

@@ -1,8 +1,9 @@
 // Starts the worker, and then loads the other scripts of the page.
-import { decode } from './link.js';
+import { adapt, decode } from './link.js';
 
 export const lesson = Number(document.querySelector('#loading').dataset.lesson);
-export const newScenario = setup => ({ seed: crypto.getRandomValues(new Uint32Array(1))[0], setup: { lesson, ...setup }, inputs: [] });
+const SETUP = lesson ? { lesson } : { spaces: 6, spreadsGates: true, vehicles: ['TAXI', 'VAN'] };
+export const newScenario = more => ({ seed: crypto.getRandomValues(new Uint32Array(1))[0], setup: { ...SETUP, ...more }, inputs: [] });
 
 export const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
 export const early = []; // what the worker reports before the page listens
@@ -23,8 +24,16 @@ export function showProgress({ task, share, failure }) {
   else bar.value = share;
 }
 
-/** The scenario of the first run, and what was wrong with the link. In a comparison, the outer page provides the scenario. */
-export const first = { scenario: newScenario(), ...globalThis.frameElement?.run };
-if (location.hash.startsWith('#run=')) await decode(location.hash).then(scenario => { first.scenario = scenario; }, error => { first.problem = error.message; });
-worker.postMessage({ kind: 'open', number: 0, ...first });
-addEventListener('hashchange', () => location.reload());
+/** Finds the first run: that of a comparison's outer page, of a link, of an earlier visit (see visit.js), or a new one. */
+async function findFirstRun() {
+  if (frameElement?.run) return frameElement.run;
+  if (location.hash.startsWith('#run=')) {
+    return decode(location.hash).then(
+      scenario => ({ ...adapt(scenario, 'link'), isShared: true }),
+      error => ({ scenario: newScenario(), note: error.message }));
+  }
+  return history.state?.scenario ? { ...history.state, ...adapt(history.state.scenario, 'run') } : { scenario: newScenario() };
+}
+
+export const first = await findFirstRun();
+worker.postMessage({ kind: 'open', number: 0, scenario: first.scenario, program: first.program });

@@ -7,6 +7,7 @@ import { Run } from './run.js';
 const FRAME = 16; // milliseconds between two reports to the page
 const SLOWEST = 1 / 1000;
 const REST = 20e6; // microseconds without an event, after which time stands still, so that the run stays short to repeat
+const DULL = 2e6; // microseconds without an event, after which a run that the viewer only watches hurries to its next command
 const LONGEST_STEP = 5e6; // microseconds
 const INTO_FLIGHT = 1000; // microseconds for which a step goes on, so that a new message is visible between its nodes
 
@@ -43,7 +44,7 @@ const requests = {
 
   input({ input }) {
     wake();
-    run.add(input);
+    return { added: run.add(input) };
   },
 
   /** Goes to the next moment at which a message leaves or arrives. */
@@ -60,8 +61,11 @@ function wake() {
 }
 
 /** Sends the page the new events, and the present state of the run. */
-function report({ events, messages, inputs, now, time, digest, failure }, number, more) {
-  postMessage({ number, events: events.splice(0), messages: [...messages.values()], inputs, now, time, digest, failure, isResting, ...more });
+function report({ events, messages, inputs, handled, coming, now, time, digest, failure }, number, more) {
+  postMessage({
+    events: events.splice(0), messages: [...messages.values()], inputs: inputs.slice(0, handled),
+    number, coming, now, time, digest, failure, isResting, ...more,
+  });
 }
 
 const hasNews = () => [...run.messages.values()].some(message => message.state === 'sent' && !message.routine);
@@ -71,16 +75,18 @@ setInterval(() => {
   lastFrame = began;
   if (!run || run.failure || isResting || !speed) return;
   const isFast = speed === 'messages' && !hasNews(), rate = speed === 'messages' ? isFast ? 1 : SLOWEST : speed;
-  run.advance(run.now + Math.round(passed * rate * 1000), () => performance.now() > began + 3 * FRAME || isFast && hasNews());
+  const isDull = run.coming?.kind === 'command' && run.now - run.activeAt > DULL; // before a slide, the viewer needs the time to read
+  const until = Math.max(run.now + Math.round(passed * rate * 1000), isDull ? Math.min(run.now + DULL / 10, run.coming.at) : 0);
+  run.advance(until, () => performance.now() > began + 3 * FRAME || isFast && hasNews());
   const isAwaited = run.inputs.some(({ kind }, i) => kind === 'command' && !run.replies.has(i + 1));
-  isResting = !isAwaited && run.now - run.activeAt > REST * Math.max(1, rate);
+  isResting = !isAwaited && !run.coming && run.now - run.activeAt > REST * Math.max(1, rate);
   report(run, latest);
 }, FRAME);
 
 onmessage = async ({ data }) => {
   try {
-    await requests[data.kind](data);
-    if (run) report(run, latest);
+    const more = await requests[data.kind](data);
+    if (run) report(run, latest, more);
   } catch (error) {
     postMessage({ failure: `The nodes cannot run: ${error.message}. Load the page again.` });
   }

@@ -1,0 +1,56 @@
+// Where a lesson leads: to its exercise, to the next lesson, or back to the place at which the learner has broken it.
+import { first, lesson, newScenario } from './start.js';
+import { $, setText } from './page/dom.js';
+
+const KEY = `parking exercise ${lesson}`;
+
+/** Returns the browser's storage, or an object that forgets if the browser forbids it. */
+function openStorage() {
+  try {
+    return localStorage ?? {};
+  } catch {
+    return {};
+  }
+}
+
+export class Lesson {
+  constructor(page) {
+    this.page = page;
+    const session = $('#session'), storage = openStorage();
+    session.value = first.isShared && first.scenario.setup.answer || storage[KEY] || session.defaultValue;
+    session.oninput = () => { storage[KEY] = session.value; };
+    $('#show .forward').before($('#onward'));
+    $('#check').onclick = () => this.check(session.value);
+    $('#resume').onclick = () => this.resume();
+  }
+
+  /** Whether the page shows the check of the learner's session, instead of the lesson. */
+  get isChecking() { return this.page.stream.scenario.setup.answer !== undefined; }
+
+  check(answer) {
+    $('#exercise').hidePopover();
+    if (!this.isChecking) this.page.visit.branch();
+    this.page.goOnFrom(newScenario({ answer }));
+  }
+
+  /** Returns to the last slide that the learner has seen. After an early end, it repeats the lesson without the learner's commands. */
+  resume() {
+    const { page } = this, { past } = page.stream;
+    if (!this.isChecking) {
+      const inputs = past.inputs.filter(input => input.kind === 'next'), last = inputs.pop();
+      page.goOnFrom({ ...past, inputs, until: last ? last.at - 1 : 0 });
+    } else if (page.visit.isBranch) history.back();
+    else page.goOnFrom(newScenario()); // a link has led to the check
+  }
+
+  render() {
+    const { heading, outcome, isAborted, isRight } = this.page.show.slide ?? {}, { isChecking } = this;
+    const isDone = !!outcome && (isChecking ? !!isRight : !isAborted), isWrong = isChecking && !!outcome && !isRight;
+    $('#resume').hidden = !isChecking && !isAborted;
+    $('#resume').classList.toggle('primary', !!isAborted);
+    $('#practise').hidden = !(isChecking ? isWrong : isDone || heading === 'Exercise');
+    $('#practise').classList.toggle('primary', isWrong);
+    setText($('#practise'), isWrong ? 'Change my session' : 'Do the exercise');
+    $('#onward a').hidden = !isDone;
+  }
+}

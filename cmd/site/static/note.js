@@ -1,0 +1,37 @@
+// The note about a run that the visitor has not begun here: who has made it, and why it may differ from its link.
+import { first, lesson } from './start.js';
+import { $, setText } from './page/dom.js';
+
+const DIFFERS = 'This run differs from the one in the link. That is a bug of parking or of this browser.';
+
+export class Note {
+  problem = '';
+  inputCount = 0; // when the run was opened; the problem disappears with the next input
+
+  constructor(page) {
+    this.page = page;
+    $(lesson ? '#show header' : '#deck').after($('#note'));
+    $('#note button').onclick = () => {
+      page.stream.watch();
+      page.pause(false);
+    };
+  }
+
+  /** Takes the failure of a run's setup, if there is one, and the digest of the run at the end of its scenario. */
+  begin(failure, digest) {
+    const { scenario, state, isShared } = this.page.stream, differs = isShared && scenario.digest !== digest;
+    this.problem = failure || scenario === first.scenario && (first.note ?? (differs && DIFFERS)) || '';
+    this.inputCount = state.inputs.length;
+  }
+
+  render() {
+    const { isShared, state: { coming, inputs } } = this.page.stream;
+    const problem = inputs.length === this.inputCount ? this.problem : '';
+    const offers = isShared && !coming && inputs.length > 0;
+    const status = coming ? 'You are watching a shared run. Take over whenever you like.' : offers ? 'This is the end of a shared run.' : '';
+    $('#note').hidden = !problem && !status;
+    $('#note').classList.toggle('problem', !!problem && !offers);
+    $('#note button').hidden = !offers;
+    setText($('#note p'), problem || status);
+  }
+}
