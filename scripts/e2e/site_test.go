@@ -17,6 +17,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"parking/repl/lab/exercise"
 )
 
 // maxSiteSize limits what a visitor of the site downloads, in bytes.
@@ -49,6 +51,15 @@ func TestSite(t *testing.T) {
 		out, err := exec.Command(builder, filepath.Dir(own)).CombinedOutput()
 		if text, _ := os.ReadFile(own); err == nil || string(text) != "mine" || !strings.Contains(string(out), "name a new or an empty directory") {
 			t.Errorf("%v: %s", err, out)
+		}
+	})
+	t.Run("exercises with a bug say so first", func(t *testing.T) {
+		for lesson := 1; lesson <= 10; lesson++ {
+			page, err := os.ReadFile(filepath.Join(dir, fmt.Sprintf("lesson-%d.html", lesson)))
+			above, _, _ := strings.Cut(string(page), `<div class="task">`)
+			if says := strings.Contains(above, "you need Go and a clone"); err != nil || says != (exercise.Of(lesson).Bug != "") {
+				t.Errorf("lesson %d says it: %v (%v)", lesson, says, err)
+			}
 		}
 	})
 	t.Run("runs", func(t *testing.T) {
@@ -133,11 +144,16 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p := openSite(t, browser, home)
 	p.checkAccessibility("the first page")
 
+	p.await("the page greets with few controls, and a small lot", `document.querySelector('#greeting').checkVisibility() &&
+		[...document.querySelectorAll('button:not(#stage *), a, select, input')].filter(e => e.checkVisibility()).length <= 8 &&
+		observer.nodes().every(node => node.vehicles.length === 2 && node.count.startsWith('2 of 6'))`)
+
 	// The page draws a random seed, and the moment of a click depends on the computer. So the test opens a run of its
 	// own, which is the same each time until the click on Play.
 	p.click("Pause")
-	evaluate[bool](p, `!parking.stream.open({ ...parking.stream.scenario, seed: 1, until: 1e6 })`)
+	evaluate[bool](p, `!parking.stream.open({ seed: 1, setup: {}, inputs: [], until: 1e6 })`)
 	p.awaitRun()
+	p.click("Buttons")
 
 	// larry sends gary the entry in two packets, and the test loses both. "Next message" may stop at a probe before
 	// larry has sent the second packet.
@@ -159,6 +175,9 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p.awaitText("#last", "partitioned")
 	p.click("Let a vehicle in")
 	p.await("larry has two vehicles", `observer.node('larry').vehicles.length === 2`)
+	p.awaitText("#suggestion", "Let a vehicle in at gary")
+	p.click("Menu")
+	p.checkAccessibility("the menu")
 	p.click("Link")
 	p.await("the page shows a link", `document.querySelector('#link textarea').value`)
 	link := evaluate[string](p, `document.querySelector('#link textarea').value`)
@@ -166,6 +185,8 @@ func testSiteInBrowser(t *testing.T, dir string) {
 
 	p.click("The same under Raft")
 	p.await("only crdt lets the second vehicle in", `document.querySelector('#comparison tbody tr')?.textContent === 'vehicles let in or out21'`)
+	p.awaitText("#difference", "Raft did not confirm 1 command that the CRDT carried out")
+	p.awaitText("#comparison dt", "ZEBRA 7")
 	p.await("the second picture shows a leader", `document.querySelector('.raft iframe').contentDocument.body.textContent.includes('leads in term')`)
 	p.send(kb.Escape)
 
@@ -177,6 +198,10 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p.click("Play")
 	p.await("the first message brings gary the change", passedOn+`.from === 'larry'`)
 	p.wantClean()
+	p.click("Cut larry off")
+	p.awaitText("#last", "partitioned")
+	p.reload()
+	p.await("a reload keeps the run", `observer.node('gary').vehicles.length === 1 && parking.history.faults.size === 1`)
 
 	// The browser needs the server only once.
 	p.await("the service worker has all files", `navigator.serviceWorker.controller`)
@@ -184,35 +209,104 @@ func testSiteInBrowser(t *testing.T, dir string) {
 		t.Errorf("the browser has downloaded the program %d times", downloads.Load())
 	}
 	p = openSite(t, browser, link)
-	p.await("the link repeats the run", `parking.stream.state.digest === parking.stream.scenario.digest && document.querySelector('#notice').hidden &&
+	p.await("the link repeats the run", `parking.stream.state.digest === parking.stream.scenario.digest && document.querySelector('#note').textContent.includes('the end of a shared run') &&
 		observer.node('larry').vehicles.length === 2 && observer.node('gary').vehicles.length === 1 && parking.history.drops.some(drop => drop.what)`)
-	other := evaluate[string](p, `(async scenario => {
-		const packed = await new Response(new Blob([JSON.stringify(scenario)]).stream().pipeThrough(new CompressionStream('deflate'))).bytes();
-		return packed.toBase64({ alphabet: 'base64url', omitPadding: true });
-	})({ ...parking.stream.scenario, version: 'another' })`)
-	openSite(t, browser, home+"#run="+other).awaitText("#notice", "another version of the site")
-	openSite(t, browser, link[:len(link)-20]).awaitText("#notice", "This link is damaged")
+	other := p.linkOfAnotherVersion()
+	testWatching(p)
+	openSite(t, browser, home+other).awaitText("#note", "another version of the site")
+	openSite(t, browser, link[:len(link)-20]).awaitText("#note", "This link is damaged")
 
 	server, _ = serveSite(t, dir, true)
 	testLessonOnPhone(openSite(t, browser, server.URL+"/some/where/lesson-1.html"))
 }
 
+// linkOfAnotherVersion returns the hash of a link to the present run, as another version of the site would have made it.
+func (p *tab) linkOfAnotherVersion() string {
+	p.t.Helper()
+	return "#run=" + evaluate[string](p, `(async scenario => {
+		const packed = await new Response(new Blob([JSON.stringify(scenario)]).stream().pipeThrough(new CompressionStream('deflate'))).bytes();
+		return packed.toBase64({ alphabet: 'base64url', omitPadding: true });
+	})({ ...parking.stream.past, version: 'another' })`)
+}
+
+// leaveBy does something that loads a page, and waits until the cluster of that page is ready.
+func (p *tab) leaveBy(action func()) {
+	p.t.Helper()
+	evaluate[bool](p, `parking.isLeft = true`)
+	action()
+	p.await("the browser has loaded a page", `!parking.isLeft`)
+	p.awaitRun()
+}
+
+func (p *tab) reload() {
+	p.t.Helper()
+	p.leaveBy(func() { evaluate[bool](p, `!setTimeout(() => location.reload())`) })
+}
+
+// testWatching watches the run of a link from its start, and then once more until the visitor takes over.
+func testWatching(p *tab) {
+	p.click("Watch from the start")
+	p.await("the run reaches its last command again", `parking.stream.scenario.until === 0 && !parking.stream.isOpening &&
+		!parking.stream.state.coming && observer.node('larry').vehicles.length === 2 && parking.history.drops.some(drop => drop.what)`)
+	evaluate[bool](p, `(parking.stream.watch(), parking.pause(true), true)`)
+	p.awaitRun()
+	p.awaitText("#note", "You are watching")
+	p.do(chromedp.Focus(chromedp.ID("line")))
+	p.send("start mary", kb.Enter)
+	p.click("Play")
+	p.await("the command gets its answer, and replaces the rest of the run", `document.querySelector('#last .ok') &&
+		observer.nodes().length === 4 && parking.stream.state.inputs.length === 1 && !parking.stream.state.coming && !location.hash`)
+}
+
+// playSlide goes on from the present slide, and waits for the next one.
+func (p *tab) playSlide() {
+	p.t.Helper()
+	p.await("the slide waits", `parking.show.slide && parking.show.canPlay`)
+	number := evaluate[int](p, `(parking.show.play(''), parking.show.slide.number)`)
+	p.await("the next slide is there", fmt.Sprintf(`(s => s.number > %d && (s.waits || s.outcome))(parking.show.slide)`, number))
+}
+
 func testLessonOnPhone(p *tab) {
-	p.do(chromedp.EmulateViewport(390, 844))
-	p.awaitText("#show .question", "A moment later, you list the vehicles")
-	p.do(chromedp.Focus(chromedp.CSS("#show input")))
-	p.send("it does", kb.Enter)
-	p.awaitText("#show .next", "start larry harry gary")
-	p.send(kb.PageDown)
-	p.awaitText("#show .next", "track_entry")
-	p.awaitText("#show .prediction", "it does")
-	p.await("the page is not wider than the screen", `observer.nodes().length === 3 && document.documentElement.scrollWidth <= innerWidth`)
+	p.do(chromedp.EmulateViewport(390, 700))
+	for range 3 {
+		p.playSlide()
+	}
+	p.await("the menu, the picture and Next are on the screen", `observer.nodes().length === 3 &&
+		document.documentElement.scrollWidth <= innerWidth && ['#openmenu', '#diagram', '#show .forward'].every(selector =>
+			(box => box.height > 0 && box.top >= 0 && box.bottom <= innerHeight)(document.querySelector(selector).getBoundingClientRect()))`)
 	p.checkAccessibility("a lesson")
+	place := fmt.Sprintf(`parking.show.slide.shown === %d && parking.show.canPlay`, evaluate[int](p, `parking.show.slide.shown`))
+	other := p.linkOfAnotherVersion()
+	p.reload()
+	p.await("a reload keeps the place", place)
+
+	p.do(chromedp.Focus(chromedp.ID("line")))
+	p.send("kill-node gary", kb.Enter)
+	p.await("gary is dead", `observer.node('gary').isDead`)
+	p.playSlide()
+	p.click("Resume the lesson")
+	p.await("the lesson is back at its place, with gary", place+` && !observer.node('gary').isDead`)
+
+	p.click("Menu")
 	p.click("Exercise")
 	p.checkAccessibility("an exercise")
-	p.do(chromedp.Focus(chromedp.CSS("#exercise textarea")))
-	p.send(evaluate[string](p, `document.querySelector('#exercise details pre').textContent`))
+	p.await("the session has its first lines", `document.querySelector('#session').value.startsWith('start larry gary')`)
+	p.click("Check my session")
+	p.click("Change my session")
+	evaluate[bool](p, `!(document.querySelector('#session').value = document.querySelector('#exercise details pre').textContent)`)
 	p.click("Check my session")
 	p.awaitText("#show .outcome", "Your session solves the exercise.")
+	p.await("the next lesson is on offer", `document.querySelector('#show a[href="lesson-2.html"]').checkVisibility()`)
 	p.wantClean()
+	p.leaveBy(func() { evaluate[bool](p, `!setTimeout(() => history.back())`) })
+	p.await("Back returns to the place in the lesson", place)
+
+	p.leaveBy(func() { evaluate[bool](p, fmt.Sprintf(`!setTimeout(() => { location.hash = %q; })`, other)) })
+	p.awaitText("#note", "the lesson begins at its start")
+	p.await("the lesson is at its start", `parking.show.slide.shown === 1 && parking.show.canPlay`)
+	for evaluate[bool](p, `!parking.show.slide.outcome`) {
+		p.playSlide()
+	}
+	p.awaitText("#show .outcome", "The lesson is over.")
+	p.await("the lesson ends with the next one", `document.querySelector('#show a[href="lesson-2.html"]').checkVisibility()`)
 }

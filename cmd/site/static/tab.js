@@ -22,7 +22,7 @@ const frame = frameElement?.run ? frameElement : null; // the frame of a compari
 class TabPage extends Page {
   isStopped = false; // the viewer has paused the cluster
   isFrozen = false; // time stands still while the viewer decides about a message
-  goesOn = false; // time passes when the worker has repeated the run
+  goesOn = !!lesson; // time passes when the worker has repeated the run; a link can end in the middle of a lesson's step
 
   constructor() {
     super({ node: '', faults: true }, page => new Cluster(page));
@@ -67,6 +67,7 @@ class TabPage extends Page {
     this.stream.open(scenario);
     this.goesOn = true;
     this.isStopped = false;
+    scrollTo(0, 0);
   }
 
   /** Shows a run that the worker has just started or repeated. A repeated run rests at its end, unless it goes on. */

@@ -11,6 +11,7 @@ new Function(readFileSync(`${SITE}/wasm_exec.js`, 'utf8'))();
 const program = await WebAssembly.compile(gunzipSync(readFileSync(`${SITE}/${readdirSync(SITE).find(name => name.endsWith('.gz'))}`)));
 
 const SECOND = 1e6, LONGEST = 600 * SECOND;
+const load = name => import(pathToFileURL(`${SITE}/${name}`));
 
 async function start(setup, runSeed = seed) {
   const run = await Run.start(program, { seed: runSeed, setup, inputs: [] });
@@ -50,18 +51,67 @@ for (const ledger of ['crdt', 'raft']) {
   });
 }
 
+const FREE_PLAY = { spaces: 6, spreadsGates: true, vehicles: ['TAXI', 'VAN'] };
+
+/** Adds a pause and a measurement to a run, and returns what the comparison takes from it. */
+function measure(run) {
+  run.advance(run.now + 3 * SECOND);
+  const number = run.add({ kind: 'measure' });
+  run.advance(LONGEST, () => run.replies.has(number));
+  const commands = run.inputs.slice(0, -1).map((input, i) => ({ ...input, reply: run.replies.get(i + 1) }));
+  return { ...run.replies.get(number), commands };
+}
+
+test(`the suggestions overfill the lot, and lead to the course (SEED=${seed})`, async () => {
+  const [{ advise }, { describeDifference }, { History }] = await Promise.all(['advice.js', 'difference.js', 'page/history.js'].map(load));
+  const run = await start(FREE_PLAY), history = new History(), labels = [];
+  let difference;
+  while (labels.length < 20 && labels.at(-1) !== 'Take the course') {
+    run.advance(run.now + 2 * SECOND);
+    for (const event of run.events.splice(0)) if (event.kind !== 'reply') history.add(event);
+    const { label, node, line, compares } = advise(history, run.inputs, !!difference);
+    labels.push(label);
+    if (line) run.add({ kind: 'command', node, line });
+    if (!compares) continue;
+    const raft = await Run.start(program, { seed, setup: { ...FREE_PLAY, ledger: 'raft' }, inputs: run.inputs });
+    raft.advance(run.now);
+    difference = describeDifference(measure(run), measure(raft));
+  }
+  assert.deepEqual([...new Set(labels)], [
+    'Let a vehicle in', 'Cut larry off', 'Let a vehicle in at larry', 'Let a vehicle in at gary', 'Heal the network',
+    'The same under Raft', 'Kill larry', 'Start larry again', 'Start mary', 'Take the course',
+  ]);
+  assert.deepEqual([...run.replies.values()].filter(reply => !reply.ok), []);
+  assert.equal(difference.sentence,
+    'Raft did not confirm 2 commands that the CRDT carried out; the CRDT had 1 vehicle too many, and Raft never overfilled the lot.');
+  assert.equal(difference.example.node, 'larry');
+});
+
+test(`without a fault, the ledgers differ only in their speed (SEED=${seed})`, async () => {
+  const { describeDifference } = await load('difference.js'), results = [];
+  for (const ledger of ['crdt', 'raft']) {
+    const run = await start({ ...FREE_PLAY, ledger });
+    run.add({ kind: 'command', node: 'gary', line: 'track_entry A 1' });
+    results.push(measure(run));
+  }
+  assert.match(describeDifference(...results).sentence, /^The same commands succeeded with both; .* and \d+ ms with Raft\.$/);
+});
+
 // Users keep links. A file links.json has links that the site of a release has made. Beside each link it has the lesson
 // that the link has opened, or the outcome of each command and the lot that the last command, read, has shown.
-const { decode } = await import(pathToFileURL(`${SITE}/link.js`)), releases = new URL('releases/', import.meta.url);
+const { adapt, decode } = await load('link.js'), releases = new URL('releases/', import.meta.url);
 for (const release of readdirSync(releases)) {
   const file = new URL(`${release}/links.json`, releases);
   if (!existsSync(file)) continue;
   JSON.parse(readFileSync(file, 'utf8')).forEach(({ link, lesson, commands, lot }, i) => test(`link ${i + 1} of ${release}`, async () => {
-    const [page, hash] = link.split(/(?=#)/), scenario = await decode(hash), run = await Run.start(program, scenario);
+    const [page, hash] = link.split(/(?=#)/), { scenario, note } = adapt(await decode(hash), 'link');
+    const run = await Run.start(program, scenario);
     assert.ok(existsSync(`${SITE}/${page}`), `the site has ${page}`);
-    run.advance(scenario.until);
+    assert.match(note, lesson ? /begins at its start/ : /has repeated its commands/);
+    run.advance(scenario.until ?? 5 * SECOND);
     assert.equal(run.failure ?? run.replies.get(0).answer, '');
-    if (lesson) return assert.equal(run.events.findLast(event => event.slide).slide.session, lesson);
+    const { session, shown } = run.events.findLast(event => event.slide)?.slide ?? {};
+    if (lesson) return assert.deepEqual([session, shown], [lesson, 1]);
     run.advance(LONGEST, () => run.replies.has(run.inputs.length));
     const outcomes = run.inputs.map(({ node, line }, k) => line && `${node}> ${line}: ${run.replies.get(k + 1)?.ok ? 'ok' : 'error'}`);
     assert.deepEqual(outcomes.filter(Boolean), commands);
@@ -81,7 +131,7 @@ readdirSync(course).filter(name => /^\d/.test(name)).forEach((file, i) => {
       run.add({ kind: 'next', slide: played = slideOf(run).number });
     }
     assert.deepEqual(run.events.map(event => event.slide?.last?.failure).filter(Boolean), []);
-    assert.match(slideOf(run).outcome, /^The session is over/);
+    assert.match(slideOf(run).outcome, /^The lesson is over\./);
   });
 
   test(`lesson ${lesson} accepts its own answer (SEED=${seed})`, async () => {
