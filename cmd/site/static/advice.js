@@ -2,17 +2,18 @@
 //
 // An advice has a text, and the label of a button. The button runs a line at a node, at a speed. Or it opens the comparison,
 // or another page.
-import { findActions } from './page/actions.js';
 import { count, sides } from './page/words.js';
 
+const PLATES = ['BUS', 'JEEP', 'MINI', 'LIMO', 'COUPE', 'TRUCK'];
 const MOST_WHILE_CUT = 5; // vehicles to suggest during one partition; a large lot would never get full
 
 const isEntry = ({ line = '' }) => /^(gate \d+ enter|track_entry) /.test(line);
 
-/** Returns the command with which the button "Let a vehicle in" lets a vehicle in at a node. */
-function enterAt(history, name) {
-  const { node, line } = findActions(history, { selected: name, speaker: name, turn: 0 })[0], [gate] = history.node(name).now.gates;
-  return { node, line: gate ? line.replace(/^gate \d+/, `gate ${gate}`) : line };
+/** Returns a command that lets a new vehicle in at a node: by a gate of this node, if it runs one. */
+function enterAt(history, node) {
+  const used = new Set([...history.changes.values()].map(change => change.plate)), [gate] = history.node(node).now.gates;
+  const plate = PLATES.find(plate => !used.has(plate)) ?? `CAR ${history.changes.size}`;
+  return { node, line: gate ? `gate ${gate} enter "${plate}"` : `track_entry "${plate}" 1` };
 }
 
 export function advise(history, inputs, hasCompared) {

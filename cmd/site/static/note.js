@@ -2,6 +2,7 @@
 import { first, lesson } from './start.js';
 import { $, setText } from './page/dom.js';
 
+const WATCHING = 'You are watching a shared run. Take over whenever you like.';
 const DIFFERS = 'This run differs from the one in the link. That is a bug of parking or of this browser.';
 
 export class Note {
@@ -28,7 +29,7 @@ export class Note {
     const { isShared, state: { coming, inputs } } = this.page.stream;
     const problem = inputs.length === this.inputCount ? this.problem : '';
     const offers = isShared && !coming && inputs.length > 0;
-    const status = coming ? 'You are watching a shared run. Take over whenever you like.' : offers ? 'This is the end of a shared run.' : '';
+    const status = coming ? WATCHING : offers ? 'This is the end of a shared run.' : '';
     $('#note').hidden = !problem && !status;
     $('#note').classList.toggle('problem', !!problem && !offers);
     $('#note button').hidden = !offers;
