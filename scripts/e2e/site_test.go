@@ -253,6 +253,7 @@ func testWatching(p *tab) {
 	p.awaitText("#note", "You are watching")
 	p.do(chromedp.Focus(chromedp.ID("line")))
 	p.send("start mary", kb.Enter)
+	p.await("the buttons have unfolded, which moves Play", `!document.body.classList.contains('untouched')`)
 	p.click("Play")
 	p.await("the command gets its answer, and replaces the rest of the run", `document.querySelector('#last .ok') &&
 		observer.nodes().length === 4 && parking.stream.state.inputs.length === 1 && !parking.stream.state.coming && !location.hash`)
