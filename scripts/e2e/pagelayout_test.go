@@ -59,7 +59,7 @@ func TestPageLayout(t *testing.T) {
 	}
 }
 
-// At each size of the window, people can read why a step of a session has failed, and play the next one.
+// At each size of the window, people can read why a step of a session has failed, see the picture, and play the next step.
 func TestLayoutOfShow(t *testing.T) {
 	t.Parallel()
 	browser := startBrowser(t)
@@ -71,14 +71,14 @@ func TestLayoutOfShow(t *testing.T) {
 	defer keyboard.Close()
 	d := startPageDemoWith(t, stdin, "--stay", "--step", sessionFile(t, "# A talk.\n\n# A node starts.\nstart larry\nlarry> spaces\n   wrong\nlarry> read\n"))
 	p := openAddress(t, browser, "parking demo", d.address)
-	for _, step := range []struct{ command, part string }{{"start larry", ".text"}, {"spaces", ".text"}, {"read", ".failure"}} {
+	for _, step := range []struct{ command, part string }{{"spaces", ".text"}, {"read", ".failure"}} {
 		p.await("the page waits before "+step.command, fmt.Sprintf("parking.show.canPlay && parking.show.slide.command === %q", step.command))
 		p.checkLayout("before " + step.command)
 		for _, size := range windowSizes {
 			p.do(chromedp.EmulateViewport(size[0], size[1]))
-			if !evaluate[bool](p, fmt.Sprintf("['button', '.next', %q].every(part => document.querySelector('#show ' + part).checkVisibility())", step.part)) {
-				t.Errorf("before %s, %d x %d: the page hides a part of the session", step.command, size[0], size[1])
-			}
+			parts := "#headline h1, #diagram, .lot, #show .forward, #show .next, #show " + step.part
+			p.await(fmt.Sprintf("before %s, %d x %d: the window shows %s", step.command, size[0], size[1], parts),
+				fmt.Sprintf("%q.split(', ').every(observer.isInWindow)", parts))
 		}
 		p.send(kb.PageDown)
 	}

@@ -9,7 +9,7 @@ globalThis.observer = {
   nodes() {
     return [...document.querySelectorAll('.node')].map(row => {
       const name = row.dataset.node, lot = document.querySelector(`[aria-label="The lot on ${name}"]`);
-      const vehicles = [...lot.querySelectorAll('.vehicle')], plate = vehicle => vehicle.firstChild.textContent;
+      const vehicles = [...lot.querySelectorAll('.vehicle')], plate = vehicle => vehicle.querySelector('b').textContent;
       return {
         name,
         state: row.querySelector('.state').textContent,
@@ -47,7 +47,7 @@ globalThis.observer = {
   /** Clicks a vehicle in the lot of a node. */
   click(name, plate) {
     const vehicles = document.querySelectorAll(`[aria-label="The lot on ${name}"] .vehicle`);
-    [...vehicles].find(vehicle => vehicle.firstChild.textContent === plate).click();
+    [...vehicles].find(vehicle => vehicle.querySelector('b').textContent === plate).click();
   },
 
   /** The node that runs each gate. If several nodes run a gate, their names are joined by a plus. */
@@ -104,6 +104,12 @@ globalThis.observer = {
       return element.checkVisibility() && (left < -1 || right > innerWidth + 1);
     };
     return [document.documentElement.scrollWidth > innerWidth ? 'the page' : [], [...document.querySelectorAll('button, input, canvas, .lot, h1')].filter(isOutside).map(describe)].flat();
+  },
+
+  /** Whether the first screen of the page shows the whole of an element. */
+  isInWindow(selector) {
+    const element = document.querySelector(selector), { left, top, right, bottom } = element.getBoundingClientRect();
+    return element.checkVisibility() && left >= 0 && right <= innerWidth && top + scrollY >= 0 && bottom + scrollY <= innerHeight;
   },
 
   /** The buttons that a mouse cannot press everywhere, because another element lies on them. */

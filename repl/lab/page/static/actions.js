@@ -15,21 +15,22 @@ function newPlate(nodes) {
 
 /**
  * Returns the actions of the buttons. selected is the node to kill, pause or cut off, and speaker is the node that runs
- * the other commands. hasFaults says whether the nodes accept commands that inject faults. turn is the number of clicks
- * so far. It selects the gate, so that the vehicles use all gates in turn.
+ * the other commands. info describes the server: see page.Info. turn is the number of clicks
+ * so far. It selects the gate, so that the vehicles use the speaker's gates in turn, or all gates if it has none.
  */
-export function findActions(history, { selected, speaker, hasFaults, turn }) {
-  const nodes = [...history.nodes.values()], gates = [...new Set(nodes.flatMap(n => n.now.gates))].sort((a, b) => a - b);
+export function findActions(history, { selected, speaker, info, turn }) {
+  const nodes = [...history.nodes.values()], own = history.node(speaker).now.gates;
+  const gates = own.length ? own : [...new Set(nodes.flatMap(n => n.now.gates))].sort((a, b) => a - b);
   const gate = gates[turn % gates.length] ?? 1, oldest = history.node(speaker).vehicles().sort((a, b) => a.at - b.at)[0];
   return [
     { label: 'Let a vehicle in', node: speaker, line: `gate ${gate} enter "${newPlate(nodes)}"` },
     { label: 'Let a vehicle out', node: speaker, line: `gate ${gate} exit "${oldest?.plate ?? 'B 52'}"`, isOff: !oldest },
-    ...hasFaults ? findFaults(history, nodes, selected, speaker) : [],
+    ...info.faults ? findFaults(history, nodes, selected, speaker, info) : [],
     { label: 'Check the promises', node: speaker, line: 'verdict' },
   ];
 }
 
-function findFaults(history, nodes, selected, speaker) {
+function findFaults(history, nodes, selected, speaker, { cannotRestart }) {
   const { state } = history.node(selected).now, isDead = state === 'dead';
   const others = nodes.filter(n => n.name !== selected && n.now.state !== 'dead').map(n => n.name);
   // Another node runs the commands about the selected node, because a paused or dead node runs no commands.
@@ -37,8 +38,8 @@ function findFaults(history, nodes, selected, speaker) {
   const partition = `partition ${selected} | ${others.join(' ')}`;
   const isFaulty = history.faults.size > 0 || nodes.some(n => n.now.state === 'paused');
   return [
-    isDead ? { label: `Start ${selected}`, node: other, line: `restart ${selected}` }
-      : { label: `Kill ${selected}`, node: other, line: `kill-node ${selected}` },
+    isDead && !cannotRestart ? { label: `Start ${selected}`, node: other, line: `restart ${selected}` }
+      : { label: `Kill ${selected}`, node: other, line: `kill-node ${selected}`, isOff: isDead },
     state === 'paused' ? { label: `Resume ${selected}`, node: other, line: `resume ${selected}` }
       : { label: `Pause ${selected}`, node: other, line: `pause ${selected} 5s`, isOff: isDead },
     {

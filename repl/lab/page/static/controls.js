@@ -33,7 +33,7 @@ export class Controls {
 
   render() {
     const { page, selected, speaker, turn } = this;
-    if (selected) this.renderActions(findActions(page.history, { selected, speaker, turn, hasFaults: page.info.faults }));
+    if (selected) this.renderActions(findActions(page.history, { selected, speaker, turn, info: page.info }));
     setText($('#pause'), page.isPaused ? 'Play' : 'Pause');
     setText($('#live'), page.stream.isLive ? 'Live' : 'Latest');
     $('#live').setAttribute('aria-pressed', page.mode === 'live');

@@ -103,7 +103,7 @@ const SIGNS = [
   [pen => {
     pen.box(25, 4, 105, 40, pen.content(NEW), 7);
     pen.text('B 52', 65, 23, { size: 19, weight: 700, colour: pen.theme.background, align: 'center' });
-  }, 'In colour: some nodes do not have this vehicle.'],
+  }, 'A car in colour: some nodes do not have this vehicle.'],
 ];
 
 /** The terms of Raft, for nodes with --ledger raft: a function that draws a sign, the term, and its explanation. */

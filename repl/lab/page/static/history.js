@@ -43,6 +43,7 @@ export class History {
     this.headlines = new Headlines(this);
     this.consensus = new Consensus(this);
     this.hidden = new Hidden();
+    this.hasSession = false; // whether a lesson or a talk plays, or has played
     this.latest = 0; // the time of the latest event
   }
 
@@ -68,6 +69,7 @@ export class History {
   add(reported) {
     this.latest = Math.max(this.latest, reported.at);
     if (reported.slide) this.hidden = new Hidden(reported.slide.hidden);
+    this.hasSession ||= !!reported.slide;
     const event = this.hidden.filter(reported, this.changes);
     if (!event) return;
     const isDrawn = event.kind === 'group' ? this.consensus.hasNews(event) : DRAWN.has(event.kind);

@@ -28,9 +28,15 @@ export function listenToKeys(page) {
     make('dd', '', help).textContent = text;
   }
   $('#guide p').hidden = !page.info.faults;
+  // A click leaves the focus on its button, but the viewer means Space to pause. Only in a session does Space go on.
+  let clicked = null;
+  addEventListener('pointerdown', event => { clicked = event.target.closest('#show') ? null : event.target.closest('button'); });
   addEventListener('keydown', event => {
+    if (event.key === 'Tab') clicked = null;
     if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || document.querySelector(':popover-open')) return;
-    if (event.target.matches('input') || [' ', 'Enter'].includes(event.key) && event.target.matches('button, a')) return; // they press it
+    if (event.key === ' ' && event.target === clicked) clicked.blur();
+    else if ([' ', 'Enter'].includes(event.key) && event.target.matches('button, a')) return; // they press it
+    if (event.target.matches('input')) return;
     const action = table.find(([names]) => names.includes(event.key))?.[2];
     if (!action) return;
     event.preventDefault();

@@ -15,6 +15,13 @@ function crosses({ left, top, right, bottom }, [x1, y1, x2, y2]) {
 
 const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
 
+/** Joins a label to its mark. Without this line, a label between two marks could belong to either. */
+function drawStem(pen, box, { stem: [x, top, bottom], colour }) {
+  const isBeside = x <= box.left || box.right <= x, isAbove = box.top < top;
+  const end = isBeside === isAbove ? box.top + PADDING : box.bottom - PADDING;
+  pen.line(x, isAbove ? top : bottom, x, end, { colour, width: 1.5 });
+}
+
 export class Labels {
   constructor() { this.chosen = new Map(); }
 
@@ -33,7 +40,8 @@ export class Labels {
 
   /**
    * Adds a label about an item of the history. places lists the possible places as [x, y], the best first. style has
-   * the options of Pen.text and, if needed, background, the colour behind the text, and strength, its opacity.
+   * the options of Pen.text and, if needed, background, the colour behind the text; strength, its opacity; and stem, the
+   * top and the bottom of a mark as [x, top, bottom], to which a line then leads.
    */
   add(item, text, places, style) { this.labels.push({ item, text, places, style }); }
 
@@ -68,6 +76,7 @@ export class Labels {
       pen.box(box.left, box.top, box.right, box.bottom, style.background ?? pen.theme.background, 4);
       pen.c.globalAlpha = style.strength ?? 1;
       pen.text(text, ...places[place], style);
+      if (style.stem) drawStem(pen, box, style);
       pen.c.globalAlpha = 1;
     }
     this.chosen = chosen;

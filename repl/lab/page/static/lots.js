@@ -1,9 +1,10 @@
 // Shows each node's copy of the lot. Vehicles that only some nodes have are in colour.
+import { chooseColumns, makeCar } from './car.js';
 import { make, setText } from './dom.js';
 import { MOST_SPACES, Spaces, choosePlates, describeVehicle } from './spaces.js';
 import { count } from './words.js';
 
-const COLUMNS = 4;
+const ROOMY = 330; // units; a narrower lot has no room for a sentence beside its digest
 const ROOM = { wide: MOST_SPACES, medium: MOST_SPACES, slim: 4 }; // a lot with more spaces shows a few vehicles, and the rest as a number
 
 const percent = share => share * 100 + '%';
@@ -36,67 +37,70 @@ export class Lots {
   }
 
   /** Shows the lots of the rows as they were at a position. */
-  render(position, { density, rows }) {
+  render(position, { density, rows, width, unit }) {
     const names = [...this.cards.keys()], at = name => this.history.node(name).at(position);
-    const shown = [density + rows.map(row => row.members.length + row.name), ...names.map(at)];
+    const shown = [density, width, rows[0].height, rows.map(row => row.members.length + row.name).join(), ...names.map(at)];
     if (shown.length === this.shown?.length && shown.every((part, i) => part === this.shown[i])) return;
     this.shown = shown;
     const lots = this.spaces.lots(names, position), chosen = choosePlates(lots, ROOM[density]);
+    // All lots have the same grid, so that a vehicle has the same place in each.
+    const cells = chosen ? chosen.length + 1 : Math.max(1, ...lots.map(lot => lot.spaces.length));
+    const { root, area } = this.cards.get(rows[0].name), isRoomy = density === 'wide' && root.clientWidth / unit > ROOMY;
+    const columns = density === 'slim' ? cells : chooseColumns(cells, area.clientWidth, area.clientHeight);
+    const grid = { columns, rows: Math.ceil(cells / columns) };
     for (const { name, members, isMixed } of rows) {
       const card = this.cards.get(name), lot = isMixed ? null : lots.find(l => l.nodes.includes(name));
       setText(card.name, members.length > 1 ? `${members.length} nodes` : name);
       card.root.classList.toggle('empty', !lot);
       setText(card.reason, isMixed ? 'their lots differ' : lot ? '' : reasonFor(at(name)));
       setText(card.digest, lot && !this.history.hidden.has('digests') ? at(name).digest.replace(/(.{4})/, '$1 ') : '');
-      if (lot) this.renderCard(card, lot, lots, chosen, density);
+      if (lot) setText(card.count, isRoomy ? describeNumber(lot.view) : `${lot.view.taken} of ${lot.view.spaces}`);
+      if (lot) this.renderCard(card, lot, lots, chosen, grid);
       else for (const plate of card.vehicles.keys()) removeVehicle(card, plate);
     }
   }
 
-  renderCard(card, lot, lots, chosen, density) {
+  renderCard(card, lot, lots, chosen, grid) {
     const { view } = lot;
     card.root.classList.toggle('over', view.taken > view.spaces);
     card.root.style.setProperty('--content', `var(--content${Math.max(0, view.colour)})`);
-    setText(card.count, density === 'wide' ? describeNumber(view) : `${view.taken} of ${view.spaces}`);
-    const spaces = chosen?.map(plate => lot.plates.has(plate) ? [{ plate, entries: lot.plates.get(plate) }] : []) ?? lot.spaces;
-    const cells = spaces.length + (chosen ? 1 : 0);
-    const columns = density === 'slim' ? cells : Math.min(cells, COLUMNS), rows = Math.ceil(cells / columns);
-    const place = (cell, part = 0, parts = 1) => {
-      const column = cell % columns, row = Math.floor(cell / columns);
-      return {
-        left: percent(column / columns), right: percent(1 - (column + 1) / columns),
-        top: percent((row + part / parts) / rows), bottom: percent(1 - (row + (part + 1) / parts) / rows),
-      };
-    };
-    renderSpaces(card, spaces.length, place, columns);
-    this.renderVehicles(card, spaces, place, lot, lots);
+    for (const side of ['columns', 'rows']) card.area.style.setProperty('--' + side, grid[side]);
+    const vehicles = chosen?.map(plate => lot.plates.has(plate) ? { plate, entries: lot.plates.get(plate) } : null) ?? lot.spaces;
+    const spaces = chosen?.length ?? view.spaces;
+    renderSpaces(card, spaces, grid);
+    for (const plate of card.vehicles.keys()) if (!vehicles.some(vehicle => vehicle?.plate === plate)) removeVehicle(card, plate);
+    vehicles.forEach((vehicle, cell) => {
+      if (!vehicle) return;
+      const element = card.vehicles.get(vehicle.plate) ?? this.addVehicle(card, vehicle.plate);
+      const { isDifferent, text } = describeVehicle(vehicle, lot, lots);
+      element.className = 'vehicle' + (isDifferent ? ' differs' : '') + (cell >= spaces ? ' extra' : '');
+      Object.assign(element.style, place(cell, grid));
+      setText(element.querySelector('i'), vehicle.entries.length > 1 ? vehicle.entries.length + '×' : '');
+      setText(element.querySelector('small'), text);
+    });
     card.rest.hidden = !chosen;
     if (!chosen) return; // all spaces are drawn
-    setText(card.rest, describeRest(view, spaces.flat().length));
-    Object.assign(card.rest.style, place(spaces.length), { right: 0 });
-  }
-
-  renderVehicles(card, spaces, place, lot, lots) {
-    const visible = new Set();
-    spaces.forEach((vehicles, cell) => vehicles.slice(0, 3).forEach((vehicle, i, together) => {
-      visible.add(vehicle.plate);
-      const element = card.vehicles.get(vehicle.plate) ?? this.addVehicle(card, vehicle.plate), { isDifferent, text } = describeVehicle(vehicle, lot, lots);
-      element.className = 'vehicle' + (isDifferent ? ' differs' : '') + (together.length > 1 ? ' tight' : '');
-      Object.assign(element.style, place(cell, i, together.length));
-      setText(element.lastChild, together.length > 1 ? '' : text);
-    }));
-    for (const plate of card.vehicles.keys()) if (!visible.has(plate)) removeVehicle(card, plate);
+    setText(card.rest, describeRest(view, vehicles.filter(Boolean).length));
+    Object.assign(card.rest.style, place(spaces, grid), { right: 0 });
   }
 
   addVehicle(card, plate) {
-    const element = make('button', 'vehicle', card.area);
-    make('b', '', element).textContent = plate;
-    element.style.setProperty('--length', Math.max(7, plate.length));
-    make('small', '', element);
+    const element = makeCar(plate, card.area);
     element.onclick = () => this.onPick(plate);
     card.vehicles.set(plate, element);
     return element;
   }
+}
+
+/** Returns the edges of a cell of a grid, as styles. */
+function place(cell, { columns, rows }) {
+  const column = cell % columns, row = Math.floor(cell / columns);
+  return {
+    left: percent(column / columns),
+    right: percent(1 - (column + 1) / columns),
+    top: percent(row / rows),
+    bottom: percent(1 - (row + 1) / rows),
+  };
 }
 
 function removeVehicle(card, plate) {
@@ -107,15 +111,15 @@ function removeVehicle(card, plate) {
 /** Says why the page shows no lot for a node. */
 const reasonFor = view => view ? { dead: 'its copy is gone', unheard: 'this page does not hear it' }[view.state] ?? 'has nothing yet' : '';
 
-function renderSpaces(card, count, place, columns) {
-  const key = `${count}/${columns}`;
+function renderSpaces(card, count, grid) {
+  const key = `${count} in ${grid.columns} x ${grid.rows}`;
   if (card.area.dataset.grid === key) return;
   card.area.dataset.grid = key;
   card.area.querySelectorAll('.space').forEach(e => e.remove());
-  for (let i = 0; i < count; i++) {
-    const isLast = (i + 1) % columns === 0 || i + 1 === count;
-    Object.assign(make('div', 'space' + (isLast ? ' end' : ''), card.area).style, place(i));
-  }
+  // The spaces come first, because the saved picture draws the elements in their order.
+  const spaces = Array.from({ length: count }, () => make('div', 'space'));
+  spaces.forEach((space, cell) => Object.assign(space.style, place(cell, grid)));
+  card.area.prepend(...spaces);
 }
 
 function describeNumber({ taken, spaces }) {

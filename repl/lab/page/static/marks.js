@@ -49,9 +49,9 @@ function drawMark(pen, mark, x, y, scale) {
 function addLabel({ pen, labels }, mark, x, y, size, strength) {
   const isBad = BAD.has(mark.what), weight = 650, above = y - size * 1.35, below = y + size * 1.35;
   const text = ({ entry: '+ ', exit: '− ' }[mark.what] ?? '') + mark.plate + ({ unknown: '?', dropped: ' dropped' }[mark.what] ?? '') + (mark.count > 1 ? ` and ${mark.count - 1} more` : '');
-  const left = isBad ? x + 14 : x - 8, right = left + pen.textWidth(text, size, weight) + 4; // where the text can end
-  const style = { size, weight, align: 'right', colour: isBad ? pen.theme.bad : pen.theme.ink, strength };
-  labels.add(mark, text, [[left, above], [left, below], [right, above], [right, below]], style);
+  const width = pen.textWidth(text, size, weight), ends = [x - 6, x + 6 + width, x + width / 2]; // where the text can end
+  const style = { size, weight, align: 'right', colour: isBad ? pen.theme.bad : pen.theme.ink, strength, stem: [x, y - 12, y + 12] };
+  labels.add(mark, text, ends.flatMap(end => [[end, above], [end, below]]), style);
 }
 
 /** Draws a thick band on the line where there were so many changes that the events only count them. */

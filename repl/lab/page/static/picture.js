@@ -31,9 +31,14 @@ function draw(page, stage) {
 /** Draws an element of the page, and the elements in it. */
 function drawElement(c, element, page) {
   const style = getComputedStyle(element), box = element.getBoundingClientRect();
-  if (style.visibility === 'hidden' || !box.width || !box.height || element.matches('#top button')) return; // a button means nothing on a picture
+  if (style.visibility === 'hidden' || !box.width || !box.height) return;
+  if (element.matches('#top button')) return; // a button means nothing on a picture
   if (element.id === 'diagram') {
     drawDiagram(c, box, page);
+    return;
+  }
+  if (element.matches('path')) {
+    drawPath(c, element, style);
     return;
   }
   c.save();
@@ -55,6 +60,15 @@ function drawDiagram(c, box, page) {
   c.translate(box.left, box.top);
   c.scale(page.area.unit, page.area.unit);
   page.diagram.draw(c, page.view);
+  c.restore();
+}
+
+function drawPath(c, path, { fill, stroke, strokeWidth }) {
+  const { a, d, e, f } = path.getScreenCTM(), outline = { stroke, 'stroke-width': strokeWidth, 'vector-effect': 'non-scaling-stroke' };
+  c.save();
+  c.translate(e, f);
+  c.scale(a, d);
+  c.element('path', { d: path.getAttribute('d'), fill, ...outline });
   c.restore();
 }
 

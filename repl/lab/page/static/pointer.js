@@ -74,7 +74,7 @@ export class Pointer {
   listenToVehicles() {
     const explain = event => {
       const vehicle = event.target.closest?.('.vehicle'), bounds = vehicle?.getBoundingClientRect();
-      const item = vehicle && { plate: vehicle.firstChild.textContent, node: vehicle.closest('.lot').dataset.node };
+      const item = vehicle && { plate: vehicle.querySelector('b').textContent, node: vehicle.closest('.lot').dataset.node };
       const text = vehicle && this.sentences.explain({ kind: 'vehicle', item }, this.page.position);
       if (text) this.tip.show(text, bounds.left + bounds.width / 2, bounds.bottom - 14);
     };

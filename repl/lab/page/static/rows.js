@@ -45,14 +45,15 @@ export class Rows {
     this.all.delete(name);
   }
 
-  /** Measures the stage, in units. A unit is a sixteenth of the font size of the page. */
+  /** Measures the stage, in units. A unit is a sixteenth of the font size of the stage. */
   measure() {
-    const style = getComputedStyle(this.stage), small = narrow.matches;
-    const unit = parseFloat(getComputedStyle(document.documentElement).fontSize) / 16;
-    const column = name => parseFloat(style.getPropertyValue(name)) * 16, old = this.size;
-    const width = this.stage.clientWidth / unit, height = small ? TOP + Math.min(this.all.size * SMALL_ROW, MOST_SMALL) : this.stage.clientHeight / unit;
-    this.size = { unit, small, width, height, left: column('--left'), lotLeft: width - column('--right') };
-    if (small) this.stage.style.setProperty('--rows', height * unit + 'px');
+    const style = getComputedStyle(this.stage), unit = parseFloat(style.fontSize) / 16, old = this.size;
+    const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
+    const [left, lots] = ['--left', '--right'].map(column => parseFloat(style.getPropertyValue(column)) * rem / unit);
+    const width = this.stage.clientWidth / unit, areLotsBelow = lots === 0;
+    const height = areLotsBelow ? TOP + Math.min(this.all.size * SMALL_ROW, MOST_SMALL) : this.stage.clientHeight / unit;
+    this.size = { unit, small: narrow.matches, areLotsBelow, width, height, left, lotLeft: width - lots };
+    if (areLotsBelow) this.stage.style.setProperty('--rows', height * unit + 'px');
     if (old?.width !== width || old?.height !== height) this.settle();
     return this.size;
   }
@@ -65,7 +66,7 @@ export class Rows {
    * that the viewer sees which row went where. isMoving is true until all rows have arrived.
    */
   place(position, zoom) {
-    const { unit, small, width, height, left, lotLeft } = this.size, right = lotLeft - (small ? 34 : 64);
+    const { unit, small, areLotsBelow, width, height, left, lotLeft } = this.size, right = lotLeft - (small ? 34 : 64);
     const { density, places } = stack(this.layout.rows(position - (right - left) / zoom, position), TOP, height);
     const now = performance.now(), passed = now - this.placedAt, share = calm.matches ? 1 : 1 - Math.exp(-passed / GLIDE);
     this.placedAt = now;
@@ -79,7 +80,7 @@ export class Rows {
       this.isMoving ||= row.place.top !== target.top || row.place.height !== target.height;
       const style = { top: row.place.top * unit + 'px', height: row.place.height * unit + 'px' };
       Object.assign(row.root.style, style);
-      Object.assign(row.lot.style, small ? { top: '', height: '' } : style); // on a phone, the lots stand below the diagram
+      Object.assign(row.lot.style, areLotsBelow ? { top: '', height: '' } : style);
       return { ...target, ...row.place, line: row.place.top + row.place.height * (density === 'wide' ? .42 : .5) };
     });
     const last = this.rows.at(-1);

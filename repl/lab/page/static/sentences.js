@@ -29,7 +29,8 @@ export class Sentences {
   headline(thing, position) {
     const text = this.describe(thing, position), views = this.history.running(position).map(node => node.at(position));
     if (!text || text.more) return text;
-    if (this.history.nodes.size === 1) return { ...text, more: 'Start a second node, and this page shows what they tell each other.' };
+    const needsAdvice = this.history.nodes.size === 1 && !this.history.hasSession;
+    if (needsAdvice) return { ...text, more: 'Start a second node, and this page shows what they tell each other.' };
     return views.length > 1 ? { ...text, more: this.compareLots(views) } : text;
   }
 
@@ -183,7 +184,7 @@ export class Sentences {
     const taken = name => known.filter(report => report.node === name).flatMap(report => report.gates).sort((a, b) => a - b);
     const moves = nodes.map(name => `${name} takes ${gateList(taken(name))}`).join(', ');
     if (!end) return [`${moves}.`, this.explainTakeover(nodes.at(-1), why, position)];
-    const later = end.x === undefined ? '' : `, ${this.lasted(end.x, known.at(-1).x)} later`;
+    const later = end.x < known.at(-1).x ? `, ${this.lasted(end.x, known.at(-1).x)} later` : ''; // in a tab, no time passes
     return [`${end.text} Its gates move to ${nodeNames(nodes)}.`, `${moves}${later}.`];
   }
 

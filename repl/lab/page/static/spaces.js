@@ -2,7 +2,7 @@
 // page's drawing: a vehicle gets the same space on all nodes where possible, so that differences stand out.
 import { isUp } from './history.js';
 
-export const MOST_SPACES = 8; // of a lot with more spaces, the page draws no spaces, but some of the vehicles
+export const MOST_SPACES = 8; // of a lot with more spaces or vehicles, the page draws only some of the vehicles
 const MOST_PLATES = 5000; // whose spaces the page remembers
 
 /** Groups the entries of a lot by plate. After a partition, a plate can have several entries. */
@@ -12,9 +12,6 @@ function byPlate(vehicles) {
   return plates;
 }
 
-/** Returns how crowded a space is. A vehicle that came in twice counts more, because a note about it needs room. */
-const crowding = space => space.length + (space.some(vehicle => vehicle.entries.length > 1) ? .5 : 0);
-
 export class Spaces {
   constructor(history) {
     this.history = history;
@@ -23,8 +20,8 @@ export class Spaces {
 
   /**
    * Returns the different lots that the nodes have at a position. Each lot has nodes, the names of its nodes; plates,
-   * its entries by plate; spaces, a list of the vehicles in each space; and lacks, a function that says whether an entry
-   * of another lot is missing in this one.
+   * its entries by plate; spaces, see fill; and lacks, a function that says whether an entry of another lot is missing in
+   * this one.
    */
   lots(names, position) {
     const lots = new Map();
@@ -45,33 +42,28 @@ export class Spaces {
   }
 
   /**
-   * Puts the vehicles of a lot into its spaces. A vehicle whose space is taken stands in a free one, or beside another
-   * vehicle.
+   * Returns the vehicle in each space of a lot, or null. A vehicle whose space is taken stands in a free one. Vehicles for
+   * which none is free follow after the last space.
    */
   fill({ plates, view }) {
-    if (view.spaces > MOST_SPACES) return []; // a lot can have millions
+    if (Math.max(view.spaces, plates.size) > MOST_SPACES) return []; // a lot can have millions
     if (this.preferred.size > MOST_PLATES) this.forget();
-    const spaces = Array.from({ length: Math.max(1, view.spaces) }, () => []), others = [];
-    const order = (a, b) => b[1].length - a[1].length || a[1][0].at - b[1][0].at; // a vehicle with two entries gets its space first
-    for (const [plate, entries] of [...plates].sort(order)) {
-      if (!this.preferred.has(plate)) this.preferred.set(plate, this.findFree(spaces.length));
-      const space = spaces[this.preferred.get(plate) % spaces.length], vehicle = { plate, entries };
-      if (space.length) others.push(vehicle);
-      else space.push(vehicle);
+    const spaces = Array(view.spaces).fill(null), others = [];
+    for (const [plate, entries] of [...plates].sort((a, b) => a[1][0].at - b[1][0].at)) {
+      if (!this.preferred.has(plate)) this.preferred.set(plate, this.findFree());
+      const space = this.preferred.get(plate);
+      if (spaces[space] === null) spaces[space] = { plate, entries };
+      else others.push({ plate, entries });
     }
-    let next = 0;
-    for (const vehicle of others) {
-      while (next < spaces.length && spaces[next].length) next++;
-      (spaces[next] ?? spaces.reduce((best, space) => crowding(space) < crowding(best) ? space : best)).push(vehicle);
-    }
-    return spaces;
+    return [...spaces.map(vehicle => vehicle ?? others.shift() ?? null), ...others];
   }
 
-  findFree(count) {
+  findFree() {
     const used = new Set();
     for (const node of this.history.running()) for (const vehicle of node.lot.values()) used.add(this.preferred.get(vehicle.plate));
-    for (let i = 0; i < count; i++) if (!used.has(i)) return i;
-    return this.preferred.size % count;
+    let free = 0;
+    while (used.has(free)) free++;
+    return free;
   }
 
   /** Forgets the spaces of vehicles that no node has any more. */
@@ -90,7 +82,7 @@ const differs = (entry, lots) => lots.some(lot => lot.lacks(entry));
  */
 export function choosePlates(lots, most) {
   const isUnlisted = lot => lot.plates.size < lot.view.taken;
-  if (lots.every(lot => lot.view.spaces <= most && !isUnlisted(lot))) return null;
+  if (lots.every(lot => Math.max(lot.view.spaces, lot.plates.size) <= most && !isUnlisted(lot))) return null;
   const vehicles = new Map(lots.flatMap(lot => [...lot.plates]));
   const arrival = plate => vehicles.get(plate).at(-1).at, isDifferent = plate => vehicles.get(plate).some(e => differs(e, lots));
   const rank = new Map([...vehicles.keys()].map(plate => [plate, arrival(plate) + (isDifferent(plate) ? 1e15 : 0)]));

@@ -79,6 +79,7 @@ class Element {
       this.childNodes.push(child);
     }
   }
+  prepend(...nodes) { this.replaceChildren(...nodes, ...this.childNodes); }
   appendChild(child) {
     this.append(child);
     return child;
@@ -134,6 +135,7 @@ class Element {
   hidePopover() { this.isOpen = false; }
   setPointerCapture() {}
   getBoundingClientRect() { return { left: 0, top: 0, right: 100, bottom: 20, width: 100, height: 20 }; }
+  getScreenCTM() { return { a: 1, d: 1, e: 0, f: 0 }; }
   getContext() { return this.context ??= new Canvas(); }
 }
 

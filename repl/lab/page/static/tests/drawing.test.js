@@ -1,5 +1,6 @@
 import './browser.js';
 import test from 'node:test';
+import { chooseColumns } from '../car.js';
 import { Labels } from '../labels.js';
 import { Layout, stack } from '../layout.js';
 import { Spaces, choosePlates, describeVehicle } from '../spaces.js';
@@ -35,7 +36,7 @@ test('lots: a large lot shows the vehicles that differ, then the latest', () => 
   equal(choosePlates(new Spaces(c.history).lots(['larry', 'gary']), 4), ['ONLY LARRY', 'S99', 'S100'], 'an overfull lot');
 });
 
-test('lots: each vehicle stands in one space, however many vehicles and spaces there are', () => {
+test('lots: each vehicle has one place, and is outside the spaces only if none is free', () => {
   const next = random(seed), c = new Cluster(['larry', 'gary'], { spaces: 4 }), spaces = new Spaces(c.history);
   for (let i = 0; i < 500; i++) {
     const node = ['larry', 'gary'][next(2)], vehicles = c.history.node(node).vehicles();
@@ -43,9 +44,9 @@ test('lots: each vehicle stands in one space, however many vehicles and spaces t
     if (vehicles.length > next(12)) c.leave(node, vehicles[next(vehicles.length)]);
     else c.enter(node, 'P' + next(20));
     for (const lot of spaces.lots(['larry', 'gary'])) {
-      const cells = lot.spaces.map(cell => cell.map(vehicle => vehicle.plate)), free = cells.filter(cell => !cell.length).length;
-      equal([cells.length, cells.flat().sort()], [lot.view.spaces, [...lot.plates.keys()].sort()], `the spaces and vehicles of ${lot.nodes} after change ${i}`);
-      if (free && cells.some(cell => cell.length > 1)) throw new Error(`after change ${i}, two vehicles share a space although another one is free (SEED=${seed})`);
+      if (choosePlates([lot], 8)) continue; // the page does not draw it whole
+      const plates = lot.spaces.filter(Boolean).map(vehicle => vehicle.plate).sort(), cells = Math.max(lot.view.spaces, lot.plates.size);
+      equal([lot.spaces.length, plates], [cells, [...lot.plates.keys()].sort()], `the places and vehicles of ${lot.nodes} after change ${i}`);
     }
   }
   c.spaces = 100_000_000;
@@ -59,8 +60,13 @@ test('lots: a vehicle has the same space on all nodes, and says where it lacks',
   c.enter('larry', 'B');
   c.enter('gary', 'C');
   const lots = new Spaces(c.history).lots(['larry', 'gary']), [larry, gary] = lots;
-  equal(lots.map(lot => lot.spaces.map(vehicles => vehicles.map(vehicle => vehicle.plate).join())), [['A', 'B', '', ''], ['A', '', 'C', '']], 'spaces');
-  equal([describeVehicle(larry.spaces[1][0], larry, lots).text, describeVehicle(gary.spaces[0][0], gary, lots)], ['not on gary', { isDifferent: false, text: 'gate 1' }], 'notes');
+  equal(lots.map(lot => lot.spaces.map(vehicle => vehicle?.plate ?? '')), [['A', 'B', '', ''], ['A', '', 'C', '']], 'spaces');
+  equal([describeVehicle(larry.spaces[1], larry, lots).text, describeVehicle(gary.spaces[0], gary, lots)], ['not on gary', { isDifferent: false, text: 'gate 1' }], 'notes');
+});
+
+test('lots: the spaces stand in the grid in which the cars are largest', () => {
+  const columns = (width, height) => [1, 3, 4, 6, 8].map(cars => chooseColumns(cars, width, height));
+  equal([columns(270, 80), columns(400, 30), columns(270, 160)], [[1, 3, 2, 3, 4], [1, 3, 4, 6, 8], [1, 2, 2, 2, 3]], 'columns');
 });
 
 test('labels: no two overlap, and none stands on an arrow if there is another place', () => {

@@ -160,6 +160,8 @@ test('headline: the page of a node that was always alone says what to do next', 
   const c = new Cluster(['larry']), headline = () => c.history.headlines.at(Infinity).more;
   c.add({ kind: 'gate', node: 'larry', gates: [1], on: true });
   equal(headline(), 'Start a second node, and this page shows what they tell each other.', 'the headline while larry is alone');
+  c.add({ kind: 'slide', slide: {} });
+  equal(headline(), '', 'the headline while a session plays');
   c.add({ kind: 'life', node: 'gary', turn: 'started', life: 'gary/1', spaces: 4, after: 2000 });
   equal(headline(), 'Each keeps its own list of the vehicles.', 'the headline after gary has started');
 });

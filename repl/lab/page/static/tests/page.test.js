@@ -35,8 +35,13 @@ test('buttons: each runs its command once, at a node that can answer', async () 
     equal([click('Resume gary'), click('Heal it'), click('Check the promises')], ['harry> resume gary', 'harry> heal', 'harry> verdict'], 'a paused node');
     c.add({ kind: 'life', node: 'gary', turn: 'died' });
     equal([click('Start gary'), click('Pause gary'), click('Cut the network')], ['harry> restart gary', '', ''], 'a dead node');
+    page.info.cannotRestart = true;
+    equal(click('Kill gary'), '', 'a dead node that the page cannot start');
+    page.info.cannotRestart = false;
     c.add({ kind: 'life', node: 'gary', turn: 'started', life: 'gary/' + i, spaces: 4 });
   }
+  c.add({ kind: 'gate', node: 'gary', gates: [3], on: true, why: 'new gate' });
+  equal([1, 2, 3].map(() => click('Let a vehicle in')), Array(3).fill('gary> gate 3 enter "B 52"'), 'a node with a gate of its own');
 });
 
 test('verdict: it takes the place of the buttons until the viewer closes it, or something happens', () => {
@@ -78,6 +83,18 @@ test('time: the viewer goes back to each event and to the present, twice', () =>
     press($('#diagram'), 'l');
     equal(page.mode, 'live', 'the key L');
   }
+});
+
+test('keys: Space pauses after a click on a button, but presses a button that the Tab key has reached', () => {
+  const button = $('#actions button'), pauses = () => {
+    page.goLive();
+    const { defaultPrevented = false } = button.dispatch('keydown', { key: ' ' });
+    return [page.isPaused, defaultPrevented];
+  };
+  button.dispatch('pointerdown');
+  equal(pauses(), [true, true], 'after a click');
+  press(button, 'Tab');
+  equal(pauses(), [false, false], 'after the Tab key');
 });
 
 test('network: the keys and the mouse cut a link, and heal it', async () => {
@@ -193,7 +210,7 @@ test('mouse: it explains things, follows changes, and moves in time', () => {
     canvas.dispatch('pointerup', at(540, y));
     equal([Math.round((position - page.position) * page.scale), page.followed, page.mode], [40, null, 'still'], 'the moment after a drag');
     draw();
-    const vehicle = document.querySelector('.lot[data-node="larry"]').querySelectorAll('.vehicle').find(element => element.firstChild.textContent === 'TWO');
+    const vehicle = document.querySelector('.lot[data-node="larry"]').querySelectorAll('.vehicle').find(element => element.querySelector('b').textContent === 'TWO');
     for (const [enter, leave] of [['pointerover', 'pointerout'], ['focusin', 'focusout']]) {
       vehicle.lastChild.dispatch(enter);
       equal([tip.hidden, tip.firstChild.textContent], [false, 'TWO came in at larry, by gate 1.'], 'the tip of a vehicle after ' + enter);
@@ -351,4 +368,16 @@ test('headline: if the last other node dies and ran no gates, nothing stands bel
   page.goLive();
   page.render();
   equal([$('#headline h1').textContent.includes('has died'), $('#headline p').textContent], [true, ''], 'the headline');
+});
+
+test('lots: a vehicle without a space stands beside the spaces, and one that came in twice says so', () => {
+  page.clear();
+  const c = connectCluster(page, ['larry'], { spaces: 2 });
+  const made = ['X', 'Y', 'Y', 'Z'].map((plate, i) => ({ dot: `larry/1:${i}`, what: 'entry', plate, at: c.at + i, supersedes: [] }));
+  c.add({ kind: 'change', node: 'larry', made, digest: 'd1', taken: 3, spaces: 2 });
+  page.goLive();
+  page.render();
+  const cars = document.querySelector('.lot[data-node="larry"]').querySelectorAll('.vehicle');
+  const describe = car => [car.querySelector('b').textContent, car.querySelector('i').textContent, car.classList.contains('extra')];
+  equal(cars.map(describe), [['X', '', false], ['Y', '2×', false], ['Z', '', true]], 'the cars');
 });

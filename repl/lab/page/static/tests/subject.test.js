@@ -50,9 +50,22 @@ test('fit: the events of a part fill the diagram, however long the viewer reads'
   c.slide(2);
   draw(c);
   equal(page.zoom, zoom, 'the zoom in a part without events');
+  c.add({ kind: 'verdict', outcome: 'kept', checks: [] });
+  draw(c);
+  equal([page.zoom <= zoom, share(marks[0]) > .15], [true, true], 'the zoom and the first event after a verdict');
   spread(c, 'H');
   draw(c);
   equal(page.zoom, 2, 'the zoom in a short part');
+});
+
+test('fit: a lesson that hides members begins after the nodes have joined', () => {
+  for (const [hidden, isVisible] of [['', true], ['members', false]]) {
+    const c = openLesson(hidden);
+    c.add({ kind: 'life', node: 'moe', turn: 'started', life: 'moe/1', spaces: 4 });
+    c.slide(0, 1000);
+    draw(c);
+    equal(share(c.history.lives.at(-1)) > 0, isVisible, `whether the diagram shows the start of moe, with "${hidden}" hidden`);
+  }
 });
 
 test('fit: the zoom of the viewer stays until the next part', () => {
