@@ -10,7 +10,7 @@ import { CARS, SURPRISE, tell } from './steps.js';
 const SLICE = 100; // microseconds of the nodes between two frames, while a message travels
 const SETTLE = 300e3; // microseconds in which the last messages of the setup arrive
 const PATIENCE = 30e6; // microseconds after which the recorder stops waiting for a condition
-const DURATIONS = { slice: 45, change: 750, entry: 1200 }; // milliseconds of a frame, by what is new in it
+const DURATIONS = { slice: 35, change: 750, entry: 1200 }; // milliseconds of a frame, by what is new in it
 
 class Surprise extends Error {}
 

@@ -11,7 +11,7 @@ const newNode = name => ({
   name,
   spaces: 0,
   entries: new Map(), // by plate
-  gates: new Map(), // by number: whether the node runs the gate. A gate that stops and starts again keeps its lane.
+  gates: new Map(), // by number: whether the node runs the gate. A gate that stops and starts within a step keeps its lane.
   openGate: undefined,
   arrival: undefined, // the car in front of the node
   askedAt: undefined, // when that car asked to enter
@@ -101,9 +101,10 @@ export class Scene {
     node.note = { text: waited ? `in after ${waited} ms` : 'in at once', tone: 'good' };
   }
 
-  /** Closes the gates and removes the notes, except where a car is still outside. */
+  /** Forgets what belongs to the last step. A note stays while its car is outside. */
   beginStep() {
     for (const node of Object.values(this.nodes)) {
+      node.gates = new Map([...node.gates].filter(([, isOn]) => isOn));
       node.openGate = undefined;
       if (!node.arrival) node.note = undefined;
     }
