@@ -121,8 +121,8 @@ worker.postMessage({ seed: parseInt(new URLSearchParams(location.search).get('se
 
 /** Does what a key would do on the first button, while no control has the focus. */
 function pressButton() {
+  $('#forward').firstElementChild.focus();
   if (steps[shown]?.button || shown === 0) goForward();
-  else $('#forward').firstElementChild.focus();
 }
 
 const KEYS = { ArrowRight: goForward, PageDown: goForward, ArrowLeft: goBack, PageUp: goBack };
