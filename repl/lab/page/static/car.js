@@ -22,6 +22,18 @@ export function makeCar(plate, parent) {
   return car;
 }
 
+/** Gives the cars in an area the size for a cell. They fill it as far as their proportions allow. Lengths are CSS pixels. */
+export function sizeCars(area, cellWidth, cellHeight, rem) {
+  const x = cellWidth * .94 - 2, y = cellHeight * .92 - 2;
+  const length = Math.min(x, 2.7 * y, 10 * rem), width = Math.min(y, x / 2, 4.6 * rem);
+  for (const [name, size] of Object.entries({ '--cell': x, '--car-length': length, '--car-width': width })) {
+    area.style.setProperty(name, size + 'px');
+  }
+  // Container queries could decide this, but each container costs a recalculation of styles.
+  area.classList.toggle('short', length < 5.5 * rem);
+  area.classList.toggle('noted', length > 6.2 * rem && width > 2.7 * rem);
+}
+
 /** Returns the number of columns with which a number of cars get largest in an area. Of equal ones, it has fewest rows. */
 export function chooseColumns(cars, width, height) {
   const length = columns => Math.min(width / columns, PROPORTION * height / Math.ceil(cars / columns));

@@ -86,7 +86,7 @@ export class Headlines {
     const parts = cut.size ? sides(running.map(n => n.name), cut).length : 1;
     this.areFull = parts > 1 && new Set(views.map(v => v.content)).size > 1 && views.every(v => v.spaces > 0 && v.taken >= v.spaces);
     if (!this.areFull || wereFull) return;
-    const isComplete = views.every(v => !v.since), vehicles = new Set(running.flatMap(n => [...n.lot.keys()])).size;
+    const isComplete = views.every(v => !v.since), vehicles = new Set(running.flatMap(n => [...n.lot.values()].map(v => v.plate))).size;
     this.add(x, 3, 'full', { parts, vehicles: isComplete && vehicles, spaces: views[0].spaces });
   }
 

@@ -1,5 +1,5 @@
 // Shows each node's copy of the lot. Vehicles that only some nodes have are in colour.
-import { chooseColumns, makeCar } from './car.js';
+import { chooseColumns, makeCar, sizeCars } from './car.js';
 import { make, setText } from './dom.js';
 import { MOST_SPACES, Spaces, choosePlates, describeVehicle } from './spaces.js';
 import { count } from './words.js';
@@ -39,14 +39,15 @@ export class Lots {
   /** Shows the lots of the rows as they were at a position. */
   render(position, { density, rows, width, unit }) {
     const names = [...this.cards.keys()], at = name => this.history.node(name).at(position);
-    const shown = [density, width, rows[0].height, rows.map(row => row.members.length + row.name).join(), ...names.map(at)];
+    const layout = [density, width, unit, rows[0].height].join();
+    const shown = [layout, rows.map(row => row.members.length + row.name).join(), ...names.map(at)];
     if (shown.length === this.shown?.length && shown.every((part, i) => part === this.shown[i])) return;
     this.shown = shown;
     const lots = this.spaces.lots(names, position), chosen = choosePlates(lots, ROOM[density]);
     // All lots have the same grid, so that a vehicle has the same place in each.
     const cells = chosen ? chosen.length + 1 : Math.max(1, ...lots.map(lot => lot.spaces.length));
-    const { root, area } = this.cards.get(rows[0].name), isRoomy = density === 'wide' && root.clientWidth / unit > ROOMY;
-    const columns = density === 'slim' ? cells : chooseColumns(cells, area.clientWidth, area.clientHeight);
+    const room = this.measure(this.cards.get(rows[0].name), layout), isRoomy = density === 'wide' && room.outer / unit > ROOMY;
+    const columns = density === 'slim' ? cells : chooseColumns(cells, room.width, room.height);
     const grid = { columns, rows: Math.ceil(cells / columns) };
     for (const { name, members, isMixed } of rows) {
       const card = this.cards.get(name), lot = isMixed ? null : lots.find(l => l.nodes.includes(name));
@@ -54,17 +55,25 @@ export class Lots {
       card.root.classList.toggle('empty', !lot);
       setText(card.reason, isMixed ? 'their lots differ' : lot ? '' : reasonFor(at(name)));
       setText(card.digest, lot && !this.history.hidden.has('digests') ? at(name).digest.replace(/(.{4})/, '$1 ') : '');
+      sizeCars(card.area, room.width / grid.columns, room.height / grid.rows, room.rem);
       if (lot) setText(card.count, isRoomy ? describeNumber(lot.view) : `${lot.view.taken} of ${lot.view.spaces}`);
       if (lot) this.renderCard(card, lot, lots, chosen, grid);
       else for (const plate of card.vehicles.keys()) removeVehicle(card, plate);
     }
   }
 
+  /** Returns the size of a card and of its spaces. It measures once for each layout, because that makes the browser lay the page out. */
+  measure({ root, area }, layout) {
+    if (this.room?.layout === layout) return this.room;
+    const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
+    this.room = { layout, rem, outer: root.clientWidth, width: area.clientWidth, height: area.clientHeight };
+    return this.room;
+  }
+
   renderCard(card, lot, lots, chosen, grid) {
     const { view } = lot;
     card.root.classList.toggle('over', view.taken > view.spaces);
     card.root.style.setProperty('--content', `var(--content${Math.max(0, view.colour)})`);
-    for (const side of ['columns', 'rows']) card.area.style.setProperty('--' + side, grid[side]);
     const vehicles = chosen?.map(plate => lot.plates.has(plate) ? { plate, entries: lot.plates.get(plate) } : null) ?? lot.spaces;
     const spaces = chosen?.length ?? view.spaces;
     renderSpaces(card, spaces, grid);
@@ -109,7 +118,7 @@ function removeVehicle(card, plate) {
 }
 
 /** Says why the page shows no lot for a node. */
-const reasonFor = view => view ? { dead: 'its copy is gone', unheard: 'this page does not hear it' }[view.state] ?? 'has nothing yet' : '';
+const reasonFor = view => view ? { dead: 'does not run', unheard: 'this page does not hear it' }[view.state] ?? 'has nothing yet' : '';
 
 function renderSpaces(card, count, grid) {
   const key = `${count} in ${grid.columns} x ${grid.rows}`;
@@ -123,8 +132,8 @@ function renderSpaces(card, count, grid) {
 }
 
 function describeNumber({ taken, spaces }) {
-  if (taken > spaces) return `${taken} vehicles in ${spaces} spaces`;
-  return `${taken} of ${spaces}` + (taken === spaces ? ', full' : ' taken');
+  if (taken > spaces) return `${taken} vehicles in ${count(spaces, 'space')}`;
+  return `${taken} of ${spaces}` + (spaces > 0 && taken === spaces ? ', full' : ' taken');
 }
 
 /** Says how many vehicles the page does not draw or, if it draws all, how many spaces are free. */

@@ -24,7 +24,7 @@ export function drawMarks(diagram) {
     pen.c.globalAlpha = strength;
     drawMark(pen, mark, x, row.line, { wide: 1, medium: .85, slim: .6 }[view.density]);
     pen.c.globalAlpha = 1;
-    if (size && mark.plate) addLabel(diagram, mark, x, row.line, size, strength);
+    if (size && mark.plate && x > view.left) addLabel(diagram, mark, x, row.line, size, strength);
   }
 }
 

@@ -46,7 +46,7 @@ test('lots: each vehicle has one place, and is outside the spaces only if none i
     for (const lot of spaces.lots(['larry', 'gary'])) {
       if (choosePlates([lot], 8)) continue; // the page does not draw it whole
       const plates = lot.spaces.filter(Boolean).map(vehicle => vehicle.plate).sort(), cells = Math.max(lot.view.spaces, lot.plates.size);
-      equal([lot.spaces.length, plates], [cells, [...lot.plates.keys()].sort()], `the places and vehicles of ${lot.nodes} after change ${i}`);
+      equal([lot.spaces.length, plates], [cells, [...lot.plates.keys()].sort()], `the places of ${lot.nodes} after change ${i}`);
     }
   }
   c.spaces = 100_000_000;
@@ -61,7 +61,8 @@ test('lots: a vehicle has the same space on all nodes, and says where it lacks',
   c.enter('gary', 'C');
   const lots = new Spaces(c.history).lots(['larry', 'gary']), [larry, gary] = lots;
   equal(lots.map(lot => lot.spaces.map(vehicle => vehicle?.plate ?? '')), [['A', 'B', '', ''], ['A', '', 'C', '']], 'spaces');
-  equal([describeVehicle(larry.spaces[1], larry, lots).text, describeVehicle(gary.spaces[0], gary, lots)], ['not on gary', { isDifferent: false, text: 'gate 1' }], 'notes');
+  equal([describeVehicle(larry.spaces[1], larry, lots).text, describeVehicle(gary.spaces[0], gary, lots)],
+    ['not on gary', { isDifferent: false, text: 'gate 1' }], 'notes');
 });
 
 test('lots: the spaces stand in the grid in which the cars are largest', () => {

@@ -210,7 +210,8 @@ test('mouse: it explains things, follows changes, and moves in time', () => {
     canvas.dispatch('pointerup', at(540, y));
     equal([Math.round((position - page.position) * page.scale), page.followed, page.mode], [40, null, 'still'], 'the moment after a drag');
     draw();
-    const vehicle = document.querySelector('.lot[data-node="larry"]').querySelectorAll('.vehicle').find(element => element.querySelector('b').textContent === 'TWO');
+    const vehicle = document.querySelector('.lot[data-node="larry"]').querySelectorAll('.vehicle')
+      .find(element => element.querySelector('b').textContent === 'TWO');
     for (const [enter, leave] of [['pointerover', 'pointerout'], ['focusin', 'focusout']]) {
       vehicle.lastChild.dispatch(enter);
       equal([tip.hidden, tip.firstChild.textContent], [false, 'TWO came in at larry, by gate 1.'], 'the tip of a vehicle after ' + enter);

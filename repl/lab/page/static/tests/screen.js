@@ -55,7 +55,8 @@ export class Transcript {
       if (label.style['--length'] !== String(label.textContent.length)) throw new Error(`the style sheet does not know the length of ${label.textContent}`);
       const classes = element => element.classList.contains('bad') || element.classList.contains('odd') ? '!' : '';
       const gates = row.querySelectorAll('.gate').map(gate => gate.textContent + (gate.classList.contains('twice') ? '!' : '')).join(' ');
-      const vehicles = lot.querySelectorAll('.vehicle').map(vehicle => `${vehicle.querySelector('b').textContent}${vehicle.classList.contains('differs') ? '!' : ''} (${vehicle.lastChild.textContent})`).join(', ');
+      const plate = vehicle => vehicle.querySelector('b').textContent + (vehicle.classList.contains('differs') ? '!' : '');
+      const vehicles = lot.querySelectorAll('.vehicle').map(vehicle => `${plate(vehicle)} (${vehicle.lastChild.textContent})`).join(', ');
       const state = row.querySelector('.state'), header = lot.classList.contains('empty') ? lot.querySelector('.reason') : lot.querySelector('header b');
       yield [label.textContent, `${state.textContent}${classes(state)}${part('| gates ', gates)} | ${header.textContent}${part('| ', vehicles)}${part('| ', lot.querySelector('.rest').textContent)}`];
     }
