@@ -11,7 +11,6 @@ import (
 	"net/http/cookiejar"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -279,8 +278,8 @@ func TestComparisonOnPage(t *testing.T) {
 			}
 		}
 	}
-	s := d.awaitSlide(t, "compares the ledgers", func(s watch.Slide) bool { return strings.Contains(s.Text, "crdt     raft") })
-	if !regexp.MustCompile(`vehicles let in or out +1 +1\n`).MatchString(s.Text) {
+	s := d.awaitSlide(t, "compares the ledgers", func(s watch.Slide) bool { return s.Heading == "Both ledgers" })
+	if !strings.Contains(s.Text, "<td>vehicles let in or out</td>\n<td>1</td>\n<td>1</td>") {
 		t.Errorf("the page compares\n%s", s.Text)
 	}
 	if err := d.Process.Signal(os.Interrupt); err != nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"html"
 	"os"
 	"strings"
 
@@ -101,15 +100,26 @@ func (d Demo) CompareOnPage(ctx context.Context, sig *console.Signals, script *s
 			if err != nil {
 				return err
 			}
-			var table strings.Builder
-			session.PrintComparison(&table, crdt, raft)
-			fmt.Print("\n", &table)
+			fmt.Println()
+			session.PrintComparison(os.Stdout, crdt, raft)
 			s.Update(func(slide *watch.Slide) {
-				slide.Text, slide.Last, slide.Outcome = "<pre>"+html.EscapeString(table.String())+"</pre>", nil, slides.SessionOver
+				slide.Heading, slide.Text = "Both ledgers", renderComparison(crdt, raft)
+				slide.Last, slide.Outcome = nil, slides.SessionOver
 			})
 			return d.keepNodes(ctx, sig, s)
 		}
 		return again.play(ctx, sig, []*session.Script{script})
 	}
 	return d.play(ctx, sig, []*session.Script{script})
+}
+
+// renderComparison returns the figures of both ledgers as a table in HTML.
+func renderComparison(crdt, raft session.Figures) string {
+	var table strings.Builder
+	table.WriteString("| | crdt | raft |\n|-|-|-|\n")
+	ofRaft := raft.Rows()
+	for i, row := range crdt.Rows() {
+		fmt.Fprintf(&table, "| %s | %s | %s |\n", row[0], row[1], ofRaft[i][1])
+	}
+	return slides.ToHTML(table.String())
 }

@@ -142,6 +142,9 @@ func (p *Presentation) addText(s *watch.Slide, c session.Scene) {
 	switch {
 	case c.Heading() != "":
 		s.Heading, p.isInPart = toPlainText(c.Heading()), false
+		if s.Heading == "Exercise" { // the rest of the lesson is not about the last answers
+			s.Last = nil
+		}
 	case c.Prediction != nil:
 		s.Question, s.Choices, s.Prediction = ToHTML(c.Prediction.Text), renderChoices(c.Prediction), ""
 		p.question, p.choice, p.isInPart = c.Prediction, session.Choice{}, false

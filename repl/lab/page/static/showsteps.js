@@ -3,11 +3,16 @@ import { make } from './dom.js';
 
 const MOST_STEPS = 6;
 
-/** Shows the latest steps with their answers, and then removes the oldest ones until fits returns true. The last one stays. */
+/**
+ * Shows the latest steps with their answers, and then removes the oldest ones until fits returns true. If the last one is too
+ * long by itself, it gets smaller type.
+ */
 export function renderPlayed(element, steps, fits) {
+  element.classList.remove('dense');
   element.replaceChildren();
   for (const step of steps.slice(-MOST_STEPS)) renderStep(make('div', 'step', element), step);
   while (element.children.length > 1 && !fits()) element.firstChild.remove();
+  element.classList.toggle('dense', !fits());
 }
 
 /** Shows a step as a line at a prompt, with its answer. */
