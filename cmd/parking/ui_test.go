@@ -107,10 +107,10 @@ func TestPageOfService(t *testing.T) {
 	larry := h.serve("larry", "--ui", "127.0.0.1:0", "--no-faults", "--log-level", "debug").awaitReady()
 	browser := h.visit("larry")
 	var info struct {
-		Node   string
-		Faults bool
+		Node                  string
+		Faults, CannotRestart bool
 	}
-	if err := json.Unmarshal([]byte(browser.get("/info")), &info); err != nil || info.Node != "larry" || info.Faults {
+	if err := json.Unmarshal([]byte(browser.get("/info")), &info); err != nil || info.Node != "larry" || info.Faults || !info.CannotRestart {
 		t.Errorf("the page knows %+v: %v", info, err)
 	}
 	if answer, ok := browser.exec("larry", "spaces"); !ok || !strings.HasPrefix(answer, "100 spaces") {

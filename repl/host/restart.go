@@ -26,31 +26,12 @@ import (
 // restart runs the command restart. If the named node is in the same lab, which is a tmux window with nodes, restart
 // stops the node and starts it again in its pane. Otherwise it returns an error with a command that the user can type.
 func (h *Node) restart(ctx context.Context, name string) error {
-	env := h.settings.Env
-	own, inside := env.Get("TMUX_PANE"), env.Get("TMUX") != ""
-	path, err := exec.LookPath("tmux")
-	if own == "" || !inside || err != nil {
-		return h.startError(ctx, name)
-	}
-	l := &tmux.Lab{Tmux: path, InsideTmux: true, Env: tmux.LabEnvironment(env)}
-	panes, err := l.Run("", "list-panes", "-t", own, "-F", "#{pane_id} #{pane_pid} #{pane_title}")
+	l, panes, err := h.findLab()
 	if err != nil {
 		return err
 	}
-	pane, isLab := "", false
-	for line := range strings.Lines(panes) {
-		f := strings.Fields(line) // the title begins with the node's name
-		if len(f) < 3 {
-			continue
-		}
-		// TMUX_PANE alone does not prove that this node belongs to a lab, because any program in a pane inherits it.
-		// Therefore the parent of this process must be the shell of the pane.
-		isLab = isLab || f[0] == own && f[1] == strconv.Itoa(os.Getppid()) && f[2] == h.Name()
-		if f[2] == name {
-			pane = f[0]
-		}
-	}
-	if !isLab || pane == "" {
+	pane := panes[name]
+	if pane == "" {
 		return h.startError(ctx, name)
 	}
 	if name == h.Name() {
@@ -61,6 +42,42 @@ func (h *Node) restart(ctx context.Context, name string) error {
 	}
 	_, err = l.Script(append([]string{"respawn-pane", "-k", "-t", pane}, l.Env...))
 	return err
+}
+
+// findLab returns the lab of this node, and the IDs of its panes by the names of their nodes. Outside a lab, it returns nil.
+func (h *Node) findLab() (*tmux.Lab, map[string]string, error) {
+	env := h.settings.Env
+	own, inside := env.Get("TMUX_PANE"), env.Get("TMUX") != ""
+	path, missing := exec.LookPath("tmux")
+	if hasTmux := own != "" && inside && missing == nil; !hasTmux {
+		return nil, nil, nil
+	}
+	l := &tmux.Lab{Tmux: path, InsideTmux: true, Env: tmux.LabEnvironment(env)}
+	list, err := l.Run("", "list-panes", "-t", own, "-F", "#{pane_id} #{pane_pid} #{pane_title}")
+	if err != nil {
+		return nil, nil, err
+	}
+	panes, isLab := map[string]string{}, false
+	for line := range strings.Lines(list) {
+		f := strings.Fields(line) // the title begins with the node's name
+		if len(f) < 3 {
+			continue
+		}
+		// TMUX_PANE alone does not prove that this node belongs to a lab, because any program in a pane inherits it.
+		// Therefore the parent of this process must be the shell of the pane.
+		isLab = isLab || f[0] == own && f[1] == strconv.Itoa(os.Getppid()) && f[2] == h.Name()
+		panes[f[2]] = f[0]
+	}
+	if !isLab {
+		return nil, nil, nil
+	}
+	return l, panes, nil
+}
+
+// isInLab reports whether this node can start other nodes again.
+func (h *Node) isInLab() bool {
+	l, _, _ := h.findLab()
+	return l != nil
 }
 
 // stopNeighbour sends SIGTERM to the node with this name on this host, and waits up to 8 seconds until it has ended.

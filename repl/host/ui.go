@@ -48,7 +48,9 @@ func (h *Node) listenPage(ctx context.Context) error {
 	}
 	info := page.Info{Node: h.Name(), Version: h.Version, Faults: h.CheckFaults() == nil}
 	h.pages = &pageKeeper{h.directory.path, h.directory.id, func(l net.Listener, key string) *PageServer {
-		return newPageServer(l, h.Address.ip, h.Node, info, key) // s.Addr can be 0.0.0.0, which browsers refuse
+		p := newPageServer(l, h.Address.ip, h.Node, info, key) // s.Addr can be 0.0.0.0, which browsers refuse
+		p.CanRestart = h.isInLab
+		return p
 	}, h.log}
 	l, key, err := h.pages.listen(ctx, s.UIAddr, !s.IsSet("ui"))
 	switch {

@@ -48,6 +48,8 @@ type Info struct {
 	Node    string `json:"node"`
 	Version string `json:"version"`
 	Faults  bool   `json:"faults"` // the nodes accept injected faults
+	// CannotRestart says that the command restart starts no node, so the page does not offer it.
+	CannotRestart bool `json:"cannotRestart,omitempty"`
 	// Session is an ID for the cluster that the page shows. If the ID changes, open pages load themselves again.
 	// Otherwise they would mix the events of two clusters. If Session is empty, New derives it from the key.
 	Session string `json:"session"`
@@ -55,6 +57,8 @@ type Info struct {
 
 // A Server serves the page of one process.
 type Server struct {
+	// CanRestart reports whether the command restart can start a dead node. If it is nil, the command can.
+	CanRestart func() bool
 	// LocalIP is the IP address in the addresses with a ticket. New takes it from the page's address. Set it to loopback
 	// if the page listens there, too: tickets work only from loopback and from LocalIP.
 	LocalIP netip.Addr
@@ -101,7 +105,11 @@ func (s *Server) IsUsed() bool {
 func (s *Server) MarkUsed() { s.used.Store(time.Now().UnixNano()) }
 
 // Info returns what the page has to know about this process.
-func (s *Server) Info() Info { return *s.info.Load() }
+func (s *Server) Info() Info {
+	info := *s.info.Load()
+	info.CannotRestart = s.CanRestart != nil && !s.CanRestart()
+	return info
+}
 
 // StartSession shows another cluster at the same address and with the same key. Open pages load themselves again.
 func (s *Server) StartSession(c Cluster) {

@@ -48,6 +48,9 @@ func (t *Tab) judge(failure error) {
 	})
 }
 
+// pauseNote explains why a session with the command pause may give other answers in a tab.
+const pauseNote = "(A browser tab cannot stop one node. So here, pause cuts all its connections, and the node goes on alone.)"
+
 // describeFailure returns a text in HTML that explains why a session does not solve the exercise.
 func describeFailure(failure error, answer string) string {
 	text := "<p>Your session does not solve the exercise yet: " + html.EscapeString(failure.Error()) + ".</p>"
