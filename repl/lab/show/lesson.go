@@ -25,7 +25,7 @@ type lesson struct {
 
 	presentation *slides.Presentation // nil without the live page
 
-	skippedSteps int                                   // number of steps to play again without a pause, because the reader has seen them before
+	skippedSteps int                                   // number of steps that the reader has seen before; they play without a pause
 	startedSteps int                                   // number of steps that have begun
 	choice       session.Choice                        // the answer to the latest question
 	awaitKey     func(context.Context) error           // waits until the reader wants to go on

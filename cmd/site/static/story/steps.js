@@ -31,7 +31,7 @@ export async function tell(nodes) {
   nodes.sayAbout({ lots, cables: [], messages: [] }, {
     chapter: 'The trade-off',
     title: 'When cables break, you have to choose.',
-    text: 'With a CRDT, all computers go on, but their decisions can clash. Raft prevents that, but a cut-off computer must stop.',
+    text: 'Here is the price that larry paid under each rule. With a CRDT, decisions can clash. With Raft, a computer alone must stop.',
   });
 }
 
@@ -92,7 +92,7 @@ async function tellCRDT(nodes) {
   nodes.say({
     chapter,
     title: 'The copies merge: four cars in three spaces.',
-    text: 'Data that merges by itself is called a CRDT. No car had to wait, and none is forgotten, but the lot is too full.',
+    text: 'The computers fetch what they missed. Data that merges like this is a CRDT. No car had to wait, but the lot is too full.',
     button: 'Crash harry',
   });
   return nodes.lot('larry');
@@ -151,7 +151,7 @@ async function tellRaft(nodes) {
   nodes.say({
     chapter,
     title: 'larry refuses, although a space is free.',
-    text: 'Alone, larry is no majority. It must give up its gate, and turn every car away.',
+    text: 'Alone, larry is no majority, so it turns every car away. The others take it for dead, and take over its gate.',
     button: 'Let pink ask gary',
   });
   const refusing = nodes.lot('larry');
