@@ -108,12 +108,16 @@ func (p *tab) awaitRun() {
 	p.await("the worker has started or repeated the run", `parking.stream.isOpening === false`)
 }
 
-// click clicks the visible button whose text begins with the given words.
+// click clicks the visible button whose text begins with the given words, as soon as nothing covers it.
 func (p *tab) click(text string) {
 	p.t.Helper()
-	button := fmt.Sprintf(`[...document.querySelectorAll('button')].find(b => b.textContent.startsWith(%q) && b.checkVisibility())`, text)
-	p.await("there is a button "+text, button)
-	at := evaluate[[2]float64](p, `(b => { b.scrollIntoView({block: 'nearest'}); const r = b.getBoundingClientRect(); return [r.x + r.width / 2, r.y + r.height / 2]; })(`+button+`)`)
+	p.await("the mouse can reach a button "+text, fmt.Sprintf(`(button => {
+		button.scrollIntoView({ block: 'nearest' });
+		const { x, y, width, height } = button.getBoundingClientRect();
+		observer.target = [x + width / 2, y + height / 2];
+		return button.contains(document.elementFromPoint(...observer.target));
+	})([...document.querySelectorAll('button')].find(b => b.textContent.startsWith(%q) && b.checkVisibility()))`, text))
+	at := evaluate[[2]float64](p, `observer.target`)
 	p.do(chromedp.MouseClickXY(at[0], at[1]))
 }
 
@@ -287,6 +291,7 @@ func testLessonOnPhone(p *tab) {
 	p.playSlide()
 	p.click("Resume the lesson")
 	p.await("the lesson is back at its place, with gary", place+` && !observer.node('gary').isDead`)
+	p.awaitRun()
 
 	p.click("Menu")
 	p.click("Exercise")
