@@ -94,6 +94,14 @@ test('headline: a node believes that another one has failed only while it does n
   equal(take(2), 'gary believes that larry has failed. larry did not answer in time.', 'gary does not see larry');
 });
 
+test('headline: what a node believes while pause cuts it off is no news', () => {
+  const c = new Cluster(['larry', 'gary']);
+  c.add({ kind: 'fault', id: '1', on: true, what: 'pause larry 5s', cut: ['larry>gary', 'gary>larry'] });
+  c.add({ kind: 'member', node: 'gary', of: 'larry', turn: 'failed', after: 5000 });
+  const x = c.add({ kind: 'member', node: 'larry', of: 'gary', turn: 'failed', after: 5000 });
+  equal(c.history.headlines.at(x).what, 'gary believes that larry has failed.', 'the headline');
+});
+
 test('history: nodes of earlier versions, which report only the digest, are equal to nodes with the same digest', () => {
   const c = new Cluster(['larry', 'gary', 'old']), at = (node, digest, content) => {
     c.add({ kind: 'merge', node, lane: 'gossip', dots: [], digest, content, taken: 0, spaces: 4 });
