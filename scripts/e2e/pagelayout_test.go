@@ -105,19 +105,28 @@ func (p *tab) checkLayout(situation string) {
 	p.checkAccessibility(situation)
 }
 
-// checkAccessibility checks the page with axe-core, in the dark and in the light theme. The environment variable AXE_CORE
-// is the path of its file axe.min.js. Without this variable, the test leaves the check out.
-func (p *tab) checkAccessibility(situation string) {
+// loadAxe loads axe-core into the page. The environment variable AXE_CORE is the path of its file axe.min.js. Without this
+// variable, loadAxe returns false, and the test leaves the check out.
+func (p *tab) loadAxe() bool {
 	p.t.Helper()
 	file := os.Getenv("AXE_CORE")
 	if file == "" {
-		return
+		return false
 	}
 	axe, err := os.ReadFile(file)
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	p.do(chromedp.Evaluate[chromedp.Void](string(axe)))
+	return true
+}
+
+// checkAccessibility checks the page with axe-core, in the dark and in the light theme.
+func (p *tab) checkAccessibility(situation string) {
+	p.t.Helper()
+	if !p.loadAxe() {
+		return
+	}
 	for _, theme := range []string{"dark", "light"} {
 		p.setTheme(theme)
 		for _, problem := range evaluate[[]string](p, "observer.checkAccessibility()") {

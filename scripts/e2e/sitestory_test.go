@@ -127,15 +127,9 @@ func (p *tab) wantStep(title string, cars int) {
 // checkStoryAccessibility runs axe-core in both themes, if the variable AXE_CORE names its script.
 func (p *tab) checkStoryAccessibility() {
 	p.t.Helper()
-	file := os.Getenv("AXE_CORE")
-	if file == "" {
+	if !p.loadAxe() {
 		return
 	}
-	axe, err := os.ReadFile(file)
-	if err != nil {
-		p.t.Fatal(err)
-	}
-	p.do(chromedp.Evaluate[chromedp.Void](string(axe)))
 	for _, theme := range []string{"dark", "light"} {
 		p.do(call(emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{
 			{Name: "prefers-color-scheme", Value: theme}, {Name: "prefers-reduced-motion", Value: "reduce"},
