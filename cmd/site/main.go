@@ -18,7 +18,7 @@
 //   - recorder.js and worker.js play the steps on the nodes, and send the page each step with its frames.
 //   - scene.js turns the events and messages of the nodes into a picture, which is a plain object.
 //   - drawing.js and drawing.css draw a picture as SVG, and describe it for screen readers.
-//   - main.js and story.css show the step that the address names.
+//   - main.js, theme.css and story.css show the step that the address names.
 //
 // static/index.html contains the first step, so that it appears before any script has loaded. After a change to that step
 // or to the drawing, write it anew. With SEEDS=20, the test tries more seeds.

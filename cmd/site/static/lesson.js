@@ -1,17 +1,9 @@
 // Where a lesson leads: to its exercise, to the next lesson, or back to the place at which the learner has broken it.
 import { first, lesson, newScenario } from './start.js';
+import { openStorage } from './storage.js';
 import { $, setText } from './page/dom.js';
 
 const KEY = `parking exercise ${lesson}`;
-
-/** Returns the browser's storage, or an object that forgets if the browser forbids it. */
-function openStorage() {
-  try {
-    return localStorage ?? {};
-  } catch {
-    return {};
-  }
-}
 
 export class Lesson {
   constructor(page) {

@@ -1,7 +1,7 @@
 // The page of the story. It shows the step that the address names, such as #step=5&guess=1, from the worker's recording.
+import { $, create } from './dom.js';
 import { describe, draw } from './drawing.js';
 
-const $ = selector => document.querySelector(selector);
 const prefersStills = matchMedia('(prefers-reduced-motion: reduce)');
 
 const steps = []; // as far as the worker has recorded them; see recorder.js
@@ -10,12 +10,6 @@ let timer; // for the next frame
 
 const isLast = step => step !== undefined && !step.button && !step.choices;
 const isWaiting = () => document.body.classList.contains('waiting'); // for a step that the worker has not recorded yet
-
-function create(tag, properties, ...children) {
-  const element = Object.assign(document.createElement(tag), properties);
-  element.append(...children);
-  return element;
-}
 
 function readAddress() {
   const address = new URLSearchParams(location.hash.slice(1));
