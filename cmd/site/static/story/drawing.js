@@ -8,22 +8,33 @@
 //     arrival   { plate, colour, isRefused }, the car in front of the first gate; optional
 //     note      { text, tone }, two or three words beside the gate; the tone is "good", "bad" or missing; optional
 //     verdict   { gives, costs }, two lines below a lot that stands side by side with another; optional
-//   cables    [{ from, to, isCut }] with the names of two lots of the triangle
+//   isRow     puts the lots in a row with cables above it, for the viewBox "0 0 W 440", where W is 360 for each lot; optional
+//   cables    [{ from, to, isCut }] with the names of two lots of the triangle or the row
 //   messages  [{ from, to, colour, share, sign, isLost }]; share goes from 0 to 1; the sign is "question", "yes" or missing
 //
 // Each part of the drawing has a key. A part that keeps its key from one picture to the next glides to its new place.
 
-const CORNERS = { 2: [[20, 130], [450, 130]], 3: [[240, 2], [2, 386], [478, 386]] }; // of the lots, by their number
 const WIDTH = 330, HEIGHT = 250; // of a lot
 const ROW = { left: 21, width: 288 }; // of spaces
 const LANES = [261, 165, 69]; // of the first, second and third gate of a lot
 const Y = { space: 122, aisle: 206, arrival: 318, verdict: 430 }; // from the top of a lot
 
-// Quadratic Bézier curves, by the indices of their lots. They end below the lots, which hide a message at both ends.
-const CURVES = {
-  '0 1': [[280, 110], [120, 150], [140, 420]],
-  '0 2': [[530, 110], [690, 150], [670, 420]],
-  '1 2': [[295, 520], [405, 550], [515, 520]],
+// A layout has the corners of the lots, and the cables as quadratic Bézier curves, by the indices of their lots.
+// The curves end below the lots, which hide a message at both ends.
+const LAYOUTS = {
+  pair: { corners: [[20, 130], [450, 130]] },
+  triangle: {
+    corners: [[240, 2], [2, 386], [478, 386]],
+    '0 1': [[280, 110], [120, 150], [140, 420]],
+    '0 2': [[530, 110], [690, 150], [670, 420]],
+    '1 2': [[295, 520], [405, 550], [515, 520]],
+  },
+  row: {
+    corners: [[15, 76], [375, 76], [735, 76]],
+    '0 1': [[240, 110], [360, -10], [480, 110]],
+    '0 2': [[70, 110], [540, -85], [1010, 110]],
+    '1 2': [[600, 110], [720, -10], [840, 110]],
+  },
 };
 const GAP = .09; // half of the share of a cable that a cut removes
 const LOST_AT = .27; // the share of a cut cable at which a message stops
@@ -58,9 +69,9 @@ function blossom([start, control, end], a, b = a) {
   return [0, 1].map(i => +((1 - a) * (1 - b) * start[i] + (a + b - 2 * a * b) * control[i] + a * b * end[i]).toFixed(1));
 }
 
-function findCurve(lots, { from, to }) {
+function findCurve(layout, lots, { from, to }) {
   const [a, b] = [from, to].map(name => lots.findIndex(lot => lot.name === name));
-  return CURVES[`${a} ${b}`] ?? [...CURVES[`${b} ${a}`]].reverse();
+  return layout[`${a} ${b}`] ?? [...layout[`${b} ${a}`]].reverse();
 }
 
 function cableParts(cable, curve) {
@@ -130,12 +141,13 @@ function verdictParts({ name, verdict }, [x, y]) {
 }
 
 /** Returns the parts of a picture, from the back to the front. */
-function layOut({ lots, cables, messages }) {
-  const ofLots = parts => lots.flatMap((lot, i) => parts(lot, CORNERS[lots.length][i], lots));
+function layOut({ lots, cables, messages, isRow }) {
+  const layout = isRow ? LAYOUTS.row : lots.length === 2 ? LAYOUTS.pair : LAYOUTS.triangle;
+  const ofLots = parts => lots.flatMap((lot, i) => parts(lot, layout.corners[i], lots));
   return [
     part('fade', '', [0, 0], FADE),
-    ...cables.flatMap(cable => cableParts(cable, findCurve(lots, cable))),
-    ...messages.map(message => messagePart(message, findCurve(lots, message), cables)),
+    ...cables.flatMap(cable => cableParts(cable, findCurve(layout, lots, cable))),
+    ...messages.map(message => messagePart(message, findCurve(layout, lots, message), cables)),
     ...[lotPart, gateParts, carParts, notePart, verdictParts].flatMap(ofLots),
   ];
 }
