@@ -1,0 +1,64 @@
+// The page. It shows the task that the address names, keeps the learner's code, and lets a worker attack it.
+import { $, create } from '../story/dom.js';
+import { openStorage } from '../storage.js';
+import { format, report } from './report.js';
+import { TASKS } from './tasks.js';
+
+const PATIENCE = 1500; // with a silent worker, in milliseconds
+
+const storage = openStorage(), editor = $('#code');
+let name, worker, watchdog;
+
+const storageKey = () => `parking write ${name}`;
+
+function showTask() {
+  const wanted = location.hash.slice(1).toLowerCase();
+  name = Object.hasOwn(TASKS, wanted) ? wanted : 'count';
+  const task = TASKS[name];
+  $('#tasks').replaceChildren(...Object.entries(TASKS).map(([other, { title }], i) =>
+    create('a', { href: `#${other}`, ariaCurrent: other === name ? 'page' : null }, `${i + 1}. ${title}`)));
+  $('#goal').replaceChildren(...format(task.goal));
+  $('#hint').replaceChildren(...format(task.hint), ' See ', create('a', { href: `lesson-${task.lesson}.html` }, `lesson ${task.lesson}`), '.');
+  $('#answer').textContent = task.answer;
+  $('#small').hidden = !task.smallAnswer;
+  $('#small pre').textContent = task.smallAnswer;
+  for (const details of document.querySelectorAll('details')) details.open = false;
+  editor.value = storage[storageKey()] || task.first;
+  finish();
+}
+
+/** Ends the attack that runs, if any, and shows a result or nothing. */
+function finish(result) {
+  worker?.terminate();
+  clearTimeout(watchdog);
+  $('#outcome').ariaBusy = false;
+  report(name, result, editor.value);
+  if (result && $('#outcome').getBoundingClientRect().top > innerHeight / 2) $('#outcome').scrollIntoView(); // below the editor
+}
+
+function attack() {
+  finish();
+  $('#outcome').ariaBusy = true;
+  $('#result').append(create('h2', {}, 'Attacking…'));
+  const fail = sentence => finish({ outcome: 'error', sentence });
+  worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
+  worker.onerror = ({ message = 'a script is missing, or this browser is too old' }) => fail(`The attack cannot go on: ${message}.`);
+  worker.onmessage = ({ data: { result, running } }) => {
+    if (result) return finish(result);
+    clearTimeout(watchdog);
+    watchdog = setTimeout(fail, PATIENCE, `${running} does not end within ${PATIENCE / 1000} seconds: look for an endless loop.`);
+  };
+  worker.postMessage({ name, source: editor.value });
+}
+
+editor.oninput = () => { storage[storageKey()] = editor.value; };
+editor.onkeydown = ({ key, ctrlKey, metaKey }) => { if (key === 'Enter' && (ctrlKey || metaKey)) attack(); };
+$('#attack').onclick = attack;
+$('#reset').onclick = () => {
+  if (editor.value !== TASKS[name].first && !confirm('Replace your code with the first code of this task?')) return;
+  delete storage[storageKey()];
+  showTask();
+};
+addEventListener('hashchange', showTask);
+showTask();
+navigator.serviceWorker?.register('offline.js').catch(() => {}); // without it, the page only needs the network again

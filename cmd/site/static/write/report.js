@@ -1,0 +1,71 @@
+// Shows the result of an attack.
+import { $, create } from '../story/dom.js';
+import { showFilm, stopFilm } from './film.js';
+import { TASKS } from './tasks.js';
+
+/** Returns the nodes for a text in which backticks mark code. */
+export const format = text => text.split('`').map((part, i) => i % 2 ? create('code', {}, part) : part);
+
+const paragraph = (text, ...more) => create('p', {}, ...format(text), ...more);
+const number = n => n.toLocaleString('en');
+
+function reportError({ sentence, line, call }, source) {
+  const quote = (label, text) => create('p', {}, label, create('samp', {}, text.length > 400 ? `${text.slice(0, 400)}…` : text));
+  return [
+    create('h2', {}, 'The attack cannot use this code'),
+    paragraph(sentence),
+    line ? quote(`Line ${line}:`, source.split('\n')[line - 1]?.trim() ?? '') : [],
+    call ? quote('The call:', call) : [],
+  ];
+}
+
+function describeCost([, { admitters }]) {
+  if (admitters.length === 1) {
+    return `The cost: ${admitters[0]} is a single doorkeeper. While it is dead or cut off, no car gets in at the other nodes, ` +
+      'even if the lot is empty.';
+  }
+  return 'The cost: a node may refuse a car while a space is free, because that space belongs to another node. ' +
+    'If that node dies, its spaces are lost.';
+}
+
+function reportSizes({ cars, yours, small }) {
+  const row = (label, size) => create('tr', {}, create('th', {}, label), create('td', {}, `${number(size)} bytes`),
+    create('td', {}, create('i', { style: `width: ${100 * size / Math.max(yours, small)}%` })));
+  const lesson = create('a', { href: 'lesson-5.html' }, 'Lesson 5');
+  return [
+    create('table', {}, create('caption', {}, `The state after ${number(cars)} entries and exits, when the lot is empty again:`),
+      row('yours', yours), row('without tombstones', small)),
+    yours < cars
+      ? create('p', {}, 'Your state keeps nothing for a car that has left. ', lesson, ' shows how parking does that.')
+      : create('p', {}, 'Your state grows with each car that has left. ', lesson, ' shows how to forget them.'),
+  ];
+}
+
+function reportSuccess({ searches, sizes }, name) {
+  const task = TASKS[name], names = Object.keys(TASKS), next = names[names.indexOf(name) + 1];
+  return [
+    create('h2', {}, 'Your code has survived'),
+    paragraph(`The attack has tried every order of entries, exits, merges and one delayed message, with ${task.plates.length} cars:`),
+    create('ul', {}, ...searches.map(({ nodes, steps, states }) =>
+      create('li', {}, `${nodes} nodes: all stories of up to ${steps} steps (${number(states)} states)`))),
+    paragraph('That is no proof: a longer story could still break it.'),
+    task.hasLimit ? paragraph(describeCost(searches)) : [],
+    sizes ? reportSizes(sizes) : [],
+    next ? create('p', {}, create('a', { href: `#${next}` }, `Next task: ${TASKS[next].title}`)) : [],
+  ];
+}
+
+function reportFailure(story, name) {
+  $('#ending').replaceChildren(...story.ending.map(text => paragraph(text)));
+  showFilm(story, TASKS[name]);
+  return [create('h2', {}, `Broken in ${story.steps.length} ${story.steps.length === 1 ? 'step' : 'steps'}: ${story.title}`)];
+}
+
+/** Shows the result for the task with this name. Without a result, it removes the last one. */
+export function report(name, result, source) {
+  stopFilm();
+  const parts = { kept: () => reportSuccess(result, name), broken: () => reportFailure(result, name), error: () => reportError(result, source) };
+  $('#result').replaceChildren(...parts[result?.outcome]?.().flat() ?? []);
+  if (result) $('#outcome').dataset.outcome = result.outcome;
+  else delete $('#outcome').dataset.outcome;
+}

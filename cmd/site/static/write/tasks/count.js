@@ -1,0 +1,48 @@
+export default {
+  title: 'Count the cars',
+  goal: '`read` returns how many cars have come in so far. Each entry that the node has heard of counts exactly once, ' +
+    'even if the car has left since.',
+  hint: 'One number cannot tell which entries two nodes have both counted. Keep a number for each node, and let a node ' +
+    'increase only its own.',
+  lesson: 4,
+  plates: ['TAXI', 'BLUE'],
+  spaces: 3,
+  counts: true,
+
+  first: `function start(node, nodes, spaces) {
+  return 0;
+}
+function enter(state, node, plate) {
+  return state + 1;
+}
+function leave(state, node, plate) {
+  return state;
+}
+function merge(mine, theirs) {
+  return Math.max(mine, theirs);
+}
+function read(state) {
+  return state;
+}
+`,
+
+  answer: `// A grow-only counter: one number for each node.
+function start(node, nodes, spaces) {
+  return Object.fromEntries(nodes.map(name => [name, 0]));
+}
+function enter(state, node, plate) {
+  return { ...state, [node]: state[node] + 1 };
+}
+function leave(state, node, plate) {
+  return state;
+}
+function merge(mine, theirs) {
+  const merged = {};
+  for (const node in mine) merged[node] = Math.max(mine[node], theirs[node]);
+  return merged;
+}
+function read(state) {
+  return Object.values(state).reduce((sum, n) => sum + n);
+}
+`,
+};

@@ -1,0 +1,36 @@
+import { LEAVE_MERGE_READ } from './list.js';
+
+export default {
+  title: 'The last space',
+  goal: 'List the cars as in task 2, but the lot has two spaces, and `enter` may return `null` to refuse a car. All nodes together ' +
+    'must never let in more cars than fit. When all have merged and a space is free, one of them must let a car in.',
+  hint: 'A node cannot know whom the others let in at this moment. So divide the spaces in `start`, and let each node count ' +
+    'only its own entries against its share. Two spaces do not divide evenly among three nodes.',
+  lesson: 8,
+  plates: ['TAXI', 'BLUE', 'PINK'],
+  spaces: 2,
+  hasLimit: true,
+
+  first: `function start(node, nodes, spaces) {
+  return { spaces, count: 0, entries: {}, removed: [] };
+}
+function enter(state, node, plate) {
+  if (inside(state).length >= state.spaces) return null;
+  const count = state.count + 1;
+  return { ...state, count, entries: { ...state.entries, [node + count]: plate } };
+}
+${LEAVE_MERGE_READ}`,
+
+  answer: `// Escrow: each space belongs to one node.
+function start(node, nodes, spaces) {
+  const share = Math.ceil((spaces - nodes.indexOf(node)) / nodes.length);
+  return { share, count: 0, entries: {}, removed: [] };
+}
+function enter(state, node, plate) {
+  const own = inside(state).filter(id => id.startsWith(node));
+  if (own.length >= state.share) return null;
+  const count = state.count + 1;
+  return { ...state, count, entries: { ...state.entries, [node + count]: plate } };
+}
+${LEAVE_MERGE_READ}`,
+};

@@ -1,0 +1,17 @@
+// Runs one attack, and shows the page that it is alive. The page ends a worker that falls silent.
+import { attack } from './attack.js';
+import { TASKS } from './tasks.js';
+
+const NAMED_CALLS = 500; // most endless loops begin in one of the first calls; to announce all calls would take too long
+
+onmessage = ({ data: { name, source } }) => {
+  let calls = 0, lastSign = 0;
+  postMessage({ running: 'The code outside of your functions' });
+  const result = attack(TASKS[name], source, called => {
+    if (++calls <= NAMED_CALLS) return postMessage({ running: `\`${called}\`` });
+    if (performance.now() - lastSign < 50) return;
+    lastSign = performance.now();
+    postMessage({ running: 'One of your functions' });
+  });
+  postMessage({ result });
+};
