@@ -1,0 +1,113 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// A model is the definition of an add-wins set. It maps each change that a replica has to all changes that its maker had.
+type model map[Dot]modelChange
+
+type modelChange struct {
+	Change
+	hadSeen model
+}
+
+// plates returns the plates with an entry that no other change of the plate has seen.
+func (m model) plates() (plates []string) {
+	for dot, entry := range m {
+		isInside := !entry.IsExit
+		for _, other := range m {
+			if _, hasSeen := other.hadSeen[dot]; hasSeen && other.Plate == entry.Plate {
+				isInside = false
+			}
+		}
+		if isInside {
+			plates = append(plates, entry.Plate)
+		}
+	}
+	slices.Sort(plates)
+	return slices.Compact(plates)
+}
+
+// withoutGaps returns the changes that count: those of which m also has all earlier changes of the same node.
+func (m model) withoutGaps() model {
+	counted := maps.Clone(m)
+	for dot := range m {
+		for seq := 1; seq < dot.Seq; seq++ {
+			if _, ok := m[Dot{dot.Node, seq}]; !ok {
+				delete(counted, dot)
+			}
+		}
+	}
+	return counted
+}
+
+// hasAllCauses reports whether m has everything that its changes have seen. Until then, a Lot may show an entry too long.
+func (m model) hasAllCauses() bool {
+	for _, c := range m {
+		for dot := range c.hadSeen {
+			if _, ok := m[dot]; !ok {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// A world has a Lot for each node, and the model of each Lot.
+type world struct {
+	nodes   []string
+	lots    map[string]Lot
+	models  map[string]model
+	made    model    // all changes
+	changes []Change // the same, in the order in which the nodes have made them
+}
+
+func newWorld(nodes ...string) *world {
+	w := &world{nodes: nodes, lots: map[string]Lot{}, models: map[string]model{}, made: model{}}
+	for _, node := range nodes {
+		w.lots[node], w.models[node] = Lot{}, model{}
+	}
+	return w
+}
+
+func (w *world) record(node string, c Change) {
+	c = w.lots[node].Record(node, c)
+	w.made[c.Dot], w.changes = modelChange{c, w.models[node].withoutGaps()}, append(w.changes, c)
+	w.models[node][c.Dot] = w.made[c.Dot]
+}
+
+func (w *world) deliver(to string, changes ...Change) {
+	for _, c := range changes {
+		w.lots[to].Merge(c)
+		w.models[to][c.Dot] = w.made[c.Dot]
+	}
+}
+
+// delta returns the answer to a pull.
+func (w *world) delta(from, to string) []Change { return w.lots[from].Since(w.lots[to].Version()) }
+
+// settle lets each node pull from each node.
+func (w *world) settle() {
+	for _, to := range w.nodes {
+		for _, from := range w.nodes {
+			w.deliver(to, w.delta(from, to)...)
+		}
+	}
+}
+
+func (w *world) plates(node string) []string {
+	return slices.Sorted(maps.Keys(w.lots[node].Vehicles()))
+}
+
+// check compares each Lot with its model.
+func (w *world) check() error {
+	for _, node := range w.nodes {
+		if m := w.models[node].withoutGaps(); m.hasAllCauses() && !slices.Equal(w.plates(node), m.plates()) {
+			return fmt.Errorf("%s lists %v, but an add-wins set lists %v", node, w.plates(node), m.plates())
+		}
+	}
+	return nil
+}
