@@ -1,17 +1,22 @@
 package main
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
 )
 
-// Three replicas record changes. Pushes get lost, repeated and reordered, and pulls break off.
-func TestLotAgainstModel(t *testing.T) {
+// The search tries all short stories. The long, random ones come last, because their failures are harder to read.
+func TestLot(t *testing.T) {
+	if story := cmp.Or(search(5, "larry", "gary"), search(4, "larry", "gary", "harry")); story != "" {
+		t.Fatal("this story breaks the lot:\n" + story)
+	}
 	rapid.Check(t, playRandomStory)
 }
 
+// playRandomStory lets three replicas record changes. Pushes get lost, repeated and reordered, and pulls break off.
 func playRandomStory(t *rapid.T) {
 	w := newWorld("larry", "gary", "harry")
 	anyNode := rapid.SampledFrom(w.nodes)
