@@ -50,11 +50,11 @@ function findLine(error) {
   return line;
 }
 
-function explain(error, who, call) {
+function explain(error, who) {
   const line = findLine(error), place = line ? ` in line ${line}` : '';
   return new Mistake(error instanceof Impurity
     ? `${who} uses ${error.message}${place}, so no story would repeat: use the node's name and a counter in its state instead.`
-    : `${who} fails${place}: ${error instanceof Error ? error.message : JSON.stringify(error)}.`.slice(0, 300), { line, call });
+    : `${who} fails${place}: ${error instanceof Error ? error.message : JSON.stringify(error)}.`.slice(0, 300), { line });
 }
 
 function explainSyntax(error, source) {
@@ -118,33 +118,33 @@ export class Code {
 
   /** Calls a function with frozen values, and returns its result as JSON. */
   call(name, ...values) {
-    const before = performance.now();
-    let json;
     try {
-      json = toJSON(name, this.run(name, ...values));
-    } catch (mistake) {
+      const json = toJSON(name, this.run(name, ...values));
+      if (this.firstCalls.length < REPEATED_CALLS) this.firstCalls.push({ name, values, json });
+      return json;
+    } catch (error) {
+      const mistake = error instanceof Mistake ? error : explain(error, `\`${name}\``); // a getter in the result can throw
       throw Object.assign(mistake, { call: formatCall(name, values) });
     }
-    const now = performance.now();
-    this.spent += now - before;
-    // A slow computer slows the search as much as the calls, so the calls' share of the time keeps it from getting the blame.
-    if (this.spent > TIME_LIMIT && this.spent > .9 * (now - this.began)) {
-      throw new Mistake('Your functions are too slow for the thousands of calls of an attack: let each do less.');
-    }
-    if (this.firstCalls.length < REPEATED_CALLS) this.firstCalls.push({ name, values, json });
-    return json;
   }
 
   /** Calls a function, and returns its result unchecked. */
   run(name, ...values) {
+    const before = performance.now();
+    // A slow computer slows the search as much as the calls. So only calls that also take most of the time are too slow.
+    if (this.spent > TIME_LIMIT && this.spent > (before - this.began) / 2) {
+      throw new Mistake('Your functions are too slow for the thousands of calls of an attack: let each do less.');
+    }
     this.onCall(name);
     try {
-      return (0, this.functions[name])(...values);
+      return this.functions[name](...values);
     } catch (error) {
       const changed = error instanceof TypeError && this.findChangedArgument(name, values), line = findLine(error);
       if (!changed) throw explain(error, `\`${name}\``);
       throw new Mistake(`\`${name}\` changes its argument \`${changed}\`${line ? ` in line ${line}` : ''}: ` +
         `change a copy instead, such as \`structuredClone(${changed})\`.`, { line });
+    } finally {
+      this.spent += performance.now() - before;
     }
   }
 

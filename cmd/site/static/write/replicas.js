@@ -19,6 +19,7 @@ function remember(map, key, make) {
 /** The replicas that a task's nodes can reach with the learner's code. */
 export class Replicas {
   all = new Map();
+  characters = 0; // in all states that the code has returned
   admitters = new Set(); // the nodes that have ever let a car in
 
   constructor(task, code, nodes) {
@@ -67,6 +68,7 @@ export class Replicas {
   }
 
   find(node, json, facts) {
+    this.characters += json.length;
     const heard = `${facts.entries}/${facts.removed}`;
     return remember(this.all, `${node} ${heard} ${json}`, () => {
       const state = freeze(JSON.parse(json)), inside = union(liveEntries(facts).map(plateOf), []);

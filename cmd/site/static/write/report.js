@@ -47,7 +47,7 @@ function reportSuccess({ searches, sizes }, name) {
     create('h2', {}, 'Your code has survived'),
     paragraph(`The attack has tried every order of entries, exits, merges and one delayed message, with ${task.plates.length} cars:`),
     create('ul', {}, ...searches.map(({ nodes, steps, states }) =>
-      create('li', {}, `${nodes} nodes: all stories of up to ${steps} steps (${number(states)} states)`))),
+      create('li', {}, `${nodes} nodes: all stories of up to ${steps} steps (${number(states)} states of the cluster)`))),
     paragraph('That is no proof: a longer story could still break it.'),
     task.hasLimit ? paragraph(describeCost(searches)) : [],
     sizes ? reportSizes(sizes) : [],

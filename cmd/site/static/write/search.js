@@ -5,23 +5,28 @@
 import { liveEntries, unite } from './replicas.js';
 
 // Counts end the search, not a time, so that all computers give the same answer.
-const MAX_MOMENTS = 60_000, MAX_REPLICAS = 8_000;
+const MAX_MOMENTS = 100_000, MAX_REPLICAS = 8_000, MAX_CHARACTERS = 5_000_000;
 
 /** Returns the moments that one step leads to. Of equally short stories, the search prefers those with earlier steps. */
 function follow(replicas, before) {
   const { at, late, plates } = before, moments = [];
-  const add = (step, replica, changes) =>
-    moments.push({ at: at.map(old => old.node === replica.node ? replica : old), late, plates, step, before, ...changes });
+  const add = (step, replica, used = 0) => moments.push({
+    at: at.map(old => old.node === replica.node ? replica : old),
+    late: step.kind === 'send' ? replica : late,
+    plates: Math.max(plates, used),
+    step,
+    before,
+  });
   for (const mine of at) {
     const { node } = mine;
     // Any unused plate would give the same story, so try only one.
     for (let i = Math.min(plates, replicas.task.plates.length - 1); i >= 0; i--) {
       const plate = replicas.task.plates[i], kind = mine.inside.includes(plate) ? 'leave' : 'enter';
       const after = replicas[kind](mine, plate);
-      if (after) add({ kind, node, plate }, after, { plates: Math.max(plates, i + 1) });
+      if (after) add({ kind, node, plate }, after, i + 1);
     }
     for (const theirs of at) if (theirs !== mine) add({ kind: 'merge', node, theirs }, replicas.merge(mine, theirs));
-    if (!late) add({ kind: 'send', node }, mine, { late: mine });
+    if (!late) add({ kind: 'send', node }, mine);
     // The delayed message remains, so it can arrive again.
     else if (late.node !== node) add({ kind: 'arrive', node, theirs: late }, replicas.merge(mine, late));
   }
@@ -48,9 +53,10 @@ function check(replicas, { at, step }) {
 /** Returns { moment, failure }, or { steps, states } if no story of that many steps fails. */
 export function search(replicas) {
   const first = { at: replicas.nodes.map(node => replicas.start(node)), plates: 0 }, seen = new Set();
-  let level = [];
+  const isOver = () => seen.size > MAX_MOMENTS || replicas.all.size > MAX_REPLICAS || replicas.characters > MAX_CHARACTERS;
+  const level = [];
   const visit = moment => {
-    const key = `${moment.at.map(replica => replica.id)} ${moment.late?.id}`;
+    const key = String.fromCharCode(moment.late?.id ?? -1, ...moment.at.map(replica => replica.id)); // each ID fits 16 bits
     if (seen.has(key)) return;
     seen.add(key);
     level.push(moment);
@@ -60,7 +66,7 @@ export function search(replicas) {
   let found = visit(first), steps = 0;
   for (; !found && level.length; steps++) {
     for (const moment of level.splice(0)) {
-      if (seen.size > MAX_MOMENTS || replicas.all.size > MAX_REPLICAS) return { steps, states: seen.size };
+      if (isOver()) return { steps, states: seen.size };
       for (const next of follow(replicas, moment)) found ||= visit(next);
       if (found) break;
     }

@@ -57,7 +57,7 @@ function tellWrongRead({ wrong }, { replicas, moment, nameSteps }) {
     exit = isLost ? `, and of no exit that had seen ${them}` : `, but an exit has removed ${them}`;
   }
   const reason = `${node} has heard of ${entries.length ? nameSteps(entries) + exit : 'no such entry'}`;
-  const ending = [`At ${node}, \`read\` gave ${quote(got)}. Right is ${quote(right)}: ${reason}.`, tellOutlook(replicas, moment)].flat();
+  const ending = [`At ${node}, \`read\` gave ${quote(got)}. The right answer is ${quote(right)}: ${reason}.`, tellOutlook(replicas, moment)].flat();
   return { title, ending, blamed: [node] };
 }
 
@@ -68,7 +68,7 @@ function tellOverfull({ entries }, { replicas, moment }) {
     title: `${entries.length} cars are in ${replicas.task.spaces} spaces`,
     ending: [
       `\`read\` gave ${list(reads)}. No exit has removed the entries of ${list(cars)}.`,
-      `Right is at most ${replicas.task.spaces} such entries in all, also before the nodes have merged.`,
+      `At most ${replicas.task.spaces} such entries may exist at any time, even before the nodes have merged.`,
     ],
     blamed: [moment.step.node],
   };
@@ -82,7 +82,7 @@ function tellRefusal({ plate }, { replicas, moment }) {
     lastStep: { kind: 'refuse', plate, lots: toLots(moment), sentence: `${plate} asks at each node, and each refuses.`, call },
     ending: [
       `All nodes have heard of everything, and \`read\` gave ${quote(got)}. So ${free === 1 ? 'one space is' : `${free} spaces are`} free.`,
-      `Right is that one of the nodes lets ${plate} in.`,
+      `One of the nodes must let ${plate} in.`,
     ],
     blamed: [],
   };

@@ -38,7 +38,9 @@ function leave(state, node, plate) {
 }
 function merge(mine, theirs) {
   const merged = {};
-  for (const node in mine) merged[node] = Math.max(mine[node], theirs[node]);
+  for (const node in mine) {
+    merged[node] = Math.max(mine[node], theirs[node]);
+  }
   return merged;
 }
 function read(state) {

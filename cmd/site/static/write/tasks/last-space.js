@@ -17,20 +17,23 @@ export default {
 function enter(state, node, plate) {
   if (inside(state).length >= state.spaces) return null;
   const count = state.count + 1;
-  return { ...state, count, entries: { ...state.entries, [node + count]: plate } };
+  const entries = { ...state.entries, [node + count]: plate };
+  return { ...state, count, entries };
 }
 ${LEAVE_MERGE_READ}`,
 
   answer: `// Escrow: each space belongs to one node.
 function start(node, nodes, spaces) {
-  const share = Math.ceil((spaces - nodes.indexOf(node)) / nodes.length);
+  const rank = nodes.indexOf(node);
+  const share = Math.ceil((spaces - rank) / nodes.length);
   return { share, count: 0, entries: {}, removed: [] };
 }
 function enter(state, node, plate) {
   const own = inside(state).filter(id => id.startsWith(node));
   if (own.length >= state.share) return null;
   const count = state.count + 1;
-  return { ...state, count, entries: { ...state.entries, [node + count]: plate } };
+  const entries = { ...state.entries, [node + count]: plate };
+  return { ...state, count, entries };
 }
 ${LEAVE_MERGE_READ}`,
 };

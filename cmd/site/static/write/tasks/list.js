@@ -43,38 +43,44 @@ function read(state) {
 }
 `,
 
-  answer: `// An add-wins set: each entry has an ID, and an exit leaves tombstones.
+  answer: `// An add-wins set: entries have IDs, and exits leave tombstones.
 function start(node, nodes, spaces) {
   return { count: 0, entries: {}, removed: [] };
 }
 function enter(state, node, plate) {
   const count = state.count + 1;
-  return { ...state, count, entries: { ...state.entries, [node + count]: plate } };
+  const entries = { ...state.entries, [node + count]: plate };
+  return { ...state, count, entries };
 }
 ${LEAVE_MERGE_READ}`,
 
-  smallAnswer: `// Each entry has a dot, and a version vector replaces the tombstones.
+  smallAnswer: `// Entries have dots, and a version vector replaces tombstones.
 function start(node, nodes, spaces) {
-  return { seen: Object.fromEntries(nodes.map(name => [name, 0])), entries: [] };
+  const seen = Object.fromEntries(nodes.map(name => [name, 0]));
+  return { seen, entries: [] };
 }
-function enter({ seen, entries }, node, plate) {
-  const seq = seen[node] + 1;
-  return { seen: { ...seen, [node]: seq }, entries: [...entries, { node, seq, plate }] };
+function enter(state, node, plate) {
+  const seq = state.seen[node] + 1;
+  const entries = [...state.entries, { node, seq, plate }];
+  return { seen: { ...state.seen, [node]: seq }, entries };
 }
 function leave({ seen, entries }, node, plate) {
-  return { seen, entries: entries.filter(entry => entry.plate !== plate) };
+  return { seen, entries: entries.filter(e => e.plate !== plate) };
 }
 function merge(mine, theirs) {
-  const isNewTo = (state, entry) => entry.seq > state.seen[entry.node];
-  const has = (state, { node, seq }) => state.entries.some(e => e.node === node && e.seq === seq);
-  const kept = mine.entries.filter(entry => has(theirs, entry) || isNewTo(theirs, entry));
-  const added = theirs.entries.filter(entry => isNewTo(mine, entry));
+  const isNewTo = (state, e) => e.seq > state.seen[e.node];
+  const isRemovedIn = (state, e) => !isNewTo(state, e) &&
+    !state.entries.some(o => o.node === e.node && o.seq === e.seq);
+  const kept = mine.entries.filter(e => !isRemovedIn(theirs, e));
+  const added = theirs.entries.filter(e => isNewTo(mine, e));
   const seen = {};
-  for (const node in mine.seen) seen[node] = Math.max(mine.seen[node], theirs.seen[node]);
+  for (const node in mine.seen) {
+    seen[node] = Math.max(mine.seen[node], theirs.seen[node]);
+  }
   return { seen, entries: [...kept, ...added] };
 }
 function read(state) {
-  return [...new Set(state.entries.map(entry => entry.plate))];
+  return [...new Set(state.entries.map(e => e.plate))];
 }
 `,
 };

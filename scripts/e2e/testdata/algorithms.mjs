@@ -1,0 +1,171 @@
+// What learners may write on write.html: right and wrong algorithms for each task, and code that the attack cannot use.
+import { TASKS } from '../../../cmd/site/static/write/tasks.js';
+
+/** Returns code with the given functions, as source text. */
+const code = functions => Object.entries(functions).map(([name, f]) => `const ${name} = ${f};\n`).join('');
+
+/** Returns code in which a part is replaced. */
+function change(source, part, replacement) {
+  if (!source.includes(part)) throw new Error(`the code lacks ${part}`);
+  return source.replace(part, replacement);
+}
+
+const union = (a, b) => [...new Set([...a, ...b])];
+const { count, list, 'last-space': lastSpace } = TASKS;
+
+const number = { start: () => 0, enter: n => n + 1, leave: n => n, read: n => n };
+const plates = {
+  start: () => [],
+  enter: (state, node, plate) => [...state, plate],
+  leave: (state, node, plate) => state.filter(other => other !== plate),
+  read: state => state,
+};
+const ids = { union, start: () => [], leave: state => state, merge: (mine, theirs) => union(mine, theirs), read: state => state.length };
+const byPlate = {
+  start: () => ({}),
+  enter: (state, node, plate) => ({ ...state, [plate]: (state[plate] ?? 0) + 1 }),
+  leave: (state, node, plate) => ({ ...state, [plate]: state[plate] + 1 }),
+  merge: (mine, theirs) => ({ ...mine, ...Object.fromEntries(Object.entries(theirs).filter(([key, n]) => n > (mine[key] ?? 0))) }),
+  read: state => Object.keys(state).filter(plate => state[plate] % 2),
+};
+const log = {
+  start: node => ({ clock: 0, changes: [] }),
+  enter: ({ clock, changes }, node, plate) => ({ clock: clock + 1, changes: [...changes, { id: node + clock, plate, removes: null }] }),
+  leave: ({ clock, changes }, node, plate) => ({
+    clock: clock + 1,
+    changes: [...changes, { id: node + clock, plate, removes: changes.filter(c => c.plate === plate).map(c => c.id) }],
+  }),
+  merge: (mine, theirs) => ({
+    clock: Math.max(mine.clock, theirs.clock) + 1,
+    changes: [...mine.changes, ...theirs.changes.filter(c => !mine.changes.some(other => other.id === c.id))],
+  }),
+  read: ({ changes }) => changes.filter(c => !c.removes && !changes.some(exit => exit.removes?.includes(c.id))).map(c => c.plate),
+};
+const withShare = share => change(lastSpace.answer, 'Math.ceil((spaces - rank) / nodes.length)', share);
+
+export const RIGHT = {
+  count: {
+    'the answer': count.answer,
+    'a set of IDs': code({ ...ids, enter: (state, node) => [...state, node + state.length] }),
+    'a log with repetitions': code({
+      ...ids,
+      enter: (state, node) => [...state, node + state.length],
+      merge: (mine, theirs) => [...mine, ...theirs],
+      read: state => new Set(state).size,
+    }),
+  },
+  list: {
+    'the answer': list.answer,
+    'the answer without tombstones': list.smallAnswer,
+    'a log with a clock that each merge advances': code(log),
+  },
+  'last-space': {
+    'the answer': lastSpace.answer,
+    'the first node is the doorkeeper': withShare('rank === 0 ? spaces : 0'),
+    'the last node is the doorkeeper': withShare('rank === nodes.length - 1 ? spaces : 0'),
+  },
+};
+
+// Each wrong algorithm has the length of its shortest story, and words of that story.
+export const WRONG = {
+  count: {
+    'the larger number': [count.first, 3, 'they agree, but have lost a car'],
+    'the sum': [code({ ...number, merge: (mine, theirs) => mine + theirs }), 3, 'counts too many cars'],
+    'their number': [code({ ...number, merge: (mine, theirs) => theirs }), 2, 'larry has lost a car'],
+    'my number': [code({ ...number, merge: mine => mine }), 2, 'the nodes differ: larry reads `1` and gary reads `0`'],
+    'a set of plates': [code({ ...ids, enter: (state, node, plate) => union(state, [plate]) }), 3, 'entries of steps 1 and 3'],
+    'IDs without the node': [code({ ...ids, enter: state => [...state, state.length] }), 3, 'gave `1`. The right answer is `2`'],
+    'an exit counts down': [code({ ...number, leave: n => n - 1, merge: 'Math.max' }), 2, 'TAXI leaves'],
+    'their numbers, unless they are 0': [
+      change(count.answer, 'Math.max(mine[node], theirs[node])', 'theirs[node] || mine[node]'), 4, 'larry has lost a car'],
+    'only two numbers': [change(count.answer, 'Object.values(state)', '[state.larry, state.gary]'), 1, 'comes in at harry'],
+  },
+  list: {
+    'the union': [list.first, 4, 'they agree, but have a car too many'],
+    'their list': [code({ ...plates, merge: (mine, theirs) => theirs }), 2, 'they agree, but have lost a car'],
+    'my list': [code({ ...plates, merge: mine => mine }), 2, 'the nodes differ'],
+    'a tombstone for each plate': [code({
+      union,
+      start: () => [[], []],
+      enter: ([added, removed], node, plate) => [union(added, [plate]), removed],
+      leave: ([added, removed], node, plate) => [added, union(removed, [plate])],
+      merge: (mine, theirs) => [union(mine[0], theirs[0]), union(mine[1], theirs[1])],
+      read: ([added, removed]) => added.filter(plate => !removed.includes(plate)),
+    }), 3, 'the entry of step 3, and of no exit'],
+    'the last writer wins': [code({
+      start: () => ({ time: 0, plates: [] }),
+      enter: ({ time, plates }, node, plate) => ({ time: time + 1, plates: [...plates, plate] }),
+      leave: ({ time, plates }, node, plate) => ({ time: time + 1, plates: plates.filter(other => other !== plate) }),
+      merge: (mine, theirs) => theirs.time >= mine.time ? theirs : mine,
+      read: state => state.plates,
+    }), 3, 'larry has lost TAXI'],
+    'a count of changes for each plate': [code(byPlate), 4, 'has lost TAXI'],
+    'IDs without the node': [change(list.answer, 'node + count', 'count'), 3, 'has lost'],
+    'an exit removes all cars': [change(list.answer, 'state.entries[id] === plate', 'true'), 3, 'has lost'],
+    'an exit removes one entry': [change(list.answer, '...seen]', 'seen[0]]'), 4, 'entries of steps 1 and 2, but an exit has removed them'],
+    'a car that never came': [change(list.first, 'return [];', "return ['GHOST'];"), 0, 'lists a car that it has not heard of'],
+  },
+  'last-space': {
+    'each node fills the lot': [lastSpace.first, 3, '3 cars are in 2 spaces'],
+    'shares rounded up': [withShare('Math.ceil(spaces / nodes.length)'), 3, 'PINK comes in at harry'],
+    'shares rounded down': [withShare('Math.floor(spaces / nodes.length)'), 1, '2 spaces are free'],
+    'nobody gets in': [withShare('0'), 1, 'each refuses'],
+    'a doorkeeper with one space': [withShare('rank === 0 ? 1 : 0'), 3, 'one space is free'],
+    'a share never comes back': [change(lastSpace.answer, 'own.length', 'state.count'), 6, 'nobody gets in'],
+    'all cars count against a share': [change(lastSpace.answer, 'id.startsWith(node)', 'true'), 3, 'One of the nodes must let BLUE in'],
+    'a merge takes their share': [change(withShare('rank === 0 ? spaces : 0'), '...mine, entries', '...mine, share: theirs.share, entries'),
+      2, 'nobody gets in'],
+    'a merge forgets exits': [change(lastSpace.answer, ', ...theirs.removed', ''), 3, 'gary lists a car that has left'],
+  },
+};
+
+// This counter believes what a node says about itself, which is right unless the message is old.
+export const NEEDS_DELAY = code({
+  start: node => ({ node, counts: {} }),
+  enter: ({ counts }, node) => ({ node, counts: { ...counts, [node]: (counts[node] ?? 0) + 1 } }),
+  leave: state => state,
+  merge: (mine, theirs) => ({ ...mine, counts: { ...theirs.counts, ...mine.counts, [theirs.node]: theirs.counts[theirs.node] ?? 0 } }),
+  read: ({ counts }) => Object.values(counts).reduce((sum, n) => sum + n, 0),
+});
+
+const enter = body => change(list.first, 'return [...state, plate];', body); // in line 5
+
+// Code for the task list, and words of the sentence about it.
+export const MISTAKES = [
+  ['', 'lacks `function start(node, nodes, spaces)`'],
+  [change(list.first, 'function merge', 'function Merge'), 'lacks `function merge(mine, theirs)`'],
+  [enter('return [...state, plate;'), 'syntax error'],
+  [`${list.first}oops();`, 'Your code fails in line 16: oops is not defined'],
+  [enter('return state.cars.concat(plate);'), '`enter` fails in line 5'],
+  [enter('throw "no";'), '`enter` fails: "no"'],
+  [enter('return enter(state, node, plate);'), '`enter` fails in line'],
+  [enter('state.push(plate); return state;'), '`enter` changes its argument `state` in line 5'],
+  [enter('state.count = 1; return state;'), '`enter` changes its argument `state` in line 5'],
+  [change(list.first, 'return [...new', 'theirs.push(...mine, 1); return [...new'), '`merge` changes its argument `theirs` in line 11'],
+  [change(list.first, 'return [];', 'nodes.sort(); return [];'), '`start` changes its argument `nodes` in line 2'],
+  [enter('return [Math.random()];'), '`enter` uses randomness in line 5'],
+  [enter('return [crypto.randomUUID()];'), '`enter` uses randomness in line 5'],
+  [enter('return [Date.now()];'), '`enter` uses a clock in line 5'],
+  [enter('return [new Date().getTime()];'), '`enter` uses a clock in line 5'],
+  [enter('return [performance.now()];'), '`enter` uses a clock in line 5'],
+  [`let n = 0;${change(list.answer, 'node + count', '++n')}`, '`enter` returns different results for the same arguments'],
+  [code({ ...plates, lot: 'new Set()', enter: (state, node, plate) => [...lot.add(plate)], merge: mine => mine, read: () => [...lot] }),
+    'returns different results'],
+  [change(list.answer, 'node + count', 'globalThis.Math.random()'), 'different results'],
+  [enter('[...state, plate];'), '`enter` returns undefined'],
+  [enter('return null;'), 'every car gets in'],
+  [enter('return new Set([plate]);'), 'not JSON, because it has an instance of Set'],
+  [enter('return { cars: new Map() };'), 'an instance of Map'],
+  [change(list.first, 'function enter', 'async function enter'), 'an instance of Promise'],
+  [enter('return [state[plate] + 1];'), 'it has NaN'],
+  [enter('return { plate: state.plate };'), 'it has undefined'],
+  [enter('return [() => plate];'), 'it has a function'],
+  [enter('return [1n];'), 'it has a bigint'],
+  [enter('return Object.assign([], { [plate]: 1 });'), 'an array with named properties'],
+  [enter('return { get cars() { return oops; } };'), '`enter` fails in line 5: oops is not defined'],
+  [enter('const loop = []; loop.push(loop); return loop;'), 'contains itself'],
+  [enter('return new Array(1e9);'), 'more than 10,000 characters'],
+  [enter('return [plate.repeat(1e6)];'), 'more than 10,000 characters'],
+  [change(list.answer, 'const entries = { ...mine', 'Array.from({ length: 1e5 }, String).sort(); $&'), 'too slow'],
+  [enter('return { plate };'), '`read` returns `{"plate":"TAXI"}`, but must return an array of plates'],
+];
