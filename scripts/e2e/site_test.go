@@ -62,19 +62,24 @@ func TestSite(t *testing.T) {
 			}
 		}
 	})
-	t.Run("runs", func(t *testing.T) {
-		if _, err := exec.LookPath("node"); err != nil {
-			t.Skip("Node is missing (Debian: nodejs)")
-		}
-		c := exec.Command("node", "--test", "--test-reporter=spec", "scripts/e2e/testdata/runs.test.mjs")
-		c.Env = append(os.Environ(), "SITE="+dir)
-		if out, err := c.CombinedOutput(); err != nil {
-			t.Errorf("%v\n%s", err, out)
-		}
-	})
+	t.Run("runs", func(t *testing.T) { runNodeTests(t, "runs.test.mjs", dir) })
 	t.Run("browser", func(t *testing.T) { testSiteInBrowser(t, dir) })
 	t.Run("story", func(t *testing.T) { testSiteStory(t, dir) })
+	t.Run("write", func(t *testing.T) { testSiteWrite(t, dir) })
 	t.Run("static host", func(t *testing.T) { testSiteOnStaticHost(t, dir) })
+}
+
+// runNodeTests runs a file of testdata in Node, with the directory of the site in the variable SITE.
+func runNodeTests(t *testing.T, file, dir string) {
+	t.Helper()
+	if _, err := exec.LookPath("node"); err != nil {
+		t.Skip("Node is missing (Debian: nodejs)")
+	}
+	c := exec.Command("node", "--test", "--test-reporter=spec", "scripts/e2e/testdata/"+file)
+	c.Env = append(os.Environ(), "SITE="+dir)
+	if out, err := c.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
 }
 
 // serveSite serves the files of the site below a path, as a plain web server does. With unpacks, it makes the browser

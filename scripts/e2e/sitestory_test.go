@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -19,16 +18,7 @@ import (
 
 // The first page of the site tells a story.
 func testSiteStory(t *testing.T, dir string) {
-	t.Run("recording", func(t *testing.T) {
-		if _, err := exec.LookPath("node"); err != nil {
-			t.Skip("Node is missing (Debian: nodejs)")
-		}
-		c := exec.Command("node", "--test", "--test-reporter=spec", "scripts/e2e/testdata/story.test.mjs")
-		c.Env = append(os.Environ(), "SITE="+dir)
-		if out, err := c.CombinedOutput(); err != nil {
-			t.Errorf("%v\n%s", err, out)
-		}
-	})
+	t.Run("recording", func(t *testing.T) { runNodeTests(t, "story.test.mjs", dir) })
 	t.Run("phone", func(t *testing.T) { testStoryOnPhone(t, dir) })
 	t.Run("picture", func(t *testing.T) { testStoryInReadme(t, dir) })
 }

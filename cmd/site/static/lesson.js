@@ -1,9 +1,20 @@
-// Where a lesson leads: to its exercise, to the next lesson, or back to the place at which the learner has broken it.
+// Where a lesson leads: to its exercise, to a task of write.html, to the next lesson, or back to the place at which the
+// learner has broken it.
 import { first, lesson, newScenario } from './start.js';
 import { openStorage } from './storage.js';
 import { $, setText } from './page/dom.js';
 
 const KEY = `parking exercise ${lesson}`;
+
+/** Turns the address of a task into a link. A lesson writes it as code, because only the site has that page. */
+function linkTasks() {
+  for (const code of document.querySelectorAll('#show :not(a) > code')) {
+    if (!code.textContent.startsWith('write.html#')) continue;
+    const link = Object.assign(document.createElement('a'), { href: code.textContent });
+    code.replaceWith(link);
+    link.append(code);
+  }
+}
 
 export class Lesson {
   constructor(page) {
@@ -44,5 +55,6 @@ export class Lesson {
     $('#practise').classList.toggle('primary', isWrong);
     setText($('#practise'), isWrong ? 'Change my session' : 'Do the exercise');
     $('#onward a').hidden = !isDone;
+    linkTasks();
   }
 }

@@ -1,0 +1,94 @@
+//go:build long
+
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// On write.html, learners write a merge, and the page attacks it.
+func testSiteWrite(t *testing.T, dir string) {
+	t.Run("algorithms", func(t *testing.T) { runNodeTests(t, "write.test.mjs", dir) })
+	t.Run("phone", func(t *testing.T) { testWritingOnPhone(t, dir) })
+	t.Run("lesson", func(t *testing.T) {
+		server, _ := serveSite(t, dir, false)
+		p := openSite(t, startBrowser(t), server.URL+"/some/where/lesson-5.html")
+		const link = `document.querySelector('#show a[href="write.html#list"]')`
+		for evaluate[bool](p, `!parking.show.slide?.outcome && !`+link) {
+			p.playSlide()
+		}
+		p.await("a slide links to the task", link)
+	})
+}
+
+// attack replaces the learner's code, attacks it, and checks the outcome and some words of the result.
+func (p *tab) attack(code, outcome, words string) {
+	p.t.Helper()
+	evaluate[bool](p, `(code => !void (code.focus(), code.select()))(document.querySelector('#code'))`)
+	p.send(code)
+	p.click("Attack")
+	p.await("the attack has ended", `document.querySelector('[data-outcome]')`)
+	got := evaluate[string](p, `(result => result.dataset.outcome + ' ' + result.innerText)(document.querySelector('[data-outcome]'))`)
+	if !strings.HasPrefix(got, outcome) || !strings.Contains(got, words) {
+		p.t.Errorf("got %s\nwant %s with %q", got, outcome, words)
+	}
+	p.await("the result is on the screen, and nothing is too wide", `document.documentElement.scrollWidth <= innerWidth &&
+		(box => box.top >= 0 && box.bottom <= innerHeight)(document.querySelector('#result h2').getBoundingClientRect())`)
+}
+
+// awaitLots waits until the story shows these states below the lots, and so many cars.
+func (p *tab) awaitLots(states string, cars int) {
+	p.t.Helper()
+	p.await(fmt.Sprintf("the lots show %s and %d cars", states, cars), fmt.Sprintf(`document.querySelectorAll('.car').length === %d &&
+		[...document.querySelectorAll('#states .shown pre')].map(state => state.textContent).join(' ') === %q`, cars, states))
+}
+
+func testWritingOnPhone(t *testing.T, dir string) {
+	server, downloads := serveSite(t, dir, false)
+	p := openAddress(t, startBrowser(t), "the site", server.URL+"/some/where/write.html#list")
+	p.do(chromedp.EmulateViewport(390, 700))
+	p.awaitText("#goal", "the plates in the lot")
+	first := evaluate[string](p, `document.querySelector('#code').value`)
+	answer := evaluate[string](p, `document.querySelector('#answer').textContent`)
+
+	p.attack(first, "broken", "Broken in 4 steps: larry lists a car that has left")
+	p.awaitLots(`["TAXI"] ["TAXI"]`, 2)
+	p.click("TAXI leaves at larry")
+	p.awaitLots(`[] ["TAXI"]`, 1)
+	p.checkStoryAccessibility()
+	p.click("Play again")
+	p.awaitLots(`["TAXI"] []`, 1)
+	p.awaitLots(`["TAXI"] ["TAXI"]`, 2)
+
+	// Only a browser tells the line of a syntax error, and can end a loop.
+	inLine5 := func(text string) string { return strings.Replace(first, "return [...state, plate];", text, 1) }
+	p.attack(inLine5("return [...state, plate;"), "error", "Line 5 has a syntax error")
+	p.attack(inLine5("return [“TAXI”];"), "error", "Line 5 has a syntax error: it has typographic quotes")
+	p.attack(inLine5("if (plate) {"), "error", "The code ends too early, in line 15")
+	p.attack(inLine5("while (true);"), "error", "enter does not end")
+	p.attack(inLine5(`throw new Error("<b>x</b>");`), "error", "enter fails in line 5: <b>x</b>")
+	p.checkStoryAccessibility()
+
+	p.attack(answer, "kept", "3 nodes: all stories of up to 6 steps")
+	p.awaitText("#result table", "without tombstones58 bytes")
+	p.checkStoryAccessibility()
+
+	evaluate[bool](p, `!document.querySelector('#result a[href="#last-space"]').click()`)
+	p.await("the next task has no result yet", `!document.querySelector('[data-outcome]')`)
+	doorkeeper := strings.Replace(evaluate[string](p, `document.querySelector('#answer').textContent`),
+		"Math.ceil((spaces - rank) / nodes.length)", "rank ? 0 : spaces", 1)
+	p.attack(doorkeeper, "kept", "larry is a single doorkeeper")
+
+	p.do(chromedp.Reload())
+	p.await("a reload keeps the code", fmt.Sprintf(`document.querySelector('#code').value === %q`, doorkeeper))
+	evaluate[bool](p, `!void (location.hash = '#list')`)
+	p.await("each task keeps its own code", fmt.Sprintf(`document.querySelector('#code').value === %q`, answer))
+	p.wantClean()
+	if downloads.Load() > 0 {
+		t.Error("the page has downloaded the nodes")
+	}
+}
