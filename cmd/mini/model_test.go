@@ -106,7 +106,7 @@ func (w *world) plates(node string) []string {
 func (w *world) check() error {
 	for _, node := range w.nodes {
 		if m := w.models[node].withoutGaps(); m.hasAllCauses() && !slices.Equal(w.plates(node), m.plates()) {
-			return fmt.Errorf("%s lists %v, but an add-wins set lists %v", node, w.plates(node), m.plates())
+			return fmt.Errorf("%s lists %v, but should list %v", node, w.plates(node), m.plates())
 		}
 	}
 	return nil
