@@ -13,7 +13,7 @@ for (const [name, task] of Object.entries(TASKS)) {
       const result = attack(task, source);
       assert.equal(result.outcome, 'kept', JSON.stringify(result));
       assert.deepEqual(result.searches.map(search => search.nodes), [2, 3]);
-      if (what.includes('answer')) assert.ok(result.searches.every(search => search.steps >= 6), JSON.stringify(result));
+      if (what.includes('answer')) assert.ok(result.searches.every(({ nodes, steps }) => steps >= 9 - nodes), JSON.stringify(result));
       assert.equal(result.searches[1].admitters.length === 1, what.includes('doorkeeper'));
       if (name !== 'list') return;
       assert.ok(result.sizes.small < 100);
@@ -37,14 +37,14 @@ test('a story has a late message if only that breaks the code', () => {
     'TAXI comes in at larry.',
     'gary merges the state of larry.',
     'The message of step 1 reaches gary late.',
-    'At gary, `read` gave `0`. The right answer is `1`: gary has heard of the entry of step 2.',
+    'At gary, `read` gave `0`. The right answer is `1`: gary has heard of the entry of step 2, and each entry counts once.',
     'More merges would repair this, but `read` must be right after each step.',
   ]);
 });
 
 test('large states shorten the search', () => {
   const { searches } = attack(TASKS.list, TASKS.list.answer.replace('count: 0', '$&, ballast: Array(3000).fill(0)'));
-  assert.ok(searches.every(({ steps, states }) => steps >= 3 && states < 20_000), JSON.stringify(searches));
+  assert.ok(searches.every(({ steps, states }) => steps >= 3 && states < 10_000), JSON.stringify(searches));
 });
 
 for (const [source, words] of MISTAKES) {
@@ -56,6 +56,6 @@ for (const [source, words] of MISTAKES) {
 }
 
 test('the form in which code was saved does not matter', () => {
-  const { first } = TASKS.list;
-  assert.deepEqual(attack(TASKS.list, `\uFEFF${first.replaceAll('\n', '\r\n').replaceAll(' ', '\u00A0')}// end`), attack(TASKS.list, first));
+  const { first } = TASKS.list, saved = `\uFEFF${first.replaceAll('\n', '\r\n').replaceAll(' ', '\u00A0')}// end`;
+  assert.deepEqual(attack(TASKS.list, saved), attack(TASKS.list, first));
 });

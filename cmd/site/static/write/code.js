@@ -133,7 +133,7 @@ export class Code {
     const before = performance.now();
     // A slow computer slows the search as much as the calls. So only calls that also take most of the time are too slow.
     if (this.spent > TIME_LIMIT && this.spent > (before - this.began) / 2) {
-      throw new Mistake('Your functions are too slow for the thousands of calls of an attack: let each do less.');
+      throw new Mistake('Your functions are too slow for the thousands of calls of an attack: let each do less, and log nothing.');
     }
     this.onCall(name);
     try {

@@ -3,6 +3,7 @@ import { $, create } from '../story/dom.js';
 import { draw } from '../story/drawing.js';
 
 const COLOURS = { TAXI: 'yellow', BLUE: 'blue', PINK: 'pink' };
+const WAITS_AT = .4; // the share of its cable at which the delayed message waits
 const prefersStills = matchMedia('(prefers-reduced-motion: reduce)');
 let timer; // for the next frame
 
@@ -13,37 +14,45 @@ function toFrames({ start, steps }, number) {
   const { kind, node, plate, from, lots = start } = steps[number - 1] ?? {}, before = steps[number - 2]?.lots ?? start;
   // The delayed message waits on the cable to the node that it reaches first, as long as it will still arrive somewhere.
   const sent = steps.findIndex(step => step.kind === 'send'), arrives = steps.slice(number).find(step => step.kind === 'arrive');
-  const waiting = arrives && sent < number ? [{ from: arrives.from, to: arrives.node, colour: 'pink', share: .3 }] : [];
+  const waiting = arrives && sent < number ? [{ from: arrives.from, to: arrives.node, colour: 'pink', share: WAITS_AT }] : [];
   const end = { lots, messages: waiting, isDone: true, duration: number ? 1300 : 500 };
   if (kind === 'refuse') return [{ ...end, arrival: () => ({ ...toCar(plate), isRefused: true }) }];
   if (kind === 'enter') return [{ lots: before, messages: waiting, arrival: at => at === node && toCar(plate), duration: 500 }, end];
   if (!from) return [end];
-  const [colour, first, others] = kind === 'arrive' ? ['pink', .3, []] : ['white', 0, waiting];
-  const travel = i => ({ lots: before, messages: [...others, { from, to: node, colour, share: first + (1 - first) * i / 15 }], duration: 60 });
-  return [...Array.from({ length: 16 }, (_, i) => travel(i)), end];
+  const [colour, first, others] = kind === 'arrive' ? ['pink', WAITS_AT, []] : ['white', 0, waiting];
+  const toFrame = share => ({ lots: before, messages: [...others, { from, to: node, colour, share }], duration: 60 });
+  return [...Array.from({ length: 16 }, (_, i) => toFrame(first + (1 - first) * i / 15)), end];
 }
 
-function toPicture({ lots, messages, arrival }, { node: actor, plate }, blamed, task) {
+function toPicture({ lots, messages, arrival }, step, blame, task) {
+  const toNote = ({ node, got }) => {
+    const isBlamed = node === blame?.node, text = task.counts ? `counts ${got}` : isBlamed && blame.note;
+    return text && { text, tone: isBlamed && 'bad' };
+  };
   return {
     isRow: true,
-    lots: lots.map(({ node, plates, got }, i) => ({
-      name: node,
+    lots: lots.map((lot, i) => ({
+      name: lot.node,
       spaces: task.spaces,
-      cars: plates.slice(0, task.spaces + 2).map(toCar),
-      gates: [{ number: i + 1, isOpen: node === actor && Boolean(plate) }],
-      arrival: arrival?.(node),
-      note: task.counts ? { text: `counts ${got}`, tone: blamed.includes(node) && 'bad' } : blamed.includes(node) && { text: 'wrong', tone: 'bad' },
+      cars: lot.plates.slice(0, task.spaces + 2).map(toCar),
+      gates: [{ number: i + 1, isOpen: lot.node === step?.node && Boolean(step.plate) }],
+      arrival: arrival?.(lot.node),
+      note: toNote(lot),
     })),
     cables: lots.flatMap(({ node: from }, i) => lots.slice(i + 1).map(({ node: to }) => ({ from, to }))),
     messages,
   };
 }
 
-/** Returns JSON with spaces, at which a line can break, and with a line for each field of a long object. */
+/** Writes a state as JavaScript. A long object gets a line for each field. */
 function formatState(state) {
-  const short = value => JSON.stringify(value, null, 1).replace(/(?<=[[{])\n *|\n *(?=[\]}])/g, '').replace(/\n */g, ' ');
-  if (short(state).length < 30 || Array.isArray(state) || typeof state !== 'object') return short(state);
-  return `{ ${Object.entries(state).map(([key, value]) => `${short(key)}: ${short(value)}`).join(',\n  ')} }`;
+  const formatFields = object => Object.entries(object).map(([key, value]) => `${/^\w+$/.test(key) ? key : write(key)}: ${write(value)}`);
+  function write(value) {
+    if (Array.isArray(value)) return `[${value.map(write).join(', ')}]`;
+    return value && typeof value === 'object' ? `{${formatFields(value).join(', ')}}` : JSON.stringify(value);
+  }
+  const text = write(state);
+  return text.length > 30 && text.startsWith('{') ? `{${formatFields(state).join(',\n ')}}` : text;
 }
 
 /** Shows one of an element's children. The others keep their room, so that nothing below them jumps. */
@@ -56,10 +65,10 @@ export function stopFilm() {
 
 /** Shows a story of tell.js, and plays it once. */
 export function showFilm(story, task) {
-  const { start, steps, blamed } = story, svg = $('.lots'), last = steps.length;
+  const { start, steps, blame } = story, svg = $('.lots'), last = steps.length;
   function play(number, until, [frame, ...rest] = toFrames(story, number).slice(prefersStills.matches ? -1 : 0)) {
     clearTimeout(timer);
-    draw(svg, toPicture(frame, steps[number - 1] ?? {}, number === last && frame.isDone ? blamed : [], task));
+    draw(svg, toPicture(frame, steps[number - 1], number === last && frame.isDone ? blame : undefined, task));
     svg.ariaLabel = frame.lots.map(({ node, got }) => `${node} reads ${JSON.stringify(got)}.`).join(' ');
     showOnly($('#states'), frame.isDone ? number : number - 1);
     showOnly($('#calls'), number - 1);
@@ -69,7 +78,11 @@ export function showFilm(story, task) {
   }
   const toState = ({ node, state }, step) => create('pre', { className: node === step.node ? 'changed' : '' }, formatState(state));
   $('#states').replaceChildren(...[{ lots: start }, ...steps].map(step => create('div', {}, ...step.lots.map(lot => toState(lot, step)))));
-  $('#calls').replaceChildren(...steps.map(({ call }, i) => create('p', {}, ...call ? [`The call in step ${i + 1}:`, create('samp', {}, call)] : [])));
+  $('#calls').replaceChildren(...steps.map(({ call }, i) =>
+    create('p', {}, call ? `Your code in step ${i + 1}:` : '', create('samp', {}, call ?? ''))));
+  $('#legend').textContent = task.counts
+    ? 'Each lot shows the cars that the node has heard of, and what it counts. Below is its state.'
+    : 'Each lot shows the cars that the node reads. Below is its state.';
   $('#steps').replaceChildren(...steps.map(({ sentence }, i) =>
     create('li', {}, create('button', { onclick: () => play(i + 1, i + 1) }, sentence))));
   $('#replay').onclick = () => play(0, last);

@@ -18,7 +18,8 @@ function showTask() {
   $('#tasks').replaceChildren(...Object.entries(TASKS).map(([other, { title }], i) =>
     create('a', { href: `#${other}`, ariaCurrent: other === name ? 'page' : null }, `${i + 1}. ${title}`)));
   $('#goal').replaceChildren(...format(task.goal));
-  $('#hint').replaceChildren(...format(task.hint), ' See ', create('a', { href: `lesson-${task.lesson}.html` }, `lesson ${task.lesson}`), '.');
+  const lesson = create('a', { href: `lesson-${task.lesson}.html` }, `lesson ${task.lesson}`);
+  $('#hint').replaceChildren(...format(task.hint), ' See ', lesson, '.');
   $('#answer').textContent = task.answer;
   $('#small').hidden = !task.smallAnswer;
   $('#small pre').textContent = task.smallAnswer;

@@ -6,7 +6,7 @@ import { Mistake, formatCall, freeze } from './code.js';
 // They travel with each state, and say what read must return.
 const union = (a, b) => [...new Set([...a, ...b])].sort();
 export const plateOf = entry => entry.split(' ')[0];
-export const nodeOf = entry => entry.split(' ')[1];
+const nodeOf = entry => entry.split(' ')[1];
 export const unite = (a, b) => ({ entries: union(a.entries, b.entries), removed: union(a.removed, b.removed) });
 export const liveEntries = ({ entries, removed }) => entries.filter(entry => !removed.includes(entry));
 
@@ -58,7 +58,7 @@ export class Replicas {
       this.find(mine.node, this.code.call('merge', mine.state, theirs.state), unite(mine.facts, theirs.facts)));
   }
 
-  /** Lets the first node merge the states of all others, and then lets them merge its state. Twice, for code that answers. */
+  /** In a round, the first node merges all other states, and the others merge its state. Two rounds allow for a reply. */
   settle([first, ...others]) {
     for (let round = 0; round < 2; round++) {
       for (const other of others) first = this.merge(first, other);

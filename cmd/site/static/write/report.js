@@ -9,7 +9,7 @@ export const format = text => text.split('`').map((part, i) => i % 2 ? create('c
 const paragraph = (text, ...more) => create('p', {}, ...format(text), ...more);
 const number = n => n.toLocaleString('en');
 
-function reportError({ sentence, line, call }, source) {
+function reportError({ sentence, line, call }, name, source) {
   const quote = (label, text) => create('p', {}, label, create('samp', {}, text.length > 400 ? `${text.slice(0, 400)}…` : text));
   return [
     create('h2', {}, 'The attack cannot use this code'),
@@ -21,11 +21,11 @@ function reportError({ sentence, line, call }, source) {
 
 function describeCost([, { admitters }]) {
   if (admitters.length === 1) {
-    return `The cost: ${admitters[0]} is a single doorkeeper. While it is dead or cut off, no car gets in at the other nodes, ` +
-      'even if the lot is empty.';
+    return `The limit has a cost: ${admitters[0]} is a single doorkeeper. While it is dead or cut off, no car gets in at the other ` +
+      'nodes, even if the lot is empty.';
   }
-  return 'The cost: a node may refuse a car while a space is free, because that space belongs to another node. ' +
-    'If that node dies, its spaces are lost.';
+  return 'The limit has a cost, as with all escrow: a node may refuse a car while a space is free, because another node holds ' +
+    'that space. If that node dies, nobody can use its spaces.';
 }
 
 function reportSizes({ cars, yours, small }) {
@@ -33,25 +33,26 @@ function reportSizes({ cars, yours, small }) {
     create('td', {}, create('i', { style: `width: ${100 * size / Math.max(yours, small)}%` })));
   const lesson = create('a', { href: 'lesson-5.html' }, 'Lesson 5');
   return [
-    create('table', {}, create('caption', {}, `The state after ${number(cars)} entries and exits, when the lot is empty again:`),
-      row('yours', yours), row('without tombstones', small)),
+    create('table', {}, create('caption', {}, `The size of a state after ${number(cars)} different cars have come and gone:`),
+      row('your code', yours), row('code without tombstones', small)),
     yours < cars
-      ? create('p', {}, 'Your state keeps nothing for a car that has left. ', lesson, ' shows how parking does that.')
-      : create('p', {}, 'Your state grows with each car that has left. ', lesson, ' shows how to forget them.'),
+      ? paragraph('Your state keeps nothing for a car that has left. ', lesson, ' shows how parking does that.')
+      : paragraph('Your state remembers the cars that have left. ', lesson, ' shows how to forget them.'),
   ];
 }
 
 function reportSuccess({ searches, sizes }, name) {
   const task = TASKS[name], names = Object.keys(TASKS), next = names[names.indexOf(name) + 1];
+  const [href, text] = next ? [`#${next}`, `Next task: ${TASKS[next].title}`] : ['lesson-10.html', 'Lesson 10 lets a majority decide'];
   return [
     create('h2', {}, 'Your code has survived'),
-    paragraph(`The attack has tried every order of entries, exits, merges and one delayed message, with ${task.plates.length} cars:`),
+    paragraph(`The attack has tried ${task.plates.length} cars, and one message that arrives late or several times:`),
     create('ul', {}, ...searches.map(({ nodes, steps, states }) =>
-      create('li', {}, `${nodes} nodes: all stories of up to ${steps} steps (${number(states)} states of the cluster)`))),
-    paragraph('That is no proof: a longer story could still break it.'),
+      create('li', {}, `${nodes} nodes: all stories of up to ${steps} steps, which end in ${number(states)} different situations`))),
+    paragraph('That is no proof. More steps, cars or nodes could still break your code.'),
     task.hasLimit ? paragraph(describeCost(searches)) : [],
     sizes ? reportSizes(sizes) : [],
-    next ? create('p', {}, create('a', { href: `#${next}` }, `Next task: ${TASKS[next].title}`)) : [],
+    create('p', {}, create('a', { href }, text)),
   ];
 }
 
@@ -64,8 +65,8 @@ function reportFailure(story, name) {
 /** Shows the result for the task with this name. Without a result, it removes the last one. */
 export function report(name, result, source) {
   stopFilm();
-  const parts = { kept: () => reportSuccess(result, name), broken: () => reportFailure(result, name), error: () => reportError(result, source) };
-  $('#result').replaceChildren(...parts[result?.outcome]?.().flat() ?? []);
+  const tell = { kept: reportSuccess, broken: reportFailure, error: reportError }[result?.outcome];
+  $('#result').replaceChildren(...tell?.(result, name, source).flat() ?? []);
   if (result) $('#outcome').dataset.outcome = result.outcome;
   else delete $('#outcome').dataset.outcome;
 }

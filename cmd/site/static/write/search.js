@@ -5,7 +5,8 @@
 import { liveEntries, unite } from './replicas.js';
 
 // Counts end the search, not a time, so that all computers give the same answer.
-const MAX_MOMENTS = 100_000, MAX_REPLICAS = 8_000, MAX_CHARACTERS = 5_000_000;
+const ENOUGH_MOMENTS = 15_000; // after these, it tries no longer stories; each step multiplies the moments by three to seven
+const MAX_REPLICAS = 6_000, MAX_CHARACTERS = 3_000_000; // these end it at once, if the code has many or large states
 
 /** Returns the moments that one step leads to. Of equally short stories, the search prefers those with earlier steps. */
 function follow(replicas, before) {
@@ -50,10 +51,9 @@ function check(replicas, { at, step }) {
   if (plate) return { rule: 'progress', plate };
 }
 
-/** Returns { moment, failure }, or { steps, states } if no story of that many steps fails. */
+/** Returns { moment, failure }, or { steps, states } if no story of that many steps fails; states counts their moments. */
 export function search(replicas) {
   const first = { at: replicas.nodes.map(node => replicas.start(node)), plates: 0 }, seen = new Set();
-  const isOver = () => seen.size > MAX_MOMENTS || replicas.all.size > MAX_REPLICAS || replicas.characters > MAX_CHARACTERS;
   const level = [];
   const visit = moment => {
     const key = String.fromCharCode(moment.late?.id ?? -1, ...moment.at.map(replica => replica.id)); // each ID fits 16 bits
@@ -64,9 +64,10 @@ export function search(replicas) {
     return failure && { moment, failure };
   };
   let found = visit(first), steps = 0;
-  for (; !found && level.length; steps++) {
+  for (; !found && level.length && seen.size < ENOUGH_MOMENTS; steps++) {
+    const states = seen.size;
     for (const moment of level.splice(0)) {
-      if (isOver()) return { steps, states: seen.size };
+      if (replicas.all.size > MAX_REPLICAS || replicas.characters > MAX_CHARACTERS) return { steps, states };
       for (const next of follow(replicas, moment)) found ||= visit(next);
       if (found) break;
     }

@@ -1,6 +1,6 @@
 // Tells a failure as a story. Backticks in its sentences mark code.
 import { Mistake, formatCall } from './code.js';
-import { liveEntries, nodeOf, plateOf } from './replicas.js';
+import { liveEntries, plateOf } from './replicas.js';
 
 const list = words => new Intl.ListFormat('en').format(words.map(String));
 const quote = value => `\`${JSON.stringify(value)}\``;
@@ -23,11 +23,13 @@ function tellStep(moment, moments) {
   return { ...step, sentence, call: returns('merge', theirs.state) };
 }
 
-/** Returns "lost" if read has given too little, and otherwise "extra". */
-function findFault({ got, right }) {
-  const isLost = Array.isArray(got) ? right.some(plate => !got.includes(plate)) : got < right;
-  return isLost ? 'lost' : 'extra';
+/** Names the steps that have made some entries, such as "the entries of steps 1 and 3". */
+function nameEntries(entries, moments) {
+  const steps = entries.map(entry => moments.findIndex(({ at }) => at.some(({ facts }) => facts.entries.includes(entry))));
+  return `the ${steps.length > 1 ? 'entries of steps' : 'entry of step'} ${list(steps.sort((a, b) => a - b))}`;
 }
+
+const hasLost = ({ got, right }) => Array.isArray(got) ? right.some(plate => !got.includes(plate)) : got < right;
 
 /** Says what becomes of a wrong read if no car moves any more, and all nodes merge. */
 function tellOutlook(replicas, moment) {
@@ -38,63 +40,74 @@ function tellOutlook(replicas, moment) {
     if (error instanceof Mistake) return []; // the story that has been found matters more
     throw error;
   }
-  const [first] = settled, fault = findFault(first) === 'lost' ? 'lost a car' : 'a car too many';
-  if (settled.some(({ got }) => quote(got) !== quote(first.got))) {
-    return `Even after more merges, the nodes differ: ${list(settled.map(({ node, got }) => `${node} reads ${quote(got)}`))}.`;
-  }
-  if (first.isWrong) return `After more merges, all nodes read ${quote(first.got)}: they agree, but have ${fault}.`;
-  return 'More merges would repair this, but `read` must be right after each step.';
+  const [first] = settled, reads = list(settled.map(({ node, got }) => `${node} reads ${quote(got)}`));
+  const differ = settled.some(({ got }) => quote(got) !== quote(first.got));
+  if (differ) return `Even after two more rounds of merges, the nodes differ: ${reads}.`;
+  if (!first.isWrong) return 'More merges would repair this, but `read` must be right after each step.';
+  return `After more merges, all nodes read ${quote(first.got)}: they agree, but have ${hasLost(first) ? 'lost a car' : 'a car too many'}.`;
 }
 
-function tellWrongRead({ wrong }, { replicas, moment, nameSteps }) {
-  const { node, got, right, facts } = wrong, isLost = findFault(wrong) === 'lost';
-  let title = `${node} ${isLost ? 'has lost a car' : 'counts too many cars'}`, entries = facts.entries, exit = '';
-  if (Array.isArray(got)) {
-    const plate = isLost ? right.find(plate => !got.includes(plate)) : got.find(plate => !right.includes(plate));
-    entries = (isLost ? liveEntries(facts) : entries).filter(entry => plateOf(entry) === plate);
-    title = isLost ? `${node} has lost ${plate}` : `${node} lists a car that ${entries.length ? 'has left' : 'it has not heard of'}`;
-    const them = entries.length > 1 ? 'them' : 'it';
-    exit = isLost ? `, and of no exit that had seen ${them}` : `, but an exit has removed ${them}`;
-  }
-  const reason = `${node} has heard of ${entries.length ? nameSteps(entries) + exit : 'no such entry'}`;
-  const ending = [`At ${node}, \`read\` gave ${quote(got)}. The right answer is ${quote(right)}: ${reason}.`, tellOutlook(replicas, moment)].flat();
-  return { title, ending, blamed: [node] };
-}
-
-function tellOverfull({ entries }, { replicas, moment }) {
-  const reads = moment.at.map(({ node, got }) => `${quote(got)} at ${node}`);
-  const cars = entries.map(entry => `${plateOf(entry)} at ${nodeOf(entry)}`);
+function explainCount(wrong, moments) {
+  const { node, facts: { entries } } = wrong;
   return {
-    title: `${entries.length} cars are in ${replicas.task.spaces} spaces`,
-    ending: [
-      `\`read\` gave ${list(reads)}. No exit has removed the entries of ${list(cars)}.`,
-      `At most ${replicas.task.spaces} such entries may exist at any time, even before the nodes have merged.`,
-    ],
-    blamed: [moment.step.node],
+    title: `${node} ${hasLost(wrong) ? 'has lost a car' : 'counts too many cars'}`,
+    reason: `${node} has heard of ${entries.length ? `${nameEntries(entries, moments)}, and each entry counts once` : 'no entry'}`,
   };
 }
 
-function tellRefusal({ plate }, { replicas, moment }) {
-  const [{ got, facts }] = moment.at, free = replicas.task.spaces - liveEntries(facts).length;
-  const call = moment.at.map(({ node, state }) => `${formatCall('enter', [state, node, plate])} → null`).join('\n');
+// A shortest story has no needless step, so the wrong node has heard of each exit in it.
+function explainList(wrong, moments) {
+  const { node, got, right, facts } = wrong, isLost = hasLost(wrong);
+  const plate = isLost ? right.find(plate => !got.includes(plate)) : got.find(plate => !right.includes(plate));
+  const entries = (isLost ? liveEntries(facts) : facts.entries).filter(entry => plateOf(entry) === plate);
+  if (!entries.length) return { title: `${node} lists an unknown car`, reason: `${node} has heard of no entry of ${quote(plate)}` };
+  const exits = moments.flatMap(({ step }, i) => step?.kind === 'leave' && step.plate === plate ? i : []);
+  const exit = `the ${exits.length > 1 ? 'exits of steps' : 'exit of step'} ${list(exits)}`, entry = nameEntries(entries, moments);
+  if (!isLost) return { title: `${node} lists a car that has left`, reason: `${exit} removed ${entry}`, note: `${plate} has left` };
+  const rule = exits.length ? `. An exit removes only the entries that its node has seen, so ${exit} did not` : '';
+  return { title: `${node} has lost ${plate}`, reason: `nothing has removed ${entry}${rule}`, note: `lacks ${plate}` };
+}
+
+function tellWrongRead({ wrong }, replicas, moments) {
+  const { title, reason, note } = (replicas.task.counts ? explainCount : explainList)(wrong, moments);
+  const verdict = `At ${wrong.node}, \`read\` gave ${quote(wrong.got)}. The right answer is ${quote(wrong.right)}: ${reason}.`;
+  return { title, ending: [verdict].concat(tellOutlook(replicas, moments.at(-1))), blame: { node: wrong.node, note } };
+}
+
+function tellOverfull({ entries }, { task }, moments) {
+  const { at, step } = moments.at(-1), reads = at.map(({ node, got }) => `${quote(got)} at ${node}`);
   return {
-    title: 'A space is free, but nobody gets in',
+    title: `${entries.length} cars are in ${task.spaces} spaces`,
+    ending: [
+      `\`read\` gave ${list(reads)}.`,
+      `Each node has its own copy, but there is only one lot, and ${nameEntries(entries, moments)} each take a space in it. ` +
+        'The nodes had to refuse one of these cars.',
+    ],
+    blame: { node: step.node, note: 'one too many' },
+  };
+}
+
+function tellRefusal({ plate }, replicas, moments) {
+  const moment = moments.at(-1), [{ got, facts }] = moment.at, { spaces } = replicas.task;
+  const call = moment.at.map(({ node, state }) => `${formatCall('enter', [state, node, plate])} → null`).join('\n');
+  const isSettled = replicas.settle(moment.at).every((replica, i) => replica === moment.at[i]);
+  return {
+    title: 'there is room, but nobody gets in',
     lastStep: { kind: 'refuse', plate, lots: toLots(moment), sentence: `${plate} asks at each node, and each refuses.`, call },
     ending: [
-      `All nodes have heard of everything, and \`read\` gave ${quote(got)}. So ${free === 1 ? 'one space is' : `${free} spaces are`} free.`,
-      `One of the nodes must let ${plate} in.`,
+      `No node has missed an entry or an exit. \`read\` gave ${quote(got)}, with ${spaces - liveEntries(facts).length} of ${spaces} ` +
+        `spaces free. So at least one node must let ${plate} in.`,
+      isSettled ? 'More merges change nothing.' : 'A space may need some merges to reach another node. But after two more rounds of ' +
+        'merges, each node still refuses.',
     ],
-    blamed: [],
   };
 }
 
-/** Returns { title, start, steps, ending, blamed }: start has the first lots, and each step has the lots after it. */
+/** Returns { title, start, steps, ending, blame }: start has the first lots, and each step has the lots after it. */
 export function tell(replicas, { moment, failure }) {
   const moments = [moment];
   while (moments[0].before) moments.unshift(moments[0].before);
-  const findStep = entry => moments.findIndex(({ at }) => at.some(({ facts }) => facts.entries.includes(entry)));
-  const nameSteps = entries => `the ${entries.length > 1 ? 'entries of steps' : 'entry of step'} ${list(entries.map(findStep).sort())}`;
   const tellEnd = { read: tellWrongRead, limit: tellOverfull, progress: tellRefusal }[failure.rule];
-  const { lastStep = [], ...end } = tellEnd(failure, { replicas, moment, nameSteps });
+  const { lastStep = [], ...end } = tellEnd(failure, replicas, moments);
   return { ...end, start: toLots(moments[0]), steps: moments.slice(1).map(next => tellStep(next, moments)).concat(lastStep) };
 }

@@ -1,6 +1,6 @@
 export default {
-  title: 'Count the cars',
-  goal: '`read` returns how many cars have come in so far. Each entry that the node has heard of counts exactly once, ' +
+  title: 'Count cars',
+  goal: '`read` returns how many times a car has come in, at any node. Each entry that the node has heard of counts exactly once, ' +
     'even if the car has left since.',
   hint: 'One number cannot tell which entries two nodes have both counted. Keep a number for each node, and let a node ' +
     'increase only its own.',

@@ -2,8 +2,9 @@ import { LEAVE_MERGE_READ } from './list.js';
 
 export default {
   title: 'The last space',
-  goal: 'List the cars as in task 2, but the lot has two spaces, and `enter` may return `null` to refuse a car. All nodes together ' +
-    'must never let in more cars than fit. When all have merged and a space is free, one of them must let a car in.',
+  goal: 'List the cars as in task 2, in a lot with two spaces. Each entry takes a space until an exit removes it, even if two nodes ' +
+    'record the same car. `enter` may return `null` to refuse a car, so that the lot is never too full. But when a space is free and ' +
+    'all nodes have merged, at least one must let a car in.',
   hint: 'A node cannot know whom the others let in at this moment. So divide the spaces in `start`, and let each node count ' +
     'only its own entries against its share. Two spaces do not divide evenly among three nodes.',
   lesson: 8,

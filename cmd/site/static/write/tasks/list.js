@@ -17,9 +17,9 @@ function inside({ entries, removed }) {
 `;
 
 export default {
-  title: 'List the cars',
-  goal: '`read` returns the plates in the lot, as an array. An exit removes the entries of that car which its node has seen, ' +
-    'and no others.',
+  title: 'List cars',
+  goal: '`read` returns an array of the plates in the lot; order and repetitions do not matter. When a car leaves at a node, the ' +
+    'exit removes those entries of the car that this node has seen, and no others.',
   hint: 'Record entries, not plates. Give each entry an ID of its own, from the name of the node and a counter. An exit ' +
     'notes the IDs that it removes.',
   lesson: 4,
