@@ -34,7 +34,7 @@ function toPicture({ lots, messages, arrival }, step, blame, task) {
     lots: lots.map((lot, i) => ({
       name: lot.node,
       spaces: task.spaces,
-      cars: lot.plates.slice(0, task.spaces + 2).map(toCar),
+      cars: lot.plates.toSorted((a, b) => task.plates.indexOf(a) - task.plates.indexOf(b)).slice(0, task.spaces + 2).map(toCar),
       gates: [{ number: i + 1, isOpen: lot.node === step?.node && Boolean(step.plate) }],
       arrival: arrival?.(lot.node),
       note: toNote(lot),
@@ -81,8 +81,8 @@ export function showFilm(story, task) {
   $('#calls').replaceChildren(...steps.map(({ call }, i) =>
     create('p', {}, call ? `Your code in step ${i + 1}:` : '', create('samp', {}, call ?? ''))));
   $('#legend').textContent = task.counts
-    ? 'Each lot shows the cars that the node has heard of, and what it counts. Below is its state.'
-    : 'Each lot shows the cars that the node reads. Below is its state.';
+    ? 'Each lot shows the cars that the node has heard of, and its count. Below it is the node’s state.'
+    : 'Each lot shows what read returns. Below it is the node’s state.';
   $('#steps').replaceChildren(...steps.map(({ sentence }, i) =>
     create('li', {}, create('button', { onclick: () => play(i + 1, i + 1) }, sentence))));
   $('#replay').onclick = () => play(0, last);

@@ -34,7 +34,8 @@ function finish(result) {
   clearTimeout(watchdog);
   $('#outcome').ariaBusy = false;
   report(name, result, editor.value);
-  if (result && $('#outcome').getBoundingClientRect().top > innerHeight / 2) $('#outcome').scrollIntoView(); // below the editor
+  const { top } = $('#outcome').getBoundingClientRect();
+  if (result && (top < 0 || top > innerHeight / 2)) $('#outcome').scrollIntoView();
 }
 
 function attack() {
