@@ -44,7 +44,7 @@ test('a story has a late message if only that breaks the code', () => {
 
 test('large states shorten the search', () => {
   const { searches } = attack(TASKS.list, TASKS.list.answer.replace('count: 0', '$&, ballast: Array(3000).fill(0)'));
-  assert.ok(searches.every(({ steps, states }) => steps >= 3 && states < 10_000), JSON.stringify(searches));
+  assert.ok(searches.every(({ steps, situations }) => steps >= 3 && situations < 10_000), JSON.stringify(searches));
 });
 
 for (const [source, words] of MISTAKES) {

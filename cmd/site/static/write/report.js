@@ -47,8 +47,8 @@ function reportSuccess({ searches, sizes }, name) {
   return [
     create('h2', {}, 'Your code has survived'),
     paragraph(`The attack has tried ${task.plates.length} cars, and one message that arrives late or several times:`),
-    create('ul', {}, ...searches.map(({ nodes, steps, states }) =>
-      create('li', {}, `${nodes} nodes: all stories of up to ${steps} steps, which end in ${number(states)} different situations`))),
+    create('ul', {}, ...searches.map(({ nodes, steps, situations }) =>
+      create('li', {}, `${nodes} nodes: all stories of up to ${steps} steps, which end in ${number(situations)} different situations`))),
     paragraph('That is no proof. More steps, cars or nodes could still break your code.'),
     task.hasLimit ? paragraph(describeCost(searches)) : [],
     sizes ? reportSizes(sizes) : [],

@@ -1,17 +1,17 @@
 // A breadth-first search through all stories, so the first failure that it finds has a shortest story.
 //
-// A moment is { at, late, plates, step, before }: the replica of each node, the replica in a delayed message, how many
-// plates the story has used, and the step that has led here from the moment before.
+// A situation is { at, late, plates, step, before }: the replica of each node, the replica in a delayed message, how many
+// plates the story has used, and the step that has led here from the situation before.
 import { liveEntries, unite } from './replicas.js';
 
 // Counts end the search, not a time, so that all computers give the same answer.
-const ENOUGH_MOMENTS = 15_000; // after these, it tries no longer stories; each step multiplies the moments by three to seven
+const ENOUGH_SITUATIONS = 15_000; // after these, it adds no further step, which would multiply them by three to seven
 const MAX_REPLICAS = 6_000, MAX_CHARACTERS = 3_000_000; // these end it at once, if the code has many or large states
 
-/** Returns the moments that one step leads to. Of equally short stories, the search prefers those with earlier steps. */
+/** Returns the situations that one step leads to. Their order decides between equally short stories. */
 function follow(replicas, before) {
-  const { at, late, plates } = before, moments = [];
-  const add = (step, replica, used = 0) => moments.push({
+  const { at, late, plates } = before, situations = [];
+  const add = (step, replica, used = 0) => situations.push({
     at: at.map(old => old.node === replica.node ? replica : old),
     late: step.kind === 'send' ? replica : late,
     plates: Math.max(plates, used),
@@ -31,10 +31,10 @@ function follow(replicas, before) {
     // The delayed message remains, so it can arrive again.
     else if (late.node !== node) add({ kind: 'arrive', node, theirs: late }, replicas.merge(mine, late));
   }
-  return moments;
+  return situations;
 }
 
-/** Returns which rule a moment breaks, if any. */
+/** Returns which rule a situation breaks, if any. */
 function check(replicas, { at, step }) {
   const { hasLimit, spaces, plates } = replicas.task, wrong = at.find(replica => replica.isWrong);
   if (wrong) return { rule: 'read', wrong };
@@ -51,26 +51,26 @@ function check(replicas, { at, step }) {
   if (plate) return { rule: 'progress', plate };
 }
 
-/** Returns { moment, failure }, or { steps, states } if no story of that many steps fails; states counts their moments. */
+/** Returns { situation, failure }, or { steps, situations } with their numbers if no story of that many steps fails. */
 export function search(replicas) {
   const first = { at: replicas.nodes.map(node => replicas.start(node)), plates: 0 }, seen = new Set();
   const level = [];
-  const visit = moment => {
-    const key = String.fromCharCode(moment.late?.id ?? -1, ...moment.at.map(replica => replica.id)); // each ID fits 16 bits
+  const visit = situation => {
+    const key = String.fromCharCode(situation.late?.id ?? -1, ...situation.at.map(replica => replica.id)); // each ID fits 16 bits
     if (seen.has(key)) return;
     seen.add(key);
-    level.push(moment);
-    const failure = check(replicas, moment);
-    return failure && { moment, failure };
+    level.push(situation);
+    const failure = check(replicas, situation);
+    return failure && { situation, failure };
   };
   let found = visit(first), steps = 0;
-  for (; !found && level.length && seen.size < ENOUGH_MOMENTS; steps++) {
-    const states = seen.size;
-    for (const moment of level.splice(0)) {
-      if (replicas.all.size > MAX_REPLICAS || replicas.characters > MAX_CHARACTERS) return { steps, states };
-      for (const next of follow(replicas, moment)) found ||= visit(next);
+  for (; !found && level.length && seen.size < ENOUGH_SITUATIONS; steps++) {
+    const situations = seen.size;
+    for (const situation of level.splice(0)) {
+      if (replicas.all.size > MAX_REPLICAS || replicas.characters > MAX_CHARACTERS) return { steps, situations };
+      for (const next of follow(replicas, situation)) found ||= visit(next);
       if (found) break;
     }
   }
-  return found || { steps, states: seen.size };
+  return found || { steps, situations: seen.size };
 }

@@ -4,38 +4,38 @@ import { liveEntries, plateOf } from './replicas.js';
 
 const list = words => new Intl.ListFormat('en').format(words.map(String));
 const quote = value => `\`${JSON.stringify(value)}\``;
-const atNode = (moment, node) => moment.at.find(replica => replica.node === node);
+const atNode = (situation, node) => situation.at.find(replica => replica.node === node);
 
-/** Returns the lots of a moment as plain data. A counter lists no cars, so its lot shows those that its node has heard of. */
+/** Returns the lots of a situation as plain data. A counter lists no cars, so its lot shows those that its node has heard of. */
 const toLots = ({ at }) => at.map(({ node, state, got, inside }) => ({ node, state, got, plates: Array.isArray(got) ? got : inside }));
 
-function tellStep(moment, moments) {
-  const { step: { kind, node, plate, theirs }, before } = moment, { state } = atNode(before, node), from = theirs?.node;
-  const step = { kind, node, plate, from, lots: toLots(moment) };
-  const returns = (name, ...values) => `${formatCall(name, [state, ...values])} → ${JSON.stringify(atNode(moment, node).state)}`;
+function tellStep(situation, situations) {
+  const { step: { kind, node, plate, theirs }, before } = situation, { state } = atNode(before, node), from = theirs?.node;
+  const step = { kind, node, plate, from, lots: toLots(situation) };
+  const returns = (name, ...values) => `${formatCall(name, [state, ...values])} → ${JSON.stringify(atNode(situation, node).state)}`;
   if (kind === 'enter') return { ...step, sentence: `${plate} comes in at ${node}.`, call: returns('enter', node, plate) };
   if (kind === 'leave') return { ...step, sentence: `${plate} leaves at ${node}.`, call: returns('leave', node, plate) };
   if (kind === 'send') return { ...step, sentence: `${node} sends its state, but the message is delayed.` };
-  const isRepeated = moments.slice(1, moments.indexOf(moment)).some(({ step }) => step.node === node && step.theirs === theirs);
+  const isRepeated = situations.slice(1, situations.indexOf(situation)).some(({ step }) => step.node === node && step.theirs === theirs);
   const sentence = kind === 'merge'
     ? `${node} merges the state of ${from}${isRepeated ? ' again' : ''}.`
-    : `The message of step ${moments.findIndex(other => other.late)} reaches ${node}${isRepeated ? ' again' : ' late'}.`;
+    : `The message of step ${situations.findIndex(other => other.late)} reaches ${node}${isRepeated ? ' again' : ' late'}.`;
   return { ...step, sentence, call: returns('merge', theirs.state) };
 }
 
 /** Names the steps that have made some entries, such as "the entries of steps 1 and 3". */
-function nameEntries(entries, moments) {
-  const steps = entries.map(entry => moments.findIndex(({ at }) => at.some(({ facts }) => facts.entries.includes(entry))));
+function nameEntries(entries, situations) {
+  const steps = entries.map(entry => situations.findIndex(({ at }) => at.some(({ facts }) => facts.entries.includes(entry))));
   return `the ${steps.length > 1 ? 'entries of steps' : 'entry of step'} ${list(steps.sort((a, b) => a - b))}`;
 }
 
 const hasLost = ({ got, right }) => Array.isArray(got) ? right.some(plate => !got.includes(plate)) : got < right;
 
 /** Says what becomes of a wrong read if no car moves any more, and all nodes merge. */
-function tellOutlook(replicas, moment) {
+function tellOutlook(replicas, situation) {
   let settled;
   try {
-    settled = replicas.settle(moment.at);
+    settled = replicas.settle(situation.at);
   } catch (error) {
     if (error instanceof Mistake) return []; // the story that has been found matters more
     throw error;
@@ -47,53 +47,53 @@ function tellOutlook(replicas, moment) {
   return `After more merges, all nodes read ${quote(first.got)}: they agree, but have ${hasLost(first) ? 'lost a car' : 'a car too many'}.`;
 }
 
-function explainCount(wrong, moments) {
+function explainCount(wrong, situations) {
   const { node, facts: { entries } } = wrong;
   return {
     title: `${node} ${hasLost(wrong) ? 'has lost a car' : 'counts too many cars'}`,
-    reason: `${node} has heard of ${entries.length ? `${nameEntries(entries, moments)}, and each entry counts once` : 'no entry'}`,
+    reason: `${node} has heard of ${entries.length ? `${nameEntries(entries, situations)}, and each entry counts once` : 'no entry'}`,
   };
 }
 
 // A shortest story has no needless step, so the wrong node has heard of each exit in it.
-function explainList(wrong, moments) {
+function explainList(wrong, situations) {
   const { node, got, right, facts } = wrong, isLost = hasLost(wrong);
   const plate = isLost ? right.find(plate => !got.includes(plate)) : got.find(plate => !right.includes(plate));
   const entries = (isLost ? liveEntries(facts) : facts.entries).filter(entry => plateOf(entry) === plate);
   if (!entries.length) return { title: `${node} lists an unknown car`, reason: `${node} has heard of no entry of ${quote(plate)}` };
-  const exits = moments.flatMap(({ step }, i) => step?.kind === 'leave' && step.plate === plate ? i : []);
-  const exit = `the ${exits.length > 1 ? 'exits of steps' : 'exit of step'} ${list(exits)}`, entry = nameEntries(entries, moments);
+  const exits = situations.flatMap(({ step }, i) => step?.kind === 'leave' && step.plate === plate ? i : []);
+  const exit = `the ${exits.length > 1 ? 'exits of steps' : 'exit of step'} ${list(exits)}`, entry = nameEntries(entries, situations);
   if (!isLost) return { title: `${node} lists a car that has left`, reason: `${exit} removed ${entry}`, note: `${plate} has left` };
   const rule = exits.length ? `. An exit removes only the entries that its node has seen, so ${exit} did not` : '';
   return { title: `${node} has lost ${plate}`, reason: `nothing has removed ${entry}${rule}`, note: `lacks ${plate}` };
 }
 
-function tellWrongRead({ wrong }, replicas, moments) {
-  const { title, reason, note } = (replicas.task.counts ? explainCount : explainList)(wrong, moments);
+function tellWrongRead({ wrong }, replicas, situations) {
+  const { title, reason, note } = (replicas.task.counts ? explainCount : explainList)(wrong, situations);
   const verdict = `At ${wrong.node}, \`read\` gave ${quote(wrong.got)}. The right answer is ${quote(wrong.right)}: ${reason}.`;
-  return { title, ending: [verdict].concat(tellOutlook(replicas, moments.at(-1))), blame: { node: wrong.node, note } };
+  return { title, ending: [verdict].concat(tellOutlook(replicas, situations.at(-1))), blame: { node: wrong.node, note } };
 }
 
-function tellOverfull({ entries }, { task }, moments) {
-  const { at, step } = moments.at(-1), reads = at.map(({ node, got }) => `${quote(got)} at ${node}`);
+function tellOverfull({ entries }, { task }, situations) {
+  const { at, step } = situations.at(-1), reads = at.map(({ node, got }) => `${quote(got)} at ${node}`);
   return {
     title: `${entries.length} cars are in ${task.spaces} spaces`,
     ending: [
       `\`read\` gave ${list(reads)}.`,
-      `Each node has its own copy, but there is only one lot, and ${nameEntries(entries, moments)} each take a space in it. ` +
+      `Each node has its own copy, but there is only one lot, and ${nameEntries(entries, situations)} each take a space in it. ` +
         'The nodes had to refuse one of these cars.',
     ],
     blame: { node: step.node, note: 'one too many' },
   };
 }
 
-function tellRefusal({ plate }, replicas, moments) {
-  const moment = moments.at(-1), [{ got, facts }] = moment.at, { spaces } = replicas.task;
-  const call = moment.at.map(({ node, state }) => `${formatCall('enter', [state, node, plate])} → null`).join('\n');
-  const isSettled = replicas.settle(moment.at).every((replica, i) => replica === moment.at[i]);
+function tellRefusal({ plate }, replicas, situations) {
+  const situation = situations.at(-1), [{ got, facts }] = situation.at, { spaces } = replicas.task;
+  const call = situation.at.map(({ node, state }) => `${formatCall('enter', [state, node, plate])} → null`).join('\n');
+  const isSettled = replicas.settle(situation.at).every((replica, i) => replica === situation.at[i]);
   return {
     title: 'there is room, but nobody gets in',
-    lastStep: { kind: 'refuse', plate, lots: toLots(moment), sentence: `${plate} asks at each node, and each refuses.`, call },
+    lastStep: { kind: 'refuse', plate, lots: toLots(situation), sentence: `${plate} asks at each node, and each refuses.`, call },
     ending: [
       `No node has missed an entry or an exit. \`read\` gave ${quote(got)}, with ${spaces - liveEntries(facts).length} of ${spaces} ` +
         `spaces free. So at least one node must let ${plate} in.`,
@@ -104,10 +104,10 @@ function tellRefusal({ plate }, replicas, moments) {
 }
 
 /** Returns { title, start, steps, ending, blame }: start has the first lots, and each step has the lots after it. */
-export function tell(replicas, { moment, failure }) {
-  const moments = [moment];
-  while (moments[0].before) moments.unshift(moments[0].before);
+export function tell(replicas, { situation, failure }) {
+  const situations = [situation];
+  while (situations[0].before) situations.unshift(situations[0].before);
   const tellEnd = { read: tellWrongRead, limit: tellOverfull, progress: tellRefusal }[failure.rule];
-  const { lastStep = [], ...end } = tellEnd(failure, replicas, moments);
-  return { ...end, start: toLots(moments[0]), steps: moments.slice(1).map(next => tellStep(next, moments)).concat(lastStep) };
+  const { lastStep = [], ...end } = tellEnd(failure, replicas, situations);
+  return { ...end, start: toLots(situations[0]), steps: situations.slice(1).map(next => tellStep(next, situations)).concat(lastStep) };
 }
