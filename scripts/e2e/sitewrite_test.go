@@ -20,6 +20,7 @@ func testSiteWrite(t *testing.T, dir string) {
 		const link = `document.querySelector('#show a[href="write.html#list"]')`
 		for evaluate[bool](p, `!parking.show.slide?.outcome && !`+link) {
 			p.playSlide()
+			p.await("the page has drawn the slide", `parking.show.shown === parking.show.slide`)
 		}
 		p.await("a slide links to the task", link)
 	})
