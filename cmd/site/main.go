@@ -20,18 +20,18 @@
 //   - drawing.js and drawing.css draw a picture as SVG, and describe it for screen readers.
 //   - main.js, theme.css and story.css show the step that the address names.
 //
+// static/index.html contains the first step, so that it appears before any script has loaded. After a change to that step
+// or to the drawing, write it anew. With SEEDS=20, the test tries more seeds.
+//
+//	go run ./cmd/site DIR
+//	SITE=DIR UPDATE=1 node --test scripts/e2e/testdata/story.test.mjs
+//
 // The scripts of write.html, which attacks a learner's merge, are in static/write. They do not use the program.
 //
 //   - tasks.js has the tasks, each with wrong code and an answer.
 //   - attack.js begins an attack. search.js tries all stories on the replicas of replicas.js, and tell.js tells the first that fails.
 //   - code.js runs the learner's functions, and explains why it cannot.
 //   - main.js and worker.js run the attack in a web worker, and report.js and film.js show its result.
-//
-// static/index.html contains the first step, so that it appears before any script has loaded. After a change to that step
-// or to the drawing, write it anew. With SEEDS=20, the test tries more seeds.
-//
-//	go run ./cmd/site DIR
-//	SITE=DIR UPDATE=1 node --test scripts/e2e/testdata/story.test.mjs
 package main
 
 import (
