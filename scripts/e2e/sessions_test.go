@@ -223,6 +223,14 @@ func readSession(t *testing.T, path string) (all []sessionLine, lines []string) 
 				continue
 			}
 		}
+		switch {
+		case page && fence == "" && words == "<!--parking":
+			margin, fence, info = "", "-->", "parking"
+			continue
+		case fence == "-->" && words == fence:
+			fence = ""
+			continue
+		}
 		if page && (fence == "" || info != "parking") || words == "" || words[0] == '#' {
 			continue
 		}

@@ -88,6 +88,8 @@ func testWritingOnPhone(t *testing.T, dir string) {
 	p.await("a reload keeps the code", fmt.Sprintf(`document.querySelector('#code').value === %q`, doorkeeper))
 	evaluate[bool](p, `!void (location.hash = '#list')`)
 	p.await("each task keeps its own code", fmt.Sprintf(`document.querySelector('#code').value === %q`, answer))
+	evaluate[bool](p, `(localStorage['parking write count'] = '// mine', location.hash = '#count', true)`)
+	p.await("the page opens code that the release b7a98d17 has stored", `document.querySelector('#code').value === '// mine'`)
 	p.wantClean()
 	if downloads.Load() > 0 {
 		t.Error("the page has downloaded the nodes")
