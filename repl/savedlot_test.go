@@ -67,7 +67,7 @@ func TestSavedLot(t *testing.T) {
 		`2026-03-01T11:59:00Z`:     {`yesterday`, `has an error in line 3 at Ü "1": the field "since" is not a time; write it as in "since":"2026-`},
 		`2026-03-01T11:58:21Z`:     {`1926-03-01T11:58:21Z`, "has an error in line 2 at ABC 123: it came in at 1926-03-01T11:58:21Z, which is not a possible time"},
 		"]}\n":                     {"", "ends too early in line 3"},
-		"[]}\n]}\n":                {"[]}\n],}", "has an error in line 4: invalid character '}'"},
+		"[]}\n]}\n":                {"[]}\n],}", "has an error in line 4: "},
 		`"gate":1,`:                {`"gate":1;`, "has an error in line 2"},
 	} {
 		text := strings.Replace(exampleLot, old, c.replacement, 1)
@@ -106,20 +106,56 @@ func TestRefusedLotNamesLineAndReason(t *testing.T) {
 		{`"larry"`, `„larry“`, `line 11: it has typographic quotes`},
 		{`"larry"`, `‘larry’`, `line 11: '‘' stands outside a text`},
 		{`: `, ":\u00a0", "line 3: it has a no-break space or an invisible character (U+00A0)"},
-		{"    }\n", "    },\n", "line 13: invalid character ']' looking for beginning of value; remove the last comma"},
-		{"\n{", "my lot\n{", "line 1: invalid character 'm'"},
+		{"    }\n", "    },\n", "line 13: "},
+		{"    }\n", "    },\n", "; remove the last comma"},
+		{"\n{", "my lot\n{", "has an error in line 1: "},
 		{"parking lot", "Parking Lot", `line 3 lacks "format":"parking lot"`},
 		{`"format": "parking lot",`, "", `line 2 lacks "format":"parking lot"`},
 		{`"spaces": 20`, `"spaces": -1`, "line 5: spaces -1"},
 		{`"gates": 4`, `"gates": "4"`, `line 6: the field "gates" cannot be a string`},
 		{`"node"`, `"nod"`, `line 11 at ABC 123: the field "nod" must be "node"`},
 		{`"2026-03-01T11:59:00Z"`, `"1.3.2026"`, `line 12 at ABC 123: the field "since" is not a time`},
+		{`"2026-03-01T11:59:00Z"`, `2026`, `line 12 at ABC 123: the field "since" is not a time`},
+		{`"gate": 1`, `"Gate": "1"`, `line 10 at ABC 123: the field "gate" cannot be a string; write it as in "gate":1`},
+		{`"gate": 1`, `"gate": 1, "conflicts": [2]`, `line 10 at ABC 123: the field "conflicts" cannot be a number`},
 		{`"gate": 1`, `"gate": 0`, "line 8 at ABC 123: gate 0"},
 	} {
 		for _, end := range []string{"\n", "\r\n", "\r"} {
 			text := strings.ReplaceAll(strings.ReplaceAll(indented, c.old, c.replacement), "\n", end)
 			if _, err := readSavedLot("x", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("with %q for %q, and the line end %q: %v, want %s", c.replacement, c.old, end, err, c.want)
+			}
+		}
+	}
+}
+
+// encoding/json reports faults differently in each version of Go. The test plants them everywhere, so it knows their lines.
+func TestFaultAnywhereInLot(t *testing.T) {
+	isInText := false
+	for at, r := range exampleLot {
+		before, after := exampleLot[:at], exampleLot[at:]
+		line := 1 + strings.Count(before, "\n")
+		cases := make(map[string]string)
+		if strings.TrimSpace(after) != "" {
+			cases[before] = fmt.Sprintf("ends too early in line %d,", 1+strings.Count(strings.TrimSpace(before), "\n"))
+		}
+		if !isInText {
+			for stray, reason := range map[string]string{
+				"?": "", "é": "'é' stands outside", "🚗": "'🚗' stands outside", "”": "it has typographic quotes", "\u00a0": "it has a no-break space",
+			} {
+				cases[before+stray+after] = fmt.Sprintf("has an error in line %d: %s", line, reason)
+				cases[before+stray] = cases[before+stray+after]
+			}
+		}
+		if r == '"' && !strings.HasSuffix(before, `\`) {
+			isInText = !isInText
+		}
+		if !strings.Contains(before, savedFormat) {
+			continue // load would not recognize the file
+		}
+		for text, want := range cases {
+			if _, err := readSavedLot("x", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
+				t.Fatalf("%v, want %q for\n%s", err, want, text)
 			}
 		}
 	}

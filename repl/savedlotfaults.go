@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -48,11 +49,19 @@ func findSyntaxError(content []byte) (syntax *json.SyntaxError) {
 	return syntax
 }
 
-// explainSyntaxError returns the place and the cause of a syntax error. encoding/json names only the byte at which it
-// gave up, and calls the first byte of a typographic quote â.
+// endsEarly reports whether content is the beginning of a JSON value. Only a Decoder has a sentinel error for that.
+func endsEarly(content []byte) bool {
+	return errors.Is(json.NewDecoder(bytes.NewReader(content)).Decode(new(struct{})), io.ErrUnexpectedEOF)
+}
+
+// explainSyntaxError returns the place and the cause of a syntax error. encoding/json names only a byte of the character
+// at which it gave up: the first in Go 1.26, and the last since Go 1.27.
 func explainSyntaxError(text string, syntax *json.SyntaxError) (at int, reason string) {
 	const longestValue = 80 // bytes; after a wrong closing quote, a string goes on to the next quote
-	at = int(syntax.Offset) - 1
+	at = max(int(syntax.Offset)-1, 0)
+	for at > 0 && !utf8.RuneStart(text[at]) {
+		at--
+	}
 	r, size := utf8.DecodeRuneInString(text[at:])
 	before := strings.TrimSpace(text[:at])
 	switch {
@@ -113,16 +122,29 @@ func unmarshalFields(object []byte, v any, required ...string) (field string, _ 
 		}
 	}
 	err := json.Unmarshal(object, v)
+	if err == nil {
+		return "", nil
+	}
+	timeField := "saved"
+	if slices.Contains(required, "since") {
+		timeField = "since"
+	}
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		name := wrong.Field[strings.LastIndex(wrong.Field, ".")+1:] // without the names of Go types
-		return name, fmt.Errorf("the field %q cannot be a %s; write it as in %[1]q:%[3]s", name, wrong.Value, fieldExamples[name])
-	}
-	if err != nil { // only times can cause other errors
-		name := "saved"
-		if slices.Contains(required, "since") {
-			name = "since"
+		if name := lastField(wrong.Field); name != timeField {
+			return name, fmt.Errorf("the field %q cannot be a %s; write it as in %[1]q:%[3]s", name, wrong.Value, fieldExamples[name])
 		}
-		return name, fmt.Errorf("the field %q is not a time; write it as in %[1]q:%s", name, fieldExamples[name])
 	}
-	return "", nil
+	// Only times can cause other errors.
+	return timeField, fmt.Errorf("the field %q is not a time; write it as in %[1]q:%s", timeField, fieldExamples[timeField])
+}
+
+// lastField returns the last field of a saved lot in a path from encoding/json. Depending on the version of Go, the path
+// has the names of Go types, or indexes and the letter case of the file.
+func lastField(path string) (field string) {
+	for name := range strings.SplitSeq(strings.ToLower(path), ".") {
+		if fieldExamples[name] != "" {
+			field = name
+		}
+	}
+	return field
 }

@@ -65,7 +65,7 @@ func TestParseErrors(t *testing.T) {
 		"start a\na> read\n  .x 1":        `3: a field is given by its path, = and what it must be, as JSON: .spaces.free = 99 or .code = "full"`,
 		"start a\na> read\n  .x =":        `3: a field is given by its path`,
 		"start a\na> read\n  .= 1":        `3: a field is given by its path`,
-		"start a\na> read\n  .x = full":   `3: full is no JSON (invalid character 'u' in literal false (expecting 'a')); strings are quoted: .code = "full"`,
+		"start a\na> read\n  .x = full":   `3: full is no JSON (`,
 		"start a\na> read\n  .x = [1":     `3: [1 is no JSON (it ends too early)`,
 		"start a\na> read\n  .x = 1 2":    `3: "2" stands behind the value; a line holds one field`,
 		"! start larry":                   `1: "!" begins no step`,
