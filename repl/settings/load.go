@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/netip"
 	"os"
 	"regexp"
 	"slices"
@@ -62,6 +63,9 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 		f := flags.Lookup(name)
 		values, inFile := file[name]
 		text, isSet := env.Lookup(EnvVariable(name))
+		if name == "ui" && f.Value.Type() == "bool" {
+			text = uiSwitch(text)
+		}
 		switch {
 		case f.Changed:
 			s[name] = "flag --" + name
@@ -83,6 +87,18 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 		}
 	}
 	return firstErr
+}
+
+// uiSwitch translates a node's value of PARKING_UI for the sub-commands whose --ui is a switch. "off" turns their page off,
+// too. An address only says where nodes serve theirs, so it counts as not set.
+func uiSwitch(text string) string {
+	switch value := repl.Unquote(text); {
+	case value == ListenerOff:
+		return "false"
+	case parseListener("ui", value, new(netip.AddrPort)) == nil:
+		return ""
+	}
+	return text
 }
 
 // setFlag sets a flag to the values from the environment or the configuration file.

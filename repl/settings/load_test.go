@@ -107,3 +107,26 @@ func TestInvalidConfigurationFiles(t *testing.T) {
 		}
 	}
 }
+
+// PARKING_UI is the address of a node's page, and also the switch --ui of demo, learn and compare.
+func TestUIVariableAsSwitch(t *testing.T) {
+	for _, byDefault := range []bool{false, true} {
+		load := func(value string) (bool, error) {
+			flags := pflag.NewFlagSet("demo", pflag.ContinueOnError)
+			ui := flags.Bool("ui", byDefault, "")
+			err := make(Sources).Load(flags, Env{"PARKING_UI=" + value})
+			return *ui, err
+		}
+		for value, want := range map[string]bool{
+			"off": false, `"off"`: false, "false": false, "true": true,
+			"": byDefault, ":0": byDefault, "127.0.0.1:4000": byDefault, "[::1]:4000": byDefault,
+		} {
+			if got, err := load(value); got != want || err != nil {
+				t.Errorf("PARKING_UI=%s turns the default %v into %v, %v", value, byDefault, got, err)
+			}
+		}
+		if _, err := load("of"); err == nil || !strings.Contains(err.Error(), "PARKING_UI") {
+			t.Errorf("PARKING_UI=of: %v", err)
+		}
+	}
+}
