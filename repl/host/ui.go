@@ -11,7 +11,7 @@ import (
 	"parking/repl/settings"
 )
 
-// maxPortAttempts is the number of ports that ListenUI tries.
+// maxPortAttempts is the number of ports that ListenUI tries before it lets the system choose one.
 const maxPortAttempts = 100
 
 // A PageServer serves a live page at a listener.
@@ -68,9 +68,9 @@ func (h *Node) listenPage(ctx context.Context) error {
 func ListenUI(at netip.AddrPort, isDefault bool) (l net.Listener, err error) {
 	for range maxPortAttempts {
 		if l, err = listenAt("ui", at); err == nil || !isDefault {
-			break
+			return l, err
 		}
 		at = netip.AddrPortFrom(at.Addr(), at.Port()+1)
 	}
-	return l, err
+	return listenAt("ui", netip.AddrPortFrom(at.Addr(), 0))
 }
