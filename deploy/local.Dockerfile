@@ -2,6 +2,7 @@
 #
 #   CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" -o dist/image/parking ./cmd/parking
 #   scripts/licences dist/image/licences
+#   chmod -R a+rX dist/image
 #   docker build -t parking -f deploy/local.Dockerfile dist/image
 #
 # The last stage is the same in both files.

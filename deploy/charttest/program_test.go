@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
@@ -40,6 +41,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	syscall.Umask(0o022) // as in a container; the users of pods must reach the program and the mount points
 	dir, err := os.MkdirTemp("", "charttest")
 	if err != nil {
 		panic(err)

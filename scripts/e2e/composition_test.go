@@ -77,6 +77,9 @@ func newComposition(t *testing.T) *composition {
 	if err := runQuietly(exec.CommandContext(t.Context(), "scripts/licences", filepath.Join(dir, "licences"))); err != nil {
 		t.Fatal(err)
 	}
+	if err := runQuietly(exec.CommandContext(t.Context(), "chmod", "-R", "a+rX", dir)); err != nil {
+		t.Fatal(err)
+	}
 	if err := runQuietly(exec.CommandContext(t.Context(), "docker", "build", "--tag", c.image, "--file", "deploy/local.Dockerfile", dir)); err != nil {
 		t.Fatal(err)
 	}
