@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"math/rand/v2"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -38,7 +38,36 @@ func newComputer(t *testing.T) computer {
 		t.Skip("starts processes")
 	}
 	t.Parallel()
-	return computer{t, 10_000 + maxNodes*rand.N(1000)}
+	for port := 10_000; port < 30_000; port += 1 + maxNodes { // below the ports that the system hands out
+		// A listener on the port before them reserves the ports against other tests, also in other processes.
+		reservation, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { reservation.Close() })
+		if c := (computer{t, port + 1}); c.hasFreePorts() {
+			return c
+		}
+	}
+	t.Fatalf("there are no %d free ports in a row", 1+maxNodes)
+	return computer{}
+}
+
+func (c computer) hasFreePorts() bool {
+	for i := range maxNodes {
+		address := fmt.Sprint("127.0.0.1:", c.firstPort+i)
+		tcp, err := net.Listen("tcp", address)
+		if err != nil {
+			return false
+		}
+		tcp.Close()
+		udp, err := net.ListenPacket("udp", address)
+		if err != nil {
+			return false
+		}
+		udp.Close()
+	}
+	return true
 }
 
 // A process is a running mini.
@@ -53,7 +82,7 @@ type process struct {
 func (c computer) launch(tty *os.File, name, cookie string) *process {
 	c.t.Helper()
 	p := &process{Cmd: exec.Command(os.Args[0], "--sname", name, "--cookie", cookie), t: c.t}
-	p.Env = append(os.Environ(), fmt.Sprint("MINI_FIRST_PORT=", c.firstPort), "NO_COLOR=1", "GORACE=atexit_sleep_ms=0")
+	p.Env = []string{fmt.Sprint("MINI_FIRST_PORT=", c.firstPort), "NO_COLOR=1", "GORACE=atexit_sleep_ms=0"}
 	var err error
 	if p.output, err = os.Create(filepath.Join(c.t.TempDir(), name)); err != nil {
 		c.t.Fatal(err)

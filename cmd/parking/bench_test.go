@@ -27,7 +27,7 @@ func TestInterruptedBench(t *testing.T) {
 	temp := testkit.ShortDir(t)
 	var stdout, stderr bytes.Buffer
 	bench := exec.Command("parking", "bench", "convergence", "idle", "--duration", "1m")
-	bench.Env = append(os.Environ(), "TMPDIR="+temp, "HOME="+temp)
+	bench.Env = testkit.Env(t, "TMPDIR="+temp, "HOME="+temp)
 	bench.Stdout, bench.Stderr = &stdout, &stderr
 	if err := bench.Start(); err != nil {
 		t.Fatal(err)

@@ -154,7 +154,7 @@ func TestLoadFileOfAnotherUser(t *testing.T) {
 		t.Skip("only root can give a file away")
 	}
 	path := filepath.Join(t.TempDir(), "cookie")
-	if err := os.WriteFile(path, []byte("limozeen\n"), 0o440); err != nil {
+	if err := errors.Join(os.WriteFile(path, []byte("limozeen\n"), 0o600), os.Chmod(path, 0o440)); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Chown(path, 65532, 65532); err != nil {

@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/lab/testkit"
+
 	"github.com/creack/pty"
 	"golang.org/x/sys/unix"
 )
@@ -47,7 +49,7 @@ func startHelper(t *testing.T, rows, cols uint16, mode string) *terminalTest {
 	reports, reportsOut, err := os.Pipe()
 	must(t, err)
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), helperEnv+"="+mode, "GORACE=atexit_sleep_ms=0")
+	cmd.Env = testkit.Env(t, helperEnv+"="+mode)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = slave, slave, slave
 	cmd.ExtraFiles = []*os.File{ordersIn, reportsOut}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}

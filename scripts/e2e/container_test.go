@@ -131,7 +131,8 @@ func (c *container) probe(ctx context.Context, path string) (status int, text st
 	if err != nil {
 		return 0, "", err
 	}
-	answer, err := http.DefaultClient.Do(r)
+	withoutProxy := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	answer, err := withoutProxy.Do(r)
 	if err != nil {
 		return 0, "", err
 	}

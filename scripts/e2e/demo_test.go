@@ -74,7 +74,7 @@ func newDemo(t *testing.T, args ...string) *demo {
 	t.Helper()
 	temp := testkit.ShortDir(t)
 	d := &demo{Cmd: exec.Command(parking, append([]string{"demo"}, args...)...), tempDir: temp}
-	d.Env = append(os.Environ(), "TMPDIR="+temp)
+	d.Env = testkit.Env(t, "TMPDIR="+temp)
 	d.Stderr = &d.stderr
 	return d
 }
@@ -94,13 +94,14 @@ func (d *demo) run(t *testing.T) {
 }
 
 // readUntil reads the transcript up to the first line with the suffix end. If end is "", it reads the whole rest.
-// After 30 seconds it kills the demo, and the test fails.
+// It kills a demo that stays silent for testkit.Patience, and the test fails.
 func (d *demo) readUntil(t *testing.T, end string) string {
 	t.Helper()
-	slow := time.AfterFunc(30*time.Second, func() { _ = d.Process.Kill() })
-	defer slow.Stop()
+	silent := time.AfterFunc(testkit.Patience, func() { _ = d.Process.Kill() })
+	defer silent.Stop()
 	var text strings.Builder
 	for d.lines.Scan() {
+		silent.Reset(testkit.Patience)
 		fmt.Fprintln(&text, d.lines.Text())
 		if end != "" && strings.HasSuffix(d.lines.Text(), end) {
 			return text.String()

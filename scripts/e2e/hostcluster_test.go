@@ -41,7 +41,7 @@ func startHosts(t *testing.T, what string) *hostCluster {
 	c := &hostCluster{newHostNetwork(t, what, hostNames...), t, make(map[string]*host)}
 	const port = "7946"
 	for i, name := range hostNames {
-		group, err := process.Open(process.Config{Exe: c.writeWrapper(t, dir, name, parking), Env: os.Environ(), Temp: dir})
+		group, err := process.Open(process.Config{Exe: c.writeWrapper(t, dir, name, parking), Env: testkit.Env(t), Temp: dir})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"strings"
 	"testing"
 
+	"parking/node/lab/testkit"
 	"parking/repl/lab/exercise"
 	"parking/repl/lab/session"
 	"parking/repl/lab/show"
@@ -25,8 +27,22 @@ var exercises = flag.String("exercises", "", "in TestExercises, judge all stored
 func learnCommand(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	c := exec.Command(parking, append([]string{"learn"}, args...)...)
-	c.Env = append(os.Environ(), "XDG_STATE_HOME="+t.TempDir())
+	c.Env = testkit.Env(t, goVariables(t)...)
 	return c
+}
+
+// goVariables returns the assignments with which a program in another home directory builds from the user's caches.
+func goVariables(t *testing.T) (env []string) {
+	t.Helper()
+	out, err := exec.Command("go", "env", "-json", "GOCACHE", "GOMODCACHE", "CGO_ENABLED", "CC").Output()
+	var values map[string]string
+	if err := errors.Join(err, json.Unmarshal(out, &values)); err != nil {
+		t.Fatal("go env: ", err)
+	}
+	for name, value := range values {
+		env = append(env, name+"="+value)
+	}
+	return env
 }
 
 // TestExercises judges answers with real processes. Without the flag -exercises, it only plays the answer that each lesson
@@ -91,7 +107,7 @@ func judgeAnswers(t *testing.T, lesson int) {
 				t.Fatal(err)
 			}
 			cfg := session.DefaultConfig()
-			cfg.Exe, cfg.Env, cfg.Temp, cfg.Show = parking, os.Environ(), os.TempDir(), session.ShowNothing
+			cfg.Exe, cfg.Env, cfg.Temp, cfg.Show = parking, testkit.Env(t), os.TempDir(), session.ShowNothing
 			err = task.Judge(t.Context(), cfg, script, buggyExe)
 			_, missing, _ := strings.Cut(readRepoFile(t, file), "\n# missing: ")
 			switch refusal, isRefused := errors.AsType[*exercise.Unsolved](err); {

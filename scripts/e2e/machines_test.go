@@ -56,7 +56,7 @@ func (m *machine) command(args ...string) *exec.Cmd {
 		"netns", "exec", m.net.prefix + m.name,
 		"sh", "-c", `mount --bind "$0/resolv.conf" /etc/resolv.conf && exec "$@"`, m.dir, parking,
 	}, args...)...)
-	c.Env = append(os.Environ(), "PARKING_RUNTIME_DIR="+m.dir, "XDG_STATE_HOME="+m.dir, "PARKING_COOKIE=limozeen")
+	c.Env = testkit.Env(m.t, "PARKING_RUNTIME_DIR="+m.dir, "XDG_STATE_HOME="+m.dir, "PARKING_COOKIE=limozeen")
 	return c
 }
 

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -82,7 +81,7 @@ func startPageNodes(t testing.TB, ledger string, names ...string) (all []*pageNo
 // with four spaces.
 func openPageGroup(t testing.TB, ledger string) (start func(name string) *pageNode) {
 	t.Helper()
-	group, err := process.Open(process.Config{Exe: parking, Env: os.Environ(), Temp: "/tmp"})
+	group, err := process.Open(process.Config{Exe: parking, Env: testkit.Env(t), Temp: "/tmp"})
 	if err != nil {
 		t.Fatal(err)
 	}

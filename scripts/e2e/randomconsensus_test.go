@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"sync"
 	"syscall"
@@ -113,7 +112,7 @@ func runClusters(t *testing.T, names, flags []string, f func(*testing.T, context
 
 func runCluster(t *testing.T, names, flags []string, f func(*testing.T, context.Context, *process.Group, []*process.Node)) {
 	temp := testkit.ShortDir(t)
-	group, err := process.Open(process.Config{Exe: parking, Env: os.Environ(), Temp: temp, Ledger: "raft"})
+	group, err := process.Open(process.Config{Exe: parking, Env: testkit.Env(t), Temp: temp, Ledger: "raft"})
 	if err != nil {
 		t.Fatal(err)
 	}

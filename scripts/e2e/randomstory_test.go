@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -54,7 +53,7 @@ func randomStory(t *testing.T, seed uint64) string {
 	playSlots <- struct{}{}
 	defer func() { <-playSlots }()
 	temp := testkit.ShortDir(t)
-	group, err := process.Open(process.Config{Exe: parking, Env: os.Environ(), Ledger: *storyLedger, Temp: temp})
+	group, err := process.Open(process.Config{Exe: parking, Env: testkit.Env(t), Ledger: *storyLedger, Temp: temp})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,8 @@ import (
 	"strings"
 	"testing"
 
+	"parking/node/lab/testkit"
+
 	"github.com/creack/pty"
 )
 
@@ -89,7 +91,7 @@ func TestAsciinemaPlaysCast(t *testing.T) {
 	file := filepath.Join(dir, "x.cast")
 	transcript := startDemo(t, sessionFile(t, "# Short.\nstart larry\nlarry> spaces\n"), "--record", file).awaitExit(t, 0)
 	cmd := exec.Command(player, "cat", file)
-	cmd.Env = append(os.Environ(), "HOME="+dir, "LC_ALL=C.UTF-8")
+	cmd.Env = testkit.Env(t, "LC_ALL=C.UTF-8")
 	screen, err := pty.Start(cmd) // asciinema needs a terminal
 	if err != nil {
 		t.Fatal(err)

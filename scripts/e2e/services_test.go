@@ -28,7 +28,7 @@ type serviceNode struct {
 func serve(t *testing.T, dir, name, cluster string) *serviceNode {
 	t.Helper()
 	c := exec.Command(parking, "serve", "--sname", name, "--cluster", cluster, "--cookie", "of-this-test", "--metrics", "127.0.0.1:0", "--log-format", "json", "--log-level", "info")
-	c.Env = append(os.Environ(), "PARKING_RUNTIME_DIR="+dir)
+	c.Env = testkit.Env(t, "PARKING_RUNTIME_DIR="+dir)
 	n := &serviceNode{Process: testkit.Start(t, c), name: name}
 	n.webAddr = n.AwaitLog(t, `"web":"([^"]+)"`)
 	n.AwaitLog(t, `"msg":"(ready)"`)

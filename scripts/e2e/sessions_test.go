@@ -253,7 +253,7 @@ func falsify(t *testing.T, path string) (file, before, after string, line int) {
 	before, after = strings.Join(lines[:wrong.index], "\n"), strings.Join(lines[wrong.index+1:], "\n")
 	lines[wrong.index] = wrong.falsified()
 	file = filepath.Join(t.TempDir(), filepath.Base(path))
-	if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o640); err != nil {
+	if err := errors.Join(os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o600), os.Chmod(file, 0o640)); err != nil {
 		t.Fatal(err)
 	}
 	return file, before, after, wrong.index + 1

@@ -18,11 +18,13 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"parking/node/lab/testkit"
 	"parking/repl/lab/exercise"
 )
 
-// maxSiteSize limits what a visitor of the site downloads, in bytes.
-const maxSiteSize = 7_000_000
+// maxSiteSize limits what a visitor of the site downloads, in bytes. It guards against accidents, and leaves room
+// for newer versions of Go.
+const maxSiteSize = 8_000_000
 
 // The web site runs a cluster in a browser tab.
 func TestSite(t *testing.T) {
@@ -72,14 +74,7 @@ func TestSite(t *testing.T) {
 // runNodeTests runs a file of testdata in Node, with the directory of the site in the variable SITE.
 func runNodeTests(t *testing.T, file, dir string) {
 	t.Helper()
-	if _, err := exec.LookPath("node"); err != nil {
-		t.Skip("Node is missing (Debian: nodejs)")
-	}
-	c := exec.Command("node", "--test", "--test-reporter=spec", "scripts/e2e/testdata/"+file)
-	c.Env = append(os.Environ(), "SITE="+dir)
-	if out, err := c.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
-	}
+	testkit.RunJavaScript(t, []string{"scripts/e2e/testdata/" + file}, "SITE="+dir)
 }
 
 // serveSite serves the files of the site below a path, as a plain web server does. With unpacks, it makes the browser

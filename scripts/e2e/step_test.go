@@ -174,7 +174,6 @@ func awaitState(t *testing.T, tty *os.File, want *term.State) {
 func startInTerminal(t *testing.T, args ...string) (d *demo, keyboard io.Writer, await func(text string)) {
 	t.Helper()
 	d = newDemo(t, args...)
-	d.Env = append(d.Env, "TERM=xterm", "XDG_STATE_HOME="+t.TempDir())
 	d.Stderr = nil
 	screen, err := pty.StartWithSize(d.Cmd, &pty.Winsize{Rows: 50, Cols: 100})
 	if err != nil {

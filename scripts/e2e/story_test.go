@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"errors"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -26,7 +25,7 @@ func play(t *testing.T, name, text string) (story string) {
 	temp := testkit.ShortDir(t)
 	var transcript, answer strings.Builder
 	cfg := session.DefaultConfig()
-	cfg.Exe, cfg.Env, cfg.Temp, cfg.Show = parking, os.Environ(), temp, (&session.Screen{Out: &transcript}).Show
+	cfg.Exe, cfg.Env, cfg.Temp, cfg.Show = parking, testkit.Env(t), temp, (&session.Screen{Out: &transcript}).Show
 	player, err := session.Open(cfg, script)
 	if err != nil {
 		t.Fatal(err)

@@ -1,3 +1,4 @@
-// Package testkit has what the tests of several packages need: waiting for a condition, child processes and their
-// output, directories for sockets, and the build tag long. It imports nothing of parking, so every test can use it.
+// Package testkit has what the tests of several packages need: waiting for a condition, child processes with their
+// environment and output, directories for sockets, and the build tag long. It imports nothing of parking, so every test
+// can use it.
 package testkit

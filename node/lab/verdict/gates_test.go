@@ -181,6 +181,7 @@ func TestGates(t *testing.T) {
 }
 
 func TestCapacity(t *testing.T) {
+	firstMinute := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC).Local().Format("15:04:") // of virtual time
 	enter := func(n *node, all ...lot.Plate) (out []*mutation) {
 		for _, p := range all {
 			out = append(out, n.enter(p))
@@ -217,7 +218,7 @@ func TestCapacity(t *testing.T) {
 				n.receive(c...)
 			}
 			time.Sleep(time.Minute)
-		}, map[string]Level{"capacity": Allowed}, Kept, "capacity", []string{"over: up to 4 vehicles in 2 spaces for 8 s", "partition larry | gary harry", "up to 4 vehicles in 2 spaces for 8 s (00:", "gary D came in"}},
+		}, map[string]Level{"capacity": Allowed}, Kept, "capacity", []string{"over: up to 4 vehicles in 2 spaces for 8 s", "partition larry | gary harry", "up to 4 vehicles in 2 spaces for 8 s (" + firstMinute, "gary D came in"}},
 		{"two entries of one plate are one vehicle", func(w *cluster, l, g, h *node) {
 			all := append(enter(l, "A", "B"), enter(g, "A", "B")...)
 			for _, n := range []*node{l, g, h} {

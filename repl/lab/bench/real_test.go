@@ -134,7 +134,7 @@ func smallConfig(t *testing.T, workloads ...string) Config {
 	temp := testkit.ShortDir(t)
 	cfg := DefaultConfig()
 	cfg.Workloads = workloads
-	cfg.Process = process.Config{Exe: os.Args[0], Env: os.Environ(), Temp: temp}
+	cfg.Process = process.Config{Exe: os.Args[0], Env: testkit.Env(t), Temp: temp}
 	cfg.Program = "test"
 	cfg.Duration, cfg.Rate, cfg.Batch, cfg.Times, cfg.Sizes = 500*time.Millisecond, 200, 16, 1, []int{300}
 	cfg.Quiet, cfg.Idle, cfg.Broken, cfg.Stable = 50*time.Millisecond, 100*time.Millisecond, 300*time.Millisecond, 50*time.Millisecond

@@ -79,7 +79,7 @@ func styleText(s string, c text.Color, color bool) string {
 	if !color || s == "" {
 		return s
 	}
-	return c.Sprint(s)
+	return text.Escape(s, c.EscapeSeq()) // c.Sprint would ask the environment again
 }
 
 // formatRange returns the lowest and the highest value of all runs, such as "(1.2 - 3.4)", in the unit of the median.

@@ -80,7 +80,7 @@ func (environment) Exec(_ context.Context, _ repl.CommandLine, _ repl.Options, o
 func open(t *testing.T, ledger string) *Group {
 	t.Helper()
 	temp := testkit.ShortDir(t)
-	g, err := Open(Config{Exe: os.Args[0], Env: append(os.Environ(), "PARKING_JOIN=elsewhere:1"), Ledger: ledger, Temp: temp})
+	g, err := Open(Config{Exe: os.Args[0], Env: testkit.Env(t, "PARKING_JOIN=elsewhere:1"), Ledger: ledger, Temp: temp})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -142,7 +142,7 @@ func TestLongTemporaryDirectory(t *testing.T) {
 		if err := os.Mkdir(temp, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		g, err := Open(Config{Exe: os.Args[0], Env: os.Environ(), Temp: temp})
+		g, err := Open(Config{Exe: os.Args[0], Env: testkit.Env(t), Temp: temp})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,7 +24,7 @@ func testConfig(t *testing.T, out io.Writer) Config {
 	}
 	cfg := DefaultConfig()
 	cfg.Exe, cfg.Show = os.Args[0], (&Screen{Out: out}).Show
-	cfg.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0")
+	cfg.Env = testkit.Env(t)
 	cfg.Temp = testkit.ShortDir(t)
 	return cfg
 }

@@ -63,7 +63,7 @@ func TestPictureReplacesOlderOne(t *testing.T) {
 	old := string(renderSVG("T", "old"))
 	dir := t.TempDir()
 	file, link := filepath.Join(dir, "x.svg"), filepath.Join(dir, "link.svg")
-	if err := errors.Join(os.WriteFile(file, []byte(old), 0o604), os.Symlink(file, link)); err != nil {
+	if err := errors.Join(os.WriteFile(file, []byte(old), 0o600), os.Chmod(file, 0o604), os.Symlink(file, link)); err != nil {
 		t.Fatal(err)
 	}
 	for _, passed := range []bool{false, true} {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -97,7 +98,7 @@ func TestSave(t *testing.T) {
 	dir := t.TempDir()
 	file, link := filepath.Join(dir, "x.park"), filepath.Join(dir, "link.park")
 	const text = "start larry\nlarry> gates\n   9 larry\nlarry> gates\n   .gates.0.gate = 7\n   .gates.1.gate = 2\n"
-	if err := os.WriteFile(file, []byte(text), 0o604); err != nil {
+	if err := errors.Join(os.WriteFile(file, []byte(text), 0o600), os.Chmod(file, 0o604)); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Symlink(file, link); err != nil {
