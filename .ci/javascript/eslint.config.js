@@ -1,0 +1,9 @@
+import js from '@eslint/js';
+import globals from 'globals';
+
+/** @type {import('eslint').Linter.Config[]} */
+export default [
+  js.configs.recommended,
+  // Tests run in Node with a fake browser. For a source file, tsc knows which of the two it has.
+  { languageOptions: { globals: { ...globals.browser, ...globals.serviceworker, ...globals.node } } },
+];
