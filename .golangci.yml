@@ -1,6 +1,5 @@
 version: "2"
 run:
-  timeout: 5m
   build-tags: [long]
 linters:
   default: standard # errcheck, govet, ineffassign, staticcheck, unused
