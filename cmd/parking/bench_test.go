@@ -34,7 +34,9 @@ func TestInterruptedBench(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = bench.Process.Kill() })
 	nodes := awaitNodes(t, filepath.Join(temp, "*"), 3)
-	awaitVehicles(t, nodes[0].Socket)
+	for _, n := range nodes { // bench counts an entry once each node has reported it
+		awaitVehicles(t, n.Socket)
+	}
 	if err := bench.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +60,7 @@ func TestInterruptedBench(t *testing.T) {
 	}
 }
 
-// awaitVehicles waits until the node that listens on the socket has at least 20 vehicles.
+// awaitVehicles waits until the node that listens on the socket has at least 300 vehicles.
 func awaitVehicles(t *testing.T, socket string) {
 	t.Helper()
 	client, err := attach.Dial(t.Context(), socket)
@@ -66,13 +68,13 @@ func awaitVehicles(t *testing.T, socket string) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	testkit.Await(t, "bench has recorded 20 vehicles", func() bool {
+	testkit.Await(t, "bench has recorded 300 vehicles", func() bool {
 		var out strings.Builder
 		taken := 0
 		if client.Exec(t.Context(), repl.Parse("spaces"), repl.Options{Format: repl.Table}, &out, io.Discard) == nil {
 			_, _ = fmt.Sscanf(out.String(), "100000000 spaces: %d taken", &taken)
 		}
-		return taken >= 20
+		return taken >= 300
 	})
 }
 

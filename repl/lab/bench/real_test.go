@@ -250,7 +250,10 @@ func TestReportAfterInterruption(t *testing.T) {
 		r, err = Run(ctx, cfg, ignoreResult)
 		ended <- err
 	}()
-	awaitEntries(t, awaitNodes(t, cfg, 3)[0])
+	// An entry counts once each node has reported it, which a node does only every flushInterval, and later if it is busy.
+	for _, e := range awaitNodes(t, cfg, 3) {
+		awaitEntries(t, e, 600)
+	}
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("Run: %v", err)
@@ -344,8 +347,8 @@ func awaitNodes(t *testing.T, cfg Config, count int) (found []discover.LiveNode)
 	return found
 }
 
-// awaitEntries blocks until a node has 100 vehicles.
-func awaitEntries(t *testing.T, e discover.LiveNode) {
+// awaitEntries blocks until a node has so many vehicles.
+func awaitEntries(t *testing.T, e discover.LiveNode, vehicles int) {
 	t.Helper()
 	if !testkit.Poll(clusterTimeout, func() bool {
 		client, err := attach.Dial(t.Context(), e.Socket)
@@ -354,9 +357,9 @@ func awaitEntries(t *testing.T, e discover.LiveNode) {
 		}
 		defer client.Close()
 		s, err := newInstance(client, e.PID, nil).fetchStats(t.Context())
-		return err == nil && s.GetTaken() >= 100
+		return err == nil && int(s.GetTaken()) >= vehicles
 	}) {
-		t.Errorf("%s has fewer than 100 vehicles", e.Name)
+		t.Errorf("%s has fewer than %d vehicles", e.Name, vehicles)
 	}
 }
 
@@ -396,7 +399,7 @@ func TestMeasureRunningCluster(t *testing.T) {
 		if interrupted {
 			cfg.Workloads, cfg.Duration = []string{"throughput"}, time.Minute
 			go func() {
-				awaitEntries(t, entries[0])
+				awaitEntries(t, entries[0], 100)
 				cancel()
 			}()
 		}
@@ -426,7 +429,7 @@ func TestErrorNamesKilledNode(t *testing.T) {
 		ended <- err
 	}()
 	victim := awaitNodes(t, cfg, 3)[2]
-	awaitEntries(t, victim)
+	awaitEntries(t, victim, 100)
 	if err := syscall.Kill(victim.PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
