@@ -3,7 +3,7 @@
 
 scratch=$(mktemp -d)
 macos_temp=$(mktemp -u /tmp/parking-as-long-as-the-tmpdir-of-mac.XXXXXX) # see unusual_user
-trap 'wait; rm -rf "$scratch" "$macos_temp"' EXIT
+trap 'await_background || true; rm -rf "$scratch" "$macos_temp"' EXIT
 mkdir -p "$scratch/${macos_temp##*/}/more"
 ln -sT "$scratch/${macos_temp##*/}" "$macos_temp"
 
@@ -19,7 +19,8 @@ run() {
 		printf '\n== %s\n' "$step"
 		begin=$SECONDS
 		(
-			trap '[ $? = 0 ] || echo "== $step has failed; .ci/run $step repeats it" >&2; wait' EXIT
+			background=
+			trap '[ $? = 0 ] || { await_background || true; echo "== $step has failed; .ci/run $step repeats it" >&2; }' EXIT
 			"step_$step"
 		)
 		printf '%-10s %4d s\n' "$step" $((SECONDS - begin)) | tee -a "$scratch/times"
@@ -34,7 +35,9 @@ in_background() {
 
 await_background() {
 	local code=0
+	[ "${background:-}" ] || return 0
 	wait "$background" || code=$?
+	background=
 	cat "$scratch/background"
 	return $code
 }
