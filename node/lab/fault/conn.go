@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"parking/node/core/wait"
 	"parking/node/lab/simnet"
 	"parking/node/member"
 )
@@ -31,6 +32,7 @@ type conn struct {
 	out, in      *simnet.Pipe
 	sending      atomic.Bool // set when writes begin to use a pipe instead of the network
 	receiving    atomic.Bool // set when reads begin to use a pipe instead of the network
+	following    atomic.Bool // set when either direction begins to use a pipe
 	hasLostBytes atomic.Bool // this node has written during a cut, so bytes are missing in the stream
 
 	ctx context.Context         // ends with the stream; context.Cause returns the error for readers and writers
@@ -49,6 +51,21 @@ func (t *Transport) newConn(inner net.Conn, a member.Address) net.Conn {
 		_ = inner.Close()
 	})
 	return c
+}
+
+// followHeals makes the bytes in the pipes wait only for the faults that remain after a heal. Otherwise all later bytes
+// would wait behind them.
+func (c *conn) followHeals() {
+	t := c.transport
+	changed := t.table.changed.Next()
+	c.startOnce(&c.following, func() {
+		for wait.Until(c.ctx, changed) {
+			changed = t.table.changed.Next()
+			out, in, _ := t.effects(c.to)
+			c.out.Hasten(time.Now().Add(t.streamDelay(out, retransmitTimeout)))
+			c.in.Hasten(time.Now().Add(t.streamDelay(in, retransmitTimeout)))
+		}
+	})
 }
 
 // startOnce sets started and runs f in a goroutine, unless started was set before or the node has shut down.
@@ -92,6 +109,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		return c.Conn.Write(b)
 	}
 	c.startOnce(&c.sending, c.send)
+	c.followHeals()
 	return c.out.Write(b, time.Now().Add(c.transport.streamDelay(out, retransmitTimeout)))
 }
 
@@ -121,6 +139,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		c.queueReceived(b[:n], err) // a fault has begun during the read
 	}
 	c.startOnce(&c.receiving, c.receive)
+	c.followHeals()
 	return c.in.Read(b)
 }
 

@@ -122,7 +122,7 @@ func (t *Transport) sendLate(b []byte, a member.Address, d time.Duration) {
 	}
 	t.latePackets++
 	t.running.Go(func() {
-		if wait.For(t.ctx, d) {
+		if t.hold(t.ctx, a, d, func(out, _ Effect) time.Duration { return t.delay(out) }) {
 			if e, _, _ := t.effects(a); !e.Stops() {
 				_, _ = t.Transport.WriteToAddress(b, a)
 			}
@@ -131,6 +131,25 @@ func (t *Transport) sendLate(b []byte, a member.Address, d time.Duration) {
 		defer t.mu.Unlock()
 		t.latePackets--
 	})
+}
+
+// hold blocks for the delay d on the links to and from the node at an address. If the faults change meanwhile, it waits
+// no longer than their new delay. It returns false if ctx ends first.
+func (t *Transport) hold(ctx context.Context, a member.Address, d time.Duration, delay func(out, in Effect) time.Duration) bool {
+	changed := t.table.changed.Next()
+	for due := time.Now().Add(d); d > 0; due = time.Now().Add(d) {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(d):
+			return true
+		case <-changed:
+		}
+		changed = t.table.changed.Next()
+		out, in, _ := t.effects(a)
+		d = min(time.Until(due), delay(out, in))
+	}
+	return true
 }
 
 // happens returns true at random, with the given probability.
@@ -177,7 +196,10 @@ func (t *Transport) DialAddressTimeout(a member.Address, timeout time.Duration) 
 		return nil, errDialTimeout
 	}
 	out, in, _ := t.effects(a)
-	if d := t.streamDelay(out, redialTimeout) + t.streamDelay(in, redialTimeout); d > 0 && !wait.For(ctx, d) {
+	roundTrip := func(out, in Effect) time.Duration {
+		return t.streamDelay(out, redialTimeout) + t.streamDelay(in, redialTimeout)
+	}
+	if !t.hold(ctx, a, roundTrip(out, in), roundTrip) {
 		return nil, errDialTimeout
 	}
 	if t.ctx.Err() != nil {

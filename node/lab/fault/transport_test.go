@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -463,4 +464,46 @@ func TestSlowStreamIsLimited(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 	})
+}
+
+// After a heal, packets, bytes and dials that are on their way wait only for the delay that remains.
+func TestHealHastensWhatIsLate(t *testing.T) {
+	for _, remains := range []time.Duration{0, 100 * time.Millisecond} {
+		inPair(t, func(p *pair) {
+			near, far := p.stream()
+			if remains > 0 {
+				p.inject(fault.Effect{Delay: remains}, toGary, toLarry)
+			}
+			p.inject(fault.Effect{Delay: 20 * time.Second}, toGary, toLarry)
+			time.AfterFunc(time.Second, func() {
+				p.faults.Remove(func(f fault.Fault, l fault.Link) bool { return f.Links[l].Delay > remains })
+			})
+			gary := member.Address{Addr: p.gary.Addr(), Name: "gary"}
+			write(t, near, "there")
+			write(t, far, "back")
+			began := time.Now()
+			var all sync.WaitGroup
+			for what, await := range map[string]func(){
+				"the bytes to gary":  func() { wantRead(t, far, time.Minute, "there") },
+				"the bytes to larry": func() { wantRead(t, near, time.Minute, "back") },
+				"the packet": func() {
+					p.larry.WriteToAddress([]byte{1}, gary)
+					<-p.gary.PacketCh()
+				},
+				"the dial": func() {
+					if _, err := p.larry.DialAddressTimeout(gary, time.Minute); err != nil {
+						t.Error(err)
+					}
+				},
+			} {
+				all.Go(func() {
+					await()
+					if d := time.Since(began) - time.Second; d < remains || d > 2*remains+oneWay {
+						t.Errorf("%s came %v after the heal, which left a delay of %v", what, d, remains)
+					}
+				})
+			}
+			all.Wait()
+		})
+	}
 }

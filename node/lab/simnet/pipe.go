@@ -82,6 +82,18 @@ func (p *Pipe) End(err error, due time.Time) {
 	}
 }
 
+// Hasten lets everything in the pipe arrive at the time due, unless it arrives sooner anyway.
+func (p *Pipe) Hasten(due time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := range p.parts {
+		if due.Before(p.parts[i].due) {
+			p.parts[i].due = due
+		}
+	}
+	p.changed.Send()
+}
+
 // add appends a part to the pipe. The caller must hold p.mu.
 func (p *Pipe) add(next pipePart) {
 	if n := len(p.parts); n > 0 && next.due.Before(p.parts[n-1].due) {
