@@ -208,5 +208,9 @@ type (
 	FaultState = fault.ActiveFault
 )
 
+// WithKeep returns a context in which Inject and Partition make a fault that outlives the kills, leaves and restarts of
+// its nodes, as the option --keep does.
+func WithKeep(ctx context.Context) context.Context { return fault.WithKeep(ctx) }
+
 // MaxPause is the longest duration of a pause.
 const MaxPause = fault.MaxPause

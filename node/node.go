@@ -76,16 +76,17 @@ func New(cfg Config) (*Node, error) {
 		}
 		return nil, err
 	}
-	clock, links := fault.NewClock(cfg.Now), new(fault.Table)
+	clock, links, guard := fault.NewClock(cfg.Now), new(fault.Table), new(fault.Guard)
 	inner := cfg.coreConfig()
-	inner.Now, inner.OnOtherCookie = clock.Now, n.reportOtherCookie
+	inner.Now, inner.OnOtherCookie, inner.Faults = clock.Now, n.reportOtherCookie, guard
 	inner.Rotating = func() string { return n.Rotating() }
 	inner.Extensions = core.Extensions{
 		WrapNetwork: func(t member.Transport, nameAt func(addr string) string) member.Transport {
-			return fault.Wrap(t, cfg.Name, links, nameAt, core.NewRand(cfg.Rand))
+			return guard.Wrap(fault.Wrap(t, cfg.Name, links, nameAt, core.NewRand(cfg.Rand)))
 		},
 		NewCredentials: n.newRing,
 		WrapListener:   func(l net.Listener) net.Listener { return n.ring.Listen(l) },
+		AdmitPush:      guard.Admit,
 		LosesPush:      func(from string) bool { return links.DropsPushes(from, cfg.Name) },
 	}
 	inner.NewLedger = func(p *core.Parts) core.Ledger { return n.newLedger(p, inner.Settings(), clock) }
@@ -104,7 +105,7 @@ func New(cfg Config) (*Node, error) {
 		n.Controller.RecordTimeout = n.raftLedger.RequestTimeout
 	}
 	n.feed, n.reporter = news.NewFeed(n.Bus), newReporter(n, inner.Settings())
-	n.faults = n.newFaults(links, clock)
+	n.faults = n.newFaults(links, clock, guard)
 	n.rotations = rotation.New(rotation.Config{
 		Self:    n.Self.Node,
 		Ring:    n.ring,
@@ -149,7 +150,7 @@ func New(cfg Config) (*Node, error) {
 	n.WrapCalls(func(calls wireconnect.PeerHandler) wireconnect.PeerHandler {
 		calls = rotation.Server{PeerHandler: calls, Rotations: n.rotations}
 		calls = audit.Server{PeerHandler: calls, Auditor: n.auditor}
-		return inspect.Server{PeerHandler: calls, Inspector: n.inspector}
+		return guard.Calls(inspect.Server{PeerHandler: calls, Inspector: n.inspector})
 	})
 	n.Handle(n.WatchService())
 	n.HandleProtocol(cookie.Retired, n.refuseRetired)
@@ -195,7 +196,7 @@ func (n *Node) Run(ctx context.Context) error {
 	defer n.feed.Close()
 	n.auditor.OpenHistory(n.Bus)
 	defer n.auditor.Close()
-	// The faults end when the node begins to leave. Everything else ends when it has left.
+	// The pauses that this node has begun end when it begins to leave. Everything else ends when it has left.
 	work, stop := context.WithCancel(context.WithoutCancel(ctx))
 	leaving, heal := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -231,16 +232,18 @@ func (n *Node) direct() fault.Direct {
 	return fault.Direct{Network: n.cfg.Network, Credentials: n.ring}
 }
 
-func (n *Node) newFaults(links *fault.Table, clock *fault.Clock) *faults {
+func (n *Node) newFaults(links *fault.Table, clock *fault.Clock, guard *fault.Guard) *faults {
 	cfg := fault.Config{
 		Self:       n.Self.Node,
 		Disabled:   n.cfg.NoFaults,
 		Table:      links,
 		Clock:      clock,
+		Guard:      guard,
 		Bus:        n.Bus,
 		Log:        n.cfg.Log,
 		Ready:      n.Life.Await,
 		Members:    n.View.All,
+		Remember:   n.View.Remember,
 		Direct:     n.direct(),
 		Reconnect:  n.Joiner.Reconnect,
 		Neighbours: func() ([]Neighbour, error) { return nil, nil },
@@ -249,6 +252,10 @@ func (n *Node) newFaults(links *fault.Table, clock *fault.Clock) *faults {
 	}
 	if n.cfg.Directory != nil && n.cfg.Signal != nil {
 		cfg.Neighbours = n.cfg.Directory.Neighbours
+	}
+	cfg.Board, _ = n.cfg.Directory.(fault.Board)
+	if processes, ok := n.cfg.Directory.(fault.Processes); ok {
+		cfg.IsStopped = processes.IsStopped
 	}
 	return fault.New(cfg)
 }

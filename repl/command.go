@@ -12,6 +12,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"parking/lot"
+	"parking/node/lab/fault"
 )
 
 // A Command is one entry in the table of commands, which the parser, the completion and the help share.
@@ -25,6 +26,7 @@ type Command struct {
 
 	group            group
 	minArgs, maxArgs int       // maxArgs < 0: no limit
+	takesKeep        bool      // the option --keep may stand anywhere, and counts as no argument
 	suggest          completer // completes the arguments; nil: no suggestions
 
 	// run executes the command on the node, and runAtTerminal executes it in the terminal's process. If a command has
@@ -170,7 +172,11 @@ func (c *Command) checkArguments(l CommandLine) error {
 	if err := c.checkOptions(l); err != nil {
 		return err
 	}
-	switch n := len(l.Args); {
+	n := len(l.Args)
+	if c.takesKeep {
+		n = len(withoutKeep(l.Args))
+	}
+	switch {
 	case n < c.minArgs:
 		return lot.Refuse(lot.Usage, "missing argument: %s; for example %s", c.Usage(), c.Example)
 	case c.maxArgs < 0 || n <= c.maxArgs:
@@ -198,7 +204,7 @@ func (c *Command) checkOptions(l CommandLine) error {
 			return nil
 		}
 		first, _ := utf8.DecodeRuneInString(l.lineFrom(i))
-		if !unicode.Is(unicode.Pd, first) || !optionPattern.MatchString(word) ||
+		if !unicode.Is(unicode.Pd, first) || !optionPattern.MatchString(word) || c.takesKeep && word == fault.KeepOption ||
 			slices.ContainsFunc(own, func(o string) bool { return strings.Fields(o)[0] == word }) {
 			continue
 		}

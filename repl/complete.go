@@ -9,6 +9,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"parking/node/lab/fault"
 )
 
 // A Suggestion is one way to continue a line. Text replaces the last word of the line. If this word has an open quote,
@@ -170,6 +172,6 @@ func needsQuotes(word string) bool {
 		return true
 	}
 	text, _, n, err := nextWord(word)
-	isOption := optionPattern.MatchString(word) && word != limitOption && word != staleOption
+	isOption := optionPattern.MatchString(word) && word != limitOption && word != staleOption && word != fault.KeepOption
 	return err != nil || n < len(word) || text != word || isOption
 }

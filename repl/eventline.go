@@ -145,11 +145,12 @@ func describeEvent(e node.Event, opt Options) eventDescription {
 	case node.FaultInjected:
 		return eventDescription{opt.paintWarning("~"), reason, "by " + name, "fault_injected", object{by, {"fault", e.Reason}}}
 	case node.FaultHealed:
-		healer := ""
+		right := e.Hint
 		if name != "" {
-			healer = "by " + name
+			right = "by " + name
 		}
-		return eventDescription{opt.paintGood("~"), reason + " healed", healer, "fault_healed", object{by, {"fault", e.Reason}}}
+		return eventDescription{opt.paintGood("~"), reason + " healed", right,
+			"fault_healed", object{by, {"fault", e.Reason}, {"hint", e.Hint}}}
 	case node.LeaderElected:
 		return eventDescription{"#", fmt.Sprintf("%s leads (term %d)", name, e.Count), "",
 			"leader_elected", object{by, {"term", e.Count}}}

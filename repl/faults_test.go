@@ -130,9 +130,9 @@ func TestAnswersAndEventsOfFaultCommands(t *testing.T) {
 		stamp := regexp.MustCompile(`\.00[0-9]Z`)
 		const cut = `"cut":true,"drop":0,"drop_pushes":false,"dup":0,"delay_seconds":0,"jitter_seconds":0}`
 		checkEqual(t, "faults", stamp.ReplaceAllString(larry.json().mustExec("faults"), "Z"), `{"faults":[{"what":"partition larry | gary harry","on":["gary","harry","larry"],"since":"2000-01-01T00:01:00Z","by":"gary",`+
-			`"links":[{"from":"gary","to":"larry",`+cut+`,{"from":"harry","to":"larry",`+cut+`,{"from":"larry","to":"gary",`+cut+`,{"from":"larry","to":"harry",`+cut+`]},`+
+			`"links":[{"from":"gary","to":"larry",`+cut+`,{"from":"harry","to":"larry",`+cut+`,{"from":"larry","to":"gary",`+cut+`,{"from":"larry","to":"harry",`+cut+`],"keep":false},`+
 			`{"what":"link gary>harry drop 30% delay 20ms jitter 5ms dup 5%","on":["gary","harry"],"since":"2000-01-01T00:01:05Z","by":"harry",`+
-			`"links":[{"from":"gary","to":"harry","cut":false,"drop":0.3,"drop_pushes":false,"dup":0.05,"delay_seconds":0.02,"jitter_seconds":0.005}]}]}`+"\n")
+			`"links":[{"from":"gary","to":"harry","cut":false,"drop":0.3,"drop_pushes":false,"dup":0.05,"delay_seconds":0.02,"jitter_seconds":0.005}],"keep":false}]}`+"\n")
 		checkEqual(t, "await", larry.mustExec("await members 1"), "ok   after 0s\n")
 		checkEqual(t, "heal", harry.mustExec("heal gary>harry"), "ok   1 link healed, and the nodes see each other\n")
 		checkEqual(t, "heal", harry.mustExec("heal gary<>harry"), "ok   there was nothing to heal\n")

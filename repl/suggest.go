@@ -10,6 +10,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"parking/node"
+	"parking/node/lab/fault"
 	"parking/node/member"
 )
 
@@ -191,8 +192,16 @@ func suggestPartition(c completionRequest) (out []candidate) {
 	}
 	if len(c.args) > 0 && c.args[len(c.args)-1] != "|" {
 		out = append(out, candidate{word: "|", description: "the next side"})
+		out = append(out, suggestKeep(c)...)
 	}
 	return out
+}
+
+func suggestKeep(c completionRequest) []candidate {
+	if slices.Contains(c.args, fault.KeepOption) {
+		return nil
+	}
+	return []candidate{{word: fault.KeepOption, description: "the fault outlives kills and restarts"}}
 }
 
 func suggestLink(c completionRequest) (out []candidate) {
@@ -215,6 +224,9 @@ func suggestLink(c completionRequest) (out []candidate) {
 		} else if e.word != "cut" && e.word == used[len(used)-1] {
 			return nil // the user must type the value of the last effect first
 		}
+	}
+	if len(used) > 0 {
+		out = append(out, suggestKeep(c)...)
 	}
 	return out
 }

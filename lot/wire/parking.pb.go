@@ -25,6 +25,55 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type KnownFaults_End_Life int32
+
+const (
+	KnownFaults_End_RUNNING KnownFaults_End_Life = 0
+	KnownFaults_End_DEAD    KnownFaults_End_Life = 1
+	KnownFaults_End_LEFT    KnownFaults_End_Life = 2
+)
+
+// Enum value maps for KnownFaults_End_Life.
+var (
+	KnownFaults_End_Life_name = map[int32]string{
+		0: "RUNNING",
+		1: "DEAD",
+		2: "LEFT",
+	}
+	KnownFaults_End_Life_value = map[string]int32{
+		"RUNNING": 0,
+		"DEAD":    1,
+		"LEFT":    2,
+	}
+)
+
+func (x KnownFaults_End_Life) Enum() *KnownFaults_End_Life {
+	p := new(KnownFaults_End_Life)
+	*p = x
+	return p
+}
+
+func (x KnownFaults_End_Life) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (KnownFaults_End_Life) Descriptor() protoreflect.EnumDescriptor {
+	return file_lot_wire_parking_proto_enumTypes[0].Descriptor()
+}
+
+func (KnownFaults_End_Life) Type() protoreflect.EnumType {
+	return &file_lot_wire_parking_proto_enumTypes[0]
+}
+
+func (x KnownFaults_End_Life) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use KnownFaults_End_Life.Descriptor instead.
+func (KnownFaults_End_Life) EnumDescriptor() ([]byte, []int) {
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28, 0, 0}
+}
+
 // Replica identifies one process of a node.
 type Replica struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -429,7 +478,8 @@ type HelloRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Schema        uint32                 `protobuf:"varint,1,opt,name=schema,proto3" json:"schema,omitempty"`
 	Ledger        string                 `protobuf:"bytes,2,opt,name=ledger,proto3" json:"ledger,omitempty"`
-	Addr          string                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"` // the address on which the caller listens
+	Addr          string                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`                                   // the address on which the caller listens
+	WantsFaults   bool                   `protobuf:"varint,4,opt,name=wants_faults,json=wantsFaults,proto3" json:"wants_faults,omitempty"` // the caller understands `has_faults`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -485,6 +535,13 @@ func (x *HelloRequest) GetAddr() string {
 	return ""
 }
 
+func (x *HelloRequest) GetWantsFaults() bool {
+	if x != nil {
+		return x.WantsFaults
+	}
+	return false
+}
+
 type HelloReply struct {
 	state       protoimpl.MessageState `protogen:"open.v1"`
 	Node        string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
@@ -492,13 +549,16 @@ type HelloReply struct {
 	Refusal     string                 `protobuf:"bytes,3,opt,name=refusal,proto3" json:"refusal,omitempty"` // why the caller may not join; empty if it may
 	// How long the callee has been ready, in milliseconds; 0 while it still
 	// looks for a cluster.
-	ReadyMs       uint64   `protobuf:"varint,4,opt,name=ready_ms,json=readyMs,proto3" json:"ready_ms,omitempty"`
-	Met           bool     `protobuf:"varint,5,opt,name=met,proto3" json:"met,omitempty"`         // the callee has joined other nodes that were ready
-	Taken         string   `protobuf:"bytes,6,opt,name=taken,proto3" json:"taken,omitempty"`      // in a refusal: the address of another node with the caller's name
-	Passing       bool     `protobuf:"varint,7,opt,name=passing,proto3" json:"passing,omitempty"` // the refusal is temporary, so the caller may try again
-	Addr          string   `protobuf:"bytes,8,opt,name=addr,proto3" json:"addr,omitempty"`        // the address on which the callee listens
-	Members       []string `protobuf:"bytes,9,rep,name=members,proto3" json:"members,omitempty"`  // in a refusal because of `taken`: the names of all live members
-	Listed        bool     `protobuf:"varint,10,opt,name=listed,proto3" json:"listed,omitempty"`  // the callee lists the caller as alive
+	ReadyMs uint64   `protobuf:"varint,4,opt,name=ready_ms,json=readyMs,proto3" json:"ready_ms,omitempty"`
+	Met     bool     `protobuf:"varint,5,opt,name=met,proto3" json:"met,omitempty"`         // the callee has joined other nodes that were ready
+	Taken   string   `protobuf:"bytes,6,opt,name=taken,proto3" json:"taken,omitempty"`      // in a refusal: the address of another node with the caller's name
+	Passing bool     `protobuf:"varint,7,opt,name=passing,proto3" json:"passing,omitempty"` // the refusal is temporary, so the caller may try again
+	Addr    string   `protobuf:"bytes,8,opt,name=addr,proto3" json:"addr,omitempty"`        // the address on which the callee listens
+	Members []string `protobuf:"bytes,9,rep,name=members,proto3" json:"members,omitempty"`  // in a refusal because of `taken`: the names of all live members
+	Listed  bool     `protobuf:"varint,10,opt,name=listed,proto3" json:"listed,omitempty"`  // the callee lists the caller as alive
+	// Faults of links are in force. The reply has only `node`; the caller learns
+	// the faults, and then calls again without `wants_faults`.
+	HasFaults     bool `protobuf:"varint,11,opt,name=has_faults,json=hasFaults,proto3" json:"has_faults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -599,6 +659,13 @@ func (x *HelloReply) GetMembers() []string {
 func (x *HelloReply) GetListed() bool {
 	if x != nil {
 		return x.Listed
+	}
+	return false
+}
+
+func (x *HelloReply) GetHasFaults() bool {
+	if x != nil {
+		return x.HasFaults
 	}
 	return false
 }
@@ -1637,7 +1704,8 @@ type Fault struct {
 	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`                           // the node on which the user typed it
 	SinceMs       int64                  `protobuf:"varint,4,opt,name=since_ms,json=sinceMs,proto3" json:"since_ms,omitempty"` // when, by the clock of that node, since 1970
 	Links         []*Fault_Link          `protobuf:"bytes,5,rep,name=links,proto3" json:"links,omitempty"`
-	Node          string                 `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"` // instead of `links`, if the fault affects a whole node
+	Node          string                 `protobuf:"bytes,6,opt,name=node,proto3" json:"node,omitempty"`  // instead of `links`, if the fault affects a whole node
+	Keep          bool                   `protobuf:"varint,7,opt,name=keep,proto3" json:"keep,omitempty"` // the fault outlives the processes at the ends of its links
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1714,6 +1782,67 @@ func (x *Fault) GetNode() string {
 	return ""
 }
 
+func (x *Fault) GetKeep() bool {
+	if x != nil {
+		return x.Keep
+	}
+	return false
+}
+
+// KnownFaults is what one node knows about the faults of its cluster. Two nodes
+// merge their knowledge in each call of Faults.
+type KnownFaults struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Records       []*KnownFaults_Record  `protobuf:"bytes,1,rep,name=records,proto3" json:"records,omitempty"`
+	Holders       []uint64               `protobuf:"fixed64,2,rep,packed,name=holders,proto3" json:"holders,omitempty"` // the incarnations that are known to have all this
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KnownFaults) Reset() {
+	*x = KnownFaults{}
+	mi := &file_lot_wire_parking_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KnownFaults) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KnownFaults) ProtoMessage() {}
+
+func (x *KnownFaults) ProtoReflect() protoreflect.Message {
+	mi := &file_lot_wire_parking_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KnownFaults.ProtoReflect.Descriptor instead.
+func (*KnownFaults) Descriptor() ([]byte, []int) {
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *KnownFaults) GetRecords() []*KnownFaults_Record {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *KnownFaults) GetHolders() []uint64 {
+	if x != nil {
+		return x.Holders
+	}
+	return nil
+}
+
 type InjectRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fault         *Fault                 `protobuf:"bytes,1,opt,name=fault,proto3" json:"fault,omitempty"`
@@ -1723,7 +1852,7 @@ type InjectRequest struct {
 
 func (x *InjectRequest) Reset() {
 	*x = InjectRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[28]
+	mi := &file_lot_wire_parking_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1735,7 +1864,7 @@ func (x *InjectRequest) String() string {
 func (*InjectRequest) ProtoMessage() {}
 
 func (x *InjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[28]
+	mi := &file_lot_wire_parking_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1748,7 +1877,7 @@ func (x *InjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InjectRequest.ProtoReflect.Descriptor instead.
 func (*InjectRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *InjectRequest) GetFault() *Fault {
@@ -1768,7 +1897,7 @@ type InjectReply struct {
 
 func (x *InjectReply) Reset() {
 	*x = InjectReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[29]
+	mi := &file_lot_wire_parking_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1780,7 +1909,7 @@ func (x *InjectReply) String() string {
 func (*InjectReply) ProtoMessage() {}
 
 func (x *InjectReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[29]
+	mi := &file_lot_wire_parking_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1793,7 +1922,7 @@ func (x *InjectReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InjectReply.ProtoReflect.Descriptor instead.
 func (*InjectReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{29}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *InjectReply) GetVerdict() *Result {
@@ -1824,7 +1953,7 @@ type HealRequest struct {
 
 func (x *HealRequest) Reset() {
 	*x = HealRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[30]
+	mi := &file_lot_wire_parking_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1836,7 +1965,7 @@ func (x *HealRequest) String() string {
 func (*HealRequest) ProtoMessage() {}
 
 func (x *HealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[30]
+	mi := &file_lot_wire_parking_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1849,7 +1978,7 @@ func (x *HealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealRequest.ProtoReflect.Descriptor instead.
 func (*HealRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *HealRequest) GetAll() bool {
@@ -1890,7 +2019,7 @@ type HealReply struct {
 
 func (x *HealReply) Reset() {
 	*x = HealReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[31]
+	mi := &file_lot_wire_parking_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1902,7 +2031,7 @@ func (x *HealReply) String() string {
 func (*HealReply) ProtoMessage() {}
 
 func (x *HealReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[31]
+	mi := &file_lot_wire_parking_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1915,7 +2044,7 @@ func (x *HealReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealReply.ProtoReflect.Descriptor instead.
 func (*HealReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{31}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *HealReply) GetVerdict() *Result {
@@ -1934,13 +2063,14 @@ func (x *HealReply) GetHealed() []*Fault_Link {
 
 type FaultsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Known         *KnownFaults           `protobuf:"bytes,1,opt,name=known,proto3" json:"known,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FaultsRequest) Reset() {
 	*x = FaultsRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[32]
+	mi := &file_lot_wire_parking_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1952,7 +2082,7 @@ func (x *FaultsRequest) String() string {
 func (*FaultsRequest) ProtoMessage() {}
 
 func (x *FaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[32]
+	mi := &file_lot_wire_parking_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1965,20 +2095,29 @@ func (x *FaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultsRequest.ProtoReflect.Descriptor instead.
 func (*FaultsRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{32}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *FaultsRequest) GetKnown() *KnownFaults {
+	if x != nil {
+		return x.Known
+	}
+	return nil
 }
 
 type FaultsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Faults        []*Fault               `protobuf:"bytes,1,rep,name=faults,proto3" json:"faults,omitempty"`
-	Sees          []string               `protobuf:"bytes,3,rep,name=sees,proto3" json:"sees,omitempty"` // the nodes that the callee considers alive
+	Sees          []string               `protobuf:"bytes,3,rep,name=sees,proto3" json:"sees,omitempty"`       // the nodes that the callee considers alive
+	Known         *KnownFaults           `protobuf:"bytes,4,opt,name=known,proto3" json:"known,omitempty"`     // absent before version 0.3.0
+	Consent       *Result                `protobuf:"bytes,5,opt,name=consent,proto3" json:"consent,omitempty"` // a refusal if the callee accepts no faults
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FaultsReply) Reset() {
 	*x = FaultsReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[33]
+	mi := &file_lot_wire_parking_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1990,7 +2129,7 @@ func (x *FaultsReply) String() string {
 func (*FaultsReply) ProtoMessage() {}
 
 func (x *FaultsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[33]
+	mi := &file_lot_wire_parking_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2003,7 +2142,7 @@ func (x *FaultsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultsReply.ProtoReflect.Descriptor instead.
 func (*FaultsReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{33}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *FaultsReply) GetFaults() []*Fault {
@@ -2020,6 +2159,20 @@ func (x *FaultsReply) GetSees() []string {
 	return nil
 }
 
+func (x *FaultsReply) GetKnown() *KnownFaults {
+	if x != nil {
+		return x.Known
+	}
+	return nil
+}
+
+func (x *FaultsReply) GetConsent() *Result {
+	if x != nil {
+		return x.Consent
+	}
+	return nil
+}
+
 type ClockRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	OffsetMs      int64                  `protobuf:"varint,1,opt,name=offset_ms,json=offsetMs,proto3" json:"offset_ms,omitempty"`
@@ -2030,7 +2183,7 @@ type ClockRequest struct {
 
 func (x *ClockRequest) Reset() {
 	*x = ClockRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[34]
+	mi := &file_lot_wire_parking_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2042,7 +2195,7 @@ func (x *ClockRequest) String() string {
 func (*ClockRequest) ProtoMessage() {}
 
 func (x *ClockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[34]
+	mi := &file_lot_wire_parking_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2055,7 +2208,7 @@ func (x *ClockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockRequest.ProtoReflect.Descriptor instead.
 func (*ClockRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{34}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ClockRequest) GetOffsetMs() int64 {
@@ -2081,7 +2234,7 @@ type ClockReply struct {
 
 func (x *ClockReply) Reset() {
 	*x = ClockReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[35]
+	mi := &file_lot_wire_parking_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2093,7 +2246,7 @@ func (x *ClockReply) String() string {
 func (*ClockReply) ProtoMessage() {}
 
 func (x *ClockReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[35]
+	mi := &file_lot_wire_parking_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2106,7 +2259,7 @@ func (x *ClockReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockReply.ProtoReflect.Descriptor instead.
 func (*ClockReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{35}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ClockReply) GetVerdict() *Result {
@@ -2129,7 +2282,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[36]
+	mi := &file_lot_wire_parking_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2141,7 +2294,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[36]
+	mi := &file_lot_wire_parking_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2154,7 +2307,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{36}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PauseRequest) GetNode() string {
@@ -2187,7 +2340,7 @@ type PauseReply struct {
 
 func (x *PauseReply) Reset() {
 	*x = PauseReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[37]
+	mi := &file_lot_wire_parking_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2199,7 +2352,7 @@ func (x *PauseReply) String() string {
 func (*PauseReply) ProtoMessage() {}
 
 func (x *PauseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[37]
+	mi := &file_lot_wire_parking_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2212,7 +2365,7 @@ func (x *PauseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseReply.ProtoReflect.Descriptor instead.
 func (*PauseReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{37}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PauseReply) GetVerdict() *Result {
@@ -2237,7 +2390,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[38]
+	mi := &file_lot_wire_parking_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2249,7 +2402,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[38]
+	mi := &file_lot_wire_parking_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2262,7 +2415,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{38}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ResumeRequest) GetAll() bool {
@@ -2303,7 +2456,7 @@ type ResumeReply struct {
 
 func (x *ResumeReply) Reset() {
 	*x = ResumeReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[39]
+	mi := &file_lot_wire_parking_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2468,7 @@ func (x *ResumeReply) String() string {
 func (*ResumeReply) ProtoMessage() {}
 
 func (x *ResumeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[39]
+	mi := &file_lot_wire_parking_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2481,7 @@ func (x *ResumeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeReply.ProtoReflect.Descriptor instead.
 func (*ResumeReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{39}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ResumeReply) GetResumed() []string {
@@ -2359,7 +2512,7 @@ type Testimony struct {
 
 func (x *Testimony) Reset() {
 	*x = Testimony{}
-	mi := &file_lot_wire_parking_proto_msgTypes[40]
+	mi := &file_lot_wire_parking_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2371,7 +2524,7 @@ func (x *Testimony) String() string {
 func (*Testimony) ProtoMessage() {}
 
 func (x *Testimony) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[40]
+	mi := &file_lot_wire_parking_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2384,7 +2537,7 @@ func (x *Testimony) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony.ProtoReflect.Descriptor instead.
 func (*Testimony) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{40}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Testimony) GetState() *Testimony_State {
@@ -2425,7 +2578,7 @@ type TestifyRequest struct {
 
 func (x *TestifyRequest) Reset() {
 	*x = TestifyRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[41]
+	mi := &file_lot_wire_parking_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2437,7 +2590,7 @@ func (x *TestifyRequest) String() string {
 func (*TestifyRequest) ProtoMessage() {}
 
 func (x *TestifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[41]
+	mi := &file_lot_wire_parking_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2450,7 +2603,7 @@ func (x *TestifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestifyRequest.ProtoReflect.Descriptor instead.
 func (*TestifyRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *TestifyRequest) GetLive() bool {
@@ -2486,7 +2639,7 @@ type CookieRequest struct {
 
 func (x *CookieRequest) Reset() {
 	*x = CookieRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[42]
+	mi := &file_lot_wire_parking_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2498,7 +2651,7 @@ func (x *CookieRequest) String() string {
 func (*CookieRequest) ProtoMessage() {}
 
 func (x *CookieRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[42]
+	mi := &file_lot_wire_parking_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2511,7 +2664,7 @@ func (x *CookieRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CookieRequest.ProtoReflect.Descriptor instead.
 func (*CookieRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{42}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *CookieRequest) GetRotation() uint64 {
@@ -2604,7 +2757,7 @@ type CookieReply struct {
 
 func (x *CookieReply) Reset() {
 	*x = CookieReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[43]
+	mi := &file_lot_wire_parking_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2616,7 +2769,7 @@ func (x *CookieReply) String() string {
 func (*CookieReply) ProtoMessage() {}
 
 func (x *CookieReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[43]
+	mi := &file_lot_wire_parking_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2629,7 +2782,7 @@ func (x *CookieReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CookieReply.ProtoReflect.Descriptor instead.
 func (*CookieReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CookieReply) GetVerdict() *Result {
@@ -2672,7 +2825,7 @@ type GroupMessage struct {
 
 func (x *GroupMessage) Reset() {
 	*x = GroupMessage{}
-	mi := &file_lot_wire_parking_proto_msgTypes[44]
+	mi := &file_lot_wire_parking_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2684,7 +2837,7 @@ func (x *GroupMessage) String() string {
 func (*GroupMessage) ProtoMessage() {}
 
 func (x *GroupMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[44]
+	mi := &file_lot_wire_parking_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2697,7 +2850,7 @@ func (x *GroupMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMessage.ProtoReflect.Descriptor instead.
 func (*GroupMessage) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{44}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *GroupMessage) GetSender() *GroupMember {
@@ -2734,7 +2887,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_lot_wire_parking_proto_msgTypes[45]
+	mi := &file_lot_wire_parking_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2746,7 +2899,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[45]
+	mi := &file_lot_wire_parking_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2759,7 +2912,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *GroupMember) GetId() uint64 {
@@ -2855,7 +3008,7 @@ type GroupFrame struct {
 
 func (x *GroupFrame) Reset() {
 	*x = GroupFrame{}
-	mi := &file_lot_wire_parking_proto_msgTypes[46]
+	mi := &file_lot_wire_parking_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2867,7 +3020,7 @@ func (x *GroupFrame) String() string {
 func (*GroupFrame) ProtoMessage() {}
 
 func (x *GroupFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[46]
+	mi := &file_lot_wire_parking_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2880,7 +3033,7 @@ func (x *GroupFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupFrame.ProtoReflect.Descriptor instead.
 func (*GroupFrame) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{46}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GroupFrame) GetTo() uint64 {
@@ -2951,7 +3104,7 @@ type LogRequest struct {
 
 func (x *LogRequest) Reset() {
 	*x = LogRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[47]
+	mi := &file_lot_wire_parking_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2963,7 +3116,7 @@ func (x *LogRequest) String() string {
 func (*LogRequest) ProtoMessage() {}
 
 func (x *LogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[47]
+	mi := &file_lot_wire_parking_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2976,7 +3129,7 @@ func (x *LogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest.ProtoReflect.Descriptor instead.
 func (*LogRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LogRequest) GetNode() string {
@@ -3053,7 +3206,7 @@ type LogState struct {
 
 func (x *LogState) Reset() {
 	*x = LogState{}
-	mi := &file_lot_wire_parking_proto_msgTypes[48]
+	mi := &file_lot_wire_parking_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3065,7 +3218,7 @@ func (x *LogState) String() string {
 func (*LogState) ProtoMessage() {}
 
 func (x *LogState) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[48]
+	mi := &file_lot_wire_parking_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3078,7 +3231,7 @@ func (x *LogState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogState.ProtoReflect.Descriptor instead.
 func (*LogState) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *LogState) GetClock() uint64 {
@@ -3106,7 +3259,7 @@ type Version_Row struct {
 
 func (x *Version_Row) Reset() {
 	*x = Version_Row{}
-	mi := &file_lot_wire_parking_proto_msgTypes[49]
+	mi := &file_lot_wire_parking_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3118,7 +3271,7 @@ func (x *Version_Row) String() string {
 func (*Version_Row) ProtoMessage() {}
 
 func (x *Version_Row) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[49]
+	mi := &file_lot_wire_parking_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3171,7 +3324,7 @@ type Fault_Link struct {
 
 func (x *Fault_Link) Reset() {
 	*x = Fault_Link{}
-	mi := &file_lot_wire_parking_proto_msgTypes[50]
+	mi := &file_lot_wire_parking_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3183,7 +3336,7 @@ func (x *Fault_Link) String() string {
 func (*Fault_Link) ProtoMessage() {}
 
 func (x *Fault_Link) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[50]
+	mi := &file_lot_wire_parking_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3255,6 +3408,183 @@ func (x *Fault_Link) GetDropPushes() bool {
 	return false
 }
 
+// End is a process that a fault affects.
+type KnownFaults_End struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Incarnation   uint64                 `protobuf:"fixed64,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Addr          string                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`
+	Revision      uint64                 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"` // of two descriptions of one end, the higher revision counts
+	Life          KnownFaults_End_Life   `protobuf:"varint,5,opt,name=life,proto3,enum=parking.v1.KnownFaults_End_Life" json:"life,omitempty"`
+	Missed        bool                   `protobuf:"varint,6,opt,name=missed,proto3" json:"missed,omitempty"` // the process did not answer when the fault was injected
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KnownFaults_End) Reset() {
+	*x = KnownFaults_End{}
+	mi := &file_lot_wire_parking_proto_msgTypes[52]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KnownFaults_End) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KnownFaults_End) ProtoMessage() {}
+
+func (x *KnownFaults_End) ProtoReflect() protoreflect.Message {
+	mi := &file_lot_wire_parking_proto_msgTypes[52]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KnownFaults_End.ProtoReflect.Descriptor instead.
+func (*KnownFaults_End) Descriptor() ([]byte, []int) {
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28, 0}
+}
+
+func (x *KnownFaults_End) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *KnownFaults_End) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *KnownFaults_End) GetAddr() string {
+	if x != nil {
+		return x.Addr
+	}
+	return ""
+}
+
+func (x *KnownFaults_End) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
+func (x *KnownFaults_End) GetLife() KnownFaults_End_Life {
+	if x != nil {
+		return x.Life
+	}
+	return KnownFaults_End_RUNNING
+}
+
+func (x *KnownFaults_End) GetMissed() bool {
+	if x != nil {
+		return x.Missed
+	}
+	return false
+}
+
+type KnownFaults_Record struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            uint64                 `protobuf:"fixed64,1,opt,name=id,proto3" json:"id,omitempty"`
+	Fault         *Fault                 `protobuf:"bytes,2,opt,name=fault,proto3" json:"fault,omitempty"` // with the links that remain; absent if the fault is over
+	Ends          []*KnownFaults_End     `protobuf:"bytes,3,rep,name=ends,proto3" json:"ends,omitempty"`
+	RemainingMs   int64                  `protobuf:"varint,4,opt,name=remaining_ms,json=remainingMs,proto3" json:"remaining_ms,omitempty"` // until the fault ends by itself; 0 if it does not
+	HealedMs      int64                  `protobuf:"varint,5,opt,name=healed_ms,json=healedMs,proto3" json:"healed_ms,omitempty"`          // when the latest part was healed, since 1970; 0 if none was
+	HealedBy      string                 `protobuf:"bytes,6,opt,name=healed_by,json=healedBy,proto3" json:"healed_by,omitempty"`           // the node at which a user healed that part
+	Reason        string                 `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`                               // why that part has ended, if no user healed it
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KnownFaults_Record) Reset() {
+	*x = KnownFaults_Record{}
+	mi := &file_lot_wire_parking_proto_msgTypes[53]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KnownFaults_Record) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KnownFaults_Record) ProtoMessage() {}
+
+func (x *KnownFaults_Record) ProtoReflect() protoreflect.Message {
+	mi := &file_lot_wire_parking_proto_msgTypes[53]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KnownFaults_Record.ProtoReflect.Descriptor instead.
+func (*KnownFaults_Record) Descriptor() ([]byte, []int) {
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28, 1}
+}
+
+func (x *KnownFaults_Record) GetId() uint64 {
+	if x != nil {
+		return x.Id
+	}
+	return 0
+}
+
+func (x *KnownFaults_Record) GetFault() *Fault {
+	if x != nil {
+		return x.Fault
+	}
+	return nil
+}
+
+func (x *KnownFaults_Record) GetEnds() []*KnownFaults_End {
+	if x != nil {
+		return x.Ends
+	}
+	return nil
+}
+
+func (x *KnownFaults_Record) GetRemainingMs() int64 {
+	if x != nil {
+		return x.RemainingMs
+	}
+	return 0
+}
+
+func (x *KnownFaults_Record) GetHealedMs() int64 {
+	if x != nil {
+		return x.HealedMs
+	}
+	return 0
+}
+
+func (x *KnownFaults_Record) GetHealedBy() string {
+	if x != nil {
+		return x.HealedBy
+	}
+	return ""
+}
+
+func (x *KnownFaults_Record) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type Testimony_Live struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Row           uint32                 `protobuf:"varint,1,opt,name=row,proto3" json:"row,omitempty"` // the index of the replica in the rows of the version
@@ -3266,7 +3596,7 @@ type Testimony_Live struct {
 
 func (x *Testimony_Live) Reset() {
 	*x = Testimony_Live{}
-	mi := &file_lot_wire_parking_proto_msgTypes[51]
+	mi := &file_lot_wire_parking_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3278,7 +3608,7 @@ func (x *Testimony_Live) String() string {
 func (*Testimony_Live) ProtoMessage() {}
 
 func (x *Testimony_Live) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[51]
+	mi := &file_lot_wire_parking_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3291,7 +3621,7 @@ func (x *Testimony_Live) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony_Live.ProtoReflect.Descriptor instead.
 func (*Testimony_Live) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{40, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41, 0}
 }
 
 func (x *Testimony_Live) GetRow() uint32 {
@@ -3332,7 +3662,7 @@ type Testimony_State struct {
 
 func (x *Testimony_State) Reset() {
 	*x = Testimony_State{}
-	mi := &file_lot_wire_parking_proto_msgTypes[52]
+	mi := &file_lot_wire_parking_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3344,7 +3674,7 @@ func (x *Testimony_State) String() string {
 func (*Testimony_State) ProtoMessage() {}
 
 func (x *Testimony_State) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[52]
+	mi := &file_lot_wire_parking_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3357,7 +3687,7 @@ func (x *Testimony_State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony_State.ProtoReflect.Descriptor instead.
 func (*Testimony_State) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{40, 1}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41, 1}
 }
 
 func (x *Testimony_State) GetIncarnation() uint64 {
@@ -3427,7 +3757,7 @@ type LogRequest_Movement struct {
 
 func (x *LogRequest_Movement) Reset() {
 	*x = LogRequest_Movement{}
-	mi := &file_lot_wire_parking_proto_msgTypes[53]
+	mi := &file_lot_wire_parking_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3439,7 +3769,7 @@ func (x *LogRequest_Movement) String() string {
 func (*LogRequest_Movement) ProtoMessage() {}
 
 func (x *LogRequest_Movement) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[53]
+	mi := &file_lot_wire_parking_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3452,7 +3782,7 @@ func (x *LogRequest_Movement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_Movement.ProtoReflect.Descriptor instead.
 func (*LogRequest_Movement) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48, 0}
 }
 
 func (x *LogRequest_Movement) GetPlate() string {
@@ -3486,7 +3816,7 @@ type LogRequest_GateClaim struct {
 
 func (x *LogRequest_GateClaim) Reset() {
 	*x = LogRequest_GateClaim{}
-	mi := &file_lot_wire_parking_proto_msgTypes[54]
+	mi := &file_lot_wire_parking_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3498,7 +3828,7 @@ func (x *LogRequest_GateClaim) String() string {
 func (*LogRequest_GateClaim) ProtoMessage() {}
 
 func (x *LogRequest_GateClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[54]
+	mi := &file_lot_wire_parking_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3511,7 +3841,7 @@ func (x *LogRequest_GateClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_GateClaim.ProtoReflect.Descriptor instead.
 func (*LogRequest_GateClaim) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47, 1}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48, 1}
 }
 
 func (x *LogRequest_GateClaim) GetGate() uint32 {
@@ -3539,7 +3869,7 @@ type LogRequest_NamedSetting struct {
 
 func (x *LogRequest_NamedSetting) Reset() {
 	*x = LogRequest_NamedSetting{}
-	mi := &file_lot_wire_parking_proto_msgTypes[55]
+	mi := &file_lot_wire_parking_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3551,7 +3881,7 @@ func (x *LogRequest_NamedSetting) String() string {
 func (*LogRequest_NamedSetting) ProtoMessage() {}
 
 func (x *LogRequest_NamedSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[55]
+	mi := &file_lot_wire_parking_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3564,7 +3894,7 @@ func (x *LogRequest_NamedSetting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_NamedSetting.ProtoReflect.Descriptor instead.
 func (*LogRequest_NamedSetting) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47, 2}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48, 2}
 }
 
 func (x *LogRequest_NamedSetting) GetName() string {
@@ -3622,11 +3952,12 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\bfounding\x18\x02 \x01(\bR\bfounding\")\n" +
 	"\x05Tally\x12\x0e\n" +
 	"\x02in\x18\x01 \x01(\x04R\x02in\x12\x10\n" +
-	"\x03out\x18\x02 \x01(\x04R\x03out\"R\n" +
+	"\x03out\x18\x02 \x01(\x04R\x03out\"u\n" +
 	"\fHelloRequest\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\rR\x06schema\x12\x16\n" +
 	"\x06ledger\x18\x02 \x01(\tR\x06ledger\x12\x12\n" +
-	"\x04addr\x18\x03 \x01(\tR\x04addr\"\xff\x01\n" +
+	"\x04addr\x18\x03 \x01(\tR\x04addr\x12!\n" +
+	"\fwants_faults\x18\x04 \x01(\bR\vwantsFaults\"\x9e\x02\n" +
 	"\n" +
 	"HelloReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
@@ -3639,7 +3970,9 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x04addr\x18\b \x01(\tR\x04addr\x12\x18\n" +
 	"\amembers\x18\t \x03(\tR\amembers\x12\x16\n" +
 	"\x06listed\x18\n" +
-	" \x01(\bR\x06listed\"\r\n" +
+	" \x01(\bR\x06listed\x12\x1d\n" +
+	"\n" +
+	"has_faults\x18\v \x01(\bR\thasFaults\"\r\n" +
 	"\vHoldRequest\"\v\n" +
 	"\tHoldReply\"\x0f\n" +
 	"\rDigestRequest\"1\n" +
@@ -3702,14 +4035,15 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x05delta\x18\x02 \x01(\fR\x05delta\"\r\n" +
 	"\vKillRequest\"9\n" +
 	"\tKillReply\x12,\n" +
-	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\"\xd6\x02\n" +
+	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\"\xea\x02\n" +
 	"\x05Fault\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x06R\x02id\x12\x12\n" +
 	"\x04what\x18\x02 \x01(\tR\x04what\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x19\n" +
 	"\bsince_ms\x18\x04 \x01(\x03R\asinceMs\x12,\n" +
 	"\x05links\x18\x05 \x03(\v2\x16.parking.v1.Fault.LinkR\x05links\x12\x12\n" +
-	"\x04node\x18\x06 \x01(\tR\x04node\x1a\xbb\x01\n" +
+	"\x04node\x18\x06 \x01(\tR\x04node\x12\x12\n" +
+	"\x04keep\x18\a \x01(\bR\x04keep\x1a\xbb\x01\n" +
 	"\x04Link\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x02 \x01(\tR\x02to\x12\x10\n" +
@@ -3719,7 +4053,29 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\bdelay_us\x18\x06 \x01(\x03R\adelayUs\x12\x1b\n" +
 	"\tjitter_us\x18\a \x01(\x03R\bjitterUs\x12\x1f\n" +
 	"\vdrop_pushes\x18\b \x01(\bR\n" +
-	"dropPushes\"8\n" +
+	"dropPushes\"\xb0\x04\n" +
+	"\vKnownFaults\x128\n" +
+	"\arecords\x18\x01 \x03(\v2\x1e.parking.v1.KnownFaults.RecordR\arecords\x12\x18\n" +
+	"\aholders\x18\x02 \x03(\x06R\aholders\x1a\xe2\x01\n" +
+	"\x03End\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
+	"\vincarnation\x18\x02 \x01(\x06R\vincarnation\x12\x12\n" +
+	"\x04addr\x18\x03 \x01(\tR\x04addr\x12\x1a\n" +
+	"\brevision\x18\x04 \x01(\x04R\brevision\x124\n" +
+	"\x04life\x18\x05 \x01(\x0e2 .parking.v1.KnownFaults.End.LifeR\x04life\x12\x16\n" +
+	"\x06missed\x18\x06 \x01(\bR\x06missed\"'\n" +
+	"\x04Life\x12\v\n" +
+	"\aRUNNING\x10\x00\x12\b\n" +
+	"\x04DEAD\x10\x01\x12\b\n" +
+	"\x04LEFT\x10\x02\x1a\xe7\x01\n" +
+	"\x06Record\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\x06R\x02id\x12'\n" +
+	"\x05fault\x18\x02 \x01(\v2\x11.parking.v1.FaultR\x05fault\x12/\n" +
+	"\x04ends\x18\x03 \x03(\v2\x1b.parking.v1.KnownFaults.EndR\x04ends\x12!\n" +
+	"\fremaining_ms\x18\x04 \x01(\x03R\vremainingMs\x12\x1b\n" +
+	"\thealed_ms\x18\x05 \x01(\x03R\bhealedMs\x12\x1b\n" +
+	"\thealed_by\x18\x06 \x01(\tR\bhealedBy\x12\x16\n" +
+	"\x06reason\x18\a \x01(\tR\x06reason\"8\n" +
 	"\rInjectRequest\x12'\n" +
 	"\x05fault\x18\x01 \x01(\v2\x11.parking.v1.FaultR\x05fault\"^\n" +
 	"\vInjectReply\x12,\n" +
@@ -3732,11 +4088,14 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x02id\x18\x04 \x01(\x06R\x02id\"i\n" +
 	"\tHealReply\x12,\n" +
 	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12.\n" +
-	"\x06healed\x18\x02 \x03(\v2\x16.parking.v1.Fault.LinkR\x06healed\"\x0f\n" +
-	"\rFaultsRequest\"L\n" +
+	"\x06healed\x18\x02 \x03(\v2\x16.parking.v1.Fault.LinkR\x06healed\">\n" +
+	"\rFaultsRequest\x12-\n" +
+	"\x05known\x18\x01 \x01(\v2\x17.parking.v1.KnownFaultsR\x05known\"\xa9\x01\n" +
 	"\vFaultsReply\x12)\n" +
 	"\x06faults\x18\x01 \x03(\v2\x11.parking.v1.FaultR\x06faults\x12\x12\n" +
-	"\x04sees\x18\x03 \x03(\tR\x04sees\"?\n" +
+	"\x04sees\x18\x03 \x03(\tR\x04sees\x12-\n" +
+	"\x05known\x18\x04 \x01(\v2\x17.parking.v1.KnownFaultsR\x05known\x12,\n" +
+	"\aconsent\x18\x05 \x01(\v2\x12.parking.v1.ResultR\aconsent\"?\n" +
 	"\fClockRequest\x12\x1b\n" +
 	"\toffset_ms\x18\x01 \x01(\x03R\boffsetMs\x12\x12\n" +
 	"\x04what\x18\x02 \x01(\tR\x04what\":\n" +
@@ -3875,142 +4234,154 @@ func file_lot_wire_parking_proto_rawDescGZIP() []byte {
 	return file_lot_wire_parking_proto_rawDescData
 }
 
-var file_lot_wire_parking_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_lot_wire_parking_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_lot_wire_parking_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
 var file_lot_wire_parking_proto_goTypes = []any{
-	(*Replica)(nil),                 // 0: parking.v1.Replica
-	(*Version)(nil),                 // 1: parking.v1.Version
-	(*StateChunk)(nil),              // 2: parking.v1.StateChunk
-	(*Announcement)(nil),            // 3: parking.v1.Announcement
-	(*Claim)(nil),                   // 4: parking.v1.Claim
-	(*Setting)(nil),                 // 5: parking.v1.Setting
-	(*Tally)(nil),                   // 6: parking.v1.Tally
-	(*HelloRequest)(nil),            // 7: parking.v1.HelloRequest
-	(*HelloReply)(nil),              // 8: parking.v1.HelloReply
-	(*HoldRequest)(nil),             // 9: parking.v1.HoldRequest
-	(*HoldReply)(nil),               // 10: parking.v1.HoldReply
-	(*DigestRequest)(nil),           // 11: parking.v1.DigestRequest
-	(*DigestReply)(nil),             // 12: parking.v1.DigestReply
-	(*PullRequest)(nil),             // 13: parking.v1.PullRequest
-	(*PullChunk)(nil),               // 14: parking.v1.PullChunk
-	(*RouteRequest)(nil),            // 15: parking.v1.RouteRequest
-	(*RouteReply)(nil),              // 16: parking.v1.RouteReply
-	(*PushRequest)(nil),             // 17: parking.v1.PushRequest
-	(*Result)(nil),                  // 18: parking.v1.Result
-	(*PassRequest)(nil),             // 19: parking.v1.PassRequest
-	(*PassReply)(nil),               // 20: parking.v1.PassReply
-	(*TakeRequest)(nil),             // 21: parking.v1.TakeRequest
-	(*TakeReply)(nil),               // 22: parking.v1.TakeReply
-	(*OrderRequest)(nil),            // 23: parking.v1.OrderRequest
-	(*OrderReply)(nil),              // 24: parking.v1.OrderReply
-	(*KillRequest)(nil),             // 25: parking.v1.KillRequest
-	(*KillReply)(nil),               // 26: parking.v1.KillReply
-	(*Fault)(nil),                   // 27: parking.v1.Fault
-	(*InjectRequest)(nil),           // 28: parking.v1.InjectRequest
-	(*InjectReply)(nil),             // 29: parking.v1.InjectReply
-	(*HealRequest)(nil),             // 30: parking.v1.HealRequest
-	(*HealReply)(nil),               // 31: parking.v1.HealReply
-	(*FaultsRequest)(nil),           // 32: parking.v1.FaultsRequest
-	(*FaultsReply)(nil),             // 33: parking.v1.FaultsReply
-	(*ClockRequest)(nil),            // 34: parking.v1.ClockRequest
-	(*ClockReply)(nil),              // 35: parking.v1.ClockReply
-	(*PauseRequest)(nil),            // 36: parking.v1.PauseRequest
-	(*PauseReply)(nil),              // 37: parking.v1.PauseReply
-	(*ResumeRequest)(nil),           // 38: parking.v1.ResumeRequest
-	(*ResumeReply)(nil),             // 39: parking.v1.ResumeReply
-	(*Testimony)(nil),               // 40: parking.v1.Testimony
-	(*TestifyRequest)(nil),          // 41: parking.v1.TestifyRequest
-	(*CookieRequest)(nil),           // 42: parking.v1.CookieRequest
-	(*CookieReply)(nil),             // 43: parking.v1.CookieReply
-	(*GroupMessage)(nil),            // 44: parking.v1.GroupMessage
-	(*GroupMember)(nil),             // 45: parking.v1.GroupMember
-	(*GroupFrame)(nil),              // 46: parking.v1.GroupFrame
-	(*LogRequest)(nil),              // 47: parking.v1.LogRequest
-	(*LogState)(nil),                // 48: parking.v1.LogState
-	(*Version_Row)(nil),             // 49: parking.v1.Version.Row
-	(*Fault_Link)(nil),              // 50: parking.v1.Fault.Link
-	(*Testimony_Live)(nil),          // 51: parking.v1.Testimony.Live
-	(*Testimony_State)(nil),         // 52: parking.v1.Testimony.State
-	(*LogRequest_Movement)(nil),     // 53: parking.v1.LogRequest.Movement
-	(*LogRequest_GateClaim)(nil),    // 54: parking.v1.LogRequest.GateClaim
-	(*LogRequest_NamedSetting)(nil), // 55: parking.v1.LogRequest.NamedSetting
+	(KnownFaults_End_Life)(0),       // 0: parking.v1.KnownFaults.End.Life
+	(*Replica)(nil),                 // 1: parking.v1.Replica
+	(*Version)(nil),                 // 2: parking.v1.Version
+	(*StateChunk)(nil),              // 3: parking.v1.StateChunk
+	(*Announcement)(nil),            // 4: parking.v1.Announcement
+	(*Claim)(nil),                   // 5: parking.v1.Claim
+	(*Setting)(nil),                 // 6: parking.v1.Setting
+	(*Tally)(nil),                   // 7: parking.v1.Tally
+	(*HelloRequest)(nil),            // 8: parking.v1.HelloRequest
+	(*HelloReply)(nil),              // 9: parking.v1.HelloReply
+	(*HoldRequest)(nil),             // 10: parking.v1.HoldRequest
+	(*HoldReply)(nil),               // 11: parking.v1.HoldReply
+	(*DigestRequest)(nil),           // 12: parking.v1.DigestRequest
+	(*DigestReply)(nil),             // 13: parking.v1.DigestReply
+	(*PullRequest)(nil),             // 14: parking.v1.PullRequest
+	(*PullChunk)(nil),               // 15: parking.v1.PullChunk
+	(*RouteRequest)(nil),            // 16: parking.v1.RouteRequest
+	(*RouteReply)(nil),              // 17: parking.v1.RouteReply
+	(*PushRequest)(nil),             // 18: parking.v1.PushRequest
+	(*Result)(nil),                  // 19: parking.v1.Result
+	(*PassRequest)(nil),             // 20: parking.v1.PassRequest
+	(*PassReply)(nil),               // 21: parking.v1.PassReply
+	(*TakeRequest)(nil),             // 22: parking.v1.TakeRequest
+	(*TakeReply)(nil),               // 23: parking.v1.TakeReply
+	(*OrderRequest)(nil),            // 24: parking.v1.OrderRequest
+	(*OrderReply)(nil),              // 25: parking.v1.OrderReply
+	(*KillRequest)(nil),             // 26: parking.v1.KillRequest
+	(*KillReply)(nil),               // 27: parking.v1.KillReply
+	(*Fault)(nil),                   // 28: parking.v1.Fault
+	(*KnownFaults)(nil),             // 29: parking.v1.KnownFaults
+	(*InjectRequest)(nil),           // 30: parking.v1.InjectRequest
+	(*InjectReply)(nil),             // 31: parking.v1.InjectReply
+	(*HealRequest)(nil),             // 32: parking.v1.HealRequest
+	(*HealReply)(nil),               // 33: parking.v1.HealReply
+	(*FaultsRequest)(nil),           // 34: parking.v1.FaultsRequest
+	(*FaultsReply)(nil),             // 35: parking.v1.FaultsReply
+	(*ClockRequest)(nil),            // 36: parking.v1.ClockRequest
+	(*ClockReply)(nil),              // 37: parking.v1.ClockReply
+	(*PauseRequest)(nil),            // 38: parking.v1.PauseRequest
+	(*PauseReply)(nil),              // 39: parking.v1.PauseReply
+	(*ResumeRequest)(nil),           // 40: parking.v1.ResumeRequest
+	(*ResumeReply)(nil),             // 41: parking.v1.ResumeReply
+	(*Testimony)(nil),               // 42: parking.v1.Testimony
+	(*TestifyRequest)(nil),          // 43: parking.v1.TestifyRequest
+	(*CookieRequest)(nil),           // 44: parking.v1.CookieRequest
+	(*CookieReply)(nil),             // 45: parking.v1.CookieReply
+	(*GroupMessage)(nil),            // 46: parking.v1.GroupMessage
+	(*GroupMember)(nil),             // 47: parking.v1.GroupMember
+	(*GroupFrame)(nil),              // 48: parking.v1.GroupFrame
+	(*LogRequest)(nil),              // 49: parking.v1.LogRequest
+	(*LogState)(nil),                // 50: parking.v1.LogState
+	(*Version_Row)(nil),             // 51: parking.v1.Version.Row
+	(*Fault_Link)(nil),              // 52: parking.v1.Fault.Link
+	(*KnownFaults_End)(nil),         // 53: parking.v1.KnownFaults.End
+	(*KnownFaults_Record)(nil),      // 54: parking.v1.KnownFaults.Record
+	(*Testimony_Live)(nil),          // 55: parking.v1.Testimony.Live
+	(*Testimony_State)(nil),         // 56: parking.v1.Testimony.State
+	(*LogRequest_Movement)(nil),     // 57: parking.v1.LogRequest.Movement
+	(*LogRequest_GateClaim)(nil),    // 58: parking.v1.LogRequest.GateClaim
+	(*LogRequest_NamedSetting)(nil), // 59: parking.v1.LogRequest.NamedSetting
 }
 var file_lot_wire_parking_proto_depIdxs = []int32{
-	49, // 0: parking.v1.Version.rows:type_name -> parking.v1.Version.Row
-	1,  // 1: parking.v1.StateChunk.version:type_name -> parking.v1.Version
-	1,  // 2: parking.v1.Announcement.version:type_name -> parking.v1.Version
-	1,  // 3: parking.v1.PullRequest.version:type_name -> parking.v1.Version
-	1,  // 4: parking.v1.PullChunk.version:type_name -> parking.v1.Version
-	2,  // 5: parking.v1.PullChunk.state:type_name -> parking.v1.StateChunk
-	0,  // 6: parking.v1.RouteRequest.replica:type_name -> parking.v1.Replica
-	1,  // 7: parking.v1.PushRequest.version:type_name -> parking.v1.Version
-	44, // 8: parking.v1.PushRequest.group:type_name -> parking.v1.GroupMessage
-	1,  // 9: parking.v1.PassRequest.version:type_name -> parking.v1.Version
-	18, // 10: parking.v1.PassReply.verdict:type_name -> parking.v1.Result
-	1,  // 11: parking.v1.TakeRequest.version:type_name -> parking.v1.Version
-	18, // 12: parking.v1.TakeReply.verdict:type_name -> parking.v1.Result
-	18, // 13: parking.v1.OrderReply.verdict:type_name -> parking.v1.Result
-	18, // 14: parking.v1.KillReply.verdict:type_name -> parking.v1.Result
-	50, // 15: parking.v1.Fault.links:type_name -> parking.v1.Fault.Link
-	27, // 16: parking.v1.InjectRequest.fault:type_name -> parking.v1.Fault
-	18, // 17: parking.v1.InjectReply.verdict:type_name -> parking.v1.Result
-	50, // 18: parking.v1.HealRequest.links:type_name -> parking.v1.Fault.Link
-	18, // 19: parking.v1.HealReply.verdict:type_name -> parking.v1.Result
-	50, // 20: parking.v1.HealReply.healed:type_name -> parking.v1.Fault.Link
-	27, // 21: parking.v1.FaultsReply.faults:type_name -> parking.v1.Fault
-	18, // 22: parking.v1.ClockReply.verdict:type_name -> parking.v1.Result
-	18, // 23: parking.v1.PauseReply.verdict:type_name -> parking.v1.Result
-	52, // 24: parking.v1.Testimony.state:type_name -> parking.v1.Testimony.State
-	51, // 25: parking.v1.Testimony.live:type_name -> parking.v1.Testimony.Live
-	18, // 26: parking.v1.CookieReply.verdict:type_name -> parking.v1.Result
-	45, // 27: parking.v1.GroupMessage.sender:type_name -> parking.v1.GroupMember
-	46, // 28: parking.v1.GroupMessage.frames:type_name -> parking.v1.GroupFrame
-	53, // 29: parking.v1.LogRequest.movements:type_name -> parking.v1.LogRequest.Movement
-	54, // 30: parking.v1.LogRequest.claims:type_name -> parking.v1.LogRequest.GateClaim
-	55, // 31: parking.v1.LogRequest.settings:type_name -> parking.v1.LogRequest.NamedSetting
-	2,  // 32: parking.v1.LogState.chunks:type_name -> parking.v1.StateChunk
-	0,  // 33: parking.v1.Version.Row.replica:type_name -> parking.v1.Replica
-	1,  // 34: parking.v1.Testimony.State.version:type_name -> parking.v1.Version
-	0,  // 35: parking.v1.Testimony.State.alive:type_name -> parking.v1.Replica
-	4,  // 36: parking.v1.LogRequest.GateClaim.claim:type_name -> parking.v1.Claim
-	7,  // 37: parking.v1.Peer.Hello:input_type -> parking.v1.HelloRequest
-	9,  // 38: parking.v1.Peer.Hold:input_type -> parking.v1.HoldRequest
-	11, // 39: parking.v1.Peer.Digest:input_type -> parking.v1.DigestRequest
-	13, // 40: parking.v1.Peer.Pull:input_type -> parking.v1.PullRequest
-	15, // 41: parking.v1.Peer.Route:input_type -> parking.v1.RouteRequest
-	19, // 42: parking.v1.Peer.Pass:input_type -> parking.v1.PassRequest
-	21, // 43: parking.v1.Peer.Take:input_type -> parking.v1.TakeRequest
-	23, // 44: parking.v1.Peer.Order:input_type -> parking.v1.OrderRequest
-	25, // 45: parking.v1.Peer.Kill:input_type -> parking.v1.KillRequest
-	28, // 46: parking.v1.Peer.Inject:input_type -> parking.v1.InjectRequest
-	30, // 47: parking.v1.Peer.Heal:input_type -> parking.v1.HealRequest
-	32, // 48: parking.v1.Peer.Faults:input_type -> parking.v1.FaultsRequest
-	36, // 49: parking.v1.Peer.Pause:input_type -> parking.v1.PauseRequest
-	38, // 50: parking.v1.Peer.Resume:input_type -> parking.v1.ResumeRequest
-	41, // 51: parking.v1.Peer.Testify:input_type -> parking.v1.TestifyRequest
-	42, // 52: parking.v1.Peer.Cookie:input_type -> parking.v1.CookieRequest
-	34, // 53: parking.v1.Peer.Clock:input_type -> parking.v1.ClockRequest
-	8,  // 54: parking.v1.Peer.Hello:output_type -> parking.v1.HelloReply
-	10, // 55: parking.v1.Peer.Hold:output_type -> parking.v1.HoldReply
-	12, // 56: parking.v1.Peer.Digest:output_type -> parking.v1.DigestReply
-	14, // 57: parking.v1.Peer.Pull:output_type -> parking.v1.PullChunk
-	16, // 58: parking.v1.Peer.Route:output_type -> parking.v1.RouteReply
-	20, // 59: parking.v1.Peer.Pass:output_type -> parking.v1.PassReply
-	22, // 60: parking.v1.Peer.Take:output_type -> parking.v1.TakeReply
-	24, // 61: parking.v1.Peer.Order:output_type -> parking.v1.OrderReply
-	26, // 62: parking.v1.Peer.Kill:output_type -> parking.v1.KillReply
-	29, // 63: parking.v1.Peer.Inject:output_type -> parking.v1.InjectReply
-	31, // 64: parking.v1.Peer.Heal:output_type -> parking.v1.HealReply
-	33, // 65: parking.v1.Peer.Faults:output_type -> parking.v1.FaultsReply
-	37, // 66: parking.v1.Peer.Pause:output_type -> parking.v1.PauseReply
-	39, // 67: parking.v1.Peer.Resume:output_type -> parking.v1.ResumeReply
-	40, // 68: parking.v1.Peer.Testify:output_type -> parking.v1.Testimony
-	43, // 69: parking.v1.Peer.Cookie:output_type -> parking.v1.CookieReply
-	35, // 70: parking.v1.Peer.Clock:output_type -> parking.v1.ClockReply
-	54, // [54:71] is the sub-list for method output_type
-	37, // [37:54] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	51, // 0: parking.v1.Version.rows:type_name -> parking.v1.Version.Row
+	2,  // 1: parking.v1.StateChunk.version:type_name -> parking.v1.Version
+	2,  // 2: parking.v1.Announcement.version:type_name -> parking.v1.Version
+	2,  // 3: parking.v1.PullRequest.version:type_name -> parking.v1.Version
+	2,  // 4: parking.v1.PullChunk.version:type_name -> parking.v1.Version
+	3,  // 5: parking.v1.PullChunk.state:type_name -> parking.v1.StateChunk
+	1,  // 6: parking.v1.RouteRequest.replica:type_name -> parking.v1.Replica
+	2,  // 7: parking.v1.PushRequest.version:type_name -> parking.v1.Version
+	46, // 8: parking.v1.PushRequest.group:type_name -> parking.v1.GroupMessage
+	2,  // 9: parking.v1.PassRequest.version:type_name -> parking.v1.Version
+	19, // 10: parking.v1.PassReply.verdict:type_name -> parking.v1.Result
+	2,  // 11: parking.v1.TakeRequest.version:type_name -> parking.v1.Version
+	19, // 12: parking.v1.TakeReply.verdict:type_name -> parking.v1.Result
+	19, // 13: parking.v1.OrderReply.verdict:type_name -> parking.v1.Result
+	19, // 14: parking.v1.KillReply.verdict:type_name -> parking.v1.Result
+	52, // 15: parking.v1.Fault.links:type_name -> parking.v1.Fault.Link
+	54, // 16: parking.v1.KnownFaults.records:type_name -> parking.v1.KnownFaults.Record
+	28, // 17: parking.v1.InjectRequest.fault:type_name -> parking.v1.Fault
+	19, // 18: parking.v1.InjectReply.verdict:type_name -> parking.v1.Result
+	52, // 19: parking.v1.HealRequest.links:type_name -> parking.v1.Fault.Link
+	19, // 20: parking.v1.HealReply.verdict:type_name -> parking.v1.Result
+	52, // 21: parking.v1.HealReply.healed:type_name -> parking.v1.Fault.Link
+	29, // 22: parking.v1.FaultsRequest.known:type_name -> parking.v1.KnownFaults
+	28, // 23: parking.v1.FaultsReply.faults:type_name -> parking.v1.Fault
+	29, // 24: parking.v1.FaultsReply.known:type_name -> parking.v1.KnownFaults
+	19, // 25: parking.v1.FaultsReply.consent:type_name -> parking.v1.Result
+	19, // 26: parking.v1.ClockReply.verdict:type_name -> parking.v1.Result
+	19, // 27: parking.v1.PauseReply.verdict:type_name -> parking.v1.Result
+	56, // 28: parking.v1.Testimony.state:type_name -> parking.v1.Testimony.State
+	55, // 29: parking.v1.Testimony.live:type_name -> parking.v1.Testimony.Live
+	19, // 30: parking.v1.CookieReply.verdict:type_name -> parking.v1.Result
+	47, // 31: parking.v1.GroupMessage.sender:type_name -> parking.v1.GroupMember
+	48, // 32: parking.v1.GroupMessage.frames:type_name -> parking.v1.GroupFrame
+	57, // 33: parking.v1.LogRequest.movements:type_name -> parking.v1.LogRequest.Movement
+	58, // 34: parking.v1.LogRequest.claims:type_name -> parking.v1.LogRequest.GateClaim
+	59, // 35: parking.v1.LogRequest.settings:type_name -> parking.v1.LogRequest.NamedSetting
+	3,  // 36: parking.v1.LogState.chunks:type_name -> parking.v1.StateChunk
+	1,  // 37: parking.v1.Version.Row.replica:type_name -> parking.v1.Replica
+	0,  // 38: parking.v1.KnownFaults.End.life:type_name -> parking.v1.KnownFaults.End.Life
+	28, // 39: parking.v1.KnownFaults.Record.fault:type_name -> parking.v1.Fault
+	53, // 40: parking.v1.KnownFaults.Record.ends:type_name -> parking.v1.KnownFaults.End
+	2,  // 41: parking.v1.Testimony.State.version:type_name -> parking.v1.Version
+	1,  // 42: parking.v1.Testimony.State.alive:type_name -> parking.v1.Replica
+	5,  // 43: parking.v1.LogRequest.GateClaim.claim:type_name -> parking.v1.Claim
+	8,  // 44: parking.v1.Peer.Hello:input_type -> parking.v1.HelloRequest
+	10, // 45: parking.v1.Peer.Hold:input_type -> parking.v1.HoldRequest
+	12, // 46: parking.v1.Peer.Digest:input_type -> parking.v1.DigestRequest
+	14, // 47: parking.v1.Peer.Pull:input_type -> parking.v1.PullRequest
+	16, // 48: parking.v1.Peer.Route:input_type -> parking.v1.RouteRequest
+	20, // 49: parking.v1.Peer.Pass:input_type -> parking.v1.PassRequest
+	22, // 50: parking.v1.Peer.Take:input_type -> parking.v1.TakeRequest
+	24, // 51: parking.v1.Peer.Order:input_type -> parking.v1.OrderRequest
+	26, // 52: parking.v1.Peer.Kill:input_type -> parking.v1.KillRequest
+	30, // 53: parking.v1.Peer.Inject:input_type -> parking.v1.InjectRequest
+	32, // 54: parking.v1.Peer.Heal:input_type -> parking.v1.HealRequest
+	34, // 55: parking.v1.Peer.Faults:input_type -> parking.v1.FaultsRequest
+	38, // 56: parking.v1.Peer.Pause:input_type -> parking.v1.PauseRequest
+	40, // 57: parking.v1.Peer.Resume:input_type -> parking.v1.ResumeRequest
+	43, // 58: parking.v1.Peer.Testify:input_type -> parking.v1.TestifyRequest
+	44, // 59: parking.v1.Peer.Cookie:input_type -> parking.v1.CookieRequest
+	36, // 60: parking.v1.Peer.Clock:input_type -> parking.v1.ClockRequest
+	9,  // 61: parking.v1.Peer.Hello:output_type -> parking.v1.HelloReply
+	11, // 62: parking.v1.Peer.Hold:output_type -> parking.v1.HoldReply
+	13, // 63: parking.v1.Peer.Digest:output_type -> parking.v1.DigestReply
+	15, // 64: parking.v1.Peer.Pull:output_type -> parking.v1.PullChunk
+	17, // 65: parking.v1.Peer.Route:output_type -> parking.v1.RouteReply
+	21, // 66: parking.v1.Peer.Pass:output_type -> parking.v1.PassReply
+	23, // 67: parking.v1.Peer.Take:output_type -> parking.v1.TakeReply
+	25, // 68: parking.v1.Peer.Order:output_type -> parking.v1.OrderReply
+	27, // 69: parking.v1.Peer.Kill:output_type -> parking.v1.KillReply
+	31, // 70: parking.v1.Peer.Inject:output_type -> parking.v1.InjectReply
+	33, // 71: parking.v1.Peer.Heal:output_type -> parking.v1.HealReply
+	35, // 72: parking.v1.Peer.Faults:output_type -> parking.v1.FaultsReply
+	39, // 73: parking.v1.Peer.Pause:output_type -> parking.v1.PauseReply
+	41, // 74: parking.v1.Peer.Resume:output_type -> parking.v1.ResumeReply
+	42, // 75: parking.v1.Peer.Testify:output_type -> parking.v1.Testimony
+	45, // 76: parking.v1.Peer.Cookie:output_type -> parking.v1.CookieReply
+	37, // 77: parking.v1.Peer.Clock:output_type -> parking.v1.ClockReply
+	61, // [61:78] is the sub-list for method output_type
+	44, // [44:61] is the sub-list for method input_type
+	44, // [44:44] is the sub-list for extension type_name
+	44, // [44:44] is the sub-list for extension extendee
+	0,  // [0:44] is the sub-list for field type_name
 }
 
 func init() { file_lot_wire_parking_proto_init() }
@@ -4022,7 +4393,7 @@ func file_lot_wire_parking_proto_init() {
 		(*OrderRequest_Crash)(nil),
 		(*OrderRequest_MoveTo)(nil),
 	}
-	file_lot_wire_parking_proto_msgTypes[42].OneofWrappers = []any{
+	file_lot_wire_parking_proto_msgTypes[43].OneofWrappers = []any{
 		(*CookieRequest_Stage)(nil),
 		(*CookieRequest_Use)(nil),
 		(*CookieRequest_Drop)(nil),
@@ -4033,13 +4404,14 @@ func file_lot_wire_parking_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lot_wire_parking_proto_rawDesc), len(file_lot_wire_parking_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   56,
+			NumEnums:      1,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_lot_wire_parking_proto_goTypes,
 		DependencyIndexes: file_lot_wire_parking_proto_depIdxs,
+		EnumInfos:         file_lot_wire_parking_proto_enumTypes,
 		MessageInfos:      file_lot_wire_parking_proto_msgTypes,
 	}.Build()
 	File_lot_wire_parking_proto = out.File

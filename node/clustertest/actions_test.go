@@ -53,6 +53,10 @@ func (s *sim) runCommand(d action, n *testNode, a, b *slot, up []*slot) {
 	gate := lot.GateID(1 + d.gate%4)
 	var err error
 	what := string(d.kind)
+	faulting := ctx
+	if d.isKept {
+		faulting, what = node.WithKeep(ctx), what+" --keep"
+	}
 	links := make(map[fault.Link]fault.Effect)
 	both := func(x, y *slot, e fault.Effect) {
 		if x != y {
@@ -109,7 +113,7 @@ func (s *sim) runCommand(d action, n *testNode, a, b *slot, up []*slot) {
 		}
 		groups = slices.DeleteFunc(groups, func(g []string) bool { return len(g) == 0 })
 		what += fmt.Sprint(" ", groups)
-		_, err = n.Partition(ctx, groups, "partition")
+		_, err = n.Partition(faulting, groups, "partition")
 	case oneWay:
 		links[fault.Link{From: a.name, To: b.name}] = fault.Effect{Cut: true}
 	case isolate:
@@ -136,7 +140,7 @@ func (s *sim) runCommand(d action, n *testNode, a, b *slot, up []*slot) {
 			what += fmt.Sprint(links)
 		}
 		s.recordLoss(d.effect)
-		_, err = n.Inject(ctx, what, links)
+		_, err = n.Inject(faulting, what, links)
 	}
 	s.logf("%s at %s: %v", what, a.name, err)
 }

@@ -258,9 +258,7 @@ func TestOrdersReportUnreachedNodes(t *testing.T) {
 		}
 		l.wantActiveFaults(larry, "isolate larry on larry")
 		l.heal([]string{"larry"}, []string{"gary", "harry"})
-		if got := l.healLinks(gary, node.Selection{Nodes: []string{"larry"}}); got != "[gary>larry harry>larry larry>gary larry>harry]" {
-			t.Errorf("the last heal healed %s", got)
-		}
+		l.eventually(3*time.Second, "larry to learn of the heal", func() bool { return len(larry.InForce()) == 0 })
 		l.settled(5 * time.Second)
 	})
 }

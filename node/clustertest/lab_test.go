@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"parking/node"
+	"parking/node/lab/fault"
 	"parking/node/lab/history"
 	"parking/node/lab/simcluster"
 	"parking/node/lab/simnet"
@@ -31,6 +32,7 @@ type lab struct {
 	seed uint64
 	rand *rand.Rand // for the test's goroutine only
 
+	board        fault.MemoryBoard
 	hadLossyLink atomic.Bool // the test has injected a fault that loses a share of the packets
 
 	mu        sync.Mutex
@@ -110,6 +112,25 @@ func inLabs(t *testing.T, n int, f func(*testing.T, *lab)) {
 type directory struct {
 	l    *lab
 	self string
+	host *simnet.Host
+}
+
+func (d directory) Post(name string, text []byte) error { return d.l.board.Post(name, text) }
+
+// Notes shows a frozen node nothing. Its goroutines still run, so it would conclude that its pause is over.
+func (d directory) Notes() map[string][]byte {
+	if d.host.IsFrozen() {
+		return nil
+	}
+	return d.l.board.Notes()
+}
+
+func (d directory) IsStopped(pid int) (isStopped, isKnown bool) {
+	d.l.mu.Lock()
+	defer d.l.mu.Unlock()
+	return slices.ContainsFunc(d.l.all, func(n *testNode) bool {
+		return strings.HasSuffix(n.host.Addr(), ":"+strconv.Itoa(pid)) && n.host.IsFrozen()
+	}), true
 }
 
 func (d directory) Publish(addr string, incarnation uint64) error {
@@ -177,7 +198,8 @@ func (l *lab) launchAt(port int, name string, change ...func(*node.Config)) *tes
 	life := l.starts
 	l.mu.Unlock()
 	n := &testNode{host: host}
-	cfg.Directory, cfg.History, cfg.Signal = directory{l, name}, l.histories, func(pid int, stop bool) error { return l.signal(n, pid, stop) }
+	cfg.Directory, cfg.History = directory{l, name, host}, l.histories
+	cfg.Signal = func(pid int, stop bool) error { return l.signal(n, pid, stop) }
 	cfg.Gossip = 20 * time.Millisecond
 	cfg.Rand = rand.New(rand.NewPCG(l.seed, uint64(port)<<32|uint64(life)))
 	cfg.Die = func() { l.crash(name) }

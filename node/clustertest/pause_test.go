@@ -94,7 +94,7 @@ func TestPauseAndResume(t *testing.T) {
 			wantRefusal(t, err, lot.Refused, "gary is paused already; resume gary lets it go on")
 		}
 		_, err := harry.Pause(t.Context(), "gary", 0, "pause gary")
-		wantRefusal(t, err, lot.Unreachable, "gary does not answer; if it is paused, resume gary lets it go on")
+		wantRefusal(t, err, lot.Refused, "gary is paused already; resume gary lets it go on")
 		harry.track(t, false, "MISSED")
 		l.resume(harry, "gary")
 		t.Logf("settled %v later", l.settled(3*time.Second))

@@ -1,11 +1,14 @@
 package clustertest
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"parking/node"
 	"parking/node/lab/fault"
 )
 
@@ -20,6 +23,9 @@ func (s *raftSim) disturb(ends time.Time) {
 			return
 		}
 		s.noticeEnds()
+		if !s.healAt.IsZero() && time.Now().After(s.healAt) {
+			s.healKept()
+		}
 		s.isWhole = s.isWhole || s.isHealthy()
 		x := s.slots[s.rand.IntN(len(s.slots))]
 		span := time.Duration(s.rand.Int64N(int64(5 * time.Second)))
@@ -44,6 +50,8 @@ func (s *raftSim) disturb(ends time.Time) {
 			host := x.node.host
 			host.Freeze(true)
 			time.AfterFunc(span, func() { host.Freeze(false) })
+		case kind == 3 && s.rand.IntN(2) == 0:
+			s.restartInPartition(x, 2*span)
 		case kind == 3:
 			s.divide(1+s.rand.IntN(len(s.slots)-1), span)
 		case kind == 4:
@@ -139,6 +147,50 @@ func (s *raftSim) divide(size int, span time.Duration) {
 	time.AfterFunc(span, func() { s.heal(a, b) })
 }
 
+// restartInPartition injects a partition with --keep, and then kills and restarts nodes, if the group can bear that.
+func (s *raftSim) restartInPartition(x *slot, span time.Duration) {
+	up := s.running()
+	var side []string
+	for _, i := range s.rand.Perm(len(up))[:1+s.rand.IntN(max(1, len(up)-1))] {
+		side = append(side, up[i].Name())
+	}
+	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
+	defer cancel()
+	_, err := x.node.Partition(node.WithKeep(ctx), [][]string{side}, "partition --keep")
+	s.logf("partition %v --keep for %v: %v", side, span, err)
+	s.healAt = time.Now().Add(span)
+	switch {
+	case err != nil:
+		return
+	case s.disks != nil:
+		s.endSeveral()
+	case s.isWhole:
+		s.logf("%s dies", x.name)
+		s.end(x, s.crash)
+		s.launch(x)
+	default:
+		return
+	}
+	s.count("restart in a partition")
+}
+
+// healKept types heal at each node that applies a fault of restartInPartition.
+func (s *raftSim) healKept() {
+	s.healAt = time.Time{}
+	var heals sync.WaitGroup
+	for _, n := range s.running() {
+		heals.Go(func() {
+			ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
+			defer cancel()
+			if slices.ContainsFunc(n.InForce(), func(f fault.Fault) bool { return f.Keep }) {
+				s.logf("heal at %s", n.Name())
+				n.Heal(ctx, node.Selection{All: true})
+			}
+		})
+	}
+	heals.Wait()
+}
+
 // hinder delays or cuts all links from a node for a while, but not the links to it. Then the node still learns what
 // the group does, but its own requests arrive late, when other nodes may have taken over its gates.
 func (s *raftSim) hinder(name string, span time.Duration) {
@@ -173,4 +225,8 @@ func (s *raftSim) repair() {
 			s.launch(x)
 		}
 	}
+	s.await("a cluster without faults", 30*time.Second, func() bool {
+		s.healKept()
+		return !slices.ContainsFunc(s.running(), func(n *testNode) bool { return !n.Life.IsReady() || len(n.InForce()) > 0 })
+	})
 }

@@ -104,7 +104,8 @@ type raftSim struct {
 	replays  *replays
 	history  answers
 	began    time.Time
-	isWhole  bool // the group had all its voters after the last death
+	healAt   time.Time // when the test heals the kept partitions; zero without one
+	isWhole  bool      // the group had all its voters after the last death
 
 	mu         sync.Mutex
 	counts     map[string]int

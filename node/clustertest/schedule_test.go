@@ -24,6 +24,7 @@ type action struct {
 	bits   uint64 // random bits for further choices, for example the sides of a partition
 	effect fault.Effect
 	span   time.Duration
+	isKept bool // the fault outlives restarts
 }
 
 type actionKind string
@@ -64,6 +65,7 @@ var actionGroups = [][]actionKind{
 	{link, nodeLinks, nodeLinks, everyLink, healFaults},
 	{unplug},
 	{crash, restart, restart},
+	{partition, crash, restart, restart},
 	{freeze},
 	{setClock},
 	{joinNew, leave, restart},
@@ -159,6 +161,7 @@ func (s *schedule) newAction(at time.Duration, what actionKind) action {
 		at: at, kind: what, node: r.IntN(1 << 20), other: r.IntN(1 << 20), gate: r.IntN(1 << 20),
 		value: r.IntN(1 << 20), bits: r.Uint64(),
 	}
+	d.isKept = slices.Contains([]actionKind{partition, oneWay, isolate, link, nodeLinks, everyLink}, what) && r.IntN(2) == 0
 	switch what {
 	case link, nodeLinks, everyLink:
 		kind := 1 + r.IntN(7)

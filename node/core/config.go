@@ -57,6 +57,9 @@ type Extensions struct {
 	// NewLedger returns the ledger that the node uses instead of its own one. All nodes of a cluster need the same kind
 	// of ledger.
 	NewLedger func(*Parts) Ledger
+	// AdmitPush gets the context of each message that another node has pushed, before the ledger does. It may block. After
+	// an error, the lane of that message ends.
+	AdmitPush func(context.Context) error
 	// LosesPush reports whether the node ignores a change that another node has pushed. The node then gets this change
 	// when it pulls.
 	LosesPush func(from string) bool

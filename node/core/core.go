@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"crypto/tls"
 	mathrand "math/rand/v2"
@@ -11,6 +12,7 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/credential"
 	"parking/node/core/join"
@@ -148,4 +150,20 @@ func (n *Node) initHandlers() {
 		Services:  make(map[string]http.Handler),
 		Protocols: make(map[string]func(*tls.Conn)),
 	}
+	if n.cfg.AdmitPush != nil {
+		n.handlers.Pushes = admittingReceiver{n.Ledger, n.cfg.AdmitPush}
+	}
+}
+
+// An admittingReceiver passes on only the messages that Extensions.AdmitPush accepts.
+type admittingReceiver struct {
+	peer.Receiver
+	admit func(context.Context) error
+}
+
+func (r admittingReceiver) Receive(ctx context.Context, m *wire.PushRequest) error {
+	if err := r.admit(ctx); err != nil {
+		return err
+	}
+	return r.Receiver.Receive(ctx, m)
 }

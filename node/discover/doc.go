@@ -26,6 +26,8 @@
 //	larry-1a2b3c4d.port  the port that the node had before it ended
 //	larry-1a2b3c4d.tmp   one of these files while it is being written
 //
+// The directory notes has what nodes tell each other about a process, such as why it is stopped: see [PostNote].
+//
 // Programs that clean temporary directories may remove these files while the node lives. [Reservation.Refresh]
 // updates their times, which prevents most removals, and restores missing files.
 //

@@ -17,6 +17,7 @@ type Fault struct {
 	What       string   // the command that injected the fault
 	Part       string   // a description of the part that has ended; empty if the whole fault has ended
 	Reason     string   // why the fault ended without the heal command, for people to read
+	Hint       string   // how the user could have avoided that
 	By         string   // the node whose user typed the command; empty if no user did
 	Hinders    bool     // the fault keeps replicas from converging
 	Cut        []string // the links that this fault still cuts after the event, as in "larry>gary"

@@ -12,8 +12,6 @@ import (
 	"syscall"
 	"time"
 
-	"parking/node/discover"
-
 	"parking/lot"
 	"parking/node"
 	"parking/node/core/wait"
@@ -140,20 +138,4 @@ func OtherMembers(n *node.Node) (names []string) {
 		}
 	}
 	return names
-}
-
-// pauseOrResume returns a function that pauses or resumes the process of a node. While it pauses a process, it holds
-// the lock of the runtime directory. Otherwise it could pause a process that has this lock, and all other nodes would
-// wait for the lock.
-func pauseOrResume(dir string) node.Signal {
-	return func(pid int, stop bool) error {
-		if !stop {
-			return syscall.Kill(pid, syscall.SIGCONT)
-		}
-		return discover.WithLock(dir, func() error {
-			err := syscall.Kill(pid, syscall.SIGSTOP)
-			time.Sleep(20 * time.Millisecond) // give all threads time to stop
-			return err
-		})
-	}
 }

@@ -97,7 +97,7 @@ type PeerClient interface {
 	Inject(context.Context, *connect.Request[wire.InjectRequest]) (*connect.Response[wire.InjectReply], error)
 	// Heal ends injected faults on the callee.
 	Heal(context.Context, *connect.Request[wire.HealRequest]) (*connect.Response[wire.HealReply], error)
-	// Faults returns the active injected faults and the live nodes, as the callee knows them.
+	// Faults merges what both nodes know about faults. It returns the faults that the callee applies, and the live nodes.
 	Faults(context.Context, *connect.Request[wire.FaultsRequest]) (*connect.Response[wire.FaultsReply], error)
 	// Pause stops the caller's process for some time.
 	Pause(context.Context, *connect.Request[wire.PauseRequest]) (*connect.Response[wire.PauseReply], error)
@@ -357,7 +357,7 @@ type PeerHandler interface {
 	Inject(context.Context, *connect.Request[wire.InjectRequest]) (*connect.Response[wire.InjectReply], error)
 	// Heal ends injected faults on the callee.
 	Heal(context.Context, *connect.Request[wire.HealRequest]) (*connect.Response[wire.HealReply], error)
-	// Faults returns the active injected faults and the live nodes, as the callee knows them.
+	// Faults merges what both nodes know about faults. It returns the faults that the callee applies, and the live nodes.
 	Faults(context.Context, *connect.Request[wire.FaultsRequest]) (*connect.Response[wire.FaultsReply], error)
 	// Pause stops the caller's process for some time.
 	Pause(context.Context, *connect.Request[wire.PauseRequest]) (*connect.Response[wire.PauseReply], error)

@@ -55,6 +55,8 @@ type Agent interface {
 //     process as alive if it has just sent something. KeepAlive records that.
 //   - Serf refuses a node that restarts at another address until SWIM has noticed the death of its former process.
 //     Meanwhile, the view shows the new process as a [Replacement].
+//   - Serf forgets a failed member after an hour, and never learns of one that is out of reach from the start. The view
+//     lists such a process as failed if Remember has named it.
 type View struct {
 	self    lot.Host
 	agent   Agent
@@ -72,6 +74,7 @@ type View struct {
 	expiry       *time.Timer            // refreshes the view when a keep-alive has expired; nil before the first use
 	replacements map[string]Replacement // by the node's name
 	former       map[string]lot.Host    // the previous process of each node, by the node's name
+	remembered   map[string]remembered  // by the node's name
 }
 
 // evidence says why a process counts as failed although Serf lists it as alive.
@@ -103,6 +106,7 @@ func NewView(self lot.Host, bus *event.Bus) *View {
 		keepAlives:   make(map[lot.Host]time.Time),
 		replacements: make(map[string]Replacement),
 		former:       make(map[string]lot.Host),
+		remembered:   make(map[string]remembered),
 	}
 }
 
@@ -207,7 +211,7 @@ func (v *View) refresh() (changed bool) {
 	v.mu.Lock()
 	maps.DeleteFunc(v.failed, func(_ lot.Host, e evidence) bool { return !time.Now().Before(e.until) })
 	maps.DeleteFunc(v.keepAlives, func(_ lot.Host, at time.Time) bool { return time.Since(at) >= keepAliveTimeout })
-	for _, m := range listed {
+	for _, m := range v.addRemembered(listed) {
 		now = append(now, v.applyEvidence(Member{Member: m, Self: m.Name == v.self.Node}))
 	}
 	before := v.members
@@ -312,10 +316,15 @@ func (v *View) Find(name string) (Member, bool) {
 	return find(v.All(), func(m Member) bool { return m.Name == name })
 }
 
-// NameAt returns the name of the member at an address, or "" if there is none.
-func (v *View) NameAt(addr string) string {
-	m, _ := find(v.All(), func(m Member) bool { return m.Addr == addr })
-	return m.Name
+// NameAt returns the name of the member at an address, or "" if there is none. A live member may have taken over the
+// address of an ended one, so it comes first.
+func (v *View) NameAt(addr string) (name string) {
+	for _, m := range v.All() {
+		if m.Addr == addr && (name == "" || m.Status == member.Alive) {
+			name = m.Name
+		}
+	}
+	return name
 }
 
 // Lookup returns the member with a name that a user has typed. The error says what is wrong with the name.

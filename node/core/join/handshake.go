@@ -34,6 +34,7 @@ var (
 	errStranger = fmt.Errorf("%w", errRefused) // the node has another cookie or cluster, or the name of a member
 	errAddress  = fmt.Errorf("%w", errRefused) // the node cannot exchange gossip with this node or with the members
 	errRotating = fmt.Errorf("%w", errRefused) // the cluster is rotating its cookie
+	errCut      = errors.New("node: an injected fault cuts the link to that node")
 	errSelf     = errors.New("node: this node itself has answered")
 )
 
@@ -128,8 +129,10 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 			link.Close()
 		}
 	}()
-	reply, err := j.hello(ctx, link, helloTimeout)
-	if reply == nil {
+	reply, err := j.firstHello(ctx, link)
+	if errors.Is(err, errCut) {
+		return nil, err
+	} else if reply == nil {
 		return nil, explainHello(err, at, label)
 	}
 	listens := at
@@ -172,12 +175,37 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 	return g, nil
 }
 
+// firstHello does the same as hello, but first learns the injected faults, if the other node has any. It returns errCut
+// if they separate the two nodes.
+func (j *Joiner) firstHello(ctx context.Context, to *peer.Link) (*wire.HelloReply, error) {
+	if j.Faults.IsCut(j.View.NameAt(to.Addr())) {
+		return nil, errCut
+	}
+	reply, err := j.callHello(ctx, to, helloTimeout, &wire.HelloRequest{WantsFaults: true})
+	name := reply.GetNode()
+	if !reply.GetHasFaults() && !j.Faults.IsCut(name) {
+		return reply, err
+	}
+	j.Faults.Ask(ctx, name, to.Addr())
+	j.View.AwaitRefresh(ctx) // the view now lists the nodes that the faults name
+	if j.Faults.IsCut(name) {
+		return nil, errCut
+	}
+	return j.hello(ctx, to, helloTimeout)
+}
+
 // hello asks another node, by the call Hello, whether this node may join. After a refusal it returns the reply and an
 // error that wraps errRefused.
 func (j *Joiner) hello(ctx context.Context, to *peer.Link, timeout time.Duration) (*wire.HelloReply, error) {
+	return j.callHello(ctx, to, timeout, &wire.HelloRequest{})
+}
+
+// callHello completes the request with the description of this node, and does the work of hello.
+func (j *Joiner) callHello(ctx context.Context, to *peer.Link, timeout time.Duration, req *wire.HelloRequest) (*wire.HelloReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	reply, err := to.Hello(ctx, connect.NewRequest(&wire.HelloRequest{Schema: wire.Schema, Ledger: j.Kind, Addr: j.Addr.String()}))
+	req.Schema, req.Ledger, req.Addr = wire.Schema, j.Kind, j.Addr.String()
+	reply, err := to.Hello(ctx, connect.NewRequest(req))
 	if err != nil {
 		return nil, err
 	}

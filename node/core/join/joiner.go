@@ -60,6 +60,24 @@ type Gates interface {
 	Release()
 }
 
+// Faults are the faults that users have injected. A node learns them before it joins, so that it carries no change across
+// a cut. fault.Guard implements the interface.
+type Faults interface {
+	// AskNeighbours learns the faults from those nodes of this host that keep any. Without faults, it makes no call.
+	AskNeighbours(ctx context.Context, neighbours []cluster.Neighbour)
+	// Ask learns the faults from the node at an address.
+	Ask(ctx context.Context, name, addr string)
+	// IsCut reports whether a fault stops the streams between this node and the named one.
+	IsCut(name string) bool
+}
+
+// noFaults are the Faults of a node without a lab.
+type noFaults struct{}
+
+func (noFaults) AskNeighbours(context.Context, []cluster.Neighbour) {}
+func (noFaults) Ask(context.Context, string, string)                {}
+func (noFaults) IsCut(string) bool                                  { return false }
+
 // Options say which other nodes a node joins.
 type Options struct {
 	Directory Directory // lists the nodes of this host; nil: this node does not use such a list
@@ -68,6 +86,7 @@ type Options struct {
 	MustJoin  bool      // fail if a node in Join, or every other node in Seeds, cannot be reached
 	Lookup    Lookup    // resolves the host names in Join
 	Seeds     Seeds     // lists more nodes to join; nil: none
+	Faults    Faults    // nil: users cannot inject any
 
 	// Rotating returns the name of the node that is replacing the cluster's cookie (its shared secret) now, or "".
 	// Newcomers must wait until the replacement ends. Nil means that the cookie never changes.
@@ -143,6 +162,7 @@ func (j *Joiner) Start(ctx context.Context) error {
 			return err
 		}
 	}
+	j.Faults.AskNeighbours(ctx, neighbours)
 	if err := j.joinConfigured(ctx); err != nil {
 		return err
 	}
@@ -150,6 +170,9 @@ func (j *Joiner) Start(ctx context.Context) error {
 		return err
 	}
 	if err := j.search.start(ctx, j.hasJoined.Load); err != nil {
+		return err
+	}
+	if err := j.joinOwnSide(ctx); err != nil {
 		return err
 	}
 	if err := cmp.Or(j.pullAll(ctx), ctx.Err()); err != nil {
@@ -187,6 +210,7 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 			p.name = g.host.Node
 		case errors.Is(err, errSelf):
 			p.self = true
+		case errors.Is(err, errCut): // this node starts on its side, and joins that node after the heal
 		case errors.Is(err, errRefused):
 			return err
 		case j.MustJoin:
@@ -211,7 +235,8 @@ func (j *Joiner) joinNeighbours(ctx context.Context, neighbours []cluster.Neighb
 	for _, n := range neighbours {
 		for deadline := time.Now().Add(neighbourTimeout); ctx.Err() == nil; wait.For(ctx, 100*time.Millisecond) {
 			m, _ := j.View.Find(n.Name)
-			if m.Addr == n.Addr && (m.Status == member.Alive || m.Incarnation == n.Incarnation) {
+			inSerf, _ := j.View.InSerf(n.Name)
+			if m.Addr == n.Addr && (m.Status == member.Alive || inSerf.Incarnation == n.Incarnation) || j.Faults.IsCut(n.Name) {
 				break
 			}
 			g, err := j.greet(ctx, n.Addr)
@@ -231,6 +256,20 @@ func (j *Joiner) joinNeighbours(ctx context.Context, neighbours []cluster.Neighb
 		}
 	}
 	return nil
+}
+
+// joinOwnSide joins the nodes of which this node has learned with the faults, if it has found no others. The nodes that
+// it was told to join may all be behind a cut.
+func (j *Joiner) joinOwnSide(ctx context.Context) error {
+	if len(j.View.Others()) > 0 {
+		return nil
+	}
+	j.View.AwaitRefresh(ctx)
+	var known []cluster.Neighbour
+	for _, m := range j.View.All() {
+		known = append(known, cluster.Neighbour{Name: m.Name, Addr: m.Addr, Incarnation: m.Incarnation})
+	}
+	return j.joinNeighbours(ctx, known)
 }
 
 // Run joins nodes that are not members yet, and looks for members that have failed or left. It returns when ctx ends.

@@ -53,6 +53,9 @@ type target struct {
 func newSearch(
 	cfg *Config, greet func(context.Context, string) (*greeting, error), joinNode func(context.Context, *greeting) error,
 ) *search {
+	if cfg.Faults == nil {
+		cfg.Faults = noFaults{}
+	}
 	return &search{
 		Config:   cfg,
 		callers:  make(chan string, maxCallers),

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"parking/node/core/cluster"
 	"parking/node/core/credential"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
@@ -65,6 +66,8 @@ func (s *search) start(ctx context.Context, joined func() bool) error {
 			deadline = time.Now().Add(startTimeout)
 		case refusal != nil && (errors.Is(refusal, credential.ErrReplaced) || !errors.Is(refusal, errStranger)):
 			return refusal
+		case slices.ContainsFunc(s.View.All(), func(m cluster.Member) bool { return s.Faults.IsCut(m.Name) }):
+			return nil // this node has found its cluster, and starts on its side of a cut
 		case time.Now().Before(until):
 		case len(s.View.Others()) > 0:
 			return nil

@@ -45,6 +45,7 @@ type Event struct {
 	Gate   lot.GateID
 	Gates  []lot.GateID
 	Reason string
+	Hint   string // what the user can do to avoid the event
 	Count  int
 	Gone   int
 }
@@ -112,7 +113,7 @@ func (f *Feed) publishFault(c FaultChanged) {
 	if !f.bus.IsReady() || c.Replaced {
 		return
 	}
-	e := Event{Kind: FaultInjected, Node: c.By, Reason: c.What, Own: c.By == f.bus.Self.Node}
+	e := Event{Kind: FaultInjected, Node: c.By, Reason: c.What, Hint: c.Hint, Own: c.By == f.bus.Self.Node}
 	if c.Transition == Healed {
 		e.Kind = FaultHealed
 		if c.Part != "" {

@@ -1,10 +1,8 @@
 package fault
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"sync"
@@ -17,13 +15,13 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
+	"parking/node/core/credential"
 	"parking/node/core/peer"
-	"parking/node/member"
 )
 
 const (
-	callTimeout = time.Second           // limits a call that injects, removes or lists faults
-	killTimeout = 2 * time.Second       // limits a call that kills a node
+	callTimeout = time.Second           // limits a call to another node
+	killTimeout = time.Second           // limits the wait until a killed process is gone
 	healTimeout = 3 * time.Second       // limits the wait until nodes see each other alive after a heal
 	pauseDelay  = 50 * time.Millisecond // between answering a node that asks to be paused, and pausing it
 	killDelay   = 10 * time.Millisecond // between answering a kill request and ending this process
@@ -64,139 +62,75 @@ func (r remoteCall[Request, Reply]) handler(c *Controller) http.Handler {
 	}, connect.WithReadMaxBytes(maxMessage))
 }
 
-// sendTo sends the same request to several members at once. Injected faults do not affect the request. The keys of
-// replies and failed are the names of the members; a refusal counts as a failure. If this node is one of the members,
-// it carries the request out first, and the others get the request only if this node accepts it.
+// send sends a request to a member, which may be this node. Injected faults do not affect the request. A refusal counts
+// as an error. send also returns the member with the incarnation that has answered.
+func (r remoteCall[Request, Reply]) send(
+	ctx context.Context, c *Controller, to cluster.Member, req *Request,
+) (reply *Reply, _ cluster.Member, err error) {
+	if to.Self {
+		reply = r.answer(c, c.cfg.Bus.Self, req)
+	} else {
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		link := c.cfg.Direct.Link(to)
+		defer link.Close()
+		client := connect.NewClient[Request, Reply](link.HTTP, link.URL+r.path, connect.WithReadMaxBytes(maxMessage))
+		response, err := client.CallUnary(ctx, connect.NewRequest(req))
+		if err != nil {
+			return nil, to, err
+		}
+		reply, to.Incarnation = response.Msg, link.Peer().Incarnation
+	}
+	if r, ok := any(reply).(interface{ GetVerdict() *wire.Result }); ok {
+		err = peer.DecodeResult(r.GetVerdict())
+	}
+	return reply, to, err
+}
+
+// sendTo sends the same request to several members at once. The keys of replies and failed are their names.
 func (r remoteCall[Request, Reply]) sendTo(
 	ctx context.Context, c *Controller, to []cluster.Member, req *Request,
 ) (replies map[string]*Reply, failed map[string]error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
 	replies, failed = make(map[string]*Reply), make(map[string]error)
 	var mu sync.Mutex
-	add := func(name string, reply *Reply, err error) {
-		if r, ok := any(reply).(interface{ GetVerdict() *wire.Result }); ok && err == nil {
-			err = peer.DecodeResult(r.GetVerdict())
-		}
-		mu.Lock()
-		defer mu.Unlock()
-		if err != nil {
-			failed[name] = err
-		} else {
-			replies[name] = reply
-		}
-	}
-	if slices.ContainsFunc(to, func(m cluster.Member) bool { return m.Self }) {
-		if add(c.cfg.Self, r.answer(c, lot.Host{Node: c.cfg.Self}, req), nil); len(failed) > 0 {
-			return replies, failed
-		}
-	}
-	var others sync.WaitGroup
+	var calls sync.WaitGroup
 	for _, m := range to {
-		if !m.Self {
-			others.Go(func() {
-				link := c.cfg.Direct.Link(m)
-				defer link.Close()
-				client := connect.NewClient[Request, Reply](link.HTTP, link.URL+r.path, connect.WithReadMaxBytes(maxMessage))
-				if reply, err := client.CallUnary(ctx, connect.NewRequest(req)); err != nil {
-					add(m.Name, nil, err)
-				} else {
-					add(m.Name, reply.Msg, nil)
-				}
-			})
-		}
+		calls.Go(func() {
+			reply, _, err := r.send(ctx, c, m, req)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failed[m.Name] = err
+			} else {
+				replies[m.Name] = reply
+			}
+		})
 	}
-	others.Wait()
+	calls.Wait()
 	return replies, failed
 }
 
-// members returns all members that have not left. It includes failed members, because they may be alive behind a broken
-// link.
-func (c *Controller) members() []cluster.Member {
-	return slices.DeleteFunc(slices.Clone(c.cfg.Members()), func(m cluster.Member) bool { return m.Status == member.Left })
+// isGone reports whether the error of a call proves that the called process has ended: its address refuses
+// connections, or belongs to another node.
+func isGone(err error) bool {
+	return slices.ContainsFunc([]error{syscall.ECONNREFUSED, credential.ErrName, credential.ErrCluster}, func(proof error) bool {
+		return errors.Is(err, proof)
+	})
 }
 
-// membersNamed returns the members with the given names, except members that have left.
-func (c *Controller) membersNamed(names ...string) []cluster.Member {
-	return slices.DeleteFunc(c.members(), func(m cluster.Member) bool { return !slices.Contains(names, m.Name) })
+// isRefusal reports whether the called node has answered, and has refused the request.
+func isRefusal(err error) bool {
+	_, ok := errors.AsType[*lot.Refusal](err)
+	return ok
 }
 
-// checkNames returns an error if one of the names does not belong to a member.
-func (c *Controller) checkNames(names ...string) error {
-	for _, name := range names {
-		if _, err := cluster.Lookup(c.cfg.Members(), name); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// unreachedNames returns the names of the nodes whose calls have failed, sorted. It omits dead nodes, whose addresses
-// refuse connections.
-func unreachedNames(failed map[string]error) []string {
-	names := slices.Sorted(maps.Keys(failed))
-	return slices.DeleteFunc(names, func(name string) bool { return errors.Is(failed[name], syscall.ECONNREFUSED) })
-}
-
-// refusalOf turns the error of a call into an error for the user. If the called node has refused the request, refusalOf
-// returns this refusal. If the node has not answered, refusalOf returns a refusal with the given text. It returns nil
-// if err is nil.
-func refusalOf(err error, format string, args ...any) error {
-	if _, refused := errors.AsType[*lot.Refusal](err); err == nil || refused {
+// explain turns the error of a call to a member into an error for the user. It returns nil for nil.
+func explain(m cluster.Member, err error) error {
+	switch {
+	case err == nil || isRefusal(err):
 		return err
+	case isGone(err):
+		return lot.Refuse(lot.Unreachable, "%s is failed; members lists the nodes", m.Name)
 	}
-	return lot.Refuse(lot.Unreachable, format, args...)
-}
-
-func encodeFault(f Fault) *wire.Fault {
-	w := &wire.Fault{Id: f.ID, What: peer.ValidText(f.What), By: f.By, SinceMs: f.Since.UnixMilli(), Node: f.Node}
-	for l, e := range f.Links {
-		w.Links = append(w.Links, &wire.Fault_Link{
-			From: l.From, To: l.To, Cut: e.Cut, Drop: e.Drop, Dup: e.Dup,
-			DelayUs: e.Delay.Microseconds(), JitterUs: e.Jitter.Microseconds(), DropPushes: e.DropPushes,
-		})
-	}
-	return w
-}
-
-// maxLinks limits the links of one fault. 100 nodes have this number of links between them.
-const maxLinks = 100 * 99
-
-var errMalformed = lot.Refuse(lot.Usage, "malformed fault; give all nodes the same version of parking")
-
-// decodeFault decodes and checks a fault. A valid fault affects either a node or links, but not both.
-func decodeFault(w *wire.Fault) (f Fault, err error) {
-	f = Fault{
-		ID: w.GetId(), What: peer.ClipLine(w.GetWhat()), By: w.GetBy(), Since: time.UnixMilli(w.GetSinceMs()),
-		Node: w.GetNode(), Links: make(map[Link]Effect),
-	}
-	valid := f.ID != 0 && lot.ValidName(f.By) && (f.Node == "" || lot.ValidName(f.Node))
-	for _, l := range w.GetLinks() {
-		e := Effect{
-			Cut: l.GetCut(), Drop: l.GetDrop(), Dup: l.GetDup(),
-			Delay: time.Duration(l.GetDelayUs()) * time.Microsecond, Jitter: time.Duration(l.GetJitterUs()) * time.Microsecond,
-			DropPushes: l.GetDropPushes(),
-		}
-		err = cmp.Or(err, e.Check())
-		f.Links[Link{From: l.GetFrom(), To: l.GetTo()}] = e
-		valid = valid && lot.ValidName(l.GetFrom()) && lot.ValidName(l.GetTo())
-	}
-	if !valid || len(f.Links) > maxLinks || (len(f.Links) > 0) == (f.Node != "") {
-		err = errMalformed
-	}
-	return f, err
-}
-
-func encodeLinks(links []Link) (out []*wire.Fault_Link) {
-	for _, l := range links {
-		out = append(out, &wire.Fault_Link{From: l.From, To: l.To})
-	}
-	return out
-}
-
-func decodeLinks(links []*wire.Fault_Link) (out []Link) {
-	for _, l := range links {
-		out = append(out, Link{From: l.GetFrom(), To: l.GetTo()})
-	}
-	return out
+	return lot.Refuse(lot.Unreachable, "%s does not answer; if it is paused, resume %[1]s lets it go on", m.Name)
 }

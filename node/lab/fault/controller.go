@@ -1,9 +1,11 @@
 // Package fault breaks a running cluster, and repairs it again. It cuts or slows links between nodes, stops processes,
 // sets clocks wrong and kills nodes.
 //
-// Every node has a [Controller]. When a user gives a command at one node, its Controller calls the Controller of each
-// node that the command affects, including its own node. Injected faults do not affect these calls, so that the command
-// to heal reaches a node that is cut off. Each node stores only its own faults.
+// Every node has a [Controller]. The faults of links and clocks are a state that all nodes replicate: a command changes
+// the records at one node (record.go), which exchanges them with all others before it answers (exchange.go). Each node
+// applies its own part (state.go), and keeps calling the nodes that lag (reconcile.go). These calls ignore injected
+// faults, so that a heal reaches a node that is cut off. A pause concerns one computer, whose nodes share it through a
+// [Board], and compare it with the state of the process (process.go).
 //
 // A link is one direction between two nodes. A [Transport] wraps the network of a node, and applies the faults of
 // its links: lost, doubled and late packets, and slow and cut streams. So this package needs neither root nor a
@@ -15,16 +17,15 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
 	"parking/lot"
-	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/wait"
 	"parking/node/event"
 	"parking/node/event/news"
-	"parking/node/member"
 )
 
 // A Config has the dependencies of a Controller. They all belong to the same node.
@@ -33,15 +34,19 @@ type Config struct {
 	Disabled bool   // makes this node refuse all faults
 	Table    *Table // the faults on the links of this node
 	Clock    *Clock // the wall clock of this node
+	Guard    *Guard // New connects it to the Controller; may be nil
 
 	Members   func() []cluster.Member
-	Direct    Direct                      // makes calls that ignore injected faults
-	Ready     func(context.Context) error // blocks until this node has joined
-	Reconnect func()                      // makes this node try at once to reach failed members
+	Remember  func(h lot.Host, addr string) // cluster.View.Remember; may be nil
+	Direct    Direct                        // makes calls that ignore injected faults
+	Ready     func(context.Context) error   // blocks until this node has joined
+	Reconnect func()                        // makes this node try at once to reach failed members
 
-	Neighbours func() ([]cluster.Neighbour, error) // lists the other nodes on this host
-	Signal     func(pid int, stop bool) error      // stops or continues a process
-	Die        func()                              // ends this process at once
+	Neighbours func() ([]cluster.Neighbour, error)     // lists the other nodes on this host
+	Signal     func(pid int, stop bool) error          // stops or continues a process
+	IsStopped  func(pid int) (isStopped, isKnown bool) // Processes.IsStopped; nil: the state of a process is never known
+	Board      Board                                   // nil: this node shares no notes
+	Die        func()                                  // ends this process at once
 
 	Bus *event.Bus
 	Log *slog.Logger
@@ -50,54 +55,38 @@ type Config struct {
 // A Controller injects faults into the cluster and removes them. It is safe for concurrent use. Methods that
 // affect other nodes block until this node has joined.
 type Controller struct {
-	cfg   Config
-	ended atomic.Bool // set at the end of Run, so that timers that still run do not change faults
+	cfg      Config
+	hasEnded atomic.Bool // set at the end of Run, so that timers that still run do not change faults
+	changed  wait.Signal // sent after each change of the records
 
-	mu         sync.Mutex
-	paused     map[string]*pause // processes that this node has stopped, by node name
-	clockFault *Fault            // nil while the clock is right
+	mu sync.Mutex
+	state
+	clockFault *Fault // nil while the clock is right
+	isKeeping  bool   // the board says that this node keeps a fault
+	isLeaving  bool
+
+	pauses pauses
 }
 
 // New returns a controller without faults.
 func New(cfg Config) *Controller {
-	return &Controller{cfg: cfg, paused: make(map[string]*pause)}
-}
-
-// Run removes the faults of nodes that leave or restart. When ctx ends, Run resumes the processes that this node has
-// stopped, because no other node knows that they are stopped.
-func (c *Controller) Run(ctx context.Context) {
-	incarnations := make(map[string]uint64)
-	for ctx.Err() == nil {
-		changed := c.cfg.Bus.SiteChanged.Next()
-		for _, m := range c.cfg.Members() {
-			last, known := incarnations[m.Name]
-			incarnations[m.Name] = m.Incarnation
-			switch {
-			case m.Self:
-			case m.Status == member.Left:
-				c.removeFaultsOf(m.Name, "left", nil)
-			case known && last != m.Incarnation && len(c.cfg.Table.Faults()) > 0:
-				// Keep the faults that the new process knows, because users injected them after the restart.
-				replies, _ := faultsCall.sendTo(ctx, c, []cluster.Member{m}, &wire.FaultsRequest{})
-				c.removeFaultsOf(m.Name, "restarted", replies[m.Name].GetFaults())
-			}
-		}
-		c.removeEndedPauses()
-		wait.Until(ctx, changed)
+	if cfg.Remember == nil {
+		cfg.Remember = func(lot.Host, string) {}
 	}
-	c.ended.Store(true)
-	c.resumeProcesses(c.cfg.Self, func(*pause) bool { return true })
-}
-
-// removeFaultsOf removes the faults on the links of a node, except the faults in keep.
-func (c *Controller) removeFaultsOf(name, reason string, keep []*wire.Fault) {
-	healed := c.healHere("", name+" "+reason, func(f Fault, l Link) bool {
-		kept := slices.ContainsFunc(keep, func(k *wire.Fault) bool { return k.GetId() == f.ID })
-		return !kept && (l.From == name || l.To == name)
-	})
-	if len(healed) > 0 {
-		c.cfg.Reconnect()
+	if cfg.Board == nil {
+		cfg.Board = new(MemoryBoard)
 	}
+	if cfg.IsStopped == nil {
+		cfg.IsStopped = func(int) (bool, bool) { return false, false }
+	}
+	c := &Controller{cfg: cfg}
+	c.state = state{records: make(map[uint64]record), learned: make(map[uint64]uint64), confirmed: make(map[uint64]uint64)}
+	c.pauses.reported = make(map[uint64]pause)
+	if cfg.Guard != nil {
+		cfg.Guard.c = c
+	}
+	cfg.Bus.End.Attach(c.announceLeave)
+	return c
 }
 
 // CheckFaults returns an error if this node was started with --no-faults.
@@ -108,52 +97,52 @@ func (c *Controller) CheckFaults() error {
 	return nil
 }
 
+// restarted follows the name of a node in the reason why its links were healed.
+const restarted = " restarted"
+
 // publish completes the event e with a description of the fault f. Then it logs the event, and emits it on the bus.
 func (c *Controller) publish(f Fault, e news.FaultChanged) {
 	e.ID, e.What, e.Hinders = f.ID, f.What, f.Hinders()
 	if f.Stops {
 		e.Pauses = f.Node
 	}
+	details := []any{"what", e.What, "part", e.Part, "by", e.By, "reason", e.Reason}
+	if strings.HasSuffix(e.Reason, restarted) && !f.Keep && !strings.HasPrefix(f.What, "pause ") {
+		e.Hint = "with " + KeepOption + ", a fault outlives restarts"
+		details = append(details, "hint", e.Hint)
+	}
 	level, message := slog.LevelInfo, "fault removed"
 	if e.Transition == news.Injected {
 		level, message = slog.LevelWarn, "fault injected"
 	}
-	c.cfg.Log.Log(context.Background(), level, message, "what", e.What, "part", e.Part, "by", e.By, "reason", e.Reason)
+	c.cfg.Log.Log(context.Background(), level, message, details...)
 	event.On[news.FaultChanged](c.cfg.Bus).Emit(e)
 }
 
 // Links returns the faults on the links of this node.
 func (c *Controller) Links() *Table { return c.cfg.Table }
 
-// InForce returns the faults that this node stores: faults on its links, a wrong clock, and the pauses of
-// processes that it has stopped.
-func (c *Controller) InForce() []Fault {
-	c.removeEndedPauses()
-	all := c.cfg.Table.Faults()
+// InForce returns the faults that this node applies: faults on its links, a wrong clock, and the pauses of
+// processes that it has stopped. If that node ends, the other nodes of the computer take its pauses over.
+func (c *Controller) InForce() []Fault { return append(c.applied(), c.reportedPauses()...) }
+
+// applied returns the faults of this node's links and clock.
+func (c *Controller) applied() []Fault {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, p := range c.paused {
-		all = append(all, p.Fault)
-	}
+	// The table keeps a fault until its last link is healed, so that the node's history has the end of the whole fault.
+	all := slices.DeleteFunc(c.cfg.Table.Faults(), func(f Fault) bool { return !slices.Contains(f.names(), c.cfg.Self) })
 	if c.clockFault != nil {
 		all = append(all, *c.clockFault)
 	}
 	return all
 }
 
-// answerFaults returns the faults that this node stores, and the names of the other nodes that it sees alive.
-func (c *Controller) answerFaults(_ lot.Host, _ *wire.FaultsRequest) *wire.FaultsReply {
-	reply := &wire.FaultsReply{}
-	for _, m := range c.cfg.Members() {
-		if m.Status == member.Alive && !m.Self {
-			reply.Sees = append(reply.Sees, m.Name)
-		}
-	}
-	for _, f := range c.InForce() {
-		f.What = f.Describe()
-		reply.Faults = append(reply.Faults, encodeFault(f))
-	}
-	return reply
+// hasFaults reports whether this node knows of a fault that is not over.
+func (c *Controller) hasFaults() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.active()) > 0
 }
 
 // An ActiveFault is a fault, with the names of the nodes on which it is in force.
@@ -162,26 +151,32 @@ type ActiveFault struct {
 	On []string // sorted
 }
 
-// Faults returns the faults on all nodes that answer, the oldest first.
+// Faults returns the faults that are in force, the oldest first. A fault of links is on the nodes that answer and apply
+// it; these may be none, if all its nodes are paused, or wait for their restart.
 func (c *Controller) Faults(ctx context.Context) (all []ActiveFault, err error) {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return nil, err
 	}
 	byID := make(map[uint64]ActiveFault)
-	replies, _ := faultsCall.sendTo(ctx, c, c.members(), &wire.FaultsRequest{})
-	for name, r := range replies {
-		for _, w := range r.GetFaults() {
-			if f, err := decodeFault(w); err == nil {
-				on := append(byID[f.ID].On, name)
-				if f.Node != "" {
-					on = []string{f.Node}
-				}
-				byID[f.ID] = ActiveFault{f, on}
+	for name, a := range c.sync(ctx, everyNode) {
+		for _, w := range a.reply.GetFaults() {
+			if f, err := decodeFault(w); err == nil && (f.Node != "" || slices.Contains(f.names(), name)) {
+				byID[f.ID] = ActiveFault{f, append(byID[f.ID].On, name)}
 			}
 		}
 	}
+	c.mu.Lock()
+	for _, r := range c.active() {
+		if listed := byID[r.ID]; r.isInForce() && len(listed.Links) <= len(r.Links) { // an old node may have missed a heal
+			r.What = r.Describe()
+			byID[r.ID] = ActiveFault{r.Fault, append([]string{}, listed.On...)}
+		}
+	}
+	c.mu.Unlock()
 	for _, f := range byID {
-		slices.Sort(f.On)
+		if slices.Sort(f.On); f.Node != "" {
+			f.On = []string{f.Node}
+		}
 		all = append(all, f)
 	}
 	slices.SortFunc(all, func(a, b ActiveFault) int {

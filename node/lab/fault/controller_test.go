@@ -1,12 +1,11 @@
 package fault_test
 
 import (
-	"errors"
+	"context"
 	"strings"
 	"testing"
 	"time"
 
-	"parking/node/core/peer"
 	"parking/node/lab/fault"
 	"parking/node/member"
 )
@@ -64,7 +63,7 @@ func TestFaultsOfLinks(t *testing.T) {
 		l.wantNoError(err)
 		l.want("healed", healed, "[gary>harry harry>gary larry>gary]")
 		l.want("unreached and apart", len(unreached)+len(apart), 0)
-		l.want("in force", gary.inForce(), "isolate harry, now only harry<>larry on gary harry larry")
+		l.want("in force", gary.inForce(), "isolate harry, now only harry<>larry on harry larry")
 		_, _, _, err = gary.Heal(t.Context(), fault.Selection{All: true})
 		l.wantNoError(err)
 		l.want("in force", larry.inForce(), "")
@@ -101,22 +100,25 @@ func TestHealReportsDisconnectedNodes(t *testing.T) {
 	})
 }
 
-// When a node leaves or restarts, the others remove the faults of its links. They keep a fault that was
-// injected after the restart.
+// When a node leaves or restarts, the faults of its links end. A fault that was injected after the restart stays, and
+// so does one that the user wants to keep.
 func TestFaultsExpire(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
-		larry, gary, harry := nodes[0], nodes[1], nodes[2]
-		for _, what := range []string{"old", "new"} {
-			_, err := larry.Inject(t.Context(), what, map[fault.Link]fault.Effect{link("larry>gary"): cut, link("larry>harry"): cut})
+		larry, harry := nodes[0], nodes[2]
+		inject := func(ctx context.Context, what string) {
+			_, err := larry.Inject(ctx, what, map[fault.Link]fault.Effect{link("larry>gary"): cut, link("larry>harry"): cut})
 			l.wantNoError(err)
 			l.sleep(time.Second)
 		}
-		gary.table.Remove(func(f fault.Fault, _ fault.Link) bool { return f.What == "old" }) // as if gary had restarted
-		l.change(func() { gary.incarnation++ })
-		l.want("after a restart", larry.inForce(), "old, now only larry>harry on harry larry, new on gary harry larry")
-		l.want("links of the old fault", len(larry.table.Faults()[0].Links), 1)
+		inject(t.Context(), "old")
+		inject(fault.WithKeep(t.Context()), "kept")
+		l.restart(nodes[1])
+		inject(t.Context(), "new")
+		l.want("after a restart", larry.inForce(),
+			"old, now only larry>harry on harry larry, kept on gary harry larry, new on gary harry larry")
+		harry.die()
 		l.change(func() { harry.status = member.Left })
-		l.want("after harry left", larry.inForce(), "new, now only larry>gary on gary larry")
+		l.want("after harry left", larry.inForce(), "kept on gary larry, new, now only larry>gary on gary larry")
 	})
 }
 
@@ -203,9 +205,7 @@ func TestKill(t *testing.T) {
 		l.wantNoError(nodes[0].Kill(t.Context(), "gary"))
 		l.sleep(time.Second)
 		l.want("gary is dead", nodes[1].dead, true)
-		if err := nodes[0].Kill(t.Context(), "gary"); !errors.Is(err, peer.ErrDial) { // larry has not noticed the death yet
-			t.Errorf("a dead node is killed again: %v", err)
-		}
+		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary is failed") // larry has not noticed the death yet
 		l.change(func() { nodes[1].status = member.Failed })
 		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary is failed")
 		l.wantNoError(nodes[0].Kill(t.Context(), ""))

@@ -30,6 +30,7 @@ type lab struct {
 	t       *testing.T
 	network *simnet.Network
 	keys    *cookie.Keys
+	starts  int
 
 	mu      sync.Mutex
 	nodes   []*node
@@ -80,7 +81,8 @@ func inLab(t *testing.T, names string, f func(*testing.T, *lab, []*node)) {
 }
 
 func (l *lab) start(name string, disabled, aloneOnHost bool) {
-	id := len(l.nodes) + 1
+	l.starts++
+	id := l.starts
 	host, err := l.network.Host("10.0.0.1", 7000+id)
 	if err != nil {
 		l.t.Fatal(err)
@@ -130,6 +132,15 @@ func (l *lab) start(name string, disabled, aloneOnHost bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.nodes = append(l.nodes, n)
+}
+
+// restart replaces the process of a node by a new one at another address.
+func (l *lab) restart(n *node) {
+	n.die()
+	n.shutdown()
+	l.set(func() { l.nodes = slices.DeleteFunc(slices.Clone(l.nodes), func(o *node) bool { return o == n }) })
+	l.start(n.name, false, false)
+	l.change(func() {})
 }
 
 func (n *node) die() {

@@ -3,6 +3,7 @@ package fault
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -11,7 +12,6 @@ import (
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
-	"parking/node/member"
 )
 
 // MaxPause is the longest duration of a pause. A pause without a duration lasts until Resume.
@@ -29,59 +29,59 @@ func checkPause(d time.Duration) error {
 // cuts all its links instead, and isolated is true. command describes the fault to users, and must begin with
 // "pause NAME". A node that pauses itself stops a moment after Pause has returned.
 func (c *Controller) Pause(ctx context.Context, name string, d time.Duration, command string) (isolated bool, err error) {
-	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), checkPause(d)); err != nil {
+	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), checkPause(d), c.checkNames(name)); err != nil {
 		return false, err
 	}
-	m, err := cluster.Lookup(c.cfg.Members(), name)
-	if err != nil {
-		return false, err
-	}
-	if m.Self {
+	if name == c.cfg.Self {
 		return false, c.pauseSelf(ctx, d, command)
 	}
-	if len(pausesOf(name, c.InForce())) > 0 {
+	a := c.sync(ctx, named(name))[name]
+	if errors.Is(a.err, errStopped) || slices.ContainsFunc(c.knownFaults(), pausing(name)) {
 		return false, lot.Refuse(lot.Refused, "%s is paused already; resume %s lets it go on", name, name)
 	}
-	if process, here := c.findProcess(m.Host()); here {
-		if err := c.Consents(ctx, name); err != nil {
-			return false, err
-		}
+	if err := c.consents(ctx, a); err != nil {
+		return false, err
+	}
+	if process, here := c.findProcess(a.Host()); here {
 		return false, c.pauseProcess(process, d, c.cfg.Self, command)
 	}
-	if m.Status == member.Failed {
-		return false, lot.Refuse(lot.Unreachable, "%s is %s; members lists the nodes", name, m.Status)
+	sides, err := c.Sides(ctx, [][]string{{name}})
+	if err == nil {
+		_, err = c.inject(ctx, Fault{What: command, Links: cutsBetween(sides)}, d)
 	}
-	if _, err := c.Partition(ctx, [][]string{{name}}, command); err != nil || d == 0 {
-		return true, err
-	}
-	for _, f := range pausesOf(name, c.cfg.Table.Faults()) {
-		time.AfterFunc(d, func() {
-			if !c.ended.Load() {
-				c.healEverywhere(context.Background(), &wire.HealRequest{Id: f.ID})
-			}
-		})
-	}
-	return true, nil
+	return true, err
 }
 
-// pausesOf returns the faults that pause the node called name. It recognizes them by the command that the user typed,
+// pausing selects the faults that pause the node called name. It recognizes them by the command that the user typed,
 // because a pause of a node on another host is stored as a partition.
-func pausesOf(name string, all []Fault) []Fault {
-	return slices.DeleteFunc(all, func(f Fault) bool { return !strings.HasPrefix(f.What+" ", "pause "+name+" ") })
+func pausing(name string) func(Fault) bool {
+	return func(f Fault) bool { return strings.HasPrefix(f.What+" ", "pause "+name+" ") }
+}
+
+// knownFaults returns the faults that this node applies, and those of other nodes.
+func (c *Controller) knownFaults() []Fault {
+	all := c.InForce()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.active() {
+		all = append(all, r.Fault)
+	}
+	return all
 }
 
 // pauseSelf makes another node on this host stop this one, because a stopped process cannot resume itself.
 func (c *Controller) pauseSelf(ctx context.Context, d time.Duration, command string) error {
 	req := &wire.PauseRequest{Node: c.cfg.Self, ForMs: d.Milliseconds(), What: peer.ValidText(command)}
-	for _, m := range c.cfg.Members() {
-		if _, here := c.findProcess(m.Host()); !here || m.Status != member.Alive {
+	stopped := c.stoppedNeighbours()
+	for _, m := range c.processes() {
+		if _, here := c.findProcess(m.Host()); !here || stopped[m.Name].isSilent() {
 			continue
 		}
-		_, failed := pauseCall.sendTo(ctx, c, []cluster.Member{m}, req)
-		if failed[m.Name] == nil {
+		_, _, err := pauseCall.send(ctx, c, m, req)
+		if err == nil {
 			return nil
 		}
-		c.cfg.Log.Info("another node did not pause this one", "peer", m.Name, "err", failed[m.Name])
+		c.cfg.Log.Info("another node did not pause this one", "peer", m.Name, "err", err)
 	}
 	return lot.Refuse(lot.Refused, "%s is alone on its host: nobody could resume it", c.cfg.Self)
 }
@@ -92,8 +92,14 @@ func (c *Controller) Consents(ctx context.Context, name string) error {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return err
 	}
-	_, failed := pauseCall.sendTo(ctx, c, c.membersNamed(name), &wire.PauseRequest{Node: name})
-	return refusalOf(failed[name], "%s does not answer; if it is paused, resume %s lets it go on", name, name)
+	return c.consents(ctx, c.sync(ctx, named(name))[name])
+}
+
+func (c *Controller) consents(ctx context.Context, a answer) error {
+	if a.isOld() {
+		_, _, a.err = pauseCall.send(ctx, c, a.Member, &wire.PauseRequest{Node: a.Name})
+	}
+	return cmp.Or(a.refusal, explain(a.Member, a.err))
 }
 
 // answerPause stops the calling node, which must run on this host. If the request names this node instead of the
@@ -121,14 +127,9 @@ func (c *Controller) Resume(ctx context.Context, name string) error {
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), c.checkNames(name)); err != nil {
 		return err
 	}
-	if frozen := pausesOf(name, c.cfg.Table.Faults()); len(frozen) > 0 {
-		for _, f := range frozen {
-			c.healEverywhere(ctx, &wire.HealRequest{Id: f.ID})
-		}
-		return c.Back(ctx, name)
-	}
+	reconnected := c.healKnown(c.cfg.Self, func(f Fault, _ Link) bool { return pausing(name)(f) })
 	resumed, _, silent := c.resumeEverywhere(ctx, &wire.ResumeRequest{Nodes: []string{name}})
-	if slices.Contains(resumed, name) {
+	if len(reconnected) > 0 || slices.Contains(resumed, name) {
 		return c.Back(ctx, name)
 	}
 	if slices.Contains(silent, name) {
@@ -143,14 +144,24 @@ func (c *Controller) Mend(ctx context.Context, which Selection) (resumed, clocks
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), c.checkNames(which.names()...)); err != nil {
 		return nil, nil, err
 	}
-	if which.All || len(which.Nodes) > 0 {
-		resumed, clocks, _ = c.resumeEverywhere(ctx, &wire.ResumeRequest{All: which.All, Nodes: which.Nodes, Clock: true})
+	if !which.All && len(which.Nodes) == 0 {
+		return nil, nil, nil
 	}
-	return resumed, clocks, nil
+	resumed, clocks, silent := c.resumeEverywhere(ctx, &wire.ResumeRequest{All: which.All, Nodes: which.Nodes, Clock: true})
+	c.update(func(r record) record {
+		if r.Node == "" || !which.hasNode(r.Node) {
+			return r
+		}
+		if slices.Contains(silent, r.Node) { // it sets its clock when it learns of this
+			clocks = append(clocks, r.Node)
+		}
+		return r.over(healing{at: time.Now(), by: c.cfg.Self})
+	})
+	return resumed, sortNames(clocks), nil
 }
 
-// resumeEverywhere sends a request to all nodes, because each node resumes only the processes that it has stopped.
-// It returns the nodes that were paused, the nodes whose clocks were wrong, and the nodes that do not answer.
+// resumeEverywhere sends a request to all nodes, because a process can be resumed only on its own computer. It returns
+// the nodes that were paused, the nodes whose clocks were wrong, and the nodes that did not answer.
 func (c *Controller) resumeEverywhere(ctx context.Context, req *wire.ResumeRequest) (resumed, clocks, silent []string) {
 	call := func(to []cluster.Member, req *wire.ResumeRequest) (failed map[string]error) {
 		replies, failed := resumeCall.sendTo(ctx, c, to, req)
@@ -159,17 +170,23 @@ func (c *Controller) resumeEverywhere(ctx context.Context, req *wire.ResumeReque
 		}
 		return failed
 	}
-	failed := call(c.members(), req)
-	silent = unreachedNames(failed)
-	answering := slices.DeleteFunc(c.members(), func(m cluster.Member) bool { return failed[m.Name] != nil })
-	for _, name := range silent {
-		if req.GetAll() || slices.Contains(req.GetNodes(), name) {
-			// The node that has paused the silent node may be dead. But any node on the same host can resume
-			// the silent node. Then the silent node can handle req.
-			call(answering, &wire.ResumeRequest{Certainly: name})
-			if slices.Contains(resumed, name) {
-				call(c.membersNamed(name), req)
-			}
+	stopped, processes := c.stoppedNeighbours(), c.processes()
+	awake := slices.DeleteFunc(slices.Clone(processes), func(m cluster.Member) bool { return stopped[m.Name].isSilent() })
+	failed := call(awake, req)
+	answering := slices.DeleteFunc(awake, func(m cluster.Member) bool { return failed[m.Name] != nil })
+	for _, m := range processes {
+		if err := cmp.Or(stopped[m.Name].err, failed[m.Name]); err == nil || isGone(err) {
+			continue
+		}
+		silent = append(silent, m.Name)
+		if !req.GetAll() && !slices.Contains(req.GetNodes(), m.Name) {
+			continue
+		}
+		if !slices.Contains(resumed, m.Name) { // a user or a node of an old version has stopped it
+			call(answering, &wire.ResumeRequest{Certainly: m.Name})
+		}
+		if slices.Contains(resumed, m.Name) {
+			call([]cluster.Member{m}, req)
 		}
 	}
 	return sortNames(resumed), sortNames(clocks), silent
@@ -181,21 +198,22 @@ func sortNames(names []string) []string {
 	return slices.Compact(slices.DeleteFunc(names, func(name string) bool { return !lot.ValidName(name) }))
 }
 
-// answerResume resumes the selected processes that this node has stopped. If the request has a name in Certainly,
-// answerResume also resumes the node with this name on this host, whichever node has stopped it. If the request has
-// Clock and selects this node, answerResume sets the clock of this node right.
+// answerResume ends the selected pauses that this node reports. If the request has a name in Certainly, answerResume
+// also resumes the node with this name on this host, whoever has stopped it. If the request has Clock and selects this
+// node, answerResume sets the clock of this node right.
 func (c *Controller) answerResume(by lot.Host, req *wire.ResumeRequest) *wire.ResumeReply {
 	reply := &wire.ResumeReply{}
 	if c.CheckFaults() != nil {
 		return reply
 	}
 	which := Selection{All: req.GetAll(), Nodes: req.GetNodes()}
-	reply.Resumed = c.resumeProcesses(by.Node, func(p *pause) bool { return which.hasNode(p.Node) })
-	m, _ := cluster.Lookup(c.cfg.Members(), req.GetCertainly())
-	if process, here := c.findProcess(m.Host()); here && c.cfg.Signal(process.PID, false) == nil {
-		reply.Resumed = append(reply.Resumed, m.Name)
+	_, reply.Resumed = c.resumePauses(by.Node, func(p pause) bool { return which.hasNode(p.Process.Name) })
+	if m, err := cluster.Lookup(c.processes(), req.GetCertainly()); err == nil {
+		if process, here := c.findProcess(m.Host()); here && c.mayBeStopped(process) && c.cfg.Signal(process.PID, false) == nil {
+			reply.Resumed = append(reply.Resumed, m.Name)
+		}
 	}
-	if req.GetClock() && which.hasNode(c.cfg.Self) && c.setClock(0, by.Node, "") {
+	if req.GetClock() && which.hasNode(c.cfg.Self) && c.replaceClock(0, by.Node, "") {
 		reply.Clocks = []string{c.cfg.Self}
 	}
 	return reply
@@ -210,7 +228,7 @@ func (c *Controller) Back(ctx context.Context, names ...string) error {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return err
 	}
-	apart := c.awaitReconnected(ctx, func(l Link) bool {
+	apart := c.awaitReconnected(ctx, c.sync(ctx, everyNode), func(l Link) bool {
 		return slices.Contains(names, l.From) || slices.Contains(names, l.To)
 	})
 	if len(apart) > 0 {

@@ -1,236 +1,245 @@
 package fault
 
 import (
-	"cmp"
 	"context"
-	"errors"
+	"encoding/json"
+	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"time"
 
-	"connectrpc.com/connect"
-
 	"parking/lot"
-	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
 	"parking/node/core/wait"
-	"parking/node/event"
 	"parking/node/event/news"
-	"parking/node/member"
 )
 
-// A pause is a fault: this node has stopped the process of another node on the same host.
+// Nothing tells a node that a process goes on, so it looks: often at a pause that it reports, and seldom at the others.
+const reportedInterval, watchedInterval = 100 * time.Millisecond, time.Second
+
+// A pause is the note on the board that says why a process is stopped. It is in force while that process is stopped.
 type pause struct {
-	Fault
-	process cluster.Neighbour
+	ID       uint64
+	What, By string
+	Since    time.Time
+	Until    time.Time // zero: until a user resumes the process
+	Process  cluster.Neighbour
+	Pauser   uint64 // the incarnation of the node that has sent the signal
 }
 
-// findProcess returns the process of another node. It returns false if the node does not run on this host.
-func (c *Controller) findProcess(h lot.Host) (cluster.Neighbour, bool) {
+func (p pause) noteName() string {
+	return fmt.Sprintf("%016x-pause-%016x", p.Process.Incarnation, p.ID)
+}
+
+func (p pause) isOverdue() bool { return !p.Until.IsZero() && !time.Now().Before(p.Until) }
+
+func (p pause) fault() Fault {
+	return Fault{ID: p.ID, What: peer.Clip(p.What), By: p.By, Since: p.Since, Node: p.Process.Name, Stops: true}
+}
+
+// pauses is this node's part in the pauses of its computer.
+type pauses struct {
+	found wait.Signal // wakes watchPauses
+
+	mu sync.Mutex
+	// reported has the pauses whose beginning this node has published, by ID: its own, and those whose pauser does not run.
+	reported map[uint64]pause
+}
+
+// neighbours returns the other nodes of this computer. ok is false if they are unknown at the moment.
+func (c *Controller) neighbours() (all []cluster.Neighbour, ok bool) {
 	all, err := c.cfg.Neighbours()
 	if err != nil {
 		c.cfg.Log.Warn("cannot list the nodes on this host", "err", err)
 	}
-	for _, n := range all {
-		if n.Name == h.Node && n.Incarnation == h.Incarnation && n.PID > 1 {
-			return n, true
-		}
+	return slices.DeleteFunc(all, func(n cluster.Neighbour) bool { return n.PID <= 1 }), err == nil
+}
+
+// findProcess returns the process of another node. It returns false if the node does not run on this host.
+func (c *Controller) findProcess(h lot.Host) (cluster.Neighbour, bool) {
+	all, _ := c.neighbours()
+	if i := slices.IndexFunc(all, func(n cluster.Neighbour) bool { return n.Name == h.Node && n.Incarnation == h.Incarnation }); i >= 0 {
+		return all[i], true
 	}
 	return cluster.Neighbour{}, false
+}
+
+func (c *Controller) isStopped(n cluster.Neighbour) bool {
+	isStopped, _ := c.cfg.IsStopped(n.PID)
+	return isStopped
+}
+
+func (c *Controller) mayBeStopped(n cluster.Neighbour) bool {
+	isStopped, isKnown := c.cfg.IsStopped(n.PID)
+	return isStopped || !isKnown
+}
+
+// stoppedNeighbours returns an answer with errStopped for each stopped process of the cluster on this computer.
+func (c *Controller) stoppedNeighbours() round {
+	answers := make(round)
+	neighbours, _ := c.neighbours()
+	neighbours = slices.DeleteFunc(neighbours, func(n cluster.Neighbour) bool { return !c.isStopped(n) })
+	for _, m := range c.processes() {
+		if slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Incarnation == m.Incarnation }) {
+			answers[m.Name] = answer{Member: m, err: errStopped}
+		}
+	}
+	return answers
 }
 
 // pauseProcess stops a process for the time d. If d is 0, the process stays stopped until a user resumes it. by is the
 // node at which a user gave the command.
 func (c *Controller) pauseProcess(process cluster.Neighbour, d time.Duration, by, command string) error {
-	name := process.Name
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.checkPauses() // the note of an earlier pause would count again
+	defer c.pauses.found.Send()
+	c.pauses.mu.Lock()
+	defer c.pauses.mu.Unlock()
 	if err := c.cfg.Signal(process.PID, true); err != nil {
-		return lot.Refuse(lot.Refused, "%s cannot be stopped: %v", name, err)
+		return lot.Refuse(lot.Refused, "%s cannot be stopped: %v", process.Name, err)
 	}
-	p := &pause{process: process, Fault: Fault{
-		ID: rand.Uint64(), What: peer.Clip(command), By: by, Since: c.cfg.Clock.Now(), Node: name, Stops: true,
-	}}
-	if old := c.paused[name]; old != nil {
-		c.endPause(old, news.FaultChanged{By: by, Replaced: true})
-	}
+	p := pause{ID: rand.Uint64(), What: command, By: by, Since: c.cfg.Clock.now(), Process: process, Pauser: c.cfg.Bus.Self.Incarnation}
 	if d > 0 {
-		time.AfterFunc(d, func() { c.resumeProcesses(by, func(o *pause) bool { return o == p }) })
+		p.Until = time.Now().Add(d)
 	}
-	c.paused[name] = p
-	c.publish(p.Fault, news.FaultChanged{Transition: news.Injected, By: by})
+	text, _ := json.Marshal(p) // cannot fail for this type
+	c.post(p.noteName(), text)
+	c.pauses.reported[p.ID] = p
+	c.publish(p.fault(), news.FaultChanged{Transition: news.Injected, By: by})
 	return nil
 }
 
-// resumeProcesses continues the selected processes that this node has stopped, and returns the names of their nodes. by
-// is the node at which a user gave the command. resumeProcesses never signals a process that has ended, because another
-// process may have the same process ID now.
-func (c *Controller) resumeProcesses(by string, selected func(*pause) bool) (names []string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if len(c.paused) == 0 {
-		return nil
+// checkPauses returns the pauses of this computer that are in force, and ends all others.
+func (c *Controller) checkPauses() []pause {
+	active, _ := c.resumePauses("", func(pause) bool { return false })
+	return active
+}
+
+// resumePauses compares the pauses of this computer with the states of their processes. It resumes those that are
+// overdue, and the selected ones among those that this node reports. by is the node at which a user gave the command.
+// resumePauses never signals a process that has ended, because another process may have the same process ID now.
+func (c *Controller) resumePauses(by string, selected func(pause) bool) (active []pause, resumed []string) {
+	c.pauses.mu.Lock()
+	defer c.pauses.mu.Unlock()
+	reported, self := c.pauses.reported, c.cfg.Bus.Self.Incarnation
+	all := maps.Clone(reported)
+	for name, text := range c.cfg.Board.Notes() {
+		if p := (pause{}); json.Unmarshal(text, &p) == nil && p.noteName() == name && lot.ValidName(p.By) {
+			all[p.ID] = p
+		}
 	}
-	running, err := c.cfg.Neighbours()
-	if err != nil {
-		c.cfg.Log.Warn("cannot list the nodes on this host", "err", err)
-		return nil
+	if len(all) == 0 {
+		return nil, nil
 	}
-	for name, p := range c.paused {
+	neighbours, ok := c.neighbours()
+	if !ok {
+		return slices.Collect(maps.Values(reported)), nil
+	}
+	for _, p := range slices.SortedFunc(maps.Values(all), func(a, b pause) int { return b.Since.Compare(a.Since) }) {
+		_, isReported := reported[p.ID]
+		isHere := slices.Contains(neighbours, p.Process)
+		if !isHere && !isReported && p.Process.Incarnation != self {
+			continue // the process has ended, or belongs to another cluster
+		}
+		isOrphan := !slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Incarnation == p.Pauser && !c.isStopped(n) })
+		isReplaced := slices.ContainsFunc(active, func(later pause) bool { return later.Process == p.Process })
+		e := news.FaultChanged{Transition: news.Healed, Replaced: isReplaced}
+		isInForce := isHere && !isReplaced && c.mayBeStopped(p.Process)
+		if isInForce && isOrphan && !isReported && !c.cfg.Disabled {
+			reported[p.ID], isReported = p, true
+			c.publish(p.fault(), news.FaultChanged{Transition: news.Injected, By: p.By})
+		}
 		switch {
-		case !slices.Contains(running, p.process):
-			c.endPause(p, news.FaultChanged{Reason: name + " ended"})
+		case !isHere && isReported:
+			e.Reason = p.Process.Name + " ended"
+		case p.isOverdue():
+			e.By = p.By
 		case selected(p):
-			c.endPause(p, news.FaultChanged{By: by})
-			if err := c.cfg.Signal(p.process.PID, false); err != nil {
-				c.cfg.Log.Warn("cannot resume a process", "peer", name, "pid", p.process.PID, "err", err)
-				continue
-			}
-			names = append(names, name)
+			e.By = by
+		}
+		if isInForce && (c.cfg.Disabled || !p.isOverdue() && (!isReported || !selected(p)) || !c.resumeProcess(p.Process)) {
+			active = append(active, p)
+			c.cfg.Remember(lot.Host{Node: p.Process.Name, Incarnation: p.Process.Incarnation}, p.Process.Addr)
+			continue
+		}
+		if isInForce {
+			resumed = append(resumed, p.Process.Name)
+		}
+		c.post(p.noteName(), nil)
+		if delete(reported, p.ID); isReported || isOrphan {
+			c.publish(p.fault(), e)
 			c.cfg.Reconnect()
 		}
 	}
-	return names
+	return active, resumed
 }
 
-// removeEndedPauses forgets the pauses of processes that have ended. It resumes no process.
-func (c *Controller) removeEndedPauses() { c.resumeProcesses("", func(*pause) bool { return false }) }
-
-// endPause removes a pause from c.paused, and publishes the end of the pause. The caller must hold c.mu.
-func (c *Controller) endPause(p *pause, e news.FaultChanged) {
-	delete(c.paused, p.Node)
-	e.Transition = news.Healed
-	c.publish(p.Fault, e)
-}
-
-// Kill ends the process of a node at once, so the node cannot leave the cluster first. An empty name means this node.
-func (c *Controller) Kill(ctx context.Context, name string) error {
-	if err := c.CheckFaults(); err != nil {
-		return err
+// resumeProcess continues a stopped process, and reports whether that has worked.
+func (c *Controller) resumeProcess(n cluster.Neighbour) bool {
+	err := c.cfg.Signal(n.PID, false)
+	if err != nil {
+		c.cfg.Log.Warn("cannot resume a process", "peer", n.Name, "pid", n.PID, "err", err)
 	}
-	if name == "" || name == c.cfg.Self {
-		c.endProcess(c.cfg.Self)
+	return err == nil
+}
+
+// reportedPauses returns the pauses in force that this node reports.
+func (c *Controller) reportedPauses() (all []Fault) {
+	c.pauses.mu.Lock()
+	reported := maps.Clone(c.pauses.reported)
+	c.pauses.mu.Unlock()
+	if len(reported) == 0 {
 		return nil
 	}
-	if err := c.cfg.Ready(ctx); err != nil {
-		return err
-	}
-	// Continue the process if this node has stopped it, because a stopped process cannot answer.
-	if len(c.resumeProcesses(c.cfg.Self, func(p *pause) bool { return p.Node == name })) > 0 {
-		_ = c.Back(ctx, name)
-	}
-	m, err := cluster.Lookup(c.cfg.Members(), name)
-	switch {
-	case err != nil:
-		return err
-	case m.Status != member.Alive:
-		return lot.Refuse(lot.Unreachable, "%s is %s; members lists the nodes", name, m.Status)
-	}
-	link := c.cfg.Direct.Link(m)
-	defer link.Close()
-	ctx, cancel := context.WithTimeout(ctx, killTimeout)
-	defer cancel()
-	reply, err := link.Kill(ctx, connect.NewRequest(&wire.KillRequest{}))
-	if err == nil {
-		return peer.DecodeResult(reply.Msg.GetVerdict())
-	}
-	if errors.Is(err, peer.ErrDial) {
-		return err
-	}
-	// The process may have ended before it could send its reply. Then its address refuses connections.
-	for again := true; again; again = wait.For(ctx, 5*time.Millisecond) {
-		if link.RefusesConnections() {
-			return nil
+	for _, p := range c.checkPauses() {
+		if _, ok := reported[p.ID]; ok {
+			all = append(all, p.fault())
 		}
 	}
-	return lot.Refuse(lot.Unknown, "unknown: %s was told to die and has not answered; "+
-		"members says whether it is alive, and resume %s continues it if it is paused", name, name)
+	return all
 }
 
-// answerKill ends this process shortly after its answer.
-func (c *Controller) answerKill(by lot.Host, _ *wire.KillRequest) *wire.KillReply {
-	err := c.CheckFaults()
-	if err == nil {
-		time.AfterFunc(killDelay, func() { c.endProcess(by.Node) })
+// watchPauses checks the pauses of this computer until ctx ends. A pause shows in the members, unless a cut hides it.
+// So without pauses and other faults, watchPauses looks only when the members change.
+func (c *Controller) watchPauses(ctx context.Context) {
+	if c.cfg.Ready(ctx) != nil {
+		return
 	}
-	return &wire.KillReply{Verdict: peer.EncodeResult(err)}
-}
-
-// endProcess ends this process. by is the node at which a user gave the command.
-func (c *Controller) endProcess(by string) {
-	c.cfg.Bus.End.Emit(event.End{Why: "killed by " + by})
-	c.cfg.Die()
-}
-
-// maxClockOffset limits the difference between the wall clock of a node and the right time.
-const maxClockOffset = 365 * 24 * time.Hour
-
-// A Clock is the wall clock of a node. A Controller can set it wrong.
-type Clock struct {
-	now    func() time.Time // the right time
-	offset atomic.Int64     // a time.Duration that Now adds to the right time
-}
-
-// NewClock returns a clock that shows the result of now() until a Controller sets the clock wrong.
-func NewClock(now func() time.Time) *Clock { return &Clock{now: now} }
-
-// Now returns the time that the clock shows.
-func (c *Clock) Now() time.Time { return c.now().Add(time.Duration(c.offset.Load())) }
-
-// checkClockOffset returns an error if d exceeds maxClockOffset in either direction, or is not in whole milliseconds.
-func checkClockOffset(d time.Duration) error {
-	if d.Abs() > maxClockOffset {
-		return lot.Refuse(lot.Range, "clock %v: it can be off by %d days at most", d, maxClockOffset/(24*time.Hour))
+	for ctx.Err() == nil {
+		membersChanged, faultsChanged, found := c.cfg.Bus.SiteChanged.Next(), c.changed.Next(), c.pauses.found.Next()
+		active := c.checkPauses()
+		interval := watchedInterval
+		if len(c.reportedPauses()) > 0 {
+			interval = reportedInterval
+		}
+		for _, p := range active {
+			if !p.Until.IsZero() && !p.isOverdue() {
+				interval = min(interval, time.Until(p.Until))
+			}
+		}
+		var again <-chan time.Time
+		if len(active) > 0 || c.hasFaults() {
+			again = time.After(interval)
+		}
+		select {
+		case <-ctx.Done():
+		case <-membersChanged:
+		case <-faultsChanged:
+		case <-found:
+		case <-again:
+		}
 	}
-	return checkMilliseconds("clock", d)
 }
 
-// checkMilliseconds returns an error if d has a fraction of a millisecond, because messages to other nodes have whole
-// milliseconds.
-func checkMilliseconds(what string, d time.Duration) error {
-	if d%time.Millisecond != 0 {
-		return lot.Refuse(lot.Range, "%s %v: give whole milliseconds", what, d)
+// releasePauses resumes the processes that this node has stopped. If no other node of this computer runs, it resumes
+// all, because nobody else could.
+func (c *Controller) releasePauses() {
+	if len(c.checkPauses()) == 0 {
+		return
 	}
-	return nil
-}
-
-// SetClock sets the wall clock of a node wrong by d, or right if d is 0. command describes the fault to users.
-func (c *Controller) SetClock(ctx context.Context, name string, d time.Duration, command string) error {
-	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), checkClockOffset(d), c.checkNames(name)); err != nil {
-		return err
-	}
-	req := &wire.ClockRequest{OffsetMs: d.Milliseconds(), What: peer.ValidText(command)}
-	_, failed := clockCall.sendTo(ctx, c, c.membersNamed(name), req)
-	return refusalOf(failed[name], "%s does not answer (%v); members lists the nodes", name, peer.Cause(failed[name]))
-}
-
-// answerClock sets the wall clock of this node wrong by the requested offset, or right if the offset is 0.
-func (c *Controller) answerClock(by lot.Host, req *wire.ClockRequest) *wire.ClockReply {
-	d := time.Duration(req.GetOffsetMs()) * time.Millisecond
-	err := cmp.Or(c.CheckFaults(), checkClockOffset(d))
-	if err == nil {
-		c.setClock(d, by.Node, req.GetWhat())
-	}
-	return &wire.ClockReply{Verdict: peer.EncodeResult(err)}
-}
-
-// setClock sets the clock of this node wrong by d, or right if d is 0. by is the node at which a user gave
-// the command. setClock reports whether the clock was wrong before.
-func (c *Controller) setClock(d time.Duration, by, command string) (wrong bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.cfg.Clock.offset.Store(int64(d))
-	old := c.clockFault
-	c.clockFault = nil
-	if old != nil {
-		c.publish(*old, news.FaultChanged{Transition: news.Healed, By: by, Replaced: d != 0})
-	}
-	if d != 0 {
-		f := Fault{ID: rand.Uint64(), What: peer.Clip(command), By: by, Since: c.cfg.Clock.now(), Node: c.cfg.Self}
-		c.clockFault = &f
-		c.publish(f, news.FaultChanged{Transition: news.Injected, By: by})
-	}
-	return old != nil
+	neighbours, _ := c.neighbours()
+	isLast := !slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return !c.isStopped(n) })
+	c.resumePauses(c.cfg.Self, func(p pause) bool { return isLast || p.Pauser == c.cfg.Bus.Self.Incarnation })
 }

@@ -72,7 +72,11 @@ func TestPauseNeedsHelper(t *testing.T) {
 		l.want("signals", l.signals, "[stop gary continue gary]")
 		_, err = nodes[3].Pause(t.Context(), "far", time.Second, "pause far 1s")
 		l.wantRefusal(err, "far is alone on its host: nobody could resume it")
-		l.change(func() { nodes[2].status = member.Failed })
+		l.change(func() { nodes[2].status = member.Failed }) // as behind a partition
+		_, err = nodes[1].Pause(t.Context(), "gary", time.Second, "pause gary 1s")
+		l.wantNoError(err)
+		l.sleep(3 * time.Second)
+		nodes[2].die()
 		_, err = nodes[1].Pause(t.Context(), "gary", time.Second, "pause gary 1s")
 		l.wantRefusal(err, "gary is alone on its host: nobody could resume it")
 	})

@@ -22,6 +22,8 @@ func (l Link) Compare(o Link) int {
 	return cmp.Or(strings.Compare(l.From, o.From), strings.Compare(l.To, o.To))
 }
 
+func (l Link) touches(name string) bool { return l.From == name || l.To == name }
+
 // String returns the link in the form "larry>gary".
 func (l Link) String() string { return l.From + ">" + l.To }
 
@@ -114,6 +116,7 @@ type Fault struct {
 	Links map[Link]Effect // immutable; empty if the fault affects a node
 	Node  string          // the affected node; "" if the fault affects links
 	Stops bool            // the fault pauses Node
+	Keep  bool            // the fault belongs to the names of the nodes, so it outlives their processes
 
 	Healed bool // some links of the fault were healed, and Links has only the others
 }
@@ -156,10 +159,28 @@ func (f Fault) Describe() string {
 	case len(links) > 1:
 		rest = fmt.Sprintf("%d links", len(links))
 	}
-	if strings.HasPrefix(f.What, "link ") {
-		return fmt.Sprintf("link %s %s", rest, f.Links[first])
+	switch {
+	case !strings.HasPrefix(f.What, "link "):
+		return f.What + ", now only " + rest
+	case f.Keep:
+		return fmt.Sprintf("link %s %s %s", rest, f.Links[first], KeepOption)
 	}
-	return f.What + ", now only " + rest
+	return fmt.Sprintf("link %s %s", rest, f.Links[first])
+}
+
+// names returns the sorted names of the nodes that the fault affects.
+func (f Fault) names() []string {
+	names := map[string]bool{f.Node: true}
+	for l := range f.Links {
+		names[l.From], names[l.To] = true, true
+	}
+	delete(names, "")
+	return slices.Sorted(maps.Keys(names))
+}
+
+// cuts reports whether the fault stops the streams between two nodes.
+func (f Fault) cuts(a, b string) bool {
+	return f.Links[Link{a, b}].Stops() || f.Links[Link{b, a}].Stops()
 }
 
 // MaxFaults is the maximum number of faults in one Table.
@@ -196,15 +217,23 @@ func (t *Table) Faults() []Fault {
 }
 
 // Add adds a fault, which replaces a fault with the same ID. It reports false if the table is full.
-func (t *Table) Add(f Fault) (ok bool) {
+func (t *Table) Add(f Fault) (ok bool) { return t.add(f, MaxFaults) }
+
+// add adds a fault, unless the table has limit others.
+func (t *Table) add(f Fault, limit int) (ok bool) {
 	defer t.changed.Send()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	others := slices.DeleteFunc(t.Faults(), func(o Fault) bool { return o.ID == f.ID })
-	if ok = len(others) < MaxFaults; ok {
+	if ok = len(others) < limit; ok {
 		t.faults.Store(new(append(others, f)))
 	}
 	return ok
+}
+
+func (t *Table) isEmpty() bool {
+	all := t.faults.Load()
+	return all == nil || len(*all) == 0
 }
 
 // A Healing is what a call of [Table.Remove] has done to one fault.

@@ -23,8 +23,8 @@ const (
 	maxLatePackets = 1 << 14
 )
 
-// A Transport applies the faults of a Table to the packets that a node sends and the streams that it dials. It does not
-// affect what other nodes send and dial, so the nodes at both ends of a link must store the faults of the link. Without
+// A Transport applies the faults of a Table to the packets that a node sends and the streams that it dials. So the
+// nodes at both ends of a link must store its faults; until they do, a [Guard] enforces cuts on what arrives. Without
 // faults, a Transport uses the wrapped transport directly.
 //
 // For the nodes, these faults have the same effect as packet filters on their hosts; a test in scripts

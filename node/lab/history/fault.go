@@ -15,13 +15,15 @@ type Fault struct {
 	Unnamed  int      // the number of sides whose nodes the description does not name
 	IsCut    bool     // the fault stops all messages between the sides
 	IsOneWay bool     // the fault only affects messages from the first side to the second one
+	IsKept   bool     // the fault also affects the later processes of its nodes
 }
 
 // ReadFault reads the text of a record of the kind FaultBegan.
 func ReadFault(text string) Fault {
+	text, isKept := strings.CutSuffix(text, " --keep")
 	name, args, _ := strings.Cut(text, " ")
 	target, effect, _ := strings.Cut(args, " ")
-	f := Fault{Name: name, Target: target, IsCut: true}
+	f := Fault{Name: name, Target: target, IsCut: true, IsKept: isKept}
 	switch name {
 	case "pause", "isolate":
 		f.Sides, f.Unnamed = []string{target}, 1

@@ -41,7 +41,7 @@ func (h *Host) Mux(ctx context.Context) *member.Mux {
 	return m
 }
 
-// The exported methods below, except Freeze, implement member.Transport.
+// The exported methods below, except Freeze and IsFrozen, implement member.Transport.
 
 func (h *Host) FinalAdvertiseAddr(string, int) (net.IP, int, error) { return h.ip, h.port, nil }
 func (h *Host) PacketCh() <-chan *member.Packet                     { return h.packets }
@@ -63,6 +63,13 @@ func (h *Host) Freeze(frozen bool) {
 		}
 		h.heldBack = nil
 	}
+}
+
+// IsFrozen reports whether Freeze has stopped the host.
+func (h *Host) IsFrozen() bool {
+	h.net.mu.Lock()
+	defer h.net.mu.Unlock()
+	return h.frozen
 }
 
 // deliver calls f at once, or as soon as the host is no longer frozen. The caller must hold h.net.mu.

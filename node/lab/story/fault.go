@@ -15,12 +15,13 @@ type fault struct {
 	target  string        // the arguments with which the heal command ends only this fault
 	links   [][2]*process // the pairs of processes whose messages the fault disturbs, each pair in both orders
 	isCut   bool          // the fault stops all messages between these processes
+	isKept  bool          // the fault outlives these processes, so only the heal command ends it
 }
 
 // newFault returns the fault that a record describes.
 func (t *teller) newFault(id uint64, text string) (*fault, error) {
 	d := history.ReadFault(text)
-	f := &fault{id: id, command: text, target: d.Target, isCut: d.IsCut}
+	f := &fault{id: id, command: text, target: d.Target, isCut: d.IsCut, isKept: d.IsKept}
 	switch d.Name {
 	case "link":
 	case "pause", "isolate": // no duration, because a later command in the story ends the pause
@@ -31,9 +32,16 @@ func (t *teller) newFault(id uint64, text string) (*fault, error) {
 		}
 		f.command, f.target = "partition "+strings.Join(d.Sides, " | "), strings.Join(d.Sides[:len(d.Sides)+d.Unnamed-1], " ")
 	}
-	for _, a := range t.processes { // the fault does not affect processes that start later
+	if d.IsKept && d.Name != "link" {
+		f.command += " --keep"
+	}
+	isAffected := func(p *process) bool { // only a kept fault affects processes that start later
+		return p.isUp || d.IsKept && (slices.Contains(strings.Fields(strings.Join(d.Sides, " ")), p.Node) ||
+			slices.ContainsFunc(t.processes, func(o *process) bool { return o.isUp && o.Node == p.Node }))
+	}
+	for _, a := range t.processes {
 		for _, b := range t.processes {
-			if a.isUp && b.isUp && d.Separates(a.Node, b.Node) {
+			if isAffected(a) && isAffected(b) && d.Separates(a.Node, b.Node) {
 				f.links = append(f.links, [2]*process{a, b})
 			}
 		}
@@ -41,9 +49,9 @@ func (t *teller) newFault(id uint64, text string) (*fault, error) {
 	return f, nil
 }
 
-// isInForce reports whether the fault affects a link between two running processes.
+// isInForce reports whether the fault affects a link between two running processes, or waits for their restart.
 func (f *fault) isInForce() bool {
-	return slices.ContainsFunc(f.links, func(l [2]*process) bool { return l[0].isUp && l[1].isUp })
+	return slices.ContainsFunc(f.links, func(l [2]*process) bool { return f.isKept || l[0].isUp && l[1].isUp })
 }
 
 // isCut reports whether a fault stops all messages between two processes.
@@ -70,6 +78,17 @@ func (t *teller) updatePeers() {
 		})
 		p.hasOldView = p.hasOldView || !slices.Equal(p.peers, peers)
 		p.peers = peers
+	}
+}
+
+// endPauseOf ends the pause of a process whose user types a command. After the shell's fg, the other nodes record the
+// end a moment later, if they still run. A pause that the process has recorded itself has only cut its links.
+func (t *teller) endPauseOf(r *record) {
+	for _, f := range t.faults {
+		isOwn := slices.ContainsFunc(r.by.records, func(o *record) bool { return o.Kind == history.FaultBegan && o.First == f.id })
+		if f.command == "pause "+r.by.Node && !isOwn {
+			t.endFault(&record{Record: history.Record{First: f.id}, by: r.by})
+		}
 	}
 }
 

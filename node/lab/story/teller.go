@@ -53,6 +53,7 @@ func (t *teller) tell(r *record) error {
 		if t.commandCount++; t.commandCount > maxCommands {
 			return errTooLong
 		}
+		t.endPauseOf(r)
 		t.tellCommand(r)
 	}
 	return nil

@@ -20,6 +20,7 @@ import (
 	"parking/node/disk"
 	"parking/node/event"
 	"parking/node/event/news"
+	"parking/node/lab/fault"
 	"parking/node/lab/history"
 	"parking/node/lab/simnet"
 	"parking/node/lab/watch"
@@ -42,6 +43,7 @@ type nodes struct {
 	network   *simnet.Network
 	hub       *watch.Hub
 	histories history.Memory
+	board     fault.MemoryBoard
 	running   sync.WaitGroup
 
 	mu     sync.Mutex
@@ -136,7 +138,7 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 	p = &process{flags: flags}
 	cfg := node.DefaultConfig()
 	cfg.Name, cfg.Ledger, cfg.Keys, cfg.KeyLog = name, n.ledger, n.keys, &n.keyLog
-	cfg.Directory, cfg.History, cfg.Die = directory{n, p}, &n.histories, func() { p.kill() }
+	cfg.Directory, cfg.History, cfg.Die = directory{&n.board, n, p}, &n.histories, func() { p.kill() }
 	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	data, err := parseFlags(&cfg, flags)
 	if err != nil {
@@ -312,8 +314,9 @@ func (n *nodes) close() {
 	n.running.Wait()
 }
 
-// A directory lets one process find the others. It implements node.Directory.
+// A directory lets one process find the others. It implements node.Directory and fault.Board.
 type directory struct {
+	*fault.MemoryBoard
 	nodes *nodes
 	self  *process
 }

@@ -1,0 +1,108 @@
+package clustertest
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"parking/lot"
+	"parking/node/lab/fault"
+)
+
+// A faultModel says what the manual promises after a sequence of fault commands. It is one list in one place, so it
+// needs no messages.
+type faultModel struct {
+	nodes  map[string]*modelNode // only those that run or are paused
+	faults []*modelFault
+}
+
+type modelNode struct {
+	pause   string // the command that has stopped the process, or ""
+	pauser  *modelNode
+	until   time.Time // when the pause ends; zero if a user must end it
+	clock   string    // the command that has set the clock wrong, or ""
+	offset  time.Duration
+	mayHave map[lot.Plate]bool // the entries for which there has been a way to this process
+}
+
+type modelFault struct {
+	links    map[fault.Link]fault.Effect
+	isKept   bool
+	missedBy map[*modelNode]bool // the processes that may not have learned of the fault yet
+}
+
+// awake returns the sorted names of the nodes that take commands.
+func (m *faultModel) awake() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.nodes)), func(name string) bool { return m.nodes[name].pause != "" })
+}
+
+func (m *faultModel) inject(links map[fault.Link]fault.Effect, isKept bool, unplugged string) {
+	f := &modelFault{links: maps.Clone(links), isKept: isKept, missedBy: make(map[*modelNode]bool)}
+	for name, n := range m.nodes {
+		f.missedBy[n] = n.pause != "" || name == unplugged
+	}
+	m.faults = append(m.faults, f)
+}
+
+func (f *modelFault) ends() (names []string) {
+	for l := range f.links {
+		names = append(names, l.From, l.To)
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+func (m *faultModel) heal(isHealed func(*modelFault, fault.Link) bool) {
+	m.faults = slices.DeleteFunc(m.faults, func(f *modelFault) bool {
+		maps.DeleteFunc(f.links, func(l fault.Link, _ fault.Effect) bool { return isHealed(f, l) })
+		return len(f.links) == 0
+	})
+}
+
+// leaveOrRestart ends the faults that belong to the former process of a node.
+func (m *faultModel) leaveOrRestart(name string) {
+	m.heal(func(f *modelFault, l fault.Link) bool { return !f.isKept && (l.From == name || l.To == name) })
+}
+
+// effect returns what all faults do to a link. isEnforced is false unless a node at one end knows of a cut.
+func (m *faultModel) effect(l fault.Link) (e fault.Effect, isEnforced bool) {
+	for _, f := range m.faults {
+		own := f.links[l]
+		isCut := own.Cut || own.Drop == 1
+		e.Cut, e.Dup, e.Delay = e.Cut || isCut, max(e.Dup, own.Dup), e.Delay+own.Delay
+		isEnforced = isEnforced || isCut && (!f.missedBy[m.nodes[l.From]] || !f.missedBy[m.nodes[l.To]])
+	}
+	return e, isEnforced
+}
+
+// spread lets the entries travel over all links that no node cuts. A paused process gets them, too, in its sockets.
+func (m *faultModel) spread() {
+	for range m.nodes {
+		for from, a := range m.nodes {
+			for to, b := range m.nodes {
+				if _, isEnforced := m.effect(fault.Link{From: from, To: to}); !isEnforced {
+					maps.Copy(b.mayHave, a.mayHave)
+				}
+			}
+		}
+	}
+}
+
+// list returns the faults that are in force, in the form of describeListed.
+func (m *faultModel) list() (all []string) {
+	for name, n := range m.nodes {
+		for _, command := range []string{n.pause, n.clock} {
+			if command != "" {
+				all = append(all, command+" on "+name)
+			}
+		}
+	}
+	for _, f := range m.faults {
+		if f.isKept || slices.ContainsFunc(f.ends(), func(name string) bool { return m.nodes[name] != nil }) {
+			on := slices.DeleteFunc(f.ends(), func(name string) bool { return !slices.Contains(m.awake(), name) })
+			all = append(all, fmt.Sprint(f.links, " on ", on))
+		}
+	}
+	slices.Sort(all)
+	return all
+}

@@ -1,0 +1,60 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"parking/lot"
+	"parking/node/member"
+)
+
+// rememberTimeout is how long the view lists a process after the latest call of Remember: as long as Serf lists a
+// failed member.
+const rememberTimeout = time.Hour
+
+// A remembered process is known to exist, although Serf may not list it.
+type remembered struct {
+	member.Member
+	expiry *time.Timer
+}
+
+// Remember makes the view list the process h at addr as failed, until Serf lists its node as alive, or for an hour. So
+// commands can name a node that is out of reach, and this node joins it as soon as it answers.
+func (v *View) Remember(h lot.Host, addr string) {
+	m := member.Member{Name: h.Node, Addr: addr, Incarnation: h.Incarnation, Status: member.Failed}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if r := v.remembered[m.Name]; r.Member == m && r.expiry.Reset(rememberTimeout) {
+		return
+	}
+	r := remembered{Member: m}
+	r.expiry = time.AfterFunc(rememberTimeout, func() {
+		v.mu.Lock()
+		defer v.mu.Unlock()
+		if v.remembered[m.Name] == r {
+			delete(v.remembered, m.Name)
+			v.Refresh()
+		}
+	})
+	v.remembered[m.Name] = r
+	v.Refresh()
+}
+
+// addRemembered adds the remembered processes to Serf's sorted list. Each replaces an earlier process of its node. The
+// caller must hold v.mu.
+func (v *View) addRemembered(listed []member.Member) []member.Member {
+	for name, r := range v.remembered {
+		i, isListed := slices.BinarySearchFunc(listed, name, func(m member.Member, name string) int { return strings.Compare(m.Name, name) })
+		switch {
+		case !isListed:
+			listed = slices.Insert(slices.Clip(listed), i, r.Member)
+		case listed[i].Status == member.Failed || listed[i].Status == member.Left && listed[i].Incarnation != r.Incarnation:
+			listed = slices.Concat(listed[:i], []member.Member{r.Member}, listed[i+1:])
+		default:
+			r.expiry.Stop()
+			delete(v.remembered, name)
+		}
+	}
+	return listed
+}

@@ -1,0 +1,63 @@
+package discover
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+)
+
+// notesDir is the directory of the notes, within the runtime directory. It exists only after the first note.
+const notesDir = "notes"
+
+// notePattern matches the name of a note, which begins with the incarnation of the process that the note is about.
+var notePattern = regexp.MustCompile(`^([0-9a-f]{16})-[a-z0-9-]{1,64}$`)
+
+// PostNote adds a note for the other nodes of dir, or removes it if text is nil. It also removes the notes about
+// processes that have ended.
+func PostNote(dir, name string, text []byte) error {
+	if !notePattern.MatchString(name) || len(text) > maxFileSize {
+		return fmt.Errorf("discover: the note %.40q is malformed", name)
+	}
+	path := filepath.Join(dir, notesDir, name)
+	return WithLock(dir, func() error {
+		files, err := os.ReadDir(dir)
+		if err != nil {
+			return runtimeDirError(err)
+		}
+		live := listFiles(dir, files)
+		for name := range ReadNotes(dir) {
+			if !slices.ContainsFunc(live, func(n LiveNode) bool { return fmt.Sprintf("%016x", n.Incarnation) == name[:16] }) {
+				os.Remove(filepath.Join(dir, notesDir, name))
+			}
+		}
+		if text == nil {
+			if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+				return runtimeDirError(err)
+			}
+			return nil
+		}
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+			return runtimeDirError(err)
+		}
+		return runtimeDirError(ReplaceFile(path, path+".tmp", text))
+	})
+}
+
+// ReadNotes returns the notes of dir by their names. It needs no lock, and ignores what it cannot read.
+func ReadNotes(dir string) map[string][]byte {
+	notes := make(map[string][]byte)
+	files, _ := os.ReadDir(filepath.Join(dir, notesDir))
+	for _, f := range files {
+		if !notePattern.MatchString(f.Name()) {
+			continue
+		}
+		if text, err := readFile(filepath.Join(dir, notesDir, f.Name())); err == nil {
+			notes[f.Name()] = text
+		}
+	}
+	return notes
+}

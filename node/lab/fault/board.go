@@ -1,0 +1,72 @@
+package fault
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+)
+
+// A Board has the notes that the nodes of one computer share. A note outlives the process that has posted it. Its name
+// begins with the incarnation of the process that it is about, as 16 hexadecimal digits; after the end of that process,
+// the board may drop it. A node uses its node.Directory as the board, if that has these methods.
+type Board interface {
+	// Post adds or replaces a note, or removes it if text is nil.
+	Post(name string, text []byte) error
+	// Notes returns the notes by their names.
+	Notes() map[string][]byte
+}
+
+// Processes tells the state of the processes of a computer. A node asks its node.Directory, if that has this method.
+type Processes interface {
+	// IsStopped reports whether a signal has stopped the process. isKnown is false if the system does not tell.
+	IsStopped(pid int) (isStopped, isKnown bool)
+}
+
+// A MemoryBoard is a Board for nodes in one process. The zero value has no notes, and is safe for concurrent use.
+type MemoryBoard struct {
+	mu    sync.Mutex
+	notes map[string][]byte
+}
+
+// Post implements Board.
+func (b *MemoryBoard) Post(name string, text []byte) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.notes == nil {
+		b.notes = make(map[string][]byte)
+	}
+	if b.notes[name] = text; text == nil {
+		delete(b.notes, name)
+	}
+	return nil
+}
+
+// Notes implements Board.
+func (b *MemoryBoard) Notes() map[string][]byte {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return maps.Clone(b.notes)
+}
+
+// keepsNote returns the name of the note which says that a process knows of a fault with Keep.
+func keepsNote(incarnation uint64) string { return fmt.Sprintf("%016x-keeps", incarnation) }
+
+// postKeeps tells the nodes that start on this computer whether they must ask this one. The caller must hold c.mu.
+func (c *Controller) postKeeps() {
+	isKeeping := slices.ContainsFunc(c.active(), func(r record) bool { return r.Keep })
+	if isKeeping == c.isKeeping {
+		return
+	}
+	var text []byte
+	if c.isKeeping = isKeeping; isKeeping {
+		text = []byte(c.cfg.Self + "\n")
+	}
+	c.post(keepsNote(c.cfg.Bus.Self.Incarnation), text)
+}
+
+func (c *Controller) post(name string, text []byte) {
+	if err := c.cfg.Board.Post(name, text); err != nil {
+		c.cfg.Log.Warn("cannot share a fault with the nodes of this host", "err", err)
+	}
+}

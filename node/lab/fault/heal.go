@@ -1,0 +1,139 @@
+package fault
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/node/core/cluster"
+	"parking/node/core/wait"
+	"parking/node/event/news"
+)
+
+// A Selection says which links to heal: all links, the links of some nodes, or single links.
+type Selection struct {
+	All   bool
+	Nodes []string
+	Links []Link
+}
+
+func (s Selection) hasNode(name string) bool { return s.All || slices.Contains(s.Nodes, name) }
+
+func (s Selection) hasLink(l Link) bool {
+	return s.hasNode(l.From) || s.hasNode(l.To) || slices.Contains(s.Links, l)
+}
+
+// names returns the names of the selected nodes, and of the nodes at both ends of each selected link.
+func (s Selection) names() []string {
+	names := slices.Clone(s.Nodes)
+	for _, l := range s.Links {
+		names = append(names, l.From, l.To)
+	}
+	return names
+}
+
+// Heal removes the faults of the selected links on all nodes. Then it waits for up to three seconds until the
+// nodes at both ends of each link see each other alive. It returns the healed links, and the nodes of these links that
+// it did not reach; they learn of the heal when they answer again. If A does not see B alive yet, apart has the healed
+// link from A to B.
+func (c *Controller) Heal(
+	ctx context.Context, which Selection,
+) (healed []Link, unreached []string, apart []Link, err error) {
+	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), c.checkNames(which.names()...)); err != nil {
+		return nil, nil, nil, err
+	}
+	isSelected := func(_ Fault, l Link) bool { return which.hasLink(l) }
+	healed = c.healKnown(c.cfg.Self, isSelected)
+	answers := c.sync(ctx, everyNode)
+	if more := c.healKnown(c.cfg.Self, isSelected); len(more) > 0 { // this node has only now learned of these
+		healed = append(healed, more...)
+		maps.Copy(answers, c.sync(ctx, func(name string) bool { return !answers[name].isSilent() }))
+	}
+	// Nodes of old versions, and faults that a program has put into a Table, need a call of their own.
+	rest := slices.DeleteFunc(answers.answering(), func(m cluster.Member) bool {
+		return !slices.ContainsFunc(answers[m.Name].reply.GetFaults(), func(f *wire.Fault) bool {
+			return slices.ContainsFunc(decodeLinks(f.GetLinks()), which.hasLink)
+		})
+	})
+	replies, _ := healCall.sendTo(ctx, c, rest, &wire.HealRequest{All: which.All, Nodes: which.Nodes, Links: encodeLinks(which.Links)})
+	for _, r := range replies {
+		healed = append(healed, decodeLinks(r.GetHealed())...)
+	}
+	if len(rest) > 0 {
+		latest, _ := c.exchangeWith(ctx, rest)
+		maps.Copy(answers, latest)
+	}
+	c.cfg.Reconnect() // each node has tried this already, but maybe before the other end of a link was healed
+	slices.SortFunc(healed, Link.Compare)
+	healed = slices.Compact(healed)
+	apart = c.awaitReconnected(ctx, answers, func(l Link) bool {
+		_, found := slices.BinarySearchFunc(healed, l, Link.Compare)
+		return found
+	})
+	return healed, answers.silent(Selection{Links: healed}.names()), apart, nil
+}
+
+// healKnown heals the selected links of the faults that this node knows, and returns the links that were in force. by
+// is the node at which a user gave the command.
+func (c *Controller) healKnown(by string, selected func(Fault, Link) bool) (healed []Link) {
+	how := healing{at: time.Now(), by: by}
+	c.update(func(r record) record {
+		rest := r.heal(how, func(l Link) bool { return selected(r.Fault, l) })
+		for l := range r.Links {
+			if r.isInForce() && selected(r.Fault, l) {
+				healed = append(healed, l)
+			}
+		}
+		if r.Keep && rest.isOver() && !r.hasRunningEnd() { // otherwise no history would have the end of the fault
+			c.publish(r.Fault, news.FaultChanged{Transition: news.Healed, By: by})
+		}
+		return rest
+	})
+	return healed
+}
+
+// answerHeal removes one fault, or all faults of the selected links.
+func (c *Controller) answerHeal(by lot.Host, req *wire.HealRequest) *wire.HealReply {
+	which := Selection{req.GetAll(), req.GetNodes(), decodeLinks(req.GetLinks())}
+	isSelected := func(f Fault, l Link) bool { return f.ID == req.GetId() || which.hasLink(l) }
+	healed := append(c.healKnown(by.Node, isSelected), c.healHere(healing{by: by.Node}, isSelected)...)
+	c.cfg.Reconnect()
+	return &wire.HealReply{Healed: encodeLinks(healed)}
+}
+
+// For each selected link from A to B, awaitReconnected waits until A sees B alive. It gives up after healTimeout, and
+// returns the links from A to B for which A still does not see B alive. It ignores the links of nodes that do not
+// answer, and links that a fault still stops in either direction. It takes the first answers from the caller.
+func (c *Controller) awaitReconnected(ctx context.Context, answers round, selected func(Link) bool) (apart []Link) {
+	for end := time.Now().Add(healTimeout); ; {
+		stopped := make(map[Link]bool)
+		for _, a := range answers {
+			for _, w := range a.reply.GetFaults() {
+				for _, l := range w.GetLinks() {
+					if l.GetCut() || l.GetDrop() >= 1 {
+						stopped[Link{From: l.GetFrom(), To: l.GetTo()}] = true
+						stopped[Link{From: l.GetTo(), To: l.GetFrom()}] = true
+					}
+				}
+			}
+		}
+		apart = nil
+		answering := answers.answering()
+		for _, from := range answering {
+			for _, to := range answering {
+				l := Link{From: from.Name, To: to.Name}
+				if from != to && selected(l) && !stopped[l] && !slices.Contains(answers[from.Name].reply.GetSees(), to.Name) {
+					apart = append(apart, l)
+				}
+			}
+		}
+		if len(apart) == 0 || time.Now().After(end) || !wait.For(ctx, 20*time.Millisecond) {
+			return apart
+		}
+		answers, _ = c.exchangeWith(ctx, answering)
+	}
+}

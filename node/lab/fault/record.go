@@ -1,0 +1,148 @@
+package fault
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/node/core/cluster"
+	"parking/node/member"
+)
+
+// A record is what nodes know about one fault of links, or one wrong clock. It is a state-based CRDT: a fault only
+// loses links, so two records merge by intersection. A record without links is a tombstone, which keeps a healed fault
+// from returning. Records are immutable.
+type record struct {
+	Fault
+	ends   map[string]end // Invariant: the keys are Fault.names
+	until  time.Time      // when the fault ends by itself, by this node's clock; zero if it does not
+	healed healing        // the latest one
+}
+
+// A healing says who has ended a fault or a part of it.
+type healing struct {
+	at     time.Time
+	by     string // the node at which a user gave the command; "" if no user did
+	reason string // why the fault has ended without a command
+}
+
+// An end is the process to which a fault applies for one name. With its address, nodes reach it across the fault,
+// whatever Serf knows.
+type end struct {
+	incarnation uint64
+	addr        string
+	revision    uint64 // whoever changes an end raises it, so that the change wins each merge
+	life        wire.KnownFaults_End_Life
+	isMissed    bool // the process did not answer when the fault was injected, and has not applied it yet
+}
+
+const (
+	running = wire.KnownFaults_End_RUNNING
+	dead    = wire.KnownFaults_End_DEAD
+	left    = wire.KnownFaults_End_LEFT
+)
+
+func endAt(m cluster.Member) end { return end{incarnation: m.Incarnation, addr: m.Addr} }
+
+func (e end) member(name string) cluster.Member {
+	return cluster.Member{Member: member.Member{Name: name, Addr: e.addr, Incarnation: e.incarnation, Status: member.Failed}}
+}
+
+// compare orders all descriptions of an end, so that each node chooses the same of two.
+func (e end) compare(o end) int {
+	missed := map[bool]int{true: 1}
+	return cmp.Or(cmp.Compare(e.revision, o.revision), cmp.Compare(e.life, o.life), cmp.Compare(e.incarnation, o.incarnation),
+		cmp.Compare(e.addr, o.addr), cmp.Compare(missed[e.isMissed], missed[o.isMissed]))
+}
+
+func (r record) isOver() bool { return len(r.ends) == 0 }
+
+// affects reports whether the process h must apply the fault.
+func (r record) affects(h lot.Host) bool {
+	e, isEnd := r.ends[h.Node]
+	return isEnd && (r.Keep || e.incarnation == h.Incarnation)
+}
+
+func (r record) hasRunningEnd() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(r.ends)), func(e end) bool { return e.life == running })
+}
+
+// isInForce reports whether the fault affects a process that runs, or one that may start later.
+func (r record) isInForce() bool { return r.Keep || r.hasRunningEnd() }
+
+// equal reports whether two records say the same, if one of them is the result of merging the other.
+func (r record) equal(o record) bool {
+	return len(r.Links) == len(o.Links) && maps.Equal(r.ends, o.ends)
+}
+
+// merge returns what two records of the same fault say together.
+func (r record) merge(o record) record {
+	if o.isOver() {
+		return r.over(o.healed)
+	}
+	r = r.heal(o.healed, func(l Link) bool { return o.Links[l] == Effect{} })
+	for name, e := range o.ends {
+		if own, isEnd := r.ends[name]; isEnd && own.compare(e) < 0 {
+			r.ends = maps.Clone(r.ends)
+			r.ends[name] = e
+		}
+	}
+	return r
+}
+
+// over returns the tombstone of the fault.
+func (r record) over(h healing) record {
+	if r.isOver() {
+		return r
+	}
+	return record{Fault: Fault{ID: r.ID}, healed: h}
+}
+
+// heal returns the record without the selected links.
+func (r record) heal(h healing, selected func(Link) bool) record {
+	rest := maps.Clone(r.Links)
+	maps.DeleteFunc(rest, func(l Link, _ Effect) bool { return selected(l) })
+	switch len(rest) {
+	case len(r.Links):
+		return r
+	case 0:
+		return r.over(h)
+	}
+	r.Links, r.Healed, r.healed, r.ends = rest, true, h, maps.Clone(r.ends)
+	names := r.names()
+	maps.DeleteFunc(r.ends, func(name string, _ end) bool { return !slices.Contains(names, name) })
+	return r
+}
+
+// without returns the record without the links of a node, or its tombstone if it is about that node's clock.
+func (r record) without(name string, h healing) record {
+	if r.Node == name {
+		return r.over(h)
+	}
+	return r.heal(h, func(l Link) bool { return l.touches(name) })
+}
+
+// with returns the record with a new description of one end.
+func (r record) with(name string, e end) record {
+	e.revision = r.ends[name].revision + 1
+	r.ends = maps.Clone(r.ends)
+	r.ends[name] = e
+	return r
+}
+
+// ended returns the record after the process at one end has died or left. The faults of its links outlast a death,
+// because the other ends cannot tell it from the fault. They end with a restart: see [Controller.checkEnds].
+func (r record) ended(name string, how wire.KnownFaults_End_Life, at time.Time) record {
+	e, isEnd := r.ends[name]
+	switch {
+	case !isEnd || e.life >= how:
+		return r
+	case r.Node == name || how == left && !r.Keep:
+		return r.without(name, healing{at: at, reason: name + " left"})
+	}
+	e.life = how
+	return r.with(name, e)
+}

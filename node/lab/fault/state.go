@@ -1,0 +1,225 @@
+package fault
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/node/core/cluster"
+	"parking/node/event/news"
+	"parking/node/member"
+)
+
+const (
+	maxRecords   = 4 * MaxFaults // limits the faults of a cluster, and also the tombstones that a node keeps
+	maxConfirmed = 1 << 12       // limits the processes of which a node remembers what they know
+)
+
+// A state is what this node knows about the faults of its cluster, and about who else knows it.
+type state struct {
+	records   map[uint64]record // by ID
+	version   uint64            // counts the changes of records; it means nothing to other nodes
+	changedAt time.Time         // when version was last raised
+	learned   map[uint64]uint64 // for each ID in records, the version that added it
+	confirmed map[uint64]uint64 // by incarnation, the highest version of which that process is known to have everything
+}
+
+// active returns the records of the faults that are not over, in the order in which this node has learned of them.
+func (s *state) active() []record {
+	all := slices.DeleteFunc(slices.Collect(maps.Values(s.records)), record.isOver)
+	slices.SortFunc(all, func(a, b record) int { return cmp.Compare(s.learned[a.ID], s.learned[b.ID]) })
+	return all
+}
+
+// put stores a record, and reports whether it is news. If there are too many tombstones, it drops the oldest.
+func (s *state) put(r record) (isNews bool) {
+	old, isKnown := s.records[r.ID]
+	if isKnown && old.equal(r) {
+		return false
+	}
+	if !isKnown && len(s.records) >= 2*maxRecords {
+		tombstones := slices.DeleteFunc(append(slices.Collect(maps.Values(s.records)), r), func(r record) bool { return !r.isOver() })
+		if len(tombstones) == 0 {
+			return false
+		}
+		oldest := slices.MinFunc(tombstones, func(a, b record) int { return cmp.Or(a.healed.at.Compare(b.healed.at), cmp.Compare(a.ID, b.ID)) })
+		if oldest.ID == r.ID {
+			return false
+		}
+		delete(s.records, oldest.ID)
+		delete(s.learned, oldest.ID)
+	}
+	s.version++
+	s.records[r.ID], s.learned[r.ID], s.changedAt = r, cmp.Or(s.learned[r.ID], s.version), time.Now()
+	return true
+}
+
+// confirm notes that some processes have everything up to a version.
+func (s *state) confirm(version uint64, incarnations ...uint64) {
+	if len(s.confirmed) > maxConfirmed {
+		clear(s.confirmed) // the next exchanges confirm the running processes again
+	}
+	for _, i := range incarnations[:min(len(incarnations), maxConfirmed)] {
+		s.confirmed[i] = max(s.confirmed[i], version)
+	}
+}
+
+// lags reports whether a process may lack something that this node knows.
+func (s *state) lags(m cluster.Member) bool { return !m.Self && s.confirmed[m.Incarnation] < s.version }
+
+// known returns the state as a message, and its version.
+func (c *Controller) known() (*wire.KnownFaults, uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	w := new(wire.KnownFaults)
+	for _, r := range c.records {
+		w.Records = append(w.Records, encodeRecord(r))
+	}
+	for incarnation, version := range c.confirmed {
+		if version == c.version && version > 0 {
+			w.Holders = append(w.Holders, incarnation)
+		}
+	}
+	return w, c.version
+}
+
+// merge adds what another process knows. If that is all that this node knows, the sender and the holders that it names
+// need no call from this node. So a change costs a few calls for each node, and not one for each pair.
+func (c *Controller) merge(from uint64, w *wire.KnownFaults) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	shared := make(map[uint64]bool)
+	for _, sent := range w.GetRecords() {
+		theirs, err := decodeRecord(sent)
+		if err != nil {
+			continue
+		}
+		merged := theirs
+		if own, isKnown := c.records[theirs.ID]; isKnown {
+			merged = own.merge(theirs)
+		}
+		if c.store(merged); merged.equal(theirs) {
+			shared[theirs.ID] = true
+		}
+	}
+	if w != nil && !slices.ContainsFunc(slices.Collect(maps.Keys(c.records)), func(id uint64) bool { return !shared[id] }) {
+		c.confirm(c.version, append([]uint64{from}, w.GetHolders()...)...)
+	}
+}
+
+// update replaces the record of each fault that is not over by the result of change.
+func (c *Controller) update(change func(record) record) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.active() {
+		c.store(change(r))
+	}
+}
+
+// add stores the record of a new fault.
+func (c *Controller) add(r record) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if own, isKnown := c.records[r.ID]; isKnown {
+		r = own.merge(r)
+	}
+	c.store(r)
+}
+
+// store stores a record, and makes this node do what the record says. The caller must hold c.mu.
+func (c *Controller) store(r record) {
+	old, isKnown := c.records[r.ID]
+	if !c.put(r) {
+		return
+	}
+	defer c.changed.Send()
+	switch {
+	case r.isOver() && c.clockFault != nil && c.clockFault.ID == r.ID:
+		c.setClock(nil, 0, r.healed.by)
+	case !isKnown && r.Node == "" && c.applies(r):
+		c.cfg.Table.add(r.Fault, math.MaxInt) // the node that has injected the fault has checked the limit
+		c.publish(r.Fault, news.FaultChanged{Transition: news.Injected, By: r.By, Cut: r.Cut()})
+		if r.ends[c.cfg.Self].incarnation != c.cfg.Bus.Self.Incarnation {
+			c.cfg.Bus.Notice("%s starts under the fault %q; heal ends it", c.cfg.Self, r.Describe())
+		}
+	case len(r.Links) < len(old.Links) && !(c.isLeaving && r.healed.reason == c.cfg.Self+" left"):
+		// A node that leaves keeps its cuts to the end. Otherwise chance would decide whether its changes cross them.
+		c.healHere(r.healed, func(f Fault, l Link) bool { return f.ID == r.ID && r.Links[l] == Effect{} })
+		c.cfg.Reconnect()
+	}
+	if !isKnown && !r.until.IsZero() {
+		time.AfterFunc(time.Until(r.until), func() {
+			if !c.hasEnded.Load() {
+				c.add(r.over(healing{at: r.until, by: r.By}))
+			}
+		})
+	}
+	c.rememberEnds(r)
+	if r.Keep || old.Keep {
+		c.postKeeps()
+	}
+}
+
+// applies reports whether this process must apply a fault.
+func (c *Controller) applies(r record) bool { return !c.cfg.Disabled && r.affects(c.cfg.Bus.Self) }
+
+// healHere removes the selected links from the table of this node, and returns them.
+func (c *Controller) healHere(how healing, selected func(Fault, Link) bool) []Link {
+	links, healings := c.cfg.Table.Remove(selected)
+	for _, h := range healings {
+		e := news.FaultChanged{Transition: news.Healed, By: how.by, Reason: how.reason, Cut: h.Rest.Cut()}
+		switch {
+		case len(h.Rest.Links) == 0:
+		case len(h.Healed) == 1:
+			e.Part = h.Healed[0].String()
+		default:
+			e.Part = fmt.Sprintf("%d links", len(h.Healed))
+		}
+		c.publish(h.Fault, e)
+	}
+	return links
+}
+
+// rememberEnds keeps the running ends of a fault among the members, however long they are out of reach.
+func (c *Controller) rememberEnds(r record) {
+	members := c.cfg.Members()
+	for name, e := range r.ends {
+		isAlive := slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Name == name && m.Status == member.Alive })
+		if name != c.cfg.Self && e.life == running && e.addr != "" && !isAlive {
+			c.cfg.Remember(lot.Host{Node: name, Incarnation: e.incarnation}, e.addr)
+		}
+	}
+}
+
+// processes returns the members that have not left, and the ends of all faults. A name has several processes while the
+// view and a fault disagree; the one from the view comes first.
+func (c *Controller) processes() []cluster.Member {
+	all := slices.DeleteFunc(slices.Clone(c.cfg.Members()), func(m cluster.Member) bool { return m.Status == member.Left })
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.active() {
+		for name, e := range r.ends {
+			m := e.member(name)
+			if e.addr != "" && !slices.ContainsFunc(all, func(o cluster.Member) bool { return o.Host() == m.Host() }) {
+				all = append(all, m)
+			}
+		}
+	}
+	return all
+}
+
+// checkNames returns an error if one of the names belongs neither to a member, nor to a node that a fault affects.
+func (c *Controller) checkNames(names ...string) error {
+	processes := c.processes()
+	for _, name := range names {
+		if _, err := cluster.Lookup(processes, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
