@@ -143,6 +143,9 @@ func (s *sim) runCommand(d action, n *testNode, a, b *slot, up []*slot) {
 		_, err = n.Inject(faulting, what, links)
 	}
 	s.logf("%s at %s: %v", what, a.name, err)
+	if isFault := len(links) > 0 || d.kind == freeze || d.kind == setClock; isFault && lot.CodeOf(err) == lot.Range {
+		s.t.Errorf("the schedule has a fault that no node accepts: %s: %v", what, err)
+	}
 }
 
 // sendMovement requests an entry or an exit at node n, and records the answer.

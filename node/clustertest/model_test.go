@@ -60,6 +60,7 @@ type model struct {
 	lost          map[crdt.Dot]bool        // entries of agreedLot that are lost because all nodes that had them have ended
 	agreedVersion crdt.Version             // the version that all nodes had when they last agreed
 	shortLogs     bool                     // nodes keep only a few changes in their logs
+	startedApart  bool                     // since then, a node has started under a kept fault, so its lot may lack agreedLot
 	departed      map[crdt.Dot]bool        // entries that have left the lot
 
 	spaces, gates []int // possible values: the last agreed one, and each one set since then
@@ -167,7 +168,7 @@ func (m *model) concurrentExit(x *request) bool {
 // inEveryLot reports whether x's plate was in the lot when all nodes agreed, and no other request
 // has asked for its exit since then.
 func (m *model) inEveryLot(x *request) bool {
-	return len(m.agreedLot[x.plate]) > 0 && !m.lost[m.agreedLot[x.plate][0]] &&
+	return !m.startedApart && len(m.agreedLot[x.plate]) > 0 && !m.lost[m.agreedLot[x.plate][0]] &&
 		!slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && o.out })
 }
 

@@ -93,8 +93,9 @@ type phase struct {
 	quiet    time.Duration
 }
 
+// randomDuration returns whole milliseconds, because nodes refuse a finer pause, delay or clock.
 func (s *schedule) randomDuration(low, high time.Duration) time.Duration {
-	return low + time.Duration(s.rand.Int64N(int64(high-low)))
+	return low + time.Duration(s.rand.Int64N(int64(high-low))).Truncate(time.Millisecond)
 }
 
 // nextPhase generates the next random phase.
@@ -170,7 +171,7 @@ func (s *schedule) newAction(at time.Duration, what actionKind) action {
 		}
 		if kind&2 > 0 {
 			d.effect.Delay = s.randomDuration(time.Millisecond, 300*time.Millisecond)
-			d.effect.Jitter = time.Duration(r.Int64N(int64(d.effect.Delay)))
+			d.effect.Jitter = s.randomDuration(0, d.effect.Delay)
 		}
 		if kind&4 > 0 {
 			d.effect.Dup = 0.5 * r.Float64()

@@ -18,6 +18,7 @@ import (
 	"parking/lot/crdt"
 	"parking/node"
 	"parking/node/internal/private"
+	"parking/node/lab/fault"
 	"parking/node/lab/simnet"
 	"parking/node/lab/testkit"
 	"parking/node/lab/verdict"
@@ -182,6 +183,7 @@ func (s *sim) round(long time.Duration, sum *tally) {
 		if wrong := checkSimulation(s); len(wrong) > 0 || s.t.Failed() {
 			s.t.Fatalf("%s\nthe phase:\n%s", strings.Join(wrong, "\n"), s.logText())
 		}
+		s.model.startedApart = false
 		s.removeOldVehicles()
 		time.Sleep(min(x.quiet, max(0, long-time.Since(s.began))))
 	}
@@ -222,6 +224,13 @@ func (s *sim) launch(x *slot) {
 		x.node.done <- err
 	}
 	s.prune()
+	if slices.ContainsFunc(s.living(), func(n *testNode) bool {
+		return slices.ContainsFunc(n.InForce(), func(f fault.Fault) bool { return f.Keep })
+	}) {
+		s.model.mu.Lock()
+		s.model.startedApart = true
+		s.model.mu.Unlock()
+	}
 	life := s.launchAt(x.port, x.name)
 	s.mu.Lock()
 	x.node, x.up = life, true
