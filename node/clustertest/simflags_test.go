@@ -7,6 +7,6 @@ import "flag"
 var (
 	simFull     = flag.Bool("sim.full", false, "run each cluster test with all its seeds, not with a fifth of them")
 	simSeed     = flag.Uint64("sim.seed", 0, "seed of the simulations (0: random)")
-	simRounds   = flag.Int("sim.rounds", 0, "number of rounds of the simulation with the ledger raft (0: a few)")
+	simRounds   = flag.Int("sim.rounds", 0, "number of rounds of the simulations of raft and of faults (0: a few)")
 	simDuration = flag.Duration("sim.duration", 0, "simulated time of the node simulation (0: less than a minute)")
 )

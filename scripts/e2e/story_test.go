@@ -56,3 +56,30 @@ func TestStories(t *testing.T) {
 		})
 	}
 }
+
+// A story keeps a fault that was kept, also if nodes restart on both sides, and if all nodes of a link are dead at the heal.
+func TestStoryOfKeptFaults(t *testing.T) {
+	t.Parallel()
+	story := play(t, "kept.park", `start ann ben cay
+ann> await members 3
+ann> isolate ann --keep
+ann> track_entry ONE 1
+kill ben
+restart ben
+ben> track_entry TWO 1
+cay> await vehicle TWO
+ben> heal
+ben> await converged
+cay> link ann<>ben cut --keep
+kill ann
+kill ben
+cay> heal
+restart ann
+restart ben
+ann> await members 3
+`)
+	if !regexp.MustCompile(`(?s)isolate ann --keep\n.*restart ben\n.*> heal\n.*cut --keep\n.*> heal\n.*restart ann\n`).MatchString(story) {
+		t.Errorf("the story is\n%s", story)
+	}
+	play(t, "story.park", story)
+}

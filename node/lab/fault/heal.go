@@ -88,7 +88,7 @@ func (c *Controller) healKnown(by string, selected func(Fault, Link) bool) (heal
 				healed = append(healed, l)
 			}
 		}
-		if r.Keep && rest.isOver() && !r.hasRunningEnd() { // otherwise no history would have the end of the fault
+		if r.Keep && rest.isOver() && !slices.ContainsFunc(cluster.LiveHosts(c.cfg.Members()), r.affects) { // no end can record this
 			c.publish(r.Fault, news.FaultChanged{Transition: news.Healed, By: by})
 		}
 		return rest

@@ -44,6 +44,7 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 	defer link.Close()
 	for end := time.Now().Add(killTimeout); time.Now().Before(end) && wait.For(ctx, killDelay/2); {
 		if link.RefusesConnections() {
+			c.noteEnd(a.Host(), dead)
 			return nil
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/cookie"
 	"parking/node/core/cluster"
@@ -32,9 +34,10 @@ type lab struct {
 	keys    *cookie.Keys
 	starts  int
 
-	mu      sync.Mutex
-	nodes   []*node
-	signals []string // sent to processes, as "stop NAME" or "continue NAME"
+	mu        sync.Mutex
+	nodes     []*node
+	exchanges int      // the calls of Faults that nodes have answered
+	signals   []string // sent to processes, as "stop NAME" or "continue NAME"
 
 	signalErr, listErr error // results of signals, and of lists of a host's processes
 }
@@ -48,18 +51,21 @@ type node struct {
 	table    *fault.Table
 	clock    *fault.Clock
 	bus      *event.Bus
+	direct   fault.Direct
 	shutdown func() // ends Run and waits until it has returned
 
 	// The mutex of the lab guards these fields.
 	incarnation uint64
 	status      member.Status
 	dead        bool
+	forgotten   *node // a node that this one does not list
 	events      []string
-	reconnects  int // how often the node was asked to reconnect to failed members
+	oldFaults   []*wire.Fault // those of a node that answers as a release does
+	reconnects  int           // how often the node was asked to reconnect to failed members
 }
 
 // inLab runs f with one node per name. A node whose name ends with ! refuses faults, and a node whose name
-// ends with @ runs alone on its host.
+// ends with @ runs alone on its host. A node whose name begins with "old" answers as a release does.
 func inLab(t *testing.T, names string, f func(*testing.T, *lab, []*node)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -106,9 +112,9 @@ func (l *lab) start(name string, disabled, aloneOnHost bool) {
 		defer l.mu.Unlock()
 		n.events = append(n.events, strings.TrimSpace(fmt.Sprintf("%s %s %s%s", e.What, what, e.By, e.Reason)))
 	})
-	direct := fault.Direct{Network: host, Credentials: certificate}
+	n.direct = fault.Direct{Network: host, Credentials: certificate}
 	n.Controller = fault.New(fault.Config{
-		Self: name, Disabled: disabled, Table: n.table, Clock: n.clock, Members: n.members, Direct: direct,
+		Self: name, Disabled: disabled, Table: n.table, Clock: n.clock, Members: n.members, Direct: n.direct,
 		Ready: func(context.Context) error { return nil }, Reconnect: func() { l.set(func() { n.reconnects++ }) },
 		Neighbours: n.neighbours, Signal: l.signal, Die: n.die,
 		Bus: n.bus, Log: slog.New(slog.DiscardHandler),
@@ -120,9 +126,18 @@ func (l *lab) start(name string, disabled, aloneOnHost bool) {
 		n.Run(ctx)
 	}()
 	served := make(chan error, 1)
+	handlers := n.Handlers()
+	faults := handlers[wireconnect.PeerFaultsProcedure]
+	handlers[wireconnect.PeerFaultsProcedure] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		l.set(func() { l.exchanges++ })
+		faults.ServeHTTP(w, r)
+	})
+	if strings.HasPrefix(name, "old") {
+		handlers = n.oldHandlers()
+	}
 	go func() {
 		served <- peer.Serve(ctx, host.Mux(ctx), certificate,
-			peer.Handlers{Calls: wireconnect.UnimplementedPeerHandler{}, Services: n.Handlers()}, slog.New(slog.DiscardHandler))
+			peer.Handlers{Calls: wireconnect.UnimplementedPeerHandler{}, Services: handlers}, slog.New(slog.DiscardHandler))
 	}()
 	n.shutdown = sync.OnceFunc(func() {
 		cancel()
@@ -150,11 +165,14 @@ func (n *node) die() {
 	_ = n.host.Shutdown()
 }
 
-// members returns the members that n sees. All nodes see the same members.
+// members returns the members that n sees. All nodes see the same members, except for a forgotten one.
 func (n *node) members() (all []cluster.Member) {
 	n.lab.mu.Lock()
 	defer n.lab.mu.Unlock()
 	for _, o := range n.lab.nodes {
+		if o == n.forgotten {
+			continue
+		}
 		all = append(all, cluster.Member{Self: o == n, Member: member.Member{
 			Name: o.name, Addr: o.host.Addr(), Incarnation: o.incarnation, Status: o.status,
 		}})

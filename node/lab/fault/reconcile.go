@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"parking/lot"
+	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/event"
 	"parking/node/member"
@@ -57,29 +59,20 @@ func (c *Controller) reconcile(ctx context.Context) {
 		if len(active) == 0 && len(lagging) == 0 {
 			return
 		}
-		var due []string
-		for _, m := range lagging {
-			if isQuiet {
-				due = append(due, m.Name)
-			}
-		}
-		isAuditDue := time.Since(audited) > auditInterval
-		if isAuditDue {
-			audited, due = time.Now(), append(due, processes[rand.N(len(processes))].Name)
-		}
 		for _, r := range active {
 			c.rememberEnds(r)
-			for name, e := range r.ends {
-				isReplaced := slices.ContainsFunc(processes, func(m cluster.Member) bool {
-					return m.Name == name && m.Status == member.Alive && m.Incarnation != e.incarnation
-				})
-				if isReplaced || isAuditDue && e.life != running {
-					due = append(due, name)
-				}
-			}
 		}
-		if len(due) > 0 {
-			c.exchangeWith(ctx, slices.DeleteFunc(processes, func(m cluster.Member) bool { return !slices.Contains(due, m.Name) }))
+		due := restartedEnds(active, processes)
+		if isQuiet {
+			due = append(due, lagging...)
+		}
+		if time.Since(audited) > auditInterval {
+			audited, due = time.Now(), append(due, toAudit(active, processes)...)
+		}
+		if len(due) > 0 { // call all processes of a name, to see which of them has it
+			c.exchangeWith(ctx, slices.DeleteFunc(processes, func(m cluster.Member) bool {
+				return !slices.ContainsFunc(due, func(d cluster.Member) bool { return d.Name == m.Name })
+			}))
 		}
 		select {
 		case <-ctx.Done():
@@ -89,21 +82,48 @@ func (c *Controller) reconcile(ctx context.Context) {
 	}
 }
 
+// restartedEnds returns the live members of whose names a fault knows another process.
+func restartedEnds(active []record, processes []cluster.Member) []cluster.Member {
+	return slices.DeleteFunc(slices.Clone(processes), func(m cluster.Member) bool {
+		return m.Status != member.Alive || !slices.ContainsFunc(active, func(r record) bool {
+			e, isEnd := r.ends[m.Name]
+			return isEnd && e.incarnation != m.Incarnation
+		})
+	})
+}
+
+// toAudit returns the ends that have died or left, because they may run again, and a random one of the other processes.
+func toAudit(active []record, processes []cluster.Member) (ended []cluster.Member) {
+	var others []cluster.Member
+	for _, m := range processes {
+		if slices.ContainsFunc(active, func(r record) bool { return r.ends[m.Name].life != running }) {
+			ended = append(ended, m)
+		} else if !m.Self {
+			others = append(others, m)
+		}
+	}
+	if len(others) == 0 {
+		return ended
+	}
+	return append(ended, others[rand.N(len(others))])
+}
+
 // noticeLeaves notes in the records which of their processes have left the cluster.
 func (c *Controller) noticeLeaves() {
 	for _, m := range c.cfg.Members() {
 		if m.Status == member.Left && !m.Self {
-			c.noteLeave(m.Name, m.Incarnation)
+			c.noteEnd(m.Host(), left)
 		}
 	}
 }
 
-func (c *Controller) noteLeave(name string, incarnation uint64) {
+// noteEnd notes in the records that a process has died or left.
+func (c *Controller) noteEnd(h lot.Host, how wire.KnownFaults_End_Life) {
 	c.update(func(r record) record {
-		if r.ends[name].incarnation != incarnation {
+		if r.ends[h.Node].incarnation != h.Incarnation {
 			return r
 		}
-		return r.ended(name, left, time.Now())
+		return r.ended(h.Node, how, time.Now())
 	})
 }
 
@@ -113,7 +133,7 @@ func (c *Controller) announceLeave(e event.End) {
 	if e.Why != "left" {
 		return
 	}
-	c.noteLeave(c.cfg.Self, c.cfg.Bus.Self.Incarnation)
+	c.noteEnd(c.cfg.Bus.Self, left)
 	processes := c.processes()
 	c.mu.Lock()
 	isNews := slices.ContainsFunc(processes, c.lags)

@@ -66,12 +66,10 @@ func (r record) affects(h lot.Host) bool {
 	return isEnd && (r.Keep || e.incarnation == h.Incarnation)
 }
 
-func (r record) hasRunningEnd() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(r.ends)), func(e end) bool { return e.life == running })
-}
-
 // isInForce reports whether the fault affects a process that runs, or one that may start later.
-func (r record) isInForce() bool { return r.Keep || r.hasRunningEnd() }
+func (r record) isInForce() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(r.ends)), func(e end) bool { return r.Keep || e.life == running })
+}
 
 // equal reports whether two records say the same, if one of them is the result of merging the other.
 func (r record) equal(o record) bool {
@@ -133,15 +131,17 @@ func (r record) with(name string, e end) record {
 	return r
 }
 
-// ended returns the record after the process at one end has died or left. The faults of its links outlast a death,
-// because the other ends cannot tell it from the fault. They end with a restart: see [Controller.checkEnds].
+// ended returns the record after the process at one end has died or left. A pause and a wrong clock end with their
+// process. Faults of links outlast a death, and end with the restart: see [Controller.checkEnds].
 func (r record) ended(name string, how wire.KnownFaults_End_Life, at time.Time) record {
 	e, isEnd := r.ends[name]
 	switch {
 	case !isEnd || e.life >= how:
 		return r
-	case r.Node == name || how == left && !r.Keep:
+	case how == left && !r.Keep:
 		return r.without(name, healing{at: at, reason: name + " left"})
+	case r.Node == name || pausing(name)(r.Fault):
+		return r.over(healing{at: at, reason: name + " ended"})
 	}
 	e.life = how
 	return r.with(name, e)

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	maxRecords   = 4 * MaxFaults // limits the faults of a cluster, and also the tombstones that a node keeps
+	maxRecords   = 4 * MaxFaults // limits the faults of a cluster; a node keeps twice as many records, with tombstones
 	maxConfirmed = 1 << 12       // limits the processes of which a node remembers what they know
 )
 
@@ -29,12 +29,13 @@ type state struct {
 	confirmed map[uint64]uint64 // by incarnation, the highest version of which that process is known to have everything
 }
 
-// active returns the records of the faults that are not over, in the order in which this node has learned of them.
-func (s *state) active() []record {
-	all := slices.DeleteFunc(slices.Collect(maps.Values(s.records)), record.isOver)
-	slices.SortFunc(all, func(a, b record) int { return cmp.Compare(s.learned[a.ID], s.learned[b.ID]) })
-	return all
+// all returns the records in the order in which this node has learned of them.
+func (s *state) all() []record {
+	return slices.SortedFunc(maps.Values(s.records), func(a, b record) int { return cmp.Compare(s.learned[a.ID], s.learned[b.ID]) })
 }
+
+// active returns the records of the faults that are not over, in the same order.
+func (s *state) active() []record { return slices.DeleteFunc(s.all(), record.isOver) }
 
 // put stores a record, and reports whether it is news. If there are too many tombstones, it drops the oldest.
 func (s *state) put(r record) (isNews bool) {
@@ -43,7 +44,7 @@ func (s *state) put(r record) (isNews bool) {
 		return false
 	}
 	if !isKnown && len(s.records) >= 2*maxRecords {
-		tombstones := slices.DeleteFunc(append(slices.Collect(maps.Values(s.records)), r), func(r record) bool { return !r.isOver() })
+		tombstones := slices.DeleteFunc(append(s.all(), r), func(r record) bool { return !r.isOver() })
 		if len(tombstones) == 0 {
 			return false
 		}
@@ -77,7 +78,7 @@ func (c *Controller) known() (*wire.KnownFaults, uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w := new(wire.KnownFaults)
-	for _, r := range c.records {
+	for _, r := range c.all() {
 		w.Records = append(w.Records, encodeRecord(r))
 	}
 	for incarnation, version := range c.confirmed {
@@ -107,7 +108,7 @@ func (c *Controller) merge(from uint64, w *wire.KnownFaults) {
 			shared[theirs.ID] = true
 		}
 	}
-	if w != nil && !slices.ContainsFunc(slices.Collect(maps.Keys(c.records)), func(id uint64) bool { return !shared[id] }) {
+	if w != nil && !slices.ContainsFunc(c.all(), func(r record) bool { return !shared[r.ID] }) {
 		c.confirm(c.version, append([]uint64{from}, w.GetHolders()...)...)
 	}
 }
@@ -141,7 +142,7 @@ func (c *Controller) store(r record) {
 	switch {
 	case r.isOver() && c.clockFault != nil && c.clockFault.ID == r.ID:
 		c.setClock(nil, 0, r.healed.by)
-	case !isKnown && r.Node == "" && c.applies(r):
+	case r.Node == "" && c.applies(r) && !c.applies(old):
 		c.cfg.Table.add(r.Fault, math.MaxInt) // the node that has injected the fault has checked the limit
 		c.publish(r.Fault, news.FaultChanged{Transition: news.Injected, By: r.By, Cut: r.Cut()})
 		if r.ends[c.cfg.Self].incarnation != c.cfg.Bus.Self.Incarnation {

@@ -553,3 +553,16 @@ func TestNoStory(t *testing.T) {
 		}
 	}
 }
+
+// A user types at a node right after the shell's fg. No other node has recorded the end of the pause yet.
+func TestCommandEndsPause(t *testing.T) {
+	c := newCluster(t)
+	larry, gary := c.start("larry", 0, 2), c.start("gary", 0, 0)
+	c.now = c.now.Add(time.Second)
+	larry.add(history.Record{Kind: history.FaultBegan, First: 1, Text: "pause gary"})
+	gary.types("track_entry", "TAXI", 1)
+	story, err := Write(c.evidence())
+	if _, rest, _ := strings.Cut(story, "larry> heal\n"); err != nil || !strings.Contains(rest, `gary> track_entry "TAXI" 1`) {
+		t.Errorf("%v, the story is\n%s", err, story)
+	}
+}

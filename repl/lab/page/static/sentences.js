@@ -139,7 +139,8 @@ export class Sentences {
     if (!cut.size) return [`A fault is in force: ${what}.`, by && `The command came from ${by}.`];
     const names = this.history.running(from).map(node => node.name), parts = sides(names, cut);
     const detour = names.length > 2 ? 'Other nodes can still pass the messages on.' : '';
-    return [describeCut(names, cut), parts.length > 1 ? this.explainSides(parts, from) : detour];
+    const effect = parts.length > 1 ? this.explainSides(parts, from) : detour;
+    return [describeCut(names, cut), what.includes(' --keep') ? `${effect} The cut outlives restarts.`.trim() : effect];
   }
 
   /** Says which sides of a divided network can go on. With a replicated log, a side needs a majority for that. */

@@ -1,0 +1,43 @@
+package discover
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"parking/node/lab/testkit"
+)
+
+// A note stays until a node removes it, or until its process has ended. Other files in the directory do not count.
+func TestNotes(t *testing.T) {
+	dir := testkit.ShortDir(t)
+	r, err := ReserveName(dir, ID{Name: "larry", Cluster: "parking", Fingerprint: "0123456789abcdef"})
+	if err == nil {
+		defer r.Release()
+		err = r.Publish("127.0.0.1:7946", 1)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	const ofLarry, ofEnded = "0000000000000001-pause", "0000000000000002-pause"
+	for _, step := range []struct {
+		name string
+		text []byte
+		want string
+	}{
+		{ofLarry, nil, "map[]"},
+		{ofEnded, []byte("a"), `map["` + ofEnded + `":"a"]`},
+		{ofLarry, []byte("b"), `map["` + ofLarry + `":"b"]`},
+		{ofLarry, []byte("c"), `map["` + ofLarry + `":"c"]`},
+		{ofLarry, nil, "map[]"},
+	} {
+		if err := PostNote(dir, step.name, step.text); err != nil || fmt.Sprintf("%q", ReadNotes(dir)) != step.want {
+			t.Errorf("after %s = %q: %q, %v; want %s", step.name, step.text, ReadNotes(dir), err, step.want)
+		}
+		os.WriteFile(filepath.Join(dir, notesDir, "README"), []byte("of another program"), 0o600)
+	}
+	if err := PostNote(dir, "../"+ofLarry, []byte("a")); err == nil {
+		t.Error("a note outside the directory was accepted")
+	}
+}

@@ -1,0 +1,133 @@
+package fault_test
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"testing"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node/core/cluster"
+	"parking/node/lab/fault"
+	"parking/node/member"
+)
+
+// oldHandlers answer as the releases up to 0.2.0 do: they store the faults that they get, and nothing else.
+func (n *node) oldHandlers() map[string]http.Handler {
+	all := make(map[string]http.Handler)
+	handleOld(n, all, wireconnect.PeerInjectProcedure, func(r *wire.InjectRequest) *wire.InjectReply {
+		n.oldFaults = append(slices.DeleteFunc(n.oldFaults, func(f *wire.Fault) bool { return f.GetId() == r.GetFault().GetId() }), r.GetFault())
+		return &wire.InjectReply{}
+	})
+	handleOld(n, all, wireconnect.PeerHealProcedure, func(r *wire.HealRequest) *wire.HealReply {
+		n.oldFaults = slices.DeleteFunc(n.oldFaults, func(f *wire.Fault) bool { return r.GetAll() || f.GetId() == r.GetId() })
+		return &wire.HealReply{}
+	})
+	handleOld(n, all, wireconnect.PeerFaultsProcedure, func(*wire.FaultsRequest) *wire.FaultsReply {
+		return &wire.FaultsReply{Faults: slices.Clone(n.oldFaults), Sees: []string{"larry", "gary"}}
+	})
+	return all
+}
+
+func handleOld[Request, Reply any](n *node, to map[string]http.Handler, path string, answer func(*Request) *Reply) {
+	to[path] = connect.NewUnaryHandler(path, func(_ context.Context, r *connect.Request[Request]) (w *connect.Response[Reply], _ error) {
+		n.lab.set(func() { w = connect.NewResponse(answer(r.Msg)) })
+		return w, nil
+	})
+}
+
+// A node of a release gets the faults and the heals that it has missed. It cannot keep a fault, and its heals count even
+// if they reach only one node.
+func TestNodeOfRelease(t *testing.T) {
+	inLab(t, "larry gary old", func(t *testing.T, l *lab, nodes []*node) {
+		larry, gary, old := nodes[0], nodes[1], nodes[2]
+		count := func() (n int) {
+			l.set(func() { n = len(old.oldFaults) })
+			return n
+		}
+		missing := func(command func()) {
+			old.host.Freeze(true)
+			command()
+			old.host.Freeze(false)
+			l.sleep(3 * time.Second)
+		}
+		isolate := func() {
+			_, err := larry.Partition(t.Context(), [][]string{{"old"}}, "isolate old")
+			l.wantNoError(err)
+		}
+		_, err := larry.Partition(fault.WithKeep(t.Context()), [][]string{{"gary"}}, "isolate gary --keep")
+		l.wantRefusal(err, "old runs an older version of parking, which cannot keep a fault")
+		l.want("after the refusal", larry.inForce(), "")
+
+		missing(isolate)
+		l.want("a missed fault arrives", count(), 1)
+		l.want("in force", gary.inForce(), "isolate old on gary larry old")
+		missing(func() { larry.Heal(t.Context(), fault.Selection{All: true}) })
+		l.want("faults after a missed heal", count(), 0)
+
+		isolate()
+		l.set(func() { old.oldFaults = nil })
+		direct := old.direct.Link(cluster.Member{Member: member.Member{Name: "gary", Addr: gary.host.Addr()}})
+		defer direct.Close()
+		_, err = direct.Heal(t.Context(), connect.NewRequest(&wire.HealRequest{All: true}))
+		l.wantNoError(err)
+		l.sleep(time.Minute)
+		l.want("faults after the heal of a release", len(larry.InForce())+len(gary.InForce())+count(), 0)
+	})
+}
+
+// Nodes do not call each other without faults, nor after all have learned of a heal. A command costs a few calls for
+// each node, and not one for each pair of nodes.
+func TestCallsAboutFaults(t *testing.T) {
+	inLab(t, "a b c d e f g h i j", func(t *testing.T, l *lab, nodes []*node) {
+		calls := func(during func()) (count int) {
+			l.set(func() { l.exchanges = 0 })
+			during()
+			l.sleep(10 * time.Second)
+			l.set(func() { count = l.exchanges })
+			return count
+		}
+		idle := func() {
+			l.change(func() {})
+			l.sleep(time.Hour)
+		}
+		l.want("calls without faults", calls(idle), 0)
+		l.want("calls of isolate", calls(func() { nodes[0].Partition(t.Context(), [][]string{{"a"}}, "isolate a") }), 3*9)
+		l.want("calls of heal", calls(func() { nodes[1].Heal(t.Context(), fault.Selection{All: true}) }), 2*9)
+		l.want("calls after the heal", calls(idle), 0)
+	})
+}
+
+// A node that refuses faults has missed one. When it answers again, no node applies that fault any more.
+func TestMissedFaultIsRefused(t *testing.T) {
+	inLab(t, "larry gary harry!", func(t *testing.T, l *lab, nodes []*node) {
+		nodes[2].host.Freeze(true)
+		unreached, err := nodes[0].Partition(t.Context(), [][]string{{"larry"}}, "isolate larry")
+		l.wantNoError(err)
+		l.want("unreached", unreached, "[harry]")
+		nodes[2].host.Freeze(false)
+		l.sleep(3 * time.Second)
+		l.want("faults", len(nodes[0].InForce())+len(nodes[1].InForce()), 0)
+	})
+}
+
+// A node has missed a heal, and the others have forgotten that node. It still learns of the heal, and does not bring the
+// fault back.
+func TestForgottenNodeLearnsOfHeal(t *testing.T) {
+	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
+		larry, gary := nodes[0], nodes[1]
+		_, err := larry.Partition(t.Context(), [][]string{{"gary"}}, "isolate gary")
+		l.wantNoError(err)
+		l.network.Cut(larry.host, gary.host)
+		larry.Heal(t.Context(), fault.Selection{All: true})
+		l.change(func() { larry.forgotten = gary })
+		l.sleep(time.Minute)
+		l.network.Heal(larry.host, gary.host)
+		l.sleep(time.Minute)
+		l.want("faults", len(larry.InForce())+len(gary.InForce()), 0)
+	})
+}

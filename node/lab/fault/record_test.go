@@ -1,0 +1,69 @@
+package fault
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+)
+
+// Three nodes heal parts of a fault, change its ends, and send each other their records in any order. In the end all have
+// the same record, with exactly the links that nobody has healed.
+func TestRecordsConverge(t *testing.T) {
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	random, names := rand.New(rand.NewPCG(seed, 0)), []string{"a", "b", "c", "d"}
+	send := func(r record) record {
+		arrived, err := decodeRecord(encodeRecord(r))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return arrived
+	}
+	for range 1000 {
+		first := record{Fault: Fault{ID: 1, By: "a", Keep: true, Links: cutsBetween([][]string{names[:2], names[2:]})}, ends: make(map[string]end)}
+		for _, name := range names {
+			first.ends[name] = end{addr: "10.0.0.1:1"}
+		}
+		copies, want := []record{first, first, first}, maps.Clone(first.Links)
+		for range random.IntN(30) {
+			r, a, b := &copies[random.IntN(3)], names[random.IntN(4)], names[random.IntN(4)]
+			switch _, isEnd := r.ends[a]; random.IntN(3) {
+			case 0:
+				*r = r.heal(healing{at: time.Now()}, func(l Link) bool { return l == Link{a, b} })
+				delete(want, Link{a, b})
+			case 1:
+				*r = r.merge(send(copies[random.IntN(3)]))
+			default:
+				if isEnd {
+					*r = r.with(a, end{incarnation: random.Uint64N(3), addr: "10.0.0.1:1", isMissed: random.IntN(2) == 0})
+				}
+			}
+		}
+		all := slices.Clone(copies)
+		for i := range copies {
+			for _, j := range random.Perm(3) {
+				copies[i] = copies[i].merge(send(all[j]))
+			}
+			if r := copies[i]; !maps.Equal(r.Links, want) || !r.equal(copies[0]) || !slices.Equal(slices.Sorted(maps.Keys(r.ends)), r.names()) {
+				t.Fatalf("node %d has %+v, and node 0 %+v; want the links %v", i, r, copies[0], want)
+			}
+		}
+	}
+}
+
+// A node keeps the latest tombstones. An older one is no news, so that two nodes do not exchange theirs for ever.
+func TestTombstonesAreLimited(t *testing.T) {
+	s := state{records: make(map[uint64]record), learned: make(map[uint64]uint64)}
+	tombstone := func(id uint64) record {
+		return record{Fault: Fault{ID: id}, healed: healing{at: time.Unix(int64(id), 0)}}
+	}
+	s.put(record{Fault: Fault{ID: 1, Node: "a"}, ends: map[string]end{"a": {}}})
+	for id := range uint64(2*maxRecords + 10) {
+		s.put(tombstone(id + 2))
+	}
+	if _, hasLatest := s.records[2*maxRecords+11]; s.put(tombstone(2)) || !hasLatest || len(s.records) != 2*maxRecords || len(s.active()) != 1 {
+		t.Errorf("%d records, %d of them active; the latest is among them: %t", len(s.records), len(s.active()), hasLatest)
+	}
+}
