@@ -2,11 +2,13 @@ package clustertest
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/lab/testkit"
 )
 
 func (l *lab) partitionKept(at *testNode, side ...string) {
@@ -14,6 +16,18 @@ func (l *lab) partitionKept(at *testNode, side ...string) {
 	if unreached, err := at.Partition(node.WithKeep(l.t.Context()), [][]string{side}, "partition --keep"); err != nil || len(unreached) > 0 {
 		l.t.Fatal(err, unreached)
 	}
+}
+
+// A sortedDirectory waits until it has two neighbours, and lists them by name, as the runtime directory does.
+type sortedDirectory struct{ directory }
+
+func (d sortedDirectory) Neighbours() (all []node.Neighbour, err error) {
+	testkit.Poll(time.Second, func() bool {
+		all, err = d.directory.Neighbours()
+		return len(all) == 2
+	})
+	slices.SortFunc(all, func(a, b node.Neighbour) int { return strings.Compare(a.Name, b.Name) })
+	return all, err
 }
 
 // Nodes of both sides die with their changes on disk, and start at the same moment. Each finds the other before it finds
@@ -26,14 +40,8 @@ func TestKeptPartitionOutlivesRestartsOnBothSides(t *testing.T) {
 		all[0].track(t, false, "ANN")
 		all[1].track(t, false, "BEN")
 		d.endAll(d.kill, "ann", "ben")
-		ann := l.launch("ann")
-		ben := l.launch("ben")
-		l.mu.Lock()
-		l.listed = append([]node.Neighbour{ // in the order in which each asks them
-			{Name: "ann", Addr: ann.host.Addr(), Incarnation: ann.Self.Incarnation},
-			{Name: "ben", Addr: ben.host.Addr(), Incarnation: ben.Self.Incarnation},
-		}, l.listed...)
-		l.mu.Unlock()
+		together := func(c *node.Config) { c.Directory = sortedDirectory{c.Directory.(directory)} }
+		ann, ben := l.launch("ann", together), l.launch("ben", together)
 		l.await(ann)
 		l.await(ben)
 		time.Sleep(time.Minute)
