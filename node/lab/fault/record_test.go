@@ -31,8 +31,9 @@ func TestRecordsConverge(t *testing.T) {
 			r, a, b := &copies[random.IntN(3)], names[random.IntN(4)], names[random.IntN(4)]
 			switch _, isEnd := r.ends[a]; random.IntN(3) {
 			case 0:
-				*r = r.heal(healing{at: time.Now()}, func(l Link) bool { return l == Link{a, b} })
-				delete(want, Link{a, b})
+				isHealed := func(l Link) bool { return l == Link{a, b} || a == b && l.touches(a) }
+				*r = r.heal(healing{at: time.Now()}, isHealed)
+				maps.DeleteFunc(want, func(l Link, _ Effect) bool { return isHealed(l) })
 			case 1:
 				*r = r.merge(send(copies[random.IntN(3)]))
 			default:
