@@ -154,3 +154,21 @@ func TestCommandsAcrossPartition(t *testing.T) {
 		})
 	})
 }
+
+// Under raft, a node restarts alone on its side. It says that it cannot reach the others, and not that they are down.
+func TestRaftRestartInMinority(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		d := l.addDisks(node.RaftLedger, 0)
+		all := l.startAll("ann", "ben", "cay")
+		mustEnter(t, all[0], "ONE")
+		l.partitionKept(all[1], "ann")
+		d.endAll(d.kill, "ann")
+		ann := l.start("ann")
+		time.Sleep(5 * time.Second)
+		mustEnter(t, all[1], "TWO")
+		_, err := ann.TrackEntry(t.Context(), "THREE", 1)
+		wantRefusal(t, err, lot.Unreachable, "2 of 3 voters must agree; it cannot reach ben or cay")
+		l.healLinks(ann, node.Selection{All: true})
+		l.eventually(5*time.Second, "ann to catch up", func() bool { return ann.has("TWO") })
+	})
+}

@@ -120,6 +120,11 @@ func (n *network) updateNodes(names []string) {
 			}
 		}
 	}
+	for _, m := range n.View.All() {
+		if _, wasLost := n.silentNodes[m.Name]; !wasLost && m.Status == member.Failed && m.Reason == "" {
+			n.silentNodes[m.Name] = true // it has been behind a cut since this node started
+		}
+	}
 	hasStranger := false
 	for _, name := range names {
 		if n.nodes[name] == nil {

@@ -111,6 +111,19 @@ func (p *page) want(typed, text string) {
 	}
 }
 
+func TestKeptPartitionOutlivesRestart(t *testing.T) {
+	inTab(t, Setup{}, func(p *page) {
+		p.want("gary> isolate --keep larry", "larry is cut off")
+		p.want("gary> track_entry TAXI 1", "99 of 100")
+		p.want("gary> kill-node larry", "larry was killed")
+		p.want("gary> restart larry", "larry starts again")
+		p.want("larry> faults", "isolate larry | gary harry --keep")
+		p.want("larry> await vehicle TAXI 5s", "error: TAXI")
+		p.want("larry> heal", "4 links healed")
+		p.want("larry> await vehicle TAXI", "ok")
+	})
+}
+
 func TestNodesEndAndStartAgain(t *testing.T) {
 	inTab(t, Setup{}, func(p *page) {
 		p.want(`larry> track_entry "ABC 123" 1`, "99 of 100")
