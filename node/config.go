@@ -177,7 +177,8 @@ func (c *Config) validate() error {
 	)
 }
 
-// A Directory lists the nodes of this host that belong to the same cluster, also while their cookie changes.
+// A Directory lists the nodes of this host that belong to the same cluster, also while their cookie changes. If it
+// also implements fault.Board and fault.Processes, these nodes share their pauses.
 type Directory interface {
 	join.Directory
 	// Accept sets the fingerprints of the cookies that this node accepts. The directory lists this node under the first

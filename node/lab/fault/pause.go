@@ -36,8 +36,10 @@ func (c *Controller) Pause(ctx context.Context, name string, d time.Duration, co
 		return false, c.pauseSelf(ctx, d, command)
 	}
 	a := c.sync(ctx, named(name))[name]
-	if errors.Is(a.err, errStopped) || slices.ContainsFunc(c.knownFaults(), pausing(name)) {
-		return false, lot.Refuse(lot.Refused, "%s is paused already; resume %s lets it go on", name, name)
+	if slices.ContainsFunc(c.knownFaults(), pausing(name)) {
+		return false, lot.Refuse(lot.Refused, "%s is paused already; resume %[1]s lets it go on", name)
+	} else if errors.Is(a.err, errStopped) {
+		return false, lot.Refuse(lot.Refused, "%s's process is stopped already; resume %[1]s lets it go on", name)
 	}
 	if err := c.consents(ctx, a); err != nil {
 		return false, err
@@ -58,9 +60,11 @@ func pausing(name string) func(Fault) bool {
 	return func(f Fault) bool { return strings.HasPrefix(f.What+" ", "pause "+name+" ") }
 }
 
-// knownFaults returns the faults that this node applies, and those of other nodes.
-func (c *Controller) knownFaults() []Fault {
-	all := c.InForce()
+// knownFaults returns the pauses of this computer, and the faults of all records.
+func (c *Controller) knownFaults() (all []Fault) {
+	for _, p := range c.checkPauses() {
+		all = append(all, p.fault())
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, r := range c.active() {
@@ -216,6 +220,7 @@ func (c *Controller) answerResume(by lot.Host, req *wire.ResumeRequest) *wire.Re
 	if req.GetClock() && which.hasNode(c.cfg.Self) && c.replaceClock(0, by.Node, "") {
 		reply.Clocks = []string{c.cfg.Self}
 	}
+	c.cfg.Reconnect() // another node may just be resuming a member
 	return reply
 }
 

@@ -106,8 +106,7 @@ func (c *Controller) pauseProcess(process cluster.Neighbour, d time.Duration, by
 	}
 	text, _ := json.Marshal(p) // cannot fail for this type
 	c.post(p.noteName(), text)
-	c.pauses.reported[p.ID] = p
-	c.publish(p.fault(), news.FaultChanged{Transition: news.Injected, By: by})
+	c.reportPause(p)
 	return nil
 }
 
@@ -123,57 +122,70 @@ func (c *Controller) checkPauses() []pause {
 func (c *Controller) resumePauses(by string, selected func(pause) bool) (active []pause, resumed []string) {
 	c.pauses.mu.Lock()
 	defer c.pauses.mu.Unlock()
-	reported, self := c.pauses.reported, c.cfg.Bus.Self.Incarnation
-	all := maps.Clone(reported)
-	for name, text := range c.cfg.Board.Notes() {
-		if p := (pause{}); json.Unmarshal(text, &p) == nil && p.noteName() == name && lot.ValidName(p.By) {
-			all[p.ID] = p
-		}
-	}
+	all := c.knownPauses()
 	if len(all) == 0 {
 		return nil, nil
 	}
 	neighbours, ok := c.neighbours()
 	if !ok {
-		return slices.Collect(maps.Values(reported)), nil
+		return slices.Collect(maps.Values(c.pauses.reported)), nil
 	}
-	for _, p := range slices.SortedFunc(maps.Values(all), func(a, b pause) int { return b.Since.Compare(a.Since) }) {
-		_, isReported := reported[p.ID]
-		isHere := slices.Contains(neighbours, p.Process)
-		if !isHere && !isReported && p.Process.Incarnation != self {
-			continue // the process has ended, or belongs to another cluster
-		}
+	for _, p := range all {
+		_, isReported := c.pauses.reported[p.ID]
+		isNeighbour := slices.Contains(neighbours, p.Process)
 		isOrphan := !slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Incarnation == p.Pauser && !c.isStopped(n) })
-		isReplaced := slices.ContainsFunc(active, func(later pause) bool { return later.Process == p.Process })
-		e := news.FaultChanged{Transition: news.Healed, Replaced: isReplaced}
-		isInForce := isHere && !isReplaced && c.mayBeStopped(p.Process)
-		if isInForce && isOrphan && !isReported && !c.cfg.Disabled {
-			reported[p.ID], isReported = p, true
-			c.publish(p.fault(), news.FaultChanged{Transition: news.Injected, By: p.By})
+		end := news.FaultChanged{Transition: news.Healed}
+		if p.isOverdue() {
+			end.By = p.By
+		} else if selected(p) {
+			end.By = by
 		}
 		switch {
-		case !isHere && isReported:
-			e.Reason = p.Process.Name + " ended"
-		case p.isOverdue():
-			e.By = p.By
-		case selected(p):
-			e.By = by
-		}
-		if isInForce && (c.cfg.Disabled || !p.isOverdue() && (!isReported || !selected(p)) || !c.resumeProcess(p.Process)) {
-			active = append(active, p)
-			c.cfg.Remember(lot.Host{Node: p.Process.Name, Incarnation: p.Process.Incarnation}, p.Process.Addr)
-			continue
-		}
-		if isInForce {
+		case p.Process.Incarnation == c.cfg.Bus.Self.Incarnation: // this process runs, so its pause is over
+		case !isNeighbour && !isReported:
+			continue // the process has ended, or belongs to another cluster
+		case !isNeighbour:
+			end.By, end.Reason = "", p.Process.Name+" ended"
+		case slices.ContainsFunc(active, func(later pause) bool { return later.Process == p.Process }):
+			end.Replaced = true
+		case c.mayBeStopped(p.Process):
+			if isOrphan && !isReported && !c.cfg.Disabled {
+				isReported = true
+				c.reportPause(p)
+			}
+			isDue := !c.cfg.Disabled && (p.isOverdue() || isReported && selected(p))
+			if !isDue || !c.resumeProcess(p.Process) {
+				active = append(active, p)
+				c.cfg.Remember(lot.Host{Node: p.Process.Name, Incarnation: p.Process.Incarnation}, p.Process.Addr)
+				continue
+			}
 			resumed = append(resumed, p.Process.Name)
 		}
 		c.post(p.noteName(), nil)
-		if delete(reported, p.ID); isReported || isOrphan {
-			c.publish(p.fault(), e)
+		if delete(c.pauses.reported, p.ID); isReported || isOrphan {
+			c.publish(p.fault(), end)
 			c.cfg.Reconnect()
 		}
 	}
 	return active, resumed
+}
+
+// knownPauses returns the pauses on the board and those that this node reports, the latest first. The caller must hold
+// c.pauses.mu.
+func (c *Controller) knownPauses() []pause {
+	all := maps.Clone(c.pauses.reported)
+	for name, text := range c.cfg.Board.Notes() {
+		if p := (pause{}); json.Unmarshal(text, &p) == nil && p.noteName() == name && lot.ValidName(p.By) {
+			all[p.ID] = p
+		}
+	}
+	return slices.SortedFunc(maps.Values(all), func(a, b pause) int { return b.Since.Compare(a.Since) })
+}
+
+// reportPause makes this node report a pause until its end. The caller must hold c.pauses.mu.
+func (c *Controller) reportPause(p pause) {
+	c.pauses.reported[p.ID] = p
+	c.publish(p.fault(), news.FaultChanged{Transition: news.Injected, By: p.By})
 }
 
 // resumeProcess continues a stopped process, and reports whether that has worked.
