@@ -45,7 +45,9 @@ func (v *View) Remember(h lot.Host, addr string) {
 // caller must hold v.mu.
 func (v *View) addRemembered(listed []member.Member) []member.Member {
 	for name, r := range v.remembered {
-		i, isListed := slices.BinarySearchFunc(listed, name, func(m member.Member, name string) int { return strings.Compare(m.Name, name) })
+		i, isListed := slices.BinarySearchFunc(listed, name, func(m member.Member, name string) int {
+			return strings.Compare(m.Name, name)
+		})
 		switch {
 		case !isListed:
 			listed = slices.Insert(slices.Clip(listed), i, r.Member)

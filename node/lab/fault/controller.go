@@ -56,14 +56,13 @@ type Config struct {
 // affect other nodes block until this node has joined.
 type Controller struct {
 	cfg      Config
-	hasEnded atomic.Bool // set at the end of Run, so that timers that still run do not change faults
+	hasEnded atomic.Bool // set at the end of Run, when this node begins to leave
 	changed  wait.Signal // sent after each change of the records
 
 	mu sync.Mutex
 	state
 	clockFault *Fault // nil while the clock is right
 	isKeeping  bool   // the board says that this node keeps a fault
-	isLeaving  bool
 
 	pauses pauses
 }

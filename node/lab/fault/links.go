@@ -168,7 +168,8 @@ func (c *Controller) injectIntoOld(ctx context.Context, f Fault, answers round) 
 	replies, missed := injectCall.sendTo(ctx, c, old, &wire.InjectRequest{Fault: encodeFault(f)})
 	for l, e := range f.Links {
 		if reply := replies[l.To]; e.DropPushes && reply != nil && !reply.GetDropsPushes() {
-			err = lot.Refuse(lot.Refused, "%s runs an older version of parking, which cannot drop pushes; restart it with this version", l.To)
+			err = lot.Refuse(lot.Refused,
+				"%s runs an older version of parking, which cannot drop pushes; restart it with this version", l.To)
 		}
 	}
 	for _, failure := range missed {

@@ -38,9 +38,6 @@ func (c *Controller) Run(ctx context.Context) {
 	}
 	loops.Wait()
 	c.hasEnded.Store(true)
-	c.mu.Lock()
-	c.isLeaving = true
-	c.mu.Unlock()
 	c.releasePauses()
 }
 

@@ -48,7 +48,9 @@ func (s *state) put(r record) (isNews bool) {
 		if len(tombstones) == 0 {
 			return false
 		}
-		oldest := slices.MinFunc(tombstones, func(a, b record) int { return cmp.Or(a.healed.at.Compare(b.healed.at), cmp.Compare(a.ID, b.ID)) })
+		oldest := slices.MinFunc(tombstones, func(a, b record) int {
+			return cmp.Or(a.healed.at.Compare(b.healed.at), cmp.Compare(a.ID, b.ID))
+		})
 		if oldest.ID == r.ID {
 			return false
 		}
@@ -148,8 +150,9 @@ func (c *Controller) store(r record) {
 		if r.ends[c.cfg.Self].incarnation != c.cfg.Bus.Self.Incarnation {
 			c.cfg.Bus.Notice("%s starts under the fault %q; heal ends it", c.cfg.Self, r.Describe())
 		}
-	case len(r.Links) < len(old.Links) && !(c.isLeaving && r.healed.reason == c.cfg.Self+" left"):
+	case c.hasEnded.Load() && r.healed.reason == c.cfg.Self+" left":
 		// A node that leaves keeps its cuts to the end. Otherwise chance would decide whether its changes cross them.
+	case len(r.Links) < len(old.Links):
 		c.healHere(r.healed, func(f Fault, l Link) bool { return f.ID == r.ID && r.Links[l] == Effect{} })
 		c.cfg.Reconnect()
 	}
