@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"parking/node/lab/testkit"
 	"parking/repl/settings"
 )
 
@@ -16,9 +17,12 @@ import (
 func TestLogBufferNeverBlocks(t *testing.T) {
 	out, in := io.Pipe()
 	l := NewLogBuffer(in, new(settings.Settings))
-	for range maxBufferedLines + 100 {
+	for i := range maxBufferedLines + 100 {
 		if _, err := io.WriteString(l, "line\n"); err != nil {
 			t.Fatal(err)
+		}
+		if i == 0 { // otherwise the buffer could get room again after it has dropped lines
+			testkit.Await(t, "the goroutine to take the first line", func() bool { return len(l.lines) == 0 })
 		}
 	}
 	buf := make([]byte, 64)
