@@ -87,14 +87,18 @@ func (r remoteCall[Request, Reply]) send(
 	return reply, to, err
 }
 
-// sendTo sends the same request to several members at once. The keys of replies and failed are their names.
+// sendTo sends the same request to several members at once. The keys of replies and failed are their names. If a name
+// has several processes, each address gets one call, and a reply counts more than a failure.
 func (r remoteCall[Request, Reply]) sendTo(
 	ctx context.Context, c *Controller, to []cluster.Member, req *Request,
 ) (replies map[string]*Reply, failed map[string]error) {
 	replies, failed = make(map[string]*Reply), make(map[string]error)
 	var mu sync.Mutex
 	var calls sync.WaitGroup
-	for _, m := range to {
+	for i, m := range to {
+		if slices.ContainsFunc(to[:i], func(o cluster.Member) bool { return o.Name == m.Name && o.Addr == m.Addr }) {
+			continue
+		}
 		calls.Go(func() {
 			reply, _, err := r.send(ctx, c, m, req)
 			mu.Lock()
@@ -107,6 +111,9 @@ func (r remoteCall[Request, Reply]) sendTo(
 		})
 	}
 	calls.Wait()
+	for name := range replies {
+		delete(failed, name)
+	}
 	return replies, failed
 }
 

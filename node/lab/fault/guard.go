@@ -74,7 +74,7 @@ func (g *Guard) check(h lot.Host) (isCut, isAware bool) {
 	for _, f := range c.cfg.Table.Faults() {
 		switch r, isKnown := c.records[f.ID]; {
 		case !isKnown || !f.cuts(c.cfg.Self, h.Node):
-		case !r.cuts(c.cfg.Self, h.Node): // this node has left, and only it still applies the cut
+		case c.hasEnded.Load(): // this node leaves, so the others may have ended the cut before it knows
 			return true, false
 		case r.affects(h):
 			isCut, isAware = true, isAware || c.confirmed[h.Incarnation] >= c.learned[f.ID]
