@@ -161,15 +161,6 @@ func (c *call) checkConverged(ctx context.Context) (holds bool, state string) {
 	return len(others.Differ)+len(others.NoAnswer) == 0 && ctx.Err() == nil, state
 }
 
-// parsePositiveNumber parses a number that is at least 1. Errors use label as the name of the number.
-func parsePositiveNumber(s, label string) (int, error) {
-	v, err := parseNumber(s, label)
-	if err == nil && v < 1 {
-		err = lot.Refuse(lot.Usage, "%s is 1 or more, not %d", label, v)
-	}
-	return v, err
-}
-
 // checkGateOwners reports whether each gate runs on exactly one node, and all gates together run on want nodes.
 func checkGateOwners(gates []node.GateState, want int) (holds bool, state string) {
 	count := make(map[string]int) // maps each owner to its number of gates

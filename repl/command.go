@@ -2,17 +2,15 @@ package repl
 
 import (
 	"cmp"
-	"regexp"
-	"slices"
+	"context"
+	"io"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/agnivade/levenshtein"
 	"golang.org/x/text/unicode/norm"
 
 	"parking/lot"
-	"parking/node/lab/fault"
 )
 
 // A Command is one entry in the table of commands, which the parser, the completion and the help share.
@@ -167,57 +165,46 @@ func DidYouMean(word string, candidates []string, fallback string) string {
 	return "did you mean " + best + "?"
 }
 
-// checkArguments returns an error for an unknown option, or for a wrong number of arguments.
-func (c *Command) checkArguments(l CommandLine) error {
-	if err := c.checkOptions(l); err != nil {
-		return err
-	}
-	n := len(l.Args)
-	if c.takesKeep {
-		n = len(withoutKeep(l.Args))
-	}
-	switch {
-	case n < c.minArgs:
-		return lot.Refuse(lot.Usage, "missing argument: %s; for example %s", c.Usage(), c.Example)
-	case c.maxArgs < 0 || n <= c.maxArgs:
-		return nil
-	case c.maxArgs == 0:
-		return lot.Refuse(lot.Usage, "too many arguments: %s takes none", c.Name)
-	case strings.Contains(c.Args+c.More, "PLATE"):
-		return lot.Refuse(lot.Usage, `too many arguments: %s; quote a plate that has blanks, as in "ABC 123"`, c.Usage())
-	}
-	return lot.Refuse(lot.Usage, "too many arguments: %s; for example %s", c.Usage(), c.Example)
+// A call is one execution of a command.
+type call struct {
+	Options
+	CommandLine
+	ctx          context.Context
+	out, remarks io.Writer
+
+	node   Node    // nil if the command runs at the terminal
+	engine *Engine // nil if the command runs at the terminal
+	shell  *Shell  // nil if the command runs on the node
 }
 
-// optionPattern matches words such as --all, --all=yes and -a.
-var optionPattern = regexp.MustCompile(`^(--[a-z][a-z-]*(=.*)?|-[a-zA-Z])$`)
-
-// argsOption matches an option in Command.Args, such as "--limit N".
-var argsOption = regexp.MustCompile(`--[a-z]+( [A-Z]+)?`)
-
-// checkOptions returns an error for an option that the command does not have. Without this check, the command would
-// take the option for a plate or a node. A word in quotes is never an option.
-func (c *Command) checkOptions(l CommandLine) error {
-	own := argsOption.FindAllString(c.Args, -1)
-	for i, word := range l.Args {
-		if c.Name == "watch" && i > 0 { // later options belong to the watched command
-			return nil
-		}
-		first, _ := utf8.DecodeRuneInString(l.lineFrom(i))
-		if !unicode.Is(unicode.Pd, first) || !optionPattern.MatchString(word) || c.takesKeep && word == fault.KeepOption ||
-			slices.ContainsFunc(own, func(o string) bool { return strings.Fields(o)[0] == word }) {
-			continue
-		}
-		hint := "see help " + c.Name
-		switch {
-		case word == "--help" || word == "-h":
-			hint = "type help " + c.Name
-		case len(own) > 0:
-			hint = "its options are " + strings.Join(own, " and ")
-		case strings.Contains(c.Args, "PLATE"):
-			hint = "quote a plate that begins with a dash"
-		}
-		return lot.Refuse(lot.Usage, "%s has no option %.40s; %s", c.Name, replaceControls(word), hint)
+// execute checks the arguments, runs the command, and writes its answer, even if the command also returns an error.
+func (c *call) execute(run func(*call) (answer, error)) error {
+	if err := c.Command.checkArguments(c.CommandLine); err != nil {
+		return err
 	}
-	return nil
+	if run == nil {
+		return lot.Refuse(lot.Usage, "%s works only at a prompt in a terminal", c.Command.Name)
+	}
+	a, err := run(c)
+	var writeErr error
+	if c.Format != JSON {
+		_, writeErr = io.WriteString(c.out, a.text)
+	}
+	for _, w := range c.documentWriters() {
+		if a.document != nil {
+			writeErr = cmp.Or(writeErr, writeJSON(w, a.document))
+		}
+	}
+	return cmp.Or(err, writeErr)
+}
+
+// documentWriters returns the writers that get the answer as JSON.
+func (c *call) documentWriters() (all []io.Writer) {
+	if c.Format == JSON {
+		all = append(all, c.out)
+	}
+	if c.Document != nil {
+		all = append(all, c.Document)
+	}
+	return all
 }

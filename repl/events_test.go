@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -177,6 +178,64 @@ func TestEventDocuments(t *testing.T) {
 		want := []string{"stream_started", "vehicle_entered larry ABC 123", "setting_changed larry"}
 		if !slices.Equal(got, want) {
 			t.Errorf("the stream has %q, want %q", got, want)
+		}
+	})
+}
+
+func TestWatchShowsEventsOfOtherNodes(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry := l.start("larry")
+		ctx, cancel := context.WithCancel(t.Context())
+		var lines []string
+		ended := make(chan error, 1)
+		time.Sleep(time.Second) // until the starting nodes report no more events
+		forward := larry.Watch(ctx, larry.opt)
+		gary := l.start("gary")
+		larry.mustExec("track_entry MINE 1")
+		larry.mustExec("await converged")
+		gary.mustExec("track_entry THEIRS 2")
+		larry.mustExec("await vehicle THEIRS")
+		go func() { ended <- forward(func(line string) { lines = append(lines, line[14:]) }) }()
+		synctest.Wait()
+		cancel()
+		if err := <-ended; !errors.Is(err, context.Canceled) {
+			t.Errorf("Watch ended with %v", err)
+		}
+		want := []string{"+ gary joined                     2 nodes", "> THEIRS came by gate 2           gary"}
+		if len(lines) != 2 || lines[0] != want[0] || lines[1] != want[1] {
+			t.Errorf("events: %q, want %q", lines, want)
+		}
+	})
+}
+
+// A slow terminal delays neither the node nor its users. It gets the events late, and at the end an error.
+func TestWatchDoesNotWaitForSlowTerminals(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry, gary := l.start("larry"), l.start("gary")
+		larry.mustExec("await members 2")
+		slow := make(chan string)
+		ended := make(chan error, 1)
+		go func() { ended <- larry.Watch(t.Context(), larry.opt)(func(line string) { slow <- line }) }()
+		synctest.Wait()
+		for range 100 {
+			gary.mustExec("track_entry X 1")
+			gary.mustExec("track_exit X")
+		}
+		larry.mustExec("await converged")
+		larry.crash()
+		for passages := 0; ; {
+			select {
+			case line := <-slow:
+				if strings.Contains(line, " X ") {
+					passages++
+				}
+				continue
+			case err := <-ended:
+				if !errors.Is(err, ErrGone) || passages != 200 {
+					t.Errorf("Watch ended with %v after %d vehicles, want 200", err, passages)
+				}
+			}
+			break
 		}
 	})
 }

@@ -1,9 +1,7 @@
 package repl
 
 import (
-	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"parking/lot"
@@ -56,30 +54,6 @@ func useGate(c *call) (answer, error) {
 	return c.answerEntry(c.node.Spaces(), err)
 }
 
-// parseGate parses the number of a gate, and checks that the lot has this gate.
-func (c *call) parseGate(s string) (lot.GateID, error) {
-	v, err := parseNumber(s, "a gate")
-	switch {
-	case err == nil:
-		err = lot.CheckGate(lot.GateID(v), c.node.Gates())
-	case lot.CodeOf(err) == lot.Range:
-		err = lot.Refuse(lot.Range, "gate %.40s: this lot has gates 1-%d", s, c.node.Gates())
-	}
-	return lot.GateID(v), err
-}
-
-// parseNumber parses a whole number. Errors use label as the name of the number.
-func parseNumber(s, label string) (int, error) {
-	v, err := strconv.Atoi(s)
-	if errors.Is(err, strconv.ErrRange) {
-		return 0, lot.Refuse(lot.Range, "%.40s is out of range: %s is much smaller", s, label)
-	}
-	if err != nil {
-		return 0, lot.Refuse(lot.Usage, "%s is a number, not %.40q", label, s)
-	}
-	return v, nil
-}
-
 var rebalanceCommand = &Command{
 	Name:  "rebalance",
 	Help:  "spread gates over nodes",
@@ -120,48 +94,6 @@ func showGates(c *call) (answer, error) {
 			plainCell("epoch", g.Epoch, "EPOCH"), plainCell("in", g.In, "IN"), plainCell("out", g.Out, "OUT"),
 		}
 	})), nil
-}
-
-var setCommand = &Command{
-	Name:    "set",
-	Args:    "spaces N | gates N | ack N",
-	Help:    "set spaces, gates or acks",
-	Example: "set spaces 120",
-	More: "ack N applies only to this terminal: a command that changes the lot then waits until N other nodes have the " +
-		"change.",
-	group:         manageLot,
-	minArgs:       2,
-	maxArgs:       2,
-	suggest:       argumentCompleter(suggestSetting),
-	run:           changeSetting,
-	runAtTerminal: setAtTerminal,
-}
-
-// changeSetting executes the commands "set spaces N" and "set gates N".
-func changeSetting(c *call) (answer, error) {
-	name := c.Args[0]
-	change, most := c.node.SetSpaces, lot.MaxSpaces
-	switch name {
-	case "spaces":
-	case "gates":
-		change, most = c.node.SetGates, lot.MaxGates
-	case "ack": // the live page has no terminal that could keep it
-		return answer{}, lot.Refuse(lot.Usage, "set ack works only at a prompt in a terminal; or start the node with --ack N")
-	default:
-		return answer{}, lot.Refuse(lot.Usage, "unknown setting %.40s; %s", replaceControls(name),
-			DidYouMean(name, []string{"spaces", "gates", "ack"}, "there are set spaces N, set gates N and set ack N"))
-	}
-	v, err := parseNumber(c.Args[1], "the number of "+name)
-	if lot.CodeOf(err) == lot.Range {
-		err = lot.Refuse(lot.Range, "%s %.40s: a lot has 1 to %d %s", name, c.Args[1], most, name)
-	}
-	if err == nil {
-		err = change(c.ctx, v)
-	}
-	if over := c.node.Spaces().Over(); err == nil && over > 0 && name == "spaces" {
-		c.printRemark("warning: the lot is over by %d; nobody is turned out", over)
-	}
-	return c.answerOK(err, "%s %d, for all nodes", name, v)
 }
 
 // GatesLine returns the line about the gates for a node's greeting, such as "gates 1 2 3 4 run here (first node)".

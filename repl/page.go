@@ -43,3 +43,22 @@ func shortenAnswer(answer string) string {
 	end := strings.LastIndexByte(answer[:maxAnswer], '\n') + 1
 	return answer[:end] + "... the rest is too long for a page; a terminal shows it\n"
 }
+
+var uiCommand = &Command{
+	Name: "ui",
+	Help: "address of the live page",
+	More: "The page shows in a browser what happens on all nodes. Its address contains a key, so that other users of " +
+		"this host cannot open the page.",
+	group:          compareAndCheck,
+	run:            showPage,
+	answerIsSecret: true,
+}
+
+// showPage answers with the address of this node's live page.
+func showPage(c *call) (answer, error) {
+	address := c.node.Page()
+	if address == "" {
+		return answer{}, lot.Refuse(lot.Refused, "%s serves no live page; start it with --ui 127.0.0.1:4000", c.node.Name())
+	}
+	return answer{object{{"page", address}}, address + "\n"}, nil
+}

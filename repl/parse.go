@@ -7,8 +7,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/unicode/norm"
-
 	"parking/lot"
 )
 
@@ -205,65 +203,4 @@ func closesQuote(quote, r rune, rest string) bool {
 		return strings.ContainsRune(closers, r) && endsWord(rest)
 	}
 	return r == quote
-}
-
-// normalizePlates returns a function that passes each argument of a command to normalizePlate, and then calls run.
-// known reports whether the node knows a plate in exactly the given Unicode form.
-func normalizePlates(run func(*call) (answer, error), known func(*call, lot.Plate) bool) func(*call) (answer, error) {
-	return func(c *call) (answer, error) {
-		for i, arg := range c.Args {
-			c.Args[i] = normalizePlate(arg, func(s string) bool { return known(c, lot.Plate(strings.TrimSpace(s))) })
-		}
-		return run(c)
-	}
-}
-
-// withPlate returns a function that parses the arguments PLATE [GATE] of a command, and then calls run.
-func withPlate(run func(*call, lot.Plate, lot.GateID) (answer, error)) func(*call) (answer, error) {
-	return func(c *call) (answer, error) {
-		p, err := lot.ParsePlate(c.Args[0])
-		var g lot.GateID
-		if err == nil && len(c.Args) > 1 {
-			g, err = c.parseGate(c.Args[1])
-		}
-		if err != nil {
-			return answer{}, err
-		}
-		return run(c, p, g)
-	}
-}
-
-// inLot reports whether the lot has the plate p or, if p is a prefix such as ABC*, a plate with this prefix.
-func inLot(c *call, p lot.Plate) bool {
-	prefix, isPrefix := strings.CutSuffix(string(p), "*")
-	if !isPrefix {
-		_, in := c.node.Vehicle(p) // uses an index, while Vehicles searches the whole lot
-		return in
-	}
-	for range c.node.Read().Vehicles(prefix) {
-		return true
-	}
-	return false
-}
-
-func hasHistory(c *call, p lot.Plate) bool {
-	_, err := c.node.Why(c.ctx, p)
-	return err == nil
-}
-
-// normalizePlate returns a typed plate as the node records it: with ordinary blanks, without invisible characters,
-// and in Unicode's composed form (NFC), because editors encode the same letter in different ways. If a program has
-// recorded the plate in another form, and the node knows only that form, normalizePlate returns it.
-func normalizePlate(typed string, known func(string) bool) string {
-	if !utf8.ValidString(typed) {
-		return typed // ParsePlate refuses invalid UTF-8
-	}
-	visible := VisibleText(typed)
-	composed := norm.NFC.String(visible)
-	for _, form := range []string{visible, norm.NFD.String(visible)} {
-		if form != composed && !known(composed) && known(form) {
-			return form
-		}
-	}
-	return composed
 }

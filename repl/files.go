@@ -12,6 +12,8 @@ import (
 	"syscall"
 
 	"github.com/google/renameio/v2"
+
+	"parking/lot"
 )
 
 // CheckReplaceable returns an error if path is a file that this program has not written. The function isOwn recognizes
@@ -75,4 +77,25 @@ func FileCause(err error) error {
 		return cause
 	}
 	return err
+}
+
+// OpenText opens a file that a command reads. For errors, content says what the file should contain, and name is the
+// path as the user typed it. Unless canWait is set, OpenText refuses pipes and other files that can block.
+func OpenText(content, name, path string, canWait bool) (*os.File, error) {
+	info, err := os.Stat(path)
+	switch {
+	case err != nil:
+	case info.IsDir():
+		err = syscall.EISDIR
+	case !canWait && !info.Mode().IsRegular():
+		err = errors.New("it is no regular file")
+	}
+	var f *os.File
+	if err == nil {
+		f, err = os.Open(path)
+	}
+	if err != nil {
+		return nil, lot.Refuse(lot.Usage, "cannot read %s in %q: %v", content, name, FileCause(err))
+	}
+	return f, nil
 }

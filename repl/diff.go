@@ -1,0 +1,107 @@
+package repl
+
+import (
+	"fmt"
+	"time"
+
+	"parking/lot/crdt"
+	"parking/node"
+)
+
+var diffCommand = &Command{
+	Name:    "diff",
+	Args:    "NODE",
+	Help:    "compare with another node",
+	Example: "diff gary",
+	More: "+ marks a change that only this node has, and - a change that only the other node has. diff changes nothing. " +
+		"It also works while a fault separates the two nodes.",
+	group:         compareAndCheck,
+	minArgs:       1,
+	maxArgs:       1,
+	suggest:       argumentCompleter(suggestOtherNodes),
+	run:           diffReplicas,
+	hasLongAnswer: true,
+}
+
+// diffReplicas compares this node's copy of the list with the copy of another node. It shows the changes that only one
+// of the two copies has.
+func diffReplicas(c *call) (answer, error) {
+	d, err := c.node.Diff(c.ctx, c.Args[0])
+	if err != nil {
+		return answer{}, err
+	}
+	document := object{
+		{"node", d.Node}, {"same", d.Same}, {"digest", digestHex(d.Ours)}, {"digest_there", digestHex(d.Theirs)},
+		{"here", mapSlice(d.Here.First, changeDocument)}, {"there", mapSlice(d.There.First, changeDocument)},
+		{"more_here", d.Here.More}, {"more_there", d.There.More},
+		{"gates_here", d.Here.Gates}, {"gates_there", d.There.Gates}, {"complete", !d.Whole},
+	}
+	isLog := c.node.LedgerKind() == node.RaftLedger
+	if d.Same {
+		text := fmt.Sprintf("%s: digest %v on both\n", c.paintGood("same"), d.Ours)
+		if isLog {
+			text += c.renderFootnote("All nodes carry out one log, so two copies can only differ while one of them is behind.")
+		}
+		return answer{document, text}, nil
+	}
+	there := "only on " + c.paintNode(d.Node)
+	text := Line(c.Width, "digest "+d.Ours.String()+" here", d.Theirs.String()+" on "+c.paintNode(d.Node)) + "\n"
+	text += c.RenderTable(nil, append(c.changeRows(d.Here, "+", "only here"), c.changeRows(d.There, "-", there)...))
+	text += describeOmittedChanges(d.Here, "only here") + describeOmittedChanges(d.There, there)
+	switch {
+	case d.Whole:
+		text += c.renderFootnote("The logs do not reach back to all of it: what is in the lots was compared, " +
+			"and what came and went since is left out.")
+	case d.Here.None() && d.There.None():
+		text += c.renderFootnote("It is on its way just now: all changes are on both.")
+	case isLog:
+		text += c.renderFootnote("One copy is behind in the log. " +
+			"Both carry out the same changes in the same order, so they cannot contradict each other.")
+	}
+	return answer{document, text}, nil
+}
+
+func changeDocument(x node.Change) object {
+	return object{
+		{"plate", x.Plate}, {"kind", changeKindName(x.Kind)}, {"gate", x.Gate}, {"node", x.Node},
+		{"at", formatTimestamp(x.At)}, {"setting", x.Setting},
+	}
+}
+
+func changeKindName(k crdt.Kind) string {
+	return [...]string{crdt.Entry: "entry", crdt.Exit: "exit", crdt.Register: "set"}[k]
+}
+
+// changeRows returns a table row for each change in all.First. Each row ends with the text in where, such as "only
+// here".
+func (c *call) changeRows(all node.Changes, sign, where string) [][]string {
+	now := time.Now()
+	return mapSlice(all.First, func(x node.Change) []string {
+		verb, object := "entered", string(x.Plate)
+		switch x.Kind {
+		case crdt.Exit:
+			verb = "left"
+		case crdt.Register:
+			verb, object = "set", x.Setting
+		}
+		if object == "" {
+			object = "?"
+		}
+		verb += byGate(x.Gate)
+		if x.Node != "" {
+			verb += " on " + c.paintNode(x.Node) + " " + formatClockTime(x.At, now)
+		}
+		return []string{sign, object, verb + "  " + where}
+	})
+}
+
+// describeOmittedChanges returns lines with the number of changes that changeRows omits, or "".
+func describeOmittedChanges(all node.Changes, where string) (text string) {
+	if all.More > 0 {
+		text = fmt.Sprintf(" and %d more %s\n", all.More, where)
+	}
+	if all.Gates > 0 {
+		text += fmt.Sprintf(" and %s to who runs the gates and what passed them, %s\n", Count(all.Gates, "change"), where)
+	}
+	return text
+}

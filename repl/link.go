@@ -1,0 +1,115 @@
+package repl
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/lab/fault"
+)
+
+var linkCommand = &Command{
+	Name:    "link",
+	Args:    "A>B EFFECT...",
+	Help:    "make a link lossy or late",
+	Example: "link larry>gary drop 30%",
+	More: "A>B is one direction, and A<>B means both. The effects are: " + effectsHelp + ". You can combine them: link " +
+		"larry>gary drop 30% delay 200ms jitter 50ms dup 5%. Several faults on one link add up. They last until heal. " +
+		keepHelp,
+	group:     causeFaults,
+	minArgs:   2,
+	maxArgs:   -1,
+	takesKeep: true,
+	suggest:   suggestLink,
+	run:       injectLinkFault,
+}
+
+func injectLinkFault(c *call) (answer, error) {
+	args, ctx, keep := c.cutKeep()
+	links, err := parseLink(args[0])
+	if err != nil {
+		return answer{}, err
+	}
+	e, err := parseEffect(args[1:])
+	if err != nil {
+		return answer{}, err
+	}
+	if e == (fault.Effect{}) {
+		return answer{}, lot.Refuse(lot.Usage, "%s changes nothing; give %s, or heal the link", strings.Join(args[1:], " "), effectsHelp)
+	}
+	if e.DropPushes && c.node.LedgerKind() == node.RaftLedger {
+		return answer{}, lot.Refuse(lot.Usage, "drop pushes needs nodes with --ledger crdt; with raft, use drop 30%% or cut")
+	}
+	all := make(map[fault.Link]fault.Effect)
+	for _, l := range links {
+		all[l] = e
+	}
+	what := strings.Join(args, " ") + keep
+	unreached, err := c.node.Inject(ctx, "link "+what, all)
+	return c.answerFault(unreached, err, "%s", what)
+}
+
+// parseLink parses larry>gary or, for both directions, larry<>gary.
+func parseLink(s string) ([]fault.Link, error) {
+	from, to, both := strings.Cut(s, "<>")
+	if !both {
+		from, to, _ = strings.Cut(s, ">")
+	}
+	if !lot.ValidName(from) || !lot.ValidName(to) {
+		return nil, lot.Refuse(lot.Usage, "%.40q is no link; it is larry>gary one way, larry<>gary both", s)
+	}
+	links := []fault.Link{{From: from, To: to}}
+	if both {
+		links = append(links, fault.Link{From: to, To: from})
+	}
+	return links, nil
+}
+
+// effectsHelp lists all effects of the link command for help and errors.
+const effectsHelp = "drop 30%, delay 200ms, jitter 50ms, dup 5%, drop pushes or cut"
+
+// dropPushes is an effect on a link: the changes that one node pushes to the other get lost, but pulls work.
+const dropPushes = "drop pushes"
+
+// parseEffect parses effects such as "drop 30% delay 200ms jitter 50ms dup 5%", or "cut".
+func parseEffect(args []string) (e fault.Effect, err error) {
+	switches := map[string]*bool{"cut": &e.Cut, dropPushes: &e.DropPushes}
+	shares := map[string]*float64{"drop": &e.Drop, "dup": &e.Dup}
+	delays := map[string]*time.Duration{"delay": &e.Delay, "jitter": &e.Jitter}
+	given := make(map[string]bool)
+	for i := 0; i < len(args); i++ {
+		name := args[i]
+		if name == "drop" && i+1 < len(args) && args[i+1] == "pushes" {
+			name = dropPushes
+			i++
+		}
+		on, share, delay := switches[name], shares[name], delays[name]
+		switch {
+		case on == nil && share == nil && delay == nil:
+			return e, lot.Refuse(lot.Usage, "unknown effect %.40s; %s", replaceControls(name),
+				DidYouMean(name, []string{"cut", "drop", "delay", "jitter", "dup"}, "it is one of "+effectsHelp))
+		case given[name]:
+			return e, lot.Refuse(lot.Usage, "%s stands there twice; give each effect once", name)
+		case on == nil && i+1 == len(args):
+			return e, lot.Refuse(lot.Usage, "missing argument: %s takes a value, as in drop 30%% delay 200ms", name)
+		}
+		given[name] = true
+		if on != nil {
+			*on = true
+			continue
+		}
+		i++
+		if share != nil {
+			number, isShare := strings.CutSuffix(args[i], "%")
+			if *share, err = strconv.ParseFloat(number, 64); err != nil || !isShare {
+				return e, lot.Refuse(lot.Usage, "%s takes a share such as 30%%, not %.40q", name, args[i])
+			}
+			*share /= 100
+		} else if *delay, err = time.ParseDuration(args[i]); err != nil {
+			return e, lot.Refuse(lot.Usage, "%s takes a duration such as 200ms, not %.40q", name, args[i])
+		}
+	}
+	return e, nil
+}

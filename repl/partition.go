@@ -1,0 +1,133 @@
+package repl
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/lab/fault"
+)
+
+var partitionCommand = &Command{
+	Name:    "partition",
+	Args:    "NODE... | NODE...",
+	Help:    "cut groups of nodes apart",
+	Example: "partition larry | gary",
+	More: "You can name any number of groups. The nodes that you do not name form one more group. The partition lasts " +
+		"until heal. " + keepHelp,
+	group:     startHere,
+	minArgs:   1,
+	maxArgs:   -1,
+	takesKeep: true,
+	suggest:   suggestPartition,
+	run:       partitionNodes,
+}
+
+func partitionNodes(c *call) (answer, error) {
+	var groups [][]string
+	args, _, _ := c.cutKeep()
+	for part := range strings.SplitSeq(strings.Join(args, " "), "|") {
+		group := strings.Fields(part)
+		if len(group) == 0 {
+			return answer{}, lot.Refuse(lot.Usage, "a side of the partition is empty; for example partition larry | gary harry")
+		}
+		groups = append(groups, group)
+	}
+	sides, unreached, err := c.cutLinks("partition", groups)
+	if err != nil {
+		return answer{}, err
+	}
+	all, err := c.node.Faults(c.ctx)
+	apart := splitSides(sides, all)
+	if err == nil && len(apart) > len(sides) {
+		return c.answerFault(unreached, nil, "partitioned: %s; earlier faults are still active", joinSides(apart))
+	}
+	return c.answerFault(unreached, err, "partitioned: %s", joinSides(sides))
+}
+
+// splitSides returns the sides of a partition. If other faults cut a side into parts that cannot reach each other, it
+// returns these parts instead of the side.
+func splitSides(sides [][]string, faults []node.FaultState) (parts [][]string) {
+	stopped := make(map[fault.Link]bool)
+	for _, f := range faults {
+		for l, e := range f.Links {
+			if e.Stops() {
+				stopped[l] = true
+			}
+		}
+	}
+	for _, side := range sides {
+		for len(side) > 0 {
+			part := side[:1:1]
+			for i := 0; i < len(part); i++ { // the loop extends part to all nodes that its first node can reach
+				for _, name := range side {
+					there, back := fault.Link{From: part[i], To: name}, fault.Link{From: name, To: part[i]}
+					if !stopped[there] && !stopped[back] && !slices.Contains(part, name) {
+						part = append(part, name)
+					}
+				}
+			}
+			parts = append(parts, part)
+			side = slices.DeleteFunc(slices.Clone(side), func(name string) bool { return slices.Contains(part, name) })
+		}
+	}
+	return parts
+}
+
+var isolateCommand = &Command{
+	Name:      "isolate",
+	Args:      "NODE",
+	Help:      "cut off one node",
+	Example:   "isolate gary",
+	More:      "The cut lasts until heal. " + keepHelp,
+	group:     causeFaults,
+	minArgs:   1,
+	maxArgs:   1,
+	takesKeep: true,
+	suggest:   argumentCompleter(suggestAliveNodes, suggestKeep),
+	run:       isolateNode,
+}
+
+func isolateNode(c *call) (answer, error) {
+	args, _, _ := c.cutKeep()
+	sides, unreached, err := c.cutLinks("isolate", [][]string{args})
+	if err != nil {
+		return answer{}, err
+	}
+	return c.answerFault(unreached, nil, "%s is cut off from all others: %s", args[0], joinSides(sides[1:]))
+}
+
+// cutLinks separates the groups from each other and from all other nodes. It returns the sides of this partition: the
+// groups and, if there are any, the other nodes. In the list of faults, the partition appears as command, followed by
+// the sides: "partition larry | gary".
+func (c *call) cutLinks(command string, groups [][]string) (sides [][]string, unreached []string, err error) {
+	if sides, err = c.node.Sides(c.ctx, groups); err != nil {
+		return nil, nil, err
+	}
+	_, ctx, keep := c.cutKeep()
+	unreached, err = c.node.Partition(ctx, sides, command+" "+shortenSides(sides, maxFaultText-len(command)-1-len(keep))+keep)
+	return sides, unreached, err
+}
+
+// joinSides renders sides as "larry | gary harry".
+func joinSides(sides [][]string) string {
+	return strings.Join(mapSlice(sides, func(names []string) string { return strings.Join(names, " ") }), " | ")
+}
+
+// maxFaultText is the maximum length, in bytes, of the description of a fault in messages between nodes.
+const maxFaultText = 80
+
+// shortenSides is like joinSides, but shortens long sides to "node-1 and 29 more" if the text exceeds limit bytes.
+func shortenSides(sides [][]string, limit int) string {
+	if text := joinSides(sides); len(text) <= limit {
+		return text
+	}
+	return joinSides(mapSlice(sides, func(names []string) []string {
+		if len(names) > 2 {
+			return []string{names[0], fmt.Sprintf("and %d more", len(names)-1)}
+		}
+		return names
+	}))
+}

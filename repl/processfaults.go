@@ -1,0 +1,170 @@
+package repl
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"parking/lot"
+)
+
+var killNodeCommand = &Command{
+	Name:    "kill-node",
+	Args:    "[NODE]",
+	Help:    "crash this node or another",
+	Example: "kill-node gary",
+	group:   startHere,
+	maxArgs: 1,
+	suggest: argumentCompleter(suggestAliveNodes),
+	run:     killNode,
+}
+
+func killNode(c *call) (answer, error) {
+	self := c.node.Name()
+	if len(c.Args) > 0 && c.Args[0] != "" && c.Args[0] != self {
+		return c.answerOK(c.node.Kill(c.ctx, c.Args[0]), "%s was killed", c.Args[0])
+	}
+	a, err := c.answerOK(c.node.CheckFaults(), "%s dies", self)
+	return a, cmp.Or(err, ErrDie)
+}
+
+var restartCommand = &Command{
+	Name:    "restart",
+	Args:    "NODE",
+	Help:    "restart a node of a lab",
+	Example: "restart gary",
+	More: "If the node still runs, it leaves first. Then it starts again in its pane, with the same flags. For a node " +
+		"that was not started by a lab or a demo, restart prints the command that starts it again.",
+	group:   causeFaults,
+	minArgs: 1,
+	maxArgs: 1,
+	suggest: argumentCompleter(suggestOtherNodes),
+	run:     restartNode,
+}
+
+func restartNode(c *call) (answer, error) {
+	name := c.Args[0]
+	if err := cmp.Or(c.node.CheckFaults(), lot.CheckName("name", name)); err != nil {
+		return answer{}, err
+	}
+	if err := c.node.Consents(c.ctx, name); err != nil && lot.CodeOf(err) == lot.Refused {
+		return answer{}, err
+	}
+	err := c.engine.Restart(c.ctx, name)
+	if e, ok := errors.AsType[*StartError](err); ok && c.Width > 0 && c.Format != JSON {
+		fmt.Fprintln(c.remarks, e.Line) // outside the error, because users could not copy the command from wrapped lines
+		text := e.Why + "; the line above starts it in a terminal"
+		if e.Line == e.Masked {
+			text = strings.TrimSpace(text + " " + e.Note)
+		}
+		err = lot.Refuse(lot.Refused, "%s", text)
+	}
+	return c.answerOK(err, "%s starts again", name)
+}
+
+// A StartError is the error of Engine.Restart for a node that only a person at a terminal can start.
+type StartError struct {
+	Why    string // the reason why Restart cannot start the node
+	Line   string // the shell command that starts the node; it can contain the cookie
+	Masked string // Line with SECRET instead of the cookie
+	Note   string // completes "this starts it in a terminal", as in "where PARKING_COOKIE is set"; may be empty
+}
+
+// Error returns a text without the cookie, because a log can store errors.
+func (e *StartError) Error() string {
+	return strings.TrimSpace(e.Why+"; this starts it in a terminal "+e.Note) + ": " + e.Masked
+}
+
+var pauseCommand = &Command{
+	Name:    "pause",
+	Args:    "NODE [DURATION]",
+	Help:    "freeze a node's process",
+	Example: "pause gary 5s",
+	More: "The process stops if it runs on this host. If it runs on another host, it continues, but all its messages get " +
+		"lost. Without a duration, the pause lasts until resume or heal.",
+	group:   causeFaults,
+	minArgs: 1,
+	maxArgs: 2,
+	suggest: argumentCompleter(suggestAliveNodes),
+	run:     pauseNode,
+}
+
+func pauseNode(c *call) (answer, error) {
+	name, until := c.Args[0], "until resume "+c.Args[0]
+	var d time.Duration
+	if len(c.Args) == 2 {
+		var err error
+		if d, err = parseDuration(c.Args[1]); err != nil {
+			return answer{}, lot.Refuse(lot.Usage, "pause takes a duration such as 5s, not %.40q", c.Args[1])
+		}
+		if d == 0 {
+			return answer{}, lot.Refuse(lot.Usage, "a pause of 0s is none; without a duration it lasts until resume %s", name)
+		}
+		until = "for " + d.String()
+	}
+	isolated, err := c.node.Pause(c.ctx, name, d, "pause "+strings.Join(c.Args, " "))
+	if c.engine.IsInTab {
+		return c.answerOK(err, "all traffic of %s is cut, %s: a browser tab cannot stop one node", name, until)
+	}
+	if isolated {
+		return c.answerOK(err, "%s runs on another host: its process goes on, and all its traffic is cut, %s", name, until)
+	}
+	return c.answerOK(err, "%s's process is stopped, %s%s", name, until,
+		c.foregroundHint("; after the pause, type fg in %s's terminal if it shows the shell", name))
+}
+
+// foregroundHint formats a hint for the user of a paused node. When a process stops, its shell takes over the terminal,
+// so the user must bring the prompt back with fg. For scripts, whose nodes have no terminals, the hint is "".
+func (c *call) foregroundHint(format, name string) string {
+	if c.Width == 0 {
+		return ""
+	}
+	return fmt.Sprintf(format, name)
+}
+
+var resumeCommand = &Command{
+	Name:    "resume",
+	Args:    "NODE",
+	Help:    "continue a paused node",
+	Example: "resume gary",
+	group:   causeFaults,
+	minArgs: 1,
+	maxArgs: 1,
+	suggest: argumentCompleter(suggestAliveNodes),
+	run:     resumeNode,
+}
+
+func resumeNode(c *call) (answer, error) {
+	name := c.Args[0]
+	return c.answerOK(c.node.Resume(c.ctx, name), "%s goes on, and the nodes see each other%s", name,
+		c.foregroundHint("; type fg in %s's terminal if it shows the shell", name))
+}
+
+var clockCommand = &Command{
+	Name:    "clock",
+	Args:    "NODE OFFSET",
+	Help:    "shift a node's wall clock",
+	Example: "clock gary +5m",
+	More: "OFFSET is at most 365 days, forwards or backwards, and replaces an earlier one. 0s corrects the clock. The " +
+		"node then writes wrong times into its changes, but no promise depends on these times.",
+	group:   causeFaults,
+	minArgs: 2,
+	maxArgs: 2,
+	suggest: argumentCompleter(suggestAliveNodes),
+	run:     shiftClock,
+}
+
+func shiftClock(c *call) (answer, error) {
+	name, offset := c.Args[0], c.Args[1]
+	d, err := parseDuration(offset)
+	if err != nil {
+		return answer{}, lot.Refuse(lot.Usage, "clock takes a duration of up to 365 days, such as +5m, -30s or +300d, not %.40q", offset)
+	}
+	err = c.node.SetClock(c.ctx, name, d, "clock "+strings.Join(c.Args, " "))
+	if d == 0 {
+		return c.answerOK(err, "%s's clock is right", name)
+	}
+	return c.answerOK(err, "%s's clock is off by %s", name, offset)
+}

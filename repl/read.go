@@ -1,0 +1,226 @@
+package repl
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"iter"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/member"
+)
+
+// A selection describes the vehicles that the read command shows.
+type selection struct {
+	plate        string // a plate or the prefix of plates
+	isWholePlate bool   // plate is a whole plate and not a prefix
+	limit        int    // largest number of vehicles to show
+	allowStale   bool   // show this node's copy without asking the others
+}
+
+const limitOption, staleOption = "--limit", "--stale"
+
+// parseSelection parses the arguments of the read command: [PLATE | PREFIX*] [--limit N] [--stale].
+func parseSelection(args []string) (s selection, err error) {
+	s = selection{limit: math.MaxInt}
+	hasPlate := false
+	for i := 0; i < len(args); i++ {
+		switch arg := args[i]; {
+		case arg == limitOption && i+1 < len(args) && s.limit == math.MaxInt:
+			i++
+			if s.limit, err = parseNumber(args[i], "a limit"); err != nil {
+				return s, err
+			}
+			if s.limit < 0 {
+				return s, lot.Refuse(lot.Range, "a limit is 0 or more, not %d", s.limit)
+			}
+		case arg == staleOption && !s.allowStale:
+			s.allowStale = true
+		case hasPlate:
+			return s, lot.Refuse(lot.Usage, `read takes one plate; quote a plate that has blanks, as in "ABC 123"`)
+		case arg == limitOption || arg == "":
+			return s, lot.Refuse(lot.Usage, "read takes a plate or a prefix as in ABC*, and --limit N, or nothing")
+		default:
+			hasPlate = true
+			prefix, isPrefix := strings.CutSuffix(arg, "*")
+			s.plate, s.isWholePlate = prefix, !isPrefix
+		}
+	}
+	return s, nil
+}
+
+// vehicles returns the selected vehicles with their indexes, sorted by plate. It ignores the limit.
+func (s selection) vehicles(r node.Reading) iter.Seq2[int, lot.Vehicle] {
+	return func(yield func(int, lot.Vehicle) bool) {
+		i := 0
+		for v := range r.Vehicles(s.plate) {
+			if s.isWholePlate && string(v.Plate) != s.plate || !yield(i, v) {
+				return // the plates are sorted, so only the first one can be equal to s.plate
+			}
+			i++
+		}
+	}
+}
+
+var readCommand = &Command{
+	Name:    "read",
+	Args:    "[PLATE | PREFIX*] [--limit N] [--stale]",
+	Help:    "list this node's vehicles",
+	Example: "read ABC* --limit 20",
+	More: "NODE is the node that recorded the entry. If a vehicle came through a gate, this is the node on which the " +
+		"gate ran. With --ledger raft, read asks a majority first, and --stale shows this node's copy without asking.",
+	group:         startHere,
+	maxArgs:       4,
+	suggest:       suggestRead,
+	run:           normalizePlates(listVehicles, inLot),
+	hasLongAnswer: true,
+}
+
+// listVehicles executes the command read. It writes the vehicles one by one, because the whole text of a large lot
+// would need much memory.
+func listVehicles(c *call) (answer, error) {
+	selected, err := parseSelection(c.Args)
+	if err != nil {
+		return answer{}, err
+	}
+	if !selected.allowStale {
+		if err := c.node.CatchUp(c.ctx); err != nil {
+			return answer{}, err
+		}
+	}
+	const bufferSize = 32 << 10
+	reading := c.node.Read()
+	for _, w := range c.documentWriters() {
+		out := bufio.NewWriterSize(w, bufferSize) // writeReading ignores errors, because Flush returns the first error
+		writeReading(out, c.node.Name(), reading, selected)
+		if err := out.Flush(); err != nil {
+			return answer{}, err
+		}
+	}
+	if c.Format == JSON {
+		return answer{}, nil
+	}
+	out := bufio.NewWriterSize(c.out, bufferSize) // writeVehicles ignores errors, too
+	c.writeVehicles(out, reading, selected)
+	return answer{}, out.Flush()
+}
+
+// writeVehicles writes a line about the whole lot, and below it a table of the selected vehicles.
+func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, selected selection) {
+	taken := fmt.Sprintf("%d of %d taken%s", r.Spaces.Taken, r.Spaces.Total, c.paintWarning(describeExcess(r.Spaces)))
+	name := r.Ledger + " on " + c.paintNode(c.node.Name())
+	line := append([]string{name, "digest " + r.Digest.String()}, append(c.compareDigests(), taken)...)
+	if selected.allowStale && r.Ledger == node.RaftLedger {
+		line = append(line, fmt.Sprintf("as of %.1f s ago", r.Age.Seconds()))
+	}
+	fmt.Fprintln(out, Line(c.Width, line...))
+	header := []string{"PLATE", "GATE", "NODE", "SINCE"}
+	var widths columnWidths
+	widths.widen(header)
+	total := 0
+	for i, v := range selected.vehicles(r) {
+		if total++; i < selected.limit {
+			widths.widen([]string{string(v.Plate), strconv.Itoa(int(v.Gate)), v.Node})
+		}
+	}
+	switch {
+	case total > 0:
+		fmt.Fprint(out, c.renderRow(widths, mapSlice(header, c.paintDim)))
+	case selected.isWholePlate:
+		fmt.Fprintln(out, replaceControls(selected.plate)+" is not in the lot")
+	case selected.plate != "":
+		fmt.Fprintln(out, "no plate in the lot begins with "+replaceControls(selected.plate))
+	}
+	now := time.Now()
+	for i, v := range selected.vehicles(r) {
+		if i == selected.limit {
+			fmt.Fprintf(out, " and %d more\n", total-i)
+			return
+		}
+		since := formatClockTime(v.Since, now) + "  " + formatAge(now.Sub(v.Since))
+		for _, o := range v.Conflicts {
+			since += c.paintWarning(fmt.Sprintf("  also gate %d on %s, %s", o.Gate, o.Node, formatClockTime(o.Since, now)))
+		}
+		fmt.Fprint(out, c.renderRow(widths, []string{string(v.Plate), strconv.Itoa(int(v.Gate)), c.paintNode(v.Node), since}))
+	}
+}
+
+// digestTimeout limits the time that the read command waits for the digests of other nodes.
+const digestTimeout = 50 * time.Millisecond
+
+// compareDigests says which other nodes have the same list. It compares only the digests that arrive within
+// digestTimeout. If no node answers, it also names the failed nodes, because they may run behind a broken link.
+func (c *call) compareDigests() []string {
+	ctx, cancel := context.WithTimeout(c.ctx, digestTimeout)
+	defer cancel()
+	others := c.node.CompareDigests(ctx)
+	if len(others.Same)+len(others.Differ) == 0 {
+		others.NoAnswer = slices.Sorted(slices.Values(append(others.NoAnswer, membersWith(c.node, member.Failed)...)))
+	}
+	return c.describeComparison(others)
+}
+
+// describeComparison returns up to three texts: "same on larry", "differs on gary" and "no answer from harry".
+func (c *call) describeComparison(others node.Comparison) (parts []string) {
+	add := func(lead string, names []string) {
+		if len(names) > 0 {
+			parts = append(parts, lead+" "+strings.Join(mapSlice(names, c.paintNode), " "))
+		}
+	}
+	add("same on", others.Same)
+	add(c.paintWarning("differs on"), others.Differ)
+	add(c.paintWarning("no answer from"), others.NoAnswer)
+	return parts
+}
+
+// writeReading writes the selected vehicles as JSON.
+func writeReading(out io.Writer, name string, r node.Reading, selected selection) {
+	writeVehicleList(out, readingDocument(name, r, nil), "", func(yield func(lot.Vehicle) bool) {
+		for i, v := range selected.vehicles(r) {
+			if i == selected.limit || !yield(vehicleDocument(v)) {
+				return
+			}
+		}
+	})
+}
+
+// writeVehicleList writes a JSON document that ends with an empty list, and fills this list with the vehicles. It
+// writes lineEnd before each vehicle and at the end of the list. The encoding cannot fail, because the document has
+// only texts, numbers and times.
+func writeVehicleList(out io.Writer, document any, lineEnd string, vehicles iter.Seq[lot.Vehicle]) {
+	const end = "]}\n"
+	var b bytes.Buffer
+	_ = writeJSON(&b, document)
+	fmt.Fprint(out, strings.TrimSuffix(b.String(), end))
+	comma := ""
+	for v := range vehicles {
+		b.Reset()
+		_ = writeJSON(&b, v)
+		fmt.Fprintf(out, "%s%s%s", comma, lineEnd, bytes.TrimSpace(b.Bytes()))
+		comma = ","
+	}
+	fmt.Fprint(out, lineEnd+end)
+}
+
+func readingDocument(name string, r node.Reading, vehicles []lot.Vehicle) object {
+	o := object{{"node", name}, {"ledger", r.Ledger}, {"digest", digestHex(r.Digest)}, {"spaces", spacesDocument(r.Spaces)}}
+	if r.Ledger == node.RaftLedger {
+		o = append(o, field{"age_seconds", r.Age.Seconds()})
+	}
+	return append(o, field{"vehicles", vehicles})
+}
+
+// vehicleDocument returns a vehicle as JSON documents show it: with times in UTC, and with an empty list of conflicts
+// if there are none.
+func vehicleDocument(v lot.Vehicle) lot.Vehicle {
+	inUTC := func(e lot.Entry) lot.Entry { e.Since = e.Since.UTC(); return e }
+	return lot.Vehicle{Plate: v.Plate, Entry: inUTC(v.Entry), Conflicts: mapSlice(v.Conflicts, inUTC)}
+}

@@ -1,0 +1,69 @@
+package repl
+
+import (
+	"parking/lot"
+	"parking/node"
+)
+
+var setCommand = &Command{
+	Name:    "set",
+	Args:    "spaces N | gates N | ack N",
+	Help:    "set spaces, gates or acks",
+	Example: "set spaces 120",
+	More: "ack N applies only to this terminal: a command that changes the lot then waits until N other nodes have the " +
+		"change.",
+	group:         manageLot,
+	minArgs:       2,
+	maxArgs:       2,
+	suggest:       argumentCompleter(suggestSetting),
+	run:           changeSetting,
+	runAtTerminal: setAtTerminal,
+}
+
+// changeSetting executes the commands "set spaces N" and "set gates N".
+func changeSetting(c *call) (answer, error) {
+	name := c.Args[0]
+	change, most := c.node.SetSpaces, lot.MaxSpaces
+	switch name {
+	case "spaces":
+	case "gates":
+		change, most = c.node.SetGates, lot.MaxGates
+	case "ack": // the live page has no terminal that could keep it
+		return answer{}, lot.Refuse(lot.Usage, "set ack works only at a prompt in a terminal; or start the node with --ack N")
+	default:
+		return answer{}, lot.Refuse(lot.Usage, "unknown setting %.40s; %s", replaceControls(name),
+			DidYouMean(name, []string{"spaces", "gates", "ack"}, "there are set spaces N, set gates N and set ack N"))
+	}
+	v, err := parseNumber(c.Args[1], "the number of "+name)
+	if lot.CodeOf(err) == lot.Range {
+		err = lot.Refuse(lot.Range, "%s %.40s: a lot has 1 to %d %s", name, c.Args[1], most, name)
+	}
+	if err == nil {
+		err = change(c.ctx, v)
+	}
+	if over := c.node.Spaces().Over(); err == nil && over > 0 && name == "spaces" {
+		c.printRemark("warning: the lot is over by %d; nobody is turned out", over)
+	}
+	return c.answerOK(err, "%s %d, for all nodes", name, v)
+}
+
+// setAtTerminal executes the command set. It handles "set ack N" itself, because this changes only the terminal. It
+// sends all other settings to the node.
+func setAtTerminal(c *call) (answer, error) {
+	s := c.shell
+	if c.Args[0] != "ack" {
+		return answer{}, s.Session.Exec(c.ctx, c.CommandLine, s.Options, s.Out, s.Remarks)
+	}
+	n, err := parseNumber(c.Args[1], "ack")
+	if err == nil {
+		err = node.CheckAck(n)
+	}
+	if err != nil {
+		return answer{}, err
+	}
+	s.Options.Ack = &n
+	if n == 0 {
+		return c.answerOK(nil, "writes from this terminal wait for no other node")
+	}
+	return c.answerOK(nil, "writes from this terminal wait for %s", Count(n, "other node"))
+}

@@ -1,0 +1,113 @@
+package repl
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jedib0t/go-pretty/v6/text"
+
+	"parking/lot"
+	"parking/node/core/wait"
+)
+
+const (
+	defaultWatchInterval = 2 * time.Second       // between two runs of a watched command, if the user gives no interval
+	minWatchInterval     = 50 * time.Millisecond // the shortest interval that a user can give
+)
+
+var watchCommand = &Command{
+	Name:          "watch",
+	Args:          "[EVERY] COMMAND",
+	Help:          "repeat a command",
+	Example:       "watch 500ms gates",
+	More:          "watch runs the command again and again until Ctrl-C: every 2s, or after another duration.",
+	group:         waitAndRepeat,
+	minArgs:       1,
+	maxArgs:       -1,
+	suggest:       suggestWatch,
+	runAtTerminal: repeatCommand,
+}
+
+// repeatCommand executes the command "watch". It repeats another command until ctx is cancelled.
+func repeatCommand(c *call) (answer, error) {
+	every, command := defaultWatchInterval, c.lineFrom(0)
+	if first := c.Args[0]; first != "" && strings.Contains("+-.0123456789", first[:1]) { // the start of a duration
+		var err error
+		if every, err = parseDuration(first); err != nil {
+			return answer{}, lot.Refuse(lot.Usage, "watch takes a duration such as 500ms or 2s, not %.40q", first)
+		}
+		command = c.lineFrom(1)
+	}
+	s := c.shell
+	line := Parse(command)
+	err := line.Err
+	switch {
+	case command == "":
+		err = lot.Refuse(lot.Usage, "missing argument: watch needs a command, for example watch 500ms gates")
+	case every < minWatchInterval:
+		err = lot.Refuse(lot.Usage, "every %v is too often; %v is the least", every, minWatchInterval)
+	case err == nil && s.watching: // for example, "watch source FILE" can run another "watch" in the file
+		err = lot.Refuse(lot.Usage, "watch watches other commands, for example watch 500ms gates")
+	}
+	if err != nil {
+		return answer{}, err
+	}
+	s.watching = true
+	defer func() { s.watching = false }()
+	v := watchView{shell: s, title: fmt.Sprintf("every %v: %s", every, command)}
+	for {
+		if err := v.refresh(c.ctx, line); err != nil && c.ctx.Err() == nil {
+			return answer{}, err
+		}
+		if !wait.For(c.ctx, every) {
+			return answer{}, nil
+		}
+	}
+}
+
+// A watchView is the part of the screen in which the watch command shows the latest answer.
+type watchView struct {
+	shell         *Shell
+	title         string
+	height        int // rows of the last answer; the cursor is in the row below
+	columns, rows int // size of the screen at the last answer
+}
+
+// refresh runs the command and shows the answer. On a screen it overwrites the previous answer, which avoids flicker.
+func (v *watchView) refresh(ctx context.Context, line CommandLine) error {
+	s := v.shell
+	if s.Size == nil || s.Options.Format != Table {
+		return s.exec(ctx, line)
+	}
+	const up, eraseLine, eraseBelow = "\x1b[%dA", "\x1b[2K", "\x1b[J"
+	title := Line(0, v.title, time.Now().Local().Format(time.TimeOnly), "(Ctrl-C ends)")
+	shown := bytes.NewBufferString(s.Options.paintDim(title) + "\n")
+	out, remarks := s.Out, s.Remarks
+	s.Out, s.Remarks = shown, shown
+	failed := s.exec(ctx, line)
+	s.Out, s.Remarks = out, remarks
+	if ctx.Err() != nil {
+		return failed // the answer can be incomplete, so the previous answer stays on the screen
+	}
+	var b strings.Builder
+	columns, rows := s.Size()
+	if v.height > 0 && columns == v.columns && rows == v.rows {
+		fmt.Fprintf(&b, up, v.height)
+	} else if v.height > 0 { // after a resize, the old lines have moved
+		b.WriteString(clearCode)
+	}
+	lines := strings.Split(strings.TrimRight(shown.String(), "\n"), "\n")
+	if most := max(2, rows-1); len(lines) > most {
+		lines = append(lines[:most-1], fmt.Sprintf("... %s more", Count(len(lines)-most+1, "line")))
+	}
+	for _, row := range lines {
+		fmt.Fprintf(&b, "%s%s\n", eraseLine, text.Trim(row, columns))
+	}
+	v.height, v.columns, v.rows = len(lines), columns, rows
+	_, err := fmt.Fprint(s.Out, b.String(), eraseBelow)
+	return cmp.Or(err, failed)
+}
