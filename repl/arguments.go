@@ -11,10 +11,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/unicode/norm"
-
 	"parking/lot"
 	"parking/node/lab/fault"
+	"parking/repl/internal/spelling"
 )
 
 // checkArguments returns an error for an unknown option, or for a wrong number of arguments.
@@ -67,17 +66,17 @@ func (c *Command) checkOptions(l CommandLine) error {
 		case strings.Contains(c.Args, "PLATE"):
 			hint = "quote a plate that begins with a dash"
 		}
-		return lot.Refuse(lot.Usage, "%s has no option %.40s; %s", c.Name, replaceControls(word), hint)
+		return lot.Refuse(lot.Usage, "%s has no option %.40s; %s", c.Name, spelling.Printable(word), hint)
 	}
 	return nil
 }
 
-// normalizePlates returns a function that passes each argument of a command to normalizePlate, and then calls run.
+// normalizePlates returns a function that normalizes each argument of a command as a plate, and then calls run.
 // known reports whether the node knows a plate in exactly the given Unicode form.
 func normalizePlates(run func(*call) (answer, error), known func(*call, lot.Plate) bool) func(*call) (answer, error) {
 	return func(c *call) (answer, error) {
 		for i, arg := range c.Args {
-			c.Args[i] = normalizePlate(arg, func(s string) bool { return known(c, lot.Plate(strings.TrimSpace(s))) })
+			c.Args[i] = spelling.NormalizePlate(arg, func(s string) bool { return known(c, lot.Plate(strings.TrimSpace(s))) })
 		}
 		return run(c)
 	}
@@ -114,23 +113,6 @@ func inLot(c *call, p lot.Plate) bool {
 func hasHistory(c *call, p lot.Plate) bool {
 	_, err := c.node.Why(c.ctx, p)
 	return err == nil
-}
-
-// normalizePlate returns a typed plate as the node records it: with ordinary blanks, without invisible characters,
-// and in Unicode's composed form (NFC), because editors encode the same letter in different ways. If a program has
-// recorded the plate in another form, and the node knows only that form, normalizePlate returns it.
-func normalizePlate(typed string, known func(string) bool) string {
-	if !utf8.ValidString(typed) {
-		return typed // ParsePlate refuses invalid UTF-8
-	}
-	visible := VisibleText(typed)
-	composed := norm.NFC.String(visible)
-	for _, form := range []string{visible, norm.NFD.String(visible)} {
-		if form != composed && !known(composed) && known(form) {
-			return form
-		}
-	}
-	return composed
 }
 
 // parseGate parses the number of a gate, and checks that the lot has this gate.

@@ -15,6 +15,7 @@ import (
 	"parking/node"
 	"parking/node/core/wait"
 	"parking/node/member"
+	"parking/repl/internal/spelling"
 )
 
 const (
@@ -145,7 +146,7 @@ func (c *call) parseCondition(args []string) (condition, error) {
 	}
 	hint := "there are " + conditionsHelp
 	if names := []string{"converged", "members", "gates", "vehicle"}; !slices.Contains(names, args[0]) {
-		hint = DidYouMean(args[0], names, hint)
+		hint = spelling.DidYouMean(args[0], names, hint)
 	}
 	return nil, lot.Refuse(lot.Usage, "unknown condition %.60q; %s", text, hint)
 }

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"parking/lot"
+	"parking/repl/internal/spelling"
 )
 
 // People come with lines from the README of the Elixir sandbox that parking re-implements.
@@ -31,7 +32,7 @@ var (
 // rewriteCall turns a function call, such as Parking.Lot.track_entry("ABC 123", 1), into the words of a command. It
 // returns other lines unchanged.
 func rewriteCall(line string) (string, error) {
-	call := strings.TrimFunc(line, IsBlank)
+	call := strings.TrimFunc(line, spelling.IsBlank)
 	if plain := elixirModule.ReplaceAllString(elixirRead.ReplaceAllString(call, "read"), ""); plain != call {
 		line, call = plain, plain
 	}
@@ -39,7 +40,7 @@ func rewriteCall(line string) (string, error) {
 	if begin == nil {
 		return line, nil
 	}
-	name, rest := VisibleText(call[:begin[3]]), call[max(begin[5], begin[7]):]
+	name, rest := spelling.VisibleText(call[:begin[3]]), call[max(begin[5], begin[7]):]
 	words, err := callToWords(name, rest)
 	if hasBlank := begin[5] < 0; err != nil && hasBlank { // then the line may consist of words already
 		return line, nil

@@ -5,12 +5,9 @@ import (
 	"context"
 	"io"
 	"strings"
-	"unicode"
-
-	"github.com/agnivade/levenshtein"
-	"golang.org/x/text/unicode/norm"
 
 	"parking/lot"
+	"parking/repl/internal/spelling"
 )
 
 // A Command is one entry in the table of commands, which the parser, the completion and the help share.
@@ -100,23 +97,12 @@ func init() { // a value in the declaration would cause an initialization cycle,
 	}
 }
 
-// canonicalWord returns word in lower case, in the composed form of Unicode (NFC), and with _ for each dash. So
-// different spellings of a word become equal.
-func canonicalWord(word string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.Is(unicode.Pd, r) {
-			return '_'
-		}
-		return r
-	}, strings.ToLower(norm.NFC.String(word)))
-}
-
 // findCommand returns the command with the given name, or an error that suggests a similar name.
 func findCommand(name string) (*Command, error) {
 	var names []string
 	for _, c := range commands {
 		for _, n := range c.names() {
-			if canonicalWord(name) == canonicalWord(n) {
+			if spelling.Canonical(name) == spelling.Canonical(n) {
 				return c, nil
 			}
 			names = append(names, n)
@@ -124,13 +110,13 @@ func findCommand(name string) (*Command, error) {
 	}
 	if strings.HasSuffix(name, ">") {
 		return nil, lot.Refuse(lot.Usage, "unknown command %.40s; if it is the prompt of another program, leave it out",
-			replaceControls(name))
+			spelling.Printable(name))
 	}
-	hint := DidYouMean(name, names, "help lists the commands")
-	if command := commandSynonyms[canonicalWord(name)]; command != "" {
+	hint := spelling.DidYouMean(name, names, "help lists the commands")
+	if command := commandSynonyms[spelling.Canonical(name)]; command != "" {
 		hint = "did you mean " + command + "?"
 	}
-	return nil, lot.Refuse(lot.Usage, "unknown command %.40s; %s", replaceControls(name), hint)
+	return nil, lot.Refuse(lot.Usage, "unknown command %.40s; %s", spelling.Printable(name), hint)
 }
 
 // commandSynonyms maps unknown commands that users often try, such as ls, to the command that they probably want.
@@ -139,30 +125,6 @@ var commandSynonyms = map[string]string{
 	"ps": "members", "nodes": "members", "add": "track_entry", "park": "track_entry", "remove": "track_exit",
 	"cut": "partition", "start": "parking --sname NAME in another terminal",
 	"enter": "gate 1 enter PLATE", "leave": "gate 1 exit PLATE", "cls": "clear", "bye": "quit", "deltacrdt.read": "read",
-}
-
-// DidYouMean returns a question that suggests the candidate most similar to word, or fallback if no candidate is
-// similar. It ignores case, and the difference between - and _.
-func DidYouMean(word string, candidates []string, fallback string) string {
-	best, distance := "", min(2, len(word)/2)+1
-	word = canonicalWord(word)
-	var longer []string // candidates that begin with word, such as "quit" if word is "q"
-	for _, c := range candidates {
-		if d := levenshtein.ComputeDistance(word, canonicalWord(c)); d < distance {
-			best, distance = c, d
-		}
-		if strings.HasPrefix(canonicalWord(c), word) {
-			longer = append(longer, c)
-		}
-	}
-	switch {
-	case best != "":
-	case len(longer) == 1:
-		best = longer[0]
-	default:
-		return fallback
-	}
-	return "did you mean " + best + "?"
 }
 
 // A call is one execution of a command.

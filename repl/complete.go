@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"parking/node/lab/fault"
+	"parking/repl/internal/spelling"
 )
 
 // A Suggestion is one way to continue a line. Text replaces the last word of the line. If this word has an open quote,
@@ -102,7 +103,7 @@ func Files(typed string, expand func(string) (string, error)) (paths []string) {
 // word, or 0.
 func matchingSuggestions(all []candidate, word string, quote rune) (out []Suggestion) {
 	for _, c := range all {
-		if !strings.HasPrefix(canonicalWord(c.word), canonicalWord(word)) || len(out) == maxSuggestions {
+		if !strings.HasPrefix(spelling.Canonical(c.word), spelling.Canonical(word)) || len(out) == maxSuggestions {
 			continue
 		}
 		if text, ok := c.quotedText(quote); ok {
@@ -137,8 +138,8 @@ func splitLastWord(line string) (done []string, word string, quote rune, ok bool
 		}
 		quote, size := utf8.DecodeRuneInString(rest)
 		word = rest[size:]
-		isQuote := quote == '"' || quote == '\'' || closingQuotes[quote] != ""
-		return done, word, quote, isQuote && !strings.ContainsAny(word, `"'\`+closingQuotes[quote])
+		isQuote := quote == '"' || quote == '\'' || spelling.Closers(quote) != ""
+		return done, word, quote, isQuote && !strings.ContainsAny(word, `"'\`+spelling.Closers(quote))
 	}
 	return nil, "", 0, false
 }
@@ -156,11 +157,11 @@ func (c candidate) quotedText(quote rune) (text string, ok bool) {
 	text = c.word
 	if quote == '"' {
 		text = strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text)
-	} else if strings.ContainsAny(text, string(quote)+closingQuotes[quote]) {
+	} else if strings.ContainsAny(text, string(quote)+spelling.Closers(quote)) {
 		return "", false
 	}
 	if !c.continues {
-		closers := []rune(closingQuotes[quote] + string(quote))
+		closers := []rune(spelling.Closers(quote) + string(quote))
 		text += string(closers[0])
 	}
 	return opening + text, true

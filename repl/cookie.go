@@ -8,6 +8,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/cookie"
+	"parking/repl/internal/spelling"
 )
 
 var cookieCommand = &Command{
@@ -32,8 +33,8 @@ func manageCookie(c *call) (answer, error) {
 	}
 	verb, verbs, text := c.Args[0], []string{"rotate", "accept"}, ""
 	if !slices.Contains(verbs, verb) {
-		return answer{}, lot.Refuse(lot.Usage, "unknown cookie command %.40s; %s", replaceControls(verb),
-			DidYouMean(verb, verbs, "there are cookie, cookie rotate [FILE] and cookie accept [FILE]"))
+		return answer{}, lot.Refuse(lot.Usage, "unknown cookie command %.40s; %s", spelling.Printable(verb),
+			spelling.DidYouMean(verb, verbs, "there are cookie, cookie rotate [FILE] and cookie accept [FILE]"))
 	}
 	if len(c.Args) == 2 {
 		// The new cookie comes from a file and not from the line, because the history stores typed lines.
@@ -47,7 +48,7 @@ func manageCookie(c *call) (answer, error) {
 			return answer{}, lot.Refuse(lot.Usage, "%s", Plain(err))
 		}
 		if problem := cookie.Caution(text); problem != "" {
-			c.printRemark("warning: the cookie in %s %s", replaceControls(path), problem)
+			c.printRemark("warning: the cookie in %s %s", spelling.Printable(path), problem)
 		}
 	}
 	if verb == "accept" {
@@ -88,9 +89,9 @@ func rotateCookie(c *call, text string) (answer, error) {
 		case !n.Turned:
 			state = "missed"
 		}
-		next := "with it, from " + replaceControls(n.Source)
+		next := "with it, from " + spelling.Printable(n.Source)
 		if todo != "" {
-			next = c.paintWarning(replaceControls(todo))
+			next = c.paintWarning(spelling.Printable(todo))
 		}
 		return []cell{
 			{field{"node", n.Node}, "NODE", c.paintNode(n.Node)}, plainCell("state", state, "STATE"),

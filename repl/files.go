@@ -14,6 +14,7 @@ import (
 	"github.com/google/renameio/v2"
 
 	"parking/lot"
+	"parking/repl/internal/spelling"
 )
 
 // CheckReplaceable returns an error if path is a file that this program has not written. The function isOwn recognizes
@@ -37,7 +38,7 @@ func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
 		return err
 	}
 	defer f.Close()
-	if !isOwn(DecodeText(f)) {
+	if !isOwn(spelling.DecodeText(f)) {
 		return fmt.Errorf("the file exists and is not %s; choose another name, or delete the file", kind)
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/repl/internal/spelling"
 )
 
 var gateCommand = &Command{
@@ -31,8 +32,8 @@ func useGate(c *call) (answer, error) {
 	operand, known := map[string]string{"enter": "PLATE", "exit": "PLATE", "move": "NODE", "crash": ""}[verb]
 	switch {
 	case !known:
-		return answer{}, lot.Refuse(lot.Usage, "unknown gate command %.40s; %s", replaceControls(verb),
-			DidYouMean(verb, []string{"enter", "exit", "crash", "move"}, "a gate can enter, exit, crash or move"))
+		return answer{}, lot.Refuse(lot.Usage, "unknown gate command %.40s; %s", spelling.Printable(verb),
+			spelling.DidYouMean(verb, []string{"enter", "exit", "crash", "move"}, "a gate can enter, exit, crash or move"))
 	case operand == "" && len(rest) > 0:
 		return answer{}, lot.Refuse(lot.Usage, "too many arguments: gate %d crash takes no more", g)
 	case operand != "" && len(rest) == 0:

@@ -8,6 +8,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/lab/fault"
+	"parking/repl/internal/spelling"
 )
 
 var linkCommand = &Command{
@@ -88,8 +89,8 @@ func parseEffect(args []string) (e fault.Effect, err error) {
 		on, share, delay := switches[name], shares[name], delays[name]
 		switch {
 		case on == nil && share == nil && delay == nil:
-			return e, lot.Refuse(lot.Usage, "unknown effect %.40s; %s", replaceControls(name),
-				DidYouMean(name, []string{"cut", "drop", "delay", "jitter", "dup"}, "it is one of "+effectsHelp))
+			return e, lot.Refuse(lot.Usage, "unknown effect %.40s; %s", spelling.Printable(name),
+				spelling.DidYouMean(name, []string{"cut", "drop", "delay", "jitter", "dup"}, "it is one of "+effectsHelp))
 		case given[name]:
 			return e, lot.Refuse(lot.Usage, "%s stands there twice; give each effect once", name)
 		case on == nil && i+1 == len(args):

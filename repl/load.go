@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"parking/lot"
+	"parking/repl/internal/spelling"
 )
 
 // When a user types "load FILE", the terminal sends the content of the file to the node, because the node cannot open
@@ -45,7 +46,7 @@ func sendSavedLot(c *call) (answer, error) {
 	}
 	defer f.Close()
 	content := func() io.Reader { return io.NewSectionReader(f, 0, MaxSavedLotSize+1) }
-	if !isSavedLot(DecodeText(content())) {
+	if !isSavedLot(spelling.DecodeText(content())) {
 		_, err := readSavedLot(name, content()) // says what the file is instead
 		return answer{}, err
 	}

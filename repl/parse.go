@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"parking/lot"
+	"parking/repl/internal/spelling"
 )
 
 // maxLine is the maximum length of a command line, in bytes.
@@ -112,7 +113,7 @@ func parse(line string) (l CommandLine, err error) {
 // copied it more than once, cutPrompt returns the last name.
 func cutPrompt(line string) (node, rest string) {
 	for {
-		begin := strings.TrimLeftFunc(line, IsBlank)
+		begin := strings.TrimLeftFunc(line, spelling.IsBlank)
 		name, after, isPrompt := strings.Cut(begin, ">")
 		next, _ := utf8.DecodeRuneInString(after)
 		if !isPrompt || !lot.ValidName(name) || after != "" && !unicode.IsSpace(next) {
@@ -163,7 +164,7 @@ func nextWord(s string) (text string, quoted bool, n int, err error) {
 			return b.String(), quoted, n - size, nil
 		case r == ',' && endsWord(rest), endsLine(c + rest):
 			return b.String(), quoted, n, nil
-		case r == '"' || r == '\'' || b.Len() == 0 && !quoted && closingQuotes[r] != "":
+		case r == '"' || r == '\'' || b.Len() == 0 && !quoted && spelling.Closers(r) != "":
 			quote, quoted = r, true
 		case b.Len() == 0 && !quoted && (r == '–' || r == '—') && rest != "" && 'a' <= rest[0] && rest[0] <= 'z':
 			b.WriteString("--") // word processors replace the two dashes of an option by a long one
@@ -199,7 +200,7 @@ func beginsCommand(s string) bool {
 // closesQuote reports whether r closes the open quote. rest is the text after r. A typographic quote closes only at
 // the end of a word, because inside a word it can be an apostrophe.
 func closesQuote(quote, r rune, rest string) bool {
-	if closers := closingQuotes[quote]; closers != "" {
+	if closers := spelling.Closers(quote); closers != "" {
 		return strings.ContainsRune(closers, r) && endsWord(rest)
 	}
 	return r == quote

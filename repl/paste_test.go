@@ -92,23 +92,6 @@ func TestParseReadsSuggestions(t *testing.T) {
 	}
 }
 
-func TestNormalize(t *testing.T) {
-	const composed, decomposed = "HH \u00dc 7", "HH U\u0308 7"
-	for _, c := range []struct{ typed, known, want string }{
-		{composed, "", composed},
-		{decomposed, "", composed},
-		{composed, decomposed, decomposed}, // a program has recorded the decomposed form
-		{decomposed, decomposed, decomposed},
-		{decomposed, composed, composed},
-		{"A\u00a0B\u00ad\u200b", "", "A B"},
-		{"M\xdc", "", "M\xdc"}, // ParsePlate refuses text that is not UTF-8
-	} {
-		if got := normalizePlate(c.typed, func(s string) bool { return s == c.known }); got != c.want {
-			t.Errorf("%+q with %+q known: %+q, want %+q", c.typed, c.known, got, c.want)
-		}
-	}
-}
-
 // Commands find a plate in any Unicode form, even if a program has recorded the plate in another form.
 func TestCommandsFindPlatesInAnyUnicodeForm(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {

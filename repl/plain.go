@@ -3,6 +3,8 @@ package repl
 import (
 	"regexp"
 	"strings"
+
+	"parking/repl/internal/spelling"
 )
 
 // packagePrefix matches package names such as "node: " at the start of an error's text.
@@ -15,5 +17,5 @@ var colonBreak = regexp.MustCompile(`:\n *`)
 // Plain returns the text of an error as one line for people, without package names.
 func Plain(err error) string {
 	text := strings.ReplaceAll(colonBreak.ReplaceAllString(err.Error(), ": "), "\n", "; ")
-	return replaceControls(packagePrefix.ReplaceAllString(text, "$1"))
+	return spelling.Printable(packagePrefix.ReplaceAllString(text, "$1"))
 }

@@ -16,6 +16,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/member"
+	"parking/repl/internal/spelling"
 )
 
 // A selection describes the vehicles that the read command shows.
@@ -135,9 +136,9 @@ func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, selected selecti
 	case total > 0:
 		fmt.Fprint(out, c.renderRow(widths, mapSlice(header, c.paintDim)))
 	case selected.isWholePlate:
-		fmt.Fprintln(out, replaceControls(selected.plate)+" is not in the lot")
+		fmt.Fprintln(out, spelling.Printable(selected.plate)+" is not in the lot")
 	case selected.plate != "":
-		fmt.Fprintln(out, "no plate in the lot begins with "+replaceControls(selected.plate))
+		fmt.Fprintln(out, "no plate in the lot begins with "+spelling.Printable(selected.plate))
 	}
 	now := time.Now()
 	for i, v := range selected.vehicles(r) {

@@ -14,12 +14,14 @@ import (
 	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
+
+	"parking/repl/internal/spelling"
 )
 
 // This file finds the line and the reason of a fault in a saved lot.
 
 // damagedHead matches the beginning of a saved lot, even if an editor has changed its quotes, blanks or field "format".
-var damagedHead = regexp.MustCompile(`(?i)format\PL{1,8}parking\PL?lot|spaces["”“]\s*:\s*\d`)
+var damagedHead = regexp.MustCompile(`(?i)format\PL{1,8}parking\PL?lot|spaces["` + spelling.ClosingQuotes + `]\s*:\s*\d`)
 
 // describeForeignFile explains why load refuses a file that is not a saved lot, and what the user can do instead.
 func describeForeignFile(name string, content []byte) string {
@@ -27,7 +29,7 @@ func describeForeignFile(name string, content []byte) string {
 	case len(bytes.TrimSpace(content)) == 0:
 		return "is empty; load reads only files that save has written"
 	case bytes.IndexByte(content, 0) >= 0:
-		return fmt.Sprintf("is not a saved lot: %v", CheckText(content))
+		return fmt.Sprintf("is not a saved lot: %v", spelling.CheckText(content))
 	case strings.EqualFold(filepath.Ext(name), ".park"):
 		return "is a scripted session; type parking demo FILE in a terminal to play it"
 	}
@@ -65,9 +67,9 @@ func explainSyntaxError(text string, syntax *json.SyntaxError) (at int, reason s
 	r, size := utf8.DecodeRuneInString(text[at:])
 	before := strings.TrimSpace(text[:at])
 	switch {
-	case strings.ContainsAny(text[max(at-longestValue, strings.LastIndexAny(text[:at], "\r\n")+1):at+size], "“”„«»"):
+	case strings.ContainsAny(text[max(at-longestValue, strings.LastIndexAny(text[:at], "\r\n")+1):at+size], spelling.DoubleQuotes):
 		return at, `it has typographic quotes; replace them by "`
-	case r >= utf8.RuneSelf && IsBlank(r):
+	case r >= utf8.RuneSelf && spelling.IsBlank(r):
 		return at, fmt.Sprintf("it has a no-break space or an invisible character (%U); remove it", r)
 	case r >= utf8.RuneSelf:
 		return at, fmt.Sprintf(`%q stands outside a text; put each text between two "`, r)
@@ -100,7 +102,7 @@ var fieldExamples = map[string]string{
 func unmarshalFields(object []byte, v any, required ...string) (field string, _ error) {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(object, &fields) != nil {
-		value := strings.Join(strings.Fields(replaceControls(string(object))), " ")
+		value := strings.Join(strings.Fields(spelling.Printable(string(object))), " ")
 		return "", fmt.Errorf("%.40s is not an object such as {%q:%s}", value, required[0], fieldExamples[required[0]])
 	}
 	for _, want := range append(slices.Clip(required), "conflicts") {
@@ -110,7 +112,7 @@ func unmarshalFields(object []byte, v any, required ...string) (field string, _ 
 			switch {
 			case strings.EqualFold(name, want): // as encoding/json compares names
 				isMissing = string(fields[name]) == "null"
-			case fieldExamples[name] == "" && DidYouMean(name, []string{want}, "") != "":
+			case fieldExamples[name] == "" && spelling.DidYouMean(name, []string{want}, "") != "":
 				misspelt = name
 			}
 		}

@@ -3,6 +3,7 @@ package repl
 import (
 	"parking/lot"
 	"parking/node"
+	"parking/repl/internal/spelling"
 )
 
 var setCommand = &Command{
@@ -31,8 +32,8 @@ func changeSetting(c *call) (answer, error) {
 	case "ack": // the live page has no terminal that could keep it
 		return answer{}, lot.Refuse(lot.Usage, "set ack works only at a prompt in a terminal; or start the node with --ack N")
 	default:
-		return answer{}, lot.Refuse(lot.Usage, "unknown setting %.40s; %s", replaceControls(name),
-			DidYouMean(name, []string{"spaces", "gates", "ack"}, "there are set spaces N, set gates N and set ack N"))
+		return answer{}, lot.Refuse(lot.Usage, "unknown setting %.40s; %s", spelling.Printable(name),
+			spelling.DidYouMean(name, []string{"spaces", "gates", "ack"}, "there are set spaces N, set gates N and set ack N"))
 	}
 	v, err := parseNumber(c.Args[1], "the number of "+name)
 	if lot.CodeOf(err) == lot.Range {

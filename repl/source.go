@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"parking/lot"
+	"parking/repl/internal/spelling"
 )
 
 // maxSourceDepth limits nested "source" commands.
@@ -89,7 +90,7 @@ func (s *Shell) Run(ctx context.Context, source string, r io.Reader) error {
 // scanLines returns a scanner that returns each line of r as soon as the line has arrived. It fails at a command that
 // is not in UTF-8. Comments may have any encoding.
 func scanLines(r io.Reader) *bufio.Scanner {
-	lines := bufio.NewScanner(DecodeText(r))
+	lines := bufio.NewScanner(spelling.DecodeText(r))
 	lines.Buffer(nil, maxLine+2) // room for the longest line and for \r\n
 	afterCR := false             // the previous line ended in \r, so a \n now belongs to the same line end
 	lines.Split(func(data []byte, atEOF bool) (advance int, line []byte, err error) {
@@ -109,7 +110,7 @@ func scanLines(r io.Reader) *bufio.Scanner {
 			return 0, nil, nil // the line has not arrived completely
 		}
 		command, _, _ := bytes.Cut(line, []byte("#"))
-		return advance, line, CheckText(command)
+		return advance, line, spelling.CheckText(command)
 	})
 	return lines
 }

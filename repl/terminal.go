@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"parking/lot"
+	"parking/repl/internal/spelling"
 )
 
 // clearCode moves the cursor to the top left, and clears the screen.
@@ -65,7 +66,7 @@ func switchOnOff(c *call) (answer, error) {
 	s, state := c.shell, c.Args[0]
 	on := state == "on"
 	if !on && state != "off" {
-		return answer{}, lot.Refuse(lot.Usage, "%s is on or off, not %.40s", c.Command.Name, replaceControls(state))
+		return answer{}, lot.Refuse(lot.Usage, "%s is on or off, not %.40s", c.Command.Name, spelling.Printable(state))
 	}
 	if c.Command.Name == "time" {
 		s.showDuration = on

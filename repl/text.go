@@ -1,90 +1,35 @@
 package repl
 
 import (
-	"bytes"
-	"errors"
 	"io"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
-	encoding "golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
+	"parking/repl/internal/spelling"
 )
 
-// DecodeText returns a reader that returns the text of r in UTF-8. r can be in UTF-16 if it begins with a byte-order
-// mark. The reader removes this mark, and returns each line as soon as the line has arrived.
-//
-// The reader does not convert text in the code pages of other systems. CheckText finds such text.
-func DecodeText(r io.Reader) io.Reader {
-	return transform.NewReader(r, encoding.BOMOverride(transform.Nop))
-}
+// These functions offer the rules of repl/internal/spelling, which has the details, to packages outside repl.
 
-// CheckText returns an error if text is not in UTF-8. Without this check, the program would replace letters, and for
-// example record another plate than the one in the file.
-func CheckText(text []byte) error {
-	switch {
-	case bytes.IndexByte(text, 0) >= 0: // UTF-16 has a zero byte beside each letter of the English alphabet
-		return errors.New("this is not text in UTF-8, but perhaps UTF-16 without a byte-order mark; save the file as UTF-8")
-	case !utf8.Valid(text):
-		return errors.New("a letter here is not in UTF-8, but in the code page of another system; save the file as UTF-8")
-	}
-	return nil
-}
+// DecodeText returns a reader that converts UTF-16 to UTF-8, and removes a byte-order mark.
+func DecodeText(r io.Reader) io.Reader { return spelling.DecodeText(r) }
+
+// CheckText returns an error if text is not in UTF-8.
+func CheckText(text []byte) error { return spelling.CheckText(text) }
 
 // CheckLines returns the number of the first line for which CheckText returns an error, and this error.
-func CheckLines(text []byte) (number int, err error) {
-	if bytes.IndexByte(text, '\n') < 0 && CheckText(text) != nil {
-		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
-	}
-	for line := range bytes.Lines(text) {
-		number++
-		if err := CheckText(line); err != nil {
-			return number, err
-		}
-	}
-	return 0, nil
-}
+func CheckLines(text []byte) (number int, err error) { return spelling.CheckLines(text) }
 
-// IsBlank reports whether r is white space or invisible, such as a no-break space or a byte-order mark.
-func IsBlank(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
+// IsBlank reports whether r is white space or invisible.
+func IsBlank(r rune) bool { return spelling.IsBlank(r) }
 
-// VisibleText returns text with ordinary blanks, and without invisible characters such as soft hyphens.
-func VisibleText(text string) string {
-	return strings.Map(func(r rune) rune {
-		switch {
-		case unicode.Is(unicode.Cf, r):
-			return -1
-		case unicode.Is(unicode.Zs, r):
-			return ' '
-		}
-		return r
-	}, text)
-}
+// VisibleText returns text with ordinary blanks, and without invisible characters.
+func VisibleText(text string) string { return spelling.VisibleText(text) }
 
-// closingQuotes maps each opening typographic quote to the quotes that can close it, the most usual first.
-var closingQuotes = map[rune]string{
-	'“': "”“\"", '”': "”\"", '„': "“”\"", '‟': "”\"", '＂': "＂\"",
-	'«': "»", '»': "«»",
-	'‘': "’‘'", '’': "’'", '‚': "‘’'", '‛': "’'",
-	'‹': "›", '›': "‹›", '´': "´`'", '`': "`´'", '′': "′", '″': "″", '「': "」", '『': "』",
-}
+// HasTypographicQuotes reports whether text has a quote of a word processor.
+func HasTypographicQuotes(text string) bool { return spelling.HasQuotes(text) }
 
-// Unquote returns a value without the blanks around it, and without one pair of plain or typographic quotes around it.
-func Unquote(value string) string {
-	value = strings.TrimFunc(value, IsBlank)
-	quote, size := utf8.DecodeRuneInString(value)
-	closers := closingQuotes[quote]
-	switch quote { // an editor may have replaced only one quote of the pair
-	case '"':
-		closers = `"”`
-	case '\'':
-		closers = `'’`
-	}
-	inner := value[size:]
-	last, size := utf8.DecodeLastRuneInString(inner)
-	if inner == "" || !strings.ContainsRune(closers, last) || strings.ContainsRune(inner[:len(inner)-size], quote) {
-		return value
-	}
-	return strings.TrimFunc(inner[:len(inner)-size], IsBlank) // French has blanks inside the quotes
+// Unquote returns a value without the blanks and the pair of quotes around it.
+func Unquote(value string) string { return spelling.Unquote(value) }
+
+// DidYouMean returns a question that suggests the candidate most similar to word, or fallback if none is similar.
+func DidYouMean(word string, candidates []string, fallback string) string {
+	return spelling.DidYouMean(word, candidates, fallback)
 }

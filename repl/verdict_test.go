@@ -14,6 +14,7 @@ import (
 	"parking/node"
 	records "parking/node/lab/history"
 	"parking/node/lab/verdict"
+	"parking/repl/internal/spelling"
 )
 
 // lasted matches durations that differ between runs of a test.
@@ -153,7 +154,7 @@ func TestAnswersForABrokenPromise(t *testing.T) {
 	checkEqual(t, "the table", (&call{}).verdictSummary(r)+(&call{}).verdictEvidence(r), strings.Join([]string{
 		"broken: crdt broke a promise; see lost",
 		" converged    yes  1 of 1",
-		" lost         1    " + replaceControls("A\x1b[31m is gone"),
+		" lost         1    " + spelling.Printable("A\x1b[31m is gone"),
 		"   lost, broken: A is gone",
 		"     12:03:01.000  gary  A came in",
 		"",

@@ -23,7 +23,7 @@ func noArgs(c *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 0:
 		return nil
-	case strings.ContainsAny(strings.Join(args, ""), "“”„‘’«»"):
+	case repl.HasTypographicQuotes(strings.Join(args, "")):
 		return settings.Usagef("%.40q is no flag: the shell does not know typographic quotes; replace them by plain ones", args[0])
 	case strings.HasPrefix(args[0], "–"), strings.HasPrefix(args[0], "—"):
 		return settings.Usagef("%.40q is no flag: it begins with a typographic dash; replace it by --", args[0])

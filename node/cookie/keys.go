@@ -115,7 +115,7 @@ func Caution(cookie string) string {
 }
 
 // isQuoted reports whether a cookie begins and ends with a quotation mark. A shell removes the marks, but
-// docker run --env-file, for example, does not.
+// docker run --env-file, for example, does not. The marks repeat those of repl/internal/spelling, which is in a higher layer.
 func isQuoted(cookie string) bool {
 	const marks = "\"'\u201c\u201d\u201e\u2018\u2019\u00ab\u00bb"
 	first, size := utf8.DecodeRuneInString(cookie)

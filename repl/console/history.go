@@ -19,6 +19,7 @@ import (
 	"parking/node/discover"
 	"parking/node/disk/mapped"
 	"parking/repl"
+	"parking/repl/internal/spelling"
 	"parking/repl/prompt"
 	"parking/repl/settings"
 )
@@ -101,7 +102,7 @@ func (h *historyFile) read() (lines []string, err error) {
 	if info.Mode().Perm()&0o200 == 0 {
 		err = cmp.Or(err, fmt.Errorf("%s is read-only; run chmod 600 %s", h.path, shellquote.Join(h.path)))
 	}
-	if decoded, decodeErr := io.ReadAll(repl.DecodeText(bytes.NewReader(text))); decodeErr == nil {
+	if decoded, decodeErr := io.ReadAll(spelling.DecodeText(bytes.NewReader(text))); decodeErr == nil {
 		text = decoded
 	}
 	for line := range strings.Lines(string(text)) {

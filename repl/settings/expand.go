@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"parking/repl"
+	"parking/repl/internal/spelling"
 )
 
 // ErrNoHome means that a path begins with ~, and the variable HOME is not set.
@@ -26,7 +26,7 @@ func (e Env) Expand(typed string) (string, error) {
 	if rest == "" {
 		return path, nil
 	}
-	rest = pathVariable.ReplaceAllStringFunc(repl.Unquote(rest), func(reference string) string {
+	rest = pathVariable.ReplaceAllStringFunc(spelling.Unquote(rest), func(reference string) string {
 		value := e.Get(strings.Trim(reference, "${}"))
 		if value == "" {
 			err = fmt.Errorf("the path %.200q contains %s, which is not set; set it, or write the whole path", typed, reference)
@@ -72,12 +72,16 @@ func splitExisting(path string) (existing, rest string) {
 	return existing, path[len(existing):]
 }
 
+// strayQuote matches a quote at the beginning of a name, or one at the end of a path that has no opening quote.
+var strayQuote = regexp.MustCompile(fmt.Sprintf(`(?:^|/)["'%s]|^[^"%s]*["%s]$`,
+	spelling.DoubleQuotes+spelling.SingleQuotes, spelling.OpeningQuotes, spelling.ClosingQuotes))
+
 // pathMistakes are spellings that hardly anybody wants in the name of a new file.
 var pathMistakes = []struct {
 	pattern *regexp.Regexp
 	problem string
 }{
-	{regexp.MustCompile(`(?:^|/)["'“”„‘’‚«»]|^[^"“„«»]*["”“»]$`), "has a stray quote; put the whole path in plain quotes"},
+	{strayQuote, "has a stray quote; put the whole path in plain quotes"},
 	{regexp.MustCompile("[\\p{Cc}\u00a0\u00ad\u200b\u202f\u2060\ufeff]"), "has an invisible character or a no-break space; type it again"},
 	{regexp.MustCompile(`^[A-Za-z]:[/\\]|%[A-Za-z_]+%`), "is a path of Windows; write it as in ~/lots or /var/lib/parking"},
 	{regexp.MustCompile(`\\`), "has a backslash; separate directories by /, and quote the path to keep its blanks"},

@@ -18,7 +18,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
-	"parking/repl"
+	"parking/repl/internal/spelling"
 )
 
 // Sources maps the name of a setting to the place where the user has set it: "flag --spaces",
@@ -75,7 +75,7 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 		case isSet && (text != "" || name == "cookie"): // keep an empty cookie, which Settings.Check refuses
 			s[name], values = "env "+EnvVariable(name), []string{text}
 			if name == "join" {
-				values = strings.FieldsFunc(repl.Unquote(text), func(r rune) bool { return r == ',' || r == ' ' })
+				values = strings.FieldsFunc(spelling.Unquote(text), func(r rune) bool { return r == ',' || r == ' ' })
 			}
 		case inFile:
 			s[name] = "file " + path
@@ -92,7 +92,7 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 // uiSwitch translates a node's value of PARKING_UI for the sub-commands whose --ui is a switch. "off" turns their page off,
 // too. An address only says where nodes serve theirs, so it counts as not set.
 func uiSwitch(text string) string {
-	switch value := repl.Unquote(text); {
+	switch value := spelling.Unquote(text); {
 	case value == ListenerOff:
 		return "false"
 	case parseListener("ui", value, new(netip.AddrPort)) == nil:
@@ -107,7 +107,7 @@ func setFlag(f *pflag.Flag, values []string) (err error) {
 	// if such a file exists.
 	if kind, _ := pflag.UnquoteUsage(f); kind != "SECRET" && kind != "FILE" && kind != "DIR" {
 		for i, v := range values {
-			values[i] = repl.Unquote(v)
+			values[i] = spelling.Unquote(v)
 		}
 	}
 	if list, ok := f.Value.(pflag.SliceValue); ok {
@@ -184,7 +184,7 @@ func (e Env) UnknownVariables(root *cobra.Command) (notes []string) {
 			inPod && kubernetesVariable.MatchString(name) {
 			continue
 		}
-		hint := repl.DidYouMean(name, known, "parking help config lists them")
+		hint := spelling.DidYouMean(name, known, "parking help config lists them")
 		notes = append(notes, fmt.Sprintf("note: %.60s is no setting; %s", name, hint))
 	}
 	slices.Sort(notes)
@@ -225,12 +225,12 @@ func readConfig(env Env, path string, names []string) (map[string][]string, erro
 	}
 	text, err := os.ReadFile(full)
 	if err == nil {
-		text, err = io.ReadAll(repl.DecodeText(bytes.NewReader(text)))
+		text, err = io.ReadAll(spelling.DecodeText(bytes.NewReader(text)))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the settings: %w", err)
 	}
-	if line, err := repl.CheckLines(text); err != nil {
+	if line, err := spelling.CheckLines(text); err != nil {
 		return nil, Usagef("the settings in %s, line %d: %v", path, line, err)
 	}
 	nodes, err := parseConfig(path, text)
@@ -246,7 +246,7 @@ func readConfig(env Env, path string, names []string) (map[string][]string, erro
 		case !settingName.MatchString(name):
 			return nil, Usagef("%s: a line names no setting; settings are named as the flags are, and set as in spaces: 30", path)
 		case !slices.Contains(names, name):
-			hint := repl.DidYouMean(name, names, "settings are named as the flags are")
+			hint := spelling.DidYouMean(name, names, "settings are named as the flags are")
 			return nil, Usagef("%s: there is no setting %q; %s", path, name, hint)
 		case tag == "!!null" && name == "cookie":
 			values[name] = []string{""} // keep the empty cookie, which Settings.Check refuses
@@ -304,7 +304,7 @@ func configFileError(path string, text []byte, err error) error {
 	}
 	if bytes.ContainsRune(text, '\u00a0') { // YAML treats a no-break space as a letter
 		hint = ", and replace no-break spaces by ordinary ones"
-	} else if bytes.ContainsAny(text, "“”„‘’«»") {
+	} else if spelling.HasQuotes(string(text)) {
 		hint = ", and replace typographic quotes by plain ones"
 	}
 	return Usagef("the settings in %s are no YAML of settings; look at line %s%s", path, line, hint)

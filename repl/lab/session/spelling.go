@@ -8,12 +8,12 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"parking/repl"
+	"parking/repl/internal/spelling"
 )
 
 // readSource reads a script as UTF-8 with \n or \r\n at the ends of its lines. It stops one byte after maxScript.
 func readSource(r io.Reader) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(repl.DecodeText(r), maxScript+1))
+	text, err := io.ReadAll(io.LimitReader(spelling.DecodeText(r), maxScript+1))
 	if bytes.IndexByte(text, '\n') < 0 {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
@@ -21,18 +21,19 @@ func readSource(r io.Reader) ([]byte, error) {
 }
 
 // normalize removes the differences that no reader sees, as a command does with a plate.
-func normalize(text string) string { return norm.NFC.String(repl.VisibleText(text)) }
+func normalize(text string) string { return norm.NFC.String(spelling.VisibleText(text)) }
 
 // longDash matches the long dash into which word processors turn the -- of a flag.
 var longDash = regexp.MustCompile(`(^|[ "])[–—]([a-z])`)
 
 var (
-	doubleQuotes = strings.NewReplacer("“", `"`, "”", `"`, "„", `"`, "«", `"`, "»", `"`)
-	otherMarks   = strings.NewReplacer("‘", "'", "’", "'", "‚", "'", "‑", "-", "–", "-", "—", "-", "−", "-", "…", "...")
+	doubleQuotes = spelling.Replacer(spelling.DoubleQuotes, `"`)
+	singleQuotes = spelling.Replacer(spelling.SingleQuotes, "'")
+	otherMarks   = strings.NewReplacer("‑", "-", "–", "-", "—", "-", "−", "-", "…", "...")
 )
 
 // straighten undoes the quotes, dashes and dots of a word processor. A plate may really contain them, so an expectation
 // counts both as it stands and straightened.
 func straighten(text string) string {
-	return otherMarks.Replace(longDash.ReplaceAllString(doubleQuotes.Replace(text), "$1--$2"))
+	return otherMarks.Replace(longDash.ReplaceAllString(singleQuotes.Replace(doubleQuotes.Replace(text)), "$1--$2"))
 }

@@ -24,6 +24,7 @@ import (
 	"parking/node/event/news"
 	"parking/node/lab/watch"
 	"parking/repl"
+	"parking/repl/internal/spelling"
 	"parking/repl/lab/session"
 	"parking/repl/lab/slides"
 )
@@ -229,7 +230,7 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 	began := time.Now()
 	switch target, start := strings.Join(line.Args, " "), startLine.FindStringSubmatch(line.Text); {
 	case start != nil:
-		target = repl.Unquote(strings.TrimSpace(start[1]))
+		target = spelling.Unquote(strings.TrimSpace(start[1]))
 		err, done = t.nodes.add(ctx, target), target+" has started"
 	case p == nil:
 		return lot.Refuse(lot.Usage, "no node is called %.40s; these run: %s", name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
