@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 
 	"parking/lot"
 	"parking/node/lab/testkit"
+	"parking/repl/internal/lotfile"
 )
 
 // longestVehicle returns a vehicle without conflicts whose line in a saved lot is as long as possible.
@@ -25,16 +27,16 @@ func longestVehicle(i int) lot.Vehicle {
 	return vehicleDocument(lot.Vehicle{Plate: lot.Plate(plate), Entry: entry})
 }
 
-var largestHead = savedLot{Format: savedFormat, Version: savedVersion, Ledger: "crdt", Spaces: lot.MaxSpaces, Gates: lot.MaxGates}
+var largestHead = lotfile.Lot{Format: lotfile.Format, Version: lotfile.Version, Ledger: "crdt", Spaces: lot.MaxSpaces, Gates: lot.MaxGates}
 
 // writtenSize returns the size of a saved lot with the given number of the longest vehicles.
 func writtenSize(count, limit int) (size int, err error) {
-	out := &countingWriter{Writer: io.Discard}
-	err = largestHead.write(out, func(yield func(lot.Vehicle) bool) {
+	out := new(bytes.Buffer)
+	err = largestHead.Write(out, func(yield func(lot.Vehicle) bool) {
 		for i := 0; i < count && yield(longestVehicle(i)); i++ {
 		}
 	}, limit)
-	return out.size, err
+	return out.Len(), err
 }
 
 func TestMillionLongestVehiclesFit(t *testing.T) {
@@ -141,7 +143,7 @@ func TestLargeLotComesBack(t *testing.T) {
 	}
 	slices.SortFunc(vehicles, func(a, b lot.Vehicle) int { return strings.Compare(string(a.Plate), string(b.Plate)) })
 	file := filepath.Join(t.TempDir(), "lot.json")
-	err := streamToFile(file, 0o600, func(w io.Writer) error { return largestHead.write(w, slices.Values(vehicles), MaxSavedLotSize) })
+	err := streamToFile(file, 0o600, func(w io.Writer) error { return largestHead.Write(w, slices.Values(vehicles), MaxSavedLotSize) })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,12 @@ import (
 	"strings"
 
 	"parking/lot"
+	"parking/repl/internal/lotfile"
 	"parking/repl/internal/spelling"
 )
+
+// MaxSavedLotSize is the size in bytes of the largest file that save writes and load reads.
+const MaxSavedLotSize = lotfile.MaxSize
 
 // When a user types "load FILE", the terminal sends the content of the file to the node, because the node cannot open
 // files of the user. In the line that the node receives, fileContentMark and the compressed content in base64 replace
@@ -37,17 +41,17 @@ func sendSavedLot(c *call) (answer, error) {
 	case err != nil: // OpenText explains it
 	case info.IsDir():
 		return answer{}, lot.Refuse(lot.Usage, "%q is a directory; name a file that save has written", name)
-	case info.Size() > MaxSavedLotSize:
-		return answer{}, tooLargeToLoad(name)
+	case info.Size() > lotfile.MaxSize:
+		return answer{}, lotfile.TooLarge(name)
 	}
 	f, err := OpenText("the lot", name, path, false)
 	if err != nil {
 		return answer{}, err
 	}
 	defer f.Close()
-	content := func() io.Reader { return io.NewSectionReader(f, 0, MaxSavedLotSize+1) }
-	if !isSavedLot(spelling.DecodeText(content())) {
-		_, err := readSavedLot(name, content()) // says what the file is instead
+	content := func() io.Reader { return io.NewSectionReader(f, 0, lotfile.MaxSize+1) }
+	if !lotfile.Recognize(spelling.DecodeText(content())) {
+		_, err := lotfile.Read(name, content()) // says what the file is instead
 		return answer{}, err
 	}
 	var b strings.Builder
@@ -92,11 +96,11 @@ func loadLot(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, lot.Refuse(lot.Usage, "the terminal has sent a damaged file: %v", err)
 	}
-	saved, err := readSavedLot(sentFileName, unpacker)
+	saved, err := lotfile.Read(sentFileName, unpacker)
 	if err != nil {
 		return answer{}, err
 	}
-	vehicles := normalizeVehicles(saved.Vehicles, func(plate string) bool { _, in := c.node.Vehicle(lot.Plate(plate)); return in })
+	vehicles := lotfile.Normalize(saved.Vehicles, func(plate string) bool { _, in := c.node.Vehicle(lot.Plate(plate)); return in })
 	r, err := c.node.Load(c.ctx, vehicles, saved.Spaces, saved.Gates)
 	if err != nil {
 		return answer{}, err

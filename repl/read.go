@@ -2,7 +2,6 @@ package repl
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -16,6 +15,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/member"
+	"parking/repl/internal/lotfile"
 	"parking/repl/internal/spelling"
 )
 
@@ -184,31 +184,13 @@ func (c *call) describeComparison(others node.Comparison) (parts []string) {
 
 // writeReading writes the selected vehicles as JSON.
 func writeReading(out io.Writer, name string, r node.Reading, selected selection) {
-	writeVehicleList(out, readingDocument(name, r, nil), "", func(yield func(lot.Vehicle) bool) {
+	lotfile.WriteList(out, readingDocument(name, r, nil), "", func(yield func(lot.Vehicle) bool) {
 		for i, v := range selected.vehicles(r) {
 			if i == selected.limit || !yield(vehicleDocument(v)) {
 				return
 			}
 		}
 	})
-}
-
-// writeVehicleList writes a JSON document that ends with an empty list, and fills this list with the vehicles. It
-// writes lineEnd before each vehicle and at the end of the list. The encoding cannot fail, because the document has
-// only texts, numbers and times.
-func writeVehicleList(out io.Writer, document any, lineEnd string, vehicles iter.Seq[lot.Vehicle]) {
-	const end = "]}\n"
-	var b bytes.Buffer
-	_ = writeJSON(&b, document)
-	fmt.Fprint(out, strings.TrimSuffix(b.String(), end))
-	comma := ""
-	for v := range vehicles {
-		b.Reset()
-		_ = writeJSON(&b, v)
-		fmt.Fprintf(out, "%s%s%s", comma, lineEnd, bytes.TrimSpace(b.Bytes()))
-		comma = ","
-	}
-	fmt.Fprint(out, lineEnd+end)
 }
 
 func readingDocument(name string, r node.Reading, vehicles []lot.Vehicle) object {

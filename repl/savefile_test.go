@@ -15,6 +15,7 @@ import (
 
 	"parking/lot"
 	"parking/node/disk/fulldisk"
+	"parking/repl/internal/lotfile"
 )
 
 // A smallLot is a session whose node has one vehicle.
@@ -129,7 +130,7 @@ func TestSaveAgainAndAgain(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		saved, err := readSavedLot("x", f)
+		saved, err := lotfile.Read("x", f)
 		f.Close()
 		got := mapSlice(saved.Vehicles, func(v lot.Vehicle) string { return string(v.Plate) })
 		if err != nil || !slices.Equal(got, want) || saved.Spaces != 33 || saved.Gates != 11 || saved.Ledger != "raft" || s.SavedDigest != fmt.Sprint(want) {

@@ -1,4 +1,4 @@
-package repl
+package lotfile
 
 import (
 	"bytes"
@@ -16,38 +16,17 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-const (
-	savedFormat  = "parking lot"
-	savedVersion = 1
-)
-
-// MaxSavedLotSize is the size in bytes of the largest file that save writes and load reads. A vehicle without conflicting
-// entries takes at most 181 bytes, so 1,000,000 vehicles always fit.
-const MaxSavedLotSize = 256 << 20
-
-// A savedLot is the content of a file that the command save writes. The fields Format and Version come first, so that
-// people and programs recognize the file.
-type savedLot struct {
-	Format   string        `json:"format"`
-	Version  int           `json:"version"`
-	Saved    time.Time     `json:"saved"`
-	Ledger   string        `json:"ledger"`
-	Spaces   int           `json:"spaces"`
-	Gates    int           `json:"gates"`
-	Vehicles []lot.Vehicle `json:"vehicles"`
-}
-
-// readSavedLot reads a saved lot and checks all values. name is the name of the file, for errors.
-func readSavedLot(name string, r io.Reader) (s savedLot, err error) {
-	content, err := io.ReadAll(io.LimitReader(spelling.DecodeText(r), MaxSavedLotSize+1))
+// Read reads a saved lot and checks all values. name is the name of the file, for errors.
+func Read(name string, r io.Reader) (s Lot, err error) {
+	content, err := io.ReadAll(io.LimitReader(spelling.DecodeText(r), MaxSize+1))
 	if err != nil {
 		return s, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, err)
 	}
-	if len(content) > MaxSavedLotSize {
-		return s, tooLargeToLoad(name)
+	if len(content) > MaxSize {
+		return s, TooLarge(name)
 	}
-	refuse := func(format string, args ...any) (savedLot, error) {
-		return savedLot{}, lot.Refuse(lot.Usage, "%q %s; nothing was loaded", name, fmt.Sprintf(format, args...))
+	refuse := func(format string, args ...any) (Lot, error) {
+		return Lot{}, lot.Refuse(lot.Usage, "%q %s; nothing was loaded", name, fmt.Sprintf(format, args...))
 	}
 	if !beginsLikeSavedLot(content) && !damagedHead.Match(content[:min(len(content), 1<<10)]) {
 		return refuse("%s", describeForeignFile(name, content))
@@ -67,24 +46,24 @@ func readSavedLot(name string, r io.Reader) (s savedLot, err error) {
 	root := gjson.Parse(text)
 	lineOf := func(field string) int { return lineAt(text, findField(root, field).Index) }
 	if !beginsLikeSavedLot(content) {
-		return refuse(`is not a saved lot: line %d lacks "format":%q`, lineOf("format"), savedFormat)
+		return refuse(`is not a saved lot: line %d lacks "format":%q`, lineOf("format"), Format)
 	}
 	content, list := cutVehicles(text, root)
 	// Check the version first, because a file from a newer program may have other fields.
 	var head struct{ Version any }
 	_ = json.Unmarshal(content, &head) // the syntax is right, and every value fits
-	if version, isNumber := head.Version.(float64); isNumber && version != savedVersion {
+	if version, isNumber := head.Version.(float64); isNumber && version != Version {
 		return refuse("has format version %v in line %d, and this program reads version %d; use the version of parking that saved it",
-			version, lineOf("version"), savedVersion)
+			version, lineOf("version"), Version)
 	}
 	var file struct {
-		savedLot
+		Lot
 		Vehicles []json.RawMessage `json:"vehicles"`
 	}
 	if field, err := unmarshalFields(content, &file, "version", "spaces", "gates", "vehicles"); err != nil {
 		return refuse("has an error in line %d: %v", lineOf(field), err)
 	}
-	s = file.savedLot
+	s = file.Lot
 	if err := lot.CheckSpaces(s.Spaces); err != nil {
 		return refuse("has a wrong value in line %d: %v", lineOf("spaces"), err)
 	}
@@ -97,8 +76,9 @@ func readSavedLot(name string, r io.Reader) (s savedLot, err error) {
 	return s, nil
 }
 
-func tooLargeToLoad(name string) error {
-	return lot.Refuse(lot.Usage, "%q is too large: a saved lot has at most %d MiB; nothing was loaded", name, MaxSavedLotSize>>20)
+// TooLarge returns the error for a file above MaxSize.
+func TooLarge(name string) error {
+	return lot.Refuse(lot.Usage, "%q is too large: a saved lot has at most %d MiB; nothing was loaded", name, MaxSize>>20)
 }
 
 // cutVehicles takes the vehicles out of the JSON object in text, and leaves an empty list. So the checks of the other
@@ -119,7 +99,7 @@ func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error
 		var v lot.Vehicle
 		object := []byte(value.Raw)
 		if err = json.Unmarshal(object, &v); err == nil {
-			err = checkSavedVehicle(v)
+			err = checkVehicle(v)
 		}
 		// unmarshalFields is slow. In a valid vehicle, it can only find a fifth field that should be "conflicts".
 		at := value.Index
@@ -141,24 +121,24 @@ func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error
 	return all, nil
 }
 
-// isSavedLot reports whether r begins like a saved lot, even if the rest is damaged. The command save replaces only
+// Recognize reports whether r begins like a saved lot, even if the rest is damaged. The command save replaces only
 // such files, and load reads only such files.
-func isSavedLot(r io.Reader) bool {
+func Recognize(r io.Reader) bool {
 	first, _ := io.ReadAll(io.LimitReader(r, 1<<10))
 	if beginsLikeSavedLot(first) {
 		return true
 	}
-	content, _ := io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(first), r), MaxSavedLotSize))
+	content, _ := io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(first), r), MaxSize))
 	return beginsLikeSavedLot(content) // another program may have put the field "format" behind the vehicles
 }
 
 func beginsLikeSavedLot(content []byte) bool {
 	isObject := bytes.HasPrefix(bytes.TrimSpace(content), []byte("{"))
-	return isObject && gjson.GetBytes(content, "format").Raw == strconv.Quote(savedFormat)
+	return isObject && gjson.GetBytes(content, "format").Raw == strconv.Quote(Format)
 }
 
-// checkSavedVehicle returns an error if a field has a value that is impossible for a vehicle.
-func checkSavedVehicle(v lot.Vehicle) error {
+// checkVehicle returns an error if a field has a value that is impossible for a vehicle.
+func checkVehicle(v lot.Vehicle) error {
 	if _, err := lot.ParsePlate(spelling.NormalizePlate(string(v.Plate), func(string) bool { return false })); err != nil {
 		return err
 	}
@@ -180,9 +160,9 @@ func checkSavedVehicle(v lot.Vehicle) error {
 // maxConflicts limits the conflicting entries of one plate in a saved lot.
 const maxConflicts = 1000
 
-// normalizeVehicles normalizes the plates of checked vehicles in place, as if a user had typed them. The function known
+// Normalize normalizes the plates of checked vehicles in place, as if a user had typed them. The function known
 // reports whether a plate is in the lot.
-func normalizeVehicles(vehicles []lot.Vehicle, known func(plate string) bool) []lot.Vehicle {
+func Normalize(vehicles []lot.Vehicle, known func(plate string) bool) []lot.Vehicle {
 	seen, out := make(map[lot.Plate]bool, len(vehicles)), vehicles[:0]
 	for _, v := range vehicles {
 		v.Plate, _ = lot.ParsePlate(spelling.NormalizePlate(string(v.Plate), known))

@@ -1,4 +1,4 @@
-package repl
+package lotfile
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// This file finds the line and the reason of a fault in a saved lot.
+// This file finds the line and the reason of a mistake in a saved lot.
 
 // damagedHead matches the beginning of a saved lot, even if an editor has changed its quotes, blanks or field "format".
 var damagedHead = regexp.MustCompile(`(?i)format\PL{1,8}parking\PL?lot|spaces["` + spelling.ClosingQuotes + `]\s*:\s*\d`)

@@ -1,36 +1,27 @@
-package repl
+package lotfile
 
 import (
+	_ "embed"
 	"fmt"
-	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"golang.org/x/text/encoding/unicode"
-
-	"parking/lot"
-	"parking/node"
 )
 
 // A saved lot looks like this. If this text has to change, the format needs a new version.
-const exampleLot = `{"format":"parking lot","version":1,"saved":"2026-03-01T12:00:00Z","ledger":"crdt","spaces":20,"gates":4,"vehicles":[
-{"plate":"ABC 123","gate":1,"node":"larry","since":"2026-03-01T11:58:21.5Z","conflicts":[{"gate":2,"node":"gary","since":"2026-03-01T11:58:21Z"}]},
-{"plate":"Ü \"1\"","gate":4,"node":"gary","since":"2026-03-01T11:59:00Z","conflicts":[]}
-]}
-`
+//
+//go:embed testdata/example.json
+var exampleLot string
 
 func TestSavedLot(t *testing.T) {
-	want, err := readSavedLot("x", strings.NewReader(exampleLot))
+	want, err := Read("x", strings.NewReader(exampleLot))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var again strings.Builder
-	if err := want.write(&again, slices.Values(want.Vehicles), MaxSavedLotSize); err != nil || again.String() != exampleLot {
+	if err := want.Write(&again, slices.Values(want.Vehicles), MaxSize); err != nil || again.String() != exampleLot {
 		t.Errorf("%v, written again, the file is\n%s", err, &again)
 	}
 	windows, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(exampleLot, "\n", "\r\n"))
@@ -39,7 +30,7 @@ func TestSavedLot(t *testing.T) {
 	}
 	edited := "\n\t" + strings.Replace(exampleLot, `"vehicles":`, `"Vehicles" : `, 1)
 	for name, text := range map[string]string{"UTF-16": windows, "a byte-order mark": "\ufeff" + exampleLot, "edits": edited} {
-		if got, err := readSavedLot("x", strings.NewReader(text)); err != nil || len(got.Vehicles) != 2 || got.Vehicles[1].Plate != want.Vehicles[1].Plate {
+		if got, err := Read("x", strings.NewReader(text)); err != nil || len(got.Vehicles) != 2 || got.Vehicles[1].Plate != want.Vehicles[1].Plate {
 			t.Errorf("with %s: %v, %+v", name, err, got)
 		}
 	}
@@ -74,7 +65,7 @@ func TestSavedLot(t *testing.T) {
 		if strings.HasPrefix(old, "]") {
 			text = strings.TrimSuffix(exampleLot, old)
 		}
-		_, err := readSavedLot("x", strings.NewReader(text))
+		_, err := Read("x", strings.NewReader(text))
 		if err == nil || !strings.HasPrefix(err.Error(), `"x" `) || !strings.Contains(err.Error(), c.want) ||
 			strings.Contains(err.Error(), "\n") || !strings.HasSuffix(err.Error(), "; nothing was loaded") {
 			t.Errorf("with %s for %s: %v, want %q", c.replacement, old, err, c.want)
@@ -122,7 +113,7 @@ func TestRefusedLotNamesLineAndReason(t *testing.T) {
 	} {
 		for _, end := range []string{"\n", "\r\n", "\r"} {
 			text := strings.ReplaceAll(strings.ReplaceAll(indented, c.old, c.replacement), "\n", end)
-			if _, err := readSavedLot("x", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), c.want) {
+			if _, err := Read("x", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("with %q for %q, and the line end %q: %v, want %s", c.replacement, c.old, end, err, c.want)
 			}
 		}
@@ -150,87 +141,14 @@ func TestFaultAnywhereInLot(t *testing.T) {
 		if r == '"' && !strings.HasSuffix(before, `\`) {
 			isInText = !isInText
 		}
-		if !strings.Contains(before, savedFormat) {
+		if !strings.Contains(before, Format) {
 			continue // load would not recognize the file
 		}
 		for text, want := range cases {
-			if _, err := readSavedLot("x", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
+			if _, err := Read("x", strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), want) {
 				t.Fatalf("%v, want %q for\n%s", err, want, text)
 			}
 		}
-	}
-}
-
-// Two nodes load a lot at the same time. It comes back once, with its conflicts, and the other commands treat its
-// vehicles like any others.
-func TestSaveAndLoad(t *testing.T) {
-	for _, ledger := range []string{"crdt", "raft"} {
-		t.Run(ledger, func(t *testing.T) {
-			dir := t.TempDir()
-			withCluster(t, func(t *testing.T, l *testCluster) {
-				history := withHistory(t)
-				config := func(c *node.Config) { history(c); c.Ledger = ledger }
-				larry, harry := l.start("larry", config), l.start("harry", config)
-				larry.mustExec("await members 2")
-				file, letter := filepath.Join(dir, "lot.json"), filepath.Join(dir, "letter")
-				saved := strings.ReplaceAll(exampleLot, "2026-", "2000-") // virtual time begins in the year 2000
-				for path, text := range map[string]string{file: saved, letter: "Dear Harry"} {
-					if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-						t.Fatal(err)
-					}
-				}
-				run := func(node *terminal, line string) error {
-					out := new(strings.Builder)
-					s := &Shell{Session: node.Engine, Name: node.node.Name(), Out: out, Remarks: out}
-					return s.Exec(t.Context(), line)
-				}
-				mustRun := func(node *terminal, line string) {
-					if err := run(node, line); err != nil {
-						t.Errorf("%s: %v", line, err)
-					}
-				}
-				var loading sync.WaitGroup
-				loading.Go(func() { mustRun(larry, "load "+file) })
-				loading.Go(func() { mustRun(harry, "load "+file) })
-				loading.Wait()
-				mustSave := func(when string) {
-					t.Helper()
-					harry.mustExec("await converged")
-					mustRun(harry, "save "+file)
-					text, err := os.ReadFile(file)
-					if err != nil {
-						t.Fatal(err)
-					}
-					want := saved[strings.Index(saved, "\n"):]
-					if ledger == "raft" {
-						want = strings.Replace(want, `{"gate":2,"node":"gary","since":"2000-03-01T11:58:21Z"}`, "", 1)
-					}
-					if _, vehicles, _ := strings.Cut(string(text), "\n"); "\n"+vehicles != want {
-						t.Errorf("%s, the lot is%s\nwant%s", when, vehicles, want)
-					}
-				}
-				mustSave("after two nodes have loaded it")
-				if err := os.WriteFile(file, []byte(saved), 0o600); err != nil {
-					t.Fatal(err)
-				}
-				larry.mustExec(`track_exit "ABC 123"`)
-				harry.mustExec(`await no vehicle "ABC 123"`)
-				mustRun(harry, "load "+file)
-				mustSave("after an exit and another load")
-				if text := larry.mustExec("verdict"); !strings.HasPrefix(text, "kept") || strings.Contains(text, detailsOption) {
-					t.Errorf("the verdict is\n%s", text)
-				}
-				if text := larry.mustExec("story"); !strings.Contains(text, "> track_entry \"ABC 123\" ") {
-					t.Errorf("the story is\n%s", text)
-				}
-				if err := run(larry, "save "+letter); err == nil || !strings.Contains(err.Error(), "not a saved lot") {
-					t.Errorf("save replaces a letter: %v", err)
-				}
-				if _, _, err := larry.exec("load " + file); err == nil || !strings.Contains(err.Error(), "only a prompt in a terminal") {
-					t.Errorf("without a terminal: %v", err)
-				}
-			})
-		})
 	}
 }
 
@@ -244,118 +162,11 @@ func TestLoadNamesOtherFiles(t *testing.T) {
 		"story.park": {"start larry", "is a scripted session; type parking demo FILE in a terminal to play it"},
 		"utf16.json": {"{\x00\"\x00", "is not a saved lot: this is not text in UTF-8, but perhaps UTF-16 without a byte-order mark; save the file as UTF-8"},
 	} {
-		_, err := readSavedLot(name, strings.NewReader(c.text))
+		_, err := Read(name, strings.NewReader(c.text))
 		if err == nil || !strings.HasPrefix(err.Error(), fmt.Sprintf("%q %s", name, c.want)) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
-	dir := t.TempDir()
-	if err := newTestShell(Options{}).Exec(t.Context(), "load "+dir); err == nil || !strings.Contains(err.Error(), "is a directory; name a file that save has written") {
-		t.Errorf("a directory: %v", err)
-	}
-}
-
-// A program can write the fields of a saved lot in another order. Then save replaces the file, and load reads it.
-func TestSaveReplacesWhatLoadReads(t *testing.T) {
-	fields := strings.Replace(exampleLot, `"format":"parking lot",`, "", 1)
-	file := filepath.Join(t.TempDir(), "lot.json")
-	for text, want := range map[string]bool{
-		exampleLot: true,
-		strings.TrimSuffix(fields, "}\n") + `,"format":"parking lot"}`: true,
-		"\ufeff" + exampleLot:   true,
-		fields:                  false,
-		`{"name":"page"}`:       false,
-		`["parking lot"]`:       false,
-		`{"format":"postcard"}`: false,
-	} {
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		_, loadErr := readSavedLot("x", strings.NewReader(text))
-		saveErr := CheckReplaceable(file, "a saved lot", isSavedLot)
-		if (loadErr == nil) != want || (saveErr == nil) != want {
-			t.Errorf("%.80q: load says %v, and save says %v", text, loadErr, saveErr)
-		}
-	}
-}
-
-// The lot has a vehicle whose plate was typed. A file has the same plate in another Unicode form, and load recognizes
-// it.
-func TestLoadNormalizesPlates(t *testing.T) {
-	dir := t.TempDir()
-	withCluster(t, func(t *testing.T, l *testCluster) {
-		larry := l.start("larry")
-		larry.mustExec(`track_entry "ABC Ü" 1`)
-		load := func(plates ...string) string {
-			vehicles := ""
-			for _, p := range plates {
-				vehicles += fmt.Sprintf(`,{"plate":%q,"gate":1,"node":"larry","since":"2000-01-01T00:00:00Z"}`, p)
-			}
-			file := filepath.Join(dir, "lot.json")
-			text := `{"format":"parking lot","version":1,"spaces":20,"gates":4,"vehicles":[` + strings.TrimPrefix(vehicles, ",") + "]}"
-			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			out := new(strings.Builder)
-			s := &Shell{Session: larry.Engine, Name: "larry", Out: out, Remarks: out}
-			if err := s.Exec(t.Context(), "load "+file); err != nil {
-				t.Errorf("%q: %v", plates, err)
-			}
-			return out.String()
-		}
-		if got := load("ABC U\u0308"); !strings.Contains(got, "0 vehicles loaded, 1 vehicle already in the lot") {
-			t.Errorf("the plate in the lot, decomposed: %s", got)
-		}
-		if got := load(" MO\u0308\u00a01 ", "M\u00d6 1"); !strings.Contains(got, "1 vehicle loaded; 18 of 20 spaces free") {
-			t.Errorf("one new plate in two forms: %s", got)
-		}
-		if got := larry.mustExec("read \"M\u00d6 1\""); strings.Contains(got, "is not in the lot") {
-			t.Errorf("the lot has\n%s", got)
-		}
-	})
-}
-
-// The last of three nodes saves its own copy, and says that it may be old. A node without a lot leaves the old file as
-// it is.
-func TestSaveWithoutMajority(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "lot.json")
-	withCluster(t, func(t *testing.T, l *testCluster) {
-		save := func(n *terminal, f Format) (string, error) {
-			out := new(strings.Builder)
-			s := &Shell{Session: n.Engine, Name: n.node.Name(), Options: Options{Format: f}, Out: out, Remarks: out}
-			err := s.Exec(t.Context(), "save "+file)
-			return out.String(), err
-		}
-		config := func(c *node.Config) { c.Ledger = node.RaftLedger }
-		larry := l.start("larry", config)
-		if text, err := save(larry, Table); lot.CodeOf(err) != lot.Unreachable {
-			t.Errorf("without a lot: %q, %v", text, err)
-		}
-		gary, harry := l.start("gary", config), l.start("harry", config)
-		larry.mustExec("await members 3")
-		larry.mustExec(`track_entry "ABC 123" 1`)
-		if text, err := save(larry, JSON); err != nil || text != `{"ok":true,"stale":false,"age_seconds":0}`+"\n" {
-			t.Errorf("with a majority: %q, %v", text, err)
-		}
-		var document strings.Builder
-		both := &Shell{Session: larry.Engine, Name: "larry", Options: Options{Document: &document}, Out: io.Discard, Remarks: io.Discard}
-		if err := both.Exec(t.Context(), "save "+file); err != nil || document.String() != `{"ok":true,"stale":false,"age_seconds":0}`+"\n" {
-			t.Errorf("the JSON beside the text is %q, %v", document.String(), err) // without the answers to the commands that save runs
-		}
-		gary.crash()
-		harry.crash()
-		time.Sleep(time.Minute)
-		want := "ok   1 vehicle saved in " + file + ", as larry knew the lot 1m00s ago; larry has no majority, so other nodes may have later changes\n"
-		if text, err := save(larry, Table); err != nil || text != want {
-			t.Errorf("without a majority: %q, %v, want %q", text, err, want)
-		}
-		if text, err := save(larry, JSON); err != nil || !strings.HasPrefix(text, `{"ok":true,"stale":true,"age_seconds":6`) {
-			t.Errorf("without a majority: %q, %v", text, err)
-		}
-		if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), `"plate":"ABC 123"`) {
-			t.Errorf("the file contains %q, %v", text, err)
-		}
-	})
 }
 
 // save replaces only files that begin like a saved lot, even if the rest of the file is damaged.
@@ -366,7 +177,7 @@ func TestBeginningOfSavedLot(t *testing.T) {
 		`{"format":"parking"}`: false, `{"format":1}`: false, `{"a":{"format":"parking lot"}}`: false, `{"Format":"parking lot"}`: false,
 		`{"a":tru,"format":"parking lot"}`: true, `Dear Harry, {"format":"parking lot"}`: false,
 	} {
-		if got := isSavedLot(strings.NewReader(text)); got != want {
+		if got := Recognize(strings.NewReader(text)); got != want {
 			t.Errorf("%.60q begins like a saved lot: %v", text, got)
 		}
 	}
