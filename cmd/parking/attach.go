@@ -49,12 +49,12 @@ func attachCommand() *cobra.Command {
 }
 
 func runAttach(ctx context.Context, sig *console.Signals, t settings.TerminalFlags, name, cluster string) error {
-	c, err := console.New(t, sig)
+	terminal, err := console.Open(t, sig)
 	if err != nil {
 		return err
 	}
 	timeout := host.AttachTimeout
-	if c.Interactive() {
+	if t.Interactive() {
 		timeout = 0
 	}
 	client, e, err := host.DialNode(ctx, t.Env, name, cluster, timeout)
@@ -62,11 +62,10 @@ func runAttach(ctx context.Context, sig *console.Signals, t settings.TerminalFla
 		return err
 	}
 	defer client.Close()
-	if c.Interactive() {
+	if t.Interactive() {
 		fmt.Printf("attached to %s %s   cluster %s\nhelp lists commands; quit ends this terminal, not the node\n",
 			e.Name, e.Addr, e.Cluster)
-		c.Shell.Connect = host.ConnectHere(t.Env, e.Cluster)
 	}
-	c.Shell.Session, c.Shell.Name, c.Cluster = client, e.Name, e.Cluster
+	c := console.New(terminal, console.Node{Name: e.Name, Cluster: e.Cluster, Session: client, Connect: host.ConnectHere(t.Env, e.Cluster)})
 	return c.Report(c.Run(ctx))
 }

@@ -2,71 +2,56 @@
 package console
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/term"
-
 	"parking/repl"
 	"parking/repl/prompt"
-	"parking/repl/settings"
 )
+
+// A Node is the node's side of a console.
+type Node struct {
+	Name, Cluster string
+	Session       repl.Session
+	Connect       repl.Connector // reaches the other nodes; only a prompt uses it
+
+	// The other fields are zero if the node runs in another process.
+	Die             func()                               // ends this process
+	LotEnds         func() (vehicles int, digest string) // what gets lost if this node ends, and the digest of its list
+	GatesInGreeting string                               // if the first event says the same, the prompt omits it
+}
 
 // A Console runs commands on a node. The commands come from flags, files, standard input or a prompt.
 type Console struct {
-	settings.TerminalFlags
-	signals         *Signals
-	Shell           *repl.Shell
-	scriptFiles     []*os.File // the files of the flag -f; a nil entry is a named pipe, which runCommands opens later
-	Remarks         *remarkWriter
-	showEvents      atomic.Bool
-	GatesInGreeting string // the greeting's line about gates; if the first event says the same, the prompt omits the event
-
-	Cluster string
-	Die     func() // ends this process; nil if the node runs in another process
-	// LotEnds returns the number of vehicles that get lost if this node ends, and the digest of its list. LotEnds is
-	// nil in an attached terminal.
-	LotEnds      func() (vehicles int, digest string)
+	*Terminal
+	Node
+	Shell        *repl.Shell
+	showEvents   atomic.Bool
 	warnedDigest string // the digest of the lot when offerToKeepLot last warned the user
 }
 
-// New returns a console that is not connected to a node yet.
-func New(t settings.TerminalFlags, sig *Signals) (*Console, error) {
-	c := &Console{TerminalFlags: t, Remarks: new(remarkWriter), signals: sig}
-	opt, err := c.RenderOptions(term.IsTerminal(int(os.Stdout.Fd())) && term.IsTerminal(int(os.Stderr.Fd())))
-	if err != nil {
-		return nil, err
+// New returns a console that connects a terminal to a node.
+func New(t *Terminal, n Node) *Console {
+	c := &Console{Terminal: t, Node: n}
+	c.Shell = &repl.Shell{
+		Session: n.Session,
+		Name:    n.Name,
+		Options: t.options,
+		Out:     os.Stdout,
+		Remarks: os.Stderr,
+		Events:  c.showEvents.Store,
+		Expand:  t.ExpandHome,
 	}
-	for _, name := range c.Files {
-		f, err := openScript(t.Env, name, false)
-		if err != nil {
-			return nil, err
-		}
-		c.scriptFiles = append(c.scriptFiles, f)
+	if t.Interactive() {
+		c.Shell.Connect = n.Connect
 	}
-	c.Shell = &repl.Shell{Options: opt, Out: os.Stdout, Remarks: os.Stderr, Events: c.showEvents.Store, Expand: t.ExpandHome}
-	return c, nil
-}
-
-// openScript opens a file of commands. If wait is false, it returns nil for a named pipe, because opening can block.
-func openScript(env settings.Env, name string, wait bool) (*os.File, error) {
-	path, err := env.Expand(name)
-	if err != nil {
-		return nil, err
-	}
-	if info, err := os.Stat(path); !wait && err == nil && info.Mode()&fs.ModeNamedPipe != 0 {
-		return nil, nil
-	}
-	return repl.OpenText("the commands", name, path, true)
+	return c
 }
 
 // Run runs commands until there are no more or ctx ends. The caller must pass the error to Report.
@@ -193,62 +178,4 @@ func (c *Console) Report(err error) error {
 		repl.WriteFailure(err, c.Shell.Options, os.Stdout, os.Stderr)
 	}
 	return ErrReported
-}
-
-// Signals tells the parts of the program which signals have arrived. cmd/parking creates it.
-type Signals struct {
-	Interrupt chan struct{} // receives a value for each SIGINT at a prompt
-	Resize    chan struct{} // receives a value when the size of the window may have changed
-
-	// If HasCleanup is set, the second signal cancels Hurry instead of ending the process. The program
-	// then cleans up faster. The third signal ends the process.
-	Hurry      context.Context
-	HasCleanup atomic.Bool
-
-	Prompting atomic.Bool            // whether a prompt reads the terminal
-	Restore   atomic.Pointer[func()] // restores terminal modes that parking or tmux has changed; may be nil
-	EndSignal atomic.Int32           // 0 while the program runs, then the signal that ends it, or noSignal
-	Stop      func()                 // ends the handling of signals
-
-	IgnoreBackground func() // lets this process use its terminal while it is in the background of its shell
-}
-
-// noSignal is the value of EndSignal if the program ends without a signal.
-const noSignal = -1
-
-// EndWithoutSignal records that the program ends by itself, so that a later signal does not change the exit code.
-func (s *Signals) EndWithoutSignal() { s.EndSignal.CompareAndSwap(0, noSignal) }
-
-// EndingSignal returns the signal that ends the program, or 0.
-func (s *Signals) EndingSignal() int { return max(0, int(s.EndSignal.Load())) }
-
-// A remarkWriter writes to standard error, or above the prompt if a prompt uses the same terminal. It is safe for
-// concurrent use.
-type remarkWriter struct {
-	mu   sync.Mutex
-	show func(line string) // shows a line above the prompt; nil without a prompt
-}
-
-// Write implements io.Writer. p must consist of whole lines.
-func (w *remarkWriter) Write(p []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock() // keep the lock until the end, so that no prompt appears in the middle of p
-	if w.show == nil {
-		return os.Stderr.Write(p)
-	}
-	for line := range bytes.Lines(p) {
-		w.show(string(bytes.TrimRight(line, "\n")))
-	}
-	return len(p), nil
-}
-
-// redirect makes Write pass each line to the function show instead of standard error. redirect(nil) makes it use
-// standard error again. If standard error is not a terminal, redirect has no effect.
-func (w *remarkWriter) redirect(show func(line string)) {
-	if show != nil && !term.IsTerminal(int(os.Stderr.Fd())) {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.show = show
 }

@@ -75,15 +75,14 @@ func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoClust
 	d.Format = string(repl.Table)
 	for nodes := s.group.Running(); d.KeepNodes && len(nodes) > 0; nodes = s.group.Running() {
 		n := nodes[0]
-		c, err := console.New(d.TerminalFlags, sig)
+		t, err := console.Open(d.TerminalFlags, sig)
 		if err != nil {
 			return err
 		}
-		if c.Interactive() {
+		if t.Interactive() {
 			fmt.Printf("\nthis is a prompt on %s; quit ends all nodes\n", n.Name)
-			c.Shell.Connect = s.connect
 		}
-		c.Shell.Session, c.Shell.Name, c.Cluster = demoSession{n.Client, s}, n.Name, process.Cluster
+		c := console.New(t, console.Node{Name: n.Name, Cluster: process.Cluster, Session: demoSession{n.Client, s}, Connect: s.connect})
 		err = c.Run(ctx)
 		isGone := errors.Is(err, repl.ErrGone) || errors.Is(err, repl.ErrDie)
 		if !isGone || !c.Interactive() {
