@@ -46,8 +46,7 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 	if line.Command == nil {
 		return line.Err
 	}
-	// This check is for lines from live pages. A Shell has already removed the prompts from the lines of terminals.
-	if err := line.checkPrompt(e.Node.Name(), remarks); err != nil {
+	if _, line, err = OwnNode.Route(e.Node.Name(), line, remarks); err != nil { // the page of an earlier version sends prefixes
 		return err
 	}
 	if opt.Ack != nil {

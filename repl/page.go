@@ -15,6 +15,31 @@ import (
 // maxAnswer limits the answers that live pages get, in bytes. A list of all vehicles can be longer.
 const maxAnswer = 1 << 20
 
+// A PageReply is the result of a line that a user has typed on a page.
+type PageReply struct {
+	Node   string   `json:"node,omitempty"` // the node to which the line went
+	Line   string   `json:"line,omitempty"` // what that node got, as its event about the command has it
+	OK     bool     `json:"ok"`
+	Answer string   `json:"answer"` // the text of the error, if the command has failed
+	Code   lot.Code `json:"code,omitempty"`
+}
+
+// ExecFromPage routes a line that was typed on a page with the node at selected. execOn gets it without a prefix.
+func (r Reach) ExecFromPage(
+	ctx context.Context, at, typed string, execOn func(ctx context.Context, node, line string) (answer string, code lot.Code),
+) PageReply {
+	var note strings.Builder
+	name, line, err := r.Route(at, Parse(typed), &note)
+	if err != nil {
+		return PageReply{Node: at, Line: typed, Answer: Plain(err), Code: lot.CodeOf(err)}
+	}
+	answer, code := execOn(ctx, name, line.Text)
+	if code == "" {
+		answer = note.String() + answer
+	}
+	return PageReply{Node: name, Line: line.Text, OK: code == "", Answer: answer, Code: code}
+}
+
 // ExecForPage returns a function that runs the commands which users type on live pages. It passes each command to exec,
 // which is the method Exec of a Session.
 func ExecForPage(exec func(context.Context, CommandLine, Options, io.Writer, io.Writer) error, die func(why string)) node.Exec {

@@ -1,8 +1,6 @@
 package repl
 
 import (
-	"fmt"
-	"io"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -20,7 +18,7 @@ const lineEnds = "\r\n\u0085\u2028\u2029"
 // A CommandLine is a line that Parse has split into a command and its arguments.
 type CommandLine struct {
 	Text    string   // the line as typed, but without a pasted prompt, and with words in place of a function call
-	Prompt  string   // the node whose prompt was pasted with the command, as in "larry> read"; usually empty
+	Prompt  string   // the prefix of a line such as "larry> read"; usually empty. See Reach.Route
 	Command *Command // nil if the line has no words, or no valid command
 	Args    []string // the arguments without quotes
 	Err     error    // why the line is not a valid command; usually nil
@@ -36,10 +34,13 @@ func Parse(text string) CommandLine {
 	if err == nil && line.name != "" {
 		line.Command, err = findCommand(line.name)
 	}
-	if err != nil {
-		return CommandLine{Text: text, Err: err}
+	if err == nil {
+		return line
 	}
-	return line
+	if line.Prompt != "" {
+		_, text = cutPrompt(text) // not line.Text: a node must find the same error in it
+	}
+	return CommandLine{Text: text, Prompt: line.Prompt, Err: err}
 }
 
 // Name returns the name of the line's command, or "" if the line has no valid command.
@@ -82,7 +83,7 @@ func parse(line string) (l CommandLine, err error) {
 	}
 	l.Prompt, line = cutPrompt(line)
 	if line, err = rewriteCall(line); err != nil {
-		return CommandLine{}, err
+		return l, err
 	}
 	l.Text = line
 	for at := 0; ; {
@@ -93,47 +94,19 @@ func parse(line string) (l CommandLine, err error) {
 		text, quoted, n, err := nextWord(line[at:])
 		switch {
 		case err != nil:
-			return CommandLine{}, err
+			return l, err
 		case strings.HasSuffix(line[at:at+n], ";") && beginsCommand(line[at+n:]):
-			return CommandLine{}, lot.Refuse(lot.Usage, "a line holds one command; write what follows the semicolon on a line of its own")
+			return l, lot.Refuse(lot.Usage, "a line holds one command; write what follows the semicolon on a line of its own")
 		case text == "" && !quoted: // only a comma, a semicolon or invisible characters
 		case l.name != "":
 			l.Args, l.offsets, l.quoted = append(l.Args, text), append(l.offsets, at), quoted
 		case text == "":
-			return CommandLine{}, lot.Refuse(lot.Usage, "unknown command %s; help lists the commands", line[at:at+n])
+			return l, lot.Refuse(lot.Usage, "unknown command %s; help lists the commands", line[at:at+n])
 		default:
 			l.name = text
 		}
 		at += n
 	}
-}
-
-// cutPrompt splits a pasted line such as "larry> read" into the name of the node and the command. The name is empty
-// if the line does not begin with a prompt. If the line begins with several prompts, because the user has pasted and
-// copied it more than once, cutPrompt returns the last name.
-func cutPrompt(line string) (node, rest string) {
-	for {
-		begin := strings.TrimLeftFunc(line, spelling.IsBlank)
-		name, after, isPrompt := strings.Cut(begin, ">")
-		next, _ := utf8.DecodeRuneInString(after)
-		if !isPrompt || !lot.ValidName(name) || after != "" && !unicode.IsSpace(next) {
-			return node, line
-		}
-		node, line = name, strings.TrimLeftFunc(after, unicode.IsSpace)
-	}
-}
-
-// checkPrompt prints a remark if the prompt of another node was pasted with the command, because the command runs on
-// this node. It refuses a command that would end this node, because the user probably means the other one.
-func (l CommandLine) checkPrompt(node string, remarks io.Writer) error {
-	if l.Prompt == "" || l.Prompt == node {
-		return nil
-	}
-	if l.Name() == "quit" || l.Name() == "kill-node" && len(l.Args) == 0 {
-		return lot.Refuse(lot.Usage, "%s> is the prompt of another node; leave it out to end %s", l.Prompt, node)
-	}
-	_, err := fmt.Fprintf(remarks, "note: %s> is the prompt of another node; the command runs on %s\n", l.Prompt, node)
-	return err
 }
 
 // nextWord reads the first word of s. quoted is true if a part of the word was in quotes. n is the length of the word

@@ -19,7 +19,12 @@ var quitCommand = &Command{
 	runAtTerminal: quit,
 }
 
-func quit(*call) (answer, error) { return answer{document: success}, ErrQuit }
+func quit(c *call) (answer, error) {
+	if c.shell.isGuest { // ErrQuit would end the terminal's own node
+		return answer{}, lot.Refuse(lot.Usage, "quit works only at %s's own prompt; from here, %[1]s> kill-node ends it", c.shell.Name)
+	}
+	return answer{document: success}, ErrQuit
+}
 
 var clearCommand = &Command{
 	Name:          "clear",

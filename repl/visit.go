@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"parking/lot"
 )
 
 // A Connector connects a terminal to another node. The caller must call disconnect after its last command.
@@ -18,10 +16,12 @@ type visit struct {
 	disconnect func()
 }
 
-// leavesHome reports whether the line begins with the prompt of another node, and the terminal can reach other nodes.
-// A file runs all its commands on one node.
-func (s *Shell) leavesHome(line CommandLine) bool {
-	return s.Connect != nil && s.sourceDepth == 0 && line.Prompt != "" && line.Prompt != s.Name
+// reach returns the nodes that a prefix reaches now. A file runs all its commands on one node.
+func (s *Shell) reach() Reach {
+	if s.Connect == nil || s.sourceDepth > 0 {
+		return OwnNode
+	}
+	return AnyNode
 }
 
 // moveTo moves the prompt to another node, until the user types quit.
@@ -53,17 +53,14 @@ func (s *Shell) Return() bool {
 
 // execOn runs a single command on another node.
 func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error {
-	if line.Name() == "quit" {
-		return lot.Refuse(lot.Usage, "quit works only at %s's own prompt; from here, %[1]s> kill-node ends it", node)
-	}
 	session, disconnect, err := s.Connect(ctx, node)
 	if err != nil {
 		return err
 	}
 	defer disconnect()
-	ownSession, ownName := s.Session, s.Name
-	s.Session, s.Name = session, node
-	defer func() { s.Session, s.Name = ownSession, ownName }()
+	ownSession, ownName, wasGuest := s.Session, s.Name, s.isGuest
+	s.Session, s.Name, s.isGuest = session, node, true
+	defer func() { s.Session, s.Name, s.isGuest = ownSession, ownName, wasGuest }()
 	if err = s.exec(ctx, line); errors.Is(err, ErrDie) {
 		return nil // the other node has died, and not the node of this terminal
 	}

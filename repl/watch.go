@@ -46,7 +46,7 @@ func repeatCommand(c *call) (answer, error) {
 	line := Parse(command)
 	err := line.Err
 	switch {
-	case command == "":
+	case line.Command == nil && err == nil: // also a prefix alone, which would move the prompt
 		err = lot.Refuse(lot.Usage, "missing argument: watch needs a command, for example watch 500ms gates")
 	case every < minWatchInterval:
 		err = lot.Refuse(lot.Usage, "every %v is too often; %v is the least", every, minWatchInterval)

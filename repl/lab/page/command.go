@@ -10,17 +10,11 @@ import (
 	"unicode/utf8"
 
 	"parking/lot"
+	"parking/repl"
 )
 
 // maxCommand is the maximum size of a request with a command, in bytes.
 const maxCommand = 64 << 10
-
-// A reply is the answer to a command. If the command failed, Answer is the text of the error.
-type reply struct {
-	OK     bool     `json:"ok"`
-	Answer string   `json:"answer"`
-	Code   lot.Code `json:"code,omitempty"`
-}
 
 // serveCommand runs a command at the prompt of a node.
 func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request) {
@@ -28,9 +22,9 @@ func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request) {
 	if !readRequest(w, r, &req, `a command is {"node": NAME, "line": COMMAND} in UTF-8`) {
 		return
 	}
-	answer, code := s.Cluster().ExecOn(r.Context(), req.Node, req.Line)
+	reply := s.Reach.ExecFromPage(r.Context(), req.Node, req.Line, s.Cluster().ExecOn)
 	s.extendWriteDeadline(w)
-	writeJSON(w, http.StatusOK, reply{code == "", answer, code})
+	writeJSON(w, http.StatusOK, reply)
 }
 
 // readRequest reads the JSON document of a request. If it is wrong, readRequest answers with the usage and returns false.
@@ -59,7 +53,7 @@ func (s *Server) extendWriteDeadline(w http.ResponseWriter) {
 }
 
 func writeRefusal(w http.ResponseWriter, status int, why string) {
-	writeJSON(w, status, reply{Answer: why, Code: lot.Usage})
+	writeJSON(w, status, repl.PageReply{Answer: why, Code: lot.Usage})
 }
 
 // serveStory answers with a scripted session that repeats what has happened in the cluster. The browser saves the

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/repl"
 )
 
 func TestCommand(t *testing.T) {
@@ -22,20 +23,20 @@ func TestCommand(t *testing.T) {
 	for _, c := range []struct {
 		body   string
 		status int
-		want   reply
+		want   repl.PageReply
 	}{
-		{`{"node":"larry","line":"heal"}`, 200, reply{OK: true, Answer: "nothing to heal\n"}},
-		{`{"node":"larry","line":"hael"}`, 200, reply{Answer: "unknown command", Code: lot.Usage}},
-		{`{"node":"moe","line":"heal"}`, 200, reply{Answer: "no node is called moe", Code: lot.Unreachable}},
-		{`{"node":"larry","line":` + "\"track_entry \xff 1\"}", 400, reply{Code: lot.Usage}},
-		{`{"node":"larry","line":7}`, 400, reply{Code: lot.Usage}},
-		{`{"node":"larry","line":"heal"} more`, 400, reply{Code: lot.Usage}},
-		{`heal`, 400, reply{Code: lot.Usage}},
-		{``, 400, reply{Code: lot.Usage}},
-		{`{"line":"` + strings.Repeat("x", maxCommand) + `"}`, 413, reply{Code: lot.Usage}},
+		{`{"node":"larry","line":"heal"}`, 200, repl.PageReply{Node: "larry", Line: "heal", OK: true, Answer: "nothing to heal\n"}},
+		{`{"node":"larry","line":"hael"}`, 200, repl.PageReply{Node: "larry", Line: "hael", Answer: "unknown command", Code: lot.Usage}},
+		{`{"node":"moe","line":"heal"}`, 200, repl.PageReply{Node: "moe", Line: "heal", Answer: "no node is called moe", Code: lot.Unreachable}},
+		{`{"node":"larry","line":` + "\"track_entry \xff 1\"}", 400, repl.PageReply{Code: lot.Usage}},
+		{`{"node":"larry","line":7}`, 400, repl.PageReply{Code: lot.Usage}},
+		{`{"node":"larry","line":"heal"} more`, 400, repl.PageReply{Code: lot.Usage}},
+		{`heal`, 400, repl.PageReply{Code: lot.Usage}},
+		{``, 400, repl.PageReply{Code: lot.Usage}},
+		{`{"line":"` + strings.Repeat("x", maxCommand) + `"}`, 413, repl.PageReply{Code: lot.Usage}},
 	} {
 		r := p.request("POST", "/ui/command", c.body)
-		var got reply
+		var got repl.PageReply
 		if err := json.Unmarshal([]byte(r.body), &got); err != nil {
 			t.Errorf("%.50s: %v in %s", c.body, err, r.body)
 		}

@@ -20,6 +20,7 @@ import (
 	"parking/lot"
 	"parking/node/core/wait"
 	"parking/node/lab/watch"
+	"parking/repl"
 )
 
 //go:embed static/*.html static/*.css static/*.js
@@ -37,7 +38,7 @@ func Files() fs.FS {
 // A Cluster gives the page the events of all nodes, and runs the commands that users type on the page.
 type Cluster interface {
 	Hub() *watch.Hub
-	// ExecOn runs a command at the prompt of a node. If the command fails, answer is the text of the error.
+	// ExecOn runs a line without a prefix on a node. If the command fails, answer is the text of the error.
 	ExecOn(ctx context.Context, node, line string) (answer string, code lot.Code)
 	// Story returns a scripted session that repeats what has happened in the cluster.
 	Story(context.Context) (string, error)
@@ -62,6 +63,8 @@ type Server struct {
 	// LocalIP is the IP address in the addresses with a ticket. New takes it from the page's address. Set it to loopback
 	// if the page listens there, too: tickets work only from loopback and from LocalIP.
 	LocalIP netip.Addr
+	// Reach says whether a prefix such as "gary>" can choose another node than the selected one.
+	Reach repl.Reach
 
 	cluster atomic.Pointer[Cluster]
 	info    atomic.Pointer[Info]

@@ -1,6 +1,10 @@
 package page
 
-import "net/http"
+import (
+	"net/http"
+
+	"parking/repl"
+)
 
 // A Presenter is a Cluster whose process plays a session for the viewers of the page.
 type Presenter interface {
@@ -24,5 +28,5 @@ func (s *Server) serveNext(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	presenter.Next(req.Slide, req.Text)
-	writeJSON(w, http.StatusOK, reply{OK: true})
+	writeJSON(w, http.StatusOK, repl.PageReply{OK: true})
 }

@@ -57,6 +57,7 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 	}
 	var address string
 	s.server, address = host.NewPageServer(l, netip.Addr{}, s, page.Info{Node: "parking demo", Version: version, Faults: true})
+	s.server.Reach = repl.AnyNode
 	serving, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	opened := s.server.Opened()
@@ -92,7 +93,7 @@ func (s *demoCluster) runHub(ctx context.Context) (stop func()) {
 // Hub returns the hub that merges the events of all nodes.
 func (s *demoCluster) Hub() *watch.Hub { return s.Presentation.Hub }
 
-// ExecOn runs a command of the page at the prompt of a node.
+// ExecOn implements page.Cluster.
 func (s *demoCluster) ExecOn(ctx context.Context, node, typed string) (string, lot.Code) {
 	return repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 		return s.exec(ctx, node, line, opt, out, remarks)
@@ -112,17 +113,20 @@ func (s *demoCluster) Story(ctx context.Context) (string, error) {
 	return text, nil
 }
 
-// exec runs a command that a user has typed at the prompt of a node. This process has started the nodes, so it runs
-// restart and quit itself.
+// exec runs a line on the node that repl.Reach.Route has chosen. This process has started the nodes, so it runs restart and
+// quit itself.
 func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
-	command, target, n := line.Name(), strings.Join(line.Args, " "), s.group.Find(node)
-	runs := n != nil && !n.Exited()
+	n, err := s.find(node)
+	if err != nil {
+		return err
+	}
+	command, target, runs := line.Name(), strings.Join(line.Args, " "), !n.Exited()
 	switch {
 	case command == "restart" && target == node && runs:
 		return lot.Refuse(lot.Refused, "%s does not restart itself; type restart %[1]s at another node", node)
 	case command == "restart" && s.group.Find(target) != nil:
 		return s.change(ctx, line, out, target+" starts again", func(ctx context.Context) error { return s.group.Restart(ctx, target) })
-	case command == "quit" && runs && (line.Prompt == "" || line.Prompt == node):
+	case command == "quit" && len(line.Args) == 0 && runs:
 		return s.change(ctx, line, out, node+" has left", func(ctx context.Context) error { return n.End(ctx, syscall.SIGTERM) })
 	case command == "resume" && target == node: // a paused node cannot run this command, so another node does
 		for _, other := range s.group.Running() {
@@ -131,7 +135,7 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 			}
 		}
 	}
-	if n == nil || n.Exited() {
+	if n.Exited() {
 		return lot.Refuse(lot.Unreachable, "%s does not run; restart %[1]s starts it again", node)
 	}
 	// A command may take minutes, so the call of Exec has no time limit. First make sure that the node answers at all: a
@@ -142,6 +146,14 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 		return lot.Refuse(lot.Unreachable, "%s does not answer; if it is paused, type resume %[1]s", n.Name)
 	}
 	return n.Client.Exec(ctx, line, opt, out, remarks)
+}
+
+// find returns the latest process of a node.
+func (s *demoCluster) find(node string) (*process.Node, error) {
+	if n := s.group.Find(node); n != nil {
+		return n, nil
+	}
+	return nil, lot.Refuse(lot.Usage, "this demo has no node called %.40s", node)
 }
 
 // change runs a command that starts or ends a node, and prints what it has done.

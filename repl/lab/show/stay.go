@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"parking/lot"
 	"parking/repl"
 	"parking/repl/attach"
 	"parking/repl/console"
@@ -104,9 +103,9 @@ func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoClust
 
 // connect connects a prompt to another node of the demo. It implements repl.Connector.
 func (s *demoCluster) connect(_ context.Context, node string) (repl.Session, func(), error) {
-	n := s.group.Find(node)
-	if n == nil {
-		return nil, nil, lot.Refuse(lot.Usage, "this demo has no node called %s", node)
+	n, err := s.find(node)
+	if err != nil {
+		return nil, nil, err
 	}
 	return demoSession{n.Client, s}, func() {}, nil
 }

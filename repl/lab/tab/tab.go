@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -55,8 +54,7 @@ type Input struct {
 type reply struct {
 	Kind   string `json:"kind"`
 	Number int    `json:"number"`
-	OK     bool   `json:"ok"`
-	Answer string `json:"answer"`
+	repl.PageReply
 
 	// These fields answer measure.
 	Figures [][2]string     `json:"figures,omitempty"` // the meaning and the value of each figure, for people
@@ -169,7 +167,7 @@ func (t *Tab) Run(ctx context.Context, inputs <-chan Input) {
 }
 
 func newReply(number int, err error) reply {
-	r := reply{Kind: "reply", Number: number, OK: err == nil}
+	r := reply{Kind: "reply", Number: number, PageReply: repl.PageReply{OK: err == nil}}
 	if err != nil {
 		r.Answer = repl.Plain(err)
 	}
@@ -180,14 +178,7 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 	<-t.ready
 	switch in.Kind {
 	case "command":
-		if repl.Parse(in.Line).Name() == "ui" {
-			t.emit(newReply(in.Number, errors.New("this page is the live page of these nodes; its menu has a link to this run")))
-			return
-		}
-		answer, code := repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
-			return t.exec(ctx, cmp.Or(line.Prompt, in.Node), line, opt, out, remarks)
-		}, func(string) {})(ctx, in.Line) // the function is empty, because a process ends itself after kill-node
-		t.emit(reply{Kind: "reply", Number: in.Number, OK: code == "", Answer: answer})
+		t.emit(reply{Kind: "reply", Number: in.Number, PageReply: repl.AnyNode.ExecFromPage(ctx, in.Node, in.Line, t.execOn)})
 	case "measure":
 		figures, err := t.measure(ctx)
 		r := newReply(in.Number, err)
@@ -217,10 +208,20 @@ func (t *Tab) measure(ctx context.Context) (session.Figures, error) {
 	return figures, err
 }
 
-// startLine matches the command start, which only a tab has. The group is its argument.
-var startLine = regexp.MustCompile(`^\s*(?:[a-z0-9-]+>\s*)?start(\s.*)?$`)
+// execOn runs a line without a prefix on a node.
+func (t *Tab) execOn(ctx context.Context, name, typed string) (answer string, code lot.Code) {
+	if repl.Parse(typed).Name() == "ui" {
+		return "this page is the live page of these nodes; its menu has a link to this run", lot.Refused
+	}
+	return repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+		return t.exec(ctx, name, line, opt, out, remarks)
+	}, func(string) {})(ctx, typed) // the function is empty, because a process ends itself after kill-node
+}
 
-// exec runs a command that the user has typed at the prompt of a node. A node cannot start another one, or restart,
+// startLine matches the command start, which only a tab has. The group is its argument.
+var startLine = regexp.MustCompile(`^\s*(?:[a-z0-9-]+>)?start(\s.*)?$`)
+
+// exec runs a command on a node. A node cannot start another one, or restart,
 // pause or end itself, so exec does that for it.
 func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	p := t.nodes.find(name)
@@ -232,14 +233,14 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 	case start != nil:
 		target = spelling.Unquote(strings.TrimSpace(start[1]))
 		err, done = t.nodes.add(ctx, target), target+" has started"
+		p = cmp.Or(p, t.nodes.find(target))
 	case p == nil:
 		return lot.Refuse(lot.Usage, "no node is called %.40s; these run: %s", name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
 	case line.Name() == "restart" && (target == name || !p.runs() || t.nodes.isDead(target)): // also with --no-faults
 		err, done = t.nodes.restart(ctx, target), target+" starts again"
 	case line.Name() == "pause" && len(line.Args) > 0 && line.Args[0] == name && len(others) > 0:
-		line.Prompt = "" // a node cannot pause itself
-		return others[0].Exec(ctx, line, opt, out, remarks)
-	case line.Name() == "quit" && p.runs():
+		return others[0].Exec(ctx, line, opt, out, remarks) // a node cannot pause itself
+	case line.Name() == "quit" && len(line.Args) == 0 && p.runs():
 		err, done = t.nodes.End(ctx, name, session.Leave), name+" has left"
 	default:
 		return p.Exec(ctx, line, opt, out, remarks)

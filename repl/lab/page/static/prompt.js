@@ -28,22 +28,21 @@ export class Prompt {
     $('#answer').hidePopover();
     this.page.goLive();
     this.page.follow(null);
-    const own = this.own = { node, line, isPending: true };
+    const own = this.own = { node, line, isPending: true, heard: [] }; // heard: the events that come before the reply
     const reply = await this.page.stream.command(node, line);
-    Object.assign(own, reply, { isPending: false });
-    if (!own.isHeard) this.answered = own;
+    Object.assign(own, reply, { isPending: false }); // the reply names the node that has run the line, which a prefix may choose
+    if (!own.heard.some(event => isAbout(own, event))) this.answered = own;
     this.page.isDirty = true;
-    if (isTyped && reply.ok && line !== 'verdict' && countLines(reply.answer) > 1) this.open(own);
+    if (isTyped && reply.ok && own.line !== 'verdict' && countLines(reply.answer) > 1) this.open(own);
   }
 
   /** Takes a command event. The event has only the beginning of a long answer, but this page knows its own answers. */
   hear(event) {
     event.answer ??= ''; // the server leaves out an empty answer, and the one of the command ui, which has the key
-    const isAbout = command => command?.node === event.node && command.line === event.line;
-    if (isAbout(this.answered)) {
+    if (isAbout(this.answered, event)) {
       event.answer = this.answered.answer;
       this.answered = null;
-    } else if (isAbout(this.own)) this.own.isHeard = true;
+    } else this.own?.heard.push(event);
     if (this.own && !this.own.isPending) this.own = null;
   }
 
@@ -98,6 +97,8 @@ export class Prompt {
     this.input.value = this.lines[next] ?? this.draft;
   }
 }
+
+const isAbout = (command, event) => command?.node === event.node && command.line === event.line;
 
 const countLines = text => text.trim().split('\n').length;
 

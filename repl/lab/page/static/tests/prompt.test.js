@@ -97,6 +97,20 @@ test('prompt: commands of other users do not mix with those of this page', async
   }
 });
 
+test('prompt: a line with a prefix stands under the node that has run it', async () => {
+  const hear = answer => c.add({ kind: 'command', node: 'gary', line: 'read', ok: true, answer, sent: c.at });
+  browser.answers.command = () => reply('{"node":"gary","line":"read","ok":true,"answer":"the whole answer"}');
+  for (const isEventFirst of [true, false]) {
+    type('gary> read');
+    if (isEventFirst) hear('the who');
+    await browser.settle();
+    if (!isEventFirst) hear('the who');
+    equal(shown(), 'gary> readthe whole answer', 'the command of this page');
+    hear('later');
+    equal(shown(), 'gary> readlater', 'the same command of another user');
+  }
+});
+
 test('prompt: the arrow keys go through the earlier lines, and back to the draft', async () => {
   browser.answers.command = () => reply('{"ok":true,"answer":""}');
   for (const text of ['one', 'two', 'two']) type(text);

@@ -1,0 +1,154 @@
+package main
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"parking/node/lab/testkit"
+)
+
+// The kinds of entrances. They index the outcomes of a row.
+const (
+	terminalPrompt = iota
+	oneNode        // scripts, sessions, and a node's own page
+	clusterPage    // the demo's page, and the tab
+)
+
+var entrances = []struct {
+	name     string
+	kind     int
+	open     func(*testHost) seat
+	quit     string // the fate after a quit that is meant for larry
+	restarts bool   // the command restart can start a node
+}{
+	{"own prompt", terminalPrompt, openOwnPrompt, "-larry", false},
+	{"attach", terminalPrompt, openAttach, "", false},
+	{"stay", terminalPrompt, openStay, "-larry -gary", true},
+	{"-c", oneNode, openScript("-c"), "", false},
+	{"-f", oneNode, openScript("-f"), "", false},
+	{"stdin", oneNode, openScript(""), "", false},
+	{"source", oneNode, openSource, "", false},
+	{"session", oneNode, openSession, "-larry", false},
+	{"larry's page", oneNode, openPageOf("larry"), "", false},
+	{"gary's page", oneNode, openPageOf("gary"), "", false},
+	{"demo's page", clusterPage, openDemoPage, "-larry", true},
+	{"tab", clusterPage, openTab, "-larry", true},
+}
+
+// An outcome is a pattern for what the user sees, and the fate of the nodes: -gary ends, +gary starts again.
+type outcome struct{ seen, fate string }
+
+const asEntrance = "?" // the fate that the entrance has for quit
+
+func everywhere(o outcome) [3]outcome { return [3]outcome{o, o, o} }
+
+var (
+	readByLarry = outcome{"crdt on larry", ""}
+	readByGary  = outcome{"crdt on gary", ""}
+	readAnyway  = outcome{"another node; the command runs on larry.*crdt on larry", ""}
+	larryDies   = outcome{"larry dies", "-larry"}
+	garyDies    = outcome{"gary dies", "-gary"}
+	spared      = outcome{"leave it out to end larry", ""}
+	noSuchNode  = outcome{"moe does not run|no node (is )?called moe", ""}
+	deadNode    = outcome{"harry does not run", ""}
+	noQuit      = outcome{"quit works only at gary's own prompt", ""}
+	noTerminal  = outcome{"works only at a prompt", ""}
+	wrapped     = outcome{spared.seen + "|" + noTerminal.seen, ""}
+	startsAgain = "starts again|starts it|starts the node"
+)
+
+// routes has the outcomes of lines typed at larry, for each kind of entrance. FILE contains quit.
+var routes = []struct {
+	line     string
+	outcomes [3]outcome
+}{
+	{"read", everywhere(readByLarry)},
+	{"larry> read", everywhere(readByLarry)},
+	{"gary> read", [3]outcome{readByGary, readAnyway, readByGary}},
+	{"moe> read", [3]outcome{noSuchNode, readAnyway, noSuchNode}},
+	{"harry> read", [3]outcome{deadNode, readAnyway, deadNode}},
+	{"larry> gary> read", [3]outcome{readByGary, readAnyway, readByGary}},
+	{"gary> larry> read", everywhere(readByLarry)},
+
+	{"moe> kill-node", [3]outcome{noSuchNode, spared, noSuchNode}},
+	{"harry> kill-node", [3]outcome{deadNode, spared, deadNode}},
+	{"gary> kill-node", [3]outcome{garyDies, spared, garyDies}},
+	{`gary> kill-node ""`, [3]outcome{garyDies, spared, garyDies}},
+	{"larry> gary> kill-node", [3]outcome{garyDies, spared, garyDies}},
+	{"gary> watch 50ms kill-node", [3]outcome{garyDies, wrapped, noTerminal}},
+	{"watch 50ms gary> kill-node", [3]outcome{garyDies, wrapped, noTerminal}},
+	{"gary> kill-node larry", everywhere(outcome{"", "-larry"})},
+	{"larry> kill-node", everywhere(larryDies)},
+
+	{"quit gary", everywhere(outcome{"quit takes none", ""})},
+	{"moe> quit", [3]outcome{noSuchNode, spared, noSuchNode}},
+	{"harry> quit", [3]outcome{{deadNode.seen + "|works only at harry's", ""}, spared, deadNode}},
+	{"gary> watch quit", [3]outcome{noQuit, wrapped, noTerminal}},
+	{"gary> source FILE", [3]outcome{noQuit, wrapped, noTerminal}},
+	{"gary> quit", [3]outcome{noQuit, spared, {"gary has left", "-gary"}}},
+	{"larry> quit", everywhere(outcome{"", asEntrance})},
+
+	{"moe> restart gary", [3]outcome{noSuchNode, {startsAgain, ""}, noSuchNode}},
+	{"larry> restart gary", everywhere(outcome{startsAgain, "+gary"})},
+	{"gary> restart harry", everywhere(outcome{startsAgain, "+harry"})},
+
+	{"larry>", everywhere(outcome{})},
+	{"moe>", [3]outcome{noSuchNode, {}, noSuchNode}},
+	{"gary>", [3]outcome{{"this prompt is on gary now", ""}}},
+}
+
+// A line runs on the node that the manual names, and never ends another node than the one that its user means.
+func TestEveryEntrance(t *testing.T) {
+	for _, e := range entrances {
+		t.Run(e.name, func(t *testing.T) {
+			shared, open := newHost(t), (*seat)(nil)
+			for _, r := range routes {
+				want := r.outcomes[e.kind]
+				usesUp := want.fate != "" || e.name == "session"
+				switch {
+				case want.fate == asEntrance:
+					want.fate = e.quit
+				case strings.HasPrefix(want.fate, "+") && !e.restarts:
+					want.fate, usesUp = "", e.name == "session"
+				}
+				if !usesUp && open == nil {
+					open = new(e.open(hostWithin(t, shared)))
+				}
+				t.Run(r.line, func(t *testing.T) {
+					s := open
+					if usesUp {
+						s = new(e.open(hostWithin(t, shared)))
+					}
+					s.check(t, strings.Replace(r.line, "FILE", shared.write("ending", "quit"), 1), want)
+				})
+			}
+		})
+	}
+}
+
+// hostWithin returns a host like h for the test t, with directories of its own.
+func hostWithin(t *testing.T, h *testHost) *testHost {
+	dir := testkit.ShortDir(t)
+	return &testHost{t, dir, append(slices.Clone(h.env), "TMPDIR="+dir, "PARKING_RUNTIME_DIR="+dir+"/run")}
+}
+
+func (s *seat) check(t *testing.T, line string, want outcome) {
+	before, pattern := s.running(), regexp.MustCompile(want.seen)
+	seen, fate := s.enter(line), ""
+	if !testkit.Poll(testkit.Patience, func() bool {
+		var changes []string
+		after := s.running()
+		for _, name := range []string{"larry", "gary", "harry"} {
+			if after[name] != before[name] {
+				changes = append(changes, map[bool]string{true: "-", false: "+"}[after[name] == nil]+name)
+			}
+		}
+		fate = strings.Join(changes, " ")
+		return fate == want.fate && pattern.MatchString(strings.Join(strings.Fields(seen()), " "))
+	}) {
+		t.Errorf("the fate of the nodes is %s, want %s, and %q in\n%s", cmp.Or(fate, "none"), cmp.Or(want.fate, "none"), want.seen, seen())
+	}
+}

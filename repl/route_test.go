@@ -1,0 +1,53 @@
+package repl
+
+import (
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestEveryEntrance in cmd/parking has the table of all entrances. It needs processes, and the build tag long.
+
+// A node parses the text of a routed line again. It must find the same command, and no second prefix.
+func TestRoutedTextMeansTheSame(t *testing.T) {
+	seed := rand.Uint64()
+	t.Log("seed", seed)
+	r := rand.New(rand.NewPCG(seed, 0))
+	parts := []string{"gary> ", "larry>", "larry> ", " ", "\u00a0", "\u200b", "\n", "Lot.", "kill-node", "quit", "()", `""`, `"`, "#", ";"}
+	for range 20_000 {
+		typed := ""
+		for range 1 + r.IntN(5) {
+			typed += parts[r.IntN(len(parts))]
+		}
+		first := Parse(typed)
+		again := Parse(first.Text)
+		if again.Prompt != "" || again.Command != first.Command || !slices.Equal(again.Args, first.Args) {
+			t.Fatalf("%+q is %+v, but at the node %+v", typed, first, again)
+		}
+	}
+}
+
+// The prefix of watch or source also counts for the lines that they run.
+func TestWrappedLineEndsNoOtherNode(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "commands")
+	for _, command := range []string{"quit", "kill-node", `kill-node ""`} {
+		if err := os.WriteFile(file, []byte(command), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, line := range []string{"gary> " + command, "gary> watch " + command, "watch gary> " + command, "gary> source " + file} {
+			s, _, _ := newVisitor()
+			if command == "quit" {
+				if err := s.Exec(t.Context(), line); err == nil || !strings.Contains(err.Error(), "quit works only at gary") {
+					t.Errorf("%s at a prompt: %v", line, err)
+				}
+			}
+			s.Connect = nil
+			if err := s.Exec(t.Context(), line); err == nil || !strings.HasSuffix(err.Error(), "leave it out to end larry") {
+				t.Errorf("%s (%s) in a script: %v", line, command, err)
+			}
+		}
+	}
+}
