@@ -17,7 +17,7 @@ import (
 func (n *Node) Alive(ctx context.Context) error {
 	select {
 	case <-n.Done():
-		return errors.New("node: has ended")
+		return errors.New("has ended")
 	default:
 	}
 	return n.liveness.run(ctx, func(begin func(part string)) {
@@ -49,6 +49,6 @@ func (c *livenessCheck) run(ctx context.Context, callParts func(begin func(part 
 	case <-answered:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("node: no answer from %v", c.pending.Load())
+		return fmt.Errorf("no answer from %v", c.pending.Load())
 	}
 }

@@ -170,7 +170,7 @@ func (c *Config) coreConfig() core.Config {
 
 func (c *Config) validate() error {
 	if c.Die == nil || c.Rand == nil || c.Now == nil {
-		return errors.New("node: randomness, a clock and a way to die are needed")
+		return errors.New("randomness, a clock and a way to die are needed")
 	}
 	return errors.Join(
 		CheckLedger(c.Ledger), checkName("push lane", c.Push, Gossip, Fanout), checkName("profile", c.Profile, Laptop, LAN),

@@ -59,7 +59,7 @@ func (n *Node) onCookiesChanged(usesAnother bool) {
 	}
 }
 
-var errRetired = errors.New("peer: a cookie that was rotated away")
+var errRetired = errors.New("a cookie that was rotated away")
 
 // refuseRetired handles a connection from a node whose cookie the cluster has replaced. It sends the reason for the
 // refusal, and counts the refusal.

@@ -214,7 +214,7 @@ func TestWriteFailure(t *testing.T) {
 		checkEqual(t, "code", out.String(), `{"ok":false,"code":"`+string(code)+`","error":"x"}`+"\n")
 	}
 	var out strings.Builder
-	WriteFailure(errors.New("node: odd"), Options{Format: JSON}, &out, nil)
+	WriteFailure(errors.New("odd"), Options{Format: JSON}, &out, nil)
 	checkEqual(t, "no refusal", out.String(), `{"ok":false,"code":"refused","error":"odd"}`+"\n")
 }
 

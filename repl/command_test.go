@@ -2,10 +2,6 @@ package repl
 
 import (
 	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -90,44 +86,5 @@ func TestTableHasAllDocumentedCommands(t *testing.T) {
 		if !slices.Contains(names, name) {
 			t.Errorf("there is no %s", name)
 		}
-	}
-}
-
-func TestPlainRemovesPackageNames(t *testing.T) {
-	for in, want := range map[string]string{
-		"node: refused: the node at 10.0.0.1:1 has another cookie; give --cookie as it has it": "refused: the node at 10.0.0.1:1 has another cookie; give --cookie as it has it",
-		"discover: name taken: larry: process 1 runs it":                                       "name taken: larry: process 1 runs it",
-		"telemetry: node: refused":                                                             "refused",
-		"cannot start: node: peer: no answer":                                                  "cannot start: no answer",
-		"one\ntwo":                                                                             "one; two",
-		"the node: is here":                                                                    "the node: is here",
-		"lot":                                                                                  "lot",
-	} {
-		if got := Plain(errors.New(in)); got != want {
-			t.Errorf("%q: %q, want %q", in, got, want)
-		}
-	}
-}
-
-// Some packages begin their errors with the name of the package. Plain removes the names of all these packages.
-func TestPlainKnowsAllPackages(t *testing.T) {
-	prefix, found := regexp.MustCompile(`(?:errors\.New|fmt\.Errorf)\("(\w+: )`), 0
-	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
-			return err
-		}
-		source, err := os.ReadFile(path)
-		for _, match := range prefix.FindAllSubmatch(source, -1) {
-			if name := string(match[1]); name == filepath.Base(filepath.Dir(path))+": " {
-				found++
-				if got := Plain(errors.New(name + "refused")); got != "refused" {
-					t.Errorf("%s: an error becomes %q; add the package to packagePrefix", path, got)
-				}
-			}
-		}
-		return err
-	})
-	if err != nil || found < 50 {
-		t.Errorf("%d errors found: %v", found, err)
 	}
 }

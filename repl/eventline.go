@@ -1,7 +1,6 @@
 package repl
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -92,7 +91,7 @@ type eventDescription struct {
 }
 
 func describeEvent(e node.Event, opt Options) eventDescription {
-	name, reason, gates := opt.paintNode(e.Node), Plain(errors.New(e.Reason)), formatGates(e.Gates)
+	name, reason, gates := opt.paintNode(e.Node), plainText(e.Reason), formatGates(e.Gates)
 	by := field{"node", e.Node}
 	switch e.Kind {
 	case node.NodeJoined:

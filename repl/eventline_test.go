@@ -59,7 +59,7 @@ func TestRenderEvent(t *testing.T) {
 		{node.Event{Kind: node.FaultInjected, Node: "gary", Reason: "partition larry | gary harry"}, "~ partition larry | gary harry    by gary"},
 		{node.Event{Kind: node.FaultHealed, Node: "gary", Reason: "larry>gary of isolate gary"}, "~ larry>gary of isolate gary healed  by gary"},
 		{node.Event{Kind: node.FaultHealed, Reason: "gary restarted: isolate gary"}, "~ gary restarted: isolate gary healed"},
-		{node.Event{Kind: node.Notice, Reason: "node: a thing\x1b[2J"}, "! a thing?[2J"},
+		{node.Event{Kind: node.Notice, Reason: "a thing\x1b[2J"}, "! a thing?[2J"},
 	} {
 		c.e.At = at
 		if got, want := renderEvent(c.e, Options{}), "12:01:07.412  "+c.want; got != want {

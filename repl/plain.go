@@ -7,15 +7,13 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// packagePrefix matches package names such as "node: " at the start of an error's text.
-var packagePrefix = regexp.MustCompile(`(^|: )(?:(?:attach|bench|cluster|connect|consensus|cookie|crdt|discover|dns|fault|gates|history|` +
-	`inspect|lot|member|node|peer|prompt|repl|replicate|route|session|telemetry|tmux|watch): )+`)
-
 // colonBreak matches a colon at the end of a line, and the indent of the next line.
 var colonBreak = regexp.MustCompile(`:\n *`)
 
-// Plain returns the text of an error as one line for people, without package names.
-func Plain(err error) string {
-	text := strings.ReplaceAll(colonBreak.ReplaceAllString(err.Error(), ": "), "\n", "; ")
-	return spelling.Printable(packagePrefix.ReplaceAllString(text, "$1"))
+// Plain returns the text of an error as one printable line. It removes no word, because it cannot tell ours from the user's:
+// in "session: no such file", session may be the name of the file. So errors do not begin with the name of their package.
+func Plain(err error) string { return plainText(err.Error()) }
+
+func plainText(text string) string {
+	return spelling.Printable(strings.ReplaceAll(colonBreak.ReplaceAllString(text, ": "), "\n", "; "))
 }

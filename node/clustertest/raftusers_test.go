@@ -59,7 +59,7 @@ func (s *raftSim) move(id int, n *testNode, plate int, gate lot.GateID, out, byG
 	switch {
 	case err == nil:
 		answer = "ok"
-	case strings.HasPrefix(err.Error(), "node: not ready"), strings.HasSuffix(err.Error(), "before it was ready"):
+	case strings.HasPrefix(err.Error(), "not ready"), strings.HasSuffix(err.Error(), "before it was ready"):
 		answer = string(lot.Unreachable) // the node has not joined the others, so it sent nothing
 	}
 	if s.isDead(n) {

@@ -134,7 +134,7 @@ func decodeRequest(b []byte) (by lot.Host, at time.Time, r lot.Request, err erro
 			check = lot.CheckGates
 		case "spaces":
 		default:
-			err = errors.Join(err, fmt.Errorf("consensus: the unknown setting %.40q", s.GetName()))
+			err = errors.Join(err, fmt.Errorf("the unknown setting %.40q", s.GetName()))
 		}
 		err = errors.Join(err, check(int(s.GetValue())))
 		r.Settings = append(r.Settings, lot.Setting{Name: s.GetName(), Value: int(s.GetValue()), Initial: s.GetInitial()})

@@ -103,7 +103,7 @@ func (a *assembler) add(f *wire.GroupFrame) (message []byte, err error) {
 		return f.GetMessage(), nil
 	}
 	if f.GetSize() > maxSnapshot {
-		return nil, fmt.Errorf("consensus: a snapshot of %d bytes, %d at most", f.GetSize(), maxSnapshot)
+		return nil, fmt.Errorf("a snapshot of %d bytes, %d at most", f.GetSize(), maxSnapshot)
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -111,7 +111,7 @@ func (a *assembler) add(f *wire.GroupFrame) (message []byte, err error) {
 		a.transfer, a.data = f.GetTransfer(), nil
 	}
 	if f.GetTransfer() != a.transfer || f.GetOffset() != uint64(len(a.data)) {
-		return nil, errors.New("consensus: a part of a snapshot without the parts before it")
+		return nil, errors.New("a part of a snapshot without the parts before it")
 	}
 	a.data = append(a.data, f.GetMessage()...) // grows only as data arrives, because the sender may claim any size
 	if uint64(len(a.data)) < f.GetSize() {

@@ -179,7 +179,7 @@ var retirementPattern = regexp.MustCompile(`^([0-9TZ:-]{20}) ([a-z0-9-]{1,32})\n
 func ReadRetirement(r io.Reader) (*Retirement, error) {
 	text, err := io.ReadAll(io.LimitReader(r, 128))
 	if err != nil && len(text) == 0 {
-		return nil, fmt.Errorf("cookie: why it was retired: %w", err)
+		return nil, fmt.Errorf("why it was retired: %w", err)
 	}
 	m := retirementPattern.FindStringSubmatch(string(text))
 	if m == nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
@@ -98,13 +97,13 @@ func DefaultConfig() Config {
 
 func (c *Config) validate() error {
 	if err := cmp.Or(lot.CheckName("name", c.Name), lot.CheckName("cluster", c.Cluster)); err != nil {
-		return fmt.Errorf("node: %w", err)
+		return err
 	}
 	switch {
 	case c.Keys == nil || c.Network == nil || c.Rand == nil || c.Log == nil || c.Now == nil || c.Lookup == nil:
-		return errors.New("node: keys, network, randomness, log, clock and look-ups are needed")
+		return errors.New("keys, network, randomness, log, clock and look-ups are needed")
 	case c.Gossip < 0 || c.Pull <= 0:
-		return errors.New("node: the intervals must be positive")
+		return errors.New("the intervals must be positive")
 	}
 	return errors.Join(replica.CheckAcks(c.Ack), lot.CheckGates(c.Gates.Value), lot.CheckSpaces(c.Spaces.Value))
 }

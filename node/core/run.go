@@ -128,7 +128,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	case err := <-n.Links.Conflict(): // do not leave, because a leave would remove the other node of this name
 		return err
 	case <-n.Agent.Done():
-		return errors.New("node: the membership agent ended")
+		return errors.New("the membership agent ended")
 	}
 }
 

@@ -57,11 +57,11 @@ var (
 func (id ID) validate() error {
 	switch {
 	case !namePattern.MatchString(id.Name):
-		return fmt.Errorf("discover: name %.40q: use 1 to 32 of a-z, 0-9 and -", id.Name)
+		return fmt.Errorf("name %.40q: use 1 to 32 of a-z, 0-9 and -", id.Name)
 	case !namePattern.MatchString(id.Cluster):
-		return fmt.Errorf("discover: cluster %.40q: use 1 to 32 of a-z, 0-9 and -", id.Cluster)
+		return fmt.Errorf("cluster %.40q: use 1 to 32 of a-z, 0-9 and -", id.Cluster)
 	case !fingerprintPattern.MatchString(id.Fingerprint):
-		return fmt.Errorf("discover: fingerprint %.40q: want 16 hexadecimal digits", id.Fingerprint)
+		return fmt.Errorf("fingerprint %.40q: want 16 hexadecimal digits", id.Fingerprint)
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func (id ID) fileStem() string {
 func portOf(addr string) (port int, err error) {
 	host, digits, err := net.SplitHostPort(addr)
 	if err != nil || !hostPattern.MatchString(host) {
-		return 0, fmt.Errorf("discover: address %.80q: want HOST:PORT", addr)
+		return 0, fmt.Errorf("address %.80q: want HOST:PORT", addr)
 	}
 	return parseNumber(digits, 16)
 }
@@ -86,7 +86,7 @@ func portOf(addr string) (port int, err error) {
 func parseNumber(digits string, bits int) (int, error) {
 	n, err := strconv.ParseUint(digits, 10, bits)
 	if err != nil || n == 0 {
-		return 0, fmt.Errorf("discover: %.20q: want a number from 1 to %d", digits, 1<<bits-1)
+		return 0, fmt.Errorf("%.20q: want a number from 1 to %d", digits, 1<<bits-1)
 	}
 	return int(n), nil
 }
@@ -95,13 +95,13 @@ func parseNumber(digits string, bits int) (int, error) {
 func decodeEntry(stem string, data []byte) (LiveNode, error) {
 	var e LiveNode
 	if err := json.Unmarshal(data, &e); err != nil {
-		return LiveNode{}, fmt.Errorf("discover: entry %s: %w", stem, err)
+		return LiveNode{}, fmt.Errorf("entry %s: %w", stem, err)
 	}
 	_, err := portOf(e.Addr)
 	malformed := func(f string) bool { return !fingerprintPattern.MatchString(f) }
 	if err != nil || e.validate() != nil || e.fileStem() != stem || e.PID <= 0 ||
 		len(e.Retired) > maxRetired || slices.ContainsFunc(e.Retired, malformed) {
-		return LiveNode{}, fmt.Errorf("discover: entry %s is malformed", stem)
+		return LiveNode{}, fmt.Errorf("entry %s is malformed", stem)
 	}
 	return e, nil
 }
@@ -146,7 +146,7 @@ func readFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() || info.Size() > maxFileSize {
-		return nil, fmt.Errorf("discover: %s is not a small regular file", path)
+		return nil, fmt.Errorf("%s is not a small regular file", path)
 	}
 	return io.ReadAll(io.LimitReader(f, maxFileSize))
 }

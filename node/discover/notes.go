@@ -20,7 +20,7 @@ var notePattern = regexp.MustCompile(`^([0-9a-f]{16})-[a-z0-9-]{1,64}$`)
 // processes that have ended.
 func PostNote(dir, name string, text []byte) error {
 	if !notePattern.MatchString(name) || len(text) > maxFileSize {
-		return fmt.Errorf("discover: the note %.40q is malformed", name)
+		return fmt.Errorf("the note %.40q is malformed", name)
 	}
 	path := filepath.Join(dir, notesDir, name)
 	return WithLock(dir, func() error {

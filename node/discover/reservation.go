@@ -11,7 +11,7 @@ import (
 )
 
 // ErrNameTaken means that another live process already uses the name. The error of [ReserveName] wraps it.
-var ErrNameTaken = errors.New("discover: name taken")
+var ErrNameTaken = errors.New("name taken")
 
 // A Reservation keeps the name of a node for this process, in a runtime directory, until [Reservation.Release] or the
 // end of the process. Keep a reference to the Reservation: if the garbage collector removes it, the lock file is
@@ -123,7 +123,7 @@ func (c *Reservation) Publish(addr string, incarnation uint64) error {
 func (c *Reservation) withLocks(change func() error) error {
 	return WithLock(c.dir, func() error {
 		if c.lock == nil {
-			return fmt.Errorf("discover: the reservation of %s has ended", c.entry.Name)
+			return fmt.Errorf("the reservation of %s has ended", c.entry.Name)
 		}
 		if !isFileAt(c.lock, c.paths.lock) {
 			lock, err := lockName(c.entry.ID, c.paths)
@@ -144,7 +144,7 @@ func (c *Reservation) writeEntry() error {
 	}
 	data, err := json.Marshal(c.entry)
 	if err != nil {
-		return fmt.Errorf("discover: entry of %s: %w", c.entry.Name, err)
+		return fmt.Errorf("entry of %s: %w", c.entry.Name, err)
 	}
 	return runtimeDirError(ReplaceFile(c.paths.entry, c.paths.temp, data))
 }

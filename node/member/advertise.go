@@ -97,7 +97,7 @@ func SourceAddr(to netip.Addr) (netip.Addr, error) {
 	// Connecting a UDP socket only looks up the route. The port does not matter.
 	c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, 9)))
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("member: no route: %w", err)
+		return netip.Addr{}, fmt.Errorf("no route: %w", err)
 	}
 	defer c.Close()
 	return c.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap(), nil

@@ -45,7 +45,7 @@ type Agent struct {
 func New(cfg Config) (*Agent, error) {
 	keys, err := memberlist.NewKeyring(nil, cfg.Key)
 	if err != nil {
-		return nil, fmt.Errorf("member: %w", err)
+		return nil, err
 	}
 	a := &Agent{
 		routes:   &routeTracker{self: hashName(cfg.Name)},
@@ -69,7 +69,7 @@ func New(cfg Config) (*Agent, error) {
 	incoming := make(chan serf.Event, 512)
 	conf.EventCh = incoming
 	if a.serf, err = serf.Create(conf); err != nil {
-		return nil, fmt.Errorf("member: %w", err)
+		return nil, err
 	}
 	a.gossip.list = a.serf.Memberlist()
 	transport.open()
@@ -120,7 +120,7 @@ func (a *Agent) Done() <-chan struct{} { return a.done }
 // Broadcast sends an event of up to MaxEvent bytes to all nodes, without a guarantee. It does not block.
 func (a *Agent) Broadcast(payload []byte) error {
 	if len(payload) > MaxEvent {
-		return fmt.Errorf("member: event of %d bytes, %d at most", len(payload), MaxEvent)
+		return fmt.Errorf("event of %d bytes, %d at most", len(payload), MaxEvent)
 	}
 	return a.send(lotEvent, payload)
 }
@@ -131,7 +131,7 @@ func (a *Agent) send(event string, payload []byte) error {
 	err := a.serf.UserEvent(event, payload, false)
 	a.gossip.queueing.Unlock()
 	if err != nil {
-		return fmt.Errorf("member: event: %w", err)
+		return fmt.Errorf("broadcasting: %w", err)
 	}
 	a.gossip.sendSoon(len(payload))
 	return nil
@@ -161,7 +161,7 @@ func (a *Agent) SetKeys(primary, secondary []byte) error {
 		err = a.keys.AddKey(secondary)
 	}
 	if err != nil {
-		return fmt.Errorf("member: keys: %w", err)
+		return fmt.Errorf("keys: %w", err)
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (a *Agent) Close() error {
 	err := a.serf.Shutdown()
 	<-a.done
 	if err != nil && !errors.Is(err, net.ErrClosed) {
-		return fmt.Errorf("member: %w", err)
+		return err
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func (a *Agent) Join(addr string) error {
 	a.joinLock <- struct{}{}
 	defer func() { <-a.joinLock }()
 	if _, err := a.serf.Join([]string{addr}, true); err != nil {
-		return fmt.Errorf("member: joining %s: %w", addr, err)
+		return fmt.Errorf("joining %s: %w", addr, err)
 	}
 	a.gossip.sendSoon(maxIntent) // the join message should overtake a late leave message of the former process
 	return nil
@@ -128,7 +128,7 @@ func (a *Agent) Leave() error {
 	// Serf does not report when it has queued its own leave message. If this timer is too early, a gossip round sends it.
 	time.AfterFunc(burstInterval, func() { a.gossip.sendSoon(maxIntent) })
 	if err := a.serf.Leave(); err != nil {
-		return fmt.Errorf("member: leaving: %w", err)
+		return fmt.Errorf("leaving: %w", err)
 	}
 	a.sendLeaveByTCP(leave)
 	return nil

@@ -3,7 +3,6 @@ package member
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -57,7 +56,7 @@ type Traffic struct {
 func NewMux(t Transport) (*Mux, error) {
 	ip, port, err := t.FinalAdvertiseAddr("", 0)
 	if err != nil {
-		return nil, fmt.Errorf("member: %w", err)
+		return nil, err
 	}
 	m := &Mux{Transport: t, gossip: make(chan net.Conn), peer: make(chan net.Conn), addr: &net.TCPAddr{IP: ip, Port: port}}
 	m.start = sync.OnceFunc(func() { m.running.Go(m.accept) })

@@ -3,7 +3,6 @@ package attach
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"net"
 	"os"
@@ -77,7 +76,7 @@ func (s *Socket) Renew(path string) (renewed bool, err error) {
 		return false, nil
 	}
 	if err := s.listen(path); err != nil {
-		return false, fmt.Errorf("attach: %w", err)
+		return false, err
 	}
 	return true, nil
 }

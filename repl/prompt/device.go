@@ -17,13 +17,13 @@ func openPollable(devices ...string) (file *os.File, err error) {
 		// Do not use standard input instead: O_NONBLOCK would also affect the shell, which shares that open file.
 		file, failure := os.OpenFile(name, os.O_RDWR|unix.O_NONBLOCK|unix.O_NOCTTY, 0)
 		if failure != nil {
-			err = cmp.Or(err, fmt.Errorf("prompt: %w", failure))
+			err = cmp.Or(err, failure)
 			continue
 		}
 		if failure = file.SetDeadline(time.Time{}); failure == nil {
 			return file, nil
 		}
-		err = fmt.Errorf("prompt: %s: %w", name, failure)
+		err = fmt.Errorf("%s: %w", name, failure)
 		file.Close()
 	}
 	return nil, err

@@ -68,7 +68,7 @@ func (k *keyboard) GetWinSize() *goprompt.WinSize {
 // ends only after Read has returned.
 func (k *keyboard) Read() ([]byte, error) {
 	if k.lineComplete {
-		return nil, errors.New("prompt: the line is complete")
+		return nil, errors.New("the line is complete")
 	}
 	select {
 	case <-k.screen.drawn:

@@ -53,7 +53,7 @@ func openTerminal() (*terminal, error) {
 	t := &terminal{fd: int(file.Fd()), file: file}
 	saved, err := unix.IoctlGetTermios(t.fd, getTermios)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("prompt: %s: %w", file.Name(), err), file.Close())
+		return nil, errors.Join(fmt.Errorf("%s: %w", file.Name(), err), file.Close())
 	}
 	t.saved = *saved
 	if !activeTerminal.CompareAndSwap(nil, t) {

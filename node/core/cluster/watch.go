@@ -52,7 +52,7 @@ func (l *Links) watch(ctx context.Context, k *Link) {
 	}
 }
 
-var errRestarted = errors.New("cluster: another process answers")
+var errRestarted = errors.New("another process answers")
 
 // holdStream is the watcher's end of the stream. It blocks until the stream ends, and reports whether the node answered.
 func holdStream(ctx context.Context, k *Link) (answered bool, err error) {
@@ -98,6 +98,6 @@ func (l *Links) reportConflict(by, addr string) {
 	if _, err := netip.ParseAddrPort(addr); err != nil {
 		addr = "an address it did not tell"
 	}
-	wait.TrySend(l.conflict, fmt.Errorf("node: %s has another node called %s in its view, at %s: "+
+	wait.TrySend(l.conflict, fmt.Errorf("%s has another node called %s in its view, at %s: "+
 		"one of the two was silent when the other came; give one of them another --sname", by, l.view.self.Node, addr))
 }

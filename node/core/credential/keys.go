@@ -46,13 +46,13 @@ type Keys struct {
 // FromSecret derives the keys from a secret of [SecretSize] bytes. The secret must be too random to be guessed.
 func FromSecret(secret []byte) (*Keys, error) {
 	if len(secret) != SecretSize {
-		return nil, fmt.Errorf("cookie: a secret has %d bytes, not %d", SecretSize, len(secret))
+		return nil, fmt.Errorf("a secret has %d bytes, not %d", SecretSize, len(secret))
 	}
 	gossip, err1 := hkdf.Key(sha256.New, secret, nil, "parking gossip key", 32)
 	seed, err2 := hkdf.Key(sha256.New, secret, nil, "parking authority seed", ed25519.SeedSize)
 	fingerprint, err3 := hkdf.Key(sha256.New, secret, nil, "parking fingerprint", 8)
 	if err := errors.Join(err1, err2, err3); err != nil {
-		return nil, fmt.Errorf("cookie: derive the keys: %w", err)
+		return nil, fmt.Errorf("derive the keys: %w", err)
 	}
 	k := &Keys{gossip: gossip, signer: ed25519.NewKeyFromSeed(seed), fingerprint: hex.EncodeToString(fingerprint)}
 	template := &x509.Certificate{
@@ -71,7 +71,7 @@ func FromSecret(secret []byte) (*Keys, error) {
 		k.authority, err = x509.ParseCertificate(der)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cookie: make the authority: %w", err)
+		return nil, fmt.Errorf("make the authority: %w", err)
 	}
 	return k, nil
 }

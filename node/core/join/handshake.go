@@ -29,13 +29,13 @@ const (
 
 // The reasons why a handshake fails.
 var (
-	errSilent   = errors.New("node: cannot reach a node")
-	errRefused  = errors.New("node: refused")  // another attempt would fail, too, unless the error is errRotating
+	errSilent   = errors.New("cannot reach a node")
+	errRefused  = errors.New("refused")        // another attempt would fail, too, unless the error is errRotating
 	errStranger = fmt.Errorf("%w", errRefused) // the node has another cookie or cluster, or the name of a member
 	errAddress  = fmt.Errorf("%w", errRefused) // the node cannot exchange gossip with this node or with the members
 	errRotating = fmt.Errorf("%w", errRefused) // the cluster is rotating its cookie
-	errCut      = errors.New("node: an injected fault cuts the link to that node")
-	errSelf     = errors.New("node: this node itself has answered")
+	errCut      = errors.New("an injected fault cuts the link to that node")
+	errSelf     = errors.New("this node itself has answered")
 )
 
 // A NameTakenError means that another live node of the cluster has this node's name.
@@ -160,14 +160,14 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 	}
 	if listens != at {
 		if err := j.dialBack(ctx, g.host.Node, g.addr); err != nil {
-			return nil, fmt.Errorf("node: cannot join the node at %s: %w", label, err)
+			return nil, fmt.Errorf("cannot join the node at %s: %w", label, err)
 		}
 	}
 	// The other node has checked that its cluster has no node with this node's name. Now this node checks the
 	// other node's name in the same way, because the merged cluster must not have two nodes of one name.
 	switch owner, taken, err := j.nameOwner(ctx, g.host, g.addr); {
 	case err != nil:
-		return nil, fmt.Errorf("node: cannot join the node at %s: %w", label, err)
+		return nil, fmt.Errorf("cannot join the node at %s: %w", label, err)
 	case taken:
 		return nil, fmt.Errorf("%w: the node at %s is called %s, as is the one at %s; end one of them",
 			errStranger, label, g.host.Node, owner.Addr)
@@ -233,7 +233,7 @@ func explainHello(err error, at netip.AddrPort, label string) error {
 	case errors.Is(err, credential.ErrCookie), errors.Is(err, credential.ErrRejected):
 		return fmt.Errorf("%w: the node at %s has another cookie; give --cookie as it has it", errStranger, label)
 	case connect.IsWireError(err): // the node has answered with an error
-		return fmt.Errorf("node: cannot join the node at %s: %w", label, peer.Cause(err))
+		return fmt.Errorf("cannot join the node at %s: %w", label, peer.Cause(err))
 	}
 	hint := ""
 	switch {

@@ -332,7 +332,7 @@ func TestNeighbours(t *testing.T) {
 		}
 		l.want("nora sees", nora.sees(), "larry.1 alive, nora.6 alive")
 		synctest.Wait()
-		l.want("nora reports", nora.read(), "node: refused: the node at 127.0.0.4:7000 has another cookie; give --cookie as it has it; it is left alone")
+		l.want("nora reports", nora.read(), "refused: the node at 127.0.0.4:7000 has another cookie; give --cookie as it has it; it is left alone")
 		frozen.host.Freeze(false)
 		l.sleep(time.Minute)
 		l.want("moe answers again, nora sees", nora.sees(), "larry.1 alive, moe.3 alive, nora.6 alive")

@@ -44,7 +44,7 @@ func (j *Joiner) joinNode(ctx context.Context, g *greeting) error {
 		j.Gates.Hold() // a gate must not move before this node sees the members that have claimed gates
 		defer j.Gates.Release()
 		if err := j.Ledger.PullWith(ctx, g, g.host.Node); err != nil {
-			return fmt.Errorf("node: no state from the node at %s: %w", g.Addr(), peer.Cause(err))
+			return fmt.Errorf("no state from the node at %s: %w", g.Addr(), peer.Cause(err))
 		}
 		j.hasFullState = true
 		j.Ledger.Open()
@@ -81,7 +81,7 @@ func (j *Joiner) awaitLink(ctx context.Context, name string) (*cluster.Link, err
 			return link, nil
 		}
 		if !wait.For(ctx, 5*time.Millisecond) {
-			return nil, fmt.Errorf("node: %s was joined and did not come into view", name)
+			return nil, fmt.Errorf("%s was joined and did not come into view", name)
 		}
 	}
 }

@@ -75,9 +75,9 @@ func (s *search) start(ctx context.Context, joined func() bool) error {
 			s.Log.Info("no other node is listed: founding a cluster", "seeds", s.Seeds)
 			return nil
 		case s.MustJoin && s.trouble != "":
-			return fmt.Errorf("node: nobody to join: %s", s.trouble)
+			return fmt.Errorf("nobody to join: %s", s.trouble)
 		case s.MustJoin:
-			return fmt.Errorf("node: nobody to join: none of those at %s has answered", s.Seeds)
+			return fmt.Errorf("nobody to join: none of those at %s has answered", s.Seeds)
 		case !s.hasSeeds:
 			deadline = time.Now().Add(startTimeout)
 		default:

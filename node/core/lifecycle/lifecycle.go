@@ -95,10 +95,10 @@ func (l *Lifecycle) Await(ctx context.Context) error {
 		return nil
 	case <-l.ended:
 		if l.err != nil {
-			return fmt.Errorf("node: %s did not start: %w", l.node, l.err)
+			return fmt.Errorf("%s did not start: %w", l.node, l.err)
 		}
-		return fmt.Errorf("node: %s was stopped before it was ready", l.node)
+		return fmt.Errorf("%s was stopped before it was ready", l.node)
 	case <-ctx.Done():
-		return fmt.Errorf("node: not ready: %w", ctx.Err())
+		return fmt.Errorf("not ready: %w", ctx.Err())
 	}
 }

@@ -28,7 +28,7 @@ const (
 )
 
 // ErrTooLarge means that a message is too large to be sent.
-var ErrTooLarge = errors.New("peer: a message is too large")
+var ErrTooLarge = errors.New("a message is too large")
 
 // A Lane sends new changes to one node, without waiting until that node asks for them. The node acknowledges each
 // message, unless the message says that it needs no acknowledgement. Each message is a wire.PushRequest, preceded by
@@ -90,10 +90,10 @@ func (l *Lane) AwaitAnswer(timeout time.Duration) error {
 	}
 	var answer [1]byte
 	if _, err := io.ReadFull(l.conn, answer[:]); err != nil {
-		return fmt.Errorf("peer: no answer on the lane: %w", err)
+		return fmt.Errorf("no answer on the lane: %w", err)
 	}
 	if answer[0] != laneAnswer {
-		return fmt.Errorf("peer: the answer %d on a lane", answer[0])
+		return fmt.Errorf("the answer %d on a lane", answer[0])
 	}
 	return nil
 }
@@ -105,7 +105,7 @@ func (l *Lane) Close() {
 }
 
 // errMalformed is the error for a received message that violates the protocol.
-var errMalformed = errors.New("peer: a malformed message on a lane")
+var errMalformed = errors.New("a malformed message on a lane")
 
 // A laneReceiver is the receiving end of a lane.
 type laneReceiver struct {
@@ -141,7 +141,7 @@ func (l *laneReceiver) serve(ctx context.Context, to Receiver) error {
 func (l *laneReceiver) next() (*wire.PushRequest, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(l.r, head[:]); err != nil {
-		return nil, fmt.Errorf("peer: a message that breaks off: %w", err)
+		return nil, fmt.Errorf("a message that breaks off: %w", err)
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if n > maxMessage {
@@ -152,7 +152,7 @@ func (l *laneReceiver) next() (*wire.PushRequest, error) {
 	}
 	// Grow the buffer only as data arrives, because the sender may claim any length.
 	if _, err := io.CopyN(&l.body, l.r, int64(n)); err != nil {
-		return nil, fmt.Errorf("peer: a message that breaks off: %w", err)
+		return nil, fmt.Errorf("a message that breaks off: %w", err)
 	}
 	m := &wire.PushRequest{}
 	if err := proto.Unmarshal(l.body.Bytes(), m); err != nil {

@@ -183,7 +183,7 @@ func (r *Replicator) PullChanges(ctx context.Context, name string) (behind bool,
 
 // NotConnected returns the error for a peer to which this node has no connection.
 func NotConnected(name string) error {
-	return fmt.Errorf("replicate: %s is not there to be spoken to", name)
+	return fmt.Errorf("%s is not there to be spoken to", name)
 }
 
 func (r *Replicator) pullAll(ctx context.Context, client wireconnect.PeerClient, name string) (got pullResult, err error) {
@@ -251,7 +251,7 @@ type answer struct {
 }
 
 // errStaging is the error of a pull that cannot receive a whole state, because another pull is receiving one.
-var errStaging = errors.New("replicate: another state is on its way")
+var errStaging = errors.New("another state is on its way")
 
 func (a *answer) delivery(size int) replica.Delivery {
 	return replica.Delivery{Way: event.Pull, From: a.name, Asked: a.begin, Bytes: size}
@@ -309,7 +309,7 @@ func Stream(
 ) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	alarm := time.AfterFunc(answerTimeout, func() { cancel(fmt.Errorf("replicate: %s does not answer", name)) })
+	alarm := time.AfterFunc(answerTimeout, func() { cancel(fmt.Errorf("%s does not answer", name)) })
 	defer alarm.Stop()
 	stream, err := client.Pull(ctx, connect.NewRequest(req))
 	if err == nil {

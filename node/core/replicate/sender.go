@@ -238,7 +238,7 @@ func (r *Replicator) deliver(name string, to *sender, b *batch) error {
 }
 
 // errPushLost is the error for a push that an injected fault loses. The sender gets no acknowledgement.
-var errPushLost = errors.New("replicate: an injected fault has lost the push")
+var errPushLost = errors.New("an injected fault has lost the push")
 
 // Receive merges the mutations that another node pushes, and returns once this replica has them all.
 func (r *Replicator) Receive(ctx context.Context, from string, req *wire.PushRequest) error {

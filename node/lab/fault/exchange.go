@@ -19,7 +19,7 @@ import (
 const maxRounds = 5
 
 // errStopped stands for the call to a process that is stopped, which could only time out.
-var errStopped = errors.New("fault: the process is stopped")
+var errStopped = errors.New("the process is stopped")
 
 // An answer is the result of one exchange with a process.
 type answer struct {

@@ -28,7 +28,7 @@ const (
 func fetchReplica(
 	ctx context.Context, ours *replica.Store, client wireconnect.PeerClient, name string, missing *collector,
 ) (theirs peerReplica, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, fetchTimeout, fmt.Errorf("inspect: %s takes too long to answer", name))
+	ctx, cancel := context.WithTimeoutCause(ctx, fetchTimeout, fmt.Errorf("%s takes too long to answer", name))
 	defer cancel()
 	reply, err := client.Digest(ctx, connect.NewRequest(&wire.DigestRequest{}))
 	if err != nil {

@@ -6,7 +6,6 @@
 package telemetry
 
 import (
-	"fmt"
 	"log/slog"
 	"net/http"
 	"runtime"
@@ -51,7 +50,7 @@ func New(n *node.Node, version string, log *slog.Logger) (*Telemetry, error) {
 	registerer.MustRegister(gauges{n.Gauges})
 	countEvents(n.Events(), factory)
 	if err := receiveGoMetrics(factory); err != nil {
-		return nil, fmt.Errorf("telemetry: %w", err)
+		return nil, err
 	}
 	t.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return t, nil

@@ -9,8 +9,8 @@ import (
 )
 
 var (
-	errMalformed = errors.New("watch: malformed event")
-	errRestarted = errors.New("watch: another process of the node answers")
+	errMalformed = errors.New("malformed event")
+	errRestarted = errors.New("another process of the node answers")
 )
 
 // check returns an error if a hub cannot use this event of the process h, for example because a node with another

@@ -22,7 +22,7 @@ import (
 // maxReplayed limits the memory for the ledgers of a replay. It is the number of their entries, if no vehicle leaves.
 const maxReplayed = 1 << 19
 
-var errManyChanges = errors.New("watch: the histories have too many changes")
+var errManyChanges = errors.New("the histories have too many changes")
 
 // stepTime is the longest time between the first and the last record of one step. A step has the changes of one message,
 // or the gates that a process starts together.

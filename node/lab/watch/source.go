@@ -24,7 +24,7 @@ const (
 	minRetry, maxRetry = 50 * time.Millisecond, 2 * time.Second
 )
 
-var errSnapshotArrived = errors.New("watch: the snapshot has arrived")
+var errSnapshotArrived = errors.New("the snapshot has arrived")
 
 // A Source is a process of a node that a hub can follow.
 type Source struct {

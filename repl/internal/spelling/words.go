@@ -31,7 +31,7 @@ func VisibleText(text string) string {
 // Printable replaces control characters by question marks, because they could change the terminal.
 func Printable(s string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
+		if unicode.IsGraphic(r) || unicode.Is(unicode.Join_Control, r) { // names of files have no-break spaces and joiners
 			return r
 		}
 		return '?'

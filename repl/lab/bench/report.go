@@ -188,13 +188,10 @@ func (r *Report) WriteJSON(w io.Writer) error {
 	_, growths := r.compareResults()
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
-	if err := enc.Encode(struct {
+	return enc.Encode(struct {
 		*Report
 		Growth []powerLaw `json:"growth"`
-	}{r, growths}); err != nil {
-		return fmt.Errorf("bench: %w", err)
-	}
-	return nil
+	}{r, growths})
 }
 
 // findOrAdd returns the first element for which match returns true. If no element matches, it appends newElement.

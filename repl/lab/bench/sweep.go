@@ -34,7 +34,7 @@ func (r *Report) WritePlots(dir string) error {
 	}
 	for name, charts := range plots {
 		if err := renameio.WriteFile(filepath.Join(dir, name), chart.SVG(charts), 0o644); err != nil {
-			return fmt.Errorf("bench: cannot write the plot: %w", err)
+			return fmt.Errorf("cannot write the plot: %w", err)
 		}
 	}
 	return nil

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"parking/node/lab/testkit"
+)
+
+// An error repeats the user's text as it was typed. The texts are the names of all packages, because a rule that tidies
+// errors would take these for parking's own words. Each error must equal that for a harmless word.
+func TestErrorsKeepTheUsersWords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	t.Parallel()
+	const harmless = "zqzqzq"
+	names := []string{"session", "node"}
+	if testkit.Long {
+		out, err := exec.Command("go", "list", "parking/...").Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, pkg := range strings.Fields(string(out)) {
+			names = append(names, path.Base(pkg))
+		}
+		slices.Sort(names)
+	}
+	dir := testkit.ShortDir(t)
+	h := &testHost{t, dir, testkit.Env(t, "HOME="+dir, "PARKING_RUNTIME_DIR="+filepath.Join(dir, "run"))}
+	h.serve("larry").awaitReady()
+	for _, c := range []struct {
+		file  string // the content of a file that has the word as its name; empty: no file
+		args  []string
+		forms []string // of the word
+	}{
+		{"# no steps", []string{"demo", "WORD"}, []string{"WORD", "a: WORD: b"}},
+		{"larry> read", []string{"demo", "WORD"}, []string{"WORD: b"}},
+		{"# no steps", []string{"compare", "WORD"}, []string{"WORD"}},
+		{"", []string{"story", "WORD/b"}, []string{"a: WORD: b"}},
+		{"", []string{"--config", "WORD"}, []string{"a: WORD"}},
+		{"", []string{"--spaces", "WORD"}, []string{"a: WORD: b"}},
+		{"", []string{"--sname", "WORD"}, []string{"a: WORD: b"}},
+		{"", []string{"attach", "WORD"}, []string{"a: WORD: b"}},
+		{"frobnicate", []string{"attach", "larry", "-f", "WORD"}, []string{"WORD: b"}},
+		{"no lot", []string{"attach", "larry", "-c", `load "WORD"`}, []string{"a: WORD: b"}},
+		{"", []string{"attach", "larry", "-c", `track_exit "WORD"`}, []string{"WORD: b"}},
+		{"", []string{"attach", "larry", "--format", "json", "-c", `track_exit "WORD"`}, []string{"WORD: b"}},
+		{"", []string{"attach", "larry", "-c", `diff "WORD"`}, []string{"a: WORD: b"}},
+	} {
+		fail := func(word string) string {
+			cmd := exec.Command("parking")
+			for _, arg := range c.args {
+				cmd.Args = append(cmd.Args, strings.ReplaceAll(arg, "WORD", word))
+			}
+			cmd.Env, cmd.Dir = h.env, t.TempDir()
+			if c.file != "" {
+				if err := os.WriteFile(filepath.Join(cmd.Dir, word), []byte(c.file), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			out, err := cmd.CombinedOutput()
+			if err == nil {
+				t.Fatalf("%q has succeeded: %s", cmd.Args, out)
+			}
+			return string(out)
+		}
+		for _, form := range c.forms {
+			model := fail(strings.Replace(form, "WORD", harmless, 1))
+			if !strings.Contains(model, strings.Replace(form, "WORD", harmless, 1)) {
+				t.Errorf("%q does not repeat %q: %s", c.args, form, model)
+			}
+			for _, name := range slices.Compact(slices.Clone(names)) {
+				if _, err := os.Stat("../../scripts/" + name + ".park"); err == nil && form == "WORD" {
+					continue // the name of a built-in session
+				}
+				if got, want := fail(strings.Replace(form, "WORD", name, 1)), strings.ReplaceAll(model, harmless, name); got != want {
+					t.Errorf("%q prints\n%swant\n%s", c.args, got, want)
+				}
+			}
+		}
+	}
+}
