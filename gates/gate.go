@@ -16,13 +16,13 @@ import (
 
 // ErrElsewhere says that a gate does not run on this node, or stopped before it handled the request.
 // Nothing was changed.
-var ErrElsewhere = errors.New("the gate does not run here")
+var ErrElsewhere = errors.New("gates: the gate does not run here")
 
 // ErrBusy says that a gate did not handle a request in time. Nothing was changed.
-var ErrBusy = errors.New("the gate is busy")
+var ErrBusy = errors.New("gates: the gate is busy")
 
 // ErrCrashed says that a gate crashed during a request. The outcome of the request is unknown.
-var ErrCrashed = errors.New("the gate crashed")
+var ErrCrashed = errors.New("gates: the gate crashed")
 
 // A Passage is the entry or exit of a vehicle through a gate.
 type Passage struct {

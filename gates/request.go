@@ -20,7 +20,7 @@ const (
 )
 
 // ErrUnreached says that a request did not reach the gate's node. Nothing was changed.
-var ErrUnreached = errors.New("the gate's node cannot be reached")
+var ErrUnreached = errors.New("gates: the gate's node cannot be reached")
 
 // Peers sends requests to the gates of other nodes. The errors of its methods are ErrUnreached, a *lot.Refusal, or
 // one of the errors that Keeper.Pass returns.

@@ -24,7 +24,7 @@ const (
 )
 
 // Error implements error.
-func (c Code) Error() string { return string(c) }
+func (c Code) Error() string { return "lot: " + string(c) }
 
 // A Refusal is the error for a request that the lot did not carry out. The request has changed nothing,
 // unless the code is Unknown.

@@ -46,7 +46,7 @@ func TestCodesKeepTheirTexts(t *testing.T) {
 		Full: "full", Present: "present", Absent: "absent", Range: "range", Unreachable: "unreachable",
 		Unknown: "unknown", Timeout: "timeout", Usage: "usage", Refused: "refused",
 	} {
-		if string(code) != want || code.Error() != want {
+		if string(code) != want || code.Error() != "lot: "+want {
 			t.Errorf("%q, %q, not %q", string(code), code.Error(), want)
 		}
 	}

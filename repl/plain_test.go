@@ -32,34 +32,30 @@ func TestPlainKeepsPrintableText(t *testing.T) {
 	}
 }
 
-// Any error may reach people, and Plain removes nothing. So none may begin with the name of a package.
-func TestNoErrorNamesItsPackage(t *testing.T) {
-	exceptions := map[string]string{
-		"../node/lab/history": "a noun, as in: larry keeps no history: CAUSE",
-		"../repl/lab/session": "only for a wrong Config",
-	}
-	begin := regexp.MustCompile("(?:errors\\.New\\(|Errorf\\(|Usagef\\(|Refuse\\([\\w.]+,|Error\\(\\) string \\{\\s*return)\\s*[\"`](\\w+): ")
-	packages, first := make(map[string]bool), make(map[string]string) // first has a file for each first word of an error
+// Any error may reach people. So if one begins with the name of a package, Plain must know it.
+func TestPackageNamesReachNobody(t *testing.T) {
+	exceptions := regexp.MustCompile(`^(history: |` + // a noun, as in "larry keeps no history: CAUSE"
+		`session: Config|lot: $|prompt: |repl: quit|repl: the node is to die)`) // only programs see these
+	begin := regexp.MustCompile("(?:errors\\.New\\(|Errorf\\(|Usagef\\(|Refuse\\([\\w.]+,|Error\\(\\) string \\{\\s*return)\\s*[\"`](\\w+: [^\"`]*)")
+	packages, texts := make(map[string]bool), make(map[string]string) // texts has the file of each error
 	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
-		dir := filepath.Dir(path)
-		packages[filepath.Base(dir)] = true
+		packages[filepath.Base(filepath.Dir(path))] = true
 		source, err := os.ReadFile(path)
 		for _, match := range begin.FindAllSubmatch(source, -1) {
-			if exceptions[dir] == "" {
-				first[string(match[1])] = path
-			}
+			texts[string(match[1])] = path
 		}
 		return err
 	})
-	if err != nil || first["unknown"] == "" {
-		t.Fatalf("the search has found %v: %v", first, err)
+	if err != nil || texts[ErrGone.Error()] == "" {
+		t.Fatalf("the search has found %v: %v", texts, err)
 	}
-	for word, path := range first {
-		if packages[word] {
-			t.Errorf("%s has an error that begins with %q", path, word+": ")
+	for text, path := range texts {
+		name, words, _ := strings.Cut(text, ": ")
+		if got := Plain(errors.New("it says: " + text)); packages[name] && !exceptions.MatchString(text) && got != "it says: "+words {
+			t.Errorf("%s has an error that people see as %q", path, got)
 		}
 	}
 }

@@ -96,8 +96,8 @@ func TestRunStopsAtTheFirstFailure(t *testing.T) {
 		"read\r\nspaces\r\n":                   "read|spaces",
 		"read\ngates\nspaces\n":                "read|gates stdin:2: no gates",
 		"\n\n# x\n  gates 2\n":                 "gates 2 stdin:4: no gates",
-		"read\nquit\nspaces\n":                 "read quit",
-		"kill-node\nread\n":                    "kill-node the node is to die now",
+		"read\nquit\nspaces\n":                 "read repl: quit",
+		"kill-node\nread\n":                    "kill-node repl: the node is to die now",
 		"read\ntrack_entry \"A 1":              "read stdin:2: unclosed quote \"; close it, as in \"ABC 123\"",
 		"read\n" + strings.Repeat("x", 1<<17):  "read stdin:2: the line has more than 65536 bytes",
 		"read " + strings.Repeat("x", 1<<16-4): "stdin:1: the line has 65537 bytes; 65536 is the most",
@@ -164,7 +164,7 @@ func TestSource(t *testing.T) {
 		"source " + outer:                outer + ":1: " + fails + ":3: no gates",
 		"source nowhere":                 `cannot read the commands in "nowhere": no such file or directory`,
 		`source "~/leaf"`:                `cannot read the commands in "~/leaf": no such file or directory`,
-		"source " + file("quit", "quit"): "quit",
+		"source " + file("quit", "quit"): "repl: quit",
 	} {
 		if err := s.Exec(t.Context(), line); err == nil || err.Error() != want {
 			t.Errorf("%s: %v, want %s", line, err, want)

@@ -12,10 +12,10 @@ import (
 
 var (
 	// ErrMalformed is the error for a message that no correct node sends.
-	ErrMalformed = errors.New("malformed message")
+	ErrMalformed = errors.New("crdt: malformed message")
 
 	// ErrNewer is the error for a message with mutations of a kind that only newer programs know.
-	ErrNewer = errors.New("changes of a kind that this version of parking does not know; upgrade this node")
+	ErrNewer = errors.New("crdt: changes of a kind that this version of parking does not know; upgrade this node")
 
 	// ErrForged is the error for a message with a mutation that names the receiving replica as its author,
 	// although that replica never made it. ErrForged wraps ErrMalformed.
@@ -24,7 +24,7 @@ var (
 	// ErrInvalid is the error for a message with an invalid value, such as a plate with a line break. Decode counts
 	// such a value as removed. So a later version of the program that allows more values must not write them while the
 	// cluster still has nodes with an earlier version.
-	ErrInvalid = errors.New("a value that no lot may hold was left out")
+	ErrInvalid = errors.New("crdt: a value that no lot may hold was left out")
 )
 
 // Joinable reports whether the caller should join the mutations that Decode returned together with err. The result is

@@ -26,7 +26,7 @@ import (
 const MaxLen = 1024
 
 // ErrInvalid means that a text cannot be a cookie.
-var ErrInvalid = errors.New("invalid cookie")
+var ErrInvalid = errors.New("cookie: invalid cookie")
 
 // These are the minimum parameters for Argon2id in OWASP's Password Storage Cheat Sheet. They delay the start
 // of a node by some hundredths of a second. All nodes need the same parameters, so the salt cannot be random.
@@ -131,4 +131,4 @@ func Random() string {
 }
 
 // ErrFile means that this node cannot use the file with the cluster's cookie (its shared secret).
-var ErrFile = errors.New("unusable cookie file")
+var ErrFile = errors.New("cookie: unusable cookie file")

@@ -11,7 +11,7 @@ import (
 )
 
 // ErrNameTaken means that another live process already uses the name. The error of [ReserveName] wraps it.
-var ErrNameTaken = errors.New("name taken")
+var ErrNameTaken = errors.New("discover: name taken")
 
 // A Reservation keeps the name of a node for this process, in a runtime directory, until [Reservation.Release] or the
 // end of the process. Keep a reference to the Reservation: if the garbage collector removes it, the lock file is

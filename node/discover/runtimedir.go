@@ -17,7 +17,7 @@ import (
 
 // ErrRuntimeDir means that this node cannot use the directory through which the nodes of one host find each other. Such
 // errors say what to do.
-var ErrRuntimeDir = errors.New("unusable runtime directory")
+var ErrRuntimeDir = errors.New("discover: unusable runtime directory")
 
 // RuntimeDir returns the absolute path of the directory in which the nodes of this host find each other:
 //   - override, if it is not empty;

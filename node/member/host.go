@@ -14,7 +14,7 @@ import (
 )
 
 // ErrPortTaken means that another process uses the port. The error of [Listen] wraps it.
-var ErrPortTaken = errors.New("port in use")
+var ErrPortTaken = errors.New("member: port in use")
 
 // A netTransport is a Transport for real networks, with UDP and TCP on one port. It allocates only the memory that a
 // packet needs. Memberlist's NetTransport allocates 64 KiB per packet, and so would make most of the garbage in this

@@ -26,8 +26,8 @@ import (
 
 // Errors that Run returns before it changes the terminal.
 var (
-	ErrNotTerminal = errors.New("not the controlling terminal")
-	ErrRunning     = errors.New("already running")
+	ErrNotTerminal = errors.New("prompt: not the controlling terminal")
+	ErrRunning     = errors.New("prompt: already running")
 )
 
 // A Suggestion is one way to complete the word before the cursor. Text replaces the word, and the

@@ -19,17 +19,17 @@ import (
 // These errors say why a handshake has failed. [Classify] returns them.
 var (
 	// ErrCookie means that the other side has another cookie (shared secret of the cluster) than this node.
-	ErrCookie = errors.New("the other side has another cookie; give every node the same --cookie or --cookie-file")
+	ErrCookie = errors.New("cookie: the other side has another cookie; give every node the same --cookie or --cookie-file")
 	// ErrCluster means that the other side has the same cookie, but belongs to another cluster.
-	ErrCluster = errors.New("the other side is in another cluster")
+	ErrCluster = errors.New("cookie: the other side is in another cluster")
 	// ErrName means that the node at the dialled address has another name than the caller expected.
-	ErrName = errors.New("the other side is another node")
+	ErrName = errors.New("cookie: the other side is another node")
 	// ErrRejected means that the other side refused this node's certificate.
-	ErrRejected = errors.New("the other side rejected this node")
+	ErrRejected = errors.New("cookie: the other side rejected this node")
 	// ErrIdentity means that a certificate does not say which node it belongs to, or has the wrong format.
-	ErrIdentity = errors.New("no valid node identity")
+	ErrIdentity = errors.New("cookie: no valid node identity")
 	// ErrReplaced means that the cluster has replaced the cookie that this node uses.
-	ErrReplaced = errors.New("the cluster has replaced this node's cookie")
+	ErrReplaced = errors.New("cookie: the cluster has replaced this node's cookie")
 )
 
 // An Identity names the process that a certificate belongs to.

@@ -28,7 +28,7 @@ const (
 )
 
 // ErrTooLarge means that a message is too large to be sent.
-var ErrTooLarge = errors.New("a message is too large")
+var ErrTooLarge = errors.New("peer: a message is too large")
 
 // A Lane sends new changes to one node, without waiting until that node asks for them. The node acknowledges each
 // message, unless the message says that it needs no acknowledgement. Each message is a wire.PushRequest, preceded by

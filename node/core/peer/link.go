@@ -33,7 +33,7 @@ const (
 )
 
 // ErrDial means that a call was never sent, and therefore had no effect.
-var ErrDial = errors.New("cannot reach the node")
+var ErrDial = errors.New("peer: cannot reach the node")
 
 // A Dialer opens unencrypted streams to other nodes. A member.Mux implements it.
 type Dialer interface {
