@@ -59,6 +59,8 @@ type demo struct {
 	stdout  io.Closer
 	lines   *bufio.Scanner // the lines of stdout
 	stderr  strings.Builder
+
+	mayHaveOldWords bool // wantPass accepts the note about the words of an earlier release
 }
 
 // startDemo starts parking demo with these arguments.

@@ -89,10 +89,12 @@ func (d *demo) wantPass(t *testing.T, path string) {
 	if !regexp.MustCompile(`\n` + name + `: [0-9]+ steps, [0-9]+ checks?, [0-9]+\.[0-9] s, ok\n`).MatchString(got) {
 		t.Errorf("the transcript is\n%s", got)
 	}
-	if d.stderr.Len() > 0 {
+	if d.stderr.Len() > 0 && (!d.mayHaveOldWords || !oldWordsNote.MatchString(d.stderr.String())) {
 		t.Errorf("stderr has %s", d.stderr.String())
 	}
 }
+
+var oldWordsNote = regexp.MustCompile(`^\S+:\d+: note: .* an earlier version; .*--update.*\n$`)
 
 // TestSessions plays each session under the ledger that it asks for. It plays the others under crdt, and with -tags long
 // or -update also under raft.
@@ -129,7 +131,7 @@ func TestSessions(t *testing.T) {
 const releases = "scripts/e2e/testdata/releases"
 
 // Users keep sessions that expect the answers of earlier releases. These sessions still succeed. If one fails because
-// an answer has new words, add a row to repl/lab/session/rewordings.go.
+// an answer has new words, add a row to repl/lab/session/rewordings.go. Only a false answer gets none.
 func TestOldSessions(t *testing.T) {
 	testkit.NeedsLong(t, "plays the sessions of all releases")
 	t.Parallel()
@@ -157,7 +159,9 @@ func TestOldSessions(t *testing.T) {
 				t.Parallel()
 				playSlots <- struct{}{}
 				defer func() { <-playSlots }()
-				wantPass(t, file)
+				d := startDemo(t, file)
+				d.mayHaveOldWords = true
+				d.wantPass(t, file)
 			})
 		}
 	}

@@ -21,6 +21,7 @@ import (
 
 // A command is a line that a step types at a node's prompt.
 type command struct {
+	number      int // number of the line in the script
 	node        string
 	line        string
 	wantRefusal bool   // the script expects that the node refuses the command
@@ -60,11 +61,11 @@ func (c *command) play(ctx context.Context, p *player) error {
 	case p.cfg.AnyAnswer && !got.quit && c.endsNode == "":
 		return nil
 	case isForRaft && !got.quit && c.endsNode == "": // only the expected text decides whether the step succeeds
-	case got.refused && !c.wantRefusal:
+	case got.refusal != nil && !c.wantRefusal:
 		err = &difference{0, "the command failed", "no error", got.text}
-	case !got.refused && c.wantRefusal:
+	case got.refusal == nil && c.wantRefusal:
 		err = &difference{0, "the command did not fail", "an error", got.text}
-	case got.refused:
+	case got.refusal != nil:
 		p.report.Checks++
 	case got.quit:
 		err = p.endNode(ctx, c.node, Leave)
@@ -74,21 +75,42 @@ func (c *command) play(ctx context.Context, p *player) error {
 	if err != nil {
 		return err
 	}
-	earlierTexts := earlierAnswers(got.text)
-	if p.cfg.Update {
-		earlierTexts = nil // so that the update replaces the words of earlier releases
-	}
-	matched, err := got.check(want, earlierTexts...)
-	p.report.Checks += matched
-	if err == nil || !p.cfg.Update {
-		return err
-	}
-	if d, ok := errors.AsType[*difference](err); ok && isRaft && !isForRaft && p.script.Ledger == "" {
-		// The expectation also counts for --ledger crdt, where it may be right. So --update must not replace it.
+	c.noteTypingMistake(p, got, want)
+	// With --ledger raft, an expectation that also counts for crdt may be right there. So --update must not replace it.
+	return p.check(got, want, p.cfg.Update && (!isRaft || isForRaft || p.script.Ledger != ""))
+}
+
+// check compares an answer with the expectations. If it may update them, it also replaces the words of earlier releases.
+func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
+	matched, err := got.check(want)
+	d, differs := errors.AsType[*difference](err)
+	switch {
+	case !differs:
+	case mayUpdate:
+		err = p.report.updated.replaceExpectations(want, got)
+	case got.meetsInOldWords(want):
+		matched, err = countChecks(want), nil
+		if !p.hasOldWords {
+			p.hasOldWords = true
+			p.note(d.line, "this line matches only in the words of an earlier version; parking demo --update writes the present ones")
+		}
+	case p.cfg.Update:
 		d.what = "with --ledger raft the answer is another, and --update changes only lines that begin with " + raftMark
-		return d
 	}
-	return p.report.updated.replaceExpectations(want, got)
+	p.report.Checks += matched
+	return err
+}
+
+// anyRefusal has only what all refusals have in common.
+var anyRefusal = answer{text: "error:\n", document: `{"ok":false,"code":"","error":""}`}
+
+// noteTypingMistake tells the user if the node has not understood a command, and the session takes that for the refusal
+// that it expects.
+func (c *command) noteTypingMistake(p *player, got answer, want []expectation) {
+	if _, err := anyRefusal.check(want); err == nil && got.refusal != nil && lot.CodeOf(got.refusal) == lot.Usage {
+		p.note(c.number, "this line may pass only because of a typing mistake (%s); correct it, or expect this text below it",
+			repl.Plain(got.refusal))
+	}
 }
 
 // keepOrder waits until a command at the named node counts as later than the previous command. Nodes rank concurrent
@@ -118,7 +140,7 @@ type answer struct {
 	painted  string // with colours
 	text     string // without colours
 	document string // the answer as JSON, if the script expects fields
-	refused  bool   // whether the node answered with an error
+	refusal  error  // the error with which the node has answered; may be nil
 	quit     bool   // whether the command ends the prompt
 }
 
@@ -144,7 +166,7 @@ func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got a
 	case failure == nil, got.quit, errors.Is(failure, repl.ErrDie):
 	case isGone: // an ending node may die before its answer is complete
 	default:
-		got.refused, p.refusal = true, lot.CodeOf(failure)
+		got.refusal, p.refusal = failure, lot.CodeOf(failure)
 		repl.WriteFailure(failure, shell.Options, &seen, &seen)
 		repl.WriteFailure(failure, repl.Options{Format: repl.JSON}, &document, io.Discard)
 	}
@@ -161,7 +183,7 @@ func (c *command) lacksDigest(got answer, want []expectation) bool {
 	if line := repl.Parse(c.line); line.Command == nil || line.Command.Name != "read" || !strings.Contains(got.text, "no answer from") {
 		return false
 	}
-	_, err := got.check(want, earlierAnswers(got.text)...)
+	_, err := got.check(want)
 	d, differs := errors.AsType[*difference](err)
-	return differs && strings.Contains(d.expected, "same on")
+	return differs && strings.Contains(d.expected, "same on") && !got.meetsInOldWords(want)
 }

@@ -72,6 +72,14 @@ func newExpectation(line int, text string, words []string) (e expectation, err e
 	return e, nil
 }
 
+// countChecks returns the number of rows and fields that expectations name.
+func countChecks(expected []expectation) (count int) {
+	for _, e := range expected {
+		count += max(1, len(e.expectedRows))
+	}
+	return count
+}
+
 // A rowMatch says which rows of an answer match an expectation.
 type rowMatch struct {
 	first, next int    // the first matching row, and the row after the last matching row
@@ -98,21 +106,8 @@ func (e expectation) findRows(rows []string, from int) rowMatch {
 }
 
 // check returns the number of expected rows and fields that the answer has. If a row or a field is missing, the error
-// is a *difference. earlierTexts has the answer in the words of earlier releases. If one of these texts matches the
-// expectations, check returns no error.
-func (a answer) check(expected []expectation, earlierTexts ...string) (matched int, err error) {
-	if matched, err = a.checkText(expected); err == nil {
-		return matched, nil
-	}
-	for _, a.text = range earlierTexts {
-		if n, differs := a.checkText(expected); differs == nil {
-			return n, nil
-		}
-	}
-	return matched, err
-}
-
-func (a answer) checkText(expected []expectation) (matched int, err error) {
+// is a *difference.
+func (a answer) check(expected []expectation) (matched int, err error) {
 	rows, next := strings.Split(a.text, "\n"), 0
 	for _, e := range expected {
 		if len(e.expectedRows) == 0 {

@@ -108,7 +108,9 @@ func (p *parser) parseLine(n int, text string) error {
 			return err
 		}
 		l.number, l.step.Line = n, n
-		p.command = l.command
+		if p.command = l.command; p.command != nil {
+			p.command.number = n
+		}
 		p.addLine(l)
 	case len(words) > 0: // an indented line without words is a comment
 		return p.parseExpected(n, content, words)

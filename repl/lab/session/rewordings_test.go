@@ -19,7 +19,10 @@ func checkAnswer(t *testing.T, text string, expected ...string) error {
 		}
 		all = append(all, e)
 	}
-	_, err := answer{text: text}.check(all, earlierAnswers(text)...)
+	_, err := answer{text: text}.check(all)
+	if err != nil && (answer{text: text}).meetsInOldWords(all) {
+		return nil
+	}
 	return err
 }
 
@@ -28,54 +31,37 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 	for _, c := range []struct{ answer, expected, wrong string }{
 		{"lost   open   the nodes have 1 acknowledged change, as far as the histories show; the history of gary is incomplete",
 			"1 acknowledged change; the history of gary", "1 acknowledged change; the history of larry"},
-		{"gates   split   gates 1, 2 and 4 ran on up to 3 nodes for up to 5 s in 2 periods, during isolate gary, and at other times",
+		{"gates   split   gates 1, 2 and 4 ran on two nodes for 5 s in 2 periods, during isolate gary, and at other times",
 			"gates 1 2 4 ran on two nodes for 5 s, during isolate gary", "gates 1 2 ran on two nodes"},
-		{"gates   gap   gates 1, 2 and 4 ran on no node for 8 ms after gary left",
+		{"gates   gap   gates 1, 2 and 4 ran on no node for up to 8 ms in 2 periods after gary died",
 			"gap no owner for 8 ms at most after gary died", "after larry died"},
-		{"gates   one each   no gate has run", "each gate always ran on one node", "gates gap"},
 		{"refusals   none   no vehicle was refused as present, absent or full, and no gate let one in",
-			"no gate was used", "refusals fair"},
-		{"lost   none   the nodes have 3 changes by load", "none no node has acknowledged a change", "3 acknowledged changes"},
+			"no gate let anything in", "no gate was used"},
 		{"lost   none   the nodes have 1 acknowledged change and 3 changes by load",
 			"1 acknowledged change accounted for", "3 acknowledged changes"},
-		{"capacity   open   2 of 9 spaces taken now; the history of gary",
-			"open at most 2 of 9 spaces taken; the history", "at most 3 of 9"},
-		{"capacity   over   3 vehicles in 2 spaces now; the history of gary", "over up to 3 vehicles in 2 spaces", "up to 4 vehicles"},
-		{"lost   open   the history of gary is incomplete", "open no node has acknowledged a change; the history of gary", "lost none"},
-		{"resurrected   open   the history of gary is incomplete",
-			"open no vehicle has left the lot; the history of gary", "resurrected none"},
-		{"gates   open   the history of gary is incomplete",
-			"open each gate always ran on one node; the history of gary", "gates one each"},
-		{"order   open   the history of gary is incomplete", "order one the history of gary", "order none"},
-		{"judged by the histories of no live node; no history from gary larry",
-			"judged by the histories of gary larry", "histories of harry"},
 		{`error: "x" has an error in line 3 at B 2: gate 0`, "has an error at B 2: gate 0", "has an error at B 3"},
 		{`error: "x" has format version 2 in line 1, and this program`, "has format version 2, and this", "has format version 3"},
 		{`error: "x" has an error in line 4: invalid character ']'; remove the last comma of the list; nothing was loaded`,
 			"in line 4: invalid character ']'; nothing was loaded", "in line 3"},
 		{`error: "x" is not a saved lot: line 1 lacks "format":"parking lot"; nothing was loaded`,
 			"x is not a saved lot, which save writes", "y is not a saved lot, which save writes"},
-		{"error: gary runs an earlier version of parking, which cannot load so large a file; start gary again with this version",
-			"gary runs ... which does not know load", "larry runs ... which does not know load"},
 		{"error: there are two lots; gary keeps the older one; quit moe, and start it again with another --data to join that lot, but first keep",
-			"the network was cut ... gary keeps the older one; quit moe, move ... away, and start it again to join", "the network was cut ... moe keeps"},
+			"gary keeps the older one; quit moe, move ... away, and start it again to join", "the network was cut"},
 		{"error: there are two lots, and nobody has changed this one; if moe does not join that of gary by itself, quit moe, and start it again",
-			"so there are two lots; gary keeps the older one; quit moe, and start it again to join that lot", "moe keeps the older one"},
+			"there are two lots; quit moe, and start it again to join that lot", "gary keeps the older one"},
 		{"error: this lot cannot go on, because gary ended, and 2 of 2 voters must agree; start gary again with the --data of this lot; " +
 			"if those directories are lost, save FILE keeps the copy of larry, and nodes with another --data can load it",
 			"2 of 2 voters must agree; read --stale shows the copy of larry", "read --stale shows the copy of gary"},
-		{"error: larry sees too few nodes, and changes nothing: 2 of 3 voters must agree; it cannot reach gary or harry\n",
-			"it waits for gary or harry to come back", "it waits for moe"},
-		{"error: gary has no answer from a leader, and changes nothing: 2 of 3 voters must agree; try again in a moment",
+		{"error: gary has no answer from a leader, and changes nothing: 2 of 3 voters must agree; it has never met 2 of them",
 			"gary sees too few nodes, and changes nothing: 2 of 3", "gary sees too few nodes, and changes nothing: 3 of 5"},
 		{"capacity   over   up to 2 vehicles in 1 space for 0.43 s, since partition larry | gary",
 			"2 vehicles in 1 space for ... during partition larry | gary", "3 vehicles in 1 space for ... during partition larry | gary"},
-		{"gates   split   gate 1 ran on two nodes for 31 s, beginning during isolate gary", "two nodes for 31 s, during isolate gary", "during isolate larry"},
+		{"gates   split   gate 1 ran on two nodes for 31 s, beginning during isolate gary", "two nodes for ... s, during isolate gary", "31 s, during isolate gary"},
 		{"error: not within 2s: converged; differs on gary", "converged; another digest, or no answer, on gary", "another digest, or no answer, on harry"},
 		{"error: not within 2s: converged; same on harry, no answer from gary moe", "another digest, or no answer, on gary moe", "no answer, on harry"},
 		{"crdt on larry   digest 1a2b 3c4d   same on gary   differs on harry   no answer from moe joe   1 of 100 taken",
 			"same on gary 1 of 100 taken", "same on gary harry 1 of 100 taken"},
-		{"crdt on larry   digest 1a2b 3c4d   differs on harry   no answer from moe joe   1 of 100 taken",
+		{"crdt on larry   digest 1a2b 3c4d   differs on harry moe   1 of 100 taken",
 			"same on no other node 1 of 100 taken", "same on no other node 2 of 100 taken"},
 		{"ok   spaces 120, for all nodes", "ok spaces 120, everywhere", "ok spaces 12, everywhere"},
 		{"error: harry is not there; members lists the nodes", "harry is not there; members lists who is", "gary is not there; members lists who is"},
@@ -101,7 +87,7 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 			"1 decision justified by what the node could know", "2 decisions justified by what the node could know"},
 		{"refusals   fair   nodes refused or admitted 21 vehicles, correctly by what each node knew",
 			"21 decisions justified by what the node could know", "1 decisions justified by what the node could know"},
-		{"refusals   none   no vehicle was refused as present, absent or full, and no gate was used",
+		{"kept: no promise of crdt was broken\n refusals   none   no vehicle was refused as present, absent or full, and no gate was used\n",
 			"nothing was refused, and no gate let anything in", "refusals fair"},
 		{"kept: no promise of crdt was broken\n converged   yes   3 of 3 nodes in the same state\n",
 			"kept: judged by the histories of", "inconclusive: judged by the histories of"},
@@ -115,11 +101,38 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 	}
 }
 
-// The release 314b13b6 has printed only the entries of a version vector.
-func TestVersionOfEarlierRelease(t *testing.T) {
-	for _, note := range []string{" (303 replicas; --format json lists each)", " and 2 more nodes (10 replicas; --format json lists each)"} {
-		if got := earlierAnswers("version   gary/*=5" + note)[0]; got != "version   gary/*=5" {
-			t.Errorf("with %q, the earlier answer is %q", note, got)
+// Earlier releases have printed some things that were false, and no row brings them back. Nor does a row change a plate.
+func TestOldWordsChangeNoFact(t *testing.T) {
+	const incomplete = "the history of gary is incomplete"
+	for _, c := range [][2]string{
+		{"gates   split   gates 1-4 ran on up to 3 nodes for 5 s", "ran on two nodes"},
+		{"gates   split   gates 1-4 ran on up to 3 nodes for 5 s", "had two owners"},
+		{"gates   split   gates 1-4 ran on two nodes for up to 5 s", "two nodes for 5 s"},
+		{"gates   gap   gate 1 ran on no node for 8 ms after gary left", "after gary died"},
+		{"gates   one each   no gate has run", "each gate always ran on one node"},
+		{"gates   one each   no gate has run", "each had one owner throughout"},
+		{"gates   open   " + incomplete, "each gate always ran on one node"},
+		{"lost   open   " + incomplete, "0 acknowledged changes"},
+		{"lost   none   the nodes have 3 changes by load", "no node has acknowledged a change"},
+		{"resurrected   open   " + incomplete, "no vehicle has left the lot"},
+		{"order   open   " + incomplete, "order one"},
+		{"capacity   open   2 of 9 spaces taken now; " + incomplete, "at most 2 of 9"},
+		{"capacity   over   3 vehicles in 2 spaces now; " + incomplete, "up to 3 vehicles"},
+		{"judged by the histories of larry; no history from gary", "histories of larry gary"},
+		{"kept: no promise of raft was broken\n refusals   none   no vehicle was refused as present, absent or full, and no gate was used", "nothing was refused"},
+		{"error: gary runs an earlier version of parking, which cannot load so large a file", "does not know load"},
+		{"error: larry sees too few nodes, and changes nothing: 2 of 3 voters must agree; it cannot reach gary", "it waits for gary"},
+		{"error: gary has no answer from a leader, and changes nothing: 2 of 3 voters must agree; try again in a moment", "too few nodes"},
+		{"error: A is already in the lot (gate 1 on larry, since 12:00:00)", "larry, during"},
+		{"crdt on larry   digest 1a2b 3c4d   no answer from moe   1 of 100 taken", "same on no other node"},
+		{"crdt on larry   digest 1a2b 3c4d   differs on harry   no answer from moe   1 of 100 taken", "same on no other node"},
+		{" 1, for all nodes   1   larry", "1, everywhere"},
+		{" A   differs on B   1   larry", "same on no other node"},
+		{" 1 s in 2 periods   3   larry", "1 s 3 larry"},
+		{" A, since B   3   larry", "A, during B"},
+	} {
+		if checkAnswer(t, c[0], c[1]) == nil {
+			t.Errorf("%q meets the expectation %q", c[0], c[1])
 		}
 	}
 }

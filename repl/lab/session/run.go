@@ -19,6 +19,10 @@ type Options struct {
 	// command and wants to see its answer. An error from Show ends the run.
 	Show func(context.Context, Scene) error
 
+	// The player calls Note with a line such as "x.park:3: note: ..." if the session passes in a way that its author may
+	// not intend. Note may be nil.
+	Note func(line string)
+
 	Observer Observer // may be nil
 
 	Verbose   bool // also show the nodes' events, and the duration of slow steps
@@ -91,6 +95,8 @@ type player struct {
 	failure error    // the first error of a command, if the run has gone on after it
 	refusal lot.Code // the code with which a node has refused the current step; may be empty
 
+	hasOldWords bool // an expectation has matched only in the words of an earlier release
+
 	lastNode   string    // the node that has answered the latest command
 	lastAnswer time.Time // when it has answered
 
@@ -138,6 +144,13 @@ func (p *player) playAll(ctx context.Context) error {
 		_ = judge("verdict --details") // show the events now, because the nodes end soon
 	}
 	return err
+}
+
+// note tells the user something about a line of the script.
+func (p *player) note(line int, format string, args ...any) {
+	if p.cfg.Note != nil {
+		p.cfg.Note(fmt.Sprintf("%s:%d: note: %s", p.script.File, line, fmt.Sprintf(format, args...)))
+	}
 }
 
 // ErrCastChanged means that the reader of a lesson has ended one of its nodes.

@@ -159,7 +159,7 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 	case hasReader:
 		restoreEcho = waitForReader(screen)
 	}
-	d.Show = screen.Show
+	d.Show, d.Note = screen.Show, printOnce(os.Stderr)
 	if d.UI {
 		d.presentation = slides.New(first, &watch.Hub{Log: slog.New(slog.DiscardHandler)})
 		if d.afterwards != nil { // this is one of two runs
@@ -180,6 +180,17 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 		d.presentation.Terminal, d.Show, d.GoOn = d.Show, d.presentation.Show, d.StepByStep
 	}
 	return screen, restoreEcho
+}
+
+// printOnce returns a function that prints each line only once, because the judge of an exercise plays a session several times.
+func printOnce(out io.Writer) func(line string) {
+	printed := make(map[string]bool)
+	return func(line string) {
+		if !printed[line] {
+			printed[line] = true
+			fmt.Fprintln(out, line)
+		}
+	}
 }
 
 func printReport(out, failures io.Writer, r session.Report) {
