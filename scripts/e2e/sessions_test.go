@@ -298,6 +298,17 @@ func TestWrongExpectation(t *testing.T) {
 	}
 }
 
+// A typing mistake satisfies !, but gets a note.
+func TestNoteAboutTypingMistake(t *testing.T) {
+	t.Parallel()
+	d := startDemo(t, sessionFile(t, "start larry\n! larry> gaet 1 enter A\n! larry> isolate gray\n! larry> read --stal\n! larry> track_exit A\n"))
+	d.awaitExit(t, 0)
+	notes := regexp.MustCompile(`(?m)^\S+:(\d): note: .* typing mistake .*\n`).ReplaceAllString(d.stderr.String(), "$1")
+	if notes != "234" {
+		t.Errorf("stderr has\n%s", d.stderr.String())
+	}
+}
+
 func TestInvalidUpdate(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, "--update", "failover")
@@ -306,6 +317,7 @@ func TestInvalidUpdate(t *testing.T) {
 	}
 	for name, text := range map[string]string{
 		"a refusal":     "start larry\nlarry> spaces\n   7 spaces\nlarry> track_exit A\n",
+		"misspelled":    "start larry\nlarry> track_entry A 1\nlarry> read\n   .vehicles.#.palte = [\"B\"]\n",
 		"no such field": "start larry\nlarry> spaces\n   7 spaces\nlarry> spaces\n   .space = 1\n",
 	} {
 		file := sessionFile(t, text)

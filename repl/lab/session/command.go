@@ -56,6 +56,7 @@ func (c *command) play(ctx context.Context, p *player) error {
 		err = cmp.Or(p.cfg.Show(ctx, Scene{Answer: strings.TrimSuffix(got.painted, "\n") + "\n"}), err)
 	}
 	resume()
+	p.past.addCommand(c.line, got.refusal == nil)
 	switch {
 	case err != nil:
 	case p.cfg.AnyAnswer && !got.quit && c.endsNode == "":
@@ -76,6 +77,7 @@ func (c *command) play(ctx context.Context, p *player) error {
 		return err
 	}
 	c.noteTypingMistake(p, got, want)
+	c.noteUnchecked(p)
 	// With --ledger raft, an expectation that also counts for crdt may be right there. So --update must not replace it.
 	return p.check(got, want, p.cfg.Update && (!isRaft || isForRaft || p.script.Ledger != ""))
 }
@@ -87,7 +89,7 @@ func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
 	switch {
 	case !differs:
 	case mayUpdate:
-		err = p.report.updated.replaceExpectations(want, got)
+		err = p.report.updated.replaceExpectations(want, got, &p.past)
 	case got.meetsInOldWords(want):
 		matched, err = countChecks(want), nil
 		if !p.hasOldWords {
@@ -107,9 +109,20 @@ var anyRefusal = answer{text: "error:\n", document: `{"ok":false,"code":"","erro
 // noteTypingMistake tells the user if the node has not understood a command, and the session takes that for the refusal
 // that it expects.
 func (c *command) noteTypingMistake(p *player, got answer, want []expectation) {
-	if _, err := anyRefusal.check(want); err == nil && got.refusal != nil && lot.CodeOf(got.refusal) == lot.Usage {
-		p.note(c.number, "this line may pass only because of a typing mistake (%s); correct it, or expect this text below it",
-			repl.Plain(got.refusal))
+	if _, err := anyRefusal.check(want); err != nil || got.refusal == nil {
+		return
+	}
+	if why := repl.Plain(got.refusal); lot.CodeOf(got.refusal) == lot.Usage || strings.HasPrefix(why, "no node is called ") {
+		p.note(c.number, "this line may pass only because of a typing mistake (%s); correct it, or expect this text below it", why)
+	}
+}
+
+// noteUnchecked tells the user about expectations that no run checks, because the session has chosen its ledger.
+func (c *command) noteUnchecked(p *player) {
+	unchecked := map[string][]expectation{node.Ledger: c.expectedOnRaft, node.RaftLedger: c.expected}[p.script.Ledger]
+	if len(unchecked) > 0 && len(c.expectedOnRaft) > 0 {
+		p.note(unchecked[0].line, "no run checks this line, because the session starts its nodes with --ledger %s; "+
+			"remove the line, or the flag", p.script.Ledger)
 	}
 }
 

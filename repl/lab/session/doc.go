@@ -2,7 +2,7 @@
 // prompts, and fail when an answer is not as expected. Therefore a script is a demonstration, a test
 // and a document. docs/scripting.md explains the language. These rules complete it:
 //
-//   - A word that begins with # begins a comment, except in prose.
+//   - A word that begins with # begins a comment, except in prose and in double quotes.
 //   - In start and restart, the first word that begins with - and all words after it are flags. The
 //     words before it are names. Quotes have no meaning there.
 //   - With "quit", the node of the prompt leaves. With "kill-node NODE", that node dies. With "kill-node"

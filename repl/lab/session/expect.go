@@ -2,18 +2,11 @@ package session
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/jedib0t/go-pretty/v6/text"
-	"github.com/tidwall/gjson"
 )
 
 // An expectation is an indented line that says what the answer to a command must have: either a row with the given
@@ -21,16 +14,9 @@ import (
 type expectation struct {
 	line         int      // number of the line in the script
 	text         string   // the line without its indentation
+	isForRaft    bool     // the line begins with raftMark, which text lacks
 	expectedRows []string // the words of each expected row; only a range such as 1-4 expects several rows
 	field                 // set only if expectedRows is empty
-}
-
-// A field is a part of a JSON document.
-type field struct {
-	path          string // where the document has the field, in the syntax of gjson
-	value         any    // the expected value, as encoding/json decodes it
-	before, after string // the text of the expectation before and after the value
-	straight      *field // the same field with plain quotes and dashes; may be nil
 }
 
 const (
@@ -44,15 +30,7 @@ var numberRange = regexp.MustCompile(`^([1-9][0-9]{0,2})[-–]([1-9][0-9]{0,2})$
 func newExpectation(line int, text string, words []string) (e expectation, err error) {
 	e = expectation{line: line, text: text}
 	if isField(text) {
-		text = normalize(text)
-		if e.field, err = newField(text); err != nil {
-			e.field, err = newField(doubleQuotes.Replace(text))
-		}
-		if straight, failed := newField(straighten(text)); failed == nil && err != nil {
-			e.field, err = straight, nil
-		} else if failed == nil {
-			e.straight = &straight
-		}
+		e.field, err = readField(text)
 		return e, err
 	}
 	row := strings.ReplaceAll(strings.Join(words, " "), "…", anyWords) // word processors turn ... into this character
@@ -145,71 +123,26 @@ func containsWords(row, want []string) bool {
 	return false
 }
 
-func isSameWord(got, want string) bool { return got == want || got == straighten(want) }
+// anyIncarnation ends a word such as larry/..., which matches each start of this node, such as larry/1a2b.
+const anyIncarnation = "/" + anyWords
+
+func isSameWord(got, want string) bool {
+	if node, ok := strings.CutSuffix(want, anyIncarnation); ok && strings.HasPrefix(got, node+"/") {
+		return true
+	}
+	return got == want || got == straighten(want)
+}
 
 // bareWords returns the words of a line, without the punctuation around them.
 func bareWords(line string) []string {
 	words := strings.Fields(normalize(line))
 	for i, w := range words {
-		if b := strings.Trim(w, punctuation); b != "" {
+		if b := strings.Trim(w, punctuation); b != "" && !strings.HasSuffix(w, anyIncarnation) {
 			words[i] = b
 		}
 	}
 	return words
 }
-
-// isField reports whether an indented line expects a field of the answer's JSON document, and not words of its text.
-func isField(text string) bool {
-	return strings.HasPrefix(text, ".") && !strings.HasPrefix(text, anyWords)
-}
-
-var errFieldSyntax = errors.New(`a field is given by its path, = and what it must be, as JSON: .spaces.free = 99 or .code = "full"`)
-
-// fieldPattern matches a line such as .spaces.free = 99. An = in parentheses belongs to the path, also if these
-// parentheses are inside others.
-var fieldPattern = regexp.MustCompile(`^\.([^\s=](?:\((?:[^()]|\([^()]*\))*\)|[^=(])*)=\s*(\S.*)$`)
-
-// newField reads a line such as .spaces.free = 99.
-func newField(text string) (field, error) {
-	m := fieldPattern.FindStringSubmatch(text)
-	if m == nil {
-		return field{}, errFieldSyntax
-	}
-	f, right := field{path: strings.TrimSpace(m[1])}, m[2]
-	value := json.NewDecoder(strings.NewReader(right))
-	if err := value.Decode(&f.value); err != nil {
-		reason := err.Error()
-		switch {
-		case strings.ContainsAny(right, "‘’‚"):
-			reason = "its quotes are a word processor's"
-		case errors.Is(err, io.ErrUnexpectedEOF):
-			reason = "it ends too early"
-		}
-		return field{}, fmt.Errorf("%.40s is no JSON (%s); strings are quoted: .code = \"full\"", right, reason)
-	}
-	f.before, f.after = strings.TrimSuffix(text, right), right[value.InputOffset():]
-	if rest := splitWords(f.after); len(rest) > 0 {
-		return field{}, fmt.Errorf("%.40q stands behind the value; a line holds one field", rest[0])
-	}
-	return f, nil
-}
-
-// compare reports whether the field has the expected value in the document, and returns the actual value as text.
-func (f *field) compare(document string) (seen string, ok bool) {
-	if f.straight != nil {
-		if seen, ok := f.straight.compare(document); ok {
-			return seen, true
-		}
-	}
-	got := gjson.Get(normalize(document), f.path)
-	if !got.Exists() {
-		return "no field ." + f.path, false
-	}
-	return "." + f.path + " = " + shorten(got.Raw), reflect.DeepEqual(got.Value(), f.value)
-}
-
-// shorten cuts long JSON for an error.
-func shorten(s string) string { return text.Snip(s, 600, " ...") }
 
 // A difference is the error of a command whose answer was not as expected.
 type difference struct {

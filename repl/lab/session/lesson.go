@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io/fs"
 	"regexp"
@@ -9,9 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/yuin/goldmark"
 	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/text"
 
 	"parking/docs/course"
 	"parking/repl"
@@ -81,25 +80,28 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 	// part.
 	isFolded := false
 	lineStart := func(n ast.Node) int { return bytes.LastIndexByte(page[:n.Pos()], '\n') + 1 }
-	for n := goldmark.DefaultParser().Parse(text.NewReader(page)).FirstChild(); n != nil; n = n.NextSibling() {
+	root, blocks, err := readPage(file, page)
+	if err != nil {
+		return l, err
+	}
+	for n := root.FirstChild(); n != nil; n = n.NextSibling() {
 		end := len(page)
 		if next := n.NextSibling(); next != nil {
 			end = lineStart(next)
 		}
-		markdown, number := string(page[lineStart(n):end]), 1+bytes.Count(page[:n.Pos()], []byte("\n"))
-		var kind, steps string
-		var err error
-		if block, ok := n.(*ast.FencedCodeBlock); ok {
-			kind, steps = string(block.Language(page)), string(block.Lines().Value(page))
-		}
+		markdown, number := string(page[lineStart(n):end]), lineAt(page, n.Pos())
+		code, isCode := n.(*ast.FencedCodeBlock)
 		switch {
-		case kind == sessionFence:
-			if err := p.parseLines(number+1, []byte(steps)); err != nil {
+		case len(blocks) > 0 && blocks[0].node == n:
+			if err := p.parseBlock(blocks[0]); err != nil {
 				return l, err
 			}
 			p.addLine(line{number: number}) // an empty line below the last answer
-		case kind == "parking-answer":
-			l.Answer = steps
+			blocks = blocks[1:]
+		case len(blocks) > 0 && blocks[0].node.Pos() < end:
+			number, err = blocks[0].first, errors.New("a lesson plays no steps in a list or a quotation; move them out of it")
+		case isCode && string(code.Language(page)) == "parking-answer":
+			l.Answer = string(code.Lines().Value(page))
 		case strings.HasPrefix(markdown, hideMark):
 			l.Hidden, err = parseHidden(markdown)
 		case strings.HasPrefix(markdown, "<"):

@@ -7,14 +7,11 @@ import (
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
-
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/text"
 
 	"parking/node"
 	"parking/repl"
@@ -23,16 +20,11 @@ import (
 const (
 	// maxScript is the maximum size of a script in bytes.
 	maxScript = 1 << 20
-	// sessionFence is the word after the ``` of a block that contains a session.
-	sessionFence = "parking"
 	// raftMark begins an expectation or a sentence that only counts for nodes with --ledger raft.
 	raftMark = "raft:"
 )
 
 var errEmpty = errors.New("no session in it; write start larry, and below it commands such as larry> read")
-
-// ErrNoSession is the error that Parse returns for a Markdown page without a session.
-var ErrNoSession = errors.New("the page has no session; it would stand in fenced blocks that begin with ```" + sessionFence)
 
 // Parse reads a script, or a Markdown page with a script, from r. It also checks that each node runs where the script
 // uses the node. Unless r fails, the error contains the file name. For a wrong line, the error is a *repl.LineError.
@@ -118,7 +110,8 @@ func (p *parser) parseLine(n int, text string) error {
 	return nil
 }
 
-func isControl(r rune) bool { return unicode.IsControl(r) && r != '\t' }
+// isControl includes the line ends of word processors, because a comment would hide the line behind one.
+func isControl(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) && r != '\t' }
 
 func isInvisible(r rune) bool { return unicode.Is(unicode.Cf, r) }
 
@@ -162,74 +155,27 @@ func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 		return errors.New("words and fields are expected of one answer; ask twice, or keep to one: fields begin with a dot")
 	}
 	e, err := newExpectation(n, text, words)
+	e.isForRaft = expected == &p.command.expectedOnRaft
 	*expected = append(*expected, e)
 	return err
 }
 
+// wordOrQuotation matches a word, or several words in quotes.
+var wordOrQuotation = regexp.MustCompile(`["“„«][^"“”„«»]*["“”»][^\s\pZ]*|[^\s\pZ\v\x{85}]+`)
+
+// cutComment separates a line from the comment at its end: a word that begins with #, unless it stands in quotes.
+func cutComment(text string) (content, comment string) {
+	for _, at := range wordOrQuotation.FindAllStringIndex(text, -1) {
+		if text[at[0]] == '#' {
+			content = strings.TrimRightFunc(text[:at[0]], unicode.IsSpace)
+			return content, text[len(content):]
+		}
+	}
+	return text, ""
+}
+
 // splitWords returns the words of a line, without the comment at its end.
 func splitWords(text string) []string {
-	words := strings.Fields(text)
-	if i := slices.IndexFunc(words, func(w string) bool { return w[0] == '#' }); i >= 0 {
-		return words[:i]
-	}
-	return words
-}
-
-// parsePage reads the script in the blocks of a Markdown page that sessionPart finds. The title of the page and the
-// heading above each block become prose of the script.
-func (p *parser) parsePage(source []byte) error {
-	heading, blocks := "", 0
-	err := ast.Walk(goldmark.DefaultParser().Parse(text.NewReader(source)), func(n ast.Node, entering bool) (_ ast.WalkStatus, err error) {
-		title, isHeading := n.(*ast.Heading)
-		steps := sessionPart(n, source)
-		switch {
-		case !entering:
-		case isHeading:
-			heading = headingText(title, source)
-			p.script.Title = cmp.Or(p.script.Title, heading)
-		case len(steps) > 0:
-			first := 1 + bytes.Count(source[:steps[0].Start], []byte("\n"))
-			if blocks++; blocks == 1 && p.script.Title != "" {
-				p.addLine(line{number: first, Scene: Scene{Title: p.script.Title}})
-			}
-			if len(p.script.lines) > 0 {
-				p.addLine(line{number: first})
-			}
-			if heading != "" && heading != p.script.Title {
-				p.addLine(line{number: first, Scene: Scene{Title: heading}})
-			}
-			heading, p.command = "", nil
-			for i, step := range steps {
-				err = cmp.Or(err, p.parseLines(first+i, step.Value(source)))
-			}
-		}
-		return ast.WalkContinue, err
-	})
-	if err == nil && blocks == 0 {
-		err = fmt.Errorf("%s: %w", p.script.File, ErrNoSession)
-	}
-	return err
-}
-
-// sessionPart returns the lines of a session in a block of a Markdown page, or nil if the block has none. They are in a
-// fenced block with the language "parking", or in a comment that begins with <!--parking, which readers do not see.
-func sessionPart(n ast.Node, source []byte) []text.Segment {
-	switch block := n.(type) {
-	case *ast.FencedCodeBlock:
-		if strings.EqualFold(string(block.Language(source)), sessionFence) {
-			return block.Lines().Sliced(0, block.Lines().Len())
-		}
-	case *ast.HTMLBlock:
-		first := block.Lines().At(0)
-		if strings.TrimSpace(string(first.Value(source))) == "<!--"+sessionFence {
-			return block.Lines().Sliced(1, block.Lines().Len())
-		}
-	}
-	return nil
-}
-
-// headingText returns the text of a heading without markup and control characters.
-func headingText(heading ast.Node, source []byte) string {
-	text := strings.NewReplacer("*", "", "`", "").Replace(string(heading.Lines().Value(source)))
-	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
+	content, _ := cutComment(text)
+	return strings.Fields(content)
 }

@@ -249,6 +249,7 @@ func FuzzParse(f *testing.F) {
 	f.Add(false, "start a\r\r0")
 	f.Add(false, "\xff\xfe#\x00\n\x01\r\x00\r\x000\x00") // UTF-16, and the byte of a line feed is half of a letter
 	f.Add(true, testPage)
+	f.Add(true, "> -\t<!--parking start a -->\n\n`<!--parking`\n>\t<p\n-\t```parking\n\ta> read")
 	f.Fuzz(func(t *testing.T, page bool, text string) {
 		file := "x.park"
 		if page {

@@ -95,6 +95,7 @@ type player struct {
 	failure error    // the first error of a command, if the run has gone on after it
 	refusal lot.Code // the code with which a node has refused the current step; may be empty
 
+	past        past // what the steps so far have done
 	hasOldWords bool // an expectation has matched only in the words of an earlier release
 
 	lastNode   string    // the node that has answered the latest command
@@ -203,6 +204,7 @@ func (l line) play(ctx context.Context, p *player) error {
 	}
 	began, isShown := time.Now(), err == nil
 	if isShown {
+		p.past.addStep(l.step)
 		err = l.action(ctx, p)
 	}
 	took := time.Since(began).Round(time.Millisecond)

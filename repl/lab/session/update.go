@@ -1,16 +1,12 @@
 package session
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"os"
 	"regexp"
 	"strings"
 	"unicode"
-
-	"github.com/tidwall/gjson"
 
 	"parking/repl"
 )
@@ -60,29 +56,43 @@ func (r Report) Save(path string) error {
 }
 
 // replace replaces an expectation by any number of new ones. The new ones get the indentation and the line end of the
-// old one, \n or \r\n. In a Markdown page, the > of a quotation counts as indentation.
+// old one, \n or \r\n. In a Markdown page, the > of a quotation counts as indentation, and a --> stays behind the last line.
 func (s sourceLines) replace(x expectation, texts ...string) {
-	old := s[x.line-1]
-	begin := strings.LastIndex(old, x.text)
-	indent, end := old[:begin], old[begin+len(x.text):]
+	old := strings.TrimRight(s[x.line-1], "\r\n")
+	lineEnd := s[x.line-1][len(old):]
+	content, closer := old, ""
+	if at := strings.Index(old, commentEnd); at >= 0 && !strings.Contains(x.text, commentEnd) {
+		content, closer = old[:at], old[at:]
+	}
+	begin := strings.LastIndex(content, x.text)
+	indent, blanks := content[:begin], content[begin+len(x.text):]
 	s[x.line-1] = ""
-	if len(texts) > 0 {
-		s[x.line-1] = indent + strings.Join(texts, cmp.Or(end, "\n")+indent) + end // the last line of a file may lack \n
+	switch {
+	case len(texts) > 0:
+		s[x.line-1] = indent + strings.Join(texts, cmp.Or(lineEnd, "\n")+indent) + blanks + closer + lineEnd // a file may lack the last \n
+	case closer != "":
+		s[x.line-1] = raftIndent.ReplaceAllString(indent, "") + closer + lineEnd
 	}
 }
+
+// raftIndent matches what stands between the indentation and an expectation for the ledger raft.
+var raftIndent = regexp.MustCompile(`(?i)` + raftMark + `.*`)
 
 // replaceExpectations replaces the expectations that the answer does not meet. In place of successive wrong
 // expectations, the script gets the rows of the answer that lie between the match before these expectations and the
 // match after them. It returns an error if the JSON document lacks an expected field.
-func (s sourceLines) replaceExpectations(expected []expectation, a answer) error {
-	rows := strings.Split(a.text, "\n")
+func (s sourceLines) replaceExpectations(expected []expectation, a answer, past *past) error {
+	rows, lasting := strings.Split(a.text, "\n"), past.maskRows(a.text)
 	next := 0 // index of the row after the last match
 	var wrong []expectation
 	replaceWrong := func(end int) {
 		for i, x := range wrong {
 			var texts []string // all rows take the place of the first wrong expectation, and the others disappear
 			if i == 0 {
-				texts = rowsToExpectations(rows[next:end], trailingComment.FindString(x.text))
+				texts = rowsToExpectations(lasting[next:end], x.text)
+			}
+			if len(texts) == 0 && i == 0 && x.isForRaft && len(wrong) == len(expected) {
+				texts = []string{anyWords} // without any line for raft, those for crdt would count
 			}
 			s.replace(x, texts...)
 		}
@@ -99,56 +109,50 @@ func (s sourceLines) replaceExpectations(expected []expectation, a answer) error
 			continue
 		}
 		if _, err := a.check([]expectation{x}); err != nil {
-			var value bytes.Buffer
-			if now := gjson.Get(a.document, x.path); !now.Exists() || json.Compact(&value, []byte(now.Raw)) != nil {
+			value, ok := past.maskField(a.document, x.path)
+			if !ok {
 				return err
 			}
-			s.replace(x, x.before+value.String()+x.after)
+			s.replace(x, x.before+strings.ReplaceAll(value, commentEnd, `--\u003e`)+x.after)
 		}
 	}
 	replaceWrong(len(rows))
 	return nil
 }
 
-// rowsToExpectations converts rows of an answer to expectations. It adds the comment to the first expectation.
-func rowsToExpectations(rows []string, comment string) (expected []string) {
+// rowsToExpectations converts rows of an answer to expectations. The first one gets the comment of the old expectation.
+func rowsToExpectations(rows []string, old string) (expected []string) {
+	_, comment := cutComment(old)
 	for _, row := range rows {
-		if row = rowToExpectation(row); row != "" {
-			expected = append(expected, row+comment)
-			comment = ""
+		if row = rowToExpectation(row); strings.TrimSpace(row) == "" {
+			continue
 		}
+		if content, _ := cutComment(row + comment); content != row { // a quote in the comment closes one in the row
+			comment = strings.ReplaceAll(doubleQuotes.Replace(comment), `"`, "'")
+		}
+		expected, comment = append(expected, row+comment), ""
 	}
 	return expected
 }
 
 var (
-	// trailingComment matches a comment after words, and the blanks before it.
-	trailingComment = regexp.MustCompile(`\s+#.*$`)
-	// volatileValue matches a name and a value that differs from run to run, such as "process 42".
-	volatileValue = regexp.MustCompile(`^(\s*(?:process|version)\s+|.*\bdigest\s+)(?:[0-9a-f]{4} [0-9a-f]{4}\b|\S+)`)
-	// volatileWord matches words that differ from run to run: times, dates, durations,
-	// incarnations, versions, and addresses with a port.
-	volatileWord = regexp.MustCompile(`^(?:\d\d:\d\d:\d\d(?:\.\d+)?|\d{4}-\d\d-\d\d|(?:\d+(?:\.\d+)?(?:d|h|ms|µs|ns|m|s))+|` +
-		`(?:[a-z0-9-]+/)?[0-9a-f]{16}(?:=\d+)?|[0-9a-f.:\[\]]+:\d+)$`)
 	// repeatedEllipsis matches several ... in a row.
-	repeatedEllipsis = regexp.MustCompile(`\.\.\.(?:\s+\.\.\.)+(\s|$)`)
+	repeatedEllipsis = regexp.MustCompile(`(^|\s)\.\.\.(?:\s+\.\.\.)+(\s|$)`)
 	oneWord          = regexp.MustCompile(`[^\s\pZ\v\x{85}]+`)
 )
 
-// rowToExpectation writes ... instead of each word that differs from run to run, and puts quotes around words that
-// have a special meaning in a script.
+// rowToExpectation puts quotes around words that have a special meaning in a script, or writes ... if quotes do not help.
 func rowToExpectation(row string) string {
-	row = volatileValue.ReplaceAllString(strings.TrimRightFunc(row, unicode.IsSpace), "${1}...")
 	first := true
-	row = oneWord.ReplaceAllStringFunc(row, func(w string) string {
-		switch plain := strings.Trim(w, punctuation); {
-		case volatileWord.MatchString(plain), first && isField(w) && plain == "":
+	row = oneWord.ReplaceAllStringFunc(strings.TrimRightFunc(row, unicode.IsSpace), func(w string) string {
+		switch {
+		case strings.Contains(w, commentEnd), strings.Contains(w, "…"), first && isField(w) && strings.Trim(w, punctuation) == "":
 			w = anyWords
-		case w[0] == '#', first && (isField(w) || numberRange.MatchString(w)):
+		case w[0] == '#', first && (isField(w) || numberRange.MatchString(w) || strings.EqualFold(w, raftMark)):
 			w = `"` + w + `"`
 		}
 		first = false
 		return w
 	})
-	return repeatedEllipsis.ReplaceAllString(row, "...$1")
+	return repeatedEllipsis.ReplaceAllString(row, "$1...$2")
 }

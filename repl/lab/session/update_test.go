@@ -23,7 +23,7 @@ func updateScript(t *testing.T, script, text string) string {
 			continue
 		}
 		updated := splitLines(s.source)
-		if err := updated.replaceExpectations(l.command.expected, answer{text: text, document: text}); err != nil {
+		if err := updated.replaceExpectations(l.command.expected, answer{text: text, document: text}, new(past)); err != nil {
 			t.Fatal(err)
 		}
 		return strings.Join(updated, "")
@@ -55,10 +55,16 @@ func TestUpdate(t *testing.T) {
 			"    2   gary\n    3   larry"},
 		"values that differ from run to run": {
 			"   x\n", "crdt on larry   digest b557 0b10   same on gary   1 of 100 taken\n A   1   larry   01:44:15  1m00s\n version   larry/76f12f65817d9674=7 gary/76f12f65817d9674=8\n process   3593\n gary   127.0.0.1:39255   alive\nerror: not within 200ms: (since 2026-11-25 01:44:15)\nok   after 4ms\n",
-			"   crdt on larry   digest ...   same on gary   1 of 100 taken\n    A   1   larry   ...\n    version   ...\n    process   ...\n    gary   ...   alive\n   error: not within ... (since ...\n   ok   after ...\n"},
+			"   crdt on larry   digest ...   1 of 100 taken\n    A   1   larry   ...\n    version   ...\n    process   ...\n    gary   ...   alive\n   error: not within 200ms: (since ...\n   ok   after ...\n"},
 		"words with a special meaning in a script": {
 			"   nope\n", "1-4 larry #1\n.x = 1\n12:00:00.000  # gate 1\n",
 			"   \"1-4\" larry \"#1\"\n   \".x\" = 1\n   ...  \"#\" gate 1\n"},
+		"plates that look like what varies": {
+			"   x\n", " 5ms   1   larry   01:44:15  0s\n raft:   1   larry   01:44:15  0s\n A…B   1   larry   01:44:15  0s\n",
+			"    5ms   1   larry   ...\n    \"raft:\"   1   larry   ...\n    ...   1   larry   ...\n"},
+		"fields that vary": {
+			"   .digest = \"\"\n   .vehicles = []\n   .version.a* = 1\n", `{"digest":"ab","vehicles":[{"plate":"5ms","since":"x"}],"version":{"a/1":2}}`,
+			"   .digest = ...\n   .vehicles = [{\"plate\":\"5ms\",\"since\":...}]\n   .version.a* = 2\n"},
 		"fields": {
 			"   .a  =  [1,  2]\n   .b=\"x\"  # why\n   .c.#.d = 3\n", `{"a":[1,2],"b":{"x": 1},"c":[{"d":1},{"d":2}]}`,
 			"   .a  =  [1,  2]\n   .b={\"x\":1}  # why\n   .c.#.d = [1,2]\n"},
@@ -82,7 +88,7 @@ func TestUpdatePage(t *testing.T) {
 			t.Fatal(err)
 		}
 		updated := splitLines(s.source)
-		if err := updated.replaceExpectations(s.lines[3].command.expected, answer{text: "y\nz\n"}); err != nil {
+		if err := updated.replaceExpectations(s.lines[3].command.expected, answer{text: "y\nz\n"}, new(past)); err != nil {
 			t.Fatal(err)
 		}
 		before, after, _ := strings.Cut(page, "x")
@@ -90,6 +96,29 @@ func TestUpdatePage(t *testing.T) {
 		end, _, _ := strings.Cut(after, "\n")
 		if got, want := strings.Join(updated, ""), before+"y"+end+"\n"+line+"z"+after; got != want {
 			t.Errorf("%s: the page is\n%q, want\n%q", name, got, want)
+		}
+	}
+}
+
+// An update leaves the --> of a comment behind its last line, and writes no other one.
+func TestUpdateComment(t *testing.T) {
+	const before = "<!--parking\nstart a\na> read\n"
+	for _, c := range []struct{ old, answer, want string }{
+		{"  x -->\r\n", "y\nz\n", "  y\r\n  z -->\r\n"},
+		{"  y\n  x-->", "y\n", "  y\n  -->"},
+		{"  -  -->\n", "a --> b\n", "  a ... b  -->\n"},
+		{"  .a = 1 -->\n", `{"a":"-->"}`, `  .a = "--\u003e" -->` + "\n"},
+		{"  raft: x -->\n", "", "  raft: ... -->\n"},
+		{"  raft: y\n  raft: x -->\n", "y\n", "  raft: y\n  -->\n"},
+	} {
+		s, err := Parse("x.md", strings.NewReader(before+c.old))
+		if err != nil {
+			t.Fatal(err)
+		}
+		read, updated := s.lines[1].command, splitLines(s.source)
+		err = updated.replaceExpectations(append(read.expected, read.expectedOnRaft...), answer{text: c.answer, document: c.answer}, new(past))
+		if got := strings.Join(updated, ""); err != nil || got != before+c.want {
+			t.Errorf("%q becomes %q, %v; want %q", c.old, got, err, c.want)
 		}
 	}
 }
@@ -174,7 +203,7 @@ func FuzzUpdate(f *testing.F) {
 			return
 		}
 		updated := splitLines(s.source)
-		if err := updated.replaceExpectations(c.expected, answer{text: shown}); err != nil {
+		if err := updated.replaceExpectations(c.expected, answer{text: shown}, new(past)); err != nil {
 			t.Fatal(err)
 		}
 		text := strings.Join(updated, "")

@@ -1,0 +1,136 @@
+package session
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/jedib0t/go-pretty/v6/text"
+	"github.com/tidwall/gjson"
+)
+
+// A field is a part of a JSON document, with the value that a script expects there.
+type field struct {
+	path          string // where the document has the field, in the syntax of gjson
+	value         any    // the expected value, as encoding/json decodes it
+	before, after string // the text of the expectation before and after the value
+	straight      *field // the same field with plain quotes and dashes; may be nil
+}
+
+// A script writes ... for any value. That is no JSON, so a string that no answer contains takes its place.
+const (
+	anyValue     = "\x00..."
+	anyValueJSON = `"\u0000..."`
+)
+
+// isField reports whether an indented line expects a field of the answer's JSON document, and not words of its text.
+func isField(text string) bool {
+	return strings.HasPrefix(text, ".") && !strings.HasPrefix(text, anyWords)
+}
+
+var errFieldSyntax = errors.New(`a field is given by its path, = and what it must be, as JSON: .spaces.free = 99 or .code = "full"`)
+
+var (
+	// fieldPattern matches a line such as .spaces.free = 99. An = in parentheses belongs to the path, also if these
+	// parentheses are inside others.
+	fieldPattern = regexp.MustCompile(`^\.([^\s=](?:\((?:[^()]|\([^()]*\))*\)|[^=(])*)=\s*(\S.*)$`)
+	// stringOrDots matches a JSON string, or a ... outside of strings.
+	stringOrDots = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\.\.\.`)
+)
+
+// readField reads a line such as .spaces.free = 99, also if a word processor has changed its quotes and dashes.
+func readField(text string) (field, error) {
+	text = normalize(text)
+	f, err := newField(text)
+	if err != nil {
+		f, err = newField(doubleQuotes.Replace(text))
+	}
+	straight, failed := newField(straighten(text))
+	switch {
+	case failed != nil:
+	case err != nil:
+		return straight, nil
+	default:
+		f.straight = &straight
+	}
+	return f, err
+}
+
+func newField(text string) (field, error) {
+	m := fieldPattern.FindStringSubmatch(text)
+	if m == nil {
+		return field{}, errFieldSyntax
+	}
+	f, right := field{path: strings.TrimSpace(m[1])}, m[2]
+	valid := stringOrDots.ReplaceAllStringFunc(right, func(s string) string {
+		if s == anyWords {
+			return anyValueJSON
+		}
+		return s
+	})
+	value := json.NewDecoder(strings.NewReader(valid))
+	if err := value.Decode(&f.value); err != nil {
+		reason := err.Error()
+		switch {
+		case strings.ContainsAny(right, "‘’‚"):
+			reason = "its quotes are a word processor's"
+		case errors.Is(err, io.ErrUnexpectedEOF):
+			reason = "it ends too early"
+		}
+		return field{}, fmt.Errorf("%.40s is no JSON (%s); strings are quoted: .code = \"full\"", right, reason)
+	}
+	f.before, f.after = strings.TrimSuffix(text, right), strings.ReplaceAll(valid[value.InputOffset():], anyValueJSON, anyWords)
+	if rest := splitWords(f.after); len(rest) > 0 {
+		return field{}, fmt.Errorf("%.40q stands behind the value; a line holds one field", rest[0])
+	}
+	return f, nil
+}
+
+// compare reports whether the field has the expected value in the document, and returns the actual value as text.
+func (f *field) compare(document string) (seen string, ok bool) {
+	if f.straight != nil {
+		if seen, ok := f.straight.compare(document); ok {
+			return seen, true
+		}
+	}
+	got, err := lookUp(document, f.path)
+	if err != nil {
+		return err.Error(), false
+	}
+	return "." + f.path + " = " + shorten(got.Raw), isSameValue(got.Value(), f.value)
+}
+
+// isSameValue compares two decoded JSON values. In want, anyValue matches everything.
+func isSameValue(got, want any) bool {
+	switch want := want.(type) {
+	case []any:
+		got, ok := got.([]any)
+		return ok && slices.EqualFunc(got, want, isSameValue)
+	case map[string]any:
+		got, ok := got.(map[string]any)
+		return ok && maps.EqualFunc(got, want, isSameValue)
+	}
+	return want == anyValue || got == want
+}
+
+// shorten cuts long JSON for an error.
+func shorten(s string) string { return text.Snip(s, 600, " ...") }
+
+// lookUp returns the value at a path, or an error if the path names a field that the document lacks.
+func lookUp(document, path string) (gjson.Result, error) {
+	document, _, _ = strings.Cut(document, "\n") // source and watch print several documents
+	document = normalize(document)
+	got := gjson.Get(document, path)
+	if !got.Exists() {
+		return got, errors.New("no field ." + path)
+	}
+	if name := findUnknown([]gjson.Result{gjson.Parse(document)}, path); name != "" {
+		return got, fmt.Errorf("no field %s in .%s", name, path)
+	}
+	return got, nil
+}

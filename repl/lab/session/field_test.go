@@ -1,0 +1,50 @@
+package session
+
+import "testing"
+
+const testDocument = `{"node":"a","spaces":{"total":9},"none":[],"vehicles":[` +
+	`{"plate":"A #1","gate":1,"conflicts":[]},{"plate":"...","gate":2,"conflicts":[{"node":"b"}]}]}`
+
+func checkField(t *testing.T, text string) error {
+	t.Helper()
+	e, err := newExpectation(1, text, splitWords(text))
+	if err != nil {
+		t.Fatalf("%s: %v", text, err)
+	}
+	_, err = answer{document: testDocument}.check([]expectation{e})
+	return err
+}
+
+func TestTrueFields(t *testing.T) {
+	for _, text := range []string{
+		`.none = []`, `.none.#.plate = []`, `.none.#.a.#.b = []`, `.none.#(plate=="A")# = []`, `.none.#.{plate,gate} = []`,
+		`.vehicles.#(plate=="Z")# = []`, `.vehicles.#(plate=="Z")#.gate = []`, `.vehicles.#(plate=="Z")#|# = 0`,
+		`.vehicles.#(plate=="A #1").gate = 1`, `.vehicles.#(plate%"A*")#.gate = [1]`, `.vehicles.#( gate >= 2 )#.gate = [2]`,
+		`.vehicles.#(conflicts.#>0)#.gate = [2]`, `.vehicles.#(conflicts.#(node=="b"))#.gate = [2]`, `.vehicles.#.gate|#(==2) = 2`,
+		`.vehicles.#.conflicts.#.node = [[],["b"]]`, `.vehicles.#.conflicts.1.node = []`, `.vehicles.#.conflicts.# = [0,1]`,
+		`.vehicles.#.conflicts|@flatten|#.node = ["b"]`, `.vehicles.@reverse.0.gate = 2`, `.@dig:gate = [1,2]`, `.none.@dig:gate = []`,
+		`.{node,"all":spaces.total} = {"node":"a","all":9}`, `.[node,!1] = ["a",1]`, `.vehicles.#.{gate} = [{"gate":1},{"gate":2}]`,
+		`.spaces.tot* = 9`, `.node = ...`, `.vehicles.#.gate = [..., 2] # "..." ...`, `.spaces = {"total": ...}`, `.vehicles.1.plate = "..."`,
+	} {
+		if err := checkField(t, text); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// gjson gives each of these paths the value on the right, except where ... stands in it.
+func TestFalseFields(t *testing.T) {
+	for _, text := range []string{
+		`.vehicles.#.palte = []`, `.vehicles.#.total = []`, `.vehicles.#.palte|# = 0`, `.vehicles.#.conflict.# = []`, `.vehicles.#.plate.# = []`,
+		`.vehicles.#.conflicts.#.ndoe = [[],[]]`, `.vehicles.#.conflicts.0.ndoe = []`, `.vehicles.#.conflicts.node = []`,
+		`.vehicles.#(palte=="A")# = []`, `.vehicles.#(palte=="A")#|# = 0`, `.vehicles.#(plate=="Z")#.gaet = []`, `.vehicles.#(gate==1)#.palte = []`,
+		`.vehicles.#(conflicts.#(ndoe=="b"))# = []`, `.vehicles.#(conflict.#>0)# = []`, `.vehicles.#(palte)# = []`,
+		`.vehicles.@reverse.#.palte = []`, `.vehicles|@reverse|#.palte = []`, `.vehicles.#.palte|@flatten = []`, `.vehicles.#.@revers = []`,
+		`.@dig:palte = []`, `.{ndoe} = {}`, `.[node,spaces.totl] = ["a"]`, `.vehicles.#.{"p":palte} = [{},{}]`, `.vehiles|@keys = []`,
+		`.ndoe = ...`, `.vehicles.#.gate = [...]`, `.spaces = {"free": ...}`, `.vehicles.0.plate = "..."`,
+	} {
+		if checkField(t, text) == nil {
+			t.Errorf("%s passes", text)
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package session
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"parking/lot"
+	"parking/repl"
+)
+
+// parsingNodes refuse the lines that do not parse, refuse each exit, and confirm all else.
+type parsingNodes struct {
+	Nodes
+	repl.Session
+}
+
+func (parsingNodes) Start(context.Context, []string, []string) error { return nil }
+func (n parsingNodes) Shell(name string) *repl.Shell                 { return &repl.Shell{Session: n, Name: name} }
+func (parsingNodes) Running() []string                               { return nil }
+func (parsingNodes) Check() error                                    { return nil }
+
+func (parsingNodes) Exec(_ context.Context, line repl.CommandLine, _ repl.Options, out, _ io.Writer) error {
+	if line.Name() == "track_exit" {
+		return lot.Refuse(lot.Absent, "it is not in the lot")
+	}
+	_, err := fmt.Fprintln(out, "ok   spaces 9, for all nodes")
+	return err
+}
+
+func TestNotes(t *testing.T) {
+	const typo = "x.park:2: note: this line may pass only because of a typing mistake (unknown command gaet; did you mean gate?)"
+	const oldWords, newWords = "a> set spaces 9\n   spaces 9, everywhere\n", "a> set spaces 9\n   spaces 9, for all nodes\n"
+	for script, want := range map[string]string{
+		"start a\n! a> gaet 1 enter A\n":                       typo,
+		"start a\n! a> gaet 1 enter A\n   error\n":             typo,
+		"start a\n! a> gaet 1 enter A\n   .ok = false\n":       typo,
+		"start a --ledger raft\na> gaet\n   raft: error ...\n": typo,
+		"start a\n! a> track_exit \"A\n":                       "x.park:2: note: this line may pass only because of a typing mistake (unclosed quote",
+		"start a\n! a> time sometimes\n":                       "x.park:2: note: this line may pass only because of a typing mistake (time is on or off",
+		"start a\n! a> gaet 1 enter A\n   unknown command\n":   "",
+		"start a\n! a> gaet 1 enter A\n   .code = \"usage\"\n": "",
+		"start a\n! a> track_exit A\n":                         "",
+
+		"start a\n" + newWords + oldWords + oldWords: "x.park:5: note: this line matches only in the words of an earlier version; parking demo --update",
+		"start a\n" + newWords:                       "",
+
+		"start a --ledger raft\na> read\n   wrong\n   raft: ok\n": "x.park:3: note: no run checks this line",
+		"start a --ledger crdt\na> read\n   raft: wrong\n":        "x.park:3: note: no run checks this line",
+		"start a\na> read\n   ok\n   raft: wrong\n":               "",
+	} {
+		s, err := Parse("x.park", strings.NewReader(script))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var notes []string
+		opt := DefaultOptions()
+		opt.Show, opt.Note = ShowNothing, func(line string) { notes = append(notes, line) }
+		r := Play(t.Context(), opt, s, parsingNodes{}, s.Ledger)
+		if r.Err != nil || len(notes) != min(1, len(want)) || !strings.HasPrefix(strings.Join(notes, ""), want) {
+			t.Errorf("%q ends with %v and the notes %q, want %q", script, r.Err, notes, want)
+		}
+	}
+}

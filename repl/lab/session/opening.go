@@ -1,0 +1,57 @@
+package session
+
+import (
+	"bytes"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"parking/repl"
+)
+
+// An opening is a place on a page at which its author seems to begin a block of the session. Markdown may disagree, for
+// example in the middle of a paragraph. Then the page must not pass, because nobody has played these lines.
+type opening struct {
+	at      int    // index of the mark in the page
+	mark    string // a fence, or the beginning of a comment
+	word    string // parking, or a similar word
+	isExact bool   // the word is parking, in the same line as the mark
+}
+
+var (
+	fencePattern = regexp.MustCompile("```+|~~~+")
+	// openingPattern matches a mark, and the word behind it. The language parking-answer is another word.
+	openingPattern = regexp.MustCompile("(<!(?:--+|[–—])[\\s\\pZ]*|(?:```+|~~~+)[\\t\\pZ{.]*)([pP]\\pL*(?:-\\pL+)*)")
+	blockEnd       = regexp.MustCompile("-->|<!--|```|~~~")
+	// stepLine matches a line that looks like a step, also in a quotation, and indentedLine one that may be an expectation.
+	stepLine     = regexp.MustCompile(`(?m)^[\s>:!]*(?:[a-z0-9][a-z0-9-]*> *\pL|(?:start|restart|kill|stop) [a-z0-9+ -]+\r?$)`)
+	indentedLine = regexp.MustCompile(`^\s*\n[ \t>]*[ \t]\S`)
+)
+
+// findOpenings returns the openings of a page in their order. An ordinary comment may begin with the word parking, too,
+// so only <!--parking counts whatever follows it.
+func findOpenings(source []byte) (all []opening) {
+	for _, m := range openingPattern.FindAllSubmatchIndex(source, -1) {
+		mark, word, body := string(source[m[2]:m[3]]), string(source[m[4]:m[5]]), source[m[1]:]
+		if repl.DidYouMean(word, []string{sessionFence}, "") == "" {
+			continue
+		}
+		if end := blockEnd.FindIndex(body); end != nil {
+			body = body[:end[0]]
+		}
+		isExact := strings.EqualFold(word, sessionFence) && !bytes.Contains(source[m[0]:m[1]], []byte("\n"))
+		if stepLine.Match(body) || isExact && (mark == commentBegin || indentedLine.Match(body)) {
+			all = append(all, opening{m[0], mark, word, isExact})
+		}
+	}
+	return all
+}
+
+// explain returns the error for an opening that begins no block.
+func (o opening) explain() error {
+	if !o.isExact || strings.ContainsAny(o.mark, "{.–—") {
+		return fmt.Errorf("the steps behind %q would not be played; begin their block with ```%s or <!--%[2]s", o.mark+o.word, sessionFence)
+	}
+	return fmt.Errorf("this %s%s begins no block in Markdown, so its lines would not be played; "+
+		"write it alone on a line, below an empty one, and close the block above", o.mark, o.word)
+}

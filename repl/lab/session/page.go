@@ -1,0 +1,64 @@
+package session
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode"
+
+	"github.com/yuin/goldmark/ast"
+)
+
+// ErrNoSession is the error that Parse returns for a Markdown page without a session.
+var ErrNoSession = errors.New("the page has no session; it would stand in fenced blocks that begin with ```" + sessionFence)
+
+// parsePage reads the script in the blocks of a Markdown page. The title of the page and the heading above each block
+// become prose of the script.
+func (p *parser) parsePage(source []byte) error {
+	root, blocks, err := readPage(p.script.File, source)
+	if err != nil {
+		return err
+	}
+	if len(blocks) == 0 {
+		return fmt.Errorf("%s: %w", p.script.File, ErrNoSession)
+	}
+	heading := ""
+	return walk(root, func(n ast.Node) error {
+		if _, ok := n.(*ast.Heading); ok {
+			heading = headingText(n, source)
+			p.script.Title = cmp.Or(p.script.Title, heading)
+		}
+		if len(blocks) == 0 || blocks[0].node != n {
+			return nil
+		}
+		b := blocks[0]
+		if len(p.script.lines) == 0 && p.script.Title != "" {
+			p.addLine(line{number: b.first, Scene: Scene{Title: p.script.Title}})
+		}
+		if len(p.script.lines) > 0 {
+			p.addLine(line{number: b.first})
+		}
+		if heading != "" && heading != p.script.Title {
+			p.addLine(line{number: b.first, Scene: Scene{Title: heading}})
+		}
+		heading, blocks = "", blocks[1:]
+		return p.parseBlock(b)
+	})
+}
+
+func (p *parser) parseBlock(b block) error {
+	p.command = nil
+	for i, text := range b.lines {
+		if err := p.parseLines(b.first+i, []byte(text)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// headingText returns the text of a heading without markup and control characters.
+func headingText(heading ast.Node, source []byte) string {
+	text := strings.NewReplacer("*", "", "`", "").Replace(string(heading.Lines().Value(source)))
+	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")
+}

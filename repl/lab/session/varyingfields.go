@@ -1,0 +1,79 @@
+package session
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/gjson"
+)
+
+// varyingFields are the names of the fields whose values differ from run to run, wherever they stand in a document.
+var varyingFields = strings.Fields(`
+	at clock since age_seconds uptime_seconds no_owner_seconds two_owners_seconds p50_ms p99_ms
+	addr pid incarnation digest digest_there version seq queue_depth
+	leader term commit voters learners problem
+	hops messages gates_here gates_there session`)
+
+// maskField returns the value at a path as compact JSON, with ... for what varies. ok is false if there is no such value.
+func (p *past) maskField(document, path string) (value string, ok bool) {
+	actual, err := lookUp(document, path)
+	if err != nil || !gjson.Valid(actual.Raw) {
+		return "", false
+	}
+	masked, _ := lookUp(p.maskValue(gjson.Parse(document), "", gjson.Result{}), path)
+	switch {
+	case masked.Exists() && isSameValue(actual.Value(), masked.Value()):
+	case actual.Type == gjson.Number: // the script counts in something that varies, as in .version.harry* = 2
+		masked = actual
+	default:
+		return anyWords, true
+	}
+	return strings.ReplaceAll(masked.Get("@ugly").Raw, anyValueJSON, anyWords), true
+}
+
+// maskValue returns a value as JSON, with anyValue for what varies. The object parent has the value under this name.
+func (p *past) maskValue(v gjson.Result, name string, parent gjson.Result) string {
+	if p.varies(v, name, parent) {
+		return anyValueJSON
+	}
+	if v.Type != gjson.JSON {
+		return v.Raw
+	}
+	var parts []string
+	v.ForEach(func(key, value gjson.Result) bool {
+		if v.IsArray() {
+			parts = append(parts, p.maskValue(value, name, parent))
+		} else {
+			parts = append(parts, key.Raw+":"+p.maskValue(value, key.Str, v))
+		}
+		return true
+	})
+	if v.IsArray() {
+		return "[" + strings.Join(parts, ",") + "]"
+	}
+	return "{" + strings.Join(parts, ",") + "}"
+}
+
+// sureWay matches the ways of a change that no race decides.
+var sureWay = regexp.MustCompile(`^(?:own|served|log|)$`)
+
+// varies says for JSON what masks says for text.
+func (p *past) varies(v gjson.Result, name string, parent gjson.Result) bool {
+	isGatesCheck := parent.Get("name").Str == "gates" && parent.Get("word").Exists()
+	switch word := parent.Get("word").Str; {
+	case slices.Contains(varyingFields, name):
+		return true
+	case name == "way", name == "from" && parent.Get("way").Exists():
+		return !sureWay.MatchString(parent.Get("way").Str)
+	case name == "lag":
+		return !p.hasConverged
+	case name == "epoch":
+		return p.hasCut
+	case isGatesCheck && name == "word":
+		return word == "gap" || word == "one each" && p.hasMoved
+	case isGatesCheck && (name == "text" || name == "findings"):
+		return word != "one each" || p.hasMoved
+	}
+	return v.Type == gjson.String && name != "plate" && p.maskRow(v.Str) != v.Str
+}

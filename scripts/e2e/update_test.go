@@ -1,0 +1,109 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tidwall/gjson"
+
+	"parking/node"
+	"parking/node/lab/testkit"
+	"parking/repl"
+)
+
+const updateData = "scripts/e2e/testdata/update/"
+
+// typedLine matches a command in the sessions of updateData. The groups are the step, the command, and the comment.
+var typedLine = regexp.MustCompile(`(?m)^((?:! )?\w+> (.*?))(?:  +# (.*))?$`)
+
+// If this test fails for a new command, add the command to commands.park. If TestUpdatedSessionsPlay then fails, add what
+// varies in its answer to repl/lab/session/varying.go.
+func TestUpdateTriesEachCommand(t *testing.T) {
+	t.Parallel()
+	var tried []string
+	for _, m := range typedLine.FindAllStringSubmatch(readRepoFile(t, updateData+"commands.park"), -1) {
+		tried = append(tried, repl.Parse(m[2]).Name())
+	}
+	names := commandNames(t)
+	for _, name := range names {
+		if !slices.Contains(tried, name) {
+			t.Errorf("%scommands.park lacks the command %s", updateData, name)
+		}
+	}
+	if len(names) < 30 {
+		t.Errorf("help lists only %q", names)
+	}
+}
+
+// commandNames returns the names in the table of commands.
+func commandNames(t *testing.T) (names []string) {
+	t.Helper()
+	var help bytes.Buffer
+	engine := repl.Engine{Node: readyNode{}}
+	if err := engine.Exec(context.Background(), repl.Parse("help"), repl.Options{Format: repl.JSON}, &help, &help); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range gjson.Get(help.String(), "commands.#.name").Array() {
+		names = append(names, name.Str)
+	}
+	return names
+}
+
+// readyNode has what the command help needs of a node.
+type readyNode struct{ repl.Node }
+
+func (readyNode) Name() string { return "larry" }
+
+func (readyNode) Ready() <-chan struct{} {
+	ready := make(chan struct{})
+	close(ready)
+	return ready
+}
+
+// What --update writes, parking demo plays: for each command, under both ledgers, as words and as fields.
+func TestUpdatedSessionsPlay(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"commands", "faults"} {
+		for _, ledger := range []string{node.Ledger, node.RaftLedger} {
+			for kind, outdated := range map[string]string{"words": "outdated", "fields": ".@this = 0"} {
+				t.Run(name+"/"+ledger+"/"+kind, func(t *testing.T) {
+					if name == "faults" || ledger == node.RaftLedger {
+						testkit.NeedsLong(t, "plays a session three times")
+					}
+					t.Parallel()
+					text := readRepoFile(t, updateData+name+".park")
+					file := sessionFile(t, typedLine.ReplaceAllString(text, "$1\n   "+outdated+"\n   raft: "+outdated))
+					startDemo(t, "--update", "--ledger", ledger, file).awaitExit(t, 0)
+					updated, err := os.ReadFile(file)
+					if err != nil || t.Failed() {
+						t.Fatal(err)
+					}
+					for range 2 {
+						wantPass(t, file, "--ledger", ledger)
+					}
+					if kind == "words" {
+						wantFacts(t, text, string(updated), ledger)
+					} else if want := `"plate":"`; !strings.Contains(string(updated), want) || strings.Contains(string(updated), `"plate":...`) {
+						t.Errorf("the update has not kept the plates:\n%s", updated)
+					}
+				})
+			}
+		}
+	}
+}
+
+// wantFacts checks that the comment of each command in a session is among the expectations of the updated session.
+func wantFacts(t *testing.T, session, updated, ledger string) {
+	t.Helper()
+	expectations := typedLine.Split(updated, -1)[1:]
+	for i, m := range typedLine.FindAllStringSubmatch(session, -1) {
+		if !strings.Contains(strings.Join(strings.Fields(expectations[i]), " "), m[3]) {
+			t.Errorf("with %s, the update of %s has not kept %q:%s", ledger, m[1], m[3], expectations[i])
+		}
+	}
+}
