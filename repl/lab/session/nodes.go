@@ -21,6 +21,11 @@ type Nodes interface {
 	Check() error
 }
 
+// pausable is implemented by Nodes that answer no command while they are paused.
+type pausable interface {
+	firstAwake(context.Context) (name string) // see FirstAwake
+}
+
 // An Ending says how a node ends.
 type Ending int
 

@@ -135,9 +135,12 @@ func (p *player) playAll(ctx context.Context) error {
 	if p.failure != nil || !p.cfg.Verdict || len(running) == 0 {
 		return p.failure
 	}
-	last := p.script.lines[len(p.script.lines)-1]
+	last, judged := p.script.lines[len(p.script.lines)-1], running[0]
+	if nodes, ok := p.nodes.(pausable); ok {
+		judged = nodes.firstAwake(ctx)
+	}
 	judge := func(text string) error {
-		c := &command{node: running[0], line: text}
+		c := &command{node: judged, line: text}
 		return line{number: last.number, action: c.play, Scene: Scene{Node: c.node, Command: text}}.play(ctx, p)
 	}
 	err := judge("verdict")

@@ -71,11 +71,11 @@ func playWithLedger(ctx context.Context, sig *console.Signals, script *session.S
 
 // measure returns the figures that the nodes have recorded so far.
 func measure(ctx context.Context, nodes *process.Group) (session.Figures, error) {
-	running := nodes.Running()
-	if len(running) == 0 {
+	n := session.FirstAwake(ctx, nodes)
+	if n == nil {
 		return nil, nil
 	}
-	return session.Measure(ctx, running[0].Client)
+	return session.Measure(ctx, n.Client)
 }
 
 // CompareOnPage plays a session on the live page, first with --ledger crdt and then with --ledger raft. At the end, the
