@@ -12,7 +12,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"parking/node/lab/testkit"
@@ -112,6 +114,7 @@ func TestCastOfFailedSession(t *testing.T) {
 	if _, text, _ := readCast(t, file); !strings.Contains(text, d.stderr.String()) || !strings.HasSuffix(text, ", failed\n") {
 		t.Errorf("the recording shows\n%s", text)
 	}
+	file = filepath.Join(t.TempDir(), "x.cast") // an interrupted run replaces no recording
 	d = startDemo(t, sessionFile(t, waitingSession), "--record", file, "--verbose")
 	before := d.readUntil(t, "25s")
 	if err := d.Process.Signal(os.Interrupt); err != nil {
@@ -120,6 +123,48 @@ func TestCastOfFailedSession(t *testing.T) {
 	transcript := before + d.awaitExit(t, 130)
 	if _, text, _ := readCast(t, file); text != transcript {
 		t.Errorf("the recording shows\n%s\nand not\n%s", text, transcript)
+	}
+}
+
+// However a run is interrupted, also between two sessions, an older recording stays.
+func TestInterruptedRunKeepsOldRecording(t *testing.T) {
+	t.Parallel()
+	short := sessionFile(t, "start larry\nlarry> spaces\n")
+	signalAfter := func(line string, s os.Signal) func(*testing.T, *demo) {
+		return func(t *testing.T, d *demo) {
+			d.readUntil(t, line)
+			if err := d.Process.Signal(s); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for _, ext := range []string{".cast", ".svg"} {
+		good := filepath.Join(t.TempDir(), "good"+ext)
+		startDemo(t, short, "--record", good).awaitExit(t, 0)
+		old := readRepoFile(t, good)
+		for name, c := range map[string]struct {
+			args      []string
+			interrupt func(*testing.T, *demo)
+		}{
+			"Ctrl-C":       {[]string{sessionFile(t, waitingSession)}, signalAfter("25s", os.Interrupt)},
+			"TERM":         {[]string{short, sessionFile(t, waitingSession)}, signalAfter("100 free", syscall.SIGTERM)},
+			"closed pipe":  {slices.Repeat([]string{short}, 100), func(t *testing.T, d *demo) { d.readUntil(t, "100 free"); d.stdout.Close() }},
+			"end of input": {[]string{short, "--step"}, func(*testing.T, *demo) {}},
+		} {
+			t.Run(name+ext, func(t *testing.T) {
+				t.Parallel()
+				file := filepath.Join(t.TempDir(), "x"+ext)
+				if err := os.WriteFile(file, []byte(old), 0o600); err != nil {
+					t.Fatal(err)
+				}
+				d := startDemo(t, append(c.args, "--record", file)...)
+				c.interrupt(t, d)
+				d.readUntil(t, "")
+				if err := d.Wait(); err == nil || readRepoFile(t, file) != old || !strings.Contains(d.stderr.String(), "the older recording stays") {
+					t.Errorf("the run has ended with %v and %s; the recording is\n%s", err, d.stderr.String(), readRepoFile(t, file))
+				}
+			})
+		}
 	}
 }
 

@@ -100,12 +100,13 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 	defer restoreEcho()
 	sig.Restore.Store(&restoreEcho)
 	out, failures := io.Writer(os.Stdout), io.Writer(os.Stderr)
+	isComplete := false // all sessions have passed or failed by themselves, and the audience has seen that
 	if d.RecordPath != "" {
 		if screen.Record, err = d.startRecording(all[0].Title); err != nil {
 			return fmt.Errorf("cannot record: %w", err)
 		}
 		defer func() {
-			if closeErr := screen.Record.Close(err == nil); closeErr != nil {
+			if closeErr := d.closeRecording(screen.Record, isComplete, err == nil); closeErr != nil {
 				fmt.Fprintf(os.Stderr, "parking: %s: %s\n", d.RecordPath, repl.Plain(closeErr))
 				err = cmp.Or(err, console.ErrReported)
 			}
@@ -116,17 +117,18 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 		return d.playAndStay(ctx, sig, all[0], screen, restoreEcho)
 	}
 	var failed error
+	isCutShort := false
 	for _, script := range all {
 		r := session.Run(ctx, d.Config, script)
 		if r.Err != nil {
 			failed = console.ErrReported
 		}
 		if errors.Is(r.Err, syscall.EPIPE) {
-			break // nobody can read the rest of the transcript
+			return failed // nobody can read the rest of the transcript
 		}
-		printReport(out, failures, r)
+		isCutShort = printReport(out, failures, r) != nil || isCutShort || errors.Is(r.Err, errInputEnded)
 		if ctx.Err() != nil {
-			break
+			return failed
 		}
 		if r.Updated() > 0 {
 			if err := r.Save(script.File); err != nil {
@@ -135,6 +137,7 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 			fmt.Fprintf(out, "%s: updated lines: %d\n", script.File, r.Updated())
 		}
 	}
+	isComplete = !isCutShort
 	if hasReader && failed == nil && all[0].Name == FirstSession {
 		d.suggestCommands()
 	}
@@ -193,11 +196,12 @@ func printOnce(out io.Writer) func(line string) {
 	}
 }
 
-func printReport(out, failures io.Writer, r session.Report) {
+func printReport(out, failures io.Writer, r session.Report) error {
 	if r.Err != nil && !r.Interrupted() {
 		fmt.Fprintln(failures, r.Err)
 	}
-	fmt.Fprintln(out, r)
+	_, err := fmt.Fprintln(out, r)
+	return err
 }
 
 func (d *Demo) startRecording(title string) (*session.Recording, error) {
@@ -213,6 +217,14 @@ func (d *Demo) startRecording(title string) (*session.Recording, error) {
 		cfg.Width, cfg.Height = w, h
 	}
 	return session.Record(cfg)
+}
+
+// closeRecording writes the recording, unless that would replace an older one by that of an interrupted run.
+func (d *Demo) closeRecording(r *session.Recording, isComplete, passed bool) error {
+	if _, err := os.Stat(d.RecordPath); err == nil && !isComplete {
+		return errors.New("the run was interrupted, so the older recording stays")
+	}
+	return r.Close(isComplete && passed)
 }
 
 // ReadSession parses the built-in session with this name, or the file at this path.

@@ -39,7 +39,7 @@ func (d *Demo) playAndStay(
 	var failed error
 	advice := ""
 	if d.lesson == nil || r.Err != nil {
-		printReport(os.Stdout, os.Stderr, r)
+		_ = printReport(os.Stdout, os.Stderr, r)
 	}
 	if d.lesson != nil && !r.Interrupted() {
 		advice, failed = d.lesson.finish(r.Err == nil)
