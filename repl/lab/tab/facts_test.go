@@ -1,0 +1,122 @@
+package tab
+
+import (
+	"iter"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// This file judges lines of text by their facts: numbers, names and outcomes, whatever the words between them. A line is
+// false if it states a fact that no row of the answer has.
+
+// outcomes lists groups of outcomes that exclude each other. Each outcome has its wordings in all releases, separated by |.
+var outcomes = [][]string{
+	{"ran on two nodes|had two owners", "ran on up to 3 nodes", "ran on no node|no owner", "no gate has run",
+		"each gate always ran on one node|each had one owner throughout"},
+	{"died", "left"},
+	{"gates one each", "gates split", "gates gap", "gates open"},
+	{"order one", "order none", "order open"},
+	{"lost none", "lost open"},
+	{"capacity kept", "capacity over", "capacity open"},
+	{"converged yes", "converged no"},
+	{"no gate was used", "no gate let one in"},
+	{"no node has acknowledged a change|0 acknowledged changes", "changes by load"},
+	{"no vehicle has left the lot|0 exits", "and no vehicle came back|exit stands|exits stand"},
+	{"same on no other node|differs on", "no answer from"},
+	{"sees too few nodes", "has no answer from a leader"},
+	{"it cannot reach", "it waits for"},
+	{"alive", "failed"},
+	{"running", "orphaned"},
+	{"only here", "only on"},
+	{"is in the lot", "is not in the lot"},
+}
+
+var (
+	names = []string{"larry", "gary", "harry", "moe"}
+	// fact matches an outcome, a name or a number. Of two wordings that begin together, the longer one counts.
+	fact = func() *regexp.Regexp {
+		re := regexp.MustCompile(`\b(?:` + strings.Join(slices.Concat(append(outcomes, names)...), "|") + `|\d+)\b`)
+		re.Longest()
+		return re
+	}()
+	// gateRange matches a line that stands for several rows. The group is the first number.
+	gateRange = regexp.MustCompile(`^(\d+)-\d+`)
+)
+
+// findOutcome returns the group of a wording, and the outcome in this group. Both are empty for a name or a number.
+func findOutcome(wording string) (group []string, outcome string) {
+	for _, group := range outcomes {
+		for _, outcome := range group {
+			if slices.Contains(strings.Split(outcome, "|"), wording) {
+				return group, outcome
+			}
+		}
+	}
+	return nil, ""
+}
+
+// factsOf counts the facts of a line.
+func factsOf(line string) map[string]int {
+	count := make(map[string]int)
+	for _, f := range fact.FindAllString(strings.Join(strings.Fields(line), " "), -1) {
+		if _, outcome := findOutcome(f); outcome != "" {
+			f = outcome
+		}
+		count[f]++
+	}
+	return count
+}
+
+// facts has the facts of each row of an answer.
+type facts []map[string]int
+
+func readFacts(answer string) (all facts) {
+	for row := range strings.Lines(answer) {
+		has, words := factsOf(row), make(map[string]int)
+		for _, w := range strings.FieldsFunc(row, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
+			words[w]++
+			has[w] = max(has[w], words[w]) // a line may quote only a part of an outcome
+		}
+		all = append(all, has)
+	}
+	return all
+}
+
+// refute reports whether no row has all facts of the line.
+func (all facts) refute(line string) bool {
+	stated := factsOf(gateRange.ReplaceAllString(strings.TrimSpace(line), "$1"))
+	return !slices.ContainsFunc(all, func(has map[string]int) bool {
+		for f, count := range stated {
+			if has[f] < count {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// changeOneFact returns the lines that differ from a line in one fact, each with the kind of this fact. Each comes whole,
+// and cut down to the words around the change.
+func changeOneFact(line string) iter.Seq2[string, string] {
+	line = strings.Join(strings.Fields(line), " ")
+	return func(yield func(kind, changed string) bool) {
+		for _, at := range fact.FindAllStringIndex(line, -1) {
+			before, old, after := line[:at[0]], line[at[0]:at[1]], line[at[1]:]
+			kind, others := "name", names
+			if group, _ := findOutcome(old); group != nil {
+				kind, others = "outcome", strings.Split(strings.Join(group, "|"), "|")
+			} else if n, err := strconv.Atoi(old); err == nil {
+				kind, others = "number", []string{strconv.Itoa(n + 1), strconv.Itoa(n / 2), "1" + old}
+			}
+			for _, other := range others {
+				near := before[strings.LastIndex(strings.TrimSpace(before), " ")+1:]
+				if other != old && (!yield(kind, before+other+after) || !yield(kind, near+other)) {
+					return
+				}
+			}
+		}
+	}
+}
