@@ -244,6 +244,7 @@ func (n *Node) newFaults(links *fault.Table, clock *fault.Clock, guard *fault.Gu
 		Ready:      n.Life.Await,
 		Members:    n.View.All,
 		Remember:   n.View.Remember,
+		KeepAlive:  n.View.KeepAlive,
 		Direct:     n.direct(),
 		Reconnect:  n.Joiner.Reconnect,
 		Neighbours: func() ([]Neighbour, error) { return nil, nil },

@@ -171,8 +171,8 @@ func (v *View) MarkFailed(h lot.Host, reason string) {
 	time.AfterFunc(evidenceTimeout, v.Refresh)
 }
 
-// KeepAlive records that a process has just sent something. For a moment, the view then lists the process as alive,
-// even if Serf lists it as failed.
+// KeepAlive records that a process has just sent something, or was alive just before a heal. For a moment, the view
+// then lists the process as alive, even if Serf lists it as failed.
 func (v *View) KeepAlive(h lot.Host) {
 	v.mu.Lock()
 	v.keepAlives[h] = time.Now()

@@ -38,6 +38,7 @@ type Config struct {
 
 	Members   func() []cluster.Member
 	Remember  func(h lot.Host, addr string) // cluster.View.Remember; may be nil
+	KeepAlive func(lot.Host)                // cluster.View.KeepAlive; may be nil
 	Direct    Direct                        // makes calls that ignore injected faults
 	Ready     func(context.Context) error   // blocks until this node has joined
 	Reconnect func()                        // makes this node try at once to reach failed members
@@ -71,6 +72,9 @@ type Controller struct {
 func New(cfg Config) *Controller {
 	if cfg.Remember == nil {
 		cfg.Remember = func(lot.Host, string) {}
+	}
+	if cfg.KeepAlive == nil {
+		cfg.KeepAlive = func(lot.Host) {}
 	}
 	if cfg.Board == nil {
 		cfg.Board = new(MemoryBoard)

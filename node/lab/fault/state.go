@@ -153,6 +153,11 @@ func (c *Controller) store(r record) {
 	case c.hasEnded.Load() && r.healed.reason == c.cfg.Self+" left":
 		// A node that leaves keeps its cuts to the end. Otherwise chance would decide whether its changes cross them.
 	case len(r.Links) < len(old.Links):
+		// The other side of a cut may still be gossiping that the nodes on this side are dead. Serf would believe that
+		// until they refute it, and their gates would run on a third node meanwhile.
+		for _, h := range cluster.LiveHosts(c.cfg.Members()) {
+			c.cfg.KeepAlive(h)
+		}
 		c.healHere(r.healed, func(f Fault, l Link) bool { return f.ID == r.ID && r.Links[l] == Effect{} })
 		c.cfg.Reconnect()
 	}
