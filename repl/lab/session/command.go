@@ -25,6 +25,7 @@ type command struct {
 	node        string
 	line        string
 	wantRefusal bool   // the script expects that the node refuses the command
+	mayRefuse   bool   // the script accepts both a refusal and a success
 	endsNode    string // name of the node that ends because of the command; empty: no node ends
 	resumer     string // name of another node, which resumes this one; empty: this node is not paused
 	expected    []expectation
@@ -62,6 +63,7 @@ func (c *command) play(ctx context.Context, p *player) error {
 	case p.cfg.AnyAnswer && !got.quit && c.endsNode == "":
 		return nil
 	case isForRaft && !got.quit && c.endsNode == "": // only the expected text decides whether the step succeeds
+	case got.refusal != nil && c.mayRefuse:
 	case got.refusal != nil && !c.wantRefusal:
 		err = &difference{0, "the command failed", "no error", got.text}
 	case got.refusal == nil && c.wantRefusal:

@@ -64,3 +64,23 @@ func TestNotes(t *testing.T) {
 		}
 	}
 }
+
+// A line with ? passes with a refusal and with a success, but its expectations count.
+func TestOptionalRefusal(t *testing.T) {
+	for script, passes := range map[string]bool{
+		"? a> track_exit A\n? a> read\n":       true,
+		"? a> track_exit A\n   not in the lot": true,
+		"? a> track_exit A\n   ok\n":           false,
+		"a> track_exit A\n":                    false,
+	} {
+		s, err := Parse("x.park", strings.NewReader("start a\n"+script))
+		if err != nil {
+			t.Fatal(err)
+		}
+		opt := DefaultOptions()
+		opt.Show = ShowNothing
+		if r := Play(t.Context(), opt, s, parsingNodes{}, "crdt"); (r.Err == nil) != passes {
+			t.Errorf("%q ends with %v", script, r.Err)
+		}
+	}
+}

@@ -62,8 +62,9 @@ type Step struct {
 // An action carries out a step. It has a time limit, and also ends with ctx.
 type action func(ctx context.Context, p *player) error
 
-// promptLine matches a line such as "larry> read". A ! before the name says that the node must refuse the command.
-var promptLine = regexp.MustCompile(`^(!?)[\s\pZ]*([^\s\pZ>]*)[\s\pZ]*>[\s\pZ]*(.*)$`)
+// promptLine matches a line such as "larry> read". A ! before the name says that the node must refuse the command,
+// and a ? that it may.
+var promptLine = regexp.MustCompile(`^([!?]?)[\s\pZ]*([^\s\pZ>]*)[\s\pZ]*>[\s\pZ]*(.*)$`)
 
 // namePattern matches a name in the arguments of start, such as larry+gary moe.
 var namePattern = regexp.MustCompile(`[^ +]+`)
@@ -72,6 +73,7 @@ var namePattern = regexp.MustCompile(`[^ +]+`)
 func (p *parser) parseStep(text string, words []string) (l line, err error) {
 	if m := promptLine.FindStringSubmatch(text); m != nil {
 		c, err := p.parseCommand(m[1] == "!", m[2], m[3])
+		c.mayRefuse = m[1] == "?"
 		typed := repl.Parse(c.line)
 		step := Step{Node: c.node, Name: typed.Name(), Args: typed.Args}
 		return line{action: c.play, step: step, command: c, Scene: Scene{Node: c.node, Command: c.line}}, err
