@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"parking/repl/internal/spelling"
 )
 
 // An expectation is an indented line that says what the answer to a command must have: either a row with the given
@@ -21,7 +23,7 @@ type expectation struct {
 
 const (
 	anyWords    = "..." // stands for any number of words
-	punctuation = `.,;:()"'“”„‘’‚«»‹›`
+	punctuation = `.,;:()"'‹›` + spelling.DoubleQuotes + spelling.SingleQuotes
 )
 
 // numberRange matches a range of numbers, such as 1-4.

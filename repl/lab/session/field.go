@@ -12,6 +12,8 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/tidwall/gjson"
+
+	"parking/repl/internal/spelling"
 )
 
 // A field is a part of a JSON document, with the value that a script expects there.
@@ -77,7 +79,7 @@ func newField(text string) (field, error) {
 	if err := value.Decode(&f.value); err != nil {
 		reason := err.Error()
 		switch {
-		case strings.ContainsAny(right, "‘’‚"):
+		case strings.ContainsAny(right, spelling.SingleQuotes):
 			reason = "its quotes are a word processor's"
 		case errors.Is(err, io.ErrUnexpectedEOF):
 			reason = "it ends too early"
