@@ -102,11 +102,12 @@ func (s *demoCluster) ExecOn(ctx context.Context, node, typed string) (string, l
 
 // Story returns a scripted session that repeats what has happened in the cluster.
 func (s *demoCluster) Story(ctx context.Context) (string, error) {
-	nodes := s.group.Running()
-	if len(nodes) == 0 {
-		return "", lot.Refuse(lot.Unreachable, "no node runs, and only a node can write the story")
+	text, code := "no node runs, and only a node can write the story", lot.Unreachable
+	for _, n := range s.group.Running() {
+		if text, code = s.ExecOn(ctx, n.Name, "story"); code != lot.Unreachable { // otherwise the node is paused
+			break
+		}
 	}
-	text, code := s.ExecOn(ctx, nodes[0].Name, "story")
 	if code != "" {
 		return "", lot.Refuse(code, "%s", text)
 	}

@@ -68,12 +68,16 @@ func (d *Demo) playAndStay(
 	return failed
 }
 
-// keepNodes keeps the nodes running after a session. With --stay, it shows a prompt on the first node. When this node
-// ends, the prompt continues on the next one, until the user quits it. Without a prompt, a signal ends the demo.
+// keepNodes keeps the nodes running after a session. With --stay, it shows a prompt on the first node that is not paused.
+// When this node ends, the prompt continues on the next one, until the user quits it. Without a prompt, a signal ends
+// the demo.
 func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoCluster) error {
 	d.Format = string(repl.Table)
-	for nodes := s.group.Running(); d.KeepNodes && len(nodes) > 0; nodes = s.group.Running() {
-		n := nodes[0]
+	for d.KeepNodes {
+		n := session.FirstAwake(ctx, s.group)
+		if n == nil {
+			break
+		}
 		t, err := console.Open(d.TerminalFlags, sig)
 		if err != nil {
 			return err
