@@ -18,6 +18,13 @@ const (
 // FaultChanged describes an injected fault that has come into force or ended on this node.
 type FaultChanged = event.Fault
 
+// FaultTyped says that a user of this node injects a fault of links, or heals links. FaultChanged cannot say that: only the
+// ends of a link report it.
+type FaultTyped struct {
+	ID      uint64 // of the new fault; 0 for a heal
+	Command string
+}
+
 // LeaderChanged says that the Raft group has another leader.
 type LeaderChanged struct {
 	Leader string // the name of the new leader

@@ -40,6 +40,7 @@ func (a *Auditor) OpenHistory(bus *event.Bus) {
 	bus.Member.Attach(a.recordMember)
 	bus.Gate.Attach(a.recordGate)
 	event.On[news.FaultChanged](bus).Attach(a.recordFault)
+	event.On[news.FaultTyped](bus).Attach(func(e news.FaultTyped) { log.Add(history.TypedFault(a.Self, e.ID, e.Command)) })
 	bus.Applied.Attach(a.recordChanges)
 	bus.Command.Attach(a.recordCommand)
 	event.On[news.Read](bus).Attach(func(e news.Read) { log.Add(history.AnsweredRead(e.Start, e.Stamp)) })

@@ -5,12 +5,14 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/wait"
+	"parking/node/event"
 	"parking/node/event/news"
 )
 
@@ -36,6 +38,22 @@ func (s Selection) names() []string {
 	return names
 }
 
+// command returns the command that heals the selected links.
+func (s Selection) command() string {
+	if s.All {
+		return "heal"
+	}
+	words := append([]string{"heal"}, s.Nodes...)
+	for i, l := range s.Links {
+		if i > 0 && s.Links[i-1] == (Link{From: l.To, To: l.From}) {
+			words[len(words)-1] = l.To + "<>" + l.From
+		} else {
+			words = append(words, l.String())
+		}
+	}
+	return strings.Join(words, " ")
+}
+
 // Heal removes the faults of the selected links on all nodes. Then it waits for up to three seconds until the
 // nodes at both ends of each link see each other alive. It returns the healed links, and the nodes of these links that
 // it did not reach; they learn of the heal when they answer again. If A does not see B alive yet, apart has the healed
@@ -46,6 +64,7 @@ func (c *Controller) Heal(
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), c.checkNames(which.names()...)); err != nil {
 		return nil, nil, nil, err
 	}
+	event.On[news.FaultTyped](c.cfg.Bus).Emit(news.FaultTyped{Command: which.command()})
 	isSelected := func(_ Fault, l Link) bool { return which.hasLink(l) }
 	healed = c.healKnown(c.cfg.Self, isSelected)
 	answers := c.sync(ctx, everyNode)

@@ -11,6 +11,8 @@ import (
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
+	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/member"
 )
 
@@ -114,7 +116,8 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 		return nil, lot.Refuse(lot.Range, "a fault has 1 to %d links, not %d", maxLinks, len(f.Links))
 	}
 	before := c.sync(ctx, named(names...))
-	f.ID, f.What, f.By, f.Since = rand.Uint64(), peer.ClipLine(f.What), c.cfg.Self, c.cfg.Clock.now()
+	typed := news.FaultTyped{ID: rand.Uint64(), Command: f.What}
+	f.ID, f.What, f.By, f.Since = typed.ID, peer.ClipLine(f.What), c.cfg.Self, c.cfg.Clock.now()
 	if err := c.checkRoom(f, before); err != nil {
 		return nil, err
 	}
@@ -133,6 +136,7 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 	if d > 0 {
 		r.until = time.Now().Add(d)
 	}
+	event.On[news.FaultTyped](c.cfg.Bus).Emit(typed)
 	c.add(r)
 	after := c.sync(ctx, func(name string) bool { return !before[name].isSilent() })
 	return slices.DeleteFunc(names, func(name string) bool { return !before[name].isSilent() && !after[name].isSilent() }), nil

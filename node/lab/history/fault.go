@@ -1,9 +1,30 @@
 package history
 
 import (
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
+
+	"parking/lot"
 )
+
+// typedStatus begins the Text of a record from TypedFault.
+const typedStatus = ignoredStatus + "typed "
+
+// TypedFault returns the record of a command that injects the fault id, or that heals links if id is 0.
+func TypedFault(self lot.Host, id uint64, command string) Record {
+	return Record{Kind: Member, Host: self, Text: fmt.Sprintf("%s%d %s", typedStatus, id, command)}
+}
+
+// TypedFaultIn returns the fault and the command in a record from TypedFault. ok is false if the log has truncated the
+// command.
+func TypedFaultIn(r *Record) (id uint64, command string, ok bool) {
+	text, isTyped := strings.CutPrefix(r.Text, typedStatus)
+	number, command, _ := strings.Cut(text, " ")
+	id, err := strconv.ParseUint(number, 10, 64)
+	return id, command, r.Kind == Member && isTyped && err == nil && len(r.Text) < maxText
+}
 
 // A Fault says what a fault does, as far as the text in its record shows. This text looks like the command that
 // injects the fault. But for partition and isolate, it also lists all other nodes, or only their number if there are
@@ -14,6 +35,7 @@ type Fault struct {
 	Sides    []string // the names of the nodes on each side, separated by spaces
 	Unnamed  int      // the number of sides whose nodes the description does not name
 	IsCut    bool     // the fault stops all messages between the sides
+	IsSlow   bool     // the fault delays or loses data of streams
 	IsOneWay bool     // the fault only affects messages from the first side to the second one
 	IsKept   bool     // the fault also affects the later processes of its nodes
 }
@@ -31,6 +53,7 @@ func ReadFault(text string) Fault {
 		f.IsOneWay = !strings.Contains(target, "<>")
 		f.Sides = strings.Split(strings.Replace(target, "<>", ">", 1), ">")
 		f.IsCut = strings.Contains(effect, "cut") || strings.Contains(effect, "drop 100%")
+		f.IsSlow = strings.Contains(effect, "delay") || strings.Contains(strings.Replace(effect, "drop pushes", "", 1), "drop")
 	default:
 		all := strings.Split(args, " | ")
 		f.Sides = slices.DeleteFunc(slices.Clone(all), func(side string) bool { return strings.HasSuffix(side, " more") })
