@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -44,9 +43,9 @@ func storyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "story [FILE]",
 		Short: "save what has happened as a scripted session",
-		Long: "story saves the commands of all nodes and their answers as a scripted session, which\n" +
+		Long: "story saves the commands of all nodes as a scripted session, which\n" +
 			"parking demo FILE plays again. It replaces an older story, but no other file. Without a\n" +
-			"FILE, it prints the session.",
+			"FILE, it prints the session. It warns if timing can make the story go another way.",
 		Example: "  parking story monday.park\n" +
 			"  parking demo monday.park --pace 700ms",
 		RunE: func(c *cobra.Command, args []string) error {
@@ -57,11 +56,17 @@ func storyCommand() *cobra.Command {
 				return settings.Usagef("the name of the file is empty; leave it out to print the story")
 			}
 			text, err := host.Ask(c.Context(), env(), "", cluster, "story")
-			if err == nil && len(args) > 0 {
-				return show.SaveStory(env(), args[0], text)
+			switch {
+			case err != nil:
+			case len(args) > 0:
+				err = show.SaveStory(env(), args[0], text)
+			default:
+				_, err = fmt.Fprint(c.OutOrStdout(), text)
 			}
-			_, printErr := fmt.Fprint(c.OutOrStdout(), text)
-			return cmp.Or(err, printErr)
+			if err == nil {
+				show.WarnOfTiming(c.ErrOrStderr(), text)
+			}
+			return err
 		},
 	}
 	c.Flags().StringVar(&cluster, "cluster", "", "`NAME` of the cluster, if several clusters run on this host")

@@ -1,181 +1,137 @@
-//go:build long
-
 package e2e
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
-	"io"
+	"maps"
 	"math/rand/v2"
-	"slices"
 	"strings"
-	"sync"
-	"syscall"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"parking/lot"
 	"parking/node"
+	"parking/node/lab/story"
 	"parking/node/lab/testkit"
-	"parking/repl"
-	"parking/repl/lab/process"
+	"parking/repl/lab/session"
+	"parking/repl/lab/tab"
 )
 
 var (
-	storySeed   = flag.Uint64("story-seed", 0, "let TestRandomStory play the random session with this seed")
-	storyLedger = flag.String("story-ledger", node.Ledger, "the ledger of the nodes in TestRandomStory")
+	storySeed   = flag.Uint64("story-seed", 0, "the first seed of the random stories; 0: a random one")
+	storyRounds = flag.Int("story-rounds", 0, "the number of random stories under each ledger")
 )
 
-// Three users type random commands at the same time, while nodes die and links fail. The command story writes this as a
-// session, which must pass when the test plays it. The same seed gives the same commands, but not at the same times.
-func TestRandomStory(t *testing.T) {
+// Users type random commands at simulated nodes, while nodes end and links fail. The story of this session must play.
+// Unless it says that timing decides, it must end with the same vehicles at each node.
+func TestRandomStories(t *testing.T) {
 	t.Parallel()
-	if *storySeed == 0 {
-		t.Skip("this test needs a seed, as in -story-seed 1")
+	rounds := 2
+	if testkit.Long {
+		rounds = 8
 	}
-	play(t, "story.park", randomStory(t, *storySeed))
+	checkStories(t, cmp.Or(*storyRounds, rounds), func(t *testing.T, c *crowd) {
+		c.typesAtPaused = true // a simulated pause only cuts the links
+		synctest.Test(t, func(t *testing.T) {
+			defer time.Sleep(time.Minute) // the last probes and delayed packets wait for timers
+			c.check(t, func(script *session.Script, opt session.Options) error {
+				nodes, stop, err := tab.Simulate(c.ledger)
+				if err != nil {
+					return err
+				}
+				defer stop()
+				return session.Play(t.Context(), opt, script, nodes, c.ledger).Err
+			})
+		})
+	})
 }
 
-// A crowd has three nodes, and a user at each of them.
-type crowd struct {
-	t      *testing.T
-	rand   *rand.Rand
-	group  *process.Group
-	nodes  []*process.Node // those that run
-	paused string          // the node that is paused, if any
-	log    strings.Builder
-	logMu  sync.Mutex
+// The same holds for real processes, which need about half a minute for each seed.
+func TestRandomStoriesOfProcesses(t *testing.T) {
+	t.Parallel()
+	if *storyRounds == 0 {
+		t.Skip("this test needs a number of rounds, as in -story-rounds 10")
+	}
+	checkStories(t, *storyRounds, func(t *testing.T, c *crowd) {
+		c.check(t, func(script *session.Script, opt session.Options) error {
+			cfg := session.DefaultConfig()
+			cfg.Exe, cfg.Env, cfg.Temp, cfg.Options = parking, testkit.Env(t), testkit.ShortDir(t), opt
+			return session.Run(t.Context(), cfg, script).Err
+		})
+	})
 }
 
-// randomStory lets the users type, and returns the story.
-func randomStory(t *testing.T, seed uint64) string {
-	t.Helper()
-	playSlots <- struct{}{}
-	defer func() { <-playSlots }()
-	temp := testkit.ShortDir(t)
-	group, err := process.Open(process.Config{Exe: parking, Env: testkit.Env(t), Ledger: *storyLedger, Temp: temp})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer group.Close(context.Background(), 5*time.Second)
-	c := &crowd{t: t, rand: rand.New(rand.NewPCG(seed, 0)), group: group}
-	for _, name := range []string{"larry", "gary", "harry"} {
-		c.start(name, "--spaces", "6")
-	}
-	for range 6 {
-		c.disturb()
-		var users sync.WaitGroup
-		for _, n := range c.nodes {
-			if lines := c.randomLines(1 + c.rand.IntN(4)); n.Name != c.paused {
-				users.Go(func() {
-					for _, line := range lines {
-						c.types(n, line)
+// checkStories calls check for successive seeds under each ledger, and logs how many stories have doubts.
+func checkStories(t *testing.T, rounds int, check func(*testing.T, *crowd)) {
+	first := cmp.Or(*storySeed, rand.Uint64N(1e9)+1)
+	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
+		var doubted, differed atomic.Int32
+		t.Cleanup(func() {
+			t.Logf("%s: %d of %d stories warn of timing, and %d of these have ended differently", ledger, doubted.Load(), rounds, differed.Load())
+		})
+		for seed := first; seed < first+uint64(rounds); seed++ {
+			t.Run(fmt.Sprintf("%s/%d", ledger, seed), func(t *testing.T) {
+				t.Parallel()
+				c := &crowd{ledger: ledger, rand: rand.New(rand.NewPCG(seed, 0))}
+				t.Cleanup(func() {
+					if t.Failed() || testing.Verbose() {
+						t.Logf("-story-seed %d -story-rounds 1 repeats the session\n%s\nThe story is\n%s", seed, c.log.String(), c.story)
+					}
+					if len(story.Doubts(c.story)) > 0 {
+						doubted.Add(1)
+					}
+					if c.hasDiffered {
+						differed.Add(1)
 					}
 				})
-			}
+				check(t, c)
+			})
 		}
-		users.Wait()
 	}
-	awake := c.nodes[slices.IndexFunc(c.nodes, func(n *process.Node) bool { return n.Name != c.paused })]
-	c.types(awake, "heal")
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("the users typed\n%s", c.log.String())
-		}
-	})
-	return c.types(awake, "story")
 }
 
-func (c *crowd) start(name string, flags ...string) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), 20*time.Second)
-	defer cancel()
-	started, err := c.group.Start(ctx, []string{name}, flags)
+// check plays a random session and then its story, each with new nodes.
+func (c *crowd) check(t *testing.T, play func(*session.Script, session.Options) error) {
+	// vehiclesAfter plays a script, calls more, and returns the plates at each node.
+	vehiclesAfter := func(text string, more func(context.Context) error) (plates map[string]string, _ error) {
+		script, err := session.Parse("story.park", strings.NewReader(text))
+		if err != nil {
+			return nil, err
+		}
+		opt := session.DefaultOptions()
+		opt.Show, opt.Observer = session.ShowNothing, &epilogue{nodes: &c.nodes, run: func(ctx context.Context) error {
+			moreErr := more(ctx)
+			plates, err = c.readPlates(ctx)
+			return errors.Join(moreErr, err)
+		}}
+		err = play(script, opt)
+		return plates, err
+	}
+	want, err := vehiclesAfter(c.firstLine(), c.improvise)
 	if err != nil {
-		c.t.Fatal(err)
+		t.Fatalf("the session has failed: %v", err)
 	}
-	c.nodes = append(c.nodes, started[0])
-	c.note("start " + name)
+	got, err := vehiclesAfter(c.story, func(context.Context) error { return nil })
+	if err != nil {
+		t.Fatalf("the story does not play: %v", err)
+	}
+	if c.hasDiffered = !maps.Equal(got, want); c.hasDiffered && len(story.Doubts(c.story)) == 0 {
+		t.Errorf("the story ends with %v without a warning, and the session with %v", got, want)
+	}
 }
 
-func (c *crowd) note(text string) {
-	c.logMu.Lock()
-	defer c.logMu.Unlock()
-	fmt.Fprintf(&c.log, "%s %s\n", time.Now().Format("15:04:05.000"), text)
+// An epilogue is a session.Observer that runs a function after the last step.
+type epilogue struct {
+	nodes *session.Nodes
+	run   func(context.Context) error
 }
 
-// types types a line at the prompt of a node, and returns the answer. The node may refuse the line.
-func (c *crowd) types(n *process.Node, line string) string {
-	ctx, cancel := context.WithTimeout(c.t.Context(), 20*time.Second)
-	defer cancel()
-	var answer strings.Builder
-	c.note(n.Name + "> " + line)
-	err := n.Client.Exec(ctx, repl.Parse(line), repl.Options{Format: repl.Table}, &answer, io.Discard)
-	if line != "story" {
-		c.note(fmt.Sprintf("   %s: %s %v", n.Name, strings.TrimSpace(answer.String()), err))
-	}
-	return answer.String()
-}
-
-// randomLines returns commands for one user. There are few plates, so that users often refer to the same vehicle.
-func (c *crowd) randomLines(count int) (lines []string) {
-	for range count {
-		plate, gate := 1+c.rand.IntN(8), 1+c.rand.IntN(4)
-		lines = append(lines, []string{
-			fmt.Sprintf("track_entry CAR%d %d", plate, gate),
-			fmt.Sprintf("track_exit CAR%d", plate),
-			fmt.Sprintf("gate %d enter CAR%d", gate, plate),
-			fmt.Sprintf("gate %d enter CAR%d", gate, plate),
-			fmt.Sprintf("gate %d exit CAR%d", gate, plate),
-			fmt.Sprintf("set spaces %d", 3+plate),
-			"rebalance",
-			"read",
-		}[c.rand.IntN(8)])
-	}
-	return lines
-}
-
-// disturb starts or ends a node or a fault.
-func (c *crowd) disturb() {
-	at := c.nodes[c.rand.IntN(len(c.nodes))]
-	other := c.nodes[c.rand.IntN(len(c.nodes))]
-	if c.paused != "" {
-		at = c.nodes[slices.IndexFunc(c.nodes, func(n *process.Node) bool { return n.Name != c.paused })]
-		c.types(at, "heal")
-		c.paused = ""
-		return
-	}
-	switch c.rand.IntN(8) {
-	case 0:
-		c.types(at, "isolate "+other.Name)
-	case 1:
-		if at != other {
-			c.types(at, fmt.Sprintf("link %s<>%s cut", at.Name, other.Name))
-		}
-	case 2:
-		if at != other {
-			c.types(at, "pause "+other.Name)
-			c.paused = other.Name
-		}
-	case 3, 4:
-		c.types(at, "heal")
-	case 5, 6:
-		if len(c.nodes) < 3 {
-			for _, name := range []string{"larry", "gary", "harry"} {
-				if !slices.ContainsFunc(c.nodes, func(n *process.Node) bool { return n.Name == name }) {
-					c.start(name)
-					return
-				}
-			}
-		}
-		signal := []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM}[c.rand.IntN(2)]
-		c.note(fmt.Sprintf("%v %s", signal, other.Name))
-		if err := other.Signal(signal); err != nil {
-			c.t.Fatal(err)
-		}
-		if err := other.Wait(c.t.Context()); err != nil {
-			c.t.Fatal(err)
-		}
-		c.nodes = slices.DeleteFunc(c.nodes, func(n *process.Node) bool { return n == other })
-	}
-}
+func (e *epilogue) Begin(nodes session.Nodes, _ string)                   { *e.nodes = nodes }
+func (*epilogue) BeforeStep(context.Context, session.Step)                {}
+func (*epilogue) AfterStep(context.Context, session.Step, lot.Code) error { return nil }
+func (e *epilogue) End(ctx context.Context) error                         { return e.run(ctx) }

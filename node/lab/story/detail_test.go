@@ -11,55 +11,33 @@ import (
 	"parking/node/lab/history"
 )
 
-// A story repeats each kind of fault with the command that injected it, and knows which nodes the fault cuts off.
+// A story repeats each kind of fault with the command that injected it, and knows which links the fault affects.
 func TestFaultsAreParsed(t *testing.T) {
-	var all []*process
-	for _, name := range []string{"larry", "gary", "harry", "moe"} {
-		all = append(all, &process{Host: lot.Host{Node: name}, isUp: true})
-	}
-	later := &process{Host: lot.Host{Node: "curly"}}
-	for _, c := range []struct {
-		text, command, target string
-		cut                   string // the pairs of nodes that the fault separates
-	}{
-		{"pause gary 4s", "pause gary", "gary", "larry gary, gary harry, gary moe"},
-		{"isolate gary | larry harry moe", "isolate gary", "gary", "larry gary, gary harry, gary moe"},
-		{"isolate gary | 12 more", "isolate gary", "gary", "larry gary, gary harry, gary moe"},
-		{"link larry>gary cut", "link larry>gary cut", "larry>gary", "larry gary"},
-		{"link larry<>gary drop 100%", "link larry<>gary drop 100%", "larry<>gary", "larry gary"},
-		{"link larry<>gary drop 10%", "link larry<>gary drop 10%", "larry<>gary", ""},
-		{"link larry>gary delay 1s", "link larry>gary delay 1s", "larry>gary", ""},
-		{"partition larry gary | harry", "partition larry gary | harry", "larry gary", "larry harry, gary harry"},
-		{"partition larry | gary | harry moe", "partition larry | gary | harry moe", "larry gary", "larry gary, larry harry, larry moe, gary harry, gary moe"},
-		{"partition larry gary | 12 more", "partition larry gary", "larry gary", "larry harry, larry moe, gary harry, gary moe"},
-		{"partition larry | gary | 12 more", "partition larry | gary", "larry gary", "larry gary, larry harry, larry moe, gary harry, gary moe"},
+	const aroundGary, halves = "gary<>harry gary<>larry gary<>moe", "gary<>harry gary<>moe harry<>larry larry<>moe"
+	for _, c := range []struct{ text, command, links, effect string }{
+		{"pause gary 4s", "isolate gary", aroundGary, "cut"},
+		{"isolate gary | larry harry moe", "isolate gary", aroundGary, "cut"},
+		{"isolate gary | 12 more --keep", "isolate gary --keep", aroundGary, "cut"},
+		{"link larry>gary cut", "link larry>gary cut", "larry>gary", "cut"},
+		{"link larry<>gary drop 10%", "link larry<>gary drop 10%", "gary<>larry", "slow"},
+		{"link larry>gary drop pushes delay 1s", "link larry>gary drop pushes delay 1s", "larry>gary", "slow"},
+		{"link larry>gary drop pushes dup 5%", "link larry>gary drop pushes dup 5%", "larry>gary", ""},
+		{"link larry>dead cut", "link larry>dead cut", "", "cut"},
+		{"link larry>dead cut --keep", "link larry>dead cut --keep", "larry>dead", "cut"},
+		{"partition larry gary | harry moe", "partition larry gary | harry moe", halves, "cut"},
+		{"partition larry gary | dead | harry moe", "partition larry gary | harry moe", halves, "cut"},
+		{"partition larry gary | 12 more", "partition larry gary", halves, "cut"},
 	} {
-		teller := &teller{processes: append(all, later)}
-		f, err := teller.newFault(1, c.text)
-		if err != nil {
-			t.Fatal(err)
+		f, command := newFault(1, c.text, []string{"larry", "gary", "harry", "moe"})
+		effect := ""
+		if f.IsCut {
+			effect = "cut"
+		} else if f.IsSlow {
+			effect = "slow"
 		}
-		teller.faults = append(teller.faults, f)
-		var cut []string
-		for i, a := range all {
-			for _, b := range all[i+1:] {
-				if teller.isCut(a, b) != teller.isCut(b, a) {
-					t.Errorf("%q cuts %s from %s in one direction only", c.text, a.Node, b.Node)
-				}
-				if teller.isCut(a, b) {
-					cut = append(cut, a.Node+" "+b.Node)
-				}
-			}
-			if teller.isCut(a, a) || teller.isCut(a, later) || teller.isCut(later, a) {
-				t.Errorf("%q cuts off %s, or a node that started later", c.text, a.Node)
-			}
+		if links := strings.Join(f.healArguments(), " "); command != c.command || links != c.links || effect != c.effect {
+			t.Errorf("%q became %q, with the effect %q on %q; want %+v", c.text, command, effect, links, c)
 		}
-		if got := strings.Join(cut, ", "); f.command != c.command || f.target != c.target || got != c.cut {
-			t.Errorf("%q cuts %q, and became %+v; want %+v", c.text, got, f, c)
-		}
-	}
-	if _, err := new(teller).newFault(1, "partition larry | 12 more | 9 more"); lot.CodeOf(err) != lot.Refused {
-		t.Errorf("a fault with two unnamed sides: %v", err)
 	}
 }
 
@@ -75,13 +53,15 @@ func TestListedVehicles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := fmt.Sprintf("larry> read\n   %d of 100 taken\n", count)
+		var plates []string
 		for i := range count {
-			if count <= maxListed {
-				want += fmt.Sprintf("   P%02d %d\n", i, i%4+1)
-			}
+			plates = append(plates, fmt.Sprintf(`"P%02d"`, i))
 		}
-		if !strings.HasSuffix(text, "\n"+want+"larry> verdict\n   kept\n") {
+		want := ".vehicles.#.plate = [" + strings.Join(plates, ", ") + "]"
+		if count > maxListed {
+			want = fmt.Sprint(".spaces.taken = ", count)
+		}
+		if !strings.HasSuffix(text, "\nlarry> read\n   "+want+"\nlarry> verdict\n") {
 			t.Errorf("with %d vehicles, the story is\n%s", count, text)
 		}
 	}
@@ -113,7 +93,7 @@ func TestConfirmations(t *testing.T) {
 		}
 	}
 	want := []string{
-		`larry> track_entry "P0" 4`, "larry> set ack 1", `larry> track_entry "P1" 4`, `larry> track_entry "P2" 4`, "larry> set ack 2", `larry> track_entry "P3" 4`,
+		`larry> track_entry "P0" 4`, "larry> set ack 1", `larry> track_entry "P1" 4`, `larry> track_entry "P2" 4`, "larry> set ack 2", `? larry> track_entry "P3" 4`,
 		"larry> set ack 0", `larry> track_entry "P4" 4`, `larry> track_entry "P5" 4`, "gary> set ack 1", `gary> track_entry "Q" 4`,
 	}
 	if !reflect.DeepEqual(got, want) {
@@ -178,7 +158,7 @@ func TestFlagsOfOtherNode(t *testing.T) {
 	gary.from = larry.from.Add(-time.Millisecond)
 	gary.types("track_entry", "A", 1)
 	text, err := Write(c.evidence())
-	if err != nil || !strings.Contains(text, "\nstart gary larry --spaces 3\n") || !strings.Contains(text, "ok   2 of 3 spaces free") {
+	if err != nil || !strings.Contains(text, "\nstart gary larry --spaces 3\n") {
 		t.Errorf("the story does not begin with 3 spaces:\n%s%v", text, err)
 	}
 }

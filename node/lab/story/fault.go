@@ -1,100 +1,132 @@
 package story
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
-	"parking/lot"
 	"parking/node/lab/history"
 )
 
-// A fault has what the script needs to repeat a fault that a user injected, and to heal it.
+// A link is one direction between two nodes.
+type link struct{ from, to string }
+
+func (l link) touches(node string) bool { return l.from == node || l.to == node }
+
+// isIn reports whether the arguments of a heal command select the link.
+func (l link) isIn(args []string) bool {
+	return len(args) == 0 || slices.ContainsFunc(args, func(arg string) bool {
+		return l.touches(arg) || arg == l.from+">"+l.to || arg == l.from+"<>"+l.to || arg == l.to+"<>"+l.from
+	})
+}
+
+// A fault is a fault of links in a play.
 type fault struct {
-	id      uint64
-	command string        // the command that injects the fault
-	target  string        // the arguments with which the heal command ends only this fault
-	links   [][2]*process // the pairs of processes whose messages the fault disturbs, each pair in both orders
-	isCut   bool          // the fault stops all messages between these processes
-	isKept  bool          // the fault outlives these processes, so only the heal command ends it
+	history.Fault
+	id    uint64
+	links map[link]bool // those that are not healed
 }
 
-// newFault returns the fault that a record describes.
-func (t *teller) newFault(id uint64, text string) (*fault, error) {
-	d := history.ReadFault(text)
-	f := &fault{id: id, command: text, target: d.Target, isCut: d.IsCut, isKept: d.IsKept}
-	switch d.Name {
+// faults has the faults in force.
+type faults []*fault
+
+// connects reports whether messages can pass between two processes, in at least one direction.
+func (fs faults) connects(a, b *process) bool {
+	isCut := func(l link) bool {
+		return slices.ContainsFunc(fs, func(f *fault) bool { return f.IsCut && f.links[l] })
+	}
+	return !isCut(link{a.Node, b.Node}) || !isCut(link{b.Node, a.Node})
+}
+
+// hinders reports whether a fault can make a call between two processes fail.
+func (fs faults) hinders(a, b *process) bool {
+	return slices.ContainsFunc(fs, func(f *fault) bool {
+		return (f.IsCut || f.IsSlow) && (f.links[link{a.Node, b.Node}] || f.links[link{b.Node, a.Node}])
+	})
+}
+
+// has reports whether a fault affects a selected link.
+func (fs faults) has(selected func(*fault, link) bool) bool {
+	for _, f := range fs {
+		for l := range f.links {
+			if selected(f, l) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// remove heals the selected links.
+func (fs *faults) remove(selected func(*fault, link) bool) {
+	*fs = slices.DeleteFunc(*fs, func(f *fault) bool {
+		maps.DeleteFunc(f.links, func(l link, _ bool) bool { return selected(f, l) })
+		return len(f.links) == 0
+	})
+}
+
+// endWith ends the faults of a node that leaves or restarts, except the kept ones.
+func (fs *faults) endWith(node string) {
+	fs.remove(func(f *fault, l link) bool { return !f.IsKept && l.touches(node) })
+}
+
+// newFault returns the fault that a text describes, and the command that injects it. running has the names of the nodes
+// that run. The fault leaves out the others unless it is kept, because their restart ends it.
+func newFault(id uint64, text string, running []string) (f *fault, command string) {
+	f = &fault{Fault: history.ReadFault(text), id: id, links: make(map[link]bool)}
+	var sides [][]string
+	for _, side := range f.Sides {
+		names := slices.DeleteFunc(strings.Fields(side), func(name string) bool { return !f.IsKept && !slices.Contains(running, name) })
+		if len(names) > 0 {
+			sides = append(sides, names)
+		}
+	}
+	switch f.Name {
 	case "link":
-	case "pause", "isolate": // no duration, because a later command in the story ends the pause
-		f.command = d.Name + " " + d.Target
+		command = text
+	case "pause", "isolate":
+		command = "isolate " + f.Target
 	default:
-		if d.Unnamed > 1 {
-			return nil, lot.Refuse(lot.Refused, "a story cannot repeat the fault %q, because the histories do not name all its nodes", text)
+		for _, names := range sides {
+			command += " | " + strings.Join(names, " ")
 		}
-		f.command, f.target = "partition "+strings.Join(d.Sides, " | "), strings.Join(d.Sides[:len(d.Sides)+d.Unnamed-1], " ")
+		command = "partition" + strings.TrimPrefix(command, " |")
 	}
-	if d.IsKept && d.Name != "link" {
-		f.command += " --keep"
+	if f.Name != "link" {
+		named := slices.Concat(sides...)
+		sides = append(sides, slices.DeleteFunc(slices.Clone(running), func(name string) bool { return slices.Contains(named, name) }))
+		if f.IsKept {
+			command += " --keep"
+		}
 	}
-	isAffected := func(p *process) bool { // only a kept fault affects processes that start later
-		return p.isUp || d.IsKept && (slices.Contains(strings.Fields(strings.Join(d.Sides, " ")), p.Node) ||
-			slices.ContainsFunc(t.processes, func(o *process) bool { return o.isUp && o.Node == p.Node }))
-	}
-	for _, a := range t.processes {
-		for _, b := range t.processes {
-			if isAffected(a) && isAffected(b) && d.Separates(a.Node, b.Node) {
-				f.links = append(f.links, [2]*process{a, b})
+	for i, from := range sides {
+		for j, to := range sides {
+			if i < j || i > j && !f.IsOneWay {
+				f.addLinks(from, to)
 			}
 		}
 	}
-	return f, nil
+	return f, command
 }
 
-// isInForce reports whether the fault affects a link between two running processes, or waits for their restart.
-func (f *fault) isInForce() bool {
-	return slices.ContainsFunc(f.links, func(l [2]*process) bool { return f.isKept || l[0].isUp && l[1].isUp })
-}
-
-// isCut reports whether a fault stops all messages between two processes.
-func (t *teller) isCut(a, b *process) bool {
-	return slices.ContainsFunc(t.faults, func(f *fault) bool {
-		return f.isCut && slices.Contains(f.links, [2]*process{a, b})
-	})
-}
-
-// updatePeers finds out which processes reach each other, directly or through others. The teller calls it after a node
-// or a fault has begun or ended.
-func (t *teller) updatePeers() {
-	for _, p := range t.processes {
-		reached := []*process{p}
-		for i := 0; i < len(reached); i++ {
-			for _, o := range t.processes {
-				if o.isUp && !slices.Contains(reached, o) && !t.isCut(reached[i], o) {
-					reached = append(reached, o)
-				}
-			}
-		}
-		peers := slices.DeleteFunc(slices.Clone(t.processes), func(o *process) bool {
-			return o == p || !slices.Contains(reached, o)
-		})
-		p.hasOldView = p.hasOldView || !slices.Equal(p.peers, peers)
-		p.peers = peers
-	}
-}
-
-// endPauseOf ends the pause of a process whose user types a command. After the shell's fg, the other nodes record the
-// end a moment later, if they still run. A pause that the process has recorded itself has only cut its links.
-func (t *teller) endPauseOf(r *record) {
-	for _, f := range t.faults {
-		isOwn := slices.ContainsFunc(r.by.records, func(o *record) bool { return o.Kind == history.FaultBegan && o.First == f.id })
-		if f.command == "pause "+r.by.Node && !isOwn {
-			t.endFault(&record{Record: history.Record{First: f.id}, by: r.by})
+func (f *fault) addLinks(from, to []string) {
+	for _, a := range from {
+		for _, b := range to {
+			f.links[link{a, b}] = true
 		}
 	}
 }
 
-// isAwake reports whether the process runs, and no fault has stopped it. Otherwise its prompt takes no commands.
-func (t *teller) isAwake(p *process) bool {
-	return p.isUp && !slices.ContainsFunc(t.faults, func(f *fault) bool {
-		return f.command == "pause "+p.Node && f.isInForce()
-	})
+// healArguments returns the arguments of a heal command that selects exactly the links of the fault.
+func (f *fault) healArguments() (args []string) {
+	for l := range f.links {
+		switch {
+		case !f.links[link{l.to, l.from}]:
+			args = append(args, l.from+">"+l.to)
+		case l.from < l.to:
+			args = append(args, l.from+"<>"+l.to)
+		}
+	}
+	slices.Sort(args)
+	return args
 }

@@ -1,18 +1,16 @@
 // Package story retells what has happened in a cluster as a scripted session, which parking demo can play. It reads the
 // histories that a verdict judges.
 //
-// The histories contain what each user typed, but a script that only repeated these lines would fail. People at several
-// nodes type at the same time, but a script types one line after the other. So some of its commands get other answers
-// than the people got. Therefore Write creates a ledger for each process, and repeats the commands on these ledgers.
-// The script expects the answers of these ledgers.
+// The script types the commands of all users one after the other, and expects only what must repeat. An answer depends on
+// the changes that have reached a node. The histories say which these were in the session. For a play, a [teller] keeps
+// two bounds: the changes that the script has awaited at a node, and those that no cut has kept from it. If the three sets
+// agree in what concerns a command, its answer repeats. Otherwise a comment says that timing decides.
 //
-// First, [readProcesses] connects each change with the command that has caused it. Then a [teller] goes through the
-// records of all processes in the order of their times. A script types faster than a person. So if a node needs changes
-// of other nodes for its next command, the teller first writes a command that waits for them.
+// The teller knows nothing about gossip, probes or elections. It relies on a part of the network only while the links there
+// are flawless, so it may doubt an answer that would repeat.
 package story
 
 import (
-	"slices"
 	"strings"
 
 	"parking/lot"
@@ -34,8 +32,8 @@ func errMissing(node string) error {
 		node)
 }
 
-// Write returns a scripted session with the commands and faults of the histories, and with the answers to expect.
-// running has the processes that still run.
+// Write returns a scripted session with the commands and faults of the histories. running has the processes that still
+// run.
 func Write(histories []history.History, running map[lot.Host]bool) (string, error) {
 	count := 0
 	for _, h := range histories {
@@ -50,16 +48,11 @@ func Write(histories []history.History, running map[lot.Host]bool) (string, erro
 	case count > maxRecords:
 		return "", errTooLong
 	}
-	processes, err := readProcesses(histories, running)
+	processes, timeline, err := readTimeline(histories, running)
 	if err != nil {
 		return "", err
 	}
-	var timeline []*record
-	for _, p := range processes {
-		timeline = append(timeline, p.records...)
-	}
-	slices.SortStableFunc(timeline, func(a, b *record) int { return a.Real.Compare(b.Real) })
-	t := &teller{processes: processes, gates: make(map[lot.GateID]*process)}
+	t := newTeller(processes)
 	t.WriteString("# A session of " + timeline[0].Real.UTC().Format("2 January 2006, 15:04 UTC") + "\n\n")
 	for _, r := range timeline {
 		if err := t.tell(r); err != nil {

@@ -28,37 +28,30 @@ func TestCommands(t *testing.T) {
 start larry gary --spaces 2
 larry> await members 2
 larry> track_entry "ABC 123" 1
-   ok   1 of 2 spaces free
-gary> await converged
+gary> await members 2
+larry> await converged
 gary> gate 2 enter "2FAST4U"
-   ok   0 of 2 spaces free
+larry> await converged
 ! gary> gate 2 enter "LATE 1"
    .code = "full"
-larry> await converged
 ! larry> track_entry "2FAST4U" 1
    .code = "present"
 larry> track_exit "ABC 123"
-   ok   1 of 2 spaces free
 ! larry> track_exit "ABC 123"
    .code = "absent"
-gary> await converged
+larry> await converged
 gary> set spaces 7
-   ok
 larry> await converged
 larry> track_entry "LIMO 1" 3
-   ok   5 of 7 spaces free
-gary> await converged
+larry> await converged
 ! gary> track_entry "LATE 1" 9
    .code = "range"
 
-# gary> gate 1 enter "LATE 1" had the result "unknown". A script cannot repeat that.
+# Timing can decide the answer to gary> gate 1 enter "LATE 1", which was "unknown". The story leaves the command out.
 
 larry> read
-   2 of 7 taken
-   2FAST4U 2
-   LIMO 1 3
+   .vehicles.#.plate = ["2FAST4U", "LIMO 1"]
 larry> verdict
-   kept
 `)
 }
 
@@ -77,6 +70,9 @@ func TestRestartsWithData(t *testing.T) {
 	larry = start(history.RecoveredData, 0)
 	larry.fails(lot.Present, "track_entry", "ABC 123", 1)
 	larry.ends("")
+	for _, n := range c.nodes {
+		n.side = 1 // the next process does not get their changes
+	}
 	larry = start(history.CreatedData, 0)
 	larry.change(history.Record{Kind: history.Set, Setting: lot.Setting{Name: "spaces", Value: 3, Initial: true}})
 	larry.change(history.Record{Kind: history.Set, Setting: lot.Setting{Name: "gates", Value: 4, Initial: true}})
@@ -84,7 +80,6 @@ func TestRestartsWithData(t *testing.T) {
 	c.wantStory(`
 start larry --spaces 2 --data data
 larry> track_entry "ABC 123" 1
-   ok   1 of 2 spaces free
 
 kill larry
 restart larry --data data
@@ -92,15 +87,12 @@ restart larry --data data
    .code = "present"
 
 kill larry
-restart larry --spaces 3 --data data3
+restart larry --spaces 3 --gates 4 --data data3
 larry> track_entry "ABC 123" 2
-   ok   2 of 3 spaces free
 
 larry> read
-   1 of 3 taken
-   ABC 123 2
+   .vehicles.#.plate = ["ABC 123"]
 larry> verdict
-   kept
 `)
 }
 
@@ -123,43 +115,37 @@ func TestClocksDiffer(t *testing.T) {
 start larry gary --spaces 2
 larry> await members 2
 larry> track_entry "ABC 123" 1
-   ok   1 of 2 spaces free
-gary> await converged
+gary> await members 2
+larry> await converged
 gary> track_entry "2FAST4U" 1
-   ok   0 of 2 spaces free
 larry> await converged
 
 gary> partition larry | gary
-larry> await members 1
+larry> await members 1 25s
 larry> track_exit "2FAST4U"
-   ok   1 of 2 spaces free
-gary> await members 1
+gary> await members 1 25s
 ! gary> gate 1 enter "LATE 1"
    .code = "full"
 gary> track_exit "ABC 123"
-   ok   1 of 2 spaces free
 
-# The nodes exchange what they have missed.
 gary> heal
-gary> await converged
+gary> await members 2
+larry> await members 2
+larry> await converged
 gary> track_entry "ABC 123" 1
-   ok   1 of 2 spaces free
+larry> await converged
 
 kill larry
 
-gary> await members 1
 gary> read
-   1 of 2 taken
-   ABC 123 1
+   .vehicles.#.plate = ["ABC 123"]
 gary> verdict
-   kept
 `)
 		})
 	}
 }
 
-// Faults can end one by one, but no command ends only a partition. So the story ends all faults with heal, and then
-// injects the remaining ones again.
+// Nodes of earlier releases record only that a fault has ended. The story then heals the links of this fault.
 func TestFaultsEndOneByOne(t *testing.T) {
 	c := newCluster(t)
 	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
@@ -176,43 +162,35 @@ func TestFaultsEndOneByOne(t *testing.T) {
 	wake()
 	c.wantStory(`
 start larry gary harry
+harry> await members 3
 harry> track_entry "ABC 123" 1
-   ok   99 of 100 spaces free
 larry> await members 3
 larry> await converged
 
 larry> link larry<>harry drop 30% delay 100ms
 
 larry> isolate gary
-gary> await members 1
+gary> await members 1 25s
 gary> track_entry "2FAST4U" 1
-   ok   98 of 100 spaces free
-larry> await members 2
 
-# The nodes exchange what they have missed.
-larry> heal gary
-larry> await converged 30s
+? larry> heal gary<>harry gary<>larry
+gary> await members 3 25s
+gary> await converged 25s
 
 larry> partition harry | larry gary
-larry> await members 2
 
-larry> heal harry
+larry> heal gary<>harry harry<>larry
+larry> await members 3
 larry> track_exit "ABC 123" 1
-   ok   99 of 100 spaces free
-
-larry> heal
-gary> await converged
+larry> await converged
 
 larry> pause gary
-larry> await members 2
 
-larry> heal
+larry> resume gary
 
 larry> read
-   1 of 100 taken
-   2FAST4U 1
+   .vehicles.#.plate = ["2FAST4U"]
 larry> verdict
-   kept
 `)
 }
 
@@ -237,37 +215,43 @@ func TestLedgerWithMajority(t *testing.T) {
 	harry.ends("")
 	c.wantStory(`
 start larry gary harry --spaces 2 --ledger raft
+larry> await members 3
 gary> await members 3
+harry> await members 3
 gary> track_entry "ABC 123" 1
-   ok   1 of 2 spaces free
+larry> await converged
 
 gary> partition larry | gary harry
+larry> await members 1 25s
 
-# larry> track_entry "LATE 1" 1 had the result "unknown". A script cannot repeat that.
-larry> await members 1
+# Timing can decide the answer to larry> track_entry "LATE 1" 1, which was "unknown". The story leaves the command out.
+
+? larry> read
 ! larry> track_entry "LARRY 1" 1
    .code = "unreachable"
 
-# larry> set had the result "unreachable". A script cannot repeat that.
+# larry refused a setting, because it had no majority.
+gary> await members 2 25s
+harry> await members 2 25s
 
-# gary> gate 1 enter "GARY 1" had the result "unreachable". A script cannot repeat that.
-gary> await members 2
+# Timing can decide the answer to gary> gate 1 enter "GARY 1", which was "unreachable". The story leaves the command out.
 
 gary> heal
+larry> await members 3
+gary> await members 3
+harry> await members 3
 larry> track_entry "LATE 1" 1
-   ok   0 of 2 spaces free
 ! gary> track_entry "GARY 1" 1
    .code = "full"
+larry> await converged
 
 kill gary
 
 kill harry
 
-larry> await members 1
-! larry> read
-   .code = "unreachable"
+larry> read --stale
+   .vehicles.#.plate = ["ABC 123", "LATE 1"]
 larry> verdict
-   kept
 `)
 }
 
@@ -289,17 +273,19 @@ func TestGates(t *testing.T) {
 	larry.ends("killed by larry")
 	c.wantStory(`
 start larry gary
-gary> gate 2 move gary
 larry> await members 2
+gary> await members 2
+? gary> gate 2 move gary
 larry> track_entry "ABC 123" 1
-   ok   99 of 100 spaces free
-gary> await converged
+larry> await converged
 
 kill larry
-# gary takes over gates of larry.
 restart larry
+larry> await members 2
+gary> await members 2
+gary> await converged
 larry> track_entry "2FAST4U" 1
-   ok   98 of 100 spaces free
+gary> await converged
 
 stop gary
 
@@ -316,40 +302,22 @@ func TestPlates(t *testing.T) {
 	c.wantStory(`
 start larry
 larry> track_entry "A \"1\" \\B" 1
-   ok   99 of 100 spaces free
 larry> track_entry "#1" 1
-   ok   98 of 100 spaces free
 larry> track_entry ".x = 1" 1
-   ok   97 of 100 spaces free
 larry> track_entry "1-4" 1
-   ok   96 of 100 spaces free
 larry> track_entry "abc" 1
-   ok   95 of 100 spaces free
 larry> track_entry "ABC" 1
-   ok   94 of 100 spaces free
 larry> track_entry "ÄÖ 7" 1
-   ok   93 of 100 spaces free
 larry> track_entry "東京 1" 1
-   ok   92 of 100 spaces free
 
 larry> read
-   8 of 100 taken
-   "#1" 1
-   ".x = 1" 1
-   "1-4" 1
-   A "1" \B 1
-   ABC 1
-   abc 1
-   ÄÖ 7 1
-   東京 1 1
+   .vehicles.#.plate = ["#1", ".x = 1", "1-4", "A \"1\" \\B", "ABC", "abc", "ÄÖ 7", "東京 1"]
 larry> verdict
-   kept
 `)
 }
 
-// Two users can type at almost the same moment. A script types one command after the other, so the story expects
-// another answer, and says so. A node can also die before any other node has its last change. The story only describes
-// this.
+// Two users can type at almost the same moment. A node can also die before any other node has its last change.
+// The story says that timing decides both.
 func TestMilliseconds(t *testing.T) {
 	c := newCluster(t)
 	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
@@ -361,28 +329,23 @@ func TestMilliseconds(t *testing.T) {
 	larry.ends("")
 	c.wantStory(`
 start larry gary
+gary> await members 2
 gary> track_entry "ABC 123" 2
-   ok   99 of 100 spaces free
 larry> await members 2
+
+# Timing can decide what the next command does, because that depends on the changes that have reached larry.
+? larry> track_entry "ABC 123" 1
+larry> await converged
+larry> track_entry "LOST 1" 1
 larry> await converged
 
-# This command had another result in the session, because users typed at almost the same moment.
-! larry> track_entry "ABC 123" 1
-   .code = "present"
-
-# larry> track_entry "LOST 1" 1 also succeeded, but the node died before another node had the change.
-
-# This command had another result in the session, because users typed at almost the same moment.
-gary> track_exit "ABC 123"
-   ok   100 of 100 spaces free
+# Timing can decide the answer to gary> track_exit "ABC 123", which was "absent". The story leaves the command out.
 
 kill larry
 
-gary> await members 1
+# Timing can decide which vehicles gary will have at the end.
 gary> read
-   0 of 100 taken
 gary> verdict
-   kept
 `)
 }
 
@@ -417,85 +380,77 @@ func TestEverythingTwice(t *testing.T) {
 start larry gary harry
 larry> await members 3
 larry> set gates 12
-   ok
 gary> await members 3
-gary> await converged
-gary> gate 12 move gary
+harry> await members 3
+larry> await converged
+? gary> gate 12 move gary
 gary> gate 12 enter "AT 12"
-   ok   99 of 100 spaces free
-gary> gate 11 move gary
+larry> await converged
+? gary> gate 11 move gary
 gary> gate 11 enter "AT 11"
-   ok   98 of 100 spaces free
 larry> await converged
 
 kill harry
 restart harry
-harry> track_exit "AT 12"
-   ok   99 of 100 spaces free
-harry> track_entry "AT 12" 3
-   ok   98 of 100 spaces free
+harry> await members 3
 larry> await members 3
 larry> await converged
+harry> track_exit "AT 12"
+harry> track_entry "AT 12" 3
+larry> await converged
 
 kill harry
 restart harry
+harry> await members 3
+larry> await members 3
+larry> await converged
 harry> track_exit "AT 12"
-   ok   99 of 100 spaces free
 harry> track_entry "AT 12" 3
-   ok   98 of 100 spaces free
+larry> await converged
 gary> await members 3
-gary> await converged
 
 gary> link larry<>gary drop 100%
+harry> await members 3 25s
 harry> track_entry "CUT 0" 1
-   ok   97 of 100 spaces free
-harry> await converged 30s
 
 gary> heal
+larry> await members 3
+larry> await converged
+gary> await members 3
 
 gary> pause larry
 harry> await members 2
 harry> track_entry "PAUSE 0" 1
-   ok   96 of 100 spaces free
-gary> await members 2
-gary> await converged 30s
 
-# The nodes exchange what they have missed.
-gary> heal
+gary> resume larry
+harry> await members 3
 harry> set spaces 50
-   ok
-gary> await converged
+larry> await members 3
+larry> await converged
+gary> await members 3
 
 gary> link larry<>gary drop 100%
+harry> await members 3 25s
 harry> track_entry "CUT 1" 1
-   ok   45 of 50 spaces free
-harry> await converged 30s
 
 gary> heal
+larry> await members 3
+larry> await converged
+gary> await members 3
 
 gary> pause larry
 harry> await members 2
 harry> track_entry "PAUSE 1" 1
-   ok   44 of 50 spaces free
-gary> await members 2
-gary> await converged 30s
 
-# The nodes exchange what they have missed.
-gary> heal
+gary> resume larry
+harry> await members 3
 harry> set spaces 51
-   ok
 
+larry> await members 3
 larry> await converged
 larry> read
-   6 of 51 taken
-   AT 11 11
-   AT 12 3
-   CUT 0 1
-   CUT 1 1
-   PAUSE 0 1
-   PAUSE 1 1
+   .vehicles.#.plate = ["AT 11", "AT 12", "CUT 0", "CUT 1", "PAUSE 0", "PAUSE 1"]
 larry> verdict
-   kept
 `)
 }
 
@@ -562,7 +517,125 @@ func TestCommandEndsPause(t *testing.T) {
 	larry.add(history.Record{Kind: history.FaultBegan, First: 1, Text: "pause gary"})
 	gary.types("track_entry", "TAXI", 1)
 	story, err := Write(c.evidence())
-	if _, rest, _ := strings.Cut(story, "larry> heal\n"); err != nil || !strings.Contains(rest, `gary> track_entry "TAXI" 1`) {
+	if _, rest, _ := strings.Cut(story, "larry> resume gary\n"); err != nil || !strings.Contains(rest, `gary> track_entry "TAXI" 1`) {
 		t.Errorf("%v, the story is\n%s", err, story)
 	}
+}
+
+// A change takes its time on a slow link. So the story keeps both entries of a conflict, and expects neither answer.
+func TestSlowLink(t *testing.T) {
+	c := newCluster(t)
+	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
+	heal := larry.cut("link larry<>gary delay 20s", gary)
+	larry.types("track_entry", "ONE", 1)
+	gary.types("track_entry", "ONE", 2)
+	gary.types("track_entry", "TWO", 2)
+	heal()
+	c.wantStory(`
+start larry gary
+larry> await members 2
+
+larry> link larry<>gary delay 20s
+larry> track_entry "ONE" 1
+
+# Timing can decide what the next command does, because that depends on the changes that have reached gary.
+? gary> track_entry "ONE" 2
+gary> track_entry "TWO" 2
+
+larry> heal
+
+larry> await members 2
+larry> await converged
+larry> read
+larry> verdict
+`)
+}
+
+// Two of five nodes reach each other, but have no majority.
+func TestMinorityOfTwo(t *testing.T) {
+	c := newCluster(t)
+	c.ledger = "raft"
+	ann, _, _, dan, eve := c.start("ann", 0, 100), c.start("ben", 0, 0), c.start("cay", 0, 0), c.start("dan", 0, 0), c.start("eve", 0, 0)
+	ann.cut("partition ann ben cay | dan eve", dan, eve)
+	ann.types("track_entry", "ONE", 1)
+	dan.fails(lot.Unreachable, "track_entry", "TWO", 1)
+	c.wantStory(`
+start ann ben cay dan eve --ledger raft
+ann> await members 5
+
+ann> partition ann ben cay | dan eve
+ann> await members 3 25s
+ben> await members 3 25s
+cay> await members 3 25s
+ann> track_entry "ONE" 1
+dan> await members 2 25s
+eve> await members 2 25s
+? dan> read
+! dan> track_entry "TWO" 1
+   .code = "unreachable"
+
+ann> await converged 25s
+ann> read
+   .vehicles.#.plate = ["ONE"]
+dan> read --stale
+   .vehicles.#.plate = []
+`)
+}
+
+// The story has each fault and each heal at the prompt at which the user has typed it, also if no node records an effect.
+func TestTypedFaults(t *testing.T) {
+	c := newCluster(t)
+	larry, gary, harry := c.start("larry", 0, 100), c.start("gary", 0, 0), c.start("harry", 0, 0)
+	gary.side = 1
+	for id, command := range []string{"heal", "link larry<>gary dup 5%", "partition larry | gary | harry"} {
+		c.now = c.now.Add(time.Second)
+		harry.add(history.TypedFault(harry.host, uint64(id), command))
+	}
+	c.now = c.now.Add(time.Second)
+	larry.add(history.TypedFault(larry.host, 0, "heal larry<>harry"))
+	harry.types("track_entry", "ONE", 1)
+	c.wantStory(`
+start larry gary harry
+harry> await members 3
+
+harry> link larry<>gary dup 5%
+harry> await members 3 25s
+
+harry> partition larry | gary | harry
+
+larry> heal larry<>harry
+harry> await members 2 25s
+harry> track_entry "ONE" 1
+
+larry> await members 2 25s
+larry> await converged 25s
+larry> read
+   .vehicles.#.plate = ["ONE"]
+gary> read
+   .vehicles.#.plate = []
+`)
+}
+
+// The last sign of life of a paused process is older than its pause.
+func TestPausedNodeIsKilled(t *testing.T) {
+	c := newCluster(t)
+	larry, gary := c.start("larry", 0, 100), c.start("gary", 0, 0)
+	gary.hasEnded = true
+	wake := larry.cut("pause gary")
+	larry.types("track_entry", "ONE", 1)
+	wake()
+	c.wantStory(`
+start larry gary
+larry> await members 2
+
+larry> pause gary
+larry> await members 1
+larry> track_entry "ONE" 1
+
+kill gary
+
+larry> read
+   .vehicles.#.plate = ["ONE"]
+larry> verdict
+`)
 }

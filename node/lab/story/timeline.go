@@ -1,72 +1,26 @@
 package story
 
 import (
-	"fmt"
+	"iter"
 	"slices"
-	"strings"
 	"time"
 
 	"parking/lot"
 	"parking/node/lab/history"
 )
 
-// A record is a history.Record with more fields, which only a story needs. The first record of each process has the
-// kind history.Began. If the process has ended, its last record has the kind history.Ended. The Text of this last
-// record is empty if the process was killed and could not write the record itself.
-//
-// The record of a change also has the Text and the Need of the answer to the command that has caused it. Its Host is
-// the process that made the change. For an entry from a saved lot, Host is the author of the entry.
-type record struct {
-	history.Record
-	by       *process // the process whose user typed the command, or on which the event happened
-	isShared bool     // this change has arrived at another process
-}
-
-// isTyped reports whether a user's command has caused this record, which is then a change or a refusal.
-func (r *record) isTyped() bool {
-	switch r.Kind {
-	case history.Entered, history.Exited, history.Set:
-		return !r.Setting.Initial
-	case history.Answered:
-		return r.First == 0 && r.Code != "" // all other answers belong to changes or reads
-	}
-	return false
-}
-
-// command returns the line that the user typed.
-func (r *record) command() string {
-	verb, isAtGate := strings.CutPrefix(r.Text, "gate ")
-	switch {
-	case r.Kind == history.Set:
-		return fmt.Sprintf("set %s %d", r.Setting.Name, r.Setting.Value)
-	case r.Text == "set": // the histories lack the name and the value of a refused setting
-		return r.Text
-	case isAtGate:
-		return fmt.Sprintf("gate %d %s %s", r.Gate, verb, quotePlate(r.Plate))
-	case r.Gate == 0: // the gate of an exit can be unknown
-		return r.Text + " " + quotePlate(r.Plate)
-	}
-	return fmt.Sprintf("%s %s %d", r.Text, quotePlate(r.Plate), r.Gate)
-}
-
-// quotePlate returns a plate as an argument of a command.
-func quotePlate(p lot.Plate) string {
-	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(string(p)) + `"`
-}
-
-// readProcesses returns the processes with their records, in the order of their starts.
-func readProcesses(histories []history.History, running map[lot.Host]bool) (all []*process, err error) {
-	byHost, changes := make(map[lot.Host]*process), make(map[lot.ChangeID]*record)
+// readTimeline returns the processes in the order of their starts, and all their records in the order of their times.
+func readTimeline(histories []history.History, running map[lot.Host]bool) (all []*process, timeline []*record, err error) {
+	byHost, changes := make(map[lot.Host]*process), make(madeChanges)
 	for _, h := range histories {
 		if h.LoadedBy != (lot.Host{}) {
 			continue
 		}
-		p := newProcess(h)
+		p := &process{Host: h.Host, ledgerKind: h.Ledger}
 		p.add(history.Record{Kind: history.Began, Real: h.From})
 		p.addAll(h, changes)
-		p.end = p.records[len(p.records)-1]
-		if p.end.Kind != history.Ended && !running[h.Host] {
-			p.end = p.add(history.Record{Kind: history.Ended, Real: h.LastSeen})
+		if p.end == nil && !running[h.Host] {
+			p.end = &record{Record: history.Record{Kind: history.Ended, Real: h.LastSeen}, by: p}
 		}
 		byHost[h.Host], all = p, append(all, p)
 	}
@@ -76,34 +30,60 @@ func readProcesses(histories []history.History, running map[lot.Host]bool) (all 
 		}
 	}
 	for _, p := range all {
-		if err := p.linkChanges(changes); err != nil {
-			return nil, err
+		if p.end != nil {
+			p.records = append(p.records, p.end)
+		}
+		if err := changes.findTypists(p); err != nil {
+			return nil, nil, err
 		}
 	}
-	alignClocks(all, changes)
-	slices.SortStableFunc(all, func(a, b *process) int { return a.records[0].Real.Compare(b.records[0].Real) })
-	return all, nil
+	changes.alignClocks(all)
+	slices.SortStableFunc(all, func(a, b *process) int { return byTime(a.records[0], b.records[0]) })
+	for _, p := range all {
+		changes.dateByArrivals(p)
+		timeline = append(timeline, p.records...)
+	}
+	slices.SortStableFunc(timeline, byTime)
+	for _, p := range all {
+		p.dateEnd(timeline)
+	}
+	slices.SortStableFunc(timeline, byTime)
+	if err := numberChanges(timeline); err != nil {
+		return nil, nil, err
+	}
+	for _, p := range all {
+		changes.noteArrivals(p)
+	}
+	return all, timeline, nil
 }
 
-// linkChanges notes which changes have arrived at the process, and which changes its user has caused. It returns an
-// error if one of these changes is missing in all histories.
-func (p *process) linkChanges(changes map[lot.ChangeID]*record) error {
-	for _, r := range p.records {
+func byTime(a, b *record) int { return a.Real.Compare(b.Real) }
+
+// madeChanges has the record of each change, from the history of the process that made it.
+type madeChanges map[lot.ChangeID]*record
+
+// in yields the changes that an arrival or an answer names. It yields nil for a change that no history has.
+func (m madeChanges) in(r *record) iter.Seq[*record] {
+	return func(yield func(*record) bool) {
 		if r.Kind != history.Saw && (r.Kind != history.Answered || r.First == 0) {
-			continue
+			return
 		}
-		for seq := r.First; seq <= r.Last; seq++ {
-			c := changes[lot.ChangeID{Host: r.Host, Seq: seq}]
+		for seq := r.First; seq <= r.Last && yield(m[lot.ChangeID{Host: r.Host, Seq: seq}]); {
+			seq++
+		}
+	}
+}
+
+// findTypists connects the changes that the user of p has caused with their commands. It returns an error if p knows
+// of a change that is missing in all histories.
+func (m madeChanges) findTypists(p *process) error {
+	for _, r := range p.records {
+		for c := range m.in(r) {
 			if c == nil {
 				return errMissing(r.Host.Node)
 			}
-			if r.Kind == history.Saw {
-				c.isShared = true
-				continue
-			}
-			c.by, c.Text = p, r.Text
-			if r.Code == "" {
-				c.Need = r.Need
+			if r.Kind == history.Answered {
+				c.by, c.Text, c.Code, c.Need, c.Received = p, r.Text, r.Code, r.Need, r.Received
 			}
 		}
 	}
@@ -112,18 +92,87 @@ func (p *process) linkChanges(changes map[lot.ChangeID]*record) error {
 
 // alignClocks corrects the times of processes whose clocks are behind. A change cannot arrive at a process before
 // another process makes it. If the records say that it did, the receiver's clock is behind by at least the difference
-// of the two times.
-func alignClocks(all []*process, changes map[lot.ChangeID]*record) {
+// of the two times. With a replicated log, a change can arrive before its maker records it, but not before its command.
+func (m madeChanges) alignClocks(all []*process) {
 	for range all { // the correction of one process can make others necessary in the next round
 		for _, p := range all {
 			late := time.Duration(0)
 			for _, r := range p.records {
-				if r.Kind == history.Saw {
-					late = max(late, changes[lot.ChangeID{Host: r.Host, Seq: r.First}].Real.Sub(r.Real))
+				if r.Kind != history.Saw {
+					continue
+				}
+				if c := m[lot.ChangeID{Host: r.Host, Seq: r.First}]; p.needsMajority() {
+					late = max(late, c.Received.Sub(r.Real))
+				} else {
+					late = max(late, c.Real.Sub(r.Real))
 				}
 			}
 			for _, r := range p.records {
-				r.Real = r.Real.Add(late)
+				r.Real, r.Received = r.Real.Add(late), r.Received.Add(late)
+			}
+		}
+	}
+}
+
+// dateByArrivals brings the changes of a replicated log into the order of the log: each counts from the moment at which
+// the first replica has carried it out.
+func (m madeChanges) dateByArrivals(p *process) {
+	for _, r := range p.records {
+		for c := range m.in(r) {
+			if p.needsMajority() && r.Real.Before(c.Real) && r.Real.After(c.Received) {
+				c.Real = r.Real
+			}
+		}
+	}
+}
+
+// dateEnd puts the end of a process behind its last command. A paused process shows no sign of life, so its death counts
+// from the moment at which another node has noticed it.
+func (p *process) dateEnd(timeline []*record) {
+	if p.end == nil {
+		return
+	}
+	last := p.end.Real
+	for _, r := range timeline {
+		switch {
+		case r.Real.Before(p.end.Real):
+		case r.Kind == history.Began && r.by != p && r.by.Node == p.Node:
+			p.end.Real = last
+			return
+		case r.by == p && (r.isTypedChange() || r.isFailure()), p.end.Text == "" && r.pauses(p.Node) && r.Kind == history.FaultBegan:
+			last = r.Real.Add(time.Nanosecond)
+		case p.end.Text == "" && r.pauses(p.Node):
+			last = r.Real.Add(-time.Nanosecond)
+		}
+	}
+	p.end.Real = last
+}
+
+// numberChanges numbers the changes of users. It returns an error if the users have typed too many commands.
+func numberChanges(timeline []*record) error {
+	count := 0
+	for _, r := range timeline {
+		if r.isTypedChange() || r.isFailure() {
+			r.number = count
+			count++
+		}
+	}
+	if count > maxCommands {
+		return errTooLong
+	}
+	return nil
+}
+
+// noteArrivals notes which changes had reached p at each of its own changes, and at the end.
+func (m madeChanges) noteArrivals(p *process) {
+	for _, r := range p.records {
+		if r.isTypedChange() {
+			r.saw = p.saw
+			p.saw.add(r)
+		}
+		for c := range m.in(r) {
+			if r.Kind == history.Saw && c.isTypedChange() {
+				p.saw.add(c)
 			}
 		}
 	}

@@ -3,7 +3,6 @@
 package show
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
@@ -12,7 +11,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -244,25 +242,4 @@ func ReadSession(name string) (*session.Script, error) {
 	}
 	defer f.Close()
 	return session.Parse(file, f)
-}
-
-// storyHead matches the first line of each file that SaveStory writes.
-var storyHead = regexp.MustCompile(`^# A session of \d+ [A-Z][a-z]+ \d{4}, \d\d:\d\d UTC\r?\n`)
-
-func isStory(r io.Reader) bool { return storyHead.MatchReader(bufio.NewReader(r)) }
-
-// SaveStory writes a story to a file: the scripted session that repeats what has happened in the cluster. It can
-// replace the file of an older story, but no other file.
-func SaveStory(env settings.Env, path, text string) error {
-	path, err := env.ExpandHome(path)
-	if err != nil {
-		return err
-	}
-	if err = repl.CheckReplaceable(path, "a story", isStory); err == nil {
-		err = repl.ReplaceFile(path, []byte(text), 0o644)
-	}
-	if err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, repl.FileCause(err))
-	}
-	return nil
 }

@@ -1,0 +1,158 @@
+package story
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"parking/lot"
+)
+
+// maxListed is the number of vehicles that a story lists at the end. If there are more, it only counts them.
+const maxListed = 20
+
+// prepare makes the script wait as a person would before a command, and returns what the deciding replica then knows.
+func (t *teller) prepare(r *record) knowledge {
+	p := r.by
+	t.resume(p, p.pauser) // after the shell's fg, the other nodes record the end of the pause a moment later
+	if r.isAtGate() || p.needsMajority() {
+		t.awaitMembers(p.side.members...)
+	} else {
+		t.awaitMembers(p)
+	}
+	switch {
+	case p.needsMajority():
+		if t.serves(p, true) {
+			p.knowledge = knowledge{t.all, t.all}
+		}
+	case r.isTypedChange() && t.hasMissed(p.knowledge, r): // a wait would prevent the conflict of the session
+	case r.isAtGate() || p.certain != p.possible:
+		t.awaitChanges(p.side)
+	}
+	return p.knowledge
+}
+
+// tellChange writes a command that has changed the lot.
+func (t *teller) tellChange(r *record) {
+	p, k := r.by, t.prepare(r)
+	if p.acks != r.Need {
+		p.acks = r.Need
+		t.writeStep(p.at("set ack %d", p.acks))
+	}
+	r.isDoubtful = !t.serves(p, r.isAtGate()) || !t.repeats(k, r)
+	lacksNodes := r.Need >= len(p.side.members)
+	switch {
+	case !t.serves(p, r.isAtGate()):
+		t.writeDoubt("can decide whether the next command reaches a gate or a majority. In the session, it did.")
+		t.writeStep(mayFail + r.step())
+	case r.isDoubtful:
+		if t.hasSeenMore(k, r) && !t.hasMissed(k, r) {
+			t.writeStep(mayFail + p.at("await converged"))
+		}
+		t.writeDoubt("can decide what the next command does, because that depends on the changes that have reached %s.", p.Node)
+		t.writeStep(mayFail + r.step())
+	case r.Code == lot.Unknown && lacksNodes:
+		t.writeStep(mustFail+r.step(), refusal(r.Code))
+	case r.Code != "" || lacksNodes || r.Need > 0 && !p.side.isFlawless():
+		t.writeDoubt("can decide whether enough nodes confirm the next change.")
+		t.writeStep(mayFail + r.step())
+	default:
+		t.writeStep(r.step())
+	}
+	t.add(r)
+	p.certain.add(r)
+	p.possible.add(r)
+	t.spread()
+}
+
+// tellFailure writes a command that has changed nothing. If a play could make a change with it, a comment replaces it.
+func (t *teller) tellFailure(r *record) {
+	p, k := r.by, t.prepare(r)
+	code, isSure := lot.Unreachable, t.refusesAll(p)
+	if t.serves(p, r.isAtGate()) && r.Text != "set" {
+		code, isSure = t.answer(k, r)
+	}
+	switch {
+	case !isSure || code != r.Code:
+		t.writeDoubt("can decide the answer to %s, which was %q. The story leaves the command out.", r.step(), string(r.Code))
+		t.beginParagraph("")
+	case r.Text == "set":
+		t.beginParagraph(fmt.Sprintf("%s refused a setting, because it had no majority.", p.Node))
+	default:
+		if code == lot.Unreachable && p.hasOldLeader { // until a request has failed, the outcome of a change would be unknown
+			t.writeStep(mayFail + p.at("read"))
+			p.hasOldLeader = false
+		}
+		t.writeStep(mustFail+r.step(), refusal(code))
+	}
+}
+
+// refusal returns the expected answer to a command that fails with the given code.
+func refusal(code lot.Code) string { return fmt.Sprintf(".code = %q", string(code)) }
+
+// writeEnding writes commands that check which vehicles the nodes have at the end, and whether they kept all promises.
+func (t *teller) writeEnding() {
+	t.beginParagraph("")
+	t.settle()
+	var names []string
+	for _, p := range t.processes {
+		if p.isUp && t.mayEndDifferently(p) {
+			names = append(names, p.Node)
+		}
+	}
+	if len(names) > 0 {
+		t.writeDoubt("can decide which vehicles %s will have at the end.", strings.Join(names, " and "))
+	}
+	for _, s := range t.sides {
+		p, read := s.members[0], "read"
+		if p.needsMajority() && t.serves(p, false) {
+			t.awaitMembers(s.members...)
+		} else if p.needsMajority() {
+			read += " --stale"
+		}
+		t.writeStep(p.at("%s", read), t.expectedVehicles(p.knowledge)...)
+	}
+	if len(t.sides) > 0 && len(t.faults) == 0 && len(t.pauses) == 0 {
+		t.writeStep(t.sides[0].members[0].at("verdict"))
+	}
+}
+
+// mayEndDifferently reports whether a process can end a play with other vehicles than the session, although each
+// command that has changed them repeats.
+func (t *teller) mayEndDifferently(p *process) bool {
+	play, session := p.knowledge, p.saw
+	if !p.isAwake() {
+		play.possible = play.certain
+	} else if t.converges(p.side) {
+		for _, o := range p.side.members {
+			session.merge(o.saw)
+		}
+	}
+	for plate, all := range t.vehicles {
+		in, isSure := t.presence(play, plate)
+		wasIn, _ := t.presence(knowledge{session, session}, plate)
+		if (!isSure || in != wasIn) && !slices.ContainsFunc(all, func(c *record) bool { return c.isDoubtful }) {
+			return true
+		}
+	}
+	return false
+}
+
+// expectedVehicles returns what the command read must answer, or nothing if plays differ in that.
+func (t *teller) expectedVehicles(k knowledge) []string {
+	var plates []string
+	for _, p := range slices.Sorted(maps.Keys(t.vehicles)) {
+		in, isSure := t.presence(k, p)
+		if !isSure {
+			return nil
+		}
+		if in {
+			plates = append(plates, quotePlate(p))
+		}
+	}
+	if len(plates) > maxListed {
+		return []string{fmt.Sprintf(".spaces.taken = %d", len(plates))}
+	}
+	return []string{".vehicles.#.plate = [" + strings.Join(plates, ", ") + "]"}
+}

@@ -1,0 +1,41 @@
+package show
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"regexp"
+
+	"parking/node/lab/story"
+	"parking/repl"
+	"parking/repl/settings"
+)
+
+// storyHead matches the first line of each file that SaveStory writes.
+var storyHead = regexp.MustCompile(`^# A session of \d+ [A-Z][a-z]+ \d{4}, \d\d:\d\d UTC\r?\n`)
+
+func isStory(r io.Reader) bool { return storyHead.MatchReader(bufio.NewReader(r)) }
+
+// SaveStory writes a story to a file: the scripted session that repeats what has happened in the cluster. It can
+// replace the file of an older story, but no other file.
+func SaveStory(env settings.Env, path, text string) error {
+	path, err := env.ExpandHome(path)
+	if err != nil {
+		return err
+	}
+	if err = repl.CheckReplaceable(path, "a story", isStory); err == nil {
+		err = repl.ReplaceFile(path, []byte(text), 0o644)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot write %s: %w", path, repl.FileCause(err))
+	}
+	return nil
+}
+
+// WarnOfTiming writes a warning if a story says that timing can decide an outcome.
+func WarnOfTiming(w io.Writer, text string) {
+	if doubts := story.Doubts(text); len(doubts) > 0 {
+		fmt.Fprintf(w, "warning: timing can decide %s, so the story may go another way than your session; see its comments from line %d on\n",
+			repl.Count(len(doubts), "outcome"), doubts[0])
+	}
+}
