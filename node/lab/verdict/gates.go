@@ -73,7 +73,7 @@ func (s *session) checkGates() Check {
 		a := &orphaned[i]
 		a.cause = s.orphanCauseClause(a.period)
 		level := Allowed // if the majority is still missing, even if new processes without a log have started
-		if s.isOptimistic() || s.HasMajority || a.to.Before(s.Now) {
+		if s.canClaim() || a.to.Before(s.Now) {
 			level = judge(*a, orphanGrace, excuses, doubts)
 		}
 		if c.hasRoomFor(level) {
@@ -310,7 +310,7 @@ func (s *session) checkPresentOwners(c *Check) (doubt string) {
 		}
 		level := Inconclusive
 		switch {
-		case len(owners) == 0 && !s.isOptimistic() && !s.HasMajority:
+		case len(owners) == 0 && !s.canClaim():
 			level = Allowed
 			text += ", because no gate runs without a majority"
 		case s.presentDoubt() != "":
@@ -324,3 +324,6 @@ func (s *session) checkPresentOwners(c *Check) (doubt string) {
 	}
 	return doubt
 }
+
+// canClaim reports whether the nodes can claim gates now. A group that has shrunk to one voter refuses all changes.
+func (s *session) canClaim() bool { return s.isOptimistic() || s.HasMajority && len(s.States) > 1 }

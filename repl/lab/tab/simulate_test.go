@@ -1,0 +1,34 @@
+package tab
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parking/node"
+	"parking/repl/lab/session"
+)
+
+// ann leaves before ben can take its gates. A group with one voter refuses all claims, so their gap breaks no promise.
+func TestVerdictOfLoneVoter(t *testing.T) {
+	script, err := session.Parse("x.park", strings.NewReader("start ann ben\nstop ann\nben> await members 1\nben> verdict\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 10 {
+		synctest.Test(t, func(t *testing.T) {
+			nodes, stop, err := Simulate(node.RaftLedger)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer time.Sleep(15 * time.Second) // memberlist's last probes still wait for timers
+			defer stop()
+			opt := session.DefaultOptions()
+			opt.Show = session.ShowNothing
+			if r := session.Play(t.Context(), opt, script, nodes, node.RaftLedger); r.Err != nil {
+				t.Fatal(r.Err)
+			}
+		})
+	}
+}
