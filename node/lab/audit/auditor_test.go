@@ -289,7 +289,7 @@ func TestAllNodesWriteSameStory(t *testing.T) {
 		if len(stories) != 1 {
 			t.Errorf("the nodes write %d different stories: %q", len(stories), slices.Collect(maps.Keys(stories)))
 		}
-		for _, want := range []string{`n2> track_entry "A" 12`, `n4> track_entry "B" 12`, `n3> track_entry "C" 10`, `n3> track_entry "D" 12`, "kill n4", "4 of 50 taken"} {
+		for _, want := range []string{`n2> track_entry "A" 12`, `n4> track_entry "B" 12`, `n3> track_entry "C" 10`, `n3> track_entry "D" 12`, "kill n4", "--spaces 50", `["A", "B", "C", "D"]`} {
 			if !strings.Contains(text, want) {
 				t.Errorf("the story lacks %q:\n%s", want, text)
 			}

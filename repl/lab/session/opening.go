@@ -24,7 +24,7 @@ var (
 	openingPattern = regexp.MustCompile("(<!(?:--+|[–—])[\\s\\pZ]*|(?:```+|~~~+)[\\t\\pZ{.]*)([pP]\\pL*(?:-\\pL+)*)")
 	blockEnd       = regexp.MustCompile("-->|<!--|```|~~~")
 	// stepLine matches a line that looks like a step, also in a quotation, and indentedLine one that may be an expectation.
-	stepLine     = regexp.MustCompile(`(?m)^[\s>:!]*(?:[a-z0-9][a-z0-9-]*> *\pL|(?:start|restart|kill|stop) [a-z0-9+ -]+\r?$)`)
+	stepLine     = regexp.MustCompile(`(?m)^[\s>:!?]*(?:[a-z0-9][a-z0-9-]*> *\pL|(?:start|restart|kill|stop) [a-z0-9+ -]+\r?$)`)
 	indentedLine = regexp.MustCompile(`^\s*\n[ \t>]*[ \t]\S`)
 )
 
