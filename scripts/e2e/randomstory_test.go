@@ -19,7 +19,7 @@ import (
 	"parking/node/lab/story"
 	"parking/node/lab/testkit"
 	"parking/repl/lab/session"
-	"parking/repl/lab/tab"
+	browsertab "parking/repl/lab/tab"
 )
 
 var (
@@ -40,7 +40,7 @@ func TestRandomStories(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			defer time.Sleep(time.Minute) // the last probes and delayed packets wait for timers
 			c.check(t, func(script *session.Script, opt session.Options) error {
-				nodes, stop, err := tab.Simulate(c.ledger)
+				nodes, stop, err := browsertab.Simulate(c.ledger)
 				if err != nil {
 					return err
 				}

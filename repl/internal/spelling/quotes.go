@@ -9,7 +9,7 @@ import (
 const (
 	OpeningQuotes = "“„«»"
 	ClosingQuotes = "”“»"
-	DoubleQuotes  = OpeningQuotes + ClosingQuotes
+	DoubleQuotes  = OpeningQuotes + "”" // the other closing quotes can open, too
 	SingleQuotes  = "‘’‚"
 )
 
