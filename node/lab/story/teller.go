@@ -77,7 +77,6 @@ func (t *teller) start(p *process) {
 		}
 		t.end(old)
 	}
-	t.settle()
 	earlier := slices.DeleteFunc(slices.Clone(t.processes[:slices.Index(t.processes, p)]),
 		func(o *process) bool { return o.Node != p.Node })
 	flags, dataFlag := t.flagsOf(p, len(earlier) > 0), ""
