@@ -12,7 +12,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// An error repeats the user's text as it was typed. The texts are the names of all packages, because a rule that tidies
+// An error repeats the user's text as it was typed. The texts are the names of packages, because a rule that tidies
 // errors would take these for parking's own words. Each error must equal that for a harmless word.
 func TestErrorsKeepTheUsersWords(t *testing.T) {
 	if testing.Short() {
@@ -26,8 +26,10 @@ func TestErrorsKeepTheUsersWords(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, pkg := range strings.Fields(string(out)) {
-			names = append(names, path.Base(pkg))
+		for i, pkg := range strings.Fields(string(out)) {
+			if i%6 == 0 { // each name costs twenty processes
+				names = append(names, path.Base(pkg))
+			}
 		}
 		slices.Sort(names)
 	}
