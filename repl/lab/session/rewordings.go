@@ -64,9 +64,8 @@ var rewordings = []rewording{
 	{"e425a28", regexp.MustCompile(`; read shows whether it was done`), "; read tells whether it was done"},
 	{"e425a28", regexp.MustCompile(`; read shows the lot`), "; read tells what there is"},
 
-	// answers of the command verdict; raft and gates may also refuse a vehicle because they cannot reach a node
-	{"e425a28", regexp.MustCompile(`(?s)^(kept: no promise of crdt .*)no vehicle was refused as [^\n]*(, and no gate was used)`),
-		"${1}nothing was refused$2"},
+	// answers of the command verdict; its check of refusals has always meant only those as present, absent or full
+	{"e425a28", regexp.MustCompile(`no vehicle was refused as present, absent or full(, and no gate )`), "nothing was refused$1"},
 	{"e425a28", regexp.MustCompile(`, and no gate (?:was used|let one in)`), ", and no gate let anything in"},
 	{"e425a28", regexp.MustCompile(`(?s)^kept: no promise of \w+ was broken\n(.*)`), "${1}kept: judged by the histories of"},
 	{"e425a28", regexp.MustCompile(`(\d+ of \d+) nodes in the same state`), "$1, digest"},

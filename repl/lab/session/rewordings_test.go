@@ -89,6 +89,8 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 			"21 decisions justified by what the node could know", "1 decisions justified by what the node could know"},
 		{"kept: no promise of crdt was broken\n refusals   none   no vehicle was refused as present, absent or full, and no gate was used\n",
 			"nothing was refused, and no gate let anything in", "refusals fair"},
+		{"kept: no promise of raft was broken\n refusals   none   no vehicle was refused as present, absent or full, and no gate let one in\n",
+			"nothing was refused, and no gate let anything in", "no gate was used"},
 		{"kept: no promise of crdt was broken\n converged   yes   3 of 3 nodes in the same state\n",
 			"kept: judged by the histories of", "inconclusive: judged by the histories of"},
 	} {
@@ -119,7 +121,6 @@ func TestOldWordsChangeNoFact(t *testing.T) {
 		{"capacity   open   2 of 9 spaces taken now; " + incomplete, "at most 2 of 9"},
 		{"capacity   over   3 vehicles in 2 spaces now; " + incomplete, "up to 3 vehicles"},
 		{"judged by the histories of larry; no history from gary", "histories of larry gary"},
-		{"kept: no promise of raft was broken\n refusals   none   no vehicle was refused as present, absent or full, and no gate was used", "nothing was refused"},
 		{"error: gary runs an earlier version of parking, which cannot load so large a file", "does not know load"},
 		{"error: larry sees too few nodes, and changes nothing: 2 of 3 voters must agree; it cannot reach gary", "it waits for gary"},
 		{"error: gary has no answer from a leader, and changes nothing: 2 of 3 voters must agree; try again in a moment", "too few nodes"},
