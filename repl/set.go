@@ -3,6 +3,7 @@ package repl
 import (
 	"parking/lot"
 	"parking/node"
+	"parking/node/member"
 	"parking/repl/internal/spelling"
 )
 
@@ -12,7 +13,7 @@ var setCommand = &Command{
 	Help:    "set spaces, gates or acks",
 	Example: "set spaces 120",
 	More: "ack N applies only to this terminal: a command that changes the lot then waits until N other nodes have the " +
-		"change.",
+		"change. It is only for --ledger crdt.",
 	group:         manageLot,
 	minArgs:       2,
 	maxArgs:       2,
@@ -62,9 +63,40 @@ func setAtTerminal(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+	var status struct{ Ledger string }
+	_ = c.query("status", &status) // if the node does not answer, the next command says so
+	isRaft := status.Ledger == node.RaftLedger
+	if isRaft && n > 0 {
+		return answer{}, lot.Refuse(lot.Usage,
+			"set ack is only for --ledger crdt; with raft, a majority of the nodes confirms each write, so leave it out")
+	}
 	s.Options.Ack = &n
-	if n == 0 {
+	switch {
+	case isRaft:
+		return c.answerOK(nil, "writes from this terminal wait for a majority, as always with raft")
+	case n == 0:
 		return c.answerOK(nil, "writes from this terminal wait for no other node")
+	case status.Ledger == node.Ledger:
+		c.warnOfFewNodes(n)
 	}
 	return c.answerOK(nil, "writes from this terminal wait for %s", Count(n, "other node"))
+}
+
+// warnOfFewNodes writes a warning if fewer other nodes are alive than must confirm each write.
+func (c *call) warnOfFewNodes(acks int) {
+	var list struct {
+		Members []struct{ Status member.Status }
+	}
+	if c.query("members", &list) != nil {
+		return
+	}
+	others := -1
+	for _, m := range list.Members {
+		if m.Status == member.Alive {
+			others++
+		}
+	}
+	if others < acks {
+		c.printRemark("warning: %s sees %s, so writes answer unknown until it sees %d", c.shell.Name, Count(others, "other node"), acks)
+	}
 }
