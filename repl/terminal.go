@@ -73,10 +73,13 @@ func switchOnOff(c *call) (answer, error) {
 	if !on && state != "off" {
 		return answer{}, lot.Refuse(lot.Usage, "%s is on or off, not %.40s", c.Command.Name, spelling.Printable(state))
 	}
-	if c.Command.Name == "time" {
+	switch {
+	case c.Command.Name == "time":
 		s.showDuration = on
-	} else if s.Events != nil {
+	case s.Events != nil:
 		s.Events(on)
+	case on:
+		c.printRemark("note: a session shows events only with parking demo --verbose")
 	}
 	return c.answerOK(nil, "%s %s", c.Command.Name, state)
 }

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"parking/node/core/wait"
 	"parking/repl"
 	"parking/repl/prompt"
 )
@@ -79,25 +80,9 @@ func runUntil(ctx context.Context, grace time.Duration, run func() error) error 
 }
 
 func (c *Console) runCommands(ctx context.Context) error {
-	for _, line := range c.Commands {
-		if err := c.Shell.Exec(ctx, line); err != nil {
-			return err
-		}
-	}
-	for i, f := range c.scriptFiles {
-		if f == nil {
-			var err error
-			if f, err = openScript(c.Env, c.Files[i], true); err != nil {
-				return err
-			}
-		}
-		if err := c.Shell.Run(ctx, c.Files[i], f); err != nil {
-			return err
-		}
-	}
 	switch {
 	case c.Scripted():
-		return nil
+		return c.runScript(ctx)
 	case !c.Interactive():
 		return c.runStdin(ctx)
 	case c.Get("TERM") == "dumb":
@@ -115,14 +100,62 @@ func (c *Console) runCommands(ctx context.Context) error {
 	return err
 }
 
+// runScript runs the commands of -c or -f. Most scripts want no events, so it subscribes only at "events on".
+func (c *Console) runScript(ctx context.Context) error {
+	var stop func()
+	c.Shell.Events = func(on bool) {
+		c.showEvents.Store(on)
+		if on && stop == nil {
+			_, stop = c.printEvents(ctx)
+		}
+	}
+	defer func() {
+		if stop != nil {
+			stop()
+		}
+	}()
+	for _, line := range c.Commands {
+		if err := c.Shell.Exec(ctx, line); err != nil {
+			return err
+		}
+	}
+	for i, f := range c.scriptFiles {
+		if f == nil {
+			var err error
+			if f, err = openScript(c.Env, c.Files[i], true); err != nil {
+				return err
+			}
+		}
+		if err := c.Shell.Run(ctx, c.Files[i], f); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (c *Console) runStdin(ctx context.Context) error {
-	life, stop := c.watchEvents(ctx, repl.EachEvent, func(line string) { fmt.Fprintln(c.Remarks, line) })
+	life, stop := c.printEvents(ctx)
 	defer stop()
 	// After a signal, do not wait for the next line, which may never come. But when the node ends, wait a moment for the
 	// running command, because its error may contain details.
 	return runUntil(ctx, 0, func() error {
 		return runUntil(life, 200*time.Millisecond, func() error { return c.Shell.Run(ctx, "stdin", os.Stdin) })
 	})
+}
+
+// lastEventsDelay is how long a script that shows events waits at its end. Events travel apart from answers, so the one
+// that has ended an await may arrive after the answer.
+const lastEventsDelay = 50 * time.Millisecond
+
+// printEvents is watchEvents for scripts. It prints a line for each event to standard error.
+func (c *Console) printEvents(ctx context.Context) (life context.Context, stop func()) {
+	life, stopNow := c.watchEvents(ctx, repl.EachEvent, func(line string) { fmt.Fprintln(c.Remarks, line) })
+	return life, func() {
+		if c.showEvents.Load() {
+			wait.For(life, lastEventsDelay)
+		}
+		stopNow()
+	}
 }
 
 // watchEvents passes events to the function show while c.showEvents is set. The context life ends when ctx ends, or
