@@ -58,21 +58,28 @@ func (s *Shell) Complete(ctx context.Context, before string) (word string, all [
 	if !ok {
 		return "", nil
 	}
-	if len(done) == 1 {
-		if cmd, err := findCommand(done[0]); err == nil && cmd.Args == "FILE" {
-			expand := s.Expand
-			if quote != 0 { // in quotes, ~ is an ordinary character
-				expand = nil
-			}
-			return word, matchingSuggestions(mapSlice(Files(word, expand), func(path string) candidate {
-				if strings.HasSuffix(path, "/") {
-					return candidate{path, "directory", true}
-				}
-				return candidate{word: path}
-			}), word, quote)
-		}
+	if !precedesFile(done) {
+		return word, s.Session.Complete(ctx, before)
 	}
-	return word, s.Session.Complete(ctx, before)
+	expand := s.Expand
+	if quote != 0 { // in quotes, ~ is an ordinary character
+		expand = nil
+	}
+	return word, matchingSuggestions(mapSlice(Files(word, expand), func(path string) candidate {
+		if strings.HasSuffix(path, "/") {
+			return candidate{path, "directory", true}
+		}
+		return candidate{word: path}
+	}), word, quote)
+}
+
+// precedesFile reports whether the name of a file follows these words.
+func precedesFile(words []string) bool {
+	if len(words) == 0 {
+		return false
+	}
+	c, err := findCommand(words[0])
+	return err == nil && (len(words) == 1 && c.Args == "FILE" || len(words) == 2 && c == cookieCommand)
 }
 
 // Files returns the paths that begin with typed, in sorted order. The path of a directory ends in a slash. Files omits

@@ -2,8 +2,10 @@ package repl
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"parking/lot"
 	"parking/node"
@@ -19,29 +21,57 @@ var cookieCommand = &Command{
 	More: "rotate gives all nodes a new cookie while they run: a random one, or the one in FILE. Each node writes it " +
 		"into its cookie file. If a node got its cookie from a flag or a variable, the answer names this node, because " +
 		"you must change the cookie there yourself. accept is for a node that was away during a rotation: it reads the " +
-		"new cookie from FILE, or from its own cookie file, and joins again. FILE is on the computer of the node. " +
-		"parking never prints the cookie.",
-	group:   manageNodes,
-	maxArgs: 2,
-	suggest: suggestCookie,
-	run:     manageCookie,
+		"new cookie from FILE, or from its own cookie file, and joins again. parking never prints the cookie.",
+	group:         manageNodes,
+	maxArgs:       2,
+	suggest:       suggestCookie,
+	run:           manageCookie,
+	runAtTerminal: resolveCookieFile,
+}
+
+var cookieVerbs = []string{"rotate", "accept"}
+
+// wholePathAdvice ends the errors about a relative FILE. They do not repeat it, because it may be the cookie.
+const wholePathAdvice = "give its whole path, as in /run/secrets/cookie, and never the cookie itself"
+
+// resolveCookieFile sends the command cookie to the node, with the absolute path of FILE. The node runs on the computer of
+// the terminal, but perhaps in another directory.
+func resolveCookieFile(c *call) (answer, error) {
+	s, line := c.shell, c.CommandLine
+	if len(c.Args) == 2 && slices.Contains(cookieVerbs, c.Args[0]) && !filepath.IsAbs(c.Args[1]) {
+		path := c.Args[1]
+		var err error
+		if s.Expand != nil && !c.quoted {
+			path, err = s.Expand(path)
+		}
+		if err == nil {
+			path, err = filepath.Abs(path)
+		}
+		if err == nil {
+			_, err = os.Stat(path)
+		}
+		if err != nil {
+			return answer{}, lot.Refuse(lot.Usage, "cannot read the new cookie: %v; %s", FileCause(err), wholePathAdvice)
+		}
+		line = Parse(fmt.Sprintf(`cookie %s "%s"`, c.Args[0], strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(path)))
+	}
+	return answer{}, s.Session.Exec(c.ctx, line, s.Options, s.Out, s.Remarks)
 }
 
 func manageCookie(c *call) (answer, error) {
 	if len(c.Args) == 0 {
 		return showCookie(c)
 	}
-	verb, verbs, text := c.Args[0], []string{"rotate", "accept"}, ""
-	if !slices.Contains(verbs, verb) {
+	verb, text := c.Args[0], ""
+	if !slices.Contains(cookieVerbs, verb) {
 		return answer{}, lot.Refuse(lot.Usage, "unknown cookie command %.40s; %s", spelling.Printable(verb),
-			spelling.DidYouMean(verb, verbs, "there are cookie, cookie rotate [FILE] and cookie accept [FILE]"))
+			spelling.DidYouMean(verb, cookieVerbs, "there are cookie, cookie rotate [FILE] and cookie accept [FILE]"))
 	}
 	if len(c.Args) == 2 {
 		// The new cookie comes from a file and not from the line, because the history stores typed lines.
 		path := c.Args[1]
-		if !filepath.IsAbs(path) {
-			return answer{}, lot.Refuse(lot.Usage,
-				"%s reads the file: give its whole path, as in /run/secrets/cookie, and never the cookie itself", c.node.Name())
+		if !filepath.IsAbs(path) { // the line comes from a page, which has no directory
+			return answer{}, lot.Refuse(lot.Usage, "%s reads the file: %s", c.node.Name(), wholePathAdvice)
 		}
 		var err error
 		if text, err = cookie.Read(path); err != nil {

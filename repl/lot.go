@@ -2,6 +2,7 @@ package repl
 
 import (
 	"fmt"
+	"regexp"
 
 	"parking/lot"
 )
@@ -52,8 +53,14 @@ var trackExitCommand = &Command{
 	run:     normalizePlates(withPlate(trackExit), inLot),
 }
 
+// plateAndGate matches the plate of track_exit(ABC,1). Plates may contain commas, so this call names no gate.
+var plateAndGate = regexp.MustCompile(`^(.+),(\d+)$`)
+
 func trackExit(c *call, p lot.Plate, g lot.GateID) (answer, error) {
 	now, err := c.node.TrackExit(c.ctx, p, g)
+	if m := plateAndGate.FindStringSubmatch(string(p)); m != nil && g == 0 && lot.CodeOf(err) == lot.Absent {
+		err = lot.Refuse(lot.Absent, "%v; for %s at gate %s, put a blank behind the comma", err, m[1], m[2])
+	}
 	return c.answerOK(err, "%s", describeFreeSpaces(now))
 }
 
