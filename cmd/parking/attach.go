@@ -34,7 +34,7 @@ func attachCommand() *cobra.Command {
 					len(args), name)
 			case len(args) > 2:
 				return settings.Usagef("attach %s events takes no further words", name)
-			case t.Scripted():
+			case c.Flags().Changed("command"), c.Flags().Changed("file"): // their variables are meant for other runs
 				return settings.Usagef("attach %s events runs no commands; leave -c and -f out", name)
 			}
 			return withSignals(c.Context(), func(ctx context.Context, _ *console.Signals) error {

@@ -1,10 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+
+	"parking/repl/settings"
 )
 
 // Errors do not quote unknown text from a configuration file, because the text may be a secret of another program.
@@ -19,6 +23,36 @@ func TestErrorsDoNotQuoteConfigurationFiles(t *testing.T) {
 		w.expectExit(2)
 		if strings.Contains(w.text(), "S3CR3T") {
 			t.Errorf("the error for %q quotes it: %s", text, w.text())
+		}
+	}
+}
+
+// Each setting in the manual, as a variable and in the file, lets each sub-command get past its settings.
+func TestDocumentedSettingsSuitEachSubCommand(t *testing.T) {
+	manual, err := os.ReadFile("../../docs/configuration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rows := regexp.MustCompile("(?m)^\\| `--([a-z-]+)` \\| (?:`(.+?)` )?\\| `PARKING_").FindAllStringSubmatch(string(manual), -1)
+	if len(rows) < 30 {
+		t.Fatalf("the manual has only %d settings", len(rows))
+	}
+	file := filepath.Join(t.TempDir(), "lot.yaml")
+	for _, row := range rows {
+		name, value := row[1], cmp.Or(row[2], "x")
+		if name == "config" {
+			continue
+		}
+		if err := os.WriteFile(file, []byte(name+": "+value+"\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, variable := range []string{settings.EnvVariable(name) + "=" + value, "PARKING_CONFIG=" + file} {
+			root := rootCommand(newSettings(make(settings.Sources)))
+			for _, c := range append(root.Commands(), root) {
+				if err := make(settings.Sources).Load(c.Flags(), settings.Env{variable}); err != nil {
+					t.Errorf("%s with %s: %s: %v", c.CommandPath(), name, value, err)
+				}
+			}
 		}
 	}
 }

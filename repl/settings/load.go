@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
+	"parking/node"
 	"parking/repl/internal/spelling"
 )
 
@@ -57,7 +58,7 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 		}
 	}
 	names := SettingNames(flags)
-	file, firstErr := readConfig(env, path, names)
+	file, firstErr := readConfig(env, path)
 	slices.Sort(names)
 	for _, name := range names {
 		f := flags.Lookup(name)
@@ -201,6 +202,12 @@ func (s *Settings) Notes(root *cobra.Command) []string {
 		}
 		notes = append(notes, note)
 	}
+	if s.Pprof && s.Metrics == ListenerOff {
+		notes = append(notes, "note: --pprof has no effect, because --metrics is off; give --metrics a port, such as :9102")
+	}
+	if s.Push == string(node.Fanout) && s.Ledger == node.RaftLedger {
+		notes = append(notes, "note: --push has no effect with --ledger raft, whose leader sends all changes")
+	}
 	return notes
 }
 
@@ -210,9 +217,17 @@ const maxConfigSize = 1 << 20 // in bytes
 // configuration file, because it may be a secret.
 var settingName = regexp.MustCompile(`^[a-z][a-z_-]{0,23}$`)
 
-// readConfig returns the values of each setting in the YAML file at path. It accepts only the settings in names. It
-// does not interpret numbers, so that the cookie 012 stays 012.
-func readConfig(env Env, path string, names []string) (map[string][]string, error) {
+// fileSettings returns the settings that a file may have: those of a node with a prompt, so that parking serve can share
+// its file. serve ignores the ones that it lacks, as it ignores their variables.
+func fileSettings() []string {
+	var flags pflag.FlagSet
+	new(Settings).AddNodeFlags(&flags)
+	return slices.DeleteFunc(SettingNames(&flags), func(name string) bool { return name == "config" })
+}
+
+// readConfig returns the values of each setting in the YAML file at path. It does not interpret numbers, so that the
+// cookie 012 stays 012.
+func readConfig(env Env, path string) (map[string][]string, error) {
 	if path == "" {
 		return nil, nil
 	}
@@ -237,7 +252,7 @@ func readConfig(env Env, path string, names []string) (map[string][]string, erro
 	if err != nil {
 		return nil, err
 	}
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name == "config" })
+	names := fileSettings()
 	values := make(map[string][]string, len(nodes))
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		n := nodes[name]

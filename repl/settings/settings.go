@@ -133,7 +133,7 @@ func (t *TerminalFlags) AddColorFlag(f *pflag.FlagSet) {
 // RenderOptions returns the options for rendering answers, or a usage error.
 func (t *TerminalFlags) RenderOptions(isTerminal bool) (repl.Options, error) {
 	if len(t.Commands) > 0 && len(t.Files) > 0 {
-		return repl.Options{}, Usagef("-c and -f exclude each other")
+		return repl.Options{}, Usagef("-c and -f exclude each other; use -c 'source FILE' in place of -f FILE")
 	}
 	format, err := repl.ParseFormat(t.Format)
 	if err != nil {
