@@ -155,6 +155,7 @@ func (c *call) parseCondition(args []string) (condition, error) {
 // failed nodes, because these may still run behind a broken link, and have another list.
 func (c *call) checkConverged(ctx context.Context) (holds bool, state string) {
 	others := c.node.CompareDigests(ctx)
+	others.SameVehicles = nil // this condition waits for them, too
 	state = cmp.Or(strings.Join(c.describeComparison(others), ", "), "no other node is alive")
 	if failed := membersWith(c.node, member.Failed); failed != nil {
 		state += "; not compared, because they failed: " + strings.Join(mapSlice(failed, c.paintNode), " ")

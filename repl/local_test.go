@@ -36,6 +36,19 @@ func TestReadComparesNodes(t *testing.T) {
 	})
 }
 
+// A change that is not about vehicles is still on its way. read must not suggest that the vehicles differ.
+func TestReadTellsVehiclesFromOtherChanges(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry, _ := l.start("larry"), l.start("gary")
+		for _, line := range []string{"await members 2", "track_entry A 1", "await converged", "link larry>gary drop pushes", "set gates 5"} {
+			larry.mustExec(line)
+		}
+		checkEqual(t, "read", readLine(larry.mustExec("read")), "crdt on larry   digest X   same vehicles on gary   1 of 100 taken")
+		larry.mustExec("await converged")
+		checkEqual(t, "read", readLine(larry.mustExec("read")), "crdt on larry   digest X   same on gary   1 of 100 taken")
+	})
+}
+
 // Commands about this node's own state answer at once, even if the node is cut off and does not know it yet.
 func TestLocalCommandsDoNotWait(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {

@@ -169,7 +169,8 @@ func (c *call) compareDigests() []string {
 	return c.describeComparison(others)
 }
 
-// describeComparison returns up to three texts: "same on larry", "differs on gary" and "no answer from harry".
+// describeComparison returns up to four texts: "same on larry", "differs on gary", "same vehicles on moe" and
+// "no answer from harry".
 func (c *call) describeComparison(others node.Comparison) (parts []string) {
 	add := func(lead string, names []string) {
 		if len(names) > 0 {
@@ -177,7 +178,9 @@ func (c *call) describeComparison(others node.Comparison) (parts []string) {
 		}
 	}
 	add("same on", others.Same)
-	add(c.paintWarning("differs on"), others.Differ)
+	hasSameVehicles := func(name string) bool { return slices.Contains(others.SameVehicles, name) }
+	add(c.paintWarning("differs on"), slices.DeleteFunc(slices.Clone(others.Differ), hasSameVehicles))
+	add("same vehicles on", others.SameVehicles)
 	add(c.paintWarning("no answer from"), others.NoAnswer)
 	return parts
 }

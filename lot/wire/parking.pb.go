@@ -558,7 +558,8 @@ type HelloReply struct {
 	Listed  bool     `protobuf:"varint,10,opt,name=listed,proto3" json:"listed,omitempty"`  // the callee lists the caller as alive
 	// Faults of links are in force. The reply has only `node`; the caller learns
 	// the faults, and then calls again without `wants_faults`.
-	HasFaults     bool `protobuf:"varint,11,opt,name=has_faults,json=hasFaults,proto3" json:"has_faults,omitempty"`
+	HasFaults     bool   `protobuf:"varint,11,opt,name=has_faults,json=hasFaults,proto3" json:"has_faults,omitempty"`
+	Profile       string `protobuf:"bytes,12,opt,name=profile,proto3" json:"profile,omitempty"` // the callee's --profile
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -668,6 +669,13 @@ func (x *HelloReply) GetHasFaults() bool {
 		return x.HasFaults
 	}
 	return false
+}
+
+func (x *HelloReply) GetProfile() string {
+	if x != nil {
+		return x.Profile
+	}
+	return ""
 }
 
 type HoldRequest struct {
@@ -781,6 +789,7 @@ func (*DigestRequest) Descriptor() ([]byte, []int) {
 type DigestReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Digest        []byte                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"`
+	Vehicles      []byte                 `protobuf:"bytes,4,opt,name=vehicles,proto3" json:"vehicles,omitempty"` // a hash of the entries in the lot alone
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -818,6 +827,13 @@ func (*DigestReply) Descriptor() ([]byte, []int) {
 func (x *DigestReply) GetDigest() []byte {
 	if x != nil {
 		return x.Digest
+	}
+	return nil
+}
+
+func (x *DigestReply) GetVehicles() []byte {
+	if x != nil {
+		return x.Vehicles
 	}
 	return nil
 }
@@ -3957,7 +3973,7 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x06schema\x18\x01 \x01(\rR\x06schema\x12\x16\n" +
 	"\x06ledger\x18\x02 \x01(\tR\x06ledger\x12\x12\n" +
 	"\x04addr\x18\x03 \x01(\tR\x04addr\x12!\n" +
-	"\fwants_faults\x18\x04 \x01(\bR\vwantsFaults\"\x9e\x02\n" +
+	"\fwants_faults\x18\x04 \x01(\bR\vwantsFaults\"\xb8\x02\n" +
 	"\n" +
 	"HelloReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
@@ -3972,12 +3988,14 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x06listed\x18\n" +
 	" \x01(\bR\x06listed\x12\x1d\n" +
 	"\n" +
-	"has_faults\x18\v \x01(\bR\thasFaults\"\r\n" +
+	"has_faults\x18\v \x01(\bR\thasFaults\x12\x18\n" +
+	"\aprofile\x18\f \x01(\tR\aprofile\"\r\n" +
 	"\vHoldRequest\"\v\n" +
 	"\tHoldReply\"\x0f\n" +
-	"\rDigestRequest\"1\n" +
+	"\rDigestRequest\"M\n" +
 	"\vDigestReply\x12\x16\n" +
-	"\x06digest\x18\x01 \x01(\fR\x06digestJ\x04\b\x02\x10\x03J\x04\b\x03\x10\x04\"\x92\x01\n" +
+	"\x06digest\x18\x01 \x01(\fR\x06digest\x12\x1a\n" +
+	"\bvehicles\x18\x04 \x01(\fR\bvehiclesJ\x04\b\x02\x10\x03J\x04\b\x03\x10\x04\"\x92\x01\n" +
 	"\vPullRequest\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\rR\x06schema\x12\x16\n" +
 	"\x06digest\x18\x02 \x01(\fR\x06digest\x12-\n" +

@@ -26,8 +26,9 @@ type Server struct{ Replicator *Replicator }
 
 // Digest returns the digest of this replica. A caller with the same digest need not pull.
 func (s Server) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
-	digest := s.Replicator.store.Digest()
-	return connect.NewResponse(&wire.DigestReply{Digest: digest[:]}), nil
+	var digest, vehicles crdt.Digest
+	s.Replicator.store.View(func(d *crdt.Document) { digest, vehicles = d.Digest(), d.VehicleDigest() })
+	return connect.NewResponse(&wire.DigestReply{Digest: digest[:], Vehicles: vehicles[:]}), nil
 }
 
 // Pull streams the mutations that the caller lacks.

@@ -27,6 +27,10 @@ type rewording struct {
 // A row also counts for earlier releases, because earlierAnswers goes back from release to release. TestOldSessions in
 // scripts/e2e finds missing rows, and TestFalseExpectationsFail in repl/lab/tab finds rows that change facts.
 var rewordings = []rewording{
+	// answers of the command read; the digest of such a node differs
+	{"b7a98d17", regexp.MustCompile(`(digest \S+ \S+ .*differs on(?: \S+)+)   same vehicles on`), "$1"},
+	{"b7a98d17", regexp.MustCompile(`(digest \S+ \S+ .*)  same vehicles on`), "$1  differs on"},
+
 	// answers of the command verdict
 	{"314b13b6", regexp.MustCompile(`, as far as the histories show(; the (?:history|histories|plates) )`), "$1"},
 	{"314b13b6", regexp.MustCompile(`(gates \d[\d, ]*) and( \d+ ran on)`), "$1$2"}, // expectations ignore the commas

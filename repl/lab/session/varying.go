@@ -78,7 +78,7 @@ var masks = []mask{
 
 	// read, faults and diff
 	newMask(`^(\w+ on \S+ +digest DIGEST) .*no answer from .*?( +\d+ of \d+ taken)`, "$1$2"),
-	newMask(`^(\w+ on \S+ +digest DIGEST) +(?:same|differs) on .*?( +\d+ of \d+ taken)`, "$1$2").onlyIf(mayDiffer),
+	newMask(`^(\w+ on \S+ +digest DIGEST) +(?:same|same vehicles|differs) on .*?( +\d+ of \d+ taken)`, "$1$2").onlyIf(mayDiffer),
 	newMask(`^(\w+ on \S+ +digest|same: digest) DIGEST`, "$1 ..."),
 	newMask(`^digest DIGEST here( +)DIGEST`, "digest ... here$1..."),
 	newMask(`( taken.* as of) [\d.]+ s ago$`, "$1 ... s ago"),
@@ -99,7 +99,7 @@ var masks = []mask{
 	newMask(`^( digest {3,})DIGEST$`, "$1..."),
 	newMask(`^( lag {3,})\d+ changes?$`, "$1...").onlyIf(mayDiffer),
 	newMask(`^( (?:version|voters) {3,})\S+(?: \S+)*$`, "$1..."),
-	newMask(`^ (?:learners|problem) {3,}\S+(?: \S+)*$`, ""),
+	newMask(`^ (?:learners|problem|warning|not ready) {3,}\S+(?: \S+)*$`, ""),
 	newMask(`(:\d+ +failed)(?: \(.*\))?`, "$1"),
 	newMask(`^( \d+ +\S.* (?:running|split|orphaned) +)\d+( +\d+ +\d+)$`, "$1...$2").onlyIf(hasCut),
 

@@ -12,7 +12,7 @@ import (
 var varyingFields = strings.Fields(`
 	at clock since age_seconds uptime_seconds no_owner_seconds two_owners_seconds p50_ms p99_ms
 	addr pid incarnation digest digest_there version seq queue_depth
-	leader term commit voters learners problem
+	leader term commit voters learners problem warning awaits
 	hops messages gates_here gates_there session`)
 
 // maskField returns the value at a path as compact JSON, with ... for what varies. ok is false if there is no such value.
