@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node/consensus"
 	"parking/node/disk/fulldisk"
 	"parking/repl/internal/lotfile"
 )
@@ -114,6 +115,8 @@ func TestSaveAgainAndAgain(t *testing.T) {
 		{"C", map[string]error{"read": noMajority, "read --stale": noMajority}, ""},
 		{"", map[string]error{"read": noMajority}, ""}, // the node may have no lot yet
 		{"C", map[string]error{"read": noMajority}, "ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; larry has no majority, so other nodes may have later changes\n"},
+		{"C", map[string]error{"read": lot.Refuse(lot.Unreachable, consensus.TwoLots+"; gary keeps the older one")},
+			"ok   1 vehicle saved in ~lot, as larry knew the lot 1m01s ago; there are two lots, and the file has only the vehicles of this one\n"},
 		{"", nil, "ok   0 vehicles saved in ~lot\n"},
 		{"D E F", nil, "ok   3 vehicles saved in ~lot\n"},
 	} {

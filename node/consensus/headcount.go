@@ -17,6 +17,7 @@ type headcount struct {
 	voters    int
 	answering int      // this node counts, too
 	ended     []string // these have lost their logs, or their nodes run with other logs now
+	restarted []string // those of ended whose nodes run with other logs now
 	down      []string // this node has seen their processes end, or has not met them since it started
 	silent    []string // these may run behind a partition
 	unmet     int      // this node knows not even the names of these, because it has joined after their end
@@ -51,7 +52,9 @@ func (n *network) count(voters []raft.ID) headcount {
 			}
 		case name == "":
 			c.unmet++
-		case n.endedMembers[id], name == n.Self.Node:
+		case n.isReplaced(id):
+			c.ended, c.restarted = append(c.ended, name), append(c.restarted, name)
+		case n.endedMembers[id]:
 			c.ended = append(c.ended, name)
 		case o != nil, n.silentNodes[name]:
 			c.silent = append(c.silent, name)
@@ -59,8 +62,27 @@ func (n *network) count(voters []raft.ID) headcount {
 			c.down = append(c.down, name)
 		}
 	}
-	for _, names := range [][]string{c.ended, c.down, c.silent} {
+	for _, names := range [][]string{c.ended, c.restarted, c.down, c.silent} {
 		slices.Sort(names)
 	}
 	return c
+}
+
+// isReplaced reports whether the node of a member runs with another log now. The caller must hold n.mu.
+func (n *network) isReplaced(id raft.ID) bool {
+	name, current := n.memberNames[id], n.self.ID
+	if o := n.nodes[name]; o != nil {
+		current = o.peer.ID
+	} else if name != n.Self.Node {
+		return false
+	}
+	return current != 0 && current != id
+}
+
+// currentNames is like names, but leaves out the members that are replaced. So a name stands for the node that runs now.
+func (n *network) currentNames(ids []raft.ID) []string {
+	n.mu.Lock()
+	ids = slices.DeleteFunc(slices.Clone(ids), n.isReplaced)
+	n.mu.Unlock()
+	return n.names(ids)
 }

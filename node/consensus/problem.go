@@ -53,6 +53,9 @@ func (l *Ledger) explainProblem(err error) string {
 	return l.explainNoMajority(l.loop.Status())
 }
 
+// TwoLots begins the refusals of a node whose group has yielded to another one.
+const TwoLots = "there are two lots"
+
 // explainTwoLots explains why this node has yielded to another group.
 func (l *Ledger) explainTwoLots() string {
 	self, keeper, again := l.Self.Node, l.network.findLotKeeper(), "start it again"
@@ -60,13 +63,15 @@ func (l *Ledger) explainTwoLots() string {
 		again += " with another --data"
 	}
 	if l.loop.Status().Self.IsUnchanged {
-		return fmt.Sprintf("there are two lots, and nobody has changed this one; "+
+		return fmt.Sprintf(TwoLots+", and nobody has changed this one; "+
 			"if %s does not join that of %s by itself, quit %[1]s, and %[3]s",
 			self, keeper, again)
 	}
-	return fmt.Sprintf("there are two lots; %s keeps the older one; quit %s, and %s to join that lot, "+
-		"but first keep the vehicles of this one by save FILE",
-		keeper, self, again)
+	text := fmt.Sprintf(TwoLots+"; %s keeps the older one; quit %s, and %s to join that lot", keeper, self, again)
+	if l.Replica.Spaces().Taken > 0 {
+		text += ", but first keep the vehicles of this one by save FILE"
+	}
+	return text
 }
 
 // explainNoGroup explains why this node belongs to no group that accepts requests.
@@ -131,8 +136,17 @@ func (l *Ledger) explainMissing(c headcount) (text string) {
 	if len(c.silent) > 0 {
 		text += "; it cannot reach " + strings.Join(c.silent, " or ")
 	}
-	if back := slices.Concat(c.ended, c.down); len(back) > 0 {
+	isRunning := func(name string) bool { return slices.Contains(c.restarted, name) }
+	if back := slices.DeleteFunc(slices.Concat(c.ended, c.down), isRunning); len(back) > 0 {
 		text += fmt.Sprintf("; it waits for %s to come back with the same --data", strings.Join(back, " or "))
+	}
+	return text + explainRestarted(c)
+}
+
+// explainRestarted names the nodes that run, but cannot cast their votes.
+func explainRestarted(c headcount) (text string) {
+	for _, name := range c.restarted {
+		text += fmt.Sprintf("; %s runs, but its vote belongs to the log of an earlier start", name)
 	}
 	return text
 }
