@@ -94,6 +94,12 @@ func showStatus(c *call) (answer, error) {
 			plainCell("commit", g.Applied, "commit"),
 			cell{field{"voters", g.Voters}, "voters", cmp.Or(strings.Join(g.Voters, " "), c.paintWarning("none"))},
 			learners, problem)
+		if g.Warning != "" {
+			cells = append(cells, cell{field{"warning", g.Warning}, "warning", c.paintWarning(g.Warning)})
+		}
+	}
+	if s.Awaits != "" {
+		cells = append(cells, cell{field{"awaits", s.Awaits}, "not ready", c.paintWarning(s.Awaits)})
 	}
 	var rows [][]string
 	for _, x := range cells {

@@ -29,7 +29,7 @@ func (l *Ledger) describeGroup(s raft.Status) news.GroupChanged {
 	return news.GroupChanged{
 		Group: news.Group{
 			Term: s.Term, Leader: n.memberName(s.Leader), Vote: n.memberName(s.Vote), Votes: n.names(s.Votes),
-			Voters: n.names(s.Voters), Learners: n.names(s.Learners), Waiting: s.IsWaiting,
+			Voters: n.currentNames(s.Voters), Learners: n.currentNames(s.Learners), Waiting: s.IsWaiting,
 		},
 		Uncommitted: func() []news.LogEntry { return n.describeEntries(s.Uncommitted()) },
 		Replaced:    func() []news.LogEntry { return n.describeEntries(s.Replaced()) },

@@ -26,15 +26,16 @@ func (l *Ledger) Age() time.Duration {
 
 // A Status describes the Raft group as this node sees it.
 type Status struct {
-	Leader   string // empty if there is none
-	Term     uint64
-	Applied  uint64 // the index of the last entry that this replica has carried out
+	Leader  string // empty if there is none
+	Term    uint64
+	Applied uint64 // the index of the last entry that this replica has carried out
+	// Voters leaves out a voter whose node runs again with another log, and so cannot cast its vote. It has "?" for a voter
+	// that this node has never met.
 	Voters   []string
 	Learners []string // these nodes copy the log, but do not vote
-	// IsVoter reports whether this process votes. If it does not, Voters can still contain the name of this node, because
-	// an earlier process of the node was a voter and has died.
-	IsVoter bool
-	Problem string // why the group accepts no requests now; empty if it accepts requests
+	IsVoter  bool     // this process votes
+	Problem  string   // why the group accepts no requests now; empty if it accepts requests
+	Warning  string   // names the voters that Voters leaves out, unless Problem does
 }
 
 // Describe returns the state of the group.
@@ -42,10 +43,13 @@ func (l *Ledger) Describe() Status {
 	s := l.loop.Status()
 	d := Status{
 		Leader: l.network.memberName(s.Leader), Term: s.Term, Applied: s.Applied,
-		Voters: l.network.names(s.Voters), Learners: l.network.names(s.Learners),
+		Voters: l.network.currentNames(s.Voters), Learners: l.network.currentNames(s.Learners),
 		IsVoter: slices.Contains(s.Voters, s.Self.ID),
 	}
 	d.Problem = l.explainProblem(l.checkQuorum())
+	if c := l.network.count(s.Voters); d.Problem == "" && len(c.restarted) > 0 {
+		d.Warning = c.rule() + explainRestarted(c) + "; the leader moves such a vote within a minute, so end no other voter until then"
+	}
 	return d
 }
 

@@ -13,11 +13,12 @@ import (
 	"syscall"
 	"time"
 
-	"parking/node/discover/dns"
-	"parking/repl/settings"
-
+	"parking/node"
+	"parking/node/core/lifecycle"
 	"parking/node/core/wait"
+	"parking/node/discover/dns"
 	"parking/node/member"
+	"parking/repl/settings"
 )
 
 const (
@@ -36,6 +37,8 @@ type addressMonitor struct {
 	newAddr     func() netip.Addr                // returns the address that the node would announce after a restart
 	currentAddr func() netip.Addr                // returns an address at which other hosts can reach this host now
 	notice      func(format string, args ...any) // shows a line to the user
+	life        *lifecycle.Lifecycle             // learns of the loss, so that probes, metrics and status agree
+	needsSave   func() bool                      // reports whether a restart of the node could lose vehicles
 	IsService   bool                             // the node has no prompt, and a service manager restarts it
 	log         *slog.Logger
 	isLost      atomic.Bool
@@ -88,6 +91,7 @@ func (m *addressMonitor) run(ctx context.Context) error {
 		})
 		if m.isLost.Swap(!present) == present { // the host has just lost the address, or has it again
 			lostAt = time.Now()
+			m.life.Enter(lifecycle.Displaced, m.problem())
 			m.reportChange()
 		}
 		missing := time.Since(lostAt)
@@ -132,10 +136,35 @@ func (m *addressMonitor) adviseNewAddress() {
 	if m.newAddr() != other {
 		flags += " --bind " + other.String()
 	}
+	steps := "type quit, and start this node again as before but with " + flags
+	if m.needsSave() {
+		steps = "type save lot.json and quit, start this node again as before but with " + flags +
+			", and type load lot.json only if it lacks vehicles then: load also brings back those that have left meanwhile"
+	}
 	m.isReported = true
 	m.notice("this computer has lost the address %s, at which the other nodes reach this one, and has %s now; "+
-		"go back to the former network, "+
-		"or type save lot.json and quit, start this node again as before but with %s, and type load lot.json", m.ip, other, flags)
+		"go back to the former network, or %s", m.ip, other, steps)
+}
+
+// needsSave reports whether a restart could lose vehicles, after this host has lost its address.
+func (h *Node) needsSave() bool {
+	if h.data != nil || h.Spaces().Taken == 0 {
+		return false
+	}
+	return h.LedgerKind() != node.RaftLedger || !isMajorityElsewhere(h.Status().Group.Voters, h.Members(), h.Address.ip)
+}
+
+// isMajorityElsewhere reports whether most voters have another address than lost, and may still run.
+func isMajorityElsewhere(voters []string, members []node.Member, lost netip.Addr) bool {
+	elsewhere := 0
+	for _, m := range members {
+		at, _ := netip.ParseAddrPort(m.Addr)
+		hasEnded := m.Status == member.Left || m.Reason != ""
+		if slices.Contains(voters, m.Name) && at.Addr() != lost && !hasEnded {
+			elsewhere++
+		}
+	}
+	return 2*elsewhere > len(voters)
 }
 
 // problem returns an error message if the host has lost the address, and "" otherwise.

@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"parking/node"
+	"parking/node/core/lifecycle"
 	"parking/node/lab/simnet"
 	"parking/node/member"
 )
@@ -23,6 +25,7 @@ type movingHost struct {
 	*addressMonitor
 	moved   atomic.Bool // whether the host has moved to another network and lost the node's address
 	offline atomic.Bool // whether the host has no network at all
+	hasDisk bool
 	log     bytes.Buffer
 	notices []string
 	stop    context.CancelFunc
@@ -48,8 +51,11 @@ func newMovingHost(t *testing.T, isService bool, newAddr func(q *movingHost) net
 			}
 			return netip.MustParseAddr("10.9.9.9")
 		},
-		notice: func(format string, args ...any) { q.notices = append(q.notices, fmt.Sprintf(format, args...)) },
+		life:      lifecycle.New("larry"),
+		needsSave: func() bool { return !q.hasDisk },
+		notice:    func(format string, args ...any) { q.notices = append(q.notices, fmt.Sprintf(format, args...)) },
 	}
+	q.life.Enter(lifecycle.Ready, "")
 	var ctx context.Context
 	ctx, q.stop = context.WithCancel(t.Context())
 	go func() { q.ended <- q.run(ctx) }()
@@ -73,8 +79,8 @@ func TestLostAddress(t *testing.T) {
 				for _, moved := range []bool{false, true, false} {
 					q.moved.Store(moved)
 					time.Sleep(10 * time.Minute)
-					if lost := strings.Contains(q.problem(), "10.1.2.3"); lost != moved {
-						t.Errorf("address lost: %v; reported problem: %q", moved, q.problem())
+					if s := q.life.State(); strings.Contains(s.Reason(), "10.1.2.3") != moved || (s.Phase() == lifecycle.Ready) == moved {
+						t.Errorf("address lost: %v; the node is not ready because of %q", moved, s.Reason())
 					}
 				}
 				q.stop()
@@ -162,6 +168,45 @@ func TestPromptStaysIfItsAddressChanges(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// load brings back vehicles that have left. So a node advises it only if a restart can lose vehicles, and says this.
+func TestAdviceAfterLostAddress(t *testing.T) {
+	for _, hasDisk := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			q := newMovingHost(t, false, getsOtherAddress)
+			q.hasDisk = hasDisk
+			q.moved.Store(true)
+			time.Sleep(time.Minute)
+			q.stop()
+			<-q.ended
+			advice := strings.Join(q.notices, "\n")
+			if strings.Contains(advice, "load") == hasDisk || strings.Contains(advice, "only if it lacks vehicles") == hasDisk {
+				t.Errorf("with a disk: %v; the advice is %q", hasDisk, advice)
+			}
+		})
+	}
+}
+
+func TestMajorityElsewhere(t *testing.T) {
+	at := func(name, ip string, status member.Status, reason string) node.Member {
+		return node.Member{Member: member.Member{Name: name, Addr: ip + ":7946", Status: status}, Reason: reason}
+	}
+	self, gary := at("larry", "10.1.2.3", member.Alive, ""), at("gary", "10.1.2.4", member.Failed, "")
+	for what, c := range map[string]struct {
+		third node.Member
+		want  bool
+	}{
+		"silent on another computer": {at("harry", "10.1.2.5", member.Failed, ""), true},
+		"on this computer":           {at("harry", "10.1.2.3", member.Failed, ""), false},
+		"dead":                       {at("harry", "10.1.2.5", member.Failed, "connection refused"), false},
+		"no voter":                   {at("moe", "10.1.2.5", member.Failed, ""), false},
+	} {
+		members := []node.Member{self, gary, c.third}
+		if got := isMajorityElsewhere([]string{"gary", "harry", "larry"}, members, netip.MustParseAddr("10.1.2.3")); got != c.want {
+			t.Errorf("the third node is %s: got %v", what, got)
+		}
 	}
 }
 

@@ -124,7 +124,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if h.Node, err = node.New(cfg); err != nil {
 		return nil, err
 	}
-	h.Address.notice = h.Events().Notice
+	h.Address.notice, h.Address.life, h.Address.needsSave = h.Events().Notice, h.Life, h.needsSave
 	if err = h.listenPage(ctx); err != nil {
 		return nil, err
 	}

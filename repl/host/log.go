@@ -15,10 +15,10 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
-	"parking/repl/console"
-
 	"parking/node"
+	"parking/node/core/wait"
 	"parking/repl"
+	"parking/repl/console"
 	"parking/repl/settings"
 )
 
@@ -54,6 +54,26 @@ func LogEvents(log *slog.Logger, events *node.Subscription) {
 				level = slog.LevelWarn
 			}
 			log.Log(context.Background(), level, repl.EventText(e), attrs...)
+		}
+	}
+}
+
+// LogReadiness logs that a node answers commands. If its readiness probe still fails, the line says why, and LogReadiness
+// blocks until it can log that the probe succeeds, or until ctx ends.
+func LogReadiness(ctx context.Context, log *slog.Logger, n *node.Node) {
+	attrs := []any{"addr", n.Addr()}
+	// The first node of a cluster does not log its gates here, because its next log line is about them.
+	if joined := OtherMembers(n); len(joined) > 0 {
+		attrs = append(attrs, "joined", joined, "gates", repl.GatesLine(n))
+	}
+	isReady, why := n.Readiness()
+	if !isReady {
+		attrs = append(attrs, "awaits", "/readyz still fails: "+why)
+	}
+	log.Info("ready", attrs...)
+	for !isReady && wait.For(ctx, 100*time.Millisecond) {
+		if isReady, _ = n.Readiness(); isReady {
+			log.Info("/readyz succeeds")
 		}
 	}
 }

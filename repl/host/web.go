@@ -39,7 +39,7 @@ func (h *Node) listenWeb(note func(string)) error {
 	}
 	l, err := listenAt("metrics", s.MetricsAddr)
 	if err != nil && !s.IsSet("metrics") {
-		note("note: no metrics and probes: " + err.Error())
+		note(fmt.Sprintf("note: no metrics and probes: %v; whatever answers there is not %s", err, s.Name))
 		return nil
 	}
 	if err != nil {
@@ -96,10 +96,8 @@ func (h *Node) webPages(metrics http.Handler) http.Handler {
 		return ""
 	}))
 	page("/readyz", "has the node joined and caught up, and does it not leave", probe(func(*http.Request) string {
-		if ready, why := h.Readiness(); !ready {
-			return why
-		}
-		return h.Address.problem()
+		_, why := h.Readiness()
+		return why
 	}))
 	if h.settings.Pprof {
 		page("/debug/pprof/", "profiles of the process", http.HandlerFunc(pprof.Index))

@@ -10,12 +10,13 @@ type Phase int
 const (
 	Starting Phase = iota
 	Joining        // the node is searching for its cluster, or joining it
-	// The phases from here to Isolated are problems. If a node has several problems, its phase is the first of them in
+	// The phases from here to Displaced are problems. If a node has several problems, its phase is the first of them in
 	// this list.
 	Syncing    // the node lacks a part of the cluster's state
 	Outdated   // the cluster has replaced its cookie (shared secret) without this node
 	Conflicted // the other nodes list another process under this node's name
 	Isolated   // the node started alone because no other node answered
+	Displaced  // the host has lost the address by which the other nodes know this one
 	Ready
 	Leaving
 	Ended
