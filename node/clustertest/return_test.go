@@ -75,3 +75,41 @@ func TestVoterAnswersAsSoonAsItListsOthers(t *testing.T) {
 		wantVehicles(t, larry, 1)
 	})
 }
+
+// larry has no --join, so after a restart it is ready with an empty lot. The user trusts that, and stops gary at once.
+func TestLastNodeFindsRestartedOneBeforeItLeaves(t *testing.T) {
+	inLabs(t, 5, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Directory = nil }
+		larry := l.await(l.launchAt(7001, "larry"))
+		l.await(l.launchAt(7002, "gary", func(c *node.Config) { c.Join = []string{larry.Addr()} }))
+		mustEnter(t, larry, "CAR")
+		l.settled(10 * time.Second)
+		l.leave("larry")
+		larry = l.await(l.launchAt(7001, "larry"))
+		time.Sleep(time.Duration(l.rand.Int64N(int64(time.Second))))
+		l.leave("gary")
+		wantVehicles(t, larry, 1)
+	})
+}
+
+// The network is cut for so long that Serf forgets the other side. The nodes meet again all the same.
+func TestSidesMeetAfterHours(t *testing.T) {
+	needsLongWithoutRace(t, "simulates more than an hour")
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { useLAN(c); c.Directory = nil }
+		larry := l.start("larry")
+		join := func(c *node.Config) { c.Join = []string{larry.Addr()} }
+		gary, harry := l.start("gary", join), l.start("harry", join)
+		l.settled(10 * time.Second)
+		l.leave("larry") // now no --join leads to a node
+		l.cut([]string{"gary"}, []string{"harry"})
+		mustEnter(t, gary, "CAR")
+		time.Sleep(65 * time.Minute)
+		if listed := len(gary.Members()) + len(harry.Members()); listed != 2 {
+			t.Fatalf("the nodes still list %d members", listed)
+		}
+		l.heal([]string{"gary"}, []string{"harry"})
+		l.settled(time.Minute)
+		wantVehicles(t, harry, 1)
+	})
+}

@@ -129,6 +129,8 @@ func (n *Node) initJoiner() {
 		Replica:     n.Replica,
 		Ledger:      n.Ledger,
 		Kind:        n.Ledger.Kind(),
+		Profile:     cmp.Or(n.cfg.Profile, member.Laptop),
+		HasPackets:  n.Mux.HasPackets,
 		Gates:       n.Controller,
 		Life:        n.Life,
 		Bus:         n.Bus,

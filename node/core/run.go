@@ -123,6 +123,9 @@ func (n *Node) Run(ctx context.Context) (err error) {
 
 	select {
 	case <-ctx.Done():
+		if n.Replica.Spaces().Taken > 0 {
+			n.Joiner.RecallBeforeLeave(work)
+		}
 		n.leave()
 		return nil
 	case err := <-n.Links.Conflict(): // do not leave, because a leave would remove the other node of this name

@@ -20,6 +20,7 @@ import (
 const (
 	checkInterval   = time.Second             // between two checks of the members
 	checksToConnect = 3                       // if a new member has no connection after so many checks, this node dials it
+	checksToReceive = 10                      // a member's probes must have arrived after so many checks
 	dialTimeout     = 1500 * time.Millisecond // limits a dial; TCP repeats a lost packet only after 1 s
 )
 
@@ -159,6 +160,9 @@ func (j *Joiner) checkConnections(ctx context.Context) {
 				continue
 			}
 			checks[m.Host()] = last[m.Host()] + 1
+			if checks[m.Host()] == checksToReceive && j.HasPackets != nil && !j.HasPackets() {
+				j.Bus.NoticeOnce("udp", "%s receives no UDP packets, so changes arrive late; let UDP through to %s", j.Self.Node, j.Addr)
+			}
 			link, ok := j.Links.Link(m.Name)
 			hasConnected := ok && link.Host == m.Host() && link.Peer().Name != ""
 			if checks[m.Host()] != checksToConnect || hasConnected {

@@ -108,6 +108,8 @@ type Config struct {
 	Replica     *replica.Store
 	Ledger      Puller
 	Kind        string // the kind of ledger, which is the same on all nodes of a cluster
+	Profile     member.Profile
+	HasPackets  func() bool // member.Mux.HasPackets; nil: the joiner does not check that UDP arrives
 	Gates       Gates
 	Life        *lifecycle.Lifecycle
 	Bus         *event.Bus
@@ -120,6 +122,7 @@ type Joiner struct {
 	search    *search
 	reconnect chan struct{} // Reconnect sends a value here, to check the failed members at once
 	hasJoined atomic.Bool   // this node has joined another node that was ready
+	strangers strangers
 
 	welcomed     time.Time  // when another node first accepted this one; it does not change after the start
 	hasFullState bool       // Start has pulled the complete state of the cluster from one node
@@ -277,7 +280,7 @@ func (j *Joiner) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { j.search.run(ctx) })
 	loops.Go(func() { j.reconnectFailed(ctx) })
-	loops.Go(func() { j.recallLeft(ctx) })
+	loops.Go(func() { j.recallDeparted(ctx) })
 	loops.Go(func() { j.mergeClusters(ctx) })
 	loops.Go(func() { j.pullMissing(ctx) })
 	loops.Go(func() { j.checkConnections(ctx) })

@@ -54,6 +54,10 @@ func (j *Joiner) joinNode(ctx context.Context, g *greeting) error {
 		return err
 	}
 	j.Life.Solve(lifecycle.Conflicted)
+	if p := g.reply.GetProfile(); p != "" && p != string(j.Profile) && !j.Addr.Addr().IsLoopback() {
+		j.Bus.NoticeOnce("profile", "%s has --profile %s, and %s has %s; a node with laptop takes slow nodes for dead, "+
+			"so give all nodes on a network --profile lan", j.Self.Node, j.Profile, g.host.Node, p)
+	}
 	if g.reply.GetReadyMs() > 0 {
 		j.setJoined()
 	}

@@ -7,8 +7,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
+	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
 	"parking/node/core/wait"
@@ -19,35 +22,88 @@ const (
 	recallInterval = 2 * time.Second // between two calls at the address of a member that has left
 	recallTimeout  = time.Hour       // how long this node calls there
 	maxRecalls     = 16              // limits the addresses that this node calls in one interval
+	maxDepartures  = 256             // limits the members that this node calls after the view has forgotten them
 )
 
-// A departure is a member that has left, and the time when this node noticed that.
+// A departure is a member that has left or failed.
 type departure struct {
 	cluster.Member
-	at time.Time
+	at       time.Time // when this node noticed that
+	calledAt time.Time
 }
 
-// Until ctx ends, recallLeft calls the members that have left. Such a node may start again without knowing any address
+// isDue reports whether it is time to call a departed member. While the view lists a failed one, reconnectFailed calls it.
+func (j *Joiner) isDue(d *departure) bool {
+	if j.isInUse(d.Addr) || j.strangers.isPaused(d.Addr) {
+		return false
+	}
+	_, isListed := j.View.Find(d.Name)
+	return d.Status == member.Left || !isListed && time.Since(d.calledAt) >= maxRetry
+}
+
+// Until ctx ends, recallDeparted calls the members that have left. Such a node may start again without knowing any address
 // of its cluster: the first node has no --join, and the node in the --join of another one may be gone.
-func (j *Joiner) recallLeft(ctx context.Context) {
-	departures := make(map[string]departure) // by name; Serf forgets these members long before recallTimeout
+//
+// It also calls failed members that Serf has forgotten, because a partition can outlast Serf's memory. It does so until
+// their address refuses the connection.
+func (j *Joiner) recallDeparted(ctx context.Context) {
+	departures := make(map[string]*departure) // by name
 	for wait.For(ctx, recallInterval) {
-		for _, m := range j.View.All() {
-			if m.Self || m.Status != member.Left {
-				delete(departures, m.Name)
-			} else if departures[m.Name].Host() != m.Host() {
-				departures[m.Name] = departure{m, time.Now()}
-			}
-		}
-		maps.DeleteFunc(departures, func(_ string, d departure) bool { return time.Since(d.at) > recallTimeout })
-		due := slices.DeleteFunc(slices.Collect(maps.Values(departures)), func(d departure) bool { return j.isInUse(d.Addr) })
+		j.updateDepartures(departures)
+		due := slices.DeleteFunc(slices.Collect(maps.Values(departures)), func(d *departure) bool { return !j.isDue(d) })
 		rand.Shuffle(len(due), func(a, b int) { due[a], due[b] = due[b], due[a] })
 		var calls sync.WaitGroup
 		for _, d := range due[:min(len(due), maxRecalls)] {
-			calls.Go(func() { j.recall(ctx, d.Member) })
+			calls.Go(func() {
+				d.calledAt = time.Now()
+				if _, err := j.recall(ctx, d.Member, recallInterval); errors.Is(err, syscall.ECONNREFUSED) {
+					d.Status = member.Left // its process has ended
+				}
+			})
 		}
 		calls.Wait()
 	}
+}
+
+// updateDepartures adds the members that have left or failed, and removes those that are back or too long gone.
+func (j *Joiner) updateDepartures(departures map[string]*departure) {
+	for _, m := range j.View.All() {
+		switch d := departures[m.Name]; {
+		case m.Self || m.Status != member.Left && m.Status != member.Failed:
+			delete(departures, m.Name)
+		case d == nil || d.Host() != m.Host() || d.Status != m.Status:
+			departures[m.Name] = &departure{Member: m, at: time.Now()}
+		}
+	}
+	maps.DeleteFunc(departures, func(_ string, d *departure) bool {
+		return (d.Status == member.Left || len(departures) > maxDepartures) && time.Since(d.at) > recallTimeout
+	})
+}
+
+// RecallBeforeLeave calls the members that have left once more, if this node is alone. During a rolling restart, one of
+// them may run again, but without the lot. If one answers, RecallBeforeLeave waits until it has joined this node.
+func (j *Joiner) RecallBeforeLeave(ctx context.Context) {
+	if len(j.View.Others()) > 0 {
+		return
+	}
+	var hasAnswer atomic.Bool
+	var calls sync.WaitGroup
+	for _, m := range j.View.All() {
+		if m.Status == member.Left {
+			calls.Go(func() {
+				if reply, err := j.recall(ctx, m, answerTimeout); err == nil && reply.GetIncarnation() != m.Incarnation {
+					hasAnswer.Store(true)
+				}
+			})
+		}
+	}
+	calls.Wait()
+	ctx, cancel := context.WithTimeout(ctx, searchInterval+time.Second)
+	defer cancel()
+	for hasAnswer.Load() && len(j.View.Others()) == 0 && ctx.Err() == nil {
+		wait.For(ctx, 10*time.Millisecond)
+	}
+	j.View.AwaitRefresh(ctx) // the link to the new member exists now
 }
 
 // isInUse reports whether a live member has the address.
@@ -55,13 +111,15 @@ func (j *Joiner) isInUse(addr string) bool {
 	return slices.ContainsFunc(j.View.All(), func(m cluster.Member) bool { return m.Addr == addr && m.Status == member.Alive })
 }
 
-// recall calls Hello at the address of a member that has left. The handshake succeeds only if the node there has the
+// recall calls Hello at the address of a departed member. The handshake succeeds only if the node there has the
 // same name, cluster and cookie. Hello tells that node the address of this one, and its search then joins this node.
-func (j *Joiner) recall(ctx context.Context, m cluster.Member) {
+func (j *Joiner) recall(ctx context.Context, m cluster.Member, timeout time.Duration) (*wire.HelloReply, error) {
 	link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
 	defer link.Close()
-	reply, err := j.hello(ctx, link, recallInterval)
+	reply, err := j.hello(ctx, link, timeout)
+	j.strangers.record(m.Addr, err)
 	if errors.Is(err, errRefused) && !errors.Is(err, errRotating) {
 		j.Bus.NoticeOnce(m.Addr, "%s runs again at %s, but refuses to join: %q", m.Name, m.Addr, reply.GetRefusal())
 	}
+	return reply, err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -26,7 +27,10 @@ const (
 
 // Reconnect makes this node check the failed members at once. Call it after a partition has healed or the cookie has
 // changed.
-func (j *Joiner) Reconnect() { wait.TrySend(j.reconnect, struct{}{}) }
+func (j *Joiner) Reconnect() {
+	j.strangers.forget()
+	wait.TrySend(j.reconnect, struct{}{})
+}
 
 // Until ctx ends, reconnectFailed checks whether failed, leaving and replaced members answer again. It replaces the
 // reconnects of Serf, which would check only one member at a time, and would join a new process at the same address
@@ -55,6 +59,7 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 				failed = append(failed, m)
 			}
 		}
+		failed = slices.DeleteFunc(failed, func(m cluster.Member) bool { return j.strangers.isPaused(m.Addr) })
 		rand.Shuffle(len(failed), func(a, b int) { failed[a], failed[b] = failed[b], failed[a] })
 		var checks sync.WaitGroup
 		for _, m := range failed[:min(len(failed), maxReconnects)] {
@@ -74,6 +79,7 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
 	defer link.Close()
 	reply, err := j.hello(ctx, link, answerTimeout)
+	j.strangers.record(m.Addr, err)
 	same := link.Peer().Incarnation == m.Incarnation
 	if owner, bad := netip.ParseAddrPort(reply.GetTaken()); bad == nil && same {
 		j.Life.Enter(lifecycle.Conflicted, "its name is another's, at "+owner.String())

@@ -31,6 +31,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		Addr:        j.Addr.String(),
 		ReadyMs:     j.readyMillis(),
 		Met:         j.hasJoined.Load(),
+		Profile:     string(j.Profile),
 		Listed:      slices.Contains(j.View.Live(), caller),
 	}
 	answer := func(refusal string) (*connect.Response[wire.HelloReply], error) {

@@ -117,7 +117,7 @@ func (l *Link) dialTLS(ctx context.Context, protocol string, timeout time.Durati
 		return nil, fmt.Errorf("%w: %w", ErrDial, err)
 	}
 	raw := &conn{dialled, context.AfterFunc(l.ctx, func() { _ = dialled.Close() })}
-	c := tls.Client(raw, l.creds.Client(l.name, protocol))
+	c := tls.Client(raw, hangingUp(l.creds.Client(l.name, protocol), raw))
 	err = credential.Classify(c.HandshakeContext(ctx))
 	if err == nil && c.ConnectionState().NegotiatedProtocol != protocol {
 		_ = raw.SetDeadline(time.Now().Add(DialTimeout))
@@ -135,6 +135,21 @@ func (l *Link) dialTLS(ctx context.Context, protocol string, timeout time.Durati
 	defer l.mu.Unlock()
 	l.peer = peer
 	return c, nil
+}
+
+// hangingUp returns a configuration that closes the connection if the other side has the cookie, but another name or
+// cluster. crypto/tls would send the same alert as for a wrong cookie, and the other side would count a stranger.
+func hangingUp(cfg *tls.Config, c net.Conn) *tls.Config {
+	verify := cfg.VerifyConnection
+	cfg = cfg.Clone()
+	cfg.VerifyConnection = func(state tls.ConnectionState) error {
+		err := verify(state)
+		if errors.Is(err, credential.ErrName) || errors.Is(err, credential.ErrCluster) {
+			c.Close()
+		}
+		return err
+	}
+	return cfg
 }
 
 // Peer returns the identity of the other node in the latest handshake, or an empty one before the first handshake.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"parking/lot"
@@ -59,6 +60,11 @@ func (e end) compare(o end) int {
 }
 
 func (r record) isOver() bool { return len(r.ends) == 0 }
+
+// isPartition reports whether the fault has divided all nodes of its time into sides, and still does.
+func (r record) isPartition() bool {
+	return !r.isOver() && !r.Healed && (strings.HasPrefix(r.What, "partition ") || strings.HasPrefix(r.What, "isolate "))
+}
 
 // affects reports whether the process h must apply the fault.
 func (r record) affects(h lot.Host) bool {

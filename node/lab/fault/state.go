@@ -150,6 +150,9 @@ func (c *Controller) store(r record) {
 		if r.ends[c.cfg.Self].incarnation != c.cfg.Bus.Self.Incarnation {
 			c.cfg.Bus.Notice("%s starts under the fault %q; heal ends it", c.cfg.Self, r.Describe())
 		}
+	case !isKnown && r.isPartition() && r.ends[c.cfg.Self] == end{}:
+		c.cfg.Bus.Notice("%s belongs to no side of %q, so it reaches all sides, and can carry changes between them; "+
+			"type the command again to include it", c.cfg.Self, r.Describe())
 	case c.hasEnded.Load() && r.healed.reason == c.cfg.Self+" left":
 		// A node that leaves keeps its cuts to the end. Otherwise chance would decide whether its changes cross them.
 	case len(r.Links) < len(old.Links):
