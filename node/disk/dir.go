@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 
 	"parking/node/disk/mapped"
@@ -18,11 +19,16 @@ import (
 // call.
 const mappedSize = 1 << 30
 
+// lockFile is an empty file that a Dir locks in addition to its directory. Earlier releases lock only the directory, but
+// NFS does not send such a lock to the server. No file with content would do, because locks on CIFS forbid reads.
+const lockFile = "lock"
+
 // A Dir is an FS in a directory of this computer. Only one process at a time can have it open.
 type Dir struct {
 	path string
-	dir  *os.File    // holds the lock
-	info fs.FileInfo // identifies the directory
+	dir  *os.File                // locked
+	lock atomic.Pointer[os.File] // lockFile, locked; nil until the first change if the directory lacks this file
+	info fs.FileInfo             // identifies the directory
 }
 
 // OpenDir creates a directory if necessary, and locks it until the caller calls Close, or until the process ends.
@@ -34,18 +40,48 @@ func OpenDir(path string) (*Dir, error) {
 	if err != nil {
 		return nil, explain("open", path, err)
 	}
-	info, err := dir.Stat()
-	if err == nil {
+	d := &Dir{path: path, dir: dir}
+	if d.info, err = dir.Stat(); err == nil {
 		err = mapped.Flock(dir, syscall.LOCK_EX|syscall.LOCK_NB)
 	}
-	if err != nil {
-		_ = dir.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, fmt.Errorf("another process uses %s; end that process, or give --data another directory", path)
-		}
-		return nil, explain("lock", path, err)
+	if err == nil {
+		err = d.takeLockFile(0)
 	}
-	return &Dir{path, dir, info}, nil
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		return d, nil
+	}
+	_ = dir.Close()
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		return nil, fmt.Errorf("another process uses %s; end that process, or give --data another directory", path)
+	}
+	return nil, explain("lock", path, err)
+}
+
+// takeLockFile opens lockFile with additional flags, and locks it.
+func (d *Dir) takeLockFile(flags int) error {
+	f, err := os.OpenFile(filepath.Join(d.path, lockFile), os.O_RDWR|flags, 0o600) // NFS locks only a file that is open for writing
+	if err != nil {
+		return err
+	}
+	// ENOLCK: the NFS server has no lock service, so the lock on the directory must do.
+	if err := mapped.Flock(f, syscall.LOCK_EX|syscall.LOCK_NB); err != nil && !errors.Is(err, syscall.ENOLCK) {
+		_ = f.Close()
+		return err
+	}
+	d.lock.Store(f)
+	return nil
+}
+
+// prepareChange creates lockFile unless d holds it. OpenDir does not, because a refused directory must stay unchanged.
+func (d *Dir) prepareChange() error {
+	if d.lock.Load() != nil {
+		return nil
+	}
+	err := d.takeLockFile(os.O_CREATE | os.O_EXCL)
+	if errors.Is(err, fs.ErrExist) || errors.Is(err, syscall.EWOULDBLOCK) {
+		return errInUse
+	}
+	return err
 }
 
 // makeDir creates a directory and its missing parents, so that their names survive a power cut.
@@ -70,8 +106,13 @@ func makeDir(path string) error {
 	return parent.Sync()
 }
 
-// Close releases the lock.
-func (d *Dir) Close() error { return d.dir.Close() }
+// Close releases the locks.
+func (d *Dir) Close() error {
+	if f := d.lock.Load(); f != nil {
+		_ = f.Close() // it has no content to lose
+	}
+	return d.dir.Close()
+}
 
 // String implements FS.
 func (d *Dir) String() string { return d.path }
@@ -89,10 +130,18 @@ func (d *Dir) Names() (names []string, err error) {
 func (d *Dir) Read(name string) ([]byte, error) { return os.ReadFile(filepath.Join(d.path, name)) }
 
 // Remove implements FS.
-func (d *Dir) Remove(name string) error { return os.Remove(filepath.Join(d.path, name)) }
+func (d *Dir) Remove(name string) error {
+	if err := d.prepareChange(); err != nil {
+		return err
+	}
+	return os.Remove(filepath.Join(d.path, name))
+}
 
 // Open implements FS. It maps segments into memory, because they get many small writes.
 func (d *Dir) Open(name string) (File, error) {
+	if err := d.prepareChange(); err != nil {
+		return nil, err
+	}
 	f, err := os.OpenFile(filepath.Join(d.path, name), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err

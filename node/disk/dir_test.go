@@ -4,13 +4,17 @@ package disk
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"parking/node/disk/fulldisk"
+	"parking/node/disk/mapped"
 )
 
 // openDir opens a journal in a real directory. The test closes the directory at its end.
@@ -103,6 +107,51 @@ func TestTwoUsersOfOneDirectory(t *testing.T) {
 	wantLine(t, err, "another process uses "+dir.path)
 	_ = dir.Close()
 	openDir(t, dir.path)
+}
+
+// A node on another computer holds only the lock on the file, and a node of an earlier release only that on the directory.
+func TestEachLockExcludes(t *testing.T) {
+	for _, name := range []string{lockFile, "."} {
+		dir, _ := openDir(t, t.TempDir())
+		other, err := os.Open(filepath.Join(dir.path, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer other.Close()
+		if mapped.Flock(other, syscall.LOCK_EX|syscall.LOCK_NB) == nil {
+			t.Errorf("%q is not locked", name)
+		}
+		_ = dir.Close()
+		if err := mapped.Flock(other, syscall.LOCK_EX); err != nil {
+			t.Fatal(err)
+		}
+		_, err = OpenDir(dir.path)
+		wantLine(t, err, "another process uses "+dir.path)
+	}
+}
+
+// A directory of an earlier release gets its lock file with the first change. So a refusal leaves it as it is, and of two
+// computers that open it at once, only one changes it.
+func TestDirectoryWithoutLockFile(t *testing.T) {
+	dir, j := openDir(t, t.TempDir())
+	fill(t, j, 1, 1)
+	if err := errors.Join(j.Close(), dir.Close(), os.Remove(j.path(lockFile))); err != nil {
+		t.Fatal(err)
+	}
+	before := files(dir)
+	dir, err := OpenDir(dir.path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer dir.Close()
+	if _, _, err := Open(Config{FS: dir, Cluster: "garage"}); err == nil || !maps.Equal(files(dir), before) {
+		t.Errorf("the files have changed, or the error is %v", err)
+	}
+	if err := os.WriteFile(j.path(lockFile), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, _, err = open(dir)
+	wantLine(t, err, dir.path, "another process uses its directory; end that process")
 }
 
 func TestFileInsteadOfDirectory(t *testing.T) {

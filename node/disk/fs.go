@@ -40,6 +40,9 @@ type File interface {
 // errGone is the error for a file that is no longer in its directory.
 var errGone = errors.New("it was removed, or its disk was taken away")
 
+// errInUse is the error for a directory that a process on another computer has locked since this one has opened it.
+var errInUse = errors.New("another process uses its directory")
+
 // explain returns an error of one line, which says what has failed, and what the user can do. action is a verb.
 func explain(action, path string, err error) error {
 	advice := "check the disk, and start the node again"
@@ -52,6 +55,8 @@ func explain(action, path string, err error) error {
 		advice = "free some space on this disk, and start the node again"
 	case errors.Is(err, syscall.EROFS), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR):
 		advice = "give --data a directory in which you may write"
+	case errors.Is(err, errInUse):
+		advice = "end that process, or give --data another directory"
 	case errors.Is(err, errGone):
 		advice = "bring the directory back if you can, and start the node again"
 	}
