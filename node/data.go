@@ -31,14 +31,15 @@ func (c *Config) openJournal() (*lotOnDisk, []disk.Record, error) {
 		return nil, nil, nil
 	}
 	journal, records, err := disk.Open(disk.Config{
-		FS:          c.Data,
-		Cluster:     c.Cluster,
-		Node:        c.Name,
-		Ledger:      c.Ledger,
-		SegmentSize: c.sizes.Segment,
-		Timeout:     syncTimeouts[c.Ledger],
-		IsUnused:    persist.IsUnused,
-		Check:       func(records []disk.Record) error { return consensus.CheckOwner(records, c.Data.String(), c.Name) },
+		FS:           c.Data,
+		Cluster:      c.Cluster,
+		Node:         c.Name,
+		Ledger:       c.Ledger,
+		SegmentSize:  c.sizes.Segment,
+		Timeout:      syncTimeouts[c.Ledger],
+		RefusesShort: c.Ledger == RaftLedger, // the group relies on what a voter has synced; under crdt, the others fill the gap
+		IsUnused:     persist.IsUnused,
+		Check:        func(records []disk.Record) error { return consensus.CheckOwner(records, c.Data.String(), c.Name) },
 	})
 	if err != nil {
 		return nil, nil, err
@@ -75,7 +76,10 @@ func (n *Node) runWithJournal(ctx context.Context) error {
 		n.Bus.Notice("a sync of %s has hung for %.0f s; check the disk, because %s ends if this lasts %.0f s",
 			journal.FS, waited.Seconds(), n.Name(), journal.Timeout.Seconds())
 	}
-	if journal.TornFile != "" {
+	if journal.ShortFile != "" {
+		n.Bus.Notice("%s is too short, as after a power cut or an interrupted copy, so it may lack its latest changes; "+
+			"if it is a copy, end %s, and copy the directory again", journal.ShortFile, n.Name())
+	} else if journal.TornFile != "" {
 		n.Bus.Notice("%s ended with an unfinished write, as after a crash; %s has dropped this write, and has kept all earlier ones",
 			journal.TornFile, n.Name())
 	}

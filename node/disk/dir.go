@@ -117,6 +117,8 @@ func (d *Dir) Close() error {
 // String implements FS.
 func (d *Dir) String() string { return d.path }
 
+func (*Dir) blockSize() int { return mapped.GrowthSize }
+
 // Names implements FS.
 func (d *Dir) Names() (names []string, err error) {
 	entries, err := os.ReadDir(d.path)

@@ -101,6 +101,61 @@ func TestTornWrite(t *testing.T) {
 	}
 }
 
+// Open reports a segment that may have lost records. With RefusesShort, it refuses one that no crash could have left.
+func TestShortSegment(t *testing.T) {
+	const refused, reported, opened, block = "refused", "reported", "opened", mapped.GrowthSize
+	for name, c := range map[string]struct {
+		last int // the size of the last record, which is not synced, and follows about 8,000 bytes
+		size func(end int) int
+		want string
+	}{
+		"in a record":                     {100, func(end int) int { return end - 5 }, refused},
+		"in the head of a record":         {100, func(end int) int { return end - 100 - 3 }, refused},
+		"after the first page":            {100, func(int) int { return 4096 }, refused},
+		"in the second block":             {2 * block, func(int) int { return block + 1000 }, refused},
+		"between records":                 {100, func(end int) int { return end }, reported},
+		"in the zeros of a record":        {100, func(end int) int { return end - 100 - dataOffset - 3 }, reported},
+		"empty":                           {100, func(int) int { return 0 }, reported},
+		"power cut while the file grows":  {2 * block, func(int) int { return block + 4096 }, reported},
+		"power cut before the file grows": {2 * block, func(int) int { return block }, opened},
+		"death while the file grows":      {100, func(int) int { return block + 4096 }, opened},
+		"in the zeros":                    {100, func(end int) int { return end + 100 }, opened},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir, j := openDir(t, t.TempDir())
+			for n := range 20 {
+				_ = j.Append(numberRecord('+', n+1))
+				if n == 2 || n == 19 {
+					_ = j.Sync()
+				}
+			}
+			_ = j.Append(Record{'+', bytes.Repeat([]byte("x"), c.last)})
+			path := j.path(fileName(1, segmentExt))
+			if err := errors.Join(j.file.Close(), os.Truncate(path, int64(c.size(j.end)))); err != nil {
+				t.Fatal(err)
+			}
+			before := files(dir)
+			config := j.Config
+			config.RefusesShort = true
+			j, _, err := Open(config)
+			if c.want == refused {
+				if wantLine(t, err, dir.path+" is damaged", "has lost all after byte"); !maps.Equal(files(dir), before) {
+					t.Error("the files have changed")
+				}
+				config.RefusesShort = false
+				j, _, err = Open(config)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer j.Close()
+			if size := len(files(dir)[filepath.Base(path)]); (j.ShortFile == path) != (c.want != opened) || size%block != 0 {
+				t.Errorf("the short file is %q, and has %d bytes now", j.ShortFile, size)
+			}
+		})
+	}
+}
+
 func TestTwoUsersOfOneDirectory(t *testing.T) {
 	dir, _ := openDir(t, t.TempDir())
 	_, err := OpenDir(dir.path)

@@ -33,6 +33,8 @@ type Config struct {
 	SegmentSize int
 	// Timeout is how long a sync may hang before the journal fails; 0: a minute.
 	Timeout time.Duration
+	// RefusesShort makes Open refuse a segment that has certainly lost its end, instead of setting Journal.ShortFile.
+	RefusesShort bool
 	// IsUnused reports whether records hold nothing that a user has done. If the files of another cluster, node or
 	// ledger have only such records, Open replaces them. It may be nil.
 	IsUnused func([]Record) bool
@@ -45,6 +47,8 @@ type Config struct {
 type Journal struct {
 	Config
 	TornFile string // the path of the segment from which Open has removed an unfinished write, or ""
+	// ShortFile is the path of the latest segment if it may have lost records at its end, and otherwise "".
+	ShortFile string
 	// The journal calls OnStall, unless it is nil, if a sync has hung for some seconds. Set it before any other call.
 	OnStall func(waited time.Duration)
 

@@ -91,6 +91,9 @@ func (j *Journal) openFormat(segments []int) error {
 		return err
 	case len(text) == 0 && len(segments) == 0: // a new directory
 	case isAlone && len(content) == 0: // a process may have died before it synced formatFile
+		if mismatch == nil { // then it has died in the moment before its first record, or the file has lost all records
+			j.ShortFile = j.path(first)
+		}
 	case isAlone && mismatch != nil && j.isUnused(decodeFile(content)):
 	default:
 		return mismatch // if there is no segment, Open reports that later
@@ -147,7 +150,7 @@ func (j *Journal) readSegment(isLatest bool) (content fileContent, err error) {
 	case content.synced > len(content.valid) || !isLatest && !content.hasEnded:
 		return content, j.damageError("%s has a bad record at byte %d", name, len(content.valid))
 	}
-	return content, nil
+	return content, j.checkLength(name, b, content)
 }
 
 // continueSegment prepares the latest segment for more records, and removes an unfinished write from its end.

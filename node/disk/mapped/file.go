@@ -13,7 +13,7 @@ import (
 	"syscall"
 )
 
-// GrowthSize is the number of bytes by which a file grows.
+// GrowthSize is the number of bytes by which a file grows. After [File.Room], the size of a file is a multiple of it.
 const GrowthSize = 1 << 20
 
 // ErrAlmostFull says that a file cannot grow, because the disk would have less than File.Spare bytes free.
@@ -68,17 +68,18 @@ func mapCause(err error) error {
 // Room makes the first n bytes writable. It reserves space on the disk by writing zeros to the file, and returns an
 // error if the disk is full. Without the reserved space, a write to the memory would fault on a full disk.
 func (m *File) Room(n int) error {
-	for m.size < n {
+	for m.size < n || m.size%GrowthSize != 0 { // an earlier process may have died while the file grew
 		if m.Spare > 0 && m.isAlmostFull() {
 			return ErrAlmostFull
 		}
-		for offset := m.size; offset < m.size+GrowthSize; offset += len(zeros) {
-			if _, err := m.file.WriteAt(zeros[:], int64(offset)); err != nil {
+		next := m.size - m.size%GrowthSize + GrowthSize
+		for offset := m.size; offset < next; offset += len(zeros) {
+			if _, err := m.file.WriteAt(zeros[:min(len(zeros), next-offset)], int64(offset)); err != nil {
 				_ = m.file.Truncate(int64(m.size))
 				return err
 			}
 		}
-		m.size += GrowthSize
+		m.size = next
 	}
 	return nil
 }
