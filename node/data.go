@@ -37,6 +37,7 @@ func (c *Config) openJournal() (*lotOnDisk, []disk.Record, error) {
 		Ledger:       c.Ledger,
 		SegmentSize:  c.sizes.Segment,
 		Timeout:      syncTimeouts[c.Ledger],
+		AwaitsWrites: c.Ledger == RaftLedger, // each change waits for a sync anyway
 		RefusesShort: c.Ledger == RaftLedger, // the group relies on what a voter has synced; under crdt, the others fill the gap
 		IsUnused:     persist.IsUnused,
 		Check:        func(records []disk.Record) error { return consensus.CheckOwner(records, c.Data.String(), c.Name) },

@@ -191,3 +191,7 @@ type mappedFile struct {
 func (f mappedFile) WriteAt(b []byte, offset int64) (int, error) { return f.memory.WriteAt(b, offset) }
 func (f mappedFile) Sync() error                                 { return f.memory.Sync() }
 func (f mappedFile) Close() error                                { return f.memory.Close() }
+
+func (f mappedFile) writeDirectly(b []byte, offset int64) (int, error) {
+	return f.memory.WriteDirectly(b, offset)
+}

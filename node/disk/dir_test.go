@@ -226,11 +226,14 @@ func TestDirectoryTakenAway(t *testing.T) {
 
 // A write to mapped memory beyond the end of a file causes a signal, which must not kill the process.
 func TestSegmentShortenedFromOutside(t *testing.T) {
-	dir, j := openDir(t, t.TempDir())
-	if err := os.Truncate(j.path(fileName(1, segmentExt)), 0); err != nil {
-		t.Fatal(err)
+	for _, awaitsWrites := range []bool{false, true} {
+		dir, j := openDir(t, t.TempDir())
+		if err := os.Truncate(j.path(fileName(1, segmentExt)), 0); err != nil {
+			t.Fatal(err)
+		}
+		j.AwaitsWrites = awaitsWrites
+		wantLine(t, j.Append(numberRecord('+', 1)), dir.path, "input/output error")
 	}
-	wantLine(t, j.Append(numberRecord('+', 1)), dir.path, "input/output error")
 }
 
 // A full disk stops the journal while it appends, and while it writes a snapshot. All synced records remain.

@@ -33,6 +33,9 @@ type Config struct {
 	SegmentSize int
 	// Timeout is how long a sync may hang before the journal fails; 0: a minute.
 	Timeout time.Duration
+	// AwaitsWrites applies Timeout to the writes of Append, too. Each then costs system calls instead of a copy to mapped
+	// memory, because a page fault that hangs stops the whole process.
+	AwaitsWrites bool
 	// RefusesShort makes Open refuse a segment that has certainly lost its end, instead of setting Journal.ShortFile.
 	RefusesShort bool
 	// IsUnused reports whether records hold nothing that a user has done. If the files of another cluster, node or
@@ -141,8 +144,7 @@ func (j *Journal) append(r Record) {
 // write writes bytes after the last record, unless the journal has failed.
 func (j *Journal) write(b []byte) {
 	if j.Err() == nil && len(b) > 0 {
-		_, err := j.file.WriteAt(b, int64(j.end))
-		j.failIf("write", err)
+		j.failIf("write", j.writeSegment(b, int64(j.end)))
 		j.end += len(b)
 	}
 }
@@ -242,7 +244,7 @@ func (j *Journal) writeSnapshot(number int, snapshot iter.Seq[Record]) {
 	names, _ := j.FS.Names()
 	for _, name := range names {
 		if n, _ := parseFileName(name); n > 0 && n < number {
-			_ = j.FS.Remove(name) // Open ignores a file that remains, and the next snapshot tries again
+			_ = j.await(func() error { return j.FS.Remove(name) }) // Open ignores a file that remains; the next snapshot tries again
 		}
 	}
 }
@@ -255,7 +257,7 @@ func (j *Journal) writeFile(name string, parts iter.Seq[[]byte]) (size int, err 
 	}
 	defer f.Close()
 	for part := range parts {
-		if _, err := f.WriteAt(part, int64(size)); err != nil {
+		if err := j.awaitWrite(f.WriteAt, part, int64(size)); err != nil {
 			return 0, explain("write", j.path(name), err)
 		}
 		size += len(part)

@@ -61,3 +61,30 @@ func (j *Journal) openFile(name string) (File, error) {
 	}
 	return f, nil
 }
+
+// awaitWrite is await for a write.
+func (j *Journal) awaitWrite(write func([]byte, int64) (int, error), b []byte, offset int64) error {
+	return j.await(func() error {
+		_, err := write(b, offset)
+		return err
+	})
+}
+
+// A directWriter is a File that can also write without its mapped memory. The segments of a [Dir] implement it.
+type directWriter interface {
+	writeDirectly(b []byte, offset int64) (int, error)
+}
+
+// writeSegment writes to the latest segment.
+func (j *Journal) writeSegment(b []byte, offset int64) (err error) {
+	if j.AwaitsWrites {
+		if f, ok := j.file.(directWriter); ok {
+			if err = j.awaitWrite(f.writeDirectly, b, offset); err != nil {
+				j.buffer = nil // a call that hangs may still read it
+			}
+			return err
+		}
+	}
+	_, err = j.file.WriteAt(b, offset)
+	return err
+}

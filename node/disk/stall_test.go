@@ -45,3 +45,32 @@ func TestAppendDuringCompaction(t *testing.T) {
 		time.Sleep(time.Minute) // the snapshot is complete
 	})
 }
+
+// A frozenFile is a segment whose writes hang for an hour.
+type frozenFile struct{ File }
+
+func (f frozenFile) writeDirectly(b []byte, offset int64) (int, error) {
+	time.Sleep(time.Hour)
+	return f.WriteAt(b, offset)
+}
+
+// With AwaitsWrites, a write that hangs has the limits of a sync. If it ends after all, it stores its own record.
+func TestHangingWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := new(Memory)
+		j, _ := mustOpen(t, fs)
+		fill(t, j, 1, 18) // the next two records fit into the buffer
+		var warned time.Duration
+		j.AwaitsWrites, j.file, j.OnStall = true, frozenFile{j.file}, func(d time.Duration) { warned = d }
+		began := time.Now()
+		err := j.Append(numberRecord('+', 19))
+		_ = j.Append(numberRecord('+', 20))
+		if !errors.Is(err, errHangs) || !errors.Is(j.Close(), errHangs) || warned != stallDelay || time.Since(began) != j.Timeout {
+			t.Errorf("after %v and a warning after %v, the error is %v", time.Since(began), warned, err)
+		}
+		time.Sleep(time.Hour)
+		if _, count := mustOpen(t, fs); count != 19 {
+			t.Errorf("the count is %d", count)
+		}
+	})
+}

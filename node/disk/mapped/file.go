@@ -8,6 +8,7 @@ package mapped
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"syscall"
@@ -102,11 +103,19 @@ func (m *File) WriteAt(b []byte, offset int64) (int, error) {
 	if end <= len(m.bytes) && Guard(func() { copy(m.bytes[offset:], b) }) {
 		return len(b), nil
 	}
-	// A fault does not tell its cause, but a plain write does. Only in a shortened file would this write hide a loss.
-	switch info, err := m.file.Stat(); {
+	return m.WriteDirectly(b, offset) // a fault does not tell its cause, but a system call does
+}
+
+// WriteDirectly is like WriteAt, but always uses system calls.
+func (m *File) WriteDirectly(b []byte, offset int64) (int, error) {
+	if err := m.Room(int(offset) + len(b)); err != nil {
+		return 0, err
+	}
+	// In a shortened file, the write would hide a loss. Stat would tell the size, too, but would slow the next sync.
+	switch size, err := m.file.Seek(0, io.SeekEnd); {
 	case err != nil:
 		return 0, err
-	case info.Size() < int64(m.size):
+	case size < int64(m.size):
 		return 0, fmt.Errorf("%w, because another program has shortened the file", syscall.EIO)
 	}
 	return m.file.WriteAt(b, offset)
