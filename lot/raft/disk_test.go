@@ -224,6 +224,49 @@ func TestDiskOfOtherGroup(t *testing.T) {
 	})
 }
 
+// A process with the disk of an older group that no user has changed joins the running group, also after its next restart.
+func TestUnchangedDiskOfOtherGroup(t *testing.T) {
+	playWithDisks(t, 10, func(w *world) {
+		w.startGroup(3)
+		old := w.living()
+		for _, p := range old {
+			w.kill(p)
+		}
+		w.startGroup(3)
+		w.enter(w.leader(), "1")
+		var back []*proc
+		for _, p := range old[:1+w.rng.IntN(3)] {
+			back = append(back, w.restart(p))
+		}
+		w.runUntil(10*time.Second, "one group of all", w.isOneGroup)
+		for _, p := range back {
+			w.kill(p)
+			p = w.restart(p)
+			w.runUntil(10*time.Second, "the running lot", func() bool { return w.isOneGroup() && p.state.list() == "1" })
+		}
+	})
+}
+
+// A process that has missed all changes of its group stays in it, because a peer with these changes needs its vote.
+func TestUnchangedDiskOfChangedGroup(t *testing.T) {
+	playWithDisks(t, 10, func(w *world) {
+		w.startGroup(3)
+		w.run(time.Second)
+		behind, ahead := w.follower(), w.leader()
+		w.kill(behind)
+		w.enter(ahead, "1")
+		for _, p := range w.living() {
+			w.kill(p)
+		}
+		behind = w.restart(behind)
+		own := Peer{ID: ahead.id, Group: ahead.group, HasDisk: true, IsRecovering: true}
+		w.step(behind, Input{Peers: []Peer{own, {ID: 1, Group: 1, HasServed: true, IsUnchanged: true}}})
+		if behind.group != ahead.group || behind.Err() != nil {
+			w.fail("the process has left its group, or has stopped: %v", behind.Err())
+		}
+	})
+}
+
 // A process stops if somebody has replaced its disk by an older copy.
 func TestOldCopyOfDisk(t *testing.T) {
 	playWithDisks(t, 5, func(w *world) {

@@ -67,14 +67,22 @@ func (m *GroupMember) yieldToOtherGroup() {
 // dissolve carries out the entry that ends this group, unless a user's change came first.
 func (m *GroupMember) dissolve() { m.isDissolved = m.isDissolved || !m.hasUserChange }
 
-// checkRecovery stops this member if it has just recovered a log, and meets another group that accepts commands. Then
-// the user has probably started this member with an old disk, whose log must not replace that of the running group. But
-// if users have changed only this log, the member stays, and the other group dissolves.
+// checkRecovery decides what this member does if it has just recovered a log, and meets another group that accepts
+// commands. Then the user has probably started it with an old disk, whose log must not replace that of the running group.
+//
+// If users have changed neither its log nor that of a peer in its group, it leaves its group, and so joins the other one:
+// no confirmed change rests on its log. If users have changed only its own group, it stays, and the other group
+// dissolves. If they have changed both, it stops.
 func (m *GroupMember) checkRecovery() {
 	if !m.isRecovering || !m.hasServed || slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && p.Group == m.group }) {
 		return
 	}
-	if slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && (!p.IsUnchanged || m.isUnchanged()) }) {
+	isUnchanged := m.isUnchanged() && !slices.ContainsFunc(m.peers, func(p Peer) bool { return p.Group == m.group && !p.IsUnchanged })
+	switch {
+	case !slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed }):
+	case isUnchanged:
+		m.leaveGroup()
+	case slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && !p.IsUnchanged }):
 		m.err = ErrOtherGroup
 	}
 }
