@@ -39,19 +39,37 @@ func Author(node, seed string) lot.Host {
 // Two nodes that load the same vehicles at the same time make identical changes. So every vehicle is in the lot once.
 // The caller must have checked that the vehicles are valid, and that their plates differ.
 func Load(l *replica.Store, vehicles []lot.Vehicle) []crdt.Mutation {
-	return l.Update(func(d *crdt.Document) []crdt.Mutation {
-		var missing []*lot.Vehicle
-		for i := range vehicles {
-			if v := &vehicles[i]; !d.In(v.Plate) {
-				missing = append(missing, v)
-			}
+	return l.Update(prepareLoad(l, vehicles))
+}
+
+// prepareLoad does most of the work of Load without the lock, so commands and gates go on meanwhile. The result adds all
+// vehicles in one step, because a node that began the same load with a part of them would make other changes for the rest.
+func prepareLoad(l *replica.Store, vehicles []lot.Vehicle) func(*crdt.Document) []crdt.Mutation {
+	var missing []*lot.Vehicle
+	var seen crdt.Version
+	l.View(func(d *crdt.Document) { missing, seen = missingVehicles(d, vehicles), d.Version() })
+	ms := loadingChanges(seen, slices.Clone(missing))
+	return func(d *crdt.Document) []crdt.Mutation {
+		now := missingVehicles(d, vehicles)
+		if !slices.Equal(now, missing) || slices.ContainsFunc(ms, func(m crdt.Mutation) bool { return d.Has(m.Dot) }) {
+			ms = loadingChanges(d.Version(), now) // one of the vehicles has come or gone meanwhile
 		}
-		ms := loadingChanges(d, missing)
 		for _, m := range ms {
 			d.Join(m)
 		}
 		return ms
-	})
+	}
+}
+
+// missingVehicles returns those of the vehicles that are not in the lot.
+func missingVehicles(d *crdt.Document, vehicles []lot.Vehicle) []*lot.Vehicle {
+	missing := make([]*lot.Vehicle, 0, len(vehicles))
+	for i := range vehicles {
+		if v := &vehicles[i]; !d.In(v.Plate) {
+			missing = append(missing, v)
+		}
+	}
+	return missing
 }
 
 // changesPerWait is how many changes of a load other nodes must fetch in the time that a write waits for acks.
@@ -83,8 +101,8 @@ func countEntriesOf(node string, entries []lot.Entry) (count uint64) {
 }
 
 // loadingChanges returns a change for each entry of the vehicles. No change supersedes another one, so conflicting
-// entries stay in conflict.
-func loadingChanges(d *crdt.Document, vehicles []*lot.Vehicle) (ms []crdt.Mutation) {
+// entries stay in conflict. seen is the version of the lot.
+func loadingChanges(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutation) {
 	slices.SortFunc(vehicles, func(a, b *lot.Vehicle) int { return cmp.Compare(a.Plate, b.Plate) })
 	ms = make([]crdt.Mutation, 0, len(vehicles))
 	seed := fnv.New64a()
@@ -114,7 +132,7 @@ func loadingChanges(d *crdt.Document, vehicles []*lot.Vehicle) (ms []crdt.Mutati
 		}
 		return cmp.Compare(a.Plate, b.Plate)
 	})
-	seen, authors := d.Version(), make(map[authorKey]crdt.Replica)
+	authors := make(map[authorKey]crdt.Replica)
 	made := make(map[crdt.Replica]uint64)
 	for i := range ms {
 		m := &ms[i]

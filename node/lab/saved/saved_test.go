@@ -71,6 +71,38 @@ func TestSameLotIsLoadedAgain(t *testing.T) {
 	}
 }
 
+// The lot changes while a load prepares its changes. The load adds exactly the vehicles that are missing afterwards.
+func TestChangesDuringLoad(t *testing.T) {
+	entry := lot.Entry{Gate: 1, Node: "moe", Since: time.UnixMilli(1_700_000_000_000)}
+	saved := []lot.Vehicle{{Plate: "B", Entry: entry}, {Plate: "A", Entry: entry}}
+	track := func(l *replica.Store, ms ...lot.Movement) {
+		if _, err := l.Record(t.Context(), lot.Request{Movements: ms}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name, c := range map[string]struct {
+		meanwhile func(*replica.Store)
+		want      int
+	}{
+		"an entry":      {func(l *replica.Store) { track(l, lot.Movement{Plate: "A", Gate: 2}) }, 1},
+		"the same load": {func(l *replica.Store) { Load(l, saved) }, 0},
+		"the same load, and exits": {func(l *replica.Store) {
+			Load(l, saved)
+			track(l, lot.Movement{Plate: "A", Gate: 2, Out: true}, lot.Movement{Plate: "B", Gate: 2, Out: true})
+		}, 2},
+	} {
+		l := newLedger("larry")
+		if _, err := l.Record(t.Context(), lot.Request{Settings: []lot.Setting{{Name: "gates", Value: 2}}}); err != nil {
+			t.Fatal(err)
+		}
+		load := prepareLoad(l, saved)
+		c.meanwhile(l)
+		if ms := l.Update(load); len(ms) != c.want || l.Spaces().Taken != len(saved) {
+			t.Errorf("after %s, the load makes %d changes, and the lot has %d vehicles", name, len(ms), l.Spaces().Taken)
+		}
+	}
+}
+
 // Another node needs five seconds to fetch the changes. A large load waits for it, and a small one does not.
 func TestLargeLoadWaitsLongerForAcks(t *testing.T) {
 	for count, isConfirmed := range map[int]bool{10: false, changesPerWait: false, 2 * changesPerWait: true} {
