@@ -17,7 +17,8 @@ func TestLastServiceLogsLoss(t *testing.T) {
 	}
 	h.open(24, "attach", "gary", "-c", "await members 1").expectExit(0)
 	gary.terminate()
-	const want = "gary was the last node, so the lot with 1 vehicle is gone; --data DIR or save FILE keeps a lot"
+	const want = "gary was the last node, so the lot with 1 vehicle is gone; --data DIR or save FILE keeps a lot, " +
+		"and gary cannot know whether another node has saved this one"
 	if level := gary.awaitLog(want, "level"); level != "WARN" {
 		t.Errorf("the level is %s", level)
 	}

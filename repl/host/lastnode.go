@@ -37,5 +37,9 @@ func (h *Node) LossLine() string {
 	if len(failed) > 0 {
 		line += fmt.Sprintf(", unless a failed node (%s) still runs", abbreviateNames(failed))
 	}
-	return line + "; --data DIR or save FILE keeps a lot"
+	line += "; --data DIR or save FILE keeps a lot"
+	if len(h.Members()) > 1 {
+		line += fmt.Sprintf(", and %s cannot know whether another node has saved this one", h.Name())
+	}
+	return line
 }
