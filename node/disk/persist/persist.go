@@ -47,7 +47,8 @@ type Ledger struct {
 	journal     *disk.Journal
 	// lacksState means that the journal lacks a whole state that the replica has merged from another node. Only a new
 	// snapshot brings the changes in this state to the disk.
-	lacksState atomic.Bool
+	lacksState      atomic.Bool
+	hasReadVehicles bool // Recover has found vehicles in the journal
 }
 
 // New returns a ledger that wraps p.Ledger. The caller must call Recover and then Start, before the node runs.
@@ -61,6 +62,7 @@ func (l *Ledger) Recover(records []disk.Record) (err error) {
 		if records, err = joinSnapshot(d, records); err == nil {
 			err = joinDeltas(d, records)
 		}
+		l.hasReadVehicles = d.Taken() > 0
 	})
 	return err
 }

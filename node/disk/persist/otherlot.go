@@ -1,0 +1,47 @@
+package persist
+
+import (
+	"context"
+	"errors"
+	"maps"
+
+	"parking/lot/crdt"
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node/core/replicate"
+)
+
+// PullWith implements join.Puller. A directory knows its cluster only by name, so it may have the lot of another
+// cluster. PullWith tells the user if the vehicles from the disk mix with those of such a lot.
+func (l *Ledger) PullWith(ctx context.Context, client wireconnect.PeerClient, name string) error {
+	isOtherLot := l.hasReadVehicles && l.sharesNoChange(ctx, client, name)
+	before := l.vehicleDigest()
+	err := l.Ledger.PullWith(ctx, client, name)
+	if isOtherLot && l.vehicleDigest() != before { // a new node that has started first has another lot, too, but an empty one
+		l.bus.NoticeOnce("other lot", "%s has another lot than the one that %s keeps, and the two have merged, with the vehicles of both; "+
+			"if this is a mistake, track_exit removes a vehicle, and a --cluster for each lot keeps them apart", l.journal.FS, name)
+	}
+	return err
+}
+
+// errHasVersion ends a pull after the first part of its answer.
+var errHasVersion = errors.New("the rest of the answer is not needed")
+
+// sharesNoChange reports whether another node has none of the changes that this one has. Two replicas of one lot share
+// at least its first settings. After an error, it returns false.
+func (l *Ledger) sharesNoChange(ctx context.Context, client wireconnect.PeerClient, name string) (isDisjoint bool) {
+	digest, ours := l.replica.DigestAndVersion()
+	req := &wire.PullRequest{Schema: wire.Schema, Digest: digest[:], Version: crdt.EncodeVersion(ours), News: true}
+	_ = replicate.Stream(ctx, client, name, req, func(c *wire.PullChunk) error {
+		if theirs, err := crdt.DecodeVersion(c.GetVersion()); err == nil && c.GetVersion() != nil {
+			isDisjoint = len(maps.Collect(ours.Meet(theirs).Seen())) == 0
+		}
+		return errHasVersion
+	})
+	return isDisjoint
+}
+
+func (l *Ledger) vehicleDigest() (digest crdt.Digest) {
+	l.replica.View(func(d *crdt.Document) { digest = d.VehicleDigest() })
+	return digest
+}
