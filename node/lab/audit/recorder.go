@@ -17,6 +17,10 @@ import (
 // heartbeat is the interval at which a node records in its history that it still runs.
 const heartbeat = 50 * time.Millisecond
 
+// A booted archive knows the boot of its computer, by which a verdict tells a power cut from the death of a process.
+// history.Dir implements it.
+type booted interface{ Boot() string }
+
 // OpenHistory begins this node's history in the archive, and writes all events on the bus into it.
 // If there is no archive, or if it fails, the node runs without a history. Verdicts then say that
 // this history is missing.
@@ -71,6 +75,9 @@ func (a *Auditor) Close() { _ = a.History.Close() }
 // connect this history with the histories of the processes that made them.
 func (a *Auditor) recordRecovery() {
 	a.History.Add(history.Record{Kind: history.Member, Host: a.Self, Text: a.Data})
+	if computer, ok := a.Archive.(booted); ok {
+		a.History.Add(history.Booted(a.Self, computer.Boot()))
+	}
 	for replica, set := range a.Ledger.Version().Seen() {
 		for _, span := range set {
 			a.History.Add(history.Record{Kind: history.Saw, Host: replica.Host(), First: span.First, Last: span.Last})

@@ -72,3 +72,10 @@ func TestTheLatestSegmentsAreKept(t *testing.T) {
 		t.Errorf("%v on the disk, %v; want numbers 3 and 4", left, err)
 	}
 }
+
+func TestBoot(t *testing.T) {
+	boot := NewDir(t.TempDir(), "parking").Boot()
+	if r := Booted(lot.Host{Node: "larry"}, boot); boot == "" || BootIn(&r) != boot || NewDir(t.TempDir(), "garage").Boot() != boot {
+		t.Errorf("the boot is %q", boot)
+	}
+}

@@ -74,6 +74,22 @@ const (
 // ignoredStatus begins the Text of a record of the kind Member from which earlier versions of parking conclude nothing.
 const ignoredStatus = "alive, "
 
+// bootStatus begins the Text of the record that Booted returns.
+const bootStatus = ignoredStatus + "boot "
+
+// Booted returns the record in which a process with a disk names the boot of its computer: see [Dir.Boot].
+func Booted(self lot.Host, boot string) Record {
+	return Record{Kind: Member, Host: self, Text: bootStatus + boot}
+}
+
+// BootIn returns the boot in a record from Booted, and "" for other records.
+func BootIn(r *Record) string {
+	if boot, ok := strings.CutPrefix(r.Text, bootStatus); ok && r.Kind == Member {
+		return boot
+	}
+	return ""
+}
+
 // LoadedEntry returns the record that precedes the exit of a loaded vehicle, because no log has the entry of this vehicle.
 func LoadedEntry(at time.Time, entry lot.ChangeID, p lot.Plate) Record {
 	return Record{Kind: Member, Real: at, Host: entry.Host, Text: fmt.Sprintf("%s%d is %s", ignoredStatus, entry.Seq, p)}

@@ -157,7 +157,7 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 	case s.HasMajority:
 		why = " when a majority had the change, but no node has it now"
 	case withDisk != nil && withDisk.state != nil && s.isOptimistic():
-		why = fmt.Sprintf(", but %s has not found the change on its disk", withDisk.Node)
+		level, why = s.judgeLossOnDisk(maker, r.Real)
 	case withDisk != nil:
 		level, why = Inconclusive, ", and only a disk has the change now; start the other nodes again, and ask again"
 	case len(dead) > 1:

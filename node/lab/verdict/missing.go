@@ -29,6 +29,9 @@ func (s *session) findMissing() {
 		if h := s.completeSince; h > 0 && h < math.MaxUint64 {
 			text += " before " + formatTime(time.UnixMilli(int64(h>>16))) // the upper bits of a stamp are the time in milliseconds
 		}
+		if s.hasOutlivedHistory() {
+			text += "; the lot on disk has outlived a history, as after a reboot"
+		}
 		parts = append(parts, text)
 	}
 	if lacksLoad {

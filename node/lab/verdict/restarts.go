@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -26,6 +27,46 @@ func (s *session) lastWithSameDisk(p *process) *process {
 		}
 	}
 	return last
+}
+
+// A power cut may take the changes that "crdt" has not synced: those of the last second, or more while a sync hangs.
+const (
+	unsyncedTime    = time.Second
+	maxUnsyncedTime = unsyncedTime + time.Minute // then the node ends
+)
+
+// mayHaveLostPower reports whether p has ended without leaving, and its computer has booted before the next process of
+// the node began.
+func (s *session) mayHaveLostPower(p *process) bool {
+	var next *process
+	for _, o := range s.withHistory {
+		if o.Node == p.Node && o.history.From.After(p.history.From) && (next == nil || o.history.From.Before(next.history.From)) {
+			next = o
+		}
+	}
+	return !p.hasLeft && next != nil && p.boot != "" && next.boot != "" && p.boot != next.boot
+}
+
+// judgeLossOnDisk judges a change that maker has acknowledged at the given time under "crdt", and that a later process
+// has not found on its disk.
+func (s *session) judgeLossOnDisk(maker *process, acknowledged time.Time) (level Level, why string) {
+	switch age := maker.history.LastSeen.Sub(acknowledged); {
+	case !s.mayHaveLostPower(maker) || age > maxUnsyncedTime:
+		return Broken, fmt.Sprintf(", but %s has not found the change on its disk", maker.Node)
+	case age > unsyncedTime:
+		return Inconclusive, fmt.Sprintf(", but the computer of %s went down %s later, and a slow sync may have lost the change",
+			maker.Node, formatDuration(age))
+	}
+	return Allowed, fmt.Sprintf(", but the computer of %s went down before the next sync", maker.Node)
+}
+
+// hasOutlivedHistory reports whether the lot on disk has changes of an ended process whose history is gone.
+func (s *session) hasOutlivedHistory() bool {
+	return slices.ContainsFunc(s.processes, func(p *process) bool {
+		isSuccessor := func(o *process) bool { return o.Node == p.Node && o.data == history.RecoveredData }
+		return p.history == nil && p.isMentioned && p.state == nil && !p.unreached &&
+			slices.ContainsFunc(s.withHistory, isSuccessor)
+	})
 }
 
 // minorityTimes returns the periods in which so many nodes were dead that a replicated log may have lacked a majority

@@ -62,6 +62,7 @@ type process struct {
 	lacksChanges    bool                   // other processes have seen changes by this one that its history does not describe
 	isMentioned     bool                   // some process has seen a change by this process
 	data            string                 // history.CreatedData or history.RecoveredData; empty if the process had the lot only in memory
+	boot            string                 // see history.Booted; empty if unknown
 	hasRunGates     bool
 	hasLeft         bool // a user has stopped the process
 	hasDecisions    bool // the history has a refusal, or an entry through a gate
@@ -188,6 +189,7 @@ func (s *session) readHistory(p *process) bool {
 		case history.Ended:
 			p.hasLeft = r.Text == "left"
 		case history.Member:
+			p.boot = cmp.Or(history.BootIn(r), p.boot)
 			if p.data = cmp.Or(r.Data(), p.data); len(s.processes) < maxProcesses {
 				s.process(r.Host)
 			}
