@@ -20,6 +20,7 @@ import (
 	"parking/node/disk"
 	"parking/node/event"
 	"parking/node/internal/private"
+	"parking/node/lab/history"
 	"parking/node/lab/verdict"
 )
 
@@ -199,6 +200,108 @@ func TestNoticeOfVoterWithoutDisk(t *testing.T) {
 		l.start("harry", func(c *node.Config) { c.Data = nil })
 		if l.settled(10 * time.Second); notices.count("without --data") != 1 || notices.count("harry runs") != 1 {
 			t.Errorf("the notices are %q", notices.all)
+		}
+	})
+}
+
+// Under "crdt", a node says that its directory has the lot of another cluster with the same name. It says nothing if
+// the running lot is its own, or has no vehicles.
+func TestNoticeOfOtherLot(t *testing.T) {
+	for running, want := range map[string]int{"its own": 0, "empty": 0, "another": 1} {
+		t.Run(running, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				d := l.addDisks(node.Ledger, 0)
+				mustEnter(t, d.startAll("larry", "gary")[0], "OLD 1")
+				d.settled(10 * time.Second)
+				d.endAll(d.kill, "larry", "gary")
+				if running != "its own" {
+					delete(d.byName, "gary")
+				}
+				if gary := d.start("gary"); running != "empty" {
+					mustEnter(t, gary, "NEW 1")
+				}
+				var notices *logLines
+				l.beforeRun = func(n *testNode) { notices = noticesOf(n) }
+				for _, want := range []int{want, 0} { // after the merge, the lot is its own
+					if d.startAll("larry"); notices.count("has another lot than the one that gary keeps") != want {
+						t.Errorf("the notices are %q", notices.all)
+					}
+					d.endAll(d.kill, "larry")
+					mustEnter(t, d.get("gary"), lot.Plate(fmt.Sprint("LATER ", time.Now().UnixMilli()%1e6)))
+				}
+			})
+		})
+	}
+}
+
+// Under "raft", a node whose directory has a lot that no user has changed joins the running lot.
+func TestUnchangedLotOnDiskJoins(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		d := l.addDisks(node.RaftLedger, 0)
+		d.startAll("larry", "moe")
+		d.endAll(d.kill, "larry", "moe")
+		mustEnter(t, d.startAll("gary", "harry")[0], "ABC 123")
+		for range 2 {
+			larry := d.startAll("larry")[0]
+			d.eventually(10*time.Second, "larry votes", func() bool { return larry.Status().Group.IsVoter && larry.Read().Spaces.Taken == 1 })
+			d.endAll(d.kill, "larry")
+		}
+	})
+}
+
+// Under "crdt", a power cut may take the last second. The verdict knows of it by the boot of the computer.
+func TestVerdictAfterPowerCut(t *testing.T) {
+	for _, c := range []struct {
+		boot string        // of the second process
+		age  time.Duration // of the lost change
+		want verdict.Level
+	}{
+		{"second", 0, verdict.Allowed},
+		{"second", 10 * time.Second, verdict.Inconclusive},
+		{"second", 2 * time.Minute, verdict.Broken},
+		{"first", 0, verdict.Broken},
+		{"", 0, verdict.Broken},
+	} {
+		t.Run(fmt.Sprint(c.boot, " ", c.age), func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				d := l.addDisks(node.Ledger, 0)
+				in := func(boot string) func(*node.Config) {
+					return func(c *node.Config) { c.History = bootedArchive{c.History, boot} }
+				}
+				larry := d.start("larry", in("first"))
+				time.Sleep(time.Second)
+				synced := d.byName["larry"].AfterKill()
+				mustEnter(t, larry, "ABC 123")
+				time.Sleep(c.age)
+				d.endAll(d.kill, "larry")
+				d.byName["larry"] = synced
+				checks := d.verdict(d.start("larry", in(c.boot))).Checks
+				lost := checks[slices.IndexFunc(checks, func(c verdict.Check) bool { return c.Name == "lost" })]
+				if lost.Worst() != c.want {
+					t.Errorf("the check is %+v", lost)
+				}
+			})
+		})
+	}
+}
+
+// A bootedArchive is the archive of a computer that knows its boot.
+type bootedArchive struct {
+	history.Archive
+	boot string
+}
+
+func (a bootedArchive) Boot() string { return a.boot }
+
+// After a reboot has removed the histories, the verdict says why it lacks them.
+func TestVerdictAfterReboot(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		d := l.addDisks(node.Ledger, 0)
+		mustEnter(t, d.start("larry"), "ABC 123")
+		d.endAll(d.kill, "larry")
+		r := d.verdict(d.start("larry", func(c *node.Config) { c.History = new(history.Memory) }))
+		if r.Outcome != verdict.Inconclusive || !strings.Contains(fmt.Sprint(r.Checks), "the lot on disk has outlived a history") {
+			t.Errorf("the verdict is %+v", r)
 		}
 	})
 }
