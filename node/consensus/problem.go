@@ -179,10 +179,6 @@ func (l *Ledger) slowLink() string {
 func (l *Ledger) explainStop(err error) error {
 	self, dir, keeper := l.Self.Node, l.Journal.FS, l.network.findLotKeeper()
 	switch {
-	case errors.Is(err, raft.ErrOtherGroup) && l.loop.Status().Self.IsUnchanged:
-		return fmt.Errorf("%s has another lot than the one that %s keeps, and nobody has changed it; "+
-			"give --data another directory so that %s can join",
-			dir, keeper, self)
 	case errors.Is(err, raft.ErrOtherGroup):
 		return fmt.Errorf("%s has another lot than the one that %s keeps, and users have changed both; "+
 			"to go on with the lot of %s, type save FILE at %[2]s, end all nodes, "+

@@ -130,7 +130,7 @@ func (n *Node) initJoiner() {
 		Ledger:      n.Ledger,
 		Kind:        n.Ledger.Kind(),
 		Profile:     cmp.Or(n.cfg.Profile, member.Laptop),
-		HasPackets:  n.Mux.HasPackets,
+		HasPackets:  func() bool { return n.Agent.HasPackets() }, // Run makes the agent
 		Gates:       n.Controller,
 		Life:        n.Life,
 		Bus:         n.Bus,

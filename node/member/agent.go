@@ -29,16 +29,17 @@ const (
 
 // An Agent is a running Serf agent.
 type Agent struct {
-	serf     *serf.Serf
-	gossip   *gossiper
-	routes   *routeTracker
-	lists    *comparer
-	keys     *memberlist.Keyring
-	events   chan []byte
-	deaths   chan Death
-	changes  chan struct{}
-	done     chan struct{}
-	joinLock chan struct{} // holds a value while a join is running
+	transport *startupTransport
+	serf      *serf.Serf
+	gossip    *gossiper
+	routes    *routeTracker
+	lists     *comparer
+	keys      *memberlist.Keyring
+	events    chan []byte
+	deaths    chan Death
+	changes   chan struct{}
+	done      chan struct{}
+	joinLock  chan struct{} // holds a value while a join is running
 }
 
 // New starts an agent that does not know other members yet. Close ends it.
@@ -60,11 +61,11 @@ func New(cfg Config) (*Agent, error) {
 	a.lists = &comparer{agent: a, differing: make(chan string, 1)}
 	conf := cfg.serf()
 	// A message from another member passes memberlist, the gossiper, the routeTracker and Serf, in this order.
-	transport := newStartupTransport(cfg.Transport, func() {
+	a.transport = newStartupTransport(cfg.Transport, func() {
 		a.routes.Delegate, conf.MemberlistConfig.Delegate = conf.MemberlistConfig.Delegate, a.gossip
 	})
 	conf.MemberlistConfig.Ping = a.lists
-	conf.MemberlistConfig.Transport = transport
+	conf.MemberlistConfig.Transport = a.transport
 	conf.MemberlistConfig.Keyring = keys
 	incoming := make(chan serf.Event, 512)
 	conf.EventCh = incoming
@@ -72,7 +73,7 @@ func New(cfg Config) (*Agent, error) {
 		return nil, err
 	}
 	a.gossip.list = a.serf.Memberlist()
-	transport.open()
+	a.transport.open()
 	go func() {
 		defer close(a.done)
 		var running sync.WaitGroup
@@ -136,6 +137,9 @@ func (a *Agent) send(event string, payload []byte) error {
 	a.gossip.sendSoon(len(payload))
 	return nil
 }
+
+// HasPackets reports whether the agent has received a UDP packet.
+func (a *Agent) HasPackets() bool { return a.transport.waits.Load() > 1 }
 
 // QueueDepth returns the number of events in Serf's send queue.
 func (a *Agent) QueueDepth() int {

@@ -43,7 +43,6 @@ type Mux struct {
 	setClosed    context.CancelFunc
 
 	packetBytes, gossipBytes, streamBytes atomic.Uint64 // see Traffic
-	packetWaits                           atomic.Uint64 // the number of calls of PacketCh
 }
 
 // Traffic has the numbers of bytes that a node has sent so far.
@@ -76,15 +75,6 @@ func (m *Mux) WriteToAddress(b []byte, addr Address) (time.Time, error) {
 	m.packetBytes.Add(uint64(len(b)))
 	return m.Transport.WriteToAddress(b, addr)
 }
-
-// PacketCh returns the packets for this node's agent. Memberlist calls it before it receives each packet.
-func (m *Mux) PacketCh() <-chan *Packet {
-	m.packetWaits.Add(1)
-	return m.Transport.PacketCh()
-}
-
-// HasPackets reports whether the agent has received a packet.
-func (m *Mux) HasPackets() bool { return m.packetWaits.Load() > 1 }
 
 // DialAddressTimeout opens a stream from this node's agent to the agent at addr.
 func (m *Mux) DialAddressTimeout(addr Address, timeout time.Duration) (net.Conn, error) {
@@ -202,6 +192,7 @@ type startupTransport struct {
 	opened    chan struct{}
 	open      func()
 	configure func()
+	waits     atomic.Uint64 // the number of calls of PacketCh
 }
 
 // newStartupTransport returns a transport that delivers nothing before open. It calls configure once, after Serf has
@@ -226,6 +217,7 @@ func (t *startupTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int,
 // PacketCh blocks until open is called. Memberlist calls PacketCh before it receives each packet.
 func (t *startupTransport) PacketCh() <-chan *Packet {
 	<-t.opened
+	t.waits.Add(1)
 	return t.Transport.PacketCh()
 }
 

@@ -109,7 +109,7 @@ type Config struct {
 	Ledger      Puller
 	Kind        string // the kind of ledger, which is the same on all nodes of a cluster
 	Profile     member.Profile
-	HasPackets  func() bool // member.Mux.HasPackets; nil: the joiner does not check that UDP arrives
+	HasPackets  func() bool // member.Agent.HasPackets; nil: the joiner does not check that UDP arrives
 	Gates       Gates
 	Life        *lifecycle.Lifecycle
 	Bus         *event.Bus
