@@ -10,7 +10,9 @@ import (
 
 // If set ack answers ok without a warning, the next change works. Otherwise the user learns at once why it cannot.
 func TestAckThatIsAcceptedWorks(t *testing.T) {
-	hasCode := func(err error, code lot.Code) bool { return err == nil && code == "" || err != nil && lot.CodeOf(err) == code }
+	hasCode := func(err error, code lot.Code) bool {
+		return err == nil && code == "" || err != nil && lot.CodeOf(err) == code
+	}
 	for _, c := range []struct {
 		ledger, line, says string
 		code               lot.Code // of set ack
