@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -120,6 +121,9 @@ func (p paths) readEntry() (LiveNode, error) {
 	if err != nil {
 		return LiveNode{}, err
 	}
+	if !hasSameOwner(p.entry, p.socket) {
+		return LiveNode{}, fmt.Errorf("%s belongs to another user", p.socket)
+	}
 	e, err := decodeEntry(p.stem, data)
 	e.Socket = p.socket
 	return e, err
@@ -134,7 +138,7 @@ func readNumber(path string, bits int) (int, error) {
 	return parseNumber(strings.TrimSuffix(string(data), "\n"), bits)
 }
 
-// readFile reads a small regular file. It does not follow a symbolic link, and does not block.
+// readFile reads a small regular file of this user. It does not follow a symbolic link, and does not block.
 func readFile(path string) ([]byte, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -148,6 +152,9 @@ func readFile(path string) ([]byte, error) {
 	if !info.Mode().IsRegular() || info.Size() > maxFileSize {
 		return nil, fmt.Errorf("%s is not a small regular file", path)
 	}
+	if err := checkOwner(path, info); err != nil {
+		return nil, err
+	}
 	return io.ReadAll(io.LimitReader(f, maxFileSize))
 }
 
@@ -155,9 +162,17 @@ func readFile(path string) ([]byte, error) {
 // caller must lock the directory first. ReplaceFile does not wait for the disk, because the file is of little use after
 // a crash of the system.
 func ReplaceFile(path, temp string, data []byte) error {
-	_ = os.Remove(temp) // a killed process may have left this file, or another program may have put a link there
 	// An interrupted close may have lost the data, so the whole write is repeated.
-	err := mapped.Retry(func() error { return os.WriteFile(temp, data, 0o600) })
+	err := mapped.Retry(func() error {
+		_ = os.Remove(temp) // a killed process may have left this file
+		// With O_EXCL, the data goes to no file or link that another user has put there.
+		f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err != nil {
+			return err
+		}
+		_, err = f.Write(data)
+		return cmp.Or(err, f.Close())
+	})
 	if err == nil {
 		err = os.Rename(temp, path)
 	}

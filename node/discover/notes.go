@@ -10,7 +10,7 @@ import (
 	"slices"
 )
 
-// notesDir is the directory of the notes, within the runtime directory. It exists only after the first note.
+// notesDir is the directory of the notes, within the runtime directory. It may be missing before the first note.
 const notesDir = "notes"
 
 // notePattern matches the name of a note, which begins with the incarnation of the process that the note is about.

@@ -26,8 +26,7 @@ var ErrRuntimeDir = errors.New("discover: unusable runtime directory")
 //   - otherwise a directory of this user in /tmp.
 //
 // The directory need not exist yet, because [ReserveName] creates it. If the directory exists but cannot be used,
-// RuntimeDir returns an error. The permissions of the directory protect the sockets in it. So no other user may read
-// the directory in /tmp. For override, the user chooses the permissions.
+// RuntimeDir returns an error. The directory in /tmp must be private. ReserveName protects any other: see [IsExposed].
 func RuntimeDir(override, xdg string) (string, error) {
 	dir := defaultDir()
 	switch {
@@ -46,11 +45,14 @@ func RuntimeDir(override, xdg string) (string, error) {
 	return dir, nil
 }
 
-// makeDir creates the runtime directory if it is missing, and checks that it can be used.
+// makeDir creates the runtime directory if it is missing, checks that it can be used, and protects it.
 func makeDir(dir string) error {
 	err := os.MkdirAll(dir, 0o700)
 	if err == nil {
 		err = checkDir(dir)
+	}
+	if err == nil {
+		err = protect(dir)
 	}
 	return runtimeDirError(err)
 }
@@ -96,15 +98,12 @@ func isUsableXDG(xdg string) bool {
 	return err == nil && filepath.IsAbs(xdg) && ownerID(info) == os.Getuid() && checkDir(xdg) == nil
 }
 
-// ownerID returns the user ID of a file's owner.
-func ownerID(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
-
 // runtimeDirError wraps err in [ErrRuntimeDir], with advice for the user. It returns nil for nil.
 func runtimeDirError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %w; set PARKING_RUNTIME_DIR to a short path of a local directory that you can write", ErrRuntimeDir, err)
+	return fmt.Errorf("%w: %w; set PARKING_RUNTIME_DIR to a short path of a local directory of your own", ErrRuntimeDir, err)
 }
 
 var (

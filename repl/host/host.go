@@ -73,6 +73,9 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if err != nil {
 		return nil, err
 	}
+	if discover.IsExposed(dir) && s.PodIP == "" { // an emptyDir is open to all, but only the pod sees it
+		note("note: another user can replace files in " + dir + "; set PARKING_RUNTIME_DIR to a directory of your own")
+	}
 	h := &Node{Program: p, settings: s, fingerprint: keys.Fingerprint(), log: log, Engine: new(repl.Engine)}
 	h.directory = &directory{Reservation: reservation, path: dir, ownID: id, notedNodes: map[discover.ID]bool{}, note: note}
 	h.directory.isDeciding = s.JoinLocal && len(s.Join) == 0
@@ -112,7 +115,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	cfg.NoFaults, cfg.Signal, cfg.Log = s.NoFaults, pauseOrResume(dir), log
 	cfg.Die = func() { p.Die(fmt.Sprintf("%s was killed: a user typed kill-node %[1]s at another node", h.Name())) }
 	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
-	histories := filepath.Join(dir, "history")
+	histories := filepath.Join(dir, discover.HistoryDir)
 	cfg.History = history.NewDir(histories, s.Cluster)
 	if h.historyLock, err = lockShared(histories); err != nil {
 		log.Warn("a cleaner of temporary directories may remove the histories of nodes that run", "err", err)

@@ -1,0 +1,34 @@
+package main
+
+import (
+	"errors"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// A node says so if it cannot protect its runtime directory, except in a pod, whose emptyDir no other user sees.
+func TestExposedRuntimeDir(t *testing.T) {
+	h := newHost(t)
+	dir := filepath.Join(h.dir, "run")
+	if err := errors.Join(os.MkdirAll(dir, 0o700), os.Chown(dir, 12345, -1)); err != nil {
+		t.Skipf("only root can give a directory away: %v", err)
+	}
+	// A pod needs a fixed port. This one is taken, so the node ends after it has reserved its name.
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	for flag, want := range map[string]bool{"--sname=larry": true, "--pod-ip=127.0.0.1": false} {
+		c := exec.Command("parking", flag, "--bind", taken.Addr().String(), "-c", "spaces")
+		c.Env = h.env
+		out, _ := c.CombinedOutput()
+		if !strings.Contains(string(out), "is in use") || strings.Contains(string(out), "another user can replace files in "+dir) != want {
+			t.Errorf("with %s: %s", flag, out)
+		}
+	}
+}

@@ -1,0 +1,76 @@
+package discover
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// HistoryDir is the directory of the nodes' histories, within the runtime directory.
+const HistoryDir = "history"
+
+var subdirs = []string{HistoryDir, notesDir}
+
+// othersWrite has the permissions with which other users can change a directory.
+const othersWrite = 0o022
+
+// protect keeps other users from replacing the files in dir, if this user owns it. In a directory that stays open, such
+// as /tmp or an emptyDir of Kubernetes, it creates the subdirectories before another user does. The files themselves are
+// private, and they stay where nodes of earlier versions look for them.
+func protect(dir string) error {
+	info, err := os.Stat(dir)
+	if err != nil {
+		return err
+	}
+	isOpen := info.Mode()&othersWrite != 0
+	for _, name := range subdirs {
+		path := filepath.Join(dir, name)
+		if isOpen {
+			_ = os.Mkdir(path, 0o700) // it may exist
+		}
+		// The nodes of another user may share dir, but they create no links and no open directories.
+		if sub, err := os.Lstat(path); err == nil && isForeign(sub) && (!sub.IsDir() || sub.Mode()&othersWrite != 0) {
+			return fmt.Errorf("%s belongs to another user", path)
+		}
+	}
+	if isOpen && ownerID(info) == os.Getuid() && info.Mode()&fs.ModeSticky == 0 {
+		_ = os.Chmod(dir, info.Mode()&^othersWrite) // after a failure, IsExposed is true
+	}
+	return nil
+}
+
+// IsExposed reports whether a user other than root can remove or replace files in dir. [ReserveName] prevents that in a
+// directory of this user, but cannot change the directory of another one.
+func IsExposed(dir string) bool {
+	for _, name := range subdirs {
+		if sub, err := os.Lstat(filepath.Join(dir, name)); err == nil && isForeign(sub) {
+			return true
+		}
+	}
+	info, err := os.Stat(dir)
+	return err == nil && (isForeign(info) || info.Mode()&othersWrite != 0 && info.Mode()&fs.ModeSticky == 0)
+}
+
+// checkOwner refuses a file that another user has put into the runtime directory. Only root uses such files, because it may
+// attach to the nodes of all users.
+func checkOwner(path string, info fs.FileInfo) error {
+	if os.Getuid() != 0 && isForeign(info) {
+		return fmt.Errorf("%s belongs to another user", path)
+	}
+	return nil
+}
+
+// hasSameOwner reports whether two files belong to one user. It is true if one of them is missing.
+func hasSameOwner(a, b string) bool {
+	first, errFirst := os.Lstat(a)
+	second, errSecond := os.Lstat(b)
+	return errFirst != nil || errSecond != nil || ownerID(first) == ownerID(second)
+}
+
+// isForeign reports whether a file belongs neither to this user nor to root.
+func isForeign(info fs.FileInfo) bool { return ownerID(info) != os.Getuid() && ownerID(info) != 0 }
+
+// ownerID returns the user ID of a file's owner.
+func ownerID(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
