@@ -19,6 +19,7 @@ func TestGreeting(t *testing.T) {
 	larry := h.open(24, "--sname", "larry", "--cookie", "it's", "--cluster", "lots")
 	larry.expect(`^parking \S+   larry 127\.0\.0\.1:\d+   cluster lots   ledger crdt$`)
 	larry.expect(`^gates 1 2 3 4 run here \(first node\)$`)
+	larry.expect(`^live page http://\S+\?key=\w+\s+its key controls all nodes: do not project it$`)
 	larry.expect(`^help lists commands; another node:\s+PARKING_RUNTIME_DIR=\S+ parking --sname gary --cookie it\\'s --cluster lots$`)
 	larry.expectPrompt("larry")
 	gary := h.open(24, "--sname", "gary", "--cookie", "it's", "--cluster", "lots")

@@ -34,6 +34,9 @@ func GreetingText(h *Node, s *settings.Settings) string {
 	}
 	if h.pageAddress != "" {
 		lines = append(lines, "live page "+h.pageAddress)
+		if s.Interactive() {
+			lines = append(lines, "  its key controls all nodes: do not project it")
+		}
 	}
 	if at, err := netip.ParseAddrPort(n.Addr()); err == nil && !at.Addr().IsLoopback() {
 		addCommand(s.Invitation(at))
