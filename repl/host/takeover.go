@@ -1,7 +1,6 @@
 package host
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,7 +19,6 @@ import (
 
 	"parking/node/core/wait"
 	"parking/node/discover"
-	"parking/repl"
 )
 
 const (
@@ -39,7 +37,8 @@ type pageRecord struct {
 	discover.ID                // the node that serves the page
 	Port        netip.AddrPort `json:"port"`
 	Key         string         `json:"key"`
-	IsStandIn   bool           `json:"standIn"` // this node has taken the page over from another one
+	Tickets     []string       `json:"tickets,omitempty"` // those by which browsers have come in
+	IsStandIn   bool           `json:"standIn"`           // this node has taken the page over from another one
 }
 
 // recordSuffix is the end of a record's file name, which begins with the port.
@@ -105,9 +104,9 @@ func readRecord(path string) (r pageRecord, touched time.Time, err error) {
 }
 
 // listen listens for browsers, as ListenUI does. If browsers still show the page of an earlier node at this port, listen
-// returns the key of that page, so that they go on with this one. If another node has taken the port over, it gives the
+// returns the record of that page, so that they go on with this one. If another node has taken the port over, it gives the
 // port back.
-func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bool) (l net.Listener, key string, err error) {
+func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bool) (l net.Listener, earlier pageRecord, err error) {
 	records := k.records()
 	// A record of this node's earlier process counts, too: its stand-in may have opened the port a moment ago.
 	standIns := slices.DeleteFunc(overlapping(records, at), func(r pageRecord) bool { return !r.IsStandIn && r.ID != k.id() })
@@ -122,13 +121,15 @@ func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bo
 		l, err = ListenUI(at, isDefault)
 	}
 	if err != nil {
-		return nil, "", err
+		return nil, earlier, err
 	}
 	for _, r := range overlapping(records, netip.MustParseAddrPort(l.Addr().String())) {
-		key = cmp.Or(key, r.Key)
+		if earlier.Key == "" {
+			earlier = r
+		}
 		_ = os.Remove(k.path(r.Port)) // otherwise a stand-in could later open an address that the user has given up
 	}
-	return l, key, nil
+	return l, earlier, nil
 }
 
 // overlapping returns the records whose listeners compete with a listener at the given address, sorted by address. Go
@@ -165,6 +166,7 @@ func (k *pageKeeper) takeOver(ctx context.Context, ended *wait.Signal) {
 				}
 				k.log.Info("this node serves the live page of a node that has ended", "ui", port)
 				p := k.newServer(l, r.Key)
+				p.InheritTickets(r.Tickets)
 				p.MarkUsed() // the browsers need a moment to connect
 				serving.Go(func() { _ = k.serve(ctx, p, true) })
 			}
@@ -201,14 +203,15 @@ func (k *pageKeeper) keepRecord(ctx context.Context, p *PageServer, isStandIn bo
 			wait.Until(ctx, opened)
 			continue
 		}
-		isWritten := r.ID == k.id()
-		if !isWritten || os.Chtimes(path, now, now) != nil {
-			if isWritten && isStandIn {
-				return
-			}
-			r.ID = k.id()
-			content, _ := json.Marshal(r)              // cannot fail
-			_ = repl.ReplaceFile(path, content, 0o600) // without a record, the page works, but nobody takes it over
+		isWritten, tickets := r.ID == k.id(), p.TakenTickets()
+		isGone := isWritten && os.Chtimes(path, now, now) != nil
+		if isGone && isStandIn {
+			return
+		}
+		if !isWritten || isGone || !slices.Equal(r.Tickets, tickets) {
+			r.ID, r.Tickets = k.id(), tickets
+			content, _ := json.Marshal(r)                        // cannot fail
+			_ = discover.ReplaceFile(path, path+".tmp", content) // without a record, the page works, but nobody takes it over
 		}
 		wait.For(ctx, recordInterval)
 	}

@@ -7,8 +7,10 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/http/cookiejar"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -151,11 +153,46 @@ func TestPageMovesOn(t *testing.T) {
 	}
 	again, _ := k.start("larry", "parking")
 	testkit.Await(k, "the record says that the page has moved", func() bool { return again.records()[port].IsStandIn })
-	l, key, err := again.listen(t.Context(), port, false)
-	if err != nil || key != "KEY" {
-		t.Fatalf("the new process of larry gets the key %q: %v", key, err)
+	l, earlier, err := again.listen(t.Context(), port, false)
+	if err != nil || earlier.Key != "KEY" {
+		t.Fatalf("the new process of larry gets the key %q: %v", earlier.Key, err)
 	}
 	_ = l.Close()
+}
+
+// A browser that came in by a ticket goes on at the node that takes the page over, which can still revoke its pass.
+func TestTicketsMoveWithPage(t *testing.T) {
+	k := newKeeperTest(t)
+	gary, _ := k.start("gary", "parking")
+	larry, endLarry := k.start("larry", "parking")
+	p, stop := k.serve(larry)
+	port := portOf(p)
+	testkit.Await(k, "larry has written a record", func() bool { return exists(larry.path(port)) })
+	ticket, err := page.RequestTicket(t.Context(), p.Address())
+	if err != nil {
+		t.Fatal(err)
+	}
+	jar, _ := cookiejar.New(nil) // cannot fail
+	status := func(address string) int {
+		answer, err := (&http.Client{Jar: jar}).Get(address)
+		if err != nil {
+			return 0
+		}
+		defer answer.Body.Close()
+		return answer.StatusCode
+	}
+	status(ticket)
+	testkit.Await(k, "the record has the ticket", func() bool { r, _, _ := readRecord(larry.path(port)); return len(r.Tickets) == 1 })
+	testkit.Await(k, "the record is younger than gary", func() bool { return os.Chtimes(larry.path(port), time.Now(), time.Now()) == nil })
+	stop()
+	endLarry()
+	var ended wait.Signal
+	k.run(func(ctx context.Context) { gary.takeOver(ctx, &ended) })
+	testkit.Await(k, "gary serves the page", func() bool { ended.Send(); return k.serverAt(port) == "gary" })
+	info := "http://" + port.String() + "/ui/info"
+	if got := []int{status(info), status(ticket), status(info)}; !slices.Equal(got, []int{200, 410, 403}) {
+		t.Errorf("the pass, the ticket and the pass again get %v", got)
+	}
 }
 
 // standIn serves a page at any free port of an IP address, in place of a node that has ended. It returns when a node that
@@ -185,13 +222,13 @@ func TestNodeReturnsWithAnySpelling(t *testing.T) {
 			gary, _ := k.start("gary", "parking")
 			port, ended := k.standIn(gary, c.before)
 			larry, _ := k.start("larry", "parking")
-			l, key, err := larry.listen(t.Context(), netip.AddrPortFrom(netip.MustParseAddr(c.after), port.Port()), false)
+			l, earlier, err := larry.listen(t.Context(), netip.AddrPortFrom(netip.MustParseAddr(c.after), port.Port()), false)
 			if err != nil {
 				t.Fatal(err)
 			}
 			_ = l.Close()
-			if key != "KEY" {
-				t.Fatalf("larry gets the key %q", key)
+			if earlier.Key != "KEY" {
+				t.Fatalf("larry gets the key %q", earlier.Key)
 			}
 			<-ended
 		})
@@ -212,13 +249,13 @@ func TestNodeReturnsBeforeTakeover(t *testing.T) {
 	stop := k.run(func(ctx context.Context) { _ = larry.serve(ctx, p, false) })
 	testkit.Await(k, "there is a record", func() bool { return gary.records()[portOf(p)].Key == "KEY" })
 	stop()
-	l, key, err := larry.listen(t.Context(), netip.AddrPortFrom(settings.Loopback, portOf(p).Port()), false)
+	l, earlier, err := larry.listen(t.Context(), netip.AddrPortFrom(settings.Loopback, portOf(p).Port()), false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	if left := gary.records(); key != "KEY" || len(left) > 0 {
-		t.Errorf("larry gets the key %q, and leaves the records %v", key, left)
+	if left := gary.records(); earlier.Key != "KEY" || len(left) > 0 {
+		t.Errorf("larry gets the key %q, and leaves the records %v", earlier.Key, left)
 	}
 }
 
@@ -239,9 +276,9 @@ func TestNodeReturnsDuringTakeover(t *testing.T) {
 		}
 		_ = standIn.Close() // as takeOver does if the record is gone
 	})
-	l, key, err := larry.listen(t.Context(), portOf(p), false)
-	if err != nil || key != "KEY" {
-		t.Fatalf("larry gets the key %q: %v", key, err)
+	l, earlier, err := larry.listen(t.Context(), portOf(p), false)
+	if err != nil || earlier.Key != "KEY" {
+		t.Fatalf("larry gets the key %q: %v", earlier.Key, err)
 	}
 	_ = l.Close()
 }
@@ -254,12 +291,12 @@ func TestStandInStays(t *testing.T) {
 			gary, _ := k.start("gary", "parking")
 			port, _ := k.standIn(gary, c.standIn)
 			larry, _ := k.start("larry", "parking")
-			l, key, err := larry.listen(t.Context(), netip.AddrPortFrom(netip.MustParseAddr(c.node), port.Port()), false)
+			l, earlier, err := larry.listen(t.Context(), netip.AddrPortFrom(netip.MustParseAddr(c.node), port.Port()), false)
 			if err == nil {
 				_ = l.Close()
 			}
-			if key != "" || !exists(gary.path(port)) {
-				t.Errorf("a node at %s takes the page with the key %q: %v", c.node, key, err)
+			if earlier.Key != "" || !exists(gary.path(port)) {
+				t.Errorf("a node at %s takes the page with the key %q: %v", c.node, earlier.Key, err)
 			}
 		})
 	}
@@ -275,8 +312,8 @@ func TestPageOfLiveNodeStays(t *testing.T) {
 	if _, _, err := gary.listen(t.Context(), portOf(p), false); err == nil || !strings.Contains(err.Error(), "in use") {
 		t.Errorf("gary listens at the port of larry: %v", err)
 	}
-	if l, key, err := gary.listen(t.Context(), portOf(p), true); err != nil || key != "" {
-		t.Errorf("the next free port has the key %q: %v", key, err)
+	if l, earlier, err := gary.listen(t.Context(), portOf(p), true); err != nil || earlier.Key != "" {
+		t.Errorf("the next free port has the key %q: %v", earlier.Key, err)
 	} else {
 		_ = l.Close()
 	}

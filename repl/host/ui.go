@@ -52,10 +52,11 @@ func (h *Node) listenPage(ctx context.Context) error {
 		p.CanRestart = h.isInLab
 		return p
 	}, h.log}
-	l, key, err := h.pages.listen(ctx, s.UIAddr, !s.IsSet("ui"))
+	l, earlier, err := h.pages.listen(ctx, s.UIAddr, !s.IsSet("ui"))
 	switch {
 	case err == nil:
-		h.page = h.pages.newServer(l, cmp.Or(key, rand.Text()))
+		h.page = h.pages.newServer(l, cmp.Or(earlier.Key, rand.Text()))
+		h.page.InheritTickets(earlier.Tickets)
 		h.pageAddress = h.page.Address()
 	case s.IsSet("ui"):
 		return err

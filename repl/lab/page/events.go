@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"strconv"
 	"time"
 )
@@ -22,6 +23,9 @@ const (
 	// connection needs up to a minute to connect again, because browsers slow down its timers.
 	idleTimeout = 2 * time.Minute
 )
+
+// pageField matches the address of a node's page in a snapshot. The group is the part before the key.
+var pageField = regexp.MustCompile(`("page":"[^"?]*)\?[^"]*"`)
 
 // writeHeartbeat sends the time of this host. It is a server-sent event with a name of its own, because scripts in a
 // browser cannot see comments. Programs that do not know this name ignore the event.
@@ -55,6 +59,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 		read = hub.ReadWithPast // the page wants to know what it has missed
 	}
 	defer hub.Join()()
+	hasKey := s.hasKey(r)
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx holds the events back
 	err := writeHeartbeat(w)                  // tells the page that it is connected
@@ -62,7 +67,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 		reading, stop := context.WithTimeout(r.Context(), heartbeatInterval)
 		lines, _ := read(reading, after) // the only error is the end of the context
 		stop()
-		if r.Context().Err() != nil || s.Info().Session != session {
+		if r.Context().Err() != nil || s.Info().Session != session || !hasKey && !s.hasPass(r) {
 			return
 		}
 		s.extendWriteDeadline(w)
@@ -70,6 +75,9 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 			err = writeHeartbeat(w)
 		}
 		for _, l := range lines {
+			if !hasKey {
+				l.JSON = pageField.ReplaceAll(l.JSON, []byte(`$1"`))
+			}
 			if _, err = fmt.Fprintf(w, "id: %d\ndata: %s\n\n", l.ID, l.JSON); err != nil {
 				return
 			}

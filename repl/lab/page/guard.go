@@ -1,7 +1,10 @@
 package page
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"crypto/subtle"
+	"encoding/hex"
 	"io"
 	"net/http"
 	"net/netip"
@@ -19,7 +22,7 @@ const loginPath = "/ui"
 const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data: blob:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// requireKey returns a handler that calls next only for requests that come from the page itself and have the key.
+// requireKey returns a handler that calls next only for requests that come from the page itself, and have the key or a pass.
 func (s *Server) requireKey(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -32,17 +35,19 @@ func (s *Server) requireKey(next http.Handler) http.Handler {
 		case !isIPOrLocalhost(r.Host):
 			http.Error(w, "this page has no name; open it by the IP address that parking ui prints", http.StatusMisdirectedRequest)
 		case r.URL.Path == loginPath && s.isKey(r.URL.Query().Get("key")):
-			s.logIn(w, r)
+			s.logIn(w, r, s.key)
 		case r.URL.Path == loginPath && r.URL.Query().Has("ticket"):
 			s.logInWithTicket(w, r)
 		case !isSameOrigin(r):
 			http.Error(w, "the page takes no requests from other sites; open the address that parking ui prints", http.StatusForbidden)
 		case r.URL.Path == "/":
 			http.Redirect(w, r, "/ui/", http.StatusSeeOther)
-		case !s.hasKey(r):
-			http.Error(w, "this page needs its key; open the address that parking ui prints", http.StatusUnauthorized)
-		default:
+		case s.hasKey(r) || s.hasPass(r):
 			next.ServeHTTP(w, r)
+		case s.hasRevokedPass(r):
+			http.Error(w, "somebody has used this browser's ticket again; open the address that parking has printed", http.StatusForbidden)
+		default:
+			http.Error(w, "this page needs its key; open the address that parking ui prints", http.StatusUnauthorized)
 		}
 	})
 }
@@ -67,15 +72,22 @@ func isSameOrigin(r *http.Request) bool {
 	return (site == "" || site == "same-origin" || site == "none") && (origin == "" || origin == "http://"+r.Host)
 }
 
-// logIn stores the key in a cookie and sends the browser to the live page. The answer is a small HTML page that opens
+// logIn stores the key or a pass in a cookie, and sends the browser to the live page. The answer is a small HTML page that opens
 // the live page, and not an HTTP redirect: if the user has followed a link, for example from the page of another node,
 // the browser would not send a cookie with SameSite=Strict to the target of a redirect.
-func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
-	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Value: s.key, Path: "/ui", HttpOnly: true, SameSite: http.SameSiteStrictMode})
+func (s *Server) logIn(w http.ResponseWriter, r *http.Request, secret string) {
+	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Value: secret, Path: "/ui", HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	// With an empty icon, the browser does not ask for /favicon.ico.
 	_, _ = io.WriteString(w, `<!doctype html><title>parking</title><link rel="icon" href="data:,">`+
 		`<meta http-equiv="refresh" content="0; url=/ui/"><a href="/ui/">the live page</a>`)
+}
+
+// passFor returns the pass for a ticket. It does not reveal the key, and a node that takes the page over derives the same one.
+func (s *Server) passFor(ticket string) string {
+	mac := hmac.New(sha256.New, []byte(s.key))
+	mac.Write([]byte(ticket))
+	return hex.EncodeToString(mac.Sum(nil))
 }
 
 // cookieName returns a name that contains the port, because browsers send a cookie to all ports of a host, and several
@@ -86,11 +98,16 @@ func cookieName(r *http.Request) string {
 	return "parking-" + u.Port()
 }
 
-func (s *Server) hasKey(r *http.Request) bool {
-	return slices.ContainsFunc(r.CookiesNamed(cookieName(r)), func(c *http.Cookie) bool { return s.isKey(c.Value) })
+func (s *Server) hasKey(r *http.Request) bool { return shows(r, s.key) }
+
+func (s *Server) isKey(key string) bool { return isSame(key, s.key) }
+
+// shows reports whether a request has a secret in its cookie.
+func shows(r *http.Request, secret string) bool {
+	return slices.ContainsFunc(r.CookiesNamed(cookieName(r)), func(c *http.Cookie) bool { return isSame(c.Value, secret) })
 }
 
-// isKey compares in constant time, so that the time of an answer does not reveal how much of a guess is right.
-func (s *Server) isKey(key string) bool {
-	return subtle.ConstantTimeCompare([]byte(key), []byte(s.key)) == 1
+// isSame compares in constant time, so that the time of an answer does not reveal how much of a guess is right.
+func isSame(guess, secret string) bool {
+	return subtle.ConstantTimeCompare([]byte(guess), []byte(secret)) == 1
 }

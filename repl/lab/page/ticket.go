@@ -3,7 +3,6 @@ package page
 import (
 	"context"
 	"crypto/rand"
-	"crypto/subtle"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -27,12 +26,21 @@ const (
 )
 
 // A ticket replaces the key in the command line of a browser, which every user of the host can read. The first browser
-// of this host that shows the ticket gets the key.
+// of this host that shows the ticket gets a pass, which the server derives from the ticket and the key. If a second one
+// shows it, either may be a thief, so the server revokes the pass. Therefore a pass must not lead to a key or to a ticket.
 type ticket struct {
 	secret  string
 	expires time.Time
-	isTaken bool
+	state   ticketState
 }
+
+type ticketState int
+
+const (
+	unused ticketState = iota
+	taken
+	revoked
+)
 
 // A ticketList has the latest tickets. It keeps the taken and expired ones, so that a late browser learns what happened.
 type ticketList struct {
@@ -43,7 +51,7 @@ type ticketList struct {
 func (l *ticketList) issue() (secret string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.tickets) == maxTickets {
+	if len(l.tickets) >= maxTickets {
 		l.tickets = slices.Delete(l.tickets, 0, 1)
 	}
 	secret = rand.Text()
@@ -55,19 +63,53 @@ func (l *ticketList) issue() (secret string) {
 func (l *ticketList) take(secret string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i := slices.IndexFunc(l.tickets, func(t ticket) bool { return subtle.ConstantTimeCompare([]byte(t.secret), []byte(secret)) == 1 })
+	i := slices.IndexFunc(l.tickets, func(t ticket) bool { return isSame(secret, t.secret) })
 	switch {
 	case i < 0:
 		return errors.New("this address is wrong or has expired; open the address that parking has printed")
-	case l.tickets[i].isTaken:
-		// A restart of one node is not enough: the key survives it while the other user's browser shows the page.
-		return errors.New("somebody has taken this address, which works only once; if it was you, open the address that parking has " +
-			"printed; if not, another user of this computer can run commands on your nodes: end them all, then start them again")
+	case l.tickets[i].state != unused:
+		l.tickets[i].state = revoked
+		return errors.New("somebody has taken this address, which works only once, and has now lost the access; if it was not you, " +
+			"another user of this computer may have run commands on your nodes; open the address that parking has printed")
 	case time.Now().After(l.tickets[i].expires):
 		return fmt.Errorf("this address has expired after %v; open the address that parking has printed", ticketLifetime)
 	}
-	l.tickets[i].isTaken = true
+	l.tickets[i].state = taken
 	return nil
+}
+
+// secrets returns the tickets that are in a state.
+func (l *ticketList) secrets(state ticketState) (found []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, t := range l.tickets {
+		if t.state == state {
+			found = append(found, t.secret)
+		}
+	}
+	return found
+}
+
+// TakenTickets returns the tickets whose passes are valid.
+func (s *Server) TakenTickets() []string { return s.tickets.secrets(taken) }
+
+// InheritTickets accepts the passes of an earlier server with the same key. It takes the result of TakenTickets.
+func (s *Server) InheritTickets(secrets []string) {
+	s.tickets.mu.Lock()
+	defer s.tickets.mu.Unlock()
+	for _, secret := range secrets {
+		s.tickets.tickets = append(s.tickets.tickets, ticket{secret: secret, state: taken})
+	}
+}
+
+func (s *Server) hasPass(r *http.Request) bool { return s.showsPassOf(r, s.TakenTickets()) }
+
+func (s *Server) hasRevokedPass(r *http.Request) bool {
+	return s.showsPassOf(r, s.tickets.secrets(revoked))
+}
+
+func (s *Server) showsPassOf(r *http.Request, tickets []string) bool {
+	return slices.ContainsFunc(tickets, func(ticket string) bool { return shows(r, s.passFor(ticket)) })
 }
 
 // A ticketReply has the page's address with a ticket.
@@ -75,12 +117,16 @@ type ticketReply struct {
 	Address string `json:"address"`
 }
 
-func (s *Server) serveTicket(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) serveTicket(w http.ResponseWriter, r *http.Request) {
+	if !s.hasKey(r) {
+		http.Error(w, "a ticket needs the key; open the address that parking has printed", http.StatusForbidden)
+		return
+	}
 	at := netip.AddrPortFrom(s.LocalIP, s.address.Port())
 	writeJSON(w, http.StatusOK, ticketReply{"http://" + at.String() + loginPath + "?ticket=" + s.tickets.issue()})
 }
 
-// logInWithTicket gives a browser the key for its ticket. A refused request leaves the ticket valid.
+// logInWithTicket gives a browser the pass for its ticket. A refused request leaves the ticket valid.
 func (s *Server) logInWithTicket(w http.ResponseWriter, r *http.Request) {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value is refused
 	switch {
@@ -89,11 +135,12 @@ func (s *Server) logInWithTicket(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet || r.Header.Get("Sec-Purpose")+r.Header.Get("Purpose") != "":
 		http.Error(w, "this address works only once, so it refuses previews and prefetches; open it in a browser", http.StatusForbidden)
 	default:
-		if err := s.tickets.take(r.URL.Query().Get("ticket")); err != nil {
+		secret := r.URL.Query().Get("ticket")
+		if err := s.tickets.take(secret); err != nil {
 			http.Error(w, err.Error(), http.StatusGone)
 			return
 		}
-		s.logIn(w, r)
+		s.logIn(w, r, s.passFor(secret))
 	}
 }
 

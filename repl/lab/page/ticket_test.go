@@ -9,6 +9,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"parking/lot"
+	"parking/node/lab/watch"
 )
 
 // A ticketTest calls the handler of a page without a network, so it can choose the address of the browser.
@@ -34,7 +37,8 @@ func (t ticketTest) issue() string {
 	return reply.Address
 }
 
-// expect sends a request from an IP address, and checks the answer. Only an answer with the status 200 has the key.
+// expect sends a request from an IP address, and checks the answer. Only an answer with the status 200 has a cookie,
+// and none has the key.
 func (t ticketTest) expect(method, address, from string, status int, text string, headers ...string) {
 	t.Helper()
 	r, w := httptest.NewRequest(method, address, nil), httptest.NewRecorder()
@@ -44,7 +48,8 @@ func (t ticketTest) expect(method, address, from string, status int, text string
 	}
 	t.server.Handler().ServeHTTP(w, r)
 	cookie := w.Header().Get("Set-Cookie")
-	if w.Code != status || !strings.Contains(w.Body.String(), text) || strings.Contains(cookie, "SECRETKEY") != (status == http.StatusOK) {
+	hasKey := strings.Contains(cookie+w.Body.String(), "SECRETKEY")
+	if w.Code != status || !strings.Contains(w.Body.String(), text) || hasKey || (cookie != "") != (status == http.StatusOK) {
 		t.Errorf("%s %s from %s with %q: %d %q, cookie %q; want %d %q", method, address, from, headers, w.Code, w.Body, cookie, status, text)
 	}
 }
@@ -62,6 +67,56 @@ func TestTicketWorksOnceFor30Seconds(t *testing.T) {
 		p.issue()
 		p.expect("GET", first, "127.0.0.1", 410, "somebody has taken") // a slow browser still gets the warning
 	})
+}
+
+// The second use of a ticket ends all that the first one has given. That was no key, and no way to get one.
+func TestSecondUseRevokesPass(t *testing.T) {
+	p := newTestPage(t, nil)
+	redeem := func() (path, cookie string) {
+		address, err := RequestTicket(t.Context(), p.Address())
+		if err != nil {
+			t.Fatal(err)
+		}
+		path = strings.TrimPrefix(address, p.http.URL)
+		cookie, _, _ = strings.Cut(p.request("GET", path, "", "Cookie", "").header.Get("Set-Cookie"), ";")
+		return path, cookie
+	}
+	_, honest := redeem()
+	ticket, stolen := redeem()
+	_, pass, _ := strings.Cut(stolen, "=")
+	expect := func(status int, method, path, cookie string) {
+		t.Helper()
+		r := p.request(method, path, `{"node":"larry","line":"heal"}`, "Cookie", cookie)
+		if r.status != status || r.header.Get("Set-Cookie") != "" {
+			t.Errorf("%s %s with the cookie %q: %d %s, want %d", method, path, cookie, r.status, r.body, status)
+		}
+	}
+	expect(200, "POST", "/ui/command", stolen)
+	expect(403, "POST", ticketPath, stolen)
+	expect(401, "GET", "/ui?key="+pass, "")
+
+	thief, owner := p.stream("", "Cookie", stolen), p.stream("")
+	larry := watch.NodeState{Name: "larry", Life: "larry/00000000", Digest: "d", Gates: []lot.GateID{}, Sees: []string{}, Page: p.Address()}
+	p.fake.events <- []*watch.Event{{
+		Kind:  watch.KindSnapshot,
+		At:    watch.Millis(time.Now().UnixMilli()),
+		Node:  "larry",
+		Part:  true,
+		Nodes: []watch.NodeState{larry},
+		Lots:  map[string][]watch.LotChange{"d": {}},
+	}}
+	await(t, thief, `"page":"`+p.http.URL+`/ui"`)
+	await(t, owner, p.Address())
+
+	expect(410, "GET", ticket, "")
+	expect(403, "POST", "/ui/command", stolen)
+	expect(200, "POST", "/ui/command", honest)
+	expect(200, "POST", "/ui/command", strings.Replace(stolen, pass, p.key, 1))
+	for thief.Scan() {
+	}
+	if err := thief.Err(); err != nil {
+		t.Errorf("the server has not ended the thief's stream: %v", err)
+	}
 }
 
 func TestRefusedRequestLeavesTicket(t *testing.T) {

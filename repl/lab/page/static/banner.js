@@ -38,6 +38,7 @@ export class Banner {
     if (stream.isLive) return;
     const reason = {
       silent: `${server}, which serves this page, does not answer.`,
+      frozen: `${server}, which serves this page, does not answer. If it is paused, it keeps its port, and no node can take over.`,
       replaced: `${server} has started again, and its page has a new address.`,
       stuck: `${server} answers, but its events do not arrive.`,
       refused: `${server} sends no events to this page${stream.refusal && ': ' + stream.refusal}.`,
@@ -45,6 +46,7 @@ export class Banner {
     notice.replaceChildren(`Not live since ${clock(stream.now).slice(0, 8)}: ${reason}`);
     const others = [...history.nodes.values()].filter(node => node.name !== info.node && node.now.state === 'up' && node.now.page);
     others.forEach((node, i) => {
+      if (!node.now.page.includes('?key=')) return notice.append(i ? ' or ' : ' For another page, type ', `"parking ui ${node.name}"`);
       notice.append(i ? ' or ' : ' Go on at the page of ');
       Object.assign(make('a', '', notice), { href: node.now.page, textContent: node.name });
     });

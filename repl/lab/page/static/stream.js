@@ -13,7 +13,7 @@ export class Stream {
   /** Calls receive with each event, and changed when the connection breaks or works again. Keeps info up to date. */
   constructor(info, receive, changed) {
     Object.assign(this, { info, receive, changed });
-    this.problem = ''; // why the page is not live: silent, replaced (another process has the address), stuck or refused
+    this.problem = ''; // why the page is not live: silent, frozen, replaced (another process has the address), stuck or refused
     this.refusal = ''; // the server's reason, if it refuses to send events
     this.offset = 0; // by how much the clock of this computer is ahead of the server's clock
     this.heard = Date.now(); // when the server last sent something
@@ -105,9 +105,12 @@ export class Stream {
   }
 
   async findProblem(symptom) {
-    const ask = path => fetch(path, { signal: AbortSignal.timeout(PATIENCE) }).catch(() => null);
+    let failure;
+    const ask = path => fetch(path, { signal: AbortSignal.timeout(PATIENCE) }).catch(error => { failure = error; });
     const reply = await ask('info');
-    if (!reply?.ok) return reply?.status === 401 ? 'replaced' : 'silent';
+    if (reply?.status === 401) return 'replaced';
+    if (reply?.status === 403) return this.noteRefusal(reply);
+    if (!reply?.ok) return failure?.name === 'TimeoutError' ? 'frozen' : 'silent';
     const info = await reply.json().catch(() => this.info); // the connection can break within the answer
     if (info.session !== this.info.session) { // this page must not mix two clusters
       this.isResting = true;
@@ -116,8 +119,11 @@ export class Stream {
     }
     Object.assign(this.info, info); // another node can serve the page now
     if (symptom !== 'refused') return symptom;
-    const refusal = await ask(this.address); // an EventSource hides the reason
-    this.refusal = refusal && !refusal.ok ? (await refusal.text().catch(() => '')).trim() : '';
+    return this.noteRefusal(await ask(this.address)); // an EventSource hides the reason
+  }
+
+  async noteRefusal(reply) {
+    this.refusal = reply && !reply.ok ? (await reply.text().catch(() => '')).trim() : '';
     return 'refused';
   }
 

@@ -10,7 +10,7 @@ const open = () => browser.streams.filter(stream => stream.readyState !== EventS
 const others = ' Go on at the page of gary';
 
 const page = await openPage({ node: 'larry', faults: true, session }), c = connectCluster(page, ['larry', 'gary']);
-page.history.addNode('gary').now.page = 'http://127.0.0.1:4001/';
+page.history.addNode('gary').now.page = 'http://127.0.0.1:4001/ui?key=K';
 let last = 1; // the number of the latest event
 
 /** Lets a vehicle in, so that the page gets an event. */
@@ -41,6 +41,9 @@ test('stream: the page says why it is not live, each time', async () => {
       [unreachable, 'larry, which serves this page, does not answer.'],
       [() => reply('', { status: 500 }), 'larry, which serves this page, does not answer.'],
       [() => reply('', { status: 503 }), 'larry, which serves this page, does not answer.'],
+      [() => { throw new DOMException('', 'TimeoutError'); },
+        'larry, which serves this page, does not answer. If it is paused, it keeps its port, and no node can take over.'],
+      [() => reply('the pass is revoked', { status: 403 }), 'larry sends no events to this page: the pass is revoked.'],
       [() => reply('', { status: 401 }), 'larry has started again, and its page has a new address.'],
     ]) {
       const heard = page.stream.now;
@@ -56,6 +59,19 @@ test('stream: the page says why it is not live, each time', async () => {
       equal([notice(), page.stream.isLive, page.stream.now], ['', true, heard + 5501], 'when it answers again');
     }
   }
+});
+
+test('stream: a page without the key of another node names the command that opens its page', async () => {
+  const { now } = page.history.node('gary'), { page: address } = now;
+  now.page = 'http://127.0.0.1:4001/ui';
+  browser.answers.info = unreachable;
+  browser.stream.break();
+  await browser.pass(251);
+  equal(notice(), 'larry, which serves this page, does not answer. For another page, type "parking ui gary"', 'the notice');
+  now.page = address;
+  browser.answers.info = info;
+  await browser.pass(501);
+  browser.stream.open();
 });
 
 test('stream: the page shows why the server refuses its events, and asks again after growing pauses', async () => {
