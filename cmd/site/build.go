@@ -51,12 +51,16 @@ func build(ctx context.Context, dir string) error {
 		return err
 	}
 	s.addProgram(program)
+	if err := s.addLicences(ctx); err != nil { // after addProgram, so that the offline copy omits them
+		return err
+	}
 	earlier, _ := fs.Glob(os.DirFS(dir), "parking-*.wasm.gz")
 	for _, name := range earlier {
 		_ = os.Remove(filepath.Join(dir, name))
 	}
 	for name, content := range s {
 		file := filepath.Join(dir, name)
+		_ = os.Remove(file) // scripts/licences may have left a read-only file
 		if err := cmp.Or(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, content, 0o644)); err != nil {
 			return err
 		}
@@ -111,6 +115,26 @@ func (s site) addFiles(files fs.FS, dir string) error {
 		}
 		return err
 	})
+}
+
+// addLicences adds the licences of Go, which also cover wasm_exec.js, and of the program's libraries. All other scripts
+// are parking's own, and the site has no fonts.
+func (s site) addLicences(ctx context.Context) error {
+	dir, err := os.MkdirTemp("", "parking-licences-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "parking").Output()
+	if err == nil {
+		c := exec.CommandContext(ctx, "bash", filepath.Join(strings.TrimSpace(string(root)), "scripts", "licences"), dir, "tab")
+		c.Stderr = os.Stderr
+		err = c.Run()
+	}
+	if err != nil {
+		return fmt.Errorf("cannot collect the licences: %w; run this command in a clone of parking, with Go and bash installed", err)
+	}
+	return s.addFiles(os.DirFS(dir), "licences")
 }
 
 // addProgram adds the packed program, and completes the scripts that need its name or a list of all other files.

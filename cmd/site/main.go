@@ -1,7 +1,7 @@
 // Command site builds the web site on which a whole cluster runs in a browser tab. The site has only static files.
 //
 //	go run ./cmd/site        builds the site, serves it on this computer, and opens it in a browser
-//	go run ./cmd/site DIR    writes the site to a directory, for any web server
+//	go run ./cmd/site DIR    writes the site and its licences to a directory, for any web server
 //
 // docs/page.md describes the site. Its program is cmd/tab, and its scripts are in static:
 //

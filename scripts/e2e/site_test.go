@@ -37,7 +37,10 @@ func TestSite(t *testing.T) {
 	}
 	t.Run("size", func(t *testing.T) {
 		var size int64
-		err := filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+		err := filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+			if path == filepath.Join(dir, "licences") {
+				return filepath.SkipDir // no page asks for them
+			}
 			if err == nil && !info.IsDir() {
 				size += info.Size()
 			}
@@ -47,6 +50,7 @@ func TestSite(t *testing.T) {
 			t.Errorf("the limit is %d bytes (%v)", maxSiteSize, err)
 		}
 	})
+	t.Run("licences", func(t *testing.T) { testSiteLicences(t, dir) })
 	t.Run("other files stay", func(t *testing.T) {
 		own := filepath.Join(t.TempDir(), "index.html")
 		os.WriteFile(own, []byte("mine"), 0o644)
@@ -69,6 +73,24 @@ func TestSite(t *testing.T) {
 	t.Run("story", func(t *testing.T) { testSiteStory(t, dir) })
 	t.Run("write", func(t *testing.T) { testSiteWrite(t, dir) })
 	t.Run("static host", func(t *testing.T) { testSiteOnStaticHost(t, dir) })
+}
+
+// The site has the licence of Go and of each library in its program, but the offline copy has none.
+func testSiteLicences(t *testing.T, dir string) {
+	list := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}", "parking/cmd/tab")
+	list.Env = append(os.Environ(), "GOOS=js", "GOARCH=wasm")
+	libraries, err := list.Output()
+	if err != nil || len(libraries) == 0 {
+		t.Fatalf("the libraries are %q: %v", libraries, err)
+	}
+	for _, name := range append(strings.Fields(string(libraries)), "go") {
+		if found, _ := filepath.Glob(filepath.Join(dir, "licences", name, "[LC][IiO]*")); len(found) == 0 {
+			t.Errorf("%s has no licence", name)
+		}
+	}
+	if strings.Contains(readRepoFile(t, filepath.Join(dir, "offline.js")), "licences") {
+		t.Error("the offline copy contains the licences")
+	}
 }
 
 // runNodeTests runs a file of testdata in Node, with the directory of the site in the variable SITE.
