@@ -31,6 +31,7 @@ archives:
       - docs/**
       - scripts/*.park
       - deploy/compose.yaml
+      - deploy/compose.volumes.yaml
       - deploy/local.Dockerfile
       - deploy/chart/**
       - completions/*

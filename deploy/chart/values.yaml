@@ -119,7 +119,8 @@ runAsUser: 65532
 fsGroup: 65532
 
 # How many pods Kubernetes may evict at the same time, for example when you drain a machine.
-# The budget does not limit upgrades, and does not protect a single pod.
+# Without volumes, the chart lowers it so that one pod stays: an only pod then blocks a drain.
+# The budget does not limit upgrades.
 podDisruptionBudget:
   enabled: true
   maxUnavailable: 1

@@ -1,6 +1,10 @@
 // Package charttest checks the Helm chart without a Kubernetes cluster. The tests lint and render the chart with the
 // libraries of Helm, and decode the result into the types of Kubernetes. Then they start nodes with the settings of the
-// rendered pods. The package is a separate module, so that the program does not depend on these libraries.
+// rendered pods: with their DNS name and probes, at a new address after a restart, and with volumes also after the end of
+// two or of all pods. The package is a separate module, so that the program does not depend on these libraries.
+//
+// No test covers the enforcement of the NetworkPolicy, the delay of a changed Secret, a lost machine, or how Kubernetes
+// updates and evicts pods, creates volumes and adopts running pods.
 package charttest
 
 import (

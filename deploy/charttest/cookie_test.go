@@ -20,10 +20,10 @@ import (
 )
 
 // fakeAPI is a Kubernetes API for the lookup function of templates. It has the Secrets, ConfigMaps and StatefulSets of
-// one namespace.
+// one namespace, and the first pod of each StatefulSet.
 type fakeAPI struct {
 	mu      sync.Mutex
-	objects map[string]runtime.Object // under secrets/NAME or configmaps/NAME
+	objects map[string]runtime.Object // under secrets/NAME, configmaps/NAME or pods/NAME
 	sets    apps.StatefulSetList
 }
 
@@ -39,12 +39,23 @@ func newFakeAPI(t *testing.T) (*fakeAPI, *rest.Config) {
 		}
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, http.StatusOK, list) })
 	}
-	resources("/api/v1", "v1", "Secret", "ConfigMap")
+	resources("/api/v1", "v1", "Secret", "ConfigMap", "Pod")
 	resources("/apis/apps/v1", "apps/v1", "StatefulSet")
 	mux.HandleFunc("GET /apis/apps/v1/namespaces/"+namespace+"/statefulsets", func(w http.ResponseWriter, _ *http.Request) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		writeJSON(w, http.StatusOK, c.sets)
+	})
+	mux.HandleFunc("GET /api/v1/namespaces/"+namespace+"/configmaps", func(w http.ResponseWriter, _ *http.Request) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		list := core.ConfigMapList{TypeMeta: metav1.TypeMeta{Kind: "ConfigMapList", APIVersion: "v1"}}
+		for _, o := range c.objects {
+			if config, ok := o.(*core.ConfigMap); ok {
+				list.Items = append(list.Items, *config)
+			}
+		}
+		writeJSON(w, http.StatusOK, list)
 	})
 	mux.HandleFunc("GET /api/v1/namespaces/"+namespace+"/{resource}/{name}", func(w http.ResponseWriter, r *http.Request) {
 		c.mu.Lock()
@@ -84,6 +95,7 @@ func (c *fakeAPI) apply(objects ...runtime.Object) {
 			c.objects["configmaps/"+o.Name] = o
 		case *apps.StatefulSet:
 			c.sets.Items = []apps.StatefulSet{*o}
+			c.objects["pods/"+o.Name+"-0"] = &core.Pod{TypeMeta: metav1.TypeMeta{Kind: "Pod", APIVersion: "v1"}, Spec: o.Spec.Template.Spec}
 		}
 	}
 }
@@ -236,6 +248,10 @@ func TestUpgradeKeepsClusterTogether(t *testing.T) {
 		`{nameOverride: other, fullnameOverride: lot-parking}`: "nameOverride: the running pods use parking, and pods with other could not join them",
 	} {
 		expectError(t, release{"lot", values(t, text), true, config}, says)
+		sets := api.sets.Items
+		api.sets.Items = nil // kubectl delete statefulset --cascade=orphan
+		expectError(t, release{"lot", values(t, text), true, config}, says)
+		api.sets.Items = sets
 	}
 	for _, text := range []string{`{}`, `metrics: {port: 9103}`, `{gates: 8, spaces: 7, log: {level: debug}}`, `cluster: lot-parking`, `fullnameOverride: lot-parking`} {
 		api.apply(release{"lot", values(t, text), true, config}.objects(t)...)
@@ -317,5 +333,40 @@ func TestNotes(t *testing.T) {
 	open := values(t, `{cookie: {existingSecret: mine}, metrics: {serviceMonitor: {enabled: true}}, networkPolicy: {metricsFrom: [{namespaceSelector: {}}]}}`)
 	if n := renderNotes(t, release{name: "lot", values: open}); strings.Contains(n, "WARNING") || strings.Contains(n, "delete secret") {
 		t.Errorf("the notes:\n%s", n)
+	}
+}
+
+// The notes of an upgrade say what the user must do, and what the upgrade has not done.
+func TestNotesOfUpgrade(t *testing.T) {
+	api, config := newFakeAPI(t)
+	api.apply(release{name: "lot", cluster: config}.objects(t)...)
+	const attach = "kubectl exec -n garage lot-parking-0 -- /parking attach -c "
+	for _, c := range []struct {
+		values   string
+		ready    int32
+		says     string
+		warnings int
+	}{
+		{`log: {level: debug}`, 3, attach + "rebalance", 0},
+		{`gates: 6`, 3, attach + "'set gates 6'", 1},
+		{`{gates: 6, spaces: 2000000}`, 3, attach + "'set spaces 2000000'", 2},
+		{`{}`, 2, "only 2 of 3 pods were ready", 1},
+		{`{}`, 0, "only 0 of 3 pods were ready", 1},
+	} {
+		api.sets.Items[0].Status = apps.StatefulSetStatus{Replicas: 3, ReadyReplicas: c.ready}
+		n := renderNotes(t, release{"lot", values(t, c.values), true, config})
+		if !strings.Contains(n, c.says) || strings.Count(n, "WARNING") != c.warnings {
+			t.Errorf("with %s and %d ready pods, the notes are:\n%s", c.values, c.ready, n)
+		}
+	}
+}
+
+// The output of helm template says that its cookie will not last.
+func TestRandomCookieSaysSo(t *testing.T) {
+	for text, want := range map[string]bool{`{}`: true, `cookie: {value: sesame}`: false} {
+		texts, err := release{name: "lot", values: values(t, text)}.render()
+		if secret := texts["templates/secret.yaml"]; err != nil || strings.Contains(secret, "set cookie.existingSecret") != want {
+			t.Errorf("with %s the Secret is %s (%v)", text, secret, err)
+		}
 	}
 }

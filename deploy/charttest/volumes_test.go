@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
+	policy "k8s.io/api/policy/v1"
 )
 
 // There are volumes only on request. Their template has nothing that a new version of the chart would change.
@@ -37,6 +38,23 @@ func TestVolumeClaims(t *testing.T) {
 	}
 }
 
+// Without volumes, evictions leave a pod that has the lot.
+func TestBudgetKeepsLot(t *testing.T) {
+	for text, want := range map[string]string{
+		`replicas: 1`: "0",
+		`replicas: 2`: "1",
+		`{replicas: 1, persistence: {enabled: true}}`:                          "1",
+		`{replicas: 1, extraEnv: [{name: PARKING_JOIN, value: "larry:7946"}]}`: "1",
+		`{replicas: 1, podDisruptionBudget: {maxUnavailable: 10%}}`:            "0",
+		`podDisruptionBudget: {maxUnavailable: 5}`:                             "2",
+		`podDisruptionBudget: {maxUnavailable: 66%}`:                           "66%",
+		`podDisruptionBudget: {maxUnavailable: 67%}`:                           "2",
+	} {
+		budget := onlyObject[*policy.PodDisruptionBudget](t, release{name: "lot", values: values(t, text)}.objects(t))
+		checkSame(t, text, []string{budget.Spec.MaxUnavailable.String()}, []string{want})
+	}
+}
+
 // Helm refuses an upgrade that would change the volumes, and accepts it when the StatefulSet is gone.
 func TestUpgradeKeepsVolumes(t *testing.T) {
 	const (
@@ -49,6 +67,8 @@ func TestUpgradeKeepsVolumes(t *testing.T) {
 	expectError(t, upgrade(on), says)
 
 	api.sets.Items = nil // kubectl delete statefulset --cascade=orphan
+	api.applySecret("mine", "cookie", "sesame")
+	expectError(t, upgrade(`{cookie: {existingSecret: mine}, persistence: {enabled: true}}`), "differs from that of the running pods")
 	for range 2 {
 		api.apply(upgrade(on).objects(t)...)
 	}
@@ -112,6 +132,7 @@ func testPodsWithVolumes(t *testing.T, ledger string) {
 	pods[0].exec(`track_entry "ABC 123" 1`)
 	pods[0].exec("await members 3 30s")
 	pods[0].exec("await converged 30s")
+	replace(syscall.SIGTERM, 1, 2) // scaling to one pod, and back
 
 	v["persistence"] = map[string]any{"enabled": true}
 	objects = release{name: "lot", values: v}.objects(t)

@@ -77,10 +77,11 @@ func TestDockerignoreMatchesGitignore(t *testing.T) {
 	}
 }
 
-// composeService holds the settings that restrict a service in deploy/compose.yaml.
+// composeService holds some settings of a service in deploy/compose.yaml.
 type composeService struct {
 	ReadOnly    bool `yaml:"read_only"`
 	Tmpfs       []string
+	Volumes     []string
 	CapDrop     []string          `yaml:"cap_drop"`
 	SecurityOpt []string          `yaml:"security_opt"`
 	MemLimit    string            `yaml:"mem_limit"`
@@ -119,6 +120,27 @@ func TestComposeServicesAreRestricted(t *testing.T) {
 		}
 		if s.Environment["PARKING_SNAME"] != name || !strings.HasPrefix(s.Environment["PARKING_COOKIE"], "${PARKING_COOKIE:?") {
 			t.Errorf("%s has the environment %q", name, s.Environment)
+		}
+	}
+}
+
+// deploy/compose.volumes.yaml gives each service of deploy/compose.yaml a volume of its own, where the image expects it.
+func TestComposeVolumes(t *testing.T) {
+	t.Parallel()
+	var base, added struct {
+		Services map[string]composeService
+		Volumes  map[string]any
+	}
+	for path, file := range map[string]any{"deploy/compose.yaml": &base, "deploy/compose.volumes.yaml": &added} {
+		if err := yaml.Unmarshal([]byte(readRepoFile(t, path)), file); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for name := range base.Services {
+		_, isDeclared := added.Volumes[name]
+		s := added.Services[name]
+		if !isDeclared || s.Environment["PARKING_DATA"] != "/data" || !slices.Equal(s.Volumes, []string{name + ":/data"}) {
+			t.Errorf("%s keeps no lot: %+v, with the volumes %v", name, s, added.Volumes)
 		}
 	}
 }

@@ -47,15 +47,16 @@ result is unknown.
 {{- $ledger -}}
 {{- end }}
 
-{{/*
-Refuses raft with one pod. extraEnv can name nodes outside the release, with which one pod
-is enough.
-*/}}
-{{- define "parking.enoughReplicas" -}}
-{{- $joins := false -}}
+{{/* "true" if extraEnv names nodes outside the release, and otherwise nothing. */}}
+{{- define "parking.joinsOthers" -}}
 {{- range .Values.extraEnv -}}
-{{- if and (eq .name "PARKING_JOIN") (or .value .valueFrom) -}}{{- $joins = true -}}{{- end -}}
+{{- if and (eq .name "PARKING_JOIN") (or .value .valueFrom) -}}true{{- end -}}
 {{- end -}}
+{{- end }}
+
+{{/* Refuses raft with one pod, unless it joins nodes outside the release. */}}
+{{- define "parking.enoughReplicas" -}}
+{{- $joins := include "parking.joinsOthers" . -}}
 {{- if and (eq (include "parking.ledger" .) "raft") (eq (int .Values.replicas) 1) (not $joins) -}}
 {{- fail "replicas is 1, but a single node of the ledger raft never becomes ready; set replicas to 3 or more, or use the ledger crdt" -}}
 {{- end -}}

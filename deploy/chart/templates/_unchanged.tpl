@@ -2,28 +2,51 @@
 Refuses an upgrade that changes a setting by which the pods find each other. Otherwise
 each replaced pod would lose the running pods and create a new cluster, and the old
 cluster would end with its last pod. The check compares the new settings with all
-StatefulSets that this release already has, whatever their names are.
+StatefulSets that this release already has, whatever their names are. While a user replaces
+the StatefulSet, it compares them with the ConfigMap, which stays, and has another name only
+if the upgrade changes the name.
 */}}
 {{- define "parking.unchanged" -}}
+{{- $hasSet := false -}}
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items -}}
-{{- $labels := default dict .metadata.labels -}}
-{{- if and (eq "parking" (get $labels "app.kubernetes.io/part-of")) (eq $.Release.Name (get $labels "app.kubernetes.io/instance")) -}}
-{{- include "parking.sameSettings" (dict "root" $ "set" .) -}}
-{{- include "parking.sameCookie" (dict "root" $ "set" .) -}}
+{{- if include "parking.isOfRelease" (dict "root" $ "object" .) -}}
+{{- $hasSet = true -}}
+{{- include "parking.sameSettings" (dict "root" $ "object" .) -}}
+{{- include "parking.sameCookie" (dict "root" $ "pod" .spec.template) -}}
 {{- include "parking.sameVolumes" (dict "root" $ "set" .) -}}
+{{- end -}}
+{{- end -}}
+{{- if and .Release.IsUpgrade (not $hasSet) -}}
+{{- $configs := list (lookup "v1" "ConfigMap" .Release.Namespace (include "parking.fullname" .)) | compact -}}
+{{- if not $configs -}}{{- $configs = (lookup "v1" "ConfigMap" .Release.Namespace "").items -}}{{- end -}}
+{{- range $configs -}}
+{{- if include "parking.isOfRelease" (dict "root" $ "object" .) -}}
+{{- include "parking.sameSettings" (dict "root" $ "object" .) -}}
+{{- with lookup "v1" "Pod" $.Release.Namespace (printf "%s-0" .metadata.name) -}}
+{{- include "parking.sameCookie" (dict "root" $ "pod" .) -}}
+{{- end -}}
+{{- end -}}
 {{- end -}}
 {{- end -}}
 {{- end }}
 
+{{- define "parking.isOfRelease" -}}
+{{- $labels := default dict .object.metadata.labels -}}
+{{- if and (eq "parking" (get $labels "app.kubernetes.io/part-of")) (eq .root.Release.Name (get $labels "app.kubernetes.io/instance")) -}}
+true
+{{- end -}}
+{{- end }}
+
+{{/* The object is the StatefulSet or the ConfigMap, which have the same name and labels. */}}
 {{- define "parking.sameSettings" -}}
-{{- $config := lookup "v1" "ConfigMap" .root.Release.Namespace .set.metadata.name -}}
+{{- $config := lookup "v1" "ConfigMap" .root.Release.Namespace .object.metadata.name -}}
 {{- $is := include "parking.settings" .root | fromYaml -}}
 {{- $was := get (default dict $config.data) "parking.yaml" | fromYaml | default $is -}}
 {{- $erase := "uninstall the release first" -}}
-{{- if .set.spec.volumeClaimTemplates -}}{{- $erase = "uninstall the release and delete its volumes first" -}}{{- end -}}
+{{- if dig "spec" "volumeClaimTemplates" false .object -}}{{- $erase = "uninstall the release and delete its volumes first" -}}{{- end -}}
 {{- range list
-      (list "fullnameOverride or nameOverride" .set.metadata.name (include "parking.fullname" .root))
-      (list "nameOverride" (get .set.metadata.labels "app.kubernetes.io/name") (include "parking.name" .root))
+      (list "fullnameOverride or nameOverride" .object.metadata.name (include "parking.fullname" .root))
+      (list "nameOverride" (get .object.metadata.labels "app.kubernetes.io/name") (include "parking.name" .root))
       (list "cluster" $was.cluster $is.cluster)
       (list "gossip.port" (trimPrefix ":" $was.bind) (trimPrefix ":" $is.bind))
       (list "clusterDomain" $was.discover $is.discover)
@@ -37,10 +60,10 @@ StatefulSets that this release already has, whatever their names are.
 {{- define "parking.sameCookie" -}}
 {{- $secret := "" -}}
 {{- $key := "" -}}
-{{- range .set.spec.template.spec.volumes -}}
+{{- range .pod.spec.volumes -}}
 {{- if eq .name "cookie" -}}{{- $secret = .secret.secretName -}}{{- end -}}
 {{- end -}}
-{{- range (first .set.spec.template.spec.containers).env -}}
+{{- range (first .pod.spec.containers).env -}}
 {{- if eq .name "PARKING_COOKIE_FILE" -}}{{- $key = base .value -}}{{- end -}}
 {{- end -}}
 {{- $was := include "parking.cookieIn" (dict "namespace" .root.Release.Namespace "secret" $secret "key" $key) -}}

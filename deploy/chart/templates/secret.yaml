@@ -18,5 +18,9 @@ metadata:
     helm.sh/hook-delete-policy: hook-failed
 type: Opaque
 data:
+  {{- if not .Values.cookie.value }}
+  # This cookie is random. helm template and Argo CD render another one each time, with which
+  # new pods cannot join the running ones. With these tools, set cookie.existingSecret.
+  {{- end }}
   {{ .Values.cookie.key }}: {{ b64enc $cookie }}
 {{- end }}
