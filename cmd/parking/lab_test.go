@@ -1,7 +1,9 @@
 package main
 
 import (
+	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -194,6 +196,101 @@ func TestLabInsideTmuxPassesCookie(t *testing.T) {
 	w.expectExit(0)
 	h.awaitPane("parking-parking.1", "^joined larry$")
 	h.run("--sname", "moe", "--cookie", cookie, "-c", "await members 3")
+}
+
+// userConfig is a tmux.conf with a key, a colour, and many settings that a lab must not follow.
+const userConfig = `
+set -g prefix C-a
+set -g status-style bg=red
+set -s exit-empty off
+set -g detach-on-destroy off
+set -g remain-on-exit on
+set -g synchronize-panes on
+set -gq allow-set-title off
+set -g base-index 1
+set -g pane-base-index 1
+set -g default-command false
+set -g no-such-option on
+set-environment -g PARKING_SPACES 7
+set-hook -g after-new-window 'split-window cat ; display-message -p hello'
+set-hook -g after-split-window 'select-pane -t no-such-pane'
+new-session -d -s mine -x 100 -y 40 cat
+`
+
+func (h tmuxHost) writeConfig(text string) {
+	h.t.Helper()
+	if err := os.WriteFile(filepath.Join(h.dir, ".tmux.conf"), []byte(text), 0o600); err != nil {
+		h.t.Fatal(err)
+	}
+}
+
+// mustTmux runs a tmux command that must succeed, and returns its output.
+func (h tmuxHost) mustTmux(args ...string) string {
+	h.t.Helper()
+	out, err := h.tmux(args...)
+	if err != nil {
+		h.t.Fatal(args, out, err)
+	}
+	return out
+}
+
+// checkNodesOfLab checks that the window has only the panes of larry and gary, that they get keys one by one, and that
+// no variable of tmux reaches the nodes, also after a restart. Then it ends the nodes.
+func (h tmuxHost) checkNodesOfLab(window string) {
+	h.t.Helper()
+	larry, gary := window+".1", window+".2"
+	h.awaitAnswer(`\Alarry .*\ngary .*\n\z`, "list-panes", "-t", window, "-F", "#{pane_title}")
+	h.awaitPane(gary, "^joined larry$")
+	h.mustTmux("send-keys", "-t", larry, "spaces", "Enter")
+	h.awaitPane(larry, "^100 spaces")
+
+	h.mustTmux("set-environment", "-t", window, "PARKING_CLUSTER", "other")
+	h.mustTmux("send-keys", "-t", gary, "kill-node", "Enter")
+	h.awaitPane(gary, "^gary ended with code 137")
+	h.run("attach", "larry", "-c", "restart gary")
+	h.awaitPane(gary, `\Aparking .* cluster parking .*\n(?s:.*)^gary>`)
+	for _, pane := range []string{gary, larry} {
+		h.mustTmux("send-keys", "-t", pane, "quit", "Enter")
+	}
+}
+
+// The lab's own server has the user's keys and colours, but begins and ends with the nodes.
+func TestLabWithUserConfig(t *testing.T) {
+	h := newTmuxHost(t)
+	h.writeConfig(userConfig + "set -g destroy-unattached on\nset -s exit-unattached on\nset-hook -g client-detached kill-server\n")
+	w := h.open(40, "lab", "larry", "gary")
+	w.expect("joined larry")
+	h.awaitPane("lab.1", "^mouse: click a pane")
+	h.awaitAnswer("^status-style bg=red$", "show-options", "-g", "status-style")
+	w.send("\x01d")
+	w.expect("the nodes go on")
+	w.expectExit(0)
+	h.checkNodesOfLab("parking-parking:lab")
+	testkit.Await(t, "the tmux server ends with its last node", func() bool { _, err := h.tmux("show-options", "-s"); return err != nil })
+}
+
+// In the user's server, the lab changes only its own window. Its nodes have no variable that the shell has unset.
+func TestLabInsideUserTmux(t *testing.T) {
+	h := newTmuxHost(t)
+	h.writeConfig(userConfig)
+	h.mustTmux("start-server")
+	socket := h.mustTmux("display-message", "-p", "-t", "mine", "#{socket_path},#{pid},0")
+	userSettings := func() string {
+		return h.mustTmux("show-options", "-s", ";", "show-options", "-gH", ";", "show-options", "-gwH", ";",
+			"show-options", "-H", "-t", "mine", ";", "show-options", "-w", "-t", "mine:1", ";",
+			"show-environment", "-g", ";", "show-environment", "-t", "mine")
+	}
+	before := userSettings()
+	inside := *h.testHost
+	inside.env = append(slices.Clip(h.env), "TMUX="+strings.TrimSpace(socket))
+	w := inside.open(40, "lab", "larry", "gary")
+	w.expect("^larry gary: in the window parking-parking$")
+	w.expectExit(0)
+	if after := userSettings(); after != before {
+		t.Errorf("the user's settings were\n%s\nand are\n%s", before, after)
+	}
+	h.checkNodesOfLab("mine:parking-parking")
+	h.awaitAnswer(`\A1\n\z`, "list-windows", "-a", "-F", "#{window_index}")
 }
 
 // When a node is paused, its shell takes over the terminal. The command resume continues the node in the background.

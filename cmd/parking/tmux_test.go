@@ -24,10 +24,17 @@ case "$*" in *source-file*) input="
 printf '%s\n' "$*$input" >>"$HOME/tmux.log"
 case "$*$input" in
 *has-session*) exit 1 ;;
+*'#{destroy-unattached}') echo 1 ;;
 *'"split-window"'*no-room*) echo "no space for new pane" >&2; exit 1 ;;
+*'"-gH"'*) printf 'status-format[0] x\nclient-detached[0] kill-server\npane-died\n' ;;
+*'"show-options"'*) echo 'status-format[0] x' ;;
+*'"show-environment"'*) printf 'HOME=/old\nPARKING_ACK=1\n-DISPLAY\nTERM=screen\n' ;;
 *'"new-session"'* | *'"new-window"'*) echo "@7 %9" ;;
 esac
 `
+
+// isOwnVariable matches the flags for variables that the test's shells and helpers set.
+var isOwnVariable = regexp.MustCompile(`^-e(GO\w+|PATH|PWD|OLDPWD|SHLVL|_\w*|TEST_NO_NODE)=`)
 
 // tmuxCommands waits until the command lab ends, and returns the tmux commands that fakeTmux has logged. Placeholders
 // replace the paths, which differ between runs.
@@ -61,6 +68,7 @@ func tmuxCommands(t *testing.T, w *window) []string {
 		var words []string
 		for _, word := range regexp.MustCompile(`"[^"]*"|\S+`).FindAllString(line[1:], -1) {
 			if word == ";" {
+				sortVariables(words)
 				lines = append(lines, "< "+strings.Join(words, " "))
 				words = nil
 				continue
@@ -74,11 +82,33 @@ func tmuxCommands(t *testing.T, w *window) []string {
 			case strings.Contains(word, "#{s/ .*//:pane_title}"):
 				word = "FORMAT" // the format of the line above each pane
 			}
-			words = append(words, same.Replace(word))
+			if !isOwnVariable.MatchString(word) {
+				words = append(words, same.Replace(word))
+			}
 		}
-		lines = append(lines, "< "+strings.Join(words, " "))
+		if words[0] != "list-commands" { // this command marks the end of each script
+			t.Errorf("a script ends with %q", words)
+		}
 	}
 	return lines
+}
+
+// sortVariables sorts the flags -e of a command, because shells pass their variables on in any order.
+func sortVariables(words []string) {
+	isVariable := func(word string) bool { return strings.HasPrefix(word, "-e") }
+	if first := slices.IndexFunc(words, isVariable); first >= 0 {
+		slices.Sort(words[first:slices.Index(words, "/bin/sh")])
+	}
+}
+
+// windowSetup has the commands that prepare the lab's window in any server.
+var windowSetup = []string{
+	"< kill-pane -a -t %9",
+	"< set-option -w -t @7 remain-on-exit off",
+	"< set-option -w -t @7 synchronize-panes off",
+	"< set-option -wq -t @7 allow-set-title on",
+	"< set-option -w -t @7 pane-border-status top",
+	"< set-option -w -t @7 pane-border-format FORMAT",
 }
 
 func newFakeTmuxHost(t *testing.T, env ...string) *testHost {
@@ -102,25 +132,42 @@ func TestLabStartsTmuxServer(t *testing.T) {
 	h := newFakeTmuxHost(t)
 	w := h.open(40, "lab", "--join", "127.0.0.1:1", "larry", "gary", "--no-faults", "--cookie", "it's;", "--cluster", "lots")
 	const run = "-L parking-lots start-server ; source-file -"
-	checkLines(t, tmuxCommands(t, w), []string{
+	const in = "-c WD -eHOME=HOME -ePARKING_RUNTIME_DIR=HOME/run -eUNSET_IN_PARKING_LAB=PARKING_ACK "
+	const flags = " --join=127.0.0.1:1 --no-faults=true --cookie=it's; --cluster=lots"
+	checkLines(t, tmuxCommands(t, w), slices.Concat([]string{
 		"-L parking-lots has-session",
 		run,
-		"< new-session -d -s parking-lots -n lab -x 100 -y 40 -P -F #{window_id} #{pane_id} -c WD " +
-			`/bin/sh -c KEEP larry EXE node --sname larry --join=127.0.0.1:1 --no-faults=true --cookie=it's; --cluster=lots`,
+		"< set-option -s exit-empty off",
+		"< show-options -g",
+		"< show-options -gw",
 		run,
-		"< set-option -w -t @7 pane-border-status top",
-		"< set-option -w -t @7 pane-border-format FORMAT",
-		"< split-window -t @7 -c WD " +
-			`/bin/sh -c KEEP gary EXE node --sname gary --join=127.0.0.1:1 --no-faults=true --cookie=it's; --cluster=lots`,
-		"< select-layout -t @7 even-vertical",
-		"< select-pane -t %9",
+		"< show-options -gH",
+		"< show-options -gwH",
+		run,
+		"< set-hook -gu client-detached",
+		"< set-option -s exit-empty on",
+		"< set-option -s exit-unattached off",
+		"< set-option -g destroy-unattached off",
+		"< set-option -g detach-on-destroy on",
+		"< new-session -d -s parking-lots -n lab -x 100 -y 40 -P -F #{window_id} #{pane_id} sleep 60",
+		run,
+		"< show-environment -g",
+		"< show-environment -t %9",
+		run,
+	}, windowSetup, []string{
+		"< kill-session -a -t @7",
 		"< set-option -t @7 mouse on",
 		"< set-option -t @7 status-left-length 60",
 		"< set-option -t @7 status-right-length 60",
 		"< set-option -t @7 status-right  #{prefix} o: next pane   #{prefix} d: detach ",
-		"-L parking-lots attach-session",
+		"< respawn-pane -k -t %9 " + in + "/bin/sh -c KEEP larry 1 EXE node --sname larry" + flags,
+		run,
+		"< split-window -t @7 " + in + "/bin/sh -c KEEP gary 2 EXE node --sname gary" + flags,
+		"< select-layout -t @7 even-vertical",
+		"< select-pane -t %9",
+		"-L parking-lots attach-session -t parking-lots",
 		"-L parking-lots has-session",
-	})
+	}))
 }
 
 // lab passes environment variables to tmux by standard input and not as arguments, because every user of the machine
@@ -129,22 +176,28 @@ func TestLabInsideTmuxOpensWindow(t *testing.T) {
 	h := newFakeTmuxHost(t, "TMUX=/tmp/socket,1,0", "PARKING_SPACES=7", "PARKING_COOKIE=limozeen;", "NO_COLOR=1")
 	w := h.open(40, "lab", "a", "b", "c", "d")
 	w.expect("^a b c d: in the window parking-parking$")
+	w.expect("^the nodes end when you detach, because your tmux has destroy-unattached on; ")
 	const run = "source-file -"
-	in := `-c WD -eHOME=HOME -eNO_COLOR=1 -ePARKING_COOKIE=limozeen; -ePARKING_RUNTIME_DIR=HOME/run -ePARKING_SPACES=7 `
+	const in = "-c WD -eHOME=HOME -eNO_COLOR=1 -ePARKING_COOKIE=limozeen; -ePARKING_RUNTIME_DIR=HOME/run -ePARKING_SPACES=7 " +
+		"-eUNSET_IN_PARKING_LAB=PARKING_ACK "
 	got := tmuxCommands(t, w)
-	want := []string{
+	want := slices.Concat([]string{
 		run,
-		"< new-window -n parking-parking -P -F #{window_id} #{pane_id} " + in + "/bin/sh -c KEEP a EXE node --sname a",
+		"< new-window -n parking-parking -P -F #{window_id} #{pane_id} sleep 60",
 		run,
-		"< set-option -w -t @7 pane-border-status top",
-		"< set-option -w -t @7 pane-border-format FORMAT",
-	}
-	for _, name := range []string{"b", "c", "d"} {
+		"< show-environment -g",
+		"< show-environment -t %9",
+		run,
+	}, windowSetup, []string{
+		"< respawn-pane -k -t %9 " + in + "/bin/sh -c KEEP a 1 EXE node --sname a",
+		run,
+	})
+	for i, name := range []string{"b", "c", "d"} {
 		want = append(want,
-			"< split-window -t @7 "+in+"/bin/sh -c KEEP "+name+" EXE node --sname "+name,
+			"< split-window -t @7 "+in+"/bin/sh -c KEEP "+name+" "+strconv.Itoa(i+2)+" EXE node --sname "+name,
 			"< select-layout -t @7 tiled")
 	}
-	checkLines(t, got, append(want, "< select-pane -t %9"))
+	checkLines(t, got, append(want, "< select-pane -t %9", "display-message -p #{destroy-unattached}"))
 }
 
 func TestFailedLabClosesWindow(t *testing.T) {

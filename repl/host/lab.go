@@ -34,7 +34,7 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 		}
 		return printStartCommands(s, "lab needs a terminal", names, flags)
 	}
-	l := &tmux.Lab{Tmux: path, Name: tmux.LabName(s.Cluster), Flags: flags, InsideTmux: s.Get("TMUX") != ""}
+	l := &tmux.Lab{Tmux: path, Name: tmux.LabName(s.Cluster), Env: s.Env, Flags: flags, InsideTmux: s.Get("TMUX") != ""}
 	toAttach, toEnd := "tmux -L "+l.Name+" attach", "tmux -L "+l.Name+" kill-server"
 	if !l.InsideTmux && l.IsOpen() {
 		return fmt.Errorf("a lab of the cluster %s is open already; %s returns to it, %s ends it", s.Cluster, toAttach, toEnd)
@@ -55,9 +55,6 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 		}
 		return fmt.Errorf("%s runs already in the cluster %s; %s is a prompt on it", names[i], s.Cluster, attach)
 	}
-	if l.InsideTmux {
-		l.Env = tmux.LabEnvironment(s.Env)
-	}
 	if l.Exe, err = os.Executable(); err != nil {
 		return err
 	}
@@ -66,6 +63,9 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 	}
 	if l.InsideTmux {
 		fmt.Fprintf(os.Stderr, "%s: in the window %s\n", strings.Join(names, " "), l.Name)
+		if option := l.EndingOption(); option != "" {
+			fmt.Fprintf(os.Stderr, "the nodes end when you detach, because your tmux has %s on; outside tmux, a lab goes on\n", option)
+		}
 		return nil
 	}
 	if err := l.Attach(ctx, onExit); err != nil {

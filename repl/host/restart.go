@@ -38,8 +38,7 @@ func (h *Node) restart(ctx context.Context, name string) error {
 	if err := h.stopNeighbour(ctx, name); err != nil {
 		return err
 	}
-	_, err = l.Script(append([]string{"respawn-pane", "-k", "-t", pane}, l.Env...))
-	return err
+	return l.Restart(pane)
 }
 
 // findLab returns the lab of this node, and the IDs of its panes by the names of their nodes. Outside a lab, it returns nil.
@@ -50,7 +49,7 @@ func (h *Node) findLab() (*tmux.Lab, map[string]string, error) {
 	if hasTmux := own != "" && inside && missing == nil; !hasTmux {
 		return nil, nil, nil
 	}
-	l := &tmux.Lab{Tmux: path, InsideTmux: true, Env: tmux.LabEnvironment(env)}
+	l := &tmux.Lab{Tmux: path, InsideTmux: true, Env: env}
 	list, err := l.Run("", "list-panes", "-t", own, "-F", "#{pane_id} #{pane_pid} #{pane_title}")
 	if err != nil {
 		return nil, nil, err

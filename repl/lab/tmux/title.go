@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// labVariable is set in the panes of a lab. It has no prefix PARKING_, because it is not a setting.
+	// labVariable numbers the panes of a lab from 1. It has no prefix PARKING_, because it is not a setting.
 	labVariable = "IN_PARKING_LAB"
 	// titleInterval is the interval at which ShowTitle checks the state of the node.
 	titleInterval = 300 * time.Millisecond
@@ -103,5 +103,5 @@ const MouseHint = "mouse: click a pane; the wheel scrolls back, q returns; Shift
 // server has the settings of the mouse that MouseHint describes.
 func IsFirstPane(env settings.Env, cluster string) bool {
 	socket, _, _ := strings.Cut(env.Get("TMUX"), ",")
-	return env.Get(labVariable) != "" && filepath.Base(socket) == LabName(cluster) && env.Get("TMUX_PANE") == "%0"
+	return env.Get(labVariable) == "1" && filepath.Base(socket) == LabName(cluster)
 }

@@ -4,8 +4,6 @@ package tmux
 import (
 	"bytes"
 	"context"
-	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"slices"
@@ -23,18 +21,20 @@ import (
 // A Lab is a tmux window with a node in each pane. If the user runs parking lab inside tmux, the window belongs to the
 // same tmux server. Otherwise the lab starts a separate server, which does not affect the user's other sessions.
 type Lab struct {
-	Tmux       string   // path of the tmux program
-	Name       string   // name of the window; outside tmux, name of the tmux server and its session
-	InsideTmux bool     // whether the user runs parking lab inside tmux
-	Env        []string // -eNAME=VALUE for the panes; needed inside tmux, where panes inherit the server's environment
-	Exe        string   // path of the parking program
-	Flags      []string // flags for every node
+	Tmux       string       // path of the tmux program
+	Name       string       // name of the window; outside tmux, name of the tmux server and its session
+	InsideTmux bool         // whether the user runs parking lab inside tmux
+	Env        settings.Env // the environment of every node
+	Exe        string       // path of the parking program
+	Flags      []string     // flags for every node
 }
 
 // paneScript is the shell script that runs in each pane. It sets the title of the pane to the node's name, and the node
 // adds its state. The pane closes if the node leaves without an error. After an error the pane stays open, so that the
 // user can read the error and start the node again.
-const paneScript = `export ` + labVariable + `=1
+const paneScript = `command unset $` + unsetVariable + ` ` + unsetVariable + ` 2>/dev/null
+export ` + labVariable + `="$1"
+shift
 until printf '\033]2;%s\a' "$0"; "$@"; do
 	code=$?
 	stty sane 2>/dev/null
@@ -49,76 +49,75 @@ func LabName(cluster string) string { return "parking-" + cluster }
 // FirstNodeTimeout limits how long Open waits until the first node runs. Tests without nodes shorten it.
 var FirstNodeTimeout = 3 * time.Second
 
-const tmuxNeeded = "lab needs tmux 3.1 or later"
-
 // Open creates the window and starts the first node. It waits until isRunning reports that this node runs, and then
 // starts the other nodes, which join it. If an error occurs or ctx ends, Open closes the window.
-func (l *Lab) Open(ctx context.Context, names []string, isRunning func(name string) bool) error {
-	first := []string{"new-window", "-n", l.Name}
-	if !l.InsideTmux {
-		width, height, err := term.GetSize(int(os.Stdout.Fd()))
-		if err != nil {
-			return err
-		}
-		first = []string{"new-session", "-d", "-s", l.Name, "-n", "lab", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height)}
-	}
-	first = append(first, "-P", "-F", "#{window_id} #{pane_id}")
-	ids, err := l.Script(l.paneCommand(first, names[0]))
-	window, firstPane, ok := strings.Cut(strings.TrimSpace(ids), " ")
-	if err == nil && !ok {
-		err = fmt.Errorf("tmux answered %.40q; %s", ids, tmuxNeeded)
-	}
+func (l *Lab) Open(ctx context.Context, names []string, isRunning func(name string) bool) (err error) {
+	window, firstPane, err := l.createWindow()
 	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			_, _ = l.Run("", "kill-window", "-t", window)
+		}
+	}()
+	env, err := l.environmentFlags(firstPane)
+	if err != nil {
+		return err
+	}
+	startNode := func(i int, command ...string) []string {
+		return slices.Concat(command, directoryFlag(), env,
+			[]string{"/bin/sh", "-c", paneScript, names[i], strconv.Itoa(i + 1), l.Exe, "node", "--sname", names[i]}, l.Flags)
+	}
+	commands := append(l.windowSetup(window, firstPane, names), startNode(0, "respawn-pane", "-k", "-t", firstPane))
+	if _, err := l.Script(commands...); err != nil {
 		return err
 	}
 	for end := time.Now().Add(FirstNodeTimeout); !isRunning(names[0]) && time.Now().Before(end) && ctx.Err() == nil; {
 		time.Sleep(10 * time.Millisecond)
 	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
 	layout := "even-vertical"
 	if len(names) > 3 {
 		layout = "tiled"
 	}
-	commands := [][]string{
-		{"set-option", "-w", "-t", window, "pane-border-status", "top"},
-		{"set-option", "-w", "-t", window, "pane-border-format", borderFormat(names)},
-	}
-	for _, name := range names[1:] {
+	commands = nil
+	for i := 1; i < len(names); i++ {
 		commands = append(commands,
-			l.paneCommand([]string{"split-window", "-t", window}, name),
+			startNode(i, "split-window", "-t", window),
 			[]string{"select-layout", "-t", window, layout}, // make room for the next pane
 		)
 	}
-	commands = append(commands, []string{"select-pane", "-t", firstPane})
-	if !l.InsideTmux {
-		commands = append(commands,
-			[]string{"set-option", "-t", window, "mouse", "on"},
-			[]string{"set-option", "-t", window, "status-left-length", "60"},
-			[]string{"set-option", "-t", window, "status-right-length", "60"},
-			[]string{"set-option", "-t", window, "status-right", " #{prefix} o: next pane   #{prefix} d: detach "})
-	}
-	if err = ctx.Err(); err == nil {
-		_, err = l.Script(commands...)
-	}
-	if err != nil {
-		_, _ = l.Run("", "kill-window", "-t", window)
-	}
+	_, err = l.Script(append(commands, []string{"select-pane", "-t", firstPane})...)
 	return err
 }
 
-// paneCommand adds arguments to a tmux command that creates a pane, so that the named node runs in this pane.
-func (l *Lab) paneCommand(command []string, name string) []string {
-	if dir, err := os.Getwd(); err == nil {
-		command = append(command, "-c", strings.ReplaceAll(dir, "#", "##")) // ## stands for one #
+// directoryFlag returns the flag with which a pane starts in the working directory of this process.
+func directoryFlag() []string {
+	dir, err := os.Getwd()
+	if err != nil {
+		return nil
 	}
-	command = append(command, l.Env...)
-	return append(append(command, "/bin/sh", "-c", paneScript, name, l.Exe, "node", "--sname", name), l.Flags...)
+	return []string{"-c", strings.ReplaceAll(dir, "#", "##")} // ## stands for one #
+}
+
+// Restart ends what runs in a pane of the lab, and starts the pane's node again.
+func (l *Lab) Restart(pane string) error {
+	env, err := l.environmentFlags(pane) // tmux remembers the command of a pane, but not its variables
+	if err != nil {
+		return err
+	}
+	_, err = l.Script(append([]string{"respawn-pane", "-k", "-t", pane}, env...))
+	return err
 }
 
 // Attach shows the lab in this terminal until the user detaches the terminal, all nodes have left, or ctx ends. The
 // nodes keep running after Attach has returned. But if tmux cannot show the lab at all, Attach ends the nodes. While
 // Attach runs, onExit has a function that restores the terminal.
 func (l *Lab) Attach(ctx context.Context, onExit *atomic.Pointer[func()]) error {
-	cmd := exec.CommandContext(ctx, l.Tmux, "-L", l.Name, "attach-session")
+	cmd := exec.CommandContext(ctx, l.Tmux, "-L", l.Name, "attach-session", "-t", l.Name)
 	cmd.Stdin, cmd.Stdout = os.Stdin, os.Stdout
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -160,92 +159,4 @@ func (l *Lab) Attach(ctx context.Context, onExit *atomic.Pointer[func()]) error 
 func (l *Lab) IsOpen() bool {
 	_, err := l.Run("", "has-session")
 	return err == nil
-}
-
-// Script makes tmux run commands until one fails, and returns their output. It passes the commands through standard
-// input, because they contain secrets, and every user can see the arguments of a process.
-func (l *Lab) Script(commands ...[]string) (string, error) {
-	lines := make([]string, len(commands))
-	for i, c := range commands {
-		for _, word := range c {
-			lines[i] += " " + quoteForTmux(word)
-		}
-	}
-	args := []string{"source-file", "-"}
-	if !l.InsideTmux {
-		args = append([]string{"start-server", ";"}, args...)
-	}
-	return l.Run(strings.Join(lines, ";"), args...)
-}
-
-func quoteForTmux(word string) string {
-	var b strings.Builder
-	for _, c := range []byte(word) {
-		if c < ' ' || c > '}' || strings.IndexByte(`"\$`, c) >= 0 {
-			fmt.Fprintf(&b, `\%03o`, c)
-		} else {
-			b.WriteByte(c)
-		}
-	}
-	return `"` + b.String() + `"`
-}
-
-// Run runs tmux with this standard input and returns its output. The arguments must not contain secrets. Signals do
-// not cancel the call, because tmux ends soon anyway.
-func (l *Lab) Run(stdin string, args ...string) (string, error) {
-	if !l.InsideTmux {
-		args = append([]string{"-L", l.Name}, args...)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, l.Tmux, args...)
-	cmd.Stdin = strings.NewReader(stdin)
-	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	cmd.WaitDelay = time.Second // a new tmux server may keep the pipes open
-	err := cmd.Run()
-	switch {
-	case err == nil:
-		return stdout.String(), nil
-	case ctx.Err() != nil:
-		return "", errors.New("tmux does not answer; end it, or try again")
-	case stderr.Len() == 0: // tmux prints errors of a script to standard output
-		return "", tmuxError(err, stdout.String())
-	}
-	return "", tmuxError(err, stderr.String())
-}
-
-// tmuxError returns an error with the first line of tmux's output, and with advice for common errors.
-func tmuxError(err error, output string) error {
-	line, _, _ := strings.Cut(strings.TrimSpace(output), "\n")
-	line = strings.TrimPrefix(line, "-:1: ") // the line number in standard input
-	hint := ""
-	switch {
-	case line == "":
-		return fmt.Errorf("the program tmux: %w", err)
-	case strings.Contains(line, "no space"):
-		hint = "; enlarge the terminal, or start fewer nodes"
-	case strings.Contains(line, "unsuitable terminal"):
-		hint = "; set TERM to a terminal that this host knows"
-	case strings.Contains(line, "usage"), strings.Contains(line, "unknown"), strings.Contains(line, "invalid"),
-		strings.HasPrefix(line, "-: "): // an old tmux looks for a file with the name -
-		hint = "; " + tmuxNeeded
-	}
-	return fmt.Errorf("the program tmux: %.200s%s", line, hint)
-}
-
-// LabEnvironment returns the environment variables for a node in a tmux pane, each in the form -eNAME=VALUE.
-func LabEnvironment(env settings.Env) []string {
-	own := settings.EnvPrefix + "RUNTIME_DIR"
-	dir, _, _ := env.RuntimeDir() // after an error, dir is empty, and the nodes report the error
-	args := []string{"-e" + own + "=" + dir}
-	for _, assignment := range env {
-		name, _, _ := strings.Cut(assignment, "=")
-		if name != own && strings.HasPrefix(name, settings.EnvPrefix) ||
-			slices.Contains([]string{"HOME", "XDG_STATE_HOME", "NO_COLOR"}, name) {
-			args = append(args, "-e"+assignment)
-		}
-	}
-	slices.Sort(args)
-	return args
 }

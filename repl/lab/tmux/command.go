@@ -1,0 +1,91 @@
+package tmux
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+)
+
+const tmuxNeeded = "lab needs tmux 3.1 or later"
+
+// endOfScript is the last output of a script whose commands have all succeeded.
+const endOfScript = "end of parking's script"
+
+// Script makes tmux run commands until one fails, and returns their output. It passes the commands through standard
+// input, because they contain secrets, and every user can see the arguments of a process.
+func (l *Lab) Script(commands ...[]string) (string, error) {
+	printEnd := []string{"list-commands", "-F", endOfScript, "source-file"} // before tmux 3.3, display-message needs a session
+	commands = append(slices.Clip(commands), printEnd)
+	lines := make([]string, len(commands))
+	for i, c := range commands {
+		for _, word := range c {
+			lines[i] += " " + quoteForTmux(word)
+		}
+	}
+	args := []string{"source-file", "-"}
+	if !l.InsideTmux {
+		args = append([]string{"start-server", ";"}, args...)
+	}
+	return l.Run(strings.Join(lines, ";"), args...)
+}
+
+func quoteForTmux(word string) string {
+	var b strings.Builder
+	for _, c := range []byte(word) {
+		if c < ' ' || c > '}' || strings.IndexByte(`"\$`, c) >= 0 {
+			fmt.Fprintf(&b, `\%03o`, c)
+		} else {
+			b.WriteByte(c)
+		}
+	}
+	return `"` + b.String() + `"`
+}
+
+// Run runs tmux with this standard input and returns its output. The arguments must not contain secrets. Signals do
+// not cancel the call, because tmux ends soon anyway.
+func (l *Lab) Run(stdin string, args ...string) (string, error) {
+	if !l.InsideTmux {
+		args = append([]string{"-L", l.Name}, args...)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, l.Tmux, args...)
+	cmd.Stdin = strings.NewReader(stdin)
+	var stdout, stderr bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.WaitDelay = time.Second // a new tmux server may keep the pipes open
+	err := cmd.Run()
+	switch {
+	case err == nil, strings.Contains(stdout.String(), endOfScript): // tmux also fails if only a hook of the user has failed
+		return stdout.String(), nil
+	case ctx.Err() != nil:
+		return "", errors.New("tmux does not answer; end it, or try again")
+	case stderr.Len() == 0: // tmux prints errors of a script to standard output
+		return "", tmuxError(err, stdout.String())
+	}
+	return "", tmuxError(err, stderr.String())
+}
+
+// tmuxError returns an error with the first line of tmux's output, and with advice for common errors.
+func tmuxError(err error, output string) error {
+	line, _, _ := strings.Cut(strings.TrimSpace(output), "\n")
+	line = strings.TrimPrefix(line, "-:1: ") // the line number in standard input
+	hint := ""
+	switch {
+	case line == "":
+		return fmt.Errorf("the program tmux: %w", err)
+	case strings.Contains(line, "no space"):
+		hint = "; enlarge the terminal, or start fewer nodes"
+	case strings.Contains(line, "unsuitable terminal"):
+		hint = "; set TERM to a terminal that this host knows"
+	case strings.Contains(line, "usage"), strings.Contains(line, "unknown"), strings.Contains(line, "invalid"),
+		strings.HasPrefix(line, "-: "): // an old tmux looks for a file with the name -
+		hint = "; " + tmuxNeeded
+	}
+	return fmt.Errorf("the program tmux: %.200s%s", line, hint)
+}

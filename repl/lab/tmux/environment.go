@@ -1,0 +1,35 @@
+package tmux
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// unsetVariable lists the variables that paneScript unsets. tmux can add a variable to one pane, but not remove it.
+const unsetVariable = "UNSET_IN_PARKING_LAB"
+
+// terminalVariables describe the pane. They are the only variables that a node gets from tmux.
+var terminalVariables = []string{"COLORTERM", "TERM", "TERM_PROGRAM", "TERM_PROGRAM_VERSION", "TMUX", "TMUX_PANE"}
+
+// environmentFlags returns the flags that give a node the environment l.Env, in the session of this pane. Without them,
+// the node would inherit the variables with which the server once started, and those that tmux commands have set.
+func (l *Lab) environmentFlags(pane string) (flags []string, err error) {
+	inherited, err := l.Script([]string{"show-environment", "-g"}, []string{"show-environment", "-t", pane})
+	if err != nil {
+		return nil, err
+	}
+	var unset []string
+	for _, variable := range regexp.MustCompile(`(?m)^([A-Za-z_]\w*)=`).FindAllStringSubmatch(inherited, -1) {
+		name := variable[1]
+		if _, isSet := l.Env.Lookup(name); !isSet && !slices.Contains(terminalVariables, name) {
+			unset = append(unset, name)
+		}
+	}
+	for _, assignment := range l.Env {
+		if name, _, _ := strings.Cut(assignment, "="); !slices.Contains(terminalVariables, name) {
+			flags = append(flags, "-e"+assignment)
+		}
+	}
+	return append(flags, "-e"+unsetVariable+"="+strings.Join(unset, " ")), nil
+}
