@@ -1,10 +1,9 @@
 // Mini is the idea of parking in four short files: nodes that share a list of vehicles, and gates that move when their
-// node dies. README.md says how to run it, and in which order to read it.
+// node dies. A fifth file handles the terminal. README.md says how to run mini, and in which order to read it.
 package main
 
 import (
-	"bufio"
-	"cmp"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -16,13 +15,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
+	"time"
 
-	"github.com/c-bata/go-prompt"
 	"github.com/fatih/color"
+	"github.com/hashicorp/serf/serf"
 	"github.com/kballard/go-shellquote"
-	"golang.org/x/term"
 )
 
 func main() {
@@ -101,82 +99,32 @@ func submit(plate, gate string, isExit bool, do func(Change) error) error {
 	return nil
 }
 
-// The rest of this file handles the terminal, and has nothing to do with clusters.
+// serfConfig configures an agent that stays on loopback, and encrypts everything with the cookie.
+func serfConfig(id, cookie string, port int, events chan<- serf.Event) *serf.Config {
+	c := serf.DefaultConfig()
+	c.NodeName, c.EventCh, c.LogOutput = id, events, io.Discard
+	c.QuerySizeLimit, c.QueryResponseSizeLimit = maxPayload+headers, maxPayload+headers
+	c.ReconnectInterval = time.Second              // looks for failed members, which may only have been frozen
+	c.BroadcastTimeout = 40 * time.Millisecond     // quit does not wait for all copies of its goodbye
+	c.LeavePropagateDelay = 200 * time.Millisecond // time for the last gossip
 
-var (
-	terminal, _    = term.GetState(0) // nil if the input is no terminal
-	isPromptErased atomic.Bool
-)
+	m, key := c.MemberlistConfig, sha256.Sum256([]byte("mini "+cookie))
+	m.BindAddr, m.BindPort = "127.0.0.1", port
+	m.SecretKey, m.LogOutput = key[:], io.Discard
+	m.UDPBufferSize = maxPayload + 2*headers
+	m.TCPTimeout = time.Second
 
-// exit ends the process. It first undoes the raw mode, which go-prompt never does.
-func exit(code int) {
-	if terminal != nil {
-		_ = term.Restore(0, terminal)
-	}
-	os.Exit(code)
-}
+	// A query is gossip, too. By default, Serf sends four copies to random members, also to dead ones, so all four may miss
+	// the node that is asked. Here each member gets a copy. A node handles a query only once, however many copies arrive.
+	m.GossipInterval = 20 * time.Millisecond
+	m.GossipNodes = maxNodes
+	m.RetransmitMult = maxNodes         // copies for two rounds, because a query may begin in the middle of one
+	m.GossipToTheDeadTime = time.Second // so that IDs from before a restart do not use up the copies
+	m.EnableCompression = false         // it would cost more than the copies
 
-// say tells the user what has happened, above the line that the user is typing.
-func say(format string, args ...any) {
-	line := color.CyanString(format, args...)
-	if term.IsTerminal(2) {
-		line = "\r\x1b[J" + line
-	}
-	fmt.Fprintln(os.Stderr, line)
-	isPromptErased.Store(true)
-}
-
-// newLineReader returns a function that reads a line, at a terminal with a prompt. The end of the input reads as quit.
-func newLineReader(prefix string) func() string {
-	if terminal == nil || !term.IsTerminal(1) {
-		input := bufio.NewReader(os.Stdin)
-		return func() string {
-			line, _ := input.ReadString('\n')
-			return cmp.Or(line, "quit")
-		}
-	}
-	k := &keyboard{ConsoleParser: prompt.NewStandardInputParser()}
-	p := prompt.New(nil, complete, prompt.OptionPrefix(prefix), prompt.OptionParser(k))
-	return func() string {
-		k.last = ""
-		if line := p.Input(); k.last != "\x04" { // Ctrl-D
-			return line
-		}
-		return "quit"
-	}
-}
-
-func complete(d prompt.Document) (all []prompt.Suggest) {
-	for _, form := range commands {
-		if name, args, _ := strings.Cut(form, " "); d.Text != "" && strings.HasPrefix(name, d.Text) {
-			all = append(all, prompt.Suggest{Text: name, Description: args})
-		}
-	}
-	return all
-}
-
-// A keyboard hands go-prompt one key at a time. By itself, go-prompt takes several pasted lines for one key.
-type keyboard struct {
-	prompt.ConsoleParser
-	unread []byte
-	last   string // the last key of this line so far
-}
-
-// nextKey matches an escape sequence, a run of text, or a control key.
-var nextKey = regexp.MustCompile(`^(\x1b[\[O][\d;]*.|[^\x00-\x1f\x7f]+|[\x00-\x7f])`)
-
-func (k *keyboard) Read() ([]byte, error) {
-	if len(k.unread) == 0 {
-		k.unread, _ = k.ConsoleParser.Read()
-	}
-	key := nextKey.Find(k.unread)
-	switch {
-	case k.last == "\r" || k.last == "\n": // go-prompt would lose a key that comes before the next prompt
-	case key != nil:
-		k.unread, k.last = k.unread[len(key):], string(key)
-		return key, nil
-	case isPromptErased.Swap(false):
-		return nil, nil // an empty key makes go-prompt draw the line again
-	}
-	return nil, io.ErrNoProgress
+	// The failure detector, SWIM, pings one member after the other. With these times it notices a death in 1 to 2 s.
+	m.ProbeInterval = 200 * time.Millisecond
+	m.ProbeTimeout = 100 * time.Millisecond
+	m.SuspicionMaxTimeoutMult = 1
+	return c
 }

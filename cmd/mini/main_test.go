@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -31,6 +32,8 @@ func TestMain(m *testing.M) {
 type computer struct {
 	t         *testing.T
 	firstPort int
+
+	isUnderSu bool // the terminal of a mini is not its controlling terminal
 }
 
 func newComputer(t *testing.T) computer {
@@ -45,7 +48,7 @@ func newComputer(t *testing.T) computer {
 			continue
 		}
 		t.Cleanup(func() { reservation.Close() })
-		if c := (computer{t, port + 1}); c.hasFreePorts() {
+		if c := (computer{t: t, firstPort: port + 1}); c.hasFreePorts() {
 			return c
 		}
 	}
@@ -90,7 +93,7 @@ func (c computer) launch(tty *os.File, name, cookie string) *process {
 	if p.Stdout, p.Stderr = p.output, p.output; tty == nil {
 		p.input, err = p.StdinPipe()
 	} else {
-		p.Stdin, p.Stdout, p.SysProcAttr = tty, tty, &syscall.SysProcAttr{Setsid: true, Setctty: true}
+		p.Stdin, p.Stdout, p.SysProcAttr = tty, tty, &syscall.SysProcAttr{Setsid: true, Setctty: !c.isUnderSu}
 	}
 	if err = cmp.Or(err, p.Start()); err != nil {
 		c.t.Fatal(err)
@@ -183,21 +186,78 @@ func TestPullServesLateNode(t *testing.T) {
 	}
 }
 
+// startingHere guards the variable firstPort.
+var startingHere sync.Mutex
+
+// startHere starts a node in the test's own process.
+func (c computer) startHere(name string) *Node {
+	c.t.Helper()
+	startingHere.Lock()
+	defer startingHere.Unlock()
+	firstPort = c.firstPort
+	n, err := start(name, "limozeen")
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(func() { n.serf.Shutdown() })
+	return n
+}
+
 // The test's own process is the third node. It records a change, and never pushes it.
 func TestPullRepairsLostPush(t *testing.T) {
 	c := newComputer(t)
-	firstPort = c.firstPort
-	larry, err := start("larry", "limozeen")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer larry.serf.Shutdown()
+	larry := c.startHere("larry")
 	gary, harry := c.start("gary"), c.start("harry")
 	larry.mu.Lock()
 	larry.lot.Record(larry.id, Change{Plate: "LOST", Gate: 1})
 	larry.mu.Unlock()
 	gary.await("", "LOST entered at gate 1 (from larry, by pull)\n")
 	harry.await("", "LOST entered at gate 1 (from larry, by pull)\n")
+}
+
+// larry has the changes of so many starts that a version vector with all of them is too large for a query.
+func TestOutgrownVersionIsReportedOnce(t *testing.T) {
+	c := newComputer(t)
+	larry := c.startHere("larry")
+	larry.mu.Lock()
+	for i := range 300 {
+		larry.lot.Merge(Change{Dot: Dot{fmt.Sprintf("a-very-long-name.%06x", i), 1}, Plate: "A", Gate: 2})
+	}
+	larry.lot.Record(larry.id, Change{Plate: "B", Gate: 2})
+	larry.mu.Unlock()
+	gary := c.start("gary")
+	const warning = "pulls fail, so this node may lack vehicles"
+	gary.await("", warning)
+	gary.await("gate 1 enter C", "ok\n") // after a call, gary pulls again
+	if got := strings.Count(gary.printed(), warning); got != 1 {
+		t.Errorf("gary has warned %d times", got)
+	}
+}
+
+// Calls to a healthy gate get their answer right after most members have died, and the gate carries out each call once.
+func TestGateAnswersAmongTheDead(t *testing.T) {
+	c := newComputer(t)
+	larry, gary := c.start("larry"), c.start("gary")
+	var others []*process
+	for i := range 7 {
+		others = append(others, c.start(fmt.Sprint("curly", i)))
+	}
+	for i := range others {
+		larry.await("", fmt.Sprintf("curly%d joined", i))
+	}
+	larry.await("gates", "gate 3 on gary")
+	for _, p := range others {
+		p.Process.Kill()
+	}
+	const calls = 12
+	for i := range calls {
+		fmt.Fprintf(larry.input, "gate 3 enter CAR%d\n", i)
+	}
+	fmt.Fprintln(larry.input, "quit")
+	larry.wantExit(0)
+	if strings.Count(larry.printed(), "ok\n") != calls || strings.Count(gary.printed(), "(on this node)") != calls {
+		t.Errorf("after %d calls, larry has printed\n%s\nand gary\n%s", calls, larry.printed(), gary.printed())
+	}
 }
 
 func TestStrangersStayOut(t *testing.T) {
@@ -276,6 +336,38 @@ func TestTerminal(t *testing.T) {
 			if after, err := term.GetState(int(tty.Fd())); err == nil && *after != *before { // macOS revokes the terminal
 				t.Errorf("the terminal was %v, and is %v", before, after)
 			}
+		})
+	}
+}
+
+// mini shows its prompt and runs commands in terminals that go-prompt cannot handle by itself.
+func TestUnusualTerminals(t *testing.T) {
+	for name, way := range map[string]struct {
+		size      pty.Winsize
+		isUnderSu bool
+	}{
+		"no size":         {},
+		"low":             {size: pty.Winsize{Rows: 2, Cols: 80}},
+		"narrow":          {size: pty.Winsize{Rows: 24, Cols: 3}},
+		"not controlling": {size: pty.Winsize{Rows: 24, Cols: 80}, isUnderSu: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newComputer(t)
+			c.isUnderSu = way.isUnderSu
+			keyboard, tty, err := pty.Open()
+			if err != nil {
+				t.Skip(err)
+			}
+			defer tty.Close()
+			defer keyboard.Close()
+			pty.Setsize(tty, &way.size)
+			p := c.launch(tty, "larry", "limozeen")
+			go io.Copy(p.output, keyboard)
+			p.await("", "larry> ")
+			fmt.Fprint(keyboard, "r\x7fread\r") // r opens the list of completions
+			p.await("", "0 of 100 spaces taken")
+			fmt.Fprint(keyboard, "quit\r")
+			p.wantExit(0)
 		})
 	}
 }

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -31,6 +29,7 @@ type Node struct {
 	serf      *serf.Serf
 	admitting sync.Mutex // the gates of this node decide one after the other
 	querying  sync.Mutex // Serf would give two queries that start together the same number, and lose one
+	warning   sync.Once  // that pulls have become too large
 
 	mu  sync.Mutex // guards lot
 	lot Lot
@@ -65,23 +64,6 @@ func start(name, cookie string) (n *Node, err error) {
 		}
 	}
 	return n, nil
-}
-
-// serfConfig configures an agent that stays on loopback, and encrypts everything with the cookie.
-func serfConfig(id, cookie string, port int, events chan<- serf.Event) *serf.Config {
-	c := serf.DefaultConfig()
-	c.NodeName, c.EventCh, c.LogOutput = id, events, io.Discard
-	c.QuerySizeLimit, c.QueryResponseSizeLimit = maxPayload+headers, maxPayload+headers
-	c.ReconnectInterval = time.Second              // looks for failed members, which may only have been frozen
-	c.LeavePropagateDelay = 200 * time.Millisecond // time for the last gossip
-
-	m, key := c.MemberlistConfig, sha256.Sum256([]byte("mini "+cookie))
-	m.BindAddr, m.BindPort = "127.0.0.1", port
-	m.SecretKey, m.LogOutput = key[:], io.Discard
-	m.GossipInterval, m.UDPBufferSize, m.TCPTimeout = 20*time.Millisecond, maxPayload+2*headers, time.Second
-	// The failure detector, SWIM, pings one member after the other. With these times it notices a death in 1 to 2 s.
-	m.ProbeInterval, m.ProbeTimeout, m.SuspicionMaxTimeoutMult = 200*time.Millisecond, 100*time.Millisecond, 1
-	return c
 }
 
 // others returns the IDs of the other nodes that this node takes to be alive.
@@ -172,7 +154,10 @@ func (n *Node) ask(id, query string, request, answer any) error {
 	n.querying.Lock()
 	pending, err := n.serf.Query(query, encode(request), &serf.QueryParam{FilterNodes: []string{id}, Timeout: time.Second})
 	n.querying.Unlock()
-	if err != nil {
+	if err != nil { // the query is too large: a version vector grows with each start of a mini that records a change
+		n.warning.Do(func() {
+			say("pulls fail, so this node may lack vehicles: the version vector is too large for a packet; end all minis to begin anew")
+		})
 		return err
 	}
 	response, ok := <-pending.ResponseCh()
