@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/kballard/go-shellquote"
 	"github.com/spf13/cobra"
@@ -117,6 +118,10 @@ func (b *benchmark) run(ctx context.Context, sig *console.Signals, flags *pflag.
 		b.Progress = os.Stderr
 	}
 	b.CleanupContext = sig.Hurry
+	b.WarnFull = sync.OnceFunc(func() {
+		fmt.Fprintln(os.Stderr, "warning: the vehicles of bench may fill this lot, and then its gates refuse others; "+
+			"Ctrl-C takes them out, and set spaces N makes room")
+	})
 	report, err := measure(ctx, b.Config, opt)
 	if b.plotDir != "" {
 		err = errors.Join(err, report.WritePlots(b.plotDir))

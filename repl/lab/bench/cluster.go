@@ -1,9 +1,10 @@
 package bench
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -25,19 +26,22 @@ type cluster struct {
 	members   []*instance    // in the order of their start
 	group     *process.Group // the nodes that bench started; nil: the cluster was already running
 	flags     []string       // command-line flags for each new node
-	prefix    string         // random prefix of all plates, so that several benchmarks can load the same cluster
+	prefix    string         // of all plates; random in a running cluster, which several benchmarks may load
 	nextPlate atomic.Uint64  // number of the next plate
 	vehicles  atomic.Int64   // number of vehicles that the lot has if the cluster has lost none
+	free      uint64         // free spaces of a running cluster before the load
+	warnFull  func()         // Config.WarnFull; nil: bench started the cluster, or nobody wants the warning
 }
 
 // openCluster connects to the running cluster that cfg names. If cfg names no cluster, openCluster returns a cluster
 // without nodes. startNodes passes the flags to each node that it starts in this cluster.
 func openCluster(ctx context.Context, cfg *Config, flags []string) (c *cluster, err error) {
-	c = &cluster{flags: flags, prefix: fmt.Sprintf("~%c", 'a'+rand.IntN(26))}
+	c = &cluster{flags: flags, prefix: "~a"}
 	if !cfg.usesRunningCluster() {
 		c.group, err = process.Open(cfg.Process)
 		return c, err
 	}
+	c.prefix, c.warnFull = "~"+rand.Text()[:5], cfg.WarnFull
 	for _, t := range cfg.Targets {
 		client, err := attach.Dial(ctx, t.Socket)
 		if err != nil {
@@ -52,6 +56,12 @@ func openCluster(ctx context.Context, cfg *Config, flags []string) (c *cluster, 
 		return nil, err
 	}
 	c.vehicles.Store(int64(stats[0].GetTaken()))
+	spaces, err := c.members[0].query(ctx, "spaces")
+	if err != nil {
+		c.disconnect()
+		return nil, c.members[0].callError(ctx, err)
+	}
+	c.free = spaces.Get("free").Uint()
 	return c, nil
 }
 
@@ -63,7 +73,11 @@ func (c *cluster) disconnect() {
 
 // reservePlates reserves successive plate numbers and returns the lowest. It is safe for concurrent use.
 func (c *cluster) reservePlates(count int) (first uint64) {
-	return c.nextPlate.Add(uint64(count)) - uint64(count)
+	end := c.nextPlate.Add(uint64(count))
+	if c.warnFull != nil && end >= c.free {
+		c.warnFull()
+	}
+	return end - uint64(count)
 }
 
 // nodeNames returns the given number of names for nodes.
@@ -126,16 +140,48 @@ func (c *cluster) close(ctx context.Context) error {
 		return c.group.Close(now, time.Second)
 	}
 	defer c.disconnect()
-	ctx, cancel := repl.WithTimeLimit(ctx, "the removal of what was recorded", clusterTimeout)
+	limited, cancel := repl.WithTimeLimit(ctx, "their removal", clusterTimeout)
 	defer cancel()
+	members, silence := c.answeringMembers(limited)
+	err := cmp.Or(c.removeVehicles(limited, members), silence) // a silent member may have entries that no other has
+	if err == nil {
+		return nil
+	}
+	cause := repl.Plain(err) // not wrapped, because the program prints no error that wraps an interruption
+	if ctx.Err() != nil {
+		cause = "their removal was interrupted"
+	}
+	return fmt.Errorf("vehicles whose plates begin with %s may remain in the lot: %s; read lists them, and track_exit removes them",
+		c.prefix, cause)
+}
+
+// answeringMembers returns the members that have not ended and are not paused, and an error that names another one.
+func (c *cluster) answeringMembers(ctx context.Context) (members []*instance, silence error) {
+	for _, m := range c.members {
+		asking, cancel := context.WithTimeout(ctx, 3*time.Second)
+		if _, err := m.fetchStats(asking); err == nil {
+			members = append(members, m)
+		} else {
+			silence = fmt.Errorf("%s does not answer", m.name)
+		}
+		cancel()
+	}
+	return members, silence
+}
+
+// removeVehicles removes the vehicles of bench that these members have.
+func (c *cluster) removeVehicles(ctx context.Context, members []*instance) error {
+	if len(members) == 0 {
+		return nil
+	}
 	for removed := 1; removed > 0; {
 		// A node can remove only entries that have reached it.
-		if _, err := awaitEqualDigests(ctx, c.members); err != nil {
+		if _, err := awaitEqualDigests(ctx, members); err != nil {
 			return err
 		}
 		removed = 0
 		for first := uint64(0); first < c.nextPlate.Load(); first += maxBatch {
-			n, err := c.members[0].recordMovements(ctx, c.prefix, first, maxBatch, true)
+			n, err := members[0].recordMovements(ctx, c.prefix, first, maxBatch, true)
 			if err != nil {
 				return err
 			}

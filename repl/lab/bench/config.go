@@ -41,6 +41,7 @@ type Config struct {
 	Targets []discover.LiveNode // all nodes of a running cluster on this host; empty: Run starts nodes
 
 	CleanupContext context.Context // when it ends, Run gives up removing its vehicles from a running cluster; may be nil
+	WarnFull       func()          // called before each load that may fill the lot of a running cluster; may be nil
 	Program        string          // version of the program
 	Options        string          // the command line, for the report
 	Progress       io.Writer       // the terminal for progress bars

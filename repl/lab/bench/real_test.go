@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -416,6 +417,50 @@ func TestMeasureRunningCluster(t *testing.T) {
 	cfg.Workloads = []string{"failover"}
 	if err := cfg.Validate(); err == nil {
 		t.Error("Validate allows failover on a running cluster")
+	}
+}
+
+// If a node of a running cluster dies, bench still removes its vehicles, and no vehicles of another benchmark. It warns
+// before it fills the lot.
+func TestRunningClusterLosesNode(t *testing.T) {
+	t.Parallel()
+	cfg := smallConfig(t, "convergence")
+	group, err := process.Open(cfg.Process)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = group.Close(t.Context(), clusterTimeout) }() // reports the killed node
+	if _, err := group.Start(t.Context(), []string{"ann", "bob"}, []string{"--spaces", "20"}); err != nil {
+		t.Fatal(err)
+	}
+	var warnings atomic.Int32
+	cfg.Targets, cfg.Duration, cfg.WarnFull = awaitNodes(t, cfg, 2), time.Minute, func() { warnings.Add(1) }
+	other, err := openCluster(t.Context(), &cfg, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer other.disconnect()
+	survivor, victim := other.members[1], cfg.Targets[0]
+	if err := other.recordEntries(t.Context(), survivor, 3); err != nil || warnings.Load() != 0 {
+		t.Fatalf("three vehicles cause %d warnings and the error %v", warnings.Load(), err)
+	}
+	ended := make(chan error, 1)
+	go func() {
+		_, err := Run(t.Context(), cfg, ignoreResult)
+		ended <- err
+	}()
+	awaitEntries(t, cfg.Targets[1], 20)
+	if warnings.Load() == 0 {
+		t.Error("bench has filled the lot without a warning")
+	}
+	if err := syscall.Kill(victim.PID, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	if err := <-ended; err == nil || !strings.Contains(err.Error(), "may remain in the lot: "+victim.Name+" does not answer") {
+		t.Errorf("%s was killed, and the error is %v", victim.Name, err)
+	}
+	if s, err := survivor.fetchStats(t.Context()); err != nil || s.GetTaken() != 3 {
+		t.Errorf("the lot has %d vehicles, not the 3 of the other benchmark (%v)", s.GetTaken(), err)
 	}
 }
 

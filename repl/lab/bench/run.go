@@ -135,7 +135,7 @@ func (w workload) runOnCluster(ctx context.Context, cfg *Config, r *Result, runs
 	if t.cluster, err = openCluster(ctx, cfg, r.nodeFlags); err != nil {
 		return err
 	}
-	defer func() { err = cmp.Or(err, t.close(cfg.CleanupContext)) }()
+	defer func() { err = cmp.Or(t.close(cfg.CleanupContext), err) }() // vehicles that remain matter more than the measurement
 	if !cfg.usesRunningCluster() && !w.startsAllNodes {
 		err = t.startAll(ctx, r.Nodes)
 	}
