@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -63,14 +64,8 @@ func checkLab(s *settings.Settings, names []string) error {
 	if err := s.Check(); err != nil {
 		return err
 	}
-	if s.Port != 0 && len(names) > 1 {
-		return settings.Usagef("--bind %s is one port for %d nodes; leave the port out", s.Bind, len(names))
-	}
-	if s.MetricsAddr.Port() != 0 && len(names) > 1 {
-		return settings.Usagef("--metrics %s is one port for %d nodes; give port 0, or none", s.Metrics, len(names))
-	}
-	if s.UIAddr.Port() != 0 && s.IsSet("ui") && len(names) > 1 {
-		return settings.Usagef("--ui %s is one port for %d nodes; give port 0, or none", s.UI, len(names))
+	if err := checkLabPorts(s, len(names)); err != nil {
+		return err
 	}
 	for i, name := range names {
 		if err := lot.CheckName("name", name); err != nil {
@@ -79,6 +74,25 @@ func checkLab(s *settings.Settings, names []string) error {
 		if slices.Contains(names[:i], name) {
 			return settings.Usagef("the name %s stands there twice", name)
 		}
+	}
+	return nil
+}
+
+// checkLabPorts refuses a setting that gives several nodes the same port.
+func checkLabPorts(s *settings.Settings, nodes int) error {
+	refuse := func(setting, value, advice string) error {
+		return s.SettingError(setting, fmt.Errorf("--%s %s is one port for %d nodes; %s", setting, value, nodes, advice))
+	}
+	switch {
+	case nodes == 1:
+	case s.PodIP != "":
+		return refuse("pod-ip", s.PodIP, "use --bind instead")
+	case s.Port != 0:
+		return refuse("bind", s.Bind, "leave the port out")
+	case s.MetricsAddr.Port() != 0:
+		return refuse("metrics", s.Metrics, "give port 0, or none")
+	case s.UIAddr.Port() != 0 && s.IsSet("ui"):
+		return refuse("ui", s.UI, "give port 0, or none")
 	}
 	return nil
 }
