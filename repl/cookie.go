@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"parking/lot"
 	"parking/node"
@@ -53,7 +52,8 @@ func resolveCookieFile(c *call) (answer, error) {
 		if err != nil {
 			return answer{}, lot.Refuse(lot.Usage, "cannot read the new cookie: %v; %s", FileCause(err), wholePathAdvice)
 		}
-		line = Parse(fmt.Sprintf(`cookie %s "%s"`, c.Args[0], strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(path)))
+		word, _ := candidate{word: path}.quotedText(0) // fails only inside an open quote
+		line = Parse("cookie " + c.Args[0] + " " + word)
 	}
 	return answer{}, s.Session.Exec(c.ctx, line, s.Options, s.Out, s.Remarks)
 }
