@@ -15,6 +15,8 @@ type Slide struct {
 
 	// Part counts the parts of a lesson that have begun. A part begins with the first step after a heading or a question.
 	Part int `json:"part,omitempty"`
+	// Subject says which messages the page draws, and what its cards show: see session.Script.Subject.
+	Subject string `json:"subject,omitempty"`
 	// Hidden names what the page leaves out, because the lesson is about something else: see session.Script.Hidden.
 	Hidden string `json:"hidden,omitempty"`
 

@@ -3,10 +3,8 @@ package session
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"io/fs"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -53,15 +51,11 @@ func Lessons() (all []Lesson) {
 }
 
 // These marks begin quotations. A prediction asks the reader what the next steps will do, and its result stands behind these
-// steps. A comment with hideMark sets Script.Hidden.
+// steps.
 const (
 	predictionMark = "> **Predict.** "
 	resultMark     = "> **Result.** "
-	hideMark       = "<!-- hide:"
 )
-
-// hideable lists what the live page can leave out. With takeovers, it draws the gates, but no headline reports them.
-var hideable = []string{"digests", "gates", "takeovers", "members"}
 
 // These patterns match links in the Markdown of a lesson. The first group is the text of the link.
 var (
@@ -102,8 +96,10 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			number, err = blocks[0].first, errors.New("a lesson plays no steps in a list or a quotation; move them out of it")
 		case isCode && string(code.Language(page)) == "parking-answer":
 			l.Answer = string(code.Lines().Value(page))
+		case strings.HasPrefix(markdown, subjectMark):
+			err = l.parseSubject(markdown)
 		case strings.HasPrefix(markdown, hideMark):
-			l.Hidden, err = parseHidden(markdown)
+			err = l.parseHidden(markdown)
 		case strings.HasPrefix(markdown, "<"):
 			isFolded = strings.HasPrefix(markdown, "<details")
 		case isFolded:
@@ -125,17 +121,6 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 		}
 	}
 	return l, nil
-}
-
-// parseHidden returns the words of a comment with hideMark.
-func parseHidden(comment string) (string, error) {
-	list, _, _ := strings.Cut(strings.TrimPrefix(comment, hideMark), "-->")
-	for word := range strings.FieldsSeq(list) {
-		if !slices.Contains(hideable, word) {
-			return "", fmt.Errorf("the page cannot hide %q; it can hide %s", word, strings.Join(hideable, ", "))
-		}
-	}
-	return strings.TrimSpace(list), nil
 }
 
 var quoteMark = regexp.MustCompile(`(?m)^> ?`)

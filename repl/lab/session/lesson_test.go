@@ -100,6 +100,7 @@ func TestMistakesInLessons(t *testing.T) {
 		"> **Predict.** Who?\n>\n> 1. Both\n":                     "01.md:1: a prediction offers two to four answers, not 1",
 		question + "> **Result.** Both.\n":                        "01.md:6: the prediction has 2 answers, but its result has 0 reasons",
 		question + "> **Result.** Both.\n>\n> 1. No.\n> 2. No.\n": "01.md:6: no answer of this result is right",
+		"<!-- subject: cars -->\n":                                `01.md:1: the page has no picture for the subject "cars"; it has one for anti-entropy, `,
 		"<!-- hide: gates cars -->\n":                             `01.md:1: the page cannot hide "cars"`,
 	} {
 		if _, err := parseLesson("01.md", []byte(page)); err == nil || !strings.HasPrefix(err.Error(), want) {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -28,6 +29,9 @@ func (p *parser) parsePage(source []byte) error {
 		if _, ok := n.(*ast.Heading); ok {
 			heading = headingText(n, source)
 			p.script.Title = cmp.Or(p.script.Title, heading)
+		}
+		if _, ok := n.(*ast.HTMLBlock); ok && bytes.HasPrefix(source[n.Pos():], []byte(subjectMark)) {
+			_ = p.script.parseSubject(string(source[n.Pos():])) // on any page, a comment may begin like this
 		}
 		if len(blocks) == 0 || blocks[0].node != n {
 			return nil

@@ -22,8 +22,9 @@ type Script struct {
 	Ledger string // the value of --ledger in a start line, which all nodes then use; empty: they use Config.Ledger
 
 	IsLesson bool // the texts explain exactly these answers, so the run ends as soon as it goes another way
-	// Hidden names what the live page leaves out, because a lesson is about something else: some of the words in hideable.
-	Hidden string
+
+	Subject string // chooses the arrows and the cards of the live page: a key of subjects, or empty
+	Hidden  string // what the live page leaves out, because a lesson is about something else: some of the words in hideable
 
 	File       string // path of the file
 	source     string // text of the whole file

@@ -46,7 +46,7 @@ const MinPause = 1500 * time.Millisecond
 // the page play the steps.
 func New(script *session.Script, hub *watch.Hub) *Presentation {
 	p := &Presentation{Hub: hub, script: script}
-	p.slide = watch.Slide{Steps: script.Steps(), Hidden: script.Hidden}
+	p.slide = watch.Slide{Steps: script.Steps(), Subject: script.Subject, Hidden: script.Hidden}
 	for _, c := range script.Scenes() {
 		if c.Waits() {
 			p.slide.Slides++

@@ -1,0 +1,58 @@
+package session
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// A comment with subjectMark sets Script.Subject and Script.Hidden. One with hideMark sets only Script.Hidden.
+const (
+	subjectMark = "<!-- subject:"
+	hideMark    = "<!-- hide:"
+)
+
+// subjects says what the live page leaves out for each subject. The page itself knows what it adds: see subjects.js.
+var subjects = map[string]string{
+	"replicas":          "digests gates members",
+	"gossip":            "digests gates members",
+	"anti-entropy":      "gates members",
+	"dots":              "digests gates members",
+	"failure detection": "digests gates",
+	"gates":             "digests members",
+	"consensus":         "digests gates members",
+}
+
+// hideable lists what the live page can leave out. With takeovers, it draws the gates, but no headline reports them.
+var hideable = []string{"digests", "gates", "takeovers", "members"}
+
+// wordsOf returns the words of a comment that begins with a mark, in lower case.
+func wordsOf(comment, mark string) []string {
+	list, _, _ := strings.Cut(strings.TrimPrefix(comment, mark), commentEnd)
+	return strings.Fields(strings.ToLower(list))
+}
+
+// parseSubject reads a comment with subjectMark. After an error, the script is unchanged.
+func (s *Script) parseSubject(comment string) error {
+	subject := strings.Join(wordsOf(comment, subjectMark), " ")
+	hidden, isKnown := subjects[subject]
+	if !isKnown {
+		return fmt.Errorf("the page has no picture for the subject %q; it has one for %s", subject,
+			strings.Join(slices.Sorted(maps.Keys(subjects)), ", "))
+	}
+	s.Subject, s.Hidden = subject, hidden
+	return nil
+}
+
+// parseHidden reads a comment with hideMark.
+func (s *Script) parseHidden(comment string) error {
+	words := wordsOf(comment, hideMark)
+	for _, word := range words {
+		if !slices.Contains(hideable, word) {
+			return fmt.Errorf("the page cannot hide %q; it can hide %s", word, strings.Join(hideable, ", "))
+		}
+	}
+	s.Hidden = strings.Join(words, " ")
+	return nil
+}
