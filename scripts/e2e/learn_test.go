@@ -138,7 +138,7 @@ func TestLessonContinues(t *testing.T) {
 	// Each line is a prediction or plays a step. The prompt behind the lesson reads the last lines, and ignores comments.
 	second.Env, second.Stdin = first.Env, strings.NewReader(strings.Repeat("# an error\n", 100))
 	out, err = second.CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "You stopped at step 6. ") || !strings.Contains(string(out), "\nPapers\n") {
+	if err != nil || !strings.Contains(string(out), "You stopped at step 6. ") || !strings.Contains(string(out), "\nExercise\n") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	if !strings.Contains(string(out), "\nYour prediction was: # an error\n\nResult. gary prints no error") {

@@ -24,6 +24,7 @@ type Slide struct {
 	Text    string `json:"text"`              // what is about to happen, or what the last steps have shown, in HTML
 	Node    string `json:"node,omitempty"`    // the node at whose prompt Command is typed; empty if Command starts or ends nodes
 	Command string `json:"command,omitempty"`
+	Then    string `json:"then,omitempty"`    // further commands that play together with Command, each on a line behind its prompt
 	Section string `json:"section,omitempty"` // instead of a command: the title of the next section of a lesson
 	Waits   bool   `json:"waits"`             // the session goes on when a viewer wants the next step
 

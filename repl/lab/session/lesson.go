@@ -2,9 +2,11 @@ package session
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -57,6 +59,9 @@ const (
 	resultMark     = "> **Result.** "
 )
 
+// furtherReading has the headings of the sections that only the written page shows.
+var furtherReading = []string{"In production", "Papers"}
+
 // These patterns match links in the Markdown of a lesson. The first group is the text of the link.
 var (
 	Link         = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
@@ -73,6 +78,7 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 	// isFolded is true in a part of the page that the reader must click to see. The lesson does not show the text of this
 	// part.
 	isFolded := false
+	section := "" // the latest heading
 	lineStart := func(n ast.Node) int { return bytes.LastIndexByte(page[:n.Pos()], '\n') + 1 }
 	root, blocks, err := readPage(file, page)
 	if err != nil {
@@ -85,6 +91,7 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 		}
 		markdown, number := string(page[lineStart(n):end]), lineAt(page, n.Pos())
 		code, isCode := n.(*ast.FencedCodeBlock)
+		section = cmp.Or(Scene{Explanation: markdown}.Heading(), section)
 		switch {
 		case len(blocks) > 0 && blocks[0].node == n:
 			if err := p.parseBlock(blocks[0]); err != nil {
@@ -102,7 +109,7 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			err = l.parseHidden(markdown)
 		case strings.HasPrefix(markdown, "<"):
 			isFolded = strings.HasPrefix(markdown, "<details")
-		case isFolded:
+		case isFolded, slices.Contains(furtherReading, section):
 		case strings.HasPrefix(markdown, "# "):
 			l.Title = strings.TrimSpace(markdown[2:])
 			l.Number, _ = strconv.Atoi(strings.Split(l.Title, ".")[0]) // a test checks the number

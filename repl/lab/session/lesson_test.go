@@ -10,7 +10,7 @@ import (
 
 func TestParseLesson(t *testing.T) {
 	const page = "# 1. A title\n\nWhy?\n\n> **Predict.** Is it\n> there?\n\n```parking\n# Look\nstart larry\n```\n\n> **Result.** It is\n> there.\n\nYes:\n\n```text\n# no heading\n```\n\n" +
-		"## Exercise\n\nTry it.\n\n<details>\n\n```parking-answer\nstart gary\n```\n\nBecause.\n\n</details>\n\n## Papers\n"
+		"## Exercise\n\nTry it.\n\n<details>\n\n```parking-answer\nstart gary\n```\n\nBecause.\n\n</details>\n\n## In production\n\nRiak.\n\n## More\n\n## Papers\n\n- One\n"
 	l, err := parseLesson("01.md", []byte(page))
 	if err != nil {
 		t.Fatal(err)
@@ -30,7 +30,7 @@ func TestParseLesson(t *testing.T) {
 		shown = append(shown, line.Scene)
 	}
 	want := []Scene{{Title: "1. A title"}, {Explanation: "Why?\n\n"}, {Prediction: question}, {Prose: "Look"}, {Command: "start larry"}, {},
-		{Result: question}, {Explanation: "Yes:\n\n"}, {Explanation: "```text\n# no heading\n```\n\n"}, {Explanation: "## Exercise\n\n"}, {Explanation: "Try it.\n\n"}, {Explanation: "## Papers\n"}}
+		{Result: question}, {Explanation: "Yes:\n\n"}, {Explanation: "```text\n# no heading\n```\n\n"}, {Explanation: "## Exercise\n\n"}, {Explanation: "Try it.\n\n"}, {Explanation: "## More\n\n"}}
 	if !slices.Equal(shown, want) {
 		t.Errorf("the lesson shows\n%+v\nwant\n%+v", shown, want)
 	}

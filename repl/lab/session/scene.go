@@ -1,6 +1,10 @@
 package session
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/jedib0t/go-pretty/v6/text"
+)
 
 // A Scene is one thing that the player shows to its audience. Only the fields of one group below are set. A Scene
 // without any field is an empty line. Command, Answer and Event can contain colours.
@@ -16,7 +20,9 @@ type Scene struct {
 
 	Node      string // the node at whose prompt Command is typed; empty if Command starts or ends nodes
 	Command   string
-	IsOpening bool // the step plays before the first slide
+	IsOpening bool   // the step plays before the first slide
+	Follows   bool   // the step plays together with the one before it, whose Then has announced it
+	Then      string // the steps that follow this one, without awaits: a line for each, as Typed returns it
 
 	Answer  string // the answer to the last command
 	Failure string // why the last step has failed, if the session goes on
@@ -37,8 +43,16 @@ func (c Scene) Heading() string {
 	return c.Title
 }
 
+// Typed returns the command behind its prompt, without colours.
+func (c Scene) Typed() string {
+	if c.Node == "" {
+		return text.StripEscape(c.Command)
+	}
+	return c.Node + "> " + text.StripEscape(c.Command)
+}
+
 // Waits reports whether an audience that plays a session step by step decides when this scene ends. An await begins at once,
 // because it prints how long it has waited for the effect of the step before it.
 func (c Scene) Waits() bool {
-	return c.EndsSlide || c.Prediction != nil || c.Command != "" && !c.IsOpening && !IsAwait(c.Command)
+	return c.EndsSlide || c.Prediction != nil || c.Command != "" && !c.IsOpening && !c.Follows && !IsAwait(c.Command)
 }

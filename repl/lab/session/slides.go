@@ -7,7 +7,8 @@ import (
 
 // InSlides returns the script as an audience with a picture sees it, if the nodes have this ledger. The first nodes start
 // before any text but the title, so that the first slide has a picture. Each paragraph is a slide: if the audience gets
-// no command or question to go on from, a Scene with EndsSlide follows the paragraph.
+// no command or question to go on from, a Scene with EndsSlide follows the paragraph. In a lesson, steps without a text
+// between them are one slide.
 func (s *Script) InSlides(ledger string) *Script {
 	rest := slices.DeleteFunc(slices.Clone(s.lines), func(l line) bool { return l.ledger != "" && l.ledger != ledger })
 	title := cutRun(&rest, slices.IndexFunc(rest, func(l line) bool { return l.Scene != Scene{} }), func(l line) bool {
@@ -18,6 +19,9 @@ func (s *Script) InSlides(ledger string) *Script {
 	})
 	for i := range opening {
 		opening[i].IsOpening = true
+	}
+	if s.IsLesson {
+		groupSteps(rest)
 	}
 	cut := *s
 	cut.lines = slices.Concat(title, opening, endSlides(rest))
@@ -31,6 +35,23 @@ func cutRun(lines *[]line, from int, belongs func(line) bool) (run []line) {
 		*lines = slices.Delete(*lines, from, from+1)
 	}
 	return run
+}
+
+// groupSteps lets only the first step after a text wait. This step announces the others.
+func groupSteps(lines []line) {
+	var first *line
+	for i, l := range lines {
+		switch {
+		case l.IsText():
+			first = nil
+		case !l.Waits():
+		case first == nil:
+			first = &lines[i]
+		default:
+			lines[i].Follows = true
+			first.Then += l.Typed() + "\n"
+		}
+	}
 }
 
 // endSlides adds a Scene with EndsSlide wherever the next text would replace one that the audience has not read.

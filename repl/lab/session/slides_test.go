@@ -17,6 +17,9 @@ func describeSlides(s *Script) string {
 		}
 		parts = append(parts, c.Title, c.Prose, c.Explanation, text.StripEscape(c.Command))
 		if c.Waits() {
+			if c.Then != "" {
+				parts = append(parts, "("+strings.ReplaceAll(strings.TrimSpace(c.Then), "\n", ", ")+")")
+			}
 			parts = append(parts, "|"+c.NextHeading)
 		}
 	}
@@ -49,5 +52,27 @@ func TestLessonInSlides(t *testing.T) {
 	const want = "1. Title start a One. | Two: - three | Four? | Five. read | Six. |Seven ## Seven Eight. Nine. spaces | Ten. |"
 	if got := describeSlides(l.InSlides("crdt")); got != want {
 		t.Errorf("the slides are\n%s, want\n%s", got, want)
+	}
+}
+
+// In a lesson, only a text separates steps. A talk waits before each.
+func TestStepsOfLessonPlayTogether(t *testing.T) {
+	const steps = "start a b\na> heal\na> await converged\n\nkill b\na> read\n# One.\na> await members 1\na> gates\na> spaces\n"
+	l, err := parseLesson("01.md", []byte("# 1. Title\n\n```parking\n"+steps+"```\n\nTwo.\n\n```parking\na> status\n```\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := "1. Title start a b heal (kill b, a> read) | await converged kill b read " +
+		"One. await members 1 gates (a> spaces) | spaces Two. status |"
+	if got := describeSlides(l.InSlides("crdt")); got != want {
+		t.Errorf("the slides of the lesson are\n%s, want\n%s", got, want)
+	}
+	talk, err := Parse("x.park", strings.NewReader("# Title\n"+steps))
+	if err != nil {
+		t.Fatal(err)
+	}
+	want = "Title start a b heal | await converged kill b | read | One. await members 1 gates | spaces |"
+	if got := describeSlides(talk.InSlides("crdt")); got != want {
+		t.Errorf("the slides of the talk are\n%s, want\n%s", got, want)
 	}
 }

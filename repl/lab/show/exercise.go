@@ -50,7 +50,7 @@ func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, ar
 	d.lesson = &lesson{Lesson: of, isLast: n == len(lessons), program: l.ProgramName(), progress: progress}
 	d.StepByStep, d.KeepNodes = true, true
 	if !l.Restart {
-		d.lesson.skippedSteps = progress.Lessons[n].Steps
+		d.lesson.skippedSteps = progress.Lessons[n].stepsIn(of)
 	}
 	return d.play(ctx, sig, []*session.Script{of.Script})
 }
@@ -61,8 +61,10 @@ func (l *Learn) printLessons(out io.Writer, p *progress) error {
 	for _, of := range session.Lessons() {
 		done, state := p.Lessons[of.Number], ""
 		switch {
-		case done.Steps > 0:
+		case done.stepsIn(of) > 0:
 			state = fmt.Sprintf("   you stopped at step %d", done.Steps+1)
+		case done.Steps > 0:
+			state = "   you stopped in an earlier version, so it begins at its start"
 		case done.Solved:
 			state = "   done, with its exercise"
 		case done.Done:

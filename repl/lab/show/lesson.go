@@ -47,7 +47,7 @@ func (l *lesson) awaitNextStep(ctx context.Context) error {
 	if l.startedSteps <= l.skippedSteps {
 		return nil
 	}
-	if err := l.progress.update(l.Number, func(p *lessonProgress) { p.Steps = l.startedSteps - 1 }); err != nil {
+	if err := l.progress.update(l.Number, func(p *lessonProgress) { p.Steps, p.Of = l.startedSteps-1, l.Steps() }); err != nil {
 		return err
 	}
 	return l.awaitKey(ctx)
@@ -58,12 +58,20 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 	switch {
 	case c.Title != "":
 		l.printMarkdown("# " + c.Title)
-		fmt.Fprint(l.Out, "This lesson starts nodes of its own. Enter shows the next paragraph, or runs the command that you see.\n\n")
+		fmt.Fprint(l.Out, "This lesson starts nodes of its own. Enter shows the next paragraph, or runs the commands that you see.\n\n")
 		if l.skippedSteps > 0 {
 			fmt.Fprintf(l.Out, "You stopped at step %d. The steps before it run again.\n\n", l.skippedSteps+1)
 		}
 	case c.Command != "":
 		l.startedSteps++
+		if c.Then != "" && l.startedSteps > l.skippedSteps {
+			fmt.Fprintln(l.Out, "These commands run together:")
+			l.printMarkdown("```\n" + c.Typed() + "\n" + c.Then + "```")
+			if err := l.awaitNextStep(ctx); err != nil {
+				return err
+			}
+			c.Follows = true
+		}
 		return l.Screen.Show(ctx, c)
 	case !c.IsText() && !c.EndsSlide, c.Prose != "":
 		return l.Screen.Show(ctx, c)
@@ -97,12 +105,13 @@ func (l *lesson) finish(isComplete bool) (advice string, err error) {
 	advice = fmt.Sprintf("%s learn %d FILE checks your answer to the exercise.", l.program, l.Number)
 	fmt.Fprintf(l.Out, "%s Begin the file like this:\n\n", advice)
 	l.printMarkdown("```\n" + l.Beginning() + "```")
+	fmt.Fprintf(l.Out, "The written lesson, docs/course/%s, also names real systems and papers.\n", l.File)
 	if !l.isLast {
 		next := fmt.Sprintf("Next lesson: %s learn %d", l.program, l.Number+1)
 		fmt.Fprintln(l.Out, next)
 		advice += " " + next
 	}
-	return advice, l.progress.update(l.Number, func(p *lessonProgress) { p.Steps, p.Done = 0, true })
+	return advice, l.progress.update(l.Number, func(p *lessonProgress) { p.Steps, p.Of, p.Done = 0, 0, true })
 }
 
 // ask shows a question, and returns the reader's answer, from the terminal or from the live page.

@@ -11,14 +11,24 @@ import (
 
 	"parking/node/discover"
 	"parking/repl"
+	"parking/repl/lab/session"
 	"parking/repl/settings"
 )
 
 // lessonProgress says how far a reader has come in a lesson.
 type lessonProgress struct {
 	Steps  int  `json:"steps,omitempty"` // number of steps played before the reader stopped in the middle; 0: none
+	Of     int  `json:"of,omitempty"`    // number of all steps at that time; tells whether Steps belongs to another text
 	Done   bool `json:"done,omitempty"`
 	Solved bool `json:"solved,omitempty"` // the reader has solved the exercise
+}
+
+// stepsIn returns the number of steps that the reader has played, or 0 if the lesson has changed since then.
+func (p lessonProgress) stepsIn(l session.Lesson) int {
+	if p.Of != l.Steps() {
+		return 0
+	}
+	return p.Steps
 }
 
 // progress stores how far a reader has come in each lesson. The keys are the numbers of the lessons. Several

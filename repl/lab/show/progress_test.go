@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"sync"
 	"testing"
 
@@ -99,7 +100,7 @@ func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l = &lesson{Lesson: of, progress: p, skippedSteps: p.Lessons[of.Number].Steps}
+		l = &lesson{Lesson: of, progress: p, skippedSteps: p.Lessons[of.Number].stepsIn(of)}
 		l.connect(&session.Screen{Out: io.Discard, Next: func(context.Context) error { waits++; return nil }}, func() {}, nil)
 		for range last {
 			if err := l.Show(t.Context(), session.Scene{Node: "larry", Command: "read"}); err != nil {
@@ -116,7 +117,7 @@ func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
 		if waits != 3 {
 			t.Errorf("round %d: the lesson waited %d times after it went on", round, waits)
 		}
-		if got, want := l.progress.Lessons[of.Number], (lessonProgress{Steps: 4, Done: round > 0}); got != want {
+		if got, want := l.progress.Lessons[of.Number], (lessonProgress{Steps: 4, Of: of.Steps(), Done: round > 0}); got != want {
 			t.Errorf("round %d: in the middle, the progress is %+v, want %+v", round, got, want)
 		}
 		if _, err := l.finish(true); err != nil {
@@ -125,6 +126,35 @@ func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
 		if got, want := l.progress.Lessons[of.Number], (lessonProgress{Done: true}); got != want {
 			t.Errorf("round %d: at the end, the progress is %+v, want %+v", round, got, want)
 		}
+	}
+}
+
+// A release has stored only the number of a step, which means another place in today's text, or none.
+func TestProgressInAnotherText(t *testing.T) {
+	of := session.Lessons()[0]
+	for _, p := range []lessonProgress{{Steps: 5}, {Steps: 500}, {Steps: 5, Of: of.Steps() + 1}} {
+		var list strings.Builder
+		if err := new(Learn).printLessons(&list, &progress{Lessons: map[int]lessonProgress{1: p}}); err != nil {
+			t.Fatal(err)
+		}
+		if p.stepsIn(of) != 0 || !strings.Contains(list.String(), "begins at its start") {
+			t.Errorf("with %+v, the lesson skips %d steps, and the list is\n%s", p, p.stepsIn(of), &list)
+		}
+	}
+}
+
+// The reader sees all commands of a group before the one key that plays them.
+func TestTerminalAnnouncesGroup(t *testing.T) {
+	var out strings.Builder
+	l := &lesson{Lesson: session.Lessons()[0], progress: &progress{path: filepath.Join(t.TempDir(), "lessons.json")}}
+	l.connect(&session.Screen{Out: &out, Next: func(context.Context) error { out.WriteString("KEY\n"); return nil }}, func() {}, nil)
+	for _, c := range []session.Scene{{Node: "larry", Command: "heal", Then: "kill gary\n"}, {Command: "kill gary", Follows: true}} {
+		if err := l.Show(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if want := "These commands run together:\n    larry> heal\n    kill gary\n\nKEY\nlarry> heal\nkill gary\n"; out.String() != want {
+		t.Errorf("the terminal shows %q, want %q", &out, want)
 	}
 }
 

@@ -42,6 +42,10 @@ type Presentation struct {
 // MinPause is the shortest pause before a command that people watch on the page, if the session plays by itself.
 const MinPause = 1500 * time.Millisecond
 
+// stepGap separates steps that play without a viewer's press. Otherwise a step would overtake the messages of the one before
+// it, and the picture would draw both at the same place.
+const stepGap = 20 * time.Millisecond
+
 // New returns a presentation of a script that InSlides has returned. Unless the caller sets Terminal, only the viewers of
 // the page play the steps.
 func New(script *session.Script, hub *watch.Hub) *Presentation {
@@ -85,6 +89,9 @@ func (p *Presentation) Show(ctx context.Context, c session.Scene) error {
 			wait.For(ctx, p.timeToRead(c))
 		}
 	}
+	if c.Follows {
+		wait.For(ctx, stepGap)
+	}
 	err := p.Terminal(ctx, c)
 	if c.Command != "" && !c.IsOpening && !p.isInPart && err == nil {
 		p.Update(func(s *watch.Slide) { s.Part, s.Last, p.isInPart = s.Part+1, nil, true })
@@ -122,8 +129,8 @@ func (p *Presentation) add(s *watch.Slide, c session.Scene) {
 		s.Section = c.NextHeading
 	case c.Command != "":
 		p.finishStep(s)
-		s.Node, s.Command, s.Step = c.Node, text.StripEscape(c.Command), s.Step+1
-		p.step, p.isShown = watch.PlayedStep{Step: s.Step, Node: s.Node, Command: s.Command}, c.Waits()
+		s.Node, s.Command, s.Then, s.Step = c.Node, text.StripEscape(c.Command), c.Then, s.Step+1
+		p.step, p.isShown = watch.PlayedStep{Step: s.Step, Node: s.Node, Command: s.Command}, c.Waits() || c.Follows
 	case c.Answer != "":
 		p.step.Answer = text.StripEscape(c.Answer)
 		p.letters += min(maxAnswerLetters, len(strings.Join(strings.Fields(p.step.Answer), "")))
@@ -183,7 +190,7 @@ func (p *Presentation) finishStep(s *watch.Slide) {
 		s.Last = &last
 	}
 	p.step, p.isShown = watch.PlayedStep{}, false
-	s.Node, s.Command, s.Section = "", "", ""
+	s.Node, s.Command, s.Then, s.Section = "", "", "", ""
 }
 
 // maxAnswerLetters is the number of letters that people read in a long answer, which is mostly a table.

@@ -1,7 +1,7 @@
 // The panel of a lesson or a talk. It explains each step before it is played. PageDown or the button goes on, so that a
 // presenter needs no terminal.
 import { $, setText } from './dom.js';
-import { renderPlayed, renderStep } from './showsteps.js';
+import { renderComing, renderPlayed } from './showsteps.js';
 
 const MOST_SLIDES = 1000;
 
@@ -118,7 +118,7 @@ export class Show {
     $('#show .guess').className = 'guess' + (slide.isRight ? ' right' : slide.judgement ? ' wrong' : '');
     $('#show .guess').hidden = !prediction;
     setText($('#show .outcome'), (outcome && failures ? `${failures} of ${steps} steps failed. ` : '') + (outcome ?? ''));
-    renderStep($('#show .next'), slide);
+    renderComing($('#show .next'), slide);
     if (section) setText($('#show .next'), `Next part: ${section}`);
     $('#show .next').classList.toggle('section', !!section);
     if (isNew) $('#show .explanation').scrollTop = 0;

@@ -15,10 +15,15 @@ export function renderPlayed(element, steps, fits) {
   element.classList.toggle('dense', !fits());
 }
 
-/** Shows a step as a line at a prompt, with its answer. */
-export function renderStep(element, { node, command, answer = '', failure }) {
+/** Shows all commands that the next press plays. */
+export function renderComing(element, { node, command, then = '' }) {
   element.replaceChildren();
-  if (!command) return;
+  if (command) renderStep(make('div', '', element), { node, command });
+  for (const [, node, command] of then.matchAll(/^(?:(\S+)> )?(.+)$/gm)) renderStep(make('div', '', element), { node, command });
+}
+
+/** Shows a step as a line at a prompt, with its answer. */
+function renderStep(element, { node, command, answer = '', failure }) {
   make('span', '', element).textContent = node ? node + '> ' : '';
   renderCells(make('b', '', element), command.split(/(?<= )/));
   const text = (failure || answer).trimEnd(); // a failure contains the answer

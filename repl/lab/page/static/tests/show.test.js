@@ -81,6 +81,11 @@ test('show: the panel keeps the steps of the present part', () => {
   equal($('#show .played').children.map(step => step.textContent), ['step 2', 'step 3'], 'the steps');
 });
 
+test('show: a slide names all commands that one press plays', () => {
+  show({ number: 15, waits: true, node: 'larry', command: 'heal', then: 'kill gary\nlarry> link larry>harry drop\n' });
+  equal($('#show .next').children.map(line => line.textContent), ['larry> heal', 'kill gary', 'larry> link larry>harry drop'], 'the commands');
+});
+
 test('show: viewers scroll through a long text only once, and the last slide has no button', async () => {
   const explanation = $('#show .explanation');
   Object.assign(explanation, { scrollHeight: 300, clientHeight: 200, scrollBy(_, y) { this.scrollTop += y; } });
