@@ -133,6 +133,7 @@ type membership struct {
 	votes           []ID            // the other members whose votes this member has received in this term
 	uncommitted     []*raftpb.Entry // the entries in the log that this member has not carried out yet
 	replaced        []*raftpb.Entry // the latest entries that a new leader has replaced
+	committed       latestEntries   // the latest entries that this member has carried out
 	leaderlessSince time.Time       // when this member lost its latest leader
 	leaderHeardAt   time.Time       // when the leader last sent a message, or this process began to look for a group
 	silentTicks     int             // the number of ticks since leaderHeardAt
@@ -349,6 +350,7 @@ func (m *GroupMember) apply(e *raftpb.Entry) {
 		return // a snapshot has arrived while the entry waited for a sync
 	}
 	m.applied, m.uncommitted = e.GetIndex(), m.uncommitted[1:]
+	m.committed[m.applied%tailLength] = e
 	switch {
 	case e.GetType() != raftpb.EntryNormal:
 		m.applyRoster(e)

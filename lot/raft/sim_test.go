@@ -221,7 +221,11 @@ func (w *world) step(p *proc, in Input) {
 		p.missed = append(p.missed, in)
 		return
 	}
+	applied := p.applied
 	out, wake := p.Step(w.now, in)
+	if p.applied != applied && p.node != nil && p.Err() == nil {
+		w.checkTail(p)
+	}
 	for _, f := range out {
 		w.send(p, f)
 	}
@@ -238,6 +242,21 @@ func (w *world) step(p *proc, in Input) {
 				w.step(p, Input{})
 			}
 		})
+	}
+}
+
+// checkTail compares the end of the log that a status has with the storage of the algorithm.
+func (w *world) checkTail(p *proc) {
+	tail := p.status().Tail()
+	first, _ := p.storage.FirstIndex()
+	last, _ := p.storage.LastIndex()
+	if uint64(len(tail)) < min(tailLength, last+1-first) {
+		w.fail("the log of %d has the entries %d to %d, but its tail has only %d", p.number, first, last, len(tail))
+	}
+	for i, b := range tail {
+		if term, err := p.storage.Term(b.Index); b.Index+uint64(len(tail)-1-i) != last || err == nil && term != b.Term {
+			w.fail("the tail of %d has entry %d of term %d; the log has term %d there, and ends at %d", p.number, b.Index, b.Term, term, last)
+		}
 	}
 }
 

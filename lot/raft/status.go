@@ -34,14 +34,21 @@ type Status struct {
 	IsWaiting bool
 
 	uncommitted, replaced []*raftpb.Entry
+	committed             latestEntries
 }
+
+// tailLength is the number of entries that Status.Tail returns.
+const tailLength = 8
+
+// latestEntries is a ring buffer in which an entry stands at its index modulo tailLength.
+type latestEntries [tailLength]*raftpb.Entry
 
 func (m *GroupMember) status() Status {
 	return Status{
 		Self: m.Self(), Leader: m.leader, IsFounded: m.hasServed, HasJoined: m.hasJoined && !m.isSuperseded, IsCurrent: m.reads.isCurrent,
 		IsSuperseded: m.isSuperseded, Term: m.term, Vote: m.vote, Votes: m.votes, Applied: m.applied,
 		Voters: m.roster.voters, OldVoters: m.oldVoters, Learners: m.roster.learners, Heard: m.leaderHeardAt,
-		IsWaiting: len(m.writes.unanswered) > 0, uncommitted: m.uncommitted, replaced: m.replaced,
+		IsWaiting: len(m.writes.unanswered) > 0, uncommitted: m.uncommitted, replaced: m.replaced, committed: m.committed,
 	}
 }
 
@@ -70,16 +77,17 @@ func (s Status) Silence() time.Duration {
 func (s Status) equalsExceptHeard(o Status) bool {
 	return s.Self == o.Self && s.Leader == o.Leader && s.IsFounded == o.IsFounded && s.HasJoined == o.HasJoined &&
 		s.IsCurrent == o.IsCurrent && s.IsSuperseded == o.IsSuperseded && s.IsWaiting == o.IsWaiting &&
-		s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied &&
+		s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied && s.committed == o.committed &&
 		slices.Equal(s.Votes, o.Votes) && slices.Equal(s.Voters, o.Voters) && slices.Equal(s.OldVoters, o.OldVoters) &&
 		slices.Equal(s.Learners, o.Learners) && slices.Equal(s.uncommitted, o.uncommitted) && slices.Equal(s.replaced, o.replaced)
 }
 
-// A Batch is an entry of the log with the commands of one process.
+// A Batch is an entry of the log with the commands of one process. Only Status.Tail also returns entries without commands.
 type Batch struct {
 	Index, Term uint64
 	Proposer    ID
 	Commands    iter.Seq2[int, []byte]
+	IsRoster    bool // the entry changes the voters or learners
 }
 
 // Uncommitted returns the batches that this member has stored, but has not carried out, because it does not know yet
@@ -90,12 +98,36 @@ func (s Status) Uncommitted() []Batch { return batches(s.uncommitted) }
 // returns only the batches of the latest replacement.
 func (s Status) Replaced() []Batch { return batches(s.replaced) }
 
-func batches(entries []*raftpb.Entry) (all []Batch) {
-	for _, e := range entries {
-		if e.GetType() == raftpb.EntryNormal && len(e.GetData()) > 0 {
-			proposer, _, commands := decodeBatch(e.GetData())
-			all = append(all, Batch{e.GetIndex(), e.GetTerm(), proposer, commands})
+// Tail returns the last entries of the log, including those without commands. It lacks entries that a snapshot has replaced.
+func (s Status) Tail() (all []Batch) {
+	last := s.Applied + uint64(len(s.uncommitted))
+	for index := max(last, tailLength) - tailLength + 1; index <= last; index++ {
+		e := s.committed[index%tailLength]
+		if index > s.Applied {
+			e = s.uncommitted[index-s.Applied-1]
+		}
+		if e.GetIndex() == index {
+			all = append(all, toBatch(e))
 		}
 	}
 	return all
+}
+
+func batches(entries []*raftpb.Entry) (all []Batch) {
+	for _, e := range entries {
+		if hasBatch(e) {
+			all = append(all, toBatch(e))
+		}
+	}
+	return all
+}
+
+func hasBatch(e *raftpb.Entry) bool { return e.GetType() == raftpb.EntryNormal && len(e.GetData()) > 0 }
+
+func toBatch(e *raftpb.Entry) Batch {
+	b := Batch{Index: e.GetIndex(), Term: e.GetTerm(), Commands: slices.All([][]byte{}), IsRoster: e.GetType() != raftpb.EntryNormal}
+	if hasBatch(e) {
+		b.Proposer, _, b.Commands = decodeBatch(e.GetData())
+	}
+	return b
 }

@@ -176,7 +176,7 @@ func (m *GroupMember) restore(s *raftpb.Snapshot) {
 	if err := m.restoreState(s); err != nil {
 		panic(err) // impossible: the leader's Machine has encoded the snapshot
 	}
-	m.uncommitted, m.storage.logSize = nil, 0
+	m.uncommitted, m.committed, m.storage.logSize = nil, latestEntries{}, 0
 	m.writes.forgetBatches(m.finishedBatches[m.id], ErrUnknown) // the snapshot may have their effects, but not the answers
 }
 

@@ -125,10 +125,10 @@ func TestEachFieldOfGroup(t *testing.T) {
 		l.network.memberNames[raft.ID(id+1)] = name
 	}
 	got := l.describeGroup(raft.Status{Term: 7, Leader: 1, Vote: 2, Votes: []raft.ID{3, 1}, Voters: []raft.ID{4, 2}, Learners: []raft.ID{5, 3}, IsWaiting: true})
-	if len(got.Uncommitted())+len(got.Replaced()) > 0 {
+	if len(got.Uncommitted())+len(got.Replaced())+len(got.Tail()) > 0 {
 		t.Errorf("an empty log has entries")
 	}
-	got.Uncommitted, got.Replaced = nil, nil
+	got.Uncommitted, got.Replaced, got.Tail = nil, nil, nil
 	want := news.GroupChanged{Group: news.Group{
 		Term: 7, Leader: "curly", Vote: "gary", Votes: []string{"curly", "harry"}, Voters: []string{"gary", "larry"}, Learners: []string{"harry", "moe"}, Waiting: true,
 	}}

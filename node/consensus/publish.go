@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"math"
+
 	"parking/lot/raft"
 	"parking/node/event"
 	"parking/node/event/news"
@@ -33,18 +35,34 @@ func (l *Ledger) describeGroup(s raft.Status) news.GroupChanged {
 		},
 		Uncommitted: func() []news.LogEntry { return n.describeEntries(s.Uncommitted()) },
 		Replaced:    func() []news.LogEntry { return n.describeEntries(s.Replaced()) },
+		Tail:        func() []news.TailEntry { return n.describeTail(s) },
 	}
 }
 
 func (n *network) describeEntries(batches []raft.Batch) (all []news.LogEntry) {
 	for _, b := range batches {
-		e := news.LogEntry{Index: b.Index, Term: b.Term, From: n.memberName(b.Proposer)}
-		for _, command := range b.Commands {
-			if _, _, r, err := decodeRequest(command); err == nil {
-				e.Requests = append(e.Requests, r)
-			}
-		}
-		all = append(all, e)
+		all = append(all, n.describeEntry(b, math.MaxInt))
 	}
 	return all
+}
+
+func (n *network) describeTail(s raft.Status) (all []news.TailEntry) {
+	for _, b := range s.Tail() {
+		all = append(all, news.TailEntry{LogEntry: n.describeEntry(b, 2), IsCommitted: b.Index <= s.Applied, IsRoster: b.IsRoster})
+	}
+	return all
+}
+
+// describeEntry describes an entry with its first requests, at most limit.
+func (n *network) describeEntry(b raft.Batch, limit int) news.LogEntry {
+	e := news.LogEntry{Index: b.Index, Term: b.Term, From: n.memberName(b.Proposer)}
+	for _, command := range b.Commands {
+		if len(e.Requests) == limit {
+			break
+		}
+		if _, _, r, err := decodeRequest(command); err == nil {
+			e.Requests = append(e.Requests, r)
+		}
+	}
+	return e
 }

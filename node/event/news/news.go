@@ -48,6 +48,8 @@ type GroupChanged struct {
 	Uncommitted func() []LogEntry
 	// Replaced returns the entries that this node dropped when a new leader last sent it other entries in their place.
 	Replaced func() []LogEntry
+	// Tail returns the last few entries of the log, each with at most two of its requests.
+	Tail func() []TailEntry
 }
 
 // A Group is the state of one node in the Raft group, which keeps the replicated log. All strings are names of nodes.
@@ -67,4 +69,11 @@ type LogEntry struct {
 	Term     uint64        `json:"term"`
 	From     string        `json:"from"` // the node that sent the requests
 	Requests []lot.Request `json:"-"`
+}
+
+// A TailEntry is one of the last entries of the replicated log. The first entry of each leader has no requests.
+type TailEntry struct {
+	LogEntry
+	IsCommitted bool `json:"committed"`        // as far as the node knows
+	IsRoster    bool `json:"roster,omitempty"` // the entry changes the voters or learners
 }
