@@ -88,6 +88,7 @@ func New(cfg Config) (*Node, error) {
 		WrapListener:   func(l net.Listener) net.Listener { return n.ring.Listen(l) },
 		AdmitPush:      guard.Admit,
 		LosesPush:      func(from string) bool { return links.DropsPushes(from, cfg.Name) },
+		LosesGossip:    func(payload []byte) bool { return links.DropsGossip(payload, cfg.Name) },
 	}
 	inner.NewLedger = func(p *core.Parts) core.Ledger { return n.newLedger(p, inner.Settings(), clock) }
 	if n.Node, err = core.New(inner); err == nil && n.onDisk != nil {

@@ -62,6 +62,8 @@ type Extensions struct {
 	// LosesPush reports whether the node ignores a change that another node has pushed. The node then gets this change
 	// when it pulls.
 	LosesPush func(from string) bool
+	// LosesGossip reports whether the node ignores an event of gossip even before Serf can pass it on.
+	LosesGossip func(payload []byte) bool
 }
 
 // Push is how a node sends its changes to the other nodes. They pull the changes that get lost.

@@ -68,6 +68,8 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		Profile:     n.cfg.Profile,
 		Gossip:      n.cfg.Gossip,
 		Transport:   n.Mux,
+		IsLost:      n.cfg.LosesGossip,
+		OnCopy:      event.On[member.Copy](n.Bus).Emit,
 		Log:         n.cfg.Log,
 	})
 	if err != nil {

@@ -49,13 +49,16 @@ func New(cfg Config) (*Agent, error) {
 		return nil, err
 	}
 	a := &Agent{
-		routes:   &routeTracker{self: hashName(cfg.Name)},
+		routes:   &routeTracker{self: hashName(cfg.Name), isLost: cfg.IsLost},
 		keys:     keys,
 		events:   make(chan []byte, 4096),
 		deaths:   make(chan Death, 256),
 		changes:  make(chan struct{}, 1),
 		done:     make(chan struct{}),
 		joinLock: make(chan struct{}, 1),
+	}
+	if cfg.OnCopy != nil {
+		a.routes.onCopy = func(payload []byte, from uint32) { cfg.OnCopy(Copy{payload, func() string { return a.nameOf(from) }}) }
 	}
 	a.gossip = &gossiper{Delegate: a.routes, members: a, wake: make(chan struct{}, 1)}
 	a.lists = &comparer{agent: a, differing: make(chan string, 1)}

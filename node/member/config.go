@@ -22,6 +22,11 @@ type Config struct {
 	Gossip      time.Duration // the time between two gossip rounds, or 0 for the interval of Profile
 	Transport   Transport     // the agent owns it and shuts it down
 	Log         *slog.Logger
+
+	// IsLost reports whether the agent ignores a copy of an event, and so does not pass it on. OnCopy gets each other copy,
+	// and must leave Copy.From to another goroutine. Both must not block, and may be nil.
+	IsLost func(payload []byte) bool
+	OnCopy func(Copy)
 }
 
 // A Profile is a kind of network that the agent is tuned for.

@@ -17,6 +17,12 @@ type Route struct {
 	Copies int    // the number of copies that have arrived here
 }
 
+// A Copy is a message with an event of [Agent.Broadcast] that has arrived. Serf passes on only the first copy of each event.
+type Copy struct {
+	Payload []byte
+	From    func() string // returns the name of the sender, or "" if this node does not know it
+}
+
 const (
 	// maxRoutes is the number of events whose routes a node remembers.
 	maxRoutes = 256
@@ -33,6 +39,8 @@ const (
 type routeTracker struct {
 	memberlist.Delegate // Serf's delegate
 	self                uint32
+	isLost              func(payload []byte) bool         // may be nil
+	onCopy              func(payload []byte, from uint32) // may be nil
 
 	mu     sync.Mutex
 	latest [maxRoutes]eventRoute // a ring buffer with the latest events
@@ -100,13 +108,24 @@ func (r *routeTracker) findOrAdd(payload []byte) (e *eventRoute, isNew bool) {
 func (r *routeTracker) NotifyMsg(m []byte) {
 	event, stamp, payload := splitStamp(m)
 	if payload != nil {
+		if r.isLost != nil && r.isLost(payload) {
+			return
+		}
+		var hops uint8
+		var from uint32
+		if len(stamp) == stampSize {
+			hops, from = stamp[0], binary.BigEndian.Uint32(stamp[1:])
+		}
 		r.mu.Lock()
 		e, isNew := r.findOrAdd(payload)
 		e.copies++
-		if isNew && len(stamp) == stampSize {
-			e.hops, e.from = stamp[0], binary.BigEndian.Uint32(stamp[1:])
+		if isNew {
+			e.hops, e.from = hops, from
 		}
 		r.mu.Unlock()
+		if r.onCopy != nil {
+			r.onCopy(payload, from)
+		}
 	}
 	r.Delegate.NotifyMsg(event)
 }
@@ -144,11 +163,15 @@ func (a *Agent) Route(isWanted func(payload []byte) bool) (Route, bool) {
 	if e == nil {
 		return Route{}, false
 	}
-	found := Route{Hops: int(e.hops), Copies: e.copies}
+	return Route{Hops: int(e.hops), From: a.nameOf(e.from), Copies: e.copies}, true
+}
+
+// nameOf returns the name of the member with this hash, or "". A message without a stamp has the hash 0.
+func (a *Agent) nameOf(hash uint32) string {
 	for _, m := range a.serf.Members() {
-		if found.Hops > 0 && hashName(m.Name) == e.from {
-			found.From = m.Name
+		if hash != 0 && hashName(m.Name) == hash {
+			return m.Name
 		}
 	}
-	return found, true
+	return ""
 }

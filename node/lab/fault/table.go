@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/crdt"
 	"parking/node/core/wait"
 )
 
@@ -201,6 +202,15 @@ func combinedEffect(faults []Fault, l Link) (e Effect) {
 		e = e.combine(f.Links[l])
 	}
 	return e
+}
+
+// DropsGossip reports whether a fault loses the changes in an event of gossip on their way to a node.
+func (t *Table) DropsGossip(payload []byte, to string) bool {
+	if t.isEmpty() {
+		return false
+	}
+	changes, _ := crdt.Decode(payload) // fails for events without changes
+	return len(changes) > 0 && t.DropsPushes(changes[0].Dot.Replica.Node(), to)
 }
 
 // DropsPushes reports whether a fault loses the changes that one node pushes to another.

@@ -45,6 +45,11 @@ type Transport struct {
 	running     sync.WaitGroup
 }
 
+// A Witness is a wrapped transport that wants to know which packets the faults drop.
+type Witness interface {
+	Dropped(packet []byte, to member.Address)
+}
+
 // Wrap returns a Transport that applies the faults in t to the traffic of inner. self is the name of this
 // node. nameAt returns the name of the node at an address, or "" if it is unknown. The Transport owns r,
 // which decides which packets get lost.
@@ -97,6 +102,9 @@ func (t *Transport) WriteToAddress(b []byte, a member.Address) (time.Time, error
 	}
 	now := time.Now()
 	if e.Stops() || t.happens(e.Drop) {
+		if w, ok := t.Transport.(Witness); ok {
+			w.Dropped(b, a)
+		}
 		return now, nil
 	}
 	copies := 1

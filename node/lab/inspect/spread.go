@@ -84,6 +84,9 @@ func (i *Inspector) Spread(ctx context.Context, p lot.Plate) (latest TracedChang
 	return latest, all, nil
 }
 
+// Relay returns the node that Spread names as the sender of a change to this replica, or "".
+func (i *Inspector) Relay(dot crdt.Dot) string { return i.route(dot).From }
+
 // route returns the route of a change to this replica.
 func (i *Inspector) route(dot crdt.Dot) (route Route) {
 	i.cfg.Replica.View(func(d *crdt.Document) { route.Way, _ = i.wayOf(dot, d.Has(dot)) })

@@ -7,6 +7,7 @@ import (
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/verdict"
+	"parking/node/member"
 )
 
 const (
@@ -44,6 +45,8 @@ func (t *Tracer) listen() (c *collector, stop func()) {
 	detach := []func(){
 		t.Bus.Applied.Attach(c.addStep),
 		t.Bus.Member.Attach(c.addMember),
+		attach(c, event.On[member.Copy](t.Bus), gossipEvent),
+		attach(c, &t.Bus.Merged, fanoutEvent),
 		attach(c, &t.Bus.Refusal, t.refusalEvent),
 		attach(c, &t.Bus.Gate, t.gateEvent),
 		attach(c, event.On[news.FaultChanged](t.Bus), faultEvent),
@@ -94,7 +97,7 @@ func (c *collector) add(e *Event) {
 			b.latest[e.Kind] = e
 		case e.Kind == KindRefused:
 			b.latest[e.Kind], e.Count = e, surplus
-		default:
+		case e.Kind != KindCopy: // a copy changes no state
 			b.omitsChanges = true
 		}
 	})

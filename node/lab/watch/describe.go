@@ -6,11 +6,13 @@ import (
 	"slices"
 
 	"parking/lot"
+	"parking/lot/crdt"
 	"parking/node/core/peer"
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/fault"
 	"parking/node/lab/verdict"
+	"parking/node/member"
 )
 
 var changeNames = map[lot.ChangeKind]string{
@@ -21,7 +23,7 @@ var changeNames = map[lot.ChangeKind]string{
 func (t *Tracer) describe(b *batch) []*Event {
 	events := slices.AppendSeq(b.events, maps.Values(b.latest))
 	if b.isFolded() {
-		steps := []string{KindChange, KindMerge, KindLost}
+		steps := []string{KindChange, KindMerge, KindLost, KindCopy}
 		events = slices.DeleteFunc(events, func(e *Event) bool { return slices.Contains(steps, e.Kind) })
 		for kind, totals := range b.totals {
 			events = append(events, totals.describe(kind))
@@ -29,8 +31,9 @@ func (t *Tracer) describe(b *batch) []*Event {
 	}
 	for _, e := range events {
 		e.Node = cmp.Or(e.Node, t.Self.Node)
-		if e.group != nil {
-			e.Group, e.group = describeGroup(*e.group), nil
+		if e.complete != nil {
+			e.complete(e)
+			e.complete = nil
 		}
 	}
 	slices.SortStableFunc(events, compareTimes)
@@ -49,6 +52,10 @@ func (t *Tracer) stepEvents(a *event.Applied, kind string) []*Event {
 	}
 	if kind == KindMerge {
 		e.Lane, e.From, e.Sent, e.Dots = string(a.Way), a.From, millis(a.Asked), dots
+		if a.Way == event.Gossip && t.Relay != nil && len(a.Mutations) > 0 {
+			dot := a.Mutations[0].Dot
+			e.complete = func(e *Event) { e.Via = t.Relay(dot) }
+		}
 		return []*Event{e}
 	}
 	e.By = string(a.Way)
@@ -60,6 +67,29 @@ func (t *Tracer) stepEvents(a *event.Applied, kind string) []*Event {
 		events = append(events, &Event{Kind: KindLost, To: to, Dots: dots, Fault: id})
 	}
 	return events
+}
+
+// gossipEvent returns an event about a copy of gossip, unless it has no changes.
+func gossipEvent(c member.Copy) *Event {
+	ms, _ := crdt.Decode(c.Payload) // fails for events without changes
+	if len(ms) == 0 {
+		return nil
+	}
+	return &Event{Kind: KindCopy, Lane: string(event.Gossip), Dots: dotsOf(ms), complete: func(e *Event) { e.From = c.From() }}
+}
+
+func fanoutEvent(m event.Merged) *Event {
+	if m.Way != event.Fanout || len(m.Changes) > maxChanges {
+		return nil
+	}
+	return &Event{Kind: KindCopy, Lane: string(m.Way), From: m.From, Dots: dotsOf(m.Changes)}
+}
+
+func dotsOf(ms []crdt.Mutation) (dots []string) {
+	for _, m := range ms {
+		dots = append(dots, DotID(lot.ChangeID{Host: m.Dot.Replica.Host(), Seq: m.Dot.Seq}))
+	}
+	return dots
 }
 
 func describeChange(c *lot.Change) LotChange {

@@ -8,8 +8,8 @@ import (
 	"encoding/json"
 
 	"parking/lot"
-	"parking/node/event/news"
 	"parking/node/lab/verdict"
+	"parking/node/member"
 )
 
 // The kinds of events. The comments name the fields that each kind sets, apart from Kind, At and Node. A folded event
@@ -18,7 +18,8 @@ const (
 	KindSnapshot = "snapshot" // From, Part, Nodes, Lots, Faults
 	KindLife     = "life"     // Turn, Life, Spaces
 	KindChange   = "change"   // By, Made; Dots, Entries and Exits if the event is folded; Digest, Content, Taken, Spaces
-	KindMerge    = "merge"    // Lane, From, Sent, Dots, Made, Digest, Content, Taken, Spaces; Entries and Exits if it is folded
+	KindMerge    = "merge"    // Lane, From, Via, Sent, Dots, Made, Digest, Content, Taken, Spaces; Entries and Exits if it is folded
+	KindCopy     = "copy"     // Lane, From, Dots; a hub passes it on only while a slide has a subject
 	KindLost     = "lost"     // To, Dots, Fault
 	KindGate     = "gate"     // Gates, On, Why
 	KindMember   = "member"   // Of, Turn, Why
@@ -32,7 +33,7 @@ const (
 
 var knownKinds = []string{
 	KindSnapshot, KindLife, KindChange, KindMerge, KindLost, KindGate, KindMember, KindFault, KindRefused, KindCommand, KindVerdict,
-	KindGroup,
+	KindGroup, KindCopy,
 }
 
 // LaneSeveral is the value of Lane in an event that sums up many merges. In an event about one merge, Lane says how the
@@ -58,7 +59,8 @@ type Event struct {
 	At   Millis `json:"at"`             // never decreases within a stream
 	Node string `json:"node,omitempty"` // the reporting node; empty in a slide, and in a snapshot of all nodes
 
-	From string `json:"from,omitempty"` // who made the snapshot, or sent the merged changes; with gossip, who made them
+	From string `json:"from,omitempty"` // who made the snapshot, or sent the changes; in a merge by gossip, who made them
+	Via  string `json:"via,omitempty"`  // in a merge by gossip: who sent the changes, as the command spread says
 	Turn string `json:"turn,omitempty"` // a Turn constant; for a member: joined, left or failed
 	Life string `json:"life,omitempty"` // the process; see lifeID
 
@@ -95,8 +97,10 @@ type Event struct {
 	Outcome verdict.Level `json:"outcome,omitempty"`
 	Checks  []Check       `json:"checks,omitempty"`
 
-	Group *GroupState        `json:"group,omitempty"` // the whole new state
-	group *news.GroupChanged // the tracer derives Group from it; see groupEvent
+	Group *GroupState `json:"group,omitempty"` // the whole new state
+
+	// The tracer calls complete before it sends the event. It fills the fields for which the node must not wait.
+	complete func(*Event)
 
 	Slide *Slide `json:"slide,omitempty"` // also in a snapshot, if the serving process plays a session
 
@@ -148,7 +152,11 @@ type NodeState struct {
 	Taken   int          `json:"taken"`
 	Gates   []lot.GateID `json:"gates"`
 	Sees    []string     `json:"sees"`
-	Why     string       `json:"why,omitempty"` // why the hub gets no events, if the state is StateUnheard
+
+	Gone map[string]member.Status `json:"gone,omitempty"` // the other members, which are not alive in its view
+	Seen []string                 `json:"seen,omitempty"` // the dots that it has seen, as ranges; at most maxRanges
+
+	Why string `json:"why,omitempty"` // why the hub gets no events, if the state is StateUnheard
 	// Started is the time when the process began. It is 0 if the process has not answered yet.
 	Started Millis `json:"started,omitempty"`
 	Since   Millis `json:"since,omitempty"` // the list of vehicles omits the vehicles that came in before this time

@@ -10,6 +10,14 @@ type GroupState struct {
 	news.Group
 	Log      []GroupEntry `json:"log"`      // the entries that the node has stored, but does not know to be committed
 	Replaced []GroupEntry `json:"replaced"` // the entries that a new leader last replaced by others
+	// Tail has the last entries of the log, whether committed or not. A hub passes it on only while a slide has a subject.
+	Tail []TailEntry `json:"tail,omitempty"`
+}
+
+// A TailEntry is one of the last entries of the replicated log.
+type TailEntry struct {
+	news.TailEntry
+	Wants []LotChange `json:"wants"` // the first two changes that the entry requests
 }
 
 // A GroupEntry is an entry of the replicated log, with the changes that it requests.
@@ -26,22 +34,34 @@ const (
 
 // groupEvent returns an event that lacks the state of the Raft group. The tracer adds the state later, because the node
 // must not wait until the entries of the log are described.
-func groupEvent(g news.GroupChanged) *Event { return &Event{Kind: KindGroup, group: &g} }
+func groupEvent(g news.GroupChanged) *Event {
+	return &Event{Kind: KindGroup, complete: func(e *Event) { e.Group = describeGroup(g) }}
+}
 
 func describeGroup(g news.GroupChanged) *GroupState {
-	return &GroupState{g.Group, describeEntries(g.Uncommitted()), describeEntries(g.Replaced())}
+	state := &GroupState{Group: g.Group, Log: describeEntries(g.Uncommitted()), Replaced: describeEntries(g.Replaced())}
+	for _, e := range g.Tail() {
+		wants := describeRequests(e.Requests)
+		state.Tail = append(state.Tail, TailEntry{e, wants[:min(len(wants), 2)]})
+	}
+	return state
 }
 
 func describeEntries(entries []news.LogEntry) []GroupEntry {
 	all := []GroupEntry{}
 	for _, e := range entries[:min(len(entries), maxEntries)] {
-		wants := []LotChange{}
-		for _, r := range e.Requests {
-			wants = append(wants, describeRequest(r)...)
-		}
+		wants := describeRequests(e.Requests)
 		all = append(all, GroupEntry{e, wants[:min(len(wants), maxRequestedChanges)], len(wants)})
 	}
 	return all
+}
+
+func describeRequests(requests []lot.Request) []LotChange {
+	wants := []LotChange{}
+	for _, r := range requests {
+		wants = append(wants, describeRequest(r)...)
+	}
+	return wants
 }
 
 func describeRequest(r lot.Request) (wants []LotChange) {

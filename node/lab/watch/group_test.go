@@ -25,7 +25,10 @@ func newGroupNode(state news.GroupChanged) *testNode {
 func groupIn(term uint64) news.GroupChanged {
 	none := func() []news.LogEntry { return nil }
 	group := news.Group{Term: term, Leader: "gary", Votes: []string{}, Voters: []string{"gary", "larry"}, Learners: []string{}}
-	return news.GroupChanged{Group: group, Replaced: none, Uncommitted: func() []news.LogEntry {
+	tail := func() []news.TailEntry {
+		return []news.TailEntry{{LogEntry: news.LogEntry{Index: 6, Term: 1}, IsCommitted: true}}
+	}
+	return news.GroupChanged{Group: group, Replaced: none, Tail: tail, Uncommitted: func() []news.LogEntry {
 		return []news.LogEntry{{Index: 7, Term: term, From: "gary", Requests: []lot.Request{{Movements: []lot.Movement{{Plate: "ABC 123", Gate: 2, Out: true}}}}}}
 	}}
 }
@@ -47,7 +50,7 @@ func TestGroup(t *testing.T) {
 			state := groupIn(term)
 			want := &GroupState{Group: state.Group, Replaced: []GroupEntry{}, Log: []GroupEntry{
 				{LogEntry: state.Uncommitted()[0], Wants: []LotChange{{What: "exit", Plate: "ABC 123", Gate: 2}}, Count: 1},
-			}}
+			}, Tail: []TailEntry{{state.Tail()[0], []LotChange{}}}}
 			if !reflect.DeepEqual(got, want) {
 				t.Errorf("in term %d the state is %+v, want %+v", term, got, want)
 			}

@@ -233,6 +233,9 @@ func (h *Hub) read(ctx context.Context, next func() []Line) ([]Line, error) {
 	}
 }
 
+// hasSubject reports whether the viewers follow a lesson. Only then may the details of its picture take room in the log.
+func (h *Hub) hasSubject() bool { return h.slide != nil && h.slide.Subject != "" }
+
 // addEvents gives the merger the events that a process has sent.
 func (h *Hub) addEvents(host lot.Host, events []*Event, now time.Time) {
 	h.mu.Lock()
@@ -255,6 +258,14 @@ func (h *Hub) addEvents(host lot.Host, events []*Event, now time.Time) {
 		case KindLife:
 			h.holdLifeEvent(e)
 			continue
+		case KindCopy:
+			if !h.hasSubject() {
+				continue
+			}
+		case KindGroup:
+			if !h.hasSubject() {
+				e.Group.Tail = nil
+			}
 		case KindMember:
 			if e.Turn == string(event.Left) && h.nodes[e.Of] != nil {
 				h.nodes[e.Of].isLeaving = true

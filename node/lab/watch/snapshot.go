@@ -8,6 +8,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/lot/spans"
 	"parking/node/member"
 )
 
@@ -21,10 +22,12 @@ func (t *Tracer) snapshot(c *collector) (before batch, e *Event) {
 	node := NodeState{Name: t.Self.Node, Life: lifeID(t.Self), State: StateUp, Started: millis(t.Started), Sees: []string{}, Page: t.Page()}
 	var snapshot crdt.Snapshot
 	var entries crdt.Digest
+	var version crdt.Version
 	var at time.Time
 	t.Ledger.View(func(d *crdt.Document) { // no change can happen while this function runs
 		before, at = c.takeBatch(), time.Now()
 		snapshot, node.Digest, entries, node.Taken = d.Snapshot(), shortDigest(d.Digest()), d.VehicleDigest(), d.Taken()
+		version = d.Version()
 	})
 	// From now on, the collector records everything that happens. So read the rest only now: if a value changes
 	// meanwhile, the change is in the snapshot, in a later event, or in both.
@@ -34,11 +37,21 @@ func (t *Tracer) snapshot(c *collector) (before batch, e *Event) {
 	if t.Group != nil {
 		node.Group = describeGroup(t.Group())
 	}
+	node.Gone = make(map[string]member.Status)
 	for _, m := range t.Members() {
-		if m.Status == member.Alive && !m.Self {
+		switch {
+		case m.Self:
+		case m.Status == member.Alive:
 			node.Sees = append(node.Sees, m.Name)
+		default:
+			node.Gone[m.Name] = m.Status
 		}
 	}
+	seen := make(map[lot.Host]spans.Set)
+	for r, seqs := range version.Seen() {
+		seen[r.Host()] = seqs
+	}
+	node.Seen = dotRanges(seen)
 	e = &Event{Kind: KindSnapshot, At: millis(at), Node: t.Self.Node, From: t.Self.Node, Part: true}
 	for _, f := range t.Faults() {
 		state := FaultState{ID: faultID(f.ID), What: f.What, Cut: f.Cut()}

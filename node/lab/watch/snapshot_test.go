@@ -45,7 +45,9 @@ func TestSnapshotHasEachField(t *testing.T) {
 	digest := fmt.Sprintf("%x", d[:4])
 	want := NodeState{
 		Name: "larry", Life: "larry/abcd1234", State: StateUp, Digest: digest, Content: e.Nodes[0].Content, Spaces: 100, Taken: 1, Gates: n.gates,
-		Sees: []string{"gary", "harry"}, Started: millis(n.Started), Page: "http://larry", Group: describeGroup(n.Group()),
+		Sees: []string{"gary", "harry"},
+		Gone: map[string]member.Status{"curly": member.Left, "moe": member.Failed}, Seen: []string{"larry/abcd1234:1-5"},
+		Started: millis(n.Started), Page: "http://larry", Group: describeGroup(n.Group()),
 	}
 	if len(e.Nodes) != 1 || !reflect.DeepEqual(e.Nodes[0], want) {
 		t.Errorf("the snapshot has\n%+v, want\n%+v", e.Nodes, want)

@@ -10,7 +10,7 @@ import (
 	"parking/node/event"
 )
 
-// maxRanges limits the ranges of dots, such as "larry/3f9ac201:7-12", in an event that only counts its changes.
+// maxRanges limits the ranges of dots, such as "larry/3f9ac201:7-12", in a snapshot, and in an event that only counts its changes.
 const maxRanges = 50
 
 // A changeTotals sums up several events of the topic Applied.
@@ -44,7 +44,7 @@ func (s *changeTotals) add(a *event.Applied, at Millis) {
 // describe returns one event that stands for all events in the totals.
 func (s *changeTotals) describe(kind string) *Event {
 	e := &Event{
-		Kind: kind, At: s.at, Dots: s.dotRanges(), Entries: s.entries, Exits: s.exits,
+		Kind: kind, At: s.at, Dots: dotRanges(s.dots), Entries: s.entries, Exits: s.exits,
 		Digest: shortDigest(s.digest), Content: contentID(s.vehicles, s.spaces.Total), Taken: &s.spaces.Taken, Spaces: s.spaces.Total,
 	}
 	if kind == KindMerge {
@@ -54,8 +54,8 @@ func (s *changeTotals) describe(kind string) *Event {
 }
 
 // dotRanges returns the dots in the form "larry/3f9ac201:7" or "larry/3f9ac201:7-12".
-func (s *changeTotals) dotRanges() (out []string) {
-	for h, set := range s.dots {
+func dotRanges(dots map[lot.Host]spans.Set) (out []string) {
+	for h, set := range dots {
 		for _, span := range set {
 			text := DotID(lot.ChangeID{Host: h, Seq: span.First})
 			if span.Last > span.First {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/crdt"
 	"parking/node/core/cluster"
 	"parking/node/core/replica"
 	"parking/node/core/wait"
@@ -37,6 +38,7 @@ type Tracer struct {
 	Running func() []lot.GateID      // the gates that run on this node
 	Page    func() string            // the address of this node's page; "" if it has none
 	Group   func() news.GroupChanged // the state of this node in the Raft group; nil if it has no replicated log
+	Relay   func(crdt.Dot) string    // the node whose gossip has brought a change; "" if it is unknown; may be nil
 	AtOnce  bool                     // send each event at once, and do not wait for further events
 }
 

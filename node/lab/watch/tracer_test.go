@@ -17,6 +17,7 @@ import (
 	"parking/node/event/news"
 	"parking/node/lab/fault"
 	"parking/node/lab/verdict"
+	"parking/node/member"
 )
 
 // A testNode has the parts of a node that a tracer watches, but no network.
@@ -113,6 +114,7 @@ func TestNobodyFollows(t *testing.T) {
 			for i, got := range []bool{
 				b.Applied.HasListeners(), b.Refusal.HasListeners(), b.Gate.HasListeners(), b.Member.HasListeners(),
 				event.On[news.FaultChanged](b).HasListeners(), event.On[news.Typed](b).HasListeners(), event.On[verdict.Report](b).HasListeners(), b.Leaving.HasListeners(),
+				b.Merged.HasListeners(), event.On[member.Copy](b).HasListeners(),
 			} {
 				if got != want {
 					t.Errorf("topic %d has listeners: %v, want %v", i, got, want)
