@@ -29,10 +29,8 @@ func (f Frame) Encode() []byte {
 // IsSnapshot reports whether the message has a copy of the whole state, which can be large.
 func (f Frame) IsSnapshot() bool { return f.message.GetType() == raftpb.MsgSnap }
 
-// Summary describes the message. kind is its name in go.etcd.io/raft, such as "MsgVote".
-func (f Frame) Summary() (kind string, entries int, isRefusal bool) {
-	return f.message.GetType().String(), len(f.message.GetEntries()), f.message.GetReject()
-}
+// Message returns the message of go.etcd.io/raft. The caller must not change it.
+func (f Frame) Message() *raftpb.Message { return f.message }
 
 // Decode reads a message that Encode has returned.
 func (f *Frame) Decode(b []byte) error {

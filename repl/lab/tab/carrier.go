@@ -4,7 +4,6 @@ import (
 	"sync"
 	"time"
 
-	"parking/node/event"
 	"parking/node/lab/simnet"
 	"parking/node/lab/watch"
 )
@@ -14,8 +13,8 @@ const (
 	latency = 3 * time.Millisecond
 	// retransmitTimeout is the time after which TCP sends lost data again.
 	retransmitTimeout = 200 * time.Millisecond
-	// maxFirstPackets limits the size of carrier.firstPackets. The carrier needs an entry only until the next merge.
-	maxFirstPackets = 10_000
+	// maxArrived limits the size of carrier.arrived. The carrier needs an entry only until the receiver has reported it.
+	maxArrived = 10_000
 )
 
 // A message is a packet, or the data of one write to a stream. The page gets it as an event whenever its State changes.
@@ -23,7 +22,7 @@ type message struct {
 	Kind  string       `json:"kind"`
 	At    watch.Millis `json:"at"`
 	ID    int          `json:"id"`
-	State string       `json:"state"` // sent, held, lost or arrived
+	State string       `json:"state"` // sent, held, lost, arrived, or stopped by a fault before it has left
 	Due   watch.Millis `json:"due"`   // when the message will arrive, if the state is "sent"
 	From  string       `json:"from"`
 	To    string       `json:"to"`
@@ -45,21 +44,31 @@ type carrier struct {
 	nodes *nodes
 	emit  func(event any)
 
-	mu           sync.Mutex
-	lastID       int
-	inFlight     map[int]*message
-	firstPackets map[string]*message // by receiver and dot: the first packet that has brought a change to a node
+	mu       sync.Mutex
+	lastID   int
+	inFlight map[int]*message
+	arrived  map[delivery]watch.Millis // when the latest message that has arrived with a change was sent
 }
 
+// A delivery is the way of a change from one node to another.
+type delivery struct{ from, to, dot string }
+
 func newCarrier(n *nodes, emit func(any)) *carrier {
-	c := &carrier{nodes: n, emit: emit, inFlight: make(map[int]*message), firstPackets: make(map[string]*message)}
-	n.network.Carrier = c
+	c := &carrier{nodes: n, emit: emit, inFlight: make(map[int]*message), arrived: make(map[delivery]watch.Millis)}
+	n.network.Carrier, n.dropped = c, c.reportStopped
 	return c
 }
 
 // CarryPacket implements simnet.Carrier.
 func (c *carrier) CarryPacket(from, to string, packet []byte, deliver func()) {
 	c.carry(from, to, &message{contents: readPacket(c.nodes.keys, packet, c.nodes.find(to).node.Replica), deliver: deliver})
+}
+
+// reportStopped reports a packet that a fault has kept from the network. It gets no ID, because the user cannot act on it.
+func (c *carrier) reportStopped(from, toAddress string, packet []byte) {
+	if to := c.nodes.find(toAddress); to != nil {
+		c.report(&message{Kind: "message", From: from, To: to.node.Name(), contents: readPacket(c.nodes.keys, packet, to.node.Replica)}, "stopped")
+	}
 }
 
 // OpenStream implements simnet.Carrier.
@@ -94,13 +103,11 @@ func (c *carrier) send(m *message, d time.Duration) {
 	m.timer = time.AfterFunc(d, func() {
 		c.mu.Lock()
 		delete(c.inFlight, m.ID)
-		if len(c.firstPackets) > maxFirstPackets {
-			clear(c.firstPackets)
+		if len(c.arrived) > maxArrived {
+			clear(c.arrived)
 		}
 		for _, dot := range m.Dots {
-			if !m.IsTCP && c.firstPackets[m.To+dot] == nil {
-				c.firstPackets[m.To+dot] = m
-			}
+			c.arrived[delivery{m.From, m.To, dot}] = m.sent
 		}
 		c.report(m, "arrived")
 		c.mu.Unlock()
@@ -138,16 +145,16 @@ func (c *carrier) handle(action string, id int) {
 	}
 }
 
-// addSender completes an event about gossip with the node that has sent the packet, and with the time of sending. A
-// node itself knows only the author of a gossiped change.
-func (c *carrier) addSender(e *watch.Event) *watch.Event {
+// addSent completes an event about a push with the time of sending, which its receiver does not know. In a merge, the node
+// that has sent the push takes the place of the author.
+func (c *carrier) addSent(e *watch.Event) *watch.Event {
+	if e.Via != "" {
+		e.From = e.Via
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, dot := range e.Dots {
-		if m := c.firstPackets[e.Node+dot]; m != nil && e.Kind == watch.KindMerge && e.Lane == string(event.Gossip) {
-			e.From, e.Sent = m.From, m.sent
-			delete(c.firstPackets, e.Node+dot)
-		}
+	if (e.Via != "" || e.Kind == watch.KindCopy) && len(e.Dots) > 0 {
+		e.Sent = c.arrived[delivery{e.From, e.Node, e.Dots[0]}]
 	}
 	return e
 }

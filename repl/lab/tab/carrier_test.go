@@ -1,6 +1,7 @@
 package tab
 
 import (
+	"regexp"
 	"testing"
 	"time"
 )
@@ -53,6 +54,22 @@ func TestArrowBeginsAtSender(t *testing.T) {
 	})
 }
 
+// A node that loses a push neither counts it nor passes it on.
+func TestLostPushIsNoCopy(t *testing.T) {
+	inTab(t, Setup{}, func(p *page) {
+		p.want("larry> link larry>harry drop pushes", "ok")
+		p.want("larry> track_entry A 1", "ok")
+		p.want("harry> await vehicle A", "ok")
+		time.Sleep(time.Second) // until gossip has ended
+		if r := p.ask(Input{Kind: "command", Node: "larry", Line: "spread A"}); !regexp.MustCompile(`harry +pull +- +- +0\n`).MatchString(r.Answer) {
+			t.Errorf("spread says\n%s", r.Answer)
+		}
+		if sent := p.find(func(e reported) bool { return e.From == "harry" && e.What == "the entry of A" }); len(sent) > 0 {
+			t.Errorf("harry has passed the push on: %+v", sent)
+		}
+	})
+}
+
 // A request to a gate travels on a stream. It arrives when the user releases it, or when TCP sends it again.
 func TestHeldAndLostRequests(t *testing.T) {
 	for _, action := range []string{"hold", "lose"} {
@@ -94,6 +111,7 @@ func TestMessagesOfFailureDetector(t *testing.T) {
 		p.awaitMessage("gary", "harry", "a probe")
 		p.awaitMessage("harry", "gary", "the answer to a probe")
 		p.want("gary> isolate larry", "ok")
+		p.await("a lost probe", func(e reported) bool { return e.What == "a probe" && e.To == "larry" && e.State == "stopped" })
 		for _, what := range []string{"a request for an indirect probe", "a suspicion"} {
 			p.await(what, func(e reported) bool { return e.What == what && !e.Routine })
 		}

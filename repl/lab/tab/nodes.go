@@ -24,6 +24,7 @@ import (
 	"parking/node/lab/history"
 	"parking/node/lab/simnet"
 	"parking/node/lab/watch"
+	"parking/node/member"
 	"parking/repl"
 	"parking/repl/lab/session"
 )
@@ -41,6 +42,7 @@ type nodes struct {
 	keys      *cookie.Keys
 	keyLog    keyLog
 	network   *simnet.Network
+	dropped   func(from, toAddress string, packet []byte) // learns of each packet that a fault drops; may be nil
 	hub       *watch.Hub
 	histories history.Memory
 	board     fault.MemoryBoard
@@ -152,7 +154,7 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 	if p.host, err = n.network.Host("10.0.0.1", 7001+i); err != nil {
 		return nil, err
 	}
-	cfg.Network = p.host
+	cfg.Network = witness{p.host, n, name}
 	if p.node, err = node.New(cfg); err != nil {
 		return nil, err
 	}
@@ -165,7 +167,7 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 
 // run runs a process, and sends its events to the hub.
 func (n *nodes) run(p *process) {
-	member, leave := context.WithCancel(context.Background())
+	membership, leave := context.WithCancel(context.Background())
 	p.life, p.end = context.WithCancel(context.Background())
 	p.leave, p.kill = leave, func() {
 		n.histories.MarkKilled(p.node.Self, p.node.History())
@@ -191,7 +193,7 @@ func (n *nodes) run(p *process) {
 	})
 	n.running.Go(func() {
 		defer p.end()
-		_ = p.node.Run(member) // Start reports why a node has not started
+		_ = p.node.Run(membership) // Start reports why a node has not started
 	})
 }
 
@@ -312,6 +314,19 @@ func (n *nodes) close() {
 		p.leave()
 	}
 	n.running.Wait()
+}
+
+// A witness is the network of one process. It implements fault.Witness.
+type witness struct {
+	*simnet.Host
+	nodes *nodes
+	name  string
+}
+
+func (w witness) Dropped(packet []byte, to member.Address) {
+	if w.nodes.dropped != nil {
+		w.nodes.dropped(w.name, to.Addr, packet)
+	}
 }
 
 // A directory lets one process find the others. It implements node.Directory and fault.Board.

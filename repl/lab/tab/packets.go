@@ -23,15 +23,40 @@ type contents struct {
 	What      string   `json:"what"`              // completes "larry sends gary"; empty: the page does not show the message
 	IsRoutine bool     `json:"routine,omitempty"` // the nodes send such messages all the time, or the receiver knows everything in it
 	Dots      []string `json:"dots,omitempty"`    // the changes in the message
+	Parts     []part   `json:"parts,omitempty"`
 }
 
-// or returns the more important one of two descriptions.
+// A part is a message of SWIM or Raft, or half of a call. A packet or a write can have several. The pictures of the
+// lessons choose among them.
+type part struct {
+	Type string `json:"type"` // a name in swimTypes or raftMessages, or that of a call
+
+	IsAnswer bool `json:"isAnswer,omitempty"` // of a call
+
+	SeqNo uint32 `json:"seq,omitempty"`  // of SWIM: joins a probe, the request to repeat it, and their answers
+	Node  string `json:"node,omitempty"` // of SWIM: the member that the message is about
+
+	// These are the fields of raftpb.Message, but Entries only counts.
+	Term    uint64 `json:"term,omitempty"`
+	LogTerm uint64 `json:"logTerm,omitempty"`
+	Index   uint64 `json:"index,omitempty"`
+	Entries int    `json:"entries,omitempty"`
+	Commit  uint64 `json:"commit,omitempty"`
+	Reject  bool   `json:"reject,omitempty"`
+}
+
+// or returns the more important one of two descriptions, with the parts of both.
 func (c contents) or(other contents) contents {
+	parts := append(c.Parts, other.Parts...)
 	if c.What == "" || c.IsRoutine && other.What != "" && !other.IsRoutine {
-		return other
+		c = other
 	}
+	c.Parts = parts
 	return c
 }
+
+// swimTypes names the messages of memberlist that become parts, by their first byte.
+var swimTypes = map[byte]string{0: "ping", 1: "ping-req", 2: "ack", 3: "suspect", 4: "alive"}
 
 // swimMessages describes the messages of the library memberlist by their first byte.
 var swimMessages = map[byte]contents{
@@ -73,7 +98,15 @@ func readGossip(m []byte, receiver *replica.Store) (c contents) {
 			receiver.View(func(d *crdt.Document) { c.IsRoutine = c.IsRoutine || d.Has(changes[len(changes)-1].Dot) })
 		}
 	default:
-		return swimMessages[m[0]]
+		c = swimMessages[m[0]]
+		if name := swimTypes[m[0]]; name != "" {
+			var fields struct {
+				SeqNo uint32
+				Node  string
+			}
+			_ = codec.NewDecoder(bytes.NewReader(m[1:]), new(codec.MsgpackHandle)).Decode(&fields) // memberlist has encoded it
+			c.Parts = []part{{Type: name, SeqNo: fields.SeqNo, Node: fields.Node}}
+		}
 	}
 	return c
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/crypto/chacha20poly1305"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/protobuf/proto"
@@ -150,9 +151,9 @@ func (s *streamReader) readCalls(side *decrypter, isAnswer bool) (c contents) {
 					s.calls[id] = path.Base(f.Value)
 				}
 			}
-			c = c.or(calls[s.calls[id]][0])
+			c = c.or(calls[s.calls[id]][0]).or(contents{Parts: []part{{Type: s.calls[id]}}})
 		case kind == dataFrame && isAnswer && len(frame) > header:
-			c = c.or(calls[s.calls[id]][1])
+			c = c.or(calls[s.calls[id]][1]).or(contents{Parts: []part{{Type: s.calls[id], IsAnswer: true}}})
 			delete(s.calls, id) // the rest of the answer waits behind this part
 		}
 	}
@@ -179,15 +180,31 @@ func readLane(side *decrypter) (c contents) {
 		for _, encoded := range m.GetGroup().GetFrames() {
 			var f raft.Frame
 			_ = f.Decode(encoded.GetMessage()) // a part of a large snapshot gets no description
-			switch kind, entries, isRefusal := f.Summary(); {
-			case isRefusal:
-				c = c.or(contents{What: "a refusal"})
-			case kind == "MsgApp" && entries == 0:
-				c = c.or(contents{What: "news of what is committed"})
-			default:
-				c = c.or(raftMessages[kind])
-			}
+			c = c.or(describeRaft(f.Message()))
 		}
+	}
+	return c
+}
+
+func describeRaft(m *raftpb.Message) contents {
+	p := part{
+		Type:    m.GetType().String(),
+		Term:    m.GetTerm(),
+		LogTerm: m.GetLogTerm(),
+		Index:   m.GetIndex(),
+		Entries: len(m.GetEntries()),
+		Commit:  m.GetCommit(),
+		Reject:  m.GetReject(),
+	}
+	c := raftMessages[p.Type]
+	switch {
+	case p.Reject:
+		c = contents{What: "a refusal"}
+	case p.Type == "MsgApp" && p.Entries == 0:
+		c = contents{What: "news of what is committed"}
+	}
+	if !c.IsRoutine {
+		c.Parts = []part{p}
 	}
 	return c
 }

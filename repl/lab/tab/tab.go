@@ -93,7 +93,7 @@ func New(s Setup, send func(event []byte)) (t *Tab, err error) {
 		}
 		t.lesson = all[s.Lesson-1]
 	}
-	hub := watch.NewLocalHub(func(e *watch.Event) { t.emit(t.carrier.addSender(e)) })
+	hub := watch.NewLocalHub(func(e *watch.Event) { t.emit(t.carrier.addSent(e)) })
 	if t.nodes, err = newNodes(cmp.Or(s.Ledger, node.Ledger), hub); err != nil {
 		return nil, err
 	}
