@@ -23,7 +23,7 @@ import (
 	"parking/repl"
 )
 
-//go:embed static/*.html static/*.css static/*.js
+//go:embed static/*.html static/*.css static/*.js static/subjects
 var static embed.FS
 
 // Files returns the HTML, the styles and the scripts of the page.

@@ -13,7 +13,7 @@ const (
 	hideMark    = "<!-- hide:"
 )
 
-// subjects says what the live page leaves out for each subject. The page itself knows what it adds: see subjects.js.
+// subjects says what the live page leaves out for each subject. The page itself knows what it adds: see static/subjects.
 var subjects = map[string]string{
 	"replicas":          "digests gates members",
 	"gossip":            "digests gates members",

@@ -8,6 +8,7 @@ export class Banner {
 
   render() {
     const { page } = this, { history, position, mode } = page, time = history.scale.time(position), hasNodes = history.nodes.size > 0;
+    setText($('#cards'), history.subject.heading(position));
     setText($('#clock'), clock(time) + (mode === 'live' ? '' : `, ${duration(page.now - time)} ago`));
     // The page may have forgotten the followed change in the meantime.
     const headline = (page.followed && this.describeFollowed()) ?? history.headlines.at(position, mode !== 'still');

@@ -32,13 +32,13 @@ export class Consensus {
   before(name) { return this.history.nodes.get(name)?.now.group ?? NOTHING; }
 
   /** Records the new state of a node, and adds marks, arrows and headlines for what has changed. */
-  report({ node, group }, x) {
+  report({ node, group, sent }, x) {
     const before = this.before(node), isNewTerm = group.term !== before.term;
     if (group.vote && (isNewTerm || !before.vote)) this.vote(node, group, x);
     for (const voter of group.votes) if (isNewTerm || !before.votes.includes(voter)) this.countVote(voter, node, group, x);
     // A node sends its requests again to a new leader.
     if (group.waiting && (!before.waiting || group.leader !== before.leader)) this.requestedAt.set(node, x);
-    for (const entry of group.log) if (!before.log.some(isSame(entry))) this.store(node, group, entry, x);
+    for (const entry of group.log) if (!before.log.some(isSame(entry))) this.store(node, group, entry, x, sent);
     this.setState(node, group, x);
     if (group.leader === before.leader) return;
     if (group.leader === node) this.history.stops.push(x);
@@ -95,16 +95,26 @@ export class Consensus {
 
   /**
    * Records that a node has added an entry to its log. The leader got the entry from the node that made the requests,
-   * and all other nodes got it from the leader.
+   * and all other nodes got it from the leader. Only a tab knows when that has sent it.
    */
-  store(node, { leader }, entry, x) {
+  store(node, { leader }, entry, x, sent) {
     const { history } = this, isMinor = !entry.wants.some(isFromUser), more = { entry, isMinor, dots: this.dotsOf(entry) };
     if (node === leader) {
       this.send('request', entry.from, this.requestedAt.get(entry.from), node, x, more);
       this.requestedAt.delete(entry.from);
-    } else this.send('entry', leader, this.entries.findLast(e => e.node === leader && isSame(entry)(e))?.from, node, x, more);
+    } else {
+      const stored = this.entries.findLast(e => e.node === leader && isSame(entry)(e))?.from;
+      this.send('entry', leader, sent ? history.scale.position(sent) : this.earliest(leader, node, stored), node, x, more);
+    }
     history.marks.push({ x, node, what: 'stored', colour: -1, ...more });
     if (node === leader && !isMinor) history.stops.push(x);
+  }
+
+  /** Returns the first position at which a leader could send a node what it has had since another position, if that is known. */
+  earliest(leader, node, since) {
+    const cuts = this.history.allFaults.filter(fault => fault.cut.has(`${leader}>${node}`) && fault.to < Infinity);
+    const elected = this.leaderships.findLast(leadership => leadership.node === leader)?.from ?? 0;
+    return since === undefined ? since : Math.max(since, elected, ...cuts.map(cut => cut.to));
   }
 
   /** Returns the list of the changes that an entry makes. The list is empty until a node carries out the entry. */

@@ -43,7 +43,7 @@ export class Diagram {
     const cuts = findCuts(this);
     this.clipped(view.left, view.width, () => drawCuts(this, cuts));
     this.clipped(view.left, view.right, () => {
-      this.drawAgreements();
+      if (this.history.subject.showsLots) this.drawAgreements();
       this.drawGaps();
       drawGates(this);
       drawMoves(this);
@@ -61,7 +61,7 @@ export class Diagram {
       this.labels.draw(this.pen, view.left + FADE / 2, view.right + 12);
     });
     this.fadeLeftEdge();
-    this.drawContents();
+    if (this.history.subject.showsLots) this.drawContents();
   }
 
   /** Returns the x coordinate of a position, which is at most the right edge. */
@@ -123,7 +123,7 @@ export class Diagram {
     c.fillRect(left, 0, FADE, height);
   }
 
-  /** Draws, right of the diagram, the shape for the content of each node, and = or ≠ between neighbours. */
+  /** Draws, right of the diagram, the shape for the content of each node, and =, ≈ or ≠ between neighbours. */
   drawContents() {
     const { pen, view } = this, { small, density } = view, x = view.right + (small ? 20 : 32), radius = { wide: small ? 10 : 14, medium: 11, slim: 7 }[density];
     let above = null;
@@ -141,6 +141,9 @@ export class Diagram {
   compare(above, below, x, radius) {
     const { pen, view } = this, isEqual = above.state.content === below.state.content, top = above.row.top + above.row.height, bottom = below.row.top;
     pen.box(x - radius - 4, top, x + radius + 4, bottom, view.theme.background);
-    pen.text(isEqual ? '=' : '≠', x, (top + bottom) / 2, { size: radius * 2.5, weight: 700, colour: isEqual ? view.theme.soft : view.theme.ink, align: 'center' });
+    // The digests on the cards also cover the gates.
+    const digests = new Set([above, below].map(({ state }) => state.digest).filter(Boolean));
+    const sign = !isEqual ? '≠' : digests.size > 1 && !this.history.hidden.has('digests') ? '≈' : '=';
+    pen.text(sign, x, (top + bottom) / 2, { size: radius * 2.5, weight: 700, colour: isEqual ? view.theme.soft : view.theme.ink, align: 'center' });
   }
 }

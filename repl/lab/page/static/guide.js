@@ -68,6 +68,7 @@ function drawEntry(pen, hasMajority) {
 /** How to read the picture: a function that draws a sign, and what it means. */
 const SIGNS = [
   [pen => drawComparison(pen, '=', OLD), 'Same colour and shape: these nodes have the same vehicles.'],
+  [pen => drawComparison(pen, '≈', OLD), 'The same vehicles, but other digests: the records of the gates differ.'],
   [pen => drawComparison(pen, '≠', NEW), 'Other colour and shape: their vehicles differ.'],
   [pen => {
     pen.text('+ B 52', 60, 10, { size: 17, weight: 650, align: 'center' });

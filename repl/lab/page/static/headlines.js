@@ -115,7 +115,7 @@ export class Headlines {
 
   /** Reports that all running nodes have the same lot again, unless they differed only for a moment, or the odd one has died. */
   agreement(period, at) {
-    if (this.history.lives.at(-1)?.x === period.from) return;
+    if (this.history.lives.at(-1)?.x === period.from || !this.history.subject.showsLots) return;
     if (at - period.before.began >= LONG && this.history.running().length > 1) this.add(period.from, 3, 'agreement', period);
   }
 

@@ -9,6 +9,7 @@ import { Headlines } from './headlines.js';
 import { Hidden } from './hidden.js';
 import { findRoute } from './routes.js';
 import { isFromUser } from './spread.js';
+import { makeSubject } from './subjects/index.js';
 import { findTakeovers, recordGates } from './takeovers.js';
 
 export { isUp };
@@ -43,6 +44,7 @@ export class History {
     this.headlines = new Headlines(this);
     this.consensus = new Consensus(this);
     this.hidden = new Hidden();
+    this.subject = makeSubject('', this);
     this.hasSession = false; // whether a lesson or a talk plays, or has played
     this.latest = 0; // the time of the latest event
   }
@@ -68,16 +70,37 @@ export class History {
 
   add(reported) {
     this.latest = Math.max(this.latest, reported.at);
-    if (reported.slide) this.hidden = new Hidden(reported.slide.hidden);
-    this.hasSession ||= !!reported.slide;
+    if (reported.slide) this.setSlide(reported.slide);
     const event = this.hidden.filter(reported, this.changes);
-    if (!event) return;
-    const isDrawn = event.kind === 'group' ? this.consensus.hasNews(event) : DRAWN.has(event.kind);
+    if (!event || this.subject.omits(event)) return;
+    const isDrawn = event.kind === 'group' ? this.consensus.hasNews(event) : DRAWN.has(event.kind) || this.subject.draws(event);
     if (isDrawn) for (const time of [event.sent, event.at]) if (time) this.scale.mark(time);
     const position = this.scale.place(event.at);
     this[event.kind]?.(event, position); // a newer server can send kinds that this page does not know
+    this.subject.hear(event, position);
     this.events.push(position);
     if (this.events.length > MOST_EVENTS * 1.1) this.forgetBefore(this.events[this.events.length - MOST_EVENTS]);
+  }
+
+  setSlide({ hidden, subject = '' }) {
+    this.hidden = new Hidden(hidden);
+    this.hasSession = true;
+    if (subject !== this.subject.name) this.subject = makeSubject(subject, this);
+  }
+
+  /**
+   * Adds an arrow that says what it means: text has the sentences, and tone is a colour of the theme. It may have a label, and
+   * may lie in the past.
+   */
+  addArrow(arrow) {
+    this.arrows.splice(this.arrows.findLastIndex(other => other.x <= arrow.x) + 1, 0, { dots: [], ...arrow });
+  }
+
+  /** Adds a mark with a label to the line of a node, and returns it. text can also be a function of the position shown. */
+  addNote(node, x, label, tone, text) {
+    this.marks.push({ x, node, what: 'note', label, tone, text, dots: [] });
+    this.stops.push(x);
+    return this.marks.at(-1);
   }
 
   /** Forgets what happened before a position. What each node had at this position stays known. */

@@ -1,6 +1,7 @@
 // Shows each node's copy of the lot. Vehicles that only some nodes have are in colour.
 import { chooseColumns, makeCar, sizeCars } from './car.js';
 import { make, setText } from './dom.js';
+import { isUp } from './nodehistory.js';
 import { MOST_SPACES, Spaces, choosePlates, describeVehicle } from './spaces.js';
 import { count } from './words.js';
 
@@ -21,7 +22,7 @@ export class Lots {
     const root = make('section', 'lot', parent), header = make('header', '', root);
     const card = {
       root, name: make('i', '', header), count: make('b', '', header), digest: make('span', 'hex', header),
-      area: make('div', 'spaces', root), reason: make('p', 'reason', root), vehicles: new Map(),
+      area: make('div', 'spaces', root), more: make('div', 'more', root), reason: make('p', 'reason', root), vehicles: new Map(),
     };
     card.rest = make('div', 'rest', card.area);
     setText(card.name, name);
@@ -39,6 +40,7 @@ export class Lots {
   /** Shows the lots of the rows as they were at a position. */
   render(position, { density, rows, width, unit }) {
     const names = [...this.cards.keys()], at = name => this.history.node(name).at(position);
+    for (const [name, { more }] of this.cards) renderBoxes(more, isUp(at(name)) ? this.history.subject.card(name, position) : []);
     const layout = [density, width, unit, rows[0].height].join();
     const shown = [layout, rows.map(row => row.members.length + row.name).join(), ...names.map(at)];
     if (shown.length === this.shown?.length && shown.every((part, i) => part === this.shown[i])) return;
@@ -99,6 +101,17 @@ export class Lots {
     card.vehicles.set(plate, element);
     return element;
   }
+}
+
+/** Fills an element with what the subject of a lesson adds to a card: see subjects/subject.js. */
+function renderBoxes(element, boxes) {
+  const key = JSON.stringify(boxes), add = (parent, parts) => {
+    for (const part of parts) if (part.parts) add(make('div', part.style, parent), part.parts); else parent.append(part);
+  };
+  if (element.shown === key) return;
+  element.shown = key;
+  element.replaceChildren();
+  add(element, boxes);
 }
 
 /** Returns the edges of a cell of a grid, as styles. */

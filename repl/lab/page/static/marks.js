@@ -17,19 +17,23 @@ export function drawMarks(diagram) {
   const size = marks.length < MOST_LABELLED ? labelSize(view) : 0;
   for (const mark of marks) {
     const row = rows.get(mark.node), distance = (mark.x - (drawnUpTo.get(mark.node) ?? -Infinity)) * view.zoom;
-    if (!row || !view.followed && distance < (mark.what === 'merge' ? 4 : 1.5)) continue;
+    if (!row || !view.followed && !mark.label && mark.what !== 'dropped' && distance < (mark.what === 'merge' ? 4 : 1.5)) continue;
     drawnUpTo.set(mark.node, mark.x);
     const x = diagram.x(mark.x), strength = diagram.strength(mark.dots);
     targets.addPoint('mark', mark, x, row.line);
     pen.c.globalAlpha = strength;
     drawMark(pen, mark, x, row.line, { wide: 1, medium: .85, slim: .6 }[view.density]);
     pen.c.globalAlpha = 1;
-    if (size && mark.plate && x > view.left) addLabel(diagram, mark, x, row.line, size, strength);
+    if (size && (mark.plate || mark.label) && x > view.left) addLabel(diagram, mark, x, row.line, size, strength);
   }
 }
 
 function drawMark(pen, mark, x, y, scale) {
   const radius = (LARGE.has(mark.what) ? 11 : 6) * scale;
+  if (mark.what === 'note') {
+    pen.line(x, y - 11 * scale, x, y + 11 * scale, { colour: pen.theme[mark.tone], width: 4 });
+    return;
+  }
   if (mark.what === 'refused') {
     pen.noEntry(x, y, 10 * scale);
     return;
@@ -48,9 +52,9 @@ function drawMark(pen, mark, x, y, scale) {
 
 function addLabel({ pen, labels }, mark, x, y, size, strength) {
   const isBad = BAD.has(mark.what), weight = 650, above = y - size * 1.35, below = y + size * 1.35;
-  const text = ({ entry: '+ ', exit: '− ' }[mark.what] ?? '') + mark.plate + ({ unknown: '?', dropped: ' dropped' }[mark.what] ?? '') + (mark.count > 1 ? ` and ${mark.count - 1} more` : '');
+  const text = mark.label ?? ({ entry: '+ ', exit: '− ' }[mark.what] ?? '') + mark.plate + ({ unknown: '?', dropped: ' dropped' }[mark.what] ?? '') + (mark.count > 1 ? ` and ${mark.count - 1} more` : '');
   const width = pen.textWidth(text, size, weight), ends = [x - 6, x + 6 + width, x + width / 2]; // where the text can end
-  const style = { size, weight, align: 'right', colour: isBad ? pen.theme.bad : pen.theme.ink, strength, stem: [x, y - 12, y + 12] };
+  const style = { size, weight, align: 'right', colour: pen.theme[mark.tone ?? (isBad ? 'bad' : 'ink')], strength, stem: [x, y - 12, y + 12] };
   labels.add(mark, text, ends.flatMap(end => [[end, above], [end, below]]), style);
 }
 

@@ -28,7 +28,8 @@ export function drawCuts({ pen, view, labels, targets }, cuts) {
     pen.c.globalAlpha = 1;
     if (bottom - top < 18) continue;
     const y = (top + bottom) / 2 + 1, style = { size: 17, weight: 650, colour: theme.bad };
-    if (isNow && !view.small) labelCut(pen, describeCut(directions), (view.lotLeft + view.width) / 2, top, bottom, style);
+    const text = describeCut(directions), fits = pen.textWidth(text, 17, 650) < view.width - view.lotLeft;
+    if (isNow && !view.small && fits) labelCut(pen, text, (view.lotLeft + view.width) / 2, top, bottom, style);
     else labels.addInBand('cut', pen.textWidth('cut', 17, 650), start, [view.left + FADE, Math.min(view.right, right)], y, style);
   }
 }
@@ -43,26 +44,32 @@ function labelCut(pen, text, x, top, bottom, style) {
 }
 
 export function drawArrows(diagram, cuts) {
-  const { pen, view, rows } = diagram, { c } = pen, { arrows } = diagram.history, drawnUpTo = new Map();
+  const { pen, view, rows } = diagram, { c } = pen, { arrows } = diagram.history, drawnUpTo = new Map(), labelled = [];
   const start = firstFrom(arrows, 'x', diagram.first), gap = 3 * Math.max(1, (arrows.length - start) / MOST_ARROWS);
   for (let i = start; i < arrows.length; i++) {
     const arrow = arrows[i], from = rows.get(arrow.from), to = rows.get(arrow.to), pair = arrow.from + '>' + arrow.to;
     if (arrow.start > view.position || !from || !to || from.index === to.index) continue;
-    if (!view.followed && (arrow.x - (drawnUpTo.get(pair) ?? -Infinity)) * view.zoom < gap) continue;
+    if (!view.followed && !arrow.label && (arrow.x - (drawnUpTo.get(pair) ?? -Infinity)) * view.zoom < gap) continue;
     drawnUpTo.set(pair, arrow.x);
     const strength = diagram.strength(arrow.dots);
     c.globalAlpha = strength * (arrow.isMinor ? .6 : 1);
-    drawArrow(diagram, arrow, from, to, cuts, view.followed && strength === 1 ? 4.5 : arrow.isMinor ? 1.5 : 2.5);
+    const width = view.followed && strength === 1 ? 4.5 : arrow.isMinor ? 1.5 : 2.5;
+    const drawLabel = drawArrow(diagram, arrow, from, to, cuts, width);
+    if (drawLabel && strength === 1) labelled.push(drawLabel);
     c.globalAlpha = 1;
   }
+  for (const drawLabel of labelled) drawLabel();
 }
 
+/** Draws an arrow. If it has a label, returns the function that draws the label, which must lie above all arrows. */
 function drawArrow(diagram, arrow, from, to, cuts, width) {
-  const { pen, view, labels, targets } = diagram, { c } = pen, colour = arrow.message ? view.theme.soft : pen.content(arrow.colour), isFar = Math.abs(from.index - to.index) > 1;
+  const { pen, view, labels, targets } = diagram, { c } = pen, label = arrow.label ?? diagram.history.subject.label(arrow);
+  const isFar = !label && Math.abs(from.index - to.index) > 1;
+  const colour = view.theme[arrow.tone] ?? (arrow.message ? view.theme.soft : pen.content(arrow.colour));
   // While the message is on its way, x2 is beyond the right edge.
   const x1 = diagram.x(arrow.start), x2 = view.right - (view.position - arrow.x) * view.zoom;
-  const y1 = from.line, y2 = to.line;
-  // An arrow to a distant row bends past the rows between.
+  const y1 = from.line, y2 = to.line - (arrow.isLost ? Math.sign(to.line - y1) * to.height * .3 : 0);
+  // An arrow to a distant row bends past the rows between, unless it carries a label.
   const bendX = isFar ? x1 + 2 : (x1 + x2) / 2, bendY = isFar ? y1 + (y2 - y1) * .6 : (y1 + y2) / 2;
   const length = Math.hypot(x2 - bendX, y2 - bendY) || 1, ux = (x2 - bendX) / length, uy = (y2 - bendY) / length;
   const tipX = x2 - ux * 9, tipY = y2 - uy * 9, head = arrow.isMinor ? 5 : 7;
@@ -76,11 +83,32 @@ function drawArrow(diagram, arrow, from, to, cuts, width) {
     c.stroke();
   };
   const passed = cuts.filter(cut => cut.top > Math.min(y1, y2) && cut.bottom < Math.max(y1, y2) && cut.right > x1 && cut.left < x2);
-  if (passed.length) openCuts(c, view, passed, () => shaft(view.theme.background, width + 14));
+  if (passed.length && !arrow.isLost) openCuts(c, view, passed, () => shaft(view.theme.background, width + 14));
   c.setLineDash(arrow.asked ? [8, 6] : []);
   shaft(colour, width);
   c.setLineDash([]);
-  pen.arrowHead(tipX, tipY, ux, uy, head, colour);
+  if (arrow.isLost) pen.cross(tipX, tipY, 6, 3.5);
+  else pen.arrowHead(tipX, tipY, ux, uy, head, colour);
+  return label && !arrow.isMinor && view.density !== 'slim' && (() => labelArrow(diagram, arrow, label, [x1, y1, x2, y2], colour));
+}
+
+/**
+ * Writes a label along an arrow, between two rows. Arrows are steep and stand close together, so level labels would cover
+ * several. An arrow that passes a row has its label at the end at which fewer short ones begin or end.
+ */
+function labelArrow({ pen, view, rows, history }, arrow, text, [x1, y1, x2, y2], colour) {
+  const { c } = pen, from = rows.get(arrow.from), to = rows.get(arrow.to), steps = Math.abs(from.index - to.index);
+  const short = history.arrows.filter(a => Math.abs(rows.get(a.from)?.index - rows.get(a.to)?.index) === 1);
+  const crowd = (node, x) => short.filter(a => a.from === node && Math.abs(a.start - x) < 3 || a.to === node && Math.abs(a.x - x) < 3).length;
+  const share = (crowd(arrow.from, arrow.start) < crowd(arrow.to, arrow.x) || arrow.isLost ? .5 : steps - .5) / steps;
+  const length = Math.hypot(x2 - x1, y2 - y1) / (arrow.isLost ? 1 : steps), natural = view.small ? 14 : 17;
+  const size = Math.min(natural, natural * (length - 34) / pen.textWidth(text, natural)), half = pen.textWidth(text, size) / 2 + 3;
+  c.save();
+  c.translate(x1 + (x2 - x1) * share, y1 + (y2 - y1) * share);
+  c.rotate(Math.atan2(y2 - y1, x2 - x1));
+  pen.box(-half, -size * .5, half, size * .5, view.theme.background, 4);
+  pen.text(text, 0, 1, { size, colour, align: 'center' });
+  c.restore();
 }
 
 /**

@@ -67,8 +67,16 @@ export class Page {
     if (event.kind === 'command') this.prompt.hear(event);
     this.show.hear(event);
     this.history.add(event);
+    if (event.slide) this.showSubject();
     if (this.rows.update()) this.arrange();
     this.isDirty = true;
+  }
+
+  /** Tells cards.css the subject of the lesson. */
+  showSubject() {
+    const { name, showsLots } = this.history.subject;
+    document.body.dataset.subject = name;
+    document.body.classList.toggle('lotless', !showsLots);
   }
 
   /** Forgets all events. */

@@ -58,6 +58,9 @@ export class Rows {
     return this.size;
   }
 
+  /** The room between the diagram and the cards, in which the diagram says which lots are equal. */
+  get signsWidth() { return this.history.subject.showsLots ? this.size.small ? 34 : 64 : 14; }
+
   /** Makes the next call of place put all rows at their places at once, without gliding. */
   settle() { this.placedAt = -Infinity; }
 
@@ -66,7 +69,7 @@ export class Rows {
    * that the viewer sees which row went where. isMoving is true until all rows have arrived.
    */
   place(position, zoom) {
-    const { unit, small, areLotsBelow, width, height, left, lotLeft } = this.size, right = lotLeft - (small ? 34 : 64);
+    const { unit, small, areLotsBelow, width, height, left, lotLeft } = this.size, right = lotLeft - this.signsWidth;
     const { density, places } = stack(this.layout.rows(position - (right - left) / zoom, position), TOP, height);
     const now = performance.now(), passed = now - this.placedAt, share = calm.matches ? 1 : 1 - Math.exp(-passed / GLIDE);
     this.placedAt = now;

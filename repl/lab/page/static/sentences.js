@@ -31,7 +31,7 @@ export class Sentences {
     if (!text || text.more) return text;
     const needsAdvice = this.history.nodes.size === 1 && !this.history.hasSession;
     if (needsAdvice) return { ...text, more: 'Start a second node, and this page shows what they tell each other.' };
-    return views.length > 1 ? { ...text, more: this.compareLots(views) } : text;
+    return views.length > 1 && this.history.subject.showsLots ? { ...text, more: this.compareLots(views) } : text;
   }
 
   /** Says whether nodes have the same lot, and whether they disagree only about the gates. */
@@ -68,6 +68,7 @@ export class Sentences {
   mark(mark, position) {
     const { what, node, plate, dots, x, term, vote, voters, entry } = mark, changes = this.changes(dots);
     switch (what) {
+      case 'note': return this.note(mark, position);
       case 'refused': case 'unknown': return this.refusal(mark);
       case 'merge': return this.arrival(node, changes, x);
       case 'candidate': return [`${node} asked for votes in term ${term}.`, voters.length > 1 && `${majority(voters)} must agree.`];
@@ -77,6 +78,9 @@ export class Sentences {
       default: return changes.length ? [describeChanges(node, changes), describeSpread(this.history, changes[0], position)] : null;
     }
   }
+
+  /** Describes a mark or an arrow of a lesson's subject, which brings its own sentences. */
+  note({ text }, position) { return typeof text === 'function' ? text(position) : text; }
 
   refusal({ node, plate, gate, why, count: total, x }) {
     const { group } = this.history.node(node).at(x), reason = REFUSALS[why], where = gate ? ` at gate ${gate}` : '';
@@ -110,7 +114,8 @@ export class Sentences {
 
   rush({ total, nodes }) { return [`${number(total)} changes in one second.`, `They were made at ${nodeNames(nodes)}.`]; }
 
-  arrow({ message, from, to, start, x, asked, isAfterCut, isLogged, dots, term, entry }) {
+  arrow({ message, from, to, start, x, asked, isAfterCut, isLogged, dots, term, entry, text }) {
+    if (text) return text;
     const changes = this.changes(dots), author = changes[0]?.node, took = this.lasted(start, x), arrived = `The message arrived after ${took}.`;
     switch (message) {
       case 'question': return [`${from} asked ${to} for its vote in term ${term}.`, arrived];
@@ -292,9 +297,16 @@ export class Sentences {
     return change && [describeChanges(change.node, [change]), `${clock(change.at).slice(0, 8)}. ${describeSpread(this.history, change, position)}`];
   }
 
-  verdict({ outcome, checks }) {
-    const check = checks.find(c => c.level === (outcome === 'kept' ? 'allowed' : outcome)), text = capital(check?.text.split(';')[0]);
-    return [`Verdict: ${VERDICTS[outcome] ?? outcome}.`, text ? text + (outcome === 'kept' ? '. That is allowed.' : '.') : `All ${checks.length} checks passed.`];
+  verdict({ outcome, checks }, position) {
+    const what = `Verdict: ${VERDICTS[outcome] ?? outcome}.`, isShown = c => c.name !== 'gates' || !this.history.hidden.has('gates');
+    const over = this.history.running(position).map(node => node.at(position)).find(view => view.taken > view.spaces);
+    if (outcome === 'kept' && over) { // without its reason, the headline would contradict the lots below it
+      const reason = over.group ? 'Raft refuses new vehicles, but users may close spaces' : 'The ledger crdt does not promise this limit';
+      return [what, `${capital(count(over.taken, 'vehicle'))} in ${count(over.spaces, 'space')}? ${reason}.`];
+    }
+    const check = checks.find(c => outcome === 'kept' ? c.level === 'allowed' && isShown(c) : c.level === outcome);
+    if (!check) return [what, `All ${checks.length} checks passed.`];
+    return [what, capital(check.text.split(';')[0]) + (outcome === 'kept' ? '. That is allowed.' : '.')];
   }
 
   /** Describes the nodes with which the page begins. */

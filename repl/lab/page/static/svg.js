@@ -46,6 +46,7 @@ export class SvgContext {
   save() { this.groups.push(0); }
   restore() { this.parts.push('</g>'.repeat(this.groups.pop())); }
   translate(x, y) { this.open({ transform: `translate(${round(x)} ${round(y)})` }); }
+  rotate(angle) { this.open({ transform: `rotate(${round(angle * 180 / Math.PI)})` }); }
   scale(x, y) { this.open({ transform: `scale(${x} ${y})` }); }
   clip() { this.open({ 'clip-path': this.define('clipPath', {}, `<path d="${this.path}"/>`) }); }
   clearRect() {}

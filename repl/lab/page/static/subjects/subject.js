@@ -1,0 +1,47 @@
+// What the picture adds for the subject of a lesson: arrows, marks, and the card at the end of each row. The other files of
+// this directory have the subjects that add anything, and hidden.js removes what does not belong to a subject.
+
+/** @typedef {import('../history.js').History} Declared */
+/** @typedef {{[K in keyof Declared]: NonNullable<Declared[K]>}} History */
+/** @typedef {Record<string, any>} Event an event of the stream: see watch.Event */
+/** @typedef {{style: string, parts: (Box | string)[]}} Box an element of a card, with its CSS classes */
+
+/**
+ * @param {string} style
+ * @param {...(Box | string)} parts
+ * @returns {Box}
+ */
+export const box = (style, ...parts) => ({ style, parts });
+
+/** The picture without a subject. */
+export class Subject {
+  /** Whether the cards show the lots. Only then does the diagram say which nodes have the same one. */
+  showsLots = true;
+
+  /**
+   * @param {string} name
+   * @param {History} history
+   */
+  constructor(name, history) {
+    this.name = name;
+    this.history = history;
+  }
+
+  /** @type {(event: Event) => boolean} Reports whether the history should ignore an event. */
+  omits(_event) { return false; }
+
+  /** @type {(event: Event) => boolean} Reports whether the diagram needs room for an event that it would not draw by itself. */
+  draws(_event) { return false; }
+
+  /** @type {(event: Event, x: number) => void} Takes an event that the history has recorded at a position. */
+  hear(_event, _x) {}
+
+  /** @type {(position: number) => string} Returns the words above the cards, which the time follows. */
+  heading(_position) { return 'What each has at'; }
+
+  /** @type {(node: string, position: number) => Box[]} Returns what the card of a running node adds to its lot, or shows instead. */
+  card(_node, _position) { return []; }
+
+  /** @type {(arrow: Record<string, any>) => string} Returns the label of an arrow that the history has inferred, or ''. */
+  label(_arrow) { return ''; }
+}

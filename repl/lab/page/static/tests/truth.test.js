@@ -1,0 +1,65 @@
+// The signs, the headline and the cards never contradict each other.
+import test from 'node:test';
+import { browser } from './browser.js';
+import { Cluster, equal, random, seed } from './cluster.js';
+import { connectCluster, openPage } from './screen.js';
+
+const page = await openPage({ node: '', faults: true }), NAMES = ['larry', 'gary', 'harry'];
+
+test('"=" stands only between equal digests', () => {
+  const c = connectCluster(page, NAMES), next = random(seed), state = Object.fromEntries(NAMES.map(name => [name, ['d0', 'd0']]));
+  const seen = new Set();
+  for (let i = 0; i < 200; i++) {
+    const node = NAMES[next(3)], content = 'lot' + next(2), digest = content + next(2);
+    state[node] = [content, digest];
+    c.add({ kind: 'merge', node, lane: 'several', digest, content, taken: 1, spaces: 4, after: 100 });
+    browser.now = c.at;
+    browser.stream.beat();
+    page.goLive();
+    browser.draw();
+    const { texts } = document.querySelector('#diagram').getContext(), signs = texts.filter(text => /^[=≈≠]$/.test(text)).slice(-2);
+    const want = [0, 1].map(row => {
+      const [above, below] = [state[NAMES[row]], state[NAMES[row + 1]]];
+      return above[1] === below[1] ? '=' : above[0] === below[0] ? '≈' : '≠';
+    });
+    equal(signs, want, `the signs between ${JSON.stringify(state)}`);
+    for (const sign of signs) seen.add(sign);
+  }
+  equal(seen.size, 3, 'the kinds of signs');
+});
+
+test('a kept verdict above a lot that is too full gives the reason', () => {
+  const twice = { name: 'resurrected', level: 'allowed', text: 'A came in twice' };
+  for (const isLater of [false, true]) for (const checks of [[], [twice]]) {
+    const c = new Cluster(NAMES, { spaces: 1 });
+    c.enter('larry', 'A');
+    if (!isLater) c.enter('larry', 'B');
+    c.add({ kind: 'verdict', outcome: 'kept', checks });
+    if (isLater) c.enter('larry', 'B'); // the verdict is more important, and stays for a while
+    const { what, more } = c.history.headlines.at(c.history.scale.position(c.at), true);
+    equal([what, more], ['Verdict: every promise was kept.', '2 vehicles in 1 space? The ledger crdt does not promise this limit.'], 'the headline');
+  }
+});
+
+test('the card of dots has exactly the dots that have arrived, in any order', () => {
+  const c = new Cluster(NAMES), next = random(seed), arrived = new Set();
+  c.add({ kind: 'slide', slide: { subject: 'dots' } });
+  for (let i = 0; i < 60; i++) {
+    const number = 1 + next(30);
+    arrived.add(number);
+    c.receive('gary', [{ dot: `larry/1:${number}`, what: 'count', supersedes: [] }]);
+    const [text] = c.history.subject.card('gary', Infinity)[0].parts[1].parts[0].parts;
+    const ranges = text.replace('larry ', '').split(', ').map(range => range.split('–').map(Number));
+    const listed = ranges.flatMap(([first, last = first]) => Array.from({ length: last - first + 1 }, (_, k) => first + k));
+    equal(listed, [...arrived].sort((a, b) => a - b), text);
+    equal(ranges.length, listed.filter(n => !arrived.has(n - 1)).length, 'the number of ranges in ' + text);
+  }
+});
+
+test('with real processes, an arrow begins at the relay that its receiver names', () => {
+  const c = new Cluster(NAMES), change = c.enter('larry', 'A'), sent = c.at;
+  c.receive('gary', [change], { sent, via: 'larry' });
+  c.receive('harry', [change], { sent, via: 'gary' });
+  const [first, second] = c.history.arrows;
+  equal([first.from, second.from, second.start], ['larry', 'gary', first.x], 'the arrows');
+});
