@@ -21,7 +21,7 @@ import (
 	"parking/repl/lab/page"
 )
 
-//go:embed *.html static/*.html static/*.js static/*.css static/story static/write
+//go:embed *.html static/*.html static/*.js static/*.css static/rounds static/story static/write
 var source embed.FS
 
 // A site maps the path of each file to its content.

@@ -69,6 +69,7 @@ func TestSite(t *testing.T) {
 		}
 	})
 	t.Run("runs", func(t *testing.T) { runNodeTests(t, "runs.test.mjs", dir) })
+	t.Run("pictures", func(t *testing.T) { runNodeTests(t, "pictures.test.mjs", dir) })
 	t.Run("browser", func(t *testing.T) { testSiteInBrowser(t, dir) })
 	t.Run("story", func(t *testing.T) { testSiteStory(t, dir) })
 	t.Run("write", func(t *testing.T) { testSiteWrite(t, dir) })

@@ -11,6 +11,7 @@ import { Note } from './note.js';
 import { $, setText } from './page/dom.js';
 import { Page } from './page/page.js';
 import { timeZone } from './page/words.js';
+import { drawRounds } from './rounds/index.js';
 import { Suggestion } from './suggestion.js';
 import { Visit } from './visit.js';
 
@@ -36,6 +37,11 @@ class TabPage extends Page {
   get speed() { return Number($('#speed').value) || $('#speed').value; }
   get isPaused() { return this.isStopped || this.stream.state.isResting; }
   get showsMessages() { return this.isPaused || this.isFrozen || !(this.speed >= .1); }
+
+  add(event) {
+    drawRounds(this.history, event);
+    if (event.kind !== 'message') super.add(event);
+  }
 
   togglePause() { this.pause(!this.isPaused); }
 

@@ -1,0 +1,78 @@
+// Failure detection. The first part of a lesson shows a probe that succeeds. Each part shows the first probe that fails although
+// its sender can ask another node for help, and what follows: the indirect probe, the suspicion, and its refutation.
+import { Rounds } from './rounds.js';
+
+/** @typedef {import('./rounds.js').Part} Part */
+
+export class Probes extends Rounds {
+  /** @type {Map<string, Part[]>} by prober and target: the latest probe, and its answer */
+  probes = new Map();
+  /** @type {Part | undefined} the request for an indirect probe that the picture follows */
+  request;
+  /** @type {Part | undefined} the probe that has answered this request */
+  indirect;
+
+  /** @type {Rounds['choose']} */
+  choose(m) {
+    if (m.type === 'ping') this.probe(m);
+    else if (m.type === 'ack') this.answer(m);
+    else if (m.type === 'ping-req') this.askForHelp(m);
+    else if (m.node === this.request?.node) this.spread(m);
+  }
+
+  /** @param {Part} m */
+  probe(m) {
+    const { request } = this;
+    this.probes.set(`${m.from}>${m.to}`, [m]);
+    if (this.indirect || m.from !== request?.to || m.to !== request.node || m.sent < request.at) return;
+    this.indirect = m;
+    this.draw(m, 'probe', [`${m.from} probed ${m.to} for ${request.from}.`]);
+  }
+
+  /** @param {Part} m */
+  answer(m) {
+    const { request, indirect } = this, { from, to } = m, round = this.probes.get(`${to}>${from}`);
+    /** @param {Part | undefined} question */
+    const answers = question => question?.from === to && question.to === from && question.seq === m.seq;
+    if (this.drawn.has('suspect')) {
+      const isLate = request && m.seq === request.seq && from === request.node && to === request.from;
+      if (isLate) this.draw(m, 'late answer', [`${from} answered the probe of ${to}, but too late.`], 'soft');
+    } else if (answers(indirect)) this.draw(m, 'answer', [`${from} answered the probe of ${to}.`]);
+    else if (request && answers(request)) {
+      const text = [`${from} told ${to} that ${request.node} has answered.`, `So ${to} raises no alarm.`];
+      this.announce(m, `${request.node} answers`, text, 'good');
+    } else if (round && answers(round[0])) {
+      round.push(m);
+      if (this.part !== 1 || m.isLost || !this.isFirst('success')) return;
+      this.draw(round[0], 'probe', [`${to} probed ${from}.`]);
+      this.announce(m, 'answer', [`${to} probed ${from}, and got an answer.`, 'The probes never stop, but the picture shows only one.']);
+    }
+  }
+
+  /** @param {Part} m */
+  askForHelp(m) {
+    const { from, to, node } = m, [probe, answer] = this.probes.get(`${from}>${node}`) ?? [];
+    const { history } = this, faults = [...history.faults.values()];
+    // A fault that has ended belongs to an earlier part. A slow node's probes fail, too, but the lesson is about the others.
+    const isTelling = faults.some(fault => fault.from < history.scale.position(probe?.sent)) &&
+      !faults.some(fault => fault.what.includes(`${from}>${to}`));
+    if (m.isLost || probe?.seq !== m.seq || !isTelling || !this.isFirst('failure')) return;
+    Object.assign(this, { request: m, indirect: undefined });
+    this.draw(probe, 'probe', [`${from} probed ${node}.`]);
+    if (answer) this.draw(answer, 'answer', [`${node} answered the probe of ${from}.`]);
+    this.announce(m, `try ${node}!`, [`${from} got no answer from ${node}.`, `It asks ${to} to try: an indirect probe.`]);
+  }
+
+  /** @param {Part} m a suspicion about the target of the round, or news that it is alive */
+  spread(m) {
+    const { type, from, to, node, isLost } = m;
+    if (isLost || !this.drawn.has('failure')) return;
+    if (type === 'suspect' && from !== node && this.isFirst(type, to === node ? node : 'another')) {
+      const text = [`${from} told ${to} that ${to === node ? 'it' : node} is suspected.`, `Unless ${node} refutes this soon, it counts as failed.`];
+      this.drawn.add(type);
+      this.announce(m, 'suspicion', text, 'bad');
+    } else if (type === 'alive' && from === node && this.drawn.has(`suspect,${node}`) && this.isFirst(type)) {
+      this.announce(m, 'I am alive', [`${node} refuted the suspicion.`, `It told ${to} in time that it is alive.`], 'good');
+    }
+  }
+}

@@ -1,0 +1,71 @@
+// Draws the messages of a lesson that only a tab can see. The nodes send most of them all the time, so each subject in this
+// directory chooses the one round that the present part of the lesson is about.
+
+/** @typedef {import('../page/subjects/subject.js').History} History */
+/** @typedef {import('../page/subjects/subject.js').Event} Event */
+/**
+ * @typedef {object} Message a part of a message that has arrived, or that a fault has stopped: see tab.part for its other fields
+ * @property {string} type
+ * @property {string} from
+ * @property {string} to
+ * @property {number} sent
+ * @property {number} at
+ * @property {boolean} isLost
+ * @typedef {Message & Record<string, any>} Part
+ */
+
+const LOST_WIDTH = 26; // units; a fault stops a message at once, but its arrow needs a slant
+
+export class Rounds {
+  part = 0; // of the lesson
+  /** @type {Set<string>} what this part has drawn */
+  drawn = new Set();
+
+  /** @param {History} history */
+  constructor(history) { this.history = history; }
+
+  /**
+   * Takes each event of the tab before the history does.
+   * @param {Event} event
+   */
+  hear(event) {
+    const { kind, slide, parts = [], from, to, sent, at, state } = event;
+    if (slide && (slide.part ?? 0) !== this.part) {
+      this.part = slide.part;
+      this.drawn.clear();
+    }
+    if (kind === 'message') for (const part of parts) this.choose({ ...part, from, to, sent, at, isLost: state === 'stopped' });
+  }
+
+  /** @type {(message: Part) => void} Draws a message, keeps it for later, or ignores it. */
+  choose(_message) {}
+
+  /**
+   * Returns true only for the first call with these words in a part.
+   * @param {...(string | number)} words
+   */
+  isFirst(...words) { return !this.drawn.has(words.join()) && !!this.drawn.add(words.join()); }
+
+  /**
+   * Adds the arrow of a message, and returns it.
+   * @param {Message} message
+   * @param {string} label
+   * @param {string[]} text what the message means, and a reason or a result
+   * @param {'ink' | 'soft' | 'good' | 'bad'} tone
+   */
+  draw({ from, to, sent, at, isLost }, label, text, tone = 'ink') {
+    const { scale } = this.history;
+    for (const time of [sent, at]) scale.mark(time);
+    const start = scale.position(sent), x = isLost ? start + LOST_WIDTH : scale.position(at);
+    const arrow = { from, to, start, x, label, tone, isLost, text: isLost ? [text[0], 'A fault has stopped the message.'] : text };
+    this.history.addArrow(arrow);
+    return arrow;
+  }
+
+  /** @type {Rounds['draw']} Also makes the text the headline. */
+  announce(message, label, text, tone) {
+    const arrow = this.draw(message, label, text, tone), { headlines, scale } = this.history;
+    headlines.add(scale.place(message.at), 3, 'note', { text });
+    return arrow;
+  }
+}
