@@ -303,6 +303,14 @@ func testLessonOnPhone(p *tab) {
 		document.documentElement.scrollWidth <= innerWidth && ['#openmenu', '#diagram', '#show .forward'].every(selector =>
 			(box => box.height > 0 && box.top >= 0 && box.bottom <= innerHeight)(document.querySelector(selector).getBoundingClientRect()))`)
 	p.checkAccessibility("a lesson")
+	for _, heading := range []string{"The replicas converge", "A node without a network"} { // forwards, and backwards
+		p.click("Contents")
+		p.checkAccessibility("the contents")
+		p.click(heading)
+		p.await("the lesson is at "+heading, fmt.Sprintf(
+			`!parking.stream.isOpening && parking.show.slide?.heading === %q && parking.show.canPlay`, heading))
+	}
+	p.playSlide()
 	place := fmt.Sprintf(`parking.show.slide.shown === %d && parking.show.canPlay`, evaluate[int](p, `parking.show.slide.shown`))
 	other := p.linkOfAnotherVersion()
 	p.reload()

@@ -25,6 +25,9 @@ export class Lesson {
     $('#show .forward').before($('#onward'));
     $('#check').onclick = () => this.check(session.value);
     $('#resume').onclick = () => this.resume();
+    // Here a jump begins a new run, which is quick. So a question can be asked again, and a link or a reload finds the slide.
+    page.show.canReach = () => true;
+    page.show.jump = slide => page.goOnFrom({ seed: page.stream.scenario.seed, setup: { lesson, slide }, inputs: [] });
   }
 
   /** Whether the page shows the check of the learner's session, instead of the lesson. */

@@ -32,13 +32,13 @@ export async function decode(hash) {
 
 /**
  * Returns the scenario that this version of the site runs in place of a stored one, and a note if the run will differ.
- * source says where the scenario comes from. The inputs of a lesson name slides, which another version counts otherwise.
+ * source says where the scenario comes from. The scenario of a lesson names slides, which another version counts otherwise.
  */
 export function adapt(scenario, source) {
   const { version, seed, setup } = scenario, origin = `This ${source} comes from another version of the site`;
   if (version === VERSION) return { scenario };
   if (setup.lesson && setup.answer === undefined) {
-    return { scenario: { seed, setup, inputs: [] }, note: `${origin}, whose slides may differ. So the lesson begins at its start.` };
+    return { scenario: { seed, setup: { lesson: setup.lesson }, inputs: [] }, note: `${origin}, whose slides may differ. So the lesson begins at its start.` };
   }
   return { scenario, note: `${origin}. The page has repeated its commands, but the run may differ.` };
 }

@@ -13,6 +13,9 @@ type Slide struct {
 	Shown  int `json:"shown,omitempty"`  // how often the session has waited for its viewers so far, from 1
 	Slides int `json:"slides,omitempty"` // how often it does so in all
 
+	// Headings has a button in HTML for each heading of a lesson. Its value is Shown of the slide with this heading.
+	Headings string `json:"headings,omitempty"`
+
 	// Part counts the parts of a lesson that have begun. A part begins with the first step after a heading or a question.
 	Part int `json:"part,omitempty"`
 	// Subject says which messages the page draws, and what its cards show: see session.Script.Subject.

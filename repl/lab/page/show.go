@@ -11,13 +11,16 @@ type Presenter interface {
 	// Next plays the step on the slide with this number. If another viewer has played this step already, Next does
 	// nothing. If the slide asks for a prediction, text is the viewer's prediction.
 	Next(slide int, text string)
+	// SkipTo plays all steps without waiting, until the session has reached the slide with this value of watch.Slide.Shown.
+	SkipTo(shown int)
 }
 
-// serveNext plays the next step of a session, because a viewer has read the slide.
+// serveNext plays the next step of a session, because a viewer has read the slide, or all steps up to a later slide.
 func (s *Server) serveNext(w http.ResponseWriter, r *http.Request) {
 	var req struct {
-		Slide int
-		Text  string
+		Slide  int
+		Text   string
+		SkipTo int
 	}
 	if !readRequest(w, r, &req, `a request for the next step is {"slide": NUMBER} in UTF-8`) {
 		return
@@ -27,6 +30,10 @@ func (s *Server) serveNext(w http.ResponseWriter, r *http.Request) {
 		writeRefusal(w, http.StatusConflict, "this process plays no session; parking demo does")
 		return
 	}
-	presenter.Next(req.Slide, req.Text)
+	if req.SkipTo > 0 {
+		presenter.SkipTo(req.SkipTo)
+	} else {
+		presenter.Next(req.Slide, req.Text)
+	}
 	writeJSON(w, http.StatusOK, repl.PageReply{OK: true})
 }

@@ -16,6 +16,8 @@ func (p *presenter) Next(slide int, text string) {
 	p.asked = append(p.asked, fmt.Sprint(slide, " ", text))
 }
 
+func (p *presenter) SkipTo(shown int) { p.asked = append(p.asked, fmt.Sprint("to ", shown)) }
+
 func TestNext(t *testing.T) {
 	p := newTestPage(t, nil)
 	if r := p.request("POST", "/ui/next", `{"slide":1}`); r.status != http.StatusConflict {
@@ -28,7 +30,8 @@ func TestNext(t *testing.T) {
 			t.Errorf("%q: %d %s", body, r.status, r.body)
 		}
 	}
-	if fmt.Sprint(play.asked) != "[7 no]" {
+	p.request("POST", "/ui/next", `{"skipTo":12}`)
+	if fmt.Sprint(play.asked) != "[7 no to 12]" {
 		t.Errorf("the presenter has got %q", play.asked)
 	}
 }

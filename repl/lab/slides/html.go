@@ -44,6 +44,20 @@ func commentToHTML(comment string) string {
 // toPlainText removes the marks for code and emphasis from Markdown.
 var toPlainText = strings.NewReplacer("`", "", "*", "").Replace
 
+// renderHeadings returns a button for the beginning of a lesson, and one for each heading. Its value is the number of the slide.
+func renderHeadings(scenes []session.Scene) string {
+	buttons, slide := `<button value="1">The beginning</button>`, 1
+	for _, c := range scenes {
+		if c.Explanation != "" && c.Heading() != "" {
+			buttons += fmt.Sprintf(`<button value="%d">%s</button>`, slide, html.EscapeString(toPlainText(c.Heading())))
+		}
+		if c.Waits() {
+			slide++
+		}
+	}
+	return buttons
+}
+
 // renderChoices returns a button for each answer to a question, or a field for the reader's own words.
 func renderChoices(q *session.Question) string {
 	if len(q.Choices) == 0 {

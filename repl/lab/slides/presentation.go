@@ -36,6 +36,7 @@ type Presentation struct {
 	isTitled bool              // the slide has the whole title of the session
 	isRead   bool              // the viewers have read the text, so the next text replaces it
 	isInPart bool              // a step has been played since the last heading or question
+	skipsTo  int               // nobody has to go on from a slide whose Shown is lower
 	goOn     func(text string) // called when a viewer wants to go on; nil if the session does not wait
 }
 
@@ -56,20 +57,11 @@ func New(script *session.Script, hub *watch.Hub) *Presentation {
 			p.slide.Slides++
 		}
 	}
+	if script.IsLesson {
+		p.slide.Headings = renderHeadings(script.Scenes())
+	}
 	p.Terminal = p.awaitViewer
 	return p
-}
-
-// awaitViewer takes the place of a terminal at which nobody presses a key.
-func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err error) {
-	noLine := func(ctx context.Context) (string, error) { <-ctx.Done(); return "", ctx.Err() }
-	switch {
-	case c.Prediction != nil:
-		_, err = p.ReadPrediction(noLine)(ctx)
-	case c.Waits():
-		_, err = p.ask(ctx, noLine)
-	}
-	return err
 }
 
 // Label adds a heading to the slides, until the session has one of its own. Call it before Show.
@@ -227,50 +219,4 @@ func (p *Presentation) describeEnd(err error, isAborted, hasNodes bool) string {
 		return "The lesson is over. The nodes go on, so you can try other commands."
 	}
 	return SessionOver
-}
-
-// OrViewer returns a function that waits until the user of the terminal or a viewer of the page wants to go on.
-func (p *Presentation) OrViewer(terminal func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		_, err := p.ask(ctx, func(ctx context.Context) (string, error) { return "", terminal(ctx) })
-		return err
-	}
-}
-
-// ReadPrediction returns a function that reads the answer to the latest question from the terminal or from the page.
-func (p *Presentation) ReadPrediction(terminal func(context.Context) (string, error)) func(context.Context) (string, error) {
-	return func(ctx context.Context) (string, error) {
-		typed, err := p.ask(ctx, terminal)
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.choice = p.question.Choose(typed)
-		p.slide.Choices, p.slide.Prediction = "", toPlainText(p.choice.Text)
-		return typed, err
-	}
-}
-
-// ask waits for a text from the terminal or from a viewer of the page.
-func (p *Presentation) ask(ctx context.Context, terminal func(context.Context) (string, error)) (typed string, err error) {
-	waiting, cancel := context.WithCancel(ctx)
-	defer cancel()
-	var fromPage *string
-	p.Update(func(s *watch.Slide) {
-		s.Waits, p.goOn = true, func(text string) { fromPage = &text; cancel() }
-	})
-	typed, err = terminal(waiting)
-	p.Update(func(s *watch.Slide) { s.Waits, p.goOn = false, nil })
-	if fromPage != nil {
-		return *fromPage, nil
-	}
-	return typed, err
-}
-
-// Next implements page.Presenter.
-func (p *Presentation) Next(slide int, text string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.goOn != nil && slide == p.slide.Number {
-		p.goOn(text)
-		p.goOn, p.slide.Waits = nil, false
-	}
 }

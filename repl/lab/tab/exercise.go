@@ -33,7 +33,7 @@ func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
 func (t *Tab) judge(failure error) {
 	l, bug := t.lesson, exercise.Of(t.lesson.Number).Bug
 	t.slides.Update(func(s *watch.Slide) {
-		s.Session, s.IsRight = "The exercise of lesson "+l.Title, failure == nil
+		s.Session, s.Headings, s.IsRight = "The exercise of lesson "+l.Title, "", failure == nil
 		switch {
 		case failure != nil:
 			s.Text = describeFailure(failure, *t.setup.Answer)

@@ -6,9 +6,24 @@ import (
 	"parking/repl/lab/session"
 )
 
-// playLesson plays the lesson at the pace of its reader.
-func (t *Tab) playLesson(ctx context.Context, options session.Options) {
-	options.Show = t.slides.Show
-	report := session.Play(ctx, options, t.lesson.Script, t.nodes, t.nodes.ledger)
-	t.slides.Finish(report, len(t.nodes.Running()) > 0, "")
+// startLesson plays the lesson up to the slide that the setup names. The rest plays at the pace of its reader.
+func (t *Tab) startLesson(ctx context.Context, options session.Options) {
+	skipping, arrive := context.WithCancel(ctx)
+	shown := 0
+	options.Show = func(ctx context.Context, c session.Scene) error {
+		if c.Waits() {
+			shown++
+		}
+		if shown >= t.setup.Slide {
+			arrive()
+		}
+		return t.slides.Show(ctx, c)
+	}
+	t.slides.SkipTo(t.setup.Slide)
+	t.running.Go(func() {
+		defer arrive()
+		report := session.Play(ctx, options, t.lesson.Script, t.nodes, t.nodes.ledger)
+		t.slides.Finish(report, len(t.nodes.Running()) > 0, "")
+	})
+	<-skipping.Done()
 }

@@ -37,6 +37,7 @@ type Setup struct {
 	Vehicles     []lot.Plate // are in the lot at the beginning
 
 	Lesson int     // the number of the lesson to play instead; 0: none
+	Slide  int     // the slide at which the lesson first waits for its reader; 0: the first
 	Answer *string // the reader's answer to the exercise of this lesson, to check instead; may be nil
 }
 
@@ -114,7 +115,7 @@ func (t *Tab) start(ctx context.Context) error {
 		return t.openLot(ctx)
 	case t.setup.Answer == nil:
 		t.nodes.ledger = t.lesson.Ledger
-		t.running.Go(func() { t.playLesson(ctx, options) })
+		t.startLesson(ctx, options)
 	default:
 		t.checkAnswer(ctx, options)
 	}

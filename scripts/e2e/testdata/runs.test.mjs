@@ -134,6 +134,15 @@ readdirSync(course).filter(name => /^\d/.test(name)).forEach((file, i) => {
     assert.match(slideOf(run).outcome, /^The lesson is over\./);
   });
 
+  test(`lesson ${lesson} opens at its last heading (SEED=${seed})`, async () => {
+    const first = await start({ lesson });
+    first.advance(LONGEST, () => slideOf(first).waits);
+    const [, slide, heading] = /value="(\d+)">([^<]*)<\/button>$/.exec(slideOf(first).headings);
+    const run = await start({ lesson, slide: Number(slide) });
+    run.advance(run.now + SECOND);
+    assert.deepEqual([slideOf(run).heading, slideOf(run).waits], [heading, true], slideOf(run).last?.answer);
+  });
+
   test(`lesson ${lesson} accepts its own answer (SEED=${seed})`, async () => {
     const { text, outcome } = slideOf(await start({ lesson, answer: /```parking-answer\n([^`]*)/.exec(readFileSync(new URL(file, course), 'utf8'))[1] }));
     assert.match(outcome, /^Your session (solves|passes)/, text);

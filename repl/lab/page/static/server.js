@@ -1,5 +1,5 @@
 // The process that serves this page. No other module of the page uses the network, so the page also works with other
-// sources of events that have the members now, isLive, command, next and story.
+// sources of events that have the members now, isLive, command, next, skipTo and story.
 import { Stream } from './stream.js';
 
 const post = (path, request) => fetch(path, { method: 'POST', headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(request) });
@@ -21,6 +21,9 @@ export class Server extends Stream {
 
   /** Plays the step on a slide. text is the viewer's prediction. Fails if the request does not arrive. */
   next(slide, text) { return post('next', { slide, text }); }
+
+  /** Plays all steps up to a later slide. */
+  skipTo(shown) { return post('next', { skipTo: shown }); }
 
   /** Returns a session that repeats what has happened, as the answer of a command. */
   story() {

@@ -18,6 +18,12 @@ export class Show {
       else this.goOn();
     };
     $('#show .back').onclick = () => this.move(-1);
+    $('#headings div').onclick = ({ target }) => {
+      if (!target.value) return;
+      $('#headings').hidePopover();
+      $('#show .forward').focus({ preventScroll: true }); // so that Space and Enter go on
+      this.jump(Number(target.value));
+    };
     $('#show .explanation').onscroll = () => this.renderButtons();
     $('#unfold').onclick = () => this.unfold(!document.body.classList.contains('unfolded'));
     $('#line').addEventListener('input', () => this.unfold(true)); // the answer needs room
@@ -82,11 +88,28 @@ export class Show {
     const { page, slides, stops } = this, index = slides.indexOf(this.slide);
     const slide = direction < 0 ? stops.findLast(s => slides.indexOf(s) < index) : stops.find(s => slides.indexOf(s) > index);
     if (direction > 0 && (!slide || slide === stops.at(-1))) page.goLive();
-    else if (slide) {
-      page.go(page.history.scale.position(slides[slides.indexOf(slide) + 1].at));
-      page.mode = 'still';
-      this.earlier = { slide, position: page.position };
-    }
+    else if (slide) this.goBackTo(slide);
+  }
+
+  goBackTo(slide) {
+    const { page, slides } = this;
+    page.go(page.history.scale.position(slides[slides.indexOf(slide) + 1].at));
+    page.mode = 'still';
+    this.earlier = { slide, position: page.position };
+  }
+
+  /** Returns the slide with this value of shown, if the page has got it. A lesson that continues has not waited on its first slides. */
+  find(shown) { return [...this.stops, ...this.slides].find(slide => slide.shown === shown); }
+
+  /** Whether jump can show a slide. */
+  canReach(shown) { return !!this.find(shown) || shown > this.slides.at(-1).shown && !this.slides.at(-1).outcome; }
+
+  /** Shows an earlier slide with its picture, or lets the session play until a later one. */
+  jump(shown) {
+    const slide = this.find(shown);
+    if (slide && slide !== this.slides.at(-1)) return this.goBackTo(slide);
+    this.page.goLive();
+    if (!slide) this.page.stream.skipTo(shown).catch(() => {}); // the page says itself that its server does not answer
   }
 
   /** Shows or hides the buttons that run commands. */
@@ -112,6 +135,7 @@ export class Show {
     setText($('#show .session'), session ?? '');
     Object.assign($('#show progress'), { max: slide.slides || 1, value: slide.shown ?? 0, hidden: !slide.slides });
     setText($('#show h2'), heading ?? '');
+    this.renderHeadings(slide);
     const parts = ['question', 'choices', 'judgement', 'result', 'text'];
     const isNew = parts.map(part => renderHTML($('#show .' + part), slide[part] ?? '')).includes(true);
     setText($('#show .prediction'), prediction ? `You predicted: ${prediction}` : '');
@@ -127,6 +151,17 @@ export class Show {
     const field = this.isAsking && !document.activeElement.matches('input, textarea') && $('#show input');
     if (field) field.focus({ preventScroll: true });
     else if (hadFocus && !hasFocus()) $('#show .forward').focus({ preventScroll: true });
+  }
+
+  renderHeadings({ headings = '', shown }) {
+    $('#show .contents').hidden = !headings;
+    renderHTML($('#headings div'), headings);
+    const buttons = [...$('#headings div').children], slideOf = button => Number(button.getAttribute('value'));
+    const present = buttons.findLast(button => slideOf(button) <= shown);
+    for (const button of buttons) {
+      button.disabled = !this.canReach(slideOf(button));
+      button.setAttribute('aria-current', button === present);
+    }
   }
 
   /** Shows as many of the steps that this part has played as fit below the text, but at least the last one. */

@@ -86,6 +86,21 @@ test('show: a slide names all commands that one press plays', () => {
   equal($('#show .next').children.map(line => line.textContent), ['larry> heal', 'kill gary', 'larry> link larry>harry drop'], 'the commands');
 });
 
+test('show: a heading leads back to an earlier slide, or lets the session play on', async () => {
+  const headings = [2, 30, 31, 40].map(shown => `<button value="${shown}">Heading</button>`).join('');
+  const choose = async value => {
+    $('#headings div').onclick({ target: { value } });
+    await browser.settle();
+    page.render();
+    return [text('text'), page.mode, sent.splice(0)];
+  };
+  show({ number: 16, shown: 31, text: '<p>Now</p>', waits: true, headings });
+  equal($('#headings div').children.map(button => button.disabled), [false, true, false, false], 'which headings the page cannot show');
+  equal(await choose('2'), ['Two', 'still', []], 'an earlier heading');
+  equal(await choose('31'), ['Now', 'live', []], 'the present heading');
+  equal(await choose('40'), ['Now', 'live', [{ skipTo: 40 }]], 'a later heading');
+});
+
 test('show: viewers scroll through a long text only once, and the last slide has no button', async () => {
   const explanation = $('#show .explanation');
   Object.assign(explanation, { scrollHeight: 300, clientHeight: 200, scrollBy(_, y) { this.scrollTop += y; } });

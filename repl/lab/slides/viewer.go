@@ -1,0 +1,81 @@
+package slides
+
+import (
+	"context"
+
+	"parking/node/core/wait"
+	"parking/node/lab/watch"
+	"parking/repl/lab/session"
+)
+
+// awaitViewer takes the place of a terminal at which nobody presses a key.
+func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err error) {
+	noLine := func(ctx context.Context) (string, error) { <-ctx.Done(); return "", ctx.Err() }
+	switch {
+	case c.Prediction != nil:
+		_, err = p.ReadPrediction(noLine)(ctx)
+	case c.Waits():
+		_, err = p.ask(ctx, noLine)
+	}
+	return err
+}
+
+// OrViewer returns a function that waits until the user of the terminal or a viewer of the page wants to go on.
+func (p *Presentation) OrViewer(terminal func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := p.ask(ctx, func(ctx context.Context) (string, error) { return "", terminal(ctx) })
+		return err
+	}
+}
+
+// ReadPrediction returns a function that reads the answer to the latest question from the terminal or from the page.
+func (p *Presentation) ReadPrediction(terminal func(context.Context) (string, error)) func(context.Context) (string, error) {
+	return func(ctx context.Context) (string, error) {
+		typed, err := p.ask(ctx, terminal)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.choice = p.question.Choose(typed)
+		p.slide.Choices, p.slide.Prediction = "", toPlainText(p.choice.Text)
+		return typed, err
+	}
+}
+
+// ask waits for a text from the terminal or from a viewer of the page.
+func (p *Presentation) ask(ctx context.Context, terminal func(context.Context) (string, error)) (typed string, err error) {
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var fromPage *string
+	p.Update(func(s *watch.Slide) {
+		s.Waits, p.goOn = true, func(text string) { fromPage = &text; cancel() }
+		if s.Shown < p.skipsTo { // the slide still waits for a moment, so that Back finds it with its picture
+			terminal = func(ctx context.Context) (string, error) { wait.For(ctx, stepGap); return "", ctx.Err() }
+		}
+	})
+	typed, err = terminal(waiting)
+	p.Update(func(s *watch.Slide) { s.Waits, p.goOn = false, nil })
+	if fromPage != nil {
+		return *fromPage, nil
+	}
+	return typed, err
+}
+
+// Next implements page.Presenter.
+func (p *Presentation) Next(slide int, text string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.goOn != nil && slide == p.slide.Number {
+		p.goOn(text)
+		p.goOn, p.slide.Waits = nil, false
+	}
+}
+
+// SkipTo implements page.Presenter.
+func (p *Presentation) SkipTo(shown int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.skipsTo = shown
+	if p.goOn != nil && p.slide.Shown < shown {
+		p.goOn("")
+		p.goOn, p.slide.Waits = nil, false
+	}
+}

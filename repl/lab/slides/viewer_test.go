@@ -1,0 +1,55 @@
+package slides
+
+import (
+	"context"
+	"html"
+	"regexp"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parking/node/lab/watch"
+	"parking/repl/lab/session"
+)
+
+var headingButton = regexp.MustCompile(`<button value="(\d+)">([^<]*)</button>`)
+
+// Each button of the contents leads to the first slide with its heading, and the lesson waits there.
+func TestSkipToEachHeading(t *testing.T) {
+	for _, l := range session.Lessons() {
+		synctest.Test(t, func(t *testing.T) {
+			p := New(l.Script, new(watch.Hub))
+			buttons := headingButton.FindAllStringSubmatch(p.slide.Headings, -1)
+			if len(buttons) < 3 {
+				t.Fatalf("%s has the contents %q", l.File, p.slide.Headings)
+			}
+			ctx, stop := context.WithCancel(t.Context())
+			defer stop()
+			go func() {
+				for _, c := range l.Scenes() {
+					_ = p.Show(ctx, c) // fails only after the test
+				}
+			}()
+			skipTo := func(shown int) watch.Slide {
+				p.SkipTo(shown)
+				time.Sleep(time.Hour)
+				p.mu.Lock()
+				defer p.mu.Unlock()
+				return p.slide
+			}
+			for _, button := range buttons[1:] {
+				shown, _ := strconv.Atoi(button[1])
+				heading := html.UnescapeString(button[2])
+				if s := skipTo(shown - 1); s.Heading == heading {
+					t.Errorf("%s: %q begins before slide %d", l.File, heading, shown)
+				}
+				for _, to := range []int{shown, shown, 1} { // a slide that is not ahead changes nothing
+					if s := skipTo(to); s.Heading != heading || s.Shown != shown || !s.Waits {
+						t.Errorf("%s: want %q on slide %d, but a skip to %d gives %+v", l.File, heading, shown, to, s)
+					}
+				}
+			}
+		})
+	}
+}
