@@ -2,11 +2,16 @@ package slides
 
 import (
 	"context"
+	"time"
 
 	"parking/node/core/wait"
 	"parking/node/lab/watch"
 	"parking/repl/lab/session"
 )
+
+// skipPause is how long a skipped slide stays. In this time the gossip about its steps ends, as it would for a reader, so that
+// later texts find the arrows that they describe.
+const skipPause = 100 * time.Millisecond
 
 // awaitViewer takes the place of a terminal at which nobody presses a key.
 func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err error) {
@@ -47,8 +52,8 @@ func (p *Presentation) ask(ctx context.Context, terminal func(context.Context) (
 	var fromPage *string
 	p.Update(func(s *watch.Slide) {
 		s.Waits, p.goOn = true, func(text string) { fromPage = &text; cancel() }
-		if s.Shown < p.skipsTo { // the slide still waits for a moment, so that Back finds it with its picture
-			terminal = func(ctx context.Context) (string, error) { wait.For(ctx, stepGap); return "", ctx.Err() }
+		if s.Shown < p.skipsTo {
+			terminal = func(ctx context.Context) (string, error) { wait.For(ctx, skipPause); return "", ctx.Err() }
 		}
 	})
 	typed, err = terminal(waiting)

@@ -17,6 +17,19 @@ import (
 // maxWords limits the text of a slide. Authors aim at 60 words; the rest is for "You predicted" and "Not quite".
 const maxWords = 66
 
+// maxSlides limits the length of a lesson.
+const maxSlides = 30
+
+func TestLessonsAreShort(t *testing.T) {
+	for _, l := range session.Lessons() {
+		slides := New(l.Script, new(watch.Hub)).slide.Slides
+		t.Logf("%s has %d slides", l.File, slides)
+		if slides > maxSlides {
+			t.Errorf("%s has more than %d slides", l.File, maxSlides)
+		}
+	}
+}
+
 // The lessons and the built-in sessions have no slide with too many words, whichever answer the reader chooses.
 func TestSlidesAreShort(t *testing.T) {
 	for _, l := range session.Lessons() {
