@@ -304,11 +304,13 @@ func testLessonOnPhone(p *tab) {
 			(box => box.height > 0 && box.top >= 0 && box.bottom <= innerHeight)(document.querySelector(selector).getBoundingClientRect()))`)
 	p.checkAccessibility("a lesson")
 	for _, heading := range []string{"The replicas converge", "A node without a network"} { // forwards, and backwards
+		p.click("Back")
 		p.click("Contents")
 		p.checkAccessibility("the contents")
 		p.click(heading)
 		p.await("the lesson is at "+heading, fmt.Sprintf(
 			`!parking.stream.isOpening && parking.show.slide?.heading === %q && parking.show.canPlay`, heading))
+		p.await("Next has the focus", `document.activeElement.matches('#show .forward')`)
 	}
 	p.playSlide()
 	place := fmt.Sprintf(`parking.show.slide.shown === %d && parking.show.canPlay`, evaluate[int](p, `parking.show.slide.shown`))

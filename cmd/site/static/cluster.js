@@ -41,6 +41,7 @@ export class Cluster {
   open(scenario) {
     Object.assign(this, { scenario, isOpening: true, isShared: false, now: 0, sent: [], awaited: new Map() });
     this.page.clear();
+    this.page.goLive(); // a moment of the old run may lie far behind the end of the new one
     showProgress({ task: 'Starting the nodes' });
     worker.postMessage({ kind: 'open', scenario, number: ++this.number });
   }

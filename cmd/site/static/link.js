@@ -38,7 +38,8 @@ export function adapt(scenario, source) {
   const { version, seed, setup } = scenario, origin = `This ${source} comes from another version of the site`;
   if (version === VERSION) return { scenario };
   if (setup.lesson && setup.answer === undefined) {
-    return { scenario: { seed, setup: { lesson: setup.lesson }, inputs: [] }, note: `${origin}, whose slides may differ. So the lesson begins at its start.` };
+    const note = `${origin}, whose slides may differ. So the lesson begins at its start.`;
+    return { scenario: { seed, setup: { lesson: setup.lesson }, inputs: [] }, note };
   }
   return { scenario, note: `${origin}. The page has repeated its commands, but the run may differ.` };
 }

@@ -11,6 +11,7 @@ export class Show {
     this.slides = []; // each version of each slide, in the order of their times
     this.played = null; // the slide on which a viewer of this page has gone on
     this.earlier = null; // the slide to which the viewer has gone back, and the position of its picture
+    this.hasJumped = false; // whether the button that goes on takes the focus, as soon as the panel shows it
     this.hasMore = false; // whether a part of the slide is below the edge of the panel
     $('#show').onsubmit = event => {
       event.preventDefault();
@@ -21,7 +22,7 @@ export class Show {
     $('#headings div').onclick = ({ target }) => {
       if (!target.value) return;
       $('#headings').hidePopover();
-      $('#show .forward').focus({ preventScroll: true }); // so that Space and Enter go on
+      this.hasJumped = true;
       this.jump(Number(target.value));
     };
     $('#show .explanation').onscroll = () => this.renderButtons();
@@ -128,6 +129,10 @@ export class Show {
     if (!slide) return;
     if (this.shown !== slide) this.renderSlide(this.shown = slide);
     this.renderButtons();
+    if (this.hasJumped && !$('#show .forward').hidden) {
+      this.hasJumped = false;
+      $('#show .forward').focus({ preventScroll: true });
+    }
   }
 
   renderSlide(slide) {
