@@ -58,7 +58,7 @@ export class Diagram {
     this.clipped(view.left, view.right + 12, () => {
       drawMarks(this);
       drawLives(this);
-      this.labels.draw(this.pen, view.left + FADE / 2, view.right + 12);
+      this.labels.draw(this.pen, view.left + FADE * .75, view.right + 12);
     });
     this.fadeLeftEdge();
     if (this.history.subject.showsLots) this.drawContents();

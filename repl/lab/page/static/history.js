@@ -192,7 +192,8 @@ export class History {
     if (this.node(event.node).now.group) this.recordMessage(event, x); // the leader sends a node its own changes, too
     const view = this.apply(event, x), first = (event.made ?? []).find(isFromUser);
     if (event.made) {
-      this.marks.push({ x, node: event.node, colour: view.colour, what: first?.what ?? 'claim', plate: first?.plate, dots: event.made.map(c => c.dot) });
+      const label = first?.what === 'set' && this.hasSession ? `${first.key} ${first.value}` : undefined;
+      this.marks.push({ x, node: event.node, colour: view.colour, what: first?.what ?? 'claim', plate: first?.plate, label, dots: event.made.map(c => c.dot) });
       this.stops.push(x);
     } else addToBursts(this.bursts, event, x);
     this.headlines.change(event, x, this.marks.at(-1));
@@ -285,7 +286,9 @@ export class History {
     const old = this.faults.get(event.id);
     if (old) {
       old.to = x;
-      if (!event.on) this.headlines.add(x, old.cut.size ? 4 : 2, 'heal', old);
+      // In a tab, a pause is a cut. Its end must not hide what the node has done meanwhile.
+      const isRoutine = old.what?.startsWith('pause ') && this.headlines.showsResult;
+      if (!event.on && !isRoutine) this.headlines.add(x, old.cut.size ? 4 : 2, 'heal', old);
     }
     this.faults.delete(event.id);
     if (event.on) {

@@ -66,7 +66,9 @@ export class Labels {
       }
       const width = pen.textWidth(text, style.size, style.weight);
       const boxes = places.map(([x, y]) => boxAround(x, y, width, style));
-      const place = this.chosen.get(item) ?? this.choose(boxes, taken, left, right);
+      // A label that would fade at the left edge moves once, if it is whole at another place.
+      const old = this.chosen.get(item), stays = boxes[old] && (boxes[old].left >= left || boxes.every(box => box.left < left));
+      const place = stays ? old : this.choose(boxes, taken, left, right);
       // A label without a place can get one later, if one of its places is still beyond the right edge.
       if (item && (place !== NOWHERE || boxes.every(box => box.right < right))) chosen.set(item, place);
       const box = boxes[place];

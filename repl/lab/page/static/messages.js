@@ -64,12 +64,12 @@ export function drawArrows(diagram, cuts) {
 /** Draws an arrow. If it has a label, returns the function that draws the label, which must lie above all arrows. */
 function drawArrow(diagram, arrow, from, to, cuts, width) {
   const { pen, view, labels, targets } = diagram, { c } = pen, label = arrow.label ?? diagram.history.subject.label(arrow);
-  const isFar = !label && Math.abs(from.index - to.index) > 1;
+  const isFar = Math.abs(from.index - to.index) > 1;
   const colour = view.theme[arrow.tone] ?? (arrow.message ? view.theme.soft : pen.content(arrow.colour));
   // While the message is on its way, x2 is beyond the right edge.
   const x1 = diagram.x(arrow.start), x2 = view.right - (view.position - arrow.x) * view.zoom;
   const y1 = from.line, y2 = to.line - (arrow.isLost ? Math.sign(to.line - y1) * to.height * .3 : 0);
-  // An arrow to a distant row bends past the rows between, unless it carries a label.
+  // An arrow to a distant row bends past the rows between.
   const bendX = isFar ? x1 + 2 : (x1 + x2) / 2, bendY = isFar ? y1 + (y2 - y1) * .6 : (y1 + y2) / 2;
   const length = Math.hypot(x2 - bendX, y2 - bendY) || 1, ux = (x2 - bendX) / length, uy = (y2 - bendY) / length;
   const tipX = x2 - ux * 9, tipY = y2 - uy * 9, head = arrow.isMinor ? 5 : 7;
@@ -89,23 +89,26 @@ function drawArrow(diagram, arrow, from, to, cuts, width) {
   c.setLineDash([]);
   if (arrow.isLost) pen.cross(tipX, tipY, 6, 3.5);
   else pen.arrowHead(tipX, tipY, ux, uy, head, colour);
-  return label && !arrow.isMinor && view.density !== 'slim' && (() => labelArrow(diagram, arrow, label, [x1, y1, x2, y2], colour));
+  return label && !arrow.isMinor && view.density !== 'slim' && (() => labelArrow(diagram, arrow, label, [[x1, bendX, x2], [y1, bendY, y2]], colour));
 }
 
 /**
  * Writes a label along an arrow, between two rows. Arrows are steep and stand close together, so level labels would cover
- * several. An arrow that passes a row has its label at the end at which fewer short ones begin or end.
+ * several. An arrow that passes a row has its label at the end at which fewer short ones begin or end. curve has the three
+ * control points of the arrow, first their x and then their y.
  */
-function labelArrow({ pen, view, rows, history }, arrow, text, [x1, y1, x2, y2], colour) {
+function labelArrow({ pen, view, rows, history }, arrow, text, curve, colour) {
   const { c } = pen, from = rows.get(arrow.from), to = rows.get(arrow.to), steps = Math.abs(from.index - to.index);
   const short = history.arrows.filter(a => Math.abs(rows.get(a.from)?.index - rows.get(a.to)?.index) === 1);
   const crowd = (node, x) => short.filter(a => a.from === node && Math.abs(a.start - x) < 3 || a.to === node && Math.abs(a.x - x) < 3).length;
   const share = (crowd(arrow.from, arrow.start) < crowd(arrow.to, arrow.x) || arrow.isLost ? .5 : steps - .5) / steps;
-  const length = Math.hypot(x2 - x1, y2 - y1) / (arrow.isLost ? 1 : steps), natural = view.small ? 14 : 17;
+  const [x, y] = curve.map(([p, q, r]) => (1 - share) ** 2 * p + 2 * share * (1 - share) * q + share ** 2 * r);
+  const [dx, dy] = curve.map(([p, q, r]) => 2 * (1 - share) * (q - p) + 2 * share * (r - q));
+  const length = Math.hypot(dx, dy) / (arrow.isLost ? 1 : steps), natural = view.small ? 14 : 17;
   const size = Math.min(natural, natural * (length - 34) / pen.textWidth(text, natural)), half = pen.textWidth(text, size) / 2 + 3;
   c.save();
-  c.translate(x1 + (x2 - x1) * share, y1 + (y2 - y1) * share);
-  c.rotate(Math.atan2(y2 - y1, x2 - x1));
+  c.translate(x, y);
+  c.rotate(Math.atan2(dy, dx));
   pen.box(-half, -size * .5, half, size * .5, view.theme.background, 4);
   pen.text(text, 0, 1, { size, colour, align: 'center' });
   c.restore();
