@@ -95,6 +95,9 @@ func (p *tab) checkLayout(situation string) {
 		p.await("the window has its size", fmt.Sprintf("innerWidth === %d && innerHeight === %d", size[0], size[1]))
 		// The page notices its new size in the first frame, and draws itself again in the second one.
 		evaluate[any](p, "new Promise(drawn => requestAnimationFrame(() => requestAnimationFrame(drawn)))")
+		if !evaluate[bool](p, `observer.nodes().every(({ name }) => observer.isInWindow('.lot[data-node="' + name + '"]'))`) {
+			p.t.Errorf("%s, %d x %d: the first screen does not show all lots", situation, size[0], size[1])
+		}
 		if covered := evaluate[[]string](p, "observer.covered()"); len(covered) > 0 {
 			p.t.Errorf("%s, %d x %d: something lies on %s", situation, size[0], size[1], strings.Join(covered, ", "))
 		}

@@ -1,7 +1,7 @@
 // Draws the messages that are on their way. Each is a button, with which the viewer can lose it or hold it back.
 import { $, make, setText } from './page/dom.js';
 
-const GAP = 26; // the least distance between two messages, in units
+const GAP = 26, SMALL_GAP = 36; // the least distance between two messages, in units, which are smaller on a phone
 
 const times = ({ ids }) => ids.length > 1 ? ` (${ids.length} copies)` : '';
 const describe = message => `${message.from} sends ${message.to} ${message.what}${times(message)}`;
@@ -38,7 +38,7 @@ export class InFlight {
       const share = Math.min(.9, Math.max(.1, 1 - (due - (state === 'held' ? at : time)) / latency));
       return { message, from, to, y: from + (to - from) * share };
     }).sort((a, b) => a.y - b.y);
-    const gap = Math.min(GAP, (view.bottom - GAP) / shown.length);
+    const gap = Math.min(view.small ? SMALL_GAP : GAP, (view.bottom - GAP) / shown.length);
     let above = -Infinity;
     shown.forEach(({ message, from, to, y: wanted }, i) => {
       const { id, state, sent, routine } = message, y = above = Math.min(Math.max(wanted, above + gap), view.bottom - (shown.length - i) * gap);

@@ -6,8 +6,6 @@ import { make, setText } from './dom.js';
 import { gateNames } from './words.js';
 
 const TOP = 38; // the height of the strip above the rows
-const SMALL_ROW = 138; // the height of a row and its gap on a phone
-const MOST_SMALL = 700; // the height of all rows on a phone
 const GLIDE = 90; // milliseconds in which a row goes about two thirds of the way to its new place
 
 const narrow = matchMedia('(max-width: 759px)'), calm = matchMedia('(prefers-reduced-motion: reduce)');
@@ -47,13 +45,12 @@ export class Rows {
 
   /** Measures the stage, in units. A unit is a sixteenth of the font size of the stage. */
   measure() {
+    this.stage.style.setProperty('--nodes', this.all.size); // on a phone, the height of the stage depends on it
     const style = getComputedStyle(this.stage), unit = parseFloat(style.fontSize) / 16, old = this.size;
     const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
     const [left, lots] = ['--left', '--right'].map(column => parseFloat(style.getPropertyValue(column)) * rem / unit);
-    const width = this.stage.clientWidth / unit, areLotsBelow = lots === 0;
-    const height = areLotsBelow ? TOP + Math.min(this.all.size * SMALL_ROW, MOST_SMALL) : this.stage.clientHeight / unit;
-    this.size = { unit, small: narrow.matches, areLotsBelow, width, height, left, lotLeft: width - lots };
-    if (areLotsBelow) this.stage.style.setProperty('--rows', height * unit + 'px');
+    const width = this.stage.clientWidth / unit, height = this.stage.clientHeight / unit;
+    this.size = { unit, small: narrow.matches, width, height, left, lotLeft: width - lots };
     if (old?.width !== width || old?.height !== height) this.settle();
     return this.size;
   }
@@ -69,7 +66,7 @@ export class Rows {
    * that the viewer sees which row went where. isMoving is true until all rows have arrived.
    */
   place(position, zoom) {
-    const { unit, small, areLotsBelow, width, height, left, lotLeft } = this.size, right = lotLeft - this.signsWidth;
+    const { unit, small, width, height, left, lotLeft } = this.size, right = lotLeft - this.signsWidth;
     const { density, places } = stack(this.layout.rows(position - (right - left) / zoom, position), TOP, height);
     const now = performance.now(), passed = now - this.placedAt, share = calm.matches ? 1 : 1 - Math.exp(-passed / GLIDE);
     this.placedAt = now;
@@ -83,7 +80,7 @@ export class Rows {
       this.isMoving ||= row.place.top !== target.top || row.place.height !== target.height;
       const style = { top: row.place.top * unit + 'px', height: row.place.height * unit + 'px' };
       Object.assign(row.root.style, style);
-      Object.assign(row.lot.style, areLotsBelow ? { top: '', height: '' } : style);
+      Object.assign(row.lot.style, style);
       return { ...target, ...row.place, line: row.place.top + row.place.height * (density === 'wide' ? .42 : .5) };
     });
     const last = this.rows.at(-1);
