@@ -71,6 +71,8 @@ func TestSite(t *testing.T) {
 	t.Run("runs", func(t *testing.T) { runNodeTests(t, "runs.test.mjs", dir) })
 	t.Run("pictures", func(t *testing.T) { runNodeTests(t, "pictures.test.mjs", dir) })
 	t.Run("browser", func(t *testing.T) { testSiteInBrowser(t, dir) })
+	t.Run("advice", func(t *testing.T) { runNodeTests(t, "advice.test.mjs", dir) })
+	t.Run("free play", func(t *testing.T) { testFreePlay(t, dir) })
 	t.Run("story", func(t *testing.T) { testSiteStory(t, dir) })
 	t.Run("write", func(t *testing.T) { testSiteWrite(t, dir) })
 	t.Run("static host", func(t *testing.T) { testSiteOnStaticHost(t, dir) })

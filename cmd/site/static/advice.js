@@ -1,33 +1,42 @@
 // Chooses what free play suggests next. It depends only on the run, so it also fits after a reload, and after going back.
 //
 // An advice has a text, and the label of a button. The button runs a line at a node, at a speed. Or it opens the comparison,
-// or another page.
+// a new run, or another page.
 import { count, sides } from './page/words.js';
 
 const PLATES = ['BUS', 'JEEP', 'MINI', 'LIMO', 'COUPE', 'TRUCK'];
 const MOST_WHILE_CUT = 5; // vehicles to suggest during one partition; a large lot would never get full
 
+/** For the ledger of a run: the name of the other one, and the address of its free play. */
+export const OTHER = { crdt: { name: 'Raft', address: 'play.html?ledger=raft' }, raft: { name: 'a CRDT', address: 'play.html' } };
+
+const COURSE = { text: 'The course explains how all this works, in ten lessons.', label: 'Take the course', address: 'lesson-1.html' };
+
+const findSides = (history, names) => sides(names, new Set([...history.faults.values()].flatMap(fault => [...fault.cut])));
 const isEntry = ({ line = '' }) => /^(gate \d+ enter|track_entry) /.test(line);
 
 /** Returns a command that lets a new vehicle in at a node: by a gate of this node, if it runs one. */
-function enterAt(history, node) {
+function enterAt(history, inputs, node) {
   const used = new Set([...history.changes.values()].map(change => change.plate)), [gate] = history.node(node).now.gates;
-  const plate = PLATES.find(plate => !used.has(plate)) ?? `CAR ${history.changes.size}`;
+  const isRefused = plate => inputs.some(input => input.line?.includes(plate)); // the other ledger may let it in
+  const plate = PLATES.find(plate => !used.has(plate) && !isRefused(plate)) ?? `CAR ${history.changes.size}`;
   return { node, line: gate ? `gate ${gate} enter "${plate}"` : `track_entry "${plate}" 1` };
 }
 
-export function advise(history, inputs, hasCompared) {
+export const advise = (history, inputs, hasCompared, ledger) =>
+  (ledger === 'raft' ? adviseUnderRaft : adviseUnderCRDT)(history, inputs, hasCompared);
+
+function adviseUnderCRDT(history, inputs, hasCompared) {
   const all = [...history.nodes.values()], up = all.filter(node => node.now.state === 'up'), names = up.map(node => node.name);
   const dead = all.find(node => node.now.state === 'dead'), [node, ...others] = names;
   if (dead) {
     const text = `${dead.name} has lost its list. When it starts again, it copies the list of another node, if one runs.`;
     return { text, label: `Start ${dead.name} again`, node: node ?? dead.name, line: `restart ${dead.name}` };
   }
-  const groups = sides(names, new Set([...history.faults.values()].flatMap(fault => [...fault.cut])));
-  if (groups.length > 1) return adviseWhileCut(history, inputs, up);
+  if (findSides(history, names).length > 1) return adviseWhileCut(history, inputs, up);
   if (node && !inputs.some(isEntry)) {
     const text = 'Watch in slow motion how the news of a vehicle reaches the other nodes.';
-    return { text, label: 'Let a vehicle in', speed: 'messages', ...enterAt(history, node) };
+    return { text, label: 'Let a vehicle in', speed: 'messages', ...enterAt(history, inputs, node) };
   }
   if (others.length && !history.allFaults.some(fault => fault.cut.size)) {
     const text = 'You can click a message on its way, and lose it. But what if a node gets no messages at all?';
@@ -44,7 +53,7 @@ export function advise(history, inputs, hasCompared) {
   if (node && all.length < 4) {
     return { text: 'A cluster can grow: “start NAME” adds a node, up to five.', label: 'Start mary', node, line: 'start mary' };
   }
-  return { text: 'The course explains how all this works, in ten lessons.', label: 'Take the course', address: 'lesson-1.html' };
+  return COURSE;
 }
 
 /** Fills the lot on all sides of a partition in turn, until they have more vehicles than it has spaces. Then heals. */
@@ -54,8 +63,71 @@ function adviseWhileCut(history, inputs, nodes) {
   const tries = inputs.slice(inputs.findLastIndex(input => input.line === 'heal') + 1).filter(isEntry).length;
   if (vehicles <= spaces && taken < spaces && tries < MOST_WHILE_CUT) {
     const text = `${name} counts ${count(spaces - taken, 'free space')}, and hears nothing from the other side. Can you overfill the lot?`;
-    return { text, label: `Let a vehicle in at ${name}`, ...enterAt(history, name) };
+    return { text, label: `Let a vehicle in at ${name}`, ...enterAt(history, inputs, name) };
   }
   const text = `Together, the sides have ${count(vehicles, 'vehicle')} for ${count(spaces, 'space')}. What happens when they meet again?`;
   return { text, label: 'Heal the network', node: name, line: 'heal' };
+}
+
+/** The nodes have no disks, so a voter's log ends with its process. No suggestion ends one that the majority needs. */
+function adviseUnderRaft(history, inputs, hasCompared) {
+  const all = [...history.nodes.values()], up = all.filter(node => node.now.state === 'up'), names = up.map(node => node.name);
+  const members = up.filter(node => node.now.group?.voters.length); // a restarted node is none until a leader takes it in
+  const [newest] = members.map(node => node.now.group).sort((a, b) => b.term - a.term || !a.leader - !b.leader);
+  const { leader, voters = [] } = newest ?? {}, living = voters.filter(name => members.some(node => node.name === name));
+  const isMajority = nodes => nodes.filter(name => living.includes(name)).length > voters.length / 2;
+  if (!isMajority(living)) {
+    const text = 'This lot cannot go on: too many voters have ended, and without a disk their logs are gone.';
+    return { text, label: 'Start again', startsAgain: true };
+  }
+  const groups = findSides(history, names), dead = all.find(node => node.now.state === 'dead');
+  if (groups.length > 1) return adviseMajority(history, inputs, names, groups.find(isMajority));
+  const isLed = names.includes(leader), isFaulty = history.faults.size > 0;
+  if (dead && (isLed || !isFaulty)) { // only a leader can take a node in
+    const warning = isMajority(living.slice(1)) ? '' : ' Until then, another voter’s death would end this lot.';
+    const text = `${dead.name} has lost its log, and gets the leader’s when it starts again.${warning}`;
+    return { text, label: `Start ${dead.name} again`, node: living[0], line: `restart ${dead.name}` };
+  }
+  if (!isLed) {
+    const text = 'No node leads, so the lot takes no changes. An election needs a majority of voters that hear each other.';
+    return { text, node: living[0], ...isFaulty ? { label: 'Heal the network', line: 'heal' } : { label: 'Ask why', line: 'status' } };
+  }
+  const others = names.filter(name => name !== leader);
+  if (!inputs.some(isEntry)) {
+    const text = `Watch in slow motion how ${leader}, the leader, waits until a majority has stored a vehicle.`;
+    return { text, label: 'Let a vehicle in', speed: 'messages', ...enterAt(history, inputs, leader) };
+  }
+  if (others.length && !history.allFaults.some(fault => fault.cut.size)) {
+    const text = 'You can click a message on its way, and lose it. But what if the leader gets no messages at all?';
+    return { text, label: `Cut ${leader} off`, node: leader, line: `partition ${leader} | ${others.join(' ')}` };
+  }
+  if (!hasCompared) {
+    const text = 'Here a majority must agree. Under a CRDT, each node decides alone. What would your commands do there?';
+    return { text, label: 'The same under a CRDT', compares: true };
+  }
+  if (isMajority(others) && !isFaulty && !history.lives.some(life => life.turn === 'died')) {
+    const text = `${leader} leads. Watch in slow motion how the others elect a new leader if it dies.`;
+    return { text, label: `Kill ${leader}`, speed: 'messages', node: others[0], line: `kill-node ${leader}` };
+  }
+  if (all.length < 4) {
+    const text = 'A fourth node copies the log, but gets no vote. Five nodes all vote.';
+    return { text, label: 'Start mary', node: leader, line: 'start mary' };
+  }
+  return COURSE;
+}
+
+/** Tries a vehicle on a side of a partition that has no majority, and fills the lot on the side that has one. Then heals. */
+function adviseMajority(history, inputs, names, majority = []) {
+  const tries = inputs.slice(inputs.findLastIndex(({ line = '' }) => /\b(partition|isolate|link|pause)\b/.test(line)) + 1).filter(isEntry);
+  const minority = names.filter(name => !majority.includes(name));
+  const enter = (text, name) => ({ text, label: `Let a vehicle in at ${name}`, ...enterAt(history, inputs, name) });
+  if (!tries.some(({ node }) => minority.includes(node))) {
+    return enter(`${minority[0]} cannot reach a majority. Will it let a vehicle in?`, minority[0]);
+  }
+  const { taken, spaces } = history.node(majority[0] ?? minority[0]).now;
+  if (majority.length && taken < spaces && tries.length < MOST_WHILE_CUT) {
+    return enter(`Only the side of ${majority[0]} has a majority. Can it fill its ${count(spaces - taken, 'free space')}?`, majority[0]);
+  }
+  const text = majority.length ? `${minority[0]} hears nothing of what the majority decides.` : 'No side has a majority.';
+  return { text: text + ' What happens when the sides meet again?', label: 'Heal the network', node: names[0], line: 'heal' };
 }

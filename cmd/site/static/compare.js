@@ -23,7 +23,8 @@ export async function compare({ past, program }) {
 /** Repeats a run in the frame of a ledger. Returns the reply to measure, and the commands with their replies. */
 async function repeat(past, program, ledger) {
   const until = past.until + SETTLING;
-  const inputs = past.inputs.filter(input => ledger === 'crdt' || input.kind === 'command'); // raft sends other messages
+  const isOwn = ledger === (past.setup.ledger || 'crdt');
+  const inputs = past.inputs.filter(input => isOwn || input.kind === 'command'); // the other ledger sends other messages
   const scenario = { ...past, setup: { ...past.setup, ledger }, inputs: [...inputs, { kind: 'measure', at: until }], until };
   const replies = await new Promise(finish => $(`#comparison .${ledger}`).replaceChildren(Object.assign(make('iframe'), {
     src: location.pathname, title: `The run with --ledger ${ledger}`, run: { scenario, program }, finish,

@@ -24,15 +24,23 @@ export function showProgress({ task, share, failure }) {
   else bar.value = share;
 }
 
+/** Returns a new run. In free play, the address may choose its ledger: play.html?ledger=raft. */
+function newRun() {
+  const ledger = !lesson && new URLSearchParams(location.search).get('ledger')?.toLowerCase();
+  if (!ledger || ['crdt', 'raft'].includes(ledger)) return { scenario: newScenario(ledger && { ledger }) };
+  const note = `There is no ledger “${ledger.slice(0, 20)}”, so the nodes use crdt. For Raft, write ?ledger=raft.`;
+  return { scenario: newScenario(), note };
+}
+
 /** Finds the first run: that of a comparison's outer page, of a link, of an earlier visit (see visit.js), or a new one. */
 async function findFirstRun() {
   if (frameElement?.run) return frameElement.run;
   if (location.hash.startsWith('#run=')) {
     return decode(location.hash).then(
       scenario => ({ ...adapt(scenario, 'link'), isShared: true }),
-      error => ({ scenario: newScenario(), note: error.message }));
+      error => ({ ...newRun(), note: error.message }));
   }
-  return history.state?.scenario ? { ...history.state, ...adapt(history.state.scenario, 'run') } : { scenario: newScenario() };
+  return history.state?.scenario ? { ...history.state, ...adapt(history.state.scenario, 'run') } : newRun();
 }
 
 export const first = await findFirstRun();

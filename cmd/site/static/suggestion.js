@@ -1,5 +1,5 @@
 // Greets the visitor of free play, and shows one thing to try next. advice.js chooses it.
-import { advise } from './advice.js';
+import { OTHER, advise } from './advice.js';
 import { $, setText } from './page/dom.js';
 
 export class Suggestion {
@@ -7,6 +7,12 @@ export class Suggestion {
 
   constructor(page) {
     this.page = page;
+    this.ledger = page.stream.scenario.setup.ledger === 'raft' ? 'raft' : 'crdt'; // all runs of a page have the same one
+    const { name, address } = OTHER[this.ledger];
+    for (const words of document.querySelectorAll('[data-ledger]')) words.hidden = words.dataset.ledger !== this.ledger;
+    $(`#play${this.ledger}`).setAttribute('aria-current', 'page');
+    Object.assign($('#switch'), { href: address, textContent: `Play under ${name}` });
+    setText($('#compare'), `The same under ${name}`);
     $('#headline').append($('#greeting'));
     $('#note').after($('#suggestion'));
     $('#suggestion .primary').onclick = () => this.follow(this.advice);
@@ -16,8 +22,9 @@ export class Suggestion {
     });
   }
 
-  follow({ compares, address, speed = 1, node, line }) {
+  follow({ compares, startsAgain, address, speed = 1, node, line }) {
     if (compares) return $('#comparison').showPopover();
+    if (startsAgain) return this.page.startAgain();
     if (address) return location.assign(address);
     this.page.changeSpeed(speed);
     this.page.prompt.run(node, line);
@@ -27,9 +34,10 @@ export class Suggestion {
     const { history, stream, mode, followed } = this.page, { inputs } = stream.state;
     document.body.classList.toggle('untouched', !inputs.length && mode === 'live' && !followed);
     if (stream.isOpening) return;
-    this.advice = advise(history, inputs, this.hasCompared);
+    this.advice = advise(history, inputs, this.hasCompared, this.ledger);
     setText($('#suggestion p'), this.advice.text);
     setText($('#suggestion .primary'), this.advice.label);
+    $('#switch').hidden = inputs.length > 0;
     $('#compare').hidden = !inputs.length || !!this.advice.compares;
   }
 }

@@ -76,6 +76,12 @@ class TabPage extends Page {
     scrollTo(0, 0);
   }
 
+  /** Begins a new run with the same ledger. */
+  startAgain() {
+    this.changeSpeed(1);
+    this.goOnFrom(newScenario({ ledger: this.stream.scenario.setup.ledger }));
+  }
+
   /** Shows a run that the worker has just started or repeated. A repeated run rests at its end, unless it goes on. */
   begin({ replies, digest }) {
     this.note.begin(replies.get(0)?.answer, digest);
@@ -127,10 +133,7 @@ $('#speed').onchange = () => page.changeSpeed($('#speed').value);
 $('#step').onclick = () => page.stepToMessage();
 $('#moments').onbeforetoggle = () => listMoments(page);
 $('#menu .keys').onclick = ({ target }) => { if (target.matches('button')) $('#menu').hidePopover(); };
-$('#again').onclick = () => {
-  page.changeSpeed(1);
-  page.goOnFrom(newScenario());
-};
+$('#again').onclick = () => page.startAgain();
 $('#comparison').ontoggle = ({ newState }) => {
   if (newState === 'open') compare(page.stream);
   else for (const picture of $('#comparison').querySelectorAll('iframe')) picture.remove();

@@ -1,0 +1,103 @@
+//go:build long
+
+package e2e
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+)
+
+// runsRaft is true in a page that shows a leader, and whose words are those for Raft.
+const runsRaft = `observer.nodes().some(node => node.state.startsWith('leads in term')) &&
+	document.querySelector('#menu [aria-current]').textContent.startsWith('Play under Raft')`
+
+// testFreePlay plays on a phone, under both ledgers.
+func testFreePlay(t *testing.T, dir string) {
+	browser := startBrowser(t)
+	server, _ := serveSite(t, dir, false)
+	home := server.URL + "/some/where/play.html"
+	p := openSite(t, browser, home+"?ledger=paxos")
+	p.awaitText("#note", "There is no ledger “paxos”, so the nodes use crdt.")
+	p.wantCarsOnPhones(3)
+	p.growOnPhones("the entry of BUS → gary")
+
+	// From here on, the browser has no server.
+	p.await("the service worker has all files", `navigator.serviceWorker.controller`)
+	p.wantClean()
+	server.Close()
+	p.leaveBy(func() { evaluate[bool](p, `!setTimeout(() => document.querySelector('#playraft').click())`) })
+	p.await("the page greets under Raft", runsRaft+` && observer.headline().includes('under Raft')`)
+	p.wantCarsOnPhones(3)
+	p.checkAccessibility("free play under Raft")
+	p.growOnPhones("entries of the log → gary")
+
+	p.click("The same under a CRDT")
+	p.await("only the run under Raft loses the message", `['crdt', 'raft'].map(ledger =>
+		document.querySelector('.' + ledger + ' iframe').run.scenario.inputs.some(input => input.kind === 'lose')).join() === 'false,true' &&
+		document.querySelector('#comparison aside').innerText.includes('only with raft')`)
+	p.await("each picture gives the reason for its verdict", `[...document.querySelectorAll('#comparison iframe')].every(frame =>
+		frame.contentDocument.querySelector('#headline > p').checkVisibility())`)
+	p.send(kb.Escape)
+	p.reload()
+	p.await("a reload keeps the run", runsRaft+` && observer.nodes().length === 5`)
+	p.click("Menu")
+	p.click("Link")
+	p.await("the page shows a link", `document.querySelector('#link textarea').value`)
+	hash := evaluate[string](p, `new URL(document.querySelector('#link textarea').value).hash`)
+
+	p = openSite(t, browser, home+hash)
+	p.await("the run of a link has its ledger", runsRaft+` && parking.stream.state.digest === parking.stream.scenario.digest`)
+	for i, name := range []string{"larry", "gary", "harry", "mary"} {
+		evaluate[any](p, fmt.Sprintf(`(parking.changeSpeed(1), parking.prompt.run('terry', 'kill-node %s'))`, name))
+		p.await(name+" is dead", fmt.Sprintf(`observer.nodes().filter(node => node.isDead).length === %d`, i+1))
+	}
+	p.awaitText("#suggestion", "This lot cannot go on")
+	p.click("Start again")
+	p.await("the new run has the same ledger", runsRaft+` && observer.nodes().length === 3 && !parking.stream.state.inputs.length`)
+	p.await("the other ledger is on offer", `document.querySelector('#suggestion a[href="play.html"]').checkVisibility()`)
+}
+
+// growOnPhones follows the first suggestion, loses one of its messages, and then adds two nodes.
+func (p *tab) growOnPhones(message string) {
+	p.t.Helper()
+	p.click("Pause")
+	p.await("time stands still", `parking.isPaused`)
+	evaluate[bool](p, `(({ node, line }) => !parking.prompt.run(node, line))(parking.companion.advice)`)
+	p.await("the cluster has the command", `parking.stream.state.inputs.length === 1`)
+	for !evaluate[bool](p, fmt.Sprintf(`(parking.render(), document.querySelector('#stage').textContent.includes(%q))`, message)) {
+		p.stepToMessage()
+	}
+	p.wantCarsOnPhones(3)
+	p.click(message)
+	p.click("Lose it")
+	p.await("the page shows the loss", `parking.history.drops.length > 0`)
+	p.click("Play")
+	for _, name := range []string{"mary", "terry"} {
+		evaluate[any](p, fmt.Sprintf(`parking.prompt.run('larry', 'start %s')`, name))
+	}
+	p.await("all nodes have the vehicle", `observer.nodes().every(node => node.vehicles.includes('BUS'))`)
+	p.wantCarsOnPhones(5)
+}
+
+// wantCarsOnPhones checks that the first screen of each phone shows the headline, the suggestion, and the cars of all nodes, and
+// that a finger can reach the cars and the messages.
+func (p *tab) wantCarsOnPhones(nodes int) {
+	p.t.Helper()
+	for _, size := range [][2]int64{{390, 844}, {360, 640}, {390, 700}} {
+		p.do(chromedp.EmulateViewport(size[0], size[1]))
+		p.await(fmt.Sprintf("%d x %d: the first screen shows the cars of %d nodes", size[0], size[1], nodes), fmt.Sprintf(`(() => {
+			scrollTo(0, 0);
+			const parts = [...document.querySelectorAll('.vehicle, .message, #headline, #suggestion, #suggestion .primary')];
+			const isSeen = part => {
+				const { x, y, width, height, top, bottom } = part.getBoundingClientRect();
+				return width > 20 && top >= 0 && bottom <= innerHeight &&
+					[.2, .5, .8].every(share => part.contains(document.elementFromPoint(x + width / 2, y + share * height)));
+			};
+			return innerHeight === %d && observer.nodes().filter(node => node.vehicles.length >= 2).length === %d &&
+				parts.every(isSeen) && !observer.outside().length;
+		})()`, size[1], nodes))
+	}
+}
