@@ -2,6 +2,7 @@ package tab
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/aes"
 	"crypto/cipher"
 	"encoding/binary"
@@ -119,7 +120,7 @@ func describeChanges(changes []crdt.Mutation) (c contents) {
 		case crdt.Entry:
 			c = c.or(contents{What: "the entry of " + string(m.Plate)})
 		case crdt.Exit:
-			c = c.or(contents{What: "the exit of " + string(m.Plate)})
+			c = c.or(contents{What: "the exit of " + cmp.Or(string(m.Plate), "a vehicle")}) // its entry has the plate
 		default:
 			c = c.or(contents{What: "a change of a gate or a setting", IsRoutine: true})
 		}
