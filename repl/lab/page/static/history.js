@@ -10,7 +10,7 @@ import { Hidden } from './hidden.js';
 import { findRoute } from './routes.js';
 import { isFromUser } from './spread.js';
 import { makeSubject } from './subjects/index.js';
-import { findTakeovers, recordGates } from './takeovers.js';
+import { findTakeovers, isResuming, recordGates } from './takeovers.js';
 
 export { isUp };
 
@@ -268,10 +268,11 @@ export class History {
     const event = { ...reported, gates: reported.gates.toSorted((a, b) => a - b) };
     const node = this.addNode(event.node), rest = node.now.gates.filter(g => !event.gates.includes(g));
     const gates = event.on ? [...rest, ...event.gates].sort((a, b) => a - b) : rest;
+    const isNews = event.on && !(node.now.group && isResuming([...this.nodes.values()], event));
     if (event.on) this.moves.push(...findTakeovers([...this.nodes.values()], event, x));
     node.set(x, { gates });
     recordGates([...this.nodes.values()], x);
-    if (event.on) this.headlines.gates(event, x);
+    if (isNews) this.headlines.gates(event, x);
   }
 
   member(event, x) {

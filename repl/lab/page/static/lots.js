@@ -21,11 +21,10 @@ export class Lots {
   card(name, parent) {
     const root = make('section', 'lot', parent), header = make('header', '', root);
     const card = {
-      root, name: make('i', '', header), count: make('b', '', header), digest: make('span', 'hex', header),
+      root, count: make('b', '', header), digest: make('span', 'hex', header),
       area: make('div', 'spaces', root), more: make('div', 'more', root), reason: make('p', 'reason', root), vehicles: new Map(),
     };
     card.rest = make('div', 'rest', card.area);
-    setText(card.name, name);
     root.setAttribute('aria-label', `The lot on ${name}`);
     root.dataset.node = name;
     this.cards.set(name, card);
@@ -51,9 +50,8 @@ export class Lots {
     const room = this.measure(this.cards.get(rows[0].name), layout), isRoomy = density === 'wide' && room.outer / unit > ROOMY;
     const columns = density === 'slim' ? cells : chooseColumns(cells, room.width, room.height);
     const grid = { columns, rows: Math.ceil(cells / columns) };
-    for (const { name, members, isMixed } of rows) {
+    for (const { name, isMixed } of rows) {
       const card = this.cards.get(name), lot = isMixed ? null : lots.find(l => l.nodes.includes(name));
-      setText(card.name, members.length > 1 ? `${members.length} nodes` : name);
       card.root.classList.toggle('empty', !lot);
       setText(card.reason, isMixed ? 'their lots differ' : lot ? '' : reasonFor(at(name)));
       setText(card.digest, lot && !this.history.hidden.has('digests') ? at(name).digest.replace(/(.{4})/, '$1 ') : '');

@@ -10,11 +10,17 @@ export function recordGates(nodes, x) {
   }
 }
 
+const lastBand = (nodes, gate) =>
+  nodes.flatMap(node => node.bands.findLast(band => band.gates.includes(gate)) ?? []).sort((a, b) => b.to - a.to)[0];
+
+/** Reports whether a node starts only gates that it ran last itself. Under Raft, it does so after each time without a leader. */
+export const isResuming = (nodes, { node, gates }) => gates.every(gate => lastBand(nodes, gate)?.node === node);
+
 /** Returns, for the gates that a node starts now, which other node ran them last, and until when. */
 export function findTakeovers(nodes, event, x) {
   const moves = new Map();
   for (const gate of event.gates) {
-    const last = nodes.flatMap(node => node.bands.findLast(band => band.gates.includes(gate)) ?? []).sort((a, b) => b.to - a.to)[0];
+    const last = lastBand(nodes, gate);
     if (!last || last.to === Infinity || last.node === event.node) continue;
     const move = moves.get(last.node) ?? { from: last.node, start: last.to, to: event.node, x, gates: [] };
     move.gates.push(gate);

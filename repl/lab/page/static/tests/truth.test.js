@@ -63,3 +63,14 @@ test('with real processes, an arrow begins at the relay that its receiver names'
   const [first, second] = c.history.arrows;
   equal([first.from, second.from, second.start], ['larry', 'gary', first.x], 'the arrows');
 });
+
+test('under Raft, a node that starts its own gate again takes nothing over', () => {
+  const c = new Cluster(NAMES), gate = (node, on) => c.add({ kind: 'gate', node, gates: [3], on, why: 'moved by larry', after: 5000 });
+  for (const node of NAMES) c.report(node, {});
+  gate('harry', true);
+  gate('harry', false);
+  c.add({ kind: 'life', node: 'larry', turn: 'died', after: 5000 });
+  equal(c.history.headlines.at(gate('harry', true)).what, 'larry has died.', 'the headline after the election');
+  gate('harry', false);
+  equal(c.history.headlines.at(gate('gary', true)).what, 'gary takes gate 3.', 'the headline after a move');
+});
