@@ -192,7 +192,7 @@ export class History {
     if (this.node(event.node).now.group) this.recordMessage(event, x); // the leader sends a node its own changes, too
     const view = this.apply(event, x), first = (event.made ?? []).find(isFromUser);
     if (event.made) {
-      const label = first?.what === 'set' && this.hasSession ? `${first.key} ${first.value}` : undefined;
+      const label = first?.what === 'set' && this.hasSession && this.nodes.size > 1 ? `${first.key} ${first.value}` : undefined;
       this.marks.push({ x, node: event.node, colour: view.colour, what: first?.what ?? 'claim', plate: first?.plate, label, dots: event.made.map(c => c.dot) });
       this.stops.push(x);
     } else addToBursts(this.bursts, event, x);

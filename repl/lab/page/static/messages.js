@@ -101,10 +101,10 @@ function labelArrow({ pen, view, rows, history }, arrow, text, curve, colour) {
   const { c } = pen, from = rows.get(arrow.from), to = rows.get(arrow.to), steps = Math.abs(from.index - to.index);
   const short = history.arrows.filter(a => Math.abs(rows.get(a.from)?.index - rows.get(a.to)?.index) === 1);
   const crowd = (node, x) => short.filter(a => a.from === node && Math.abs(a.start - x) < 3 || a.to === node && Math.abs(a.x - x) < 3).length;
-  const share = (crowd(arrow.from, arrow.start) < crowd(arrow.to, arrow.x) || arrow.isLost ? .5 : steps - .5) / steps;
+  const share = (crowd(arrow.from, arrow.start) < crowd(arrow.to, arrow.x) ? .5 : steps - .5) / steps;
   const [x, y] = curve.map(([p, q, r]) => (1 - share) ** 2 * p + 2 * share * (1 - share) * q + share ** 2 * r);
   const [dx, dy] = curve.map(([p, q, r]) => 2 * (1 - share) * (q - p) + 2 * share * (r - q));
-  const length = Math.hypot(dx, dy) / (arrow.isLost ? 1 : steps), natural = view.small ? 14 : 17;
+  const length = Math.hypot(dx, dy) / steps, natural = view.small ? 14 : 17;
   const size = Math.min(natural, natural * (length - 34) / pen.textWidth(text, natural)), half = pen.textWidth(text, size) / 2 + 3;
   c.save();
   c.translate(x, y);

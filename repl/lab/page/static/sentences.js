@@ -305,7 +305,7 @@ export class Sentences {
       return [what, `${capital(count(over.taken, 'vehicle'))} in ${count(over.spaces, 'space')}? ${reason}.`];
     }
     const check = checks.find(c => outcome === 'kept' ? c.level === 'allowed' && isShown(c) : c.level === outcome);
-    if (!check) return [what, `All ${checks.length} checks passed.`];
+    if (!check) return [what, checks.some(c => c.level === 'allowed') ? '' : `All ${checks.length} checks passed.`];
     return [what, capital(check.text.split(';')[0]) + (outcome === 'kept' ? '. That is allowed.' : '.')];
   }
 
