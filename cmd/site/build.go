@@ -146,14 +146,13 @@ func (s site) addProgram(program []byte) {
 	w, _ := gzip.NewWriterLevel(&packed, 8) // level 9 saves only 1 kB more; a buffer never fails
 	_, _ = w.Write(program)
 	_ = w.Close()
-	s[versionFile] = fmt.Appendf(nil, "export const VERSION = %q, PROGRAM = %q, PROGRAM_SIZES = [%d, %d];\n",
-		version, name, packed.Len(), len(program))
+	constants := fmt.Sprintf("const VERSION = %q, PROGRAM = %q, PROGRAM_SIZES = [%d, %d]", version, name, packed.Len(), len(program))
+	s[versionFile] = fmt.Appendf(nil, "export %s;\n", constants)
 	names, all := slices.Sorted(maps.Keys(s)), sha256.New()
 	for _, name := range names {
 		all.Write(s[name])
 	}
 	files, _ := json.Marshal(names)
-	s["offline.js"] = fmt.Appendf(nil, "const VERSION = %q, FILES = %s; // their hash is %x\n%s",
-		version, files, all.Sum(nil), s["offline.js"])
+	s["offline.js"] = fmt.Appendf(nil, "%s, FILES = %s; // their hash is %x\n%s", constants, files, all.Sum(nil), s["offline.js"])
 	s[name] = packed.Bytes()
 }

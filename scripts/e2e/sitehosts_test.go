@@ -53,8 +53,30 @@ func (h *staticHost) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(content))
 }
 
-// The site recovers from a damaged program in either of the browser's caches, and then needs no network.
 func testSiteOnStaticHost(t *testing.T, dir string) {
+	t.Run("damaged program", func(t *testing.T) { testDamagedProgram(t, dir) })
+	t.Run("offline", func(t *testing.T) { testOfflineAfterEachPage(t, dir) })
+}
+
+// A first visit to any page stores the whole site, and downloads the program once.
+func testOfflineAfterEachPage(t *testing.T, dir string) {
+	browser := startBrowser(t)
+	for _, page := range []string{"index.html", "play.html", "lesson-1.html", "write.html"} { // all lessons have the same scripts
+		t.Run(page, func(t *testing.T) {
+			server, downloads := serveSite(t, dir, false) // each port has its own caches
+			p := openAddress(t, browser, "the site", server.URL+"/some/where/"+page)
+			p.await("the service worker has all files", `navigator.serviceWorker.controller`)
+			if server.Close(); downloads.Load() != 1 {
+				t.Errorf("the browser has downloaded the program %d times", downloads.Load())
+			}
+			p.do(chromedp.Navigate(server.URL + "/some/where/play.html"))
+			p.awaitRun()
+		})
+	}
+}
+
+// The site recovers from a damaged program in either of the browser's caches, and then needs no network.
+func testDamagedProgram(t *testing.T, dir string) {
 	host := &staticHost{dir: dir}
 	host.isUploading.Store(true)
 	server := httptest.NewServer(host)

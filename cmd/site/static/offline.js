@@ -1,10 +1,19 @@
-// The service worker, which keeps the site usable without a network. cmd/site puts the constants VERSION and
-// FILES above these lines, so the browser sees a new service worker whenever a file has changed.
+// The service worker, which keeps the site usable without a network. cmd/site puts the constants VERSION, PROGRAM,
+// PROGRAM_SIZES and FILES above these lines, so the browser sees a new service worker whenever a file has changed.
 const PREFIX = `parking ${registration.scope} `, CACHE = PREFIX + VERSION; // download.js puts the program into this cache
+
+/** Stores the program, unless a page has done so. write.html has not, and does not wait for this. */
+async function storeProgram(cache) {
+  if (await cache.match(PROGRAM)) return;
+  const program = await (await fetch(PROGRAM, { cache: 'no-cache' })).blob();
+  if (!PROGRAM_SIZES.includes(program.size)) throw new Error('the program is incomplete'); // the next visit installs again
+  await cache.put(PROGRAM, new Response(program));
+}
 
 async function install() {
   const cache = await caches.open(CACHE);
   await cache.addAll(FILES.map(file => new Request(file, { cache: 'no-cache' })));
+  await storeProgram(cache);
   await skipWaiting();
 }
 
