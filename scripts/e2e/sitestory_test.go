@@ -122,6 +122,7 @@ func testStoryOnPhone(t *testing.T, dir string) {
 	}
 	p.checkStoryAccessibility()
 	p.await("the story has two exits", `[...document.querySelectorAll('#forward a')].map(a => a.pathname) == '/lesson-1.html,/play.html'`)
+	p.await("the story links to the tasks", `document.querySelector('a[href="write.html"]').checkVisibility()`)
 	p.wantClean()
 
 	for _, path := range []string{"/", "/index.html"} {
