@@ -11,7 +11,7 @@
 //   - advice.js derives the next suggestion from a run, and difference.js the sentence that compares two runs.
 //   - rounds has, for each subject of a lesson, the choice among the messages that only a tab can see.
 //   - download.js stores the program only after it has compiled, and downloads it again if a cached copy is damaged.
-//   - offline.js serves each page with and without .html, because some hosts redirect to the short address.
+//   - offline.js stores the whole site, and serves each page with and without .html, because some hosts redirect.
 //
 // The scripts of the story are in static/story:
 //
@@ -30,7 +30,8 @@
 // The scripts of write.html, which attacks a learner's merge, are in static/write. They do not use the program.
 //
 //   - tasks.js has the tasks, each with wrong code and an answer.
-//   - attack.js begins an attack. search.js tries all stories on the replicas of replicas.js, and tell.js tells the first that fails.
+//   - attack.js begins an attack. On the replicas of replicas.js, search.js tries all short stories, and stories.js some long ones.
+//   - tell.js tells the first story that fails, and laws.js finds the law that its merge breaks.
 //   - code.js runs the learner's functions, and explains why it cannot.
 //   - main.js and worker.js run the attack in a web worker, and report.js and film.js show its result.
 package main

@@ -49,8 +49,8 @@ func (p *tab) awaitLots(states string, cars int) {
 }
 
 func testWritingOnPhone(t *testing.T, dir string) {
-	server, downloads := serveSite(t, dir, false)
-	p := openAddress(t, startBrowser(t), "the site", server.URL+"/some/where/write.html#list")
+	address, _ := serveSiteSlowly(t, dir) // the page must work while the program does not arrive
+	p := openAddress(t, startBrowser(t), "the site", address+"/write.html#list")
 	p.do(chromedp.EmulateViewport(390, 700))
 	p.awaitText("#goal", "the plates in the lot")
 	first := evaluate[string](p, `document.querySelector('#code').value`)
@@ -74,6 +74,15 @@ func testWritingOnPhone(t *testing.T, dir string) {
 	p.attack(inLine5(`throw new Error("<b>x</b>");`), "error", "enter fails in line 5: <b>x</b>")
 	p.checkStoryAccessibility()
 
+	// A long story fits on the screen, and its list follows the film.
+	p.emulateStoryTheme("light") // without motion, the film begins at its end
+	p.attack(strings.Replace(answer, "new Set([...mine.removed, ...theirs.removed])", "mine.removed, ...theirs.removed", 1),
+		"broken", "Your merge is not idempotent")
+	p.await("the last step is current, and visible in a short list", `(list => {
+		const outer = list.getBoundingClientRect(), last = list.querySelector('li:last-child [aria-current]').getBoundingClientRect();
+		return outer.height < innerHeight / 2 && last.bottom <= outer.bottom + 1 && document.querySelector('#states').offsetHeight < 400;
+	})(document.querySelector('#steps'))`)
+
 	p.attack(answer, "kept", "3 nodes: all stories of up to 6 steps")
 	p.awaitText("#result table", "without tombstones58 bytes")
 	p.checkStoryAccessibility()
@@ -91,7 +100,4 @@ func testWritingOnPhone(t *testing.T, dir string) {
 	evaluate[bool](p, `(localStorage['parking write count'] = '// mine', location.hash = '#count', true)`)
 	p.await("the page opens code that the release b7a98d17 has stored", `document.querySelector('#code').value === '// mine'`)
 	p.wantClean()
-	if downloads.Load() > 0 {
-		t.Error("the page has downloaded the nodes")
-	}
 }

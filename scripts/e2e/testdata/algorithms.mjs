@@ -1,4 +1,5 @@
 // What learners may write on write.html: right and wrong algorithms for each task, and code that the attack cannot use.
+// All of them, and their labels, are model-written.
 import { TASKS } from '../../../cmd/site/static/write/tasks.js';
 
 /** Returns code with the given functions, as source text. */
@@ -43,21 +44,27 @@ const log = {
 };
 const withShare = share => change(lastSpace.answer, 'Math.ceil((spaces - rank) / nodes.length)', share);
 
+const withTombstones = removed => change(list.answer, '[...new Set([...mine.removed, ...theirs.removed])]', removed);
+
+/** Returns code that forgets all but the latest tombstones. */
+export const forgetful = (source, kept) => change(source, 'return { ...mine, entries, removed };',
+  `for (const id of removed) delete entries[id];\n  return { ...mine, entries, removed: removed.slice(-${kept}) };`);
+
 export const RIGHT = {
   count: {
     'the answer': count.answer,
     'a set of IDs': code({ ...ids, enter: (state, node) => [...state, node + state.length] }),
-    'a log with repetitions': code({
-      ...ids,
-      enter: (state, node) => [...state, node + state.length],
-      merge: (mine, theirs) => [...mine, ...theirs],
-      read: state => new Set(state).size,
-    }),
   },
   list: {
     'the answer': list.answer,
     'the answer without tombstones': list.smallAnswer,
     'a log with a clock that each merge advances': code(log),
+    'a log that compares each two changes as text': code({
+      ...log,
+      isSame: (a, b) => JSON.stringify(a) === JSON.stringify(b),
+      merge: `({ clock, changes }, theirs) =>
+        ({ clock, changes: [...changes, ...theirs.changes.filter(c => !changes.some(other => isSame(c, other)))] })`,
+    }),
   },
   'last-space': {
     'the answer': lastSpace.answer,
@@ -102,10 +109,11 @@ export const WRONG = {
       read: state => state.plates,
     }), 3, 'larry has lost TAXI'],
     'a count of changes for each plate': [code(byPlate), 4, 'has lost TAXI'],
-    'IDs without the node': [change(list.answer, 'node + count', 'count'), 3, 'has lost'],
+    'entries whose IDs lack the node': [change(list.answer, 'node + count', 'count'), 3, 'has lost'],
     'an exit removes all cars': [change(list.answer, 'state.entries[id] === plate', 'true'), 3, 'has lost'],
     'an exit removes one entry': [change(list.answer, '...seen]', 'seen[0]]'), 4,
       'the exit of step 4 removed the entries of steps 1 and 2'],
+    'an exit removes all cars of a log with a clock': [change(code(log), 'c.plate === plate', 'true'), 3, 'has lost'],
     'a car that never came': [change(list.first, 'return [];', "return ['GHOST'];"), 0, 'lists an unknown car'],
   },
   'last-space': {
@@ -122,6 +130,46 @@ export const WRONG = {
       1, 'after two more rounds of merges, each node still refuses'],
     'a merge forgets exits': [change(lastSpace.answer, ', ...theirs.removed', ''), 3, 'gary lists a car that has left'],
   },
+};
+
+// These fail only in eight steps or more. Each has the law that its merge breaks, if any, and words of its story.
+export const WRONG_LATER = {
+  count: {
+    'numbers compared as text': [change(count.answer, 'Math.max(mine[node], theirs[node])', '[mine[node], theirs[node]].sort().pop()'),
+      undefined, 'the 10 entries from step'],
+    'a log with repetitions': [code({
+      ...ids,
+      enter: (state, node) => [...state, node + state.length],
+      merge: (mine, theirs) => [...mine, ...theirs],
+      read: state => new Set(state).size,
+    }), 'idempotent', 'grows too fast'],
+  },
+  list: {
+    'tombstones with repetitions': [withTombstones('[...mine.removed, ...theirs.removed]'), 'idempotent', 'grows too fast'],
+    'a Set of objects': [code({ ...log, union, merge: (mine, theirs) => ({ ...mine, changes: union(mine.changes, theirs.changes) }) }),
+      'idempotent', 'grows too fast'],
+    'the latest 5 tombstones': [forgetful(list.answer, 5), 'associative', 'lists a car that has left'],
+    'IDs within the text of others': [change(list.answer, 'removed.includes(id)', 'removed.join().includes(id)'), undefined, 'has lost'],
+    'all entries of a car stay if both list it': [change(list.smallAnswer, 'o.node === e.node && o.seq === e.seq', 'o.plate === e.plate'),
+      'associative', 'lists a car that has left'],
+  },
+  'last-space': {
+    'ten tickets': [change(lastSpace.answer, 'own.length >=', 'state.count >= 10 || own.length >='), undefined, 'nobody gets in'],
+    'own IDs have one digit': [change(lastSpace.answer, 'id.startsWith(node)', 'id.slice(0, -1) === node'), undefined, '3 cars are in 2'],
+  },
+};
+
+// The laws that the merges of WRONG break. The others obey all three, as far as read can tell.
+export const LAWS = {
+  'the sum': 'idempotent',
+  'their number': 'commutative',
+  'my number': 'commutative',
+  'their numbers, unless they are 0': 'commutative',
+  'their list': 'commutative',
+  'my list': 'commutative',
+  'the last writer wins': 'commutative',
+  'entries whose IDs lack the node': 'commutative',
+  'a merge forgets exits': 'commutative',
 };
 
 // This counter believes what a node says about itself, which is right unless the message is old.
@@ -171,6 +219,5 @@ export const MISTAKES = [
   [enter('const loop = []; loop.push(loop); return loop;'), 'contains itself'],
   [enter('return new Array(1e9);'), 'more than 10,000 characters'],
   [enter('return [plate.repeat(1e6)];'), 'more than 10,000 characters'],
-  [change(list.answer, 'const entries = { ...mine', 'Array.from({ length: 1e5 }, String).sort(); $&'), 'too slow'],
   [enter('return { plate };'), '`read` returns `{"plate":"TAXI"}`, but must return an array of plates'],
 ];

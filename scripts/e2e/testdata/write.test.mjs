@@ -3,17 +3,30 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { attack } from '../../../cmd/site/static/write/attack.js';
 import { TASKS } from '../../../cmd/site/static/write/tasks.js';
-import { MISTAKES, NEEDS_DELAY, RIGHT, WRONG } from './algorithms.mjs';
+import { LAWS, MISTAKES, NEEDS_DELAY, RIGHT, WRONG, WRONG_LATER, forgetful } from './algorithms.mjs';
+import { fails, inventStory } from './referee.mjs';
 
 const toText = ({ title, steps, ending }) => [title, ...steps.map(step => step.sentence), ...ending].join('\n');
+
+const seed = Number(process.env.SEED ?? 1 + Math.floor(Math.random() * 1e9));
+console.log(`SEED=${seed}`);
+
+/** Asks the referee whether a story fails, and whether it needs each of its steps. */
+function checkStory(task, source, result) {
+  const steps = result.steps.filter(step => step.kind !== 'refuse'), nodes = result.start.map(lot => lot.node);
+  assert.ok(fails(task, source, nodes, steps), toText(result));
+  for (const i of steps.keys()) assert.ok(!fails(task, source, nodes, steps.toSpliced(i, 1)), `step ${i + 1} can go: ${toText(result)}`);
+}
 
 for (const [name, task] of Object.entries(TASKS)) {
   for (const [what, source] of Object.entries(RIGHT[name])) {
     test(`${name} is right with ${what}`, () => {
       const result = attack(task, source);
       assert.equal(result.outcome, 'kept', JSON.stringify(result));
-      assert.deepEqual(result.searches.map(search => search.nodes), [2, 3]);
-      if (what.includes('answer')) assert.ok(result.searches.every(({ nodes, steps }) => steps >= 9 - nodes), JSON.stringify(result));
+      assert.deepEqual(result.searches.map(search => search.nodes), [2, 3, 3]);
+      for (let i = 0; i < 5; i++) assert.ok(!fails(task, source, ['larry', 'gary', 'harry'], inventStory(seed + i, 100)));
+      const depths = result.searches.map(search => search.steps);
+      if (what.includes('answer')) assert.ok([7, 6, 8].every((least, i) => depths[i] >= least), String(depths));
       assert.equal(result.searches[1].admitters.length === 1, what.includes('doorkeeper'));
       if (name !== 'list') return;
       assert.ok(result.sizes.small < 100);
@@ -26,9 +39,74 @@ for (const [name, task] of Object.entries(TASKS)) {
       assert.equal(result.outcome, 'broken', JSON.stringify(result));
       assert.equal(result.steps.length, length, toText(result));
       assert.ok(toText(result).includes(words), toText(result));
+      assert.equal(result.law, LAWS[what], result.proof);
+      checkStory(task, source, result);
+    });
+  }
+  for (const [what, [source, law, words]] of Object.entries(WRONG_LATER[name])) {
+    test(`${name} is wrong in a long story with ${what}`, () => {
+      const result = attack(task, source);
+      assert.equal(result.outcome, 'broken', JSON.stringify(result));
+      assert.ok(toText(result).includes(words), toText(result));
+      assert.equal(result.law, law, result.proof);
+      checkStory(task, source, result);
     });
   }
 }
+
+test('no number of tombstones is enough', () => {
+  const source = forgetful(TASKS.list.answer, 1 + seed % 25), result = attack(TASKS.list, source);
+  assert.equal(result.outcome, 'broken');
+  checkStory(TASKS.list, source, result);
+});
+
+test('a broken law comes with its proof', () => {
+  assert.equal(attack(TASKS.count, WRONG.count['the sum'][0]).proof,
+    'If `a` is larry’s state after step 1, then `a` reads `1`, but `merge(a, a)` reads `2`.');
+});
+
+test('neither the time nor messages to the console change a verdict', t => {
+  let now = 0;
+  for (const clock of [performance, Date]) t.mock.method(clock, 'now', () => now += 60_000);
+  const [log] = ['log', 'info'].map(method => t.mock.method(console, method, () => {}));
+  assert.equal(attack(TASKS.count, TASKS.count.answer.replace('return merged', 'console.log(merged); $&')).outcome, 'kept');
+  assert.equal(log.mock.callCount(), 100);
+});
+
+test('the verdict comes before the measurement, which cannot change it', () => {
+  let verdict;
+  const source = TASKS.list.answer.replace('const count', 'if (state.count > 300) throw 1; $&');
+  const result = attack(TASKS.list, source, undefined, early => verdict = early);
+  assert.equal(verdict.outcome, 'kept');
+  assert.deepEqual(result, verdict);
+});
+
+test('code may export its functions', () => {
+  const { first } = TASKS.list, all = 'start, enter, leave, merge, read', want = attack(TASKS.list, first);
+  for (const source of [
+    first.replaceAll('function', 'export function'),
+    first.replace(/function (\w+)(.*) \{/g, 'export const $1 = $2 => {'),
+    first.replaceAll('\n', ' ').replaceAll('function', 'export function'),
+    first.replace('function merge', 'export default function merge'),
+    `${first}export { ${all} };`,
+    `export {\n  ${all.replace('merge', 'join as merge')},\n}\n${first.replace('merge', 'join')}`,
+    `${first}export default { ${all} }`,
+    `export default {\n${first.replaceAll('function ', '').replace(/^\}/gm, '},')}};`,
+    `${first}module.exports = { ${all} };`,
+  ]) assert.deepEqual(attack(TASKS.list, source), want, source);
+  assert.equal(attack(TASKS.list, `export {\n  start,\n};\n${first.replace('return [];', 'oops();')}`).line, 5);
+});
+
+// WebKit reports each syntax error of eval in the line that calls eval.
+test('a syntax error has no line if the browser reports a wrong one', t => {
+  let listener;
+  globalThis.addEventListener = (_, f) => listener = f;
+  globalThis.reportError = () => listener({ lineno: 7, preventDefault() {} });
+  t.after(() => delete globalThis.addEventListener && delete globalThis.reportError);
+  const { sentence, line } = attack(TASKS.list, TASKS.list.first.replace('[];', '[;'));
+  assert.match(sentence, /^The code has a syntax error/);
+  assert.equal(line, undefined);
+});
 
 test('a story has a late message if only that breaks the code', () => {
   assert.deepEqual(toText(attack(TASKS.count, NEEDS_DELAY)).split('\n'), [

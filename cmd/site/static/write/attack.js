@@ -2,9 +2,11 @@
 import { Code, Mistake } from './code.js';
 import { Replicas } from './replicas.js';
 import { search } from './search.js';
+import { playStories } from './stories.js';
 import { tell } from './tell.js';
 
 const NODES = Object.freeze(['larry', 'gary', 'harry']);
+const SEARCHES = [{ nodes: NODES.slice(0, 2) }, { nodes: NODES }, { nodes: NODES, isNarrow: true }];
 const CARS = 1000; // that come and go before the state is measured
 
 /** Returns the size in bytes of a state that has heard of CARS entries and exits, which took turns at the nodes. */
@@ -19,14 +21,14 @@ function measure(task, code) {
 
 function judge(task, code) {
   const searches = [];
-  for (const nodes of [NODES.slice(0, 2), NODES]) {
-    const replicas = new Replicas(task, code, nodes), found = search(replicas);
+  for (const { nodes, isNarrow } of SEARCHES) {
+    const replicas = new Replicas(task, code, nodes), found = search(replicas, { isNarrow });
     code.checkPurity();
-    if (found.failure) return { outcome: 'broken', ...tell(replicas, found) };
-    searches.push({ nodes: nodes.length, ...found, admitters: [...replicas.admitters] });
+    if (found.failure) return { outcome: 'broken', ...tell(found) };
+    searches.push({ nodes: nodes.length, isNarrow, ...found, admitters: [...replicas.admitters] });
   }
-  const sizes = task.smallAnswer && { cars: CARS, yours: measure(task, code), small: measure(task, new Code(task.smallAnswer)) };
-  return { outcome: 'kept', searches, sizes };
+  const found = playStories(task, code, NODES);
+  return found ? { outcome: 'broken', ...tell(found) } : { outcome: 'kept', searches };
 }
 
 /**
@@ -34,12 +36,19 @@ function judge(task, code) {
  *   { outcome: 'kept', searches, sizes }
  *   { outcome: 'broken', ... } with the story of tell.js
  *   { outcome: 'error', sentence, line, call }
+ *
+ * The measurement of sizes can take long, and decides nothing. So onVerdict gets the result before it, without sizes.
  */
-export function attack(task, source, onCall) {
+export function attack(task, source, onCall, onVerdict) {
+  let verdict;
   try {
-    return judge(task, new Code(source, onCall));
+    const code = new Code(source, onCall);
+    verdict = judge(task, code);
+    if (verdict.outcome !== 'kept' || !task.smallAnswer) return verdict;
+    onVerdict?.(verdict);
+    return { ...verdict, sizes: { cars: CARS, yours: measure(task, code), small: measure(task, new Code(task.smallAnswer)) } };
   } catch (error) {
     if (!(error instanceof Mistake)) throw error;
-    return { outcome: 'error', sentence: error.message, line: error.line, call: error.call };
+    return verdict ?? { outcome: 'error', sentence: error.message, line: error.line, call: error.call };
   }
 }

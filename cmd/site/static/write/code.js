@@ -7,8 +7,8 @@ const PARAMETERS = {
   merge: ['mine', 'theirs'],
   read: ['state'],
 };
-const MAX_SIZE = 10_000; // of a result, in characters of JSON
-const TIME_LIMIT = 1500; // for all calls together, in milliseconds
+const MAX_SIZE = 1_000_000; // of a result, in characters of JSON; search.js has the rule for smaller ones
+const MAX_LOGS = 100; // a browser takes long for each line of its console
 const REPEATED_CALLS = 300;
 
 /** A Mistake keeps the search from judging the code. Its message is a sentence; line and call say where, if that is known. */
@@ -32,6 +32,16 @@ const SHADOWS = {
   Temporal: forbidAll('a clock'),
 };
 
+/** Returns a console that falls silent after MAX_LOGS calls. */
+function limitConsole() {
+  let calls = 0;
+  const limit = method => (...values) => {
+    if (++calls <= MAX_LOGS) console[method](...values);
+    else if (calls === MAX_LOGS + 1) console.info(`The attack shows only the first ${MAX_LOGS} messages of your code.`);
+  };
+  return new Proxy({}, { get: (_, method) => limit(method) });
+}
+
 export function freeze(value) {
   if (typeof value === 'object' && value) for (const part of Object.values(value)) freeze(part);
   return Object.freeze(value);
@@ -40,14 +50,24 @@ export function freeze(value) {
 export const formatCall = (name, values) => `${name}(${values.map(value => JSON.stringify(value)).join(', ')})`;
 
 /** Returns the line of the learner's code in which an error arose. */
-function findLine(error) {
-  let line = Number(/learner-code:(\d+)/.exec(error?.stack)?.[1]) || undefined;
-  if (line || !(error instanceof SyntaxError)) return line;
-  // A syntax error has no stack. Browsers tell its line when they report it.
+const findLine = error => Number(/learner-code:(\d+)/.exec(error?.stack)?.[1]) || undefined;
+
+/** A syntax error has no stack. Browsers tell its line when they report it. */
+function findReportedLine(error) {
+  let line;
   const note = event => { line = event.lineno; event.preventDefault(); };
   globalThis.addEventListener?.('error', note, { once: true });
   globalThis.reportError?.(error);
   return line;
+}
+
+/** Tries a syntax error in a known line. WebKit reports the line of the call of eval instead. */
+function reportsLines() {
+  try {
+    evaluate('\n'.repeat(999) + ')', {});
+  } catch (error) {
+    return findReportedLine(error) === 1000;
+  }
 }
 
 function explain(error, who) {
@@ -58,18 +78,34 @@ function explain(error, who) {
 }
 
 function explainSyntax(error, source) {
-  const lines = source.trimEnd().split('\n'), line = findLine(error);
+  const lines = source.trimEnd().split('\n'), line = findLine(error) ?? (reportsLines() ? findReportedLine(error) : undefined);
   if (line > lines.length) return new Mistake(`The code ends too early, in line ${lines.length}: close the open bracket or comment.`);
   const cause = /[‘’“”„]/.test(lines[line - 1]) ? 'it has typographic quotes; type straight ones' : error.message;
   return new Mistake(`${line ? `Line ${line}` : 'The code'} has a syntax error: ${cause}.`, { line });
 }
 
+// Unlike new Function, eval adds no lines above the code. Strict mode makes a write to a frozen argument throw.
+const evaluate = (script, names) =>
+  new Function(...Object.keys(names), `'use strict'; return eval(this)`).call(script, ...Object.values(names));
+
+/** Turns a module into a script with the same lines. It also returns the local names of `export { local as name }`. */
+function removeExports(source) {
+  const locals = {};
+  const remove = (_, before, list, defaults, declaration) => {
+    for (const [, local, name] of list?.matchAll(/([\w$]+)\s+as\s+(\w+)/g) ?? []) locals[name] = local;
+    return before + (list?.replace(/.+/g, '') ?? (defaults && !declaration ? ';module.exports =' : ''));
+  };
+  const statement = /((?:^|[;}]|\*\/)\s*)export\b(?:(\s*\{[^}]*\})|( +default\b)(?=( +function +\w)?)|(?=\s+[a-z]))/gm;
+  return { script: source.replace(statement, remove), locals };
+}
+
 function compile(source) {
-  const functions = Object.keys(PARAMETERS).map(name => `${name}: typeof ${name} === 'function' && ${name}`);
-  // Unlike new Function, eval adds no lines above the code. Strict mode makes a write to a frozen argument throw.
-  const evaluate = new Function(...Object.keys(SHADOWS), `'use strict'; return eval(this)`);
+  const { script, locals } = removeExports(source), module = { exports: {} };
+  const functions = Object.keys(PARAMETERS).map(name => [name, locals[name] ?? name]).map(([name, local]) =>
+    `${name}: typeof ${local} === 'function' ? ${local} : module.exports?.${name}?.bind?.(module.exports)`);
   try {
-    return evaluate.call(`${source}\n;({ ${functions} })\n//# sourceURL=learner-code`, ...Object.values(SHADOWS));
+    return evaluate(`${script}\n;({ ${functions} })\n//# sourceURL=learner-code`,
+      { ...SHADOWS, console: limitConsole(), module, exports: module.exports });
   } catch (error) {
     throw error instanceof SyntaxError ? explainSyntax(error, source) : explain(error, 'Your code');
   }
@@ -86,7 +122,7 @@ function findFlaw(value) {
     const inner = isArray ? part : Object.values(part);
     if ((count += inner.length) > MAX_SIZE) return 'too much';
     if (isArray && Object.keys(part).length > part.length) return 'an array with named properties';
-    parts.push(...inner);
+    for (const item of inner) parts.push(item);
   }
 }
 
@@ -95,8 +131,7 @@ function toJSON(name, result) {
   if (result === undefined) throw new Mistake(`\`${name}\` returns undefined: end it with \`return\` and a value.`);
   const flaw = findFlaw(result), json = flaw ? '' : JSON.stringify(result);
   if (flaw === 'too much' || json.length > MAX_SIZE) {
-    throw new Mistake(`The result of \`${name}\` contains itself, or has more than ${MAX_SIZE.toLocaleString('en')} characters: ` +
-      'keep less, and nothing twice.');
+    throw new Mistake(`The result of \`${name}\` contains itself, or has far more than 10,000 characters: keep less, and nothing twice.`);
   }
   if (!flaw) return json;
   throw new Mistake(`The result of \`${name}\` is not JSON, because it has ${flaw}: ` +
@@ -105,8 +140,6 @@ function toJSON(name, result) {
 
 export class Code {
   firstCalls = [];
-  began = performance.now();
-  spent = 0; // in calls
 
   /** onCall hears the name of a function before each call, because only another thread can end an endless loop. */
   constructor(source, onCall = () => {}) {
@@ -130,11 +163,6 @@ export class Code {
 
   /** Calls a function, and returns its result unchecked. */
   run(name, ...values) {
-    const before = performance.now();
-    // A slow computer slows the search as much as the calls. So only calls that also take most of the time are too slow.
-    if (this.spent > TIME_LIMIT && this.spent > (before - this.began) / 2) {
-      throw new Mistake('Your functions are too slow for the thousands of calls of an attack: let each do less, and log nothing.');
-    }
     this.onCall(name);
     try {
       return this.functions[name](...values);
@@ -143,8 +171,6 @@ export class Code {
       if (!changed) throw explain(error, `\`${name}\``);
       throw new Mistake(`\`${name}\` changes its argument \`${changed}\`${line ? ` in line ${line}` : ''}: ` +
         `change a copy instead, such as \`structuredClone(${changed})\`.`, { line });
-    } finally {
-      this.spent += performance.now() - before;
     }
   }
 

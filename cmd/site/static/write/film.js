@@ -2,19 +2,23 @@
 import { $, create } from '../story/dom.js';
 import { draw } from '../story/drawing.js';
 
-const COLOURS = { TAXI: 'yellow', BLUE: 'blue', PINK: 'pink' };
+const COLOURS = { TAXI: 'yellow', BLUE: 'blue', PINK: 'pink' }, PLATES = Object.keys(COLOURS);
 const WAITS_AT = .4; // the share of its cable at which the delayed message waits
+const LONG = 8; // steps; a longer story plays faster, but for its end
+const MAX_TEXT = 240; // characters of a state; the call below the film has more
 const prefersStills = matchMedia('(prefers-reduced-motion: reduce)');
 let timer; // for the next frame
 
+const cut = (text, most) => text.length > most ? `${text.slice(0, most / 2)} … ${text.slice(-most / 2)}` : text;
 const toCar = plate => ({ plate: plate.slice(0, 5), colour: COLOURS[plate] ?? 'white' });
 
 /** Returns the frames of a step, each { lots, messages, arrival, isDone, duration }. Step 0 is the start. */
 function toFrames({ start, steps }, number) {
   const { kind, node, plate, from, lots = start } = steps[number - 1] ?? {}, before = steps[number - 2]?.lots ?? start;
   // The delayed message waits on the cable to the node that it reaches first, as long as it will still arrive somewhere.
-  const sent = steps.findIndex(step => step.kind === 'send'), arrives = steps.slice(number).find(step => step.kind === 'arrive');
-  const waiting = arrives && sent < number ? [{ from: arrives.from, to: arrives.node, colour: 'pink', share: WAITS_AT }] : [];
+  const next = steps.slice(number).find(step => step.kind === 'arrive' || step.kind === 'send');
+  const isWaiting = next?.kind === 'arrive' && steps.slice(0, number).some(step => step.kind === 'send');
+  const waiting = isWaiting ? [{ from: next.from, to: next.node, colour: 'pink', share: WAITS_AT }] : [];
   const end = { lots, messages: waiting, isDone: true, duration: number ? 1300 : 500 };
   if (kind === 'refuse') return [{ ...end, arrival: () => ({ ...toCar(plate), isRefused: true }) }];
   if (kind === 'enter') return [{ lots: before, messages: waiting, arrival: at => at === node && toCar(plate), duration: 500 }, end];
@@ -34,7 +38,7 @@ function toPicture({ lots, messages, arrival }, step, blame, task) {
     lots: lots.map((lot, i) => ({
       name: lot.node,
       spaces: task.spaces,
-      cars: lot.plates.toSorted((a, b) => task.plates.indexOf(a) - task.plates.indexOf(b)).slice(0, task.spaces + 2).map(toCar),
+      cars: lot.plates.toSorted((a, b) => PLATES.indexOf(a) - PLATES.indexOf(b)).slice(0, task.spaces + 2).map(toCar),
       gates: [{ number: i + 1, isOpen: lot.node === step?.node && Boolean(step.plate) }],
       arrival: arrival?.(lot.node),
       note: toNote(lot),
@@ -73,13 +77,16 @@ export function showFilm(story, task) {
     showOnly($('#states'), frame.isDone ? number : number - 1);
     showOnly($('#calls'), number - 1);
     $('#steps').querySelectorAll('button').forEach((button, i) => { button.ariaCurrent = i + 1 === number ? 'step' : null; });
-    if (rest.length) timer = setTimeout(play, frame.duration, number, until, rest);
-    else if (number < until) timer = setTimeout(play, frame.duration, number + 1, until);
+    if (until === last) $('#steps').scrollTop = ($('#steps [aria-current]')?.offsetTop ?? 0) - $('#steps').clientHeight / 2;
+    const duration = frame.duration * (number < until - 3 ? Math.min(1, LONG / last) : 1);
+    if (rest.length) timer = setTimeout(play, duration, number, until, rest);
+    else if (number < until) timer = setTimeout(play, duration, number + 1, until);
   }
-  const toState = ({ node, state }, step) => create('pre', { className: node === step.node ? 'changed' : '' }, formatState(state));
+  const toState = ({ node, state }, step) =>
+    create('pre', { className: node === step.node ? 'changed' : '' }, cut(formatState(state), MAX_TEXT));
   $('#states').replaceChildren(...[{ lots: start }, ...steps].map(step => create('div', {}, ...step.lots.map(lot => toState(lot, step)))));
   $('#calls').replaceChildren(...steps.map(({ call }, i) =>
-    create('p', {}, call ? `Your code in step ${i + 1}:` : '', create('samp', {}, call ?? ''))));
+    create('p', {}, call ? `Your code in step ${i + 1}:` : '', create('samp', {}, cut(call ?? '', 3 * MAX_TEXT)))));
   $('#legend').textContent = task.counts
     ? 'Each lot shows the cars that the node has heard of, and its count. Below it is the node’s state.'
     : 'Each lot shows what read returns. Below it is the node’s state.';

@@ -1,10 +1,11 @@
 // The page. It shows the task that the address names, keeps the learner's code, and lets a worker attack it.
 import { $, create } from '../story/dom.js';
 import { openStorage } from '../storage.js';
-import { format, report } from './report.js';
+import { format, report, showSizes } from './report.js';
 import { TASKS } from './tasks.js';
 
-const PATIENCE = 1500; // with a silent worker, in milliseconds
+// The watchdog counts ticks, not time: a computer that is busy or asleep holds its ticks back along with the worker.
+const TICK = 100, PATIENCE = 40; // milliseconds, and ticks for one call
 
 const storage = openStorage(), editor = $('#code');
 let name, worker, watchdog;
@@ -28,10 +29,18 @@ function showTask() {
   finish();
 }
 
+function stopWorker() {
+  worker?.terminate();
+  clearInterval(watchdog);
+}
+
 /** Ends the attack that runs, if any, and shows a result or nothing. */
 function finish(result) {
-  worker?.terminate();
-  clearTimeout(watchdog);
+  stopWorker();
+  show(result);
+}
+
+function show(result) {
   $('#outcome').ariaBusy = false;
   report(name, result, editor.value);
   const { top } = $('#outcome').getBoundingClientRect();
@@ -41,15 +50,28 @@ function finish(result) {
 function attack() {
   finish();
   $('#outcome').ariaBusy = true;
-  $('#result').append(create('h2', {}, 'Attacking…'));
-  const fail = sentence => finish({ outcome: 'error', sentence });
+  const progress = create('p', { ariaHidden: true });
+  $('#result').append(create('h2', {}, 'Attacking…'), progress);
+  let isJudged = false, suspect, ticks;
+  const end = result => {
+    if (!isJudged) return finish(result);
+    stopWorker();
+    showSizes(result.sizes);
+  };
+  const fail = sentence => end({ outcome: 'error', sentence });
   worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
   worker.onerror = ({ message = 'a script is missing, or this browser is too old' }) => fail(`The attack cannot go on: ${message}.`);
-  worker.onmessage = ({ data: { result, running } }) => {
-    if (result) return finish(result);
-    clearTimeout(watchdog);
-    watchdog = setTimeout(fail, PATIENCE, `${running} does not end within ${PATIENCE / 1000} seconds: look for an endless loop.`);
+  worker.onmessage = ({ data: { result, verdict, running, calls } }) => {
+    if (result) return end(result);
+    if (verdict) show(verdict);
+    if (calls) progress.textContent = `${calls.toLocaleString('en')} calls of your functions`;
+    isJudged ||= Boolean(verdict);
+    [suspect, ticks] = [running, 0];
   };
+  watchdog = setInterval(() => {
+    if (!suspect || ++ticks < PATIENCE * (isJudged ? 10 : 1)) return; // the measurement passes far larger states
+    fail(`${suspect} does not end within ${PATIENCE * TICK / 1000} seconds: look for an endless loop.`);
+  }, TICK);
   worker.postMessage({ name, source: editor.value });
 }
 

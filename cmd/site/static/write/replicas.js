@@ -6,9 +6,12 @@ import { Mistake, formatCall, freeze } from './code.js';
 // They travel with each state, and say what read must return.
 const union = (a, b) => [...new Set([...a, ...b])].sort();
 export const plateOf = entry => entry.split(' ')[0];
-const nodeOf = entry => entry.split(' ')[1];
 export const unite = (a, b) => ({ entries: union(a.entries, b.entries), removed: union(a.removed, b.removed) });
-export const liveEntries = ({ entries, removed }) => entries.filter(entry => !removed.includes(entry));
+
+export function liveEntries({ entries, removed }) {
+  const gone = new Set(removed);
+  return entries.filter(entry => !gone.has(entry));
+}
 
 /** Returns the value of a key in a map, and makes it first if the map has none. */
 function remember(map, key, make) {
@@ -23,7 +26,9 @@ export class Replicas {
   admitters = new Set(); // the nodes that have ever let a car in
 
   constructor(task, code, nodes) {
-    Object.assign(this, { task, code, nodes: freeze(nodes) });
+    this.task = task;
+    this.code = code;
+    this.nodes = freeze(nodes);
   }
 
   start(node) {
@@ -40,7 +45,7 @@ export class Replicas {
           { call: formatCall('enter', [state, node, plate]) });
       }
       this.admitters.add(node);
-      const entry = `${plate} ${node} ${facts.entries.filter(other => nodeOf(other) === node).length + 1}`;
+      const entry = `${plate} ${node} ${facts.entries.filter(other => other.includes(` ${node} `)).length + 1}`;
       return this.find(node, json, unite(facts, { entries: [entry], removed: [] }));
     });
   }
@@ -74,7 +79,7 @@ export class Replicas {
       const state = freeze(JSON.parse(json)), inside = union(liveEntries(facts).map(plateOf), []);
       const got = this.read(state), right = this.task.counts ? facts.entries.length : inside;
       const isWrong = JSON.stringify(got) !== JSON.stringify(right);
-      return { id: this.all.size, node, state, facts, heard, inside, got, right, isWrong, next: new Map() };
+      return { id: this.all.size, node, state, size: json.length, facts, heard, inside, got, right, isWrong, next: new Map() };
     });
   }
 

@@ -1,7 +1,14 @@
 // Shows the result of an attack.
 import { $, create } from '../story/dom.js';
 import { showFilm, stopFilm } from './film.js';
+import { STORIES } from './stories.js';
 import { TASKS } from './tasks.js';
+
+const LAWS = {
+  idempotent: 'merging a state with itself must change nothing',
+  commutative: 'the order of two states must not matter',
+  associative: 'it must not matter which two of three states merge first',
+};
 
 /** Returns the nodes for a text in which backticks mark code. */
 export const format = text => text.split('`').map((part, i) => i % 2 ? create('code', {}, part) : part);
@@ -41,23 +48,33 @@ function reportSizes({ cars, yours, small }) {
   ];
 }
 
-function reportSuccess({ searches, sizes }, name) {
+/** Completes a success with the sizes, which come later, or not at all. */
+export function showSizes(sizes) {
+  $('#sizes').replaceChildren(...sizes ? reportSizes(sizes) : ['The attack could not measure the size of your state.']);
+}
+
+const describeSearch = ({ nodes, isNarrow, steps, situations }) => create('li', {}, `${nodes} nodes` +
+  `${isNarrow ? ', one car, no delay' : ''}: all stories of up to ${steps} steps, which end in ${number(situations)} different situations`);
+
+function reportSuccess({ searches }, name) {
+  const stories = STORIES.reduce((sum, { count }) => sum + count, 0);
   const task = TASKS[name], names = Object.keys(TASKS), next = names[names.indexOf(name) + 1];
   const [href, text] = next ? [`#${next}`, `Next task: ${TASKS[next].title}`] : ['lesson-10.html', 'Lesson 10 lets a majority decide'];
   return [
     create('h2', {}, 'Your code has survived'),
-    paragraph(`The attack has tried ${task.plates.length} cars, and one message that arrives late or several times:`),
-    create('ul', {}, ...searches.map(({ nodes, steps, situations }) =>
-      create('li', {}, `${nodes} nodes: all stories of up to ${steps} steps, which end in ${number(situations)} different situations`))),
+    paragraph('The attack has tried a few cars, and messages that arrive late or several times:'),
+    create('ul', {}, ...searches.map(describeSearch), create('li', {}, `${stories} random stories of ${STORIES[0].steps} steps or more`)),
     paragraph('That is no proof. More steps, cars or nodes could still break your code.'),
     task.hasLimit ? paragraph(describeCost(searches)) : [],
-    sizes ? reportSizes(sizes) : [],
+    task.smallAnswer ? create('div', { id: 'sizes' }, 'Measuring the size of your state…') : [],
     create('p', {}, create('a', { href }, text)),
   ];
 }
 
 function reportFailure(story, name) {
-  $('#ending').replaceChildren(...story.ending.map(text => paragraph(text)));
+  const { ending, law, proof } = story;
+  $('#ending').replaceChildren(...ending.map(text => paragraph(text)));
+  if (law) $('#ending').append(create('p', {}, create('b', {}, `Your merge is not ${law}:`), ...format(` ${LAWS[law]}. ${proof}`)));
   showFilm(story, TASKS[name]);
   return [create('h2', {}, `Broken in ${story.steps.length} ${story.steps.length === 1 ? 'step' : 'steps'}: ${story.title}`)];
 }

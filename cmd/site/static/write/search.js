@@ -1,43 +1,60 @@
 // A breadth-first search through all stories, so the first failure that it finds has a shortest story.
 //
-// A situation is { at, late, plates, step, before }: the replica of each node, the replica in a delayed message, how many
-// plates the story has used, and the step that has led here from the situation before.
+// A situation is { at, late, plates, length, step, before }: the replica of each node, the replica in a delayed message,
+// how many plates and steps the story has used, and the step that has led here from the situation before.
 import { liveEntries, unite } from './replicas.js';
 
 // Counts end the search, not a time, so that all computers give the same answer.
 const ENOUGH_SITUATIONS = 15_000; // after these, it adds no further step, which would multiply them by three to seven
 const MAX_REPLICAS = 6_000, MAX_CHARACTERS = 3_000_000; // these end it at once, if the code has many or large states
 
-/** Returns the situations that one step leads to. Their order decides between equally short stories. */
-function follow(replicas, before) {
-  const { at, late, plates } = before, situations = [];
-  const add = (step, replica, used = 0) => situations.push({
-    at: at.map(old => old.node === replica.node ? replica : old),
-    late: step.kind === 'send' ? replica : late,
-    plates: Math.max(plates, used),
-    step,
-    before,
-  });
-  for (const mine of at) {
-    const { node } = mine;
-    // Any unused plate would give the same story, so try only one.
-    for (let i = Math.min(plates, replicas.task.plates.length - 1); i >= 0; i--) {
-      const plate = replicas.task.plates[i], kind = mine.inside.includes(plate) ? 'leave' : 'enter';
-      const after = replicas[kind](mine, plate);
-      if (after) add({ kind, node, plate }, after, i + 1);
-    }
-    for (const theirs of at) if (theirs !== mine) add({ kind: 'merge', node, theirs }, replicas.merge(mine, theirs));
-    if (!late) add({ kind: 'send', node }, mine);
-    // The delayed message remains, so it can arrive again.
-    else if (late.node !== node) add({ kind: 'arrive', node, theirs: late }, replicas.merge(mine, late));
+/** Returns the characters of JSON that a state may have after some steps. A log fits easily, but no state that keeps doubling. */
+const maxSize = steps => 10_000 + 1_000 * steps;
+
+export const begin = replicas => ({ at: replicas.nodes.map(node => replicas.start(node)), plates: 0, length: 0 });
+
+/** Returns the situation after a step, if the step is possible. The kind 'gate' stands for 'enter' or 'leave', whichever is. */
+export function take(replicas, before, step) {
+  const { node, plate, from } = step, { at, late } = before, mine = at.find(replica => replica.node === node);
+  if (!mine) return;
+  let { kind } = step, after = mine, theirs;
+  if (plate) {
+    const possible = mine.inside.includes(plate) ? 'leave' : 'enter';
+    if (kind === 'gate') kind = possible;
+    after = kind === possible && replicas[kind](mine, plate);
+  } else if (kind !== 'send') {
+    theirs = kind === 'arrive' ? late : at.find(replica => replica.node === from); // a delayed message can arrive again
+    after = theirs && theirs.node !== node && replicas.merge(mine, theirs);
   }
-  return situations;
+  return after && {
+    at: at.map(old => old === mine ? after : old),
+    late: kind === 'send' ? mine : late,
+    plates: Math.max(before.plates, replicas.task.plates.indexOf(plate) + 1),
+    length: before.length + 1,
+    step: { kind, node, plate, from, theirs },
+    before,
+  };
+}
+
+/** Returns the situations that one step leads to. Their order decides between equally short stories. */
+function follow(replicas, before, isNarrow) {
+  const { nodes, task } = replicas, situations = [];
+  // Any unused plate would give the same story, so try only one.
+  const plates = task.plates.slice(0, isNarrow ? 1 : before.plates + 1).reverse();
+  for (const node of nodes) {
+    for (const plate of plates) situations.push(take(replicas, before, { kind: 'gate', node, plate }));
+    for (const from of nodes) situations.push(take(replicas, before, { kind: 'merge', node, from }));
+    if (!isNarrow) situations.push(take(replicas, before, { kind: before.late ? 'arrive' : 'send', node }));
+  }
+  return situations.filter(Boolean);
 }
 
 /** Returns which rule a situation breaks, if any. */
-function check(replicas, { at, step }) {
+export function check(replicas, { at, step, length }) {
   const { hasLimit, spaces, plates } = replicas.task, wrong = at.find(replica => replica.isWrong);
   if (wrong) return { rule: 'read', wrong };
+  const large = at.find(({ size }) => size > maxSize(length));
+  if (large) return { rule: 'size', large, limit: maxSize(length) };
   if (!hasLimit) return;
   if (step?.kind === 'enter') {
     const entries = liveEntries(at.map(replica => replica.facts).reduce(unite));
@@ -51,9 +68,12 @@ function check(replicas, { at, step }) {
   if (plate) return { rule: 'progress', plate };
 }
 
-/** Returns { situation, failure }, or { steps, situations } with their numbers if no story of that many steps fails. */
-export function search(replicas) {
-  const first = { at: replicas.nodes.map(node => replicas.start(node)), plates: 0 }, seen = new Set();
+/**
+ * Returns { replicas, situation, failure }, or { steps, situations } with their numbers if no story of that many steps fails.
+ * A narrow search has one car and no delayed message, and so gets further.
+ */
+export function search(replicas, { isNarrow }) {
+  const first = begin(replicas), seen = new Set();
   const level = [];
   const visit = situation => {
     const key = String.fromCharCode(situation.late?.id ?? -1, ...situation.at.map(replica => replica.id)); // each ID fits 16 bits
@@ -61,14 +81,14 @@ export function search(replicas) {
     seen.add(key);
     level.push(situation);
     const failure = check(replicas, situation);
-    return failure && { situation, failure };
+    return failure && { replicas, situation, failure };
   };
   let found = visit(first), steps = 0;
   for (; !found && level.length && seen.size < ENOUGH_SITUATIONS; steps++) {
     const situations = seen.size;
     for (const situation of level.splice(0)) {
       if (replicas.all.size > MAX_REPLICAS || replicas.characters > MAX_CHARACTERS) return { steps, situations };
-      for (const next of follow(replicas, situation)) found ||= visit(next);
+      for (const next of follow(replicas, situation, isNarrow)) found ||= visit(next);
       if (found) break;
     }
   }

@@ -1,6 +1,9 @@
 // Tells a failure as a story. Backticks in its sentences mark code.
 import { Mistake, formatCall } from './code.js';
+import { findBrokenLaw } from './laws.js';
 import { liveEntries, plateOf } from './replicas.js';
+
+const MAX_NAMED = 4; // steps in one phrase
 
 const list = words => new Intl.ListFormat('en').format(words.map(String));
 const quote = value => `\`${JSON.stringify(value)}\``;
@@ -16,17 +19,23 @@ function tellStep(situation, situations) {
   if (kind === 'enter') return { ...step, sentence: `${plate} comes in at ${node}.`, call: returns('enter', node, plate) };
   if (kind === 'leave') return { ...step, sentence: `${plate} leaves at ${node}.`, call: returns('leave', node, plate) };
   if (kind === 'send') return { ...step, sentence: `${node} sends its state, but the message is delayed.` };
-  const isRepeated = situations.slice(1, situations.indexOf(situation)).some(({ step }) => step.node === node && step.theirs === theirs);
+  const earlier = situations.slice(1, situation.length).map(({ step }) => step);
+  const isRepeated = earlier.some(step => step.node === node && step.theirs === theirs);
   const sentence = kind === 'merge'
     ? `${node} merges the state of ${from}${isRepeated ? ' again' : ''}.`
-    : `The message of step ${situations.findIndex(other => other.late)} reaches ${node}${isRepeated ? ' again' : ' late'}.`;
+    : `The message of step ${earlier.findLastIndex(step => step.kind === 'send') + 1} reaches ${node}${isRepeated ? ' again' : ' late'}.`;
   return { ...step, sentence, call: returns('merge', theirs.state) };
 }
 
-/** Names the steps that have made some entries, such as "the entries of steps 1 and 3". */
+/** Names some steps of one kind, such as "the entries of steps 1 and 3". */
+function nameSteps(one, many, steps) {
+  if (steps.length > MAX_NAMED) return `the ${steps.length} ${many} from step ${steps[0]} to step ${steps.at(-1)}`;
+  return `the ${steps.length > 1 ? `${many} of steps` : `${one} of step`} ${list(steps)}`;
+}
+
 function nameEntries(entries, situations) {
   const steps = entries.map(entry => situations.findIndex(({ at }) => at.some(({ facts }) => facts.entries.includes(entry))));
-  return `the ${steps.length > 1 ? 'entries of steps' : 'entry of step'} ${list(steps.sort((a, b) => a - b))}`;
+  return nameSteps('entry', 'entries', steps.sort((a, b) => a - b));
 }
 
 const hasLost = ({ got, right }) => Array.isArray(got) ? right.some(plate => !got.includes(plate)) : got < right;
@@ -55,14 +64,14 @@ function explainCount(wrong, situations) {
   };
 }
 
-// A shortest story has no needless step, so the wrong node has heard of each exit in it.
+// A story has no needless step, so the wrong node has heard of each exit in it.
 function explainList(wrong, situations) {
   const { node, got, right, facts } = wrong, isLost = hasLost(wrong);
   const plate = isLost ? right.find(plate => !got.includes(plate)) : got.find(plate => !right.includes(plate));
   const entries = (isLost ? liveEntries(facts) : facts.entries).filter(entry => plateOf(entry) === plate);
   if (!entries.length) return { title: `${node} lists an unknown car`, reason: `${node} has heard of no entry of ${quote(plate)}` };
   const exits = situations.flatMap(({ step }, i) => step?.kind === 'leave' && step.plate === plate ? i : []);
-  const exit = `the ${exits.length > 1 ? 'exits of steps' : 'exit of step'} ${list(exits)}`, entry = nameEntries(entries, situations);
+  const exit = nameSteps('exit', 'exits', exits), entry = nameEntries(entries, situations);
   if (!isLost) return { title: `${node} lists a car that has left`, reason: `${exit} removed ${entry}`, note: `${plate} has left` };
   const rule = exits.length ? `. An exit removes only the entries that its node has seen, so ${exit} did not` : '';
   return { title: `${node} has lost ${plate}`, reason: `nothing has removed ${entry}${rule}`, note: `lacks ${plate}` };
@@ -103,11 +112,34 @@ function tellRefusal({ plate }, replicas, situations) {
   };
 }
 
-/** Returns { title, start, steps, ending, blame }: start has the first lots, and each step has the lots after it. */
-export function tell(replicas, { situation, failure }) {
+function tellGrowth({ large: { node, size }, limit }) {
+  const [has, allowed] = [size, limit].map(n => n.toLocaleString('en'));
+  return {
+    title: `the state of ${node} grows too fast`,
+    ending: [`\`read\` is still right, but the state has ${has} characters, where the attack allows ${allowed}. Soon no message ` +
+      'could carry it. Keep nothing twice.'],
+    blame: { node, note: 'too large' },
+  };
+}
+
+/** Returns the different states of a story, each with the name of its first appearance. */
+function nameStates(situations) {
+  const names = new Map();
+  for (const { at, length } of situations) {
+    for (const { node, state } of at) {
+      const json = JSON.stringify(state);
+      if (!names.has(json)) names.set(json, `${node}’s ${length ? `state after step ${length}` : 'first state'}`);
+    }
+  }
+  return [...names].map(([json, name]) => ({ json, name }));
+}
+
+/** Returns { title, start, steps, ending, blame, law, proof }: start has the first lots, and each step has the lots after it. */
+export function tell({ replicas, situation, failure }) {
   const situations = [situation];
   while (situations[0].before) situations.unshift(situations[0].before);
-  const tellEnd = { read: tellWrongRead, limit: tellOverfull, progress: tellRefusal }[failure.rule];
+  const tellEnd = { read: tellWrongRead, size: tellGrowth, limit: tellOverfull, progress: tellRefusal }[failure.rule];
   const { lastStep = [], ...end } = tellEnd(failure, replicas, situations);
-  return { ...end, start: toLots(situations[0]), steps: situations.slice(1).map(next => tellStep(next, situations)).concat(lastStep) };
+  const steps = situations.slice(1).map(next => tellStep(next, situations)).concat(lastStep);
+  return { ...end, ...findBrokenLaw(replicas, nameStates(situations)), start: toLots(situations[0]), steps };
 }

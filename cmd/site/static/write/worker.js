@@ -7,11 +7,11 @@ const NAMED_CALLS = 500; // most endless loops begin in one of the first calls; 
 onmessage = ({ data: { name, source } }) => {
   let calls = 0, lastSign = 0;
   postMessage({ running: 'The code outside of your functions' });
-  const result = attack(TASKS[name], source, called => {
+  const onCall = called => {
     if (++calls <= NAMED_CALLS) return postMessage({ running: `\`${called}\`` });
     if (performance.now() - lastSign < 50) return;
     lastSign = performance.now();
-    postMessage({ running: 'One of your functions' });
-  });
-  postMessage({ result });
+    postMessage({ running: 'One of your functions', calls });
+  };
+  postMessage({ result: attack(TASKS[name], source, onCall, verdict => postMessage({ verdict })) });
 };
