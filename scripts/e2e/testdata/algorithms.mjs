@@ -149,6 +149,21 @@ export const WRONG_LATER = {
     'a Set of objects': [code({ ...log, union, merge: (mine, theirs) => ({ ...mine, changes: union(mine.changes, theirs.changes) }) }),
       'idempotent', 'grows too fast'],
     'the latest 5 tombstones': [forgetful(list.answer, 5), 'associative', 'lists a car that has left'],
+    'a vector clock without separators as an ID': [code({
+      start: (node, nodes) => ({ clock: Object.fromEntries(nodes.map(n => [n, 0])), log: {} }),
+      add: (state, node, change) => {
+        const clock = { ...state.clock, [node]: state.clock[node] + 1 };
+        return { clock, log: { ...state.log, [Object.values(clock).join('')]: change } };
+      },
+      enter: '(state, node, plate) => add(state, node, { plate })',
+      leave: '(state, node, plate) => add(state, node, { removes: Object.keys(state.log).filter(id => state.log[id].plate === plate) })',
+      merge: (a, b) => ({
+        clock: Object.fromEntries(Object.keys(a.clock).map(n => [n, Math.max(a.clock[n], b.clock[n])])),
+        log: { ...a.log, ...b.log },
+      }),
+      read: ({ log }) => Object.keys(log).filter(id => log[id].plate && !Object.values(log).some(c => c.removes?.includes(id)))
+        .map(id => log[id].plate),
+    }), 'commutative', 'has lost'],
     'IDs within the text of others': [change(list.answer, 'removed.includes(id)', 'removed.join().includes(id)'), undefined, 'has lost'],
     'all entries of a car stay if both list it': [change(list.smallAnswer, 'o.node === e.node && o.seq === e.seq', 'o.plate === e.plate'),
       'associative', 'lists a car that has left'],

@@ -6,7 +6,7 @@ import { Mistake, freeze } from './code.js';
 
 /** @typedef {{ json: string, name: string }} State */
 
-const MAX_STATES = 9; // associativity takes each three of them
+const MAX_IN_PAIRS = 30, MAX_IN_TRIPLES = 9; // the latest states that commutativity and associativity combine
 const DOUBLINGS = 6;
 
 /**
@@ -46,8 +46,9 @@ export function findBrokenLaw(replicas, states) {
     return y - x >= 2 ** (DOUBLINGS - 2) && z - y > 1.9 * (y - x) &&
       `repeating \`a = merge(a, a)\` makes it grow from ${sizes[0]} characters to ${sizes.slice(1).join(', then ')}`;
   };
-  const last = states.slice(-MAX_STATES), singles = states.map(a => [a]);
-  const pairs = last.flatMap(a => last.map(b => [a, b])), triples = pairs.flatMap(pair => last.map(c => [...pair, c]));
+  const pairsOf = (/** @type {State[]} */ some) => some.flatMap(a => some.map(b => [a, b]));
+  const singles = states.map(a => [a]), last = states.slice(-MAX_IN_TRIPLES), pairs = pairsOf(states.slice(-MAX_IN_PAIRS));
+  const triples = pairsOf(last).flatMap(pair => last.map(c => [...pair, c]));
   const laws = Object.entries({
     idempotent: () => findProof(singles, a => differ('a', a, 'merge(a, a)', merge(a, a)) || doubles(a)),
     commutative: () => findProof(pairs, (a, b) => differ('merge(a, b)', merge(a, b), 'merge(b, a)', merge(b, a))),

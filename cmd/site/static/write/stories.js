@@ -91,7 +91,7 @@ function shrink(found) {
 }
 
 /**
- * Yields the nodes and steps of each story, and its length for large states. Two are written out, because chance rarely finds them.
+ * Yields the nodes and steps of each story, and its length for large states. Three are written out, because chance rarely finds them.
  * @param {readonly string[]} all the names of three nodes
  * @returns {Generator<[readonly string[], Step[], number]>}
  */
@@ -99,6 +99,8 @@ function* listStories(all) {
   const [a, b, c] = all, pair = [a, b], car = { kind: 'gate', node: a, plate: PLATES[0] };
   const merge = (/** @type {string} */ node, /** @type {string} */ from) => ({ kind: 'merge', node, from });
   yield [pair, [car, car, ...Array(15).fill([merge(b, a), merge(a, b)]).flat()], Infinity]; // a state that doubles
+  const other = { kind: 'gate', node: b, plate: PLATES[1] }, apart = [...Array(10).fill(car), ...Array(10).fill(other)];
+  yield [pair, [car, other, merge(a, b), merge(b, a), ...apart, merge(a, b), merge(b, a)], Infinity]; // the clocks 11, 1 and 1, 11
   let seed = 0;
   for (const { count, steps, most } of STORIES) {
     for (let i = 0; i < count; i++) {
