@@ -10,6 +10,7 @@ import (
 	"parking/lot"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
+	"parking/node/lab/inspect"
 	"parking/node/lab/watch"
 	"parking/node/member"
 )
@@ -51,7 +52,7 @@ func (n *Node) newTracer() *watch.Tracer {
 		Members: n.View.All,
 		Running: n.Controller.Running,
 		Page:    n.Page,
-		Relay:   n.inspector.Relay,
+		Relay:   inspect.Relays(n.inspector),
 	}
 	if n.raftLedger != nil {
 		t.Group = n.raftLedger.Group

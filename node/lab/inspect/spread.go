@@ -84,8 +84,11 @@ func (i *Inspector) Spread(ctx context.Context, p lot.Plate) (latest TracedChang
 	return latest, all, nil
 }
 
-// Relay returns the node that Spread names as the sender of a change to this replica, or "".
-func (i *Inspector) Relay(dot crdt.Dot) string { return i.route(dot).From }
+// Relays returns a function that names the sender of a change to the replica of i, as Spread does. It is no method,
+// because a node embeds its Inspector, and programs do not need it.
+func Relays(i *Inspector) func(crdt.Dot) string {
+	return func(dot crdt.Dot) string { return i.route(dot).From }
+}
 
 // route returns the route of a change to this replica.
 func (i *Inspector) route(dot crdt.Dot) (route Route) {
