@@ -67,7 +67,8 @@ func (c *carrier) CarryPacket(from, to string, packet []byte, deliver func()) {
 // reportStopped reports a packet that a fault has kept from the network. It gets no ID, because the user cannot act on it.
 func (c *carrier) reportStopped(from, toAddress string, packet []byte) {
 	if to := c.nodes.find(toAddress); to != nil {
-		c.report(&message{Kind: "message", From: from, To: to.node.Name(), contents: readPacket(c.nodes.keys, packet, to.node.Replica)}, "stopped")
+		contents := readPacket(c.nodes.keys, packet, to.node.Replica)
+		c.report(&message{Kind: "message", From: from, To: to.node.Name(), contents: contents}, "stopped")
 	}
 }
 

@@ -88,7 +88,8 @@ function table(answer, heading) {
 function checkSpread(l) {
   const change = l.history.subject.latest(Infinity);
   if (!change) return 0;
-  const rows = table(l.ask(l.names[0], `spread "${change.plate}"`), 'NODE'), arrows = l.history.arrows.filter(a => a.dots.includes(change.dot));
+  const rows = table(l.ask(l.names[0], `spread "${change.plate}"`), 'NODE');
+  const arrows = l.history.arrows.filter(a => a.dots.includes(change.dot));
   for (const { NODE, WAY, FROM, MESSAGES } of rows) {
     const pushes = arrows.filter(arrow => arrow.to === NODE && !arrow.asked), [[copies]] = find(l.card(NODE), 'copies');
     assert.deepEqual([parseInt(copies), pushes.length], [Number(MESSAGES), Number(MESSAGES)], `the copies of ${change.plate} at ${NODE}`);

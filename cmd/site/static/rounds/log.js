@@ -53,6 +53,7 @@ export class Acknowledgements extends Rounds {
     const { from, to, index } = m, before = this.acknowledged.get(from) ?? 0;
     const entry = tail.findLast(e => before < e.index && e.index <= index && e.wants[0]?.plate);
     this.acknowledged.set(from, index);
-    if (entry && !entry.committed) this.draw(m, `stored ${entry.index}`, [`${from} told ${to} that it has stored entry ${entry.index}.`], 'soft');
+    if (!entry || entry.committed) return;
+    this.draw(m, `stored ${entry.index}`, [`${from} told ${to} that it has stored entry ${entry.index}.`], 'soft');
   }
 }

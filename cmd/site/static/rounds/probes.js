@@ -68,7 +68,8 @@ export class Probes extends Rounds {
     const { type, from, to, node, isLost } = m;
     if (isLost || !this.drawn.has('failure')) return;
     if (type === 'suspect' && from !== node && this.isFirst(type, to === node ? node : 'another')) {
-      const text = [`${from} told ${to} that ${to === node ? 'it' : node} is suspected.`, `Unless ${node} refutes this soon, it counts as failed.`];
+      const who = to === node ? 'it' : node;
+      const text = [`${from} told ${to} that ${who} is suspected.`, `Unless ${node} refutes this soon, it counts as failed.`];
       this.drawn.add(type);
       this.announce(m, 'suspicion', text, 'bad');
     } else if (type === 'alive' && from === node && this.drawn.has(`suspect,${node}`) && this.isFirst(type)) {

@@ -32,7 +32,8 @@ export class Digests extends Rounds {
     super.hear(event);
     const { kind, lane, node, from, at, made = [] } = event;
     if (kind !== 'merge') return;
-    const [question, digest, ...pulls] = this.rounds.get(pair(node, from)) ?? [], changes = pulls.findLast(m => m.isAnswer && m.to === node);
+    const [question, digest, ...pulls] = this.rounds.get(pair(node, from)) ?? [];
+    const changes = pulls.findLast(m => m.isAnswer && m.to === node);
     const isNews = lane === 'pull' && made.some((/** @type {Part} */ change) => change.plate);
     this.mergedAt = at;
     if (!isNews || !changes) return;

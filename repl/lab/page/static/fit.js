@@ -44,7 +44,8 @@ export class Fit {
 
   choose(slides, part) {
     const { history, area } = this.page, width = area.right - area.left, extent = findExtent(history, slides, part);
-    if (!extent.part && (history.subject.name || history.hidden.has('members'))) return width / CALM; // how the nodes have joined is not the subject
+    const isLesson = history.subject.name || history.hidden.has('members');
+    if (!extent.part && isLesson) return width / CALM; // how the nodes have joined is not the subject
     const exact = width * (1 - MARGIN) / (extent.length + IDLE);
     return Math.max(LEAST, Math.min(MOST, STEP ** Math.floor(Math.log(exact) / Math.log(STEP))));
   }

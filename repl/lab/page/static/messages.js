@@ -28,13 +28,17 @@ export function drawCuts({ pen, view, labels, targets }, cuts) {
     pen.c.globalAlpha = 1;
     if (bottom - top < 18) continue;
     const y = (top + bottom) / 2 + 1, style = { size: 17, weight: 650, colour: theme.bad };
-    const text = describeCut(directions), fits = pen.textWidth(text, 17, 650) < view.width - view.lotLeft;
+    const text = describeCut(directions, fault.cut.size === 2 && view.rows.length > 2);
+    const fits = pen.textWidth(text, 17, 650) < view.width - view.lotLeft;
     if (isNow && !view.small && fits) labelCut(pen, text, (view.lotLeft + view.width) / 2, top, bottom, style);
     else labels.addInBand('cut', pen.textWidth('cut', 17, 650), start, [view.left + FADE, Math.min(view.right, right)], y, style);
   }
 }
 
-const describeCut = ([[from, to], other]) => other ? 'the network is cut here' : `${from} cannot reach ${to}`;
+function describeCut([[from, to], other], isOneLink) {
+  if (!other) return `${from} cannot reach ${to}`;
+  return isOneLink ? `cut: only ${from} ↔ ${to}` : 'the network is cut here';
+}
 
 /** Labels a cut that still lasts. The label stands on the right, between the lots, where there are no arrows. */
 function labelCut(pen, text, x, top, bottom, style) {
@@ -89,7 +93,8 @@ function drawArrow(diagram, arrow, from, to, cuts, width) {
   c.setLineDash([]);
   if (arrow.isLost) pen.cross(tipX, tipY, 6, 3.5);
   else pen.arrowHead(tipX, tipY, ux, uy, head, colour);
-  return label && !arrow.isMinor && view.density !== 'slim' && (() => labelArrow(diagram, arrow, label, [[x1, bendX, x2], [y1, bendY, y2]], colour));
+  const isLabelled = label && !arrow.isMinor && view.density !== 'slim';
+  return isLabelled && (() => labelArrow(diagram, arrow, label, [[x1, bendX, x2], [y1, bendY, y2]], colour));
 }
 
 /**
@@ -100,7 +105,8 @@ function drawArrow(diagram, arrow, from, to, cuts, width) {
 function labelArrow({ pen, view, rows, history }, arrow, text, curve, colour) {
   const { c } = pen, from = rows.get(arrow.from), to = rows.get(arrow.to), steps = Math.abs(from.index - to.index);
   const short = history.arrows.filter(a => Math.abs(rows.get(a.from)?.index - rows.get(a.to)?.index) === 1);
-  const crowd = (node, x) => short.filter(a => a.from === node && Math.abs(a.start - x) < 3 || a.to === node && Math.abs(a.x - x) < 3).length;
+  const ends = short.flatMap(a => [[a.from, a.start], [a.to, a.x]]);
+  const crowd = (node, x) => ends.filter(([name, position]) => name === node && Math.abs(position - x) < 3).length;
   const share = (crowd(arrow.from, arrow.start) < crowd(arrow.to, arrow.x) ? .5 : steps - .5) / steps;
   const [x, y] = curve.map(([p, q, r]) => (1 - share) ** 2 * p + 2 * share * (1 - share) * q + share ** 2 * r);
   const [dx, dy] = curve.map(([p, q, r]) => 2 * (1 - share) * (q - p) + 2 * share * (r - q));

@@ -190,7 +190,8 @@ export class Sentences {
     const taken = name => known.filter(report => report.node === name).flatMap(report => report.gates).sort((a, b) => a - b);
     const moves = nodes.map(name => `${name} takes ${gateList(taken(name))}`).join(', ');
     if (!end) return [`${moves}.`, this.explainTakeover(nodes.at(-1), why, position)];
-    const later = this.time(known.at(-1).x) - this.time(end.x ?? Infinity) >= .05 ? `, ${this.lasted(end.x, known.at(-1).x)} later` : ''; // in a tab, no time passes
+    const passed = this.time(known.at(-1).x) - this.time(end.x ?? Infinity);
+    const later = passed >= .05 ? `, ${duration(passed)} later` : ''; // in a tab, no time passes
     return [`${end.text} Its gates move to ${nodeNames(nodes)}.`, `${moves}${later}.`];
   }
 

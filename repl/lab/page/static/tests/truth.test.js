@@ -37,7 +37,8 @@ test('a kept verdict above a lot that is too full gives the reason', () => {
     c.add({ kind: 'verdict', outcome: 'kept', checks });
     if (isLater) c.enter('larry', 'B'); // the verdict is more important, and stays for a while
     const { what, more } = c.history.headlines.at(c.history.scale.position(c.at), true);
-    equal([what, more], ['Verdict: every promise was kept.', '2 vehicles in 1 space? The ledger crdt does not promise this limit.'], 'the headline');
+    equal(what, 'Verdict: every promise was kept.', 'the headline');
+    equal(more, '2 vehicles in 1 space? The ledger crdt does not promise this limit.', 'its reason');
   }
 });
 
