@@ -29,8 +29,20 @@ func (f Frame) Encode() []byte {
 // IsSnapshot reports whether the message has a copy of the whole state, which can be large.
 func (f Frame) IsSnapshot() bool { return f.message.GetType() == raftpb.MsgSnap }
 
-// Message returns the message of go.etcd.io/raft. The caller must not change it.
-func (f Frame) Message() *raftpb.Message { return f.message }
+// A Summary has the fields of a message that a picture needs, with their names in go.etcd.io/raft.
+type Summary struct {
+	Type    string // such as "MsgVote"
+	LogTerm uint64
+	Index   uint64
+	Entries int // only their number
+	Reject  bool
+}
+
+// Summary describes the message.
+func (f Frame) Summary() Summary {
+	m := f.message
+	return Summary{m.GetType().String(), m.GetLogTerm(), m.GetIndex(), len(m.GetEntries()), m.GetReject()}
+}
 
 // Decode reads a message that Encode has returned.
 func (f *Frame) Decode(b []byte) error {

@@ -37,12 +37,9 @@ type part struct {
 	SeqNo uint32 `json:"seq,omitempty"`  // of SWIM: joins a probe, the request to repeat it, and their answers
 	Node  string `json:"node,omitempty"` // of SWIM: the member that the message is about
 
-	// These are the fields of raftpb.Message, but Entries only counts.
-	Term    uint64 `json:"term,omitempty"`
+	// These are fields of raft.Summary.
 	LogTerm uint64 `json:"logTerm,omitempty"`
 	Index   uint64 `json:"index,omitempty"`
-	Entries int    `json:"entries,omitempty"`
-	Commit  uint64 `json:"commit,omitempty"`
 	Reject  bool   `json:"reject,omitempty"`
 }
 

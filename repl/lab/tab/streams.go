@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 
-	"go.etcd.io/raft/v3/raftpb"
 	"golang.org/x/crypto/chacha20poly1305"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/protobuf/proto"
@@ -180,31 +179,22 @@ func readLane(side *decrypter) (c contents) {
 		for _, encoded := range m.GetGroup().GetFrames() {
 			var f raft.Frame
 			_ = f.Decode(encoded.GetMessage()) // a part of a large snapshot gets no description
-			c = c.or(describeRaft(f.Message()))
+			c = c.or(describeRaft(f.Summary()))
 		}
 	}
 	return c
 }
 
-func describeRaft(m *raftpb.Message) contents {
-	p := part{
-		Type:    m.GetType().String(),
-		Term:    m.GetTerm(),
-		LogTerm: m.GetLogTerm(),
-		Index:   m.GetIndex(),
-		Entries: len(m.GetEntries()),
-		Commit:  m.GetCommit(),
-		Reject:  m.GetReject(),
-	}
-	c := raftMessages[p.Type]
+func describeRaft(m raft.Summary) contents {
+	c := raftMessages[m.Type]
 	switch {
-	case p.Reject:
+	case m.Reject:
 		c = contents{What: "a refusal"}
-	case p.Type == "MsgApp" && p.Entries == 0:
+	case m.Type == "MsgApp" && m.Entries == 0:
 		c = contents{What: "news of what is committed"}
 	}
 	if !c.IsRoutine {
-		c.Parts = []part{p}
+		c.Parts = []part{{Type: m.Type, LogTerm: m.LogTerm, Index: m.Index, Reject: m.Reject}}
 	}
 	return c
 }
