@@ -3,6 +3,7 @@ import { FADE } from './pen.js';
 import { firstFrom } from './timescale.js';
 
 const MOST_ARROWS = 600; // if there are more, the diagram leaves out those that stand close to another one
+const MOST_LABELS = 60; // on arrows; more would cover each other
 
 /** Returns where to draw each cut of the network: between two neighbouring rows that it separates. */
 export function findCuts(diagram) {
@@ -62,7 +63,7 @@ export function drawArrows(diagram, cuts) {
     if (drawLabel && strength === 1) labelled.push(drawLabel);
     c.globalAlpha = 1;
   }
-  for (const drawLabel of labelled) drawLabel();
+  if (labelled.length <= MOST_LABELS) for (const drawLabel of labelled) drawLabel();
 }
 
 /** Draws an arrow. If it has a label, returns the function that draws the label, which must lie above all arrows. */
