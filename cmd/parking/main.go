@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -102,10 +103,24 @@ func rootCommand(serve *settings.Settings) *cobra.Command {
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetFlagErrorFunc(flagError)
 	root.Version = thisProgram().Line()
-	root.SetVersionTemplate("{{.Version}}\n")
+	root.SetOut(plainVersion{os.Stdout})
 	addHelp(root, from)
 	addCompletion(root)
 	return root
+}
+
+// plainVersion passes on what cobra prints, but makes --version print the same line as the sub-command.
+//
+// SetVersionTemplate would do that, too. But a template can call any method by its name, so the linker would have to
+// keep all exported methods, and the program would grow by a sixth.
+type plainVersion struct{ io.Writer }
+
+func (w plainVersion) Write(text []byte) (int, error) {
+	if line := thisProgram().Line() + "\n"; string(text) == "parking version "+line {
+		_, err := io.WriteString(w.Writer, line)
+		return len(text), err
+	}
+	return w.Writer.Write(text)
 }
 
 // The exit codes after a failure. If a signal ends the program, the code is 128 plus the signal's number.
