@@ -89,8 +89,7 @@ func (b *Bus) NoticeOnce(key, format string, args ...any) {
 // A Topic passes events of one type to the functions that are attached to it. The zero value
 // is ready to use, and all methods are safe for concurrent use.
 type Topic[E any] struct {
-	mu       sync.Mutex                 // held while Attach or detach replaces the slice
-	attached atomic.Pointer[[]*func(E)] // never changes in place, because Emit reads the slice without the lock
+	attached listeners // each is a func(E)
 }
 
 // On returns the topic for events of type E, which another package has defined. The first call makes the topic.
@@ -109,35 +108,43 @@ func On[E any](b *Bus) *Topic[E] {
 	return topic.(*Topic[E])
 }
 
-// listeners returns the attached functions.
-func (t *Topic[E]) listeners() []*func(E) {
-	if all := t.attached.Load(); all != nil {
-		return *all
-	}
-	return nil
-}
-
 // Emit calls the attached functions in the order in which they were attached.
 func (t *Topic[E]) Emit(e E) {
 	fillDeprecated(&e)
-	for _, f := range t.listeners() {
-		(*f)(e)
+	for _, f := range t.attached.all() {
+		(*f).(func(E))(e)
 	}
 }
 
 // HasListeners reports whether any function is attached. If not, callers need not prepare an event.
-func (t *Topic[E]) HasListeners() bool { return len(t.listeners()) > 0 }
+func (t *Topic[E]) HasListeners() bool { return len(t.attached.all()) > 0 }
 
 // Attach makes Emit call f with each event, until the caller calls detach. Several goroutines may call f at
 // once, often while they hold a lock of the node. So f must return quickly and must not call the node. A call of f
 // may still be running when detach returns.
-func (t *Topic[E]) Attach(f func(E)) (detach func()) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.attached.Store(new(append(slices.Clone(t.listeners()), &f)))
+func (t *Topic[E]) Attach(f func(E)) (detach func()) { return t.attached.add(f) }
+
+// listeners holds the functions of a Topic. It has no type parameter, because each package that can reach a Bus
+// compiles the generic code of all its topics again.
+type listeners struct {
+	mu   sync.Mutex             // held while add or remove replaces the slice
+	list atomic.Pointer[[]*any] // never changes in place, because Emit reads the slice without the lock
+}
+
+func (l *listeners) all() []*any {
+	if list := l.list.Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
+func (l *listeners) add(f any) (remove func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.list.Store(new(append(slices.Clone(l.all()), &f)))
 	return func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.attached.Store(new(slices.DeleteFunc(slices.Clone(t.listeners()), func(o *func(E)) bool { return o == &f })))
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.list.Store(new(slices.DeleteFunc(slices.Clone(l.all()), func(o *any) bool { return o == &f })))
 	}
 }
