@@ -41,10 +41,13 @@ type Bus struct {
 	Changed     wait.Signal // wakes its waiters after each change to the lot, the gates or the members
 	SiteChanged wait.Signal // wakes gates.Controller.Run and others after each change to settings, gate claims or members
 
-	Self        lot.Host // the node that announces the events
-	ready       atomic.Bool
-	otherTopics sync.Map // the topics that On has made, by the type of their events
-	noticeKeys  sync.Map // the keys with which NoticeOnce was called
+	Self  lot.Host // the node that announces the events
+	ready atomic.Bool
+
+	// A sync.Map would do, but each package that can reach a Bus would compile its generic code again.
+	mu          sync.Mutex
+	otherTopics map[reflect.Type]any // the topics that On has made, by the type of their events
+	noticeKeys  map[string]bool      // the keys with which NoticeOnce was called
 }
 
 // NewBus returns the bus of a node.
@@ -81,7 +84,14 @@ func (b *Bus) Notice(format string, args ...any) {
 
 // NoticeOnce does the same as Notice, unless it was called with the same key before.
 func (b *Bus) NoticeOnce(key, format string, args ...any) {
-	if _, known := b.noticeKeys.LoadOrStore(key, true); !known {
+	b.mu.Lock()
+	if b.noticeKeys == nil {
+		b.noticeKeys = make(map[string]bool)
+	}
+	known := b.noticeKeys[key]
+	b.noticeKeys[key] = true
+	b.mu.Unlock()
+	if !known {
 		b.Notice(format, args...)
 	}
 }
@@ -100,12 +110,18 @@ func On[E any](b *Bus) *Topic[E] {
 			return topic
 		}
 	}
-	key := reflect.TypeFor[E]()
-	topic, ok := b.otherTopics.Load(key)
-	if !ok {
-		topic, _ = b.otherTopics.LoadOrStore(key, new(Topic[E]))
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.otherTopics == nil {
+		b.otherTopics = make(map[reflect.Type]any)
 	}
-	return topic.(*Topic[E])
+	key := reflect.TypeFor[E]()
+	topic, ok := b.otherTopics[key].(*Topic[E])
+	if !ok {
+		topic = new(Topic[E])
+		b.otherTopics[key] = topic
+	}
+	return topic
 }
 
 // Emit calls the attached functions in the order in which they were attached.
