@@ -20,7 +20,8 @@ const (
 // A Follower receives the events that are published on a Feed, and keeps them in a queue of its own until the reader
 // takes them. Only one goroutine may call Next.
 type Follower struct {
-	feed       *Feed
+	// ended is Feed.ended. A pointer to the Feed would lead to the bus, whose topics each user of a Follower would then compile.
+	ended      <-chan struct{}
 	detach     func()
 	wantsOwn   bool
 	maxWaiting int
@@ -35,7 +36,7 @@ type Follower struct {
 // Follow returns a Follower for all events from now on. If own is false, the Follower is for people: it omits the
 // events that this node's own user has caused, and keeps fewer events.
 func (f *Feed) Follow(own bool) *Follower {
-	follower := &Follower{feed: f, wantsOwn: own, maxWaiting: maxForPeople}
+	follower := &Follower{ended: f.ended, wantsOwn: own, maxWaiting: maxForPeople}
 	if own {
 		follower.maxWaiting = maxForPrograms
 	}
@@ -91,7 +92,7 @@ func (f *Follower) Next(ctx context.Context) (events []Event, missed int) {
 		case <-changed:
 		case <-ctx.Done():
 			isOver = true
-		case <-f.feed.ended:
+		case <-f.ended:
 			isOver = true
 		}
 	}
