@@ -25,24 +25,39 @@ const (
 	healTimeout = 3 * time.Second       // limits the wait until nodes see each other alive after a heal
 	pauseDelay  = 50 * time.Millisecond // between answering a node that asks to be paused, and pausing it
 	killDelay   = 10 * time.Millisecond // between answering a kill request and ending this process
-	maxMessage  = 4 << 20               // the size of the largest request or reply, in bytes
+	maxMessage  = 4 << 20               // the size of the largest request, in bytes
 )
 
 // A remoteCall is a request that one Controller sends to the Controllers of several nodes.
 type remoteCall[Request, Reply any] struct {
 	path string
+	call func(*peer.Link, context.Context, *connect.Request[Request]) (*connect.Response[Reply], error)
 	// answer carries out the request on the node of c. by is the process that has sent the request.
 	answer func(c *Controller, by lot.Host, r *Request) *Reply
 }
 
 var (
-	injectCall = remoteCall[wire.InjectRequest, wire.InjectReply]{wireconnect.PeerInjectProcedure, (*Controller).answerInject}
-	healCall   = remoteCall[wire.HealRequest, wire.HealReply]{wireconnect.PeerHealProcedure, (*Controller).answerHeal}
-	faultsCall = remoteCall[wire.FaultsRequest, wire.FaultsReply]{wireconnect.PeerFaultsProcedure, (*Controller).answerFaults}
-	pauseCall  = remoteCall[wire.PauseRequest, wire.PauseReply]{wireconnect.PeerPauseProcedure, (*Controller).answerPause}
-	resumeCall = remoteCall[wire.ResumeRequest, wire.ResumeReply]{wireconnect.PeerResumeProcedure, (*Controller).answerResume}
-	clockCall  = remoteCall[wire.ClockRequest, wire.ClockReply]{wireconnect.PeerClockProcedure, (*Controller).answerClock}
-	killCall   = remoteCall[wire.KillRequest, wire.KillReply]{wireconnect.PeerKillProcedure, (*Controller).answerKill}
+	injectCall = remoteCall[wire.InjectRequest, wire.InjectReply]{
+		wireconnect.PeerInjectProcedure, (*peer.Link).Inject, (*Controller).answerInject,
+	}
+	healCall = remoteCall[wire.HealRequest, wire.HealReply]{
+		wireconnect.PeerHealProcedure, (*peer.Link).Heal, (*Controller).answerHeal,
+	}
+	faultsCall = remoteCall[wire.FaultsRequest, wire.FaultsReply]{
+		wireconnect.PeerFaultsProcedure, (*peer.Link).Faults, (*Controller).answerFaults,
+	}
+	pauseCall = remoteCall[wire.PauseRequest, wire.PauseReply]{
+		wireconnect.PeerPauseProcedure, (*peer.Link).Pause, (*Controller).answerPause,
+	}
+	resumeCall = remoteCall[wire.ResumeRequest, wire.ResumeReply]{
+		wireconnect.PeerResumeProcedure, (*peer.Link).Resume, (*Controller).answerResume,
+	}
+	clockCall = remoteCall[wire.ClockRequest, wire.ClockReply]{
+		wireconnect.PeerClockProcedure, (*peer.Link).Clock, (*Controller).answerClock,
+	}
+	killCall = remoteCall[wire.KillRequest, wire.KillReply]{
+		wireconnect.PeerKillProcedure, (*peer.Link).Kill, (*Controller).answerKill,
+	}
 )
 
 // Handlers returns the handlers for requests from the Controllers of other nodes. The keys are the URL paths. The
@@ -74,8 +89,7 @@ func (r remoteCall[Request, Reply]) send(
 		defer cancel()
 		link := c.cfg.Direct.Link(to)
 		defer link.Close()
-		client := connect.NewClient[Request, Reply](link.HTTP, link.URL+r.path, connect.WithReadMaxBytes(maxMessage))
-		response, err := client.CallUnary(ctx, connect.NewRequest(req))
+		response, err := r.call(link, ctx, connect.NewRequest(req))
 		if err != nil {
 			return nil, to, err
 		}
