@@ -10,8 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"parking/node"
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/node/core/cluster"
 	"parking/node/core/wait"
+	"parking/node/lab/fault"
 	"parking/node/member"
 	"parking/repl"
 	"parking/repl/settings"
@@ -44,9 +47,18 @@ func borderFormat(names []string) string {
 		"#{?#{m:*" + unreachableLabel + "*,#{pane_title}},#[bold]#[fg=colour231]#[bg=colour161] ,}#{s/^[^ ]+ *//:pane_title} #[default]"
 }
 
+// A Node tells what the title of its pane shows. A *node.Node is one.
+type Node interface {
+	Name() string
+	Digest() crdt.Digest
+	Spaces() lot.Spaces
+	Members() []cluster.Member
+	InForce() []fault.Fault
+}
+
 // ShowTitle shows the state of a node in the title of its pane, until the caller calls stop. Outside a lab, it does
 // nothing.
-func ShowTitle(env settings.Env, n *node.Node, to io.Writer) (stop func()) {
+func ShowTitle(env settings.Env, n Node, to io.Writer) (stop func()) {
 	if env.Get(labVariable) == "" {
 		return func() {}
 	}
@@ -68,7 +80,7 @@ func ShowTitle(env settings.Env, n *node.Node, to io.Writer) (stop func()) {
 
 // paneTitle returns a title such as "larry  3f9a c201  12 of 100 taken  cannot reach gary". The function
 // borderFormat relies on this form.
-func paneTitle(n *node.Node) string {
+func paneTitle(n Node) string {
 	spaces := n.Spaces()
 	title := fmt.Sprintf("%s  %s  %d of %d taken", n.Name(), n.Digest(), spaces.Taken, spaces.Total)
 	if names := unreachableMembers(n); len(names) > 0 {
@@ -79,7 +91,7 @@ func paneTitle(n *node.Node) string {
 
 // unreachableMembers returns the members that n considers as failed, and the members to which an injected fault cuts
 // the link from n.
-func unreachableMembers(n *node.Node) (names []string) {
+func unreachableMembers(n Node) (names []string) {
 	for _, m := range n.Members() {
 		if m.Status == member.Failed {
 			names = append(names, m.Name)
