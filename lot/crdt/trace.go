@@ -84,7 +84,7 @@ func sortTraces(all []Trace, index map[Dot]int) {
 		}
 	}
 	byRank := func(a, b Dot) int { return compareRank(stamps[a], a, stamps[b], b) }
-	slices.SortFunc(all, func(a, b Trace) int { return byRank(a.Dot, b.Dot) })
+	slices.SortStableFunc(all, func(a, b Trace) int { return byRank(a.Dot, b.Dot) })
 	for _, t := range all {
 		slices.SortFunc(t.By, byRank)
 	}

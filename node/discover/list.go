@@ -68,7 +68,7 @@ func listFiles(dir string, files []fs.DirEntry) (live []LiveNode) {
 		}
 	}
 	prunePorts(dir, ports)
-	slices.SortFunc(live, func(a, b LiveNode) int {
+	slices.SortStableFunc(live, func(a, b LiveNode) int {
 		return strings.Compare(a.Name+"/"+a.Cluster+"/"+a.Fingerprint, b.Name+"/"+b.Cluster+"/"+b.Fingerprint)
 	})
 	return live
@@ -101,7 +101,7 @@ func (p paths) isLockOfNode() bool {
 
 // prunePorts removes the port files that are too old. If too many remain, it also removes the oldest.
 func prunePorts(dir string, ports []fs.FileInfo) {
-	slices.SortFunc(ports, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
+	slices.SortStableFunc(ports, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
 	for i, p := range ports {
 		if i >= maxPorts || time.Since(p.ModTime()) > portLifetime {
 			os.Remove(filepath.Join(dir, p.Name()))

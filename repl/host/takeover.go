@@ -136,7 +136,7 @@ func (k *pageKeeper) listen(ctx context.Context, at netip.AddrPort, isDefault bo
 // listens on all addresses of IPv4 and IPv6 for both 0.0.0.0 and [::], and such a listener calls itself [::].
 func overlapping(records map[netip.AddrPort]pageRecord, at netip.AddrPort) (found []pageRecord) {
 	ip := at.Addr().Unmap()
-	for _, port := range slices.SortedFunc(maps.Keys(records), netip.AddrPort.Compare) {
+	for _, port := range slices.SortedStableFunc(maps.Keys(records), netip.AddrPort.Compare) {
 		if port.Port() == at.Port() && (port.Addr() == ip || port.Addr().IsUnspecified() || ip.IsUnspecified()) {
 			found = append(found, records[port])
 		}

@@ -107,12 +107,12 @@ func (r *Resolver) Seeds(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", r.name, err)
 	}
-	slices.SortFunc(found, netip.AddrPort.Compare)
+	slices.SortStableFunc(found, netip.AddrPort.Compare)
 	found = slices.Compact(found)
 	if len(found) > MaxAddrs {
 		rand.Shuffle(len(found), func(i, j int) { found[i], found[j] = found[j], found[i] })
 		found = found[:MaxAddrs]
-		slices.SortFunc(found, netip.AddrPort.Compare)
+		slices.SortStableFunc(found, netip.AddrPort.Compare)
 	}
 	addrs := make([]string, len(found))
 	for i, a := range found {

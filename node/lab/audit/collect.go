@@ -190,7 +190,7 @@ func sizeOf(h history.History) int {
 // dropOldest drops one segment. Among the histories with two segments it chooses the largest, and drops the older
 // segment. If all histories have only one segment, it drops the largest history.
 func (hs *histories) dropOldest() {
-	slices.SortFunc(hs.all, func(a, b history.History) int {
+	slices.SortStableFunc(hs.all, func(a, b history.History) int {
 		return cmp.Or(cmp.Compare(len(a.Segments), len(b.Segments)), cmp.Compare(sizeOf(a), sizeOf(b)))
 	})
 	last := len(hs.all) - 1

@@ -28,7 +28,7 @@ func (a *Auditor) completeHistories(all []history.History, states []verdict.Node
 		addChanges(h, changes)
 	}
 	all = append(all, a.authorHistories(all, states)...)
-	slices.SortFunc(all, func(a, b history.History) int { return a.Host.Compare(b.Host) })
+	slices.SortStableFunc(all, func(a, b history.History) int { return a.Host.Compare(b.Host) })
 	return all
 }
 

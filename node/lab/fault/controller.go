@@ -182,7 +182,7 @@ func (c *Controller) Faults(ctx context.Context) (all []ActiveFault, err error) 
 		}
 		all = append(all, f)
 	}
-	slices.SortFunc(all, func(a, b ActiveFault) int {
+	slices.SortStableFunc(all, func(a, b ActiveFault) int {
 		return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.ID, b.ID))
 	})
 	return all, nil

@@ -87,7 +87,7 @@ func (c *Controller) Heal(
 		maps.Copy(answers, latest)
 	}
 	c.cfg.Reconnect() // each node has tried this already, but maybe before the other end of a link was healed
-	slices.SortFunc(healed, Link.Compare)
+	slices.SortStableFunc(healed, Link.Compare)
 	healed = slices.Compact(healed)
 	apart = c.awaitReconnected(ctx, answers, func(l Link) bool {
 		_, found := slices.BinarySearchFunc(healed, l, Link.Compare)

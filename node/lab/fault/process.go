@@ -179,7 +179,7 @@ func (c *Controller) knownPauses() []pause {
 			all[p.ID] = p
 		}
 	}
-	return slices.SortedFunc(maps.Values(all), func(a, b pause) int { return b.Since.Compare(a.Since) })
+	return slices.SortedStableFunc(maps.Values(all), func(a, b pause) int { return b.Since.Compare(a.Since) })
 }
 
 // reportPause makes this node report a pause until its end. The caller must hold c.pauses.mu.

@@ -31,7 +31,9 @@ type state struct {
 
 // all returns the records in the order in which this node has learned of them.
 func (s *state) all() []record {
-	return slices.SortedFunc(maps.Values(s.records), func(a, b record) int { return cmp.Compare(s.learned[a.ID], s.learned[b.ID]) })
+	return slices.SortedStableFunc(maps.Values(s.records), func(a, b record) int {
+		return cmp.Compare(s.learned[a.ID], s.learned[b.ID])
+	})
 }
 
 // active returns the records of the faults that are not over, in the same order.

@@ -152,7 +152,7 @@ func (f Fault) Describe() string {
 	if !f.Healed || len(f.Links) == 0 {
 		return f.What
 	}
-	links := slices.SortedFunc(maps.Keys(f.Links), Link.Compare)
+	links := slices.SortedStableFunc(maps.Keys(f.Links), Link.Compare)
 	first, rest := links[0], links[0].String()
 	switch {
 	case len(links) == 2 && links[1] == Link{From: first.To, To: first.From}:
@@ -275,7 +275,7 @@ func (t *Table) Remove(selected func(Fault, Link) bool) (links []Link, healings 
 		}
 		if len(h.Healed) > 0 {
 			h.Rest.Healed = true
-			slices.SortFunc(h.Healed, Link.Compare)
+			slices.SortStableFunc(h.Healed, Link.Compare)
 			h.Whole, h.Links = len(h.Rest.Links) == 0, h.Healed
 			healings = append(healings, h)
 			links = append(links, h.Healed...)
@@ -285,6 +285,6 @@ func (t *Table) Remove(selected func(Fault, Link) bool) (links []Link, healings 
 		}
 	}
 	t.faults.Store(&left)
-	slices.SortFunc(links, Link.Compare)
+	slices.SortStableFunc(links, Link.Compare)
 	return slices.Compact(links), healings
 }

@@ -116,7 +116,7 @@ func (d *Dir) list() (out []segmentFile, err error) {
 // than maxTotalSize bytes.
 func (d *Dir) prune() {
 	all, _ := d.list()
-	slices.SortFunc(all, func(a, b segmentFile) int { return b.info.ModTime().Compare(a.info.ModTime()) })
+	slices.SortStableFunc(all, func(a, b segmentFile) int { return b.info.ModTime().Compare(a.info.ModTime()) })
 	processes := make(map[lot.Host]bool)
 	var size int64
 	for _, s := range all {
@@ -137,14 +137,14 @@ func (d *Dir) prune() {
 // Stored implements Archive. The result includes the logs of processes that still run.
 func (d *Dir) Stored() (out []Stored, err error) {
 	all, err := d.list()
-	slices.SortFunc(all, func(a, b segmentFile) int { return cmp.Compare(a.number, b.number) })
+	slices.SortStableFunc(all, func(a, b segmentFile) int { return cmp.Compare(a.number, b.number) })
 	logs := make(map[lot.Host][]segmentFile)
 	for _, s := range all {
 		if s.clusterHash == d.clusterHash {
 			logs[s.host] = append(logs[s.host], s)
 		}
 	}
-	for _, host := range slices.SortedFunc(maps.Keys(logs), lot.Host.Compare) {
+	for _, host := range slices.SortedStableFunc(maps.Keys(logs), lot.Host.Compare) {
 		own := logs[host]
 		out = append(out, Stored{host, slices.ContainsFunc(own, segmentFile.isLocked), func() []string { return readLog(own) }})
 	}

@@ -58,7 +58,7 @@ func (m *Memory) Begin(host lot.Host, _ uint64) (Segment, error) {
 func (m *Memory) Stored() (out []Stored, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, host := range slices.SortedFunc(maps.Keys(m.logs), lot.Host.Compare) {
+	for _, host := range slices.SortedStableFunc(maps.Keys(m.logs), lot.Host.Compare) {
 		texts, isKilled := m.killed[host]
 		alive := !isKilled && slices.ContainsFunc(m.logs[host], func(s *memorySegment) bool { return !s.isClosed })
 		for _, s := range m.logs[host] {

@@ -124,7 +124,7 @@ func newSession(e Evidence) *session {
 			s.unreached = append(s.unreached, h)
 		}
 	}
-	slices.SortFunc(s.unreached, lot.Host.Compare)
+	slices.SortStableFunc(s.unreached, lot.Host.Compare)
 	s.changes = make([]changeRecord, 0, changes) // must not grow, because that would invalidate pointers to its elements
 	for _, p := range s.withHistory {
 		if !s.readHistory(p) {
