@@ -90,7 +90,7 @@ func NewLink(d Dialer, creds Credentials, name, addr string) *Link {
 	l.ctx, l.close = context.WithCancel(context.Background())
 	var h2 http.Protocols
 	h2.SetHTTP2(true)
-	l.HTTP = &http.Client{Transport: &http.Transport{
+	transport := &http.Transport{
 		Protocols: &h2,
 		DialTLSContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return l.dialTLS(ctx, callProtocol, DialTimeout)
@@ -100,7 +100,10 @@ func NewLink(d Dialer, creds Credentials, name, addr string) *Link {
 			SendPingTimeout: 5 * time.Second, // send a ping after this much silence
 			PingTimeout:     2 * time.Second,
 		},
-	}}
+	}
+	l.HTTP = &http.Client{Transport: &pool{closed: l.ctx.Done(), connect: func() (*http.ClientConn, error) {
+		return transport.NewClientConn(l.ctx, "https", addr)
+	}}}
 	l.URL = "https://" + strings.ReplaceAll(addr, "%", "%25") // escape the zone of a link-local address
 	// Do not ask for compressed answers, because the messages are compact.
 	l.PeerClient = wireconnect.NewPeerClient(l.HTTP, l.URL,
@@ -176,7 +179,4 @@ func (l *Link) RefusesConnections() bool {
 func (l *Link) Context() context.Context { return l.ctx }
 
 // Close closes the link for good. Later calls on it fail.
-func (l *Link) Close() {
-	l.close()
-	l.HTTP.CloseIdleConnections()
-}
+func (l *Link) Close() { l.close() }

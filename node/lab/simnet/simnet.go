@@ -130,6 +130,16 @@ func (n *Network) MostDials() map[[2]string]int {
 	return most
 }
 
+// Dials returns how often the hosts have dialled so far.
+func (n *Network) Dials() (total int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, count := range n.dials {
+		total += count
+	}
+	return total
+}
+
 // Host adds a host with the given IPv4 address and port.
 func (n *Network) Host(ip string, port int) (*Host, error) {
 	n.mu.Lock()
