@@ -22,19 +22,13 @@ func newDemo(from settings.Sources) show.Demo {
 
 func demoCommand(from settings.Sources) *cobra.Command {
 	d := newDemo(from)
-	var builtIn strings.Builder
-	for _, name := range scripts.Names() {
-		if s, err := show.ReadSession(name); err == nil {
-			fmt.Fprintf(&builtIn, "  %-12s %s\n", name, s.Title)
-		}
-	}
 	c := &cobra.Command{
 		Use:               "demo [FILE...]",
 		ValidArgsFunction: completeSession,
 		Short:             "play scripted sessions with real nodes",
 		Long: "demo plays scripted sessions: it starts real nodes, types commands at their prompts, and\n" +
 			"checks the answers. Without a FILE it plays the walkthrough. FILE is the path of a session,\n" +
-			"or of a Markdown page with a session in its ```parking blocks, or one of these names:\n" + builtIn.String(),
+			"or of a Markdown page with a session in its ```parking blocks, or one of these names:\n",
 		Example: "  parking demo --pace 700ms                         types slowly, for an audience\n" +
 			"  parking demo partition --ui --stay                explains each step in the browser, " +
 			"and plays it when you press PageDown\n" +
@@ -70,6 +64,11 @@ func demoCommand(from settings.Sources) *cobra.Command {
 			return withCleanup(c.Context(), func(ctx context.Context, sig *console.Signals) error { return d.Run(ctx, sig, args) })
 		},
 	}
+	// Each run of the program builds all commands, and parsing the sessions would take longer than the rest of that.
+	c.SetHelpFunc(func(c *cobra.Command, args []string) {
+		c.Long += listSessions()
+		c.Root().HelpFunc()(c, args)
+	})
 	f := c.Flags()
 	f.DurationVar(&d.Pace, "pace", 0,
 		"pause for this `DURATION` before each step, and type it key by key; in a terminal, the default leaves time to read")
@@ -84,6 +83,17 @@ func demoCommand(from settings.Sources) *cobra.Command {
 	f.BoolVar(&d.Verdict, "verdict", false, "check each session at its end, and fail if the nodes have broken a promise")
 	d.AddColorFlag(f)
 	return c
+}
+
+// listSessions returns a line with the name and the title of each built-in session.
+func listSessions() string {
+	var list strings.Builder
+	for _, name := range scripts.Names() {
+		if s, err := show.ReadSession(name); err == nil {
+			fmt.Fprintf(&list, "  %-12s %s\n", name, s.Title)
+		}
+	}
+	return list.String()
 }
 
 // compareCommand returns the command that plays one session under each ledger.
