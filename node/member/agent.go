@@ -60,7 +60,7 @@ func New(cfg Config) (*Agent, error) {
 	if cfg.OnCopy != nil {
 		a.routes.onCopy = func(payload []byte, from uint32) { cfg.OnCopy(Copy{payload, func() string { return a.nameOf(from) }}) }
 	}
-	a.gossip = &gossiper{Delegate: a.routes, members: a, wake: make(chan struct{}, 1)}
+	a.gossip = &gossiper{Delegate: a.routes, members: a, changes: a.changes, wake: make(chan struct{}, 1)}
 	a.lists = &comparer{agent: a, differing: make(chan string, 1)}
 	conf := cfg.serf()
 	// A message from another member passes memberlist, the gossiper, the routeTracker and Serf, in this order.

@@ -30,6 +30,7 @@ type gossiper struct {
 	memberlist.Delegate // has Serf's queue
 	list                *memberlist.Memberlist
 	members             peerLister
+	changes             chan<- struct{} // see Agent.Changes
 
 	// Serf reports an event before it adds the event to its queue. Whoever hands Serf an event holds queueing meanwhile.
 	// Invariant: once queueing is free, each reported event is in the queue, unless Serf does not pass it on at all.
@@ -48,6 +49,9 @@ func (g *gossiper) NotifyMsg(m []byte) {
 	g.queueing.Lock()
 	defer g.queueing.Unlock()
 	g.Delegate.NotifyMsg(m)
+	if len(m) > 0 && m[0] == leaveIntent { // Serf reports that a member has left, but not that it is leaving
+		wait.TrySend(g.changes, struct{}{})
+	}
 }
 
 // sendSoon makes the gossiper send a message that Serf has queued or reported. size is the size of its payload.

@@ -1,6 +1,7 @@
 package member_test
 
 import (
+	"fmt"
 	"log/slog"
 	"sync"
 	"testing"
@@ -39,6 +40,31 @@ func cluster(t *testing.T, names ...string) (agents []*member.Agent, network *si
 	}
 	time.Sleep(time.Second)
 	return agents, network
+}
+
+// Each member learns of a leave before the next round of gossip, also if there are more of them than one burst reaches.
+func TestLeaveDoesNotWaitForGossip(t *testing.T) {
+	for _, size := range []int{3, 12} {
+		synctest.Test(t, func(t *testing.T) {
+			var names []string
+			for i := range size {
+				names = append(names, fmt.Sprintf("node-%02d", i))
+			}
+			agents, _ := cluster(t, names...)
+			for _, a := range agents {
+				<-a.Changes() // the joins
+			}
+			var leaving sync.WaitGroup
+			defer leaving.Wait()
+			leaving.Go(func() { _ = agents[0].Leave() })
+			time.Sleep(time.Millisecond + 2*hop)
+			for i, a := range agents[1:] {
+				if status := a.Members()[0].Status; status == member.Alive || len(a.Changes()) == 0 {
+					t.Errorf("%d members: %s lists the first as %s, and reports %d changes", size, names[i+1], status, len(a.Changes()))
+				}
+			}
+		})
+	}
 }
 
 // If all members leave within milliseconds, for example because a host stops its containers, none of them

@@ -117,16 +117,14 @@ func (a *Agent) Stays(name string) { a.RefuteLeave(name) }
 // Leave informs the other members that this node leaves the cluster. It blocks for about a second at most.
 func (a *Agent) Leave() error {
 	leave := encodeIntent(leaveIntent, a.memberTime(), a.serf.LocalMember().Name)
-	// If all other members are leaving too, Serf does not send them the leave message, and they would list this node as
-	// failed. So send it here.
-	for _, m := range a.serf.Members() {
-		if m.Status == serf.StatusLeaving {
-			node := nodeOf(m)
-			_ = a.gossip.list.SendBestEffort(&node, leave)
+	// Serf's own message would wait for a gossip round at each hop, and Serf sends none to members that are leaving, too.
+	// So tell each member directly, but only after Serf has begun to leave. Until then it would refute an echo.
+	time.AfterFunc(burstInterval, func() {
+		for _, m := range a.peers() {
+			_ = a.gossip.list.SendBestEffort(&m, leave) // after an error, gossip may succeed
 		}
-	}
-	// Serf does not report when it has queued its own leave message. If this timer is too early, a gossip round sends it.
-	time.AfterFunc(burstInterval, func() { a.gossip.sendSoon(maxIntent) })
+		a.gossip.sendSoon(maxIntent) // Serf waits until it has used up the transmissions of its message
+	})
 	if err := a.serf.Leave(); err != nil {
 		return fmt.Errorf("leaving: %w", err)
 	}

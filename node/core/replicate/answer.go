@@ -140,7 +140,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 	var peers sync.WaitGroup
 	for _, name := range r.peers.Names() {
 		peers.Go(func() {
-			for {
+			for pause := time.Millisecond; ; pause = min(2*pause, 10*time.Millisecond) {
 				client, known := r.peers.Client(name)
 				if !known {
 					return
@@ -155,7 +155,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 					cancel()
 					return
 				}
-				if !wait.For(ctx, 10*time.Millisecond) {
+				if !wait.For(ctx, pause) {
 					return
 				}
 			}
