@@ -560,6 +560,7 @@ type HelloReply struct {
 	// the faults, and then calls again without `wants_faults`.
 	HasFaults     bool   `protobuf:"varint,11,opt,name=has_faults,json=hasFaults,proto3" json:"has_faults,omitempty"`
 	Profile       string `protobuf:"bytes,12,opt,name=profile,proto3" json:"profile,omitempty"` // the callee's --profile
+	Digest        []byte `protobuf:"bytes,13,opt,name=digest,proto3" json:"digest,omitempty"`   // of the callee's replica
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -676,6 +677,13 @@ func (x *HelloReply) GetProfile() string {
 		return x.Profile
 	}
 	return ""
+}
+
+func (x *HelloReply) GetDigest() []byte {
+	if x != nil {
+		return x.Digest
+	}
+	return nil
 }
 
 type HoldRequest struct {
@@ -3973,7 +3981,7 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x06schema\x18\x01 \x01(\rR\x06schema\x12\x16\n" +
 	"\x06ledger\x18\x02 \x01(\tR\x06ledger\x12\x12\n" +
 	"\x04addr\x18\x03 \x01(\tR\x04addr\x12!\n" +
-	"\fwants_faults\x18\x04 \x01(\bR\vwantsFaults\"\xb8\x02\n" +
+	"\fwants_faults\x18\x04 \x01(\bR\vwantsFaults\"\xd0\x02\n" +
 	"\n" +
 	"HelloReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
@@ -3989,7 +3997,8 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	" \x01(\bR\x06listed\x12\x1d\n" +
 	"\n" +
 	"has_faults\x18\v \x01(\bR\thasFaults\x12\x18\n" +
-	"\aprofile\x18\f \x01(\tR\aprofile\"\r\n" +
+	"\aprofile\x18\f \x01(\tR\aprofile\x12\x16\n" +
+	"\x06digest\x18\r \x01(\fR\x06digest\"\r\n" +
 	"\vHoldRequest\"\v\n" +
 	"\tHoldReply\"\x0f\n" +
 	"\rDigestRequest\"M\n" +

@@ -26,6 +26,7 @@ type Links struct {
 	view     *View
 	log      *slog.Logger
 	conflict chan error
+	opened   wait.Signal // sent after each new link
 
 	ctx    context.Context // ends when Close begins
 	cancel context.CancelFunc
@@ -83,6 +84,7 @@ func (l *Links) syncLocked() {
 		if k == nil {
 			k = &Link{Link: peer.NewLink(l.dialer, l.creds, name, m.Addr), Host: m.Host()}
 			l.byName[name] = k
+			l.opened.Send()
 		}
 		switch watch := slices.Contains(watched, name); {
 		case watch && k.unwatch == nil:
@@ -138,6 +140,16 @@ func (l *Links) Link(name string) (*Link, bool) {
 	defer l.mu.Unlock()
 	k, ok := l.byName[name]
 	return k, ok
+}
+
+// AwaitLink does the same as Link, but waits for the link until ctx ends.
+func (l *Links) AwaitLink(ctx context.Context, name string) (*Link, bool) {
+	for {
+		opened := l.opened.Next()
+		if k, ok := l.Link(name); ok || !wait.Until(ctx, opened) {
+			return k, ok
+		}
+	}
 }
 
 // Client returns a client for calls to a node, or false if there is no link to it.

@@ -1,7 +1,7 @@
 // Package join finds the other nodes of a cluster, joins them, and keeps this node joined.
 //
 // A node joins another one in three steps. In a handshake both nodes compare their cookies, clusters, names
-// and addresses. Then Serf exchanges the lists of members. Finally the node pulls the state of each member,
+// and addresses. Then Serf exchanges the lists of members. Finally the node gets the state of each member,
 // so that it claims no gate that another node has.
 package join
 

@@ -57,6 +57,9 @@ type node struct {
 	pullErrs map[string]error         // the results of pulls, by the name of the other node
 	behind   bool                     // the node needs whole states
 	digest   []byte                   // what the node answers to Digest; nil: its real digest
+	isInSync bool                     // Hello sends the real digest; otherwise the caller must pull, as from a busy node
+	isDeaf   bool                     // the node learns of no further members
+	lag      time.Duration            // how long Hello takes
 	rotating string
 	log      []string // what the node asked its other parts to do
 	held     int      // how often the gates are held
@@ -133,7 +136,7 @@ func (n *node) Join(addr string) error {
 	}
 	all[l.nodes[i].Self.Node] = member.Member{Name: l.nodes[i].Self.Node, Addr: addr, Incarnation: l.nodes[i].Self.Incarnation, Status: member.Alive}
 	for _, o := range l.nodes {
-		if m, ok := all[o.Self.Node]; ok && m.Incarnation == o.Self.Incarnation {
+		if m, ok := all[o.Self.Node]; ok && m.Incarnation == o.Self.Incarnation && !o.isDeaf {
 			o.list(slices.Collect(maps.Values(all))...)
 		}
 	}
@@ -175,6 +178,18 @@ func (h handler) Digest(context.Context, *connect.Request[wire.DigestRequest]) (
 		}
 	})
 	return connect.NewResponse(reply), nil
+}
+
+func (h handler) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
+	var isInSync bool
+	var lag time.Duration
+	h.n.lab.set(func() { isInSync, lag = h.n.isInSync, h.n.lag })
+	time.Sleep(lag)
+	reply, err := h.Server.Hello(ctx, req)
+	if err == nil && !isInSync {
+		reply.Msg.Digest = []byte("another")
+	}
+	return reply, err
 }
 
 // inLab runs f in virtual time, and then ends all nodes.

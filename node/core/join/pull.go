@@ -2,7 +2,6 @@ package join
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,15 +21,11 @@ import (
 
 const (
 	viewTimeout   = 3 * time.Second        // how long to wait after a join until the other node is a member
-	directJoins   = 6                      // limits the members that a new node joins directly; gossip informs the others
 	mergeInterval = 100 * time.Millisecond // between two attempts to merge clusters
 	maxClaimDelay = time.Minute            // how long a missing state keeps this node from claiming gates
 
 	// The interval between attempts to pull a missing state doubles from minPull to maxPull.
 	minPull, maxPull = 100 * time.Millisecond, 2 * time.Second
-	// While another starting node has the same name as this one, this node repeats Hello every yieldInterval, for up to
-	// yieldTimeout.
-	yieldTimeout, yieldInterval = 5 * time.Second, 50 * time.Millisecond
 )
 
 // joinNode joins a node that has accepted this one. Before its first join, this node pulls the state of the other node.
@@ -80,14 +75,11 @@ func (j *Joiner) setJoined() {
 func (j *Joiner) awaitLink(ctx context.Context, name string) (*cluster.Link, error) {
 	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
 	defer cancel()
-	for {
-		if link, ok := j.Links.Link(name); ok {
-			return link, nil
-		}
-		if !wait.For(ctx, 5*time.Millisecond) {
-			return nil, fmt.Errorf("%s was joined and did not come into view", name)
-		}
+	link, ok := j.Links.AwaitLink(ctx, name)
+	if !ok {
+		return nil, fmt.Errorf("%s was joined and did not come into view", name)
 	}
+	return link, nil
 }
 
 // IsJoining reports whether this node has founded a cluster and now sees other members, but has not joined a ready node
@@ -115,82 +107,6 @@ func (j *Joiner) mergeClusters(ctx context.Context) {
 		case <-again:
 		}
 	}
-}
-
-// pullAll pulls the state of each member, so that this node knows all claims to gates before it claims one. If another
-// node with this node's name has joined at the same time, pullAll returns the refusal of a member.
-func (j *Joiner) pullAll(ctx context.Context) (refusal error) {
-	j.View.AwaitRefresh(ctx) // Serf adds members one by one, so just after a join the view may show only some of them
-	var mu sync.Mutex
-	var pulls sync.WaitGroup
-	ready, older := false, false // whether any member is ready, and whether its cluster is older than this node's
-	for i, name := range j.View.Others() {
-		pulls.Go(func() {
-			link, err := j.awaitLink(ctx, name)
-			if err != nil {
-				return
-			}
-			reply, err := j.helloMember(ctx, link)
-			if err == nil && i < directJoins && !j.Life.IsReady() {
-				if err := j.View.Join(link.Addr()); err != nil {
-					j.Log.Info("members not exchanged, gossip must do", "peer", name, "err", err)
-				}
-			}
-			behind := false
-			if err == nil && !j.Life.IsReady() && j.hasFullState { // after the start, another goroutine uses hasFullState
-				// This node already has the complete state of one node. From the others it needs only the changes that
-				// it lacks.
-				behind, err = j.Ledger.PullChanges(ctx, name)
-			} else if err == nil {
-				err = j.Ledger.PullFrom(ctx, name)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if reply != nil && (behind || err != nil) && !j.Life.IsReady() {
-				j.unsynced = append(j.unsynced, link.Host)
-			}
-			if errors.Is(err, errRefused) && !errors.Is(err, errRotating) {
-				refusal = err
-			} else if err != nil {
-				j.Log.Debug("first pull failed", "peer", name, "err", err)
-			} else if age := reply.GetReadyMs(); age > 0 {
-				ready, older = true, older || reply.GetMet() || age > j.readyMillis()
-			}
-		})
-	}
-	pulls.Wait()
-	if older && j.Life.IsReady() && j.Ledger.AdoptCluster() {
-		j.Bus.ClusterJoined.Emit(event.ClusterJoined{})
-	}
-	if ready {
-		j.setJoined()
-	}
-	return refusal
-}
-
-// helloMember calls Hello on a member. If another starting node has this node's name, but must give it up (see
-// keepsName), helloMember tries again until the member accepts this node.
-func (j *Joiner) helloMember(ctx context.Context, link *cluster.Link) (*wire.HelloReply, error) {
-	deadline := time.Now().Add(yieldTimeout)
-	for {
-		reply, err := j.hello(ctx, link.Link, answerTimeout)
-		if reply.GetTaken() == "" || time.Now().After(deadline) || !j.keepsName(ctx, reply.GetTaken()) || !wait.For(ctx, yieldInterval) {
-			return reply, err
-		}
-	}
-}
-
-// keepsName reports whether this node keeps its name although the node at addr has the same name. Two nodes can have
-// one name if they have joined through different members at the same time. Of two starting nodes, the one with the
-// lower incarnation number keeps the name. If the other node does not answer, this node keeps the name.
-func (j *Joiner) keepsName(ctx context.Context, addr string) bool {
-	if j.Life.IsReady() {
-		return false
-	}
-	link := peer.NewLink(j.Dialer, j.Credentials, j.Self.Node, addr)
-	defer link.Close()
-	other, _ := j.hello(ctx, link, answerTimeout) // returns the reply even if the other node refuses this one
-	return other == nil || other.GetReadyMs() == 0 && other.GetIncarnation() > j.Self.Incarnation
 }
 
 // pullMissing pulls the states of the members from which Start could not get them. Until it has all these states, this

@@ -25,6 +25,7 @@ type Server struct{ Joiner *Joiner }
 // other member has, and an address that all members can reach.
 func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
 	j, caller, addr := s.Joiner, callerOf(ctx), req.Msg.GetAddr()
+	digest := j.Replica.Digest()
 	reply := &wire.HelloReply{
 		Node:        j.Self.Node,
 		Incarnation: j.Self.Incarnation,
@@ -33,6 +34,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		Met:         j.hasJoined.Load(),
 		Profile:     string(j.Profile),
 		Listed:      slices.Contains(j.View.Live(), caller),
+		Digest:      digest[:],
 	}
 	answer := func(refusal string) (*connect.Response[wire.HelloReply], error) {
 		reply.Refusal = refusal

@@ -1,0 +1,90 @@
+package join
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"parking/node/core/cluster"
+)
+
+// crowd starts a cluster of the given size and kind of ledger. It returns its nodes, and a newcomer that has not joined.
+func (l *lab) crowd(size int, kind string) (members []*node, newcomer *node) {
+	l.t.Helper()
+	start := func(i int) *node {
+		return l.start(fmt.Sprintf("node-%02d", i), uint64(i+1), func(c *Config) { c.Kind, c.Join = kind, []string{addr(1)} })
+	}
+	for i := range size {
+		members = append(members, start(i))
+		if err := members[i].join(); err != nil {
+			l.t.Fatal(err)
+		}
+	}
+	return members, start(size)
+}
+
+// countPulls lets a node join, and returns from how many members it has pulled after its first pull.
+func (l *lab) countPulls(n *node) int {
+	l.t.Helper()
+	if err := n.join(); err != nil {
+		l.t.Fatal(err)
+	}
+	return strings.Count(n.takeLog(), "catch up")
+}
+
+// A new node pulls from exactly those members whose replicas differ from its own, however large the cluster is.
+func TestPullsOnlyFromOtherStates(t *testing.T) {
+	inLab(t, func(l *lab) {
+		members, newcomer := l.crowd(cluster.MaxWatchAll+2, "crdt")
+		l.set(func() {
+			for _, n := range members {
+				n.isInSync = n.Self.Node != "node-07"
+			}
+		})
+		if err := newcomer.join(); err != nil {
+			t.Fatal(err)
+		}
+		l.want("the newcomer", newcomer.takeLog(), "first pull node-00, open, adopt, join 127.0.0.1:7000, catch up node-07, open")
+	})
+}
+
+// In a large cluster, a new node waits for members that answer later than those of a small one may.
+func TestSlowMembersOfLargeCluster(t *testing.T) {
+	inLab(t, func(l *lab) {
+		members, newcomer := l.crowd(14, "crdt")
+		l.set(func() { members[5].lag = answerTimeout + 100*time.Millisecond })
+		if pulls := l.countPulls(newcomer); pulls != len(members) {
+			t.Errorf("the newcomer is ready after pulls from %d of %d members", pulls, len(members))
+		}
+	})
+}
+
+// With a shared log, equal digests do not show that a node has caught up. But the three watched members are enough,
+// unless one of them does not list the node, or none of them answers.
+func TestJoinWithSharedLog(t *testing.T) {
+	const size = cluster.MaxWatchAll + 2
+	for _, c := range []struct {
+		what  string
+		harm  func(watched []*node)
+		pulls int
+	}{
+		{"all is well", func([]*node) {}, 3},
+		{"one does not list the newcomer", func(w []*node) { w[1].isDeaf = true }, size},
+		{"two are silent", func(w []*node) { w[1].lag, w[2].lag = time.Second, time.Second }, 1},
+		{"all three are silent", func(w []*node) { w[0].lag, w[1].lag, w[2].lag = time.Second, time.Second, time.Second }, size - 3},
+	} {
+		inLab(t, func(l *lab) {
+			members, newcomer := l.crowd(size, "raft")
+			l.set(func() {
+				for _, n := range members {
+					n.isInSync = true
+				}
+				c.harm(members[:3])
+			})
+			if pulls := l.countPulls(newcomer); pulls != c.pulls {
+				t.Errorf("%s: the newcomer has caught up with %d members, want %d", c.what, pulls, c.pulls)
+			}
+		})
+	}
+}
