@@ -8,7 +8,7 @@ import (
 	"parking/lot/raft"
 )
 
-// answerInterval is the longest time between two answers of a node that this node reaches. Each description gets an
+// answerInterval is the longest time between two answers of a voter that this node reaches. Each description gets an
 // answer, so this node notices a partition before it loses its leader, and seconds before Serf does.
 const answerInterval = describeInterval + 200*time.Millisecond
 

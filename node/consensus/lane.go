@@ -24,7 +24,7 @@ const (
 // Otherwise a request on a slow link would first wait for the answers to several heartbeats.
 //
 // The other node acknowledges only the parts of a snapshot, and the messages that this node sends to describe itself.
-// This node describes itself again after each describeInterval, so it soon notices a broken lane. For all other
+// This node repeats its description regularly (see scheduleDescriptions), so it soon notices a broken lane. For all other
 // messages, the algorithm in lot/raft has acknowledgements of its own.
 type groupLane struct {
 	*peer.Lane

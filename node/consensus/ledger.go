@@ -85,7 +85,7 @@ func (l *Ledger) Run(ctx context.Context, _ replicate.Gossip) {
 	// A leaving node waits for the requests of its gates, one after the other.
 	detach := l.Bus.Leaving.Attach(func(event.Leaving) { l.loop.Add(raft.Input{MustHurry: true}) })
 	defer detach()
-	l.network.start(ctx, l.loop.Add)
+	l.network.start(ctx, l.loop.Add, l.loop.Status)
 	l.network.running.Go(func() { l.openLot(ctx) })
 	l.network.running.Go(func() { l.reportLeader(ctx) })
 	if err := l.loop.Run(ctx); err != nil { // only a member with a disk can stop

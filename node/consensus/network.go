@@ -3,6 +3,7 @@ package consensus
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -25,6 +26,9 @@ const (
 	fullMessageSize = 1 << 20
 	// describeInterval is how often a node describes itself to the others, even if nothing has changed.
 	describeInterval = 300 * time.Millisecond
+	// learnersPerInterval limits the nodes without a vote that get such a repetition. Otherwise the repetitions of 30 idle
+	// nodes would be 3,000 messages per second.
+	learnersPerInterval = 5
 	// retryDelay is the pause after a failed attempt to send a message.
 	retryDelay = 20 * time.Millisecond
 )
@@ -57,6 +61,7 @@ type peerNode struct {
 	queue        []raft.Frame
 	roundTrip    time.Duration // the latest time between a message to the node and its answer
 	answeredAt   time.Time     // when the latest answer arrived
+	repeatedAt   time.Time     // when scheduleDescriptions last chose the node
 	mustDescribe bool          // this node must describe itself to the other node, even if queue is empty
 	isSending    bool
 	lane         *groupLane // nil before the first message; only sendQueue uses it
@@ -77,8 +82,8 @@ func newNetwork(c Config) *network {
 }
 
 // start begins to watch which nodes are alive. Until ctx ends, it calls add to pass each change on to the Raft
-// algorithm. While nothing changes, this node describes itself to the others again after each describeInterval.
-func (n *network) start(ctx context.Context, add func(raft.Input)) {
+// algorithm. While nothing changes, this node repeats its description after each describeInterval.
+func (n *network) start(ctx context.Context, add func(raft.Input), status func() raft.Status) {
 	n.mu.Lock()
 	n.ctx, n.addInput = ctx, add
 	n.mu.Unlock()
@@ -91,7 +96,7 @@ func (n *network) start(ctx context.Context, add func(raft.Input)) {
 				return
 			case <-changed:
 			case <-time.After(describeInterval):
-				n.scheduleDescriptions()
+				n.scheduleDescriptions(status().Voters)
 			}
 		}
 	})
@@ -139,13 +144,19 @@ func (n *network) updateNodes(names []string) {
 	n.addInput(raft.Input{Peers: n.peers(), Lost: lost, Ended: ended, HasStranger: hasStranger})
 }
 
-// scheduleDescriptions makes this node describe itself to all others again, because they may not have received the last
-// description.
-func (n *network) scheduleDescriptions() {
+// scheduleDescriptions makes this node describe itself again, because the others may not have received the last
+// description. All voters get it, because their answers show whether a majority is in reach. The learners take turns.
+func (n *network) scheduleDescriptions(voters []raft.ID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for _, o := range n.nodes {
-		o.mustDescribe = true
+	learners := 0
+	for _, o := range slices.SortedFunc(maps.Values(n.nodes), func(a, b *peerNode) int { return a.repeatedAt.Compare(b.repeatedAt) }) {
+		if !slices.Contains(voters, o.peer.ID) {
+			if learners++; learners > learnersPerInterval {
+				continue
+			}
+		}
+		o.mustDescribe, o.repeatedAt = true, time.Now()
 		n.startSending(o)
 	}
 }
