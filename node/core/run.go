@@ -98,7 +98,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 			n.cfg.Log.Error("peer streams ended", "err", err)
 		}
 	})
-	running.Go(func() { n.View.Run(work, func() { n.membersChanged(work) }) })
+	running.Go(func() { n.followMembers(work) })
 	running.Go(func() { n.Ledger.Run(work, n.Agent) })
 	running.Go(func() { n.Links.CheckDeaths(work) })
 
@@ -134,15 +134,6 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		return err
 	case <-n.Agent.Done():
 		return errors.New("the membership agent ended")
-	}
-}
-
-// membersChanged opens and closes links after a change of the members, and pulls from all other nodes, because a new
-// or returning node may have changes that this replica lacks.
-func (n *Node) membersChanged(ctx context.Context) {
-	n.Links.Sync()
-	for _, name := range n.View.Others() {
-		n.Ledger.RequestPull(name)
 	}
 }
 

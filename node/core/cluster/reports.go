@@ -15,8 +15,8 @@ import (
 const (
 	// MaxWatchAll is the size of the largest cluster in which all nodes watch each other. To watch a node means to
 	// keep a stream to it open. When the process dies, the stream breaks and the address refuses connections within
-	// milliseconds, while SWIM needs seconds to notice the death.
-	MaxWatchAll = 32
+	// milliseconds, while SWIM needs seconds to notice the death. But each stream costs a TLS handshake.
+	MaxWatchAll = 10
 	// watchersPerNode is the number of nodes that watch each node of a large cluster, and report its death to all
 	// others.
 	watchersPerNode = 3

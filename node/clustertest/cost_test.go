@@ -1,0 +1,90 @@
+package clustertest
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"parking/node"
+	"parking/node/core/cluster"
+	"parking/node/event"
+	"parking/node/lab/testkit"
+)
+
+// startTogether starts nodes within 50 ms, and waits until they agree.
+func (l *lab) startTogether(size int) {
+	l.t.Helper()
+	for _, name := range names("node-", size) {
+		l.launch(name)
+		time.Sleep(time.Duration(l.rand.Int64N(int64(100*time.Millisecond) / int64(size))))
+	}
+	for _, n := range l.living() {
+		l.await(n)
+	}
+	l.settled(10 * time.Second)
+}
+
+// The connections and pulls decide how long a large cluster takes to start, and to replace a node. Unlike that time,
+// their numbers do not depend on the computer. go test -v prints them.
+func TestCostOfStart(t *testing.T) {
+	for _, c := range []struct {
+		ledger             string
+		size               int
+		connections, pulls int // the limits for the start
+	}{
+		{node.Ledger, 3, 20, 10},
+		{node.Ledger, 10, 200, 80},
+		{node.Ledger, 30, 3 * 30 * 29 / 2, 180},   // three connections for each pair
+		{node.RaftLedger, 30, 4 * 30 * 29 / 2, 0}, // each node also has a lane to each other one
+	} {
+		t.Run(fmt.Sprint(c.ledger, "/", c.size), func(t *testing.T) {
+			if c.ledger == node.RaftLedger {
+				testkit.NeedsLong(t, "starts a large group")
+			}
+			if testkit.Race && c.size > cluster.MaxWatchAll {
+				t.Skip("takes too long with the race detector")
+			}
+			inLab(t, func(t *testing.T, l *lab) {
+				var pulls atomic.Int64
+				l.configure = func(cfg *node.Config) { cfg.Ledger, cfg.Gossip, cfg.Pull = c.ledger, 0, time.Hour }
+				ignore := make(map[*testNode]func())
+				l.beforeRun = func(n *testNode) { ignore[n] = n.Bus.Pulled.Attach(func(event.Pulled) { pulls.Add(1) }) }
+				l.startTogether(c.size)
+				connections, started := l.net.Dials(), int(pulls.Load())
+				t.Logf("%d connections, %d pulls", connections, started)
+				if connections > c.connections || started > c.pulls {
+					t.Errorf("%d connections and %d pulls, want at most %d and %d", connections, started, c.connections, c.pulls)
+				}
+				time.Sleep(3 * time.Second) // until the regular pulls have become rare
+				pulls.Store(0)
+				ignore[l.owner(1)]() // the goroutines of a crashed node go on for a while
+				l.crash(l.owner(1).Name())
+				time.Sleep(100 * time.Millisecond)
+				t.Logf("%d pulls after a crash", pulls.Load())
+				if limit := int64(5 * c.size); pulls.Load() > limit { // three for the loss, one in return, and a regular one
+					t.Errorf("%d pulls after a crash, want at most %d", pulls.Load(), limit)
+				}
+				t.Logf("settled after %v more", l.settled(3*time.Second))
+			})
+		})
+	}
+}
+
+// In a large cluster, most nodes do not watch each other. Still all of them pull at once from a member that returns.
+func TestReturnToLargeCluster(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(cfg *node.Config) { cfg.Pull = time.Hour }
+		l.startTogether(cluster.MaxWatchAll + 2)
+		all := names("node-", cluster.MaxWatchAll+2)
+		i := 1 + l.rand.IntN(len(all)-1)
+		lone, others := l.get(all[i]), append(all[:i:i], all[i+1:]...)
+		l.cut([]string{lone.Name()}, others)
+		if _, err := lone.TrackEntry(t.Context(), "ALONE", 1); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute) // gossip has given up, and regular pulls have become rare
+		l.heal([]string{lone.Name()}, others)
+		l.eventually(2*time.Second, "equal digests", l.converged)
+	})
+}
