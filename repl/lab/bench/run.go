@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/kballard/go-shellquote"
-	"github.com/schollz/progressbar/v3"
 
 	"parking/node/core/wait"
 	"parking/repl"
@@ -190,43 +189,4 @@ func (t *trial) checkNodes(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// repeatWithProgress calls the function do several times, shows a progress bar, and stops at the first error.
-func (t *trial) repeatWithProgress(label string, times int, do func(i int) error) error {
-	bar := progressbar.NewOptions(times,
-		progressbar.OptionSetWriter(t.cfg.Progress),
-		progressbar.OptionSetDescription(label),
-		progressbar.OptionSetWidth(30),
-		progressbar.OptionThrottle(100*time.Millisecond),
-		progressbar.OptionSetPredictTime(true),
-		progressbar.OptionClearOnFinish(),
-	)
-	defer func() { _ = bar.Clear() }()
-	_ = bar.RenderBlank()
-	for i := range times {
-		if err := do(i); err != nil {
-			return err
-		}
-		_ = bar.Add(1)
-	}
-	return nil
-}
-
-// waitWithProgress waits for the duration d and shows a progress bar.
-func (t *trial) waitWithProgress(ctx context.Context, label string, d time.Duration) error {
-	const part = 100 * time.Millisecond
-	return t.repeatWithProgress(label, int((d+part-1)/part), func(i int) error {
-		wait.For(ctx, min(part, d-time.Duration(i)*part))
-		return context.Cause(ctx)
-	})
-}
-
-// startTimedProgressBar shows a progress bar that fills by itself during d. The caller must call stop, which clears the
-// bar.
-func (t *trial) startTimedProgressBar(label string, d time.Duration) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var filling sync.WaitGroup
-	filling.Go(func() { _ = t.waitWithProgress(ctx, label, d) })
-	return func() { cancel(); filling.Wait() }
 }
