@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"parking/node/core/wait"
 )
 
 // remoteGates measures how long vehicles take to enter and exit through gates of other nodes.
@@ -18,11 +16,16 @@ func (t *trial) remoteGates(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	alarm, err := newAlarm()
+	if err != nil {
+		return err
+	}
+	defer alarm.close()
 	total := t.cfg.entryCount() / 2 // vehicles enter in the first half of the time and exit in the second half
-	first := t.reservePlates(total)
+	first, interval := t.reservePlates(total), time.Second/time.Duration(t.cfg.Rate)
 	defer t.startTimedProgressBar(t.label, t.cfg.Duration)()
 	for _, verb := range []string{"enter", "exit"} {
-		if err := openLoop(ctx, total, time.Second/time.Duration(t.cfg.Rate), func(ctx context.Context, i int, due time.Time) error {
+		if err := openLoop(ctx, total, interval, alarm.sleepUntil, func(ctx context.Context, i int, due time.Time) error {
 			r := routes[i%len(routes)]
 			err := r.sender.exec(ctx, fmt.Sprintf("gate %d %s %s", r.gate, verb, formatPlate(t.prefix, first+uint64(i))))
 			if err == nil {
@@ -64,12 +67,15 @@ func findRoutes(ctx context.Context, members []*instance) (routes []route, err e
 
 // openLoop calls the function do for each operation when the operation is due, even if earlier operations still run.
 // After an error it starts no more operations. It returns when all started operations have finished.
-func openLoop(ctx context.Context, operations int, interval time.Duration, do func(ctx context.Context, i int, due time.Time) error) error {
+func openLoop(
+	ctx context.Context, operations int, interval time.Duration,
+	sleepUntil func(context.Context, time.Time) bool, do func(ctx context.Context, i int, due time.Time) error,
+) error {
 	group, running := errgroup.WithContext(ctx)
 	begin := time.Now()
 	for i := range operations {
 		due := begin.Add(time.Duration(i) * interval)
-		if !wait.For(running, time.Until(due)) || running.Err() != nil {
+		if !sleepUntil(running, due) {
 			break
 		}
 		group.Go(func() error { return do(running, i, due) })

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"parking/node/core/wait"
 )
 
 // TestNoCoordinatedOmission stalls a system for a second. All operations that are due during the
@@ -23,7 +25,7 @@ func TestNoCoordinatedOmission(t *testing.T) {
 		r := new(Result)
 		stallBegin := time.Now().Add(500 * time.Millisecond)
 		stallEnd := stallBegin.Add(time.Second)
-		err := openLoop(t.Context(), 200, 10*time.Millisecond, func(_ context.Context, _ int, due time.Time) error {
+		err := openLoop(t.Context(), 200, 10*time.Millisecond, sleepUntil, func(_ context.Context, _ int, due time.Time) error {
 			if now := time.Now(); !now.Before(stallBegin) && now.Before(stallEnd) {
 				time.Sleep(stallEnd.Sub(now))
 			}
@@ -50,7 +52,7 @@ func TestOpenLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
 		var last time.Time
-		_ = openLoop(t.Context(), 11, 100*time.Millisecond, func(_ context.Context, i int, due time.Time) error {
+		_ = openLoop(t.Context(), 11, 100*time.Millisecond, sleepUntil, func(_ context.Context, i int, due time.Time) error {
 			if i == 10 {
 				last = due
 			}
@@ -62,7 +64,7 @@ func TestOpenLoop(t *testing.T) {
 		}
 		broken := errors.New("broken")
 		var times atomic.Int64
-		err := openLoop(t.Context(), 1000, time.Second, func(_ context.Context, i int, _ time.Time) error {
+		err := openLoop(t.Context(), 1000, time.Second, sleepUntil, func(_ context.Context, i int, _ time.Time) error {
 			times.Add(1)
 			if i == 2 {
 				return broken
@@ -229,4 +231,9 @@ func TestPlots(t *testing.T) {
 			t.Errorf("%s has %d texts", name, texts)
 		}
 	}
+}
+
+// sleepUntil replaces an alarm, whose timer of the kernel knows no virtual time.
+func sleepUntil(ctx context.Context, due time.Time) bool {
+	return wait.For(ctx, time.Until(due)) && ctx.Err() == nil
 }
