@@ -53,12 +53,18 @@ func (t *trial) failOnce(ctx context.Context, way string, signal syscall.Signal)
 	if err := victim.proc.Signal(signal); err != nil {
 		return err
 	}
-	if err := t.measureRecovery(ctx, begin, withoutMember(t.members, victim),
+	others := withoutMember(t.members, victim)
+	if err := t.measureRecovery(ctx, begin, others,
 		way+" until another node answers an entry", way+" until every gate runs again"); err != nil {
 		return err
 	}
-	if signal == syscall.SIGSTOP {
+	switch signal {
+	case syscall.SIGSTOP:
 		return victim.proc.Signal(syscall.SIGCONT)
+	case syscall.SIGTERM: // a node hands its gates over before it leaves, so they need not wait for the list of members
+		if err := t.measureGates(ctx, begin, others, way+" until the gates alone have moved"); err != nil {
+			return err
+		}
 	}
 	return cmp.Or(t.awaitExit(ctx, victim), t.startNodes(ctx, victim.name))
 }
@@ -97,6 +103,23 @@ func (t *trial) measureRecovery(ctx context.Context, begin time.Time, members []
 		t.addLatency(gatesName, agreed.Sub(begin))
 	}
 	return err
+}
+
+// measureGates measures the time from begin until the last of the members learned of a change of the gates. The members
+// must agree on the gates already. If the node that left had no gates, there is nothing to measure.
+func (t *trial) measureGates(ctx context.Context, begin time.Time, members []*instance, name string) error {
+	stats, err := fetchStats(ctx, members)
+	if err != nil {
+		return err
+	}
+	var last int64
+	for _, s := range stats {
+		last = max(last, s.GetGatesSettled())
+	}
+	if moved := time.Unix(0, last); moved.After(begin) {
+		t.addLatency(name, moved.Sub(begin))
+	}
+	return nil
 }
 
 // awaitEntry records an entry at a node. It tries again if the node cannot reach enough other nodes, or does not know

@@ -208,6 +208,13 @@ func TestRequestsAtLeader(t *testing.T) {
 				t.Errorf("%s: %d times for %s", ledger, l.Count, l.Name)
 			}
 		}
+		rows := r.Results[1].Latencies
+		if len(rows) != 7 || rows[5].Name != "leave until every gate runs again" || rows[6].Name != "leave until the gates alone have moved" {
+			t.Fatalf("%s: the rows of failover are %+v", ledger, rows)
+		}
+		if all, gates := rows[5].Quantiles["max"].Median, rows[6].Quantiles["max"].Median; gates <= 0 || gates > all {
+			t.Errorf("%s: the gates moved after %v s, and the nodes agreed on everything after %v s", ledger, gates, all)
+		}
 	}
 }
 

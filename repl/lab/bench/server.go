@@ -26,15 +26,19 @@ const maxBatch = 1 << 14
 func Handler(n *node.Node, version string) (path string, h http.Handler) {
 	s := &server{node: n, version: version}
 	settle := func() { s.settled.Store(time.Now().UnixNano()) }
+	settleGates := func() {
+		s.gatesSettled.Store(time.Now().UnixNano())
+		settle()
+	}
 	n.Events().Member.Attach(func(m event.MemberChanged) {
 		if s.alive.Swap(int64(m.Alive)) != int64(m.Alive) {
 			settle()
 		}
 	})
-	n.Events().Gate.Attach(func(event.Gate) { settle() })
+	n.Events().Gate.Attach(func(event.Gate) { settleGates() })
 	n.Events().Applied.Attach(func(step event.Applied) {
 		if step.Whole || slices.ContainsFunc(step.Changes, func(c lot.Change) bool { return c.Kind == lot.Claimed }) {
-			settle()
+			settleGates()
 		}
 	})
 	return wireconnect.NewBenchHandler(s, connect.WithReadMaxBytes(1<<16))
@@ -42,10 +46,11 @@ func Handler(n *node.Node, version string) (path string, h http.Handler) {
 
 // server implements the calls that bench.proto describes.
 type server struct {
-	node    *node.Node
-	version string
-	alive   atomic.Int64 // the number of living nodes that this node sees
-	settled atomic.Int64 // when the node's view of the members and gates last changed, in Unix nanoseconds
+	node         *node.Node
+	version      string
+	alive        atomic.Int64 // the number of living nodes that this node sees
+	settled      atomic.Int64 // when the node's view of the members and gates last changed, in Unix nanoseconds
+	gatesSettled atomic.Int64 // the same for the gates alone
 }
 
 // newEntry returns an entry of the plate with the given number. Successive numbers use different gates.
@@ -92,7 +97,7 @@ func (s *server) Stats(context.Context, *connect.Request[wire.StatsRequest]) (*c
 		Lag: now.Lag, Queue: uint64(max(0, now.Queue)), Taken: uint64(s.node.Spaces().Taken),
 		Packets: now.Sent.Packets, Gossip: now.Sent.Gossip, Streams: now.Sent.Streams,
 		Welcomed: unixNano(now.Welcomed), Ready: unixNano(now.Ready), Ledger: now.Ledger, Leader: now.Group.Leader,
-		Settled: s.settled.Load(),
+		Settled: s.settled.Load(), GatesSettled: s.gatesSettled.Load(),
 	}
 	for _, seq := range now.Version {
 		m.Changes += seq

@@ -475,11 +475,12 @@ type StatsReply struct {
 	// Times in Unix nanoseconds; 0: not yet.
 	Welcomed      int64    `protobuf:"varint,14,opt,name=welcomed,proto3" json:"welcomed,omitempty"`
 	Ready         int64    `protobuf:"varint,15,opt,name=ready,proto3" json:"ready,omitempty"`
-	Ledger        string   `protobuf:"bytes,18,opt,name=ledger,proto3" json:"ledger,omitempty"`     // "crdt" or "raft"
-	Leader        string   `protobuf:"bytes,19,opt,name=leader,proto3" json:"leader,omitempty"`     // name of the node that leads the group; empty: none
-	Alive         []string `protobuf:"bytes,20,rep,name=alive,proto3" json:"alive,omitempty"`       // names of the living members, sorted
-	Owners        []string `protobuf:"bytes,21,rep,name=owners,proto3" json:"owners,omitempty"`     // for each gate: the name of the node that runs it, or "a+b" if two nodes do
-	Settled       int64    `protobuf:"fixed64,22,opt,name=settled,proto3" json:"settled,omitempty"` // when this node's view of the members and gates last changed, in Unix nanoseconds
+	Ledger        string   `protobuf:"bytes,18,opt,name=ledger,proto3" json:"ledger,omitempty"`                                   // "crdt" or "raft"
+	Leader        string   `protobuf:"bytes,19,opt,name=leader,proto3" json:"leader,omitempty"`                                   // name of the node that leads the group; empty: none
+	Alive         []string `protobuf:"bytes,20,rep,name=alive,proto3" json:"alive,omitempty"`                                     // names of the living members, sorted
+	Owners        []string `protobuf:"bytes,21,rep,name=owners,proto3" json:"owners,omitempty"`                                   // for each gate: the name of the node that runs it, or "a+b" if two nodes do
+	Settled       int64    `protobuf:"fixed64,22,opt,name=settled,proto3" json:"settled,omitempty"`                               // when this node's view of the members and gates last changed, in Unix nanoseconds
+	GatesSettled  int64    `protobuf:"fixed64,23,opt,name=gates_settled,json=gatesSettled,proto3" json:"gates_settled,omitempty"` // the same for the gates alone
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -633,6 +634,13 @@ func (x *StatsReply) GetSettled() int64 {
 	return 0
 }
 
+func (x *StatsReply) GetGatesSettled() int64 {
+	if x != nil {
+		return x.GatesSettled
+	}
+	return 0
+}
+
 var File_repl_lab_bench_bench_proto protoreflect.FileDescriptor
 
 const file_repl_lab_bench_bench_proto_rawDesc = "" +
@@ -666,7 +674,7 @@ const file_repl_lab_bench_bench_proto_rawDesc = "" +
 	"\fClientsReply\x12\x1c\n" +
 	"\tlatencies\x18\x01 \x03(\x04R\tlatencies\x12\x18\n" +
 	"\aelapsed\x18\x02 \x01(\x04R\aelapsed\"\x0e\n" +
-	"\fStatsRequest\"\xbe\x03\n" +
+	"\fStatsRequest\"\xe3\x03\n" +
 	"\n" +
 	"StatsReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
@@ -686,7 +694,8 @@ const file_repl_lab_bench_bench_proto_rawDesc = "" +
 	"\x06leader\x18\x13 \x01(\tR\x06leader\x12\x14\n" +
 	"\x05alive\x18\x14 \x03(\tR\x05alive\x12\x16\n" +
 	"\x06owners\x18\x15 \x03(\tR\x06owners\x12\x18\n" +
-	"\asettled\x18\x16 \x01(\x10R\asettledJ\x04\b\x03\x10\x04J\x04\b\t\x10\n" +
+	"\asettled\x18\x16 \x01(\x10R\asettled\x12#\n" +
+	"\rgates_settled\x18\x17 \x01(\x10R\fgatesSettledJ\x04\b\x03\x10\x04J\x04\b\t\x10\n" +
 	"J\x04\b\r\x10\x0eJ\x04\b\x10\x10\x11J\x04\b\x11\x10\x122\xae\x02\n" +
 	"\x05Bench\x12B\n" +
 	"\x04Load\x12\x1d.parking.bench.v1.LoadRequest\x1a\x1b.parking.bench.v1.LoadReply\x12M\n" +
