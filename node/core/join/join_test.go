@@ -33,7 +33,7 @@ func TestJoinOneAfterAnother(t *testing.T) {
 		if err := gary.join(); err != nil {
 			t.Fatal(err)
 		}
-		l.want("gary joins larry", gary.takeLog(), "first pull larry, open, adopt, join 127.0.0.1:7000, catch up larry, open")
+		l.want("gary joins larry", gary.takeLog(), "first pull larry, open, adopt, join 127.0.0.1:7000, join 127.0.0.1:7000, catch up larry, open")
 		if gary.Welcomed().IsZero() || !larry.Welcomed().IsZero() {
 			t.Errorf("another node has accepted larry at %v, and gary at %v", larry.Welcomed(), gary.Welcomed())
 		}

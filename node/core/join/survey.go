@@ -75,14 +75,9 @@ func (j *Joiner) ask(ctx context.Context, s *survey, names []string) {
 				return
 			}
 			reply, err := j.helloMember(ctx, link, timeout)
-			if err == nil && !reply.GetListed() && i < directJoins && !j.Life.IsReady() {
-				if err := j.View.Join(link.Addr()); err != nil {
-					j.Log.Info("members not exchanged, gossip must do", "peer", name, "err", err)
-				}
-			}
 			behind := false
 			if err == nil {
-				behind, err = j.pullMember(ctx, name, reply)
+				behind, err = j.catchUp(ctx, link, reply, i < directJoins)
 			}
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -103,10 +98,19 @@ func (j *Joiner) ask(ctx context.Context, s *survey, names []string) {
 	calls.Wait()
 }
 
-// pullMember pulls from a member that has answered Hello. behind reports whether this replica still needs its whole state.
-func (j *Joiner) pullMember(ctx context.Context, name string, reply *wire.HelloReply) (behind bool, err error) {
-	switch ours := j.Replica.Digest(); {
-	case bytes.Equal(reply.GetDigest(), ours[:]) && !j.hasSharedLog(): // a log may be ahead of both replicas
+// catchUp pulls from a member that has answered Hello, unless it has the same state. behind reports whether this replica
+// still needs the member's whole state. With mayJoin, a starting node first exchanges lists of members, if that matters.
+func (j *Joiner) catchUp(ctx context.Context, link *cluster.Link, reply *wire.HelloReply, mayJoin bool) (behind bool, err error) {
+	name, ours := link.Host.Node, j.Replica.Digest()
+	differs := !j.hasSharedLog() && !bytes.Equal(reply.GetDigest(), ours[:])
+	// The member pulls in turn. If it got claims before it lists their nodes, it would take their gates.
+	if mayJoin && !j.Life.IsReady() && (differs || !reply.GetListed()) {
+		if err := j.View.Join(link.Addr()); err != nil {
+			j.Log.Info("members not exchanged, gossip must do", "peer", name, "err", err)
+		}
+	}
+	switch {
+	case !differs && !j.hasSharedLog(): // a log may be ahead of both replicas
 		return false, nil
 	case !j.Life.IsReady() && j.hasFullState: // after the start, another goroutine uses hasFullState
 		// This node already has the complete state of one node. From the others it needs only the changes that it lacks.

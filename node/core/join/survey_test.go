@@ -33,19 +33,21 @@ func (l *lab) countPulls(n *node) int {
 	return strings.Count(n.takeLog(), "catch up")
 }
 
-// A new node pulls from exactly those members whose replicas differ from its own, however large the cluster is.
+// A new node pulls from exactly those members whose replicas differ from its own, however large the cluster is. Before
+// that, it tells them which members it knows.
 func TestPullsOnlyFromOtherStates(t *testing.T) {
 	inLab(t, func(l *lab) {
 		members, newcomer := l.crowd(cluster.MaxWatchAll+2, "crdt")
 		l.set(func() {
 			for _, n := range members {
-				n.isInSync = n.Self.Node != "node-07"
+				n.isInSync = n.Self.Node != "node-03"
 			}
 		})
 		if err := newcomer.join(); err != nil {
 			t.Fatal(err)
 		}
-		l.want("the newcomer", newcomer.takeLog(), "first pull node-00, open, adopt, join 127.0.0.1:7000, catch up node-07, open")
+		l.want("the newcomer", newcomer.takeLog(),
+			"first pull node-00, open, adopt, join 127.0.0.1:7000, join 127.0.0.4:7000, catch up node-03, open")
 	})
 }
 
