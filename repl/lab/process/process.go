@@ -124,8 +124,12 @@ func (g *Group) Restart(ctx context.Context, name string) error {
 // Close ends all nodes at the same time, and removes the directory. It kills nodes that have not left after grace,
 // and names them in its error. If ctx is cancelled first, it kills them at once without an error.
 func (g *Group) Close(ctx context.Context, grace time.Duration) error {
+	signal := syscall.SIGTERM
+	if ctx.Err() != nil { // otherwise the nodes would begin to hand their gates to each other
+		signal = syscall.SIGKILL
+	}
 	for _, n := range g.nodes {
-		_ = n.Signal(syscall.SIGTERM) // if this fails, the node is killed below
+		_ = n.Signal(signal) // if this fails, the node is killed below
 	}
 	patient, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
