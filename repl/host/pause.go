@@ -1,6 +1,7 @@
 package host
 
 import (
+	"fmt"
 	"syscall"
 	"time"
 
@@ -8,8 +9,10 @@ import (
 	"parking/node/discover"
 )
 
-// stopTimeout limits the wait until a process has stopped.
-const stopTimeout = 500 * time.Millisecond
+const (
+	stopTimeout  = 500 * time.Millisecond // limits the wait until a process has stopped
+	stopInterval = 20 * time.Millisecond  // before each look at its state; gives all threads time to stop
+)
 
 // Post implements fault.Board.
 func (d *directory) Post(name string, text []byte) error {
@@ -30,15 +33,22 @@ func pauseOrResume(dir string) node.Signal {
 		if !stop {
 			return syscall.Kill(pid, syscall.SIGCONT)
 		}
-		return discover.WithLock(dir, func() error {
-			err := syscall.Kill(pid, syscall.SIGSTOP)
-			for end := time.Now().Add(stopTimeout); err == nil && time.Now().Before(end); {
-				time.Sleep(20 * time.Millisecond) // give all threads time to stop
-				if stopped, isKnown := isStopped(pid); stopped || !isKnown {
-					break
-				}
-			}
-			return err
-		})
+		return discover.WithLock(dir, func() error { return stopProcess(pid) })
 	}
+}
+
+// stopProcess returns when a process has stopped. If that takes too long, it withdraws the signal: the pause of a running
+// process counts as over, so no node would resume a process that stops later.
+func stopProcess(pid int) error {
+	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+		return err
+	}
+	for range stopTimeout / stopInterval {
+		time.Sleep(stopInterval)
+		if stopped, isKnown := isStopped(pid); stopped || !isKnown {
+			return nil
+		}
+	}
+	_ = syscall.Kill(pid, syscall.SIGCONT) // fails only if the process has ended
+	return fmt.Errorf("its process has not reacted to SIGSTOP within %v; try again", stopTimeout)
 }
