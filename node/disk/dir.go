@@ -42,7 +42,7 @@ func OpenDir(path string) (*Dir, error) {
 	}
 	d := &Dir{path: path, dir: dir}
 	if d.info, err = dir.Stat(); err == nil {
-		err = mapped.Flock(dir, syscall.LOCK_EX|syscall.LOCK_NB)
+		err = lock(dir)
 	}
 	if err == nil {
 		err = d.takeLockFile(0)
@@ -57,14 +57,24 @@ func OpenDir(path string) (*Dir, error) {
 	return nil, explain("lock", path, err)
 }
 
+// lock locks a file or directory without waiting. NFS without a lock service answers ENOLCK, Lustre without the option flock
+// ENOSYS, and other file systems EOPNOTSUPP.
+func lock(f *os.File) error {
+	err := mapped.Flock(f, syscall.LOCK_EX|syscall.LOCK_NB)
+	if errors.Is(err, syscall.ENOLCK) || errors.Is(err, errors.ErrUnsupported) {
+		return errNoLocks
+	}
+	return os.NewSyscallError("flock", err)
+}
+
 // takeLockFile opens lockFile with additional flags, and locks it.
 func (d *Dir) takeLockFile(flags int) error {
 	f, err := os.OpenFile(filepath.Join(d.path, lockFile), os.O_RDWR|flags, 0o600) // NFS locks only a file that is open for writing
 	if err != nil {
 		return err
 	}
-	// ENOLCK: the NFS server has no lock service, so the lock on the directory must do.
-	if err := mapped.Flock(f, syscall.LOCK_EX|syscall.LOCK_NB); err != nil && !errors.Is(err, syscall.ENOLCK) {
+	// If the file system cannot lock files, the lock on the directory must do.
+	if err := lock(f); err != nil && !errors.Is(err, errNoLocks) {
 		_ = f.Close()
 		return err
 	}

@@ -3,6 +3,7 @@
 package disk
 
 import (
+	"errors"
 	"path/filepath"
 	"testing"
 
@@ -77,6 +78,33 @@ func TestMappingFails(t *testing.T) {
 					_, _, err = open(dir)
 				}
 				wantLine(t, err, append(want, path)...)
+			})
+		})
+	}
+}
+
+// Without locks on files, the lock on the directory keeps a second process out. Without any locks, the error says so.
+func TestFileSystemWithoutLocks(t *testing.T) {
+	for _, errno := range []string{"ENOLCK", "ENOSYS", "EOPNOTSUPP"} {
+		fault := func(file string) fulldisk.Fault {
+			return fulldisk.Fault{Calls: []string{"flock"}, Error: errno, When: "1+", Files: []string{file}}
+		}
+		t.Run(errno+" for files", func(t *testing.T) {
+			fulldisk.Inject(t, fault(lockFile), func(path string) {
+				for range 2 { // the first start creates the lock file, and the second finds it
+					dir, j := openDir(t, path)
+					_, err := OpenDir(path)
+					wantLine(t, err, "another process uses "+path)
+					if err := errors.Join(j.Close(), dir.Close()); err != nil {
+						t.Fatal(err)
+					}
+				}
+			})
+		})
+		t.Run(errno+" for directories", func(t *testing.T) {
+			fulldisk.Inject(t, fault(""), func(path string) {
+				_, err := OpenDir(path)
+				wantLine(t, err, "cannot lock "+path, "its file system has no locks; give --data a directory on another file system")
 			})
 		})
 	}

@@ -43,11 +43,14 @@ var errGone = errors.New("it was removed, or its disk was taken away")
 // errInUse is the error for a directory that a process on another computer has locked since this one has opened it.
 var errInUse = errors.New("another process uses its directory")
 
+// errNoLocks means that flock does not work for a file or directory.
+var errNoLocks = errors.New("its file system has no locks")
+
 // explain returns an error of one line, which says what has failed, and what the user can do. action is a verb.
 func explain(action, path string, err error) error {
 	advice := "check the disk, and start the node again"
 	switch {
-	case errors.Is(err, mapped.ErrRefused):
+	case errors.Is(err, mapped.ErrRefused), errors.Is(err, errNoLocks):
 		advice = "give --data a directory on another file system, such as a local disk"
 	case errors.Is(err, mapped.ErrNoAddressSpace):
 		advice = "raise its limit (ulimit -v), and start the node again"
