@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"parking/node/core/wait"
 )
@@ -13,13 +14,16 @@ import (
 // barWidth is the width of a progress bar, in characters.
 const barWidth = 30
 
-// repeatWithProgress calls the function do several times, shows a progress bar, and stops at the first error.
+// repeatWithProgress calls the function do several times, shows a progress bar, and stops at the first error. It
+// overwrites the bar with blanks, because some terminals have no escape codes.
 func (t *trial) repeatWithProgress(label string, times int, do func(i int) error) error {
-	const clearLine = "\r\x1b[K"
-	defer fmt.Fprint(t.cfg.Progress, clearLine)
+	width := 0 // of the longest line so far
+	defer func() { fmt.Fprintf(t.cfg.Progress, "\r%*s\r", width+len("^C"), "") }()
 	begin := time.Now()
 	for i := range times {
-		fmt.Fprint(t.cfg.Progress, clearLine+progressLine(label, i, times, time.Since(begin)))
+		line := progressLine(label, i, times, time.Since(begin))
+		width = max(width, utf8.RuneCountInString(line))
+		fmt.Fprintf(t.cfg.Progress, "\r%-*s", width, line)
 		if err := do(i); err != nil {
 			return err
 		}

@@ -8,25 +8,24 @@ import (
 	"time"
 )
 
-// Each line replaces the one before, and no line remains, also after an error.
+// Each line replaces the one before, and no line remains, also after an error. The terminal needs no escape codes.
 func TestProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var screen strings.Builder
 		broken := errors.New("broken")
 		err := (&trial{cfg: &Config{Progress: &screen}}).repeatWithProgress("start", 4, func(i int) error {
-			time.Sleep(2 * time.Second)
+			time.Sleep(4 * time.Second)
 			if i == 2 {
 				return broken
 			}
 			return nil
 		})
-		want := `
-start   0% |                              |
-start  25% |███████                       | 6s left
-start  50% |███████████████               | 4s left
-`
-		if got := strings.ReplaceAll(screen.String(), "\r\x1b[K", "\n"); got != want || !errors.Is(err, broken) {
-			t.Errorf("%v, after these lines:%s", err, got)
+		want := "\rstart   0% |                              |" +
+			"\rstart  25% |███████                       | 12s left" +
+			"\rstart  50% |███████████████               | 8s left " +
+			"\r                                                      \r"
+		if got := screen.String(); got != want || !errors.Is(err, broken) {
+			t.Errorf("%v, after %q", err, got)
 		}
 	})
 }

@@ -57,15 +57,15 @@ func (p *presenter) Write(b []byte) (int, error) {
 	return p.out.Write(b)
 }
 
-// slideHint stands below a text while the session waits without a command, and eraseLine removes it.
-const slideHint, eraseLine = "(Enter goes on)", "\r\x1b[K"
+// slideHint stands below a text while the session waits without a command.
+const slideHint = "(Enter goes on)"
 
 // awaitNextStep waits until the user wants to play the step on the last line of the transcript or, if this line is empty,
 // to read on.
 func (p *presenter) awaitNextStep(ctx context.Context) error {
 	if strings.HasSuffix(p.transcript.String(), "\n") {
 		fmt.Fprint(p.out, slideHint)
-		defer fmt.Fprint(p.out, eraseLine)
+		defer fmt.Fprintf(p.out, "\r%*s\r", len(slideHint), "") // some terminals have no escape codes
 	}
 	p.stepOffsets = append(p.stepOffsets, strings.LastIndexByte(p.transcript.String(), '\n')+1)
 	isBlank, back := false, 0
