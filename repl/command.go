@@ -100,9 +100,10 @@ func init() { // a value in the declaration would cause an initialization cycle,
 // findCommand returns the command with the given name, or an error that suggests a similar name.
 func findCommand(name string) (*Command, error) {
 	var names []string
+	canonical := spelling.Canonical(name)
 	for _, c := range commands {
 		for _, n := range c.names() {
-			if spelling.Canonical(name) == spelling.Canonical(n) {
+			if canonical == spelling.Canonical(n) {
 				return c, nil
 			}
 			names = append(names, n)
@@ -113,7 +114,7 @@ func findCommand(name string) (*Command, error) {
 			spelling.Printable(name))
 	}
 	hint := spelling.DidYouMean(name, names, "help lists the commands")
-	if command := commandSynonyms[spelling.Canonical(name)]; command != "" {
+	if command := commandSynonyms[canonical]; command != "" {
 		hint = "did you mean " + command + "?"
 	}
 	return nil, lot.Refuse(lot.Usage, "unknown command %.40s; %s", spelling.Printable(name), hint)
