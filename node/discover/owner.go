@@ -16,10 +16,23 @@ var subdirs = []string{HistoryDir, notesDir}
 // othersWrite has the permissions with which other users can change a directory.
 const othersWrite = 0o022
 
-// protect keeps other users from replacing the files in dir, if this user owns it. In a directory that stays open, such
-// as /tmp or an emptyDir of Kubernetes, it creates the subdirectories before another user does. The files themselves are
-// private, and they stay where nodes of earlier versions look for them.
-func protect(dir string) error {
+// Protect takes the right to write to dir from other users, if this user owns dir and they could replace its files. It
+// returns the permissions that it has removed. The caller must tell the user, because others may work in dir.
+func Protect(dir string) (removed fs.FileMode) {
+	info, err := os.Stat(dir)
+	if err != nil || !info.IsDir() || ownerID(info) != os.Getuid() || info.Mode()&fs.ModeSticky != 0 {
+		return 0
+	}
+	removed = info.Mode() & othersWrite
+	if removed == 0 || os.Chmod(dir, info.Mode()&^removed) != nil { // after a failure, IsExposed is true
+		return 0
+	}
+	return removed
+}
+
+// claimSubdirs creates the subdirectories before another user does, in a directory that stays open, such as /tmp or an
+// emptyDir of Kubernetes. The files themselves are private, and they stay where nodes of earlier versions look for them.
+func claimSubdirs(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
 		return err
@@ -35,13 +48,10 @@ func protect(dir string) error {
 			return fmt.Errorf("%s belongs to another user", path)
 		}
 	}
-	if isOpen && ownerID(info) == os.Getuid() && info.Mode()&fs.ModeSticky == 0 {
-		_ = os.Chmod(dir, info.Mode()&^othersWrite) // after a failure, IsExposed is true
-	}
 	return nil
 }
 
-// IsExposed reports whether a user other than root can remove or replace files in dir. [ReserveName] prevents that in a
+// IsExposed reports whether a user other than root can remove or replace files in dir. [Protect] prevents that in a
 // directory of this user, but cannot change the directory of another one.
 func IsExposed(dir string) bool {
 	for _, name := range subdirs {

@@ -36,6 +36,9 @@ func TestOthersCannotReplaceFiles(t *testing.T) {
 	const sticky = fs.ModeSticky | 0o777
 	for mode, want := range map[fs.FileMode]fs.FileMode{0o777: 0o755, 0o770: 0o750, 0o755: 0o755, sticky: sticky} {
 		dir := dirWithMode(t, mode)
+		if removed := Protect(dir); removed != mode&^want {
+			t.Errorf("%v loses %v", mode, removed)
+		}
 		reserve(t, dir, id("larry"))
 		if info, err := os.Stat(dir); err != nil || info.Mode() != fs.ModeDir|want || IsExposed(dir) {
 			t.Errorf("%v becomes %v, exposed: %v (%v)", mode, info.Mode(), IsExposed(dir), err)
@@ -52,6 +55,7 @@ func TestOthersCannotReplaceFiles(t *testing.T) {
 func TestDirOfAnotherUser(t *testing.T) {
 	dir := dirWithMode(t, 0o777)
 	giveAway(t, dir)
+	Protect(dir)
 	reserve(t, dir, id("larry"))
 	if info, err := os.Stat(dir); err != nil || info.Mode().Perm() != 0o777 || !IsExposed(dir) {
 		t.Errorf("the directory has the mode %v, exposed: %v (%v)", info.Mode(), IsExposed(dir), err)

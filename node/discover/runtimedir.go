@@ -26,7 +26,7 @@ var ErrRuntimeDir = errors.New("discover: unusable runtime directory")
 //   - otherwise a directory of this user in /tmp.
 //
 // The directory need not exist yet, because [ReserveName] creates it. If the directory exists but cannot be used,
-// RuntimeDir returns an error. The directory in /tmp must be private. ReserveName protects any other: see [IsExposed].
+// RuntimeDir returns an error. The directory in /tmp must be private. For any other, see [Protect].
 func RuntimeDir(override, xdg string) (string, error) {
 	dir := defaultDir()
 	switch {
@@ -45,14 +45,14 @@ func RuntimeDir(override, xdg string) (string, error) {
 	return dir, nil
 }
 
-// makeDir creates the runtime directory if it is missing, checks that it can be used, and protects it.
+// makeDir creates the runtime directory if it is missing, and checks that it can be used.
 func makeDir(dir string) error {
 	err := os.MkdirAll(dir, 0o700)
 	if err == nil {
 		err = checkDir(dir)
 	}
 	if err == nil {
-		err = protect(dir)
+		err = claimSubdirs(dir)
 	}
 	return runtimeDirError(err)
 }
@@ -167,13 +167,15 @@ func tryLock(path string, flag int, kind fs.FileMode) (*os.File, error) {
 // now. Other processes would lock that file, so a lock of f would not keep them out.
 func lockOpenFile(f *os.File, path string) error {
 	err := mapped.Flock(f, syscall.LOCK_EX|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
+	switch {
+	case errors.Is(err, syscall.EWOULDBLOCK):
 		return errLocked
-	}
-	if err == nil && !isFileAt(f, path) {
+	case err != nil:
+		return fmt.Errorf("cannot lock %s: %w", path, err)
+	case !isFileAt(f, path):
 		return errReplaced
 	}
-	return err
+	return nil
 }
 
 // isFileAt reports whether f is the file that is at path now.

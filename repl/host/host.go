@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
@@ -19,6 +20,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/kballard/go-shellquote"
 	"golang.org/x/sync/errgroup"
 
 	"parking/node"
@@ -67,6 +69,11 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	dir, _, err := s.RuntimeDir()
 	if err != nil {
 		return nil, err
+	}
+	if removed := discover.Protect(dir); removed != 0 {
+		who := map[fs.FileMode]string{0o020: "g", 0o002: "o", 0o022: "go"}[removed]
+		note(fmt.Sprintf("note: other users could replace this node's files in %s, so it has removed their right to write there; "+
+			"if they need it, run chmod %s+w %s, and set PARKING_RUNTIME_DIR to another directory", dir, who, shellquote.Join(dir)))
 	}
 	id := discover.ID{Name: s.Name, Cluster: s.Cluster, Fingerprint: keys.Fingerprint()}
 	reservation, err := discover.ReserveName(dir, id)
