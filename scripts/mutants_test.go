@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // patchHeader matches the lines above the patch in a file of scripts/mutants. They contain a name, a sentence that
@@ -17,9 +19,7 @@ var patchHeader = regexp.MustCompile(`^name: ([a-z-]+)\nwhat: ([A-Z].*\.)\ntests
 // Each patch in scripts/mutants plants a bug in the source. It must still apply to the current source, and have a row
 // in the README beside it.
 func TestMutantsApply(t *testing.T) {
-	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip("git is not installed")
-	}
+	testkit.NeedsProgram(t, "git", "--version")
 	patches, err := filepath.Glob("mutants/*.patch")
 	if err != nil || len(patches) < 22 {
 		t.Fatalf("%d patches: %v", len(patches), err)

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // linuxOnly matches common commands and syntax that macOS lacks, with its bash 3.2 and BSD tools.
@@ -32,6 +34,7 @@ func writeFiles(t *testing.T, files map[string]string) string {
 
 // A script that uses what only Linux has says so on macOS, before it does anything else.
 func TestScriptsOnMacOS(t *testing.T) {
+	testkit.NeedsProgram(t, "bash", "-c", ":")
 	bin := writeFiles(t, map[string]string{"uname": "#!/bin/sh\necho Darwin\n"})
 	repo, refusing := os.DirFS(".."), 0
 	check := func(path string, entry fs.DirEntry, err error) error {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"parking/node/lab/testkit"
+
 	"go.yaml.in/yaml/v3"
 )
 
@@ -101,6 +103,7 @@ func TestReleases(t *testing.T) {
 // script has written.
 func copyLicences(t *testing.T, env ...string) (dir string, err error) {
 	t.Helper()
+	testkit.NeedsProgram(t, "bash", "-c", ":")
 	dir = t.TempDir()
 	c := exec.Command("./licences", dir)
 	c.Env = append(os.Environ(), env...)

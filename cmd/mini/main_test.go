@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/lab/testkit"
+
 	"github.com/creack/pty"
 	"golang.org/x/term"
 )
@@ -317,9 +319,7 @@ func TestTerminal(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := newComputer(t)
 			keyboard, tty, err := pty.Open()
-			if err != nil {
-				t.Skip(err)
-			}
+			testkit.Needs(t, "a pseudo-terminal", err)
 			defer tty.Close()
 			defer keyboard.Close()
 			pty.Setsize(tty, &pty.Winsize{Rows: 24, Cols: 80})
@@ -355,9 +355,7 @@ func TestUnusualTerminals(t *testing.T) {
 			c := newComputer(t)
 			c.isUnderSu = way.isUnderSu
 			keyboard, tty, err := pty.Open()
-			if err != nil {
-				t.Skip(err)
-			}
+			testkit.Needs(t, "a pseudo-terminal", err)
 			defer tty.Close()
 			defer keyboard.Close()
 			pty.Setsize(tty, &way.size)

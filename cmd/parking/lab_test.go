@@ -22,10 +22,7 @@ type tmuxHost struct {
 
 func newTmuxHost(t *testing.T, env ...string) tmuxHost {
 	t.Helper()
-	path, err := exec.LookPath("tmux")
-	if err != nil {
-		t.Skip("tmux is not installed: ", err)
-	}
+	path := testkit.NeedsProgram(t, "tmux", "-V")
 	h := tmuxHost{newHost(t, append([]string{"SHELL=/bin/sh", "LANG=C.UTF-8"}, env...)...), path}
 	h.env = append(h.env, "TMUX_TMPDIR="+h.dir)
 	t.Cleanup(func() { _, _ = h.tmux("kill-server") })
@@ -128,6 +125,7 @@ func TestLabSurvivesItsTerminal(t *testing.T) {
 			w.expect("first node")
 			pid := h.clientPID()
 			if c.signalLab {
+				testkit.NeedsProgram(t, "ps", "-o", "ppid=", "-p", strconv.Itoa(os.Getpid()))
 				out, err := exec.Command("ps", "-o", "ppid=", "-p", strconv.Itoa(pid)).Output()
 				if err != nil {
 					t.Fatal(err)
@@ -296,10 +294,7 @@ func TestLabInsideUserTmux(t *testing.T) {
 // When a node is paused, its shell takes over the terminal. The command resume continues the node in the background.
 // Then the shell command fg shows the prompt of the node again.
 func TestResumedNodeReturnsToForeground(t *testing.T) {
-	bash, err := exec.LookPath("bash")
-	if err != nil {
-		t.Skip("this test needs bash, which restores the terminal's modes: ", err)
-	}
+	bash := testkit.NeedsProgram(t, "bash", "-c", ":") // unlike sh, it restores the terminal's modes
 	h := newTmuxHost(t, "PS1=shell$ ")
 	for _, command := range [][]string{
 		{"new-session", "-d", "-x", "100", "-y", "30", bash + " --norc -i"},

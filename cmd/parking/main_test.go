@@ -66,6 +66,7 @@ func stopIgnoringHangup() {
 //	signal SIGNAL NAME      send a signal to the node
 //	ended NAME CODE         wait until the node has ended with this exit code
 //	removed GLOB            wait until no file name matches
+//	addresses IP...         skip the script unless this computer has these addresses
 //
 // The condition [long] holds with -tags long.
 //
@@ -91,7 +92,7 @@ func TestScripts(t *testing.T) {
 			e.Setenv("GORACE", "atexit_sleep_ms=0")
 			e.Setenv("NAMESERVER", names.Addr)
 			e.Setenv("PORT", port)
-			s := &script{nodes: make(map[string]*runningNode)}
+			s := &script{t: e.T().(testing.TB), nodes: make(map[string]*runningNode)}
 			e.Values[scriptKey{}] = s
 			e.Defer(s.close)
 			return os.MkdirAll(home, 0o700)
@@ -104,7 +105,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": cmdExits, "node": cmdNode, "starting": cmdStarting, "prints": cmdPrints, "signal": cmdSignal,
-			"ended": cmdEnded, "removed": cmdRemoved,
+			"ended": cmdEnded, "removed": cmdRemoved, "addresses": cmdAddresses,
 		},
 	})
 }
@@ -124,7 +125,10 @@ func freePort(t *testing.T) string {
 type scriptKey struct{}
 
 // script holds the nodes that a test script has started, by name.
-type script struct{ nodes map[string]*runningNode }
+type script struct {
+	t     testing.TB
+	nodes map[string]*runningNode
+}
 
 // runningNode is a node whose standard input stays open without any input.
 type runningNode struct {
@@ -218,4 +222,8 @@ func cmdRemoved(ts *testscript.TestScript, _ bool, args []string) {
 	if !testkit.Poll(testkit.Patience, func() bool { there, _ := filepath.Glob(ts.MkAbs(args[0])); return len(there) == 0 }) {
 		ts.Fatalf("%s still exists", args[0])
 	}
+}
+
+func cmdAddresses(ts *testscript.TestScript, _ bool, ips []string) {
+	testkit.NeedsAddresses(ts.Value(scriptKey{}).(*script).t, ips...)
 }

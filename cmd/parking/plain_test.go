@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // The prompt writes no escape sequences to a terminal that does not support them.
@@ -59,9 +61,8 @@ func TestPromptWithoutDeadlines(t *testing.T) {
 // macOS cannot poll /dev/tty. To get the same failure on Linux, the test mounts a regular file over /dev/tty, because
 // Linux cannot poll regular files. The second test case also mounts the file over the real device of the terminal.
 func TestTerminalWithoutPolling(t *testing.T) {
-	if out, err := exec.Command("unshare", "--map-root-user", "--mount", "mount", "--bind", "/dev/null", "/dev/tty").CombinedOutput(); err != nil {
-		t.Skipf("this test needs Linux and may not mount here: %v %s", err, out)
-	}
+	testkit.NeedsCommand(t, "the right to mount a file",
+		exec.Command("unshare", "--map-root-user", "--mount", "mount", "--bind", "plain_test.go", "/dev/tty"))
 	parking, err := exec.LookPath("parking")
 	if err != nil {
 		t.Fatal(err)

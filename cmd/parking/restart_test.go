@@ -5,10 +5,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 
+	"parking/node/lab/testkit"
 	"parking/repl/settings"
 )
 
@@ -105,8 +105,8 @@ func TestPrintedStartCommandsWork(t *testing.T) {
 		"the defaults":    nil,
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name == "another address" && runtime.GOOS != "linux" {
-				t.Skip("only Linux has the loopback address 127.0.0.2")
+			if name == "another address" {
+				testkit.NeedsAddresses(t, "127.0.0.2")
 			}
 			h := newHost(t)
 			larry := h.open(24, append([]string{"--sname", "larry"}, flags...)...)

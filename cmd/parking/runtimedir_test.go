@@ -1,22 +1,24 @@
 package main
 
 import (
-	"errors"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // A node says so if it cannot protect its runtime directory, except in a pod, whose emptyDir no other user sees.
 func TestExposedRuntimeDir(t *testing.T) {
 	h := newHost(t)
 	dir := filepath.Join(h.dir, "run")
-	if err := errors.Join(os.MkdirAll(dir, 0o700), os.Chown(dir, 12345, -1)); err != nil {
-		t.Skipf("only root can give a directory away: %v", err)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
 	}
+	testkit.GiveAway(t, dir, 12345, -1)
 	// A pod needs a fixed port. This one is taken, so the node ends after it has reserved its name.
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

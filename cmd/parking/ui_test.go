@@ -151,9 +151,7 @@ func TestPageOnAllAddresses(t *testing.T) {
 func (h *testHost) runAtDesktop(args ...string) (printed, opened string) {
 	h.t.Helper()
 	master, terminal, err := pty.Open()
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	testkit.Needs(h.t, "a pseudo-terminal", err)
 	h.t.Cleanup(func() { terminal.Close(); master.Close() })
 	for _, opener := range []string{"xdg-open", "open"} {
 		script := "#!/bin/sh\necho \"browser: $*\" >" + terminal.Name() + "\n"

@@ -87,9 +87,8 @@ func (h *testHost) open(rows uint16, args ...string) *window {
 	w.shell = exec.Command("sh", append([]string{"-c", windowScript, "sh"}, args...)...)
 	w.shell.Env = h.env
 	var err error
-	if w.pty, err = pty.StartWithSize(w.shell, &pty.Winsize{Rows: rows, Cols: 100}); err != nil {
-		h.t.Fatal(err)
-	}
+	w.pty, err = pty.StartWithSize(w.shell, &pty.Winsize{Rows: rows, Cols: 100})
+	testkit.Needs(h.t, "sh in a pseudo-terminal", err)
 	go func() {
 		defer close(w.outputEnded)
 		// When the shell has ended, reads from the pseudo-terminal fail with EIO. Linux may return this error before it

@@ -13,7 +13,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -273,9 +272,7 @@ func (p *pod) stop(s os.Signal) error {
 // probes. One pod fails and comes back at another address. Then the pod of helm test succeeds, and the cookie is
 // rotated.
 func TestPods(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("the test needs all addresses of 127.0.0.0/8, which only Linux has")
-	}
+	needAddress(t, "127.0.0.2")
 	ports := freePorts(t)
 	v := values(t, fmt.Sprintf(`{gossip: {port: %d}, metrics: {port: %d}, log: {format: text}}`, ports[0], ports[1]))
 	objects := release{name: "lot", values: v}.objects(t)
@@ -427,11 +424,7 @@ func freePorts(t *testing.T) (ports [2]int) {
 
 // A pod can have an IPv6 address. It then passes its probes at this address.
 func TestPodWithIPv6(t *testing.T) {
-	if l, err := net.Listen("tcp", "[::1]:0"); err != nil {
-		t.Skip("the test needs IPv6 on the loopback interface: ", err)
-	} else {
-		l.Close()
-	}
+	needAddress(t, "::1")
 	ports := freePorts(t)
 	v := values(t, fmt.Sprintf(`{replicas: 1, gossip: {port: %d}, metrics: {port: %d}, log: {format: text}}`, ports[0], ports[1]))
 	objects := release{name: "six", values: v}.objects(t)

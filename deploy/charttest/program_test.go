@@ -3,6 +3,7 @@ package charttest
 import (
 	"encoding/json"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -155,5 +156,19 @@ func TestSchemaMatchesProgram(t *testing.T) {
 				t.Errorf("%s: the program refuses %s", name, value)
 			}
 		}
+	}
+}
+
+// needAddress skips a test that cannot listen at an IP address. With PARKING_TEST_NO_SKIP=1, the test fails instead.
+func needAddress(t *testing.T, ip string) {
+	t.Helper()
+	l, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
+	switch {
+	case err == nil:
+		l.Close()
+	case os.Getenv("PARKING_TEST_NO_SKIP") == "1":
+		t.Fatalf("the test needs the address %s: %v", ip, err)
+	default:
+		t.Skipf("the test needs the address %s: %v", ip, err)
 	}
 }

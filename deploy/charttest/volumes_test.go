@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -81,9 +80,7 @@ func TestUpgradeKeepsVolumes(t *testing.T) {
 // A running release gets volumes, in the steps of docs/containers.md. Its lot then survives the crash of two pods, the
 // end of all pods, and the loss of a volume. Each new pod has a new address.
 func TestPodsWithVolumes(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("the test needs all addresses of 127.0.0.0/8, which only Linux has")
-	}
+	needAddress(t, "127.0.0.2")
 	for _, ledger := range []string{"crdt", "raft"} {
 		t.Run(ledger, func(t *testing.T) { testPodsWithVolumes(t, ledger) })
 	}

@@ -36,9 +36,10 @@ type hostNode struct {
 // ends.
 func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config)) *hostNode {
 	t.Helper()
+	testkit.NeedsAddresses(t, ip)
 	network, err := member.Listen(net.ParseIP(ip), port, slog.New(slog.DiscardHandler))
 	if err != nil {
-		cannotListen(t, ip, err)
+		t.Fatal(err)
 	}
 	_, port, _ = network.FinalAdvertiseAddr("", 0)
 	cfg := node.DefaultConfig()
@@ -84,13 +85,14 @@ func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config
 // freePort returns a port that is free at all these addresses.
 func freePort(t *testing.T, ips ...string) int {
 	t.Helper()
+	testkit.NeedsAddresses(t, ips...)
 	for try := 0; ; try++ {
 		port, err := portOf(ips)
 		switch {
 		case err == nil:
 			return port
 		case !errors.Is(err, syscall.EADDRINUSE) || try == 50:
-			cannotListen(t, fmt.Sprint(ips), err)
+			t.Fatal(err)
 		}
 	}
 }
@@ -105,16 +107,6 @@ func portOf(ips []string) (port int, err error) {
 		port = l.Addr().(*net.TCPAddr).Port
 	}
 	return port, nil
-}
-
-// cannotListen ends the test because a node could not listen on ip. It skips the test if this host
-// does not have that address.
-func cannotListen(t *testing.T, ip string, err error) {
-	t.Helper()
-	if errors.Is(err, syscall.EADDRNOTAVAIL) || strings.Contains(err.Error(), syscall.EADDRNOTAVAIL.Error()) {
-		t.Skipf("no node can listen on %s here: %v", ip, err)
-	}
-	t.Fatalf("listening on %s: %v", ip, err)
 }
 
 // joinByDNS makes a node look up the other nodes by a DNS name, at the given name server.

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 func TestLoadMakesTheFileOnce(t *testing.T) {
@@ -150,16 +152,11 @@ func TestLoadInManyProcesses(t *testing.T) {
 
 // Load accepts the file of another user if only its group can read it, because containers mount secrets in this way.
 func TestLoadFileOfAnotherUser(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can give a file away")
-	}
 	path := filepath.Join(t.TempDir(), "cookie")
 	if err := errors.Join(os.WriteFile(path, []byte("limozeen\n"), 0o600), os.Chmod(path, 0o440)); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chown(path, 65532, 65532); err != nil {
-		t.Fatal(err)
-	}
+	testkit.GiveAway(t, path, 65532, 65532)
 	for mode, fine := range map[os.FileMode]bool{0o400: true, 0o440: true, 0o640: true, 0o444: false, 0o460: false, 0o450: false} {
 		if err := os.Chmod(path, mode); err != nil {
 			t.Fatal(err)

@@ -5,6 +5,8 @@ import (
 	"os/exec"
 	"syscall"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // In a container, the cookie file itself may be a mount point. Replace cannot put a new file there, so it
@@ -16,12 +18,13 @@ func TestReplaceAMountedFile(t *testing.T) {
 		alone.Cloneflags |= syscall.CLONE_NEWUSER
 		alone.UidMappings = []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}}
 	}
-	if c := (&exec.Cmd{Path: "/bin/true", SysProcAttr: alone}); c.Run() != nil {
-		t.Skip("no mounts of its own for a process")
+	withMount := func(program string) *exec.Cmd {
+		c := exec.Command("/bin/sh", "-c", `mount --make-rprivate / && mount --bind "$1" "$2" && exec "$3"`, "sh", source, path, program)
+		c.Env, c.SysProcAttr = append(os.Environ(), "COOKIE_TEST_REPLACE="+path), alone
+		return c
 	}
-	c := exec.Command("/bin/sh", "-c", `mount --make-rprivate / && mount --bind "$1" "$2" && exec "$3"`, "sh", source, path, os.Args[0])
-	c.Env, c.SysProcAttr = append(os.Environ(), "COOKIE_TEST_REPLACE="+path), alone
-	if out, err := c.CombinedOutput(); err != nil {
+	testkit.NeedsCommand(t, "the right to mount a file", withMount("true"))
+	if out, err := withMount(os.Args[0]).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	if got, err := Read(source); got != "new" || err != nil {

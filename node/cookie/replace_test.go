@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 func cookieIn(t *testing.T, text string) (path string) {
@@ -91,12 +93,10 @@ func TestReplaceSetsTheMode(t *testing.T) {
 // If root replaces the cookie file of another user, the new file still belongs to that user, whose nodes need
 // it.
 func TestReplaceAnotherUsersFile(t *testing.T) {
-	if os.Getuid() != 0 {
-		t.Skip("only root can give a file away")
-	}
 	for _, mode := range []os.FileMode{0o600, 0o440} {
 		path := cookieIn(t, "old")
-		if err := errors.Join(os.Chown(path, 65532, 65531), os.Chmod(path, mode), Replace(path, "old", "new")); err != nil {
+		testkit.GiveAway(t, path, 65532, 65531)
+		if err := errors.Join(os.Chmod(path, mode), Replace(path, "old", "new")); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := Read(path); got != "new" || err != nil {

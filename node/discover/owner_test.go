@@ -27,9 +27,7 @@ func dirWithMode(t *testing.T, mode fs.FileMode) string {
 // giveAway gives a file to another user, or skips the test.
 func giveAway(t *testing.T, path string) {
 	t.Helper()
-	if err := os.Lchown(path, stranger, -1); err != nil {
-		t.Skipf("only root can give a file away: %v", err)
-	}
+	testkit.GiveAway(t, path, stranger, -1)
 }
 
 func TestOthersCannotReplaceFiles(t *testing.T) {

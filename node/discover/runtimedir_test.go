@@ -86,20 +86,21 @@ func TestCheckPrivate(t *testing.T) {
 	if err := checkPrivate(at("good")); err != nil {
 		t.Error(err)
 	}
-	bad := []string{"open", "file", "link", "absent"}
-	if os.Getuid() == 0 {
-		if err := errors.Join(os.Mkdir(at("theirs"), 0o700), os.Chown(at("theirs"), 12345, -1)); err != nil {
-			t.Fatal(err)
-		}
-		bad = append(bad, "theirs")
-		// After su, for example, XDG_RUNTIME_DIR may be the directory of another user.
-		if got, err := RuntimeDir("", at("theirs")); err != nil || got != defaultDir() {
-			t.Errorf("with another user's XDG_RUNTIME_DIR: %s, %v", got, err)
-		}
-	}
-	for _, name := range bad {
+	for _, name := range []string{"open", "file", "link", "absent"} {
 		if err := checkPrivate(at(name)); err == nil {
 			t.Errorf("%s was accepted", name)
 		}
+	}
+}
+
+func TestDirOfAnotherUserIsNoDefault(t *testing.T) {
+	dir := dirWithMode(t, 0o700)
+	giveAway(t, dir)
+	if checkPrivate(dir) == nil {
+		t.Error("the directory counts as private")
+	}
+	// After su, for example, XDG_RUNTIME_DIR may be the directory of another user.
+	if got, err := RuntimeDir("", dir); err != nil || got != defaultDir() {
+		t.Errorf("with another user's XDG_RUNTIME_DIR: %s, %v", got, err)
 	}
 }

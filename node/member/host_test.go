@@ -15,6 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -103,11 +104,7 @@ func TestHostPort(t *testing.T) {
 	for _, ip := range []net.IP{net.IPv4(127, 0, 0, 1), net.IPv6loopback, net.IPv4zero, net.IPv6unspecified} {
 		t.Run(ip.String(), func(t *testing.T) {
 			if ip.To4() == nil {
-				l, err := net.Listen("tcp", "[::1]:0")
-				if err != nil {
-					t.Skipf("this machine has no IPv6: %v", err)
-				}
-				l.Close()
+				testkit.NeedsAddresses(t, "::1")
 			}
 			to, addr := listen(t, ip)
 			from, _ := listen(t, ip)

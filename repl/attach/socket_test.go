@@ -19,9 +19,7 @@ import (
 func listedByKernel(t *testing.T, path string) bool {
 	t.Helper()
 	f, err := os.Open("/proc/net/unix")
-	if err != nil {
-		t.Fatal(err)
-	}
+	testkit.Needs(t, "the kernel's list of sockets", err)
 	defer f.Close()
 	for lines := bufio.NewScanner(f); lines.Scan(); {
 		if strings.HasSuffix(lines.Text(), " "+path) {

@@ -95,13 +95,18 @@ func TestListenAddress(t *testing.T) {
 		{"an address by IPv6 is given", settings.Settings{JoinLocal: true, Bind: "::1", Sources: flag}, "bbbbbbbbbbbbbbbb", "::1"},
 		{"a pod's address", settings.Settings{JoinLocal: true, PodIP: "10.1.2.3"}, "aaaaaaaaaaaaaaaa", "10.1.2.3"},
 	} {
-		if c.s.Bind == "" {
-			c.s.Bind = "127.0.0.1"
-		}
-		got, err := listenAddress(t.Context(), c.s, testDirectory(dir, discover.ID{Name: "gary", Cluster: "parking", Fingerprint: c.fingerprint}))
-		if err != nil || got.String() != c.want {
-			t.Errorf("%s: %s, %v, want %s", c.name, got, err, c.want)
-		}
+		t.Run(c.name, func(t *testing.T) {
+			if c.want == "::1" {
+				testkit.NeedsAddresses(t, c.want)
+			}
+			if c.s.Bind == "" {
+				c.s.Bind = "127.0.0.1"
+			}
+			got, err := listenAddress(t.Context(), c.s, testDirectory(dir, discover.ID{Name: "gary", Cluster: "parking", Fingerprint: c.fingerprint}))
+			if err != nil || got.String() != c.want {
+				t.Errorf("%s, %v, want %s", got, err, c.want)
+			}
+		})
 	}
 }
 

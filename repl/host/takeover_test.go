@@ -200,9 +200,7 @@ func TestTicketsMoveWithPage(t *testing.T) {
 func (t keeperTest) standIn(k *pageKeeper, ip string) (port netip.AddrPort, ended <-chan struct{}) {
 	t.Helper()
 	l, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
-	if err != nil {
-		t.Skipf("this host cannot listen on %s: %v", ip, err)
-	}
+	testkit.Needs(t, "the address "+ip, err)
 	p, done := k.newServer(l, "KEY"), make(chan struct{})
 	p.MarkUsed()
 	t.run(func(ctx context.Context) { _ = k.serve(ctx, p, true); close(done) })

@@ -89,7 +89,7 @@ func must(t *testing.T, err error) {
 func openPTY(t *testing.T) (master, slave *os.File) {
 	t.Helper()
 	blocking, slave, err := pty.Open()
-	must(t, err)
+	testkit.Needs(t, "a pseudo-terminal", err)
 	defer blocking.Close()
 	fd, err := unix.FcntlInt(blocking.Fd(), unix.F_DUPFD_CLOEXEC, 0)
 	must(t, err)

@@ -32,14 +32,13 @@ import (
 func startBrowser(t testing.TB) context.Context {
 	t.Helper()
 	var path string
+	var err error
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
-		if path, _ = exec.LookPath(name); path != "" {
+		if path, err = exec.LookPath(name); err == nil {
 			break
 		}
 	}
-	if path == "" {
-		t.Skip("the live page needs a browser, and Chromium is missing (Debian: chromium)")
-	}
+	testkit.Needs(t, "Chromium (Debian: chromium)", err)
 	options := append(slices.Clone(chromedp.DefaultExecAllocatorOptions[:]), chromedp.ExecPath(path), chromedp.StartTimeout(testkit.Patience),
 		// The browser can reach only 127.0.0.1, whatever the page or the browser itself asks for.
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
@@ -50,9 +49,7 @@ func startBrowser(t testing.TB) context.Context {
 	t.Cleanup(stop)
 	browser, cancel := chromedp.NewContext(allocator)
 	t.Cleanup(cancel)
-	if err := chromedp.Do(browser); err != nil {
-		t.Fatal(err)
-	}
+	testkit.Needs(t, "a Chromium that starts", chromedp.Do(browser)) // its sandbox needs user namespaces
 	return browser
 }
 

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -25,29 +26,22 @@ const containerTimeout = 60 * time.Second
 // Docker Compose.
 func needDocker(t *testing.T) (compose []string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Patience)
 	defer cancel()
 	if runtime.GOOS != "linux" {
 		t.Skip("on this system containers run in a virtual machine, so the test cannot see their processes or reach their addresses")
 	}
-	if _, err := exec.LookPath("docker"); err != nil {
-		t.Skip("containers need docker, which is missing (Debian: docker.io, docker-compose)")
-	}
-	if exec.CommandContext(ctx, "docker", "version").Run() != nil {
-		t.Skip("no Docker daemon answers; scripts/withdocker go test -tags long ./scripts/e2e starts one, as root")
-	}
+	testkit.NeedsCommand(t, "a Docker daemon (scripts/withdocker starts one, as root)", exec.CommandContext(ctx, "docker", "version"))
 	for _, name := range hostNames {
 		if exec.CommandContext(ctx, "docker", "container", "inspect", name).Run() == nil {
-			t.Skipf("this test needs the container name %s, which is in use", name)
+			testkit.Needs(t, "the container name "+name, errors.New("it is in use"))
 		}
 	}
-	for _, c := range [][]string{{"docker", "compose"}, {"docker-compose"}} {
-		if exec.CommandContext(ctx, c[0], append(c[1:], "version")...).Run() == nil {
-			return c
-		}
+	if exec.CommandContext(ctx, "docker", "compose", "version").Run() == nil {
+		return []string{"docker", "compose"}
 	}
-	t.Skip("Docker Compose is missing (Debian: docker-compose)")
-	return nil
+	testkit.NeedsProgram(t, "docker-compose", "version")
+	return []string{"docker-compose"}
 }
 
 // composition is the cluster that deploy/compose.yaml describes.

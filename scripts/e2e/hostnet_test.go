@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // hostNetwork is a network of simulated hosts on this machine. Each host is a network namespace with the interface
@@ -30,27 +32,11 @@ const (
 // needHosts skips the test with a reason if this machine cannot simulate hosts.
 func needHosts(t *testing.T) {
 	t.Helper()
-	if os.Getuid() != 0 {
-		t.Skip("hosts are network namespaces, which only root can make")
-	}
-	var missing []string
-	for _, tool := range []string{"ip", "nft"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			missing = append(missing, tool)
-		}
-	}
-	if missing != nil {
-		t.Skipf("hosts need %s; Debian has them in iproute2 and nftables", strings.Join(missing, " and "))
-	}
 	removeStaleNamespaces(t)
 	trial := &hostNetwork{prefix: fmt.Sprintf("%s%d-trial-", namespacePrefix, os.Getpid())}
 	defer trial.remove()
-	if err := trial.create("a"); err != nil {
-		t.Skipf("this machine does not allow network namespaces, bridges or packet filters: %v", err)
-	}
-	if err := trial.filter("a", "ip saddr 10.77.0.9 numgen random mod 100 < 30 drop"); err != nil {
-		t.Skipf("this machine's kernel lacks packet filters: %v", err)
-	}
+	testkit.Needs(t, "network namespaces and bridges (root, and Debian's iproute2 and nftables)", trial.create("a"))
+	testkit.Needs(t, "packet filters (Debian: nftables)", trial.filter("a", "ip saddr 10.77.0.9 numgen random mod 100 < 30 drop"))
 }
 
 // removeStaleNamespaces deletes the namespaces of earlier tests that were killed.

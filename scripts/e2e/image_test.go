@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"parking/node/lab/history"
+	"parking/node/lab/testkit"
 )
 
 // readRepoFile returns the text of a file. The path starts at the root of the repository.
@@ -147,6 +148,7 @@ func TestComposeVolumes(t *testing.T) {
 
 // Archives and images contain the licence of each library that the program reports as part of itself.
 func TestLicences(t *testing.T) {
+	testkit.NeedsProgram(t, "bash", "-c", ":")
 	t.Parallel()
 	dir := t.TempDir()
 	if err := runQuietly(exec.Command("scripts/licences", dir)); err != nil {

@@ -35,6 +35,7 @@ func newMachine(t *testing.T, n *hostNetwork, name string) *machine {
 	dir := testkit.ShortDir(t)
 	m := &machine{t, n, name, dir}
 	m.setNameServers()
+	testkit.NeedsCommand(t, "the right to mount over /etc/resolv.conf", m.command("version"))
 	return m
 }
 

@@ -17,11 +17,8 @@ import (
 // Prometheus collects metrics from three nodes while they run commands. The metrics must agree with these commands. A
 // second cluster on the same host must not change the metrics.
 func TestPrometheus(t *testing.T) {
-	for _, program := range []string{"prometheus", "promtool"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("%s is not installed; it comes with Debian's prometheus", program)
-		}
-	}
+	testkit.NeedsProgram(t, "prometheus", "--version")
+	testkit.NeedsProgram(t, "promtool", "--version")
 	t.Parallel()
 	dir := testkit.ShortDir(t)
 

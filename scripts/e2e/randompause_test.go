@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -27,6 +28,7 @@ var (
 // After each step, the test compares a model, what ps says about each process, and the answer to faults at each prompt.
 func TestRandomPauses(t *testing.T) {
 	t.Parallel()
+	testkit.NeedsProgram(t, "ps", "-o", "stat=", "-p", strconv.Itoa(os.Getpid()))
 	first := cmp.Or(*pauseSeed, rand.Uint64()>>1)
 	for i := range uint64(*pauseRounds) {
 		t.Run(fmt.Sprint("pause-seed=", first+i), func(t *testing.T) {

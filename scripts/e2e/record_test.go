@@ -85,19 +85,16 @@ func TestCastMatchesTranscript(t *testing.T) {
 
 func TestAsciinemaPlaysCast(t *testing.T) {
 	t.Parallel()
-	player, err := exec.LookPath("asciinema")
-	if err != nil {
-		t.Skip("asciinema is not installed: apt-get install asciinema")
-	}
+	probe := exec.Command("asciinema", "--version")
+	probe.Env = testkit.Env(t, "LC_ALL=C.UTF-8")
+	testkit.NeedsCommand(t, "asciinema", probe)
 	dir := t.TempDir()
 	file := filepath.Join(dir, "x.cast")
 	transcript := startDemo(t, sessionFile(t, "# Short.\nstart larry\nlarry> spaces\n"), "--record", file).awaitExit(t, 0)
-	cmd := exec.Command(player, "cat", file)
-	cmd.Env = testkit.Env(t, "LC_ALL=C.UTF-8")
-	screen, err := pty.Start(cmd) // asciinema needs a terminal
-	if err != nil {
-		t.Fatal(err)
-	}
+	cmd := exec.Command("asciinema", "cat", file)
+	cmd.Env = probe.Env
+	screen, err := pty.Start(cmd)
+	testkit.Needs(t, "a pseudo-terminal", err)
 	defer screen.Close()
 	out, _ := io.ReadAll(screen) // ignore the error EIO at the end of a pseudo-terminal
 	shown := colorCodes.ReplaceAllString(strings.ReplaceAll(string(out), "\r", ""), "")

@@ -111,9 +111,7 @@ func TestStepsAtATerminal(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			keyboard, tty, err := pty.Open()
-			if err != nil {
-				t.Skip(err)
-			}
+			testkit.Needs(t, "a pseudo-terminal", err)
 			defer keyboard.Close()
 			defer tty.Close()
 			before, err := term.GetState(int(tty.Fd()))
@@ -176,9 +174,7 @@ func startInTerminal(t *testing.T, args ...string) (d *demo, keyboard io.Writer,
 	d = newDemo(t, args...)
 	d.Stderr = nil
 	screen, err := pty.StartWithSize(d.Cmd, &pty.Winsize{Rows: 50, Cols: 100})
-	if err != nil {
-		t.Skip(err)
-	}
+	testkit.Needs(t, "a pseudo-terminal", err)
 	// Close comes before Wait: on macOS, a session leader ends only when its terminal has no unread output.
 	t.Cleanup(func() { _ = d.Process.Kill(); screen.Close(); _ = d.Wait() })
 	var shown bytes.Buffer

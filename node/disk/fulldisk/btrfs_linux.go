@@ -30,11 +30,8 @@ func RunOnBtrfs(t *testing.T, test func(*Disk)) {
 	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, btrfsSize)); err != nil {
 		t.Fatal(err)
 	}
-	for _, args := range [][]string{{"mkfs.btrfs", "-q", image}, {"mount", "-o", "loop", image, dir}} {
-		if out, err := exec.Command(args[0], args[1:]...).CombinedOutput(); err != nil {
-			t.Skipf("this system does not allow tests to mount btrfs: %s: %v\n%s", args[0], err, out)
-		}
-	}
+	testkit.NeedsProgram(t, "mkfs.btrfs", "-q", image)
+	testkit.NeedsCommand(t, "the right to mount btrfs", exec.Command("mount", "-o", "loop", image, dir))
 	t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
 	test(&Disk{dir, t})
 }

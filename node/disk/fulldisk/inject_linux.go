@@ -2,10 +2,10 @@ package fulldisk
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,9 +25,6 @@ func Inject(t *testing.T, f Fault, test func(dir string)) {
 		test(os.Getenv(dirVariable))
 		return
 	}
-	if err := exec.Command("strace", "-o", os.DevNull, "true").Run(); err != nil {
-		t.Skip("this test needs strace: ", err)
-	}
 	dir := testkit.ShortDir(t)
 	trace, calls := filepath.Join(t.TempDir(), "trace"), strings.Join(f.Calls, ",")
 	inject := "inject=" + calls + ":error=" + f.Error + ":when=" + f.When
@@ -35,6 +32,8 @@ func Inject(t *testing.T, f Fault, test func(dir string)) {
 	for _, name := range f.Files {
 		strace = append(strace, "-P", strings.TrimSuffix(dir+"/"+name, "/")) // not cleaned, because strace compares the text
 	}
+	// strace may be too old to inject, the kernel may forbid tracing, and the processor may lack one of the calls.
+	testkit.NeedsProgram(t, "strace", append(slices.Clone(strace[1:]), "true")...)
 	cmd := testCommand(t, strace...)
 	cmd.Env = append(cmd.Env, dirVariable+"="+dir)
 	runTest(t, cmd)

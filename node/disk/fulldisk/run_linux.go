@@ -26,9 +26,7 @@ func Run(t *testing.T, size int, test func(*Disk)) {
 	t.Helper()
 	if os.Getenv(testVariable) == t.Name() {
 		dir := testkit.ShortDir(t)
-		if err := unix.Mount("parking", dir, "tmpfs", 0, fmt.Sprint("size=", size)); err != nil {
-			t.Skip("this system does not allow tests to mount a disk: ", err)
-		}
+		testkit.Needs(t, "the right to mount a disk", unix.Mount("parking", dir, "tmpfs", 0, fmt.Sprint("size=", size)))
 		t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
 		t.Setenv("TMPDIR", dir) // so that the test also finds files that the program leaves there
 		test(&Disk{dir, t})
@@ -59,7 +57,7 @@ func runTest(t *testing.T, cmd *exec.Cmd) {
 	out, err := cmd.CombinedOutput()
 	switch {
 	case cmd.Process == nil:
-		t.Skip("this system does not allow tests to mount a disk: ", err)
+		testkit.Needs(t, "a namespace for its mounts", err)
 	case strings.Contains(string(out), "--- SKIP: "+t.Name()):
 		t.Skipf("%s", out)
 	case err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()):
@@ -83,7 +81,8 @@ func failSyscall(t *testing.T, s Syscall) {
 	err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
 	_, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC,
 		uintptr(unsafe.Pointer(&filter)))
-	if err != nil || errno != 0 {
-		t.Skip("this system does not allow tests to filter system calls: ", err, errno)
+	if errno != 0 {
+		err = errno
 	}
+	testkit.Needs(t, "the right to filter system calls", err)
 }

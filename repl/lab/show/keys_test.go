@@ -13,9 +13,7 @@ import (
 // A clicker plays the steps of a session, and shows earlier steps again. Keys that arrive together play only one step.
 func TestClickerPlaysSteps(t *testing.T) {
 	keyboard, tty, err := pty.Open()
-	if err != nil {
-		t.Skip(err)
-	}
+	testkit.Needs(t, "a pseudo-terminal", err)
 	defer keyboard.Close()
 	defer tty.Close()
 	press := func(keys string) {
