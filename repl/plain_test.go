@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 func TestPlainMakesOneLine(t *testing.T) {
@@ -17,8 +19,7 @@ func TestPlainMakesOneLine(t *testing.T) {
 
 // An error passes Plain at the node, again in a LineError, and again at the terminal.
 func TestPlainKeepsPrintableText(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testkit.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	parts := []string{"node", "session", "lot", "repl", "cookie", "a", ": ", ": ", ":", " ", `"`, "Ü", "\u202f", "\u200c"}
 	for range 5000 {

@@ -7,14 +7,15 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // TestEveryEntrance in cmd/parking has the table of all entrances. It needs processes, and the build tag long.
 
 // A node parses the text of a routed line again. It must find the same command, and no second prefix.
 func TestRoutedTextMeansTheSame(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testkit.Seed(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	parts := []string{"gary> ", "larry>", "larry> ", " ", "\u00a0", "\u200b", "\n", "Lot.", "kill-node", "quit", "()", `""`, `"`, "#", ";"}
 	for range 20_000 {

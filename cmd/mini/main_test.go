@@ -27,6 +27,7 @@ func TestMain(m *testing.M) {
 		firstPort = port
 		main()
 	}
+	testkit.SeedRapid()
 	m.Run()
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strconv"
 	"testing"
@@ -17,14 +16,14 @@ import (
 )
 
 var (
-	simSeed   = flag.Uint64("sim.seed", 0, "seed of the simulations (0: random)")
+	simSeed   = flag.Uint64("sim.seed", 0, "seed of the simulations (0: see testkit.Seed)")
 	simRounds = flag.Int("sim.rounds", 0, "number of rounds of each simulation (0: a few)")
 )
 
 // play runs a simulation several times, each time with another seed. The flags -sim.seed and -sim.rounds=1 repeat a
 // run.
 func play(t *testing.T, rounds int, f func(*world)) {
-	seed := cmp.Or(*simSeed, rand.Uint64())
+	seed := testkit.SeedFrom(t, *simSeed)
 	if !testkit.Long {
 		rounds = (rounds + 19) / 20
 	}

@@ -45,7 +45,9 @@ func TestHostileEvents(t *testing.T) {
 		l.settled(3 * time.Second)
 		before := larry.Digest()
 		garbage := make([]byte, 500)
-		_, _ = rand.Read(garbage)
+		for i := range garbage {
+			garbage[i] = byte(l.rand.Uint32())
+		}
 		garbage[0] = 5 // the first byte of a batch of changes
 		unknown := append([]byte{3}, garbage...)
 		bad := [][]byte{

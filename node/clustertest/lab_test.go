@@ -67,12 +67,7 @@ type testNode struct {
 func inLab(t *testing.T, f func(*testing.T, *lab)) {
 	t.Helper()
 	t.Parallel()
-	seed := rand.Uint64()
-	if s, err := strconv.ParseUint(os.Getenv("PARKING_TEST_SEED"), 10, 64); err == nil {
-		seed = s
-	}
-	t.Logf("PARKING_TEST_SEED=%d", seed)
-	inLabWithSeed(t, seed, f)
+	inLabWithSeed(t, testkit.Seed(t), f)
 }
 
 // inLabWithSeed does the same as inLab, with the given seed.

@@ -3,10 +3,7 @@ package clustertest
 import (
 	"cmp"
 	"fmt"
-	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -61,13 +58,7 @@ func playRaftRounds(t *testing.T, rounds int, newSim func(*lab) *raftSim) {
 		rounds /= 4
 	}
 	rounds = cmp.Or(*simRounds, rounds)
-	seed := *simSeed
-	if s, err := strconv.ParseUint(os.Getenv("PARKING_TEST_SEED"), 10, 64); err == nil && seed == 0 {
-		seed = s
-	}
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
+	seed := testkit.SeedFrom(t, *simSeed)
 	sum := raftTally{counts: make(map[string]int)}
 	t.Run("rounds", func(t *testing.T) {
 		for i := range rounds {

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -63,13 +60,7 @@ func TestSimulation(t *testing.T) {
 				testkit.NeedsLong(t, "simulates a large cluster")
 			}
 			t.Parallel()
-			seed := *simSeed
-			if s, err := strconv.ParseUint(os.Getenv("PARKING_TEST_SEED"), 10, 64); err == nil && seed == 0 {
-				seed = s
-			}
-			if seed == 0 {
-				seed = rand.Uint64()
-			}
+			seed := testkit.SeedFrom(t, *simSeed)
 			begin := time.Now()
 			var sum tally
 			for left := long; left > 0 && !t.Failed(); left -= roundDuration {

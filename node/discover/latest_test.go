@@ -19,7 +19,7 @@ func TestListKeepsLatestPorts(t *testing.T) {
 	const extra = 20
 	node := func(i int) paths { return pathsOf(dir, id(fmt.Sprintf("node-%d", i)).fileStem()) }
 	now := time.Now()
-	for _, i := range rand.Perm(maxPorts + extra) { // nodes with higher numbers have died later
+	for _, i := range rand.New(rand.NewPCG(testkit.Seed(t), 0)).Perm(maxPorts + extra) { // nodes with higher numbers have died later
 		p := node(i)
 		died := now.Add(time.Duration(i-maxPorts-extra) * time.Second)
 		if err := os.WriteFile(p.port, []byte("7946\n"), 0o600); err != nil {

@@ -12,9 +12,11 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "the seed of TestCrashes; 0: a random one")
+var seedFlag = flag.Uint64("seed", 0, "the seed of TestCrashes; 0: see testkit.Seed")
 
 // The tests store a count. A record of the kind '+' has the next number, and a snapshot has the last one.
 func numberRecord(kind byte, n int) Record {
@@ -59,10 +61,7 @@ func fill(t *testing.T, j *Journal, first, last int) {
 // on. It must find each record that an earlier process has synced or read. If only the process has died, the next one
 // must also find the unsynced records.
 func TestCrashes(t *testing.T) {
-	seed := *seedFlag
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
+	seed := testkit.SeedFrom(t, *seedFlag)
 	t.Logf("-seed=%d", seed)
 	r := rand.New(rand.NewPCG(seed, 0))
 	for range 100 {

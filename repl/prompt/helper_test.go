@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/lab/testkit"
+
 	"go.uber.org/goleak"
 	"golang.org/x/sys/unix"
 )
@@ -25,6 +27,7 @@ func TestMain(m *testing.M) {
 	if mode, ok := os.LookupEnv(helperEnv); ok {
 		os.Exit(helper(mode))
 	}
+	testkit.SeedRapid()
 	goleak.VerifyTestMain(m)
 }
 

@@ -7,14 +7,15 @@ import (
 	"strings"
 	"testing"
 
+	"parking/node/lab/testkit"
+
 	"github.com/mattn/go-runewidth"
 )
 
 // A terminal moves a wide character to the next row if only one column is free. After any edit, the line must
 // look as if a program had written the whole line at once.
 func TestWideCharactersAtTheEdge(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	const cols = 17
 	s := startHelper(t, 12, cols, "")

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"parking/node/lab/testkit"
+
 	"golang.org/x/sys/unix"
 )
 
@@ -56,8 +58,7 @@ func TestCtrlCCancelsCommand(t *testing.T) {
 // Ctrl-C at the beginning of a command must cancel the command, whether it arrives as a key or as a
 // signal. The random delays produce both cases.
 func TestCtrlCAsCommandBegins(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	s := startHelper(t, 16, 60, "")
 	for range 50 {

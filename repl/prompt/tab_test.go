@@ -6,6 +6,8 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"parking/node/lab/testkit"
+
 	goprompt "github.com/c-bata/go-prompt"
 	"pgregory.net/rapid"
 )
@@ -90,8 +92,7 @@ func TestTabKeepsLine(t *testing.T) {
 
 // A selected entry replaces only the word, whatever text is before and after it.
 func TestMenuReplacesWord(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testkit.Seed(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	s := startHelper(t, 16, 60, "")
 	pick := func(from ...string) string { return from[random.IntN(len(from))] }

@@ -21,7 +21,7 @@ import (
 
 var (
 	pauseRounds = flag.Int("pause-rounds", 2, "let TestRandomPauses run this many clusters")
-	pauseSeed   = flag.Uint64("pause-seed", 0, "the seed of the first cluster of TestRandomPauses (0: random)")
+	pauseSeed   = flag.Uint64("pause-seed", 0, "the seed of the first cluster of TestRandomPauses (0: see testkit.Seed)")
 )
 
 // Users pause and resume real processes at random prompts, also across a partition, while nodes die, leave and start.
@@ -29,7 +29,7 @@ var (
 func TestRandomPauses(t *testing.T) {
 	t.Parallel()
 	testkit.NeedsProgram(t, "ps", "-o", "stat=", "-p", strconv.Itoa(os.Getpid()))
-	first := cmp.Or(*pauseSeed, rand.Uint64()>>1)
+	first := testkit.SeedFrom(t, *pauseSeed)
 	for i := range uint64(*pauseRounds) {
 		t.Run(fmt.Sprint("pause-seed=", first+i), func(t *testing.T) {
 			t.Parallel()

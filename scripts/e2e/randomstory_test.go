@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	storySeed   = flag.Uint64("story-seed", 0, "the first seed of the random stories; 0: a random one")
+	storySeed   = flag.Uint64("story-seed", 0, "the first seed of the random stories; 0: see testkit.Seed")
 	storyRounds = flag.Int("story-rounds", 0, "the number of random stories under each ledger")
 )
 
@@ -68,7 +68,7 @@ func TestRandomStoriesOfProcesses(t *testing.T) {
 
 // checkStories calls check for successive seeds under each ledger, and logs how many stories have doubts.
 func checkStories(t *testing.T, rounds int, check func(*testing.T, *crowd)) {
-	first := cmp.Or(*storySeed, rand.Uint64N(1e9)+1)
+	first := testkit.SeedFrom(t, *storySeed)
 	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
 		var doubted, differed atomic.Int32
 		t.Cleanup(func() {

@@ -201,12 +201,12 @@ func (w *simWorld) restart(r *simReplica) {
 
 // Flags of the simulation.
 var (
-	simSeed  = flag.Uint64("sim.seed", 0, "seed of the kernel simulation (0: three fixed ones and a random one)")
+	simSeed  = flag.Uint64("sim.seed", 0, "seed of the kernel simulation (0: three fixed ones and one from testkit.Seed)")
 	simSteps = flag.Uint64("sim.steps", 0, "steps of the kernel simulation (0: a few seconds)")
 )
 
 func TestKernelSimulation(t *testing.T) {
-	seeds, steps := []uint64{1, 2, 3, rand.Uint64()}, uint64(500_000)
+	seeds, steps := []uint64{1, 2, 3, 3 + testkit.Seed(t)}, uint64(500_000)
 	if *simSeed != 0 {
 		seeds = []uint64{*simSeed}
 	}
@@ -242,10 +242,7 @@ func simulateKernel(t *testing.T, seed, steps uint64) (hash uint64) {
 
 // The same seed always gives the same steps, although Go iterates over maps in random order.
 func TestKernelSimulationReplays(t *testing.T) {
-	seed := *simSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
+	seed := testkit.SeedFrom(t, *simSeed)
 	const steps = 50_000
 	if a, b := simulateKernel(t, seed, steps), simulateKernel(t, seed, steps); a != b {
 		t.Errorf("seed %d gives the hashes %016x and %016x", seed, a, b)

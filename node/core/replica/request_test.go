@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -15,6 +14,7 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node/event"
+	"parking/node/lab/testkit"
 )
 
 // A lotModel is a simple lot with which the tests compare a ledger.
@@ -82,7 +82,7 @@ func randomRequest(random *rand.Rand) (r lot.Request) {
 // -sim.seed repeats the run.
 func TestRequestsEqualModel(t *testing.T) {
 	for _, isLogged := range []bool{false, true} {
-		seed := cmp.Or(*simSeed, rand.Uint64())
+		seed := testkit.SeedFrom(t, *simSeed)
 		random := rand.New(rand.NewPCG(seed, 0))
 		m := lotModel{in: make(map[lot.Plate]bool), passed: make(map[lot.GateID]lot.Passed)}
 		var replicas []*Store

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -17,6 +15,7 @@ import (
 
 	"parking/lot/crdt"
 	"parking/lot/wire"
+	"parking/node/lab/testkit"
 )
 
 // While a node handles one push, further mutations gather in the next one. A slow node does not delay another node.
@@ -106,11 +105,7 @@ func (g *gapFinder) handle(m *wire.PushRequest) error {
 // mutation without the earlier ones, unless the same message makes it pull them. In the end it has all. To repeat a
 // run, set PARKING_TEST_SEED to the seed that the run printed.
 func TestPushesLeaveNoGap(t *testing.T) {
-	seed := rand.Uint64()
-	if s, err := strconv.ParseUint(os.Getenv("PARKING_TEST_SEED"), 10, 64); err == nil {
-		seed = s
-	}
-	t.Logf("PARKING_TEST_SEED=%d", seed)
+	seed := testkit.Seed(t)
 	withPeers(t, 2, func(d *testReplicator) {
 		var nodes []*gapFinder
 		for i, name := range d.peers.Names() {

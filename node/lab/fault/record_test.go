@@ -6,13 +6,14 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"parking/node/lab/testkit"
 )
 
 // Three nodes heal parts of a fault, change its ends, and send each other their records in any order. In the end all have
 // the same record, with exactly the links that nobody has healed.
 func TestRecordsConverge(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testkit.Seed(t)
 	random, names := rand.New(rand.NewPCG(seed, 0)), []string{"a", "b", "c", "d"}
 	send := func(r record) record {
 		arrived, err := decodeRecord(encodeRecord(r))

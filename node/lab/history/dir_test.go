@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node/lab/testkit"
 )
 
 // addDeadProcess creates the history of a process that died some time ago, and returns the path of its file.
@@ -41,7 +42,7 @@ func TestTheLatestHistoriesAreKept(t *testing.T) {
 		t.Run(c.what, func(t *testing.T) {
 			d := NewDir(t.TempDir(), "g")
 			all := make([]string, c.kept+10) // the paths of the files, latest first
-			for _, i := range rand.Perm(len(all)) {
+			for _, i := range rand.New(rand.NewPCG(testkit.Seed(t), 0)).Perm(len(all)) {
 				all[i] = addDeadProcess(t, d, lot.Host{Node: fmt.Sprintf("node-%d", i), Incarnation: 1}, time.Duration(i+1)*time.Minute, c.size)
 			}
 			s, err := d.Begin(larry, 0)

@@ -46,8 +46,7 @@ type options struct {
 // inCluster calls f with a cluster of real nodes, including Serf, in virtual time.
 func inCluster(t *testing.T, o options, f func(*testing.T, []*meteredNode)) {
 	t.Helper()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testkit.Seed(t)
 	simcluster.Run(t, seed, func(t *testing.T, c *simcluster.Cluster) {
 		var all []*meteredNode
 		for i, name := range o.names {

@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -9,13 +8,14 @@ import (
 
 	"parking/lot"
 	"parking/node/lab/history"
+	"parking/node/lab/testkit"
 )
 
 // Faults explain a part of a period: the time in which any fault was in force on any node, and the grace period after
 // it. The test compares the result with a simple model that looks at each second. The faults are random. If the test
 // fails, it prints the seed: -verdict.seed repeats the run.
 func TestExplainedTimeEqualsModel(t *testing.T) {
-	seed := cmp.Or(*seedFlag, rand.Uint64())
+	seed := testkit.SeedFrom(t, *seedFlag)
 	random := rand.New(rand.NewPCG(seed, 0))
 	const length = 60 // of the session, in seconds
 	at := func(second int) time.Time { return time.Unix(int64(1_800_000_000+second), 0) }

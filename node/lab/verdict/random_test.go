@@ -120,7 +120,7 @@ func repeatSessions(t *testing.T, n int, planted bug, judge func(w *cluster, see
 	if seed != 0 {
 		n = 1
 	} else {
-		seed = rand.Uint64()
+		seed = testkit.Seed(t)
 	}
 	t.Logf("-verdict.seed=%d, and %d after it", seed, n-1)
 	for i := range uint64(n) {

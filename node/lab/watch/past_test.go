@@ -13,6 +13,7 @@ import (
 	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/history"
+	"parking/node/lab/testkit"
 )
 
 // recordVehicles returns the histories of some nodes after so many vehicles have come in.
@@ -143,7 +144,7 @@ func TestPastCompletesEvents(t *testing.T) {
 
 // A broken node can send a history with impossible records. The replay skips these records.
 func TestPastOfMalformedHistories(t *testing.T) {
-	random := rand.New(rand.NewPCG(testSeed(t), 0))
+	random := rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	hosts := []lot.Host{{Node: "larry", Incarnation: 1}, {Node: "gary", Incarnation: 1}, {Node: "gary", Incarnation: 2}, {Node: "moe"}}
 	for range 500 {
 		histories := []history.History{{Host: hosts[0]}, {Host: hosts[1], Missing: 1}, {Host: hosts[2], LoadedBy: hosts[0]}}

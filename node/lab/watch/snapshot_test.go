@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -16,6 +14,7 @@ import (
 	"parking/node/core/cluster"
 	"parking/node/event"
 	"parking/node/event/news"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -62,20 +61,9 @@ func TestSnapshotHasEachField(t *testing.T) {
 	}
 }
 
-// testSeed returns a random seed, and prints it. To repeat a run, set PARKING_TEST_SEED to the seed that the run
-// printed.
-func testSeed(t *testing.T) uint64 {
-	seed := rand.Uint64()
-	if s, err := strconv.ParseUint(os.Getenv("PARKING_TEST_SEED"), 10, 64); err == nil {
-		seed = s
-	}
-	t.Logf("PARKING_TEST_SEED=%d", seed)
-	return seed
-}
-
 // The latest entries are the same as in a sorted list of all. The test draws the entries at random.
 func TestLatestEntriesEqualModel(t *testing.T) {
-	random := rand.New(rand.NewPCG(testSeed(t), 0))
+	random := rand.New(rand.NewPCG(testkit.Seed(t), 0))
 	for _, limit := range []int{1, 2, 10} {
 		for size := range 5 * limit {
 			var all []crdt.Mutation

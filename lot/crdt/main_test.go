@@ -1,0 +1,12 @@
+package crdt
+
+import (
+	"testing"
+
+	"parking/node/lab/testkit"
+)
+
+func TestMain(m *testing.M) {
+	testkit.SeedRapid()
+	m.Run()
+}
