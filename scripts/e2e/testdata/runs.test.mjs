@@ -106,7 +106,7 @@ for (const release of readdirSync(releases)) {
   JSON.parse(readFileSync(file, 'utf8')).forEach(({ link, lesson, commands, lot }, i) => test(`link ${i + 1} of ${release}`, async () => {
     const [page, hash] = link.split(/(?=#)/), { scenario, note } = adapt(await decode(hash), 'link');
     const run = await Run.start(program, scenario);
-    assert.ok(existsSync(`${SITE}/${page}`), `the site has ${page}`);
+    assert.ok(existsSync(`${SITE}/${page.split('?')[0]}`), `the site has ${page}`);
     assert.match(note, lesson ? /begins at its start/ : /has repeated its commands/);
     run.advance(scenario.until ?? 5 * SECOND);
     assert.equal(run.failure ?? run.replies.get(0).answer, '');
