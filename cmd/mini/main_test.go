@@ -120,7 +120,7 @@ func (p *process) await(line, want string) {
 	if line != "" {
 		before = len(p.printed())
 	}
-	for end := time.Now().Add(30 * time.Second); !strings.Contains(p.printed()[before:], want); time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(testkit.Patience); !strings.Contains(p.printed()[before:], want); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
 			p.t.Fatalf("%s has not printed %q:\n%s", p.Args[2], want, p.printed())
 		}
@@ -137,7 +137,7 @@ func (p *process) printed() string {
 
 func (p *process) wantExit(code int) {
 	p.t.Helper()
-	defer time.AfterFunc(30*time.Second, func() { p.Process.Kill() }).Stop()
+	defer time.AfterFunc(testkit.Patience, func() { p.Process.Kill() }).Stop()
 	if p.Wait(); p.ProcessState.ExitCode() != code {
 		p.t.Fatalf("%s has ended with %v, want %d:\n%s", p.Args[2], p.ProcessState, code, p.printed())
 	}
@@ -176,15 +176,38 @@ func TestPullServesLateNode(t *testing.T) {
 	for i := range 300 {
 		fmt.Fprintf(larry.input, "track_entry CAR%d 1\n", i)
 	}
-	gary.await("read", "300 of 100 spaces taken")
+	gary.awaitCars(300, "")
 	gary.await("gate 2 enter MORE", "the lot is full")
 	fmt.Fprintln(larry.input, "quit")
 	larry.wantExit(0)
 
 	harry := c.launch(nil, "harry", "limozeen")
+	harry.awaitCars(300, " (from larry, by pull)")
+	harry.await("read", "300 of 100 spaces taken")
+}
+
+// awaitCars waits for the entries of CAR0, CAR1 and so on, as long as they go on arriving.
+func (p *process) awaitCars(count int, origin string) {
+	p.t.Helper()
+	for i := range count {
+		p.await("", fmt.Sprintf("CAR%d entered at gate 1%s", i, origin))
+	}
+}
+
+// A node has a lot of several packets before its first command.
+func TestStartCopiesTheLot(t *testing.T) {
+	testkit.NeedsLong(t, "fails if a busy computer delays a pull by a second")
+	c := newComputer(t)
+	larry := c.startHere("larry")
+	larry.mu.Lock()
+	for i := range 300 {
+		larry.lot.Record(larry.id, Change{Plate: fmt.Sprint("CAR", i), Gate: 1})
+	}
+	larry.mu.Unlock()
+	harry := c.launch(nil, "harry", "limozeen")
 	fmt.Fprintln(harry.input, "read\nquit")
 	harry.wantExit(0)
-	if got := harry.printed(); !strings.Contains(got, "300 of 100") || !strings.Contains(got, "(from larry, by pull)") {
+	if got := harry.printed(); !strings.Contains(got, "300 of 100") {
 		t.Errorf("harry has printed\n%s", got)
 	}
 }

@@ -265,6 +265,7 @@ func TestOrdersReportUnreachedNodes(t *testing.T) {
 
 // If one node has too many faults, no node accepts another fault.
 func TestTooManyFaults(t *testing.T) {
+	needsLongWithoutRace(t, "injects 256 faults one by one; TestManyFaults of node/lab/fault fills a table at once")
 	inLab(t, func(t *testing.T, l *lab) {
 		all := l.cluster("larry", "gary")
 		k := fault.Link{From: "larry", To: "gary"}

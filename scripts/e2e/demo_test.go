@@ -266,7 +266,7 @@ func TestNodesEndWithKilledDemo(t *testing.T) {
 	if err := d.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	until := time.After(20 * time.Second)
+	until := time.After(testkit.Patience)
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for {

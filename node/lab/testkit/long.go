@@ -2,7 +2,7 @@ package testkit
 
 import "testing"
 
-// NeedsLong skips a slow test unless go test runs with -tags long. why says what makes the test slow.
+// NeedsLong skips a test that is slow or races a real clock, unless go test runs with -tags long. why gives the reason.
 func NeedsLong(t testing.TB, why string) {
 	t.Helper()
 	if !Long {

@@ -52,18 +52,19 @@ func TestCommand(t *testing.T) {
 // A command may take longer than the time limits of the HTTP server.
 func TestCommandThatWaits(t *testing.T) {
 	const limit = 20 * time.Millisecond
-	p := newTestPage(t, func(s *http.Server) { s.ReadTimeout, s.WriteTimeout = limit, limit })
-	p.fake.exec = func(ctx context.Context, _ string) (string, lot.Code) {
-		select {
-		case <-ctx.Done():
-			return "cancelled", lot.Refused
-		case <-time.After(5 * limit):
-			return "done", ""
+	withTimeLimit(t, limit, func(t *testing.T, p *testPage) {
+		p.fake.exec = func(ctx context.Context, _ string) (string, lot.Code) {
+			select {
+			case <-ctx.Done():
+				return "cancelled", lot.Refused
+			case <-time.After(5 * limit):
+				return "done", ""
+			}
 		}
-	}
-	if r := p.request("POST", "/ui/command", `{"node":"larry","line":"await members 2"}`); r.status != 200 || !strings.Contains(r.body, "done") {
-		t.Errorf("%d %s", r.status, r.body)
-	}
+		if r := p.request("POST", "/ui/command", `{"node":"larry","line":"await members 2"}`); r.status != 200 || !strings.Contains(r.body, "done") {
+			t.Errorf("%d %s", r.status, r.body)
+		}
+	})
 }
 
 func TestStory(t *testing.T) {

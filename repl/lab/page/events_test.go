@@ -39,29 +39,32 @@ func await(t *testing.T, stream *bufio.Scanner, text string) (id string) {
 // The stream outlasts the time limits of the HTTP server, and resumes after the last event that the browser had.
 func TestStreamLasts(t *testing.T) {
 	const limit = 50 * time.Millisecond
-	p := newTestPage(t, func(s *http.Server) { s.ReadTimeout, s.WriteTimeout = limit, limit })
-	stream := p.stream("")
-	id := await(t, stream, "snapshot")
-	for begin := time.Now(); time.Since(begin) < 4*limit; { // each event takes 150 ms, because the hub holds it back
-		p.fake.events <- typed("first")
-		id = await(t, stream, "first")
-	}
-	p.fake.events <- typed("second")
-	for _, resumed := range []*bufio.Scanner{p.stream("?after=1", "Last-Event-ID", id), p.stream("?after=" + id)} {
-		for resumed.Scan() && !strings.HasPrefix(resumed.Text(), "id: ") { // skip the heartbeats
+	withTimeLimit(t, limit, func(t *testing.T, p *testPage) {
+		stream := p.stream("")
+		id := await(t, stream, "snapshot")
+		for begin := time.Now(); time.Since(begin) < 4*limit; { // each event takes 150 ms, because the hub holds it back
+			p.fake.events <- typed("first")
+			id = await(t, stream, "first")
 		}
-		if resumed.Scan(); !strings.Contains(resumed.Text(), "second") {
-			t.Errorf("after event %s comes %s", id, resumed.Text())
+		p.fake.events <- typed("second")
+		for _, resumed := range []*bufio.Scanner{p.stream("?after=1", "Last-Event-ID", id), p.stream("?after=" + id)} {
+			for resumed.Scan() && !strings.HasPrefix(resumed.Text(), "id: ") { // skip the heartbeats
+			}
+			if resumed.Scan(); !strings.Contains(resumed.Text(), "second") {
+				t.Errorf("after event %s comes %s", id, resumed.Text())
+			}
 		}
-	}
+	})
 }
 
 // A stream without events has heartbeats, so that the page notices if its connection is dead.
 func TestHeartbeats(t *testing.T) {
-	stream := newTestPage(t, nil).stream("")
-	for range 3 {
-		await(t, stream, `{"kind":"heartbeat","at":1`)
-	}
+	withTimeLimit(t, time.Minute, func(t *testing.T, p *testPage) {
+		stream := p.stream("")
+		for range 3 {
+			await(t, stream, `{"kind":"heartbeat","at":9466848`) // virtual time begins with the year 2000
+		}
+	})
 }
 
 // After StartSession, the server ends the streams of the former session, and refuses pages that show it.

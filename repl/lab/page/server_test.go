@@ -48,7 +48,7 @@ type testPage struct {
 }
 
 // newTestPage starts a page. The function change, which may be nil, can change the HTTP server before it starts.
-func newTestPage(t *testing.T, change func(*http.Server)) *testPage {
+func newTestPage(t *testing.T, change func(*httptest.Server)) *testPage {
 	t.Helper()
 	c := &fakeCluster{events: make(chan []*watch.Event), exec: func(_ context.Context, line string) (string, lot.Code) { return line, "" }}
 	c.hub = &watch.Hub{
@@ -64,7 +64,7 @@ func newTestPage(t *testing.T, change func(*http.Server)) *testPage {
 	p.Server = New(c, Info{Node: "larry", Version: "1.2.3"}, netip.MustParseAddrPort(p.http.Listener.Addr().String()), rand.Text())
 	p.http.Config.Handler = p.Handler()
 	if change != nil {
-		change(p.http.Config)
+		change(p.http)
 	}
 	p.http.Start()
 	t.Cleanup(func() {

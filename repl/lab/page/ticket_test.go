@@ -172,10 +172,10 @@ func TestRequestTicket(t *testing.T) {
 	if address, err := RequestTicket(t.Context(), p.Address()+"A"); err == nil {
 		t.Errorf("a wrong key gets %s", address)
 	}
-	earlier := newTestPage(t, func(s *http.Server) {
+	earlier := newTestPage(t, func(s *httptest.Server) {
 		mux := http.NewServeMux()
-		mux.Handle("GET /ui/", s.Handler) // the only route of earlier versions that matches ticketPath
-		s.Handler = mux
+		mux.Handle("GET /ui/", s.Config.Handler) // the only route of earlier versions that matches ticketPath
+		s.Config.Handler = mux
 	})
 	if address, err := RequestTicket(t.Context(), earlier.Address()); err == nil || !strings.Contains(err.Error(), "earlier version") {
 		t.Errorf("a page without tickets answers %q, %v", address, err)
