@@ -99,9 +99,7 @@ func judgeAnswers(t *testing.T, lesson int) {
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			t.Parallel()
-			playSlots <- struct{}{}
-			defer func() { <-playSlots }()
+			playInParallel(t)
 			script, err := parse(file)
 			if err != nil {
 				t.Fatal(err)

@@ -19,7 +19,7 @@ import (
 	"parking/repl/lab/process"
 )
 
-var consensusRounds = flag.Int("rounds", 0, "let TestRandomConsensus, TestRandomCrashes and TestFounding run this many clusters")
+var consensusRounds = flag.Int("rounds", 1, "let TestRandomConsensus, TestRandomCrashes and TestFounding run this many clusters")
 
 // Each round starts three nodes with the ledger "raft" at the same instant. 16 users let vehicles in and out, while
 // nodes stop, lose links, and die. The nodes write down all answers, and the command verdict checks whether these fit
@@ -30,7 +30,7 @@ func TestRandomConsensus(t *testing.T) {
 
 // Five nodes that start at the same instant always found one group.
 func TestFounding(t *testing.T) {
-	runClusters(t, []string{"larry", "gary", "harry", "moe", "curly"}, nil, func(t *testing.T, ctx context.Context, _ *process.Group, nodes []*process.Node) {
+	runClusters(t, []string{"larry", "gary", "harry", "moe", "curly"}, nil, func(t *testing.T, ctx context.Context, _ *rand.Rand, _ *process.Group, nodes []*process.Node) {
 		for _, n := range nodes {
 			mustExec(t, ctx, n, "await members 5")
 			mustExec(t, ctx, n, "track_entry "+n.Name+" 1")
@@ -54,19 +54,20 @@ func TestRandomCrashes(t *testing.T) {
 	}
 }
 
-func useAndCrash(t *testing.T, ctx context.Context, group *process.Group, nodes []*process.Node) {
-	for round := range 3 {
+func useAndCrash(t *testing.T, ctx context.Context, r *rand.Rand, group *process.Group, nodes []*process.Node) {
+	for crash := range 3 {
 		busy, stop := context.WithCancel(ctx)
 		var users sync.WaitGroup
 		for i := range 16 {
 			n := group.Find(nodes[i%len(nodes)].Name)
-			users.Go(func() { useNode(busy, n) })
+			seed := r.Uint64()
+			users.Go(func() { useNode(busy, seed, n) })
 		}
-		time.Sleep(time.Duration(rand.Int64N(int64(1500 * time.Millisecond))))
+		time.Sleep(time.Duration(r.Int64N(int64(1500 * time.Millisecond))))
 		killed := group.Running()
-		rand.Shuffle(len(killed), func(i, j int) { killed[i], killed[j] = killed[j], killed[i] })
-		if round > 0 {
-			killed = killed[:1+rand.IntN(len(killed))]
+		r.Shuffle(len(killed), func(i, j int) { killed[i], killed[j] = killed[j], killed[i] })
+		if crash > 0 {
+			killed = killed[:1+r.IntN(len(killed))]
 		}
 		for _, n := range killed {
 			_ = syscall.Kill(n.PID(), syscall.SIGKILL) // unlike n.Signal, this does not close the connections of the users first
@@ -94,45 +95,47 @@ func wantKept(t *testing.T, ctx context.Context, judge *process.Node) {
 	}
 }
 
+// A round uses one cluster.
+type round func(t *testing.T, ctx context.Context, r *rand.Rand, group *process.Group, nodes []*process.Node)
+
 // runClusters runs clusters, a few at a time. They have the ledger "raft", unless the flags choose another one.
-func runClusters(t *testing.T, names, flags []string, f func(*testing.T, context.Context, *process.Group, []*process.Node)) {
+func runClusters(t *testing.T, names, flags []string, play round) {
 	t.Parallel()
-	if *consensusRounds == 0 {
-		t.Skip("this test needs a number of rounds, as in -rounds 100")
-	}
-	for i := range *consensusRounds {
-		t.Run(fmt.Sprint(i), func(t *testing.T) {
-			t.Parallel()
-			playSlots <- struct{}{}
-			defer func() { <-playSlots }()
-			runCluster(t, names, flags, f)
+	first := testkit.Seed(t)
+	for i := range uint64(*consensusRounds) {
+		t.Run(fmt.Sprint("PARKING_TEST_SEED=", first+i), func(t *testing.T) {
+			playInParallel(t)
+			group := openGroup(t, parking, "raft")
+			ctx, cancel := context.WithTimeout(t.Context(), 2*testkit.Patience)
+			defer cancel()
+			nodes, err := group.Start(ctx, names, append([]string{"--spaces", "6"}, flags...))
+			if err != nil {
+				t.Fatal(err)
+			}
+			play(t, ctx, rand.New(rand.NewPCG(first+i, 0)), group, nodes)
 		})
 	}
 }
 
-func runCluster(t *testing.T, names, flags []string, f func(*testing.T, context.Context, *process.Group, []*process.Node)) {
-	temp := testkit.ShortDir(t)
-	group, err := process.Open(process.Config{Exe: parking, Env: testkit.Env(t), Temp: temp, Ledger: "raft"})
+// openGroup returns an empty group of processes, which end with the test.
+func openGroup(t *testing.T, program, ledger string) *process.Group {
+	t.Helper()
+	group, err := process.Open(process.Config{Exe: program, Env: testkit.Env(t), Temp: testkit.ShortDir(t), Ledger: ledger})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer group.Close(context.Background(), 10*time.Second)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	nodes, err := group.Start(ctx, names, append([]string{"--spaces", "6"}, flags...))
-	if err != nil {
-		t.Fatal(err)
-	}
-	f(t, ctx, group, nodes)
+	t.Cleanup(func() { group.Close(context.Background(), 10*time.Second) })
+	return group
 }
 
-func useAndDisturb(t *testing.T, ctx context.Context, group *process.Group, nodes []*process.Node) {
+func useAndDisturb(t *testing.T, ctx context.Context, r *rand.Rand, group *process.Group, nodes []*process.Node) {
 	busy, stop := context.WithCancel(ctx)
 	var users sync.WaitGroup
 	for i := range 16 {
-		users.Go(func() { useNode(busy, nodes[i%len(nodes)]) })
+		seed := r.Uint64()
+		users.Go(func() { useNode(busy, seed, nodes[i%len(nodes)]) })
 	}
-	killed := disturbNodes(t, ctx, nodes)
+	killed := disturbNodes(t, ctx, r, nodes)
 	stop()
 	users.Wait()
 
@@ -143,28 +146,29 @@ func useAndDisturb(t *testing.T, ctx context.Context, group *process.Group, node
 }
 
 // useNode types random commands at a node until ctx ends. The node may refuse them.
-func useNode(ctx context.Context, n *process.Node) {
+func useNode(ctx context.Context, seed uint64, n *process.Node) {
+	r := rand.New(rand.NewPCG(seed, 0))
 	for ctx.Err() == nil {
-		plate, gate := 1+rand.IntN(10), 1+rand.IntN(4)
+		plate, gate := 1+r.IntN(10), 1+r.IntN(4)
 		line := []string{
 			fmt.Sprintf("track_entry CAR%d %d", plate, gate),
 			fmt.Sprintf("track_exit CAR%d", plate),
 			fmt.Sprintf("gate %d enter CAR%d", gate, plate),
 			fmt.Sprintf("gate %d exit CAR%d", gate, plate),
-		}[rand.IntN(4)]
+		}[r.IntN(4)]
 		// The command has no time limit. It ends when it has an answer, or when the node is dead.
 		_ = n.Client.Exec(context.WithoutCancel(ctx), repl.Parse(line), repl.Options{Format: repl.Table}, io.Discard, io.Discard)
-		time.Sleep(time.Duration(rand.IntN(40)) * time.Millisecond)
+		time.Sleep(time.Duration(r.IntN(40)) * time.Millisecond)
 	}
 }
 
 // disturbNodes causes some faults, and then kills a node. Two dead nodes of three would end the lot.
-func disturbNodes(t *testing.T, ctx context.Context, nodes []*process.Node) (killed *process.Node) {
-	pause := func(most time.Duration) { time.Sleep(time.Duration(rand.Int64N(int64(most)))) }
+func disturbNodes(t *testing.T, ctx context.Context, r *rand.Rand, nodes []*process.Node) (killed *process.Node) {
+	pause := func(most time.Duration) { time.Sleep(time.Duration(r.Int64N(int64(most)))) }
 	for range 2 {
 		pause(time.Second)
-		n, other := nodes[rand.IntN(3)], nodes[rand.IntN(3)]
-		switch rand.IntN(3) {
+		n, other := nodes[r.IntN(3)], nodes[r.IntN(3)]
+		switch r.IntN(3) {
 		case 0: // the node stands still, and its gates may move
 			_ = n.Signal(syscall.SIGSTOP)
 			pause(4 * time.Second)
@@ -180,7 +184,7 @@ func disturbNodes(t *testing.T, ctx context.Context, nodes []*process.Node) (kil
 		}
 	}
 	pause(time.Second)
-	killed = nodes[rand.IntN(3)]
+	killed = nodes[r.IntN(3)]
 	if err := killed.Signal(syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}

@@ -11,15 +11,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"parking/lot"
 	"parking/node"
 	"parking/node/lab/story"
 	"parking/node/lab/testkit"
 	"parking/repl/lab/session"
-	browsertab "parking/repl/lab/tab"
 )
 
 var (
@@ -37,16 +34,8 @@ func TestRandomStories(t *testing.T) {
 	}
 	checkStories(t, cmp.Or(*storyRounds, rounds), func(t *testing.T, c *crowd) {
 		c.typesAtPaused = true // a simulated pause only cuts the links
-		synctest.Test(t, func(t *testing.T) {
-			defer time.Sleep(time.Minute) // the last probes and delayed packets wait for timers
-			c.check(t, func(script *session.Script, opt session.Options) error {
-				nodes, stop, err := browsertab.Simulate(c.ledger)
-				if err != nil {
-					return err
-				}
-				defer stop()
-				return session.Play(t.Context(), opt, script, nodes, c.ledger).Err
-			})
+		inVirtualTime(t, func(t *testing.T) {
+			c.check(t, func(script *session.Script, opt session.Options) error { return simulate(t, script, opt, c.ledger) })
 		})
 	})
 }
@@ -55,9 +44,9 @@ func TestRandomStories(t *testing.T) {
 func TestRandomStoriesOfProcesses(t *testing.T) {
 	t.Parallel()
 	if *storyRounds == 0 {
-		t.Skip("this test needs a number of rounds, as in -story-rounds 10")
+		testkit.NeedsLong(t, "races the timeouts of real processes")
 	}
-	checkStories(t, *storyRounds, func(t *testing.T, c *crowd) {
+	checkStories(t, cmp.Or(*storyRounds, 1), func(t *testing.T, c *crowd) {
 		c.check(t, func(script *session.Script, opt session.Options) error {
 			cfg := session.DefaultConfig()
 			cfg.Exe, cfg.Env, cfg.Temp, cfg.Options = parking, testkit.Env(t), testkit.ShortDir(t), opt

@@ -22,6 +22,13 @@ var update = flag.Bool("update", false, "replace wrong expectations in sessions 
 // playSlots is a semaphore that limits how many sessions run at the same time.
 var playSlots = make(chan struct{}, 3)
 
+// playInParallel makes a test parallel, and holds one of playSlots until its end.
+func playInParallel(t *testing.T) {
+	t.Parallel()
+	playSlots <- struct{}{}
+	t.Cleanup(func() { <-playSlots })
+}
+
 // sessionFiles returns the paths of the *.park files and of all documentation pages.
 func sessionFiles(t *testing.T) (all []string) {
 	t.Helper()
@@ -55,9 +62,7 @@ func eachFile(t *testing.T, test func(t *testing.T, path string)) {
 			if strings.HasPrefix(path, "docs/") && !*update {
 				testkit.NeedsLong(t, "plays a page of the manual")
 			}
-			t.Parallel()
-			playSlots <- struct{}{}
-			defer func() { <-playSlots }()
+			playInParallel(t)
 			test(t, path)
 		})
 	}
@@ -96,11 +101,23 @@ func (d *demo) wantPass(t *testing.T, path string) {
 
 var oldWordsNote = regexp.MustCompile(`^\S+:\d+: note: .* an earlier version; .*--update.*\n$`)
 
-// TestSessions plays each session under the ledger that it asks for. It plays the others under crdt, and with -tags long
-// or -update also under raft.
+// steadySessions pass with real processes even on a very busy computer.
+var steadySessions = []string{"scripts/walkthrough.park", "scripts/crash.park", "scripts/disk.park", "README.md"}
+
+// TestSessions plays each session under the ledger that it asks for, or else under crdt: steadySessions with real
+// processes, and the others in virtual time. With -tags long or -update, it plays all with real processes, and also under raft.
 func TestSessions(t *testing.T) {
 	t.Parallel()
 	eachFile(t, func(t *testing.T, path string) {
+		if !testkit.Long && !*update && !slices.Contains(steadySessions, path) {
+			if needsProcesses.MatchString(readRepoFile(t, path)) {
+				testkit.NeedsLong(t, "races the timeouts of real processes")
+			}
+			if notes := wantSimulatedPass(t, path); notes != "" {
+				t.Error(notes)
+			}
+			return
+		}
 		s, err := parse(path)
 		if err != nil {
 			t.Fatal(err)
@@ -152,16 +169,19 @@ func TestOldSessions(t *testing.T) {
 		t.Fatalf("there are only %d old sessions: %v", len(old), err)
 	}
 	for _, path := range old {
-		file := sessionFile(t, addAwaits(readRepoFile(t, path)))
+		steps := addAwaits(readRepoFile(t, path))
+		file := sessionFile(t, steps)
 		if text := content(file); !played[text] {
 			played[text] = true
 			t.Run(strings.TrimPrefix(path, releases+"/"), func(t *testing.T) {
-				t.Parallel()
-				playSlots <- struct{}{}
-				defer func() { <-playSlots }()
-				d := startDemo(t, file)
-				d.mayHaveOldWords = true
-				d.wantPass(t, file)
+				playInParallel(t)
+				if needsProcesses.MatchString(steps) {
+					d := startDemo(t, file)
+					d.mayHaveOldWords = true
+					d.wantPass(t, file)
+				} else if notes := wantSimulatedPass(t, file); notes != "" && !oldWordsNote.MatchString(notes) {
+					t.Error(notes)
+				}
 			})
 		}
 	}

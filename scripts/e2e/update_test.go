@@ -67,14 +67,12 @@ func (readyNode) Ready() <-chan struct{} {
 
 // What --update writes, parking demo plays: for each command, under both ledgers, as words and as fields.
 func TestUpdatedSessionsPlay(t *testing.T) {
+	testkit.NeedsLong(t, "races the timeouts of real processes, such as those of cookie rotate")
 	t.Parallel()
 	for _, name := range []string{"commands", "faults"} {
 		for _, ledger := range []string{node.Ledger, node.RaftLedger} {
 			for kind, outdated := range map[string]string{"words": "outdated", "fields": ".@this = 0"} {
 				t.Run(name+"/"+ledger+"/"+kind, func(t *testing.T) {
-					if name == "faults" || ledger == node.RaftLedger {
-						testkit.NeedsLong(t, "plays a session three times")
-					}
 					t.Parallel()
 					text := readRepoFile(t, updateData+name+".park")
 					file := sessionFile(t, typedLine.ReplaceAllString(text, "$1\n   "+outdated+"\n   raft: "+outdated))
