@@ -1,0 +1,257 @@
+//go:build long
+
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/tidwall/gjson"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/core/wait"
+	"parking/node/lab/testkit"
+	"parking/repl"
+	"parking/repl/lab/process"
+)
+
+// lastRelease is the commit of 0.3.0.
+const lastRelease = "0d3585b9"
+
+// Three nodes of the last release restart in turn with this version, on their data directories and under a kept delay,
+// while users record entries. Each mixed cluster must do all its work, and get over a partition between the versions.
+func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
+	old := buildRelease(t, lastRelease)
+	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
+		t.Run(ledger, func(t *testing.T) {
+			playInParallel(t)
+			u := startUpgrade(t, old, ledger)
+			const delay = "link larry<>harry delay 5ms --keep"
+			u.must("gary", delay)
+			u.install(parking)
+			for _, step := range []struct{ upgraded, isolated, cutter, healer string }{
+				{"larry", "larry", "gary", "larry"}, // an old node cuts the only new one off
+				{"gary", "harry", "larry", "harry"}, // a new node cuts the only old one off
+			} {
+				u.duringEntries(func() { u.restart(step.upgraded) })
+				if faults := u.must(step.upgraded, "faults").Get("faults.#.what").Raw; !strings.Contains(faults, "delay 5ms") {
+					t.Errorf("after its upgrade, %s lists the faults %s", step.upgraded, faults)
+				}
+				u.wantTeamwork()
+				u.duringEntries(func() {
+					u.must(step.cutter, "isolate "+step.isolated)
+					u.must(step.isolated, "await members 1 1m")
+					u.must(step.cutter, "await members 2 1m")
+					u.awaitEntry(step.cutter)
+					u.must(step.healer, "heal")
+				})
+				u.wantLot()
+				u.must(step.cutter, delay)
+			}
+			u.duringEntries(func() { u.restart("harry") })
+			u.wantLot()
+
+			// Only the disks have the lot now, and both versions have written to each.
+			for _, n := range u.group.Running() {
+				u.check(n.End(u.ctx, syscall.SIGKILL))
+			}
+			u.startAll()
+			u.wantLot()
+		})
+	}
+}
+
+// buildRelease builds the program of a commit, and returns its path.
+func buildRelease(t *testing.T, commit string) string {
+	t.Helper()
+	dir := t.TempDir()
+	source, program := filepath.Join(dir, "source.tar"), filepath.Join(dir, "parking")
+	testkit.NeedsCommand(t, "git, and a clone with its history", exec.Command("git", "archive", "-o", source, commit))
+	testkit.NeedsProgram(t, "tar", "-xf", source, "-C", dir)
+	if err := runQuietly(exec.Command("go", "build", "-C", dir, "-trimpath", "-buildvcs=false", "-o", program, "./cmd/parking")); err != nil {
+		t.Fatal(err)
+	}
+	return program
+}
+
+var upgradeNames = []string{"larry", "gary", "harry"}
+
+// An upgrade has real nodes, and the answers that their users got.
+type upgrade struct {
+	t       *testing.T
+	ctx     context.Context
+	ledger  string
+	program string // a symbolic link to the installed version
+	group   *process.Group
+
+	mu      sync.Mutex
+	answers map[string]error // to the entry of each plate
+}
+
+func startUpgrade(t *testing.T, old, ledger string) *upgrade {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*testkit.Patience)
+	t.Cleanup(cancel)
+	u := &upgrade{t: t, ctx: ctx, ledger: ledger, program: filepath.Join(t.TempDir(), "parking"), answers: make(map[string]error)}
+	u.install(old)
+	u.group = openGroup(t, u.program, ledger)
+	u.startAll()
+	return u
+}
+
+func (u *upgrade) check(err error) {
+	u.t.Helper()
+	if err != nil {
+		u.t.Fatal(err)
+	}
+}
+
+// install chooses the program for all later starts.
+func (u *upgrade) install(program string) {
+	u.check(errors.Join(os.RemoveAll(u.program), os.Symlink(program, u.program)))
+}
+
+func (u *upgrade) startAll() {
+	_, err := u.group.Start(u.ctx, upgradeNames, []string{"--data", "lots", "--spaces", "100000"})
+	u.check(err)
+	u.settle()
+}
+
+func (u *upgrade) restart(name string) {
+	before := u.group.Find(name)
+	u.check(syscall.Kill(before.PID(), syscall.SIGTERM)) // unlike Restart, this does not disconnect the users first
+	u.check(before.AwaitEnd(u.ctx))
+	u.check(before.CheckExit(128 + int(syscall.SIGTERM)))
+	u.check(u.group.Restart(u.ctx, name))
+}
+
+func (u *upgrade) exec(name, line string, out io.Writer) error {
+	return u.group.Find(name).Client.Exec(u.ctx, repl.Parse(line), repl.Options{Format: repl.JSON}, out, io.Discard)
+}
+
+func (u *upgrade) must(name, line string) gjson.Result {
+	u.t.Helper()
+	var answer strings.Builder
+	if err := u.exec(name, line, &answer); err != nil {
+		u.t.Fatalf("%s> %s: %v\n%s", name, line, err, &answer)
+	}
+	return gjson.Parse(answer.String())
+}
+
+// enter types a command with a new plate in place of PLATE, and notes the answer.
+func (u *upgrade) enter(name, command string) (plate string, err error) {
+	u.mu.Lock()
+	plate = fmt.Sprint(name, len(u.answers))
+	u.answers[plate] = nil
+	u.mu.Unlock()
+	if err = u.exec(name, strings.Replace(command, "PLATE", plate, 1), io.Discard); err != nil {
+		u.mu.Lock()
+		defer u.mu.Unlock()
+		u.answers[plate] = err
+	}
+	return plate, err
+}
+
+// awaitEntry waits until a node accepts an entry.
+func (u *upgrade) awaitEntry(name string) {
+	u.t.Helper()
+	testkit.Await(u.t, name+" accepts an entry", func() bool {
+		_, err := u.enter(name, "track_entry PLATE 1")
+		return err == nil
+	})
+}
+
+// duringEntries calls f while a user at each node records entries, and then waits until the nodes agree.
+func (u *upgrade) duringEntries(f func()) {
+	busy, stop := context.WithCancel(u.ctx)
+	var users sync.WaitGroup
+	defer users.Wait()
+	defer stop()
+	for _, name := range upgradeNames {
+		users.Go(func() {
+			for i := 0; wait.For(busy, 20*time.Millisecond); i++ {
+				u.enter(name, "track_entry PLATE 1")
+				u.enter(name, fmt.Sprintf("gate %d enter PLATE", 1+i%4))
+			}
+		})
+	}
+	f()
+	stop()
+	users.Wait()
+	u.settle()
+}
+
+// settle waits until all nodes see each other, accept entries, and agree.
+func (u *upgrade) settle() {
+	for _, name := range upgradeNames {
+		u.must(name, "await members 3 1m")
+		u.awaitEntry(name)
+		if u.ledger == node.RaftLedger {
+			testkit.Await(u.t, name+" knows three voters", func() bool { return u.must(name, "status").Get("voters.#").Int() == 3 })
+		}
+	}
+	u.must("larry", "await converged 1m")
+}
+
+// wantTeamwork checks the messages whose failure a fault would excuse, or a pull would hide: each node calls a gate on
+// each node, and pushes changes to the others.
+func (u *upgrade) wantTeamwork() {
+	u.must("gary", "rebalance")
+	for _, name := range upgradeNames {
+		u.must(name, "await gates 3 nodes 1m")
+	}
+	u.must("gary", "await converged 1m")
+	for _, name := range upgradeNames {
+		for gate := 1; gate <= 4; gate++ {
+			u.must(name, fmt.Sprintf("gate %d enter VISITOR", gate))
+			u.must(name, fmt.Sprintf("gate %d exit VISITOR", gate))
+			u.must(name, "await converged 1m")
+		}
+		if u.ledger == node.RaftLedger {
+			continue
+		}
+		testkit.Await(u.t, "gossip brings an entry of "+name+" to both other nodes", func() bool { // a pull may be faster
+			plate, err := u.enter(name, "track_entry PLATE 1")
+			u.check(err)
+			for _, other := range upgradeNames {
+				u.must(other, "await vehicle "+plate+" 1m")
+			}
+			return u.must(name, "spread "+plate).Get(`nodes.#(way=="event")#|#`).Int() == 2
+		})
+	}
+}
+
+// wantLot compares the lot of each node with the answers that users got, and asks each node for a verdict.
+func (u *upgrade) wantLot() {
+	for _, name := range upgradeNames {
+		isInside := make(map[string]bool)
+		for _, plate := range u.must(name, "read").Get("vehicles.#.plate").Array() {
+			isInside[plate.Str] = true
+		}
+		for plate, answer := range u.answers {
+			isCertain := answer == nil || lot.CodeOf(answer) != lot.Unknown
+			if isCertain && isInside[plate] != (answer == nil) {
+				u.t.Errorf("%s has %s: %t, but its entry has ended with the error %v", name, plate, isInside[plate], answer)
+			}
+			delete(isInside, plate)
+		}
+		if len(isInside) > 0 {
+			u.t.Errorf("%s also has %v", name, isInside)
+		}
+		if verdict := u.must(name, "verdict"); verdict.Get("outcome").Str != "kept" {
+			u.t.Errorf("the verdict of %s is %s", name, verdict)
+		}
+	}
+	u.t.Logf("the lot fits %d answers", len(u.answers))
+}
