@@ -27,6 +27,11 @@ func (m *GroupMember) isUnchanged() bool {
 	return !slices.ContainsFunc(batches(m.uncommitted), m.hasUserCommand)
 }
 
+// hasChangedPeer reports whether another member of this group knows that a user has changed it.
+func (m *GroupMember) hasChangedPeer() bool {
+	return slices.ContainsFunc(m.peers, func(p Peer) bool { return p.Group == m.group && !p.IsUnchanged })
+}
+
 func (m *GroupMember) hasUserCommand(b Batch) bool {
 	for _, command := range b.Commands {
 		if m.Machine.IsFromUser(command) {
@@ -48,6 +53,9 @@ func (m *GroupMember) yieldToOtherGroup() {
 		return
 	}
 	own := Peer{Group: m.group, IsUnchanged: m.isUnchanged()}
+	if !m.hasEntries() { // an empty log says nothing about the group
+		own.IsUnchanged = !m.hasChangedPeer()
+	}
 	m.isSuperseded = slices.ContainsFunc(m.peers, func(p Peer) bool {
 		isRival := p.HasServed || p.IsRecovering && !p.IsUnchanged && own.IsUnchanged
 		return isRival && p.Group != m.group && p.Outranks(own)
@@ -77,7 +85,7 @@ func (m *GroupMember) checkRecovery() {
 	if !m.isRecovering || !m.hasServed || slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && p.Group == m.group }) {
 		return
 	}
-	isUnchanged := m.isUnchanged() && !slices.ContainsFunc(m.peers, func(p Peer) bool { return p.Group == m.group && !p.IsUnchanged })
+	isUnchanged := m.isUnchanged() && !m.hasChangedPeer()
 	switch {
 	case !slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed }):
 	case isUnchanged:

@@ -57,7 +57,8 @@ func TestTwoGroups(t *testing.T) {
 		cut(-1)
 		for _, p := range younger {
 			w.kill(p)
-			w.start()
+			again := w.start() // its empty log must not make it yield to the rest of the younger group
+			w.runUntil(3*time.Second, "the restarted process in the older group", func() bool { return again.state.plates["2"] })
 		}
 		w.runUntil(10*time.Second, "one group of all", w.isOneGroup)
 	})
