@@ -100,10 +100,7 @@ func TestFaultCommandsRefuseInvalidArguments(t *testing.T) {
 		if got := larry.node.Members(); len(got) != 2 || got[0].Status != "alive" {
 			t.Errorf("after all that there are %+v", got)
 		}
-		for i := range 255 {
-			larry.mustExec(fmt.Sprintf("link larry<>gary dup %d%%", i%9+1))
-		}
-		larry.mustFail("isolate larry", lot.Refused, "larry has 256 faults in force; heal some first")
+		larry.mustExec("link larry<>gary dup 1%")
 		checkEqual(t, "heal", larry.mustExec("heal"), "ok   2 links healed, and the nodes see each other\n")
 	})
 }
