@@ -135,7 +135,7 @@ func nextWord(s string) (text string, quoted bool, n int, err error) {
 			n += size
 		case unicode.IsSpace(r):
 			return b.String(), quoted, n - size, nil
-		case r == ',' && endsWord(rest), endsLine(c + rest):
+		case r == ',' && endsWord(rest), endsLine(s[n-size:]):
 			return b.String(), quoted, n, nil
 		case r == '"' || r == '\'' || b.Len() == 0 && !quoted && spelling.Closers(r) != "":
 			quote, quoted = r, true

@@ -10,6 +10,7 @@ import (
 	"github.com/kballard/go-shellquote"
 
 	"parking/lot"
+	"parking/node/lab/testkit"
 )
 
 func TestParse(t *testing.T) {
@@ -132,4 +133,10 @@ func FuzzParse(f *testing.F) {
 			t.Fatalf("%q: %q, want %q", line, got, want)
 		}
 	})
+}
+
+// The parser must not copy the rest of the line for each letter.
+func TestLongWordAllocs(t *testing.T) {
+	line := "read " + strings.Repeat("x", 10_000)
+	testkit.CheckAllocs(t, 500, 1, func() { Parse(line) })
 }
