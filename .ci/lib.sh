@@ -5,7 +5,7 @@ scratch=$(mktemp -d)
 macos_temp=$(mktemp -u /tmp/parking-as-long-as-the-tmpdir-of-mac.XXXXXX) # see unusual_user
 trap 'await_background || true; rm -rf "$scratch" "$macos_temp"' EXIT
 mkdir -p "$scratch/${macos_temp##*/}/more"
-ln -sT "$scratch/${macos_temp##*/}" "$macos_temp"
+ln -sn "$scratch/${macos_temp##*/}" "$macos_temp"
 
 fail() {
 	echo "$*" >&2
@@ -68,6 +68,12 @@ need_browser() {
 	[ -e "$AXE_CORE" ] || (cd "$scratch" && npm pack --silent axe-core@4.14.1 && tar xzf axe-core-*.tgz)
 }
 
+# forbid_skips makes each test fail that would skip itself because this system lacks something. Such tests need root.
+forbid_skips() {
+	need tmux asciinema strace ps:procps mkfs.btrfs:btrfs-progs
+	export PARKING_TEST_NO_SKIP=1
+}
+
 # unusual_user gives the rest of a step settings that people have, and on which no test may depend.
 unusual_user() {
 	export TZ=America/St_Johns # 3:30 hours behind UTC, so virtual time even begins in another year
@@ -84,12 +90,12 @@ unusual_user() {
 
 golangci() { go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run "$@"; }
 
-# go_test leaves vet to the linter.
-go_test() { go test -count=1 -vet=off -timeout 30m "$@"; }
+# go_test leaves vet to the linter. The compiler, the linker and the simulations trade memory for time.
+go_test() { GOGC=400 go test -count=1 -vet=off -timeout 30m "$@"; }
 
 # must TEST PACKAGE [WRAPPER] runs a test that skips itself on a machine that cannot run it, and fails if it does.
 must() {
-	"${@:3}" go test -tags long -count=1 -vet=off -v -run "^$1\$" "$2" 2>&1 | grep -v '^=== ' | tee "$scratch/$step.log"
+	PARKING_TEST_NO_SKIP=1 "${@:3}" go test -tags long -count=1 -vet=off -v -run "^$1\$" "$2" 2>&1 | grep -v '^=== ' | tee "$scratch/$step.log"
 	grep -q -- "--- PASS: $1 " "$scratch/$step.log" || fail "$1 has not run; the reason stands above"
 }
 
