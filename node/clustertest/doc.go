@@ -3,7 +3,8 @@
 //
 // # Long runs of the random tests
 //
-// Each test prints its seed, which -sim.seed repeats. With the tag long alone, a test runs a fifth of its seeds.
+// Each test prints its seed, which PARKING_TEST_SEED repeats, or -sim.seed in a simulation. Without the tag long, the first
+// seed is fixed. With the tag alone, a test runs a fifth of its seeds.
 //
 //	go test -tags long ./node/clustertest -sim.full
 //

@@ -3,6 +3,8 @@
 //
 // # Long runs of the random tests
 //
+// With the tag long, each of these tests runs at least one round, with a new seed.
+//
 //	go test -tags long ./scripts/e2e -run '^TestRandomConsensus$' -v -rounds 100
 //	go test -tags long ./scripts/e2e -run '^TestRandomCrashes$' -v -rounds 50
 //	go test ./scripts/e2e -run '^TestRandomStories$' -v -story-rounds 300 -timeout 1h
