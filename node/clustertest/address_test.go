@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -57,6 +59,10 @@ func TestUnreachableAddressIsRefused(t *testing.T) {
 	} {
 		for _, old := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s to %s, older %t", c.gary, c.larry, old), labTest(func(t *testing.T, l *lab) {
+				if c.larry == "::1" { // the advice comes from the routes of this computer
+					_, err := member.SourceAddr(netip.IPv6Loopback())
+					testkit.Needs(t, "a route to ::1", err)
+				}
 				l.beforeRun = func(n *testNode) {
 					if old && n.Name() == "larry" {
 						n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler { return olderNode{h} })
