@@ -17,7 +17,7 @@ import (
 // fakeTmux is a shell script that replaces tmux. It logs its arguments, then a "<" and the commands from standard
 // input. Then it answers as tmux does.
 const fakeTmux = `#!/bin/sh
-echo $PPID >"$HOME/lab.pid"
+[ -e "$HOME/lab.pid" ] || echo $PPID >"$HOME/lab.pid" # only once, because a test may be reading it
 input=
 case "$*" in *source-file*) input="
 <$(cat)" ;; esac
