@@ -57,6 +57,7 @@ func startBrowser(t testing.TB) context.Context {
 type tab struct {
 	t      testing.TB
 	ctx    context.Context
+	close  func() // a tab of the site runs its cluster until it is closed, or the test ends
 	server string // the name of the node that serves the page
 
 	mu       sync.Mutex
@@ -81,9 +82,8 @@ func openTab(t testing.TB, browser context.Context, n *pageNode) *tab {
 func openAddress(t testing.TB, browser context.Context, server, address string) *tab {
 	t.Helper()
 	p := &tab{t: t, server: server}
-	ctx, cancel := chromedp.NewContext(browser, chromedp.WithListener(p.listen))
-	t.Cleanup(cancel)
-	p.ctx = ctx
+	p.ctx, p.close = chromedp.NewContext(browser, chromedp.WithListener(p.listen))
+	t.Cleanup(p.close)
 	p.do(
 		call(cdpnetwork.Enable, cdpnetwork.EnableParams{}),
 		call(log.Enable, cdp.Empty{}),

@@ -116,6 +116,9 @@ func (p *tab) loadAxe() bool {
 	if file == "" {
 		return false
 	}
+	if evaluate[bool](p, "'axe' in window") {
+		return true
+	}
 	axe, err := os.ReadFile(file)
 	if err != nil {
 		p.t.Fatal(err)

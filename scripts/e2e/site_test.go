@@ -121,11 +121,18 @@ func serveSite(t *testing.T, dir string, unpacks bool) (s *httptest.Server, down
 }
 
 // openSite opens a page of the site, and waits until its cluster is ready.
-func openSite(t *testing.T, browser context.Context, address string) *tab {
+func openSite(t testing.TB, browser context.Context, address string) *tab {
 	t.Helper()
 	p := openAddress(t, browser, "the site", address)
 	p.awaitRun()
 	return p
+}
+
+// replace closes the tab, and opens a page of the site in a new one.
+func (p *tab) replace(browser context.Context, address string) *tab {
+	p.t.Helper()
+	p.close()
+	return openSite(p.t, browser, address)
 }
 
 func (p *tab) awaitRun() {
@@ -237,16 +244,18 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	if server.Close(); downloads.Load() != 1 {
 		t.Errorf("the browser has downloaded the program %d times", downloads.Load())
 	}
-	p = openSite(t, browser, link)
+	p = p.replace(browser, link)
 	p.await("the link repeats the run", `parking.stream.state.digest === parking.stream.scenario.digest && document.querySelector('#note').textContent.includes('the end of a shared run') &&
 		observer.node('larry').vehicles.length === 2 && observer.node('gary').vehicles.length === 1 && parking.history.drops.some(drop => drop.what)`)
 	other := p.linkOfAnotherVersion()
 	testWatching(p)
-	openSite(t, browser, home+other).awaitText("#note", "another version of the site")
-	openSite(t, browser, link[:len(link)-20]).awaitText("#note", "This link is damaged")
+	p = p.replace(browser, home+other)
+	p.awaitText("#note", "another version of the site")
+	p = p.replace(browser, link[:len(link)-20])
+	p.awaitText("#note", "This link is damaged")
 
 	server, _ = serveSite(t, dir, true)
-	testLessonOnPhone(openSite(t, browser, server.URL+"/some/where/lesson-1.html"))
+	testLessonOnPhone(p.replace(browser, server.URL+"/some/where/lesson-1.html"))
 }
 
 // linkOfAnotherVersion returns the hash of a link to the present run, as another version of the site would have made it.

@@ -48,7 +48,7 @@ func testFreePlay(t *testing.T, dir string) {
 	p.await("the page shows a link", `document.querySelector('#link textarea').value`)
 	hash := evaluate[string](p, `new URL(document.querySelector('#link textarea').value).hash`)
 
-	p = openSite(t, browser, home+hash)
+	p = p.replace(browser, home+hash)
 	p.await("the run of a link has its ledger", runsRaft+` && parking.stream.state.digest === parking.stream.scenario.digest`)
 	for i, name := range []string{"larry", "gary", "harry", "mary"} {
 		evaluate[any](p, fmt.Sprintf(`(parking.changeSpeed(1), parking.prompt.run('terry', 'kill-node %s'))`, name))
