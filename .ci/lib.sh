@@ -29,7 +29,8 @@ run() {
 
 # in_background COMMAND... starts one command. await_background prints its output, and fails if it has failed.
 in_background() {
-	"$@" >"$scratch/background" 2>&1 &
+	background_log=$(mktemp -p "$scratch")
+	"$@" >"$background_log" 2>&1 &
 	background=$!
 }
 
@@ -38,7 +39,7 @@ await_background() {
 	[ "${background:-}" ] || return 0
 	wait "$background" || code=$?
 	background=
-	cat "$scratch/background"
+	cat "$background_log"
 	return $code
 }
 
