@@ -217,16 +217,18 @@ func TestWatchDoesNotWaitForSlowTerminals(t *testing.T) {
 		ended := make(chan error, 1)
 		go func() { ended <- larry.Watch(t.Context(), larry.opt)(func(line string) { slow <- line }) }()
 		synctest.Wait()
-		for range 100 {
-			gary.mustExec("track_entry X 1")
-			gary.mustExec("track_exit X")
+		for i := range 100 {
+			plate := fmt.Sprint("X", i)
+			gary.mustExec("track_entry " + plate + " 1")
+			larry.mustExec("await vehicle " + plate) // if the exit overtook the entry, larry would report neither
+			gary.mustExec("track_exit " + plate)
 		}
 		larry.mustExec("await converged")
 		larry.crash()
 		for passages := 0; ; {
 			select {
 			case line := <-slow:
-				if strings.Contains(line, " X ") {
+				if strings.Contains(line, " X") {
 					passages++
 				}
 				continue
