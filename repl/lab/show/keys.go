@@ -28,7 +28,8 @@ var errInputEnded = errors.New("standard input has ended before this step; each 
 
 // stepByStep returns a writer for the transcript, and a function that waits until the user wants the next step of a
 // session. At a terminal, the user presses a key for each step. Otherwise each line of the input starts a step.
-func stepByStep(in *os.File, out io.Writer) (transcript io.Writer, next func(context.Context) error) {
+// canBlank says whether the terminal knows the escape codes for a blank screen.
+func stepByStep(in *os.File, out io.Writer, canBlank bool) (transcript io.Writer, next func(context.Context) error) {
 	if !term.IsTerminal(int(in.Fd())) {
 		return out, func(ctx context.Context) error {
 			_, err := readInput(ctx, in, true)
@@ -38,7 +39,7 @@ func stepByStep(in *os.File, out io.Writer) (transcript io.Writer, next func(con
 	// Quiet changes the mode of the terminal, and the caller restores it at the end of the session. The mode must not
 	// change between two steps, because the terminal would lose a Ctrl-D that the user types at that moment.
 	_ = prompt.Quiet(in)
-	p := &presenter{in: in, out: out}
+	p := &presenter{in: in, out: out, canBlank: canBlank}
 	return p, p.awaitNextStep
 }
 
@@ -47,6 +48,7 @@ func stepByStep(in *os.File, out io.Writer) (transcript io.Writer, next func(con
 type presenter struct {
 	in          *os.File
 	out         io.Writer
+	canBlank    bool
 	transcript  strings.Builder // all text of the session so far
 	stepOffsets []int           // where the line of each step begins in the transcript
 }
@@ -79,7 +81,7 @@ func (p *presenter) awaitNextStep(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		k := keyCodes[lastKey.FindString(keys)]
+		k := p.meaning(keys)
 		switch {
 		case k == keyEnd:
 			return errInputEnded
@@ -134,6 +136,15 @@ var keyCodes = map[string]presenterKey{
 
 // lastKey matches the characters of the last key, if several keys have arrived together.
 var lastKey = regexp.MustCompile(`(?s)(?:\x1b[^\x1b]*|.)$`)
+
+// meaning returns what the last of the keys means.
+func (p *presenter) meaning(keys string) presenterKey {
+	k := keyCodes[lastKey.FindString(keys)]
+	if k == keyBlank && !p.canBlank {
+		return keyNone
+	}
+	return k
+}
 
 // readInput waits for a key, and returns it with all keys that follow without a pause. If wholeLine is set, it waits
 // for a line, and leaves the next lines in the input, because a prompt may read them later.

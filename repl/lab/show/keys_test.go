@@ -22,7 +22,7 @@ func TestClickerPlaysSteps(t *testing.T) {
 		}
 	}
 	var shown testkit.Output
-	transcript, next := stepByStep(tty, &shown)
+	transcript, next := stepByStep(tty, &shown, true)
 	for _, step := range []struct{ shown, keys string }{
 		{"start larry", "a pasted line\nand another one\n"},
 		{"\nlarry> spaces", "\x1b[6~"}, // PageDown
@@ -64,8 +64,15 @@ func TestLastKey(t *testing.T) {
 		"yes\n": keyNext, "\x1b[B": keyNext, "\x1bOA": keyBack, "\x1b[5~\x1b[6~": keyNext, ".": keyBlank,
 		"\x1b[1;5B": keyNone, "hello": keyNone, "": keyNone,
 	} {
-		if got := keyCodes[lastKey.FindString(keys)]; got != want {
+		if got := (&presenter{canBlank: true}).meaning(keys); got != want {
 			t.Errorf("%q means %d, want %d", keys, got, want)
 		}
+	}
+}
+
+func TestDumbTerminalIgnoresBlankKey(t *testing.T) {
+	dumb := &presenter{canBlank: false}
+	if b, space := dumb.meaning("b"), dumb.meaning(" "); b != keyNone || space != keyNext {
+		t.Errorf("B means %d, and Space means %d", b, space)
 	}
 }

@@ -156,7 +156,7 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 			fmt.Fprintln(os.Stderr, stepHint)
 		}
 		restoreEcho = prompt.Quiet(os.Stdin) // otherwise the echo of Enter breaks lines of the transcript
-		screen.Out, screen.Next = stepByStep(os.Stdin, screen.Out)
+		screen.Out, screen.Next = stepByStep(os.Stdin, screen.Out, d.Get("TERM") != "dumb")
 	case hasReader:
 		restoreEcho = waitForReader(screen)
 	}
