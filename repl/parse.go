@@ -135,7 +135,7 @@ func nextWord(s string) (text string, quoted bool, n int, err error) {
 			n += size
 		case unicode.IsSpace(r):
 			return b.String(), quoted, n - size, nil
-		case r == ',' && endsWord(rest), endsLine(s[n-size:]):
+		case r == ',' && endsWord(rest), r == ';' && endsLine(rest):
 			return b.String(), quoted, n, nil
 		case r == '"' || r == '\'' || b.Len() == 0 && !quoted && spelling.Closers(r) != "":
 			quote, quoted = r, true
@@ -157,15 +157,31 @@ func endsWord(rest string) bool {
 	return rest == "" || next == ',' || next == ';' || unicode.IsSpace(next)
 }
 
-// endsLine reports whether rest is a semicolon followed only by more semicolons, blanks and a comment.
+// lookahead returns the part of rest that decides what a semicolon before it means. The limit bounds the work for a line
+// with many semicolons.
+func lookahead(rest string) string {
+	const maxSemicolons = 100
+	end := 0
+	for range maxSemicolons {
+		next := strings.IndexByte(rest[end:], ';')
+		if next < 0 {
+			return rest
+		}
+		end += next + 1
+	}
+	return rest[:end]
+}
+
+// endsLine reports whether rest has only semicolons, blanks and a comment.
 func endsLine(rest string) bool {
-	after := strings.TrimLeftFunc(rest, func(r rune) bool { return r == ';' || unicode.IsSpace(r) })
-	return strings.HasPrefix(rest, ";") && (after == "" || after[0] == '#')
+	ahead := lookahead(rest)
+	after := strings.TrimLeftFunc(ahead, func(r rune) bool { return r == ';' || unicode.IsSpace(r) })
+	return after == "" && ahead == rest || strings.HasPrefix(after, "#")
 }
 
 // beginsCommand reports whether the first word of s is a command's name.
 func beginsCommand(s string) bool {
-	s, _ = rewriteCall(s)
+	s, _ = rewriteCall(lookahead(s))
 	_, err := findCommand(strings.TrimRight(strings.Fields(s + " ;")[0], ";"))
 	return err == nil
 }
