@@ -137,6 +137,10 @@ func nextWord(s string) (text string, quoted bool, n int, err error) {
 			return b.String(), quoted, n - size, nil
 		case r == ',' && endsWord(rest), r == ';' && endsLine(rest):
 			return b.String(), quoted, n, nil
+		case r == ';': // the semicolons right behind it do not end the line either
+			more := len(rest) - len(strings.TrimLeft(rest, ";"))
+			b.WriteString(s[n-size : n+more])
+			n += more
 		case r == '"' || r == '\'' || b.Len() == 0 && !quoted && spelling.Closers(r) != "":
 			quote, quoted = r, true
 		case b.Len() == 0 && !quoted && (r == '–' || r == '—') && rest != "" && 'a' <= rest[0] && rest[0] <= 'z':
@@ -157,8 +161,7 @@ func endsWord(rest string) bool {
 	return rest == "" || next == ',' || next == ';' || unicode.IsSpace(next)
 }
 
-// lookahead returns the part of rest that decides what a semicolon before it means. The limit bounds the work for a line
-// with many semicolons.
+// lookahead returns enough of rest to hold its first command. The limit bounds the work for a line with many semicolons.
 func lookahead(rest string) string {
 	const maxSemicolons = 100
 	end := 0
@@ -174,9 +177,8 @@ func lookahead(rest string) string {
 
 // endsLine reports whether rest has only semicolons, blanks and a comment.
 func endsLine(rest string) bool {
-	ahead := lookahead(rest)
-	after := strings.TrimLeftFunc(ahead, func(r rune) bool { return r == ';' || unicode.IsSpace(r) })
-	return after == "" && ahead == rest || strings.HasPrefix(after, "#")
+	after := strings.TrimLeftFunc(rest, func(r rune) bool { return r == ';' || unicode.IsSpace(r) })
+	return after == "" || after[0] == '#'
 }
 
 // beginsCommand reports whether the first word of s is a command's name.

@@ -141,17 +141,22 @@ func TestLongWordAllocs(t *testing.T) {
 	testkit.CheckAllocs(t, 500, 1, func() { Parse(line) })
 }
 
-// The limit of lookahead changes neither a long word nor the blanks behind a line from a wide terminal.
+// A semicolon means the same, however many semicolons or blanks follow it.
 func TestParseFarBehindSemicolon(t *testing.T) {
 	word := "A" + strings.Repeat(";", 1000) + "B"
-	for line, want := range map[string]string{"x " + word: word, "x A;" + strings.Repeat(" ", 1000): "A"} {
+	for line, want := range map[string]string{
+		"x " + word:                                  word,
+		"x A;" + strings.Repeat(" ", 1000):           "A",
+		"x A" + strings.Repeat(";", 1000):            "A",
+		"x A" + strings.Repeat("; ", 1000) + "# end": "A",
+	} {
 		if l, err := parse(line); err != nil || !slices.Equal(l.Args, []string{want}) {
 			t.Errorf("%.20q has the arguments %.20q, %v", line, l.Args, err)
 		}
 	}
 }
 
-// The time for a line must grow no faster than its length, whatever the line repeats.
+// These lines make the parser look ahead at each character or word.
 func BenchmarkParseLongestLine(b *testing.B) {
 	for name, part := range map[string]string{"letters": "x", "words": "x ", "semicolons": ";", "spaced": "; ", "statements": "x; "} {
 		line := "read " + strings.Repeat(part, (maxLine-len("read x"))/len(part)) + "x"
