@@ -8,17 +8,11 @@
 //
 //	go test -tags long ./node/clustertest -sim.full
 //
-// The simulations run for as long as you ask. The duration is virtual time for each cluster.
+// TestSimulation lets each feature meet all others. Each seed draws a world and its steps, and takes about a second. A
+// failure prints both. A new feature needs a choice in world_test.go or a step in sim.drawStep, and perhaps a rule.
 //
-//	go test -tags long ./node/clustertest -run '^TestSimulation' -v -timeout 24h -sim.duration=1h -sim.seed=7
-//	go test ./node/clustertest -run '^TestSimulationOfRaft$' -v -sim.rounds=500
-//	go test ./node/clustertest -run '^TestSimulationOfDisks$' -v -sim.rounds=500
-//	go test ./node/clustertest -run '^TestSimulationOfFaults$' -timeout 1h -sim.rounds=1000
-//
-// TestSimulation compares the state of 3, 7 and 20 nodes with the answers that users got, and asks for a verdict.
-// TestSimulationOfRaft checks that all answers under raft are linearizable. TestSimulationOfDisks does the same on
-// simulated disks, which forget what a node has not synced. TestSimulationOfFaults compares the list of faults with
-// a model, and with what crosses each link.
+//	go test ./node/clustertest -run '^TestSimulation$' -timeout 1h -sim.seed=1 -sim.rounds=1500
+//	go test -tags long ./node/clustertest -run '^TestWorldsCoverAllPairs$' -v
 //
 // Two simulations run without nodes. The first compares replicas and the placement of gates with a simple model, on one
 // goroutine, so a seed repeats its run exactly. The second checks that the answers of the Raft protocol are linearizable.

@@ -7,15 +7,20 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/node"
 	"parking/node/lab/fault"
 )
 
 // A faultModel says what the manual promises after a sequence of fault commands. It is one list in one place, so it
 // needs no messages.
 type faultModel struct {
-	nodes  map[string]*modelNode // only those that run or are paused
-	faults []*modelFault
+	nodes        map[string]*modelNode // only those that run or are paused
+	faults       []*modelFault
+	isCatchingUp bool // an awake node may have missed something
 }
+
+// asleep is the pause of a node whose computer sleeps. No node lists it, and no command ends it.
+const asleep = "asleep"
 
 type modelNode struct {
 	pause   string // the command that has stopped the process, or ""
@@ -38,6 +43,7 @@ func (m *faultModel) awake() []string {
 }
 
 func (m *faultModel) inject(links map[fault.Link]fault.Effect, isKept bool, unplugged string) {
+	m.spread()
 	f := &modelFault{links: maps.Clone(links), isKept: isKept, missedBy: make(map[*modelNode]bool)}
 	for name, n := range m.nodes {
 		f.missedBy[n] = n.pause != "" || name == unplugged
@@ -62,6 +68,48 @@ func (m *faultModel) heal(isHealed func(*modelFault, fault.Link) bool) {
 // leaveOrRestart ends the faults that belong to the former process of a node.
 func (m *faultModel) leaveOrRestart(name string) {
 	m.heal(func(f *modelFault, l fault.Link) bool { return !f.isKept && (l.From == name || l.To == name) })
+}
+
+func (m *faultModel) healSelected(which node.Selection) {
+	isSelected := func(name string) bool { return which.All || slices.Contains(which.Nodes, name) }
+	m.spread()
+	m.heal(func(_ *modelFault, l fault.Link) bool {
+		return isSelected(l.From) || isSelected(l.To) || slices.Contains(which.Links, l)
+	})
+	for name, n := range m.nodes {
+		if isSelected(name) {
+			if n.clock, n.offset = "", 0; n.pause != asleep {
+				n.pause = ""
+			}
+		}
+	}
+}
+
+func (m *faultModel) start(name string) *modelNode {
+	m.leaveOrRestart(name)
+	m.nodes[name] = &modelNode{mayHave: make(map[lot.Plate]bool)}
+	return m.nodes[name]
+}
+
+// leave also ends the pauses that the process n has begun.
+func (m *faultModel) leave(name string, n *modelNode) {
+	m.leaveOrRestart(name)
+	for _, other := range m.nodes {
+		if other.pause != "" && other.pauser == n {
+			other.pause, m.isCatchingUp = "", true
+		}
+	}
+}
+
+// worst returns whether any link is cut, and the longest delay.
+func (m *faultModel) worst() (worst fault.Effect) {
+	for _, f := range m.faults {
+		for l := range f.links {
+			e, _ := m.effect(l)
+			worst.Cut, worst.Delay = worst.Cut || e.Cut, max(worst.Delay, e.Delay)
+		}
+	}
+	return worst
 }
 
 // effect returns what all faults do to a link. isEnforced is false unless a node at one end knows of a cut.
@@ -92,7 +140,7 @@ func (m *faultModel) spread() {
 func (m *faultModel) list() (all []string) {
 	for name, n := range m.nodes {
 		for _, command := range []string{n.pause, n.clock} {
-			if command != "" {
+			if command != "" && command != asleep {
 				all = append(all, command+" on "+name)
 			}
 		}

@@ -3,21 +3,64 @@ package clustertest
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"connectrpc.com/connect"
 
+	"parking/lot"
 	"parking/lot/wire"
 	"parking/node"
 	"parking/node/core/peer"
 	"parking/node/lab/fault"
 	"parking/node/member"
 )
+
+const (
+	// maxDelay is the longest delay of a link for which the manual promises that nodes work.
+	maxDelay = 400 * time.Millisecond
+	// catchUpTime is the time in which a node learns the faults that it has missed.
+	catchUpTime = 3 * time.Second
+	// stepTime is longer than a step with its checks, so that no pause ends in the middle of one.
+	stepTime = 40 * time.Second
+)
+
+// isSlow reports whether nodes may need longer to see each other again than a command waits.
+func (s *sim) isSlow() bool { return s.faults.worst().Delay >= maxDelay }
+
+// sleep lets time pass. In a stepwise world, it then checks the faults, if all nodes have had time to catch up.
+func (s *sim) sleep(d time.Duration) {
+	wake := time.Now().Add(d)
+	for range s.faults.nodes {
+		for _, n := range s.faults.nodes {
+			if n.pause != "" && !n.until.IsZero() && n.until.Before(wake.Add(stepTime)) {
+				n.pause, wake = "", slices.MaxFunc([]time.Time{wake, n.until.Add(catchUpTime)}, time.Time.Compare)
+			}
+		}
+	}
+	d = time.Until(wake)
+	if time.Sleep(d); d < catchUpTime || s.pace != stepwise {
+		return
+	}
+	s.faults.spread()
+	s.faults.isCatchingUp = false
+	for _, f := range s.faults.faults {
+		maps.DeleteFunc(f.missedBy, func(n *modelNode, _ bool) bool { return n.pause == "" })
+	}
+	s.checkStep() // before faults, which would make the nodes exchange what they know
+	s.checkLists()
+}
+
+// catchUp waits until all awake nodes know everything, because the node that knows most may be the next to go.
+func (s *sim) catchUp() {
+	if s.faults.isCatchingUp && s.pace == stepwise {
+		s.sleep(catchUpTime)
+	}
+}
 
 // probes finds out what crosses a link, without asking package fault. A probe is a packet with the label of a foreign
 // cluster, which memberlist logs when it has received it.
@@ -38,8 +81,6 @@ func (p *probes) Write(line []byte) (int, error) {
 	}
 	return len(line), nil
 }
-
-func (p *probes) logger() *slog.Logger { return slog.New(slog.NewTextHandler(p, nil)) }
 
 // A crossing is what a link has done to one packet and to one call.
 type crossing struct {
@@ -75,26 +116,25 @@ func (p *probes) measure(from, to *testNode, patience time.Duration) (c crossing
 
 // checkLinks compares what crosses the links between the awake nodes with the model. While a node may not have learned
 // everything, it checks only the cuts.
-func (s *faultSim) checkLinks() {
-	patience := 10 * time.Millisecond
-	for _, f := range s.model.faults {
-		for e := range maps.Values(f.links) {
-			patience += 6 * e.Delay // a call takes several round trips
-		}
-	}
+func (s *sim) checkLinks() {
 	var all sync.WaitGroup
-	for _, from := range s.model.awake() {
-		for _, to := range slices.DeleteFunc(s.model.awake(), func(to string) bool { return to == from }) {
-			there, isCut := s.model.effect(fault.Link{From: from, To: to})
-			back, isCutBack := s.model.effect(fault.Link{From: to, To: from})
-			want := crossing{copies: 1 + int(there.Dup), delay: there.Delay, isAnswered: !there.Cut && !back.Cut}
+	for _, from := range s.someAwake() {
+		for _, to := range slices.DeleteFunc(s.faults.awake(), func(to string) bool { return to == from }) {
+			there, isCut := s.faults.effect(fault.Link{From: from, To: to})
+			back, isCutBack := s.faults.effect(fault.Link{From: to, To: from})
+			latency := s.net.Latency(s.get(from).Addr(), s.get(to).Addr())
+			roundTrip := there.Delay + back.Delay + 2*latency
+			want := crossing{copies: 1 + int(there.Dup), delay: there.Delay + latency, isAnswered: !there.Cut && !back.Cut}
 			if there.Cut {
 				want = crossing{}
 			}
 			all.Go(func() {
-				got := s.probes.measure(s.get(from), s.get(to), patience)
-				if isCut && got.copies > 0 || (isCut || isCutBack) && got.isAnswered || !s.isCatchingUp && got != want {
-					s.t.Errorf("link %s>%s: %+v, want %+v", from, to, got, want)
+				got := s.probes.measure(s.get(from), s.get(to), 10*time.Millisecond+3*roundTrip)
+				if roundTrip >= 2*maxDelay && want.isAnswered { // checkJoin judges such links
+					got.isAnswered = true
+				}
+				if isCut && got.copies > 0 || (isCut || isCutBack) && got.isAnswered || !s.faults.isCatchingUp && got != want {
+					s.failf("faults", "link %s>%s: %+v, want %+v", from, to, got, want)
 				}
 			})
 		}
@@ -102,40 +142,72 @@ func (s *faultSim) checkLinks() {
 	all.Wait()
 }
 
-// checkLots fails the test if a node has an entry that would have had to cross a cut.
-func (s *faultSim) checkLots() {
-	s.model.spread()
-	for name, n := range s.model.nodes {
-		for plate := range s.get(name).EntryDots() {
-			if !n.mayHave[plate] {
-				s.t.Errorf("%s has the entry %s, which has crossed a cut", name, plate)
+// someAwake returns up to three awake nodes, because each costs a check a TLS handshake with all others.
+func (s *sim) someAwake() []string {
+	names := slices.DeleteFunc(s.shuffled(), func(name string) bool { return s.faults.nodes[name].pause != "" })
+	return names[:min(len(names), 3)]
+}
+
+// checkMarkers enters a marker at each awake node under crdt, and checks the node's clock by the time of that entry. No
+// node may have a marker that would have had to cross a cut.
+func (s *sim) checkMarkers() {
+	s.faults.spread()
+	defer s.faults.spread()
+	for _, n := range s.running() {
+		model := s.faults.nodes[n.Name()]
+		for p := range n.EntryDots() {
+			if strings.HasPrefix(string(p), "MARK") && !model.mayHave[p] {
+				s.failf("faults", "%s has the entry %s, which has crossed a cut", n.Name(), p)
 			}
+		}
+	}
+	for _, name := range s.faults.awake() {
+		if s.isRaft() {
+			return
+		}
+		s.entered++
+		x, model := &request{node: s.get(name), plate: lot.Plate(fmt.Sprint("MARK ", s.entered)), gate: 1}, s.faults.nodes[name]
+		model.mayHave[x.plate] = true
+		s.send(x)
+		v, _ := x.node.Vehicle(x.plate)
+		if offset := time.Until(v.Since); x.err != nil || (offset-model.offset).Abs() > 5*time.Second && !s.faults.isCatchingUp {
+			s.failf("faults", "the clock of %s is off by %v (%v), want %v", name, offset, x.err, model.offset)
 		}
 	}
 }
 
+// checkSides checks that the command partition gives a side to each of the names, and to no node that has ended.
+func (s *sim) checkSides(at string, groups [][]string, names []string) {
+	sides, err := s.get(at).Sides(s.t.Context(), groups)
+	got := slices.Concat(sides...)
+	if !every(names, func(name string) bool { return slices.Contains(got, name) }) ||
+		!every(got, func(name string) bool { return s.faults.nodes[name] != nil }) {
+		s.failf("sides", "%s makes the sides %v of %v: %v", at, sides, groups, err)
+	}
+}
+
 // checkProcesses compares the processes and their clocks with the model.
-func (s *faultSim) checkProcesses() {
-	for name, n := range s.model.nodes {
+func (s *sim) checkProcesses() {
+	for name, n := range s.faults.nodes {
 		if isFrozen := s.get(name).host.IsFrozen(); isFrozen != (n.pause != "") {
-			s.t.Errorf("%s is stopped: %t, want the pause %q", name, isFrozen, n.pause)
+			s.failf("faults", "%s is stopped: %t, want the pause %q", name, isFrozen, n.pause)
 		}
 	}
 }
 
 // checkLists compares the answer to the command faults at each awake node with the model.
-func (s *faultSim) checkLists() {
-	for _, name := range s.model.awake() {
+func (s *sim) checkLists() {
+	for _, name := range s.someAwake() {
 		all, err := s.get(name).Faults(s.t.Context())
 		var got []string
 		for _, f := range all {
 			got = append(got, describeListed(f))
 			if f.Since.Before(s.began) || f.Since.After(time.Now()) {
-				s.t.Errorf("%s lists %q since %v", name, f.What, f.Since)
+				s.failf("faults", "%s lists %q since %v", name, f.What, f.Since)
 			}
 		}
-		if slices.Sort(got); err != nil || !slices.Equal(got, s.model.list()) {
-			s.t.Errorf("%s lists %q (%v), want %q", name, got, err, s.model.list())
+		if slices.Sort(got); err != nil || !slices.Equal(got, s.faults.list()) {
+			s.failf("faults", "%s lists %q (%v), want %q", name, got, err, s.faults.list())
 		}
 	}
 }

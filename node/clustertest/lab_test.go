@@ -52,6 +52,7 @@ type testNode struct {
 	*node.Node
 	host           *simnet.Host
 	pushesDirectly atomic.Bool // true once the node sends changes directly to its peers
+	isEnding       atomic.Bool // the simulation has told the node to end
 	stop           context.CancelFunc
 	done           chan error // holds the result of Run; each reader puts it back
 	dead           bool       // crashed or left; guarded by lab.mu

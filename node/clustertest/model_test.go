@@ -1,51 +1,15 @@
 package clustertest
 
 import (
-	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"parking/lot"
 	"parking/lot/crdt"
-	"parking/node/lab/verdict"
 )
-
-// checkSimulation checks a cluster whose nodes agree, and returns the errors. The lot must match
-// the answers that users got.
-func checkSimulation(s *sim) []string {
-	nodes := s.living()
-	now := nodes[0].EntryDots()
-	for _, n := range nodes[1:] {
-		if theirs := n.EntryDots(); !maps.EqualFunc(now, theirs, sameDots) {
-			s.t.Errorf("%s and %s have the same digest, but different lots: %v, %v", nodes[0].Name(), n.Name(), now, theirs)
-		}
-	}
-	wrong := s.model.checkAgreed(now, nodes[0].Version(), nodes[0].Spaces(), nodes[0].Gates())
-	return append(wrong, checkVerdict(s, nodes[s.sum.phases%len(nodes)])...)
-}
-
-// checkVerdict asks a node for a verdict, and returns the findings that the ledger does not allow.
-// The verdict uses only the histories of the nodes, and nothing from the test.
-func checkVerdict(s *sim, n *testNode) (wrong []string) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	r, err := n.Verdict(ctx)
-	if err != nil {
-		return []string{"no verdict: " + err.Error()}
-	}
-	for _, c := range r.Checks {
-		for _, f := range c.Findings {
-			if f.Level != verdict.Allowed {
-				wrong = append(wrong, fmt.Sprintf("verdict at %s: %s, %s: %s %v", n.Name(), c.Name, f.Level, f.Text, f.Events))
-			}
-		}
-	}
-	s.sum.verdicts[r.Outcome]++
-	return wrong
-}
 
 func sameDots(a, b []crdt.Dot) bool {
 	return len(a) == len(b) && !slices.ContainsFunc(a, func(d crdt.Dot) bool { return !slices.Contains(b, d) })
@@ -60,7 +24,7 @@ type model struct {
 	lost          map[crdt.Dot]bool        // entries of agreedLot that are lost because all nodes that had them have ended
 	agreedVersion crdt.Version             // the version that all nodes had when they last agreed
 	shortLogs     bool                     // nodes keep only a few changes in their logs
-	startedApart  bool                     // since then, a node has started under a kept fault, so its lot may lack agreedLot
+	startedApart  atomic.Bool              // since then, a node may have started without agreedLot
 	departed      map[crdt.Dot]bool        // entries that have left the lot
 
 	spaces, gates []int // possible values: the last agreed one, and each one set since then
@@ -84,10 +48,8 @@ func (m *model) addRequest(x *request) {
 	m.requests = append(m.requests, x)
 }
 
-// checkAnswer compares the answer to x with the changes that the answering node shows.
+// checkAnswer compares the answer to x with the changes that the answering node shows. The caller holds m.mu.
 func (m *model) checkAnswer(x *request) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	if !x.answered {
 		return
 	}
@@ -144,11 +106,10 @@ func (m *model) checkAnswer(x *request) {
 }
 
 // checkAcks checks that the node and at least x.acks others have the change that x wrote. had is
-// the number of nodes that have it.
+// the number of nodes that have it. The caller holds m.mu.
 func (m *model) checkAcks(x *request, had int) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if len(x.dots) > 0 && had <= x.acks {
+	mayBeOthers := m.shortLogs && !x.exclusive // the log has dropped the change of x, and shows that of a later request
+	if len(x.dots) > 0 && had <= x.acks && !mayBeOthers {
 		m.failf("accepted, but only %d nodes have it: %v", had, x)
 	}
 }
@@ -168,7 +129,7 @@ func (m *model) concurrentExit(x *request) bool {
 // inEveryLot reports whether x's plate was in the lot when all nodes agreed, and no other request
 // has asked for its exit since then.
 func (m *model) inEveryLot(x *request) bool {
-	return !m.startedApart && len(m.agreedLot[x.plate]) > 0 && !m.lost[m.agreedLot[x.plate][0]] &&
+	return !m.startedApart.Load() && len(m.agreedLot[x.plate]) > 0 && !m.lost[m.agreedLot[x.plate][0]] &&
 		!slices.ContainsFunc(m.requests, func(o *request) bool { return o != x && o.plate == x.plate && o.out })
 }
 
@@ -185,8 +146,7 @@ func (m *model) recordLosses(n *testNode, stay []*testNode) {
 	goes := func(d crdt.Dot) bool {
 		return had.Contains(d) && !slices.ContainsFunc(versions, func(v crdt.Version) bool { return v.Contains(d) })
 	}
-	covers := func(v crdt.Version) bool { return v.Covers(m.agreedVersion) }
-	if covers(had) && !slices.ContainsFunc(versions, covers) { // the settings are lost too: the other nodes start again with the defaults
+	if !slices.ContainsFunc(versions, func(v crdt.Version) bool { return v.Covers(m.agreedVersion) }) { // the settings are lost too: the other nodes start again with the defaults
 		m.spaces, m.gates = append(m.spaces, 100), append(m.gates, 4)
 	}
 	for _, x := range m.requests {

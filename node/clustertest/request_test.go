@@ -38,6 +38,17 @@ func (x *request) refused() bool {
 	return x.answered && x.err != nil && !errors.Is(x.err, lot.Unknown)
 }
 
+// code returns the code of the answer, or "" for ok.
+func (x *request) code() lot.Code {
+	switch {
+	case !x.answered:
+		return lot.Unknown
+	case x.err != nil:
+		return lot.CodeOf(x.err)
+	}
+	return ""
+}
+
 func (x *request) String() string {
 	verb := "enter"
 	if x.out {

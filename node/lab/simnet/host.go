@@ -106,7 +106,7 @@ func (h *Host) WriteToAddress(b []byte, a member.Address) (time.Time, error) {
 	n.mu.Lock()
 	isSent := h.ctx.Err() == nil && !n.cut[link] && n.rand.Float64() >= n.loss
 	if isSent && n.Carrier == nil {
-		h.deliver(func() { time.AfterFunc(n.delay(), arrive) })
+		h.deliver(func() { time.AfterFunc(n.delay(h.addr, a.Addr), arrive) })
 	}
 	n.mu.Unlock()
 	if isSent && n.Carrier != nil {
@@ -155,7 +155,7 @@ func (h *Host) dial(addr string, timeout time.Duration) (*stream, error) {
 		}
 	}
 	n.mu.Unlock()
-	time.Sleep(n.delay())
+	time.Sleep(n.delay(h.addr, addr))
 	n.mu.Lock()
 	to := n.hosts[addr]
 	switch {

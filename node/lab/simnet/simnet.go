@@ -26,6 +26,8 @@ type Network struct {
 	// Carrier decides when each packet and each write arrives. If it is nil, they arrive after the delay of the network.
 	// Set it before you add a host.
 	Carrier Carrier
+	// Latency returns what a link adds to the delay of the network. It may be nil. Set it before you add a host.
+	Latency func(from, to string) time.Duration
 
 	latency atomic.Int64 // the delay of packets and writes, as a time.Duration
 
@@ -70,7 +72,13 @@ func New(seed uint64, delay time.Duration) *Network {
 	return n
 }
 
-func (n *Network) delay() time.Duration { return time.Duration(n.latency.Load()) }
+func (n *Network) delay(from, to string) time.Duration {
+	d := time.Duration(n.latency.Load())
+	if n.Latency != nil {
+		d += n.Latency(from, to)
+	}
+	return d
+}
 
 // SetDelay sets how long packets, new streams and writes to streams take from now on.
 func (n *Network) SetDelay(d time.Duration) { n.latency.Store(int64(d)) }
@@ -207,7 +215,7 @@ type streamEnd struct {
 func (e *streamEnd) Read(b []byte) (int, error) { return e.in.Read(b) }
 func (e *streamEnd) Write(b []byte) (int, error) {
 	if e.carry == nil {
-		return e.out.Write(b, time.Now().Add(e.own.net.delay()))
+		return e.out.Write(b, time.Now().Add(e.own.net.delay(e.own.addr, e.peer.addr)))
 	}
 	deliver, err := e.out.Hold(b)
 	if err != nil {

@@ -1,0 +1,136 @@
+package clustertest
+
+import (
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"parking/node"
+	"parking/node/disk"
+	"parking/node/internal/private"
+	"parking/node/lab/history"
+)
+
+// The ports of one slot differ by multiples of portStride.
+const firstPort, portStride = 7000, 20
+
+// A slot is a node of the simulation, with all that outlives its processes.
+type slot struct {
+	name       string
+	port       int
+	node       *testNode     // the latest process, which may have ended; nil before the first
+	model      *modelNode    // of that process
+	doomed     chan struct{} // closes when that process obeys kill-node
+	histories  *history.Memory
+	boots      int
+	disk       *disk.Memory
+	hangsUntil atomic.Int64 // until when syncs hang, in Unix nanoseconds
+}
+
+// addSlots gives each node a disk, and each link a latency.
+func (s *sim) addSlots() {
+	var latency [portStride][portStride]time.Duration
+	limit := pick(s.rand, 0, s.maxLatency(), s.maxLatency())
+	for i := range s.size + 1 {
+		x := &slot{name: fmt.Sprintf("node-%c", 'a'+i), port: firstPort + i, histories: s.histories}
+		syncTime := s.syncTime / time.Duration(1+s.rand.IntN(2))
+		x.disk = &disk.Memory{BeforeSync: func() error {
+			time.Sleep(max(syncTime, time.Until(time.Unix(0, x.hangsUntil.Load()))))
+			return nil
+		}}
+		for j := range i {
+			latency[i][j] = s.upTo(limit)
+			latency[j][i] = latency[i][j]
+		}
+		s.slots = append(s.slots, x)
+	}
+	s.logf("links take up to %v, and syncs up to %v", limit, s.syncTime)
+	index := func(addr string) uint16 { return netip.MustParseAddrPort(addr).Port() % portStride }
+	s.net.Latency = func(from, to string) time.Duration { return latency[index(from)][index(to)] }
+}
+
+// launch starts the next process of a node, and returns at once.
+func (s *sim) launch(x *slot) *testNode {
+	former := x.model
+	x.model = s.faults.start(x.name)
+	if x.node != nil {
+		s.within(time.Minute, func() bool { return len(x.node.done) > 0 && s.isDead(x.node) })
+		time.Sleep(time.Until(time.Unix(0, x.hangsUntil.Load()))) // a node cannot start while its disk hangs
+		x.disk = x.disk.AfterKill()                               // a sync that has stayed behind must not change it
+		if s.computers == pods || s.computers == oneComputer && s.rand.IntN(3) == 0 {
+			x.port += portStride
+		}
+		if s.disk != "none" {
+			x.model.mayHave = former.mayHave
+		}
+	}
+	if s.computers == pods || s.computers == classroom && x.node == nil {
+		x.histories = new(history.Memory)
+	}
+	x.node = s.launchAt(x.port, x.name, func(c *node.Config) { s.configureNode(x, c) })
+	s.logf("%s starts on port %d", x.name, x.port)
+	s.updateDNS()
+	return x.node
+}
+
+func (s *sim) configureNode(x *slot, c *node.Config) {
+	doomed := make(chan struct{})
+	x.doomed, c.Die = doomed, func() { close(doomed) }
+	c.Profile, c.Gossip, c.History = s.profile, 100*time.Millisecond, bootedArchive{x.histories, fmt.Sprint(x.boots)}
+	if s.pace == stepwise {
+		c.Log = slog.New(slog.NewMultiHandler(c.Log.Handler(), slog.NewTextHandler(&s.probes, nil)))
+	}
+	if s.idlesLong {
+		c.Gossip, c.Pull = time.Second, 5*time.Second
+	}
+	switch s.ledger {
+	case "fanout":
+		c.Push = node.Fanout
+	case "ack":
+		c.Ack = 1
+	case "raft":
+		c.Ledger, c.Spaces.Value = node.RaftLedger, raftSpaces
+	}
+	if s.disk != "none" {
+		c.Data = x.disk
+	}
+	if s.shortLogs {
+		private.SizesOf(c).Segment = 5000
+		if !s.isRaft() {
+			private.SizesOf(c).Log = 40
+		}
+	}
+	if s.computers != oneComputer {
+		c.Directory = directory{new(lab), x.name, c.Directory.(directory).host}
+	}
+	if s.computers == pods {
+		searchWith(&s.dns)(c)
+	} else if s.computers == classroom && x != s.slots[0] {
+		c.Join = addrs(firstPort, 1)
+	}
+}
+
+func (s *sim) updateDNS() {
+	var all []string
+	for _, n := range s.running() {
+		all = append(all, n.host.Addr())
+	}
+	s.dns.set(nil, all...)
+}
+
+// running returns the processes that the test has not told to end.
+func (s *sim) running() []*testNode {
+	return slices.DeleteFunc(s.living(), func(n *testNode) bool { return n.isEnding.Load() })
+}
+
+// ended returns the nodes whose latest process the test has told to end.
+func (s *sim) ended() []*slot {
+	return slices.DeleteFunc(slices.Clone(s.slots), func(x *slot) bool { return x.node == nil || !x.node.isEnding.Load() })
+}
+
+func (s *sim) slot(name string) *slot {
+	return s.slots[slices.IndexFunc(s.slots, func(x *slot) bool { return x.name == name })]
+}

@@ -1,0 +1,277 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/lab/fault"
+	"parking/node/lab/simnet"
+)
+
+// shuffled returns the names of the nodes that run or are paused, in a random order.
+func (s *sim) shuffled() []string {
+	names := slices.Sorted(maps.Keys(s.faults.nodes))
+	s.rand.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
+	return names
+}
+
+// command gives a fault command at a node. It may fail only where steps overlap, and never for its values.
+func (s *sim) command(at, text string, run func(context.Context, *testNode) error) {
+	s.logf("%s> %s", at, text)
+	n := s.get(at)
+	s.do(func() {
+		ctx, cancel := context.WithTimeout(s.t.Context(), 15*time.Second)
+		defer cancel()
+		if err := run(ctx, n); err != nil && (s.pace != overlapping || errors.Is(err, lot.Range)) {
+			s.failf("command", "%s> %s: %v", at, text, err)
+		} else if err != nil {
+			s.logf("%s> %s: %v", at, text, err)
+		}
+	})
+}
+
+// missedCommand does the same as command. Sometimes it cuts the real network of another node meanwhile, and returns its name.
+func (s *sim) missedCommand(at, text string, run func(context.Context, *testNode) error) (unplugged string) {
+	if other := pick(s.rand, s.faults.awake()...); s.pace == stepwise && other != at && !s.faults.isCatchingUp && s.rand.IntN(3) == 0 {
+		unplugged, s.faults.isCatchingUp = other, true
+		defer s.recordFault(other + " has no network")()
+		s.cut([]string{other}, s.shuffled())
+		defer s.lab.heal([]string{other}, s.shuffled())
+	}
+	s.command(at, text, run)
+	return unplugged
+}
+
+// inject gives a command that injects a fault of links.
+func (s *sim) inject(at, text string, links map[fault.Link]fault.Effect) {
+	if len(links) == 0 {
+		return
+	}
+	isKept := s.has[keeps] && s.rand.IntN(5) > 0
+	if s.hasJustKept = isKept; isKept {
+		text += " --keep"
+	}
+	unplugged := s.missedCommand(at, text, func(ctx context.Context, n *testNode) error {
+		if isKept {
+			ctx = node.WithKeep(ctx)
+		}
+		_, err := n.Inject(ctx, text, links)
+		return err
+	})
+	s.faults.inject(links, isKept, unplugged)
+}
+
+// linksBetween returns the links from some nodes to others, with one effect.
+func linksBetween(from, to []string, e fault.Effect) map[fault.Link]fault.Effect {
+	links := make(map[fault.Link]fault.Effect)
+	for _, a := range from {
+		for _, b := range to {
+			if a != b {
+				links[fault.Link{From: a, To: b}] = e
+			}
+		}
+	}
+	return links
+}
+
+// known returns those of the shuffled names that a node lists. After a restart behind a cut, it may not know all.
+func (s *sim) known(at string) []string {
+	return slices.DeleteFunc(s.shuffled(), func(name string) bool {
+		m, _ := s.get(at).View.Find(name)
+		return name != at && m.Host() != s.get(name).Self && (s.computers != oneComputer || s.pace != stepwise)
+	})
+}
+
+func (s *sim) partition(at string) {
+	names := s.known(at)
+	if len(names) < 2 {
+		return
+	}
+	count := 1 + s.rand.IntN(len(names)-1)
+	groups := slices.Collect(slices.Chunk(names[:count], pick(s.rand, 1, 2, 2)))
+	sides := append(slices.Clone(groups), names[count:])
+	if s.pace == stepwise {
+		s.checkSides(at, groups, names)
+	}
+	links := make(map[fault.Link]fault.Effect)
+	for i, side := range sides {
+		maps.Copy(links, linksBetween(side, slices.Concat(slices.Concat(sides[:i], sides[i+1:])...), fault.Effect{Cut: true}))
+	}
+	s.side = pick(s.rand, sides...)
+	s.inject(at, fmt.Sprint("partition ", sides), links)
+}
+
+func (s *sim) cutLinks(at string) {
+	s.link(at, pick(s.rand, fault.Effect{Cut: true}, fault.Effect{Drop: 1}))
+}
+
+func (s *sim) disturbLinks(at string) {
+	e := pick(s.rand, []fault.Effect{{Dup: 1}, {Delay: 7 * time.Millisecond}, {Delay: maxDelay}, {Delay: maxDelay}}...)
+	if s.pace == overlapping { // no probe measures these links, so they may be random
+		e.Drop, e.Dup = pick(s.rand, 0, 0.05+s.rand.Float64()/2), pick(s.rand, 0, s.rand.Float64()/2)
+		e.Delay = time.Millisecond + s.upTo(pick(s.rand, 0, maxDelay, maxDelay, 4*time.Second))
+		e.Jitter = s.upTo(e.Delay)
+	}
+	s.link(at, e)
+}
+
+// link gives an effect to one link, to all links of a node, or to all links; in one direction or in both.
+func (s *sim) link(at string, e fault.Effect) {
+	names := s.known(at)
+	from, to, arrow := pick(s.rand, names[:1], names[:1], names), pick(s.rand, names[len(names)-1:], names, names), ">"
+	links := linksBetween(from, to, e)
+	if s.rand.IntN(3) > 0 {
+		arrow = "<>"
+		maps.Copy(links, linksBetween(to, from, e))
+	}
+	s.side = from
+	s.recordLoss(e)
+	s.inject(at, fmt.Sprint("link ", from, arrow, to, " ", e), links)
+}
+
+func (s *sim) heal(at string) {
+	s.catchUp()
+	which := node.Selection{All: true}
+	if len(s.faults.faults) > 0 {
+		l := pick(s.rand, slices.SortedFunc(maps.Keys(pick(s.rand, s.faults.faults...).links), fault.Link.Compare)...)
+		which = pick(s.rand, which, node.Selection{Nodes: []string{l.To}}, node.Selection{Links: []fault.Link{l}},
+			node.Selection{Nodes: s.known(at)[:1]})
+	}
+	s.healSelected(at, which)
+}
+
+func (s *sim) healSelected(at string, which node.Selection) {
+	isAnyPaused, isSlow := len(s.faults.awake()) < len(s.faults.nodes), s.isSlow()
+	text, run := fmt.Sprintf("heal %+v", which), func(ctx context.Context, n *testNode) error {
+		resumed, _, err := n.Mend(ctx, which)
+		_, _, apart, healErr := n.Heal(ctx, which)
+		if backErr := n.Back(ctx, resumed...); (backErr != nil || len(apart) > 0) && !isSlow {
+			return errors.Join(backErr, fmt.Errorf("%v stay apart", apart))
+		}
+		return errors.Join(err, healErr)
+	}
+	if isAnyPaused {
+		s.command(at, text, run)
+	} else {
+		s.missedCommand(at, text, run)
+	}
+	s.faults.healSelected(which)
+}
+
+// pause gives the command pause, or lets a computer sleep.
+func (s *sim) pause(at string) {
+	s.catchUp()
+	name, span := pick(s.rand, s.faults.awake()...), pick(s.rand, 0, 0, 0, 0, 2*time.Second, time.Minute, 30*time.Minute)
+	n, host := s.faults.nodes[name], s.get(name).host
+	switch {
+	case s.pace == overlapping:
+		span = time.Millisecond + s.upTo(6*time.Second)
+		s.hideFault(name+" is paused", span, func() { host.Freeze(false) })
+		if s.rand.IntN(2) == 0 {
+			host.Freeze(true)
+			return
+		}
+	case name == at:
+		return
+	case s.computers != oneComputer:
+		s.recordFault(name + " sleeps")
+		n.pause, n.pauser, n.until = asleep, nil, time.Time{}
+		host.Freeze(true)
+		return
+	}
+	text := fmt.Sprint("pause ", name, " ", span)
+	s.command(at, text, func(ctx context.Context, at *testNode) error {
+		_, err := at.Pause(ctx, name, span, text)
+		return err
+	})
+	if s.pace == stepwise {
+		if n.pause, n.pauser, n.until = text, s.faults.nodes[at], (time.Time{}); span > 0 {
+			n.until = time.Now().Add(span)
+		}
+	}
+}
+
+// resume ends a pause by the command, or as the shell's fg does.
+func (s *sim) resume(at string) {
+	for _, name := range s.shuffled() {
+		switch n := s.faults.nodes[name]; {
+		case n.pause == "":
+			continue
+		case n.pause != asleep && !s.isSlow() && s.rand.IntN(2) == 0:
+			s.command(at, "resume "+name, func(ctx context.Context, at *testNode) error { return at.Resume(ctx, name) })
+		default:
+			s.logf("%s wakes", name)
+			s.get(name).host.Freeze(false)
+			s.faults.isCatchingUp = true
+		}
+		s.faults.nodes[name].pause = ""
+		return
+	}
+}
+
+func (s *sim) setClock(at string) {
+	name, d := s.known(at)[0], pick(s.rand, -2*time.Hour, 0, 2*time.Hour, s.upTo(20*time.Minute)-10*time.Minute)
+	n, text := s.faults.nodes[name], fmt.Sprint("clock ", name, " ", d)
+	if n.pause != "" {
+		return
+	}
+	s.command(at, text, func(ctx context.Context, at *testNode) error { return at.SetClock(ctx, name, d, text) })
+	if n.clock, n.offset = text, d; d == 0 {
+		n.clock = ""
+	}
+}
+
+// unplug cuts the real network between some nodes and the others, which blocks fault commands, too.
+func (s *sim) unplug(string) {
+	names := s.shuffled()
+	count := pick(s.rand, 1, 1+s.rand.IntN(len(names)))
+	var pairs [][2]*simnet.Host
+	s.forEachPair(names[:count], names[count:], func(a, b *simnet.Host) {
+		s.net.Cut(a, b)
+		pairs = append(pairs, [2]*simnet.Host{a, b})
+	})
+	s.hideFault(fmt.Sprint(names[:count], " have no network"), s.upTo(6*time.Second), func() {
+		for _, p := range pairs {
+			s.net.Heal(p[0], p[1])
+		}
+	})
+}
+
+// congest slows the whole real network.
+func (s *sim) congest(string) {
+	delay := time.Millisecond + s.upTo(maxDelay)
+	s.net.SetDelay(delay)
+	s.hideFault(fmt.Sprint("messages take ", delay), s.upTo(15*time.Second), func() { s.net.SetDelay(200 * time.Microsecond) })
+}
+
+// hideFault records a fault of which the nodes cannot know, and calls end after a while.
+func (s *sim) hideFault(what string, span time.Duration, end func()) {
+	recordEnd := s.recordFault(fmt.Sprint(what, " for ", span))
+	s.pending.Go(func() {
+		time.Sleep(span)
+		end()
+		recordEnd()
+	})
+}
+
+// recordFault writes the start of such a fault into the histories of all ready nodes. The result records its end.
+func (s *sim) recordFault(what string) (end func()) {
+	s.logf("%s", what)
+	s.note(hiddenFault)
+	id := s.rand.Uint64()
+	write := func(what string, isOver bool) {
+		for _, n := range s.living() {
+			if n.Life.IsReady() {
+				n.RecordFault(id, what, isOver)
+			}
+		}
+	}
+	write(what, false)
+	return func() { write("", true) }
+}

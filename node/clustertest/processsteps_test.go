@@ -1,0 +1,251 @@
+package clustertest
+
+import (
+	"slices"
+	"strings"
+	"testing/synctest"
+	"time"
+
+	"parking/node"
+	"parking/node/member"
+)
+
+// stallTime is how long a rolling restart waits for a node before it gives up.
+const stallTime = 15 * time.Second
+
+func (s *sim) join(string) {
+	if x := s.slots[s.size]; x.node == nil {
+		s.start(x)
+	}
+}
+
+func (s *sim) restart(string) {
+	if ended := s.ended(); len(ended) > 0 {
+		s.start(pick(s.rand, ended...))
+	}
+}
+
+// start starts a node. Unless steps overlap, it does so only if the node can be found, and waits until it has been.
+func (s *sim) start(x *slot) {
+	first := s.slots[0]
+	if s.computers == classroom && x != first && !slices.Contains(s.faults.awake(), first.name) && s.pace != overlapping {
+		return
+	}
+	if s.computers == classroom || s.has[keeps] || s.is(hiddenFault) || !slices.ContainsFunc(s.running(), isReady) {
+		s.lot.startedApart.Store(true)
+	}
+	if s.pace == overlapping {
+		s.launch(x)
+		return
+	}
+	if s.catchUp(); s.pace == calm {
+		s.pending.Wait() // users wait until the node has joined
+		defer s.checkRecovery()
+	}
+	s.await(s.launch(x))
+	if s.computers == classroom && x == first {
+		s.faults.isCatchingUp = true
+	}
+	s.checkJoin(x.node)
+}
+
+// ending returns a step that ends one node, some nodes, or one side of the latest fault. Most of them start again.
+func (s *sim) ending(end func(at string, x *slot)) func(string) {
+	return func(at string) {
+		s.catchUp()
+		names := s.shuffled()
+		victims := pick(s.rand, names[:1], names[:1], names[:1+s.rand.IntN(len(names))])
+		if s.pace == calm {
+			victims = pick(s.rand, names[:1], []string{s.owner(1).Name()})
+			defer s.checkRecovery()
+		} else if s.side != nil && s.rand.IntN(3) > 0 {
+			victims = s.side
+		}
+		var ended []*slot
+		for _, name := range victims {
+			if s.faults.nodes[name] != nil && s.mayEnd(at, name) {
+				end(at, s.slot(name))
+				ended = append(ended, s.slot(name))
+			}
+		}
+		isBack := s.rand.IntN(2) == 0
+		for _, x := range ended {
+			if isBack || s.rand.IntN(2) == 0 || len(s.faults.nodes) == 0 {
+				s.start(x)
+			}
+		}
+	}
+}
+
+// mayEnd reports whether the world lets a node end now.
+func (s *sim) mayEnd(at, name string) bool {
+	switch {
+	case s.pace == calm: // a voter with a disk keeps its vote when it leaves
+		return len(s.running()) >= 3 && (!s.isRaft() || every(s.get(at).Status().Group.Voters, func(voter string) bool {
+			return s.faults.nodes[voter] != nil
+		}))
+	case name == at && (s.pace == stepwise || s.disk == "none"): // somebody must remember the faults, or the lot
+		return false
+	case !s.isRaft() || s.disk != "none":
+		return true
+	}
+	if s.isGroupWhole() && len(s.ended()) == 0 {
+		s.lostLogs = 0
+	}
+	if s.lostLogs < (wantedVoters(s.size)-1)/2 {
+		return true
+	}
+	if s.has[logLosses] {
+		s.note(logsGone)
+	}
+	return s.has[logLosses]
+}
+
+// noteEnd tells the models that a process ends.
+func (s *sim) noteEnd(x *slot, how string) {
+	s.logf("%s ends: %s", x.name, how)
+	n := x.node
+	n.isEnding.Store(true)
+	s.faults.spread()
+	delete(s.faults.nodes, x.name)
+	s.lostLogs++
+	s.updateDNS()
+	if s.computers != oneComputer {
+		s.note(historyGone)
+	}
+	if s.isRaft() && s.pace != calm {
+		s.note(recordGone)
+	}
+	if s.computers == pods && s.pace != stepwise { // soon, nothing refuses connections at its address
+		s.pending.Go(func() {
+			<-n.Done()
+			time.Sleep(time.Second)
+			s.vanish(n)
+		})
+	}
+}
+
+// crash ends a process without warning. Its goroutines go on for a while, but reach neither the network, nor the disk,
+// nor the histories, nor the models.
+func (s *sim) crash(x *slot, how string) {
+	s.noteEnd(x, how)
+	synctest.Wait() // the node writes its latest records
+	x.histories.MarkKilled(x.node.Self, x.node.History())
+	x.disk = x.disk.AfterKill()
+	s.lab.crash(x.name)
+	if s.disk == "none" {
+		s.lot.recordLosses(x.node, s.running())
+	}
+}
+
+func (s *sim) kill(at string, x *slot) {
+	if s.pace != stepwise || x.model.pause == asleep || s.rand.IntN(2) == 0 {
+		s.crash(x, "kill -9")
+		return
+	}
+	answer := make(chan error, 1)
+	go func() { answer <- s.get(at).Kill(s.t.Context(), x.name) }()
+	select {
+	case <-x.doomed:
+		s.crash(x, "kill-node at "+at)
+		s.must(<-answer)
+	case err := <-answer:
+		s.t.Fatalf("%s survives kill-node at %s: %v", x.name, at, err)
+	}
+}
+
+func (s *sim) cutPower(_ string, x *slot) {
+	s.crash(x, "power cut")
+	s.lot.recordLosses(x.node, s.running())
+	x.disk = x.disk.AfterPowerCut(s.rand)
+	x.boots++
+}
+
+func (s *sim) leave(at string, x *slot) {
+	if x.model.pause != "" {
+		s.kill(at, x)
+		return
+	}
+	s.noteEnd(x, "leave")
+	n, mayLose := x.node, s.pace != calm && s.disk == "none"
+	s.do(func() {
+		wasAlone := !n.hasPeers()
+		n.stop()
+		s.checkExit(n)
+		if mayLose && (wasAlone || !n.hasPeers() || n.warnings.count("left before another node had everything") > 0) {
+			s.lot.recordLosses(n, s.running())
+		}
+	})
+	s.faults.leave(x.name, x.model)
+}
+
+// hasPeers reports whether this node lists another node as alive.
+func (n *testNode) hasPeers() bool {
+	return slices.ContainsFunc(n.Members(), func(m node.Member) bool { return !m.Self && m.Status == member.Alive })
+}
+
+// hang lets the syncs of a node hang. If this lasts too long, the node ends by itself.
+func (s *sim) hang(at string) {
+	span := s.upTo(15 * time.Second)
+	s.slot(at).hangsUntil.Store(time.Now().Add(span).UnixNano())
+	s.hideFault("the syncs of "+at+" hang", span, func() {})
+}
+
+// noticeEnds restarts the nodes that have ended by themselves.
+func (s *sim) noticeEnds() {
+	for _, n := range s.running() {
+		if x := s.slot(n.Name()); n.Err() != nil {
+			s.noteEnd(x, n.Err().Error())
+			s.checkExit(n)
+			x.disk = x.disk.AfterPowerCut(s.rand)
+			s.start(x)
+		}
+	}
+}
+
+// checkExit waits until a process has ended. Only a hanging sync is a reason for an error.
+func (s *sim) checkExit(n *testNode) {
+	err := s.awaitEnd(n, 15*time.Second+2*s.syncTime)
+	if err != nil && (!s.has[hangs] || !strings.Contains(err.Error(), "the disk has not answered")) {
+		s.failf("exit", "%s has ended: %v", n.Name(), err)
+	}
+}
+
+// restartInTurn is a rolling restart that waits for /readyz. It may stall.
+func (s *sim) restartInTurn(string) {
+	s.pending.Wait()
+	s.catchUp()
+	for _, x := range s.ended() {
+		s.start(x)
+	}
+	names := s.shuffled()
+	if len(s.ended()) > 0 || len(s.faults.awake()) < len(names) || s.isRaft() && len(names) < 3 || s.mayLackLot() ||
+		!s.within(5*time.Second, func() bool { return every(s.running(), isReplaceable) }) {
+		return
+	}
+	s.logf("a rolling restart begins")
+	entries := commonEntries(s.running())
+	for _, name := range names[:min(len(names), 6)] {
+		x := s.slot(name)
+		s.catchUp()
+		s.leave(name, x)
+		s.start(x)
+		if !s.within(stallTime, func() bool { return isReplaceable(x.node) }) {
+			s.logf("the rolling restart stalls")
+			return
+		}
+		s.checkSurvival(x.node, entries)
+	}
+}
+
+func isReady(n *testNode) bool {
+	ready, _ := n.Readiness()
+	return ready
+}
+
+// isReplaceable reports whether a node has been found, and then says that the next one may end.
+func isReplaceable(n *testNode) bool { return len(n.Members()) > 1 && isReady(n) }
+
+func every[T any](all []T, holds func(T) bool) bool {
+	return !slices.ContainsFunc(all, func(x T) bool { return !holds(x) })
+}

@@ -1,0 +1,272 @@
+package clustertest
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/node"
+	"parking/node/event"
+	"parking/node/event/news"
+	"parking/node/lab/verdict"
+)
+
+// A fact is something that the steps have done, and after which the manual promises less.
+type fact string
+
+// Two limits of the manual need no fact. Each phase ends with the node that --join names, so all can be found. And a
+// process starts only after the former one has ended, so none loses its name.
+const (
+	logsGone    fact = "a majority of the logs may be gone"
+	twoLots     fact = "nodes that did not know of the lot have opened another"
+	historyGone fact = "a history has ended on another computer"
+	recordGone  fact = "a snapshot may replace a change whose node has ended before it learned the result"
+	hiddenFault fact = "the network, a process or a disk has failed without a command"
+)
+
+func (s *sim) note(f fact) {
+	if _, isKnown := s.facts.LoadOrStore(f, true); !isKnown {
+		s.logf("from now on, %s", f)
+	}
+}
+
+func (s *sim) is(f fact) bool {
+	_, ok := s.facts.Load(f)
+	return ok
+}
+
+func (s *sim) mayLackLot() bool { return s.is(logsGone) || s.is(twoLots) }
+
+// failf reports that a rule is broken.
+func (s *sim) failf(rule, format string, args ...any) {
+	s.t.Helper()
+	s.t.Errorf("rule %q at %.3fs: %s", rule, time.Since(s.began).Seconds(), fmt.Sprintf(format, args...))
+}
+
+// observe judges the events of a process for as long as it lives.
+func (s *sim) observe(n *testNode) {
+	n.ObserveLot(func() { s.lastFull.Store(time.Now().UnixNano()) })
+	n.Bus.Member.Attach(func(e event.MemberChanged) {
+		if s.pace == calm && e.Transition == event.Lost && !n.isEnding.Load() && !s.hasEnded.Load() {
+			s.failf("calm", "%s calls %s dead: %s", n.Name(), e.Host.Node, e.Reason)
+		}
+	})
+	owners := make(map[lot.GateID]lot.Host)
+	n.Bus.Applied.Attach(func(a event.Applied) {
+		if s.isRaft() && !s.isDead(n) && s.replays.check(n.Name(), owners, a) {
+			s.note(twoLots)
+		}
+	})
+	var term uint64
+	event.On[news.GroupChanged](n.Bus).Attach(func(g news.GroupChanged) {
+		// Only a founder gets from no term to the first one; all others hear of a group after its first election.
+		if term == 0 && (g.Term == 1 || g.Term == 2 && g.Leader == n.Name()) && !s.isDead(n) {
+			s.checkFounder(n)
+		}
+		term = g.Term
+	})
+}
+
+// In a calm world, no command at a staying node is unknown. The model of the lot forgives no loss there.
+func (s *sim) checkCalmAnswer(x *request) {
+	if s.pace == calm && x.code() == lot.Unknown && !x.node.isEnding.Load() {
+		s.failf("calm", "%v", x)
+	}
+}
+
+// Under raft, a node founds a group only if it knows of no running node that has the lot, and could not find one.
+func (s *sim) checkFounder(founder *testNode) {
+	for _, n := range s.running() {
+		m, _ := founder.View.Find(n.Name())
+		if hasResident(n) && (m.Host() == n.Self || !s.is(hiddenFault) && s.computers != classroom) {
+			s.failf("one lot", "%s founds a group, although %s has the lot, and is listed as %q", founder.Name(), n.Name(), m.Status)
+		}
+	}
+}
+
+// commonEntries returns the entries that all the nodes have.
+func commonEntries(nodes []*testNode) []crdt.Dot {
+	return slices.DeleteFunc(slices.Concat(slices.Collect(maps.Values(nodes[0].EntryDots()))...), func(d crdt.Dot) bool {
+		return !every(nodes, func(n *testNode) bool { return n.Version().Contains(d) })
+	})
+}
+
+// A rolling restart loses no vehicle that all nodes had, whatever faults are kept. So each new process has them all
+// when it is ready.
+func (s *sim) checkSurvival(n *testNode, entries []crdt.Dot) {
+	if !every(entries, n.Version().Contains) {
+		s.failf("rolling restart", "%s is ready, but lacks some of the %d vehicles that all nodes had", n.Name(), len(entries))
+	}
+}
+
+// A node that starts is found. It gets the lot if the others have it, and members can work on all links.
+func (s *sim) checkJoin(n *testNode) {
+	if !s.within(recoveryLimit*2/3, func() bool { return len(n.Members()) > 1 }) {
+		s.failf("join", "nobody has found %s", n.Name())
+	}
+	worst, others := s.faults.worst(), slices.DeleteFunc(s.running(), func(o *testNode) bool { return o == n })
+	if worst.Cut || worst.Delay > maxDelay || len(s.faults.awake()) < len(s.faults.nodes) || !every(others, hasResident) ||
+		s.isRaft() && (s.mayLackLot() || len(s.ended()) > 0) {
+		return
+	}
+	if !s.within(recoveryLimit, func() bool { return hasResident(n) && n.hasPeers() }) {
+		s.failf("join", "%s has not got the lot, with a delay of %v", n.Name(), worst.Delay)
+	}
+}
+
+// After each step, replicas with the same version are equal, and the faults do what the model says.
+func (s *sim) checkStep() {
+	nodes := s.running()
+	digest, seen := nodes[0].DigestAndVersion()
+	for _, n := range nodes[1:] {
+		if d, v := n.DigestAndVersion(); d != digest && v.Covers(seen) && seen.Covers(v) {
+			s.failf("replicas", "%s and %s have the same version, but the digests %v and %v", nodes[0].Name(), n.Name(), digest, d)
+		}
+	}
+	if s.pace == stepwise {
+		s.checkProcesses()
+		s.checkMarkers()
+		s.checkLinks()
+	}
+}
+
+// After the last heal, all running nodes are one cluster with one lot, in which each gate runs once. Where steps overlap,
+// nodes may know different faults, so a user types heal at each node that still applies one.
+func (s *sim) checkRecovery() {
+	since, limit := time.Now(), recoveryLimit+stableFor
+	if len(s.ended()) > 0 && s.isRaft() && s.disk != "none" {
+		limit += time.Minute // the leader waits that long for a voter with a disk, before it gives the vote to a new node
+	}
+	if !s.within(limit, func() bool {
+		for _, n := range s.running() {
+			if n.host.Freeze(false); s.pace == overlapping && n.Life.IsReady() && len(n.InForce()) > 0 {
+				s.healSelected(n.Name(), node.Selection{All: true})
+				s.pending.Wait()
+				since = time.Now()
+			}
+		}
+		if !s.isRecovered() {
+			since = time.Now()
+		}
+		return time.Since(since) > stableFor+2*s.syncTime || s.pace == calm && time.Since(since) > 0
+	}) {
+		s.failf("recovery", "the nodes do not agree")
+		s.t.FailNow()
+	}
+}
+
+func (s *sim) isRecovered() bool {
+	nodes := s.running()
+	if isOneCluster := s.allListAlive(len(nodes)); !isOneCluster || s.mayLackLot() {
+		return isOneCluster && every(nodes, func(n *testNode) bool { return n.Life.IsReady() })
+	}
+	if !every(nodes, isReady) || !s.converged() || s.isRaft() && !s.isGroupWhole() {
+		return false
+	}
+	_, isEachOnce := s.gatesPerNode()
+	return isEachOnce
+}
+
+func wantedVoters(nodes int) int {
+	if nodes >= 5 {
+		return 5
+	}
+	return min(nodes, 3)
+}
+
+// isGroupWhole reports whether all running nodes are ready and in one group, in which as many of them vote as should. The
+// list of voters alone is not enough. It shows a new voter at once, but the dead voter counts until the new one is ready.
+func (s *sim) isGroupWhole() bool {
+	nodes, voters, leaders := s.running(), 0, make(map[string]bool)
+	for _, n := range nodes {
+		if !isReady(n) {
+			return false
+		}
+		g := n.Status().Group
+		if len(s.ended()) == 0 && (len(g.Voters) != wantedVoters(len(nodes)) || len(g.Voters)+len(g.Learners) != len(nodes)) {
+			return false
+		}
+		if leaders[g.Leader] = true; g.IsVoter {
+			voters++
+		}
+	}
+	return (voters == wantedVoters(len(nodes)) || len(s.ended()) > 0) && len(leaders) == 1 && !leaders[""]
+}
+
+// After a recovery, the lot fits the answers that users got.
+func (s *sim) checkPhase() {
+	nodes := s.running()
+	var wrong []string
+	if s.isRaft() {
+		wrong = s.checkRaft()
+	} else {
+		now := nodes[0].EntryDots()
+		wrong = s.lot.checkAgreed(now, nodes[0].Version(), nodes[0].Spaces(), nodes[0].Gates())
+		if !every(nodes, func(n *testNode) bool { return maps.EqualFunc(now, n.EntryDots(), sameDots) }) {
+			wrong = append(wrong, "the nodes have the same digest, but different lots")
+		}
+	}
+	for _, text := range wrong {
+		s.failf("answers", "%s", text)
+	}
+	s.checkVerdict(pick(s.rand, nodes...))
+}
+
+// Under raft, each node changes the lot again, and all answers fit one order.
+func (s *sim) checkRaft() (wrong []string) {
+	for _, n := range s.running() {
+		if !s.mayLackLot() && !s.within(10*time.Second, func() bool {
+			x := s.drawRequest()
+			x.node, x.byGate, x.out = n, false, n.has(x.plate)
+			s.send(x)
+			return x.accepted()
+		}) {
+			wrong = append(wrong, n.Name()+" confirms no change")
+		}
+		for i := range raftPlates {
+			s.pending.Go(func() { s.read(n, plate(i)) })
+		}
+	}
+	if s.pending.Wait(); s.is(twoLots) {
+		if s.disk != "none" || !s.is(logsGone) && !s.is(hiddenFault) && s.computers != classroom {
+			wrong = append(wrong, "the nodes have opened another lot, although they could find the first")
+		}
+		return wrong
+	}
+	return slices.Concat(wrong, s.replays.errors(), s.answers.check())
+}
+
+// The verdict, which uses only the histories, finds no broken promise. It is inconclusive only if evidence is missing.
+func (s *sim) checkVerdict(n *testNode) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), 12*time.Second)
+	defer cancel()
+	r, err := n.Verdict(ctx)
+	s.must(err)
+	for _, c := range r.Checks {
+		for _, f := range c.Findings {
+			if f.Level == verdict.Broken || f.Level == verdict.Inconclusive && !s.lacksEvidence(f.Text) {
+				s.failf("verdict", "%s is %s at %s: %s %v", c.Name, f.Level, n.Name(), f.Text, f.Events)
+			}
+		}
+	}
+}
+
+// lacksEvidence reports whether the model knows why a finding is inconclusive: see "Missing evidence" in docs/faults.md.
+func (s *sim) lacksEvidence(finding string) bool {
+	for cause, isKnown := range map[string]bool{
+		"histor":                    s.is(historyGone) || s.is(recordGone),
+		"ran on":                    s.is(historyGone), // a gate, whose other owners may be missing
+		"a slow sync may have lost": s.has[powerCuts] && (s.disk == "slow" || s.has[hangs]),
+		"cannot judge this":         s.isRaft() && (s.is(hiddenFault) || s.is(logsGone) || s.disk == "slow"),
+	} {
+		if isKnown && strings.Contains(finding, cause) {
+			return true
+		}
+	}
+	return s.is(twoLots)
+}

@@ -1,0 +1,171 @@
+package clustertest
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/node"
+)
+
+// maxUsers limits the requests under way, because the search for an order of their answers is exponential in them.
+const maxUsers = 48
+
+// resident is a vehicle that enters before the first step, and never leaves.
+const resident = "RESIDENT"
+
+func (s *sim) parkResident() {
+	s.send(&request{node: s.slots[0].node, plate: resident, gate: 1, exclusive: true})
+	if !s.within(recoveryLimit, func() bool { return every(s.running(), hasResident) }) {
+		s.failf("start", "the first vehicle does not reach all nodes")
+	}
+}
+
+func hasResident(n *testNode) bool { return n.has(resident) }
+
+// sendUsers makes users send requests to random nodes, shortly before, during and after the next step.
+func (s *sim) sendUsers() {
+	count, span := pick(s.rand, 5, 10, 30), pick(s.rand, 100*time.Millisecond, time.Second, 3*time.Second)
+	if s.pace == calm || s.isRaft() && s.pace == overlapping {
+		count *= 3
+	}
+	for range count {
+		x, after, choice, isRead := s.drawRequest(), s.upTo(span), s.rand.Int(), s.isRaft() && s.rand.IntN(5) == 0
+		s.pending.Go(func() {
+			time.Sleep(after)
+			nodes := s.running()
+			defer s.users.Add(-1)
+			if s.users.Add(1) > maxUsers || len(nodes) == 0 {
+				return
+			}
+			if x.node = nodes[choice%len(nodes)]; isRead {
+				s.read(x.node, x.plate)
+			} else {
+				s.send(x)
+			}
+		})
+	}
+	time.Sleep(s.upTo(span / 4))
+}
+
+func (s *sim) drawRequest() *request {
+	r := s.rand
+	x := &request{out: r.IntN(5) < 2, gate: lot.GateID(1 + r.IntN(4)), byGate: r.IntN(2) == 0}
+	switch {
+	case s.isRaft():
+		x.plate = plate(r.IntN(raftPlates))
+		return x
+	case r.IntN(4) == 0: // a few plates that all users fight over
+		x.plate = plate(r.IntN(4))
+	case x.out: // preferably a recent plate
+		x.plate, x.exclusive = lot.Plate(fmt.Sprint("ONE ", s.entered-min(r.IntN(s.entered+1), r.IntN(s.entered+1)))), true
+	default:
+		s.entered++
+		x.plate, x.exclusive = lot.Plate(fmt.Sprint("ONE ", s.entered)), true
+	}
+	if s.pace != calm && r.IntN(5) == 0 {
+		x.acks = 1 + r.IntN(3)
+	} else if s.ledger == "ack" {
+		x.acks = 1
+	}
+	return x
+}
+
+// send sends a request to its node, and gives the answer to the model of the ledger.
+func (s *sim) send(x *request) {
+	ctx, cancel := context.WithTimeout(node.WithAck(s.t.Context(), x.acks), 20*time.Second)
+	defer cancel()
+	n := x.node
+	if n.Life.Await(ctx) != nil || n.isEnding.Load() {
+		return
+	}
+	x.begin, x.before, x.gateCounts[0] = time.Now(), n.Traces(x.plate), n.Gates()
+	x.wasFull = slices.ContainsFunc(s.living(), func(n *testNode) bool { return n.Spaces().Free() == 0 })
+	s.lot.addRequest(x)
+	end := s.answers.begin(x.plate, x.out)
+	var err error
+	switch {
+	case x.byGate && x.out:
+		err = n.Exit(ctx, x.gate, x.plate)
+	case x.byGate:
+		err = n.Enter(ctx, x.gate, x.plate)
+	default:
+		_, err = n.Track(ctx, lot.Movement{Plate: x.plate, Gate: x.gate, Out: x.out})
+	}
+	s.lot.mu.Lock()
+	defer s.lot.mu.Unlock()
+	x.end, x.after, x.gateCounts[1], x.err = time.Now(), n.Traces(x.plate), n.Gates(), err
+	x.wasFull = x.wasFull || s.lastFull.Load() >= x.begin.UnixNano()
+	x.answered = !s.isDead(n) && ctx.Err() == nil // nobody hears the answer of a dead process
+	if s.isRaft() {
+		end(x.code())
+	} else {
+		s.lot.checkAnswer(x)
+		s.lot.checkAcks(x, s.replicasWith(x.dots))
+	}
+	s.logf("  %v", x)
+	s.checkCalmAnswer(x)
+}
+
+// read asks under raft whether a vehicle is in the lot.
+func (s *sim) read(n *testNode, p lot.Plate) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
+	defer cancel()
+	end := s.answers.begin(p, false)
+	if n.CatchUp(ctx) == nil && !s.isDead(n) {
+		answer := map[bool]lot.Code{true: lot.Present, false: lot.Absent}[n.has(p)]
+		end(answer)
+		s.logf("  read %s at %s: %s", p, n.Name(), answer)
+	}
+}
+
+// replicasWith returns how many processes, including crashed ones, have the most widespread of some changes.
+func (s *sim) replicasWith(dots []crdt.Dot) (most int) {
+	for _, d := range dots {
+		most = max(most, len(slices.DeleteFunc(s.processes(), func(n *testNode) bool { return !n.Version().Contains(d) })))
+	}
+	return most
+}
+
+// processes returns all processes that have ever run.
+func (s *sim) processes() []*testNode {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.all)
+}
+
+// try gives a command about the lot, which faults may make fail.
+func (s *sim) try(at, text string, run func(context.Context, *testNode) error) {
+	s.command(at, text, func(ctx context.Context, n *testNode) error {
+		if err := run(ctx, n); err != nil {
+			s.logf("%s> %s: %v", at, text, err)
+		}
+		return nil
+	})
+}
+
+func (s *sim) changeSetting(at string) {
+	isSpaces, name, v, set := true, "spaces", 1+s.rand.IntN(60), (*testNode).SetSpaces
+	if s.rand.IntN(3) == 0 {
+		isSpaces, name, v, set = false, "gates", 1+s.rand.IntN(6), (*testNode).SetGates
+	}
+	s.lot.addSetting(isSpaces, v)
+	s.try(at, fmt.Sprint("set ", name, " ", v), func(ctx context.Context, n *testNode) error { return set(n, ctx, v) })
+}
+
+func (s *sim) moveGates(at string) {
+	switch g, to := lot.GateID(1+s.rand.IntN(4)), s.shuffled()[0]; s.rand.IntN(4) {
+	case 0:
+		s.try(at, fmt.Sprint("gate ", g, " crash"), func(ctx context.Context, n *testNode) error { return n.Crash(ctx, g) })
+	case 1:
+		s.try(at, "rebalance", func(ctx context.Context, n *testNode) error {
+			_, err := n.Rebalance(ctx)
+			return err
+		})
+	default:
+		s.try(at, fmt.Sprint("gate ", g, " move ", to), func(ctx context.Context, n *testNode) error { return n.Move(ctx, g, to) })
+	}
+}
