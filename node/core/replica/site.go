@@ -191,12 +191,14 @@ func (s *Store) AdoptCluster() bool {
 }
 
 // initialValueOfOther returns the initial value that another node wrote for a setting. ok is false unless
-// both this replica and another one wrote an initial value.
+// both this replica and another one wrote an initial value, and no user has set one, which a write would supersede.
 func initialValueOfOther(d *crdt.Document, key string) (value int, ok bool) {
 	var ours bool
 	for _, s := range d.Siblings(key) {
 		switch v, isInitial, ok := decodeSetting(key, s.Value); {
-		case !ok || !isInitial:
+		case !ok:
+		case !isInitial:
+			return 0, false
 		case s.Dot.Replica == d.Self():
 			ours = true
 		default:
