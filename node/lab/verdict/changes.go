@@ -131,7 +131,7 @@ func (s *session) firstUnseen(r *history.Record) uint64 {
 
 // reportMissing adds a finding for an acknowledged change that no live node has.
 func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uint64) {
-	dead, forgot := s.formerHolders(r.Host, seq)
+	dead, how, forgot := s.formerHolders(r.Host, seq)
 	maker := s.byHost[r.Host]
 	withDisk := s.lastWithSameDisk(maker)
 	level, why := Broken, ""
@@ -161,9 +161,9 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 	case withDisk != nil:
 		level, why = Inconclusive, ", and only a disk has the change now; start the other nodes again, and ask again"
 	case len(dead) > 1:
-		level, why = Allowed, fmt.Sprintf(", but only %s had the change, and they have died", joinNames(dead))
+		level, why = Allowed, fmt.Sprintf(", but only %s had the change, and they have %s", joinNames(dead), how)
 	default:
-		level, why = Allowed, fmt.Sprintf(", but %s died before another node had the change", r.Host.Node)
+		level, why = Allowed, fmt.Sprintf(", but %s %s before another node had the change", r.Host.Node, how)
 	}
 	if level == Allowed {
 		why = s.qualify(why)
@@ -173,9 +173,11 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 }
 
 // formerHolders returns the dead nodes that had a change, and the name of a live node that has lost the change.
-func (s *session) formerHolders(origin lot.Host, seq uint64) (dead []string, forgot string) {
+// how says whether the dead ones have died or left.
+func (s *session) formerHolders(origin lot.Host, seq uint64) (dead []string, how, forgot string) {
 	dead = []string{origin.Node}
 	maker := s.byHost[origin]
+	how = maker.ending()
 	for _, p := range s.withHistory {
 		if maker == nil || p == maker {
 			continue
@@ -184,11 +186,22 @@ func (s *session) formerHolders(origin lot.Host, seq uint64) (dead []string, for
 		case place == neverSeen:
 		case p.state == nil:
 			dead = append(dead, p.Node)
+			if p.ending() != how {
+				how = "died or left"
+			}
 		case place < p.firstAfterState:
 			forgot = p.Node
 		}
 	}
-	return dead, forgot
+	return dead, how, forgot
+}
+
+// ending returns the verb for the end of a process, which may be nil.
+func (p *process) ending() string {
+	if p != nil && p.hasLeft {
+		return "left"
+	}
+	return "died"
 }
 
 // countPossibleHolders returns how many dead processes may have had the change seq of an answer, although no history says

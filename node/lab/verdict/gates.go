@@ -276,10 +276,7 @@ func (s *session) orphanCauseClause(p period) string {
 	const near = 500 * time.Millisecond
 	for _, process := range s.withHistory {
 		if process.state == nil && !process.unreached && process.hasRunGates && process.history.LastSeen.Sub(p.from).Abs() < near {
-			if process.hasLeft {
-				return fmt.Sprintf(" after %s left", process.Node)
-			}
-			return fmt.Sprintf(" after %s died", process.Node)
+			return fmt.Sprintf(" after %s %s", process.Node, process.ending())
 		}
 	}
 	return s.faultClause(p)

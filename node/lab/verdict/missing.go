@@ -2,6 +2,7 @@ package verdict
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -53,7 +54,19 @@ func (s *session) countLogs() (count int) {
 			}
 		}
 	}
+	if count < 2 && !s.isOptimistic() && slices.ContainsFunc(s.withHistory, s.hasOtherLog) {
+		return 2 // the history that opened one of them is missing
+	}
 	return count
+}
+
+// hasOtherLog reports whether a live node has changes, but none by the processes whose changes p has received. Two
+// copies of one log share at least its first change.
+func (s *session) hasOtherLog(p *process) bool {
+	authors := append(slices.Collect(maps.Keys(p.arrivals)), p)
+	return len(p.arrivals) > 0 && p.history.Missing == 0 && slices.ContainsFunc(s.States, func(st NodeState) bool {
+		return len(st.Seen) > 0 && !slices.ContainsFunc(authors, func(o *process) bool { return len(st.Seen[o.Host]) > 0 })
+	})
 }
 
 // lacksChanges reports whether other processes have seen changes by p that its history does not describe, although p may

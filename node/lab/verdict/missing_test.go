@@ -129,6 +129,15 @@ func TestMissingEvidence(t *testing.T) {
 			n.acknowledge(n.enter("A"), 0)
 			n.startGates(1)
 		}, Inconclusive, map[string]string{"order": "open: the histories belong to 2 lots"}},
+		{"new nodes have opened another lot, and the history that opened the first is gone", "raft", func(w *cluster, l, g, h *node) {
+			w.share(g.acknowledge(g.enter("A"), 0))
+			l.crash().hidden = true
+			g.crash()
+			h.crash()
+			n := w.start("moe")
+			n.set("gates", 1, true)
+			n.startGates(1)
+		}, Inconclusive, nil},
 		{"the times of another computer contradict the order", "raft", func(_ *cluster, l, g, h *node) {
 			l.answerSince(time.Now(), l.spread("A", g, h), "")
 			time.Sleep(time.Millisecond)
