@@ -11,6 +11,7 @@ import (
 	"net"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 	"github.com/hashicorp/serf/serf"
@@ -40,6 +41,7 @@ type Agent struct {
 	changes   chan struct{}
 	done      chan struct{}
 	joinLock  chan struct{} // holds a value while a join is running
+	headStart time.Duration // see Leave
 }
 
 // New starts an agent that does not know other members yet. Close ends it.
@@ -63,6 +65,8 @@ func New(cfg Config) (*Agent, error) {
 	a.gossip = &gossiper{Delegate: a.routes, members: a, changes: a.changes, wake: make(chan struct{}, 1)}
 	a.lists = &comparer{agent: a, differing: make(chan string, 1)}
 	conf := cfg.serf()
+	a.headStart = conf.LeavePropagateDelay / 4
+	conf.LeavePropagateDelay -= a.headStart // so the leave takes no longer
 	// A message from another member passes memberlist, the gossiper, the routeTracker and Serf, in this order.
 	a.transport = newStartupTransport(cfg.Transport, func() {
 		a.routes.Delegate, conf.MemberlistConfig.Delegate = conf.MemberlistConfig.Delegate, a.gossip

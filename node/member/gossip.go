@@ -37,6 +37,7 @@ type gossiper struct {
 	queueing sync.Mutex
 	size     atomic.Int64 // the total size of the messages to send soon, in bytes
 	wake     chan struct{}
+	isMuted  atomic.Bool // Serf's queue waits: see Agent.Leave
 }
 
 // A peerLister lists the other members that can receive messages. An Agent implements it.
@@ -52,6 +53,14 @@ func (g *gossiper) NotifyMsg(m []byte) {
 	if len(m) > 0 && m[0] == leaveIntent { // Serf reports that a member has left, but not that it is leaving
 		wait.TrySend(g.changes, struct{}{})
 	}
+}
+
+// GetBroadcasts implements memberlist.Delegate.
+func (g *gossiper) GetBroadcasts(overhead, limit int) [][]byte {
+	if g.isMuted.Load() {
+		return nil
+	}
+	return g.Delegate.GetBroadcasts(overhead, limit)
 }
 
 // sendSoon makes the gossiper send a message that Serf has queued or reported. size is the size of its payload.

@@ -123,7 +123,13 @@ func (a *Agent) Leave() error {
 		for _, m := range a.peers() {
 			_ = a.gossip.list.SendBestEffort(&m, leave) // after an error, gossip may succeed
 		}
-		a.gossip.sendSoon(maxIntent) // Serf waits until it has used up the transmissions of its message
+	})
+	// Once Serf has used up the transmissions of its message, memberlist gossips that this node is dead. A member that
+	// heard this first, over faster links, would list it as failed. So the direct messages get a head start.
+	a.gossip.isMuted.Store(true)
+	time.AfterFunc(a.headStart, func() {
+		a.gossip.isMuted.Store(false)
+		a.gossip.sendSoon(maxIntent)
 	})
 	if err := a.serf.Leave(); err != nil {
 		return fmt.Errorf("leaving: %w", err)

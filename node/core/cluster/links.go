@@ -16,8 +16,8 @@ import (
 	"parking/node/member"
 )
 
-// renewTimeout is how long the old links stay open after Renew has replaced them.
-const renewTimeout = 5 * time.Second
+// drainTimeout is how long the calls on a link may go on after Renew has replaced it, or its member has left.
+const drainTimeout = 5 * time.Second
 
 // Links holds a link to each live member except this node.
 type Links struct {
@@ -55,7 +55,8 @@ func NewLinks(d peer.Dialer, creds peer.Credentials, v *View, log *slog.Logger) 
 // Conflict returns a channel that receives an error if another process owns this node's name.
 func (l *Links) Conflict() <-chan error { return l.conflict }
 
-// Sync opens a link to each new live member, and closes the links to members that have gone.
+// Sync opens a link to each new live member, and closes the links to members that have gone. A member that is
+// leaving keeps its link, because it still answers, and because only the link shows if it dies meanwhile.
 func (l *Links) Sync() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -64,15 +65,19 @@ func (l *Links) Sync() {
 
 // syncLocked does the work of Sync. The caller must hold l.mu.
 func (l *Links) syncLocked() {
-	live := make(map[string]Member)
-	for _, m := range l.view.All() {
+	members, live := l.view.All(), make(map[string]Member)
+	for _, m := range members {
 		if !m.Self && m.Status == member.Alive {
 			live[m.Name] = m
 		}
 	}
 	for name, k := range l.byName {
-		if m, ok := live[name]; !ok || m.Host() != k.Host || m.Addr != k.Addr() {
+		switch m, _ := find(members, func(m Member) bool { return m.Name == name }); {
+		case m.Host() != k.Host || m.Addr != k.Addr() || m.Status == member.Failed:
 			l.closeLocked(k)
+		case m.Status == member.Left: // its last answers may be on their way
+			delete(l.byName, name)
+			l.drain(k)
 		}
 	}
 	watched := WatchedBy(l.view.self.Node, slices.Sorted(maps.Keys(live)))
@@ -107,11 +112,19 @@ func (l *Links) Renew() {
 	l.byName = make(map[string]*Link)
 	l.syncLocked()
 	for _, k := range old {
-		l.wg.Go(func() {
-			wait.For(l.ctx, renewTimeout)
-			k.Close()
-		})
+		l.drain(k)
 	}
+}
+
+// drain closes a link that gets no new calls, after the running ones have had their time. The caller must hold l.mu.
+func (l *Links) drain(k *Link) {
+	if k.unwatch != nil {
+		k.unwatch()
+	}
+	l.wg.Go(func() {
+		wait.For(l.ctx, drainTimeout)
+		k.Close()
+	})
 }
 
 // Close closes all links and waits for their goroutines.

@@ -15,8 +15,8 @@ import (
 	"parking/node/member"
 )
 
-// larry has a link to each live member. A member that dies, leaves, restarts or moves loses its link, however often
-// that happens.
+// larry has a link to each live member. A member that dies, has left, restarts or moves loses its link, however often
+// that happens. Calls to a member that has left get time for their answers.
 func TestLinksFollowMembers(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.start("gary", 2, 2)
@@ -30,8 +30,8 @@ func TestLinksFollowMembers(t *testing.T) {
 			links   int
 		}{
 			{"gary.2 alive", true, 1}, {"gary.2 alive, moe.3 alive", false, 2}, {"gary.2 failed", true, 0},
-			{"gary.2 alive", true, 1}, {"gary.4 alive, moe.3 alive", true, 2}, {"gary.4 leaving", true, 0},
-			{"gary.4 alive", true, 1}, {"gary.4 left, moe.3 alive", true, 1}, {"gary.4 alive, moe.3 alive", true, 2}, {"", true, 0},
+			{"gary.2 alive", true, 1}, {"gary.4 alive, moe.3 alive", true, 2}, {"gary.4 leaving", false, 1},
+			{"gary.4 alive", false, 1}, {"gary.4 left, moe.3 alive", true, 1}, {"gary.4 alive, moe.3 alive", true, 2}, {"", true, 0},
 		} {
 			var members []string
 			if c.members != "" {
@@ -40,7 +40,8 @@ func TestLinksFollowMembers(t *testing.T) {
 			l.sees(members...)
 			k, linked := l.Link("gary")
 			client, called := l.Client("gary")
-			if isLive := strings.Contains(c.members, "gary") && strings.Contains(strings.Split(c.members, ",")[0], "alive"); linked != isLive || called != isLive {
+			leaving := strings.Count(c.members, "leaving")
+			if isLive := leaving > 0 || strings.Contains(strings.Split(c.members, ",")[0], "alive"); linked != isLive || called != isLive {
 				t.Errorf("step %d, %s: gary has a link: %v", i, c.members, linked)
 			}
 			if linked && client != k.Link {
@@ -49,10 +50,16 @@ func TestLinksFollowMembers(t *testing.T) {
 			if k == gary == c.isNew && linked {
 				t.Errorf("step %d, %s: gary has a new link: %v", i, c.members, k != gary)
 			}
+			if strings.Contains(c.members, "left") {
+				if gary.Context().Err() != nil {
+					t.Errorf("step %d: the link closes before the last answers can arrive", i)
+				}
+				l.sleep(drainTimeout)
+			}
 			if gary != nil && k != gary && gary.Context().Err() == nil {
 				t.Errorf("step %d, %s: gary's old link is still open", i, c.members)
 			}
-			if gary = k; len(l.byName) != c.links || len(l.Names()) != c.links {
+			if gary = k; len(l.byName) != c.links || len(l.Names()) != c.links-leaving {
 				t.Errorf("step %d, %s: %d links, %d names", i, c.members, len(l.byName), len(l.Names()))
 			}
 		}
@@ -85,7 +92,7 @@ func TestBrokenStreams(t *testing.T) {
 						t.Errorf("with new credentials, larry has opened %d streams, want %d", gary.opened, i+2)
 					}
 				})
-				l.sleep(2 * renewTimeout)
+				l.sleep(2 * drainTimeout)
 				l.wantView("after new credentials", fmt.Sprintf("gary.%d alive, larry.1 alive", id))
 				l.wantStreams("after new credentials", gary, 1)
 			}
@@ -104,7 +111,7 @@ func TestCallsDuringRenew(t *testing.T) {
 	inLab(t, func(l *lab) {
 		gary := l.start("gary", 2, 2)
 		l.sees("gary.2 alive")
-		for _, delay := range []time.Duration{renewTimeout - time.Second, renewTimeout + 2*time.Second} {
+		for _, delay := range []time.Duration{drainTimeout - time.Second, drainTimeout + 2*time.Second} {
 			gary.set(func() { gary.delay = delay })
 			client, _ := l.Client("gary")
 			answer := make(chan error, 1)
@@ -115,10 +122,10 @@ func TestCallsDuringRenew(t *testing.T) {
 			l.sleep(time.Second)
 			l.Renew()
 			begin := time.Now()
-			if err := <-answer; (err == nil) != (delay < renewTimeout) || time.Since(begin) > renewTimeout+time.Second {
+			if err := <-answer; (err == nil) != (delay < drainTimeout) || time.Since(begin) > drainTimeout+time.Second {
 				t.Errorf("a call of %v gets %v after %v", delay, err, time.Since(begin))
 			}
-			l.sleep(renewTimeout)
+			l.sleep(drainTimeout)
 			for way, n := range l.network.Open() {
 				if n > 1 {
 					t.Errorf("after new credentials, %d connections are open from %v", n, way)
@@ -299,5 +306,17 @@ func TestCallsWhileLinksClose(t *testing.T) {
 		if _, linked := l.Link("gary"); linked || len(failed) > 0 {
 			t.Errorf("after the end, gary has a link (%v), and %d calls have returned twice", linked, len(failed))
 		}
+	})
+}
+
+// A process that ends during its leave has left at once, and not only when SWIM notices its silence.
+func TestEndDuringLeave(t *testing.T) {
+	inLab(t, func(l *lab) {
+		gary := l.start("gary", 2, 2)
+		l.sees("gary.2 alive")
+		l.sees("gary.2 leaving")
+		gary.stop()
+		l.sleep(50 * time.Millisecond)
+		l.wantView("gary has ended", "gary.2 left, larry.1 alive")
 	})
 }
