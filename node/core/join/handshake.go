@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	helloTimeout  = 3 * time.Second        // limits the call Hello to a node that is not a member yet
+	helloTimeout  = 3 * peer.MaxRoundTrip  // limits the call Hello on a new connection, which takes three round trips
 	answerTimeout = 500 * time.Millisecond // limits a call to a member
 	greetDelay    = 250 * time.Millisecond // time before greet also tries the next address of a host, as in RFC 8305
 )

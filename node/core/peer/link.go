@@ -27,13 +27,20 @@ const (
 	callProtocol = "h2"
 	// maxMessage is the largest size of a message, in bytes.
 	maxMessage = 4 << 20
-	// DialTimeout limits the time to connect for a call, including the handshake. It is shorter than the timeout of the
-	// call. So if connecting takes too long, the error is ErrDial, and the caller knows that the call had no effect.
+	// MaxRoundTrip is the round trip of the slowest link on which members work, because their calls wait that long.
+	MaxRoundTrip = 2 * time.Second
+	// DialTimeout limits the TLS handshake on a fast link. A paused process accepts connections, but does not answer.
 	DialTimeout = 1500 * time.Millisecond
 )
 
 // ErrDial means that a call was never sent, and therefore had no effect.
 var ErrDial = errors.New("peer: cannot reach the node")
+
+// IsGone reports whether the error of a call proves that the called process has ended: its address refuses
+// connections, or belongs to another node.
+func IsGone(err error) bool {
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, credential.ErrName) || errors.Is(err, credential.ErrCluster)
+}
 
 // A Dialer opens unencrypted streams to other nodes. A member.Mux implements it.
 type Dialer interface {
@@ -113,12 +120,13 @@ func NewLink(d Dialer, creds Credentials, name, addr string) *Link {
 
 // dialTLS opens an authenticated connection for an ALPN protocol. The connection closes when the link closes.
 func (l *Link) dialTLS(ctx context.Context, protocol string, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	dialled, err := l.dialer.Dial(l.addr, l.name, timeout)
+	began := time.Now()
+	dialled, err := l.dialer.Dial(l.addr, l.name, max(timeout, MaxRoundTrip))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDial, err)
 	}
+	ctx, cancel := context.WithTimeout(ctx, timeout+time.Since(began)) // the handshake needs another round trip
+	defer cancel()
 	raw := &conn{dialled, context.AfterFunc(l.ctx, func() { _ = dialled.Close() })}
 	c := tls.Client(raw, hangingUp(l.creds.Client(l.name, protocol), raw))
 	err = credential.Classify(c.HandshakeContext(ctx))

@@ -15,7 +15,7 @@ import (
 // once, so it would pay for several handshakes, and keep the result of only one.
 type pool struct {
 	closed  <-chan struct{}                  // closes with the link, which then closes the connections
-	connect func() (*http.ClientConn, error) // returns within DialTimeout
+	connect func() (*http.ClientConn, error) // returns within a few seconds
 
 	mu      sync.Mutex
 	conns   []*http.ClientConn
@@ -56,7 +56,7 @@ func (p *pool) get(ctx context.Context) (*http.ClientConn, error) {
 		select {
 		case <-d.done:
 		case <-ctx.Done():
-			return nil, context.Cause(ctx)
+			return nil, fmt.Errorf("%w: %w", ErrDial, context.Cause(ctx))
 		}
 		if d.err != nil || d.conn.Err() != nil { // if the other node has hung up at once, the request gets that error
 			return d.conn, d.err
