@@ -80,7 +80,8 @@ func (m *GroupMember) shouldFound() bool {
 		}
 		count++
 	}
-	return m.group == 0 && !m.isLeaving && (count >= 3 || count == 2 && m.now.Sub(m.lastPeerChange) >= pairDelay)
+	isEnough := count >= 3 || count == 2 && m.now.Sub(m.lastPeerChange) >= pairDelay
+	return m.group == 0 && !m.isLeaving && isEnough && (m.HasUnheard == nil || !m.HasUnheard())
 }
 
 // foundGroup starts a group whose only voter is this process. Another process joins the group when it receives a

@@ -68,6 +68,9 @@ type Config struct {
 	// how far the log is committed. So the answers include every command that the group had confirmed before that time.
 	// ReadsAnswered can be nil.
 	ReadsAnswered func(asked time.Time)
+	// HasUnheard reports whether a process may run that is missing in Input.Peers. It may have a group, so the member founds
+	// none meanwhile. HasUnheard can be nil.
+	HasUnheard func() bool
 }
 
 // A GroupMember is one process of a group.

@@ -1,7 +1,6 @@
 package clustertest
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -123,11 +122,10 @@ func TestEntryRightAfterHeal(t *testing.T) {
 func TestTwoLotsAfterPartition(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		older, younger := []string{"larry", "gary"}, []string{"moe", "curly"}
-		for _, name := range append(slices.Clone(older), younger...) {
-			l.launch(name)
-			time.Sleep(time.Millisecond)
+		apart := l.cutFrom(l.start("larry").host, l.start("gary").host)
+		for _, name := range younger {
+			l.start(name, apart)
 		}
-		l.cut(older, younger)
 		l.eventually(20*time.Second, "two lots", func() bool {
 			return l.get("gary").Status().Group.Leader != "" && l.get("curly").Status().Group.Leader != "" && l.get("curly").Gates() > 0
 		})

@@ -91,7 +91,7 @@ func (n *groupNode) notices() (texts, leaders []string) {
 type group struct {
 	t       *testing.T
 	network *simnet.Network
-	members memberList
+	members *memberList // of the nodes that start from now on
 	keys    *cookie.Keys
 	started int
 	nodes   map[string]*groupNode // the running processes, by the node's name
@@ -104,7 +104,7 @@ func inGroup(t *testing.T, f func(t *testing.T, g *group)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		g := &group{t: t, network: simnet.New(1, time.Millisecond), keys: keys, nodes: make(map[string]*groupNode)}
+		g := &group{t: t, network: simnet.New(1, time.Millisecond), members: new(memberList), keys: keys, nodes: make(map[string]*groupNode)}
 		defer func() { // also after a fatal error, because the test ends only with its goroutines
 			for _, n := range g.nodes { // connections end only on links that are not cut
 				for _, o := range g.nodes {
@@ -147,7 +147,7 @@ func (g *group) connect(name string) *endpoint {
 	ctx, cancel := context.WithCancel(context.Background())
 	bus := event.NewBus(self)
 	view := cluster.NewView(self, bus)
-	view.Open(&g.members)
+	view.Open(g.members)
 	links := cluster.NewLinks(h.Mux(ctx), certificate, view, log)
 	links.Sync()
 	e := &endpoint{host: h, certificate: certificate, ctx: ctx, Config: Config{

@@ -68,6 +68,14 @@ func (n *network) count(voters []raft.ID) headcount {
 	return c
 }
 
+// unheard returns the members that may run, but have not told this node whether they have a group.
+func (n *network) unheard() []string {
+	names := append(n.View.Silent(), n.View.Others()...)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.DeleteFunc(names, func(name string) bool { return n.nodes[name] != nil && n.nodes[name].peer.ID != 0 })
+}
+
 // isReplaced reports whether the node of a member runs with another log now. The caller must hold n.mu.
 func (n *network) isReplaced(id raft.ID) bool {
 	name, current := n.memberNames[id], n.self.ID

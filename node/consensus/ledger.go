@@ -58,7 +58,7 @@ func New(c Config) *Ledger {
 	l := &Ledger{Config: c, network: newNetwork(c)}
 	member := raft.Config{
 		Machine: machine{c.Replica}, Rand: c.Rand, Log: c.Log, Background: func(f func()) { go f() },
-		ReadsAnswered: l.reportReads,
+		ReadsAnswered: l.reportReads, HasUnheard: func() bool { return len(l.network.unheard()) > 0 },
 	}
 	if c.Journal != nil {
 		member.Disk = groupDisk{c.Journal, l.network, func() int { return c.Replica.Spaces().Taken }}

@@ -233,20 +233,17 @@ func TestMergeWaitsForLog(t *testing.T) {
 	})
 }
 
-// The network is cut while four nodes start, so they found two groups. After the heal, the younger lot dissolves if no user
+// Two pairs of nodes do not know of each other, so they found two groups. When they meet, the younger lot dissolves if no user
 // has changed it. Otherwise its nodes refuse all requests, and say what to do.
 func TestTwoLots(t *testing.T) {
 	for _, isUsed := range []bool{false, true} {
 		inGroup(t, func(t *testing.T, g *group) {
 			sides := [2][]string{{"gary", "harry"}, {"larry", "moe"}}
-			for _, side := range sides {
+			lists := [2]*memberList{{}, {}}
+			for i, side := range sides {
+				g.members = lists[i]
 				for _, name := range side {
-					n := g.start(name)
-					for _, o := range sides[0] {
-						if side[0] != sides[0][0] {
-							g.network.Cut(n.host, g.nodes[o].host)
-						}
-					}
+					g.start(name)
 				}
 				time.Sleep(10 * time.Millisecond) // so that the first group is the older one
 			}
@@ -267,11 +264,11 @@ func TestTwoLots(t *testing.T) {
 			for _, n := range g.nodes {
 				n.notices()
 			}
-			for _, a := range sides[0] {
-				for _, b := range sides[1] {
-					g.network.Heal(g.nodes[a].host, g.nodes[b].host)
-				}
+			for _, m := range append(lists[0].Members(), lists[1].Members()...) {
+				lists[0].set(m)
+				lists[1].set(m)
 			}
+			g.refresh()
 			if !isUsed {
 				testkit.Await(g.t, "common group", func() bool { return len(g.nodes["larry"].Describe().Voters) == 3 })
 				g.awaitQuorum()
@@ -292,6 +289,28 @@ func TestTwoLots(t *testing.T) {
 					t.Errorf("used: %v, %s announces %q", isUsed, name, texts)
 				}
 			}
+		})
+	}
+}
+
+// Nodes found no group while a member may run whose group they do not know, whether Serf lists it as alive or as failed.
+func TestNoGroupBesideUnheardMember(t *testing.T) {
+	for _, status := range []member.Status{member.Alive, member.Failed} {
+		inGroup(t, func(t *testing.T, g *group) {
+			g.members.set(member.Member{Name: "moe", Addr: "10.0.0.1:7009", Incarnation: 9, Status: status})
+			moe, _ := g.network.Host("10.0.0.1", 7009)
+			defer moe.Shutdown()
+			moe.Freeze(true)
+			nodes := []*groupNode{g.start("gary"), g.start("larry")}
+			time.Sleep(10 * time.Second)
+			for _, n := range nodes {
+				isCutOff := strings.Contains(n.Awaited(), "is cut off from the lot, which moe may have")
+				if n.HasQuorum() || isCutOff != (status == member.Failed) {
+					t.Errorf("while moe is %s, %s awaits %q", status, n.Self.Node, n.Awaited())
+				}
+				n.View.MarkFailed(lot.Host{Node: "moe", Incarnation: 9}, "connection refused")
+			}
+			g.awaitQuorum()
 		})
 	}
 }

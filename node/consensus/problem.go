@@ -80,7 +80,10 @@ func (l *Ledger) explainNoGroup() string {
 	if l.Journal != nil {
 		dataFlag = " --data " + filepath.Dir(l.Journal.FS.String())
 	}
-	switch {
+	switch silent := l.View.Silent(); {
+	case len(silent) > 0 && keeper == "":
+		return fmt.Sprintf("%s is cut off from the lot, which %s may have; type heal, or check the network",
+			self, strings.Join(silent, " or "))
 	case keeper != "":
 		return fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; "+
 			"type status at %[1]s to see why", keeper, self)

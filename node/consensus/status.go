@@ -61,6 +61,8 @@ func (l *Ledger) Awaited() string {
 		return ""
 	case s.IsSuperseded:
 		return l.explainProblem(raft.ErrTwoLogs)
+	case len(l.View.Silent()) > 0 && !s.IsFounded:
+		return l.explainNoGroup()
 	case len(l.View.Live()) < 2 && !s.IsFounded:
 		return "waiting for a second node, because one alone cannot keep the lot"
 	case s.Leader == 0:

@@ -2,6 +2,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -57,6 +58,7 @@ type Agent interface {
 //     Meanwhile, the view shows the new process as a [Replacement].
 //   - Serf forgets a failed member after an hour, and never learns of one that is out of reach from the start. The view
 //     lists such a process as failed if Remember has named it.
+//   - The news of a leave does not cross a cut. The view lists such a process as left if MarkLeft has named it.
 type View struct {
 	self    lot.Host
 	agent   Agent
@@ -69,12 +71,13 @@ type View struct {
 	// Invariant: members is sorted by name, and never changes in place, because All returns it. Only refresh replaces it,
 	// and announces each difference on the bus.
 	members      []Member
-	failed       map[lot.Host]evidence  // by process, so that it says nothing about a node that has restarted
-	keepAlives   map[lot.Host]time.Time // when each process last sent something
-	expiry       *time.Timer            // refreshes the view when a keep-alive has expired; nil before the first use
-	replacements map[string]Replacement // by the node's name
-	former       map[string]lot.Host    // the previous process of each node, by the node's name
-	remembered   map[string]remembered  // by the node's name
+	failed       map[lot.Host]evidence      // by process, so that it says nothing about a node that has restarted
+	ended        map[lot.Host]member.Status // Failed or Left, for the listed processes whose end is certain
+	keepAlives   map[lot.Host]time.Time     // when each process last sent something
+	expiry       *time.Timer                // refreshes the view when a keep-alive has expired; nil before the first use
+	replacements map[string]Replacement     // by the node's name
+	former       map[string]lot.Host        // the previous process of each node, by the node's name
+	remembered   map[string]remembered      // by the node's name
 }
 
 // evidence says why a process counts as failed although Serf lists it as alive.
@@ -103,6 +106,7 @@ func NewView(self lot.Host, bus *event.Bus) *View {
 		recheck:      make(chan struct{}, 1),
 		waiters:      make(chan chan struct{}),
 		failed:       make(map[lot.Host]evidence),
+		ended:        make(map[lot.Host]member.Status),
 		keepAlives:   make(map[lot.Host]time.Time),
 		replacements: make(map[string]Replacement),
 		former:       make(map[string]lot.Host),
@@ -165,10 +169,32 @@ func (v *View) AwaitRefresh(ctx context.Context) {
 func (v *View) MarkFailed(h lot.Host, reason string) {
 	v.mu.Lock()
 	v.failed[h] = evidence{reason, time.Now().Add(evidenceTimeout)}
+	v.ended[h] = cmp.Or(v.ended[h], member.Failed)
 	delete(v.keepAlives, h) // otherwise its last message would make the process alive again
 	v.mu.Unlock()
 	v.Refresh()
 	time.AfterFunc(evidenceTimeout, v.Refresh)
+}
+
+// MarkLeft records that a process has left, whatever Serf has heard.
+func (v *View) MarkLeft(h lot.Host) {
+	v.mu.Lock()
+	v.ended[h] = member.Left
+	v.mu.Unlock()
+	v.Refresh()
+}
+
+// Silent returns the names of the failed members whose processes may still run. A decision that cannot be undone must
+// not take them for gone.
+func (v *View) Silent() (names []string) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	for _, m := range v.members {
+		if m.Status == member.Failed && v.ended[m.Host()] == "" {
+			names = append(names, m.Name)
+		}
+	}
+	return names
 }
 
 // KeepAlive records that a process has just sent something, or was alive just before a heal. For a moment, the view
@@ -200,6 +226,7 @@ func (v *View) KeptAlive() (kept []Member) {
 func (v *View) MarkAlive(h lot.Host) {
 	v.mu.Lock()
 	delete(v.failed, h)
+	delete(v.ended, h)
 	v.mu.Unlock()
 	v.Refresh()
 }
@@ -214,11 +241,18 @@ func (v *View) refresh() (changed bool) {
 	for _, m := range v.addRemembered(listed) {
 		now = append(now, v.applyEvidence(Member{Member: m, Self: m.Name == v.self.Node}))
 	}
+	maps.DeleteFunc(v.ended, func(h lot.Host, _ member.Status) bool {
+		return !slices.ContainsFunc(now, func(m Member) bool { return m.Host() == h }) &&
+			!slices.ContainsFunc(listed, func(m member.Member) bool { return m.Incarnation == h.Incarnation })
+	})
 	before := v.members
 	for _, m := range now {
 		i, known := slices.BinarySearchFunc(before, m.Name, func(m Member, name string) int { return strings.Compare(m.Name, name) })
 		if known && before[i].Incarnation != m.Incarnation {
 			v.former[m.Name] = before[i].Host()
+			if m.Status == member.Alive { // memberlist may still apply gossip about the end of the former process
+				v.keepAlives[m.Host()] = time.Now()
+			}
 		}
 	}
 	if changed = !slices.Equal(before, now); changed {
@@ -246,6 +280,8 @@ func (v *View) applyEvidence(m Member) Member {
 	e, failed := v.failed[m.Host()]
 	_, isAlive := v.keepAlives[m.Host()]
 	switch {
+	case v.ended[m.Host()] == member.Left:
+		m.Status = member.Left
 	case !failed && isAlive && m.Status == member.Failed:
 		m.Status = member.Alive
 		if v.expiry == nil {

@@ -347,3 +347,33 @@ func TestLookup(t *testing.T) {
 		t.Errorf("a failed exchange returned %v, and %d exchanges were made", err, len(a.joined))
 	}
 }
+
+// A view knows of ends and restarts that a cut hides from Serf, and tells them from silence.
+func TestSilentIsNotGone(t *testing.T) {
+	inLab(t, func(l *lab) {
+		want := func(when, members, silent string) {
+			t.Helper()
+			l.sleep(time.Millisecond)
+			if l.wantView(when, members+", larry.1 alive"); strings.Join(l.view.Silent(), " ") != silent {
+				t.Errorf("%s: %q are silent, want %q", when, l.view.Silent(), silent)
+			}
+		}
+		second, third := lot.Host{Node: "gary", Incarnation: 2}, lot.Host{Node: "gary", Incarnation: 3}
+		l.start("gary", 2, 2)
+		l.sees("gary.2 alive")
+		l.view.MarkLeft(second)
+		want("after a leave", "gary.2 left", "")
+		l.view.Remember(third, "10.0.0.3:7000")
+		want("after a restart", "gary.3 failed", "gary")
+		l.view.MarkFailed(third, connectionRefused)
+		l.sleep(2 * evidenceTimeout)
+		want("after a death", "gary.3 failed", "")
+
+		l.start("gary", 4, 4)
+		l.sees("gary.4 alive")
+		l.sees("gary.4 failed")
+		want("after late gossip about the former process", "gary.4 alive", "")
+		l.sleep(2 * keepAliveTimeout)
+		want("without a refutation", "gary.4 failed", "gary")
+	})
+}

@@ -140,6 +140,7 @@ func TestVerdictNamesNodes(t *testing.T) {
 		s.exchange()
 		verdict("kept", "n1 n2 n3 n4 n5 n6", "", "")
 		for round := range 2 {
+			time.Sleep(time.Second) // a view does not believe Serf that a process has failed which has only just restarted
 			last := s.nodes[len(s.nodes)-1]
 			gates := last.running()
 			s.enter(last, lot.Plate(fmt.Sprint("LAST ", round)))
