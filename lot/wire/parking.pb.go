@@ -71,7 +71,7 @@ func (x KnownFaults_End_Life) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KnownFaults_End_Life.Descriptor instead.
 func (KnownFaults_End_Life) EnumDescriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28, 0, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30, 0, 0}
 }
 
 // Replica identifies one process of a node.
@@ -556,11 +556,12 @@ type HelloReply struct {
 	Addr    string   `protobuf:"bytes,8,opt,name=addr,proto3" json:"addr,omitempty"`        // the address on which the callee listens
 	Members []string `protobuf:"bytes,9,rep,name=members,proto3" json:"members,omitempty"`  // in a refusal because of `taken`: the names of all live members
 	Listed  bool     `protobuf:"varint,10,opt,name=listed,proto3" json:"listed,omitempty"`  // the callee lists the caller as alive
-	// Faults of links are in force. The reply has only `node`; the caller learns
-	// the faults, and then calls again without `wants_faults`.
+	// The callee knows faults or tombstones. The reply has only `node`; the caller
+	// learns them, and then calls again without `wants_faults`.
 	HasFaults     bool   `protobuf:"varint,11,opt,name=has_faults,json=hasFaults,proto3" json:"has_faults,omitempty"`
-	Profile       string `protobuf:"bytes,12,opt,name=profile,proto3" json:"profile,omitempty"` // the callee's --profile
-	Digest        []byte `protobuf:"bytes,13,opt,name=digest,proto3" json:"digest,omitempty"`   // of the callee's replica
+	Profile       string `protobuf:"bytes,12,opt,name=profile,proto3" json:"profile,omitempty"`                    // the callee's --profile
+	Digest        []byte `protobuf:"bytes,13,opt,name=digest,proto3" json:"digest,omitempty"`                      // of the callee's replica
+	LacksLot      bool   `protobuf:"varint,14,opt,name=lacks_lot,json=lacksLot,proto3" json:"lacks_lot,omitempty"` // as in CountReply
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -686,6 +687,93 @@ func (x *HelloReply) GetDigest() []byte {
 	return nil
 }
 
+func (x *HelloReply) GetLacksLot() bool {
+	if x != nil {
+		return x.LacksLot
+	}
+	return false
+}
+
+type CountRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountRequest) Reset() {
+	*x = CountRequest{}
+	mi := &file_lot_wire_parking_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountRequest) ProtoMessage() {}
+
+func (x *CountRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lot_wire_parking_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountRequest.ProtoReflect.Descriptor instead.
+func (*CountRequest) Descriptor() ([]byte, []int) {
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{9}
+}
+
+type CountReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	LacksLot      bool                   `protobuf:"varint,1,opt,name=lacks_lot,json=lacksLot,proto3" json:"lacks_lot,omitempty"` // the callee has started empty, and has not got the lot yet
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CountReply) Reset() {
+	*x = CountReply{}
+	mi := &file_lot_wire_parking_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CountReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CountReply) ProtoMessage() {}
+
+func (x *CountReply) ProtoReflect() protoreflect.Message {
+	mi := &file_lot_wire_parking_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CountReply.ProtoReflect.Descriptor instead.
+func (*CountReply) Descriptor() ([]byte, []int) {
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *CountReply) GetLacksLot() bool {
+	if x != nil {
+		return x.LacksLot
+	}
+	return false
+}
+
 type HoldRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -694,7 +782,7 @@ type HoldRequest struct {
 
 func (x *HoldRequest) Reset() {
 	*x = HoldRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[9]
+	mi := &file_lot_wire_parking_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -706,7 +794,7 @@ func (x *HoldRequest) String() string {
 func (*HoldRequest) ProtoMessage() {}
 
 func (x *HoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[9]
+	mi := &file_lot_wire_parking_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -719,7 +807,7 @@ func (x *HoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldRequest.ProtoReflect.Descriptor instead.
 func (*HoldRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{9}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{11}
 }
 
 type HoldReply struct {
@@ -730,7 +818,7 @@ type HoldReply struct {
 
 func (x *HoldReply) Reset() {
 	*x = HoldReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[10]
+	mi := &file_lot_wire_parking_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -742,7 +830,7 @@ func (x *HoldReply) String() string {
 func (*HoldReply) ProtoMessage() {}
 
 func (x *HoldReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[10]
+	mi := &file_lot_wire_parking_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -755,7 +843,7 @@ func (x *HoldReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldReply.ProtoReflect.Descriptor instead.
 func (*HoldReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{10}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{12}
 }
 
 type DigestRequest struct {
@@ -766,7 +854,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[11]
+	mi := &file_lot_wire_parking_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -778,7 +866,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[11]
+	mi := &file_lot_wire_parking_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -791,7 +879,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{11}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{13}
 }
 
 type DigestReply struct {
@@ -804,7 +892,7 @@ type DigestReply struct {
 
 func (x *DigestReply) Reset() {
 	*x = DigestReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[12]
+	mi := &file_lot_wire_parking_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -816,7 +904,7 @@ func (x *DigestReply) String() string {
 func (*DigestReply) ProtoMessage() {}
 
 func (x *DigestReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[12]
+	mi := &file_lot_wire_parking_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -829,7 +917,7 @@ func (x *DigestReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestReply.ProtoReflect.Descriptor instead.
 func (*DigestReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{12}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DigestReply) GetDigest() []byte {
@@ -859,7 +947,7 @@ type PullRequest struct {
 
 func (x *PullRequest) Reset() {
 	*x = PullRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[13]
+	mi := &file_lot_wire_parking_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -871,7 +959,7 @@ func (x *PullRequest) String() string {
 func (*PullRequest) ProtoMessage() {}
 
 func (x *PullRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[13]
+	mi := &file_lot_wire_parking_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -884,7 +972,7 @@ func (x *PullRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullRequest.ProtoReflect.Descriptor instead.
 func (*PullRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{13}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PullRequest) GetSchema() uint32 {
@@ -939,7 +1027,7 @@ type PullChunk struct {
 
 func (x *PullChunk) Reset() {
 	*x = PullChunk{}
-	mi := &file_lot_wire_parking_proto_msgTypes[14]
+	mi := &file_lot_wire_parking_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -951,7 +1039,7 @@ func (x *PullChunk) String() string {
 func (*PullChunk) ProtoMessage() {}
 
 func (x *PullChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[14]
+	mi := &file_lot_wire_parking_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -964,7 +1052,7 @@ func (x *PullChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullChunk.ProtoReflect.Descriptor instead.
 func (*PullChunk) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{14}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PullChunk) GetVersion() *Version {
@@ -1013,7 +1101,7 @@ type RouteRequest struct {
 
 func (x *RouteRequest) Reset() {
 	*x = RouteRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[15]
+	mi := &file_lot_wire_parking_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1025,7 +1113,7 @@ func (x *RouteRequest) String() string {
 func (*RouteRequest) ProtoMessage() {}
 
 func (x *RouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[15]
+	mi := &file_lot_wire_parking_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1038,7 +1126,7 @@ func (x *RouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RouteRequest.ProtoReflect.Descriptor instead.
 func (*RouteRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{15}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RouteRequest) GetReplica() *Replica {
@@ -1067,7 +1155,7 @@ type RouteReply struct {
 
 func (x *RouteReply) Reset() {
 	*x = RouteReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[16]
+	mi := &file_lot_wire_parking_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1079,7 +1167,7 @@ func (x *RouteReply) String() string {
 func (*RouteReply) ProtoMessage() {}
 
 func (x *RouteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[16]
+	mi := &file_lot_wire_parking_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1092,7 +1180,7 @@ func (x *RouteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RouteReply.ProtoReflect.Descriptor instead.
 func (*RouteReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{16}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RouteReply) GetWay() string {
@@ -1137,7 +1225,7 @@ type PushRequest struct {
 
 func (x *PushRequest) Reset() {
 	*x = PushRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[17]
+	mi := &file_lot_wire_parking_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1149,7 +1237,7 @@ func (x *PushRequest) String() string {
 func (*PushRequest) ProtoMessage() {}
 
 func (x *PushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[17]
+	mi := &file_lot_wire_parking_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1162,7 +1250,7 @@ func (x *PushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushRequest.ProtoReflect.Descriptor instead.
 func (*PushRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{17}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PushRequest) GetDelta() []byte {
@@ -1206,7 +1294,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_lot_wire_parking_proto_msgTypes[18]
+	mi := &file_lot_wire_parking_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1218,7 +1306,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[18]
+	mi := &file_lot_wire_parking_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1231,7 +1319,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{18}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Result) GetCode() string {
@@ -1267,7 +1355,7 @@ type PassRequest struct {
 
 func (x *PassRequest) Reset() {
 	*x = PassRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[19]
+	mi := &file_lot_wire_parking_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1279,7 +1367,7 @@ func (x *PassRequest) String() string {
 func (*PassRequest) ProtoMessage() {}
 
 func (x *PassRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[19]
+	mi := &file_lot_wire_parking_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1292,7 +1380,7 @@ func (x *PassRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassRequest.ProtoReflect.Descriptor instead.
 func (*PassRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{19}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PassRequest) GetGate() uint32 {
@@ -1333,7 +1421,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[20]
+	mi := &file_lot_wire_parking_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1345,7 +1433,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[20]
+	mi := &file_lot_wire_parking_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1358,7 +1446,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{20}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PassReply) GetVerdict() *Result {
@@ -1388,7 +1476,7 @@ type TakeRequest struct {
 
 func (x *TakeRequest) Reset() {
 	*x = TakeRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[21]
+	mi := &file_lot_wire_parking_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1400,7 +1488,7 @@ func (x *TakeRequest) String() string {
 func (*TakeRequest) ProtoMessage() {}
 
 func (x *TakeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[21]
+	mi := &file_lot_wire_parking_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1413,7 +1501,7 @@ func (x *TakeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeRequest.ProtoReflect.Descriptor instead.
 func (*TakeRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{21}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *TakeRequest) GetGate() uint32 {
@@ -1447,7 +1535,7 @@ type TakeReply struct {
 
 func (x *TakeReply) Reset() {
 	*x = TakeReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[22]
+	mi := &file_lot_wire_parking_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1547,7 @@ func (x *TakeReply) String() string {
 func (*TakeReply) ProtoMessage() {}
 
 func (x *TakeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[22]
+	mi := &file_lot_wire_parking_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1560,7 @@ func (x *TakeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeReply.ProtoReflect.Descriptor instead.
 func (*TakeReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{22}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *TakeReply) GetVerdict() *Result {
@@ -1505,7 +1593,7 @@ type OrderRequest struct {
 
 func (x *OrderRequest) Reset() {
 	*x = OrderRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[23]
+	mi := &file_lot_wire_parking_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1517,7 +1605,7 @@ func (x *OrderRequest) String() string {
 func (*OrderRequest) ProtoMessage() {}
 
 func (x *OrderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[23]
+	mi := &file_lot_wire_parking_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1530,7 +1618,7 @@ func (x *OrderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderRequest.ProtoReflect.Descriptor instead.
 func (*OrderRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{23}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *OrderRequest) GetGate() uint32 {
@@ -1598,7 +1686,7 @@ type OrderReply struct {
 
 func (x *OrderReply) Reset() {
 	*x = OrderReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[24]
+	mi := &file_lot_wire_parking_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1610,7 +1698,7 @@ func (x *OrderReply) String() string {
 func (*OrderReply) ProtoMessage() {}
 
 func (x *OrderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[24]
+	mi := &file_lot_wire_parking_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1623,7 +1711,7 @@ func (x *OrderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderReply.ProtoReflect.Descriptor instead.
 func (*OrderReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{24}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *OrderReply) GetVerdict() *Result {
@@ -1648,7 +1736,7 @@ type KillRequest struct {
 
 func (x *KillRequest) Reset() {
 	*x = KillRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[25]
+	mi := &file_lot_wire_parking_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1660,7 +1748,7 @@ func (x *KillRequest) String() string {
 func (*KillRequest) ProtoMessage() {}
 
 func (x *KillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[25]
+	mi := &file_lot_wire_parking_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1673,7 +1761,7 @@ func (x *KillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRequest.ProtoReflect.Descriptor instead.
 func (*KillRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{25}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{27}
 }
 
 type KillReply struct {
@@ -1685,7 +1773,7 @@ type KillReply struct {
 
 func (x *KillReply) Reset() {
 	*x = KillReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[26]
+	mi := &file_lot_wire_parking_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1697,7 +1785,7 @@ func (x *KillReply) String() string {
 func (*KillReply) ProtoMessage() {}
 
 func (x *KillReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[26]
+	mi := &file_lot_wire_parking_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1710,7 +1798,7 @@ func (x *KillReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillReply.ProtoReflect.Descriptor instead.
 func (*KillReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{26}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *KillReply) GetVerdict() *Result {
@@ -1736,7 +1824,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_lot_wire_parking_proto_msgTypes[27]
+	mi := &file_lot_wire_parking_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1748,7 +1836,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[27]
+	mi := &file_lot_wire_parking_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1761,7 +1849,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{27}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Fault) GetId() uint64 {
@@ -1825,7 +1913,7 @@ type KnownFaults struct {
 
 func (x *KnownFaults) Reset() {
 	*x = KnownFaults{}
-	mi := &file_lot_wire_parking_proto_msgTypes[28]
+	mi := &file_lot_wire_parking_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1837,7 +1925,7 @@ func (x *KnownFaults) String() string {
 func (*KnownFaults) ProtoMessage() {}
 
 func (x *KnownFaults) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[28]
+	mi := &file_lot_wire_parking_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1850,7 +1938,7 @@ func (x *KnownFaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownFaults.ProtoReflect.Descriptor instead.
 func (*KnownFaults) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *KnownFaults) GetRecords() []*KnownFaults_Record {
@@ -1876,7 +1964,7 @@ type InjectRequest struct {
 
 func (x *InjectRequest) Reset() {
 	*x = InjectRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[29]
+	mi := &file_lot_wire_parking_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1888,7 +1976,7 @@ func (x *InjectRequest) String() string {
 func (*InjectRequest) ProtoMessage() {}
 
 func (x *InjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[29]
+	mi := &file_lot_wire_parking_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1901,7 +1989,7 @@ func (x *InjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InjectRequest.ProtoReflect.Descriptor instead.
 func (*InjectRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{29}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *InjectRequest) GetFault() *Fault {
@@ -1921,7 +2009,7 @@ type InjectReply struct {
 
 func (x *InjectReply) Reset() {
 	*x = InjectReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[30]
+	mi := &file_lot_wire_parking_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +2021,7 @@ func (x *InjectReply) String() string {
 func (*InjectReply) ProtoMessage() {}
 
 func (x *InjectReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[30]
+	mi := &file_lot_wire_parking_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2034,7 @@ func (x *InjectReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InjectReply.ProtoReflect.Descriptor instead.
 func (*InjectReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *InjectReply) GetVerdict() *Result {
@@ -1977,7 +2065,7 @@ type HealRequest struct {
 
 func (x *HealRequest) Reset() {
 	*x = HealRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[31]
+	mi := &file_lot_wire_parking_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1989,7 +2077,7 @@ func (x *HealRequest) String() string {
 func (*HealRequest) ProtoMessage() {}
 
 func (x *HealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[31]
+	mi := &file_lot_wire_parking_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2002,7 +2090,7 @@ func (x *HealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealRequest.ProtoReflect.Descriptor instead.
 func (*HealRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{31}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *HealRequest) GetAll() bool {
@@ -2043,7 +2131,7 @@ type HealReply struct {
 
 func (x *HealReply) Reset() {
 	*x = HealReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[32]
+	mi := &file_lot_wire_parking_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2055,7 +2143,7 @@ func (x *HealReply) String() string {
 func (*HealReply) ProtoMessage() {}
 
 func (x *HealReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[32]
+	mi := &file_lot_wire_parking_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2068,7 +2156,7 @@ func (x *HealReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealReply.ProtoReflect.Descriptor instead.
 func (*HealReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{32}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *HealReply) GetVerdict() *Result {
@@ -2088,13 +2176,14 @@ func (x *HealReply) GetHealed() []*Fault_Link {
 type FaultsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Known         *KnownFaults           `protobuf:"bytes,1,opt,name=known,proto3" json:"known,omitempty"`
+	HasLeft       bool                   `protobuf:"varint,2,opt,name=has_left,json=hasLeft,proto3" json:"has_left,omitempty"` // the caller has left the cluster, and ends after this call
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *FaultsRequest) Reset() {
 	*x = FaultsRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[33]
+	mi := &file_lot_wire_parking_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2106,7 +2195,7 @@ func (x *FaultsRequest) String() string {
 func (*FaultsRequest) ProtoMessage() {}
 
 func (x *FaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[33]
+	mi := &file_lot_wire_parking_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2119,7 +2208,7 @@ func (x *FaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultsRequest.ProtoReflect.Descriptor instead.
 func (*FaultsRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{33}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *FaultsRequest) GetKnown() *KnownFaults {
@@ -2127,6 +2216,13 @@ func (x *FaultsRequest) GetKnown() *KnownFaults {
 		return x.Known
 	}
 	return nil
+}
+
+func (x *FaultsRequest) GetHasLeft() bool {
+	if x != nil {
+		return x.HasLeft
+	}
+	return false
 }
 
 type FaultsReply struct {
@@ -2141,7 +2237,7 @@ type FaultsReply struct {
 
 func (x *FaultsReply) Reset() {
 	*x = FaultsReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[34]
+	mi := &file_lot_wire_parking_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2153,7 +2249,7 @@ func (x *FaultsReply) String() string {
 func (*FaultsReply) ProtoMessage() {}
 
 func (x *FaultsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[34]
+	mi := &file_lot_wire_parking_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2166,7 +2262,7 @@ func (x *FaultsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultsReply.ProtoReflect.Descriptor instead.
 func (*FaultsReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{34}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *FaultsReply) GetFaults() []*Fault {
@@ -2207,7 +2303,7 @@ type ClockRequest struct {
 
 func (x *ClockRequest) Reset() {
 	*x = ClockRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[35]
+	mi := &file_lot_wire_parking_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2219,7 +2315,7 @@ func (x *ClockRequest) String() string {
 func (*ClockRequest) ProtoMessage() {}
 
 func (x *ClockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[35]
+	mi := &file_lot_wire_parking_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2232,7 +2328,7 @@ func (x *ClockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockRequest.ProtoReflect.Descriptor instead.
 func (*ClockRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{35}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ClockRequest) GetOffsetMs() int64 {
@@ -2258,7 +2354,7 @@ type ClockReply struct {
 
 func (x *ClockReply) Reset() {
 	*x = ClockReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[36]
+	mi := &file_lot_wire_parking_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2270,7 +2366,7 @@ func (x *ClockReply) String() string {
 func (*ClockReply) ProtoMessage() {}
 
 func (x *ClockReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[36]
+	mi := &file_lot_wire_parking_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2283,7 +2379,7 @@ func (x *ClockReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockReply.ProtoReflect.Descriptor instead.
 func (*ClockReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{36}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ClockReply) GetVerdict() *Result {
@@ -2306,7 +2402,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[37]
+	mi := &file_lot_wire_parking_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2318,7 +2414,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[37]
+	mi := &file_lot_wire_parking_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2331,7 +2427,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{37}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PauseRequest) GetNode() string {
@@ -2364,7 +2460,7 @@ type PauseReply struct {
 
 func (x *PauseReply) Reset() {
 	*x = PauseReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[38]
+	mi := &file_lot_wire_parking_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2376,7 +2472,7 @@ func (x *PauseReply) String() string {
 func (*PauseReply) ProtoMessage() {}
 
 func (x *PauseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[38]
+	mi := &file_lot_wire_parking_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2389,7 +2485,7 @@ func (x *PauseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseReply.ProtoReflect.Descriptor instead.
 func (*PauseReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{38}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PauseReply) GetVerdict() *Result {
@@ -2414,7 +2510,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[39]
+	mi := &file_lot_wire_parking_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2426,7 +2522,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[39]
+	mi := &file_lot_wire_parking_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2535,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{39}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ResumeRequest) GetAll() bool {
@@ -2480,7 +2576,7 @@ type ResumeReply struct {
 
 func (x *ResumeReply) Reset() {
 	*x = ResumeReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[40]
+	mi := &file_lot_wire_parking_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2492,7 +2588,7 @@ func (x *ResumeReply) String() string {
 func (*ResumeReply) ProtoMessage() {}
 
 func (x *ResumeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[40]
+	mi := &file_lot_wire_parking_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2505,7 +2601,7 @@ func (x *ResumeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeReply.ProtoReflect.Descriptor instead.
 func (*ResumeReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{40}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ResumeReply) GetResumed() []string {
@@ -2536,7 +2632,7 @@ type Testimony struct {
 
 func (x *Testimony) Reset() {
 	*x = Testimony{}
-	mi := &file_lot_wire_parking_proto_msgTypes[41]
+	mi := &file_lot_wire_parking_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2548,7 +2644,7 @@ func (x *Testimony) String() string {
 func (*Testimony) ProtoMessage() {}
 
 func (x *Testimony) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[41]
+	mi := &file_lot_wire_parking_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2561,7 +2657,7 @@ func (x *Testimony) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony.ProtoReflect.Descriptor instead.
 func (*Testimony) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Testimony) GetState() *Testimony_State {
@@ -2602,7 +2698,7 @@ type TestifyRequest struct {
 
 func (x *TestifyRequest) Reset() {
 	*x = TestifyRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[42]
+	mi := &file_lot_wire_parking_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2614,7 +2710,7 @@ func (x *TestifyRequest) String() string {
 func (*TestifyRequest) ProtoMessage() {}
 
 func (x *TestifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[42]
+	mi := &file_lot_wire_parking_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2627,7 +2723,7 @@ func (x *TestifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestifyRequest.ProtoReflect.Descriptor instead.
 func (*TestifyRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{42}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *TestifyRequest) GetLive() bool {
@@ -2663,7 +2759,7 @@ type CookieRequest struct {
 
 func (x *CookieRequest) Reset() {
 	*x = CookieRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[43]
+	mi := &file_lot_wire_parking_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2675,7 +2771,7 @@ func (x *CookieRequest) String() string {
 func (*CookieRequest) ProtoMessage() {}
 
 func (x *CookieRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[43]
+	mi := &file_lot_wire_parking_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2688,7 +2784,7 @@ func (x *CookieRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CookieRequest.ProtoReflect.Descriptor instead.
 func (*CookieRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CookieRequest) GetRotation() uint64 {
@@ -2781,7 +2877,7 @@ type CookieReply struct {
 
 func (x *CookieReply) Reset() {
 	*x = CookieReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[44]
+	mi := &file_lot_wire_parking_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2793,7 +2889,7 @@ func (x *CookieReply) String() string {
 func (*CookieReply) ProtoMessage() {}
 
 func (x *CookieReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[44]
+	mi := &file_lot_wire_parking_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2806,7 +2902,7 @@ func (x *CookieReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CookieReply.ProtoReflect.Descriptor instead.
 func (*CookieReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{44}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CookieReply) GetVerdict() *Result {
@@ -2849,7 +2945,7 @@ type GroupMessage struct {
 
 func (x *GroupMessage) Reset() {
 	*x = GroupMessage{}
-	mi := &file_lot_wire_parking_proto_msgTypes[45]
+	mi := &file_lot_wire_parking_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2861,7 +2957,7 @@ func (x *GroupMessage) String() string {
 func (*GroupMessage) ProtoMessage() {}
 
 func (x *GroupMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[45]
+	mi := &file_lot_wire_parking_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2874,7 +2970,7 @@ func (x *GroupMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMessage.ProtoReflect.Descriptor instead.
 func (*GroupMessage) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *GroupMessage) GetSender() *GroupMember {
@@ -2911,7 +3007,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_lot_wire_parking_proto_msgTypes[46]
+	mi := &file_lot_wire_parking_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2923,7 +3019,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[46]
+	mi := &file_lot_wire_parking_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2936,7 +3032,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{46}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *GroupMember) GetId() uint64 {
@@ -3032,7 +3128,7 @@ type GroupFrame struct {
 
 func (x *GroupFrame) Reset() {
 	*x = GroupFrame{}
-	mi := &file_lot_wire_parking_proto_msgTypes[47]
+	mi := &file_lot_wire_parking_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3044,7 +3140,7 @@ func (x *GroupFrame) String() string {
 func (*GroupFrame) ProtoMessage() {}
 
 func (x *GroupFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[47]
+	mi := &file_lot_wire_parking_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3057,7 +3153,7 @@ func (x *GroupFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupFrame.ProtoReflect.Descriptor instead.
 func (*GroupFrame) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GroupFrame) GetTo() uint64 {
@@ -3128,7 +3224,7 @@ type LogRequest struct {
 
 func (x *LogRequest) Reset() {
 	*x = LogRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[48]
+	mi := &file_lot_wire_parking_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3140,7 +3236,7 @@ func (x *LogRequest) String() string {
 func (*LogRequest) ProtoMessage() {}
 
 func (x *LogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[48]
+	mi := &file_lot_wire_parking_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3153,7 +3249,7 @@ func (x *LogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest.ProtoReflect.Descriptor instead.
 func (*LogRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *LogRequest) GetNode() string {
@@ -3230,7 +3326,7 @@ type LogState struct {
 
 func (x *LogState) Reset() {
 	*x = LogState{}
-	mi := &file_lot_wire_parking_proto_msgTypes[49]
+	mi := &file_lot_wire_parking_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3242,7 +3338,7 @@ func (x *LogState) String() string {
 func (*LogState) ProtoMessage() {}
 
 func (x *LogState) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[49]
+	mi := &file_lot_wire_parking_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3255,7 +3351,7 @@ func (x *LogState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogState.ProtoReflect.Descriptor instead.
 func (*LogState) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{49}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *LogState) GetClock() uint64 {
@@ -3283,7 +3379,7 @@ type Version_Row struct {
 
 func (x *Version_Row) Reset() {
 	*x = Version_Row{}
-	mi := &file_lot_wire_parking_proto_msgTypes[50]
+	mi := &file_lot_wire_parking_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3295,7 +3391,7 @@ func (x *Version_Row) String() string {
 func (*Version_Row) ProtoMessage() {}
 
 func (x *Version_Row) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[50]
+	mi := &file_lot_wire_parking_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3444,7 @@ type Fault_Link struct {
 
 func (x *Fault_Link) Reset() {
 	*x = Fault_Link{}
-	mi := &file_lot_wire_parking_proto_msgTypes[51]
+	mi := &file_lot_wire_parking_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3360,7 +3456,7 @@ func (x *Fault_Link) String() string {
 func (*Fault_Link) ProtoMessage() {}
 
 func (x *Fault_Link) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[51]
+	mi := &file_lot_wire_parking_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3373,7 +3469,7 @@ func (x *Fault_Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault_Link.ProtoReflect.Descriptor instead.
 func (*Fault_Link) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{27, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{29, 0}
 }
 
 func (x *Fault_Link) GetFrom() string {
@@ -3447,7 +3543,7 @@ type KnownFaults_End struct {
 
 func (x *KnownFaults_End) Reset() {
 	*x = KnownFaults_End{}
-	mi := &file_lot_wire_parking_proto_msgTypes[52]
+	mi := &file_lot_wire_parking_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3459,7 +3555,7 @@ func (x *KnownFaults_End) String() string {
 func (*KnownFaults_End) ProtoMessage() {}
 
 func (x *KnownFaults_End) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[52]
+	mi := &file_lot_wire_parking_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3472,7 +3568,7 @@ func (x *KnownFaults_End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownFaults_End.ProtoReflect.Descriptor instead.
 func (*KnownFaults_End) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30, 0}
 }
 
 func (x *KnownFaults_End) GetNode() string {
@@ -3532,7 +3628,7 @@ type KnownFaults_Record struct {
 
 func (x *KnownFaults_Record) Reset() {
 	*x = KnownFaults_Record{}
-	mi := &file_lot_wire_parking_proto_msgTypes[53]
+	mi := &file_lot_wire_parking_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3544,7 +3640,7 @@ func (x *KnownFaults_Record) String() string {
 func (*KnownFaults_Record) ProtoMessage() {}
 
 func (x *KnownFaults_Record) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[53]
+	mi := &file_lot_wire_parking_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3557,7 +3653,7 @@ func (x *KnownFaults_Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownFaults_Record.ProtoReflect.Descriptor instead.
 func (*KnownFaults_Record) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28, 1}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30, 1}
 }
 
 func (x *KnownFaults_Record) GetId() uint64 {
@@ -3620,7 +3716,7 @@ type Testimony_Live struct {
 
 func (x *Testimony_Live) Reset() {
 	*x = Testimony_Live{}
-	mi := &file_lot_wire_parking_proto_msgTypes[54]
+	mi := &file_lot_wire_parking_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3632,7 +3728,7 @@ func (x *Testimony_Live) String() string {
 func (*Testimony_Live) ProtoMessage() {}
 
 func (x *Testimony_Live) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[54]
+	mi := &file_lot_wire_parking_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3645,7 +3741,7 @@ func (x *Testimony_Live) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony_Live.ProtoReflect.Descriptor instead.
 func (*Testimony_Live) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43, 0}
 }
 
 func (x *Testimony_Live) GetRow() uint32 {
@@ -3686,7 +3782,7 @@ type Testimony_State struct {
 
 func (x *Testimony_State) Reset() {
 	*x = Testimony_State{}
-	mi := &file_lot_wire_parking_proto_msgTypes[55]
+	mi := &file_lot_wire_parking_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3698,7 +3794,7 @@ func (x *Testimony_State) String() string {
 func (*Testimony_State) ProtoMessage() {}
 
 func (x *Testimony_State) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[55]
+	mi := &file_lot_wire_parking_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3711,7 +3807,7 @@ func (x *Testimony_State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony_State.ProtoReflect.Descriptor instead.
 func (*Testimony_State) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41, 1}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43, 1}
 }
 
 func (x *Testimony_State) GetIncarnation() uint64 {
@@ -3781,7 +3877,7 @@ type LogRequest_Movement struct {
 
 func (x *LogRequest_Movement) Reset() {
 	*x = LogRequest_Movement{}
-	mi := &file_lot_wire_parking_proto_msgTypes[56]
+	mi := &file_lot_wire_parking_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3793,7 +3889,7 @@ func (x *LogRequest_Movement) String() string {
 func (*LogRequest_Movement) ProtoMessage() {}
 
 func (x *LogRequest_Movement) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[56]
+	mi := &file_lot_wire_parking_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3806,7 +3902,7 @@ func (x *LogRequest_Movement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_Movement.ProtoReflect.Descriptor instead.
 func (*LogRequest_Movement) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50, 0}
 }
 
 func (x *LogRequest_Movement) GetPlate() string {
@@ -3840,7 +3936,7 @@ type LogRequest_GateClaim struct {
 
 func (x *LogRequest_GateClaim) Reset() {
 	*x = LogRequest_GateClaim{}
-	mi := &file_lot_wire_parking_proto_msgTypes[57]
+	mi := &file_lot_wire_parking_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +3948,7 @@ func (x *LogRequest_GateClaim) String() string {
 func (*LogRequest_GateClaim) ProtoMessage() {}
 
 func (x *LogRequest_GateClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[57]
+	mi := &file_lot_wire_parking_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +3961,7 @@ func (x *LogRequest_GateClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_GateClaim.ProtoReflect.Descriptor instead.
 func (*LogRequest_GateClaim) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48, 1}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50, 1}
 }
 
 func (x *LogRequest_GateClaim) GetGate() uint32 {
@@ -3893,7 +3989,7 @@ type LogRequest_NamedSetting struct {
 
 func (x *LogRequest_NamedSetting) Reset() {
 	*x = LogRequest_NamedSetting{}
-	mi := &file_lot_wire_parking_proto_msgTypes[58]
+	mi := &file_lot_wire_parking_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3905,7 +4001,7 @@ func (x *LogRequest_NamedSetting) String() string {
 func (*LogRequest_NamedSetting) ProtoMessage() {}
 
 func (x *LogRequest_NamedSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[58]
+	mi := &file_lot_wire_parking_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3918,7 +4014,7 @@ func (x *LogRequest_NamedSetting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_NamedSetting.ProtoReflect.Descriptor instead.
 func (*LogRequest_NamedSetting) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48, 2}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50, 2}
 }
 
 func (x *LogRequest_NamedSetting) GetName() string {
@@ -3981,7 +4077,7 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x06schema\x18\x01 \x01(\rR\x06schema\x12\x16\n" +
 	"\x06ledger\x18\x02 \x01(\tR\x06ledger\x12\x12\n" +
 	"\x04addr\x18\x03 \x01(\tR\x04addr\x12!\n" +
-	"\fwants_faults\x18\x04 \x01(\bR\vwantsFaults\"\xd0\x02\n" +
+	"\fwants_faults\x18\x04 \x01(\bR\vwantsFaults\"\xed\x02\n" +
 	"\n" +
 	"HelloReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
@@ -3998,7 +4094,12 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\n" +
 	"has_faults\x18\v \x01(\bR\thasFaults\x12\x18\n" +
 	"\aprofile\x18\f \x01(\tR\aprofile\x12\x16\n" +
-	"\x06digest\x18\r \x01(\fR\x06digest\"\r\n" +
+	"\x06digest\x18\r \x01(\fR\x06digest\x12\x1b\n" +
+	"\tlacks_lot\x18\x0e \x01(\bR\blacksLot\"\x0e\n" +
+	"\fCountRequest\")\n" +
+	"\n" +
+	"CountReply\x12\x1b\n" +
+	"\tlacks_lot\x18\x01 \x01(\bR\blacksLot\"\r\n" +
 	"\vHoldRequest\"\v\n" +
 	"\tHoldReply\"\x0f\n" +
 	"\rDigestRequest\"M\n" +
@@ -4115,9 +4216,10 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x02id\x18\x04 \x01(\x06R\x02id\"i\n" +
 	"\tHealReply\x12,\n" +
 	"\averdict\x18\x01 \x01(\v2\x12.parking.v1.ResultR\averdict\x12.\n" +
-	"\x06healed\x18\x02 \x03(\v2\x16.parking.v1.Fault.LinkR\x06healed\">\n" +
+	"\x06healed\x18\x02 \x03(\v2\x16.parking.v1.Fault.LinkR\x06healed\"Y\n" +
 	"\rFaultsRequest\x12-\n" +
-	"\x05known\x18\x01 \x01(\v2\x17.parking.v1.KnownFaultsR\x05known\"\xa9\x01\n" +
+	"\x05known\x18\x01 \x01(\v2\x17.parking.v1.KnownFaultsR\x05known\x12\x19\n" +
+	"\bhas_left\x18\x02 \x01(\bR\ahasLeft\"\xa9\x01\n" +
 	"\vFaultsReply\x12)\n" +
 	"\x06faults\x18\x01 \x03(\v2\x11.parking.v1.FaultR\x06faults\x12\x12\n" +
 	"\x04sees\x18\x03 \x03(\tR\x04sees\x12-\n" +
@@ -4229,7 +4331,9 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\ainitial\x18\x03 \x01(\bR\ainitial\"P\n" +
 	"\bLogState\x12\x14\n" +
 	"\x05clock\x18\x01 \x01(\x04R\x05clock\x12.\n" +
-	"\x06chunks\x18\x02 \x03(\v2\x16.parking.v1.StateChunkR\x06chunks2\xf7\a\n" +
+	"\x06chunks\x18\x02 \x03(\v2\x16.parking.v1.StateChunkR\x06chunks2C\n" +
+	"\x06Census\x129\n" +
+	"\x05Count\x12\x18.parking.v1.CountRequest\x1a\x16.parking.v1.CountReply2\xf7\a\n" +
 	"\x04Peer\x129\n" +
 	"\x05Hello\x12\x18.parking.v1.HelloRequest\x1a\x16.parking.v1.HelloReply\x128\n" +
 	"\x04Hold\x12\x17.parking.v1.HoldRequest\x1a\x15.parking.v1.HoldReply0\x01\x12<\n" +
@@ -4262,7 +4366,7 @@ func file_lot_wire_parking_proto_rawDescGZIP() []byte {
 }
 
 var file_lot_wire_parking_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_lot_wire_parking_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_lot_wire_parking_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
 var file_lot_wire_parking_proto_goTypes = []any{
 	(KnownFaults_End_Life)(0),       // 0: parking.v1.KnownFaults.End.Life
 	(*Replica)(nil),                 // 1: parking.v1.Replica
@@ -4274,59 +4378,61 @@ var file_lot_wire_parking_proto_goTypes = []any{
 	(*Tally)(nil),                   // 7: parking.v1.Tally
 	(*HelloRequest)(nil),            // 8: parking.v1.HelloRequest
 	(*HelloReply)(nil),              // 9: parking.v1.HelloReply
-	(*HoldRequest)(nil),             // 10: parking.v1.HoldRequest
-	(*HoldReply)(nil),               // 11: parking.v1.HoldReply
-	(*DigestRequest)(nil),           // 12: parking.v1.DigestRequest
-	(*DigestReply)(nil),             // 13: parking.v1.DigestReply
-	(*PullRequest)(nil),             // 14: parking.v1.PullRequest
-	(*PullChunk)(nil),               // 15: parking.v1.PullChunk
-	(*RouteRequest)(nil),            // 16: parking.v1.RouteRequest
-	(*RouteReply)(nil),              // 17: parking.v1.RouteReply
-	(*PushRequest)(nil),             // 18: parking.v1.PushRequest
-	(*Result)(nil),                  // 19: parking.v1.Result
-	(*PassRequest)(nil),             // 20: parking.v1.PassRequest
-	(*PassReply)(nil),               // 21: parking.v1.PassReply
-	(*TakeRequest)(nil),             // 22: parking.v1.TakeRequest
-	(*TakeReply)(nil),               // 23: parking.v1.TakeReply
-	(*OrderRequest)(nil),            // 24: parking.v1.OrderRequest
-	(*OrderReply)(nil),              // 25: parking.v1.OrderReply
-	(*KillRequest)(nil),             // 26: parking.v1.KillRequest
-	(*KillReply)(nil),               // 27: parking.v1.KillReply
-	(*Fault)(nil),                   // 28: parking.v1.Fault
-	(*KnownFaults)(nil),             // 29: parking.v1.KnownFaults
-	(*InjectRequest)(nil),           // 30: parking.v1.InjectRequest
-	(*InjectReply)(nil),             // 31: parking.v1.InjectReply
-	(*HealRequest)(nil),             // 32: parking.v1.HealRequest
-	(*HealReply)(nil),               // 33: parking.v1.HealReply
-	(*FaultsRequest)(nil),           // 34: parking.v1.FaultsRequest
-	(*FaultsReply)(nil),             // 35: parking.v1.FaultsReply
-	(*ClockRequest)(nil),            // 36: parking.v1.ClockRequest
-	(*ClockReply)(nil),              // 37: parking.v1.ClockReply
-	(*PauseRequest)(nil),            // 38: parking.v1.PauseRequest
-	(*PauseReply)(nil),              // 39: parking.v1.PauseReply
-	(*ResumeRequest)(nil),           // 40: parking.v1.ResumeRequest
-	(*ResumeReply)(nil),             // 41: parking.v1.ResumeReply
-	(*Testimony)(nil),               // 42: parking.v1.Testimony
-	(*TestifyRequest)(nil),          // 43: parking.v1.TestifyRequest
-	(*CookieRequest)(nil),           // 44: parking.v1.CookieRequest
-	(*CookieReply)(nil),             // 45: parking.v1.CookieReply
-	(*GroupMessage)(nil),            // 46: parking.v1.GroupMessage
-	(*GroupMember)(nil),             // 47: parking.v1.GroupMember
-	(*GroupFrame)(nil),              // 48: parking.v1.GroupFrame
-	(*LogRequest)(nil),              // 49: parking.v1.LogRequest
-	(*LogState)(nil),                // 50: parking.v1.LogState
-	(*Version_Row)(nil),             // 51: parking.v1.Version.Row
-	(*Fault_Link)(nil),              // 52: parking.v1.Fault.Link
-	(*KnownFaults_End)(nil),         // 53: parking.v1.KnownFaults.End
-	(*KnownFaults_Record)(nil),      // 54: parking.v1.KnownFaults.Record
-	(*Testimony_Live)(nil),          // 55: parking.v1.Testimony.Live
-	(*Testimony_State)(nil),         // 56: parking.v1.Testimony.State
-	(*LogRequest_Movement)(nil),     // 57: parking.v1.LogRequest.Movement
-	(*LogRequest_GateClaim)(nil),    // 58: parking.v1.LogRequest.GateClaim
-	(*LogRequest_NamedSetting)(nil), // 59: parking.v1.LogRequest.NamedSetting
+	(*CountRequest)(nil),            // 10: parking.v1.CountRequest
+	(*CountReply)(nil),              // 11: parking.v1.CountReply
+	(*HoldRequest)(nil),             // 12: parking.v1.HoldRequest
+	(*HoldReply)(nil),               // 13: parking.v1.HoldReply
+	(*DigestRequest)(nil),           // 14: parking.v1.DigestRequest
+	(*DigestReply)(nil),             // 15: parking.v1.DigestReply
+	(*PullRequest)(nil),             // 16: parking.v1.PullRequest
+	(*PullChunk)(nil),               // 17: parking.v1.PullChunk
+	(*RouteRequest)(nil),            // 18: parking.v1.RouteRequest
+	(*RouteReply)(nil),              // 19: parking.v1.RouteReply
+	(*PushRequest)(nil),             // 20: parking.v1.PushRequest
+	(*Result)(nil),                  // 21: parking.v1.Result
+	(*PassRequest)(nil),             // 22: parking.v1.PassRequest
+	(*PassReply)(nil),               // 23: parking.v1.PassReply
+	(*TakeRequest)(nil),             // 24: parking.v1.TakeRequest
+	(*TakeReply)(nil),               // 25: parking.v1.TakeReply
+	(*OrderRequest)(nil),            // 26: parking.v1.OrderRequest
+	(*OrderReply)(nil),              // 27: parking.v1.OrderReply
+	(*KillRequest)(nil),             // 28: parking.v1.KillRequest
+	(*KillReply)(nil),               // 29: parking.v1.KillReply
+	(*Fault)(nil),                   // 30: parking.v1.Fault
+	(*KnownFaults)(nil),             // 31: parking.v1.KnownFaults
+	(*InjectRequest)(nil),           // 32: parking.v1.InjectRequest
+	(*InjectReply)(nil),             // 33: parking.v1.InjectReply
+	(*HealRequest)(nil),             // 34: parking.v1.HealRequest
+	(*HealReply)(nil),               // 35: parking.v1.HealReply
+	(*FaultsRequest)(nil),           // 36: parking.v1.FaultsRequest
+	(*FaultsReply)(nil),             // 37: parking.v1.FaultsReply
+	(*ClockRequest)(nil),            // 38: parking.v1.ClockRequest
+	(*ClockReply)(nil),              // 39: parking.v1.ClockReply
+	(*PauseRequest)(nil),            // 40: parking.v1.PauseRequest
+	(*PauseReply)(nil),              // 41: parking.v1.PauseReply
+	(*ResumeRequest)(nil),           // 42: parking.v1.ResumeRequest
+	(*ResumeReply)(nil),             // 43: parking.v1.ResumeReply
+	(*Testimony)(nil),               // 44: parking.v1.Testimony
+	(*TestifyRequest)(nil),          // 45: parking.v1.TestifyRequest
+	(*CookieRequest)(nil),           // 46: parking.v1.CookieRequest
+	(*CookieReply)(nil),             // 47: parking.v1.CookieReply
+	(*GroupMessage)(nil),            // 48: parking.v1.GroupMessage
+	(*GroupMember)(nil),             // 49: parking.v1.GroupMember
+	(*GroupFrame)(nil),              // 50: parking.v1.GroupFrame
+	(*LogRequest)(nil),              // 51: parking.v1.LogRequest
+	(*LogState)(nil),                // 52: parking.v1.LogState
+	(*Version_Row)(nil),             // 53: parking.v1.Version.Row
+	(*Fault_Link)(nil),              // 54: parking.v1.Fault.Link
+	(*KnownFaults_End)(nil),         // 55: parking.v1.KnownFaults.End
+	(*KnownFaults_Record)(nil),      // 56: parking.v1.KnownFaults.Record
+	(*Testimony_Live)(nil),          // 57: parking.v1.Testimony.Live
+	(*Testimony_State)(nil),         // 58: parking.v1.Testimony.State
+	(*LogRequest_Movement)(nil),     // 59: parking.v1.LogRequest.Movement
+	(*LogRequest_GateClaim)(nil),    // 60: parking.v1.LogRequest.GateClaim
+	(*LogRequest_NamedSetting)(nil), // 61: parking.v1.LogRequest.NamedSetting
 }
 var file_lot_wire_parking_proto_depIdxs = []int32{
-	51, // 0: parking.v1.Version.rows:type_name -> parking.v1.Version.Row
+	53, // 0: parking.v1.Version.rows:type_name -> parking.v1.Version.Row
 	2,  // 1: parking.v1.StateChunk.version:type_name -> parking.v1.Version
 	2,  // 2: parking.v1.Announcement.version:type_name -> parking.v1.Version
 	2,  // 3: parking.v1.PullRequest.version:type_name -> parking.v1.Version
@@ -4334,78 +4440,80 @@ var file_lot_wire_parking_proto_depIdxs = []int32{
 	3,  // 5: parking.v1.PullChunk.state:type_name -> parking.v1.StateChunk
 	1,  // 6: parking.v1.RouteRequest.replica:type_name -> parking.v1.Replica
 	2,  // 7: parking.v1.PushRequest.version:type_name -> parking.v1.Version
-	46, // 8: parking.v1.PushRequest.group:type_name -> parking.v1.GroupMessage
+	48, // 8: parking.v1.PushRequest.group:type_name -> parking.v1.GroupMessage
 	2,  // 9: parking.v1.PassRequest.version:type_name -> parking.v1.Version
-	19, // 10: parking.v1.PassReply.verdict:type_name -> parking.v1.Result
+	21, // 10: parking.v1.PassReply.verdict:type_name -> parking.v1.Result
 	2,  // 11: parking.v1.TakeRequest.version:type_name -> parking.v1.Version
-	19, // 12: parking.v1.TakeReply.verdict:type_name -> parking.v1.Result
-	19, // 13: parking.v1.OrderReply.verdict:type_name -> parking.v1.Result
-	19, // 14: parking.v1.KillReply.verdict:type_name -> parking.v1.Result
-	52, // 15: parking.v1.Fault.links:type_name -> parking.v1.Fault.Link
-	54, // 16: parking.v1.KnownFaults.records:type_name -> parking.v1.KnownFaults.Record
-	28, // 17: parking.v1.InjectRequest.fault:type_name -> parking.v1.Fault
-	19, // 18: parking.v1.InjectReply.verdict:type_name -> parking.v1.Result
-	52, // 19: parking.v1.HealRequest.links:type_name -> parking.v1.Fault.Link
-	19, // 20: parking.v1.HealReply.verdict:type_name -> parking.v1.Result
-	52, // 21: parking.v1.HealReply.healed:type_name -> parking.v1.Fault.Link
-	29, // 22: parking.v1.FaultsRequest.known:type_name -> parking.v1.KnownFaults
-	28, // 23: parking.v1.FaultsReply.faults:type_name -> parking.v1.Fault
-	29, // 24: parking.v1.FaultsReply.known:type_name -> parking.v1.KnownFaults
-	19, // 25: parking.v1.FaultsReply.consent:type_name -> parking.v1.Result
-	19, // 26: parking.v1.ClockReply.verdict:type_name -> parking.v1.Result
-	19, // 27: parking.v1.PauseReply.verdict:type_name -> parking.v1.Result
-	56, // 28: parking.v1.Testimony.state:type_name -> parking.v1.Testimony.State
-	55, // 29: parking.v1.Testimony.live:type_name -> parking.v1.Testimony.Live
-	19, // 30: parking.v1.CookieReply.verdict:type_name -> parking.v1.Result
-	47, // 31: parking.v1.GroupMessage.sender:type_name -> parking.v1.GroupMember
-	48, // 32: parking.v1.GroupMessage.frames:type_name -> parking.v1.GroupFrame
-	57, // 33: parking.v1.LogRequest.movements:type_name -> parking.v1.LogRequest.Movement
-	58, // 34: parking.v1.LogRequest.claims:type_name -> parking.v1.LogRequest.GateClaim
-	59, // 35: parking.v1.LogRequest.settings:type_name -> parking.v1.LogRequest.NamedSetting
+	21, // 12: parking.v1.TakeReply.verdict:type_name -> parking.v1.Result
+	21, // 13: parking.v1.OrderReply.verdict:type_name -> parking.v1.Result
+	21, // 14: parking.v1.KillReply.verdict:type_name -> parking.v1.Result
+	54, // 15: parking.v1.Fault.links:type_name -> parking.v1.Fault.Link
+	56, // 16: parking.v1.KnownFaults.records:type_name -> parking.v1.KnownFaults.Record
+	30, // 17: parking.v1.InjectRequest.fault:type_name -> parking.v1.Fault
+	21, // 18: parking.v1.InjectReply.verdict:type_name -> parking.v1.Result
+	54, // 19: parking.v1.HealRequest.links:type_name -> parking.v1.Fault.Link
+	21, // 20: parking.v1.HealReply.verdict:type_name -> parking.v1.Result
+	54, // 21: parking.v1.HealReply.healed:type_name -> parking.v1.Fault.Link
+	31, // 22: parking.v1.FaultsRequest.known:type_name -> parking.v1.KnownFaults
+	30, // 23: parking.v1.FaultsReply.faults:type_name -> parking.v1.Fault
+	31, // 24: parking.v1.FaultsReply.known:type_name -> parking.v1.KnownFaults
+	21, // 25: parking.v1.FaultsReply.consent:type_name -> parking.v1.Result
+	21, // 26: parking.v1.ClockReply.verdict:type_name -> parking.v1.Result
+	21, // 27: parking.v1.PauseReply.verdict:type_name -> parking.v1.Result
+	58, // 28: parking.v1.Testimony.state:type_name -> parking.v1.Testimony.State
+	57, // 29: parking.v1.Testimony.live:type_name -> parking.v1.Testimony.Live
+	21, // 30: parking.v1.CookieReply.verdict:type_name -> parking.v1.Result
+	49, // 31: parking.v1.GroupMessage.sender:type_name -> parking.v1.GroupMember
+	50, // 32: parking.v1.GroupMessage.frames:type_name -> parking.v1.GroupFrame
+	59, // 33: parking.v1.LogRequest.movements:type_name -> parking.v1.LogRequest.Movement
+	60, // 34: parking.v1.LogRequest.claims:type_name -> parking.v1.LogRequest.GateClaim
+	61, // 35: parking.v1.LogRequest.settings:type_name -> parking.v1.LogRequest.NamedSetting
 	3,  // 36: parking.v1.LogState.chunks:type_name -> parking.v1.StateChunk
 	1,  // 37: parking.v1.Version.Row.replica:type_name -> parking.v1.Replica
 	0,  // 38: parking.v1.KnownFaults.End.life:type_name -> parking.v1.KnownFaults.End.Life
-	28, // 39: parking.v1.KnownFaults.Record.fault:type_name -> parking.v1.Fault
-	53, // 40: parking.v1.KnownFaults.Record.ends:type_name -> parking.v1.KnownFaults.End
+	30, // 39: parking.v1.KnownFaults.Record.fault:type_name -> parking.v1.Fault
+	55, // 40: parking.v1.KnownFaults.Record.ends:type_name -> parking.v1.KnownFaults.End
 	2,  // 41: parking.v1.Testimony.State.version:type_name -> parking.v1.Version
 	1,  // 42: parking.v1.Testimony.State.alive:type_name -> parking.v1.Replica
 	5,  // 43: parking.v1.LogRequest.GateClaim.claim:type_name -> parking.v1.Claim
-	8,  // 44: parking.v1.Peer.Hello:input_type -> parking.v1.HelloRequest
-	10, // 45: parking.v1.Peer.Hold:input_type -> parking.v1.HoldRequest
-	12, // 46: parking.v1.Peer.Digest:input_type -> parking.v1.DigestRequest
-	14, // 47: parking.v1.Peer.Pull:input_type -> parking.v1.PullRequest
-	16, // 48: parking.v1.Peer.Route:input_type -> parking.v1.RouteRequest
-	20, // 49: parking.v1.Peer.Pass:input_type -> parking.v1.PassRequest
-	22, // 50: parking.v1.Peer.Take:input_type -> parking.v1.TakeRequest
-	24, // 51: parking.v1.Peer.Order:input_type -> parking.v1.OrderRequest
-	26, // 52: parking.v1.Peer.Kill:input_type -> parking.v1.KillRequest
-	30, // 53: parking.v1.Peer.Inject:input_type -> parking.v1.InjectRequest
-	32, // 54: parking.v1.Peer.Heal:input_type -> parking.v1.HealRequest
-	34, // 55: parking.v1.Peer.Faults:input_type -> parking.v1.FaultsRequest
-	38, // 56: parking.v1.Peer.Pause:input_type -> parking.v1.PauseRequest
-	40, // 57: parking.v1.Peer.Resume:input_type -> parking.v1.ResumeRequest
-	43, // 58: parking.v1.Peer.Testify:input_type -> parking.v1.TestifyRequest
-	44, // 59: parking.v1.Peer.Cookie:input_type -> parking.v1.CookieRequest
-	36, // 60: parking.v1.Peer.Clock:input_type -> parking.v1.ClockRequest
-	9,  // 61: parking.v1.Peer.Hello:output_type -> parking.v1.HelloReply
-	11, // 62: parking.v1.Peer.Hold:output_type -> parking.v1.HoldReply
-	13, // 63: parking.v1.Peer.Digest:output_type -> parking.v1.DigestReply
-	15, // 64: parking.v1.Peer.Pull:output_type -> parking.v1.PullChunk
-	17, // 65: parking.v1.Peer.Route:output_type -> parking.v1.RouteReply
-	21, // 66: parking.v1.Peer.Pass:output_type -> parking.v1.PassReply
-	23, // 67: parking.v1.Peer.Take:output_type -> parking.v1.TakeReply
-	25, // 68: parking.v1.Peer.Order:output_type -> parking.v1.OrderReply
-	27, // 69: parking.v1.Peer.Kill:output_type -> parking.v1.KillReply
-	31, // 70: parking.v1.Peer.Inject:output_type -> parking.v1.InjectReply
-	33, // 71: parking.v1.Peer.Heal:output_type -> parking.v1.HealReply
-	35, // 72: parking.v1.Peer.Faults:output_type -> parking.v1.FaultsReply
-	39, // 73: parking.v1.Peer.Pause:output_type -> parking.v1.PauseReply
-	41, // 74: parking.v1.Peer.Resume:output_type -> parking.v1.ResumeReply
-	42, // 75: parking.v1.Peer.Testify:output_type -> parking.v1.Testimony
-	45, // 76: parking.v1.Peer.Cookie:output_type -> parking.v1.CookieReply
-	37, // 77: parking.v1.Peer.Clock:output_type -> parking.v1.ClockReply
-	61, // [61:78] is the sub-list for method output_type
-	44, // [44:61] is the sub-list for method input_type
+	10, // 44: parking.v1.Census.Count:input_type -> parking.v1.CountRequest
+	8,  // 45: parking.v1.Peer.Hello:input_type -> parking.v1.HelloRequest
+	12, // 46: parking.v1.Peer.Hold:input_type -> parking.v1.HoldRequest
+	14, // 47: parking.v1.Peer.Digest:input_type -> parking.v1.DigestRequest
+	16, // 48: parking.v1.Peer.Pull:input_type -> parking.v1.PullRequest
+	18, // 49: parking.v1.Peer.Route:input_type -> parking.v1.RouteRequest
+	22, // 50: parking.v1.Peer.Pass:input_type -> parking.v1.PassRequest
+	24, // 51: parking.v1.Peer.Take:input_type -> parking.v1.TakeRequest
+	26, // 52: parking.v1.Peer.Order:input_type -> parking.v1.OrderRequest
+	28, // 53: parking.v1.Peer.Kill:input_type -> parking.v1.KillRequest
+	32, // 54: parking.v1.Peer.Inject:input_type -> parking.v1.InjectRequest
+	34, // 55: parking.v1.Peer.Heal:input_type -> parking.v1.HealRequest
+	36, // 56: parking.v1.Peer.Faults:input_type -> parking.v1.FaultsRequest
+	40, // 57: parking.v1.Peer.Pause:input_type -> parking.v1.PauseRequest
+	42, // 58: parking.v1.Peer.Resume:input_type -> parking.v1.ResumeRequest
+	45, // 59: parking.v1.Peer.Testify:input_type -> parking.v1.TestifyRequest
+	46, // 60: parking.v1.Peer.Cookie:input_type -> parking.v1.CookieRequest
+	38, // 61: parking.v1.Peer.Clock:input_type -> parking.v1.ClockRequest
+	11, // 62: parking.v1.Census.Count:output_type -> parking.v1.CountReply
+	9,  // 63: parking.v1.Peer.Hello:output_type -> parking.v1.HelloReply
+	13, // 64: parking.v1.Peer.Hold:output_type -> parking.v1.HoldReply
+	15, // 65: parking.v1.Peer.Digest:output_type -> parking.v1.DigestReply
+	17, // 66: parking.v1.Peer.Pull:output_type -> parking.v1.PullChunk
+	19, // 67: parking.v1.Peer.Route:output_type -> parking.v1.RouteReply
+	23, // 68: parking.v1.Peer.Pass:output_type -> parking.v1.PassReply
+	25, // 69: parking.v1.Peer.Take:output_type -> parking.v1.TakeReply
+	27, // 70: parking.v1.Peer.Order:output_type -> parking.v1.OrderReply
+	29, // 71: parking.v1.Peer.Kill:output_type -> parking.v1.KillReply
+	33, // 72: parking.v1.Peer.Inject:output_type -> parking.v1.InjectReply
+	35, // 73: parking.v1.Peer.Heal:output_type -> parking.v1.HealReply
+	37, // 74: parking.v1.Peer.Faults:output_type -> parking.v1.FaultsReply
+	41, // 75: parking.v1.Peer.Pause:output_type -> parking.v1.PauseReply
+	43, // 76: parking.v1.Peer.Resume:output_type -> parking.v1.ResumeReply
+	44, // 77: parking.v1.Peer.Testify:output_type -> parking.v1.Testimony
+	47, // 78: parking.v1.Peer.Cookie:output_type -> parking.v1.CookieReply
+	39, // 79: parking.v1.Peer.Clock:output_type -> parking.v1.ClockReply
+	62, // [62:80] is the sub-list for method output_type
+	44, // [44:62] is the sub-list for method input_type
 	44, // [44:44] is the sub-list for extension type_name
 	44, // [44:44] is the sub-list for extension extendee
 	0,  // [0:44] is the sub-list for field type_name
@@ -4416,11 +4524,11 @@ func file_lot_wire_parking_proto_init() {
 	if File_lot_wire_parking_proto != nil {
 		return
 	}
-	file_lot_wire_parking_proto_msgTypes[23].OneofWrappers = []any{
+	file_lot_wire_parking_proto_msgTypes[25].OneofWrappers = []any{
 		(*OrderRequest_Crash)(nil),
 		(*OrderRequest_MoveTo)(nil),
 	}
-	file_lot_wire_parking_proto_msgTypes[43].OneofWrappers = []any{
+	file_lot_wire_parking_proto_msgTypes[45].OneofWrappers = []any{
 		(*CookieRequest_Stage)(nil),
 		(*CookieRequest_Use)(nil),
 		(*CookieRequest_Drop)(nil),
@@ -4432,9 +4540,9 @@ func file_lot_wire_parking_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lot_wire_parking_proto_rawDesc), len(file_lot_wire_parking_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   59,
+			NumMessages:   61,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_lot_wire_parking_proto_goTypes,
 		DependencyIndexes: file_lot_wire_parking_proto_depIdxs,

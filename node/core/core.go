@@ -9,10 +9,13 @@ import (
 	"net/http"
 	"net/netip"
 
+	"connectrpc.com/connect"
+
 	"parking/gates"
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
 	"parking/node/core/credential"
 	"parking/node/core/join"
@@ -152,6 +155,7 @@ func (n *Node) initHandlers() {
 		Services:  make(map[string]http.Handler),
 		Protocols: make(map[string]func(*tls.Conn)),
 	}
+	n.Handle(wireconnect.NewCensusHandler(joinServer{Joiner: n.Joiner}, connect.WithReadMaxBytes(1<<10)))
 	if n.cfg.AdmitPush != nil {
 		n.handlers.Pushes = admittingReceiver{n.Ledger, n.cfg.AdmitPush}
 	}

@@ -25,6 +25,8 @@ import (
 const _ = connect.IsAtLeastVersion1_13_0
 
 const (
+	// CensusName is the fully-qualified name of the Census service.
+	CensusName = "parking.v1.Census"
 	// PeerName is the fully-qualified name of the Peer service.
 	PeerName = "parking.v1.Peer"
 )
@@ -37,6 +39,8 @@ const (
 // reflection-formatted method names, remove the leading slash and convert the remaining slash to a
 // period.
 const (
+	// CensusCountProcedure is the fully-qualified name of the Census's Count RPC.
+	CensusCountProcedure = "/parking.v1.Census/Count"
 	// PeerHelloProcedure is the fully-qualified name of the Peer's Hello RPC.
 	PeerHelloProcedure = "/parking.v1.Peer/Hello"
 	// PeerHoldProcedure is the fully-qualified name of the Peer's Hold RPC.
@@ -72,6 +76,76 @@ const (
 	// PeerClockProcedure is the fully-qualified name of the Peer's Clock RPC.
 	PeerClockProcedure = "/parking.v1.Peer/Clock"
 )
+
+// CensusClient is a client for the parking.v1.Census service.
+type CensusClient interface {
+	Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error)
+}
+
+// NewCensusClient constructs a client for the parking.v1.Census service. By default, it uses the
+// Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and sends
+// uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC() or
+// connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewCensusClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) CensusClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	censusMethods := wire.File_lot_wire_parking_proto.Services().ByName("Census").Methods()
+	return &censusClient{
+		count: connect.NewClient[wire.CountRequest, wire.CountReply](
+			httpClient,
+			baseURL+CensusCountProcedure,
+			connect.WithSchema(censusMethods.ByName("Count")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// censusClient implements CensusClient.
+type censusClient struct {
+	count *connect.Client[wire.CountRequest, wire.CountReply]
+}
+
+// Count calls parking.v1.Census.Count.
+func (c *censusClient) Count(ctx context.Context, req *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error) {
+	return c.count.CallUnary(ctx, req)
+}
+
+// CensusHandler is an implementation of the parking.v1.Census service.
+type CensusHandler interface {
+	Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error)
+}
+
+// NewCensusHandler builds an HTTP handler from the service implementation. It returns the path on
+// which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewCensusHandler(svc CensusHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	censusMethods := wire.File_lot_wire_parking_proto.Services().ByName("Census").Methods()
+	censusCountHandler := connect.NewUnaryHandler(
+		CensusCountProcedure,
+		svc.Count,
+		connect.WithSchema(censusMethods.ByName("Count")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/parking.v1.Census/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case CensusCountProcedure:
+			censusCountHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedCensusHandler returns CodeUnimplemented from all methods.
+type UnimplementedCensusHandler struct{}
+
+func (UnimplementedCensusHandler) Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Census.Count is not implemented"))
+}
 
 // PeerClient is a client for the parking.v1.Peer service.
 type PeerClient interface {

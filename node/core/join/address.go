@@ -3,6 +3,7 @@ package join
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
 	"strings"
 	"time"
@@ -139,11 +140,18 @@ func (j *Joiner) dialBack(ctx context.Context, name, announced string) error {
 // injected, because the user knows about them, and because such a fault may have been meant for a former process of
 // that node.
 func (j *Joiner) dial(name, addr string, timeout time.Duration) error {
-	c, err := j.Network.DialAddressTimeout(member.Address{Addr: addr, Name: name}, timeout)
+	c, err := directDialer{j.Network}.Dial(addr, name, timeout)
 	if err == nil {
 		_ = c.Close()
 	}
 	return err
+}
+
+// A directDialer makes Config.Network a peer.Dialer.
+type directDialer struct{ member.Transport }
+
+func (d directDialer) Dial(addr, name string, timeout time.Duration) (net.Conn, error) {
+	return d.DialAddressTimeout(member.Address{Addr: addr, Name: name}, timeout)
 }
 
 // Until ctx ends, checkConnections warns the user of each new member to which this node cannot connect. The handshake

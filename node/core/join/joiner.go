@@ -122,7 +122,10 @@ type Joiner struct {
 	search    *search
 	reconnect chan struct{} // Reconnect sends a value here, to check the failed members at once
 	hasJoined atomic.Bool   // this node has joined another node that was ready
-	strangers strangers
+	hasLot    atomic.Bool   // from the disk, or from a node that offers it
+	awaitsLot atomic.Bool   // this node has once known of a member that might have the lot
+	isLotGone atomic.Bool   // a census has found no such member any more
+	strangers peer.Strangers
 
 	welcomed     time.Time  // when another node first accepted this one; it does not change after the start
 	hasFullState bool       // Start has pulled the complete state of the cluster from one node
@@ -155,6 +158,7 @@ const (
 // Start joins the nodes that it finds and pulls their state. If this node cannot start, or must not, Start
 // returns an error of one line that tells the user what to do.
 func (j *Joiner) Start(ctx context.Context) error {
+	j.hasLot.Store(j.Replica.Gates() != 0)
 	var neighbours []cluster.Neighbour
 	if j.Directory != nil {
 		err := j.Directory.Publish(j.Addr.String(), j.Self.Incarnation)
@@ -178,10 +182,12 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if err := j.joinOwnSide(ctx); err != nil {
 		return err
 	}
+	j.reportLot(j.View.Silent()) // pullAll asks only the members that are alive now
 	if err := cmp.Or(j.pullAll(ctx), ctx.Err()); err != nil {
 		return err
 	}
 	j.Ledger.Open()
+	j.reportLot(j.View.Silent())
 	if len(j.unsynced) > 0 {
 		j.Gates.Hold()
 		j.reportSyncing()
@@ -278,6 +284,7 @@ func (j *Joiner) joinOwnSide(ctx context.Context) error {
 // Run joins nodes that are not members yet, and looks for members that have failed or left. It returns when ctx ends.
 func (j *Joiner) Run(ctx context.Context) {
 	var loops sync.WaitGroup
+	loops.Go(func() { j.findLot(ctx) })
 	loops.Go(func() { j.search.run(ctx) })
 	loops.Go(func() { j.reconnectFailed(ctx) })
 	loops.Go(func() { j.recallDeparted(ctx) })

@@ -42,6 +42,7 @@ func (j *Joiner) joinNode(ctx context.Context, g *greeting) error {
 			return fmt.Errorf("no state from the node at %s: %w", g.Addr(), peer.Cause(err))
 		}
 		j.hasFullState = true
+		j.notePull(g.reply)
 		j.Ledger.Open()
 		j.Ledger.AdoptCluster()
 	}

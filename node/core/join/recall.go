@@ -34,7 +34,7 @@ type departure struct {
 
 // isDue reports whether it is time to call a departed member. While the view lists a failed one, reconnectFailed calls it.
 func (j *Joiner) isDue(d *departure) bool {
-	if j.isInUse(d.Addr) || j.strangers.isPaused(d.Addr) {
+	if j.isInUse(d.Addr) || j.strangers.IsPaused(d.Addr) {
 		return false
 	}
 	_, isListed := j.View.Find(d.Name)
@@ -56,7 +56,7 @@ func (j *Joiner) recallDeparted(ctx context.Context) {
 		for _, d := range due[:min(len(due), maxRecalls)] {
 			calls.Go(func() {
 				d.calledAt = time.Now()
-				if _, err := j.recall(ctx, d.Member, recallInterval); errors.Is(err, syscall.ECONNREFUSED) {
+				if _, err := j.recall(ctx, d.Member, helloTimeout); errors.Is(err, syscall.ECONNREFUSED) {
 					d.Status = member.Left // its process has ended
 				}
 			})
@@ -117,7 +117,7 @@ func (j *Joiner) recall(ctx context.Context, m cluster.Member, timeout time.Dura
 	link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
 	defer link.Close()
 	reply, err := j.hello(ctx, link, timeout)
-	j.strangers.record(m.Addr, err)
+	j.strangers.Record(m.Addr, err)
 	if errors.Is(err, errRefused) && !errors.Is(err, errRotating) {
 		j.Bus.NoticeOnce(m.Addr, "%s runs again at %s, but refuses to join: %q", m.Name, m.Addr, reply.GetRefusal())
 	}

@@ -28,7 +28,7 @@ const (
 // Reconnect makes this node check the failed members at once. Call it after a partition has healed or the cookie has
 // changed.
 func (j *Joiner) Reconnect() {
-	j.strangers.forget()
+	j.strangers.Forget()
 	wait.TrySend(j.reconnect, struct{}{})
 }
 
@@ -37,6 +37,17 @@ func (j *Joiner) Reconnect() {
 // without a handshake.
 func (j *Joiner) reconnectFailed(ctx context.Context) {
 	leaving := make(map[lot.Host]time.Time) // when each member began to leave
+	var checks sync.WaitGroup
+	defer checks.Wait()
+	var pending sync.Map // the processes whose check is under way; on a slow link it outlasts several intervals
+	check := func(h lot.Host, f func()) {
+		if _, isPending := pending.LoadOrStore(h, true); !isPending {
+			checks.Go(func() {
+				defer pending.Delete(h)
+				f()
+			})
+		}
+	}
 	for {
 		interval := reconnectInterval
 		if j.Life.State().Phase() == lifecycle.Outdated {
@@ -59,16 +70,14 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 				failed = append(failed, m)
 			}
 		}
-		failed = slices.DeleteFunc(failed, func(m cluster.Member) bool { return j.strangers.isPaused(m.Addr) })
+		failed = slices.DeleteFunc(failed, func(m cluster.Member) bool { return j.strangers.IsPaused(m.Addr) })
 		rand.Shuffle(len(failed), func(a, b int) { failed[a], failed[b] = failed[b], failed[a] })
-		var checks sync.WaitGroup
 		for _, m := range failed[:min(len(failed), maxReconnects)] {
-			checks.Go(func() { j.tryReconnect(ctx, m) })
+			check(m.Host(), func() { j.tryReconnect(ctx, m) })
 		}
 		for _, r := range j.View.Replacements() {
-			checks.Go(func() { j.checkReplacement(ctx, r) })
+			check(r.Host(), func() { j.checkReplacement(ctx, r) })
 		}
-		checks.Wait()
 	}
 }
 
@@ -78,8 +87,8 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
 	defer link.Close()
-	reply, err := j.hello(ctx, link, answerTimeout)
-	j.strangers.record(m.Addr, err)
+	reply, err := j.hello(ctx, link, helloTimeout)
+	j.strangers.Record(m.Addr, err)
 	same := link.Peer().Incarnation == m.Incarnation
 	if owner, bad := netip.ParseAddrPort(reply.GetTaken()); bad == nil && same {
 		j.Life.Enter(lifecycle.Conflicted, "its name is another's, at "+owner.String())

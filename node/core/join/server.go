@@ -35,6 +35,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		Profile:     string(j.Profile),
 		Listed:      slices.Contains(j.View.Live(), caller),
 		Digest:      digest[:],
+		LacksLot:    !j.offersLot(),
 	}
 	answer := func(refusal string) (*connect.Response[wire.HelloReply], error) {
 		reply.Refusal = refusal

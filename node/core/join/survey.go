@@ -67,6 +67,9 @@ func (j *Joiner) hasSharedLog() bool { return j.Kind != replica.DefaultLedger }
 // ask calls Hello on the named members at the same time, pulls from them, and adds their answers to s.
 func (j *Joiner) ask(ctx context.Context, s *survey, names []string) {
 	timeout := max(answerTimeout, time.Duration(len(j.View.Others()))*timePerMember)
+	if j.Life.IsReady() { // no prompt waits, so even the slowest link gets its round trip
+		timeout = max(timeout, peer.MaxRoundTrip)
+	}
 	var calls sync.WaitGroup
 	for i, name := range names {
 		calls.Go(func() {
@@ -78,6 +81,11 @@ func (j *Joiner) ask(ctx context.Context, s *survey, names []string) {
 			behind := false
 			if err == nil {
 				behind, err = j.catchUp(ctx, link, reply, i < directJoins)
+			}
+			if err != nil {
+				j.awaitsLot.Store(true)
+			} else if !behind {
+				j.notePull(reply)
 			}
 			s.mu.Lock()
 			defer s.mu.Unlock()

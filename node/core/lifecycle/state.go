@@ -16,6 +16,7 @@ const (
 	Outdated   // the cluster has replaced its cookie (shared secret) without this node
 	Conflicted // the other nodes list another process under this node's name
 	Isolated   // the node started alone because no other node answered
+	Empty      // the node started without the lot, which a member out of its reach may have
 	Displaced  // the host has lost the address by which the other nodes know this one
 	Ready
 	Leaving

@@ -1,0 +1,127 @@
+package join
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node/core/cluster"
+	"parking/node/core/lifecycle"
+	"parking/node/core/peer"
+	"parking/node/member"
+)
+
+// A node that finds nobody takes its empty replica for the lot. It must not do so while it knows of a silent member,
+// as after a restart behind a cut: a rolling restart would go on, and end the last node that has the lot. Such a node
+// takes a census, until it has the lot or no member can have it. These calls carry no changes, and ignore injected faults.
+
+// The interval between two censuses doubles up to maxCensusInterval, because each call costs a TLS handshake.
+const maxCensusInterval = 5 * time.Second
+
+// lacksLot reports whether another member may have the lot, and this node has not got it.
+func (j *Joiner) lacksLot() bool {
+	if j.hasSharedLog() {
+		return j.Replica.Gates() == 0 && len(j.View.Silent()) > 0
+	}
+	return !j.hasLot.Load() && !j.isLotGone.Load() && (j.awaitsLot.Load() || len(j.View.Silent()) > 0)
+}
+
+// offersLot reports whether a node that has pulled this one's state has the lot.
+func (j *Joiner) offersLot() bool { return j.hasLot.Load() || j.Life.IsReady() && !j.lacksLot() }
+
+// notePull records that this node has pulled the state of the node that has sent the reply.
+func (j *Joiner) notePull(reply *wire.HelloReply) {
+	if !reply.GetLacksLot() {
+		j.hasLot.Store(true)
+	} else if reply.GetReadyMs() > 0 {
+		j.awaitsLot.Store(true)
+	}
+}
+
+// reportLot makes the node unready while it lacks the lot, which the named members may have. A ledger with a shared log
+// reports that itself.
+func (j *Joiner) reportLot(holders []string) {
+	if j.hasSharedLog() || !j.lacksLot() {
+		j.Life.Solve(lifecycle.Empty)
+		return
+	}
+	j.awaitsLot.Store(true)
+	who := cmp.Or(strings.Join(holders, " or "), "another node")
+	j.Life.Enter(lifecycle.Empty, "cut off from the lot, which "+who+" may have; type heal, or check the network")
+}
+
+// findLot takes a census whenever this node lacks the lot, until ctx ends.
+func (j *Joiner) findLot(ctx context.Context) {
+	for interval := minPull; ctx.Err() == nil; {
+		changed := j.View.Changed()
+		var again <-chan time.Time
+		if j.reportLot(j.View.Silent()); j.lacksLot() {
+			holders := j.takeCensus(ctx)
+			j.isLotGone.Store(len(holders) == 0)
+			j.reportLot(holders)
+			again = time.After(interval)
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+			interval = minPull
+		case <-again:
+			interval = min(2*interval, maxCensusInterval)
+		}
+	}
+}
+
+// takeCensus asks all members at once, and returns those that may have the lot.
+func (j *Joiner) takeCensus(ctx context.Context) (holders []string) {
+	members := j.View.All()
+	holders = make([]string, len(members))
+	var calls sync.WaitGroup
+	for i, m := range members {
+		calls.Go(func() {
+			if !m.Self && m.Status != member.Left && j.askForLot(ctx, m) {
+				holders[i] = m.Name
+			}
+		})
+	}
+	calls.Wait()
+	return slices.DeleteFunc(holders, func(name string) bool { return name == "" })
+}
+
+// askForLot reports whether a member may have the lot, and pulls it if the link allows that.
+func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool) {
+	if j.strangers.IsPaused(m.Addr) {
+		return true
+	}
+	link := peer.NewLink(directDialer{j.Network}, j.Credentials, m.Name, m.Addr)
+	defer link.Close()
+	asking, cancel := context.WithTimeout(ctx, helloTimeout)
+	defer cancel()
+	reply, err := wireconnect.NewCensusClient(link.HTTP, link.URL).Count(asking, connect.NewRequest(&wire.CountRequest{}))
+	j.strangers.Record(m.Addr, err)
+	switch {
+	case peer.IsGone(err):
+		j.View.MarkFailed(m.Host(), "connection refused")
+		return false
+	case err == nil && reply.Msg.GetLacksLot():
+		return false
+	case err == nil || connect.CodeOf(err) == connect.CodeUnimplemented: // a node of an old version cannot tell
+		if !j.hasSharedLog() && j.Ledger.PullFrom(ctx, m.Name) == nil {
+			j.hasLot.Store(true)
+		}
+	}
+	return true
+}
+
+// Count answers a census. If the lot is gone, the first node to notice that must not make the others wait for its empty one.
+func (s Server) Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error) {
+	j := s.Joiner
+	isEmpty := j.isLotGone.Load() && j.Replica.Spaces().Taken == 0
+	return connect.NewResponse(&wire.CountReply{LacksLot: isEmpty || !j.offersLot()}), nil
+}
