@@ -245,6 +245,7 @@ func (n *Node) newFaults(links *fault.Table, clock *fault.Clock, guard *fault.Gu
 		Ready:      n.Life.Await,
 		Members:    n.View.All,
 		Remember:   n.View.Remember,
+		MarkLeft:   n.View.MarkLeft,
 		KeepAlive:  n.View.KeepAlive,
 		Direct:     n.direct(),
 		Reconnect:  n.Joiner.Reconnect,

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"connectrpc.com/connect"
@@ -15,7 +14,6 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
-	"parking/node/core/credential"
 	"parking/node/core/peer"
 )
 
@@ -131,14 +129,6 @@ func (r remoteCall[Request, Reply]) sendTo(
 	return replies, failed
 }
 
-// isGone reports whether the error of a call proves that the called process has ended: its address refuses
-// connections, or belongs to another node.
-func isGone(err error) bool {
-	return slices.ContainsFunc([]error{syscall.ECONNREFUSED, credential.ErrName, credential.ErrCluster}, func(proof error) bool {
-		return errors.Is(err, proof)
-	})
-}
-
 // isRefusal reports whether the called node has answered, and has refused the request.
 func isRefusal(err error) bool {
 	_, ok := errors.AsType[*lot.Refusal](err)
@@ -150,7 +140,7 @@ func explain(m cluster.Member, err error) error {
 	switch {
 	case err == nil || isRefusal(err):
 		return err
-	case isGone(err):
+	case peer.IsGone(err):
 		return lot.Refuse(lot.Unreachable, "%s is failed; members lists the nodes", m.Name)
 	}
 	return lot.Refuse(lot.Unreachable, "%s does not answer; if it is paused, resume %[1]s lets it go on", m.Name)

@@ -20,9 +20,11 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"parking/lot"
 	"parking/node/core/cluster"
+	"parking/node/core/peer"
 	"parking/node/core/wait"
 	"parking/node/event"
 	"parking/node/event/news"
@@ -38,6 +40,7 @@ type Config struct {
 
 	Members   func() []cluster.Member
 	Remember  func(h lot.Host, addr string) // cluster.View.Remember; may be nil
+	MarkLeft  func(lot.Host)                // cluster.View.MarkLeft; may be nil
 	KeepAlive func(lot.Host)                // cluster.View.KeepAlive; may be nil
 	Direct    Direct                        // makes calls that ignore injected faults
 	Ready     func(context.Context) error   // blocks until this node has joined
@@ -56,9 +59,11 @@ type Config struct {
 // A Controller injects faults into the cluster and removes them. It is safe for concurrent use. Methods that
 // affect other nodes block until this node has joined.
 type Controller struct {
-	cfg      Config
-	hasEnded atomic.Bool // set at the end of Run, when this node begins to leave
-	changed  wait.Signal // sent after each change of the records
+	cfg       Config
+	hasEnded  atomic.Bool // set at the end of Run, when this node begins to leave
+	hasLeft   atomic.Bool // set for the last exchange, after the leave
+	changed   wait.Signal // sent after each change of the records
+	strangers peer.Strangers
 
 	mu sync.Mutex
 	state
@@ -73,6 +78,9 @@ func New(cfg Config) *Controller {
 	if cfg.Remember == nil {
 		cfg.Remember = func(lot.Host, string) {}
 	}
+	if cfg.MarkLeft == nil {
+		cfg.MarkLeft = func(lot.Host) {}
+	}
 	if cfg.KeepAlive == nil {
 		cfg.KeepAlive = func(lot.Host) {}
 	}
@@ -84,6 +92,7 @@ func New(cfg Config) *Controller {
 	}
 	c := &Controller{cfg: cfg}
 	c.state = state{records: make(map[uint64]record), learned: make(map[uint64]uint64), confirmed: make(map[uint64]uint64)}
+	c.released = make(map[cluster.Member]time.Time)
 	c.pauses.reported = make(map[uint64]pause)
 	if cfg.Guard != nil {
 		cfg.Guard.c = c
@@ -146,6 +155,13 @@ func (c *Controller) hasFaults() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.active()) > 0
+}
+
+// hasNewsFor reports whether a process may lack a record of this node, even if it is only a tombstone.
+func (c *Controller) hasNewsFor(incarnation uint64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.confirmed[incarnation] < c.version
 }
 
 // An ActiveFault is a fault, with the names of the nodes on which it is in force.

@@ -29,7 +29,7 @@ type answer struct {
 	refusal        error // the process has answered, but accepts no fault, or not the one that it has missed
 }
 
-func (a answer) isSilent() bool { return a.err != nil && !isGone(a.err) }
+func (a answer) isSilent() bool { return a.err != nil && !peer.IsGone(a.err) }
 
 // isOld reports whether the process runs a version that knows only the faults that it applies.
 func (a answer) isOld() bool { return a.reply != nil && a.reply.GetKnown() == nil }
@@ -96,7 +96,7 @@ func (c *Controller) exchangeWith(ctx context.Context, to []cluster.Member) (ans
 	c.update(func(r record) record { return c.checkEnds(r, before[r.ID], all) })
 	answers = make(round)
 	for _, a := range all {
-		if best, ok := answers[a.Name]; !ok || isGone(best.err) || best.err != nil && a.err == nil {
+		if best, ok := answers[a.Name]; !ok || peer.IsGone(best.err) || best.err != nil && a.err == nil {
 			answers[a.Name] = a
 		}
 	}
@@ -112,7 +112,8 @@ func (c *Controller) exchange(ctx context.Context, m cluster.Member, known *wire
 	if m.Self {
 		return answer{Member: m, reply: c.report(new(wire.KnownFaults)), refusal: c.CheckFaults()}
 	}
-	a.reply, a.Member, a.err = faultsCall.send(ctx, c, m, &wire.FaultsRequest{Known: known})
+	a.reply, a.Member, a.err = faultsCall.send(ctx, c, m, &wire.FaultsRequest{Known: known, HasLeft: c.hasLeft.Load()})
+	c.strangers.Record(m.Addr, a.err)
 	switch {
 	case a.isOld():
 		a = c.updateOld(ctx, a)
@@ -131,6 +132,9 @@ func (c *Controller) exchange(ctx context.Context, m cluster.Member, known *wire
 // answerFaults merges the state of the caller, and then reports this node's.
 func (c *Controller) answerFaults(by lot.Host, req *wire.FaultsRequest) *wire.FaultsReply {
 	c.merge(by.Incarnation, req.GetKnown())
+	if req.GetHasLeft() {
+		c.cfg.MarkLeft(by)
+	}
 	known, _ := c.known()
 	return c.report(known)
 }
@@ -195,7 +199,7 @@ func (c *Controller) checkEnds(r, sent record, answers []answer) record {
 		other := slices.IndexFunc(answers, func(a answer) bool { return a.Name == name && a.err == nil && a.Incarnation != e.incarnation })
 		switch {
 		case atAddr < 0 && e.addr != "": // the process has not been called, so it may still have the name
-		case same >= 0 && answers[same].lists(r.ID) && (e.isMissed || e.life == dead):
+		case same >= 0 && answers[same].lists(r.ID) && e.isMissed:
 			r = r.with(name, endAt(answers[same].Member))
 		case same >= 0 && e.isMissed && answers[same].refusal != nil:
 			r = r.over(healing{at: now, reason: answers[same].refusal.Error()})
@@ -204,7 +208,7 @@ func (c *Controller) checkEnds(r, sent record, answers []answer) record {
 			r = r.with(name, endAt(answers[other].Member))
 		case other >= 0:
 			r = r.without(name, healing{at: now, reason: name + restarted})
-		case atAddr >= 0 && isGone(answers[atAddr].err):
+		case atAddr >= 0 && peer.IsGone(answers[atAddr].err):
 			r = r.ended(name, dead, now)
 		}
 	}

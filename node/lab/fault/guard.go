@@ -122,9 +122,9 @@ func admit[Request, Reply any](
 	return call(ctx, req)
 }
 
-// Hello first sends a node that wants to join to the faults, if there are any.
+// Hello first sends a node that wants to join to the faults and tombstones, if there are any.
 func (s guardedCalls) Hello(ctx context.Context, r *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
-	if r.Msg.GetWantsFaults() && s.c.hasFaults() {
+	if r.Msg.GetWantsFaults() && (s.c.hasFaults() || s.c.hasNewsFor(peer.Caller(ctx).Incarnation)) {
 		return connect.NewResponse(&wire.HelloReply{Node: s.c.cfg.Self, HasFaults: true}), nil
 	}
 	return admit(ctx, s.Guard, s.PeerHandler.Hello, r)

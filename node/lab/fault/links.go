@@ -40,13 +40,15 @@ func (c *Controller) Sides(ctx context.Context, groups [][]string) ([][]string, 
 	rest := slices.DeleteFunc(slices.Clone(c.cfg.Members()), func(m cluster.Member) bool {
 		return m.Status == member.Left || slices.Contains(named, m.Name)
 	})
-	// A failed member may be dead, or alive behind a broken link. Only the address of a dead node refuses connections.
+	// Behind a cut, a failed member may run, and a live one may have ended. Only the address of a dead node refuses connections.
 	answers := c.sync(ctx, func(name string) bool {
-		return slices.ContainsFunc(rest, func(m cluster.Member) bool { return m.Name == name && m.Status == member.Failed })
+		return slices.ContainsFunc(rest, func(m cluster.Member) bool {
+			return m.Name == name && (m.Status != member.Alive || c.hasFaults())
+		})
 	})
 	var last []string
 	for _, m := range rest {
-		if !isGone(answers[m.Name].err) {
+		if !peer.IsGone(answers[m.Name].err) {
 			last = append(last, m.Name)
 		}
 	}
@@ -128,7 +130,7 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 	r := record{Fault: f, ends: make(map[string]end)}
 	for _, name := range names {
 		e := endAt(before[name].Member)
-		if e.isMissed = before[name].isSilent() || missed[name] != nil; isGone(before[name].err) {
+		if e.isMissed = before[name].isSilent() || missed[name] != nil; peer.IsGone(before[name].err) {
 			e.life = dead
 		}
 		r.ends[name] = e

@@ -179,7 +179,7 @@ func (c *Controller) resumeEverywhere(ctx context.Context, req *wire.ResumeReque
 	failed := call(awake, req)
 	answering := slices.DeleteFunc(awake, func(m cluster.Member) bool { return failed[m.Name] != nil })
 	for _, m := range processes {
-		if err := cmp.Or(stopped[m.Name].err, failed[m.Name]); err == nil || isGone(err) {
+		if err := cmp.Or(stopped[m.Name].err, failed[m.Name]); err == nil || peer.IsGone(err) {
 			continue
 		}
 		silent = append(silent, m.Name)

@@ -19,8 +19,10 @@ const (
 	// intervals before its first call, because the node that has made the change usually tells all others.
 	retryInterval = 250 * time.Millisecond
 	// auditInterval is the time between two calls to a process that does not lag. They reveal what this node has missed
-	// while the others had forgotten it, and a restart that a cut hides.
+	// while the others had forgotten it.
 	auditInterval = 30 * time.Second
+	// recallInterval is the time between two searches for a restart that a cut hides. The new process may know no node.
+	recallInterval = time.Second
 )
 
 // Run keeps this node's faults in step with the cluster's, and with the processes of its computer. When ctx ends, Run
@@ -29,11 +31,12 @@ func (c *Controller) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { c.watchPauses(ctx) })
 	for ctx.Err() == nil {
-		changed := c.changed.Next()
+		changed, membersChanged := c.changed.Next(), c.cfg.Bus.SiteChanged.Next()
 		c.reconcile(ctx)
 		select {
 		case <-ctx.Done():
 		case <-changed:
+		case <-membersChanged: // a new member lacks the tombstones
 		}
 	}
 	loops.Wait()
@@ -44,7 +47,7 @@ func (c *Controller) Run(ctx context.Context) {
 // reconcile compares the records with the members, and calls the processes that may know less or more than this node.
 // It returns when no fault is left, and all processes know that.
 func (c *Controller) reconcile(ctx context.Context) {
-	audited := time.Now()
+	audited, recalled := time.Now(), time.Now()
 	for ctx.Err() == nil {
 		membersChanged := c.cfg.Bus.SiteChanged.Next()
 		c.noticeLeaves()
@@ -64,8 +67,12 @@ func (c *Controller) reconcile(ctx context.Context) {
 			due = append(due, lagging...)
 		}
 		if time.Since(audited) > auditInterval {
-			audited, due = time.Now(), append(due, toAudit(active, processes)...)
+			audited, due = time.Now(), append(due, oneOf(processes)...)
 		}
+		if time.Since(recalled) >= recallInterval {
+			recalled, due = time.Now(), append(due, c.toRecall(active, processes)...)
+		}
+		due = slices.DeleteFunc(due, func(m cluster.Member) bool { return c.strangers.IsPaused(m.Addr) })
 		if len(due) > 0 { // call all processes of a name, to see which of them has it
 			c.exchangeWith(ctx, slices.DeleteFunc(processes, func(m cluster.Member) bool {
 				return !slices.ContainsFunc(due, func(d cluster.Member) bool { return d.Name == m.Name })
@@ -89,26 +96,44 @@ func restartedEnds(active []record, processes []cluster.Member) []cluster.Member
 	})
 }
 
-// toAudit returns the ends that have died or left, because they may run again, and a random one of the other processes.
-func toAudit(active []record, processes []cluster.Member) (ended []cluster.Member) {
-	var others []cluster.Member
+// toRecall returns the ends at whose addresses a new process may run: all that have died or left, and a random one of
+// those that are out of reach on other computers. Each of the latter costs a TLS handshake.
+func (c *Controller) toRecall(active []record, processes []cluster.Member) (due []cluster.Member) {
+	var unseen []cluster.Member
+	neighbours, _ := c.neighbours()
 	for _, m := range processes {
-		if slices.ContainsFunc(active, func(r record) bool { return r.ends[m.Name].life != running }) {
-			ended = append(ended, m)
-		} else if !m.Self {
-			others = append(others, m)
+		switch {
+		case slices.ContainsFunc(active, func(r record) bool { return r.ends[m.Name].life != running }):
+			due = append(due, m)
+		case m.Status == member.Alive, slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Name == m.Name }):
+		case slices.ContainsFunc(active, func(r record) bool { return r.affects(m.Host()) }):
+			unseen = append(unseen, m)
 		}
 	}
-	if len(others) == 0 {
-		return ended
-	}
-	return append(ended, others[rand.N(len(others))])
+	return append(due, oneOf(unseen)...)
 }
 
-// noticeLeaves notes in the records which of their processes have left the cluster.
+// oneOf returns a random one of the processes, but not this one.
+func oneOf(processes []cluster.Member) []cluster.Member {
+	others := slices.DeleteFunc(slices.Clone(processes), func(m cluster.Member) bool { return m.Self })
+	if len(others) == 0 {
+		return nil
+	}
+	return []cluster.Member{others[rand.N(len(others))]}
+}
+
+// noticeLeaves notes in the records which of their processes have left the cluster. Late gossip about the leave of a
+// former process can make Serf list a new one as left for a moment. So a process corrects what the records say of it.
 func (c *Controller) noticeLeaves() {
 	for _, m := range c.cfg.Members() {
-		if m.Status == member.Left && !m.Self {
+		if m.Self {
+			c.update(func(r record) record {
+				if e := r.ends[m.Name]; e.incarnation != m.Incarnation || e.life == running || c.hasLeft.Load() {
+					return r
+				}
+				return r.with(m.Name, endAt(m))
+			})
+		} else if m.Status == member.Left {
 			c.noteEnd(m.Host(), left)
 		}
 	}
@@ -130,6 +155,7 @@ func (c *Controller) announceLeave(e event.End) {
 	if e.Why != "left" {
 		return
 	}
+	c.hasLeft.Store(true)
 	c.noteEnd(c.cfg.Bus.Self, left)
 	processes := c.processes()
 	c.mu.Lock()

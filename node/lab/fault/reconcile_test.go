@@ -2,6 +2,7 @@ package fault_test
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"testing"
@@ -12,6 +13,8 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
+	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/lab/fault"
 	"parking/node/member"
 )
@@ -129,5 +132,70 @@ func TestForgottenNodeLearnsOfHeal(t *testing.T) {
 		l.network.Heal(larry.host, gary.host)
 		l.sleep(time.Minute)
 		l.want("faults", len(larry.InForce())+len(gary.InForce()), 0)
+	})
+}
+
+// A member that appears after a heal gets the tombstone, although it has asked nobody.
+func TestNewMemberGetsTombstones(t *testing.T) {
+	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
+		nodes[0].Partition(t.Context(), [][]string{{"gary"}}, "isolate gary")
+		nodes[0].Heal(t.Context(), fault.Selection{All: true})
+		l.sleep(time.Minute)
+		l.restart(nodes[1])
+		l.want("records", len(l.nodes[1].records()), 1)
+	})
+}
+
+// Serf may list a new process as left for a moment. A kept fault must go on saying that it runs, because a node that
+// starts waits only for running ends.
+func TestProcessRefutesItsLeave(t *testing.T) {
+	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
+		nodes[0].Partition(fault.WithKeep(t.Context()), [][]string{{"gary"}}, "isolate gary --keep")
+		l.change(func() { nodes[1].status = member.Left })
+		l.change(func() { nodes[1].status = member.Alive })
+		l.sleep(3 * time.Second)
+		for _, e := range nodes[0].records()[0].GetEnds() {
+			l.want(e.GetNode(), e.GetLife(), wire.KnownFaults_End_RUNNING)
+		}
+	})
+}
+
+// records asks a node for its records, as a node of 0.2.0 would: without a state of its own.
+func (n *node) records() []*wire.KnownFaults_Record {
+	link := n.direct.Link(cluster.Member{Member: member.Member{Name: n.name, Addr: n.host.Addr()}})
+	defer link.Close()
+	reply, err := link.Faults(n.lab.t.Context(), connect.NewRequest(&wire.FaultsRequest{}))
+	if err != nil {
+		n.lab.t.Fatal(err)
+	}
+	return reply.Msg.GetKnown().GetRecords()
+}
+
+// A heal of one node leaves another one paused, whoever has stopped it. A heal of all resumes it.
+func TestMendResumesOnlySelected(t *testing.T) {
+	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
+		for _, c := range []struct {
+			which   fault.Selection
+			resumed string
+		}{
+			{fault.Selection{Nodes: []string{"gary"}}, "[]"},
+			{fault.Selection{Nodes: []string{"harry"}}, "[harry]"},
+			{fault.Selection{All: true}, "[harry]"},
+		} {
+			nodes[2].host.Freeze(true)
+			resumed, _, err := nodes[0].Mend(t.Context(), c.which)
+			l.wantNoError(err)
+			l.want(fmt.Sprint("resumed by ", c.which), resumed, c.resumed)
+		}
+	})
+}
+
+// The history gets a heal as a user would type it.
+func TestHealIsRecordedAsTyped(t *testing.T) {
+	inLab(t, "a b c", func(t *testing.T, l *lab, nodes []*node) {
+		typed := ""
+		event.On[news.FaultTyped](nodes[0].bus).Attach(func(e news.FaultTyped) { typed = e.Command })
+		nodes[0].Heal(t.Context(), fault.Selection{Links: []fault.Link{{From: "a", To: "b"}, {From: "b", To: "a"}, {From: "a", To: "c"}}})
+		l.want("the command", typed, "heal a<>b a>c")
 	})
 }

@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	maxRecords   = 4 * MaxFaults // limits the faults of a cluster; a node keeps twice as many records, with tombstones
-	maxConfirmed = 1 << 12       // limits the processes of which a node remembers what they know
+	maxRecords     = 4 * MaxFaults // limits the faults of a cluster; a node keeps twice as many records, with tombstones
+	maxConfirmed   = 1 << 12       // limits the processes of which a node remembers what they know
+	releaseTimeout = time.Minute   // how long a node tries to tell a process of a heal, if the view does not list it
 )
 
 // A state is what this node knows about the faults of its cluster, and about who else knows it.
@@ -27,6 +28,9 @@ type state struct {
 	changedAt time.Time         // when version was last raised
 	learned   map[uint64]uint64 // for each ID in records, the version that added it
 	confirmed map[uint64]uint64 // by incarnation, the highest version of which that process is known to have everything
+	// released has the running ends of the faults that users have healed, with the time. A tombstone has no ends, and the
+	// view may still list the former process of a node that has restarted behind a cut.
+	released map[cluster.Member]time.Time
 }
 
 // all returns the records in the order in which this node has learned of them.
@@ -58,6 +62,11 @@ func (s *state) put(r record) (isNews bool) {
 		}
 		delete(s.records, oldest.ID)
 		delete(s.learned, oldest.ID)
+	}
+	for name, e := range old.ends {
+		if _, isEnd := r.ends[name]; !isEnd && e.life == running && e.addr != "" && r.healed.by != "" {
+			s.released[e.member(name)] = time.Now()
+		}
 	}
 	s.version++
 	s.records[r.ID], s.learned[r.ID], s.changedAt = r, cmp.Or(s.learned[r.ID], s.version), time.Now()
@@ -112,7 +121,7 @@ func (c *Controller) merge(from uint64, w *wire.KnownFaults) {
 			shared[theirs.ID] = true
 		}
 	}
-	if w != nil && !slices.ContainsFunc(c.all(), func(r record) bool { return !shared[r.ID] }) {
+	if !slices.ContainsFunc(c.all(), func(r record) bool { return !shared[r.ID] }) {
 		c.confirm(c.version, append([]uint64{from}, w.GetHolders()...)...)
 	}
 }
@@ -216,12 +225,16 @@ func (c *Controller) processes() []cluster.Member {
 	all := slices.DeleteFunc(slices.Clone(c.cfg.Members()), func(m cluster.Member) bool { return m.Status == member.Left })
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	maps.DeleteFunc(c.released, func(m cluster.Member, at time.Time) bool { return !c.lags(m) || time.Since(at) > releaseTimeout })
+	ends := slices.Collect(maps.Keys(c.released))
 	for _, r := range c.active() {
 		for name, e := range r.ends {
-			m := e.member(name)
-			if e.addr != "" && !slices.ContainsFunc(all, func(o cluster.Member) bool { return o.Host() == m.Host() }) {
-				all = append(all, m)
-			}
+			ends = append(ends, e.member(name))
+		}
+	}
+	for _, m := range ends {
+		if m.Addr != "" && !slices.ContainsFunc(all, func(o cluster.Member) bool { return o.Host() == m.Host() }) {
+			all = append(all, m)
 		}
 	}
 	return all
