@@ -85,7 +85,8 @@ type sim struct {
 func newSim(l *lab, w world) *sim {
 	s := &sim{lab: l, world: w, began: time.Now(), lot: newModel()}
 	s.lot.shortLogs, s.faults.nodes, s.probes.arrived = w.shortLogs, make(map[string]*modelNode), make(map[string][]time.Time)
-	s.syncTime = s.upTo(map[string]time.Duration{"fast": 10 * time.Millisecond, "slow": time.Second}[w.disk])
+	limit := map[string]time.Duration{"fast": 10 * time.Millisecond, "slow": time.Second}[w.disk]
+	s.syncTime = limit - s.upTo(limit)*3/4
 	s.replays.digests = make(map[lot.ChangeID][16]byte)
 	s.addSlots()
 	l.beforeRun = s.observe

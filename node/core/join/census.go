@@ -30,7 +30,12 @@ func (j *Joiner) lacksLot() bool {
 	if j.hasSharedLog() {
 		return j.Replica.Gates() == 0 && len(j.View.Silent()) > 0
 	}
-	return !j.hasLot.Load() && !j.isLotGone.Load() && (j.awaitsLot.Load() || len(j.View.Silent()) > 0)
+	if j.hasLot.Load() || j.isLotGone.Load() {
+		return false
+	}
+	// If this node has started alone, and its members have not started through it, its former cluster has found it.
+	isFound := j.IsJoining() && j.welcomed.IsZero() && !j.hasWelcomed.Load()
+	return isFound || j.awaitsLot.Load() || len(j.View.Silent()) > 0
 }
 
 // offersLot reports whether a node that has pulled this one's state has the lot.

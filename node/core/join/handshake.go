@@ -204,7 +204,7 @@ func (j *Joiner) hello(ctx context.Context, to *peer.Link, timeout time.Duration
 func (j *Joiner) callHello(ctx context.Context, to *peer.Link, timeout time.Duration, req *wire.HelloRequest) (*wire.HelloReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	req.Schema, req.Ledger, req.Addr = wire.Schema, j.Kind, j.Addr.String()
+	req.Schema, req.Ledger, req.Addr, req.IsStarting = wire.Schema, j.Kind, j.Addr.String(), !j.Life.IsReady()
 	reply, err := to.Hello(ctx, connect.NewRequest(req))
 	if err != nil {
 		return nil, err

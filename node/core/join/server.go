@@ -67,6 +67,9 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 	if _, err := netip.ParseAddrPort(addr); err == nil {
 		wait.TrySend(j.search.callers, addr) // if this queue is full, the caller will call Hello again
 	}
+	if req.Msg.GetIsStarting() {
+		j.hasWelcomed.Store(true)
+	}
 	return answer("")
 }
 

@@ -82,9 +82,9 @@ func (j *Joiner) ask(ctx context.Context, s *survey, names []string) {
 			if err == nil {
 				behind, err = j.catchUp(ctx, link, reply, i < directJoins)
 			}
-			if err != nil {
+			if err != nil && !j.Life.IsReady() {
 				j.awaitsLot.Store(true)
-			} else if !behind {
+			} else if err == nil && !behind {
 				j.notePull(reply)
 			}
 			s.mu.Lock()

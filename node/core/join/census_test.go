@@ -1,0 +1,53 @@
+package join
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"parking/node/core/lifecycle"
+	"parking/node/member"
+)
+
+// larry runs alone, and then lists gary, whose state it cannot pull. Unless gary has started through larry, gary may have
+// the lot. Like nodes of 0.3.0, those of this lab answer no census.
+func TestLoneNodeAwaitsLot(t *testing.T) {
+	for _, isFounder := range []bool{true, false} {
+		inLab(t, func(l *lab) {
+			larry := l.found("larry", 1)
+			l.set(func() { larry.pullErrs["gary"] = errors.New("too slow") })
+			if !isFounder {
+				_ = l.found("gary", 2).Join(addr(1))
+			} else if err := l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} }).join(); err != nil {
+				t.Fatal(err)
+			}
+			l.sleep(time.Second)
+			if s := larry.Life.State(); (s.Phase() == lifecycle.Ready) != isFounder {
+				t.Errorf("larry is the founder: %t, and awaits %q", isFounder, s.Reason())
+			}
+			l.set(func() { clear(larry.pullErrs) })
+			l.sleep(maxCensusInterval)
+			if why := larry.Life.State().Reason(); why != "" {
+				t.Errorf("after the pull, larry awaits %q", why)
+			}
+		})
+	}
+}
+
+// A node that starts is not ready if its only member does not answer, and becomes ready when that member has left.
+func TestStartBesideSlowMember(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.found("gary", 2).host.Freeze(true)
+		larry, gary := l.start("larry", 1, nil), member.Member{Name: "gary", Addr: addr(2), Incarnation: 2, Status: member.Alive}
+		l.set(func() { larry.list(gary) })
+		if err := larry.join(); err != nil || larry.Life.State().Phase() != lifecycle.Empty {
+			t.Errorf("larry awaits %q: %v", larry.Life.State().Reason(), err)
+		}
+		gary.Status = member.Left
+		l.set(func() { larry.list(gary) })
+		l.sleep(maxCensusInterval)
+		if why := larry.Life.State().Reason(); why != "" {
+			t.Errorf("alone, larry awaits %q", why)
+		}
+	})
+}
