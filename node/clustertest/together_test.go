@@ -63,6 +63,13 @@ func TestEmptyNodesBehindCutAreNotReady(t *testing.T) {
 			if l.get("ben").has("ONE") != (ending == "heal") {
 				t.Errorf("ben is ready with %d vehicles", l.get("ben").Spaces().Taken)
 			}
+			if ending == "kill" { // the side has a lot of its own now, which counts once it has a vehicle
+				mustEnter(t, l.get("ben"), "TWO")
+				ann = l.start("ann")
+				if time.Sleep(3 * time.Second); isReady(ann) {
+					t.Error("ann is ready without the new lot")
+				}
+			}
 		}))
 	}
 }

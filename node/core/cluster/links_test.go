@@ -74,6 +74,13 @@ func TestLinksFollowMembers(t *testing.T) {
 		if k, _ := l.Link("gary"); k.Addr() != "10.0.0.9:7000" {
 			t.Errorf("after gary has moved, its link leads to %s", k.Addr())
 		}
+		l.start("gary", 5, 5)
+		l.sees("gary.5 alive")
+		gary, _ = l.Link("gary")
+		l.agent.set(func() { l.agent.members[0].Incarnation = 6 })
+		if l.view.AwaitRefresh(l.ctx); gary.Context().Err() == nil {
+			t.Error("after a restart at the same address, gary's old link is still open")
+		}
 	})
 }
 

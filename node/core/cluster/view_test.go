@@ -377,3 +377,15 @@ func TestSilentIsNotGone(t *testing.T) {
 		want("without a refutation", "gary.4 failed", "gary")
 	})
 }
+
+// A remembered process replaces one that has failed or left, but does not undo its own leave.
+func TestRememberReplacesEndedProcess(t *testing.T) {
+	for listed, want := range map[string]string{"gary.2 failed": "gary.3 failed", "gary.2 left": "gary.3 failed", "gary.3 left": "gary.3 left"} {
+		inLab(t, func(l *lab) {
+			l.sees(listed)
+			l.view.Remember(lot.Host{Node: "gary", Incarnation: 3}, "10.0.0.3:7000")
+			l.sleep(time.Millisecond)
+			l.wantView("after "+listed, want+", larry.1 alive")
+		})
+	}
+}

@@ -117,7 +117,7 @@ func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool)
 	case err == nil && reply.Msg.GetLacksLot():
 		return false
 	case err == nil || connect.CodeOf(err) == connect.CodeUnimplemented: // a node of an old version cannot tell
-		if !j.hasSharedLog() && j.Ledger.PullFrom(ctx, m.Name) == nil {
+		if j.Ledger.PullFrom(ctx, m.Name) == nil {
 			j.hasLot.Store(true)
 		}
 	}

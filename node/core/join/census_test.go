@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"parking/lot"
 	"parking/node/core/lifecycle"
 	"parking/node/member"
 )
@@ -22,7 +23,7 @@ func TestLoneNodeAwaitsLot(t *testing.T) {
 				t.Fatal(err)
 			}
 			l.sleep(time.Second)
-			if s := larry.Life.State(); (s.Phase() == lifecycle.Ready) != isFounder {
+			if s := larry.Life.State(); (s.Phase() == lifecycle.Ready) != isFounder || larry.offersLot() != isFounder {
 				t.Errorf("larry is the founder: %t, and awaits %q", isFounder, s.Reason())
 			}
 			l.set(func() { clear(larry.pullErrs) })
@@ -48,6 +49,38 @@ func TestStartBesideSlowMember(t *testing.T) {
 		l.sleep(maxCensusInterval)
 		if why := larry.Life.State().Reason(); why != "" {
 			t.Errorf("alone, larry awaits %q", why)
+		}
+	})
+}
+
+// A node that is still starting offers the lot only once it has got it. But nodes that start together wait for none.
+func TestNodesThatStartTogether(t *testing.T) {
+	inLab(t, func(l *lab) {
+		larry, gary := l.start("larry", 1, nil), l.start("gary", 2, func(c *Config) { c.Join = []string{addr(1)} })
+		if err := gary.join(); err != nil || gary.lacksLot() || larry.offersLot() {
+			t.Errorf("gary lacks the lot: %t, larry offers it: %t: %v", gary.lacksLot(), larry.offersLot(), err)
+		}
+		if err := larry.Start(larry.ctx); err != nil || !larry.offersLot() {
+			t.Errorf("larry has pulled from gary, and offers nothing: %v", err)
+		}
+	})
+}
+
+// With a shared log, only an empty node with a silent member takes a census, and its ledger says what it awaits.
+func TestCensusWithSharedLog(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.found("gary", 2).host.Freeze(true)
+		larry := l.start("larry", 1, func(c *Config) { c.Kind = "raft" })
+		if err := larry.join(); err != nil || larry.lacksLot() {
+			t.Errorf("alone, larry takes a census: %v", err)
+		}
+		larry.View.Remember(lot.Host{Node: "gary", Incarnation: 2}, addr(2))
+		if l.sleep(time.Second); !larry.lacksLot() || larry.Life.State().Phase() != lifecycle.Ready {
+			t.Errorf("beside gary, larry takes a census: %t, and awaits %q", larry.lacksLot(), larry.Life.State().Reason())
+		}
+		_, err := larry.Replica.Record(larry.ctx, lot.Request{Settings: []lot.Setting{{Name: "gates", Value: 4}}})
+		if err != nil || larry.lacksLot() {
+			t.Errorf("with the log, larry takes a census: %v", err)
 		}
 	})
 }
