@@ -76,7 +76,7 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 			check(m.Host(), func() { j.tryReconnect(ctx, m) })
 		}
 		for _, r := range j.View.Replacements() {
-			check(r.Host(), func() { j.checkReplacement(ctx, r) })
+			check(r.Former.Host(), func() { j.checkReplacement(ctx, r) })
 		}
 	}
 }
