@@ -114,9 +114,13 @@ func (a *Agent) RefuteLeave(name string) {
 // Deprecated: use [Agent.RefuteLeave].
 func (a *Agent) Stays(name string) { a.RefuteLeave(name) }
 
+// leaveLead dates a leave ahead of this node's Lamport clock. Shortly after a restart, members may have later times for its
+// name, because Serf raises the time of the former leave in each exchange of lists. They would ignore this leave.
+const leaveLead = 64
+
 // Leave informs the other members that this node leaves the cluster. It blocks for about a second at most.
 func (a *Agent) Leave() error {
-	leave := encodeIntent(leaveIntent, a.memberTime(), a.serf.LocalMember().Name)
+	leave := encodeIntent(leaveIntent, a.memberTime()+leaveLead, a.serf.LocalMember().Name)
 	// Serf's own message would wait for a gossip round at each hop, and Serf sends none to members that are leaving, too.
 	// So tell each member directly, but only after Serf has begun to leave. Until then it would refute an echo.
 	time.AfterFunc(burstInterval, func() {
