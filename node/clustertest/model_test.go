@@ -25,6 +25,7 @@ type model struct {
 	agreedVersion crdt.Version             // the version that all nodes had when they last agreed
 	shortLogs     bool                     // nodes keep only a few changes in their logs
 	startedApart  atomic.Bool              // since then, a node may have started without agreedLot
+	lostExits     bool                     // agreedVersion is lost, so Serf may repeat an old entry to nodes that lack its exit
 	departed      map[crdt.Dot]bool        // entries that have left the lot
 
 	spaces, gates []int // possible values: the last agreed one, and each one set since then
@@ -148,6 +149,7 @@ func (m *model) recordLosses(n *testNode, stay []*testNode) {
 	}
 	if !slices.ContainsFunc(versions, func(v crdt.Version) bool { return v.Covers(m.agreedVersion) }) { // the settings are lost too: the other nodes start again with the defaults
 		m.spaces, m.gates = append(m.spaces, 100), append(m.gates, 4)
+		m.lostExits = true
 	}
 	for _, x := range m.requests {
 		if slices.ContainsFunc(x.dots, goes) {
@@ -211,6 +213,9 @@ func (m *model) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version, spa
 	}
 	for p, dots := range now {
 		for _, d := range dots {
+			if m.lostExits && m.agreedVersion.Contains(d) {
+				continue
+			}
 			if m.departed[d] {
 				m.failf("the entry %v of %s left the lot in an earlier phase:%s", d, p, story(p))
 			}
@@ -242,7 +247,7 @@ func (m *model) checkAgreed(now map[lot.Plate][]crdt.Dot, seen crdt.Version, spa
 	// Keep requests whose outcome is unknown, because they may still take effect. On a link that
 	// loses half of the packets, that can happen a minute later.
 	m.requests = slices.DeleteFunc(m.requests, func(x *request) bool { return x.accepted() || x.refused() })
-	m.agreedLot, m.agreedVersion, m.lost = now, seen, make(map[crdt.Dot]bool)
+	m.agreedLot, m.agreedVersion, m.lost, m.lostExits = now, seen, make(map[crdt.Dot]bool), false
 	m.spaces, m.gates = []int{spaces.Total}, []int{gates}
 	wrong, m.wrong = m.wrong, nil
 	return wrong

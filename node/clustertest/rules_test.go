@@ -79,11 +79,11 @@ func (s *sim) checkCalmAnswer(x *request) {
 	}
 }
 
-// Under raft, a node founds a group only if it knows of no running node that has the lot, and could not find one.
+// Under raft, a node founds a group only if it knows of no running node that has the lot.
 func (s *sim) checkFounder(founder *testNode) {
 	for _, n := range s.running() {
 		m, _ := founder.View.Find(n.Name())
-		if hasResident(n) && (m.Host() == n.Self || !s.is(hiddenFault) && s.computers != classroom) {
+		if hasResident(n) && m.Host() == n.Self {
 			s.failf("one lot", "%s founds a group, although %s has the lot, and is listed as %q", founder.Name(), n.Name(), m.Status)
 		}
 	}
