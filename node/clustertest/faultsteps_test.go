@@ -148,6 +148,8 @@ func (s *sim) heal(at string) {
 
 func (s *sim) healSelected(at string, which node.Selection) {
 	isAnyPaused, isSlow := len(s.faults.awake()) < len(s.faults.nodes), s.isSlow()
+	// Excluded: "late reunion". If cuts remain, their ends gossip that each other is dead, and lan refutes that slowly.
+	isSlow = isSlow || s.profile == node.LAN && s.faults.worst().Cut && !which.All
 	text, run := fmt.Sprintf("heal %+v", which), func(ctx context.Context, n *testNode) error {
 		resumed, _, err := n.Mend(ctx, which)
 		_, _, apart, healErr := n.Heal(ctx, which)
