@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"parking/node/consensus"
+	"parking/node/core/cluster"
 	"parking/node/core/wait"
 	"parking/node/disk"
 	"parking/node/disk/persist"
 	"parking/node/lab/history"
+	"parking/node/member"
 )
 
 // syncTimeouts says for each ledger how long a sync may hang before the node ends. Under "raft", the gates of this node
@@ -65,6 +68,19 @@ func (n *Node) recoverLot(records []disk.Record) (err error) {
 				n.cfg.Data, err))
 	}
 	return nil
+}
+
+// storedGroup returns the members of a Raft group that outlives its processes. They may return with their logs, although
+// no running node has met them.
+func (n *Node) storedGroup() (members []cluster.Member) {
+	if n.raftLedger == nil || n.onDisk == nil {
+		return nil
+	}
+	group := n.raftLedger.Describe()
+	for _, name := range slices.Concat(group.Voters, group.Learners) {
+		members = append(members, cluster.Member{Member: member.Member{Name: name, Status: member.Left}})
+	}
+	return members
 }
 
 // runWithJournal runs the core until ctx ends, or until the journal fails. Then it closes the journal.

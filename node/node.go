@@ -13,12 +13,16 @@ import (
 	"net"
 	"sync"
 
+	"connectrpc.com/connect"
+
 	"parking/lot"
 	"parking/lot/wire/wireconnect"
 	"parking/node/consensus"
 	"parking/node/cookie"
 	"parking/node/cookie/rotation"
 	"parking/node/core"
+	"parking/node/core/cluster"
+	"parking/node/core/join"
 	"parking/node/discover/dns"
 	"parking/node/disk"
 	"parking/node/disk/persist"
@@ -153,6 +157,8 @@ func New(cfg Config) (*Node, error) {
 		calls = audit.Server{PeerHandler: calls, Auditor: n.auditor}
 		return guard.Calls(inspect.Server{PeerHandler: calls, Inspector: n.inspector})
 	})
+	roster := &join.Roster{Joiner: n.Joiner, Others: func() []cluster.Member { return append(guard.Processes(), n.storedGroup()...) }}
+	n.Handle(wireconnect.NewRosterHandler(roster, connect.WithReadMaxBytes(1<<13)))
 	n.Handle(n.WatchService())
 	n.HandleProtocol(cookie.Retired, n.refuseRetired)
 	for path, h := range n.Handlers() {

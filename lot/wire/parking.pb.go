@@ -71,7 +71,7 @@ func (x KnownFaults_End_Life) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use KnownFaults_End_Life.Descriptor instead.
 func (KnownFaults_End_Life) EnumDescriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30, 0, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{32, 0, 0}
 }
 
 // Replica identifies one process of a node.
@@ -782,6 +782,110 @@ func (x *CountReply) GetLacksLot() bool {
 	return false
 }
 
+type NamesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Reserve       string                 `protobuf:"bytes,1,opt,name=reserve,proto3" json:"reserve,omitempty"`                         // a name to keep for the caller, unless it is in `reserved`
+	RuntimeDir    string                 `protobuf:"bytes,2,opt,name=runtime_dir,json=runtimeDir,proto3" json:"runtime_dir,omitempty"` // of the caller
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamesRequest) Reset() {
+	*x = NamesRequest{}
+	mi := &file_lot_wire_parking_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamesRequest) ProtoMessage() {}
+
+func (x *NamesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_lot_wire_parking_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamesRequest.ProtoReflect.Descriptor instead.
+func (*NamesRequest) Descriptor() ([]byte, []int) {
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *NamesRequest) GetReserve() string {
+	if x != nil {
+		return x.Reserve
+	}
+	return ""
+}
+
+func (x *NamesRequest) GetRuntimeDir() string {
+	if x != nil {
+		return x.RuntimeDir
+	}
+	return ""
+}
+
+type NamesReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Processes     []*NamesReply_Process  `protobuf:"bytes,1,rep,name=processes,proto3" json:"processes,omitempty"`
+	Reserved      []string               `protobuf:"bytes,2,rep,name=reserved,proto3" json:"reserved,omitempty"` // by callers on other computers, or with other runtime directories
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamesReply) Reset() {
+	*x = NamesReply{}
+	mi := &file_lot_wire_parking_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamesReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamesReply) ProtoMessage() {}
+
+func (x *NamesReply) ProtoReflect() protoreflect.Message {
+	mi := &file_lot_wire_parking_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamesReply.ProtoReflect.Descriptor instead.
+func (*NamesReply) Descriptor() ([]byte, []int) {
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *NamesReply) GetProcesses() []*NamesReply_Process {
+	if x != nil {
+		return x.Processes
+	}
+	return nil
+}
+
+func (x *NamesReply) GetReserved() []string {
+	if x != nil {
+		return x.Reserved
+	}
+	return nil
+}
+
 type HoldRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -790,7 +894,7 @@ type HoldRequest struct {
 
 func (x *HoldRequest) Reset() {
 	*x = HoldRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[11]
+	mi := &file_lot_wire_parking_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -802,7 +906,7 @@ func (x *HoldRequest) String() string {
 func (*HoldRequest) ProtoMessage() {}
 
 func (x *HoldRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[11]
+	mi := &file_lot_wire_parking_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -815,7 +919,7 @@ func (x *HoldRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldRequest.ProtoReflect.Descriptor instead.
 func (*HoldRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{11}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{13}
 }
 
 type HoldReply struct {
@@ -826,7 +930,7 @@ type HoldReply struct {
 
 func (x *HoldReply) Reset() {
 	*x = HoldReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[12]
+	mi := &file_lot_wire_parking_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -838,7 +942,7 @@ func (x *HoldReply) String() string {
 func (*HoldReply) ProtoMessage() {}
 
 func (x *HoldReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[12]
+	mi := &file_lot_wire_parking_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -851,7 +955,7 @@ func (x *HoldReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldReply.ProtoReflect.Descriptor instead.
 func (*HoldReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{12}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{14}
 }
 
 type DigestRequest struct {
@@ -862,7 +966,7 @@ type DigestRequest struct {
 
 func (x *DigestRequest) Reset() {
 	*x = DigestRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[13]
+	mi := &file_lot_wire_parking_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -874,7 +978,7 @@ func (x *DigestRequest) String() string {
 func (*DigestRequest) ProtoMessage() {}
 
 func (x *DigestRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[13]
+	mi := &file_lot_wire_parking_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -887,7 +991,7 @@ func (x *DigestRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestRequest.ProtoReflect.Descriptor instead.
 func (*DigestRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{13}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{15}
 }
 
 type DigestReply struct {
@@ -900,7 +1004,7 @@ type DigestReply struct {
 
 func (x *DigestReply) Reset() {
 	*x = DigestReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[14]
+	mi := &file_lot_wire_parking_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -912,7 +1016,7 @@ func (x *DigestReply) String() string {
 func (*DigestReply) ProtoMessage() {}
 
 func (x *DigestReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[14]
+	mi := &file_lot_wire_parking_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -925,7 +1029,7 @@ func (x *DigestReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DigestReply.ProtoReflect.Descriptor instead.
 func (*DigestReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{14}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DigestReply) GetDigest() []byte {
@@ -955,7 +1059,7 @@ type PullRequest struct {
 
 func (x *PullRequest) Reset() {
 	*x = PullRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[15]
+	mi := &file_lot_wire_parking_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -967,7 +1071,7 @@ func (x *PullRequest) String() string {
 func (*PullRequest) ProtoMessage() {}
 
 func (x *PullRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[15]
+	mi := &file_lot_wire_parking_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -980,7 +1084,7 @@ func (x *PullRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullRequest.ProtoReflect.Descriptor instead.
 func (*PullRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{15}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PullRequest) GetSchema() uint32 {
@@ -1035,7 +1139,7 @@ type PullChunk struct {
 
 func (x *PullChunk) Reset() {
 	*x = PullChunk{}
-	mi := &file_lot_wire_parking_proto_msgTypes[16]
+	mi := &file_lot_wire_parking_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1047,7 +1151,7 @@ func (x *PullChunk) String() string {
 func (*PullChunk) ProtoMessage() {}
 
 func (x *PullChunk) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[16]
+	mi := &file_lot_wire_parking_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1060,7 +1164,7 @@ func (x *PullChunk) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PullChunk.ProtoReflect.Descriptor instead.
 func (*PullChunk) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{16}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PullChunk) GetVersion() *Version {
@@ -1109,7 +1213,7 @@ type RouteRequest struct {
 
 func (x *RouteRequest) Reset() {
 	*x = RouteRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[17]
+	mi := &file_lot_wire_parking_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1121,7 +1225,7 @@ func (x *RouteRequest) String() string {
 func (*RouteRequest) ProtoMessage() {}
 
 func (x *RouteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[17]
+	mi := &file_lot_wire_parking_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1134,7 +1238,7 @@ func (x *RouteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RouteRequest.ProtoReflect.Descriptor instead.
 func (*RouteRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{17}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RouteRequest) GetReplica() *Replica {
@@ -1163,7 +1267,7 @@ type RouteReply struct {
 
 func (x *RouteReply) Reset() {
 	*x = RouteReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[18]
+	mi := &file_lot_wire_parking_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1175,7 +1279,7 @@ func (x *RouteReply) String() string {
 func (*RouteReply) ProtoMessage() {}
 
 func (x *RouteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[18]
+	mi := &file_lot_wire_parking_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1188,7 +1292,7 @@ func (x *RouteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RouteReply.ProtoReflect.Descriptor instead.
 func (*RouteReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{18}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RouteReply) GetWay() string {
@@ -1233,7 +1337,7 @@ type PushRequest struct {
 
 func (x *PushRequest) Reset() {
 	*x = PushRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[19]
+	mi := &file_lot_wire_parking_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1245,7 +1349,7 @@ func (x *PushRequest) String() string {
 func (*PushRequest) ProtoMessage() {}
 
 func (x *PushRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[19]
+	mi := &file_lot_wire_parking_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1258,7 +1362,7 @@ func (x *PushRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PushRequest.ProtoReflect.Descriptor instead.
 func (*PushRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{19}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PushRequest) GetDelta() []byte {
@@ -1302,7 +1406,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_lot_wire_parking_proto_msgTypes[20]
+	mi := &file_lot_wire_parking_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1314,7 +1418,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[20]
+	mi := &file_lot_wire_parking_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1327,7 +1431,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{20}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Result) GetCode() string {
@@ -1363,7 +1467,7 @@ type PassRequest struct {
 
 func (x *PassRequest) Reset() {
 	*x = PassRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[21]
+	mi := &file_lot_wire_parking_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1375,7 +1479,7 @@ func (x *PassRequest) String() string {
 func (*PassRequest) ProtoMessage() {}
 
 func (x *PassRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[21]
+	mi := &file_lot_wire_parking_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1388,7 +1492,7 @@ func (x *PassRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassRequest.ProtoReflect.Descriptor instead.
 func (*PassRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{21}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PassRequest) GetGate() uint32 {
@@ -1429,7 +1533,7 @@ type PassReply struct {
 
 func (x *PassReply) Reset() {
 	*x = PassReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[22]
+	mi := &file_lot_wire_parking_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1441,7 +1545,7 @@ func (x *PassReply) String() string {
 func (*PassReply) ProtoMessage() {}
 
 func (x *PassReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[22]
+	mi := &file_lot_wire_parking_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1454,7 +1558,7 @@ func (x *PassReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PassReply.ProtoReflect.Descriptor instead.
 func (*PassReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{22}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *PassReply) GetVerdict() *Result {
@@ -1484,7 +1588,7 @@ type TakeRequest struct {
 
 func (x *TakeRequest) Reset() {
 	*x = TakeRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[23]
+	mi := &file_lot_wire_parking_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1496,7 +1600,7 @@ func (x *TakeRequest) String() string {
 func (*TakeRequest) ProtoMessage() {}
 
 func (x *TakeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[23]
+	mi := &file_lot_wire_parking_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1509,7 +1613,7 @@ func (x *TakeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeRequest.ProtoReflect.Descriptor instead.
 func (*TakeRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{23}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *TakeRequest) GetGate() uint32 {
@@ -1543,7 +1647,7 @@ type TakeReply struct {
 
 func (x *TakeReply) Reset() {
 	*x = TakeReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[24]
+	mi := &file_lot_wire_parking_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1555,7 +1659,7 @@ func (x *TakeReply) String() string {
 func (*TakeReply) ProtoMessage() {}
 
 func (x *TakeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[24]
+	mi := &file_lot_wire_parking_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1568,7 +1672,7 @@ func (x *TakeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TakeReply.ProtoReflect.Descriptor instead.
 func (*TakeReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{24}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *TakeReply) GetVerdict() *Result {
@@ -1601,7 +1705,7 @@ type OrderRequest struct {
 
 func (x *OrderRequest) Reset() {
 	*x = OrderRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[25]
+	mi := &file_lot_wire_parking_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1613,7 +1717,7 @@ func (x *OrderRequest) String() string {
 func (*OrderRequest) ProtoMessage() {}
 
 func (x *OrderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[25]
+	mi := &file_lot_wire_parking_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1626,7 +1730,7 @@ func (x *OrderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderRequest.ProtoReflect.Descriptor instead.
 func (*OrderRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{25}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *OrderRequest) GetGate() uint32 {
@@ -1694,7 +1798,7 @@ type OrderReply struct {
 
 func (x *OrderReply) Reset() {
 	*x = OrderReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[26]
+	mi := &file_lot_wire_parking_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1706,7 +1810,7 @@ func (x *OrderReply) String() string {
 func (*OrderReply) ProtoMessage() {}
 
 func (x *OrderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[26]
+	mi := &file_lot_wire_parking_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1719,7 +1823,7 @@ func (x *OrderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderReply.ProtoReflect.Descriptor instead.
 func (*OrderReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{26}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *OrderReply) GetVerdict() *Result {
@@ -1744,7 +1848,7 @@ type KillRequest struct {
 
 func (x *KillRequest) Reset() {
 	*x = KillRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[27]
+	mi := &file_lot_wire_parking_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1756,7 +1860,7 @@ func (x *KillRequest) String() string {
 func (*KillRequest) ProtoMessage() {}
 
 func (x *KillRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[27]
+	mi := &file_lot_wire_parking_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1769,7 +1873,7 @@ func (x *KillRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillRequest.ProtoReflect.Descriptor instead.
 func (*KillRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{27}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{29}
 }
 
 type KillReply struct {
@@ -1781,7 +1885,7 @@ type KillReply struct {
 
 func (x *KillReply) Reset() {
 	*x = KillReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[28]
+	mi := &file_lot_wire_parking_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1793,7 +1897,7 @@ func (x *KillReply) String() string {
 func (*KillReply) ProtoMessage() {}
 
 func (x *KillReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[28]
+	mi := &file_lot_wire_parking_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1806,7 +1910,7 @@ func (x *KillReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KillReply.ProtoReflect.Descriptor instead.
 func (*KillReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{28}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *KillReply) GetVerdict() *Result {
@@ -1832,7 +1936,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_lot_wire_parking_proto_msgTypes[29]
+	mi := &file_lot_wire_parking_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1844,7 +1948,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[29]
+	mi := &file_lot_wire_parking_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1857,7 +1961,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{29}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Fault) GetId() uint64 {
@@ -1921,7 +2025,7 @@ type KnownFaults struct {
 
 func (x *KnownFaults) Reset() {
 	*x = KnownFaults{}
-	mi := &file_lot_wire_parking_proto_msgTypes[30]
+	mi := &file_lot_wire_parking_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +2037,7 @@ func (x *KnownFaults) String() string {
 func (*KnownFaults) ProtoMessage() {}
 
 func (x *KnownFaults) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[30]
+	mi := &file_lot_wire_parking_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2050,7 @@ func (x *KnownFaults) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownFaults.ProtoReflect.Descriptor instead.
 func (*KnownFaults) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *KnownFaults) GetRecords() []*KnownFaults_Record {
@@ -1972,7 +2076,7 @@ type InjectRequest struct {
 
 func (x *InjectRequest) Reset() {
 	*x = InjectRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[31]
+	mi := &file_lot_wire_parking_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1984,7 +2088,7 @@ func (x *InjectRequest) String() string {
 func (*InjectRequest) ProtoMessage() {}
 
 func (x *InjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[31]
+	mi := &file_lot_wire_parking_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1997,7 +2101,7 @@ func (x *InjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InjectRequest.ProtoReflect.Descriptor instead.
 func (*InjectRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{31}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *InjectRequest) GetFault() *Fault {
@@ -2017,7 +2121,7 @@ type InjectReply struct {
 
 func (x *InjectReply) Reset() {
 	*x = InjectReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[32]
+	mi := &file_lot_wire_parking_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2029,7 +2133,7 @@ func (x *InjectReply) String() string {
 func (*InjectReply) ProtoMessage() {}
 
 func (x *InjectReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[32]
+	mi := &file_lot_wire_parking_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2042,7 +2146,7 @@ func (x *InjectReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InjectReply.ProtoReflect.Descriptor instead.
 func (*InjectReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{32}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *InjectReply) GetVerdict() *Result {
@@ -2073,7 +2177,7 @@ type HealRequest struct {
 
 func (x *HealRequest) Reset() {
 	*x = HealRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[33]
+	mi := &file_lot_wire_parking_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2085,7 +2189,7 @@ func (x *HealRequest) String() string {
 func (*HealRequest) ProtoMessage() {}
 
 func (x *HealRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[33]
+	mi := &file_lot_wire_parking_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2098,7 +2202,7 @@ func (x *HealRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealRequest.ProtoReflect.Descriptor instead.
 func (*HealRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{33}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *HealRequest) GetAll() bool {
@@ -2139,7 +2243,7 @@ type HealReply struct {
 
 func (x *HealReply) Reset() {
 	*x = HealReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[34]
+	mi := &file_lot_wire_parking_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2151,7 +2255,7 @@ func (x *HealReply) String() string {
 func (*HealReply) ProtoMessage() {}
 
 func (x *HealReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[34]
+	mi := &file_lot_wire_parking_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2164,7 +2268,7 @@ func (x *HealReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealReply.ProtoReflect.Descriptor instead.
 func (*HealReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{34}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *HealReply) GetVerdict() *Result {
@@ -2191,7 +2295,7 @@ type FaultsRequest struct {
 
 func (x *FaultsRequest) Reset() {
 	*x = FaultsRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[35]
+	mi := &file_lot_wire_parking_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2203,7 +2307,7 @@ func (x *FaultsRequest) String() string {
 func (*FaultsRequest) ProtoMessage() {}
 
 func (x *FaultsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[35]
+	mi := &file_lot_wire_parking_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2216,7 +2320,7 @@ func (x *FaultsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultsRequest.ProtoReflect.Descriptor instead.
 func (*FaultsRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{35}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *FaultsRequest) GetKnown() *KnownFaults {
@@ -2245,7 +2349,7 @@ type FaultsReply struct {
 
 func (x *FaultsReply) Reset() {
 	*x = FaultsReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[36]
+	mi := &file_lot_wire_parking_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2257,7 +2361,7 @@ func (x *FaultsReply) String() string {
 func (*FaultsReply) ProtoMessage() {}
 
 func (x *FaultsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[36]
+	mi := &file_lot_wire_parking_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2270,7 +2374,7 @@ func (x *FaultsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FaultsReply.ProtoReflect.Descriptor instead.
 func (*FaultsReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{36}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FaultsReply) GetFaults() []*Fault {
@@ -2311,7 +2415,7 @@ type ClockRequest struct {
 
 func (x *ClockRequest) Reset() {
 	*x = ClockRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[37]
+	mi := &file_lot_wire_parking_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2323,7 +2427,7 @@ func (x *ClockRequest) String() string {
 func (*ClockRequest) ProtoMessage() {}
 
 func (x *ClockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[37]
+	mi := &file_lot_wire_parking_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2336,7 +2440,7 @@ func (x *ClockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockRequest.ProtoReflect.Descriptor instead.
 func (*ClockRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{37}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ClockRequest) GetOffsetMs() int64 {
@@ -2362,7 +2466,7 @@ type ClockReply struct {
 
 func (x *ClockReply) Reset() {
 	*x = ClockReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[38]
+	mi := &file_lot_wire_parking_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2374,7 +2478,7 @@ func (x *ClockReply) String() string {
 func (*ClockReply) ProtoMessage() {}
 
 func (x *ClockReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[38]
+	mi := &file_lot_wire_parking_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2387,7 +2491,7 @@ func (x *ClockReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockReply.ProtoReflect.Descriptor instead.
 func (*ClockReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{38}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ClockReply) GetVerdict() *Result {
@@ -2410,7 +2514,7 @@ type PauseRequest struct {
 
 func (x *PauseRequest) Reset() {
 	*x = PauseRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[39]
+	mi := &file_lot_wire_parking_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +2526,7 @@ func (x *PauseRequest) String() string {
 func (*PauseRequest) ProtoMessage() {}
 
 func (x *PauseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[39]
+	mi := &file_lot_wire_parking_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2435,7 +2539,7 @@ func (x *PauseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseRequest.ProtoReflect.Descriptor instead.
 func (*PauseRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{39}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *PauseRequest) GetNode() string {
@@ -2468,7 +2572,7 @@ type PauseReply struct {
 
 func (x *PauseReply) Reset() {
 	*x = PauseReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[40]
+	mi := &file_lot_wire_parking_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2480,7 +2584,7 @@ func (x *PauseReply) String() string {
 func (*PauseReply) ProtoMessage() {}
 
 func (x *PauseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[40]
+	mi := &file_lot_wire_parking_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2493,7 +2597,7 @@ func (x *PauseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseReply.ProtoReflect.Descriptor instead.
 func (*PauseReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{40}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PauseReply) GetVerdict() *Result {
@@ -2518,7 +2622,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[41]
+	mi := &file_lot_wire_parking_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2530,7 +2634,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[41]
+	mi := &file_lot_wire_parking_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2543,7 +2647,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{41}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ResumeRequest) GetAll() bool {
@@ -2584,7 +2688,7 @@ type ResumeReply struct {
 
 func (x *ResumeReply) Reset() {
 	*x = ResumeReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[42]
+	mi := &file_lot_wire_parking_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2596,7 +2700,7 @@ func (x *ResumeReply) String() string {
 func (*ResumeReply) ProtoMessage() {}
 
 func (x *ResumeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[42]
+	mi := &file_lot_wire_parking_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2609,7 +2713,7 @@ func (x *ResumeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeReply.ProtoReflect.Descriptor instead.
 func (*ResumeReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{42}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ResumeReply) GetResumed() []string {
@@ -2640,7 +2744,7 @@ type Testimony struct {
 
 func (x *Testimony) Reset() {
 	*x = Testimony{}
-	mi := &file_lot_wire_parking_proto_msgTypes[43]
+	mi := &file_lot_wire_parking_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2652,7 +2756,7 @@ func (x *Testimony) String() string {
 func (*Testimony) ProtoMessage() {}
 
 func (x *Testimony) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[43]
+	mi := &file_lot_wire_parking_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2665,7 +2769,7 @@ func (x *Testimony) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony.ProtoReflect.Descriptor instead.
 func (*Testimony) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Testimony) GetState() *Testimony_State {
@@ -2706,7 +2810,7 @@ type TestifyRequest struct {
 
 func (x *TestifyRequest) Reset() {
 	*x = TestifyRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[44]
+	mi := &file_lot_wire_parking_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2718,7 +2822,7 @@ func (x *TestifyRequest) String() string {
 func (*TestifyRequest) ProtoMessage() {}
 
 func (x *TestifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[44]
+	mi := &file_lot_wire_parking_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2731,7 +2835,7 @@ func (x *TestifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TestifyRequest.ProtoReflect.Descriptor instead.
 func (*TestifyRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{44}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *TestifyRequest) GetLive() bool {
@@ -2767,7 +2871,7 @@ type CookieRequest struct {
 
 func (x *CookieRequest) Reset() {
 	*x = CookieRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[45]
+	mi := &file_lot_wire_parking_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2779,7 +2883,7 @@ func (x *CookieRequest) String() string {
 func (*CookieRequest) ProtoMessage() {}
 
 func (x *CookieRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[45]
+	mi := &file_lot_wire_parking_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2792,7 +2896,7 @@ func (x *CookieRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CookieRequest.ProtoReflect.Descriptor instead.
 func (*CookieRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CookieRequest) GetRotation() uint64 {
@@ -2885,7 +2989,7 @@ type CookieReply struct {
 
 func (x *CookieReply) Reset() {
 	*x = CookieReply{}
-	mi := &file_lot_wire_parking_proto_msgTypes[46]
+	mi := &file_lot_wire_parking_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2897,7 +3001,7 @@ func (x *CookieReply) String() string {
 func (*CookieReply) ProtoMessage() {}
 
 func (x *CookieReply) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[46]
+	mi := &file_lot_wire_parking_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2910,7 +3014,7 @@ func (x *CookieReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CookieReply.ProtoReflect.Descriptor instead.
 func (*CookieReply) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{46}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *CookieReply) GetVerdict() *Result {
@@ -2953,7 +3057,7 @@ type GroupMessage struct {
 
 func (x *GroupMessage) Reset() {
 	*x = GroupMessage{}
-	mi := &file_lot_wire_parking_proto_msgTypes[47]
+	mi := &file_lot_wire_parking_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2965,7 +3069,7 @@ func (x *GroupMessage) String() string {
 func (*GroupMessage) ProtoMessage() {}
 
 func (x *GroupMessage) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[47]
+	mi := &file_lot_wire_parking_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2978,7 +3082,7 @@ func (x *GroupMessage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMessage.ProtoReflect.Descriptor instead.
 func (*GroupMessage) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{47}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *GroupMessage) GetSender() *GroupMember {
@@ -3015,7 +3119,7 @@ type GroupMember struct {
 
 func (x *GroupMember) Reset() {
 	*x = GroupMember{}
-	mi := &file_lot_wire_parking_proto_msgTypes[48]
+	mi := &file_lot_wire_parking_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3027,7 +3131,7 @@ func (x *GroupMember) String() string {
 func (*GroupMember) ProtoMessage() {}
 
 func (x *GroupMember) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[48]
+	mi := &file_lot_wire_parking_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3040,7 +3144,7 @@ func (x *GroupMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupMember.ProtoReflect.Descriptor instead.
 func (*GroupMember) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{48}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *GroupMember) GetId() uint64 {
@@ -3136,7 +3240,7 @@ type GroupFrame struct {
 
 func (x *GroupFrame) Reset() {
 	*x = GroupFrame{}
-	mi := &file_lot_wire_parking_proto_msgTypes[49]
+	mi := &file_lot_wire_parking_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3148,7 +3252,7 @@ func (x *GroupFrame) String() string {
 func (*GroupFrame) ProtoMessage() {}
 
 func (x *GroupFrame) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[49]
+	mi := &file_lot_wire_parking_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3161,7 +3265,7 @@ func (x *GroupFrame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GroupFrame.ProtoReflect.Descriptor instead.
 func (*GroupFrame) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{49}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *GroupFrame) GetTo() uint64 {
@@ -3232,7 +3336,7 @@ type LogRequest struct {
 
 func (x *LogRequest) Reset() {
 	*x = LogRequest{}
-	mi := &file_lot_wire_parking_proto_msgTypes[50]
+	mi := &file_lot_wire_parking_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3244,7 +3348,7 @@ func (x *LogRequest) String() string {
 func (*LogRequest) ProtoMessage() {}
 
 func (x *LogRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[50]
+	mi := &file_lot_wire_parking_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3257,7 +3361,7 @@ func (x *LogRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest.ProtoReflect.Descriptor instead.
 func (*LogRequest) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *LogRequest) GetNode() string {
@@ -3334,7 +3438,7 @@ type LogState struct {
 
 func (x *LogState) Reset() {
 	*x = LogState{}
-	mi := &file_lot_wire_parking_proto_msgTypes[51]
+	mi := &file_lot_wire_parking_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3346,7 +3450,7 @@ func (x *LogState) String() string {
 func (*LogState) ProtoMessage() {}
 
 func (x *LogState) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[51]
+	mi := &file_lot_wire_parking_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3359,7 +3463,7 @@ func (x *LogState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogState.ProtoReflect.Descriptor instead.
 func (*LogState) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{51}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *LogState) GetClock() uint64 {
@@ -3387,7 +3491,7 @@ type Version_Row struct {
 
 func (x *Version_Row) Reset() {
 	*x = Version_Row{}
-	mi := &file_lot_wire_parking_proto_msgTypes[52]
+	mi := &file_lot_wire_parking_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3399,7 +3503,7 @@ func (x *Version_Row) String() string {
 func (*Version_Row) ProtoMessage() {}
 
 func (x *Version_Row) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[52]
+	mi := &file_lot_wire_parking_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,6 +3540,74 @@ func (x *Version_Row) GetCloud() []uint64 {
 	return nil
 }
 
+type NamesReply_Process struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Incarnation   uint64                 `protobuf:"fixed64,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Addr          string                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`                          // empty if the callee knows only the name
+	HasEnded      bool                   `protobuf:"varint,4,opt,name=has_ended,json=hasEnded,proto3" json:"has_ended,omitempty"` // for certain
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamesReply_Process) Reset() {
+	*x = NamesReply_Process{}
+	mi := &file_lot_wire_parking_proto_msgTypes[55]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamesReply_Process) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamesReply_Process) ProtoMessage() {}
+
+func (x *NamesReply_Process) ProtoReflect() protoreflect.Message {
+	mi := &file_lot_wire_parking_proto_msgTypes[55]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamesReply_Process.ProtoReflect.Descriptor instead.
+func (*NamesReply_Process) Descriptor() ([]byte, []int) {
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{12, 0}
+}
+
+func (x *NamesReply_Process) GetNode() string {
+	if x != nil {
+		return x.Node
+	}
+	return ""
+}
+
+func (x *NamesReply_Process) GetIncarnation() uint64 {
+	if x != nil {
+		return x.Incarnation
+	}
+	return 0
+}
+
+func (x *NamesReply_Process) GetAddr() string {
+	if x != nil {
+		return x.Addr
+	}
+	return ""
+}
+
+func (x *NamesReply_Process) GetHasEnded() bool {
+	if x != nil {
+		return x.HasEnded
+	}
+	return false
+}
+
 type Fault_Link struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
@@ -3452,7 +3624,7 @@ type Fault_Link struct {
 
 func (x *Fault_Link) Reset() {
 	*x = Fault_Link{}
-	mi := &file_lot_wire_parking_proto_msgTypes[53]
+	mi := &file_lot_wire_parking_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3464,7 +3636,7 @@ func (x *Fault_Link) String() string {
 func (*Fault_Link) ProtoMessage() {}
 
 func (x *Fault_Link) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[53]
+	mi := &file_lot_wire_parking_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3477,7 +3649,7 @@ func (x *Fault_Link) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault_Link.ProtoReflect.Descriptor instead.
 func (*Fault_Link) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{29, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{31, 0}
 }
 
 func (x *Fault_Link) GetFrom() string {
@@ -3551,7 +3723,7 @@ type KnownFaults_End struct {
 
 func (x *KnownFaults_End) Reset() {
 	*x = KnownFaults_End{}
-	mi := &file_lot_wire_parking_proto_msgTypes[54]
+	mi := &file_lot_wire_parking_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3563,7 +3735,7 @@ func (x *KnownFaults_End) String() string {
 func (*KnownFaults_End) ProtoMessage() {}
 
 func (x *KnownFaults_End) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[54]
+	mi := &file_lot_wire_parking_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3576,7 +3748,7 @@ func (x *KnownFaults_End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownFaults_End.ProtoReflect.Descriptor instead.
 func (*KnownFaults_End) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{32, 0}
 }
 
 func (x *KnownFaults_End) GetNode() string {
@@ -3636,7 +3808,7 @@ type KnownFaults_Record struct {
 
 func (x *KnownFaults_Record) Reset() {
 	*x = KnownFaults_Record{}
-	mi := &file_lot_wire_parking_proto_msgTypes[55]
+	mi := &file_lot_wire_parking_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3648,7 +3820,7 @@ func (x *KnownFaults_Record) String() string {
 func (*KnownFaults_Record) ProtoMessage() {}
 
 func (x *KnownFaults_Record) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[55]
+	mi := &file_lot_wire_parking_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3661,7 +3833,7 @@ func (x *KnownFaults_Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownFaults_Record.ProtoReflect.Descriptor instead.
 func (*KnownFaults_Record) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{30, 1}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{32, 1}
 }
 
 func (x *KnownFaults_Record) GetId() uint64 {
@@ -3724,7 +3896,7 @@ type Testimony_Live struct {
 
 func (x *Testimony_Live) Reset() {
 	*x = Testimony_Live{}
-	mi := &file_lot_wire_parking_proto_msgTypes[56]
+	mi := &file_lot_wire_parking_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3736,7 +3908,7 @@ func (x *Testimony_Live) String() string {
 func (*Testimony_Live) ProtoMessage() {}
 
 func (x *Testimony_Live) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[56]
+	mi := &file_lot_wire_parking_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3749,7 +3921,7 @@ func (x *Testimony_Live) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony_Live.ProtoReflect.Descriptor instead.
 func (*Testimony_Live) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45, 0}
 }
 
 func (x *Testimony_Live) GetRow() uint32 {
@@ -3790,7 +3962,7 @@ type Testimony_State struct {
 
 func (x *Testimony_State) Reset() {
 	*x = Testimony_State{}
-	mi := &file_lot_wire_parking_proto_msgTypes[57]
+	mi := &file_lot_wire_parking_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3802,7 +3974,7 @@ func (x *Testimony_State) String() string {
 func (*Testimony_State) ProtoMessage() {}
 
 func (x *Testimony_State) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[57]
+	mi := &file_lot_wire_parking_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3815,7 +3987,7 @@ func (x *Testimony_State) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Testimony_State.ProtoReflect.Descriptor instead.
 func (*Testimony_State) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{43, 1}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{45, 1}
 }
 
 func (x *Testimony_State) GetIncarnation() uint64 {
@@ -3885,7 +4057,7 @@ type LogRequest_Movement struct {
 
 func (x *LogRequest_Movement) Reset() {
 	*x = LogRequest_Movement{}
-	mi := &file_lot_wire_parking_proto_msgTypes[58]
+	mi := &file_lot_wire_parking_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3897,7 +4069,7 @@ func (x *LogRequest_Movement) String() string {
 func (*LogRequest_Movement) ProtoMessage() {}
 
 func (x *LogRequest_Movement) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[58]
+	mi := &file_lot_wire_parking_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3910,7 +4082,7 @@ func (x *LogRequest_Movement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_Movement.ProtoReflect.Descriptor instead.
 func (*LogRequest_Movement) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50, 0}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{52, 0}
 }
 
 func (x *LogRequest_Movement) GetPlate() string {
@@ -3944,7 +4116,7 @@ type LogRequest_GateClaim struct {
 
 func (x *LogRequest_GateClaim) Reset() {
 	*x = LogRequest_GateClaim{}
-	mi := &file_lot_wire_parking_proto_msgTypes[59]
+	mi := &file_lot_wire_parking_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3956,7 +4128,7 @@ func (x *LogRequest_GateClaim) String() string {
 func (*LogRequest_GateClaim) ProtoMessage() {}
 
 func (x *LogRequest_GateClaim) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[59]
+	mi := &file_lot_wire_parking_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3969,7 +4141,7 @@ func (x *LogRequest_GateClaim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_GateClaim.ProtoReflect.Descriptor instead.
 func (*LogRequest_GateClaim) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50, 1}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{52, 1}
 }
 
 func (x *LogRequest_GateClaim) GetGate() uint32 {
@@ -3997,7 +4169,7 @@ type LogRequest_NamedSetting struct {
 
 func (x *LogRequest_NamedSetting) Reset() {
 	*x = LogRequest_NamedSetting{}
-	mi := &file_lot_wire_parking_proto_msgTypes[60]
+	mi := &file_lot_wire_parking_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4009,7 +4181,7 @@ func (x *LogRequest_NamedSetting) String() string {
 func (*LogRequest_NamedSetting) ProtoMessage() {}
 
 func (x *LogRequest_NamedSetting) ProtoReflect() protoreflect.Message {
-	mi := &file_lot_wire_parking_proto_msgTypes[60]
+	mi := &file_lot_wire_parking_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4022,7 +4194,7 @@ func (x *LogRequest_NamedSetting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogRequest_NamedSetting.ProtoReflect.Descriptor instead.
 func (*LogRequest_NamedSetting) Descriptor() ([]byte, []int) {
-	return file_lot_wire_parking_proto_rawDescGZIP(), []int{50, 2}
+	return file_lot_wire_parking_proto_rawDescGZIP(), []int{52, 2}
 }
 
 func (x *LogRequest_NamedSetting) GetName() string {
@@ -4109,7 +4281,20 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\fCountRequest\")\n" +
 	"\n" +
 	"CountReply\x12\x1b\n" +
-	"\tlacks_lot\x18\x01 \x01(\bR\blacksLot\"\r\n" +
+	"\tlacks_lot\x18\x01 \x01(\bR\blacksLot\"I\n" +
+	"\fNamesRequest\x12\x18\n" +
+	"\areserve\x18\x01 \x01(\tR\areserve\x12\x1f\n" +
+	"\vruntime_dir\x18\x02 \x01(\tR\n" +
+	"runtimeDir\"\xd8\x01\n" +
+	"\n" +
+	"NamesReply\x12<\n" +
+	"\tprocesses\x18\x01 \x03(\v2\x1e.parking.v1.NamesReply.ProcessR\tprocesses\x12\x1a\n" +
+	"\breserved\x18\x02 \x03(\tR\breserved\x1ap\n" +
+	"\aProcess\x12\x12\n" +
+	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
+	"\vincarnation\x18\x02 \x01(\x06R\vincarnation\x12\x12\n" +
+	"\x04addr\x18\x03 \x01(\tR\x04addr\x12\x1b\n" +
+	"\thas_ended\x18\x04 \x01(\bR\bhasEnded\"\r\n" +
 	"\vHoldRequest\"\v\n" +
 	"\tHoldReply\"\x0f\n" +
 	"\rDigestRequest\"M\n" +
@@ -4343,7 +4528,9 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\x05clock\x18\x01 \x01(\x04R\x05clock\x12.\n" +
 	"\x06chunks\x18\x02 \x03(\v2\x16.parking.v1.StateChunkR\x06chunks2C\n" +
 	"\x06Census\x129\n" +
-	"\x05Count\x12\x18.parking.v1.CountRequest\x1a\x16.parking.v1.CountReply2\xf7\a\n" +
+	"\x05Count\x12\x18.parking.v1.CountRequest\x1a\x16.parking.v1.CountReply2C\n" +
+	"\x06Roster\x129\n" +
+	"\x05Names\x12\x18.parking.v1.NamesRequest\x1a\x16.parking.v1.NamesReply2\xf7\a\n" +
 	"\x04Peer\x129\n" +
 	"\x05Hello\x12\x18.parking.v1.HelloRequest\x1a\x16.parking.v1.HelloReply\x128\n" +
 	"\x04Hold\x12\x17.parking.v1.HoldRequest\x1a\x15.parking.v1.HoldReply0\x01\x12<\n" +
@@ -4376,7 +4563,7 @@ func file_lot_wire_parking_proto_rawDescGZIP() []byte {
 }
 
 var file_lot_wire_parking_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_lot_wire_parking_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_lot_wire_parking_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
 var file_lot_wire_parking_proto_goTypes = []any{
 	(KnownFaults_End_Life)(0),       // 0: parking.v1.KnownFaults.End.Life
 	(*Replica)(nil),                 // 1: parking.v1.Replica
@@ -4390,143 +4577,149 @@ var file_lot_wire_parking_proto_goTypes = []any{
 	(*HelloReply)(nil),              // 9: parking.v1.HelloReply
 	(*CountRequest)(nil),            // 10: parking.v1.CountRequest
 	(*CountReply)(nil),              // 11: parking.v1.CountReply
-	(*HoldRequest)(nil),             // 12: parking.v1.HoldRequest
-	(*HoldReply)(nil),               // 13: parking.v1.HoldReply
-	(*DigestRequest)(nil),           // 14: parking.v1.DigestRequest
-	(*DigestReply)(nil),             // 15: parking.v1.DigestReply
-	(*PullRequest)(nil),             // 16: parking.v1.PullRequest
-	(*PullChunk)(nil),               // 17: parking.v1.PullChunk
-	(*RouteRequest)(nil),            // 18: parking.v1.RouteRequest
-	(*RouteReply)(nil),              // 19: parking.v1.RouteReply
-	(*PushRequest)(nil),             // 20: parking.v1.PushRequest
-	(*Result)(nil),                  // 21: parking.v1.Result
-	(*PassRequest)(nil),             // 22: parking.v1.PassRequest
-	(*PassReply)(nil),               // 23: parking.v1.PassReply
-	(*TakeRequest)(nil),             // 24: parking.v1.TakeRequest
-	(*TakeReply)(nil),               // 25: parking.v1.TakeReply
-	(*OrderRequest)(nil),            // 26: parking.v1.OrderRequest
-	(*OrderReply)(nil),              // 27: parking.v1.OrderReply
-	(*KillRequest)(nil),             // 28: parking.v1.KillRequest
-	(*KillReply)(nil),               // 29: parking.v1.KillReply
-	(*Fault)(nil),                   // 30: parking.v1.Fault
-	(*KnownFaults)(nil),             // 31: parking.v1.KnownFaults
-	(*InjectRequest)(nil),           // 32: parking.v1.InjectRequest
-	(*InjectReply)(nil),             // 33: parking.v1.InjectReply
-	(*HealRequest)(nil),             // 34: parking.v1.HealRequest
-	(*HealReply)(nil),               // 35: parking.v1.HealReply
-	(*FaultsRequest)(nil),           // 36: parking.v1.FaultsRequest
-	(*FaultsReply)(nil),             // 37: parking.v1.FaultsReply
-	(*ClockRequest)(nil),            // 38: parking.v1.ClockRequest
-	(*ClockReply)(nil),              // 39: parking.v1.ClockReply
-	(*PauseRequest)(nil),            // 40: parking.v1.PauseRequest
-	(*PauseReply)(nil),              // 41: parking.v1.PauseReply
-	(*ResumeRequest)(nil),           // 42: parking.v1.ResumeRequest
-	(*ResumeReply)(nil),             // 43: parking.v1.ResumeReply
-	(*Testimony)(nil),               // 44: parking.v1.Testimony
-	(*TestifyRequest)(nil),          // 45: parking.v1.TestifyRequest
-	(*CookieRequest)(nil),           // 46: parking.v1.CookieRequest
-	(*CookieReply)(nil),             // 47: parking.v1.CookieReply
-	(*GroupMessage)(nil),            // 48: parking.v1.GroupMessage
-	(*GroupMember)(nil),             // 49: parking.v1.GroupMember
-	(*GroupFrame)(nil),              // 50: parking.v1.GroupFrame
-	(*LogRequest)(nil),              // 51: parking.v1.LogRequest
-	(*LogState)(nil),                // 52: parking.v1.LogState
-	(*Version_Row)(nil),             // 53: parking.v1.Version.Row
-	(*Fault_Link)(nil),              // 54: parking.v1.Fault.Link
-	(*KnownFaults_End)(nil),         // 55: parking.v1.KnownFaults.End
-	(*KnownFaults_Record)(nil),      // 56: parking.v1.KnownFaults.Record
-	(*Testimony_Live)(nil),          // 57: parking.v1.Testimony.Live
-	(*Testimony_State)(nil),         // 58: parking.v1.Testimony.State
-	(*LogRequest_Movement)(nil),     // 59: parking.v1.LogRequest.Movement
-	(*LogRequest_GateClaim)(nil),    // 60: parking.v1.LogRequest.GateClaim
-	(*LogRequest_NamedSetting)(nil), // 61: parking.v1.LogRequest.NamedSetting
+	(*NamesRequest)(nil),            // 12: parking.v1.NamesRequest
+	(*NamesReply)(nil),              // 13: parking.v1.NamesReply
+	(*HoldRequest)(nil),             // 14: parking.v1.HoldRequest
+	(*HoldReply)(nil),               // 15: parking.v1.HoldReply
+	(*DigestRequest)(nil),           // 16: parking.v1.DigestRequest
+	(*DigestReply)(nil),             // 17: parking.v1.DigestReply
+	(*PullRequest)(nil),             // 18: parking.v1.PullRequest
+	(*PullChunk)(nil),               // 19: parking.v1.PullChunk
+	(*RouteRequest)(nil),            // 20: parking.v1.RouteRequest
+	(*RouteReply)(nil),              // 21: parking.v1.RouteReply
+	(*PushRequest)(nil),             // 22: parking.v1.PushRequest
+	(*Result)(nil),                  // 23: parking.v1.Result
+	(*PassRequest)(nil),             // 24: parking.v1.PassRequest
+	(*PassReply)(nil),               // 25: parking.v1.PassReply
+	(*TakeRequest)(nil),             // 26: parking.v1.TakeRequest
+	(*TakeReply)(nil),               // 27: parking.v1.TakeReply
+	(*OrderRequest)(nil),            // 28: parking.v1.OrderRequest
+	(*OrderReply)(nil),              // 29: parking.v1.OrderReply
+	(*KillRequest)(nil),             // 30: parking.v1.KillRequest
+	(*KillReply)(nil),               // 31: parking.v1.KillReply
+	(*Fault)(nil),                   // 32: parking.v1.Fault
+	(*KnownFaults)(nil),             // 33: parking.v1.KnownFaults
+	(*InjectRequest)(nil),           // 34: parking.v1.InjectRequest
+	(*InjectReply)(nil),             // 35: parking.v1.InjectReply
+	(*HealRequest)(nil),             // 36: parking.v1.HealRequest
+	(*HealReply)(nil),               // 37: parking.v1.HealReply
+	(*FaultsRequest)(nil),           // 38: parking.v1.FaultsRequest
+	(*FaultsReply)(nil),             // 39: parking.v1.FaultsReply
+	(*ClockRequest)(nil),            // 40: parking.v1.ClockRequest
+	(*ClockReply)(nil),              // 41: parking.v1.ClockReply
+	(*PauseRequest)(nil),            // 42: parking.v1.PauseRequest
+	(*PauseReply)(nil),              // 43: parking.v1.PauseReply
+	(*ResumeRequest)(nil),           // 44: parking.v1.ResumeRequest
+	(*ResumeReply)(nil),             // 45: parking.v1.ResumeReply
+	(*Testimony)(nil),               // 46: parking.v1.Testimony
+	(*TestifyRequest)(nil),          // 47: parking.v1.TestifyRequest
+	(*CookieRequest)(nil),           // 48: parking.v1.CookieRequest
+	(*CookieReply)(nil),             // 49: parking.v1.CookieReply
+	(*GroupMessage)(nil),            // 50: parking.v1.GroupMessage
+	(*GroupMember)(nil),             // 51: parking.v1.GroupMember
+	(*GroupFrame)(nil),              // 52: parking.v1.GroupFrame
+	(*LogRequest)(nil),              // 53: parking.v1.LogRequest
+	(*LogState)(nil),                // 54: parking.v1.LogState
+	(*Version_Row)(nil),             // 55: parking.v1.Version.Row
+	(*NamesReply_Process)(nil),      // 56: parking.v1.NamesReply.Process
+	(*Fault_Link)(nil),              // 57: parking.v1.Fault.Link
+	(*KnownFaults_End)(nil),         // 58: parking.v1.KnownFaults.End
+	(*KnownFaults_Record)(nil),      // 59: parking.v1.KnownFaults.Record
+	(*Testimony_Live)(nil),          // 60: parking.v1.Testimony.Live
+	(*Testimony_State)(nil),         // 61: parking.v1.Testimony.State
+	(*LogRequest_Movement)(nil),     // 62: parking.v1.LogRequest.Movement
+	(*LogRequest_GateClaim)(nil),    // 63: parking.v1.LogRequest.GateClaim
+	(*LogRequest_NamedSetting)(nil), // 64: parking.v1.LogRequest.NamedSetting
 }
 var file_lot_wire_parking_proto_depIdxs = []int32{
-	53, // 0: parking.v1.Version.rows:type_name -> parking.v1.Version.Row
+	55, // 0: parking.v1.Version.rows:type_name -> parking.v1.Version.Row
 	2,  // 1: parking.v1.StateChunk.version:type_name -> parking.v1.Version
 	2,  // 2: parking.v1.Announcement.version:type_name -> parking.v1.Version
-	2,  // 3: parking.v1.PullRequest.version:type_name -> parking.v1.Version
-	2,  // 4: parking.v1.PullChunk.version:type_name -> parking.v1.Version
-	3,  // 5: parking.v1.PullChunk.state:type_name -> parking.v1.StateChunk
-	1,  // 6: parking.v1.RouteRequest.replica:type_name -> parking.v1.Replica
-	2,  // 7: parking.v1.PushRequest.version:type_name -> parking.v1.Version
-	48, // 8: parking.v1.PushRequest.group:type_name -> parking.v1.GroupMessage
-	2,  // 9: parking.v1.PassRequest.version:type_name -> parking.v1.Version
-	21, // 10: parking.v1.PassReply.verdict:type_name -> parking.v1.Result
-	2,  // 11: parking.v1.TakeRequest.version:type_name -> parking.v1.Version
-	21, // 12: parking.v1.TakeReply.verdict:type_name -> parking.v1.Result
-	21, // 13: parking.v1.OrderReply.verdict:type_name -> parking.v1.Result
-	21, // 14: parking.v1.KillReply.verdict:type_name -> parking.v1.Result
-	54, // 15: parking.v1.Fault.links:type_name -> parking.v1.Fault.Link
-	56, // 16: parking.v1.KnownFaults.records:type_name -> parking.v1.KnownFaults.Record
-	30, // 17: parking.v1.InjectRequest.fault:type_name -> parking.v1.Fault
-	21, // 18: parking.v1.InjectReply.verdict:type_name -> parking.v1.Result
-	54, // 19: parking.v1.HealRequest.links:type_name -> parking.v1.Fault.Link
-	21, // 20: parking.v1.HealReply.verdict:type_name -> parking.v1.Result
-	54, // 21: parking.v1.HealReply.healed:type_name -> parking.v1.Fault.Link
-	31, // 22: parking.v1.FaultsRequest.known:type_name -> parking.v1.KnownFaults
-	30, // 23: parking.v1.FaultsReply.faults:type_name -> parking.v1.Fault
-	31, // 24: parking.v1.FaultsReply.known:type_name -> parking.v1.KnownFaults
-	21, // 25: parking.v1.FaultsReply.consent:type_name -> parking.v1.Result
-	21, // 26: parking.v1.ClockReply.verdict:type_name -> parking.v1.Result
-	21, // 27: parking.v1.PauseReply.verdict:type_name -> parking.v1.Result
-	58, // 28: parking.v1.Testimony.state:type_name -> parking.v1.Testimony.State
-	57, // 29: parking.v1.Testimony.live:type_name -> parking.v1.Testimony.Live
-	21, // 30: parking.v1.CookieReply.verdict:type_name -> parking.v1.Result
-	49, // 31: parking.v1.GroupMessage.sender:type_name -> parking.v1.GroupMember
-	50, // 32: parking.v1.GroupMessage.frames:type_name -> parking.v1.GroupFrame
-	59, // 33: parking.v1.LogRequest.movements:type_name -> parking.v1.LogRequest.Movement
-	60, // 34: parking.v1.LogRequest.claims:type_name -> parking.v1.LogRequest.GateClaim
-	61, // 35: parking.v1.LogRequest.settings:type_name -> parking.v1.LogRequest.NamedSetting
-	3,  // 36: parking.v1.LogState.chunks:type_name -> parking.v1.StateChunk
-	1,  // 37: parking.v1.Version.Row.replica:type_name -> parking.v1.Replica
-	0,  // 38: parking.v1.KnownFaults.End.life:type_name -> parking.v1.KnownFaults.End.Life
-	30, // 39: parking.v1.KnownFaults.Record.fault:type_name -> parking.v1.Fault
-	55, // 40: parking.v1.KnownFaults.Record.ends:type_name -> parking.v1.KnownFaults.End
-	2,  // 41: parking.v1.Testimony.State.version:type_name -> parking.v1.Version
-	1,  // 42: parking.v1.Testimony.State.alive:type_name -> parking.v1.Replica
-	5,  // 43: parking.v1.LogRequest.GateClaim.claim:type_name -> parking.v1.Claim
-	10, // 44: parking.v1.Census.Count:input_type -> parking.v1.CountRequest
-	8,  // 45: parking.v1.Peer.Hello:input_type -> parking.v1.HelloRequest
-	12, // 46: parking.v1.Peer.Hold:input_type -> parking.v1.HoldRequest
-	14, // 47: parking.v1.Peer.Digest:input_type -> parking.v1.DigestRequest
-	16, // 48: parking.v1.Peer.Pull:input_type -> parking.v1.PullRequest
-	18, // 49: parking.v1.Peer.Route:input_type -> parking.v1.RouteRequest
-	22, // 50: parking.v1.Peer.Pass:input_type -> parking.v1.PassRequest
-	24, // 51: parking.v1.Peer.Take:input_type -> parking.v1.TakeRequest
-	26, // 52: parking.v1.Peer.Order:input_type -> parking.v1.OrderRequest
-	28, // 53: parking.v1.Peer.Kill:input_type -> parking.v1.KillRequest
-	32, // 54: parking.v1.Peer.Inject:input_type -> parking.v1.InjectRequest
-	34, // 55: parking.v1.Peer.Heal:input_type -> parking.v1.HealRequest
-	36, // 56: parking.v1.Peer.Faults:input_type -> parking.v1.FaultsRequest
-	40, // 57: parking.v1.Peer.Pause:input_type -> parking.v1.PauseRequest
-	42, // 58: parking.v1.Peer.Resume:input_type -> parking.v1.ResumeRequest
-	45, // 59: parking.v1.Peer.Testify:input_type -> parking.v1.TestifyRequest
-	46, // 60: parking.v1.Peer.Cookie:input_type -> parking.v1.CookieRequest
-	38, // 61: parking.v1.Peer.Clock:input_type -> parking.v1.ClockRequest
-	11, // 62: parking.v1.Census.Count:output_type -> parking.v1.CountReply
-	9,  // 63: parking.v1.Peer.Hello:output_type -> parking.v1.HelloReply
-	13, // 64: parking.v1.Peer.Hold:output_type -> parking.v1.HoldReply
-	15, // 65: parking.v1.Peer.Digest:output_type -> parking.v1.DigestReply
-	17, // 66: parking.v1.Peer.Pull:output_type -> parking.v1.PullChunk
-	19, // 67: parking.v1.Peer.Route:output_type -> parking.v1.RouteReply
-	23, // 68: parking.v1.Peer.Pass:output_type -> parking.v1.PassReply
-	25, // 69: parking.v1.Peer.Take:output_type -> parking.v1.TakeReply
-	27, // 70: parking.v1.Peer.Order:output_type -> parking.v1.OrderReply
-	29, // 71: parking.v1.Peer.Kill:output_type -> parking.v1.KillReply
-	33, // 72: parking.v1.Peer.Inject:output_type -> parking.v1.InjectReply
-	35, // 73: parking.v1.Peer.Heal:output_type -> parking.v1.HealReply
-	37, // 74: parking.v1.Peer.Faults:output_type -> parking.v1.FaultsReply
-	41, // 75: parking.v1.Peer.Pause:output_type -> parking.v1.PauseReply
-	43, // 76: parking.v1.Peer.Resume:output_type -> parking.v1.ResumeReply
-	44, // 77: parking.v1.Peer.Testify:output_type -> parking.v1.Testimony
-	47, // 78: parking.v1.Peer.Cookie:output_type -> parking.v1.CookieReply
-	39, // 79: parking.v1.Peer.Clock:output_type -> parking.v1.ClockReply
-	62, // [62:80] is the sub-list for method output_type
-	44, // [44:62] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	56, // 3: parking.v1.NamesReply.processes:type_name -> parking.v1.NamesReply.Process
+	2,  // 4: parking.v1.PullRequest.version:type_name -> parking.v1.Version
+	2,  // 5: parking.v1.PullChunk.version:type_name -> parking.v1.Version
+	3,  // 6: parking.v1.PullChunk.state:type_name -> parking.v1.StateChunk
+	1,  // 7: parking.v1.RouteRequest.replica:type_name -> parking.v1.Replica
+	2,  // 8: parking.v1.PushRequest.version:type_name -> parking.v1.Version
+	50, // 9: parking.v1.PushRequest.group:type_name -> parking.v1.GroupMessage
+	2,  // 10: parking.v1.PassRequest.version:type_name -> parking.v1.Version
+	23, // 11: parking.v1.PassReply.verdict:type_name -> parking.v1.Result
+	2,  // 12: parking.v1.TakeRequest.version:type_name -> parking.v1.Version
+	23, // 13: parking.v1.TakeReply.verdict:type_name -> parking.v1.Result
+	23, // 14: parking.v1.OrderReply.verdict:type_name -> parking.v1.Result
+	23, // 15: parking.v1.KillReply.verdict:type_name -> parking.v1.Result
+	57, // 16: parking.v1.Fault.links:type_name -> parking.v1.Fault.Link
+	59, // 17: parking.v1.KnownFaults.records:type_name -> parking.v1.KnownFaults.Record
+	32, // 18: parking.v1.InjectRequest.fault:type_name -> parking.v1.Fault
+	23, // 19: parking.v1.InjectReply.verdict:type_name -> parking.v1.Result
+	57, // 20: parking.v1.HealRequest.links:type_name -> parking.v1.Fault.Link
+	23, // 21: parking.v1.HealReply.verdict:type_name -> parking.v1.Result
+	57, // 22: parking.v1.HealReply.healed:type_name -> parking.v1.Fault.Link
+	33, // 23: parking.v1.FaultsRequest.known:type_name -> parking.v1.KnownFaults
+	32, // 24: parking.v1.FaultsReply.faults:type_name -> parking.v1.Fault
+	33, // 25: parking.v1.FaultsReply.known:type_name -> parking.v1.KnownFaults
+	23, // 26: parking.v1.FaultsReply.consent:type_name -> parking.v1.Result
+	23, // 27: parking.v1.ClockReply.verdict:type_name -> parking.v1.Result
+	23, // 28: parking.v1.PauseReply.verdict:type_name -> parking.v1.Result
+	61, // 29: parking.v1.Testimony.state:type_name -> parking.v1.Testimony.State
+	60, // 30: parking.v1.Testimony.live:type_name -> parking.v1.Testimony.Live
+	23, // 31: parking.v1.CookieReply.verdict:type_name -> parking.v1.Result
+	51, // 32: parking.v1.GroupMessage.sender:type_name -> parking.v1.GroupMember
+	52, // 33: parking.v1.GroupMessage.frames:type_name -> parking.v1.GroupFrame
+	62, // 34: parking.v1.LogRequest.movements:type_name -> parking.v1.LogRequest.Movement
+	63, // 35: parking.v1.LogRequest.claims:type_name -> parking.v1.LogRequest.GateClaim
+	64, // 36: parking.v1.LogRequest.settings:type_name -> parking.v1.LogRequest.NamedSetting
+	3,  // 37: parking.v1.LogState.chunks:type_name -> parking.v1.StateChunk
+	1,  // 38: parking.v1.Version.Row.replica:type_name -> parking.v1.Replica
+	0,  // 39: parking.v1.KnownFaults.End.life:type_name -> parking.v1.KnownFaults.End.Life
+	32, // 40: parking.v1.KnownFaults.Record.fault:type_name -> parking.v1.Fault
+	58, // 41: parking.v1.KnownFaults.Record.ends:type_name -> parking.v1.KnownFaults.End
+	2,  // 42: parking.v1.Testimony.State.version:type_name -> parking.v1.Version
+	1,  // 43: parking.v1.Testimony.State.alive:type_name -> parking.v1.Replica
+	5,  // 44: parking.v1.LogRequest.GateClaim.claim:type_name -> parking.v1.Claim
+	10, // 45: parking.v1.Census.Count:input_type -> parking.v1.CountRequest
+	12, // 46: parking.v1.Roster.Names:input_type -> parking.v1.NamesRequest
+	8,  // 47: parking.v1.Peer.Hello:input_type -> parking.v1.HelloRequest
+	14, // 48: parking.v1.Peer.Hold:input_type -> parking.v1.HoldRequest
+	16, // 49: parking.v1.Peer.Digest:input_type -> parking.v1.DigestRequest
+	18, // 50: parking.v1.Peer.Pull:input_type -> parking.v1.PullRequest
+	20, // 51: parking.v1.Peer.Route:input_type -> parking.v1.RouteRequest
+	24, // 52: parking.v1.Peer.Pass:input_type -> parking.v1.PassRequest
+	26, // 53: parking.v1.Peer.Take:input_type -> parking.v1.TakeRequest
+	28, // 54: parking.v1.Peer.Order:input_type -> parking.v1.OrderRequest
+	30, // 55: parking.v1.Peer.Kill:input_type -> parking.v1.KillRequest
+	34, // 56: parking.v1.Peer.Inject:input_type -> parking.v1.InjectRequest
+	36, // 57: parking.v1.Peer.Heal:input_type -> parking.v1.HealRequest
+	38, // 58: parking.v1.Peer.Faults:input_type -> parking.v1.FaultsRequest
+	42, // 59: parking.v1.Peer.Pause:input_type -> parking.v1.PauseRequest
+	44, // 60: parking.v1.Peer.Resume:input_type -> parking.v1.ResumeRequest
+	47, // 61: parking.v1.Peer.Testify:input_type -> parking.v1.TestifyRequest
+	48, // 62: parking.v1.Peer.Cookie:input_type -> parking.v1.CookieRequest
+	40, // 63: parking.v1.Peer.Clock:input_type -> parking.v1.ClockRequest
+	11, // 64: parking.v1.Census.Count:output_type -> parking.v1.CountReply
+	13, // 65: parking.v1.Roster.Names:output_type -> parking.v1.NamesReply
+	9,  // 66: parking.v1.Peer.Hello:output_type -> parking.v1.HelloReply
+	15, // 67: parking.v1.Peer.Hold:output_type -> parking.v1.HoldReply
+	17, // 68: parking.v1.Peer.Digest:output_type -> parking.v1.DigestReply
+	19, // 69: parking.v1.Peer.Pull:output_type -> parking.v1.PullChunk
+	21, // 70: parking.v1.Peer.Route:output_type -> parking.v1.RouteReply
+	25, // 71: parking.v1.Peer.Pass:output_type -> parking.v1.PassReply
+	27, // 72: parking.v1.Peer.Take:output_type -> parking.v1.TakeReply
+	29, // 73: parking.v1.Peer.Order:output_type -> parking.v1.OrderReply
+	31, // 74: parking.v1.Peer.Kill:output_type -> parking.v1.KillReply
+	35, // 75: parking.v1.Peer.Inject:output_type -> parking.v1.InjectReply
+	37, // 76: parking.v1.Peer.Heal:output_type -> parking.v1.HealReply
+	39, // 77: parking.v1.Peer.Faults:output_type -> parking.v1.FaultsReply
+	43, // 78: parking.v1.Peer.Pause:output_type -> parking.v1.PauseReply
+	45, // 79: parking.v1.Peer.Resume:output_type -> parking.v1.ResumeReply
+	46, // 80: parking.v1.Peer.Testify:output_type -> parking.v1.Testimony
+	49, // 81: parking.v1.Peer.Cookie:output_type -> parking.v1.CookieReply
+	41, // 82: parking.v1.Peer.Clock:output_type -> parking.v1.ClockReply
+	64, // [64:83] is the sub-list for method output_type
+	45, // [45:64] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_lot_wire_parking_proto_init() }
@@ -4534,11 +4727,11 @@ func file_lot_wire_parking_proto_init() {
 	if File_lot_wire_parking_proto != nil {
 		return
 	}
-	file_lot_wire_parking_proto_msgTypes[25].OneofWrappers = []any{
+	file_lot_wire_parking_proto_msgTypes[27].OneofWrappers = []any{
 		(*OrderRequest_Crash)(nil),
 		(*OrderRequest_MoveTo)(nil),
 	}
-	file_lot_wire_parking_proto_msgTypes[45].OneofWrappers = []any{
+	file_lot_wire_parking_proto_msgTypes[47].OneofWrappers = []any{
 		(*CookieRequest_Stage)(nil),
 		(*CookieRequest_Use)(nil),
 		(*CookieRequest_Drop)(nil),
@@ -4550,9 +4743,9 @@ func file_lot_wire_parking_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_lot_wire_parking_proto_rawDesc), len(file_lot_wire_parking_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   61,
+			NumMessages:   64,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_lot_wire_parking_proto_goTypes,
 		DependencyIndexes: file_lot_wire_parking_proto_depIdxs,

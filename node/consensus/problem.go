@@ -10,6 +10,8 @@ import (
 
 	"parking/lot"
 	"parking/lot/raft"
+	"parking/node/core/join"
+	"parking/node/disk"
 )
 
 const (
@@ -76,10 +78,7 @@ func (l *Ledger) explainTwoLots() string {
 
 // explainNoGroup explains why this node belongs to no group that accepts requests.
 func (l *Ledger) explainNoGroup() string {
-	self, keeper, dataFlag := l.Self.Node, l.network.findLotKeeper(), ""
-	if l.Journal != nil {
-		dataFlag = " --data " + filepath.Dir(l.Journal.FS.String())
-	}
+	self, keeper := l.Self.Node, l.network.findLotKeeper()
 	switch silent := l.View.Silent(); {
 	case len(silent) > 0 && keeper == "":
 		return fmt.Sprintf("%s is cut off from the lot, which %s may have; type heal, or check the network",
@@ -88,8 +87,13 @@ func (l *Ledger) explainNoGroup() string {
 		return fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; "+
 			"type status at %[1]s to see why", keeper, self)
 	case len(l.View.Live()) < 2:
+		dataFlag, stored := "", []string(nil)
+		if l.Journal != nil {
+			parent := filepath.Dir(l.Journal.FS.String())
+			dataFlag, stored = " --data "+parent, disk.Lots(parent)
+		}
 		return fmt.Sprintf("this lot takes entries once 2 nodes run; start another: parking --sname %s --ledger %s%s",
-			lot.FreeName(append(l.View.Others(), self)), Name, dataFlag)
+			join.SuggestName(l.View, stored), Name, dataFlag)
 	}
 	return "the nodes are still founding their group; try again in a moment"
 }

@@ -3,6 +3,7 @@ package disk
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -82,6 +83,33 @@ func (j *Journal) damageError(format string, args ...any) error {
 func HasJournal(path string) bool {
 	text, _ := os.ReadFile(filepath.Join(path, formatFile))
 	return bytes.HasPrefix(text, []byte("parking data "))
+}
+
+// Lots returns the names of the directories in parent whose journals have ever held a record. A damaged journal counts.
+func Lots(parent string) (names []string) {
+	entries, _ := os.ReadDir(parent) // Open reports errors
+	for _, e := range entries {
+		if path := filepath.Join(parent, e.Name()); HasJournal(path) && !isBlank(filepath.Join(path, fileName(1, segmentExt))) {
+			names = append(names, e.Name())
+		}
+	}
+	return names
+}
+
+// isBlank reports whether a segment exists, and has only the records that follow syncs.
+func isBlank(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	for {
+		var next, zeros [dataOffset + 8]byte
+		_, _ = io.ReadFull(f, next[:]) // the end of the file counts as zeros
+		if r, _ := decodeRecord(next[:]); r.Kind != kindSynced {
+			return next == zeros
+		}
+	}
 }
 
 // The name of a segment or a snapshot consists of its number and one of these extensions. Snapshot N has the effect of

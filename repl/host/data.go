@@ -2,13 +2,13 @@ package host
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"parking/node/discover"
 	"parking/node/disk"
 	"parking/repl"
+	"parking/repl/settings"
 )
 
 // openData opens and locks the directory of the flag --data, if the user has given this flag.
@@ -42,17 +42,17 @@ func (h *Node) DataLine() string {
 	return line
 }
 
-// idleDirectories returns the names of the other nodes that have a directory beside that of this node, but do not run on
-// this host.
-func (h *Node) idleDirectories() (names []string) {
-	parent := filepath.Dir(h.data.String())
-	entries, _ := os.ReadDir(parent) // after an error, the line only lacks a hint
-	running, _ := discover.List(h.directory.path)
-	for _, e := range entries {
-		runs := e.Name() == h.Name() || slices.ContainsFunc(running, func(n discover.LiveNode) bool { return n.Name == e.Name() })
-		if !runs && disk.HasJournal(filepath.Join(parent, e.Name())) {
-			names = append(names, e.Name())
-		}
-	}
-	return names
+// idleDirectories returns the names of the other nodes that have a lot beside that of this node, but do not run on this
+// host.
+func (h *Node) idleDirectories() []string {
+	running, _ := discover.List(h.directory.path) // after an error, the line only has a needless hint
+	return slices.DeleteFunc(storedLots(h.settings), func(name string) bool {
+		return name == h.Name() || slices.ContainsFunc(running, func(n discover.LiveNode) bool { return n.Name == name })
+	})
+}
+
+// storedLots returns the names under which the directory of --data has lots.
+func storedLots(s *settings.Settings) []string {
+	parent, _ := s.Expand(s.Data) // openData reports the error
+	return disk.Lots(parent)
 }

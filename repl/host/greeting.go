@@ -5,7 +5,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"parking/lot"
+	"parking/node/core/join"
 	"parking/repl"
 	"parking/repl/console"
 	"parking/repl/lab/tmux"
@@ -42,11 +42,16 @@ func GreetingText(h *Node, s *settings.Settings) string {
 		addCommand(s.Invitation(at))
 	}
 	if s.Interactive() {
-		taken, addr := append(joined, n.Name()), ""
+		// On a network, a name may be another computer's by the time that somebody types the command. So the new node
+		// chooses, unless it would inherit this one's name from a file or a variable.
+		name, addr := "", ""
+		if h.Address.ip.IsLoopback() || s.IsSet("sname") && !s.OnCommandLine("sname") {
+			name = join.SuggestName(n.View, storedLots(s))
+		}
 		if !s.JoinLocal {
 			addr = n.Addr()
 		}
-		addCommand("help lists commands; another node:", s.StartCommand(lot.FreeName(taken), s.Cookie, addr))
+		addCommand("help lists commands; another node:", s.StartCommand(name, s.Cookie, addr))
 		if tmux.IsFirstPane(s.Env, s.Cluster) {
 			lines = append(lines, repl.Wrap(tmux.MouseHint, 2, width))
 		}

@@ -115,7 +115,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	cfg := node.DefaultConfig()
 	cfg.Name, cfg.Cluster, cfg.Keys, cfg.Vault = s.Name, s.Cluster, keys, cookies
 	cfg.Network, cfg.Directory = network, h.directory
-	cfg.Join, cfg.MustJoin, cfg.Apart, cfg.Seeds = s.Join, s.Scripted() || s.AwaitsJoin(), !s.JoinLocal, s.Seeds
+	cfg.Join, cfg.MustJoin, cfg.Apart, cfg.Seeds = s.Join, mustJoin(s), !s.JoinLocal, s.Seeds
 	cfg.Gates = node.Setting{Value: s.Gates, Given: s.IsSet("gates")}
 	cfg.Spaces = node.Setting{Value: s.Spaces, Given: s.IsSet("spaces")}
 	cfg.Ledger, cfg.Push, cfg.Profile, cfg.Ack = s.Ledger, node.Push(s.Push), node.Profile(s.Profile), s.Ack

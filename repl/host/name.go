@@ -2,13 +2,24 @@ package host
 
 import (
 	"context"
+	cryptorand "crypto/rand"
 	"errors"
+	"math/rand/v2"
+	"net"
+	"path/filepath"
+	"slices"
+	"sync"
 	"time"
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/cookie"
+	"parking/node/core/join"
+	"parking/node/core/peer"
 	"parking/node/core/wait"
 	"parking/node/discover"
+	"parking/node/discover/dns"
+	"parking/node/lab/history"
 	"parking/repl"
 	"parking/repl/settings"
 )
@@ -16,16 +27,20 @@ import (
 // joinInterval is the interval at which a node without a name tries to reach the node in --join.
 const joinInterval = 2 * time.Second
 
-// RunUnderFreeName sets s.Name to a free name, and calls run, which runs the node. A node must join the cluster to
-// learn whether another node has the same name. If another node has it, RunUnderFreeName calls run again with the next
-// free name. If the node in --join does not answer, RunUnderFreeName tries again until it answers. But if the node has
-// commands from -c or -f, RunUnderFreeName returns the error.
-func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(string), run func() error) error {
-	var taken []string
-	printed := ""
-	for {
-		s.Name = lot.FreeName(taken)
-		err := run()
+// RunUnderFreeName sets s.Name to the name that [join.Newcomer] chooses, and calls run, which runs the node. It chooses
+// again if another node was faster, or if the node must wait for the one in --join. run gets a note that skips repeats.
+func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(string), run func(note func(string)) error) error {
+	var noted sync.Map
+	noteOnce := func(text string) {
+		if _, isRepeat := noted.LoadOrStore(text, true); !isRepeat {
+			note(text)
+		}
+	}
+	for taken := []string(nil); ; {
+		err := chooseName(ctx, s, taken, noteOnce)
+		if err == nil {
+			err = run(noteOnce)
+		}
 		refusal, isTaken := errors.AsType[*node.NameTakenError](err)
 		unreachable, isUnreachable := errors.AsType[*node.UnreachableError](err)
 		switch {
@@ -36,10 +51,7 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 		case errors.Is(err, discover.ErrNameTaken): // a node of this host has the name
 			taken = append(taken, s.Name)
 		case isUnreachable && !s.Scripted():
-			if text := repl.Plain(unreachable); text != printed {
-				note("note: " + text + "; trying again, Ctrl-C gives up")
-				printed = text
-			}
+			noteOnce("note: " + repl.Plain(unreachable) + "; trying again, Ctrl-C gives up")
 			if !wait.For(ctx, joinInterval) {
 				return err
 			}
@@ -47,4 +59,65 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 			return err
 		}
 	}
+}
+
+// chooseName tells a join.Newcomer what this host knows, and sets s.Name. New reports the errors that it ignores.
+func chooseName(ctx context.Context, s *settings.Settings, taken []string, note func(string)) error {
+	dir, _, err := s.RuntimeDir()
+	if err != nil {
+		return err
+	}
+	n := join.Newcomer{
+		Join:       s.Join,
+		Lookup:     dns.Lookup,
+		Dialer:     tcpDialer{},
+		Kind:       s.Ledger,
+		RuntimeDir: dir,
+		IsLocal:    join.IsLocal,
+		Stored:     storedLots(s),
+		Taken:      slices.Clone(taken),
+	}
+	if s.Seeds != nil {
+		n.Found, _ = s.Seeds.Seeds(ctx)
+	}
+	running, _ := discover.List(dir)
+	var keys *cookie.Keys
+	if len(n.Join)+len(n.Found)+len(running) > 0 { // the first node saves the time for Argon2
+		if _, keys, err = openCookie(s, note); err != nil {
+			return err
+		}
+	}
+	n.Certify = func(name string) (peer.Credentials, error) {
+		return cookie.NewRing(keys, cookie.Identity{Cluster: s.Cluster, Name: name, Incarnation: rand.Uint64()}, cryptorand.Reader)
+	}
+	for _, e := range running {
+		if e.Cluster == s.Cluster && e.Fingerprint == keys.Fingerprint() {
+			if n.Taken = append(n.Taken, e.Name); s.JoinLocal {
+				n.Found = append(n.Found, e.Addr)
+			}
+		}
+	}
+	histories, _ := history.NewDir(filepath.Join(dir, discover.HistoryDir), s.Cluster).Stored()
+	for _, h := range histories {
+		if !h.Alive {
+			n.Ended = append(n.Ended, h.Host)
+		}
+	}
+	s.Name, err = n.ChooseName(ctx)
+	if _, isUnreachable := errors.AsType[*node.UnreachableError](err); isUnreachable && !mustJoin(s) {
+		return nil
+	}
+	return err
+}
+
+// mustJoin reports whether the node starts only if the nodes in --join answer. A node that has the name of its lot need
+// not wait, unless that is larry, which the node in --join probably has.
+func mustJoin(s *settings.Settings) bool {
+	return s.Scripted() || s.AwaitsJoin() && (s.Name == lot.FreeName(nil) || !slices.Contains(storedLots(s), s.Name))
+}
+
+type tcpDialer struct{}
+
+func (tcpDialer) Dial(addr, _ string, timeout time.Duration) (net.Conn, error) {
+	return net.DialTimeout("tcp", addr, timeout)
 }

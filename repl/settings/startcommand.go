@@ -13,10 +13,14 @@ import (
 const MaskedCookie = "SECRET"
 
 // StartCommand returns the shell command that starts another node in this cluster. The argument secret is the cookie,
-// or MaskedCookie to hide it. The new node joins the node at addr, or discovers the cluster if addr is empty.
+// or MaskedCookie to hide it. The new node joins the node at addr, or discovers the cluster if addr is empty. If name
+// is empty, it chooses one.
 func (s *Settings) StartCommand(name, secret, addr string) string {
-	line := s.ProgramName() + " --sname " + name
+	line := s.ProgramName()
 	add := func(flag, value string) { line += " --" + flag + " " + shellquote.Join(value) }
+	if name != "" {
+		add("sname", name)
+	}
 	if s.Config != "" {
 		add("config", s.absolutePath(s.Config))
 	}

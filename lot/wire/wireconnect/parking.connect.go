@@ -27,6 +27,8 @@ const _ = connect.IsAtLeastVersion1_13_0
 const (
 	// CensusName is the fully-qualified name of the Census service.
 	CensusName = "parking.v1.Census"
+	// RosterName is the fully-qualified name of the Roster service.
+	RosterName = "parking.v1.Roster"
 	// PeerName is the fully-qualified name of the Peer service.
 	PeerName = "parking.v1.Peer"
 )
@@ -41,6 +43,8 @@ const (
 const (
 	// CensusCountProcedure is the fully-qualified name of the Census's Count RPC.
 	CensusCountProcedure = "/parking.v1.Census/Count"
+	// RosterNamesProcedure is the fully-qualified name of the Roster's Names RPC.
+	RosterNamesProcedure = "/parking.v1.Roster/Names"
 	// PeerHelloProcedure is the fully-qualified name of the Peer's Hello RPC.
 	PeerHelloProcedure = "/parking.v1.Peer/Hello"
 	// PeerHoldProcedure is the fully-qualified name of the Peer's Hold RPC.
@@ -145,6 +149,76 @@ type UnimplementedCensusHandler struct{}
 
 func (UnimplementedCensusHandler) Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Census.Count is not implemented"))
+}
+
+// RosterClient is a client for the parking.v1.Roster service.
+type RosterClient interface {
+	Names(context.Context, *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error)
+}
+
+// NewRosterClient constructs a client for the parking.v1.Roster service. By default, it uses the
+// Connect protocol with the binary Protobuf Codec, asks for gzipped responses, and sends
+// uncompressed requests. To use the gRPC or gRPC-Web protocols, supply the connect.WithGRPC() or
+// connect.WithGRPCWeb() options.
+//
+// The URL supplied here should be the base URL for the Connect or gRPC server (for example,
+// http://api.acme.com or https://acme.com/grpc).
+func NewRosterClient(httpClient connect.HTTPClient, baseURL string, opts ...connect.ClientOption) RosterClient {
+	baseURL = strings.TrimRight(baseURL, "/")
+	rosterMethods := wire.File_lot_wire_parking_proto.Services().ByName("Roster").Methods()
+	return &rosterClient{
+		names: connect.NewClient[wire.NamesRequest, wire.NamesReply](
+			httpClient,
+			baseURL+RosterNamesProcedure,
+			connect.WithSchema(rosterMethods.ByName("Names")),
+			connect.WithClientOptions(opts...),
+		),
+	}
+}
+
+// rosterClient implements RosterClient.
+type rosterClient struct {
+	names *connect.Client[wire.NamesRequest, wire.NamesReply]
+}
+
+// Names calls parking.v1.Roster.Names.
+func (c *rosterClient) Names(ctx context.Context, req *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error) {
+	return c.names.CallUnary(ctx, req)
+}
+
+// RosterHandler is an implementation of the parking.v1.Roster service.
+type RosterHandler interface {
+	Names(context.Context, *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error)
+}
+
+// NewRosterHandler builds an HTTP handler from the service implementation. It returns the path on
+// which to mount the handler and the handler itself.
+//
+// By default, handlers support the Connect, gRPC, and gRPC-Web protocols with the binary Protobuf
+// and JSON codecs. They also support gzip compression.
+func NewRosterHandler(svc RosterHandler, opts ...connect.HandlerOption) (string, http.Handler) {
+	rosterMethods := wire.File_lot_wire_parking_proto.Services().ByName("Roster").Methods()
+	rosterNamesHandler := connect.NewUnaryHandler(
+		RosterNamesProcedure,
+		svc.Names,
+		connect.WithSchema(rosterMethods.ByName("Names")),
+		connect.WithHandlerOptions(opts...),
+	)
+	return "/parking.v1.Roster/", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case RosterNamesProcedure:
+			rosterNamesHandler.ServeHTTP(w, r)
+		default:
+			http.NotFound(w, r)
+		}
+	})
+}
+
+// UnimplementedRosterHandler returns CodeUnimplemented from all methods.
+type UnimplementedRosterHandler struct{}
+
+func (UnimplementedRosterHandler) Names(context.Context, *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error) {
+	return nil, connect.NewError(connect.CodeUnimplemented, errors.New("parking.v1.Roster.Names is not implemented"))
 }
 
 // PeerClient is a client for the parking.v1.Peer service.

@@ -46,6 +46,17 @@ func (r sourceAddrFunc) isOnThisHost(e endpoint) bool {
 	return err == nil && from == e.seen
 }
 
+// IsLocal reports whether IP:PORT is an address of this computer.
+func IsLocal(addr string) bool {
+	return ipOf(addr).IsValid() && sourceAddrFunc(member.SourceAddr).isOnThisHost(endpoint{seen: ipOf(addr)})
+}
+
+// ipOf returns the first part of IP:PORT, or the zero Addr.
+func ipOf(addr string) netip.Addr {
+	at, _ := netip.ParseAddrPort(addr)
+	return at.Addr()
+}
+
 // mismatch returns "" if a newcomer and a member can exchange gossip at their addresses. Otherwise it says
 // why they cannot, and what the user should do.
 func (r sourceAddrFunc) mismatch(newcomer, member endpoint) string {

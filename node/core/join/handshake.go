@@ -68,14 +68,14 @@ func (j *Joiner) greet(ctx context.Context, addr string) (*greeting, error) {
 	if at, err := netip.ParseAddrPort(addr); err == nil {
 		return j.greetAt(ctx, at, addr)
 	}
-	addrs, err := j.resolve(ctx, addr)
+	addrs, err := resolve(ctx, j.Lookup, addr, j.Addr.Addr())
 	if err != nil {
-		return nil, fmt.Errorf("%w at %s: %w", errSilent, addr, peer.Cause(err))
+		return nil, err
 	}
 	var tries []func(context.Context) (*greeting, error)
 	for _, at := range addrs {
 		tries = append(tries, func(ctx context.Context) (*greeting, error) {
-			return j.greetAt(ctx, at, fmt.Sprintf("%s (%s)", addr, at.Addr()))
+			return j.greetAt(ctx, at, labelOf(addr, at))
 		})
 	}
 	g, err := hedge.First(ctx, greetDelay, tries, func(late *greeting) { late.Close() })
@@ -100,25 +100,36 @@ func usefulness(err error) int {
 	return 2
 }
 
-// resolve returns the addresses of HOST:PORT. Addresses with the IP version that this node uses come first.
-func (j *Joiner) resolve(ctx context.Context, addr string) (addrs []netip.AddrPort, err error) {
+// labelOf names one address of HOST:PORT in an error.
+func labelOf(addr string, at netip.AddrPort) string {
+	if ipOf(addr).IsValid() {
+		return addr
+	}
+	return fmt.Sprintf("%s (%s)", addr, at.Addr())
+}
+
+// resolve returns the addresses of HOST:PORT. Those with the IP version of own come first.
+func resolve(ctx context.Context, lookup Lookup, addr string, own netip.Addr) (addrs []netip.AddrPort, err error) {
+	var port int
+	var found []netip.Addr
 	host, text, err := net.SplitHostPort(addr)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		port, err = net.DefaultResolver.LookupPort(ctx, "tcp", text)
 	}
-	port, err := net.DefaultResolver.LookupPort(ctx, "tcp", text)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		found, err = lookup(ctx, host)
 	}
-	found, err := j.Lookup(ctx, host)
+	if err != nil {
+		return nil, fmt.Errorf("%w at %s: %w", errSilent, addr, peer.Cause(err))
+	}
 	for _, sameFamily := range []bool{true, false} {
 		for _, a := range found {
-			if a = a.Unmap(); (a.Is4() == j.Addr.Addr().Is4()) == sameFamily {
+			if a = a.Unmap(); (a.Is4() == own.Is4()) == sameFamily {
 				addrs = append(addrs, netip.AddrPortFrom(a, uint16(port)))
 			}
 		}
 	}
-	return addrs, err
+	return addrs, nil
 }
 
 // greetAt asks the node at one address whether this node may join. label is the address as error texts show it.

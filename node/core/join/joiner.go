@@ -3,6 +3,8 @@
 // A node joins another one in three steps. In a handshake both nodes compare their cookies, clusters, names
 // and addresses. Then Serf exchanges the lists of members. Finally the node gets the state of each member,
 // so that it claims no gate that another node has.
+//
+// A node without a name first chooses one: see [Newcomer].
 package join
 
 import (
@@ -127,6 +129,9 @@ type Joiner struct {
 	isLotGone   atomic.Bool   // a census has found no such member any more
 	hasWelcomed atomic.Bool   // this node has accepted one that was starting
 	strangers   peer.Strangers
+
+	departed atomic.Value                   // []cluster.Member: those that recallDeparted calls
+	recaller atomic.Pointer[cluster.Member] // the latest ready node that this one has accepted
 
 	welcomed     time.Time  // when another node first accepted this one; it does not change after the start
 	hasFullState bool       // Start has pulled the complete state of the cluster from one node

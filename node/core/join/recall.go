@@ -78,6 +78,11 @@ func (j *Joiner) updateDepartures(departures map[string]*departure) {
 	maps.DeleteFunc(departures, func(_ string, d *departure) bool {
 		return (d.Status == member.Left || len(departures) > maxDepartures) && time.Since(d.at) > recallTimeout
 	})
+	var departed []cluster.Member
+	for _, d := range departures {
+		departed = append(departed, d.Member)
+	}
+	j.departed.Store(departed)
 }
 
 // RecallBeforeLeave calls the members that have left once more, if this node is alone. During a rolling restart, one of

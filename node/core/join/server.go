@@ -69,6 +69,8 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 	}
 	if req.Msg.GetIsStarting() {
 		j.hasWelcomed.Store(true)
+	} else {
+		j.recaller.Store(&cluster.Member{Member: member.Member{Name: caller.Node, Addr: addr, Incarnation: caller.Incarnation}})
 	}
 	return answer("")
 }

@@ -40,6 +40,9 @@ func (g *Guard) IsCut(name string) bool {
 	return slices.ContainsFunc(g.c.cfg.Table.Faults(), func(f Fault) bool { return f.cuts(g.c.cfg.Self, name) })
 }
 
+// Processes returns the members that have not left, and the processes that the faults name, even ended ones.
+func (g *Guard) Processes() []cluster.Member { return g.c.processes() }
+
 // Ask learns the faults from the node at an address, and tells all nodes that this process runs.
 func (g *Guard) Ask(ctx context.Context, name, addr string) { g.ask(ctx, end{addr: addr}.member(name)) }
 

@@ -1,0 +1,77 @@
+package join
+
+import (
+	"slices"
+
+	"parking/lot"
+	"parking/node/core/cluster"
+	"parking/node/member"
+)
+
+// maxNames limits the default names among which a node looks for its former one.
+const maxNames = 200
+
+// A nameUse says who has which name. A name can be in several lists.
+type nameUse struct {
+	running []string // by a process that runs, or is silent
+	local   []string // by a member on this computer, in any state
+	remote  []string // by a member on another computer, in any state
+	stored  []string // by a lot in this node's --data
+}
+
+func (u *nameUse) add(name string, isLocal, hasEnded bool) {
+	if !hasEnded {
+		u.running = append(u.running, name)
+	}
+	if isLocal {
+		u.local = append(u.local, name)
+	} else {
+		u.remote = append(u.remote, name)
+	}
+}
+
+// choose returns the name of a new node: see "Names" in docs/clusters.md.
+func (u *nameUse) choose() string {
+	elsewhere := without(u.remote, u.local)
+	own := u.local
+	if len(elsewhere) == 0 { // on one computer, no ended member is more this node's than another
+		own = nil
+	}
+	ownStored := without(own, without(own, u.stored))
+	for _, preferred := range [][]string{ownStored, without(u.stored, elsewhere), u.stored, own} {
+		if name, ok := firstDefault(without(preferred, u.running)); ok {
+			return name
+		}
+	}
+	return lot.FreeName(slices.Concat(u.running, elsewhere))
+}
+
+func without(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
+}
+
+// firstDefault returns the first of larry, gary and so on that is among the names.
+func firstDefault(names []string) (name string, ok bool) {
+	for tried := []string(nil); len(names) > 0 && len(tried) < maxNames; tried = append(tried, name) {
+		if name = lot.FreeName(tried); slices.Contains(names, name) {
+			return name, true
+		}
+	}
+	return "", false
+}
+
+// SuggestName returns the name that a new node on this computer would choose if it asked only this node. stored has the
+// names of the lots in its --data.
+func SuggestName(v *cluster.View, stored []string) string {
+	u := nameUse{stored: stored}
+	members := v.All()
+	for _, m := range members {
+		isLocal := slices.ContainsFunc(members, func(o cluster.Member) bool { return o.Self && ipOf(o.Addr) == ipOf(m.Addr) })
+		u.add(m.Name, isLocal || ipOf(m.Addr).IsLoopback(), hasEnded(v, m))
+	}
+	return u.choose()
+}
+
+func hasEnded(v *cluster.View, m cluster.Member) bool {
+	return m.Status == member.Left || m.Status == member.Failed && !slices.Contains(v.Silent(), m.Name)
+}

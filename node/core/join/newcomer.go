@@ -1,0 +1,184 @@
+package join
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+	"parking/node/core/peer"
+)
+
+// A Newcomer is a node that has no name yet, and so no files and no port.
+type Newcomer struct {
+	Join   []string // HOST:PORT of the nodes that the user has named
+	Found  []string // IP:PORT of the nodes in the runtime directory or the DNS
+	Lookup Lookup
+	Dialer peer.Dialer
+	// Certify returns credentials for any name, with a new incarnation.
+	Certify func(name string) (peer.Credentials, error)
+	Kind    string // of the ledger
+
+	RuntimeDir string
+	IsLocal    func(addr string) bool
+	Ended      []lot.Host // processes that have ended on this computer, even if it had another address then
+	Stored     []string   // the names of the lots in --data
+	Taken      []string   // names that are locked in the runtime directory, or that a member has refused
+}
+
+// ChooseName asks the cluster which names are in use, and reserves one. If a node in Join does not answer, it returns
+// an *UnreachableError, together with the best name that it knows.
+func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
+	q := &inquiry{Newcomer: n, contacts: make(map[string]*contact)}
+	if len(n.Join)+len(n.Found) > 0 {
+		if q.credentials, err = n.Certify("newcomer"); err != nil {
+			return "", err
+		}
+	}
+	defer func() {
+		for _, c := range q.contacts {
+			c.Close()
+		}
+	}()
+	for _, addr := range n.Join {
+		if failure := q.askHost(ctx, addr); errors.Is(failure, errRefused) {
+			return "", failure
+		} else if failure != nil && err == nil {
+			err = &UnreachableError{failure}
+		}
+	}
+	// One member is not enough: it knows nothing of a node that was silent when it joined.
+	for q.askAll(ctx, slices.Concat(n.Found, q.mayRunAt())) {
+	}
+	for name = q.choose(); !q.reserve(ctx, name); {
+		name = q.choose()
+	}
+	return name, cmp.Or(ctx.Err(), err)
+}
+
+// An inquiry is one call of ChooseName.
+type inquiry struct {
+	Newcomer
+	credentials peer.Credentials
+	contacts    map[string]*contact // by address
+}
+
+// A contact is an address that a newcomer has called, with the latest result.
+type contact struct {
+	*peer.Link
+	reply *wire.NamesReply
+	err   error
+}
+
+// askHost asks the nodes at HOST:PORT. If none answers, it returns the error that a handshake would return.
+func (q *inquiry) askHost(ctx context.Context, addr string) error {
+	targets, err := resolve(ctx, q.Lookup, addr, netip.IPv4Unspecified())
+	if err != nil {
+		return err
+	}
+	var addrs []string
+	for _, at := range targets {
+		addrs = append(addrs, at.String())
+	}
+	q.askAll(ctx, addrs)
+	for _, at := range targets {
+		c := q.contacts[at.String()]
+		if c.err == nil {
+			return nil
+		}
+		if failure := explainHello(c.err, at, labelOf(addr, at)); err == nil || usefulness(failure) > usefulness(err) {
+			err = failure
+		}
+	}
+	return err
+}
+
+// askAll calls the new ones of the addresses at once, and reports whether there were any.
+func (q *inquiry) askAll(ctx context.Context, addrs []string) (hasAsked bool) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	for _, addr := range addrs {
+		if q.contacts[addr] == nil {
+			c := &contact{Link: peer.NewLink(q.Dialer, q.credentials, "", addr)}
+			q.contacts[addr], hasAsked = c, true
+			calls.Go(func() { q.ask(ctx, c, "") })
+		}
+	}
+	return hasAsked
+}
+
+func (q *inquiry) ask(ctx context.Context, c *contact, reserve string) {
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	defer cancel()
+	req := &wire.NamesRequest{Reserve: reserve, RuntimeDir: peer.ValidText(q.RuntimeDir)}
+	reply, err := wireconnect.NewRosterClient(c.HTTP, c.URL).Names(ctx, connect.NewRequest(req))
+	if c.err = err; err == nil {
+		c.reply = reply.Msg
+	} else if connect.CodeOf(err) == connect.CodeUnimplemented {
+		c.reply, c.err = &wire.NamesReply{Reserved: q.askOld(ctx, c)}, nil
+	}
+}
+
+// askOld returns the live members of a node before version 0.4.0, which lists them when it refuses its own name.
+func (q *inquiry) askOld(ctx context.Context, c *contact) (names []string) {
+	if twin, err := q.Certify(c.Peer().Name); err == nil {
+		link := peer.NewLink(q.Dialer, twin, c.Peer().Name, c.Addr())
+		defer link.Close()
+		if reply, err := link.Hello(ctx, connect.NewRequest(&wire.HelloRequest{Schema: wire.Schema, Ledger: q.Kind})); err == nil {
+			return reply.Msg.GetMembers()
+		}
+	}
+	return nil
+}
+
+// reserve asks each member to keep a name, and reports whether it is still the right choice. All newcomers call the
+// members in the same order, so one of them gets the name.
+func (q *inquiry) reserve(ctx context.Context, name string) bool {
+	for _, addr := range slices.Sorted(maps.Keys(q.contacts)) {
+		if c := q.contacts[addr]; c.err == nil {
+			if q.ask(ctx, c, name); q.choose() != name {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// mayRunAt returns the addresses of the listed processes whose end is not certain.
+func (q *inquiry) mayRunAt() (addrs []string) {
+	for _, c := range q.contacts {
+		for _, p := range c.reply.GetProcesses() {
+			if !p.GetHasEnded() {
+				addrs = append(addrs, p.GetAddr())
+			}
+		}
+	}
+	return addrs
+}
+
+// choose returns the best name after the answers so far.
+func (q *inquiry) choose() string {
+	u := nameUse{running: slices.Clone(q.Taken), stored: q.Stored}
+	addrs, ended := make(map[lot.Host]string), make(map[lot.Host]bool)
+	for _, c := range q.contacts {
+		u.running = append(append(u.running, c.Peer().Name), c.reply.GetReserved()...)
+		for _, p := range c.reply.GetProcesses() {
+			h := lot.Host{Node: p.GetNode(), Incarnation: p.GetIncarnation()}
+			addrs[h], ended[h] = p.GetAddr(), ended[h] || p.GetHasEnded()
+		}
+	}
+	for h, addr := range addrs {
+		c, hasEndedHere := q.contacts[addr], slices.Contains(q.Ended, h)
+		isGone := c != nil && (peer.IsGone(c.err) || c.err == nil && c.Peer().Incarnation != h.Incarnation)
+		u.add(h.Node, hasEndedHere || q.IsLocal(addr), hasEndedHere || isGone || ended[h])
+	}
+	return u.choose()
+}
