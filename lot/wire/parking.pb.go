@@ -481,6 +481,7 @@ type HelloRequest struct {
 	Addr          string                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`                                   // the address on which the caller listens
 	WantsFaults   bool                   `protobuf:"varint,4,opt,name=wants_faults,json=wantsFaults,proto3" json:"wants_faults,omitempty"` // the caller understands `has_faults`
 	IsStarting    bool                   `protobuf:"varint,5,opt,name=is_starting,json=isStarting,proto3" json:"is_starting,omitempty"`    // the caller is not ready yet
+	WantsPull     bool                   `protobuf:"varint,6,opt,name=wants_pull,json=wantsPull,proto3" json:"wants_pull,omitempty"`       // the caller has lost its name, and has changes that the callee lacks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -546,6 +547,13 @@ func (x *HelloRequest) GetWantsFaults() bool {
 func (x *HelloRequest) GetIsStarting() bool {
 	if x != nil {
 		return x.IsStarting
+	}
+	return false
+}
+
+func (x *HelloRequest) GetWantsPull() bool {
+	if x != nil {
+		return x.WantsPull
 	}
 	return false
 }
@@ -4252,14 +4260,16 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\bfounding\x18\x02 \x01(\bR\bfounding\")\n" +
 	"\x05Tally\x12\x0e\n" +
 	"\x02in\x18\x01 \x01(\x04R\x02in\x12\x10\n" +
-	"\x03out\x18\x02 \x01(\x04R\x03out\"\x96\x01\n" +
+	"\x03out\x18\x02 \x01(\x04R\x03out\"\xb5\x01\n" +
 	"\fHelloRequest\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\rR\x06schema\x12\x16\n" +
 	"\x06ledger\x18\x02 \x01(\tR\x06ledger\x12\x12\n" +
 	"\x04addr\x18\x03 \x01(\tR\x04addr\x12!\n" +
 	"\fwants_faults\x18\x04 \x01(\bR\vwantsFaults\x12\x1f\n" +
 	"\vis_starting\x18\x05 \x01(\bR\n" +
-	"isStarting\"\xed\x02\n" +
+	"isStarting\x12\x1d\n" +
+	"\n" +
+	"wants_pull\x18\x06 \x01(\bR\twantsPull\"\xed\x02\n" +
 	"\n" +
 	"HelloReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +

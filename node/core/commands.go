@@ -127,7 +127,10 @@ func (n *Node) beginCommand(ctx context.Context, r lot.Request, m lot.Movement) 
 		Start:      time.Now(),
 		StartStamp: n.Replica.Clock(),
 	}
-	n.Ledger.Pace(ctx)
+	if n.Ledger.Pace(ctx); n.hasLostName.Load() {
+		return c, lot.Refuse(lot.Unreachable, "another node is called %s now, so this one changes nothing; start it with another --sname",
+			n.Self.Node)
+	}
 	return c, nil
 }
 

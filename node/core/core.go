@@ -8,6 +8,7 @@ import (
 	mathrand "math/rand/v2"
 	"net/http"
 	"net/netip"
+	"sync/atomic"
 
 	"connectrpc.com/connect"
 
@@ -32,7 +33,8 @@ import (
 type Node struct {
 	cfg Config
 	Parts
-	handlers peer.Handlers // answer other nodes; no longer change once Run has begun
+	handlers    peer.Handlers // answer other nodes; no longer change once Run has begun
+	hasLostName atomic.Bool   // this node is about to end, and a later change would end with it
 }
 
 // Parts are the parts of a node. Other packages use them to observe the node, to call other nodes, or to change what

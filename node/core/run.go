@@ -131,7 +131,10 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		n.leave()
 		return nil
 	case err := <-n.Links.Conflict(): // do not leave, because a leave would remove the other node of this name
-		return err
+		n.hasLostName.Store(true)
+		n.Life.Enter(lifecycle.Leaving, "its name is another's")
+		n.Controller.Hold()
+		return join.Yield(ctx, n.Joiner, err)
 	case <-n.Agent.Done():
 		return errors.New("the membership agent ended")
 	}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -265,5 +266,25 @@ func TestFullDisk(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestLots(t *testing.T) {
+	parent := t.TempDir()
+	for name, use := range map[string]func(*Journal){
+		"blank":     func(*Journal) {},
+		"compacted": func(j *Journal) { compact(j, 1) },
+		"used":      func(j *Journal) { _ = j.Append(numberRecord('+', 1)) },
+	} {
+		for _, use := range []func(*Journal){func(*Journal) {}, use} {
+			d, j := openDir(t, filepath.Join(parent, name))
+			use(j)
+			if err := errors.Join(j.Close(), d.Close(), os.MkdirAll(filepath.Join(parent, "other"), 0o700)); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if got := Lots(parent); !slices.Equal(got, []string{"compacted", "used"}) {
+		t.Errorf("the lots are %v", got)
 	}
 }

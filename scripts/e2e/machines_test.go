@@ -209,6 +209,15 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 	if !regexp.MustCompile(`(?m)^ (gary|harry) +` + regexp.QuoteMeta(student.net.ip(student.name)) + `:7946 +alive`).MatchString(out) {
 		t.Error("no student has joined at port 7946, for which the page opens the firewalls")
 	}
+	// A name stays with its computer after its node has left.
+	for _, start := range []struct {
+		at   *machine
+		name string
+	}{{student, "moe"}, {teacher, "curly"}, {student, "moe"}} {
+		if !strings.Contains(start.at.mustRun(append(strings.Fields(join), "-c", "spaces")...), "is called "+start.name) {
+			t.Errorf("the node is not called %s", start.name)
+		}
+	}
 }
 
 // open starts a node as a user does who types nothing afterwards, and waits until the node prints the given text. The

@@ -71,6 +71,30 @@ func TestRollingUpgrade(t *testing.T) {
 			u.wantLot()
 		})
 	}
+	t.Run("newcomer", func(t *testing.T) { testNewcomerAtRelease(t, old) })
+}
+
+// A node without --sname gets a free name from nodes of the last release, at its first try.
+func testNewcomerAtRelease(t *testing.T, old string) {
+	command := func(program, dir string, args ...string) *exec.Cmd {
+		c := exec.Command(program, args...)
+		c.Env = testkit.Env(t, "PARKING_RUNTIME_DIR="+dir, "PARKING_COOKIE=limozeen")
+		return c
+	}
+	theirs, ours := testkit.ShortDir(t), testkit.ShortDir(t)
+	for _, name := range []string{"larry", "gary"} {
+		p := testkit.Start(t, command(old, theirs, "serve", "--sname", name, "--metrics", "off"))
+		testkit.Await(t, name+" to be ready", func() bool { return strings.Contains(p.Log.String(), " msg=ready ") })
+	}
+	status, err := command(old, theirs, "attach", "gary", "--format", "json", "-c", "status").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	lots, addr := t.TempDir(), gjson.GetBytes(status, "addr").String()
+	out, err := command(parking, ours, "--join", addr, "--data", lots, "-c", "await members 3").CombinedOutput()
+	if made, _ := os.ReadDir(lots); err != nil || len(made) != 1 || made[0].Name() != "harry" {
+		t.Errorf("the newcomer has made %v, and ends with %v:\n%s", made, err, out)
+	}
 }
 
 // buildRelease builds the program of a commit, and returns its path.

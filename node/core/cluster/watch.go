@@ -39,6 +39,7 @@ func (l *Links) watch(ctx context.Context, k *Link) {
 			return
 		case refusal != nil && refusal.Code() == connect.CodeAlreadyExists:
 			l.reportConflict(k.Host.Node, refusal.Message())
+			return
 		}
 		if answered {
 			retry = minRetry

@@ -256,6 +256,30 @@ func TestNameIsTakenMeanwhile(t *testing.T) {
 	})
 }
 
+// larry has never listed the gary that watches it. It ends, and sooner if it has the higher incarnation.
+func TestTieOfNamesakes(t *testing.T) {
+	for listed, mustEnd := range map[uint64]bool{2: true, 4: false} {
+		t.Run(fmt.Sprint(listed), func(t *testing.T) {
+			inLab(t, func(l *lab) {
+				larry, other, gary := l.found("larry", 1), l.found("gary", listed), l.found("gary", 3)
+				l.set(func() {
+					larry.list(other.members["gary"])
+					gary.list(larry.members["larry"])
+				})
+				if l.sleep(5 * time.Second); len(gary.Links.Conflict()) > 0 {
+					t.Error("larry does not wait for the decision of other members")
+				}
+				if l.sleep(10 * time.Second); len(gary.Links.Conflict()) > 0 != mustEnd {
+					t.Errorf("gary ends: %t", !mustEnd)
+				}
+				if l.sleep(10 * time.Second); len(gary.Links.Conflict()) == 0 {
+					t.Error("both stay")
+				}
+			})
+		})
+	}
+}
+
 // A second process joins with the name gary. When this process is ready, larry ends the stream of the first gary, and
 // tells him the address of the second one.
 func TestOwnerOfName(t *testing.T) {

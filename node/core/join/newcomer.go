@@ -178,7 +178,8 @@ func (q *inquiry) choose() string {
 	for h, addr := range addrs {
 		c, hasEndedHere := q.contacts[addr], slices.Contains(q.Ended, h)
 		isGone := c != nil && (peer.IsGone(c.err) || c.err == nil && c.Peer().Incarnation != h.Incarnation)
-		u.add(h.Node, hasEndedHere || q.IsLocal(addr), hasEndedHere || isGone || ended[h])
+		isLocal := hasEndedHere || q.IsLocal(addr) || addr == "" && slices.Contains(q.Stored, h.Node)
+		u.add(h.Node, isLocal, hasEndedHere || isGone || ended[h])
 	}
 	return u.choose()
 }

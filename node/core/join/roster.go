@@ -66,8 +66,7 @@ func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesReque
 // mayBeRecalled reports whether this node has just started alone, and so cannot know yet whether it has a cluster on
 // other computers.
 func (j *Joiner) mayBeRecalled() bool {
-	return !j.Addr.Addr().IsLoopback() && !j.hasJoined.Load() && j.recaller.Load() == nil &&
-		time.Since(j.Life.Since(lifecycle.Joining)) < recallTime
+	return !j.Addr.Addr().IsLoopback() && !j.hasJoined.Load() && time.Since(j.Life.Since(lifecycle.Joining)) < recallTime
 }
 
 // reserve replaces the reservation of a newcomer, and returns the names that it cannot have.

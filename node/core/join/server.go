@@ -57,6 +57,9 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 			return answer(why)
 		}
 	}
+	if req.Msg.GetWantsPull() {
+		j.pullFromCaller(ctx, caller.Node, addr)
+	}
 	owner, taken, err := j.nameOwner(ctx, caller, addr)
 	if err != nil {
 		return nil, connect.NewError(connect.CodeUnavailable, err)
@@ -77,15 +80,21 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 
 // AwaitNameOwner implements cluster.Names. A process loses its name if it does not answer for a while, and another one
 // joins with this name. The new process counts only once it is ready, because a starting node may still give up the name:
-// see keepsName.
+// see keepsName. If both have joined on different sides of a cut, neither has replaced the other. Then h loses the name after
+// tieChecks seconds. With the lower incarnation it gets twice as long, so that another member can end its rival first.
 func (s Server) AwaitNameOwner(ctx context.Context, h lot.Host) (owner cluster.Member, ok bool) {
-	for {
-		changed := s.Joiner.View.Changed()
+	j := s.Joiner
+	for checks := 0; ; {
+		changed := j.View.Changed()
 		var again <-chan time.Time
-		if owner, ok := s.Joiner.View.NameOwner(h); ok {
-			if s.Joiner.isMemberReady(ctx, owner) {
-				return owner, true
-			}
+		m, _ := j.View.Find(h.Node)
+		_, isReplaced := j.View.NameOwner(h)
+		losesTie := checks >= tieChecks && m.Incarnation < h.Incarnation || checks >= 2*tieChecks
+		if m.Status != member.Alive || m.Host() == h {
+			checks = 0
+		} else if (isReplaced || losesTie) && j.isMemberReady(ctx, m) {
+			return m, true
+		} else {
 			again = time.After(time.Second)
 		}
 		select {
@@ -93,6 +102,7 @@ func (s Server) AwaitNameOwner(ctx context.Context, h lot.Host) (owner cluster.M
 			return cluster.Member{}, false
 		case <-changed:
 		case <-again:
+			checks++
 		}
 	}
 }
@@ -146,6 +156,7 @@ func (j *Joiner) nameOwner(ctx context.Context, newcomer lot.Host, addr string) 
 const (
 	ownerTimeout = time.Second      // how long the owner of a name may be silent before it loses the name
 	minSilence   = ownerTimeout / 5 // a shorter silence does not prove that a node is dead
+	tieChecks    = 10               // see AwaitNameOwner
 )
 
 // isResponding reports whether the process of a member answers. It waits for ownerTimeout, but for at most three

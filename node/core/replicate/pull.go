@@ -1,6 +1,7 @@
 package replicate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -327,4 +328,23 @@ func Stream(
 		return cause
 	}
 	return err
+}
+
+// errHasVersion ends a pull after the first part of its answer.
+var errHasVersion = errors.New("the rest of the answer is not needed")
+
+// VersionOf returns the version vector of another node, and changes nothing in the store of this one.
+func VersionOf(ctx context.Context, client wireconnect.PeerClient, name string, store *replica.Store) (crdt.Version, error) {
+	digest, version := store.DigestAndVersion()
+	req := &wire.PullRequest{Schema: wire.Schema, Digest: digest[:], Version: crdt.EncodeVersion(version), News: true}
+	err := Stream(ctx, client, name, req, func(c *wire.PullChunk) (err error) {
+		if c.GetVersion() != nil { // otherwise the replicas are equal
+			version, err = crdt.DecodeVersion(c.GetVersion())
+		}
+		return cmp.Or(err, errHasVersion)
+	})
+	if errors.Is(err, errHasVersion) {
+		return version, nil
+	}
+	return crdt.Version{}, err
 }

@@ -2,11 +2,9 @@ package persist
 
 import (
 	"context"
-	"errors"
 	"maps"
 
 	"parking/lot/crdt"
-	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/replicate"
 )
@@ -24,21 +22,12 @@ func (l *Ledger) PullWith(ctx context.Context, client wireconnect.PeerClient, na
 	return err
 }
 
-// errHasVersion ends a pull after the first part of its answer.
-var errHasVersion = errors.New("the rest of the answer is not needed")
-
 // sharesNoChange reports whether another node has none of the changes that this one has. Two replicas of one lot share
 // at least its first settings. After an error, it returns false.
-func (l *Ledger) sharesNoChange(ctx context.Context, client wireconnect.PeerClient, name string) (isDisjoint bool) {
-	digest, ours := l.replica.DigestAndVersion()
-	req := &wire.PullRequest{Schema: wire.Schema, Digest: digest[:], Version: crdt.EncodeVersion(ours), News: true}
-	_ = replicate.Stream(ctx, client, name, req, func(c *wire.PullChunk) error {
-		if theirs, err := crdt.DecodeVersion(c.GetVersion()); err == nil && c.GetVersion() != nil {
-			isDisjoint = len(maps.Collect(ours.Meet(theirs).Seen())) == 0
-		}
-		return errHasVersion
-	})
-	return isDisjoint
+func (l *Ledger) sharesNoChange(ctx context.Context, client wireconnect.PeerClient, name string) bool {
+	ours := l.replica.Version()
+	theirs, err := replicate.VersionOf(ctx, client, name, l.replica)
+	return err == nil && len(maps.Collect(ours.Meet(theirs).Seen())) == 0
 }
 
 func (l *Ledger) vehicleDigest() (digest crdt.Digest) {
