@@ -64,6 +64,7 @@ type Controller struct {
 	hasLeft   atomic.Bool // set for the last exchange, after the leave
 	changed   wait.Signal // sent after each change of the records
 	strangers peer.Strangers
+	newcomers sync.Map // by name, the latest cluster.Member that has started during a fault; a cut may keep it out of the view
 
 	mu sync.Mutex
 	state

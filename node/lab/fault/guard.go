@@ -127,7 +127,11 @@ func admit[Request, Reply any](
 
 // Hello first sends a node that wants to join to the faults and tombstones, if there are any.
 func (s guardedCalls) Hello(ctx context.Context, r *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
-	if r.Msg.GetWantsFaults() && (s.c.hasFaults() || s.c.hasNewsFor(peer.Caller(ctx).Incarnation)) {
+	caller := peer.Caller(ctx)
+	if r.Msg.GetIsStarting() && s.c.hasFaults() {
+		s.c.newcomers.Store(caller.Name, end{incarnation: caller.Incarnation, addr: r.Msg.GetAddr()}.member(caller.Name))
+	}
+	if r.Msg.GetWantsFaults() && (s.c.hasFaults() || s.c.hasNewsFor(caller.Incarnation)) {
 		return connect.NewResponse(&wire.HelloReply{Node: s.c.cfg.Self, HasFaults: true}), nil
 	}
 	return admit(ctx, s.Guard, s.PeerHandler.Hello, r)

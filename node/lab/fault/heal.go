@@ -57,7 +57,7 @@ func (s Selection) command() string {
 // Heal removes the faults of the selected links on all nodes. Then it waits for up to three seconds until the
 // nodes at both ends of each link see each other alive. It returns the healed links, and the nodes of these links that
 // it did not reach; they learn of the heal when they answer again. If A does not see B alive yet, apart has the healed
-// link from A to B.
+// link from A to B. If two processes run under one name, Heal returns an error after it has healed.
 func (c *Controller) Heal(
 	ctx context.Context, which Selection,
 ) (healed []Link, unreached []string, apart []Link, err error) {
@@ -66,6 +66,7 @@ func (c *Controller) Heal(
 	}
 	event.On[news.FaultTyped](c.cfg.Bus).Emit(news.FaultTyped{Command: which.command()})
 	isSelected := func(_ Fault, l Link) bool { return which.hasLink(l) }
+	before := c.processes() // a healed fault forgets its ends
 	healed = c.healKnown(c.cfg.Self, isSelected)
 	answers := c.sync(ctx, everyNode)
 	if more := c.healKnown(c.cfg.Self, isSelected); len(more) > 0 { // this node has only now learned of these
@@ -93,7 +94,23 @@ func (c *Controller) Heal(
 		_, found := slices.BinarySearchFunc(healed, l, Link.Compare)
 		return found
 	})
-	return healed, answers.silent(Selection{Links: healed}.names()), apart, nil
+	return healed, answers.silent(Selection{Links: healed}.names()), apart, c.checkNamesakes(ctx, before, answers)
+}
+
+// checkNamesakes returns an error if one of the processes or newcomers runs, although another one has answered under its name.
+func (c *Controller) checkNamesakes(ctx context.Context, processes []cluster.Member, answers round) error {
+	for _, m := range c.newcomers.Range {
+		processes = append(processes, m.(cluster.Member))
+	}
+	namesakes, _ := c.exchangeWith(ctx, slices.DeleteFunc(processes, func(m cluster.Member) bool {
+		return answers[m.Name].reply == nil || answers[m.Name].Addr == m.Addr
+	}))
+	if all := namesakes.answering(); len(all) > 0 {
+		return lot.Refuse(lot.Refused,
+			"healed, but the nodes at %s and %s are both called %s, so one stays outside; give it another --sname",
+			all[0].Addr, answers[all[0].Name].Addr, all[0].Name)
+	}
+	return nil
 }
 
 // healKnown heals the selected links of the faults that this node knows, and returns the links that were in force. by

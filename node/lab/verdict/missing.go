@@ -13,7 +13,7 @@ import (
 
 // findMissing finds out which evidence the histories lack. It sets session.missing, completeSince and hasSeveralLogs.
 func (s *session) findMissing() {
-	var nodes, parts []string
+	var nodes, replaced, parts []string
 	lacksLoad := false
 	for _, p := range s.processes {
 		p.lacksChanges = s.lacksChanges(p)
@@ -22,6 +22,9 @@ func (s *session) findMissing() {
 			lacksLoad = true
 		} else if p.isIncomplete() {
 			nodes = append(nodes, p.Node)
+		}
+		if p.history == nil && p.hasFailed && slices.ContainsFunc(s.States, p.isReplacedBy) {
+			replaced = append(replaced, p.Node)
 		}
 	}
 	if len(nodes) > 0 {
@@ -32,6 +35,8 @@ func (s *session) findMissing() {
 		}
 		if s.hasOutlivedHistory() {
 			text += "; the lot on disk has outlived a history, as after a reboot"
+		} else if slices.Sort(replaced); len(replaced) > 0 {
+			text += "; another process has replaced " + joinNames(slices.Compact(replaced))
 		}
 		parts = append(parts, text)
 	}
@@ -44,6 +49,8 @@ func (s *session) findMissing() {
 	}
 	s.missing = strings.Join(parts, "; ")
 }
+
+func (p *process) isReplacedBy(st NodeState) bool { return st.Host.Node == p.Node && st.Host != p.Host }
 
 // countLogs returns the number of replicated logs that the histories show. Each log sets the first number of gates once.
 func (s *session) countLogs() (count int) {
@@ -110,7 +117,7 @@ func (p *process) isIncomplete() bool {
 	if h := p.history; h != nil {
 		return h.Missing > 0 || h.Damaged || p.lacksChanges
 	}
-	return p.isMentioned || p.state != nil || p.unreached
+	return p.isMentioned || p.hasFailed || p.state != nil || p.unreached
 }
 
 // qualify marks a statement about the whole session as uncertain if the histories are incomplete.

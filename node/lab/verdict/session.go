@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"parking/lot"
@@ -63,6 +64,7 @@ type process struct {
 	isMentioned     bool                   // some process has seen a change by this process
 	data            string                 // history.CreatedData or history.RecoveredData; empty if the process had the lot only in memory
 	boot            string                 // see history.Booted; empty if unknown
+	hasFailed       bool                   // some process has listed this one as failed, so it may have changes that no other has seen
 	hasRunGates     bool
 	hasLeft         bool // a user has stopped the process
 	hasDecisions    bool // the history has a refusal, or an entry through a gate
@@ -191,7 +193,8 @@ func (s *session) readHistory(p *process) bool {
 		case history.Member:
 			p.boot = cmp.Or(history.BootIn(r), p.boot)
 			if p.data = cmp.Or(r.Data(), p.data); len(s.processes) < maxProcesses {
-				s.process(r.Host)
+				o := s.process(r.Host)
+				o.hasFailed = o.hasFailed || strings.HasPrefix(r.Text, "failed")
 			}
 		case history.Saw:
 			if len(s.processes) >= maxProcesses && s.byHost[r.Host] == nil {
