@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"parking/lot"
 	"parking/node"
 	"parking/node/disk"
 	"parking/node/internal/private"
@@ -34,8 +35,10 @@ type slot struct {
 func (s *sim) addSlots() {
 	var latency [portStride][portStride]time.Duration
 	limit := pick(s.rand, 0, s.maxLatency(), s.maxLatency())
+	var names []string
 	for i := range s.size + 1 {
-		x := &slot{name: fmt.Sprintf("node-%c", 'a'+i), port: firstPort + i, histories: s.histories}
+		names = append(names, lot.FreeName(names))
+		x := &slot{name: names[i], port: firstPort + i, histories: s.histories}
 		syncTime := s.syncTime / time.Duration(1+s.rand.IntN(2))
 		x.disk = &disk.Memory{BeforeSync: func() error {
 			time.Sleep(max(syncTime, time.Until(time.Unix(0, x.hangsUntil.Load()))))
@@ -48,9 +51,11 @@ func (s *sim) addSlots() {
 		s.slots = append(s.slots, x)
 	}
 	s.logf("links take up to %v, and syncs up to %v", limit, s.syncTime)
-	index := func(addr string) uint16 { return netip.MustParseAddrPort(addr).Port() % portStride }
-	s.net.Latency = func(from, to string) time.Duration { return latency[index(from)][index(to)] }
+	s.net.Latency = func(from, to string) time.Duration { return latency[slotAt(from)][slotAt(to)] }
 }
+
+// slotAt returns the index of the slot with an address.
+func slotAt(addr string) uint16 { return netip.MustParseAddrPort(addr).Port() % portStride }
 
 // launch starts the next process of a node, and returns at once.
 func (s *sim) launch(x *slot) *testNode {
@@ -69,6 +74,9 @@ func (s *sim) launch(x *slot) *testNode {
 	}
 	if s.computers == pods || s.computers == classroom && x.node == nil {
 		x.histories = new(history.Memory)
+	}
+	if s.choosesNames {
+		s.chooseName(x)
 	}
 	x.node = s.launchAt(x.port, x.name, func(c *node.Config) { s.configureNode(x, c) })
 	s.logf("%s starts on port %d", x.name, x.port)

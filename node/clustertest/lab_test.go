@@ -53,6 +53,7 @@ type testNode struct {
 	host           *simnet.Host
 	pushesDirectly atomic.Bool // true once the node sends changes directly to its peers
 	isEnding       atomic.Bool // the simulation has told the node to end
+	hasListed      sync.Map    // in the simulation, the names of all members that the node has ever had
 	stop           context.CancelFunc
 	done           chan error // holds the result of Run; each reader puts it back
 	dead           bool       // crashed or left; guarded by lab.mu

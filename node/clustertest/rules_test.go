@@ -20,7 +20,7 @@ import (
 type fact string
 
 // Two limits of the manual need no fact. Each phase ends with the node that --join names, so all can be found. And a
-// process starts only after the former one has ended, so none loses its name.
+// process starts only after the former one has ended, so none loses its name: see lostname_test.go.
 const (
 	logsGone    fact = "a majority of the logs may be gone"
 	twoLots     fact = "nodes that did not know of the lot have opened another"
@@ -52,6 +52,7 @@ func (s *sim) failf(rule, format string, args ...any) {
 func (s *sim) observe(n *testNode) {
 	n.ObserveLot(func() { s.lastFull.Store(time.Now().UnixNano()) })
 	n.Bus.Member.Attach(func(e event.MemberChanged) {
+		n.hasListed.Store(e.Host.Node, true)
 		if s.pace == calm && e.Transition == event.Lost && !n.isEnding.Load() && !s.hasEnded.Load() {
 			s.failf("calm", "%s calls %s dead: %s", n.Name(), e.Host.Node, e.Reason)
 		}
@@ -162,7 +163,8 @@ func (s *sim) checkRecovery() {
 
 func (s *sim) isRecovered() bool {
 	nodes := s.running()
-	if isOneCluster := s.allListAlive(len(nodes)); !isOneCluster || s.mayLackLot() {
+	isOneCluster := s.allListAlive(len(nodes)) && every(nodes, func(n *testNode) bool { return every(nodes, n.hasInView) })
+	if !isOneCluster || s.mayLackLot() {
 		return isOneCluster && every(nodes, func(n *testNode) bool { return n.Life.IsReady() })
 	}
 	if !every(nodes, isReady) || !s.converged() || s.isRaft() && !s.isGroupWhole() {

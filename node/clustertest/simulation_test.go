@@ -103,7 +103,7 @@ func (s *sim) logf(format string, args ...any) {
 }
 
 // drawStep returns a step of the world, which gets the name of an awake node. A kept fault differs from others only
-// after a restart, so most often the end of a node follows it.
+// after a restart, so most often the end of a node follows it. Latecomers without --sname come while a node is silent.
 func (s *sim) drawStep() func(at string) {
 	byKind := map[kind][]func(string){
 		joins:     {s.join, s.restart},
@@ -126,6 +126,9 @@ func (s *sim) drawStep() func(at string) {
 		kinds = []kind{leaves, kills, powerCuts, rolling}
 	}
 	s.hasJustKept = false
+	if s.choosesNames && (s.faults.worst().Cut || len(s.faults.awake()) < len(s.faults.nodes)) && s.slots[s.size].node == nil {
+		all = append(all, s.join, s.join, s.join)
+	}
 	for _, k := range kinds {
 		if s.has[k] {
 			all = append(all, byKind[k]...)

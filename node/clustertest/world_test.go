@@ -17,15 +17,16 @@ import (
 // A world is what a seed fixes before the first step. It switches whole kinds of steps off, because a run with few
 // kinds reaches states that a run with all kinds heals too early (swarm testing: Groce and others, 2012).
 type world struct {
-	pace      string
-	ledger    string // "raft", or how crdt spreads changes: "gossip", "fanout" or "ack"
-	disk      string // "none", "fast" or "slow"
-	size      int
-	computers string
-	profile   member.Profile
-	shortLogs bool // a node that lags soon needs a whole state, and journals soon need a snapshot
-	has       map[kind]bool
-	idlesLong bool // more than an hour passes after one step, so that Serf forgets failed members
+	pace         string
+	ledger       string // "raft", or how crdt spreads changes: "gossip", "fanout" or "ack"
+	disk         string // "none", "fast" or "slow"
+	size         int
+	computers    string
+	profile      member.Profile
+	shortLogs    bool // a node that lags soon needs a whole state, and journals soon need a snapshot
+	choosesNames bool // nodes start without --sname
+	has          map[kind]bool
+	idlesLong    bool // more than an hour passes after one step, so that Serf forgets failed members
 }
 
 // The paces of a world.
@@ -103,6 +104,7 @@ func drawWorld(seed uint64) world {
 			w.has[k] = k == joins || k == leaves
 		}
 	}
+	w.choosesNames = w.computers == classroom && r.IntN(4) > 0 || w.computers == oneComputer && r.IntN(3) == 0
 	return w
 }
 
@@ -118,8 +120,8 @@ func (w world) maxLatency() time.Duration {
 
 // choices returns one word for each choice of the seed.
 func (w world) choices() []string {
-	all := strings.Fields(fmt.Sprintf("pace=%s ledger=%s disk=%s nodes=%d computers=%s profile=%s short-logs=%t",
-		w.pace, w.ledger, w.disk, w.size, w.computers, w.profile, w.shortLogs))
+	all := strings.Fields(fmt.Sprintf("pace=%s ledger=%s disk=%s nodes=%d computers=%s profile=%s short-logs=%t sname=%t",
+		w.pace, w.ledger, w.disk, w.size, w.computers, w.profile, w.shortLogs, !w.choosesNames))
 	for _, k := range slices.Sorted(maps.Keys(w.has)) {
 		all = append(all, map[bool]string{true: "+", false: "-"}[w.has[k]]+string(k))
 	}

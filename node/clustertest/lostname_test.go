@@ -1,0 +1,200 @@
+package clustertest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/lot/wire"
+	"parking/lot/wire/wireconnect"
+
+	"parking/node"
+	"parking/node/core/lifecycle"
+	"parking/node/lab/fault"
+	"parking/node/lab/history"
+	"parking/node/lab/simcluster"
+	"parking/node/lab/simnet"
+	"parking/node/lab/verdict"
+)
+
+// launchLaptop starts a node on the computer with a number. All but the first have --join with the computer via.
+func (l *lab) launchLaptop(number int, name string, via int, change ...func(*node.Config)) *testNode {
+	return l.launchAt(firstPort+number, name, append(change, func(c *node.Config) {
+		if c.Directory, c.History, c.Gossip = nil, new(history.Memory), 0; number > 0 {
+			c.Join = addrs(firstPort+via, 1)
+		}
+	})...)
+}
+
+// atLaptop also waits until the node is ready.
+func (l *lab) atLaptop(number int, name string, via int, change ...func(*node.Config)) *testNode {
+	l.t.Helper()
+	return l.await(l.launchLaptop(number, name, via, change...))
+}
+
+// A second harry starts while the first is silent, alone or with moe, and both record a vehicle. The seed draws how and
+// how long. In the end, one harry is a member, the other has said why it is not, and no vehicle is lost.
+func TestLostNameLosesNoVehicle(t *testing.T) {
+	needsLongWithoutRace(t, "has many handshakes")
+	inLabs(t, 25, func(t *testing.T, l *lab) {
+		profile, silence := pick(l.rand, node.Laptop, node.LAN), pick(l.rand, "partition", "kept partition", "no network", "sleep")
+		size, isNew := pick(l.rand, 3, 4), silence == "no network" && l.rand.IntN(2) == 0
+		pause := func() { time.Sleep(pick(l.rand, 0, time.Second, 4*time.Second, 15*time.Second, 45*time.Second)) }
+		t.Logf("%s, %s, %d nodes, both are new: %t", profile, silence, size, isNew)
+		l.configure = func(c *node.Config) { c.Profile = profile }
+		larry, gary := l.atLaptop(0, "larry", 0), l.atLaptop(1, "gary", 0)
+		stay, far := []*testNode{larry, gary}, []string{"harry"}
+		if size == 4 || isNew {
+			stay, far = append(stay, l.atLaptop(3, "moe", 0)), append(far, "moe")
+		}
+		setCable := func(set func(a, b *simnet.Host)) {
+			for _, near := range []int{0, 1, 4} {
+				set(hostAt(t, near), hostAt(t, 2))
+				set(hostAt(t, near), hostAt(t, 3))
+			}
+		}
+		via := 0
+		if l.settled(10 * time.Second); isNew {
+			via = 3
+			setCable(l.net.Cut)
+		}
+		first, ctx := l.atLaptop(2, "harry", via), t.Context()
+		time.Sleep(time.Second)
+		switch silence {
+		case "no network":
+			setCable(l.net.Cut)
+		case "sleep":
+			first.host.Freeze(true)
+		case "kept partition":
+			ctx = node.WithKeep(ctx)
+			fallthrough
+		default:
+			_, err := larry.Partition(ctx, [][]string{{"larry", "gary"}, far}, "partition")
+			l.must(err)
+		}
+		first.enterVehicle(t, "FIRST", "")
+		pause()
+		second := l.launchLaptop(4, "harry", 0)
+		if _, isRefused := errors.AsType[*node.NameTakenError](second.Life.Await(ctx)); isRefused && size == 4 {
+			return // moe still reaches the first harry, and the partition does not apply to the second
+		}
+		second.enterVehicle(t, "SECOND", "")
+		pause()
+		setCable(l.net.Heal)
+		first.host.Freeze(false)
+		_, _, _, err := larry.Heal(t.Context(), node.Selection{All: true})
+		if strings.Contains(silence, "partition") && !hasYielded(first) && !hasYielded(second) {
+			wantRefusal(t, err, lot.Refused, "are both called harry, so one stays outside")
+		}
+		time.Sleep(40 * time.Second)
+
+		winner, loser := first, second
+		if larry.hasInView(second) {
+			winner, loser = second, first
+		}
+		if haveBothEnded := hasYielded(first) && hasYielded(second); !haveBothEnded { // two members can decide at once
+			stay = append(stay, winner)
+		}
+		for _, n := range stay {
+			if !n.has("FIRST") || !n.has("SECOND") || !every(stay, n.hasInView) {
+				t.Errorf("%s has %v, and lists %v; %v", n.Name(), n.EntryDots(), n.Members(), n.Err())
+			}
+		}
+		const told = "the cluster has all vehicles"
+		if isReady(loser) || loser.countNotices(told) == 0 && !strings.Contains(fmt.Sprint(loser.Err()), told) {
+			t.Errorf("the loser is ready: %t, has said %v, and has ended with %v", isReady(loser), loser.received(node.Notice), loser.Err())
+		}
+		if !hasYielded(loser) {
+			loser.enterVehicle(t, "LATER", "")
+			l.eventually(5*time.Second, "a later vehicle", func() bool { return larry.has("LATER") })
+		}
+		if r, err := larry.Verdict(t.Context()); err != nil || r.Outcome != verdict.Inconclusive {
+			t.Errorf("the verdict is %+v: %v", r, err)
+		}
+	})
+}
+
+// No member has seen a change of the first harry. Still, the verdict does not take the second one for it.
+func TestReplacedProcessCounts(t *testing.T) {
+	inClass(t, func(t *testing.T, l *lab) {
+		larry, first := l.get("larry"), l.get("harry")
+		l.vanish(first)
+		first.enterVehicle(t, "FIRST", "")
+		time.Sleep(time.Minute)
+		l.atLaptop(4, "harry", 0)
+		r, err := larry.Verdict(t.Context())
+		l.must(err)
+		if lost := r.Checks[1].Text; r.Outcome != verdict.Inconclusive || !strings.Contains(lost, "another process has replaced harry") {
+			t.Errorf("the verdict is %s: %s", r.Outcome, lost)
+		}
+		l.appear(first)
+		l.eventually(5*time.Second, "the first vehicle", func() bool { return larry.has("FIRST") })
+	})
+}
+
+// A nonPuller answers Hello as version 0.3.0 does, while isOld is set.
+type nonPuller struct {
+	wireconnect.PeerHandler
+	isOld *atomic.Bool
+}
+
+func (p nonPuller) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
+	req.Msg.WantsPull = req.Msg.GetWantsPull() && !p.isOld.Load()
+	return p.PeerHandler.Hello(ctx, req)
+}
+
+// A process that has lost its name ends only when a member has its vehicles. Until then it counts them, and takes no more.
+func TestLoserStaysWithItsVehicles(t *testing.T) {
+	needsLongWithoutRace(t, "has many handshakes")
+	inLab(t, func(t *testing.T, l *lab) {
+		var isOld atomic.Bool
+		isOld.Store(true)
+		l.beforeRun = func(n *testNode) {
+			n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler { return nonPuller{h, &isOld} })
+		}
+		larry, first := l.atLaptop(0, "larry", 0), l.atLaptop(2, "harry", 0)
+		l.settled(10 * time.Second)
+		_, err := larry.Inject(node.WithKeep(t.Context()), "link", linksBetween([]string{"harry"}, []string{"larry"}, fault.Effect{DropPushes: true}))
+		l.must(err)
+		first.host.Freeze(true)
+		sleep := func(d time.Duration) { // a real process notices nothing while it sleeps
+			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+				first.View.KeepAlive(larry.Self)
+			}
+		}
+		sleep(10 * time.Second)
+		first.enterVehicle(t, "ONE", "")
+		first.enterVehicle(t, "TWO", "")
+		var sleeping sync.WaitGroup
+		defer sleeping.Wait()
+		sleeping.Go(func() { sleep(15 * time.Second) })
+		l.atLaptop(4, "harry", 0)
+		first.host.Freeze(false)
+		l.eventually(10*time.Second, "the count", func() bool { return first.countNotices("sname; the cluster lacks 2 of the vehicles") > 0 })
+		time.Sleep(5 * time.Second)
+		first.enterVehicle(t, "THREE", "another node is called harry now")
+		if first.Err() != nil || isReady(first) {
+			t.Errorf("harry is ready, or has ended with %v", first.Err())
+		}
+		isOld.Store(false)
+		if err := l.awaitEnd(first, 5*time.Second); err == nil || !larry.has("ONE") || !larry.has("TWO") {
+			t.Errorf("harry ends with %v, and larry has %v", err, larry.EntryDots())
+		}
+	})
+}
+
+func hasYielded(n *testNode) bool { return n.Life.State().Phase() >= lifecycle.Leaving }
+
+// hostAt stands for the computer with a number in Cut and Heal, which need only its address.
+func hostAt(t *testing.T, number int) *simnet.Host {
+	_, host := simcluster.Config(t, simnet.New(0, 0), "", firstPort+number)
+	return host
+}

@@ -1,0 +1,88 @@
+package clustertest
+
+import (
+	"context"
+	cryptorand "crypto/rand"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+
+	"parking/lot"
+	"parking/node/cookie"
+	"parking/node/core/join"
+	"parking/node/core/peer"
+	"parking/node/lab/simcluster"
+)
+
+// newcomer returns a node without a name on the computer of a port. That computer has all ports with the same slotAt.
+func (l *lab) newcomer(port int) join.Newcomer {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.starts++
+	host, err := l.net.Host(simcluster.IP, port+portStride*(1000+l.starts))
+	l.must(err)
+	l.cutFromVanished(host)
+	return join.Newcomer{
+		Lookup: func(_ context.Context, ip string) ([]netip.Addr, error) {
+			return []netip.Addr{netip.MustParseAddr(ip)}, nil
+		},
+		Dialer: rawDialer{host},
+		Certify: func(name string) (peer.Credentials, error) {
+			return simcluster.Keys().Certify(cookie.Identity{Cluster: "parking", Name: name, Incarnation: rand.Uint64()}, cryptorand.Reader)
+		},
+		RuntimeDir: fmt.Sprint(slotAt(host.Addr())),
+		IsLocal:    func(addr string) bool { return addr != "" && slotAt(addr) == slotAt(host.Addr()) },
+	}
+}
+
+// chooseName lets the next process of a slot choose its name, and judges the choice. If the rules allow another name than
+// that of the slot, or the teacher does not answer, the user gives --sname, because the models know nodes by name.
+func (s *sim) chooseName(x *slot) {
+	n, teacher := s.newcomer(x.port), s.slots[0]
+	for _, o := range s.slots {
+		if o.node == nil || o != x && s.computers == classroom {
+			continue
+		}
+		if s.disk != "none" {
+			n.Stored = append(n.Stored, o.name)
+		}
+		if !s.isDead(o.node) {
+			n.Taken, n.Found = append(n.Taken, o.name), append(n.Found, o.node.host.Addr())
+		}
+	}
+	if s.computers == oneComputer {
+		n.RuntimeDir, n.IsLocal = "", func(addr string) bool { return addr != "" }
+	} else if x != teacher {
+		n.Join = addrs(firstPort, 1)
+	}
+	known := s.knownNames()
+	name, err := n.ChooseName(s.t.Context())
+	s.logf("the computer of %s chooses %q: %v", x.name, name, err)
+	switch {
+	case err != nil && s.pace != overlapping:
+		s.failf("names", "%s gets no name: %v", x.name, err)
+	case err != nil || name == x.name:
+	case s.computers == oneComputer:
+		if want := lot.FreeName(n.Taken); name != want {
+			s.failf("names", "a node chooses %s, but the first free name on its computer is %s", name, want)
+		}
+	case known[name]:
+		s.failf("names", "the computer of %s takes %s from another one that the cluster knew", x.name, name)
+	case known[x.name] || len(n.Stored) > 0 || x == teacher:
+		s.failf("names", "%s returns as %s", x.name, name)
+	}
+}
+
+// knownNames returns the names that the nodes which are sure to answer a newcomer have ever listed.
+func (s *sim) knownNames() map[string]bool {
+	known := make(map[string]bool)
+	for _, n := range s.running() {
+		if n == s.slots[0].node || s.pace != overlapping && !n.host.IsFrozen() {
+			known[n.Name()] = true
+			for name := range n.hasListed.Range {
+				known[name.(string)] = true
+			}
+		}
+	}
+	return known
+}

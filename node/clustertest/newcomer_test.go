@@ -1,0 +1,145 @@
+package clustertest
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/core/join"
+	"parking/node/disk"
+)
+
+// nameAt returns the name that a student's node chooses on the computer with a number.
+func (l *lab) nameAt(number int, change ...func(*join.Newcomer)) string {
+	l.t.Helper()
+	n := l.newcomer(firstPort + number)
+	n.Join = addrs(firstPort, 1)
+	for _, c := range change {
+		c(&n)
+	}
+	name, err := n.ChooseName(l.t.Context())
+	if err != nil {
+		l.t.Error(err)
+	}
+	return name
+}
+
+func (l *lab) wantName(number int, want string, change ...func(*join.Newcomer)) {
+	l.t.Helper()
+	if got := l.nameAt(number, change...); got != want {
+		l.t.Errorf("computer %d chooses %s, want %s", number, got, want)
+	}
+}
+
+func withLots(names ...string) func(*join.Newcomer) {
+	return func(n *join.Newcomer) { n.Stored = names }
+}
+
+// inClass runs f with larry, gary and harry on the computers 0, 1 and 2.
+func inClass(t *testing.T, f func(*testing.T, *lab)) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Profile = node.LAN }
+		for i, name := range []string{"larry", "gary", "harry"} {
+			l.atLaptop(i, name, 0)
+		}
+		l.settled(10 * time.Second)
+		f(t, l)
+	})
+}
+
+func TestNewcomersAtOnceDiffer(t *testing.T) {
+	inClass(t, func(t *testing.T, l *lab) {
+		names := make([]string, 5)
+		var students sync.WaitGroup
+		for i := range names {
+			students.Go(func() { names[i] = l.nameAt(3+i, func(n *join.Newcomer) { n.Join = addrs(firstPort+i%3, 1) }) })
+		}
+		students.Wait()
+		if got := fmt.Sprint(slices.Sorted(slices.Values(names))); got != "[barry curly jerry moe shemp]" {
+			t.Errorf("the students choose %v", names)
+		}
+		l.wantName(3, names[0]) // after a start that has failed
+		time.Sleep(time.Minute)
+		l.wantName(9, "moe")
+	})
+}
+
+// The new larry knows nobody at first, and never learns of the sleeping harry.
+func TestNewcomerAfterTeachersRestart(t *testing.T) {
+	inClass(t, func(_ *testing.T, l *lab) {
+		l.get("harry").host.Freeze(true)
+		time.Sleep(time.Minute)
+		l.leave("larry")
+		l.atLaptop(0, "larry", 0)
+		l.wantName(3, "moe")
+		l.wantName(4, "curly", withLots("harry"))
+	})
+}
+
+// Serf forgets a member ten minutes after its leave.
+func TestNameOutlivesTombstone(t *testing.T) {
+	needsLongWithoutRace(t, "lets many minutes pass")
+	inClass(t, func(t *testing.T, l *lab) {
+		l.leave("gary")
+		l.leave("harry")
+		time.Sleep(12 * time.Minute)
+		if members := l.get("larry").Members(); len(members) > 1 {
+			t.Fatalf("larry still lists %v", members)
+		}
+		l.wantName(2, "harry")
+		l.wantName(3, "moe")
+		time.Sleep(time.Hour)
+		l.wantName(3, "gary")
+	})
+}
+
+func TestKeptFaultKeepsName(t *testing.T) {
+	needsLongWithoutRace(t, "lets many minutes pass")
+	inClass(t, func(t *testing.T, l *lab) {
+		_, err := l.get("larry").Partition(node.WithKeep(t.Context()), [][]string{{"larry", "gary"}, {"harry"}}, "partition")
+		l.must(err)
+		l.leave("harry")
+		time.Sleep(11 * time.Minute)
+		for i, name := range []string{"larry", "gary"} {
+			l.leave(name)
+			l.atLaptop(i, name, 0)
+			time.Sleep(10 * time.Second)
+		}
+		l.wantName(3, "moe")
+		l.wantName(2, "harry")
+	})
+}
+
+func TestNameFollowsComputerToNewAddress(t *testing.T) {
+	inClass(t, func(_ *testing.T, l *lab) {
+		harry := l.get("harry")
+		l.vanish(harry)
+		l.wantName(3, "harry", func(n *join.Newcomer) { n.Ended = []lot.Host{harry.Self} })
+		l.leave("gary")
+		l.wantName(4, "gary", withLots("gary"))
+	})
+}
+
+// Only larry's disk knows of the others.
+func TestVotersKeepNames(t *testing.T) {
+	inLab(t, func(_ *testing.T, l *lab) {
+		names, disks := []string{"larry", "gary", "harry"}, make([]disk.Memory, 3)
+		start := func(i int) {
+			l.atLaptop(i, names[i], 0, func(c *node.Config) { c.Ledger, c.Data = node.RaftLedger, &disks[i] })
+		}
+		for i := range names {
+			start(i)
+		}
+		l.eventually(10*time.Second, "three voters", func() bool { return every(l.living(), isReady) })
+		for _, name := range names {
+			l.leave(name)
+		}
+		start(0)
+		l.wantName(3, "moe")
+		l.wantName(2, "harry", withLots("curly", "harry"))
+	})
+}
