@@ -184,3 +184,17 @@ func TestStrangerAfterHeal(t *testing.T) {
 		}
 	})
 }
+
+// The heal comes before the Serf of larry has noticed that the former harry is gone.
+func TestHealAfterMoveBehindCut(t *testing.T) {
+	inClass(t, func(t *testing.T, l *lab) {
+		larry := l.get("larry")
+		_, err := larry.Partition(node.WithKeep(t.Context()), [][]string{{"larry"}, {"gary", "harry"}}, "partition")
+		l.must(err)
+		l.leave("harry")
+		harry := l.atLaptop(3, "harry", 1)
+		if _, _, _, err = larry.Heal(t.Context(), node.Selection{All: true}); err != nil || !larry.hasInView(harry) {
+			t.Errorf("larry lists %v: %v", larry.Members(), err)
+		}
+	})
+}

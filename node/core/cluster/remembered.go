@@ -51,6 +51,7 @@ func (v *View) addRemembered(listed []member.Member) []member.Member {
 		switch {
 		case !isListed:
 			listed = slices.Insert(slices.Clip(listed), i, r.Member)
+		case v.replacements[name].Incarnation == r.Incarnation: // it has answered, and applyReplacement lists it
 		case listed[i].Status == member.Failed || v.hasEnded(listed[i]) && listed[i].Incarnation != r.Incarnation:
 			listed = slices.Concat(listed[:i], []member.Member{r.Member}, listed[i+1:])
 		default:

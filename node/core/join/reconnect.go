@@ -120,6 +120,9 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	case m.Status == member.Leaving:
 		j.View.RefuteLeave(m.Name)
 	default:
+		if now, _ := j.View.Find(m.Name); now == m { // after a restart behind a cut, Serf may still list the former process
+			j.View.Replace(m.Host(), m.Addr)
+		}
 		err = j.View.Join(m.Addr)
 	}
 	if err != nil {
