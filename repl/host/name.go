@@ -37,7 +37,14 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 		}
 	}
 	for taken := []string(nil); ; {
-		err := chooseName(ctx, s, taken, noteOnce)
+		var err error
+		chosen := make(chan error, 1)
+		go func() { chosen <- chooseName(ctx, s, taken, noteOnce) }()
+		select {
+		case err = <-chosen:
+		case <-ctx.Done(): // the disk of --data may hang
+			return ctx.Err()
+		}
 		if err == nil {
 			err = run(noteOnce)
 		}
