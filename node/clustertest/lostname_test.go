@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"connectrpc.com/connect"
@@ -88,6 +89,9 @@ func TestLostNameLosesNoVehicle(t *testing.T) {
 		}
 		second.enterVehicle(t, "SECOND", "")
 		pause()
+		if synctest.Wait(); strings.Contains(silence, "partition") && second.countNotices("another harry runs at") != 1 {
+			t.Errorf("the second harry has said %v", second.received(node.Notice))
+		}
 		setCable(l.net.Heal)
 		first.host.Freeze(false)
 		_, _, _, err := larry.Heal(t.Context(), node.Selection{All: true})

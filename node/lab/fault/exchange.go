@@ -203,6 +203,9 @@ func (c *Controller) checkEnds(r, sent record, answers []answer) record {
 			r = r.with(name, endAt(answers[same].Member))
 		case same >= 0 && e.isMissed && answers[same].refusal != nil:
 			r = r.over(healing{at: now, reason: answers[same].refusal.Error()})
+		case same >= 0 && name == c.cfg.Self && e.incarnation != c.cfg.Bus.Self.Incarnation:
+			c.cfg.Bus.NoticeOnce("namesake", "another %s runs at %s, and the fault %q hits both; quit, and give this node another --sname",
+				name, e.addr, r.Describe())
 		case same >= 0:
 		case other >= 0 && answers[other].lists(r.ID):
 			r = r.with(name, endAt(answers[other].Member))
