@@ -73,7 +73,11 @@ func TestNewcomerAfterTeachersRestart(t *testing.T) {
 	inClass(t, func(_ *testing.T, l *lab) {
 		l.get("harry").host.Freeze(true)
 		time.Sleep(time.Minute)
-		l.leave("larry")
+		l.crash("larry")
+		time.Sleep(time.Minute)
+		gary := l.get("gary").host
+		gary.Freeze(true)
+		time.AfterFunc(2100*time.Millisecond, func() { gary.Freeze(false) }) // gary's call misses larry's first search
 		l.atLaptop(0, "larry", 0)
 		l.wantName(3, "moe")
 		l.wantName(4, "curly", withLots("harry"))
