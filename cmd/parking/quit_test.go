@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"parking/node/lab/testkit"
+)
 
 // At the last node, quit and Ctrl-D say that the lot ends, and leave time to press Ctrl-C. A saved lot needs no such
 // time.
@@ -25,4 +29,22 @@ func TestQuitAtLastNode(t *testing.T) {
 			larry.expectExit(0)
 		})
 	}
+}
+
+// The prompt cannot warn before it quits, because it still lists the other side of the cut as alive.
+func TestQuitBehindCut(t *testing.T) {
+	testkit.NeedsLong(t, "waits for the timeouts of a leave")
+	h := newHost(t)
+	h.open(24, "--sname", "larry", "--profile", "lan").expectPrompt("larry")
+	gary := h.open(24, "--sname", "gary", "--profile", "lan")
+	gary.expectPrompt("gary")
+	gary.send("partition larry | gary\r")
+	gary.expect("^ok   partitioned")
+	gary.expectPrompt("gary")
+	gary.send("track_entry X 1\r")
+	gary.expect("^ok   99 of 100 spaces free$")
+	gary.expectPrompt("gary")
+	gary.send("quit\r")
+	gary.expect("no other node has confirmed its latest changes|is the last node|was the last node")
+	gary.expectExit(0)
 }

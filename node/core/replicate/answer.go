@@ -162,5 +162,8 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 		})
 	}
 	peers.Wait()
+	if !kept.Load() && ctx.Err() != nil { // otherwise the others leave, too
+		r.bus.Notice("%s leaves, but no other node has confirmed its latest changes; without --data, they may be lost", r.cfg.Self)
+	}
 	return kept.Load()
 }
