@@ -14,6 +14,9 @@ import (
 
 // Members pull by name, so they never ask a process that has lost its name. It asks them to pull from its address.
 
+// unknownOutcome ends the message of a process to which no member has said what it has.
+const unknownOutcome = "; some vehicles may exist only here, so first type save FILE"
+
 // handOver makes a member pull what only this process has. It returns the end of a message that says what has become of
 // the vehicles, and whether the member has them all.
 func (j *Joiner) handOver(ctx context.Context, to *peer.Link, name string) (outcome string, isSafe bool) {
@@ -29,7 +32,7 @@ func (j *Joiner) handOver(ctx context.Context, to *peer.Link, name string) (outc
 		theirs, err = replicate.VersionOf(ctx, to, name, j.Replica)
 	}
 	if err != nil {
-		return "; some vehicles may exist only here, so first type save FILE", false
+		return unknownOutcome, false
 	}
 	missing := make(map[lot.Plate]bool)
 	entries.Dots(func(d crdt.Dot, p lot.Plate) bool {
@@ -54,15 +57,17 @@ func (j *Joiner) pullFromCaller(ctx context.Context, name, addr string) {
 // Yield blocks until a process that has lost its name can end without losing a vehicle, or until ctx ends. It returns the
 // error with which the process ends.
 func Yield(ctx context.Context, j *Joiner, conflict error) error {
-	for !j.hasSharedLog() {
+	for round := 0; !j.hasSharedLog(); round++ {
+		outcome, isSafe := unknownOutcome, false
 		for _, name := range j.View.Others() {
 			if link, ok := j.Links.Link(name); ok {
-				outcome, isSafe := j.handOver(ctx, link.Link, name)
-				if isSafe {
+				if outcome, isSafe = j.handOver(ctx, link.Link, name); isSafe {
 					return fmt.Errorf("%w%s", conflict, outcome)
 				}
-				j.Bus.NoticeOnce(outcome, "%v%s", conflict, outcome)
 			}
+		}
+		if round > 0 { // after a sleep, the first call often finds a dead connection
+			j.Bus.NoticeOnce(outcome, "%v%s", conflict, outcome)
 		}
 		if !wait.For(ctx, reconnectInterval) {
 			break

@@ -97,8 +97,9 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	}
 	switch {
 	case reply.GetTaken() != "":
-		outcome, _ := j.handOver(ctx, link, m.Name)
-		j.Bus.NoticeOnce(reply.GetTaken()+outcome, "%v%s", err, outcome)
+		if outcome, _ := j.handOver(ctx, link, m.Name); j.Life.State().Phase() < lifecycle.Leaving { // otherwise Yield reports
+			j.Bus.NoticeOnce(reply.GetTaken()+outcome, "%v%s", err, outcome)
+		}
 	case errors.Is(err, errRefused) && !errors.Is(err, errRotating):
 		// Show this notice once per address, not per name, because the node at that address may have another name now.
 		j.Bus.NoticeOnce(m.Addr, "%v; what was recorded here meanwhile is here alone", err)
