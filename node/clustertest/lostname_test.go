@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -144,53 +145,110 @@ func TestReplacedProcessCounts(t *testing.T) {
 	})
 }
 
-// A nonPuller answers Hello as version 0.3.0 does, while isOld is set.
+// harry leaves behind a cut before anybody has listed it as failed, and its vehicle ends with it. Its user and the verdict
+// must not take that for a leave like gary's.
+func TestLeaveBehindCutCounts(t *testing.T) {
+	inClass(t, func(t *testing.T, l *lab) {
+		larry, gary, harry := l.get("larry"), l.get("gary"), l.get("harry")
+		const warning = "no other node has confirmed its latest changes"
+		l.leave("gary")
+		time.Sleep(time.Minute)
+		_, err := larry.Partition(t.Context(), [][]string{{"larry"}, {"harry"}}, "partition")
+		l.must(err)
+		harry.enterVehicle(t, "LOST", "")
+		l.leave("harry")
+		if synctest.Wait(); harry.countNotices(warning) != 1 || gary.countNotices(warning) != 0 {
+			t.Errorf("harry has said %v, and gary %v", harry.received(node.Notice), gary.received(node.Notice))
+		}
+		r := l.verdict(larry)
+		if lost := r.Checks[1].Text; r.Outcome != verdict.Inconclusive || !strings.Contains(lost, "the history of harry is incomplete") {
+			t.Errorf("the verdict is %s: %s", r.Outcome, lost)
+		}
+	})
+}
+
+// The former history of gary lies on gary's computer. No reboot has removed it.
+func TestRestartWithDiskOnOtherComputer(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		d := l.addDisks(node.Ledger, 0)
+		larry := l.atLaptop(0, "larry", 0)
+		mustEnter(t, l.atLaptop(1, "gary", 0), "ABC 123")
+		l.settled(10 * time.Second)
+		d.kill("gary")
+		l.atLaptop(1, "gary", 0)
+		l.settled(10 * time.Second)
+		if lost := l.verdict(larry).Checks[1].Text; !strings.Contains(lost, "another process has replaced gary") {
+			t.Errorf("the verdict says: %s", lost)
+		}
+	})
+}
+
+// A nonPuller ignores a number of requests to pull, as version 0.3.0 ignores all.
 type nonPuller struct {
 	wireconnect.PeerHandler
-	isOld *atomic.Bool
+	toIgnore *atomic.Int32
 }
 
 func (p nonPuller) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
-	req.Msg.WantsPull = req.Msg.GetWantsPull() && !p.isOld.Load()
+	req.Msg.WantsPull = req.Msg.GetWantsPull() && p.toIgnore.Add(-1) < 0
 	return p.PeerHandler.Hello(ctx, req)
+}
+
+// loseNameInSleep returns larry, a nonPuller, and a harry that has just woken with two vehicles, and has lost its name.
+func (l *lab) loseNameInSleep(t *testing.T, toIgnore *atomic.Int32) (larry, first *testNode) {
+	needsLongWithoutRace(t, "has many handshakes")
+	l.beforeRun = func(n *testNode) {
+		n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler { return nonPuller{h, toIgnore} })
+	}
+	larry, first = l.atLaptop(0, "larry", 0), l.atLaptop(2, "harry", 0)
+	l.settled(10 * time.Second)
+	_, err := larry.Inject(node.WithKeep(t.Context()), "link", linksBetween([]string{"harry"}, []string{"larry"}, fault.Effect{DropPushes: true}))
+	l.must(err)
+	first.host.Freeze(true)
+	sleep := func(d time.Duration) { // a real process notices nothing while it sleeps
+		for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+			first.View.KeepAlive(larry.Self)
+		}
+	}
+	sleep(10 * time.Second)
+	first.enterVehicle(t, "ONE", "")
+	first.enterVehicle(t, "TWO", "")
+	var sleeping sync.WaitGroup
+	t.Cleanup(sleeping.Wait)
+	sleeping.Go(func() { sleep(15 * time.Second) })
+	l.atLaptop(4, "harry", 0)
+	first.host.Freeze(false)
+	return larry, first
 }
 
 // A process that has lost its name ends only when a member has its vehicles. Until then it counts them, and takes no more.
 func TestLoserStaysWithItsVehicles(t *testing.T) {
-	needsLongWithoutRace(t, "has many handshakes")
 	inLab(t, func(t *testing.T, l *lab) {
-		var isOld atomic.Bool
-		isOld.Store(true)
-		l.beforeRun = func(n *testNode) {
-			n.WrapCalls(func(h wireconnect.PeerHandler) wireconnect.PeerHandler { return nonPuller{h, &isOld} })
-		}
-		larry, first := l.atLaptop(0, "larry", 0), l.atLaptop(2, "harry", 0)
-		l.settled(10 * time.Second)
-		_, err := larry.Inject(node.WithKeep(t.Context()), "link", linksBetween([]string{"harry"}, []string{"larry"}, fault.Effect{DropPushes: true}))
-		l.must(err)
-		first.host.Freeze(true)
-		sleep := func(d time.Duration) { // a real process notices nothing while it sleeps
-			for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-				first.View.KeepAlive(larry.Self)
-			}
-		}
-		sleep(10 * time.Second)
-		first.enterVehicle(t, "ONE", "")
-		first.enterVehicle(t, "TWO", "")
-		var sleeping sync.WaitGroup
-		defer sleeping.Wait()
-		sleeping.Go(func() { sleep(15 * time.Second) })
-		l.atLaptop(4, "harry", 0)
-		first.host.Freeze(false)
+		var toIgnore atomic.Int32
+		toIgnore.Store(math.MaxInt32)
+		larry, first := l.loseNameInSleep(t, &toIgnore)
 		l.eventually(10*time.Second, "the count", func() bool { return first.countNotices("sname; the cluster lacks 2 of the vehicles") > 0 })
 		time.Sleep(5 * time.Second)
 		first.enterVehicle(t, "THREE", "another node is called harry now")
 		if first.Err() != nil || isReady(first) {
 			t.Errorf("harry is ready, or has ended with %v", first.Err())
 		}
-		isOld.Store(false)
+		toIgnore.Store(0)
 		if err := l.awaitEnd(first, 5*time.Second); err == nil || !larry.has("ONE") || !larry.has("TWO") {
 			t.Errorf("harry ends with %v, and larry has %v", err, larry.EntryDots())
+		}
+	})
+}
+
+// One failed attempt is no reason to send the user for a save that the exit then interrupts.
+func TestLoserRetriesBeforeItWarns(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		var toIgnore atomic.Int32
+		toIgnore.Store(1)
+		_, first := l.loseNameInSleep(t, &toIgnore)
+		err := l.awaitEnd(first, 10*time.Second)
+		if warnings := first.countNotices("in its view") + first.countNotices("may exist only here"); err == nil || warnings > 0 {
+			t.Errorf("harry ends with %v after %v", err, first.received(node.Notice))
 		}
 	})
 }

@@ -23,7 +23,7 @@ func (s *session) findMissing() {
 		} else if p.isIncomplete() {
 			nodes = append(nodes, p.Node)
 		}
-		if p.history == nil && p.hasFailed && slices.ContainsFunc(s.States, p.isReplacedBy) {
+		if p.history == nil && p.mayHideChanges && slices.ContainsFunc(s.States, p.isReplacedBy) {
 			replaced = append(replaced, p.Node)
 		}
 	}
@@ -48,6 +48,15 @@ func (s *session) findMissing() {
 		parts = append(parts, fmt.Sprintf("the histories belong to %d lots", logs))
 	}
 	s.missing = strings.Join(parts, "; ")
+}
+
+// leaveTime is how long after the attempt to hand its changes over the others may hear that a node has left.
+const leaveTime = 6 * time.Second
+
+// showsEndOutOfReach reports whether a record about a member says that it has failed, or has left during a fault.
+func (s *session) showsEndOutOfReach(r *history.Record) bool {
+	isDuring := func(fault period) bool { return !r.Real.Before(fault.from) && r.Real.Sub(fault.to) < leaveTime }
+	return strings.HasPrefix(r.Text, "failed") || strings.HasPrefix(r.Text, "left") && slices.ContainsFunc(s.faultTimes, isDuring)
 }
 
 func (p *process) isReplacedBy(st NodeState) bool { return st.Host.Node == p.Node && st.Host != p.Host }
@@ -117,7 +126,7 @@ func (p *process) isIncomplete() bool {
 	if h := p.history; h != nil {
 		return h.Missing > 0 || h.Damaged || p.lacksChanges
 	}
-	return p.isMentioned || p.hasFailed || p.state != nil || p.unreached
+	return p.isMentioned || p.mayHideChanges || p.state != nil || p.unreached
 }
 
 // qualify marks a statement about the whole session as uncertain if the histories are incomplete.

@@ -60,10 +60,11 @@ func (s *session) judgeLossOnDisk(maker *process, acknowledged time.Time) (level
 	return Allowed, fmt.Sprintf(", but the computer of %s went down before the next sync", maker.Node)
 }
 
-// hasOutlivedHistory reports whether the lot on disk has changes of an ended process whose history is gone.
+// hasOutlivedHistory reports whether a lot on this computer's disk has changes of an ended process whose history is gone.
+// Another computer may still have its histories.
 func (s *session) hasOutlivedHistory() bool {
 	return slices.ContainsFunc(s.processes, func(p *process) bool {
-		isSuccessor := func(o *process) bool { return o.Node == p.Node && o.data == history.RecoveredData }
+		isSuccessor := func(o *process) bool { return o.Node == p.Node && o.data == history.RecoveredData && s.Local[o.Host] }
 		return p.history == nil && p.isMentioned && p.state == nil && !p.unreached &&
 			slices.ContainsFunc(s.withHistory, isSuccessor)
 	})

@@ -5,7 +5,6 @@ import (
 	"iter"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"parking/lot"
@@ -64,7 +63,7 @@ type process struct {
 	isMentioned     bool                   // some process has seen a change by this process
 	data            string                 // history.CreatedData or history.RecoveredData; empty if the process had the lot only in memory
 	boot            string                 // see history.Booted; empty if unknown
-	hasFailed       bool                   // some process has listed this one as failed, so it may have changes that no other has seen
+	mayHideChanges  bool                   // it has failed, or left during a fault, so it may have changes that no other has seen
 	hasRunGates     bool
 	hasLeft         bool // a user has stopped the process
 	hasDecisions    bool // the history has a refusal, or an entry through a gate
@@ -127,6 +126,7 @@ func newSession(e Evidence) *session {
 		}
 	}
 	slices.SortStableFunc(s.unreached, lot.Host.Compare)
+	s.readFaults()
 	s.changes = make([]changeRecord, 0, changes) // must not grow, because that would invalidate pointers to its elements
 	for _, p := range s.withHistory {
 		if !s.readHistory(p) {
@@ -144,7 +144,6 @@ func newSession(e Evidence) *session {
 	s.groupChanges()
 	s.markGateEntries()
 	s.findMissing()
-	s.readFaults()
 	s.readDoubts()
 	return s
 }
@@ -194,7 +193,7 @@ func (s *session) readHistory(p *process) bool {
 			p.boot = cmp.Or(history.BootIn(r), p.boot)
 			if p.data = cmp.Or(r.Data(), p.data); len(s.processes) < maxProcesses {
 				o := s.process(r.Host)
-				o.hasFailed = o.hasFailed || strings.HasPrefix(r.Text, "failed")
+				o.mayHideChanges = o.mayHideChanges || s.showsEndOutOfReach(r)
 			}
 		case history.Saw:
 			if len(s.processes) >= maxProcesses && s.byHost[r.Host] == nil {
