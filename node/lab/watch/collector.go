@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -39,14 +40,12 @@ type collector struct {
 	batch batch
 }
 
-// listen returns a collector that listens to the node until the caller calls stop.
-func (t *Tracer) listen() (c *collector, stop func()) {
+// listen returns a collector that listens to the node until the caller calls stop. ctx says whether it omits details.
+func (t *Tracer) listen(ctx context.Context) (c *collector, stop func()) {
 	c = &collector{tracer: t, ready: make(chan struct{}, 1), batch: newBatch()}
 	detach := []func(){
 		t.Bus.Applied.Attach(c.addStep),
 		t.Bus.Member.Attach(c.addMember),
-		attach(c, event.On[member.Copy](t.Bus), gossipEvent),
-		attach(c, &t.Bus.Merged, fanoutEvent),
 		attach(c, &t.Bus.Refusal, t.refusalEvent),
 		attach(c, &t.Bus.Gate, t.gateEvent),
 		attach(c, event.On[news.FaultChanged](t.Bus), faultEvent),
@@ -54,8 +53,13 @@ func (t *Tracer) listen() (c *collector, stop func()) {
 		attach(c, event.On[verdict.Report](t.Bus), verdictEvent),
 		attach(c, &t.Bus.Leaving, t.leavingEvent),
 	}
+	describeGroup := groupEventWithoutTail
+	if !omitsDetails(ctx) {
+		describeGroup = groupEvent
+		detach = append(detach, attach(c, event.On[member.Copy](t.Bus), gossipEvent), attach(c, &t.Bus.Merged, fanoutEvent))
+	}
 	if t.Group != nil {
-		detach = append(detach, attach(c, &t.Bus.Command, failedCommandEvent), attach(c, event.On[news.GroupChanged](t.Bus), groupEvent))
+		detach = append(detach, attach(c, &t.Bus.Command, failedCommandEvent), attach(c, event.On[news.GroupChanged](t.Bus), describeGroup))
 	}
 	return c, func() {
 		for _, f := range detach {

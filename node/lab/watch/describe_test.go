@@ -21,7 +21,7 @@ func TestEventsOfNodeBecomeEvents(t *testing.T) {
 		n.Ledger.Record(t.Context(), lot.Request{Claims: []lot.GateClaim{{Gate: 3, Claim: claim}}})
 	}
 	began := time.UnixMilli(1_800_000_000_000)
-	collector, stop := n.listen()
+	collector, stop := n.listen(t.Context())
 	defer stop()
 	for _, c := range []struct {
 		what any
@@ -163,7 +163,7 @@ func TestSnapshotHasEachFault(t *testing.T) {
 			{ID: 3 << 11, What: "clock gary", Node: "gary"},
 		}
 	}
-	c, stop := n.listen()
+	c, stop := n.listen(t.Context())
 	defer stop()
 	_, e := n.snapshot(c)
 	want := []FaultState{{ID: 1, What: "isolate gary", Cut: []string{"larry>gary"}}, {ID: 2, What: "pause gary", Pauses: "gary"}, {ID: 3, What: "clock gary"}}

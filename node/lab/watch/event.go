@@ -19,7 +19,7 @@ const (
 	KindLife     = "life"     // Turn, Life, Spaces
 	KindChange   = "change"   // By, Made; Dots, Entries and Exits if the event is folded; Digest, Content, Taken, Spaces
 	KindMerge    = "merge"    // Lane, From, Via, Sent, Dots, Made, Digest, Content, Taken, Spaces; Entries and Exits if it is folded
-	KindCopy     = "copy"     // Lane, From, Dots; a hub passes it on only while a slide has a subject
+	KindCopy     = "copy"     // Lane, From, Dots; a hub passes it on only after Hub.WantDetails, or while a slide has a subject
 	KindLost     = "lost"     // To, Dots, Fault
 	KindGate     = "gate"     // Gates, On, Why
 	KindMember   = "member"   // Of, Turn, Why

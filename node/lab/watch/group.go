@@ -10,7 +10,7 @@ type GroupState struct {
 	news.Group
 	Log      []GroupEntry `json:"log"`      // the entries that the node has stored, but does not know to be committed
 	Replaced []GroupEntry `json:"replaced"` // the entries that a new leader last replaced by others
-	// Tail has the last entries of the log, whether committed or not. A hub passes it on only while a slide has a subject.
+	// Tail has the last entries of the log, whether committed or not. A hub passes it on whenever it does so with KindCopy.
 	Tail []TailEntry `json:"tail,omitempty"`
 }
 
@@ -36,6 +36,11 @@ const (
 // must not wait until the entries of the log are described.
 func groupEvent(g news.GroupChanged) *Event {
 	return &Event{Kind: KindGroup, complete: func(e *Event) { e.Group = describeGroup(g) }}
+}
+
+func groupEventWithoutTail(g news.GroupChanged) *Event {
+	g.Tail = func() []news.TailEntry { return nil }
+	return groupEvent(g)
 }
 
 func describeGroup(g news.GroupChanged) *GroupState {

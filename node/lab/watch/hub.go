@@ -41,7 +41,8 @@ type Hub struct {
 	Past func(ctx context.Context) ([]history.History, map[lot.Host]bool)
 	Log  *slog.Logger
 
-	readerJoined wait.Signal // sent when a reader joins
+	readerJoined   wait.Signal // sent when a reader joins
+	detailsChanged wait.Signal // sent when hasDetails changes
 
 	mu        sync.Mutex
 	readers   int
@@ -53,6 +54,9 @@ type Hub struct {
 	awaited   map[string]bool       // the processes that have not sent the hub a snapshot yet, such as "larry/3f9ac201"
 	slide     *Slide                // the latest slide; nil if this process plays no session
 	merger    merger
+
+	detailReaders int  // the readers that want details: see details.go
+	hasDetails    bool // they do, or the slide has a subject
 }
 
 // Run follows the nodes whenever there are readers, until ctx ends.
@@ -233,15 +237,15 @@ func (h *Hub) read(ctx context.Context, next func() []Line) ([]Line, error) {
 	}
 }
 
-// hasSubject reports whether the viewers follow a lesson. Only then may the details of its picture take room in the log.
-func (h *Hub) hasSubject() bool { return h.slide != nil && h.slide.Subject != "" }
-
 // addEvents gives the merger the events that a process has sent.
 func (h *Hub) addEvents(host lot.Host, events []*Event, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if n := h.nodes[host.Node]; n.State == StateUnheard && n.Life == lifeID(host) {
 		h.holdLifeEvent(&Event{Kind: KindLife, At: millis(now), Node: host.Node, Turn: TurnHeard, Life: n.Life})
+	}
+	if !h.hasDetails {
+		events = dropDetails(events)
 	}
 	for _, e := range events {
 		if h.nodes[e.Node] == nil || !slices.Contains(knownKinds, e.Kind) {
@@ -258,14 +262,6 @@ func (h *Hub) addEvents(host lot.Host, events []*Event, now time.Time) {
 		case KindLife:
 			h.holdLifeEvent(e)
 			continue
-		case KindCopy:
-			if !h.hasSubject() {
-				continue
-			}
-		case KindGroup:
-			if !h.hasSubject() {
-				e.Group.Tail = nil
-			}
 		case KindMember:
 			if e.Turn == string(event.Left) && h.nodes[e.Of] != nil {
 				h.nodes[e.Of].isLeaving = true

@@ -33,8 +33,10 @@ func (s Server) Handler() (path string, h http.Handler) {
 
 type service struct{ Server }
 
-func (s service) Events(ctx context.Context, _ *connect.Request[wire.EventsRequest], stream *connect.ServerStream[wire.EventsReply]) error {
-	return s.Tracer.Follow(ctx, func(events []*Event, now time.Time) error {
+func (s service) Events(
+	ctx context.Context, req *connect.Request[wire.EventsRequest], stream *connect.ServerStream[wire.EventsReply],
+) error {
+	return s.Tracer.Follow(withOmitDetails(ctx, req.Msg.GetOmitDetails()), func(events []*Event, now time.Time) error {
 		reply := &wire.EventsReply{NowUs: now.UnixMicro()}
 		for _, e := range events {
 			reply.Events = append(reply.Events, e.encode()...)
@@ -60,7 +62,7 @@ func NewClient(c *http.Client, url string) Client {
 func (c Client) Events(ctx context.Context, receive func(events []*Event, now time.Time) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := c.rpc.Events(ctx, connect.NewRequest(&wire.EventsRequest{}))
+	stream, err := c.rpc.Events(ctx, connect.NewRequest(&wire.EventsRequest{OmitDetails: omitsDetails(ctx)}))
 	if err != nil {
 		return err
 	}

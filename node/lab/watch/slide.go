@@ -59,6 +59,7 @@ func (h *Hub) ShowSlide(s Slide) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.slide = &s
+	h.updateDetails()
 	if h.merger.isOpen { // otherwise the first snapshot contains the slide
 		h.merger.hold(&Event{Kind: KindSlide, At: millis(time.Now()), Slide: &s})
 	}

@@ -33,7 +33,7 @@ func TestSnapshotHasEachField(t *testing.T) {
 	for i := range 2 {
 		n.move(t, fmt.Sprint("CAR ", i), false)
 	}
-	c, stop := n.listen()
+	c, stop := n.listen(t.Context())
 	defer stop()
 	n.move(t, "CAR 1", true)
 	before, e := n.snapshot(c)
@@ -89,7 +89,7 @@ func TestLatestEntriesEqualModel(t *testing.T) {
 func TestBatchIsLimited(t *testing.T) {
 	gary := lot.Host{Node: "gary", Incarnation: 7 << 32}
 	n := newTestNode("larry")
-	c, stop := n.listen()
+	c, stop := n.listen(t.Context())
 	defer stop()
 	for _, test := range []struct {
 		steps, changes int // the number of steps, and of the changes in each step
@@ -135,7 +135,7 @@ func TestBatchIsLimited(t *testing.T) {
 // stands for them.
 func TestListsAreLimited(t *testing.T) {
 	n := newTestNode("larry")
-	c, stop := n.listen()
+	c, stop := n.listen(t.Context())
 	defer stop()
 	for range 2 {
 		for _, count := range []int{maxListed, maxListed + 1} {

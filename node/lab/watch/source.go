@@ -51,6 +51,8 @@ func (h *Hub) follow(ctx context.Context, s Source) {
 		switch {
 		case ctx.Err() != nil:
 			return
+		case errors.Is(err, errDetailsChanged):
+			continue
 		case errors.Is(err, errRestarted) || s.Dead():
 			h.addLife(s.Host, TurnDied, "", broken)
 			return
@@ -74,18 +76,24 @@ func (h *Hub) follow(ctx context.Context, s Source) {
 	}
 }
 
-// stream receives events until the connection breaks or the process is silent for too long. heard is the time when the
-// process sent something last, and stream returns the new time.
+// stream receives events until the connection breaks, the process is silent for too long, or the hub needs other details.
+// heard is the time when the process sent something last, and stream returns the new time.
 func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	ctx, changed := h.askForDetails(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		if wait.Until(ctx, changed) {
+			cancel(errDetailsChanged)
+		}
+	}()
 	var missed atomic.Int32
 	go func() {
 		// Count intervals instead of measuring the time. If this process itself was paused, the pause then counts as
 		// one interval only, and the hub does not give up the connection.
 		for missed.Add(1) <= maxQuietIntervals && wait.For(ctx, heartbeatInterval) {
 		}
-		cancel()
+		cancel(nil)
 	}()
 	begin, answered, offset := time.Now(), false, Millis(0)
 	receive := func(events []*Event, theirs time.Time) error {
@@ -117,6 +125,9 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 		}
 		return err
 	})
+	if errors.Is(context.Cause(ctx), errDetailsChanged) {
+		err = errDetailsChanged
+	}
 	return heard, err
 }
 

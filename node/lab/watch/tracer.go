@@ -46,7 +46,7 @@ type Tracer struct {
 // event is a snapshot. Follow calls send without events now and then, to show that the node runs. While send blocks,
 // Follow sums up the events, so that a slow receiver costs little memory.
 func (t *Tracer) Follow(ctx context.Context, send func(events []*Event, now time.Time) error) error {
-	c, stop := t.listen()
+	c, stop := t.listen(ctx)
 	defer stop()
 	var next time.Time          // the earliest time for the next snapshot
 	for isCurrent := false; ; { // isCurrent says whether the receiver has got every change of this node's state

@@ -58,6 +58,9 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("after") {
 		read = hub.ReadWithPast // the page wants to know what it has missed
 	}
+	if r.URL.Query().Has("details") {
+		defer hub.WantDetails()()
+	}
 	defer hub.Join()()
 	hasKey := s.hasKey(r)
 	w.Header().Set("Content-Type", "text/event-stream")

@@ -26,6 +26,7 @@ const (
 
 type EventsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	OmitDetails   bool                   `protobuf:"varint,1,opt,name=omit_details,json=omitDetails,proto3" json:"omit_details,omitempty"` // no events of the kind copy, and no tail in those of the kind group; version 0.3 ignores this
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -58,6 +59,13 @@ func (x *EventsRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use EventsRequest.ProtoReflect.Descriptor instead.
 func (*EventsRequest) Descriptor() ([]byte, []int) {
 	return file_node_lab_watch_watch_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *EventsRequest) GetOmitDetails() bool {
+	if x != nil {
+		return x.OmitDetails
+	}
+	return false
 }
 
 // EventsReply has the next events of the node.
@@ -213,8 +221,9 @@ var File_node_lab_watch_watch_proto protoreflect.FileDescriptor
 
 const file_node_lab_watch_watch_proto_rawDesc = "" +
 	"\n" +
-	"\x1anode/lab/watch/watch.proto\x12\x10parking.watch.v1\"\x0f\n" +
-	"\rEventsRequest\"<\n" +
+	"\x1anode/lab/watch/watch.proto\x12\x10parking.watch.v1\"2\n" +
+	"\rEventsRequest\x12!\n" +
+	"\fomit_details\x18\x01 \x01(\bR\vomitDetails\"<\n" +
 	"\vEventsReply\x12\x16\n" +
 	"\x06events\x18\x01 \x01(\fR\x06events\x12\x15\n" +
 	"\x06now_us\x18\x02 \x01(\x03R\x05nowUs\"!\n" +
