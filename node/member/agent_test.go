@@ -186,3 +186,21 @@ func newAgent(t *testing.T, network *simnet.Network, i int, key []byte) *member.
 	})
 	return a
 }
+
+// Serf's state brings a joining node the recent events. Their route names the node that has sent the state.
+func TestRouteOfEventInState(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := simnet.New(1, hop)
+		first, second := newAgent(t, network, 0, make([]byte, 32)), newAgent(t, network, 1, make([]byte, 32))
+		if err := first.Broadcast([]byte("news")); err != nil {
+			t.Fatal(err)
+		}
+		if err := second.Join("10.0.0.1:7000"); err != nil {
+			t.Fatal(err)
+		}
+		route, _ := second.Route(func(payload []byte) bool { return string(payload) == "news" })
+		if route.From != "agent-0" || route.Hops != 0 {
+			t.Errorf("the route is %+v, want that of agent-0's state", route)
+		}
+	})
+}

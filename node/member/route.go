@@ -12,7 +12,7 @@ import (
 
 // A Route says how a gossip event reached this node.
 type Route struct {
-	Hops   int    // how many times the event went from node to node on its way here; 0 if this node made it
+	Hops   int    // how many times the event went from node to node on its way here; 0 if this node made it, or Serf's state brought it
 	From   string // the node whose copy arrived first; "" if this node made the event or no longer knows the sender
 	Copies int    // the number of copies that have arrived here
 }
@@ -63,16 +63,19 @@ func hashName(name string) uint32 {
 // msgpack configures the encoding of Serf's messages. It caches what it learns about each type, so all calls share it.
 var msgpack codec.MsgpackHandle
 
+// A serfEvent has those fields of Serf's user events that a routeTracker needs.
+type serfEvent struct {
+	Name    string
+	Payload []byte
+}
+
 // splitStamp separates an event about the list of vehicles from its stamp, and returns the payload of the event. It
 // returns a nil payload for all other messages.
 func splitStamp(m []byte) (event, stamp, payload []byte) {
 	if len(m) == 0 || m[0] != userEvent {
 		return m, nil, nil
 	}
-	var e struct {
-		Name    string
-		Payload []byte
-	}
+	var e serfEvent
 	r := bytes.NewReader(m[1:])
 	if err := codec.NewDecoder(r, &msgpack).Decode(&e); err != nil || e.Name != lotEvent {
 		return m, nil, nil
@@ -152,6 +155,40 @@ func (r *routeTracker) GetBroadcasts(overhead, limit int) [][]byte {
 		messages[i] = binary.BigEndian.AppendUint32(append(stamped, hops), r.self)
 	}
 	return messages
+}
+
+// LocalState implements memberlist.Delegate. When two nodes join or compare their members, Serf's state carries the recent
+// events, too. A hash of the sender's name follows it, as a stamp follows an event.
+func (r *routeTracker) LocalState(join bool) []byte {
+	return binary.BigEndian.AppendUint32(r.Delegate.LocalState(join), r.self)
+}
+
+// MergeRemoteState implements memberlist.Delegate. It records the sender of each new event, but no hops and no copy.
+func (r *routeTracker) MergeRemoteState(m []byte, join bool) {
+	defer r.Delegate.MergeRemoteState(m, join)
+	var state struct {
+		EventLTime uint64
+		Events     []struct {
+			LTime  uint64
+			Events []serfEvent
+		}
+	}
+	rest := bytes.NewReader(m[min(1, len(m)):])
+	if codec.NewDecoder(rest, &msgpack).Decode(&state) != nil || rest.Len() != 4 {
+		return // a node of version 0.3 adds no hash
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, moment := range state.Events {
+		for _, event := range moment.Events {
+			if event.Name != lotEvent || moment.LTime+maxRoutes/2 < state.EventLTime {
+				continue // old events would push the routes of recent ones out
+			}
+			if e, isNew := r.findOrAdd(event.Payload); isNew {
+				e.from = binary.BigEndian.Uint32(m[len(m)-4:])
+			}
+		}
+	}
 }
 
 // Route returns the route of the latest event whose payload fulfils a condition. It returns false if this node does not
