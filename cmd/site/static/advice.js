@@ -23,8 +23,8 @@ function enterAt(history, inputs, node) {
   return { node, line: gate ? `gate ${gate} enter "${plate}"` : `track_entry "${plate}" 1` };
 }
 
-export const advise = (history, inputs, hasCompared, ledger) =>
-  (ledger === 'raft' ? adviseUnderRaft : adviseUnderCRDT)(history, inputs, hasCompared);
+export const advise = (history, inputs, hasCompared, { ledger, hasDisks } = {}) =>
+  (ledger === 'raft' ? adviseUnderRaft : adviseUnderCRDT)(history, inputs, hasCompared, hasDisks);
 
 function adviseUnderCRDT(history, inputs, hasCompared) {
   const all = [...history.nodes.values()], up = all.filter(node => node.now.state === 'up'), names = up.map(node => node.name);
@@ -69,28 +69,34 @@ function adviseWhileCut(history, inputs, nodes) {
   return { text, label: 'Heal the network', node: name, line: 'heal' };
 }
 
-/** The nodes have no disks, so a voter's log ends with its process. No suggestion ends one that the majority needs. */
-function adviseUnderRaft(history, inputs, hasCompared) {
+/** In the run of an earlier version, the nodes have no disks, so a voter's log ends with its process. */
+function adviseUnderRaft(history, inputs, hasCompared, hasDisks) {
   const all = [...history.nodes.values()], up = all.filter(node => node.now.state === 'up'), names = up.map(node => node.name);
   const members = up.filter(node => node.now.group?.voters.length); // a restarted node is none until a leader takes it in
   const [newest] = members.map(node => node.now.group).sort((a, b) => b.term - a.term || !a.leader - !b.leader);
   const { leader, voters = [] } = newest ?? {}, living = voters.filter(name => members.some(node => node.name === name));
   const isMajority = nodes => nodes.filter(name => living.includes(name)).length > voters.length / 2;
-  if (!isMajority(living)) {
+  const dead = all.find(node => node.now.state === 'dead');
+  if (hasDisks && dead && (!isMajority(living) || !history.faults.size)) {
+    const text = `${dead.name} has its log on a disk.${isMajority(living) ? '' : ' The lot goes on when a majority runs again.'}`;
+    return { text, label: `Start ${dead.name} again`, node: names[0] ?? dead.name, line: `restart ${dead.name}` };
+  }
+  if (!hasDisks && !isMajority(living)) {
     const text = 'This lot cannot go on: too many voters have ended, and without a disk their logs are gone.';
     return { text, label: 'Start again', startsAgain: true };
   }
-  const groups = findSides(history, names), dead = all.find(node => node.now.state === 'dead');
+  const groups = findSides(history, names);
   if (groups.length > 1) return adviseMajority(history, inputs, names, groups.find(isMajority));
   const isLed = names.includes(leader), isFaulty = history.faults.size > 0;
-  if (dead && (isLed || !isFaulty)) { // only a leader can take a node in
+  if (dead && !hasDisks && (isLed || !isFaulty)) { // only a leader can take a node in
     const warning = isMajority(living.slice(1)) ? '' : ' Until then, another voter’s death would end this lot.';
     const text = `${dead.name} has lost its log, and gets the leader’s when it starts again.${warning}`;
     return { text, label: `Start ${dead.name} again`, node: living[0], line: `restart ${dead.name}` };
   }
   if (!isLed) {
     const text = 'No node leads, so the lot takes no changes. An election needs a majority of voters that hear each other.';
-    return { text, node: living[0], ...isFaulty ? { label: 'Heal the network', line: 'heal' } : { label: 'Ask why', line: 'status' } };
+    const remedy = isFaulty ? { label: 'Heal the network', line: 'heal' } : { label: 'Ask why', line: 'status' };
+    return { text, node: living[0] ?? names[0], ...remedy };
   }
   const others = names.filter(name => name !== leader);
   if (!inputs.some(isEntry)) {

@@ -52,10 +52,10 @@ export class Cluster {
     this.isShared = true;
   }
 
-  /** The scenario that repeats the run until now. */
+  /** The scenario that repeats the run until now, with the subject that the viewer has chosen. */
   get past() {
     const { inputs, now } = this.state;
-    return { seed: this.scenario.seed, setup: this.scenario.setup, inputs, until: now };
+    return { seed: this.scenario.seed, setup: this.scenario.setup, inputs, until: now, subject: this.page.history.choice?.subject };
   }
 
   /** Sends the cluster an input, and returns the reply. Only commands get a reply. */

@@ -1,4 +1,5 @@
 // Repeats the run with both ledgers. Each of the two pictures is this page again, in a frame, with a worker of its own.
+import { underLedger } from './start.js';
 import { describeDifference } from './difference.js';
 import { $, make, setText } from './page/dom.js';
 
@@ -25,7 +26,8 @@ async function repeat(past, program, ledger) {
   const until = past.until + SETTLING;
   const isOwn = ledger === (past.setup.ledger || 'crdt');
   const inputs = past.inputs.filter(input => isOwn || input.kind === 'command'); // the other ledger sends other messages
-  const scenario = { ...past, setup: { ...past.setup, ledger }, inputs: [...inputs, { kind: 'measure', at: until }], until };
+  const setup = isOwn ? past.setup : underLedger(past.setup, ledger);
+  const scenario = { ...past, setup, inputs: [...inputs, { kind: 'measure', at: until }], until };
   const replies = await new Promise(finish => $(`#comparison .${ledger}`).replaceChildren(Object.assign(make('iframe'), {
     src: location.pathname, title: `The run with --ledger ${ledger}`, run: { scenario, program }, finish,
   })));

@@ -19,8 +19,7 @@ export class Run {
     return run;
   }
 
-  constructor({ inputs, setup }) {
-    this.isLesson = !!setup.lesson;
+  constructor({ inputs }) {
     this.inputs = [...inputs];
     this.handled = 0; // the number of inputs that the program has got
     this.now = 0; // everything until this time has happened
@@ -37,8 +36,7 @@ export class Run {
     const event = JSON.parse(text), { kind, id, state, at, from, to, what, dots = [] } = event;
     if (kind === 'message') {
       const known = this.messages.get(id);
-      const isForPicture = this.isLesson && (state === 'arrived' || state === 'stopped'); // see the directory rounds
-      if (isForPicture) this.events.push({ ...event, sent: known?.sent ?? at });
+      if (state === 'arrived' || state === 'stopped') this.events.push({ ...event, sent: known?.sent ?? at }); // see the directory rounds
       if (state === 'stopped') return;
       const last = this.events.at(-1), isCopy = last?.kind === 'lost' && last.node === from && last.to === to && at - last.at < .1;
       if (state === 'lost' && !isCopy) this.events.push({ kind: 'lost', at, node: from, to, dots, what: what + (event.tcp ? '. TCP sends it again after 200 ms' : '') });

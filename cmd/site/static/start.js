@@ -3,7 +3,11 @@ import { adapt, decode } from './link.js';
 
 export const lesson = Number(document.querySelector('#loading').dataset.lesson);
 const SETUP = lesson ? { lesson } : { spaces: 6, spreadsGates: true, vehicles: ['TAXI', 'VAN'] };
-export const newScenario = more => ({ seed: crypto.getRandomValues(new Uint32Array(1))[0], setup: { ...SETUP, ...more }, inputs: [] });
+/** Returns a setup under a ledger. Raft needs disks to outlive a majority of its nodes; the setups of earlier versions have none. */
+export const underLedger = (setup, ledger) => ({ ...setup, ledger, hasDisks: ledger === 'raft' });
+export const newScenario = ({ ledger, ...more } = {}) => ({
+  seed: crypto.getRandomValues(new Uint32Array(1))[0], setup: ledger ? underLedger(SETUP, ledger) : { ...SETUP, ...more }, inputs: [],
+});
 
 export const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
 export const early = []; // what the worker reports before the page listens
@@ -27,7 +31,7 @@ export function showProgress({ task, share, failure }) {
 /** Returns a new run. In free play, the address may choose its ledger: play.html?ledger=raft. */
 function newRun() {
   const ledger = !lesson && new URLSearchParams(location.search).get('ledger')?.toLowerCase();
-  if (!ledger || ['crdt', 'raft'].includes(ledger)) return { scenario: newScenario(ledger && { ledger }) };
+  if (!ledger || ['crdt', 'raft'].includes(ledger)) return { scenario: newScenario({ ledger }) };
   const note = `There is no ledger “${ledger.slice(0, 20)}”, so the nodes use crdt. For Raft, write ?ledger=raft.`;
   return { scenario: newScenario(), note };
 }

@@ -34,7 +34,7 @@ export class Suggestion {
     const { history, stream, mode, followed } = this.page, { inputs } = stream.state;
     document.body.classList.toggle('untouched', !inputs.length && mode === 'live' && !followed);
     if (stream.isOpening) return;
-    this.advice = advise(history, inputs, this.hasCompared, this.ledger);
+    this.advice = advise(history, inputs, this.hasCompared, stream.scenario.setup);
     setText($('#suggestion p'), this.advice.text);
     setText($('#suggestion .primary'), this.advice.label);
     $('#switch').hidden = inputs.length > 0;

@@ -15,9 +15,6 @@ import { drawRounds } from './rounds/index.js';
 import { Suggestion } from './suggestion.js';
 import { Visit } from './visit.js';
 
-const SLOW_ZOOM = 2.5;
-const MARGIN = 60; // units around the events that the picture must show
-
 const frame = frameElement?.run ? frameElement : null; // the frame of a comparison in which this page is one of two
 
 class TabPage extends Page {
@@ -38,9 +35,20 @@ class TabPage extends Page {
   get isPaused() { return this.isStopped || this.stream.state.isResting; }
   get showsMessages() { return this.isPaused || this.isFrozen || !(this.speed >= .1); }
 
-  add(event) {
+  get usualZoom() { return frame ? 1 : 2; }
+
+  /** A comparison shows all commands. Before the first one, free play shows the first lot, but not the start of the nodes. */
+  get firstInView() {
+    const { inputs: [input] } = this.stream.state, { scale, marks } = this.history;
+    if (lesson) return super.firstInView;
+    if (!input || input.kind === 'measure') return marks.find(mark => mark.plate)?.x;
+    return Math.max(scale.position(START + input.at / 1000), !frame && super.firstInView || 0);
+  }
+
+  record(reported) {
+    const event = { ...reported }; // the rounds may change it
     drawRounds(this.history, event);
-    if (event.kind !== 'message') super.add(event);
+    super.record(event);
   }
 
   togglePause() { this.pause(!this.isPaused); }
@@ -51,10 +59,9 @@ class TabPage extends Page {
     this.goLive();
   }
 
-  /** Sets the speed to a value of the list on the page. Slow motion enlarges the picture, so that messages have room. */
+  /** Sets the speed to a value of the list on the page. */
   changeSpeed(value) {
     $('#speed').value = value;
-    this.zoom = this.speed >= .1 ? 1 : SLOW_ZOOM;
     this.pause(false);
   }
 
@@ -88,20 +95,13 @@ class TabPage extends Page {
     if (this.goesOn) this.pause(this.isStopped);
     this.goesOn = false;
     this.goLive();
-    const { inputs } = this.stream.state, { scale, marks } = this.history;
-    if (frame && inputs.length > 1) this.zoomTo(scale.position(START + inputs[0].at / 1000), 1);
-    else if (!lesson && !inputs.length) this.zoomTo(marks.find(mark => mark.plate)?.x ?? scale.start, SLOW_ZOOM);
+    this.opened = performance.now(); // so that the zoom does not glide
     if (frame) frame.finish(replies);
     else navigator.serviceWorker?.register('offline.js').catch(() => {}); // without it, the site only needs the network again
   }
 
-  /** Chooses the largest zoom up to most at which the picture begins at a position. This hides the start of the nodes. */
-  zoomTo(position, most) {
-    this.render();
-    if (this.area) this.zoomBy(Math.min(most, (this.area.right - this.area.left) / (this.edge - position + MARGIN)) / this.zoom);
-  }
-
   render() {
+    const focused = document.activeElement;
     super.render();
     if (this.context) this.inFlight.render();
     const { inputs } = this.stream.state;
@@ -110,6 +110,9 @@ class TabPage extends Page {
     $('#goback').hidden = this.mode === 'live' && inputs.every(input => input.kind === 'next');
     this.note.render();
     this.companion.render();
+    // Messages and some buttons disappear after their use. The keyboard must not lose its place then.
+    const isLost = (!focused.isConnected || focused.hidden) && [focused, document.body].includes(document.activeElement);
+    if (isLost) $('#pause').focus({ preventScroll: true });
   }
 }
 
@@ -126,6 +129,8 @@ for (const button of [$('#savepicture'), $('#savesession')]) {
 document.body.classList.toggle('framed', !!frame);
 $('#speed').value = 1; // some browsers restore the choice from before a reload
 const page = globalThis.parking = new TabPage(); // global for tests
+const subject = first.scenario.subject ?? (first.scenario.setup.ledger === 'raft' ? 'consensus' : null);
+if (!frame && subject !== null) page.chooser.choose(subject);
 page.visit?.restore(first);
 page.stream.listen();
 

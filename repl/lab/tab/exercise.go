@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"html"
 	"strings"
+	"sync"
 
 	"parking/node/core/wait"
 	"parking/node/lab/watch"
+	"parking/repl"
 	"parking/repl/lab/exercise"
 	"parking/repl/lab/session"
 )
@@ -20,7 +22,16 @@ const typingTime = 4 * latency
 
 // checkAnswer plays the reader's answer to the exercise, and shows whether it is right.
 func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
-	options.Show = func(ctx context.Context, _ session.Scene) error { wait.For(ctx, typingTime); return nil }
+	t.slides.Update(func(*watch.Slide) {}) // the page needs the subject before the first event
+	// The picture of the session is one part, which begins when the nodes have found each other.
+	begin := sync.OnceFunc(func() { t.slides.Update(func(s *watch.Slide) { s.Part = 1 }) })
+	options.Show = func(ctx context.Context, c session.Scene) error {
+		wait.For(ctx, typingTime)
+		if c.Node != "" && c.Command != "" && repl.Parse(c.Command).Name() != "await" {
+			begin()
+		}
+		return nil
+	}
 	script, err := session.Parse("my.park", strings.NewReader(*t.setup.Answer))
 	if err == nil {
 		t.nodes.ledger = cmp.Or(script.Ledger, t.nodes.ledger)

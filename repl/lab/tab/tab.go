@@ -35,6 +35,7 @@ type Setup struct {
 	Spaces       int         // 0: the default of a node
 	SpreadsGates bool        // each node begins with a gate
 	Vehicles     []lot.Plate // are in the lot at the beginning
+	HasDisks     bool        // each node has --data
 
 	Lesson int     // the number of the lesson to play instead; 0: none
 	Slide  int     // the slide at which the lesson first waits for its reader; 0: the first
@@ -127,6 +128,9 @@ func (t *Tab) openLot(ctx context.Context) error {
 	var flags []string
 	if t.setup.Spaces != 0 {
 		flags = []string{"--spaces", strconv.Itoa(t.setup.Spaces)}
+	}
+	if t.setup.HasDisks {
+		flags = append(flags, "--data", "disks")
 	}
 	for _, name := range []string{"larry", "gary", "harry"} {
 		if err := t.nodes.Start(ctx, []string{name}, flags); err != nil {

@@ -16,8 +16,8 @@ const program = await WebAssembly.compile(gunzipSync(readFileSync(`${SITE}/${rea
 class Visitor {
   history = new History();
 
-  static async arrive(seed, ledger = 'raft') {
-    const visitor = new Visitor(), setup = { ledger, spaces: 6, spreadsGates: true, vehicles: ['TAXI', 'VAN'] };
+  static async arrive(seed, ledger = 'raft', hasDisks = ledger === 'raft') {
+    const visitor = new Visitor(), setup = visitor.setup = { ledger, hasDisks, spaces: 6, spreadsGates: true, vehicles: ['TAXI', 'VAN'] };
     visitor.run = await Run.start(program, { seed, setup, inputs: [] });
     visitor.wait(0);
     return visitor;
@@ -43,7 +43,8 @@ class Visitor {
   follow() {
     const labels = [];
     while (labels.length < 25) {
-      const { text, label, node, line, compares } = advise(this.history, this.run.inputs, labels.includes('The same under a CRDT'), 'raft');
+      const hasCompared = labels.includes('The same under a CRDT');
+      const { text, label, node, line, compares } = advise(this.history, this.run.inputs, hasCompared, this.setup);
       labels.push(label);
       if (compares) continue;
       if (!line) return labels;
@@ -83,22 +84,24 @@ for (const [goesOn, ...lines] of [
   [true, 'harry> quit', 'larry> quit'],
   [true, 'larry> quit', 'isolate gary', 'harry> start terry'],
 ]) {
-  test(`after ${lines.join(', ')}, the lot ${goesOn ? 'goes on' : 'has ended'} (SEED=${SEED})`, async () => {
-    const visitor = await Visitor.arrive(Number(SEED));
-    for (const line of lines) visitor.type('gary', line);
-    assert.equal(checkEnd(visitor), goesOn);
+  test(`after ${lines.join(', ')}, the lot ${goesOn ? 'goes on' : 'needs disks'} (SEED=${SEED})`, async () => {
+    for (const hasDisks of [false, true]) {
+      const visitor = await Visitor.arrive(Number(SEED), 'raft', hasDisks);
+      for (const line of lines) visitor.type('gary', line);
+      assert.equal(checkEnd(visitor), goesOn || hasDisks);
+    }
   });
 }
 
 for (let seed = Number(SEED); seed < Number(SEED) + Number(STORIES); seed++) {
   test(`after random faults, the suggestions agree with the nodes (SEED=${seed})`, async () => {
-    const visitor = await Visitor.arrive(seed);
+    const hasDisks = seed % 4 > 0, visitor = await Visitor.arrive(seed, 'raft', hasDisks);
     let state = seed;
     const pick = list => list[((state = Math.imul(state, 0x2c9277b5) + 0x3c6ef35f >>> 0) >>> 16) % list.length];
     for (let i = 0; i < 5 && visitor.running.length; i++) {
       const node = pick(visitor.running), other = pick(visitor.running), newcomer = pick(['larry', 'gary', 'harry', 'mary', 'terry']);
       visitor.type(node, pick([`kill-node ${other}`, `isolate ${other}`, `start ${newcomer}`, `start ${newcomer}`, 'heal', 'quit']));
     }
-    checkEnd(visitor);
+    assert.ok(checkEnd(visitor) || !hasDisks, visitor.story);
   });
 }

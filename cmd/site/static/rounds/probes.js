@@ -1,5 +1,6 @@
-// Failure detection. The first part of a lesson shows a probe that succeeds. Each part shows the first probe that fails although
-// its sender can ask another node for help, and what follows: the indirect probe, the suspicion, and its refutation.
+// Failure detection. The first part of a lesson shows a probe that succeeds, and so does an action without a fault. Each part shows
+// the first probe that fails although its sender can ask another node for help, and what follows: the indirect probe, the
+// suspicion, and its refutation.
 import { Rounds } from './rounds.js';
 
 /** @typedef {import('./rounds.js').Part} Part */
@@ -43,9 +44,12 @@ export class Probes extends Rounds {
       this.announce(m, `${request.node} answers`, text, 'good');
     } else if (round && answers(round[0])) {
       round.push(m);
-      if (this.part !== 1 || m.isLost || !this.isFirst('success')) return;
+      const isAfterAction = typeof this.part === 'object' && !this.history.faults.size;
+      if (this.part !== 1 && !isAfterAction || m.isLost || !this.isFirst('success')) return;
+      const text = [`${to} probed ${from}, and got an answer.`, 'The probes never stop, but the picture shows only one.'];
       this.draw(round[0], 'probe', [`${to} probed ${from}.`]);
-      this.announce(m, 'answer', [`${to} probed ${from}, and got an answer.`, 'The probes never stop, but the picture shows only one.']);
+      if (isAfterAction) this.draw(m, 'answer', text);
+      else this.announce(m, 'answer', text);
     }
   }
 
@@ -58,9 +62,14 @@ export class Probes extends Rounds {
       !faults.some(fault => fault.what.includes(`${from}>${to}`));
     if (m.isLost || probe?.seq !== m.seq || !isTelling || !this.isFirst('failure')) return;
     Object.assign(this, { request: m, indirect: undefined });
-    this.draw(probe, 'probe', [`${from} probed ${node}.`]);
+    this.time(this.draw(probe, 'probe', [`${from} probed ${node}.`]));
     if (answer) this.draw(answer, 'answer', [`${node} answered the probe of ${from}.`]);
-    this.announce(m, `try ${node}!`, [`${from} got no answer from ${node}.`, `It asks ${to} to try: an indirect probe.`]);
+    this.time(this.announce(m, `try ${node}!`, [`${from} got no answer from ${node}.`, `It asks ${to} to try: an indirect probe.`]));
+  }
+
+  /** @param {{start: number}} arrow of a step towards the verdict, to which the strip above the rows shows the time */
+  time({ start }) {
+    /** @type {import('../page/subjects/detection.js').Detection} */ (this.history.subject).reach(start, this.request?.node);
   }
 
   /** @param {Part} m a suspicion about the target of the round, or news that it is alive */
@@ -70,10 +79,10 @@ export class Probes extends Rounds {
     if (type === 'suspect' && from !== node && this.isFirst(type, to === node ? node : 'another')) {
       const who = to === node ? 'it' : node;
       const text = [`${from} told ${to} that ${who} is suspected.`, `Unless ${node} refutes this soon, it counts as failed.`];
-      this.drawn.add(type);
-      this.announce(m, 'suspicion', text, 'bad');
+      const arrow = this.announce(m, 'suspicion', text, 'bad');
+      if (this.isFirst(type)) this.time(arrow);
     } else if (type === 'alive' && from === node && this.drawn.has(`suspect,${node}`) && this.isFirst(type)) {
-      this.announce(m, 'I am alive', [`${node} refuted the suspicion.`, `It told ${to} in time that it is alive.`], 'good');
+      this.time(this.announce(m, 'I am alive', [`${node} refuted the suspicion.`, `It told ${to} in time that it is alive.`], 'good'));
     }
   }
 }

@@ -1,5 +1,5 @@
-// Draws the messages of a lesson that only a tab can see. The nodes send most of them all the time, so each subject in this
-// directory chooses the one round that the present part of the lesson is about.
+// Draws the messages that only a tab can see. The nodes send most of them all the time, so each subject in this directory
+// chooses one round for each part of a lesson, or else for each action of the viewer.
 
 /** @typedef {import('../page/subjects/subject.js').History} History */
 /** @typedef {import('../page/subjects/subject.js').Event} Event */
@@ -17,7 +17,8 @@
 const LOST_WIDTH = 26; // units; a fault stops a message at once, but its arrow needs a slant
 
 export class Rounds {
-  part = 0; // of the lesson
+  /** @type {unknown} the number of the lesson's part, or the viewer's action */
+  part = 0;
   /** @type {Set<string>} what this part has drawn */
   drawn = new Set();
 
@@ -29,11 +30,10 @@ export class Rounds {
    * @param {Event} event
    */
   hear(event) {
-    const { kind, slide, parts = [], from, to, sent, at, state } = event;
-    if (slide && (slide.part ?? 0) !== this.part) {
-      this.part = slide.part;
-      this.drawn.clear();
-    }
+    const { kind, parts = [], from, to, sent, at, state } = event, { lastSlide: slide, action } = this.history;
+    const part = slide && !slide.outcome ? slide.part ?? 0 : action ?? 0;
+    if (part !== this.part) this.drawn.clear();
+    this.part = part;
     if (kind === 'message') for (const part of parts) this.choose({ ...part, from, to, sent, at, isLost: state === 'stopped' });
   }
 

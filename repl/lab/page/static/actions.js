@@ -22,9 +22,12 @@ export function findActions(history, { selected, speaker, info, turn }) {
   const nodes = [...history.nodes.values()], own = history.node(speaker).now.gates;
   const gates = own.length ? own : [...new Set(nodes.flatMap(n => n.now.gates))].sort((a, b) => a - b);
   const gate = gates[turn % gates.length] ?? 1, oldest = history.node(speaker).vehicles().sort((a, b) => a.at - b.at)[0];
+  // Without the gates in the picture, a vehicle must not go to the node that happens to run one.
+  const [enter, exit] = history.hidden.has('gates') ? [plate => `track_entry "${plate}" 1`, plate => `track_exit "${plate}"`]
+    : [plate => `gate ${gate} enter "${plate}"`, plate => `gate ${gate} exit "${plate}"`];
   return [
-    { label: 'Let a vehicle in', node: speaker, line: `gate ${gate} enter "${newPlate(nodes)}"` },
-    { label: 'Let a vehicle out', node: speaker, line: `gate ${gate} exit "${oldest?.plate ?? 'B 52'}"`, isOff: !oldest },
+    { label: 'Let a vehicle in', node: speaker, line: enter(newPlate(nodes)) },
+    { label: 'Let a vehicle out', node: speaker, line: exit(oldest?.plate ?? 'B 52'), isOff: !oldest },
     ...info.faults ? findFaults(history, nodes, selected, speaker, info) : [],
     { label: 'Check the promises', node: speaker, line: 'verdict' },
   ];

@@ -107,7 +107,9 @@ export class Consensus {
       this.send('entry', leader, sent ? history.scale.position(sent) : this.earliest(leader, node, stored), node, x, more);
     }
     history.marks.push({ x, node, what: 'stored', colour: -1, ...more });
-    if (node === leader && !isMinor) history.stops.push(x);
+    if (node !== leader || isMinor) return;
+    history.stops.push(x);
+    if (!this.entries.some(e => e.to > x && isCopy(entry)(e))) history.act(x);
   }
 
   /** Returns the first position at which a leader could send a node what it has had since another position, if that is known. */

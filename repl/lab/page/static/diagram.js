@@ -1,5 +1,6 @@
 // The space-time diagram: a line for each node, changes as marks on the lines, and messages as arrows between them. The
 // right edge is the moment that the page shows.
+import { drawArrowLabels } from './arrowlabels.js';
 import { drawGates, drawMoves } from './gatebands.js';
 import { isUp } from './history.js';
 import { Labels } from './labels.js';
@@ -41,9 +42,11 @@ export class Diagram {
     c.clearRect(0, 0, view.width, view.height);
     c.textBaseline = 'middle';
     const cuts = findCuts(this);
+    let arrowLabels;
     this.clipped(view.left, view.width, () => drawCuts(this, cuts));
     this.clipped(view.left, view.right, () => {
       if (this.history.subject.showsLots) this.drawAgreements();
+      else this.drawDurations();
       this.drawGaps();
       drawGates(this);
       drawMoves(this);
@@ -51,7 +54,7 @@ export class Diagram {
       drawLines(this);
       drawWaiting(this);
       drawBursts(this);
-      drawArrows(this, cuts);
+      arrowLabels = drawArrows(this, cuts);
       drawLosses(this, cuts);
     });
     this.pen.line(view.right, 4, view.right, view.bottom, { colour: view.theme.ink, width: view.isFocused ? 5 : 2 });
@@ -59,6 +62,7 @@ export class Diagram {
       drawMarks(this);
       drawLives(this);
       this.labels.draw(this.pen, view.left + FADE * .75, view.right + 12);
+      drawArrowLabels(this, arrowLabels);
     });
     this.fadeLeftEdge();
     if (this.history.subject.showsLots) this.drawContents();
@@ -102,6 +106,17 @@ export class Diagram {
       pen.box(left + 1.5, y + 13, right - 1.5, y + (a.equal ? 15 : 18), a.equal ? theme.line : theme.ink);
       if (right - left > pen.textWidth(label, 17) + 10) pen.text(label, (left + right) / 2, y, { size: 17, colour, align: 'center' });
       if (a.equal && right - left > 12 && start > view.left) pen.line(left, y + 13, left, view.bottom, { colour: theme.card, width: 2 });
+    }
+  }
+
+  /** Draws the periods of the subject in the same strip. A line leads down from each end to its event. */
+  drawDurations() {
+    const { pen, view, history: { scale, subject } } = this, { theme } = view, y = 14;
+    for (const { period: { from, to }, left, right } of this.periods(subject.periods.filter(period => period.to <= view.position))) {
+      const label = duration(scale.time(to) - scale.time(from)), size = Math.min(17, 17 * (right - left - 4) / pen.textWidth(label, 17));
+      pen.box(left + 1.5, y + 13, right - 1.5, y + 17, theme.ink);
+      if (size >= 9) pen.text(label, (left + right) / 2, y, { size, align: 'center' });
+      for (const x of [left, right]) pen.line(x, y + 13, x, view.bottom, { colour: theme.line, width: 1 });
     }
   }
 

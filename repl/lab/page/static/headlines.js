@@ -107,7 +107,11 @@ export class Headlines {
     const [, failed] = /^(\S+) failed$/.exec(why) ?? [];
     const isNews = failed ? !this.history.node(node).now.sees.has(failed) : /^moved by |^new gate$| left$/.test(why);
     if (!isNews && this.showsResult) return;
+    const { kind, item } = this.all.findLast(headline => headline.kind !== 'takeover') ?? {};
     this.addReport(x, at, 3, 'takeover', why, { node, gates });
+    // Under Raft, the gates of a leader move only after an election, which is the greater news.
+    const isElection = / (failed|left)$/.test(why) && kind === 'leadership' && item.to === Infinity && item.from >= this.history.action?.x;
+    if (isElection && this.all.at(-1).kind === 'takeover') this.all.at(-1).item.election = item;
     // A node that leaves has stopped its gates, although the page may not know it yet.
     const ownersOf = gate => this.history.ownersOf(gate, x).filter(name => why !== `${name} left`);
     if (gates.some(gate => ownersOf(gate).length > 1)) this.add(x, 4, 'twice', { x, node, why, groups: this.sentences.sharedGates(x) });

@@ -9,16 +9,23 @@ import { Headlines } from './headlines.js';
 import { Hidden } from './hidden.js';
 import { findRoute } from './routes.js';
 import { isFromUser } from './spread.js';
-import { makeSubject } from './subjects/index.js';
+import { choiceOf } from './subjects/index.js';
 import { findTakeovers, isResuming, recordGates } from './takeovers.js';
 
 export { isUp };
 
 const MOST_EVENTS = 50_000;
+const TOGETHER = 1000; // milliseconds; what users do with shorter breaks is one action
+const MOST_STEPS = 20; // of an action; more come from a program
 // Only these events get a width: the diagram draws them, or the arrow keys stop at them.
 const DRAWN = new Set(['snapshot', 'life', 'change', 'merge', 'lost', 'refused', 'gate', 'fault', 'verdict']);
 
 export class History {
+  /** The subject that the viewer has chosen, or null: see subjects/index.js. After a change, clear the history, and fill it again. */
+  choice = null;
+  /** Earlier events lack the details of subjects. */
+  detailsSince = 0;
+
   constructor() { this.clear(); }
 
   clear() {
@@ -43,9 +50,8 @@ export class History {
     this.stops = []; // positions where the arrow keys stop
     this.headlines = new Headlines(this);
     this.consensus = new Consensus(this);
-    this.hidden = new Hidden();
-    this.subject = makeSubject('', this);
-    this.hasSession = false; // whether a lesson or a talk plays, or has played
+    this.subject = null;
+    this.setSlide(null);
     this.latest = 0; // the time of the latest event
   }
 
@@ -69,11 +75,12 @@ export class History {
   ownersOf(gate, x) { return this.running(x).filter(n => n.at(x).state === 'up' && n.at(x).gates.includes(gate)).map(n => n.name); }
 
   add(reported) {
+    if (reported.kind === 'message') return; // only a tab has these, for its rounds
     this.latest = Math.max(this.latest, reported.at);
     if (reported.slide) this.setSlide(reported.slide);
     const event = this.hidden.filter(reported, this.changes);
     if (!event || this.subject.omits(event)) return;
-    const isDrawn = event.kind === 'group' ? this.consensus.hasNews(event) : DRAWN.has(event.kind) || this.subject.draws(event);
+    const isDrawn = this.subject.draws(event) || (event.kind === 'group' ? this.consensus.hasNews(event) : DRAWN.has(event.kind));
     if (isDrawn) for (const time of [event.sent, event.at]) if (time) this.scale.mark(time);
     const position = this.scale.place(event.at);
     this[event.kind]?.(event, position); // a newer server can send kinds that this page does not know
@@ -82,10 +89,20 @@ export class History {
     if (this.events.length > MOST_EVENTS * 1.1) this.forgetBefore(this.events[this.events.length - MOST_EVENTS]);
   }
 
-  setSlide({ hidden, subject = '' }) {
+  /** Takes the latest slide of a lesson or a talk. It sets the subject, unless the viewer has chosen one. */
+  setSlide(slide) {
+    const { subject = '', hidden } = this.choice ?? slide ?? {};
+    this.lastSlide = slide;
+    this.action = null; // what a user has done last, since this slide
     this.hidden = new Hidden(hidden);
-    this.hasSession = true;
-    if (subject !== this.subject.name) this.subject = makeSubject(subject, this);
+    if (subject !== this.subject?.name) this.subject = new (choiceOf(subject).type)(subject, this);
+  }
+
+  /** Records that a user has done something at a position. All that happens until the next action counts as its effect. */
+  act(x) {
+    const at = this.latest;
+    if (!(at - this.action?.at < TOGETHER)) this.action = { x, steps: 0 };
+    Object.assign(this.action, { at, isFlood: ++this.action.steps > MOST_STEPS });
   }
 
   /**
@@ -175,6 +192,7 @@ export class History {
       paused: { state: 'paused' }, resumed: { state: 'up' }, silent: { state: 'unheard' }, heard: { state: 'up' },
     }[event.turn];
     if (changes?.state === before.state || event.turn === 'silent' && before.state === 'paused') return; // the page knows this already
+    if (['started', 'leaving', 'died', 'paused'].includes(event.turn)) this.act(x);
     if (changes && !isUp(changes)) this.consensus.forget(event.node, x);
     if (event.turn === 'started') node.restart(x, event.life, event.spaces ?? 0);
     else if (changes) node.set(x, changes);
@@ -191,8 +209,9 @@ export class History {
     for (const c of event.made ?? []) this.learn(c, event.node, event.at, { node: event.node, x, at: event.at });
     if (this.node(event.node).now.group) this.recordMessage(event, x); // the leader sends a node its own changes, too
     const view = this.apply(event, x), first = (event.made ?? []).find(isFromUser);
+    if ((first || !event.made) && !view.group) this.act(x); // under Raft, the request is the action
     if (event.made) {
-      const label = first?.what === 'set' && this.hasSession && this.nodes.size > 1 ? `${first.key} ${first.value}` : undefined;
+      const label = first?.what === 'set' && this.lastSlide && this.nodes.size > 1 ? `${first.key} ${first.value}` : undefined;
       this.marks.push({ x, node: event.node, colour: view.colour, what: first?.what ?? 'claim', plate: first?.plate, label, dots: event.made.map(c => c.dot) });
       this.stops.push(x);
     } else addToBursts(this.bursts, event, x);
@@ -261,7 +280,9 @@ export class History {
     const last = this.drops.at(-1);
     if (last?.x === x && last.node === node && !what) last.to.push(to);
     else this.drops.push({ x, node, to: [to], dots, what, colour: this.node(node).now.colour, isMinor: !what && !this.changes.get(dots[0])?.plate });
-    if (what) this.headlines.add(x, 3, 'drop', this.drops.at(-1)); // a viewer has chosen this message
+    if (!what) return;
+    this.headlines.add(x, 3, 'drop', this.drops.at(-1)); // a viewer has chosen this message
+    if (this.action) this.action.at = this.latest; // it belongs to the action that has sent it
   }
 
   gate(reported, x) {
@@ -296,6 +317,7 @@ export class History {
       const fault = { from: x, to: Infinity, what: event.what, by: event.by, cut: new Set(event.cut ?? []) };
       this.faults.set(event.id, fault);
       this.allFaults.push(fault);
+      this.act(x);
       this.headlines.add(x, 4, 'fault', fault);
     }
     this.stops.push(x);
@@ -305,12 +327,17 @@ export class History {
     const { node, plate, gate, why, count = 1 } = event, mark = { x, node, colour: -1, what: why === 'unknown' ? 'unknown' : 'refused', plate, count, gate, why, dots: [] };
     this.marks.push(mark);
     this.stops.push(x);
+    if (why !== 'unknown') this.act(x);
     this.headlines.add(x, why === 'unknown' || why === 'unreachable' ? 3 : 2, 'mark', mark);
   }
 
   group(event, x) { this.consensus.report(event, x); }
 
-  command(event, x) { this.commands.push({ x, ...event }); }
+  /** The end of a fault is an action only if a user has asked for it. */
+  command(event, x) {
+    this.commands.push({ x, ...event });
+    if (event.ok && /^\s*(heal|resume)\b/i.test(event.line)) this.act(this.scale.position(event.sent ?? event.at));
+  }
 
   verdict(event, x) {
     this.verdicts.push({ x, ...event });

@@ -58,7 +58,7 @@ export class Labels {
 
   /** Draws the labels. No label crosses the edge right, and a label crosses the edge left only if it must. */
   draw(pen, left, right) {
-    const taken = [], chosen = new Map(), isOld = label => this.chosen.has(label.item);
+    const taken = this.taken = [], chosen = new Map(), isOld = label => this.chosen.has(label.item);
     for (const { item, text, places, style } of [...this.labels.filter(isOld), ...this.labels.filter(l => !isOld(l))]) {
       if (this.chosen.get(item) === NOWHERE) {
         chosen.set(item, NOWHERE);

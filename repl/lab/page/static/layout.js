@@ -21,25 +21,33 @@ export class Layout {
    * stand together.
    */
   rows(first, position) {
-    const { names } = this.history, isShared = names.length > MOST_ROWS;
-    const rows = this.sides(names, first, position).map(side => isShared ? this.share(side, position) : side.map(name => ({ members: [name] })));
-    while (rows.flat().length > MOST_ROWS && mixSmallest(rows));
-    return rows.flatMap((side, i) => side.map((row, j) => ({ ...row, name: row.members[0], isShared, isCutOff: i > 0 && j === 0 })));
+    const { names } = this.history, isShared = names.length > MOST_ROWS, faults = this.cuts(first, position);
+    const groups = this.sides(names, faults).map(side => isShared ? this.share(side, position) : side.map(name => ({ members: [name] })));
+    while (groups.flat().length > MOST_ROWS && mixSmallest(groups));
+    const rows = groups.flat(), bands = faults.map(fault => findBands(rows, fault));
+    return rows.map((row, i) => {
+      const [name] = row.members;
+      return { ...row, name, isShared, isUp: isUp(this.history.node(name).at(position)), isCutOff: bands.some(links => links.has(i)) };
+    });
   }
 
-  /**
-   * Groups the nodes by the sides of the cut network. The groups remain as long as the diagram shows the last cut, so
-   * that the rows do not move at the moment when the cut ends.
-   */
-  sides(names, first, position) {
+  /** Returns the cuts in force, or else the last ones that the diagram shows, so that the rows do not move when a cut ends. */
+  cuts(first, position) {
     const visible = this.history.allFaults.filter(fault => fault.cut.size && fault.from <= position && fault.to > first), end = Math.max(...visible.map(fault => fault.to));
-    const faults = visible.filter(fault => fault.to > position || end <= position && fault.to === end), { last } = this;
-    if (!faults.length) return [names];
-    if (last?.names.join() === names.join() && last.faults.length === faults.length && faults.every((w, i) => w === last.faults[i])) return last.groups;
-    const order = new Map(names.map((name, i) => [name, i])), groups = sides(names, new Set(faults.flatMap(w => [...w.cut])));
+    return visible.filter(fault => fault.to > position || end <= position && fault.to === end);
+  }
+
+  /** Groups the nodes by the sides of the cut network. A node that was dead before the cut stays below its neighbour. */
+  sides(all, faults) {
+    const { last } = this, names = all.filter(name => faults.some(fault => this.history.node(name).at(fault.from)?.state !== 'dead'));
+    if (!names.length) return [all];
+    const isKnown = last?.names.join() === all.join() && last.faults.length === faults.length;
+    if (isKnown && faults.every((w, i) => w === last.faults[i])) return last.groups;
+    const order = new Map(all.map((name, i) => [name, i])), groups = sides(names, new Set(faults.flatMap(w => [...w.cut])));
+    all.forEach((name, i) => names.includes(name) || groups.find(group => group.includes(i ? all[i - 1] : names[0])).push(name));
     for (const group of groups) group.sort((a, b) => order.get(a) - order.get(b));
     groups.sort((a, b) => order.get(a[0]) - order.get(b[0]));
-    this.last = { names, faults, groups };
+    this.last = { names: all, faults, groups };
     return groups;
   }
 
@@ -52,6 +60,23 @@ export class Layout {
     }
     return [...groups.values()].map(members => ({ members }));
   }
+}
+
+/**
+ * Returns the links of a fault, by the index of the row above which their band lies. A link between distant rows shares a band
+ * that lies between them, or gets one above its lower row.
+ */
+export function findBands(rows, fault) {
+  const key = rows.map(row => row.members).join(';');
+  if (fault.bands?.key === key) return fault.bands.links; // a large partition has thousands of links
+  const rowOf = new Map(rows.flatMap((row, i) => row.members.map(name => [name, i]))), links = new Map();
+  const spans = [...fault.cut].map(link => [link, ...link.split('>').map(name => rowOf.get(name)).sort((a, b) => a - b)]);
+  for (const [link, top, bottom] of spans.filter(([, a, b]) => a < b).sort(([, a, b], [, c, d]) => b - a - (d - c))) {
+    const below = [...links.keys()].find(i => top < i && i <= bottom) ?? bottom;
+    (links.get(below) ?? links.set(below, []).get(below)).push(link);
+  }
+  fault.bands = { key, links };
+  return links;
 }
 
 /** Merges the two smallest rows of the side that has the most rows. Returns false if each side has only one row. */

@@ -1,11 +1,13 @@
 // With --ledger raft, this module draws which node leads, and which entries in each node's log wait for a majority.
 import { FADE } from './pen.js';
 
+const ROOMY = 140; // units; in a lower row, the labels of the marks would cover a bar with a label
 const NOTICEABLE = 100; // milliseconds; a shorter wait has no label
 
 /** Draws a bar at the top of a row while its node leads. */
 export function drawReigns(diagram) {
-  const { pen, view, rows, labels } = diagram, { theme } = view, height = { wide: 26, medium: 8, slim: 3 }[view.density];
+  const { pen, view, rows, labels } = diagram, { theme } = view;
+  const height = view.rows[0].height > ROOMY ? 26 : view.density === 'slim' ? 3 : 8;
   for (const { period: leadership, start, left, right } of diagram.periods(diagram.history.consensus.leaderships)) {
     const row = rows.get(leadership.node), top = row?.top;
     if (!row) continue;

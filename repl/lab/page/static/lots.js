@@ -8,6 +8,8 @@ import { count } from './words.js';
 const ROOMY = 330; // units; a narrower lot has no room for a sentence beside its digest
 const ROOM = { wide: MOST_SPACES, medium: MOST_SPACES, slim: 4 }; // a lot with more spaces shows a few vehicles, and the rest as a number
 
+const SHRINKING = [1, .9, .8, .7, .6];
+
 const percent = share => share * 100 + '%';
 
 export class Lots {
@@ -39,8 +41,10 @@ export class Lots {
   /** Shows the lots of the rows as they were at a position. */
   render(position, { density, rows, width, unit }) {
     const names = [...this.cards.keys()], at = name => this.history.node(name).at(position);
-    for (const [name, { more }] of this.cards) renderBoxes(more, isUp(at(name)) ? this.history.subject.card(name, position) : []);
-    const layout = [density, width, unit, rows[0].height].join();
+    const { subject } = this.history, layout = [density, width, unit, rows[0].height, subject.name].join();
+    for (const { name, isMixed } of rows) {
+      renderBoxes(this.cards.get(name).more, isUp(at(name)) && !isMixed ? subject.card(name, position) : [], layout);
+    }
     const shown = [layout, rows.map(row => row.members.length + row.name).join(), ...names.map(at)];
     if (shown.length === this.shown?.length && shown.every((part, i) => part === this.shown[i])) return;
     this.shown = shown;
@@ -101,15 +105,19 @@ export class Lots {
   }
 }
 
-/** Fills an element with what the subject of a lesson adds to a card: see subjects/subject.js. */
-function renderBoxes(element, boxes) {
-  const key = JSON.stringify(boxes), add = (parent, parts) => {
+/** Fills an element with what the subject adds to a card: see subjects/subject.js. Its type shrinks until it fits. */
+function renderBoxes(element, boxes, layout) {
+  const key = boxes.length && JSON.stringify(boxes) + layout, add = (parent, parts) => {
     for (const part of parts) if (part.parts) add(make('div', part.style, parent), part.parts); else parent.append(part);
   };
   if (element.shown === key) return;
   element.shown = key;
   element.replaceChildren();
   add(element, boxes);
+  for (const share of boxes.length ? SHRINKING : []) {
+    element.style.setProperty('--shrink', share);
+    if (element.scrollHeight <= element.clientHeight) break;
+  }
 }
 
 /** Returns the edges of a cell of a grid, as styles. */

@@ -7,6 +7,7 @@ import { Fit } from './fit.js';
 import { Overview } from './overview.js';
 import { Lots } from './lots.js';
 import { Rows } from './rows.js';
+import { Chooser } from './chooser.js';
 import { Controls } from './controls.js';
 import { fitCanvas, readTheme } from './canvas.js';
 import { lastIndexUpTo } from './timescale.js';
@@ -30,12 +31,14 @@ export class Page {
   constructor(info, connect) {
     this.info = info;
     this.history = new History();
+    this.events = []; // as they have come, so that the page can draw them for another subject
     this.diagram = new Diagram(this.history);
     this.overview = new Overview(this.history, $('#overview'), position => this.go(position));
     this.lots = new Lots(this.history, plate => this.followPlate(plate));
     this.rows = new Rows(stage, this.history, this.lots, name => this.controls.select(name));
     this.banner = new Banner(this);
     this.controls = new Controls(this);
+    this.chooser = new Chooser(this);
     this.prompt = new Prompt(this);
     this.show = new Show(this);
     const tip = new Tip();
@@ -66,22 +69,33 @@ export class Page {
     if (!this.history.latest) this.opened = performance.now();
     if (event.kind === 'command') this.prompt.hear(event);
     this.show.hear(event);
-    this.history.add(event);
-    if (event.slide) this.showSubject();
+    const { scale } = this.history, { start } = scale;
+    this.events.push(event);
+    this.record(event);
+    if (scale.start > start) this.events = this.events.filter(({ at }) => at >= scale.times[0]); // the history has forgotten them
+    if (event.slide) this.chooser.render();
     if (this.rows.update()) this.arrange();
     this.isDirty = true;
   }
 
-  /** Tells cards.css the subject of the lesson. */
-  showSubject() {
-    const { name, showsLots } = this.history.subject;
-    document.body.dataset.subject = name;
-    document.body.classList.toggle('lotless', !showsLots);
+  record(event) { this.history.add(event); }
+
+  /** Fills the history anew, after the viewer has chosen a subject. The page stays at the same time. */
+  redraw() {
+    const { history } = this, time = history.scale.time(this.position);
+    history.clear();
+    for (const event of this.events) this.record(event);
+    this.position = this.mode === 'live' ? this.edge : history.scale.position(time);
+    this.followed = null;
+    this.chooser.render();
+    this.rows.update();
+    this.arrange();
   }
 
   /** Forgets all events. */
   clear() {
     this.history.clear();
+    this.events = [];
     this.rows.update();
     this.show.slides = [];
     this.fit = new Fit(this);
@@ -99,6 +113,15 @@ export class Page {
 
   /** The number of CSS pixels per unit of position. */
   get scale() { return this.zoom * (this.area?.unit ?? 1); }
+
+  /** The position from which the diagram shows everything, if it can: see fit.js. */
+  get firstInView() {
+    const { action } = this.history;
+    return action?.isFlood ? undefined : action?.x;
+  }
+
+  /** The zoom without a session, unless the last action needs more room. The labels of a subject need a greater one. */
+  get usualZoom() { return this.history.subject.name ? 2 : 1; }
 
   get edge() { return this.history.scale.position(this.now); }
 
@@ -158,6 +181,7 @@ export class Page {
     this.drawn = this.position;
     this.isDirty = false;
     this.banner.render();
+    this.chooser.render();
     this.show.render();
     if (!this.context) return;
     this.area = this.rows.place(this.position, this.zoom);

@@ -32,7 +32,7 @@ function draw(page, stage) {
 function drawElement(c, element, page) {
   const style = getComputedStyle(element), box = element.getBoundingClientRect();
   if (style.visibility === 'hidden' || !box.width || !box.height) return;
-  if (element.matches('#top button')) return; // a button means nothing on a picture
+  if (element.matches('#top button, #subject')) return; // a button means nothing on a picture
   if (element.id === 'diagram') {
     drawDiagram(c, box, page);
     return;

@@ -29,7 +29,7 @@ export class Sentences {
   headline(thing, position) {
     const text = this.describe(thing, position), views = this.history.running(position).map(node => node.at(position));
     if (!text || text.more) return text;
-    const needsAdvice = this.history.nodes.size === 1 && !this.history.hasSession;
+    const needsAdvice = this.history.nodes.size === 1 && !this.history.lastSlide;
     if (needsAdvice) return { ...text, more: 'Start a second node, and this page shows what they tell each other.' };
     return views.length > 1 && this.history.subject.showsLots ? { ...text, more: this.compareLots(views) } : text;
   }
@@ -142,10 +142,14 @@ export class Sentences {
 
   fault({ what, cut, by, from }) {
     if (!cut.size) return [`A fault is in force: ${what}.`, by && `The command came from ${by}.`];
-    const names = this.history.running(from).map(node => node.name), parts = sides(names, cut);
-    const detour = names.length > 2 ? 'Other nodes can still pass the messages on.' : '';
+    const inForce = new Set(this.history.allFaults.flatMap(fault => fault.from <= from && from < fault.to ? [...fault.cut] : []));
+    const names = this.history.running(from).map(node => node.name), parts = sides(names, inForce);
+    const isRaft = this.history.running(from).some(node => node.at(from).group);
+    const detour = isRaft ? 'Under Raft, no node passes messages on: each follower must hear the leader itself.'
+      : names.length > 2 ? 'Other nodes can still pass the messages on.' : '';
     const effect = parts.length > 1 ? this.explainSides(parts, from) : detour;
-    return [describeCut(names, cut), what.includes(' --keep') ? `${effect} The cut outlives restarts.`.trim() : effect];
+    const links = parts.length > 1 ? inForce : cut;
+    return [describeCut(names, links), what.includes(' --keep') ? `${effect} The cut outlives restarts.`.trim() : effect];
   }
 
   /** Says which sides of a divided network can go on. With a replicated log, a side needs a majority for that. */
@@ -185,10 +189,11 @@ export class Sentences {
   }
 
   /** Describes which nodes have taken gates for the same reason. */
-  takeover({ subject: why, reports }, position) {
+  takeover({ subject: why, reports, election }, position) {
     const known = reports.filter(report => report.x <= position), nodes = [...new Set(known.map(report => report.node))], end = this.findEnd(why, position);
     const taken = name => known.filter(report => report.node === name).flatMap(report => report.gates).sort((a, b) => a - b);
     const moves = nodes.map(name => `${name} takes ${gateList(taken(name))}`).join(', ');
+    if (election) return [`${end ? end.text + ' ' : ''}${election.node} wins the election of term ${election.term}.`, `Then ${moves}.`];
     if (!end) return [`${moves}.`, this.explainTakeover(nodes.at(-1), why, position)];
     const passed = this.time(known.at(-1).x) - this.time(end.x ?? Infinity);
     const later = passed >= .05 ? `, ${duration(passed)} later` : ''; // in a tab, no time passes
@@ -265,6 +270,9 @@ export class Sentences {
       }
       case 'died': {
         if (this.history.hidden.has('takeovers')) return [`${node} has died.`];
+        const { voters = [] } = this.history.node(node).at(x).group ?? {};
+        const dead = voters.filter(name => this.history.node(name).at(x)?.state === 'dead').length;
+        if (dead && 2 * dead >= voters.length) return [`${node} has died.`, `The lot stands still: ${majority(voters)} must run.`];
         const idle = gates.filter(gate => !this.history.ownersOf(gate, position).length);
         return [`${node} has died.`, idle.length ? `Now no node runs ${gateList(idle)}.` : gates.length && `It ran ${gateList(gates)}.`];
       }

@@ -15,8 +15,11 @@ export class Server extends Stream {
 
   /** Runs a command at the prompt of a node. Returns whether it has succeeded, as ok, and its answer. */
   command(node, line) {
-    return post('command', { node, line }).then(async r => parseReply(await r.text(), `${this.page.server} answers with the error ${r.status}`))
-      .catch(() => ({ ok: false, answer: `${this.page.server} does not answer` }));
+    const { server } = this.page, [, target] = /(?:kill[-_]node|restart)\s+(\S+)\s*$/i.exec(line) ?? [];
+    const failure = this.isLive && target === server ? { ok: true, answer: `${server} has ended before it could pass the answer on` }
+      : { ok: false, answer: `${server} does not answer` };
+    return post('command', { node, line }).then(async r => parseReply(await r.text(), `${server} answers with the error ${r.status}`))
+      .catch(() => failure);
   }
 
   /** Plays the step on a slide. text is the viewer's prediction. Fails if the request does not arrive. */

@@ -20,6 +20,7 @@ export class Stream {
     this.last = 0; // the number of the latest event
     this.latest = 0; // the time of this event
     this.known = 0; // the page has all events until this time, and ignores them if they come again
+    this.detailsSince = Infinity; // the time since which the page asks for the details of subjects
     this.pause = PAUSES[0]; // until the next attempt to connect, if this one fails
     this.connect();
     this.shareConnections();
@@ -29,7 +30,14 @@ export class Stream {
     }, PAUSES[0]);
   }
 
-  get address() { return `events?after=${this.last}&session=${this.info.session}`; }
+  get address() { return `events?after=${this.last}&session=${this.info.session}${this.detailsSince < Infinity ? '&details' : ''}`; }
+
+  /** The nodes send the details of subjects only while a page asks for them. */
+  wantDetails(isWanted) {
+    if (isWanted === this.detailsSince < Infinity) return;
+    this.detailsSince = isWanted ? Date.now() - this.offset : Infinity;
+    this.connect();
+  }
 
   connect() {
     this.source?.close();

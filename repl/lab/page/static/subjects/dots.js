@@ -1,6 +1,8 @@
 // Dots: each card shows the causal context of its node, and the dot of each entry.
 import { Subject, box } from './subject.js';
 
+const MOST_CARS = 4; // on a card; of more, it shows those that differ, and the latest ones
+
 /** @typedef {Record<string, number[][]>} Context by process: the ranges of its changes, each as [first, last], ascending */
 
 /**
@@ -25,13 +27,13 @@ export class Dots extends Subject {
   lives = [];
 
   /** @type {Subject['hear']} */
-  hear({ node, nodes = [], made }, x) {
+  hear({ node, nodes = [], made, digest }, x) {
     const { history } = this;
     for (const { name, life, seen = [] } of nodes) {
       history.node(name).set(x, { context: addDots({}, seen) });
       this.shortName(life);
     }
-    if (!made) return;
+    if (!made || !digest) return; // the histories, whose events have no digest, lack the changes of gates
     const dots = made.map((/** @type {{dot: string}} */ change) => change.dot);
     history.node(node).set(x, { context: addDots(history.node(node).now.context, dots) });
   }
@@ -58,12 +60,17 @@ export class Dots extends Subject {
       const ranges = context[life].map(([first, last]) => first === last ? first : `${first}–${last}`).join(', ');
       return box('dot', `${this.shortName(life)} ${ranges}`);
     });
-    /** @type {(other: typeof node) => {plate: string, dot: string}[]} */
+    /** @type {(other: typeof node) => {plate: string, dot: string, at: number}[]} */
     const entriesOf = other => other.vehicles(position);
-    const cars = entriesOf(node).map(({ plate, dot }) => {
-      const [life, number] = dot.split(':'), isOnAll = all.every(other => entriesOf(other).some(entry => entry.dot === dot));
-      return box(isOnAll ? 'entry' : 'entry differs', box('plate', plate), box('dot', `${this.shortName(life)} ${number}`));
+    const lots = all.map(other => new Set(entriesOf(other).map(entry => entry.dot)));
+    const entries = entriesOf(node).map(entry => ({ ...entry, differs: lots.some(lot => !lot.has(entry.dot)) }))
+      .sort((a, b) => Number(a.differs) - Number(b.differs) || a.at - b.at);
+    const cars = entries.slice(entries.length > MOST_CARS ? 1 - MOST_CARS : 0).map(({ plate, dot, differs }) => {
+      const [life, number] = dot.split(':');
+      return box(differs ? 'entry differs' : 'entry', box('plate', plate), box('dot', `${this.shortName(life)} ${number}`));
     });
+    const rest = Math.max(entries.length, node.at(position).taken) - cars.length;
+    if (rest) cars.push(box('caption', `+${rest}`));
     return [box('line', box('caption', 'seen'), box('list', ...seen)), box('line', box('caption', 'cars'), box('list', ...cars))];
   }
 }

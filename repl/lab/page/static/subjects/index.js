@@ -4,8 +4,24 @@ import { Gossip } from './gossip.js';
 import { Log } from './log.js';
 import { Subject } from './subject.js';
 
-/** @type {Record<string, typeof Subject>} by the names in repl/lab/session/subject.go */
-const SUBJECTS = { gossip: Gossip, 'anti-entropy': Gossip, dots: Dots, 'failure detection': Detection, consensus: Log };
+/**
+ * @typedef {object} Choice a subject that the viewer can choose. A slide has the same fields subject and hidden.
+ * @property {string} label
+ * @property {string} subject its name in repl/lab/session/subject.go
+ * @property {string} hidden see hidden.js
+ * @property {typeof Subject} type
+ * @property {string} [ledger] the only one under which it shows anything
+ * @property {boolean} [needsDetails] see watch.Hub.WantDetails
+ */
 
-/** @type {(name: string, history: import('./subject.js').History) => Subject} */
-export const makeSubject = (name, history) => new (SUBJECTS[name] ?? Subject)(name, history);
+/** @type {Choice[]} */
+export const CHOICES = [
+  { label: 'Vehicles', subject: '', hidden: '', type: Subject },
+  { label: 'Gossip', subject: 'gossip', hidden: 'digests gates members', type: Gossip, ledger: 'crdt', needsDetails: true },
+  { label: 'Dots', subject: 'dots', hidden: 'digests gates members', type: Dots, ledger: 'crdt' },
+  { label: 'Failure detection', subject: 'failure detection', hidden: 'digests gates', type: Detection },
+  { label: 'Logs', subject: 'consensus', hidden: 'digests gates members', type: Log, ledger: 'raft', needsDetails: true },
+];
+
+/** @type {(name?: string) => Choice} Returns the choice that draws a subject. The further subjects of lessons hide other things. */
+export const choiceOf = name => CHOICES.find(({ subject }) => subject === (name === 'anti-entropy' ? 'gossip' : name)) ?? CHOICES[0];

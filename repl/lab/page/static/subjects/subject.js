@@ -1,4 +1,4 @@
-// What the picture adds for the subject of a lesson: arrows, marks, and the card at the end of each row. The other files of
+// What the picture adds for its subject: arrows, marks, and the card at the end of each row. The other files of
 // this directory have the subjects that add anything, and hidden.js removes what does not belong to a subject.
 
 /** @typedef {import('../history.js').History} Declared */
@@ -17,6 +17,8 @@ export const box = (style, ...parts) => ({ style, parts });
 export class Subject {
   /** Whether the cards show the lots. Only then does the diagram say which nodes have the same one. */
   showsLots = true;
+  /** @type {{from: number, to: number}[]} periods whose durations the diagram shows instead */
+  periods = [];
 
   /**
    * @param {string} name

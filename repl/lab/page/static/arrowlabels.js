@@ -1,0 +1,66 @@
+// Writes labels along arrows, between two rows. Arrows are steep and stand close together, so level labels would cover several.
+// A label that would touch another one moves, shrinks, or is left out.
+import { FADE } from './pen.js';
+
+const MOST_LABELS = 60; // more would cover each other
+const SMALLEST = 10; // units; nobody can read a smaller label
+const ENDS = 30; // units that a label leaves free for the marks and the head of its arrow
+const ALONG = [-1, -.75, -.5, -.25, 0, .25, .5, .75, 1]; // the points that stand for a label, from its beginning to its end
+
+/** @typedef {Record<string, any>} Diagram see diagram.js */
+/**
+ * @typedef {object} Label
+ * @property {Record<string, any>} arrow
+ * @property {string} text
+ * @property {number[][]} curve the three control points of the arrow, first their x and then their y
+ * @property {string} colour
+ */
+
+/**
+ * Draws labels after those of the marks, which they avoid. Long labels choose first, and of equal ones the latest.
+ * @param {Diagram} diagram
+ * @param {Label[]} labels
+ */
+export function drawArrowLabels(diagram, labels) {
+  const { pen, view } = diagram, { c } = pen;
+  /** @type {{left: number, right: number, top: number, bottom: number}[]} */
+  const taken = [...diagram.labels.taken];
+  for (const label of labels.length > MOST_LABELS ? [] : labels.toReversed().sort((a, b) => b.text.length - a.text.length)) {
+    const place = findPlaces(diagram, label).find(({ x, size, boxes }) => size >= SMALLEST && x > view.left + FADE / 2 && x < view.right &&
+      !boxes.some(a => taken.some(b => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom)));
+    if (!place) continue;
+    const { x, y, angle, size, half, boxes } = place;
+    taken.push(...boxes);
+    c.save();
+    c.translate(x, y);
+    c.rotate(angle);
+    pen.box(-half, -size * .5, half, size * .5, view.theme.background, 4);
+    pen.text(label.text, 0, 1, { size, colour: label.colour, align: 'center' });
+    c.restore();
+  }
+}
+
+/**
+ * Returns the places for a label, the best first. An arrow that passes a row prefers the end at which fewer short ones begin or end.
+ * @param {Diagram} diagram
+ * @param {Label} label
+ */
+function findPlaces({ pen, view, rows, history }, { arrow, text, curve }) {
+  /** @type {(arrow: Label['arrow']) => number} */
+  const stepsOf = ({ from, to }) => Math.abs(rows.get(from)?.index - rows.get(to)?.index);
+  /** @type {Label['arrow'][]} */
+  const short = history.arrows.slice(-MOST_LABELS).filter((/** @type {Label['arrow']} */ a) => stepsOf(a) === 1);
+  /** @type {(node: string, x: number) => number} */
+  const crowd = (node, x) => short.filter(a => Math.abs(x - (a.from === node ? a.start : a.to === node ? a.x : Infinity)) < 3).length;
+  const steps = stepsOf(arrow), middles = Array.from({ length: steps }, (_, i) => (i + .5) / steps), width = pen.textWidth(text, 17) / 17;
+  if (crowd(arrow.from, arrow.start) >= crowd(arrow.to, arrow.x)) middles.reverse();
+  const shares = [0, .1, -.1, .25, -.25].flatMap(shift => middles.map(middle => [middle + shift / steps, 1 - 2 * Math.abs(shift)]));
+  return [view.small ? 14 : 17, 11].flatMap(largest => shares.map(([share, room]) => {
+    const [x, y] = curve.map(([p, q, r]) => (1 - share) ** 2 * p + 2 * share * (1 - share) * q + share ** 2 * r);
+    const [dx, dy] = curve.map(([p, q, r]) => 2 * (1 - share) * (q - p) + 2 * share * (r - q)), length = Math.hypot(dx, dy);
+    const size = Math.min(largest, (room * length / steps - ENDS) / width), half = width * size / 2 + 3, radius = size * .45;
+    const boxes = ALONG.map(t => [x + t * (half - radius) * dx / length, y + t * (half - radius) * dy / length])
+      .map(([a, b]) => ({ left: a - radius, right: a + radius, top: b - radius, bottom: b + radius }));
+    return { x, y, angle: Math.atan2(dy, dx), size, half, boxes };
+  }));
+}
