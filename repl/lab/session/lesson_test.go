@@ -52,9 +52,9 @@ func TestLessonsAreComplete(t *testing.T) {
 	}
 }
 
-// Each prediction is followed by steps, and directly after them by one result.
+// Each prediction is followed by steps that its choice plays, and directly after them by one result.
 func TestPredictionsHaveResults(t *testing.T) {
-	rightOrder := regexp.MustCompile(`^[ts]*(p[ts]*sr[ts]*)+$`)
+	rightOrder := regexp.MustCompile(`^[ts]*(ps+r[ts]*)+$`)
 	for _, l := range Lessons() {
 		parts := "" // p: a prediction, s: a step, r: a result, t: other text
 		for _, line := range l.lines {
@@ -68,7 +68,7 @@ func TestPredictionsHaveResults(t *testing.T) {
 				parts += "s"
 			case line.Result != nil:
 				parts += "r"
-			case line.Explanation != "":
+			case line.IsText():
 				parts += "t"
 			}
 		}

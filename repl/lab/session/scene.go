@@ -21,8 +21,8 @@ type Scene struct {
 	Node      string // the node at whose prompt Command is typed; empty if Command starts or ends nodes
 	Command   string
 	IsOpening bool   // the step plays before the first slide
-	Follows   bool   // the step plays together with the one before it, whose Then has announced it
-	Then      string // the steps that follow this one, without awaits: a line for each, as Typed returns it
+	Follows   bool   // the step plays together with the step or Prediction before it, whose Then has announced it
+	Then      string // the steps that follow this step or a Prediction, without awaits: a line for each, as Typed returns it
 
 	Answer  string // the answer to the last command
 	Failure string // why the last step has failed, if the session goes on

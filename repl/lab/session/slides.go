@@ -8,7 +8,7 @@ import (
 // InSlides returns the script as an audience with a picture sees it, if the nodes have this ledger. The first nodes start
 // before any text but the title, so that the first slide has a picture. Each paragraph is a slide: if the audience gets
 // no command or question to go on from, a Scene with EndsSlide follows the paragraph. In a lesson, steps without a text
-// between them are one slide.
+// between them are one slide, together with a prediction that stands directly before them.
 func (s *Script) InSlides(ledger string) *Script {
 	rest := slices.DeleteFunc(slices.Clone(s.lines), func(l line) bool { return l.ledger != "" && l.ledger != ledger })
 	title := cutRun(&rest, slices.IndexFunc(rest, func(l line) bool { return l.Scene != Scene{} }), func(l line) bool {
@@ -37,11 +37,13 @@ func cutRun(lines *[]line, from int, belongs func(line) bool) (run []line) {
 	return run
 }
 
-// groupSteps lets only the first step after a text wait. This step announces the others.
+// groupSteps lets only a prediction, or the first step after another text, wait. It announces the steps that follow it.
 func groupSteps(lines []line) {
 	var first *line
 	for i, l := range lines {
 		switch {
+		case l.Prediction != nil:
+			first = &lines[i]
 		case l.IsText():
 			first = nil
 		case !l.Waits():

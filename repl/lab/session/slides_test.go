@@ -55,6 +55,19 @@ func TestLessonInSlides(t *testing.T) {
 	}
 }
 
+// The choice of a prediction plays its steps.
+func TestStepsFollowPrediction(t *testing.T) {
+	l, err := parseLesson("01.md", []byte("# 1. Title\n\n> **Predict.** One?\n\n```parking\nstart a\na> heal\na> await converged\na> read\n```\n\n"+
+		"> **Result.** Two.\n\n```parking\na> spaces\n```\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = "1. Title start a One? (a> heal, a> read) | heal await converged read Two. spaces |"
+	if got := describeSlides(l.InSlides("crdt")); got != want {
+		t.Errorf("the slides are\n%s, want\n%s", got, want)
+	}
+}
+
 // In a lesson, only a text separates steps. A talk waits before each.
 func TestStepsOfLessonPlayTogether(t *testing.T) {
 	const steps = "start a b\na> heal\na> await converged\n\nkill b\na> read\n# One.\na> await members 1\na> gates\na> spaces\n"

@@ -47,10 +47,14 @@ func (l *lesson) awaitNextStep(ctx context.Context) error {
 	if l.startedSteps <= l.skippedSteps {
 		return nil
 	}
-	if err := l.progress.update(l.Number, func(p *lessonProgress) { p.Steps, p.Of = l.startedSteps-1, l.Steps() }); err != nil {
+	if err := l.saveProgress(l.startedSteps - 1); err != nil {
 		return err
 	}
 	return l.awaitKey(ctx)
+}
+
+func (l *lesson) saveProgress(playedSteps int) error {
+	return l.progress.update(l.Number, func(p *lessonProgress) { p.Steps, p.Of = playedSteps, l.Steps() })
 }
 
 // Show shows a scene of the lesson. It asks the reader for the predictions, and repeats each one before its result.
@@ -79,7 +83,7 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 	case c.EndsSlide:
 		return l.awaitKey(ctx)
 	case c.Prediction != nil:
-		l.choice = l.ask(ctx, c.Prediction)
+		return l.ask(ctx, c.Prediction)
 	case c.Result != nil:
 		if l.choice.Text != "" {
 			l.printMarkdown("Your prediction was: " + l.choice.Text)
@@ -114,8 +118,11 @@ func (l *lesson) finish(isComplete bool) (advice string, err error) {
 	return advice, l.progress.update(l.Number, func(p *lessonProgress) { p.Steps, p.Of, p.Done = 0, 0, true })
 }
 
-// ask shows a question, and returns the reader's answer, from the terminal or from the live page.
-func (l *lesson) ask(ctx context.Context, q *session.Question) session.Choice {
+// ask shows a question, and reads the reader's choice from the terminal or from the live page.
+func (l *lesson) ask(ctx context.Context, q *session.Question) error {
+	if err := l.saveProgress(l.startedSteps); err != nil {
+		return err
+	}
 	l.printMarkdown("**Predict.** " + q.Text)
 	request := "Your prediction, in your own words: "
 	if len(q.Choices) > 0 {
@@ -143,12 +150,13 @@ func (l *lesson) ask(ctx context.Context, q *session.Question) session.Choice {
 	if l.presentation != nil {
 		read = l.presentation.ReadPrediction(read)
 	}
-	typed, _ := read(ctx) // the next step reports that the input has ended
+	typed, err := read(ctx)
 	if !isEchoed {
 		fmt.Fprintln(l.Out, typed)
 	}
 	fmt.Fprintln(l.Out)
-	return q.Choose(typed)
+	l.choice = q.Choose(typed)
+	return err
 }
 
 // printMarkdown shows Markdown. Its lines have at most 100 columns, because longer lines are hard to read.

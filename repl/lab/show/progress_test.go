@@ -2,6 +2,7 @@ package show
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -155,6 +156,17 @@ func TestTerminalAnnouncesGroup(t *testing.T) {
 	}
 	if want := "These commands run together:\n    larry> heal\n    kill gary\n\nKEY\nlarry> heal\nkill gary\n"; out.String() != want {
 		t.Errorf("the terminal shows %q, want %q", &out, want)
+	}
+}
+
+// A reader who stops at a question does not see its steps, and continues at this question.
+func TestLessonStopsAtQuestion(t *testing.T) {
+	l := &lesson{Lesson: session.Lessons()[0], progress: &progress{path: filepath.Join(t.TempDir(), "lessons.json")}, startedSteps: 5}
+	l.connect(&session.Screen{Out: io.Discard}, func() {}, nil)
+	l.readLine = func(context.Context) (string, error) { return "", errInputEnded }
+	err := l.Show(t.Context(), session.Scene{Prediction: &session.Question{Text: "Why?"}})
+	if steps := l.progress.Lessons[1].Steps; !errors.Is(err, errInputEnded) || steps != 5 {
+		t.Errorf("the lesson has saved %d steps, and ends with %v", steps, err)
 	}
 }
 

@@ -146,6 +146,10 @@ func (p *Presentation) addText(s *watch.Slide, c session.Scene) {
 		}
 	case c.Prediction != nil:
 		s.Question, s.Choices, s.Prediction = ToHTML(c.Prediction.Text), renderChoices(c.Prediction), ""
+		s.Command, s.Then, _ = strings.Cut(c.Then, "\n")
+		if node, command, isTyped := strings.Cut(s.Command, "> "); isTyped {
+			s.Node, s.Command = node, command
+		}
 		p.question, p.choice, p.isInPart = c.Prediction, session.Choice{}, false
 	case c.Result != nil:
 		s.Question, s.Choices, s.Result = "", "", ToHTML(c.Result.Result)

@@ -37,8 +37,9 @@ func TestViewerPlaysLesson(t *testing.T) {
 			{Explanation: "A [node](../x.md) is a *process*<script>.\n"}, {EndsSlide: true}, {Prediction: choice},
 			{Prose: "1 < 2,"}, {Prose: "and so on."}, {Node: "larry", Command: "read"}, {Answer: "nothing\n"},
 			{Node: "larry", Command: "await members 1"}, {Answer: "ok\n"},
-			{Result: choice}, {EndsSlide: true, NextHeading: "Next"}, {Explanation: "## Next\n"}, {Prediction: open},
-			{Node: "larry", Command: "spaces"}, {Answer: "3 free\n"}, {Result: open}, {EndsSlide: true},
+			{Result: choice}, {EndsSlide: true, NextHeading: "Next"}, {Explanation: "## Next\n"},
+			{Prediction: open, Then: "larry> spaces\nkill gary\n"}, {Node: "larry", Command: "spaces", Follows: true},
+			{Answer: "3 free\n"}, {Result: open}, {EndsSlide: true},
 		} {
 			if err := p.Show(t.Context(), c); err != nil {
 				ended <- fmt.Errorf("%+v: %w", c, err)
@@ -52,12 +53,12 @@ func TestViewerPlaysLesson(t *testing.T) {
 		{`2, part 0: <p>What happens?</p> <button value="1"><span><code>read</code> fails</span></button><button value="2"><span>Nothing</span></button>`, "1"},
 		{"3, part 0: <p>What happens?</p> read fails 1 &lt; 2, and so on. read", ""},
 		{"4, part 1: read fails Not quite. It needs <em>no</em> vehicle. <p>Nothing.</p> Next read: nothing", ""},
-		{`5, part 1: Next <p>And now?</p> <input aria-label="Your prediction" placeholder="your prediction, in your own words" autocomplete="off"> read: nothing`, "3 spaces"},
-		{"6, part 1: Next <p>And now?</p> 3 spaces spaces read: nothing", ""},
-		{"7, part 2: Next 3 spaces <p>Still nothing.</p> spaces: 3 free", ""},
+		{`5, part 1: Next <p>And now?</p> <input aria-label="Your prediction" placeholder="your prediction, in your own words" autocomplete="off"> spaces kill gary read: nothing`, "3 spaces"},
+		{"6, part 2: Next 3 spaces <p>Still nothing.</p> spaces: 3 free", ""},
 	} {
 		s := read()
-		parts := []string{fmt.Sprintf("%d, part %d:", s.Shown, s.Part), s.Heading, s.Question, s.Choices, s.Prediction, s.Judgement, s.Result, s.Text, s.Command, s.Section}
+		parts := []string{fmt.Sprintf("%d, part %d:", s.Shown, s.Part), s.Heading, s.Question, s.Choices, s.Prediction, s.Judgement, s.Result, s.Text, s.Command}
+		parts = append(parts, s.Then, s.Section)
 		if s.Last != nil {
 			parts = append(parts, s.Last.Command+":", s.Last.Answer)
 		}
