@@ -50,11 +50,11 @@ export class Lesson {
   }
 
   render() {
-    const { heading, outcome, isAborted, isRight } = this.page.show.slide ?? {}, { isChecking } = this;
+    const { outcome, isAborted, isRight } = this.page.show.slide ?? {}, { isChecking } = this;
     const isDone = !!outcome && (isChecking ? !!isRight : !isAborted), isWrong = isChecking && !!outcome && !isRight;
     $('#resume').hidden = !isChecking && !isAborted;
     $('#resume').classList.toggle('primary', !!isAborted);
-    $('#practise').hidden = !(isChecking ? isWrong : isDone || heading === 'Exercise');
+    $('#practise').hidden = !(isChecking ? isWrong : isDone);
     $('#practise').classList.toggle('primary', isWrong);
     setText($('#practise'), isWrong ? 'Change my session' : 'Do the exercise');
     $('#onward a').hidden = !isDone;

@@ -59,8 +59,8 @@ const (
 	resultMark     = "> **Result.** "
 )
 
-// furtherReading has the headings of the sections that only the written page shows.
-var furtherReading = []string{"In production", "Papers"}
+// withoutSlides has the headings of the sections that are read at the reader's own pace, after the lesson.
+var withoutSlides = []string{"Exercise", "In production", "Papers"}
 
 // These patterns match links in the Markdown of a lesson. The first group is the text of the link.
 var (
@@ -109,7 +109,7 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			err = l.parseHidden(markdown)
 		case strings.HasPrefix(markdown, "<"):
 			isFolded = strings.HasPrefix(markdown, "<details")
-		case isFolded, slices.Contains(furtherReading, section):
+		case isFolded, slices.Contains(withoutSlides, section):
 		case strings.HasPrefix(markdown, "# "):
 			l.Title = strings.TrimSpace(markdown[2:])
 			l.Number, _ = strconv.Atoi(strings.Split(l.Title, ".")[0]) // a test checks the number

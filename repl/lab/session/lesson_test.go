@@ -30,7 +30,7 @@ func TestParseLesson(t *testing.T) {
 		shown = append(shown, line.Scene)
 	}
 	want := []Scene{{Title: "1. A title"}, {Explanation: "Why?\n\n"}, {Prediction: question}, {Prose: "Look"}, {Command: "start larry"}, {},
-		{Result: question}, {Explanation: "Yes:\n\n"}, {Explanation: "```text\n# no heading\n```\n\n"}, {Explanation: "## Exercise\n\n"}, {Explanation: "Try it.\n\n"}, {Explanation: "## More\n\n"}}
+		{Result: question}, {Explanation: "Yes:\n\n"}, {Explanation: "```text\n# no heading\n```\n\n"}, {Explanation: "## More\n\n"}}
 	if !slices.Equal(shown, want) {
 		t.Errorf("the lesson shows\n%+v\nwant\n%+v", shown, want)
 	}

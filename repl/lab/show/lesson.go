@@ -37,7 +37,9 @@ type lesson struct {
 // presentation, readers can also type their predictions on the page.
 func (l *lesson) connect(s *session.Screen, restoreEcho func(), p *slides.Presentation) {
 	l.Screen, l.awaitKey, l.restoreEcho = s, s.Next, restoreEcho
-	l.presentation = p
+	if l.presentation = p; p != nil {
+		p.Task = l.Task
+	}
 	l.readLine = func(ctx context.Context) (string, error) { return readInput(ctx, os.Stdin, true) }
 	s.Next = l.awaitNextStep
 }
@@ -99,12 +101,17 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 }
 
 // finish tells the reader how to go on, and returns the same advice for the live page. If the lesson is complete, finish
-// records that.
+// prints its exercise, and records that.
 func (l *lesson) finish(isComplete bool) (advice string, err error) {
 	if !isComplete {
 		advice = fmt.Sprintf("%s learn %d starts new nodes, and continues at this step.", l.program, l.Number)
 		fmt.Fprintln(l.Out, advice)
 		return advice, nil
+	}
+	for block := range strings.SplitSeq("## Exercise\n"+strings.TrimRight(l.Task, "\n"), "\n\n") {
+		if !strings.HasPrefix(block, "<") { // only the written page has HTML
+			l.printMarkdown(block)
+		}
 	}
 	advice = fmt.Sprintf("%s learn %d FILE checks your answer to the exercise.", l.program, l.Number)
 	fmt.Fprintf(l.Out, "%s Begin the file like this:\n\n", advice)

@@ -14,6 +14,7 @@ import (
 
 	"parking/node/disk/fulldisk"
 	"parking/repl/lab/session"
+	"parking/repl/lab/slides"
 	"parking/repl/settings"
 )
 
@@ -167,6 +168,19 @@ func TestLessonStopsAtQuestion(t *testing.T) {
 	err := l.Show(t.Context(), session.Scene{Prediction: &session.Question{Text: "Why?"}})
 	if steps := l.progress.Lessons[1].Steps; !errors.Is(err, errInputEnded) || steps != 5 {
 		t.Errorf("the lesson has saved %d steps, and ends with %v", steps, err)
+	}
+}
+
+// The exercise has no slides, so the terminal and the live page show it at the end.
+func TestLessonEndsWithExercise(t *testing.T) {
+	var out strings.Builder
+	l := &lesson{Lesson: session.Lessons()[0], progress: &progress{path: filepath.Join(t.TempDir(), "lessons.json")}}
+	l.Task = "\nTry this:\n\n    start a\n\n<p>Save it.</p>\n\n"
+	p := new(slides.Presentation)
+	l.connect(&session.Screen{Out: &out}, func() {}, p)
+	const want = "Exercise\n\nTry this:\n\n    start a\n\n learn 1 FILE checks"
+	if _, err := l.finish(true); err != nil || !strings.HasPrefix(out.String(), want) || p.Task != l.Task {
+		t.Errorf("the page gets %q, and the terminal shows %q, want %q (%v)", p.Task, &out, want, err)
 	}
 }
 

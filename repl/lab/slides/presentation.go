@@ -22,7 +22,8 @@ type Presentation struct {
 	Hub      *watch.Hub                                 // sends the slides to the viewers
 	Terminal func(context.Context, session.Scene) error // shows each scene at the terminal, too
 
-	PlaysItself bool // whether the session pauses before each command until the viewers have read the slide
+	PlaysItself bool   // whether the session pauses before each command until the viewers have read the slide
+	Task        string // the exercise that the end of a lesson shows, in Markdown; empty if the page has an editor for it
 
 	script *session.Script
 
@@ -141,9 +142,6 @@ func (p *Presentation) addText(s *watch.Slide, c session.Scene) {
 	switch {
 	case c.Heading() != "":
 		s.Heading, p.isInPart = toPlainText(c.Heading()), false
-		if s.Heading == "Exercise" { // the rest of the lesson is not about the last answers
-			s.Last = nil
-		}
 	case c.Prediction != nil:
 		s.Question, s.Choices, s.Prediction = ToHTML(c.Prediction.Text), renderChoices(c.Prediction), ""
 		s.Command, s.Then, _ = strings.Cut(c.Then, "\n")
@@ -204,6 +202,9 @@ func (p *Presentation) Finish(r session.Report, hasNodes bool, advice string) {
 		if p.script.IsLesson { // its last text is read, or is about answers that have not come
 			s.Heading, s.Question, s.Choices, s.Prediction = "", "", "", ""
 			p.clearText(s)
+		}
+		if p.script.IsLesson && !s.IsAborted {
+			s.Shown, s.Last, s.Heading, s.Text = s.Slides+1, nil, "Exercise", ToHTML(p.Task)
 		}
 		s.Outcome = strings.TrimSpace(p.describeEnd(r.Err, s.IsAborted, hasNodes) + " " + advice)
 	})

@@ -79,6 +79,17 @@ func TestViewerPlaysLesson(t *testing.T) {
 	}
 }
 
+// A lesson ends with its exercise, unless it has stopped early.
+func TestEndOfLesson(t *testing.T) {
+	for err, want := range map[error]string{nil: "<p>Try it.</p>\n", session.ErrCastChanged: ""} {
+		p := New(&session.Script{IsLesson: true}, new(watch.Hub))
+		p.Task = "Try it."
+		if p.Finish(session.Report{Err: err}, true, ""); p.slide.Text != want {
+			t.Errorf("after the error %v, the page says %q, want %q", err, p.slide.Text, want)
+		}
+	}
+}
+
 // At the end, the page offers other commands only if a node can answer them.
 func TestEndOfSession(t *testing.T) {
 	for hasNodes, want := range map[bool]string{true: SessionOver, false: "The session is over, and no node runs any more."} {

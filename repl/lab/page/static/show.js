@@ -129,9 +129,9 @@ export class Show {
     if (!slide) return;
     if (this.shown !== slide) this.renderSlide(this.shown = slide);
     this.renderButtons();
-    if (this.hasJumped && !$('#show .forward').hidden) {
+    if (this.hasJumped && (slide.outcome || !$('#show .forward').hidden)) {
       this.hasJumped = false;
-      $('#show .forward').focus({ preventScroll: true });
+      $(slide.outcome ? '#show .explanation' : '#show .forward').focus({ preventScroll: true });
     }
   }
 
@@ -158,9 +158,9 @@ export class Show {
     else if (hadFocus && !hasFocus()) $('#show .forward').focus({ preventScroll: true });
   }
 
-  renderHeadings({ headings = '', shown }) {
+  renderHeadings({ headings = '', shown, slides }) {
     $('#show .contents').hidden = !headings;
-    renderHTML($('#headings div'), headings);
+    renderHTML($('#headings div'), `${headings}<button value="${slides + 1}">Exercise</button>`); // it follows the last slide
     const buttons = [...$('#headings div').children], slideOf = button => Number(button.getAttribute('value'));
     const present = buttons.findLast(button => slideOf(button) <= shown);
     for (const button of buttons) {

@@ -94,11 +94,12 @@ test('show: a heading leads back to an earlier slide, or lets the session play o
     page.render();
     return [text('text'), page.mode, sent.splice(0)];
   };
-  show({ number: 16, shown: 31, text: '<p>Now</p>', waits: true, headings });
-  equal($('#headings div').children.map(button => button.disabled), [false, true, false, false], 'which headings the page cannot show');
+  show({ number: 16, shown: 31, text: '<p>Now</p>', waits: true, headings, slides: 45 });
+  equal($('#headings div').children.map(button => button.disabled), [false, true, false, false, false], 'which headings the page cannot show');
   equal(await choose('2'), ['Two', 'still', []], 'an earlier heading');
   equal(await choose('31'), ['Now', 'live', []], 'the present heading');
   equal(await choose('40'), ['Now', 'live', [{ skipTo: 40 }]], 'a later heading');
+  equal($('#headings div').children.at(-1).getAttribute('value'), '46', 'the place of the exercise');
 });
 
 test('show: viewers scroll through a long text only once, and the last slide has no button', async () => {
