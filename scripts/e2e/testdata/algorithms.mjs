@@ -174,6 +174,30 @@ export const WRONG_LATER = {
   },
 };
 
+const withKey = (source, key) => change(source, '[node + count]', `[${key}]`);
+const withExit = (source, test) => change(source, 'state.entries[id] === plate', test);
+
+// These fail only with plates that resemble each other. Each has words of its story.
+export const WRONG_WITH_SIMILAR_PLATES = {
+  count: {
+    'IDs from the plate and a count': [code({
+      ...ids,
+      enter: (state, node, plate) => union(state, [node + plate + state.filter(id => id.startsWith(node)).length]),
+    }), 'has lost a car'],
+  },
+  list: {
+    'an exit removes the plates that end with its own': [withExit(list.answer, 'state.entries[id].endsWith(plate)'), 'has lost'],
+    'an exit looks for the plate in the ID': [withExit(withKey(list.answer, '`${plate}:${node}:${count}`'), 'id.startsWith(plate)'),
+      'has lost'],
+    'IDs that end with a count and the plate': [withKey(list.answer, 'node + count + plate'), 'has lost'],
+    'IDs from the plate and a count of all changes': [
+      change(withKey(list.answer, 'node + plate + count'), '...state, removed:', '...state, count: state.count + 1, removed:'), 'has lost'],
+  },
+  'last-space': {
+    'an exit removes the plates that contain its own': [withExit(lastSpace.answer, 'state.entries[id].includes(plate)'), 'has lost'],
+  },
+};
+
 // The laws that the merges of WRONG break. The others obey all three, as far as read can tell.
 export const LAWS = {
   'the sum': 'idempotent',

@@ -9,7 +9,7 @@ export function inventStory(seed, length) {
   const pick = all => all[(seed = seed * 48271 % 2147483647) % all.length];
   return Array.from({ length }, () => {
     const kind = pick(['enter', 'enter', 'leave', 'leave', 'merge', 'merge', 'send', 'arrive']);
-    return { kind, node: pick(NODES), from: pick(NODES), plate: pick(['TAXI', 'BLUE']) };
+    return { kind, node: pick(NODES), from: pick(NODES), plate: pick(['AB1', 'AB11']) };
   });
 }
 

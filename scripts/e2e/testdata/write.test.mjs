@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { attack } from '../../../cmd/site/static/write/attack.js';
 import { TASKS } from '../../../cmd/site/static/write/tasks.js';
-import { LAWS, MISTAKES, NEEDS_DELAY, RIGHT, WRONG, WRONG_LATER, forgetful } from './algorithms.mjs';
+import { LAWS, MISTAKES, NEEDS_DELAY, RIGHT, WRONG, WRONG_LATER, WRONG_WITH_SIMILAR_PLATES, forgetful } from './algorithms.mjs';
 import { fails, inventStory } from './referee.mjs';
 
 const toText = ({ title, steps, ending }) => [title, ...steps.map(step => step.sentence), ...ending].join('\n');
@@ -49,6 +49,14 @@ for (const [name, task] of Object.entries(TASKS)) {
       assert.equal(result.outcome, 'broken', JSON.stringify(result));
       assert.ok(toText(result).includes(words), toText(result));
       assert.equal(result.law, law, result.proof);
+      checkStory(task, source, result);
+    });
+  }
+  for (const [what, [source, words]] of Object.entries(WRONG_WITH_SIMILAR_PLATES[name])) {
+    test(`${name} is wrong for similar plates with ${what}`, () => {
+      const result = attack(task, source);
+      assert.equal(result.outcome, 'broken', JSON.stringify(result));
+      assert.ok(toText(result).includes(words), toText(result));
       checkStory(task, source, result);
     });
   }

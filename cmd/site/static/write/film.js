@@ -2,7 +2,8 @@
 import { $, create } from '../story/dom.js';
 import { draw } from '../story/drawing.js';
 
-const COLOURS = { TAXI: 'yellow', BLUE: 'blue', PINK: 'pink' }, PLATES = Object.keys(COLOURS);
+const COLOURS = { TAXI: 'yellow', BLUE: 'blue', PINK: 'pink', AB1: 'yellow', AB11: 'blue', '1AB1': 'pink' };
+const PLATES = Object.keys(COLOURS);
 const WAITS_AT = .4; // the share of its cable at which the delayed message waits
 const LONG = 8; // steps; a longer story plays faster, but for its end
 const MAX_TEXT = 240; // characters of a state; the call below the film has more

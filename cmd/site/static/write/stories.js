@@ -7,11 +7,17 @@ import { begin, check, take } from './search.js';
 /** @typedef {{ replicas: Replicas, situation: any, failure: object, steps: Step[] }} Found */
 
 const PLATES = ['TAXI', 'BLUE', 'PINK'];
+const SIMILAR = ['AB1', 'AB11', '1AB1']; // the first begins the second, and ends the third
 const SMALL = 2_000; // characters of a state
 const MAX_REMEMBERED = 5_000_000; // characters of the states that the replays of a story share
 
 /** A story ends after `steps`, or goes on up to `most` while its states are small: they may have forgotten too much. */
-export const STORIES = [{ count: 200, steps: 30, most: 30 }, { count: 30, steps: 100, most: 100 }, { count: 10, steps: 100, most: 500 }];
+export const STORIES = [
+  { count: 200, steps: 30, most: 30 },
+  { count: 30, steps: 100, most: 100 },
+  { count: 10, steps: 100, most: 500 },
+  { count: 40, steps: 30, most: 30, plates: SIMILAR }, // last, because a story is easier to follow without them
+];
 
 /**
  * Makes random steps. Each story has habits of its own, because an even mix hardly ever keeps a node busy or deaf, or a
@@ -19,18 +25,19 @@ export const STORIES = [{ count: 200, steps: 30, most: 30 }, { count: 30, steps:
  * @param {number} seed
  * @param {readonly string[]} nodes
  * @param {number} length
+ * @param {string[]} three plates
  * @returns {Step[]}
  */
-function invent(seed, nodes, length) {
+function invent(seed, nodes, length, three) {
   let state = Math.imul(seed, 0x9e3779b1) >>> 1;
   const random = () => (state = state * 48271 % 2147483647) / 2147483647;
   const pick = (/** @type {readonly string[]} */ all) => all[Math.floor(random() * all.length)];
   const isLopsided = length > STORIES[0].most && random() < .7, busy = pick(nodes), bias = isLopsided ? Math.sqrt(random()) : 0;
-  const cars = isLopsided ? .5 + .45 * random() : .3 + .2 * random(), plates = PLATES.slice(0, 1.7 + 1.6 * random());
+  const cars = isLopsided ? .5 + .45 * random() : .3 + .2 * random(), plates = three.slice(0, 1.7 + 1.6 * random());
   const deaf = pick(nodes), deafUntil = (isLopsided ? .5 : 3) * length * random(); // it hears of nothing before this step
   const firstSend = 2 + Math.floor(8 * random()), sends = random() < .3 ? .15 : 0, arrivals = sends || .05;
   /** @type {Step[]} */
-  const steps = isLopsided && random() < .5 ? [{ kind: 'enter', node: busy, plate: 'PINK' }] : []; // it may stay to the end
+  const steps = isLopsided && random() < .5 ? [{ kind: 'enter', node: busy, plate: three[2] }] : []; // it may stay to the end
   while (steps.length < length) {
     const node = pick(nodes), from = pick(nodes.filter(other => other !== node)), chance = random();
     if (steps.length === firstSend) steps.push({ kind: 'send', node: busy });
@@ -91,7 +98,7 @@ function shrink(found) {
 }
 
 /**
- * Yields the nodes and steps of each story, and its length for large states. Three are written out, because chance rarely finds them.
+ * Yields the nodes and steps of each story, and its length for large states. Some are written out, because chance rarely finds them.
  * @param {readonly string[]} all the names of three nodes
  * @returns {Generator<[readonly string[], Step[], number]>}
  */
@@ -102,14 +109,18 @@ function* listStories(all) {
   const other = { kind: 'gate', node: b, plate: PLATES[1] }, apart = [...Array(10).fill(car), ...Array(10).fill(other)];
   yield [pair, [car, other, merge(a, b), merge(b, a), ...apart, merge(a, b), merge(b, a)], Infinity]; // the clocks 11, 1 and 1, 11
   let seed = 0;
-  for (const { count, steps, most } of STORIES) {
+  for (const { count, steps, most, plates = PLATES } of STORIES) {
     for (let i = 0; i < count; i++) {
       const nodes = ++seed % 6 ? all : pair;
-      yield [nodes, invent(seed, nodes, most), steps];
+      yield [nodes, invent(seed, nodes, most, plates), steps];
     }
   }
   const traffic = Array(15).fill([...Array(20).fill(car), merge(a, c)]).flat();
   yield [all, [car, merge(b, a), ...traffic, car, merge(a, b), merge(b, a)], 0]; // a node returns after 150 exits
+  const [short, ...longer] = SIMILAR.map(plate => ({ ...car, plate }));
+  for (const long of longer) { // without a separator, AB11 with the count 1 equals AB1 with the count 11
+    for (const first of [[long], [long, long]]) yield [pair, [...first, ...Array(24).fill(short)], Infinity];
+  }
 }
 
 /**
