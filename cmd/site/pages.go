@@ -39,6 +39,7 @@ func (s site) addPages() error {
 				"IsLast":    l.Number == len(lessons),
 				"Title":     l.Title,
 				"Task":      template.HTML(slides.ToHTML(l.Task)),
+				"Reading":   template.HTML(slides.ToHTML(l.Reading)),
 				"Beginning": l.Beginning(),
 				"Answer":    l.Answer,
 			})

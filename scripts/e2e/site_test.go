@@ -359,4 +359,9 @@ func testLessonOnPhone(p *tab) {
 	}
 	p.awaitText("#show .outcome", "The lesson is over.")
 	p.await("the lesson ends with the next one", `document.querySelector('#show a[href="lesson-2.html"]').checkVisibility()`)
+	p.click("Read on")
+	p.await("the papers are open, and each link leads to another site", `(panel => panel.checkVisibility() &&
+		panel.textContent.includes('Baseball') && [...panel.querySelectorAll('a')].every(a => a.host !== location.host && a.target))(
+		document.querySelector('#reading'))`)
+	p.checkAccessibility("the papers")
 }

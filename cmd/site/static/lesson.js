@@ -23,6 +23,7 @@ export class Lesson {
     session.value = first.isShared && first.scenario.setup.answer || storage[KEY] || session.defaultValue;
     session.oninput = () => { storage[KEY] = session.value; };
     $('#show .forward').before($('#onward'));
+    for (const link of document.querySelectorAll('#reading a')) link.target = '_blank';
     $('#check').onclick = () => this.check(session.value);
     $('#resume').onclick = () => this.resume();
     // Here a jump begins a new run, which is quick. So a question can be asked again, and a link or a reload finds the slide.
@@ -57,7 +58,7 @@ export class Lesson {
     $('#practise').hidden = !(isChecking ? isWrong : isDone);
     $('#practise').classList.toggle('primary', isWrong);
     setText($('#practise'), isWrong ? 'Change my session' : 'Do the exercise');
-    $('#onward a').hidden = !isDone;
+    $('#onward a').hidden = $('#readon').hidden = !isDone;
     linkTasks();
   }
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io/fs"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -19,9 +18,10 @@ import (
 // A Lesson is a page of the course: a session with explanations and questions between its steps, and an exercise.
 type Lesson struct {
 	*Script
-	Number int    // position in the course; the first lesson is 1
-	Task   string // the text of the exercise, in Markdown
-	Answer string // one answer to the exercise
+	Number  int    // position in the course; the first lesson is 1
+	Task    string // the text of the exercise, in Markdown
+	Answer  string // one answer to the exercise
+	Reading string // the sections "In production" and "Papers", in Markdown
 }
 
 // Beginning returns the lines with which a reader begins the exercise: those of the answer up to its first empty line, or
@@ -58,9 +58,6 @@ const (
 	predictionMark = "> **Predict.** "
 	resultMark     = "> **Result.** "
 )
-
-// withoutSlides has the headings of the sections that are read at the reader's own pace, after the lesson.
-var withoutSlides = []string{"Exercise", "In production", "Papers"}
 
 // These patterns match links in the Markdown of a lesson. The first group is the text of the link.
 var (
@@ -109,7 +106,9 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			err = l.parseHidden(markdown)
 		case strings.HasPrefix(markdown, "<"):
 			isFolded = strings.HasPrefix(markdown, "<details")
-		case isFolded, slices.Contains(withoutSlides, section):
+		case section == "In production", section == "Papers":
+			l.Reading += markdown
+		case isFolded, section == "Exercise":
 		case strings.HasPrefix(markdown, "# "):
 			l.Title = strings.TrimSpace(markdown[2:])
 			l.Number, _ = strconv.Atoi(strings.Split(l.Title, ".")[0]) // a test checks the number

@@ -18,6 +18,9 @@ func TestParseLesson(t *testing.T) {
 	if l.Number != 1 || l.Title != "1. A title" || l.Task != "\nTry it.\n\n" || l.Answer != "start gary\n" {
 		t.Errorf("the lesson is %+v", l)
 	}
+	if want := "## In production\n\nRiak.\n\n## Papers\n\n- One\n"; l.Reading != want {
+		t.Errorf("the further reading is %q, want %q", l.Reading, want)
+	}
 	question := l.lines[2].Prediction
 	if question == nil || question.Text != "Is it\nthere?" || question.Result != "It is\nthere." || len(question.Choices) != 0 {
 		t.Fatalf("the question is %+v", question)
