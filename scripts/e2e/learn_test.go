@@ -119,12 +119,12 @@ func judgeAnswers(t *testing.T, lesson int) {
 	}
 }
 
-// A reader predicts, plays some steps and stops. Later the lesson continues at the same step, which is the seventh: one key
-// plays two commands, and await commands need none.
+// A reader predicts, plays some steps and stops at the second question. Later the lesson continues there, at the eighth
+// step: a choice plays its commands, and await commands need no key.
 func TestLessonContinues(t *testing.T) {
 	t.Parallel()
 	first := learnCommand(t, "1", "--ui=false")
-	// Any line turns a slide, but the question takes no 7. A wrong answer and one key for two commands follow.
+	// Any line turns a slide, but the question takes no 7. A wrong answer and five keys follow.
 	first.Stdin = strings.NewReader(strings.Repeat("7\n", 3) + "1\n" + strings.Repeat("\n", 5))
 	out, err := first.CombinedOutput()
 	for _, want := range []string{"No answer has this number", "It asks larry for the list.\n\nNot quite. ", "standard input has ended"} {
@@ -136,7 +136,7 @@ func TestLessonContinues(t *testing.T) {
 	// Each line is a prediction or plays a step. The prompt behind the lesson reads the last lines, and ignores comments.
 	second.Env, second.Stdin = first.Env, strings.NewReader(strings.Repeat("# an error\n", 100))
 	out, err = second.CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "You stopped at step 7. ") || !strings.Contains(string(out), "\nExercise\n") {
+	if err != nil || !strings.Contains(string(out), "You stopped at step 8. ") || !strings.Contains(string(out), "\nExercise\n") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	if !strings.Contains(string(out), "\nYour prediction was: # an error\n\nResult. gary prints no error") {

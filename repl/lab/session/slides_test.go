@@ -57,8 +57,8 @@ func TestLessonInSlides(t *testing.T) {
 
 // The choice of a prediction plays its steps.
 func TestStepsFollowPrediction(t *testing.T) {
-	l, err := parseLesson("01.md", []byte("# 1. Title\n\n> **Predict.** One?\n\n```parking\nstart a\na> heal\na> await converged\na> read\n```\n\n"+
-		"> **Result.** Two.\n\n```parking\na> spaces\n```\n"))
+	l, err := parseLesson("01.md", []byte("# 1. Title\n\n> **Predict.** One?\n\n"+
+		"```parking\nstart a\na> heal\na> await converged\na> read\n```\n\n> **Result.** Two.\n\n```parking\na> spaces\n```\n"))
 	if err != nil {
 		t.Fatal(err)
 	}

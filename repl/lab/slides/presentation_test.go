@@ -53,12 +53,13 @@ func TestViewerPlaysLesson(t *testing.T) {
 		{`2, part 0: <p>What happens?</p> <button value="1"><span><code>read</code> fails</span></button><button value="2"><span>Nothing</span></button>`, "1"},
 		{"3, part 0: <p>What happens?</p> read fails 1 &lt; 2, and so on. read", ""},
 		{"4, part 1: read fails Not quite. It needs <em>no</em> vehicle. <p>Nothing.</p> Next read: nothing", ""},
-		{`5, part 1: Next <p>And now?</p> <input aria-label="Your prediction" placeholder="your prediction, in your own words" autocomplete="off"> spaces kill gary read: nothing`, "3 spaces"},
+		{`5, part 1: Next <p>And now?</p> <input aria-label="Your prediction" placeholder="your prediction, in your own words"` +
+			` autocomplete="off"> spaces kill gary read: nothing`, "3 spaces"},
 		{"6, part 2: Next 3 spaces <p>Still nothing.</p> spaces: 3 free", ""},
 	} {
 		s := read()
-		parts := []string{fmt.Sprintf("%d, part %d:", s.Shown, s.Part), s.Heading, s.Question, s.Choices, s.Prediction, s.Judgement, s.Result, s.Text, s.Command}
-		parts = append(parts, s.Then, s.Section)
+		parts := []string{fmt.Sprintf("%d, part %d:", s.Shown, s.Part), s.Heading, s.Question, s.Choices, s.Prediction, s.Judgement, s.Result}
+		parts = append(parts, s.Text, s.Command, s.Then, s.Section)
 		if s.Last != nil {
 			parts = append(parts, s.Last.Command+":", s.Last.Answer)
 		}

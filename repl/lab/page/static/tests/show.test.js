@@ -95,7 +95,7 @@ test('show: a heading leads back to an earlier slide, or lets the session play o
     return [text('text'), page.mode, sent.splice(0)];
   };
   show({ number: 16, shown: 31, text: '<p>Now</p>', waits: true, headings, slides: 45 });
-  equal($('#headings div').children.map(button => button.disabled), [false, true, false, false, false], 'which headings the page cannot show');
+  equal($('#headings div').children.map(button => button.disabled), [false, true, false, false, false], 'which headings are disabled');
   equal(await choose('2'), ['Two', 'still', []], 'an earlier heading');
   equal(await choose('31'), ['Now', 'live', []], 'the present heading');
   equal(await choose('40'), ['Now', 'live', [{ skipTo: 40 }]], 'a later heading');
