@@ -9,7 +9,7 @@
 //   - tab.js and cluster.js connect the scripts of the live page to the worker, in place of a server.
 //   - start.js, visit.js and link.js find the first run, and store a run in the browser's history or in a link.
 //   - advice.js derives the next suggestion from a run, and difference.js the sentence that compares two runs.
-//   - rounds has, for each subject of a lesson, the choice among the messages that only a tab can see.
+//   - rounds has, for each subject, the choice among the messages that only a tab can see.
 //   - download.js stores the program only after it has compiled, and downloads it again if a cached copy is damaged.
 //   - offline.js stores the whole site, and serves each page with and without .html, because some hosts redirect.
 //

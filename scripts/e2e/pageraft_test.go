@@ -20,6 +20,7 @@ func TestPageRaft(t *testing.T) {
 	c := newPageTest(t, "raft")
 	c.step("a majority has an entry", c.testCommit)
 	c.step("an entry without a majority", c.testMinority)
+	c.step("the logs", c.testLogs)
 	c.step("requests and errors", func() {
 		for _, p := range c.tabs {
 			p.wantClean()
@@ -138,6 +139,18 @@ func (c *pageTest) testMinority() {
 		p.stepBackTo("the headline says so", fmt.Sprintf("observer.headline().includes('%s dropped the request for LONELY')", leader.Name))
 		p.stepBackTo("the headline gives the reason for a refusal", fmt.Sprintf("observer.headline().includes('%s has no leader, and 2 of 3 voters must agree')", leader.Name))
 	}
+}
+
+// testLogs lets one viewer choose the logs, which the nodes have not reported so far, and then the vehicles again.
+func (c *pageTest) testLogs() {
+	p := c.tabs[0]
+	p.await("no event has had a tail", `observer.events.every(e => e.kind !== 'group' || !e.group.tail)`)
+	p.chooseSubject("consensus")
+	c.gary.mustRun(`track_exit "ABC 123" 2`)
+	p.await("each log ends with the exit", `[...document.querySelectorAll('.cells')].filter(cells =>
+		[...cells.querySelectorAll('.committed .plate')].at(-1)?.textContent === '− ABC 123').length === 3`)
+	p.chooseSubject("")
+	c.awaitLots(c.everywhere(""))
 }
 
 // testElection kills the leader. One of the other nodes gets the vote of the third, and leads.

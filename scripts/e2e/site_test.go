@@ -181,7 +181,8 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p.checkAccessibility("the first page")
 
 	p.await("the page greets with few controls, and a small lot", `document.querySelector('#greeting').checkVisibility() &&
-		[...document.querySelectorAll('button:not(#stage *), a, select, input')].filter(e => e.checkVisibility()).length <= 8 &&
+		[...document.querySelectorAll('button:not(#stage *), a, select, input')].filter(e => e.checkVisibility() && e.id !== 'subject').length <= 8 &&
+		document.querySelector('#subject').checkVisibility() &&
 		observer.nodes().every(node => node.vehicles.length === 2 && node.count.startsWith('2 of 6'))`)
 
 	// The page draws a random seed, and the moment of a click depends on the computer. So the test opens a run of its
@@ -203,6 +204,7 @@ func testSiteInBrowser(t *testing.T, dir string) {
 	p.checkAccessibility("the choice about a message")
 	p.click("Lose it")
 	p.await("the page shows the loss", `parking.history.drops.length === 1`)
+	p.await("the keyboard has not lost its place", `document.activeElement.id === 'pause'`)
 	p.click("Play")
 	const passedOn = `observer.node('gary').vehicles.length === 1 && parking.history.arrows.findLast(a => a.to === 'gary')`
 	p.await("gary gets the change in a later message", passedOn+`.start > parking.history.drops[0].x`)

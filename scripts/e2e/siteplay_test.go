@@ -30,8 +30,11 @@ func testFreePlay(t *testing.T, dir string) {
 	server.Close()
 	p.leaveBy(func() { evaluate[bool](p, `!setTimeout(() => document.querySelector('#playraft').click())`) })
 	p.await("the page greets under Raft", runsRaft+` && observer.headline().includes('under Raft')`)
-	p.wantCarsOnPhones(3)
+	p.await("it begins with the logs", `[...document.querySelectorAll('.cell.committed')].filter(cell =>
+		cell.checkVisibility() && cell.textContent.includes('VAN')).length === 3`)
 	p.checkAccessibility("free play under Raft")
+	p.chooseSubject("")
+	p.wantCarsOnPhones(3)
 	p.growOnPhones("entries of the log → gary")
 
 	p.click("The same under a CRDT")
@@ -42,7 +45,7 @@ func testFreePlay(t *testing.T, dir string) {
 		frame.contentDocument.querySelector('#headline > p').checkVisibility())`)
 	p.send(kb.Escape)
 	p.reload()
-	p.await("a reload keeps the run", runsRaft+` && observer.nodes().length === 5`)
+	p.await("a reload keeps the run", runsRaft+` && observer.nodes().length === 5 && parking.history.subject.name === ''`)
 	p.click("Menu")
 	p.click("Link")
 	p.await("the page shows a link", `document.querySelector('#link textarea').value`)
@@ -54,10 +57,23 @@ func testFreePlay(t *testing.T, dir string) {
 		evaluate[any](p, fmt.Sprintf(`(parking.changeSpeed(1), parking.prompt.run('terry', 'kill-node %s'))`, name))
 		p.await(name+" is dead", fmt.Sprintf(`observer.nodes().filter(node => node.isDead).length === %d`, i+1))
 	}
-	p.awaitText("#suggestion", "This lot cannot go on")
+	p.click("Start larry again")
+	p.click("Start gary again")
+	p.await("the disks have kept the lot", runsRaft+` && observer.node('gary').vehicles.includes('BUS')`)
+	p.click("Go back…")
+	evaluate[bool](p, `!document.querySelector('#moments li:last-child button').click()`)
+	p.await("the keyboard has not lost its place", `!parking.stream.state.inputs.length && document.activeElement.id === 'pause'`)
+	p.click("Menu")
 	p.click("Start again")
 	p.await("the new run has the same ledger", runsRaft+` && observer.nodes().length === 3 && !parking.stream.state.inputs.length`)
 	p.await("the other ledger is on offer", `document.querySelector('#suggestion a[href="play.html"]').checkVisibility()`)
+}
+
+// chooseSubject chooses a subject from the list, by its name in a lesson.
+func (p *tab) chooseSubject(name string) {
+	p.t.Helper()
+	evaluate[bool](p, fmt.Sprintf(
+		`Object.assign(document.querySelector('#subject'), { value: %q }).dispatchEvent(new Event('change'))`, name))
 }
 
 // growOnPhones follows the first suggestion, loses one of its messages, and then adds two nodes.

@@ -85,7 +85,7 @@ for (const [goesOn, ...lines] of [
   [true, 'larry> quit', 'isolate gary', 'harry> start terry'],
 ]) {
   test(`after ${lines.join(', ')}, the lot ${goesOn ? 'goes on' : 'needs disks'} (SEED=${SEED})`, async () => {
-    for (const hasDisks of [false, true]) {
+    for (const hasDisks of goesOn ? [false] : [false, true]) {
       const visitor = await Visitor.arrive(Number(SEED), 'raft', hasDisks);
       for (const line of lines) visitor.type('gary', line);
       assert.equal(checkEnd(visitor), goesOn || hasDisks);

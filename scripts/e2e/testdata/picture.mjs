@@ -29,6 +29,8 @@ export class Picture {
   history = new History();
   chosen = new Map();
   slide = {};
+  relays = 0;
+  committed = new Map(); // by index: what a card has shown there
 
   static async start(setup, seed) {
     const picture = Object.assign(new this(), { run: await Run.start(program, { seed, setup, inputs: [] }) });
@@ -98,10 +100,10 @@ function checkLots(p, history) {
   }
 }
 
-/** Checks the arrows and the copies of the latest change against spread. Returns how many relays it has compared. */
-export function checkSpread(p, history) {
+/** Checks the arrows and the copies of the latest change against spread, and counts the relays among them. */
+function checkSpread(p, history) {
   const change = history.subject.latest(Infinity), answer = change && p.names.length && p.ask(p.names[0], `spread "${change.plate}"`);
-  if (!answer?.includes(`${change.what} by gate ${change.gate} on ${change.node}`)) return 0; // this node knows another change
+  if (!answer?.includes(`${change.what} by gate ${change.gate} on ${change.node}`)) return; // this node knows another change
   const arrows = history.arrows.filter(arrow => arrow.dots.includes(change.dot));
   const rows = table(answer, 'NODE').filter(row => p.names.includes(row.NODE) && /^\d+$/.test(row.MESSAGES));
   for (const { NODE, WAY, FROM, HOPS, MESSAGES } of rows) {
@@ -112,7 +114,7 @@ export function checkSpread(p, history) {
     if (WAY !== 'answer') assert.deepEqual(first.map(arrow => arrow.from), FROM === '-' ? [] : [FROM], `the relay to ${NODE}\n${answer}`);
     for (const copy of pushes) assert.ok(!first[0] || copy.x >= first[0].x, `a faint copy reaches ${NODE} first`);
   }
-  return rows.filter(row => row.HOPS > 1).length;
+  p.relays += rows.filter(row => row.HOPS > 1).length;
 }
 
 function checkDots(p, history) {
@@ -136,7 +138,6 @@ function checkMembers(p, history) {
 
 /** Also checks that all nodes show the same entry at each committed index, during the whole run. */
 function checkLogs(p, history) {
-  p.committed ??= new Map();
   for (const node of p.names) {
     const status = p.ask(node, 'status'), card = cardOf(history, node), field = name => new RegExp(`\n ${name} +(\\S+)`).exec(status)?.[1];
     const { leader, term } = history.node(node).now.group, [[caption]] = find(card, 'caption');

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, readdirSync } from 'node:fs';
 import test from 'node:test';
-import { LONGEST, Picture, checkSpread, find } from './picture.mjs';
+import { LONGEST, Picture, find } from './picture.mjs';
 
 const { SEED = 1, SEEDS = 1 } = process.env;
 
@@ -45,9 +45,8 @@ const seeds = factor => Array.from({ length: factor * SEEDS }, (_, i) => Number(
 for (const seed of seeds(3)) {
   test(`gossip: the picture and spread agree (SEED=${seed})`, async () => {
     const l = await Lesson.start(2, seed);
-    let relays = 0;
-    l.play(() => { relays += checkSpread(l, l.history); });
-    assert.ok(relays > 0, 'some node has passed a change on');
+    l.play();
+    assert.ok(l.relays > 0, 'some node has passed a change on');
   });
 }
 
@@ -91,7 +90,7 @@ for (const seed of seeds(1)) {
 
 const course = new URL('../../../docs/course/', import.meta.url);
 readdirSync(course).filter(name => /^\d/.test(name)).forEach((file, i) => {
-  test(`the picture of the answer to exercise ${i + 1} is true (SEED=${SEED})`, async () => {
+  test(`exercise ${i + 1} accepts its own answer, whose picture is true (SEED=${SEED})`, async () => {
     const [, answer] = /```parking-answer\n([^`]*)/.exec(readFileSync(new URL(file, course), 'utf8'));
     const p = await Picture.start({ lesson: i + 1, answer }, Number(SEED));
     assert.match(p.slide.outcome, /^Your session (solves|passes)/, p.slide.text);

@@ -120,7 +120,7 @@ for (const release of readdirSync(releases)) {
   }));
 }
 
-readdirSync(course).filter(name => /^\d/.test(name)).forEach((file, i) => {
+readdirSync(course).filter(name => /^\d/.test(name)).forEach((_, i) => {
   const lesson = i + 1, slideOf = run => run.events.findLast(event => event.slide)?.slide ?? {};
 
   test(`lesson ${lesson} plays to its end (SEED=${seed})`, async () => {
@@ -141,10 +141,5 @@ readdirSync(course).filter(name => /^\d/.test(name)).forEach((file, i) => {
     const run = await start({ lesson, slide: Number(slide) });
     run.advance(run.now + SECOND);
     assert.deepEqual([slideOf(run).heading, slideOf(run).waits], [heading, true], slideOf(run).last?.answer);
-  });
-
-  test(`lesson ${lesson} accepts its own answer (SEED=${seed})`, async () => {
-    const { text, outcome } = slideOf(await start({ lesson, answer: /```parking-answer\n([^`]*)/.exec(readFileSync(new URL(file, course), 'utf8'))[1] }));
-    assert.match(outcome, /^Your session (solves|passes)/, text);
   });
 });
