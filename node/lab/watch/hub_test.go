@@ -492,3 +492,26 @@ func TestHubForgetsOldEvents(t *testing.T) {
 		}
 	})
 }
+
+// The port of a killed process may accept one more connection. The other nodes react before the hub has tried again.
+func TestDeathIsDatedToTheBreak(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, stop := newTestNode("gary").source()
+		follow, isDead, asked := source.Events, source.Dead, 0
+		source.Events = func(ctx context.Context, receive func([]*Event, time.Time) error) error {
+			if isDead() {
+				return context.Canceled
+			}
+			return follow(ctx, receive)
+		}
+		source.Dead = func() bool { asked++; return isDead() && asked > 1 }
+		h := newTestHub(t, source)
+		h.next()
+		killed := millis(time.Now())
+		stop()
+		events := h.next()
+		if i := slices.IndexFunc(events, func(e *Event) bool { return e.Turn == TurnDied }); i < 0 || events[i].At != killed {
+			t.Errorf("after a death at %v, the events are %v, the last at %v", killed, kindsOf(events), events[len(events)-1].At)
+		}
+	})
+}

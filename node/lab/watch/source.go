@@ -41,6 +41,7 @@ type Source struct {
 func (h *Hub) follow(ctx context.Context, s Source) {
 	heard := time.Now()
 	canFollow := true
+	var firstBreak time.Time // since the process was last heard; its port may refuse connections only a moment later
 	for retry := minRetry; ; retry = min(2*retry, maxRetry) {
 		begin := time.Now()
 		var err error
@@ -48,13 +49,16 @@ func (h *Hub) follow(ctx context.Context, s Source) {
 			heard, err = h.stream(ctx, s, heard)
 		}
 		broken := time.Now()
+		if heard.After(firstBreak) || broken.Sub(firstBreak) > silenceGrace {
+			firstBreak = broken
+		}
 		switch {
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, errDetailsChanged):
 			continue
 		case errors.Is(err, errRestarted) || s.Dead():
-			h.addLife(s.Host, TurnDied, "", broken)
+			h.addLife(s.Host, TurnDied, "", firstBreak)
 			return
 		case !canFollow:
 		case connect.CodeOf(err) == connect.CodeUnimplemented:
