@@ -4,7 +4,7 @@ import { FADE } from './pen.js';
 
 const MOST_LABELS = 60; // more would cover each other
 const SMALLEST = 10; // units; nobody can read a smaller label
-const ENDS = 30; // units that a label leaves free for the marks and the head of its arrow
+const ENDS = 34; // units that a label leaves free for the marks and the head of its arrow
 const ALONG = [-1, -.75, -.5, -.25, 0, .25, .5, .75, 1]; // the points that stand for a label, from its beginning to its end
 
 /** @typedef {Record<string, any>} Diagram see diagram.js */
@@ -58,7 +58,8 @@ function findPlaces({ pen, view, rows, history }, { arrow, text, curve }) {
   return [view.small ? 14 : 17, 11].flatMap(largest => shares.map(([share, room]) => {
     const [x, y] = curve.map(([p, q, r]) => (1 - share) ** 2 * p + 2 * share * (1 - share) * q + share ** 2 * r);
     const [dx, dy] = curve.map(([p, q, r]) => 2 * (1 - share) * (q - p) + 2 * share * (r - q)), length = Math.hypot(dx, dy);
-    const size = Math.min(largest, (room * length / steps - ENDS) / width), half = width * size / 2 + 3, radius = size * .45;
+    const free = Math.min(room * length / steps, 2 * Math.hypot(x - curve[0][2], y - curve[1][2])); // a curve slows down at its end
+    const size = Math.min(largest, (free - ENDS) / width), half = width * size / 2 + 3, radius = size * .45;
     const boxes = ALONG.map(t => [x + t * (half - radius) * dx / length, y + t * (half - radius) * dy / length])
       .map(([a, b]) => ({ left: a - radius, right: a + radius, top: b - radius, bottom: b + radius }));
     return { x, y, angle: Math.atan2(dy, dx), size, half, boxes };

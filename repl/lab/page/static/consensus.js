@@ -47,10 +47,14 @@ export class Consensus {
     else if (before.leader === node && !isReplaced()) this.history.headlines.add(x, 4, 'leadership', leadership);
   }
 
-  /**
-   * Records the state of a node, but no votes and no messages. A snapshot needs only this method, because it does not
-   * say when the node voted, or when it got an entry.
-   */
+  /** Takes the state of a node from a snapshot. The page misses an election if the leader has served it. */
+  catchUp(node, group, x) {
+    const { term } = this.before(node);
+    this.setState(node, group, x);
+    if (group.leader === node && term && term < group.term) this.history.headlines.add(x, 6, 'leadership', this.leaderships.at(-1));
+  }
+
+  /** Records the state of a node, but no votes and no messages. A snapshot does not say when these were. */
   setState(node, group, x) {
     this.history.addNode(node).set(x, { group });
     const leadership = this.leaderships.findLast(r => r.node === node && r.to === Infinity);

@@ -159,7 +159,7 @@ export class History {
       if (n.started) node.began = Math.min(node.began, n.started);
       for (const vehicle of vehicles) this.learn({ ...vehicle, what: 'entry', supersedes: [] }, vehicle.node, vehicle.at);
       node.replaceVehicles(x, vehicles);
-      if (n.group && isUp(n)) this.consensus.setState(n.name, n.group, x);
+      if (n.group && isUp(n)) this.consensus.catchUp(n.name, n.group, x);
       node.set(x, {
         state: n.state, life: n.life, digest: n.digest, content, taken: n.taken, spaces: n.spaces, gates: n.gates,
         sees: new Set(n.sees), since: n.since ?? 0, page: n.page, group: n.group, colour: this.colours.pick(content, node, this.running()),
@@ -336,7 +336,8 @@ export class History {
   /** The end of a fault is an action only if a user has asked for it. */
   command(event, x) {
     this.commands.push({ x, ...event });
-    if (event.ok && /^\s*(heal|resume)\b/i.test(event.line)) this.act(this.scale.position(event.sent ?? event.at));
+    const start = this.scale.position(event.sent ?? event.at);
+    if (/^\s*(heal|resume)\b/i.test(event.line) && this.stops.at(-1) >= start) this.act(start);
   }
 
   verdict(event, x) {

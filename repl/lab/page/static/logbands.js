@@ -1,21 +1,22 @@
 // With --ledger raft, this module draws which node leads, and which entries in each node's log wait for a majority.
 import { FADE } from './pen.js';
 
-const ROOMY = 140; // units; in a lower row, the labels of the marks would cover a bar with a label
+const MARKS = 38; // units above a line that the labels of its marks need
 const NOTICEABLE = 100; // milliseconds; a shorter wait has no label
 
 /** Draws a bar at the top of a row while its node leads. */
 export function drawReigns(diagram) {
   const { pen, view, rows, labels } = diagram, { theme } = view;
-  const height = view.rows[0].height > ROOMY ? 26 : view.density === 'slim' ? 3 : 8;
+  const room = Math.min(26, view.rows[0].line - view.rows[0].top - MARKS), hasLabel = room >= 16;
+  const height = hasLabel ? room : view.density === 'slim' ? 3 : 8, size = Math.min(17, height * .8);
   for (const { period: leadership, start, left, right } of diagram.periods(diagram.history.consensus.leaderships)) {
     const row = rows.get(leadership.node), top = row?.top;
     if (!row) continue;
     diagram.targets.addArea('leadership', leadership, left, top, right, top + height);
     pen.box(left, top, right - 2, top + height, theme.soft, 6);
-    if (height < 20 || row.members.length > 1) continue;
-    const label = `leads in term ${leadership.term}`, style = { size: 17, weight: 650, colour: theme.background, background: theme.soft };
-    labels.addInBand(label, pen.textWidth(label, 17, 650), start, [view.left + FADE, right], top + height / 2 + 1, style);
+    if (!hasLabel || row.members.length > 1) continue;
+    const label = `leads in term ${leadership.term}`, style = { size, weight: 650, colour: theme.background, background: theme.soft };
+    labels.addInBand(label, pen.textWidth(label, size, 650), start, [view.left + FADE, right], top + height / 2 + 1, style);
   }
 }
 

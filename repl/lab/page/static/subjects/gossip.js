@@ -1,7 +1,7 @@
 // Gossip and anti-entropy: an arrow for each copy of a change, and on each card the number of copies that have arrived.
 import { Subject, box } from './subject.js';
 
-/** @typedef {{node: string, x: number}} Arrival */
+/** @typedef {{node: string, x: number, lane?: string}} Arrival */
 
 const BEHIND = 6; // units by which a useless copy ends behind the merge at least
 const FORGOTTEN = 1000; // units after which the page has missed a merge
@@ -9,7 +9,7 @@ const FORGOTTEN = 1000; // units after which the page has missed a merge
 export class Gossip extends Subject {
   /** @type {WeakMap<object, Arrival[]>} by change, so that the copies go when the history forgets the change */
   copies = new WeakMap();
-  /** @type {{change: {seen: Arrival[]}, arrow: Record<string, any>}[]} useless copies that have overtaken the merge */
+  /** @type {{change: {seen: Arrival[]}, lane?: string, arrow: Record<string, any>}[]} copies before the merge; the first has a lane */
   waiting = [];
 
   /**
@@ -24,9 +24,9 @@ export class Gossip extends Subject {
   /** @type {Subject['hear']} The merge that follows a useful copy draws its arrow. */
   hear(event, x) {
     if (this.draws(event)) this.count(event, x);
-    this.waiting = this.waiting.filter(({ change, arrow }) => {
+    this.waiting = this.waiting.filter(({ change, lane, arrow }) => {
       const merged = change.seen.findLast(arrival => arrival.node === arrow.to && this.isCurrent(arrival));
-      if (merged) this.history.addArrow({ ...arrow, x: Math.max(arrow.x, merged.x + BEHIND) });
+      if (merged && !(lane && merged.lane === lane)) this.history.addArrow({ ...arrow, x: Math.max(arrow.x, merged.x + BEHIND) });
       return !merged && x - arrow.x < FORGOTTEN;
     });
   }
@@ -38,12 +38,13 @@ export class Gossip extends Subject {
     const arrivals = [...change.seen, ...earlier].filter(a => this.isCurrent(a));
     this.copies.set(change, [...earlier, { node, x }]);
     // A node reports a pushed message only after it has merged it, unless gossip has brought it.
-    const isUseful = !(event.lane === 'gossip' ? arrivals : earlier).some(a => a.node === node && this.isCurrent(a));
-    if (isUseful || !from) return;
+    const isFirst = !(event.lane === 'gossip' ? arrivals : earlier).some(a => a.node === node && this.isCurrent(a));
+    if (!from) return;
     // Only a tab knows when a copy was sent. Elsewhere its arrow begins where its sender got the change.
     const start = sent ? this.history.scale.position(sent) : arrivals.find(a => a.node === from)?.x ?? x;
     const text = [`${from} sent ${node} a copy of ${change.plate}.`, `${node} had the change already.`];
-    this.waiting.push({ change, arrow: { from, to: node, start, x, dots, text, tone: 'faint', isMinor: true } });
+    const arrow = { from, to: node, start, x, dots, text, tone: 'faint', isMinor: true };
+    this.waiting.push({ change, arrow, lane: isFirst ? event.lane : undefined }); // a pull can still overtake the first copy
   }
 
   /** @type {(arrival: Arrival, position?: number) => boolean} Reports whether the process that got a change still runs at a position. */

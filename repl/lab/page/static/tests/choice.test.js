@@ -112,6 +112,14 @@ test('headline: under Raft, an election comes before the gates, and a cut link h
   equal(headline(), 'gary has died. The lot stands still: 2 of 3 voters must run.', 'without a majority');
 });
 
+test('headline: it tells of an election that the page has missed', () => {
+  const c = begin();
+  for (const node of NAMES) c.report(node, { leader: 'larry' });
+  const { group, ...state } = page.history.node('gary').now;
+  const gary = { ...state, name: 'gary', sees: [], group: { ...group, term: 2, leader: 'gary' } };
+  equal(page.history.headlines.at(c.add({ kind: 'snapshot', part: true, nodes: [gary], after: 5000 })).what, 'gary leads the group.', 'it');
+});
+
 test('loss: the cross of a message between distant rows lies on no line', () => {
   const c = begin();
   c.add({ kind: 'lost', node: 'larry', to: 'harry', dots: [], what: 'a probe' });
