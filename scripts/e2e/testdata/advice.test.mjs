@@ -18,6 +18,7 @@ class Visitor {
 
   static async arrive(seed, ledger = 'raft', hasDisks = ledger === 'raft') {
     const visitor = new Visitor(), setup = visitor.setup = { ledger, hasDisks, spaces: 6, spreadsGates: true, vehicles: ['TAXI', 'VAN'] };
+    if (ledger === 'raft') visitor.history.setSlide({ subject: 'consensus', hidden: 'digests gates members' }); // as the page begins
     visitor.run = await Run.start(program, { seed, setup, inputs: [] });
     visitor.wait(0);
     return visitor;

@@ -197,7 +197,8 @@ function checkBands(p, history) {
 function checkArrows(_, history) {
   for (const { node, x, what, dots } of history.marks) {
     const plate = what === 'merge' && dots.map(dot => history.changes.get(dot)?.plate).find(Boolean), { group } = history.node(node).at(x);
-    if (plate && !group) assert.ok(history.arrows.some(arrow => arrow.to === node && arrow.x === x), `no arrow brings ${plate} to ${node}`);
+    if (!plate || group && [node, ''].includes(group.leader)) continue; // a leader commits by itself, and a disk needs no leader
+    assert.ok(history.arrows.some(arrow => arrow.to === node && arrow.x === x), `no arrow brings ${plate} to ${node}`);
   }
   for (const arrow of history.arrows) assert.ok(arrow.start <= arrow.x, `an arrow runs backwards: ${JSON.stringify(arrow)}`);
 }
