@@ -113,7 +113,9 @@ export class Consensus {
     history.marks.push({ x, node, what: 'stored', colour: -1, ...more });
     if (node !== leader || isMinor) return;
     history.stops.push(x);
-    if (!this.entries.some(e => e.to > x && isCopy(entry)(e))) history.act(x);
+    if (this.entries.some(e => e.to > x && isCopy(entry)(e))) return;
+    history.act(x);
+    history.headlines.add(x, 2, 'mark', history.marks.at(-1));
   }
 
   /** Returns the first position at which a leader could send a node what it has had since another position, if that is known. */

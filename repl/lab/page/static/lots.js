@@ -116,7 +116,7 @@ function renderBoxes(element, boxes, layout) {
   add(element, boxes);
   for (const share of boxes.length ? SHRINKING : []) {
     element.style.setProperty('--shrink', share);
-    if (element.scrollHeight <= element.clientHeight) break;
+    if (element.scrollHeight <= element.clientHeight && element.scrollWidth <= element.clientWidth) break;
   }
 }
 
