@@ -36,7 +36,7 @@ export function listenToKeys(page) {
     if (event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || document.querySelector(':popover-open')) return;
     if (event.key === ' ' && event.target === clicked) clicked.blur();
     else if ([' ', 'Enter'].includes(event.key) && event.target.matches('button, a')) return; // they press it
-    if (event.target.matches('input, select')) return;
+    if (event.target.matches('input')) return;
     const action = table.find(([names]) => names.includes(event.key))?.[2];
     if (!action) return;
     event.preventDefault();
