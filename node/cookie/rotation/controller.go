@@ -74,6 +74,13 @@ type Controller struct {
 	mu       sync.Mutex // held while an input changes the state
 	state    atomic.Pointer[state]
 	deadline *time.Timer // fires at the state's deadline
+	derived  atomic.Pointer[derivation]
+}
+
+// A derivation is a cookie with its keys.
+type derivation struct {
+	text string
+	keys *cookie.Keys
 }
 
 // New returns the controller of a node that has not taken part in a rotation since its start.
@@ -197,11 +204,25 @@ func (c *Controller) AcceptCookie(ctx context.Context, text string) (fingerprint
 	return in.fingerprint, unsaved, err
 }
 
-// setCookie derives the keys of a cookie, and stores the cookie and the keys in an input.
-func (c *Controller) setCookie(in *input, text string) error {
+// derive returns the keys of a cookie. It remembers its last result: the steps of a rotation name the same cookie and
+// have a time limit, and deriving is slow on purpose.
+func (c *Controller) derive(text string) (*cookie.Keys, error) {
+	if last := c.derived.Load(); last != nil && last.text == text {
+		return last.keys, nil
+	}
 	keys, err := c.cfg.Derive(text)
 	if err != nil {
-		return lot.Refuse(lot.Usage, "%v", err)
+		return nil, lot.Refuse(lot.Usage, "%v", err)
+	}
+	c.derived.Store(&derivation{text, keys})
+	return keys, nil
+}
+
+// setCookie derives the keys of a cookie, and stores the cookie and the keys in an input.
+func (c *Controller) setCookie(in *input, text string) error {
+	keys, err := c.derive(text)
+	if err != nil {
+		return err
 	}
 	in.fingerprint, in.text, in.keys = keys.Fingerprint(), text, keys
 	return nil

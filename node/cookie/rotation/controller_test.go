@@ -14,6 +14,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/wire"
+	"parking/node/cookie"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
 	"parking/node/event/news"
@@ -72,6 +73,32 @@ func TestRotateAgainAndAgain(t *testing.T) {
 				if !slices.Equal(changes[i], []bool{false, true, false}) {
 					t.Errorf("round %d: %s announces the changes %v", round, c.cfg.Self, changes[i])
 				}
+			}
+		}
+	})
+}
+
+// Deriving is slow on purpose. A node that repeated it for each step could miss the time limit of a step on a busy machine.
+func TestEachNodeDerivesOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes, _, _ := startControllers(t, "gary", "larry", "moe")
+		derived := make([][]string, len(nodes))
+		for i, c := range nodes {
+			c.cfg.Derive = func(text string) (*cookie.Keys, error) {
+				derived[i] = append(derived[i], text)
+				return quickKeys(text)
+			}
+		}
+		cookies := []string{"first", "second", "third"}
+		for i, next := range cookies {
+			if _, err := nodes[i].RotateCookie(t.Context(), next); err != nil {
+				t.Fatal(err)
+			}
+			checkCookie(t, nodes, next)
+		}
+		for i, c := range nodes {
+			if !slices.Equal(derived[i], cookies) {
+				t.Errorf("%s has derived the keys of %q, want %q", c.cfg.Self, derived[i], cookies)
 			}
 		}
 	})

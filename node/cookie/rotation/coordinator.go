@@ -58,9 +58,9 @@ func (c *Controller) RotateCookie(ctx context.Context, next string) (r Result, e
 	if random {
 		next = cookie.Random()
 	}
-	to, err := c.cfg.Derive(next)
+	to, err := c.derive(next)
 	if err != nil {
-		return r, lot.Refuse(lot.Usage, "%v", err)
+		return r, err
 	}
 	if r.From, r.To = c.cfg.Ring.InUse().Fingerprint(), to.Fingerprint(); r.From == r.To {
 		return r, errInUse
