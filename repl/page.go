@@ -79,11 +79,17 @@ var uiCommand = &Command{
 	answerIsSecret: true,
 }
 
+// KeyWarning precedes the address of a live page in a terminal.
+const KeyWarning = "warning: the key in this address controls all nodes; do not project it"
+
 // showPage answers with the address of this node's live page.
 func showPage(c *call) (answer, error) {
 	address := c.node.Page()
 	if address == "" {
 		return answer{}, lot.Refuse(lot.Refused, "%s serves no live page; start it with --ui 127.0.0.1:4000", c.node.Name())
+	}
+	if c.Width > 0 && c.Format != JSON {
+		c.printRemark(KeyWarning)
 	}
 	return answer{object{{"page", address}}, address + "\n"}, nil
 }

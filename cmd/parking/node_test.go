@@ -19,7 +19,7 @@ func TestGreeting(t *testing.T) {
 	larry := h.open(24, "--sname", "larry", "--cookie", "it's", "--cluster", "lots")
 	larry.expect(`^parking \S+   larry 127\.0\.0\.1:\d+   cluster lots   ledger crdt$`)
 	larry.expect(`^gates 1 2 3 4 run here \(first node\)$`)
-	larry.expect(`^live page http://\S+\?key=\w+\s+its key controls all nodes: do not project it$`)
+	larry.expect(`^ui gives the address of the live page$`)
 	larry.expect(`^help lists commands; another node:\s+PARKING_RUNTIME_DIR=\S+ parking --sname gary --cookie it\\'s --cluster lots$`)
 	larry.expectPrompt("larry")
 	gary := h.open(24, "--sname", "gary", "--cookie", "it's", "--cluster", "lots")
@@ -43,6 +43,22 @@ func TestGreeting(t *testing.T) {
 	larry.expectPrompt("larry")
 	larry.send("\x04")
 	larry.expectExit(0)
+}
+
+// An audience may see a terminal. So it shows the key of the live page only on request, and then with a warning.
+func TestKeyOnlyOnRequest(t *testing.T) {
+	const warning = `^warning: the key in this address controls all nodes; do not project it\s+http://\S+\?key=\w+$`
+	h := newHost(t)
+	larry := h.open(24, "--sname", "larry")
+	larry.expectPrompt("larry")
+	if strings.Contains(larry.text(), "key") {
+		t.Errorf("the first screen has a key:\n%s", larry.text())
+	}
+	larry.send("ui\r")
+	larry.expect(warning)
+	h.open(24, "ui").expect(warning)
+	gary := h.open(24, "--sname", "gary", "--ui", "127.0.0.1:0")
+	gary.expect(`^live page http://\S+\?key=\w+\s+its key controls all nodes: do not project it$`)
 }
 
 // The command serve runs a node without a prompt. The node needs a runtime directory, but no home directory and no
@@ -143,7 +159,7 @@ func TestServeErrors(t *testing.T) {
 		{[]string{"--pod-ip", "pod"}, 2, `--pod-ip \\"pod\\" is not the IP address of a pod`},
 		{[]string{"--bind", "eth99:7946"}, 2, `--bind \\"eth99:7946\\" is not an IP address, nor an interface of this host: it has .*lo`},
 		{[]string{"--gates", "0"}, 2, `gates`},
-		{[]string{"--gates", "few"}, 2, `--gates \\"few\\" is not what it takes`},
+		{[]string{"--gates", "few"}, 2, `--gates cannot be \\"few\\"`},
 		{[]string{"--config", "/nonexistent"}, 1, `cannot read the settings: .*/nonexistent`},
 		{[]string{"--sname", ""}, 2, `a node needs a name`},
 		{[]string{"-c", "read"}, 2, `-c`},

@@ -2,14 +2,16 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"strings"
 
-	"parking/repl/lab/show"
-
-	"parking/repl/host"
-	"parking/repl/settings"
-
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"parking/repl"
+	"parking/repl/host"
+	"parking/repl/lab/show"
+	"parking/repl/settings"
 )
 
 func uiCommand() *cobra.Command {
@@ -28,6 +30,9 @@ func uiCommand() *cobra.Command {
 			address, err := host.Ask(c.Context(), env(), strings.Join(args, ""), cluster, "ui")
 			if err != nil {
 				return err
+			}
+			if term.IsTerminal(int(os.Stdout.Fd())) {
+				fmt.Fprintln(c.ErrOrStderr(), repl.KeyWarning)
 			}
 			fmt.Fprint(c.OutOrStdout(), address)
 			host.OpenPage(c.Context(), env(), strings.TrimSpace(address))

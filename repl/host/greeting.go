@@ -32,7 +32,11 @@ func GreetingText(h *Node, s *settings.Settings) string {
 		}
 		lines = append(lines, hint+separator+command)
 	}
-	if h.pageAddress != "" {
+	switch {
+	case h.pageAddress == "":
+	case s.Interactive() && !s.IsSet("ui"): // an audience may see the first screen, and the address contains the key
+		lines = append(lines, "ui gives the address of the live page")
+	default:
 		lines = append(lines, "live page "+h.pageAddress)
 		if s.Interactive() {
 			lines = append(lines, "  its key controls all nodes: do not project it")
