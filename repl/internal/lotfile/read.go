@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -60,7 +61,7 @@ func Read(name string, r io.Reader) (s Lot, err error) {
 		Lot
 		Vehicles []json.RawMessage `json:"vehicles"`
 	}
-	if field, err := unmarshalFields(content, &file, "version", "spaces", "gates", "vehicles"); err != nil {
+	if field, err := unmarshalFields(withStrictTimes(content), &file, "version", "spaces", "gates", "vehicles"); err != nil {
 		return refuse("has an error in line %d: %v", lineOf(field), err)
 	}
 	s = file.Lot
@@ -98,7 +99,11 @@ func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error
 	for _, value := range list.ForEach {
 		var v lot.Vehicle
 		object := []byte(value.Raw)
-		if err = json.Unmarshal(object, &v); err == nil {
+		if err = json.Unmarshal(object, &v); err != nil {
+			object = withStrictTimes(object)
+			err = json.Unmarshal(object, &v)
+		}
+		if err == nil {
 			err = checkVehicle(v)
 		}
 		// unmarshalFields is slow. In a valid vehicle, it can only find a fifth field that should be "conflicts".
@@ -120,6 +125,12 @@ func parseVehicles(text string, list gjson.Result) (all []lot.Vehicle, err error
 	}
 	return all, nil
 }
+
+var timeWithBlank = regexp.MustCompile(`("(?i:since|saved)"\s*:\s*"\d{4}-\d\d-\d\d) `)
+
+// withStrictTimes puts a T between the date and the time in the fields of a JSON object. RFC 3339 also allows a blank, which
+// spreadsheets and databases write, but package time does not.
+func withStrictTimes(object []byte) []byte { return timeWithBlank.ReplaceAll(object, []byte("${1}T")) }
 
 // Recognize reports whether r begins like a saved lot, even if the rest is damaged. The command save replaces only
 // such files, and load reads only such files.

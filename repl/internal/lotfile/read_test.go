@@ -3,6 +3,8 @@ package lotfile
 import (
 	_ "embed"
 	"fmt"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -70,6 +72,17 @@ func TestSavedLot(t *testing.T) {
 			strings.Contains(err.Error(), "\n") || !strings.HasSuffix(err.Error(), "; nothing was loaded") {
 			t.Errorf("with %s for %s: %v, want %q", c.replacement, old, err, c.want)
 		}
+	}
+}
+
+func TestTimesWithBlank(t *testing.T) {
+	want, err := Read("x", strings.NewReader(exampleLot))
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := regexp.MustCompile(`(\d)T(\d)`).ReplaceAllString(exampleLot, "$1 $2")
+	if got, err := Read("x", strings.NewReader(text)); text == exampleLot || err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%s\ngives %+v, %v, want %+v", text, got, err, want)
 	}
 }
 
