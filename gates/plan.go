@@ -138,6 +138,8 @@ func orphanReason(s Situation, g lot.GateID) string {
 		last := claims[0].Host
 		i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Host == last })
 		switch {
+		case i < 0 && slices.ContainsFunc(s.Members, func(m Member) bool { return m.Host.Node == last.Node }):
+			return last.Node + " restarted"
 		case i < 0:
 			return last.Node + " is gone"
 		case s.Members[i].Left:

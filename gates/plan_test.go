@@ -14,6 +14,7 @@ import (
 // Each case is the situation of gate 1 as larry sees it, and the plan that larry makes for the gate.
 func TestDecide(t *testing.T) {
 	larry, gary := host("larry"), host("gary")
+	formerLarry := Host{Node: "larry", Incarnation: larry.Incarnation + 1}
 	by := func(h Host, epoch uint64) Claim { return Claim{Host: h, Epoch: epoch, Reason: "some failure"} }
 	alive := []Member{{Host: larry, Alive: true}, {Host: gary, Alive: true}}
 	alone := []Member{{Host: larry, Alive: true}, {Host: gary}}
@@ -36,6 +37,7 @@ func TestDecide(t *testing.T) {
 		"owner failed":         {members: alone, claims: []Claim{by(gary, 2)}, runs: true, epoch: 3, reason: "gary failed"},
 		"owner left":           {members: left, claims: []Claim{by(gary, 2)}, runs: true, epoch: 3, reason: "gary left"},
 		"owner is unknown":     {members: alone[:1], claims: []Claim{by(gary, 2)}, runs: true, epoch: 3, reason: "gary is gone"},
+		"owner restarted":      {members: alone[:1], claims: []Claim{by(formerLarry, 2)}, runs: true, epoch: 3, reason: "larry restarted"},
 		"grace period":         {members: alone, claims: []Claim{by(gary, 2)}, waiting: true},
 		"grace period, runs":   {members: alone, claims: []Claim{by(gary, 2)}, waiting: true, running: true, runs: true},
 		"is being handed over": {members: alone, claims: []Claim{by(larry, 2)}, moving: true},
