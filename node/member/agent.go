@@ -1,7 +1,3 @@
-// Package member connects a node to its cluster through an agent of the library Serf. The agent detects live and failed
-// members with SWIM (Das, Gupta and Motivala 2002), and sends small events by gossip. No other package uses Serf.
-//
-// Gossip is best effort. An event may arrive late, twice, out of order, or never.
 package member
 
 import (

@@ -174,9 +174,13 @@ func newAgent(t *testing.T, network *simnet.Network, i int, key []byte) *member.
 	if err != nil {
 		t.Fatal(err)
 	}
-	a, err := member.New(member.Config{
-		Name: fmt.Sprint("agent-", i), Incarnation: 1, Cluster: "test", Key: key, Transport: host, Log: slog.New(slog.DiscardHandler),
-	})
+	return startAgent(t, member.Config{Name: fmt.Sprint("agent-", i), Key: key, Transport: host, Log: slog.New(slog.DiscardHandler)})
+}
+
+// startAgent starts an agent in the cluster of newAgent, and closes it at the end of the test.
+func startAgent(t *testing.T, cfg member.Config) *member.Agent {
+	cfg.Incarnation, cfg.Cluster = 1, "test"
+	a, err := member.New(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,143 @@
+package member_test
+
+import (
+	"io"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/serf/serf"
+
+	"parking/node/lab/simnet"
+	"parking/node/lab/testkit"
+	"parking/node/member"
+)
+
+// These tests guard behaviour that Serf and memberlist do not promise. The comment of the package lists it.
+
+func TestQueueDepth(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		alone := newAgent(t, simnet.New(1, hop), 0, make([]byte, 32))
+		for queued := range 3 {
+			if got := alone.QueueDepth(); got != queued {
+				t.Errorf("the queue has %d events, want %d", got, queued)
+			}
+			if err := alone.Broadcast([]byte{byte(queued)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+func TestHasPackets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := simnet.New(1, hop)
+		network.SetLoss(1)
+		first, second := newAgent(t, network, 0, make([]byte, 32)), newAgent(t, network, 1, make([]byte, 32))
+		if err := second.Join("10.0.0.1:7000"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if first.HasPackets() {
+			t.Error("the agent reports packets, although only streams arrive")
+		}
+		network.SetLoss(0)
+		time.Sleep(time.Second)
+		if !first.HasPackets() {
+			t.Error("the agent reports no packets")
+		}
+	})
+}
+
+func TestRouteOfGossipedEvent(t *testing.T) {
+	inPair(t, make([]byte, 32), func(agents []*member.Agent) {
+		if err := agents[0].Broadcast([]byte("news")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		route, _ := agents[1].Route(func(payload []byte) bool { return string(payload) == "news" })
+		if route.From != "agent-0" || route.Hops != 1 {
+			t.Errorf("the route is %+v, want one hop from agent-0", route)
+		}
+	})
+}
+
+// An agent of an earlier release hands Serf each message whole. It gets one event in a state, and one by gossip.
+func TestPlainSerfIgnoresStamps(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, key := simnet.New(1, hop), make([]byte, 32)
+		agent := newAgent(t, network, 0, key)
+		host, err := network.Host("10.0.0.1", 7001)
+		if err != nil {
+			t.Fatal(err)
+		}
+		events, conf := make(chan serf.Event, 100), serf.DefaultConfig()
+		conf.NodeName, conf.EventCh, conf.LogOutput = "plain", events, io.Discard
+		list := conf.MemberlistConfig
+		list.Transport, list.SecretKey, list.Label, list.LogOutput = host, key, "test", io.Discard
+		plain, err := serf.Create(conf)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = plain.Shutdown() }()
+		expect := func(want string) {
+			t.Helper()
+			for len(events) > 0 {
+				if e, ok := (<-events).(serf.UserEvent); ok && string(e.Payload) == want {
+					return
+				}
+			}
+			t.Errorf("the event %q has not arrived", want)
+		}
+		network.SetLoss(1)
+		if err := agent.Broadcast([]byte("in a state")); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := plain.Join([]string{"10.0.0.1:7000"}, false); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * hop)
+		expect("in a state")
+		network.SetLoss(0)
+		if err := agent.Broadcast([]byte("by gossip")); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		expect("by gossip")
+	})
+}
+
+func TestAgentsJoinThroughMux(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := simnet.New(1, hop)
+		host, err := network.Host("10.0.0.1", 7000)
+		if err != nil {
+			t.Fatal(err)
+		}
+		mux, err := member.NewMux(host)
+		if err != nil {
+			t.Fatal(err)
+		}
+		startAgent(t, member.Config{Name: "muxed", Key: make([]byte, 32), Transport: mux, Log: slog.New(slog.DiscardHandler)})
+		if err := newAgent(t, network, 1, make([]byte, 32)).Join("10.0.0.1:7000"); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestSerfLogsLevels(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		host, err := simnet.New(1, hop).Host("10.0.0.1", 7000)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out testkit.Output
+		log := slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		startAgent(t, member.Config{Name: "larry", Key: make([]byte, 32), Transport: host, Log: log})
+		if !strings.Contains(out.String(), `level=DEBUG msg="serf: EventMemberJoin: larry`) {
+			t.Errorf("the level of Serf's first line is not understood:\n%s", out.String())
+		}
+	})
+}
