@@ -14,9 +14,6 @@ func DecodeText(r io.Reader) io.Reader { return spelling.DecodeText(r) }
 // CheckText returns an error if text is not in UTF-8.
 func CheckText(text []byte) error { return spelling.CheckText(text) }
 
-// CheckLines returns the number of the first line for which CheckText returns an error, and this error.
-func CheckLines(text []byte) (number int, err error) { return spelling.CheckLines(text) }
-
 // IsBlank reports whether r is white space or invisible.
 func IsBlank(r rune) bool { return spelling.IsBlank(r) }
 

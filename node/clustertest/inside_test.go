@@ -12,8 +12,8 @@ import (
 	"parking/node/core"
 	"parking/node/core/replicate"
 	"parking/node/event"
+	"parking/node/event/news"
 	"parking/node/internal/private"
-	"parking/node/lab/history"
 	"parking/node/member"
 )
 
@@ -70,12 +70,6 @@ type wrappedGossip struct {
 
 func (l wrappedGossip) Run(ctx context.Context, agent replicate.Gossip) {
 	l.Ledger.Run(ctx, l.wrap(agent))
-}
-
-// AwaitGateCall makes this node behave as if it waited for the answer of a remote gate about a
-// plate, until the test calls answered.
-func (n *testNode) AwaitGateCall(p lot.Plate) (answered func()) {
-	return private.FeedOf(n.Node).AwaitAnswer(p)
 }
 
 // Traces returns all changes of a plate that this replica knows. It works before the node is ready
@@ -136,13 +130,13 @@ func (n *testNode) ObserveLot(onFull func()) {
 	})
 }
 
-// RecordFault writes the start or the end of a fault into the history of this node.
+// RecordFault announces the start or the end of a fault on this node, so that its history has it.
 func (n *testNode) RecordFault(id uint64, what string, over bool) {
-	r := history.Record{Kind: history.FaultBegan, First: id, Text: what}
+	f := news.FaultChanged{Transition: news.Injected, ID: id, What: what, Hinders: true}
 	if over {
-		r.Kind = history.FaultEnded
+		f.Transition = news.Healed
 	}
-	private.HistoryOf(n.Node).Add(r)
+	event.On[news.FaultChanged](n.Bus).Emit(f)
 }
 
 // TrackUnchecked records an entry without checking the plate, as a faulty program could.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"parking/lot"
 	"parking/node"
+	"parking/node/lab/fault"
 )
 
 // A user calls a gate on another node, and the change arrives by gossip before the answer. The
@@ -13,17 +13,20 @@ import (
 // changes of the same plate.
 func TestNoEventForPendingGateCall(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		larry, gary := l.start("larry"), l.start("gary")
+		larry, gary, _ := l.start("larry"), l.start("gary"), l.start("harry")
 		l.settled(5 * time.Second)
+		l.inject(larry, "late", fault.Effect{Delay: 50 * time.Millisecond}, fault.Link{From: "larry", To: "gary"}) // harry relays sooner
 		news := gary.Subscribe()
-		answered := gary.AwaitGateCall("MINE")
-		for _, p := range []string{"MINE", "THEIRS"} {
-			if _, err := larry.TrackEntry(t.Context(), lot.Plate(p), 1); err != nil {
-				t.Fatal(err)
-			}
+		if err := gary.Enter(t.Context(), 1, "MINE"); err != nil {
+			t.Fatal(err)
+		}
+		if route, _ := gary.Agent.Route(func([]byte) bool { return true }); route.From != "harry" {
+			t.Fatalf("the change has not overtaken the answer: %+v", route)
+		}
+		if _, err := larry.TrackEntry(t.Context(), "THEIRS", 1); err != nil {
+			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
-		answered()
 		if _, err := larry.TrackExit(t.Context(), "MINE", 1); err != nil {
 			t.Fatal(err)
 		}

@@ -1,11 +1,7 @@
 // Package private hands the tests in node/clustertest some things that package node must not offer to programs.
 package private
 
-import (
-	"parking/node/cookie"
-	"parking/node/event/news"
-	"parking/node/lab/history"
-)
+import "parking/node/cookie"
 
 // DeriveKeys computes the keys of a rotated cookie. The tests cache its results, because cookie.Derive is slow on purpose.
 var DeriveKeys = cookie.Derive
@@ -16,9 +12,6 @@ type Sizes struct {
 	Segment int // see disk.Config.SegmentSize
 }
 
-// Package node sets these functions. Their parameters have no type, because that package imports this one.
-var (
-	SizesOf   func(config any) *Sizes     // config is a *node.Config
-	FeedOf    func(node any) *news.Feed   // node is a *node.Node
-	HistoryOf func(node any) *history.Log // node is a *node.Node
-)
+// SizesOf returns the sizes in a *node.Config. An exported field there would become a part of the Go API. Package node sets
+// SizesOf, and its parameter has no type, because that package imports this one.
+var SizesOf func(config any) *Sizes
