@@ -77,7 +77,7 @@ func (c *Controller) Take(ctx context.Context, from string, g lot.GateID, reason
 	defer c.mu.Unlock()
 	switch {
 	case c.retired:
-		return claim, lot.Refuse(lot.Refused, "%s is leaving itself", c.Self.Node)
+		return claim, lot.Refuse(lot.Refused, "%s is leaving, and takes no gate", c.Self.Node)
 	case ctx.Err() != nil: // the other node has given up waiting, and runs the gate again
 		return claim, lot.Refuse(lot.Refused, "%s was too slow to take gate %d", c.Self.Node, g)
 	}

@@ -149,7 +149,7 @@ func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx 
 func Refusal(g lot.GateID, err error) error {
 	switch {
 	case errors.Is(err, ErrBusy):
-		return lot.Refuse(lot.Unreachable, "gate %d did not come to it in time; try again in a moment", g)
+		return lot.Refuse(lot.Unreachable, "gate %d is busy, and the request timed out; try again in a moment", g)
 	case errors.Is(err, ErrCrashed):
 		return lot.Refuse(lot.Unknown, "unknown: gate %d crashed during the request; read shows whether it was done", g)
 	}

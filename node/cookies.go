@@ -59,7 +59,7 @@ func (n *Node) onCookiesChanged(usesAnother bool) {
 	}
 }
 
-var errRetired = errors.New("a cookie that was rotated away")
+var errRetired = errors.New("a rotation has replaced its cookie")
 
 // refuseRetired handles a connection from a node whose cookie the cluster has replaced. It sends the reason for the
 // refusal, and counts the refusal.
@@ -73,13 +73,13 @@ func (n *Node) refuseRetired(c *tls.Conn) {
 // what the user can do.
 func (n *Node) reportOtherCookie(m cluster.Member, err error) {
 	if why, isRetired := errors.AsType[*cookie.Retirement](err); isRetired {
-		if n.Life.Enter(lifecycle.Outdated, "its cookie was rotated away") {
+		if n.Life.Enter(lifecycle.Outdated, "a rotation has replaced its cookie") {
 			n.Bus.Notice("%s: %v", m.Name, why)
 		}
 		return
 	}
 	// One message for each member and each cookie of this node is enough.
-	n.Bus.NoticeOnce(m.Name+" "+n.ring.InUse().Fingerprint(), "whoever is at %s's address, %s, has another cookie: "+
-		"if it is %s it missed a rotation, or the cookie was rotated there too; "+
-		"give either side the other's: cookie accept FILE, or cookie rotate FILE for all of a side", m.Name, m.Addr, m.Name)
+	n.Bus.NoticeOnce(m.Name+" "+n.ring.InUse().Fingerprint(), "the node at %s's address, %s, has another cookie; "+
+		"if it is %s, one side has missed a rotation: type cookie accept FILE to give one node the right cookie, "+
+		"or cookie rotate FILE for a whole side", m.Name, m.Addr, m.Name)
 }

@@ -67,7 +67,7 @@ func (r *reporter) reportSettings(hasJoined bool) {
 			left = append(left, s)
 			continue
 		}
-		r.node.Bus.Notice("%s %d was given, the cluster has %d: following it; set %s %d changes it for all",
+		r.node.Bus.Notice("this node ignores --%s %d, because the cluster has %d; set %s %d changes it for all nodes",
 			s.Name, s.Value, value, s.Name, s.Value)
 	}
 	r.unreportedSettings = left

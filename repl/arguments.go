@@ -131,7 +131,7 @@ func (c *call) parseGate(s string) (lot.GateID, error) {
 func parseNumber(s, label string) (int, error) {
 	v, err := strconv.Atoi(s)
 	if errors.Is(err, strconv.ErrRange) {
-		return 0, lot.Refuse(lot.Range, "%.40s is out of range: %s is much smaller", s, label)
+		return 0, lot.Refuse(lot.Range, "%.40s is out of range: %s must be much smaller", s, label)
 	}
 	if err != nil {
 		return 0, lot.Refuse(lot.Usage, "%s is a number, not %.40q", label, s)

@@ -194,7 +194,7 @@ func TestSourceRefusesNamedPipes(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := newTestShell(Options{})
-	if err := s.Exec(t.Context(), "source "+pipe); err == nil || !strings.HasSuffix(err.Error(), ": it is no regular file") {
+	if err := s.Exec(t.Context(), "source "+pipe); err == nil || !strings.HasSuffix(err.Error(), ": it is not a regular file") {
 		t.Error(err)
 	}
 }

@@ -149,8 +149,8 @@ func todoAfterRotation(r node.Rotation, n node.Rotated) string {
 	case n.Away:
 		return "when it is back: cookie accept FILE at its prompt, or start it with the new cookie" + source
 	}
-	return "it follows by itself, if it had the cookie before it went and is back within ten minutes; " +
-		"else cookie accept FILE at its prompt, or start it with the new one" + source
+	return "it switches by itself if it has received the new cookie and returns within ten minutes; " +
+		"otherwise type cookie accept FILE at its prompt, or start it with the new cookie" + source
 }
 
 func acceptCookie(c *call, text string) (answer, error) {

@@ -50,10 +50,10 @@ func diffReplicas(c *call) (answer, error) {
 	text += describeOmittedChanges(d.Here, "only here") + describeOmittedChanges(d.There, there)
 	switch {
 	case d.Whole:
-		text += c.renderFootnote("The logs do not reach back to all of it: what is in the lots was compared, " +
-			"and what came and went since is left out.")
+		text += c.renderFootnote("The logs do not reach back far enough, so diff has compared the two lots, " +
+			"and omits vehicles that came and left again.")
 	case d.Here.None() && d.There.None():
-		text += c.renderFootnote("It is on its way just now: all changes are on both.")
+		text += c.renderFootnote("Both nodes have all changes by now.")
 	case isLog:
 		text += c.renderFootnote("One copy is behind in the log. " +
 			"Both carry out the same changes in the same order, so they cannot contradict each other.")
@@ -101,7 +101,7 @@ func describeOmittedChanges(all node.Changes, where string) (text string) {
 		text = fmt.Sprintf(" and %d more %s\n", all.More, where)
 	}
 	if all.Gates > 0 {
-		text += fmt.Sprintf(" and %s to who runs the gates and what passed them, %s\n", Count(all.Gates, "change"), where)
+		text += fmt.Sprintf(" and %s to the owners and counters of gates, %s\n", Count(all.Gates, "change"), where)
 	}
 	return text
 }

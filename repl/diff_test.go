@@ -45,7 +45,7 @@ func TestDiff(t *testing.T) {
 			" +   LARRYS     entered by gate 2 on larry 00:01:00  only here",
 			" -   ABC 123    left on gary 00:01:01  only on gary",
 			" -   spaces 7   set on gary 00:01:01  only on gary",
-			" and 4 changes to who runs the gates and what passed them, only on gary",
+			" and 4 changes to the owners and counters of gates, only on gary",
 			"",
 		}, "\n"))
 		got := regexp.MustCompile(`[0-9a-f]{32}`).ReplaceAllString(gary.json().mustExec("diff larry"), "X")

@@ -136,7 +136,7 @@ func describeEvent(e node.Event, opt Options) eventDescription {
 		return eventDescription{"#", fmt.Sprintf("%s closed (%s)", gates, reason), "",
 			"gates_closed", object{{"gates", e.Gates}, {"reason", e.Reason}}}
 	case node.GatesSplit:
-		return eventDescription{opt.paintWarning("!"), gates + " had two nodes each; the higher claim stays", "",
+		return eventDescription{opt.paintWarning("!"), gates + " ran on two nodes; the higher epoch wins", "",
 			"gates_split", object{{"gates", e.Gates}}}
 	case node.GateCrashed:
 		return eventDescription{opt.paintBad("x"), fmt.Sprintf("gate %d crashed here (%s); started again", e.Gate, reason), "",

@@ -89,7 +89,7 @@ func OpenText(content, name, path string, canWait bool) (*os.File, error) {
 	case info.IsDir():
 		err = syscall.EISDIR
 	case !canWait && !info.Mode().IsRegular():
-		err = errors.New("it is no regular file")
+		err = errors.New("it is not a regular file")
 	}
 	var f *os.File
 	if err == nil {

@@ -59,7 +59,7 @@ func parseLink(s string) ([]fault.Link, error) {
 		from, to, _ = strings.Cut(s, ">")
 	}
 	if !lot.ValidName(from) || !lot.ValidName(to) {
-		return nil, lot.Refuse(lot.Usage, "%.40q is no link; it is larry>gary one way, larry<>gary both", s)
+		return nil, lot.Refuse(lot.Usage, "%.40q is not a link; write larry>gary for one direction, or larry<>gary for both", s)
 	}
 	links := []fault.Link{{From: from, To: to}}
 	if both {
@@ -92,7 +92,7 @@ func parseEffect(args []string) (e fault.Effect, err error) {
 			return e, lot.Refuse(lot.Usage, "unknown effect %.40s; %s", spelling.Printable(name),
 				spelling.DidYouMean(name, []string{"cut", "drop", "delay", "jitter", "dup"}, "it is one of "+effectsHelp))
 		case given[name]:
-			return e, lot.Refuse(lot.Usage, "%s stands there twice; give each effect once", name)
+			return e, lot.Refuse(lot.Usage, "%s is given twice; give each effect once", name)
 		case on == nil && i+1 == len(args):
 			return e, lot.Refuse(lot.Usage, "missing argument: %s takes a value, as in drop 30%% delay 200ms", name)
 		}

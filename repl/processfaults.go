@@ -100,7 +100,7 @@ func pauseNode(c *call) (answer, error) {
 			return answer{}, lot.Refuse(lot.Usage, "pause takes a duration such as 5s, not %.40q", c.Args[1])
 		}
 		if d == 0 {
-			return answer{}, lot.Refuse(lot.Usage, "a pause of 0s is none; without a duration it lasts until resume %s", name)
+			return answer{}, lot.Refuse(lot.Usage, "a pause must be longer than 0s; without a duration it lasts until resume %s", name)
 		}
 		until = "for " + d.String()
 	}

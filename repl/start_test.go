@@ -19,7 +19,7 @@ func TestTimeLimit(t *testing.T) {
 		}
 		begin := time.Now()
 		<-ctx.Done()
-		if cause := context.Cause(ctx); time.Since(begin) != time.Second || cause.Error() != "a step may take 1s" {
+		if cause := context.Cause(ctx); time.Since(begin) != time.Second || cause.Error() != "a step timed out after 1s" {
 			t.Errorf("it ended after %v: %v", time.Since(begin), cause)
 		}
 		early, cancel := WithTimeLimit(t.Context(), "a step", time.Second)

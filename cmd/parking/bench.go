@@ -155,7 +155,7 @@ func (b *benchmark) configure(flags *pflag.FlagSet, workloads []string) (err err
 	if b.attachTo != "" {
 		for _, name := range []string{"nodes", "node-flag", "versus"} {
 			if flags.Changed(name) {
-				return fmt.Errorf("--%s is about nodes that bench starts; leave out --attach, or it", name)
+				return fmt.Errorf("--%s applies only to nodes that bench starts; leave out --%[1]s or --attach", name)
 			}
 		}
 	} else if flags.Changed("cluster") {
@@ -176,7 +176,7 @@ func (b *benchmark) configure(flags *pflag.FlagSet, workloads []string) (err err
 		}
 	}
 	if len(b.versusFlags) > 0 && b.plotDir != "" {
-		return errors.New("--plots draws sweeps, and --versus makes none; leave out one of them")
+		return errors.New("--plots does not work with --versus; leave out one of them")
 	}
 	if b.Flags, err = splitFlags("node-flag", b.nodeFlags); err != nil {
 		return err

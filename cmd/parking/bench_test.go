@@ -44,7 +44,7 @@ func TestInterruptedBench(t *testing.T) {
 	if code := bench.ProcessState.ExitCode(); code != 130 {
 		t.Errorf("exit code %d", code)
 	}
-	if out := stdout.String(); !strings.Contains(out, "visible on every replica") || !strings.Contains(out, "did not come to its end") {
+	if out := stdout.String(); !strings.Contains(out, "visible on every replica") || !strings.Contains(out, "did not finish") {
 		t.Errorf("bench reports\n%s", out)
 	}
 	if got := stderr.String(); got != "interrupted; the results above are complete\n" {

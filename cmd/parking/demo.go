@@ -55,7 +55,7 @@ func demoCommand(from settings.Sources) *cobra.Command {
 			nodesStay := d.UI || d.KeepNodes // until the user ends the demo
 			switch {
 			case d.Pace < 0:
-				return settings.Usagef("--pace %v is negative; 0 is no pause", d.Pace)
+				return settings.Usagef("--pace %v is negative; give 0 for no pauses", d.Pace)
 			case nodesStay && len(args) > 1:
 				return settings.Usagef("--ui and --stay take one session, not %d", len(args))
 			case nodesStay && (d.RecordPath != "" || d.Update):

@@ -24,9 +24,9 @@ func noArgs(c *cobra.Command, args []string) error {
 	case len(args) == 0:
 		return nil
 	case repl.HasTypographicQuotes(strings.Join(args, "")):
-		return settings.Usagef("%.40q is no flag: the shell does not know typographic quotes; replace them by plain ones", args[0])
+		return settings.Usagef("%.40q is not a flag: the shell does not know typographic quotes; replace them by plain ones", args[0])
 	case strings.HasPrefix(args[0], "–"), strings.HasPrefix(args[0], "—"):
-		return settings.Usagef("%.40q is no flag: it begins with a typographic dash; replace it by --", args[0])
+		return settings.Usagef("%.40q is not a flag: it begins with a typographic dash; replace it by --", args[0])
 	case !c.HasSubCommands():
 		return settings.Usagef("%s takes no argument %.40q", c.Name(), args[0])
 	}
@@ -45,7 +45,7 @@ func noArgs(c *cobra.Command, args []string) error {
 func flagError(c *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		_, usage := pflag.UnquoteUsage(invalid.GetFlag())
-		return settings.Usagef("--%s %.40q is not what it takes: %s", invalid.GetFlag().Name, invalid.GetValue(), usage)
+		return settings.Usagef("--%s cannot be %.40q (%s)", invalid.GetFlag().Name, invalid.GetValue(), usage)
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := unknown.GetSpecifiedName()

@@ -58,7 +58,7 @@ func checkLab(s *settings.Settings, names []string) error {
 		if len(s.Files) > 0 {
 			from = s.Sources["file"]
 		}
-		return settings.Usagef("lab's nodes are typed at, and take no commands (%s)", from)
+		return settings.Usagef("lab cannot run commands (%s); type them at the prompts of its nodes", from)
 	}
 	s.Name = "" // ignore a name from the environment, because each node of a lab has another name
 	if err := s.Check(); err != nil {
@@ -72,7 +72,7 @@ func checkLab(s *settings.Settings, names []string) error {
 			return settings.Usagef("%w", err)
 		}
 		if slices.Contains(names[:i], name) {
-			return settings.Usagef("the name %s stands there twice", name)
+			return settings.Usagef("the name %s is given twice", name)
 		}
 	}
 	return nil
@@ -81,7 +81,7 @@ func checkLab(s *settings.Settings, names []string) error {
 // checkLabPorts refuses a setting that gives several nodes the same port.
 func checkLabPorts(s *settings.Settings, nodes int) error {
 	refuse := func(setting, value, advice string) error {
-		return s.SettingError(setting, fmt.Errorf("--%s %s is one port for %d nodes; %s", setting, value, nodes, advice))
+		return s.SettingError(setting, fmt.Errorf("--%s %s: %d nodes cannot share one port; %s", setting, value, nodes, advice))
 	}
 	switch {
 	case nodes == 1:

@@ -237,6 +237,6 @@ func TestLabRefusesRunningName(t *testing.T) {
 	gary := h.open(24, "--sname", "gary")
 	gary.expectPrompt("gary")
 	w := h.open(24, "lab", "larry", "gary")
-	w.expect(`^parking: gary runs already in the cluster parking; PARKING_RUNTIME_DIR=\S+ parking attach gary is a prompt on it$`)
+	w.expect(`^parking: gary runs already in the cluster parking; PARKING_RUNTIME_DIR=\S+ parking attach gary opens a prompt on it$`)
 	w.expectExit(1)
 }

@@ -63,7 +63,7 @@ func TestProbesWithoutPeers(t *testing.T) {
 		if code != http.StatusServiceUnavailable {
 			t.Fatalf("larry has joined no node and answers %d %s", code, words)
 		}
-		return words == "nobody answers of those that it was to join"
+		return words == "no answer from the nodes that it should join"
 	})
 	larry.expectProbe("/livez", 200, "ok")
 	h.serve("gary").awaitReady()

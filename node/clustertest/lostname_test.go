@@ -247,7 +247,7 @@ func TestLoserRetriesBeforeItWarns(t *testing.T) {
 		toIgnore.Store(1)
 		_, first := l.loseNameInSleep(t, &toIgnore)
 		err := l.awaitEnd(first, 10*time.Second)
-		if warnings := first.countNotices("in its view") + first.countNotices("may exist only here"); err == nil || warnings > 0 {
+		if warnings := first.countNotices("knows another node called") + first.countNotices("may exist only here"); err == nil || warnings > 0 {
 			t.Errorf("harry ends with %v after %v", err, first.received(node.Notice))
 		}
 	})

@@ -192,7 +192,7 @@ func TestNameLostToAnotherNode(t *testing.T) {
 		if len(c[0].done) > 0 {
 			return
 		}
-		if ready, why := c[0].Readiness(); ready || why != "its name is another's, at "+second.host.Addr() {
+		if ready, why := c[0].Readiness(); ready || why != "another node has its name, at "+second.host.Addr() {
 			t.Errorf("the first is ready: %v, %q", ready, why)
 		}
 		l.crash("larry")

@@ -76,7 +76,7 @@ func TestNodeAcceptsOnlyUTF8Cookies(t *testing.T) {
 		}
 		nodes := l.cluster("larry", "gary", "harry")
 		for text, want := range map[string]string{
-			latin1:   "the cookie is not UTF-8 text, and gary cannot take such a cookie",
+			latin1:   "the cookie is not UTF-8 text, and the older version of parking on gary cannot take it",
 			"broken": "gary cannot take the cookie: internal: out of order",
 		} {
 			_, err := nodes[0].RotateCookie(t.Context(), text)

@@ -249,7 +249,7 @@ func TestIsolatedNodeIsNotReady(t *testing.T) {
 		b.set(nil, addrs(7001, 2)...)
 		larry := l.start("larry", searchWith(b))
 		time.Sleep(time.Minute)
-		if ready, why := larry.Readiness(); ready || !strings.Contains(why, "nobody answers") {
+		if ready, why := larry.Readiness(); ready || !strings.Contains(why, "no answer from the nodes") {
 			t.Errorf("alone it is %v, %q", ready, why)
 		}
 		l.start("gary", searchWith(b))
@@ -257,7 +257,7 @@ func TestIsolatedNodeIsNotReady(t *testing.T) {
 		l.eventually(time.Second, "both to be ready", func() bool { return l.areReady("larry", "gary") })
 
 		harry := l.start("harry", func(c *node.Config) { c.Directory, c.Join = nil, []string{"10.0.0.1:9999"} })
-		if ready, why := harry.Readiness(); ready || !strings.Contains(why, "nobody answers") {
+		if ready, why := harry.Readiness(); ready || !strings.Contains(why, "no answer from the nodes") {
 			t.Errorf("a node that cannot reach its --join reports %v, %q", ready, why)
 		}
 		b.set(nil, addrs(7001, 3)...)

@@ -182,7 +182,7 @@ func TestJoinerAdoptsSettings(t *testing.T) {
 			}
 		}
 		got := gary.received(node.Notice)
-		if len(got) != 1 || !strings.Contains(got[0].Reason, "gates 8 was given, the cluster has 4") {
+		if len(got) != 1 || !strings.Contains(got[0].Reason, "ignores --gates 8, because the cluster has 4") {
 			t.Errorf("gary's notices: %+v, want one about its gates", got)
 		}
 		if got := larry.received(node.Notice); len(got) > 0 {

@@ -117,8 +117,8 @@ func CheckOwner(records []disk.Record, dir, self string) error {
 		}
 	}
 	if owner != "" && owner != self {
-		return fmt.Errorf("%s has the log of %.40s, whatever its file format says, and two nodes must not share a log; "+
-			"give it its old name, or, if it is a copy, start %s with an empty directory", dir, owner, self)
+		return fmt.Errorf("%s has the log of %.40s, although its file \"format\" names another node; two nodes must not share a log, so "+
+			"give the directory its old name, or, if it is a copy, start %s with an empty directory", dir, owner, self)
 	}
 	return nil
 }

@@ -92,7 +92,8 @@ func (l *Ledger) explainNoGroup() string {
 			parent := filepath.Dir(l.Journal.FS.String())
 			dataFlag, stored = " --data "+parent, disk.Lots(parent)
 		}
-		return fmt.Sprintf("this lot takes entries once 2 nodes run; start another: parking --sname %s --ledger %s%s",
+		return fmt.Sprintf("this lot takes entries once 2 nodes run; start another: parking --sname %s --ledger %s%s "+
+			"(with the same --cookie, if any)",
 			join.SuggestName(l.View, stored), Name, dataFlag)
 	}
 	return "the nodes are still founding their group; try again in a moment"
@@ -178,7 +179,7 @@ func (l *Ledger) slowLink() string {
 	if roundTrip <= maxRoundTrip {
 		return ""
 	}
-	return fmt.Sprintf("the link between %s and %s is too slow: a message and its answer take %.1f s, and not %.1f s at most",
+	return fmt.Sprintf("the link between %s and %s is too slow: a round trip takes %.1f s, and the limit is %.1f s",
 		l.Self.Node, name, roundTrip.Seconds(), maxRoundTrip.Seconds())
 }
 

@@ -100,7 +100,7 @@ func Caution(cookie string) string {
 	case strings.Contains(cookie, "\n"):
 		what, remedy = "has more than one line", "keep one line"
 	case isQuoted(cookie):
-		what, remedy = "stands in quotation marks", "remove them"
+		what, remedy = "is in quotation marks", "remove them"
 	case !norm.NFC.IsNormalString(cookie):
 		what, remedy = "has letters and their accents apart (Unicode NFD)", "save it in the composed form (NFC)"
 	default:

@@ -132,7 +132,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		return nil
 	case err := <-n.Links.Conflict(): // do not leave, because a leave would remove the other node of this name
 		n.hasLostName.Store(true)
-		n.Life.Enter(lifecycle.Leaving, "its name is another's")
+		n.Life.Enter(lifecycle.Leaving, "another node has its name")
 		n.Controller.Hold()
 		return join.Yield(ctx, n.Joiner, err)
 	case <-n.Agent.Done():

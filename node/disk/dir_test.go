@@ -140,7 +140,7 @@ func TestShortSegment(t *testing.T) {
 			config.RefusesShort = true
 			j, _, err := Open(config)
 			if c.want == refused {
-				if wantLine(t, err, dir.path+" is damaged", "has lost all after byte"); !maps.Equal(files(dir), before) {
+				if wantLine(t, err, dir.path+" is damaged", "is cut off after byte"); !maps.Equal(files(dir), before) {
 					t.Error("the files have changed")
 				}
 				config.RefusesShort = false

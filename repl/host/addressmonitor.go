@@ -101,8 +101,8 @@ func (m *addressMonitor) run(ctx context.Context) error {
 			m.adviseNewAddress()
 		case m.IsService && missing >= addressTimeout:
 			if ip := m.newAddr(); ip.IsValid() && ip != m.ip {
-				return fmt.Errorf("this host has had no address %s for %v, by which the others know this node; "+
-					"start it again, and it has %s", m.ip, addressTimeout, ip)
+				return fmt.Errorf("this host lost the address %s, at which other nodes reach this one, %v ago; "+
+					"restart the node to use %s", m.ip, addressTimeout, ip)
 			}
 		}
 	}
@@ -172,7 +172,7 @@ func (m *addressMonitor) problem() string {
 	if !m.isLost.Load() {
 		return ""
 	}
-	return fmt.Sprintf("this host has no address %s any more, by which the others know this node; restart it", m.ip)
+	return fmt.Sprintf("this host has lost the address %s, at which other nodes reach this one; restart the node", m.ip)
 }
 
 // announcedAddr returns the address that a node would announce if it listened at ip. It returns the zero Addr if other

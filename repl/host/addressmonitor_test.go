@@ -87,7 +87,7 @@ func TestLostAddress(t *testing.T) {
 				if err := <-q.ended; err != nil {
 					t.Error(err)
 				}
-				if text := q.log.String(); strings.Count(text, "\n") != 2 || !strings.Contains(text, "10.1.2.3 any more") || !strings.Contains(text, "10.1.2.3 again") {
+				if text := q.log.String(); strings.Count(text, "\n") != 2 || !strings.Contains(text, "lost the address 10.1.2.3") || !strings.Contains(text, "10.1.2.3 again") {
 					t.Errorf("logged\n%s", text)
 				}
 			})
@@ -110,7 +110,7 @@ func TestServiceEndsIfItsAddressChanges(t *testing.T) {
 		q.moved.Store(true)
 		begin := time.Now()
 		err := <-q.ended
-		if err == nil || !strings.Contains(err.Error(), "no address 10.1.2.3 for 30s") || !strings.HasSuffix(err.Error(), "it has 10.9.9.9") {
+		if err == nil || !strings.Contains(err.Error(), "10.1.2.3, at which other nodes reach this one, 30s ago") || !strings.HasSuffix(err.Error(), "to use 10.9.9.9") {
 			t.Errorf("the error is %v", err)
 		}
 		if took := time.Since(begin); took < addressTimeout || took > addressTimeout+2*addressPoll {

@@ -37,7 +37,7 @@ func (h *Node) DataLine() string {
 	}
 	line := fmt.Sprintf("%s has created %s, with 0 vehicles", h.Name(), h.data)
 	if names := h.idleDirectories(); len(names) > 0 {
-		line += fmt.Sprintf("; beside it, --sname can choose the lot of %s", abbreviateNames(names))
+		line += fmt.Sprintf("; the same --data also has the lot of %s, which --sname chooses", abbreviateNames(names))
 	}
 	return line
 }

@@ -169,7 +169,7 @@ func (s *cookieStore) explainWriteError(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, unix.EROFS):
-		return fmt.Errorf("put the new cookie where %s is mounted from before its next start, as into the Kubernetes Secret", s.path)
+		return fmt.Errorf("before its next start, put the new cookie into the source of the mount %s, such as a Secret", s.path)
 	case isErrno:
 		err = errno // leave out the path, because the message below contains it
 	}

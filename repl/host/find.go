@@ -46,7 +46,8 @@ func ConnectHere(env settings.Env, cluster string) repl.Connector {
 	return func(ctx context.Context, node string) (repl.Session, func(), error) {
 		if found, _ := FindNodes(env, node, cluster); len(found) == 0 {
 			return nil, nil, lot.Refuse(lot.Unreachable,
-				"%s does not run on this computer; type the command at its own prompt, or start it here: %s --sname %[1]s",
+				"%s does not run on this computer; type the command at its own prompt, "+
+					"or start it here, with the flags of the others: %s --sname %[1]s",
 				node, env.ProgramName())
 		}
 		client, _, err := DialNode(ctx, env, node, cluster, connectTimeout)

@@ -174,7 +174,7 @@ func listenForNodes(s *settings.Settings, lastPort int, log *slog.Logger) (t mem
 	}
 	switch {
 	case errors.Is(err, member.ErrPortTaken):
-		return nil, fmt.Errorf("port %d on %s is in use; give --bind another, or none for a free one", s.Port, s.Addr)
+		return nil, fmt.Errorf("port %d on %s is in use; give --bind another port, or no port to get a free one", s.Port, s.Addr)
 	case err != nil:
 		return nil, fmt.Errorf("cannot listen on %s: %w; give --bind an address of this host", s.Addr, err)
 	}

@@ -53,7 +53,7 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 		if _, err := FindNode(s.Env, names[i], ""); err != nil { // another cluster also has a node with this name
 			attach += " --cluster " + s.Cluster
 		}
-		return fmt.Errorf("%s runs already in the cluster %s; %s is a prompt on it", names[i], s.Cluster, attach)
+		return fmt.Errorf("%s runs already in the cluster %s; %s opens a prompt on it", names[i], s.Cluster, attach)
 	}
 	if l.Exe, err = os.Executable(); err != nil {
 		return err

@@ -88,7 +88,7 @@ var pathMistakes = []struct {
 	{regexp.MustCompile(`^[a-z][a-z0-9]+:/`), "is a URL; give a path on this computer"},
 	{regexp.MustCompile(`^(?:~[\w-]+(?:/|$)|[˜∼～〜]/|%h/)`), "begins with an unknown form of ~; write ~/ or the whole path"},
 	{regexp.MustCompile(`^\$|\$[({]`), "has a $ that only a shell could replace; write $NAME, ${NAME} or the whole path"},
-	{regexp.MustCompile(`^(?:--|[–—])[a-z]`), "looks like a flag; put a path behind the flag before it"},
+	{regexp.MustCompile(`^(?:--|[–—])[a-z]`), "looks like a flag; the flag before it needs a path"},
 }
 
 // checkNewPart returns an error if the part of a path that does not exist has a mistake.

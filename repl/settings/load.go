@@ -186,7 +186,7 @@ func (e Env) UnknownVariables(root *cobra.Command) (notes []string) {
 			continue
 		}
 		hint := spelling.DidYouMean(name, known, "parking help config lists them")
-		notes = append(notes, fmt.Sprintf("note: %.60s is no setting; %s", name, hint))
+		notes = append(notes, fmt.Sprintf("note: %.60s is not a setting; %s", name, hint))
 	}
 	slices.Sort(notes)
 	return notes
@@ -236,7 +236,7 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 		return nil, err
 	}
 	if info, err := os.Stat(full); err == nil && (!info.Mode().IsRegular() || info.Size() > maxConfigSize) {
-		return nil, fmt.Errorf("the settings in %s are no file of at most %d bytes", path, maxConfigSize)
+		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes; give --config a YAML file", path, maxConfigSize)
 	}
 	text, err := os.ReadFile(full)
 	if err == nil {
@@ -259,9 +259,9 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 		tag := n.ShortTag()
 		switch {
 		case !settingName.MatchString(name):
-			return nil, Usagef("%s: a line names no setting; settings are named as the flags are, and set as in spaces: 30", path)
+			return nil, Usagef("%s: a line names no setting; write the name of a flag and its value, as in spaces: 30", path)
 		case !slices.Contains(names, name):
-			hint := spelling.DidYouMean(name, names, "settings are named as the flags are")
+			hint := spelling.DidYouMean(name, names, "settings have the names of the flags")
 			return nil, Usagef("%s: there is no setting %q; %s", path, name, hint)
 		case tag == "!!null" && name == "cookie":
 			values[name] = []string{""} // keep the empty cookie, which Settings.Check refuses
@@ -277,7 +277,7 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 			}
 			values[name] = list
 		default: // a map, or a value with a private tag such as !vault
-			return nil, Usagef("the settings in %s are no YAML of settings: %s is neither a value nor a list of them", path, name)
+			return nil, Usagef("%s: the setting %s must be a value or a list of values", path, name)
 		}
 	}
 	return values, nil
@@ -322,5 +322,5 @@ func configFileError(path string, text []byte, err error) error {
 	} else if spelling.HasQuotes(string(text)) {
 		hint = ", and replace typographic quotes by plain ones"
 	}
-	return Usagef("the settings in %s are no YAML of settings; look at line %s%s", path, line, hint)
+	return Usagef("%s is not valid YAML with one NAME: VALUE for each setting; check line %s%s", path, line, hint)
 }

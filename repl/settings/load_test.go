@@ -85,7 +85,7 @@ func TestInvalidConfigurationFiles(t *testing.T) {
 		"cookie: null\n":                      "the cookie is empty",
 		"cookie: ~\n":                         "the cookie is empty",
 		"cookie:\n":                           "the cookie is empty",
-		"cookie: !vault limozeen\n":           "cookie is neither a value",
+		"cookie: !vault limozeen\n":           "cookie must be a value",
 		"cookie: limozeen\nspaces: 0x10\n":    `spaces is "0x10", not a whole number`,
 		"cookie: limozeen\nno-faults: yes\n":  `no-faults is "yes", not true or false`,
 		"gates: 4\n---\ncookie: limozeen\n":   "remove the --- above line 3",
@@ -93,9 +93,9 @@ func TestInvalidConfigurationFiles(t *testing.T) {
 		"c\x00o\x00o\x00k\x00i\x00e\x00:\x00": "save the file as UTF-8",
 		"cookie: limozeen\ngates: 4\x1b[D\n":  "have control characters; save the file as plain text",
 		"colour:\n":                           `there is no setting "colour"`,
-		"```\ncookie: limozeen\n":             "look at line 1",
-		"cookie: limozeen\nspaces:\u00a030\n": "look at line 2, and replace no-break spaces",
-		"- limozeen\n":                        "look at line 1",
+		"```\ncookie: limozeen\n":             "check line 1",
+		"cookie: limozeen\nspaces:\u00a030\n": "check line 2, and replace no-break spaces",
+		"- limozeen\n":                        "check line 1",
 	} {
 		_, err := settingsIn(t, text)
 		if err == nil {

@@ -162,10 +162,11 @@ func (s *Settings) Check() error {
 	}{
 		{"sname", name},
 		{"cluster", lot.CheckName("cluster", s.Cluster)},
-		{"cookie-file", errorfIf(s.CookieFile == "", "--cookie-file is empty; give a file, or none for %s", defaultCookieFile)},
+		{"cookie-file", errorfIf(s.CookieFile == "", "--cookie-file is empty; give a file, or leave it out to use %s", defaultCookieFile)},
 		{"cookie-file", s.checkPath(s.CookieFile)},
 		{"data", s.checkPath(s.Data)},
-		{"cookie", errorfIf(s.IsSet("cookie") && s.Cookie == "", "the cookie is empty; give one, or none for that in %s", s.CookieFile)},
+		{"cookie", errorfIf(s.IsSet("cookie") && s.Cookie == "",
+			"the cookie is empty; give one, or leave it out to use the cookie in %s", s.CookieFile)},
 		{"gates", lot.CheckGates(s.Gates)},
 		{"spaces", lot.CheckSpaces(s.Spaces)},
 		{"ledger", node.CheckLedger(s.Ledger)},

@@ -206,8 +206,8 @@ func TestInvalidSessions(t *testing.T) {
 	}
 	for _, c := range []struct{ arg, want string }{
 		{file, file + ":2: \"lary\" does not run here"},
-		{"nowhere", "there is no file \"nowhere\", nor is it one of the sessions that come along: clock, cookie, crash, disk, failover, "},
-		{notes, notes + ": the page has no session; it would stand in fenced blocks that begin with ```parking"},
+		{"nowhere", "there is no file \"nowhere\", and no built-in session of that name; there are clock, cookie, crash, disk, failover, "},
+		{notes, notes + ": the page has no session; write one in fenced blocks that begin with ```parking"},
 		{os.TempDir(), "is a directory"},
 	} {
 		d := startDemo(t, "walkthrough", c.arg) // if one session is invalid, the demo does not play the others either

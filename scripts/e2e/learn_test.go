@@ -168,7 +168,7 @@ func TestExerciseWithoutSource(t *testing.T) {
 	t.Parallel()
 	learn := learnCommand(t, "3", sessionFile(t, "start larry gary\n"))
 	learn.Dir = t.TempDir()
-	if out, err := learn.CombinedOutput(); err == nil || !strings.HasPrefix(string(out), "parking: the exercise of lesson 3 needs parking's source: ") {
+	if out, err := learn.CombinedOutput(); err == nil || !strings.HasPrefix(string(out), "parking: cannot check the exercise of lesson 3: planting a bug needs ") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	for _, l := range session.Lessons() {

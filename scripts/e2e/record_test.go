@@ -213,8 +213,8 @@ func TestInvalidRecordingPath(t *testing.T) {
 	for file, want := range map[string]string{
 		filepath.Join(t.TempDir(), "none", "x.cast"): "parking: cannot record: /",
 		filepath.Join(t.TempDir(), "none", "x.svg"):  "parking: cannot record: /",
-		filepath.Join(t.TempDir(), "x.mp4"):          "parking: a recording is a .cast to play or an .svg to look at, not \"x.mp4\"; parking --help tells more\n",
-		t.TempDir() + "/":                            "parking: a recording is ",
+		filepath.Join(t.TempDir(), "x.mp4"):          "parking: a recording must be a .cast or an .svg file, not \"x.mp4\"; parking --help tells more\n",
+		t.TempDir() + "/":                            "parking: a recording must be ",
 	} {
 		code := 1
 		if !strings.Contains(want, "cannot record") {
@@ -239,7 +239,7 @@ func TestFailedSessionKeepsOldPicture(t *testing.T) {
 	}
 	d := startDemo(t, sessionFile(t, "start larry\nlarry> spaces\n   7 spaces\n"), "--record", file)
 	d.awaitExit(t, 1)
-	if !strings.HasSuffix(d.stderr.String(), "parking: "+file+": what has not passed is not drawn\n") {
+	if !strings.HasSuffix(d.stderr.String(), "parking: "+file+": the session has failed, so there is no picture\n") {
 		t.Errorf("stderr has %s", d.stderr.String())
 	}
 	if b, err := os.ReadFile(file); string(b) != oldRecording {

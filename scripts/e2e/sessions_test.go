@@ -297,7 +297,7 @@ func TestWrongExpectation(t *testing.T) {
 			if got := d.awaitExit(t, 1); !strings.Contains(got, ", failed\n") {
 				t.Errorf("the transcript is\n%s", got)
 			}
-			want := fmt.Sprintf("%s:%d: the answer is another\n  expected   ", file, line)
+			want := fmt.Sprintf("%s:%d: unexpected answer\n  expected   ", file, line)
 			if got := d.stderr.String(); !strings.HasPrefix(got, want) || !strings.Contains(got, "falsified\n  seen     ") && !strings.Contains(got, "\"falsified\"\n  seen     ") {
 				t.Errorf("stderr has\n%s\nwant\n%s...", got, want)
 			}
@@ -332,7 +332,7 @@ func TestNoteAboutTypingMistake(t *testing.T) {
 func TestInvalidUpdate(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, "--update", "failover")
-	if got := d.awaitExit(t, 1); got != "" || d.stderr.String() != "parking: failover comes along with the program and has no file to update; give the path of one\n" {
+	if got := d.awaitExit(t, 1); got != "" || d.stderr.String() != "parking: failover is built into the program, so --update has no file to write; give the path of a session\n" {
 		t.Errorf("the output is\n%s%s", got, d.stderr.String())
 	}
 	for name, text := range map[string]string{

@@ -119,7 +119,7 @@ func (c *Controller) apply(ctx context.Context, in input) (unsaved, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if ctx.Err() != nil {
-		return nil, lot.Refuse(lot.Unreachable, "it did not come to the rotation in time")
+		return nil, lot.Refuse(lot.Unreachable, "the change of the cookie timed out, because the node is busy; try again")
 	}
 	ring, store := c.cfg.Ring, c.cfg.Store
 	next, do, err := c.state.Load().step(time.Now(), ring, in)
@@ -250,7 +250,7 @@ func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequ
 	case *wire.CookieRequest_Forget:
 		in.kind, in.fingerprint = drop, step.Forget
 	default:
-		err = lot.Refuse(lot.Usage, "%s does not know that step of a rotation; give all nodes the same version of parking",
+		err = lot.Refuse(lot.Usage, "%s does not know this step of a rotation; give all nodes the same version of parking",
 			s.Rotations.cfg.Self)
 	}
 	var unsaved error

@@ -222,8 +222,8 @@ func TestEachRefusalOfRotation(t *testing.T) {
 	}{
 		"success":              {nil, true, ""},
 		"a refusal":            {lot.Refuse(lot.Range, "too long"), true, "moe: too long; nothing was changed"},
-		"an older version":     {code(connect.CodeUnimplemented), true, "moe cannot rotate the cookie"},
-		"a version for text":   {code(connect.CodeInvalidArgument), false, "the cookie is not UTF-8 text, and moe"},
+		"an older version":     {code(connect.CodeUnimplemented), true, "the older version of parking on moe cannot rotate the cookie"},
+		"a version for text":   {code(connect.CodeInvalidArgument), false, "the cookie is not UTF-8 text, and the older version of parking on moe"},
 		"an invalid cookie":    {code(connect.CodeInvalidArgument), true, "moe cannot take the cookie"},
 		"an internal error":    {code(connect.CodeInternal), true, "moe cannot take the cookie"},
 		"an unavailable node":  {code(connect.CodeUnavailable), true, "moe cannot be reached"},

@@ -203,11 +203,11 @@ func (co *coordinator) stageError(names []string, isText bool) error {
 	switch {
 	case len(older) > 0:
 		return lot.Refuse(lot.Refused,
-			"%s cannot rotate the cookie, being of an older version of parking; nothing was changed; upgrade first",
+			"the older version of parking on %s cannot rotate the cookie; nothing was changed; upgrade first",
 			strings.Join(older, " "))
 	case len(textOnly) > 0:
-		return lot.Refuse(lot.Refused, "the cookie is not UTF-8 text, and %s cannot take such a cookie, "+
-			"being of an older version of parking; nothing was changed; upgrade first, or give a cookie of plain characters",
+		return lot.Refuse(lot.Refused, "the cookie is not UTF-8 text, and the older version of parking on %s cannot take it; "+
+			"nothing was changed; upgrade first, or give a cookie of plain characters",
 			strings.Join(textOnly, " "))
 	case len(silent) > 0:
 		return lot.Refuse(lot.Unreachable,

@@ -158,8 +158,8 @@ func TestNewProcessAtAddress(t *testing.T) {
 // If another process has taken over larry's name, larry learns where that process is, if the address makes sense.
 func TestConflict(t *testing.T) {
 	for message, want := range map[string]string{
-		"10.0.0.7:7000": "gary has another node called larry in its view, at 10.0.0.7:7000:",
-		"\x1b[2J":       "gary has another node called larry in its view, at an address it did not tell:",
+		"10.0.0.7:7000": "gary knows another node called larry, at 10.0.0.7:7000,",
+		"\x1b[2J":       "gary knows another node called larry, at an unknown address,",
 	} {
 		inLab(t, func(l *lab) {
 			gary := l.start("gary", 2, 2)

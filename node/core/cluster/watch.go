@@ -97,8 +97,8 @@ func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], 
 // reportConflict makes this node end, because the node by lists another process with its name, at addr.
 func (l *Links) reportConflict(by, addr string) {
 	if _, err := netip.ParseAddrPort(addr); err != nil {
-		addr = "an address it did not tell"
+		addr = "an unknown address"
 	}
-	wait.TrySend(l.conflict, fmt.Errorf("%s has another node called %s in its view, at %s: "+
-		"one of the two was silent when the other came; give one of them another --sname", by, l.view.self.Node, addr))
+	wait.TrySend(l.conflict, fmt.Errorf("%s knows another node called %s, at %s, "+
+		"because one of the two was unreachable when the other joined; give one of them another --sname", by, l.view.self.Node, addr))
 }

@@ -333,7 +333,7 @@ func TestNodeRefusesToTakeGate(t *testing.T) {
 				{0, func() {}, "gate 0"},
 				{gateCount + 1, func() {}, fmt.Sprint("gate ", gateCount+1)},
 				{1, func() { larry.pullErr = errors.New("no answer") }, "larry could not catch up with gary: no answer"},
-				{1, func() { larry.isBehind = true }, "larry has not got what gate 1 admitted on gary"},
+				{1, func() { larry.isBehind = true }, "larry lacks changes that gate 1 has recorded on gary; try again"},
 			} {
 				c.prepare()
 				if _, err := gary.client.Take(t.Context(), "larry", c.gate, "reason"); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -104,7 +104,7 @@ func (s Server) take(ctx context.Context, caller string, g lot.GateID, req *wire
 			return claim, lot.Refuse(lot.Refused, "%s could not catch up with %s: %v", self, caller, peer.Cause(err))
 		}
 		if !s.Replica.Covers(theirs) {
-			return claim, lot.Refuse(lot.Refused, "%s has not got what gate %d admitted on %s", self, g, caller)
+			return claim, lot.Refuse(lot.Refused, "%s lacks changes that gate %d has recorded on %s; try again", self, g, caller)
 		}
 	}
 	return s.Gates.Take(ctx, caller, g, peer.Clip(req.GetReason()))
@@ -123,7 +123,7 @@ func (s Server) Order(ctx context.Context, req *connect.Request[wire.OrderReques
 	case *wire.OrderRequest_MoveTo:
 		claim, err = s.Gates.HandOver(ctx, g, o.MoveTo, peer.Clip(req.Msg.GetReason()))
 	default:
-		err = lot.Refuse(lot.Usage, "%s does not know that order; give all nodes the same version of parking", s.Replica.Self().Node())
+		err = lot.Refuse(lot.Usage, "%s does not know this request; give all nodes the same version of parking", s.Replica.Self().Node())
 	}
 	return connect.NewResponse(&wire.OrderReply{Verdict: encodeResult(g, err), Delta: claim.Delta}), nil
 }

@@ -238,11 +238,11 @@ func (j *Joiner) callHello(ctx context.Context, to *peer.Link, timeout time.Dura
 func explainHello(err error, at netip.AddrPort, label string) error {
 	switch {
 	case errors.Is(err, credential.ErrReplaced):
-		return fmt.Errorf("%w: the node at %s does not know this one's cookie any more: %w", errStranger, label, peer.Cause(err))
+		return fmt.Errorf("%w: the node at %s no longer accepts this node's cookie: %w", errStranger, label, peer.Cause(err))
 	case errors.Is(err, credential.ErrCluster):
-		return fmt.Errorf("%w: the node at %s is in another cluster; give --cluster as it has it", errStranger, label)
+		return fmt.Errorf("%w: the node at %s is in another cluster; give this node the same --cluster", errStranger, label)
 	case errors.Is(err, credential.ErrCookie), errors.Is(err, credential.ErrRejected):
-		return fmt.Errorf("%w: the node at %s has another cookie; give --cookie as it has it", errStranger, label)
+		return fmt.Errorf("%w: the node at %s has another cookie; give this node the same --cookie", errStranger, label)
 	case connect.IsWireError(err): // the node has answered with an error
 		return fmt.Errorf("cannot join the node at %s: %w", label, peer.Cause(err))
 	}

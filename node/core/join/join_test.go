@@ -255,7 +255,7 @@ func TestHostNames(t *testing.T) {
 			{found: "::1 127.0.0.99 127.0.0.1 127.0.0.4", want: "larry"},
 			{found: "::ffff:127.0.0.3", want: "moe"},
 			{found: "::1 127.0.0.99", err: "cannot reach a node at lot.test:7000 (127.0.0.99)"},
-			{found: "127.0.0.99 127.0.0.4", err: "the node at lot.test:7000 (127.0.0.4) has another cookie; give --cookie"},
+			{found: "127.0.0.99 127.0.0.4", err: "the node at lot.test:7000 (127.0.0.4) has another cookie; give this node the same --cookie"},
 			{found: "127.0.0.99 self", err: "this node itself has answered"},
 			{found: "127.0.0.4 self 127.0.0.99", err: "has another cookie"},
 			{found: "", err: "no such host"},
@@ -332,7 +332,7 @@ func TestNeighbours(t *testing.T) {
 		}
 		l.want("nora sees", nora.sees(), "larry.1 alive, nora.6 alive")
 		synctest.Wait()
-		l.want("nora reports", nora.read(), "refused: the node at 127.0.0.4:7000 has another cookie; give --cookie as it has it; it is left alone")
+		l.want("nora reports", nora.read(), "refused: the node at 127.0.0.4:7000 has another cookie; give this node the same --cookie; it is left alone")
 		frozen.host.Freeze(false)
 		l.sleep(time.Minute)
 		l.want("moe answers again, nora sees", nora.sees(), "larry.1 alive, moe.3 alive, nora.6 alive")

@@ -158,7 +158,7 @@ const (
 const (
 	joining          = "joining"
 	awaitingRotation = "waiting for the cookie to be rotated"
-	nobodyAnswers    = "nobody answers of those that it was to join"
+	nobodyAnswers    = "no answer from the nodes that it should join"
 )
 
 // Start joins the nodes that it finds and pulls their state. If this node cannot start, or must not, Start

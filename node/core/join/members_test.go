@@ -205,7 +205,7 @@ func TestFailedMemberRefuses(t *testing.T) {
 		kind, rotating string
 		notice, sees   string
 	}{
-		"another ledger": {"raft", "", "this cluster runs --ledger raft, not crdt; start this node with --ledger raft, or gary with --ledger crdt; what was recorded here meanwhile is here alone", "gary.2 failed, larry.1 alive"},
+		"another ledger": {"raft", "", "this cluster runs --ledger raft, not crdt; start this node with --ledger raft, or gary with --ledger crdt; changes that were recorded here meanwhile exist only here", "gary.2 failed, larry.1 alive"},
 		"a rotation":     {"crdt", "moe", "", "gary.2 alive, larry.1 alive"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -243,7 +243,7 @@ func TestNameIsTakenMeanwhile(t *testing.T) {
 				larry.list(member.Member{Name: "gary", Addr: addr(2), Incarnation: 2, Status: member.Failed})
 			})
 			l.sleep(5 * time.Second)
-			l.want("larry's problem", larry.Life.State().Reason(), "its name is another's, at "+addr(id))
+			l.want("larry's problem", larry.Life.State().Reason(), "another node has its name, at "+addr(id))
 			second.stop()
 			l.set(func() {
 				gone := second.members["larry"]
@@ -300,7 +300,7 @@ func TestOwnerOfName(t *testing.T) {
 		l.sleep(1200 * time.Millisecond)
 		select {
 		case err := <-gary.Links.Conflict():
-			if !strings.Contains(err.Error(), "larry has another node called gary in its view, at 127.0.0.3:7000") {
+			if !strings.Contains(err.Error(), "larry knows another node called gary, at 127.0.0.3:7000") {
 				t.Errorf("gary learns %v", err)
 			}
 		default:

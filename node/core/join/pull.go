@@ -51,7 +51,7 @@ func (j *Joiner) joinNode(ctx context.Context, g *greeting) error {
 	}
 	j.Life.Solve(lifecycle.Conflicted)
 	if p := g.reply.GetProfile(); p != "" && p != string(j.Profile) && !j.Addr.Addr().IsLoopback() {
-		j.Bus.NoticeOnce("profile", "%s has --profile %s, and %s has %s; a node with laptop takes slow nodes for dead, "+
+		j.Bus.NoticeOnce("profile", "%s has --profile %s, and %s has %s; with laptop, a node declares slow nodes failed, "+
 			"so give all nodes on a network --profile lan", j.Self.Node, j.Profile, g.host.Node, p)
 	}
 	if g.reply.GetReadyMs() > 0 {
@@ -78,7 +78,7 @@ func (j *Joiner) awaitLink(ctx context.Context, name string) (*cluster.Link, err
 	defer cancel()
 	link, ok := j.Links.AwaitLink(ctx, name)
 	if !ok {
-		return nil, fmt.Errorf("%s was joined and did not come into view", name)
+		return nil, fmt.Errorf("this node has joined %s, but does not list it as a member", name)
 	}
 	return link, nil
 }

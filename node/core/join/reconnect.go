@@ -91,7 +91,7 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	j.strangers.Record(m.Addr, err)
 	same := link.Peer().Incarnation == m.Incarnation
 	if owner, bad := netip.ParseAddrPort(reply.GetTaken()); bad == nil && same {
-		j.Life.Enter(lifecycle.Conflicted, "its name is another's, at "+owner.String())
+		j.Life.Enter(lifecycle.Conflicted, "another node has its name, at "+owner.String())
 	} else if err == nil {
 		j.Life.Solve(lifecycle.Conflicted)
 	}
@@ -102,7 +102,7 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 		}
 	case errors.Is(err, errRefused) && !errors.Is(err, errRotating):
 		// Show this notice once per address, not per name, because the node at that address may have another name now.
-		j.Bus.NoticeOnce(m.Addr, "%v; what was recorded here meanwhile is here alone", err)
+		j.Bus.NoticeOnce(m.Addr, "%v; changes that were recorded here meanwhile exist only here", err)
 	case errors.Is(err, credential.ErrReplaced), errors.Is(err, credential.ErrCookie), errors.Is(err, credential.ErrRejected):
 		if j.OnOtherCookie != nil {
 			j.OnOtherCookie(m, err)

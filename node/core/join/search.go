@@ -195,8 +195,8 @@ func (s *search) handleAnswer(ctx context.Context, addr string, g *greeting, err
 	}
 	p.next = time.Now().Add(p.retry)
 	if p.self && s.seedsAreSelf() {
-		s.Bus.NoticeOnce("self", "%s leads back to this node, by %s; "+
-			"if that stands for several nodes, give a name that has the addresses of each, as a headless Service has", s.Seeds, addr)
+		s.Bus.NoticeOnce("self", "%s leads back to this node, at %s; "+
+			"if it is a load balancer, give a name that resolves to each node, such as a headless Service", s.Seeds, addr)
 	}
 	if errors.Is(err, errRefused) {
 		return err

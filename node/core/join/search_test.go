@@ -164,7 +164,7 @@ func TestStart(t *testing.T) {
 		{what: "a stranger", seeds: []string{other}, answers: map[string]error{other: stranger}, after: startTimeout, members: 1, isolated: true, notice: "another cookie; it is left alone"},
 		{what: "a rotation", seeds: []string{other}, answers: map[string]error{other: errRotating},
 			later: func(w *world) { w.answers[other] = nil }, after: 25 * time.Second, members: 2},
-		{what: "other family", seeds: []string{"[fd00::1]:7000"}, after: startTimeout, members: 1, isolated: true, notice: "of the other family only"},
+		{what: "other family", seeds: []string{"[fd00::1]:7000"}, after: startTimeout, members: 1, isolated: true, notice: "different versions of IP"},
 	} {
 		t.Run(c.what, func(t *testing.T) {
 			inWorld(t, func(cfg *Config) { cfg.MustJoin = c.mustJoin }, func(ctx context.Context, w *world) {

@@ -82,7 +82,7 @@ func (s *search) start(ctx context.Context, joined func() bool) error {
 			deadline = time.Now().Add(startTimeout)
 		default:
 			s.Life.Enter(lifecycle.Isolated, nobodyAnswers)
-			s.Bus.Notice("nobody answers at %s: starting alone, and looking on", s.Seeds)
+			s.Bus.Notice("nobody answers at %s: starting alone, and still looking", s.Seeds)
 			return nil
 		}
 	}
@@ -120,7 +120,7 @@ func (s *search) storeSeeds(addrs []string, err error) {
 		s.Life.Solve(lifecycle.Isolated) // Seeds does not list the silent nodes any more
 	}
 	if len(s.seeds) == 0 && otherFamily {
-		s.reportTrouble(fmt.Sprintf("%s has addresses of the other family only, and this node is at %s; give --bind one like them",
+		s.reportTrouble(fmt.Sprintf("%s and this node at %s use different versions of IP; give --bind an address of the other version",
 			s.Seeds, s.Addr.Addr()), "")
 	} else {
 		s.reportTrouble("", "")

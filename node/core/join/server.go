@@ -176,5 +176,5 @@ func (j *Joiner) isResponding(ctx context.Context, m cluster.Member) (bool, erro
 			return err == nil && link.Peer().Incarnation == m.Incarnation, nil
 		}
 	}
-	return false, fmt.Errorf("whether the node called %s at %s is still there is not known yet; try again in a moment", m.Name, m.Addr)
+	return false, fmt.Errorf("the cluster does not know yet whether %s at %s still runs; try again in a moment", m.Name, m.Addr)
 }

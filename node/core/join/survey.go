@@ -114,7 +114,7 @@ func (j *Joiner) catchUp(ctx context.Context, link *cluster.Link, reply *wire.He
 	// The member pulls in turn. If it got claims before it lists their nodes, it would take their gates.
 	if mayJoin && !j.Life.IsReady() && (differs || !reply.GetListed()) {
 		if err := j.View.Join(link.Addr()); err != nil {
-			j.Log.Info("members not exchanged, gossip must do", "peer", name, "err", err)
+			j.Log.Info("member lists not exchanged; gossip will spread them", "peer", name, "err", err)
 		}
 	}
 	switch {

@@ -112,8 +112,8 @@ func (s *Store) AwaitAcks(ctx context.Context, ms []crdt.Mutation, nodes int) er
 	defer cancel()
 	if have := s.pusher.Confirm(ctx, ms, nodes); have < nodes {
 		return lot.Refuse(lot.Unknown,
-			"unknown: it is recorded on %s, and %d of the %d other nodes that ack %d asks for said that they have it; read shows the lot",
-			s.self.Node, have, nodes, nodes)
+			"unknown: it is recorded on %s, but only %d of %d other nodes have confirmed it (ack %[3]d); read shows the lot",
+			s.self.Node, have, nodes)
 	}
 	return nil
 }

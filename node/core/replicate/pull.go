@@ -184,7 +184,7 @@ func (r *Replicator) PullChanges(ctx context.Context, name string) (behind bool,
 
 // NotConnected returns the error for a peer to which this node has no connection.
 func NotConnected(name string) error {
-	return fmt.Errorf("%s is not there to be spoken to", name)
+	return fmt.Errorf("there is no connection to %s", name)
 }
 
 func (r *Replicator) pullAll(ctx context.Context, client wireconnect.PeerClient, name string) (got pullResult, err error) {

@@ -74,12 +74,12 @@ func New(name string, servers ...string) (*Resolver, error) {
 	isService := strings.HasPrefix(host, "_")
 	switch {
 	case len(strings.TrimSuffix(host, ".")) > 253 || !validHost.MatchString(host):
-		return nil, fmt.Errorf("%.80q is not a name to find nodes by; give a name such as parking.lot or parking.lot:%d",
+		return nil, fmt.Errorf("%.80q is not a DNS name; give one such as parking.lot or parking.lot:%d",
 			name, defaultPort)
 	case net.ParseIP(host) != nil:
-		return nil, fmt.Errorf("%s is an address; --join takes those", host)
+		return nil, fmt.Errorf("%s is an address, and not a DNS name; give it to --join", host)
 	case isService && hasPort:
-		return nil, fmt.Errorf("the SRV records of %s say the ports, so give none", host)
+		return nil, fmt.Errorf("the SRV records of %s contain the ports; leave the port out", host)
 	case isService:
 		return &Resolver{name, host, 0, servers}, nil
 	case !hasPort:

@@ -115,7 +115,7 @@ func TestLookWithWrongAnswers(t *testing.T) {
 		"an empty state": {
 			faultyPeer{digest: digest, pull: forever(&wire.PullChunk{State: &wire.StateChunk{}}, 0)}, "a state without a version", 0,
 		},
-		"a flood":   {faultyPeer{digest: digest, pull: forever(flood, 0)}, "too much", 0},
+		"a flood":   {faultyPeer{digest: digest, pull: forever(flood, 0)}, "too many changes", 0},
 		"silence":   {faultyPeer{digest: digest, pull: silent}, "larry does not answer", 2 * time.Second},
 		"a trickle": {faultyPeer{digest: digest, pull: forever(flood, time.Second)}, "larry takes too long", fetchTimeout},
 		"no answer": {faultyPeer{digest: digest, pull: func(context.Context, func(*wire.PullChunk) error) error { return errors.New("no") }}, "no", 0},

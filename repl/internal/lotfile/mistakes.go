@@ -72,7 +72,7 @@ func explainSyntaxError(text string, syntax *json.SyntaxError) (at int, reason s
 	case r >= utf8.RuneSelf && spelling.IsBlank(r):
 		return at, fmt.Sprintf("it has a no-break space or an invisible character (%U); remove it", r)
 	case r >= utf8.RuneSelf:
-		return at, fmt.Sprintf(`%q stands outside a text; put each text between two "`, r)
+		return at, fmt.Sprintf("%q is outside a string; put each string in plain double quotes", r)
 	case (r == ']' || r == '}') && strings.HasSuffix(before, ","):
 		return len(before), syntax.Error() + "; remove the last comma of the list"
 	}

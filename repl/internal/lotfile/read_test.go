@@ -108,7 +108,7 @@ func TestRefusedLotNamesLineAndReason(t *testing.T) {
 		{`"`, `“`, `line 3: it has typographic quotes; replace them by "`},
 		{`123"`, `123”`, `line 9: it has typographic quotes`},
 		{`"larry"`, `„larry“`, `line 11: it has typographic quotes`},
-		{`"larry"`, `‘larry’`, `line 11: '‘' stands outside a text`},
+		{`"larry"`, `‘larry’`, `line 11: '‘' is outside a string`},
 		{`: `, ":\u00a0", "line 3: it has a no-break space or an invisible character (U+00A0)"},
 		{"    }\n", "    },\n", "line 13: "},
 		{"    }\n", "    },\n", "; remove the last comma"},
@@ -145,7 +145,7 @@ func TestFaultAnywhereInLot(t *testing.T) {
 		}
 		if !isInText {
 			for stray, reason := range map[string]string{
-				"?": "", "é": "'é' stands outside", "🚗": "'🚗' stands outside", "”": "it has typographic quotes", "\u00a0": "it has a no-break space",
+				"?": "", "é": "'é' is outside", "🚗": "'🚗' is outside", "”": "it has typographic quotes", "\u00a0": "it has a no-break space",
 			} {
 				cases[before+stray+after] = fmt.Sprintf("has an error in line %d: %s", line, reason)
 				cases[before+stray] = cases[before+stray+after]

@@ -72,7 +72,7 @@ func (c *Config) Validate() error {
 		case w == nil:
 			return fmt.Errorf("there is no workload %.40q; there are %s", name, strings.Join(Names(), ", "))
 		case c.usesRunningCluster() && w.needsOwnCluster:
-			return fmt.Errorf("%s starts and ends nodes, which is not for a running cluster; leave out --attach", name)
+			return fmt.Errorf("%s starts and ends nodes, so it cannot measure a running cluster; leave out --attach", name)
 		case c.usesRunningCluster() && len(c.Targets) < w.minNodes:
 			return fmt.Errorf("%s needs %d nodes of the cluster on this host; %d runs here", name, w.minNodes, len(c.Targets))
 		case !c.usesRunningCluster() && slices.Min(c.Nodes) < w.minNodes:
@@ -94,11 +94,12 @@ func (c *Config) Validate() error {
 	}
 	switch {
 	case len(c.Versus) > 0 && (len(c.Nodes) > 1 || len(c.Sizes) > 1):
-		return errors.New("--versus compares two, and a sweep many; give one number of --nodes, and one --size")
+		return errors.New("--versus takes no lists; give one number for --nodes, and one for --size")
 	case len(c.Sizes) > 0 && slices.Max(c.Sizes) > maxSize:
 		return fmt.Errorf("--size %d is more than %s", slices.Max(c.Sizes), formatCount(maxSize))
 	case c.Duration < 10*time.Millisecond || c.entryCount() > maxEntries:
-		return fmt.Errorf("--duration %v at --rate %d is not from 10ms to %s entries", c.Duration, c.Rate, formatCount(maxEntries))
+		return fmt.Errorf("--duration %v at --rate %d is out of range: a run takes at least 10ms, and at most %s entries",
+			c.Duration, c.Rate, formatCount(maxEntries))
 	case c.entryCount() < 1:
 		return errors.New("--duration is over before the first entry; give a longer one, or a higher --rate")
 	}

@@ -73,11 +73,11 @@ func (t *trial) disseminate(ctx context.Context, members []*instance, visibleNam
 		}
 	}
 	if n := late.Load(); n > 0 {
-		t.addNote("%d arrivals were seen by a look at the lot, up to %v late: whole states came, or events were missed", n, flushInterval)
+		t.addNote("%d arrivals were found by polling, up to %v late, because a whole state arrived or events were lost", n, flushInterval)
 	}
 	t.vehicles.Add(int64(complete))
 	if err != nil && ctx.Err() == nil && limited.Err() != nil {
-		err = fmt.Errorf("%w; %d of %d entries did not", err, total-complete, total)
+		err = fmt.Errorf("%w; %d of %d entries did not arrive", err, total-complete, total)
 	}
 	return err
 }

@@ -156,7 +156,7 @@ func (w workload) runOnCluster(ctx context.Context, cfg *Config, r *Result, runs
 			err = t.checkNodes(ctx)
 		}
 		if r.endRun() && err != nil {
-			t.addNote("the last run did not come to its end")
+			t.addNote("the last run did not finish")
 		}
 		if err != nil {
 			return err

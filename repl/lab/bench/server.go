@@ -62,7 +62,7 @@ func (s *server) newEntry(prefix string, number uint64) node.Movement {
 func checkPlates(first uint64, count uint32, maxCount int) error {
 	if int(count) > maxCount || first >= platesPerPrefix-uint64(maxCount) {
 		return connect.NewError(connect.CodeInvalidArgument,
-			fmt.Errorf("%d plates from number %d on are more than one call takes", count, first))
+			fmt.Errorf("%d plates from number %d on are too many for one call", count, first))
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ func (s *Server) requireKey(next http.Handler) http.Handler {
 		h.Set("Connection", "close") // a router can forget an idle connection, and the browser would still use it
 		switch {
 		case !isIPOrLocalhost(r.Host):
-			http.Error(w, "this page has no name; open it by the IP address that parking ui prints", http.StatusMisdirectedRequest)
+			http.Error(w, "this page refuses host names; open it by the IP address that parking ui prints", http.StatusMisdirectedRequest)
 		case r.URL.Path == loginPath && s.isKey(r.URL.Query().Get("key")):
 			s.logIn(w, r, s.key)
 		case r.URL.Path == loginPath && r.URL.Query().Has("ticket"):

@@ -129,7 +129,7 @@ func TestRefusedRequestLeavesTicket(t *testing.T) {
 	p.expect("POST", address, "127.0.0.1", 403, "only once")
 	p.expect("GET", address, "127.0.0.1", 403, "prefetch", "Sec-Purpose", "prefetch;prerender")
 	p.expect("GET", address, "127.0.0.1", 403, "prefetch", "Purpose", "prefetch")
-	p.expect("GET", strings.Replace(address, "127.0.0.1", "evil.example", 1), "127.0.0.1", 421, "no name")
+	p.expect("GET", strings.Replace(address, "127.0.0.1", "evil.example", 1), "127.0.0.1", 421, "refuses host names")
 	p.expect("GET", strings.Replace(address, "?ticket=", "?key=", 1), "127.0.0.1", 401, "needs its key")
 	p.expect("GET", address+"A", "127.0.0.1", 410, "is wrong")
 	p.expect("GET", "http://127.0.0.1:4000/ui?ticket=", "127.0.0.1", 410, "is wrong")

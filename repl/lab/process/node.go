@@ -158,7 +158,7 @@ func (n *Node) CheckExit(codes ...int) error {
 	if slices.Contains(codes, n.cmd.ProcessState.ExitCode()) {
 		return nil
 	}
-	return n.ExitError("did not leave in good order")
+	return n.ExitError("did not leave cleanly")
 }
 
 // ExitError returns an error such as "larry did not start" with the exit status and the end of the standard error.
@@ -175,10 +175,10 @@ func (n *Node) lastLogLines() string {
 	}
 	text = bytes.TrimSpace(text[max(0, len(text)-maxBytes):])
 	if len(text) == 0 {
-		return "; it said nothing"
+		return "; it printed nothing"
 	}
 	lines := strings.Split(string(text), "\n")
-	return "; the last it said:\n  " + strings.Join(lines[max(0, len(lines)-maxLines):], "\n  ")
+	return "; its last output:\n  " + strings.Join(lines[max(0, len(lines)-maxLines):], "\n  ")
 }
 
 // ShowEvents passes the node's events to the function show until the caller calls Disconnect. If ctx ends before the

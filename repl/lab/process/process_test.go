@@ -171,7 +171,7 @@ func TestEndsOfNodes(t *testing.T) {
 		return n
 	}
 	writers := make(map[*Node]string)
-	for lines, want := range map[int]string{0: "; it said nothing", 1: "; the last it said:\n  line 1", 20: ":\n  line 1\n  line 2\n", 21: ":\n  line 2\n  line 3\n", 5000: ":\n  line 4981\n"} {
+	for lines, want := range map[int]string{0: "; it printed nothing", 1: "; its last output:\n  line 1", 20: ":\n  line 1\n  line 2\n", 21: ":\n  line 2\n  line 3\n", 5000: ":\n  line 4981\n"} {
 		writers[start(fmt.Sprint("n", lines), fmt.Sprint(lines, " lines"))] = want
 	}
 	for n, want := range writers {
@@ -186,7 +186,7 @@ func TestEndsOfNodes(t *testing.T) {
 	mute := start("mute", "mute")
 	ctx, cancel := repl.WithTimeLimit(t.Context(), "a start", 50*time.Millisecond)
 	defer cancel()
-	if err := mute.Connect(ctx); err == nil || !strings.Contains(err.Error(), "mute is not ready: a start may take 50ms") {
+	if err := mute.Connect(ctx); err == nil || !strings.Contains(err.Error(), "mute is not ready: a start timed out after 50ms") {
 		t.Errorf("a mute node: %v", err)
 	}
 	if err := mute.Wait(ctx); err == nil || mute.Exited() {
@@ -216,7 +216,7 @@ func TestEndsOfNodes(t *testing.T) {
 		}
 	}
 	err := g.Close(t.Context(), 200*time.Millisecond)
-	if err == nil || !strings.HasSuffix(err.Error(), "these did not leave and were killed: deaf") || !deaf.Exited() {
+	if err == nil || !strings.HasSuffix(err.Error(), "these nodes still ran and were killed: deaf") || !deaf.Exited() {
 		t.Errorf("Close: %v", err)
 	}
 }

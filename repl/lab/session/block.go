@@ -88,7 +88,7 @@ func readFenced(n *ast.FencedCodeBlock, source []byte, isClosed bool) (b block, 
 	b = block{n, lineAt(source, n.Info.Segment.Start), linesOf(n, source)}
 	switch {
 	case stepLine.Match(n.Info.Value(source)[len(n.Language(source)):]):
-		return b, errors.New("a step stands behind the fence, and would not be played; write it on the next line")
+		return b, errors.New("a step follows the fence on the same line, and would not be played; write it on the next line")
 	case !isClosed:
 		b.first += len(b.lines) + 1
 		return b, errors.New("this line leaves the list or quotation before its block has ended; indent it, or close the block above it")
@@ -112,7 +112,7 @@ func readComment(n *ast.HTMLBlock, source []byte, end int) (b block, err error) 
 		return b, errors.New("this comment has no end; write --> below its last line")
 	case strings.TrimFunc(behind, repl.IsBlank) != "":
 		b.first += last
-		return b, errors.New("text stands behind the --> that ends this comment, and would not be played; write it on another line")
+		return b, errors.New("text follows the --> that ends this comment, and would not be played; write it on another line")
 	case stray != nil:
 		b.first += last
 		return b, fmt.Errorf("this --> ends the comment, so the lines up to the --> in line %d would not be played; remove one",

@@ -99,7 +99,7 @@ func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
 			p.note(d.line, "this line matches only in the words of an earlier version; parking demo --update writes the present ones")
 		}
 	case p.cfg.Update:
-		d.what = "with --ledger raft the answer is another, and --update changes only lines that begin with " + raftMark
+		d.what = "the answer differs with --ledger raft, and --update changes only lines that begin with " + raftMark
 	}
 	p.report.Checks += matched
 	return err

@@ -44,7 +44,7 @@ func newExpectation(line int, text string, words []string) (e expectation, err e
 	first, _ := strconv.Atoi(m[1])
 	last, _ := strconv.Atoi(m[2])
 	if first > last {
-		return e, fmt.Errorf("the range %s runs backwards; write %s-%s, or quote it if it is none", words[0], m[2], m[1])
+		return e, fmt.Errorf("the range %s runs backwards; write %s-%s, or quote it if it is not a range", words[0], m[2], m[1])
 	}
 	for n := first; n <= last; n++ {
 		e.expectedRows = append(e.expectedRows, strconv.Itoa(n)+strings.TrimPrefix(row, words[0]))
@@ -92,7 +92,7 @@ func (a answer) check(expected []expectation) (matched int, err error) {
 	for _, e := range expected {
 		if len(e.expectedRows) == 0 {
 			if seen, ok := e.compare(a.document); !ok {
-				return matched, &difference{e.line, "the answer is another", e.text, seen + "\n" + shorten(strings.TrimSpace(a.document))}
+				return matched, &difference{e.line, "unexpected answer", e.text, seen + "\n" + shorten(strings.TrimSpace(a.document))}
 			}
 			matched++
 			continue
@@ -100,7 +100,7 @@ func (a answer) check(expected []expectation) (matched int, err error) {
 		m := e.findRows(rows, next)
 		matched += m.foundRows
 		if m.missing != "" {
-			return matched, &difference{e.line, "the answer is another", m.missing, a.text}
+			return matched, &difference{e.line, "unexpected answer", m.missing, a.text}
 		}
 		next = m.next
 	}

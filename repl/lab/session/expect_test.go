@@ -76,8 +76,8 @@ func TestCheckWords(t *testing.T) {
 }
 
 func TestDifferenceToEmptyAnswer(t *testing.T) {
-	d := &difference{0, "the answer is another", "1 larry", ""}
-	if got, want := d.Error(), "the answer is another\n  expected   1 larry\n  seen       nothing"; got != want {
+	d := &difference{0, "unexpected answer", "1 larry", ""}
+	if got, want := d.Error(), "unexpected answer\n  expected   1 larry\n  seen       nothing"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

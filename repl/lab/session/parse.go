@@ -82,7 +82,7 @@ func (p *parser) parseLine(n int, text string) error {
 	if i := strings.IndexFunc(text, isControl); i >= 0 {
 		r, size := utf8.DecodeRuneInString(text[i:])
 		return cmp.Or(repl.CheckText([]byte(text[i:i+size])),
-			fmt.Errorf("a control character (%U) stands here; a session is plain text", r))
+			fmt.Errorf("this line has a control character (%U); a session is plain text", r))
 	}
 	if err := repl.CheckText([]byte(strings.Join(splitWords(text), " "))); err != nil {
 		return err
@@ -150,9 +150,9 @@ func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 	}
 	switch {
 	case len(words) == 0:
-		return errors.New(raftMark + " has no expectation behind it")
+		return errors.New(raftMark + " needs an expectation after it")
 	case len(*expected) > 0 && isField((*expected)[0].text) != isField(text):
-		return errors.New("words and fields are expected of one answer; ask twice, or keep to one: fields begin with a dot")
+		return errors.New("this answer has expected text and expected fields, which begin with a dot; use one kind, or repeat the command")
 	}
 	e, err := newExpectation(n, text, words)
 	e.isForRaft = expected == &p.command.expectedOnRaft

@@ -50,37 +50,37 @@ func TestParse(t *testing.T) {
 
 func TestParseErrors(t *testing.T) {
 	for script, want := range map[string]string{
-		"larry runs":                      `1: "larry" begins no step; NAME> COMMAND, ! NAME> COMMAND, start NAME..., restart NAME, kill NAME and stop NAME do, and # begins prose`,
-		"stert larry":                     `1: "stert" begins no step; did you mean start?`,
-		"start a\nRestart a":              `2: "Restart" begins no step; did you mean restart?`,
-		"start a\na read":                 `2: "a" begins no step; did you mean a> read?`,
+		"larry runs":                      `1: "larry" does not begin a step; the steps are NAME> COMMAND, ! NAME> COMMAND, start NAME..., restart NAME, kill NAME and stop NAME; # begins prose`,
+		"stert larry":                     `1: "stert" does not begin a step; did you mean start?`,
+		"start a\nRestart a":              `2: "Restart" does not begin a step; did you mean restart?`,
+		"start a\na read":                 `2: "a" does not begin a step; did you mean a> read?`,
 		"sleep 1s":                        `1: a session never sleeps; write what it waits for: NAME> await CONDITION`,
 		"start larry+":                    `1: the name "" is not 1 to 32 of a-z, 0-9 and -`,
 		"start larry+gary gary":           `1: gary runs already; start another, or restart it`,
 		"restart":                         `1: restart takes the name of one node, then flags: restart larry`,
 		"start a b\nrestart a b":          `2: restart takes the name of one node, then flags: restart larry`,
 		"start larry\nrestart gary":       `2: "gary" was never started here; start it first: start gary`,
-		"start a\na> read\n  .x = 1\n  1": `4: words and fields are expected of one answer; ask twice, or keep to one: fields begin with a dot`,
-		"start a\na> read\n  1\n  .x = 1": `4: words and fields are expected of one answer`,
-		"start a\na> read\n  .x 1":        `3: a field is given by its path, = and what it must be, as JSON: .spaces.free = 99 or .code = "full"`,
-		"start a\na> read\n  .x =":        `3: a field is given by its path`,
-		"start a\na> read\n  .= 1":        `3: a field is given by its path`,
-		"start a\na> read\n  .x = full":   `3: full is no JSON (`,
-		"start a\na> read\n  .x = [1":     `3: [1 is no JSON (it ends too early)`,
-		"start a\na> read\n  .x = 1 2":    `3: "2" stands behind the value; a line holds one field`,
-		"! start larry":                   `1: "!" begins no step`,
+		"start a\na> read\n  .x = 1\n  1": `4: this answer has expected text and expected fields, which begin with a dot; use one kind, or repeat the command`,
+		"start a\na> read\n  1\n  .x = 1": `4: this answer has expected text and expected fields`,
+		"start a\na> read\n  .x 1":        `3: write a field as PATH = VALUE, with the value in JSON: .spaces.free = 99 or .code = "full"`,
+		"start a\na> read\n  .x =":        `3: write a field as PATH = VALUE`,
+		"start a\na> read\n  .= 1":        `3: write a field as PATH = VALUE`,
+		"start a\na> read\n  .x = full":   `3: full is not JSON (`,
+		"start a\na> read\n  .x = [1":     `3: [1 is not JSON (it ends too early)`,
+		"start a\na> read\n  .x = 1 2":    `3: "2" follows the value; write one field on each line`,
+		"! start larry":                   `1: "!" does not begin a step`,
 		"\n\nstart":                       `3: start takes names, then flags`,
 		"start --spaces 3 larry":          `1: start takes names, then flags`,
 		"start a --ledger RAFT":           `1: the ledger "RAFT" is not crdt or raft`,
 		"start a --ledger raft\nrestart a --spaces 3 --ledger=crdt": `2: all nodes of a session have the same ledger, and a line above has --ledger raft`,
-		"start a\na> read\n  raft:":                                 `3: raft: has no expectation behind it`,
+		"start a\na> read\n  raft:":                                 `3: raft: needs an expectation after it`,
 		"start Larry":                                               `1: the name "Larry" is not 1 to 32 of a-z, 0-9 and -`,
 		"start larry gary larry":                                    `1: larry runs already`,
-		"start larry\nkill larry\nlarry> read":                      `3: "larry" does not run here, nor does another node; start it above`,
+		"start larry\nkill larry\nlarry> read":                      `3: no node runs at this line; start "larry" above`,
 		"start larry gary\nlary> read":                              `2: "lary" does not run here; start it above, or use one that does: gary larry`,
 		"start larry\nlarry>":                                       `2: nothing is typed at larry's prompt`,
 		"start larry\nlarry> # read":                                `2: nothing is typed at larry's prompt`,
-		"start larry\nlarry> quit\nstop larry":                      `3: "larry" does not run here`,
+		"start larry\nlarry> quit\nstop larry":                      `3: no node runs at this line; start "larry" above`,
 		"start a b\na> kill-node b\nb> read":                        `3: "b" does not run here; start it above, or use one that does: a`,
 		"start a b\na> KILL_NODE(“b”);\nb> read":                    `3: "b" does not run here; start it above, or use one that does: a`,
 		"start a b\nb> quit;\nb> read":                              `3: "b" does not run here; start it above, or use one that does: a`,
@@ -88,7 +88,7 @@ func TestParseErrors(t *testing.T) {
 		"start a b\nstop a b":                                       `2: stop takes the name of one node: stop larry`,
 		"start larry\n   larry":                                     `2: no answer is above this indented line`,
 		"start a\na> read\n# so\n  1":                               `4: no answer is above this indented line`,
-		"start a\na> gates\n  4-1 a":                                `3: the range 4-1 runs backwards; write 1-4, or quote it if it is none`,
+		"start a\na> gates\n  4-1 a":                                `3: the range 4-1 runs backwards; write 1-4, or quote it if it is not a range`,
 		"start a\n! a> quit\n! a> read\nb> read":                    `4: "b" does not run here; start it above, or use one that does: a`,
 	} {
 		_, err := Parse("x.park", strings.NewReader(script))
@@ -150,8 +150,8 @@ func TestParseRefusesOtherEncodings(t *testing.T) {
 	for text, want := range map[string]string{
 		"# M\xfcnchen\nstart larry\nlarry> read M\xdc": "x.park:3: a letter here is not in UTF-8",
 		"#\x00 \x00A\x00\n\x00":                        "x.park:1: this is not text in UTF-8, but perhaps UTF-16 without a byte-order mark",
-		"start larry\x1b[2J\n":                         "x.park:1: a control character (U+001B) stands here",
-		"start larry\u0085\nlarry> read \u0085 x":      "x.park:2: a control character (U+0085) stands here",
+		"start larry\x1b[2J\n":                         "x.park:1: this line has a control character (U+001B)",
+		"start larry\u0085\nlarry> read \u0085 x":      "x.park:2: this line has a control character (U+0085)",
 	} {
 		if _, err := Parse("x.park", strings.NewReader(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)
@@ -173,7 +173,7 @@ func TestParseTypographicCharacters(t *testing.T) {
 		t.Errorf("%d expectations hold, %v", held, err)
 	}
 	for text, want := range map[string]string{
-		"start a\na> read\n .x = ‘y’":        `3: ‘y’ is no JSON (its quotes are a word processor's); strings are quoted: .code = "full"`,
+		"start a\na> read\n .x = ‘y’":        `3: ‘y’ is not JSON (it has typographic quotes); put strings in quotes: .code = "full"`,
 		"start a\na> track_entry \"\xdc\" 1": "2: a letter here is not in UTF-8, but in the code page of another system; save the file as UTF-8",
 	} {
 		if _, err := Parse("x.park", strings.NewReader(text)); err == nil || err.Error() != "x.park:"+want {
@@ -212,8 +212,8 @@ func TestParsePage(t *testing.T) {
 		t.Errorf("fields %+v", c.expected)
 	}
 	for page, want := range map[string]string{
-		"# A\n\n```\nstart larry\n```\n":                               "x.MD: the page has no session; it would stand in fenced blocks that begin with ```parking",
-		"# A\n\n```parking\nstart larry\nstert gary\n```\n":            `x.MD:5: "stert" begins no step`,
+		"# A\n\n```\nstart larry\n```\n":                               "x.MD: the page has no session; write one in fenced blocks that begin with ```parking",
+		"# A\n\n```parking\nstart larry\nstert gary\n```\n":            `x.MD:5: "stert" does not begin a step`,
 		"```parking\nstart a\na> read\n```\n\n```parking\n   1\n```\n": "x.MD:7: no answer is above this indented line",
 		"A\n<!--parking\nstart a\n\nb> read\n-->\n":                    `x.MD:5: "b" does not run here`,
 	} {

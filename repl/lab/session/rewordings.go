@@ -1,8 +1,10 @@
 package session
 
 import (
+	"encoding/json"
 	"regexp"
-	"slices"
+
+	"github.com/tidwall/gjson"
 )
 
 // A rewording is a phrase that a later version of parking has replaced in its answers. Users keep sessions that expect
@@ -27,6 +29,33 @@ type rewording struct {
 // A row also counts for earlier releases, because earlierAnswers goes back from release to release. TestOldSessions in
 // scripts/e2e finds missing rows, and TestFalseExpectationsFail in repl/lab/tab finds rows that change facts.
 var rewordings = []rewording{
+	// refusals
+	{"0d3585b9", regexp.MustCompile(` \(with the same --cookie, if any\)`), ""},
+	{"0d3585b9", regexp.MustCompile(`, but only (\d+) of (\d+) other nodes have confirmed it \(ack \d+\)`),
+		", and $1 of the $2 other nodes that ack $2 asks for said that they have it"},
+	{"0d3585b9", regexp.MustCompile(`is busy, and the request timed out`), "did not come to it in time"},
+	{"0d3585b9", regexp.MustCompile(`a round trip takes ([\d.]+ s), and the limit is ([\d.]+ s)`),
+		"a message and its answer take $1, and not $2 at most"},
+	{"0d3585b9", regexp.MustCompile(`(is out of range: .*) must be much smaller`), "$1 is much smaller"},
+	{"0d3585b9", regexp.MustCompile(`is not a link; write larry>gary for one direction, or larry<>gary for both`),
+		"is no link; it is larry>gary one way, larry<>gary both"},
+	{"0d3585b9", regexp.MustCompile(`is given twice; give each effect once`), "stands there twice; give each effect once"},
+	{"0d3585b9", regexp.MustCompile(`a pause must be longer than 0s`), "a pause of 0s is none"},
+	{"0d3585b9", regexp.MustCompile(`it is not a regular file`), "it is no regular file"},
+	{"0d3585b9", regexp.MustCompile(`is outside a string; put each string in plain double quotes`),
+		`stands outside a text; put each text between two "`},
+
+	// answers of the commands diff and cookie rotate
+	{"0d3585b9", regexp.MustCompile(`there is no connection to ([a-z0-9-]+)`), "$1 is not there to be spoken to"},
+	{"0d3585b9", regexp.MustCompile(`this node lacks too many changes of (\S+) to list them; type await converged first`),
+		"$1 has too much that is not here to be compared; await converged"},
+	{"0d3585b9", regexp.MustCompile(`to the owners and counters of gates`), "to who runs the gates and what passed them"},
+	{"0d3585b9", regexp.MustCompile(`back far enough, so diff has compared the two lots, and omits vehicles that came and left again`),
+		"back to all of it: what is in the lots was compared, and what came and went since is left out"},
+	{"0d3585b9", regexp.MustCompile(`it switches by itself if it has received .* start it with the new cookie`), "it follows by itself, " +
+		"if it had the cookie before it went and is back within ten minutes; " +
+		"else cookie accept FILE at its prompt, or start it with the new one"},
+
 	// answers of the command read; the digest of such a node differs
 	{"b7a98d17", regexp.MustCompile(`(digest \S+ \S+ .*differs on(?: \S+)+)   same vehicles on`), "$1"},
 	{"b7a98d17", regexp.MustCompile(`(digest \S+ \S+ .*)  same vehicles on`), "$1  differs on"},
@@ -102,8 +131,17 @@ func earlierAnswers(answer string) (all []string) {
 
 // meetsInOldWords reports whether the answer meets all expectations in the words of one earlier release.
 func (a answer) meetsInOldWords(expected []expectation) bool {
-	return slices.ContainsFunc(earlierAnswers(a.text), func(text string) bool {
-		_, err := answer{text: text, document: a.document}.check(expected)
-		return err == nil
-	})
+	failure := gjson.Get(a.document, "error") // the only field with a sentence
+	failures := earlierAnswers(failure.Str)
+	for i, text := range earlierAnswers(a.text) {
+		old := answer{text: text, document: a.document}
+		if failures[i] != failure.Str {
+			quoted, _ := json.Marshal(failures[i]) // never fails for a string
+			old.document = a.document[:failure.Index] + string(quoted) + a.document[failure.Index+len(failure.Raw):]
+		}
+		if _, err := old.check(expected); err == nil {
+			return true
+		}
+	}
+	return false
 }

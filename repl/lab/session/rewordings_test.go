@@ -29,6 +29,16 @@ func checkAnswer(t *testing.T, text string, expected ...string) error {
 // A session may expect an answer in the words of an earlier release, but only with the right names and numbers.
 func TestWordsOfEarlierReleases(t *testing.T) {
 	for _, c := range []struct{ answer, expected, wrong string }{
+		{"unknown: it is recorded on harry, but only 1 of 2 other nodes have confirmed it (ack 2); read shows the lot",
+			"and 1 of the 2 other nodes that ack 2 asks for said that they have it; read tells", "and 0 of the 2 other nodes"},
+		{"gate 2 is busy, and the request timed out; try again", "gate 2 did not come to it in time; try", "gate 1 did not come"},
+		{"is too slow: a round trip takes 1.2 s, and the limit is 0.5 s", "its answer take 1.2 s, and not 0.5 s at most", "take 0.5 s"},
+		{"99999 is out of range: the number of spaces must be much smaller", "spaces is much smaller", "gates is much smaller"},
+		{"drop is given twice; give each effect once", "drop stands there twice; give", "cut stands there twice"},
+		{"a pause must be longer than 0s; without a duration", "a pause of 0s is none; without", "a pause of 1s is none"},
+		{"cannot be compared: there is no connection to moe; members", "moe is not there to be spoken to; members", "joe is not there"},
+		{"this node lacks too many changes of moe to list them; type await converged first", "moe has too much that is not here", "joe has"},
+		{" and 4 changes to the owners and counters of gates, only here", "4 changes to who runs the gates", "3 changes to who runs"},
 		{"lost   open   the nodes have 1 acknowledged change, as far as the histories show; the history of gary is incomplete",
 			"1 acknowledged change; the history of gary", "1 acknowledged change; the history of larry"},
 		{"gates   split   gates 1, 2 and 4 ran on two nodes for 5 s in 2 periods, during isolate gary, and at other times",
@@ -103,6 +113,24 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 		}
 		if checkAnswer(t, c.answer, c.wrong) == nil {
 			t.Errorf("%q meets the expectation %q", c.answer, c.wrong)
+		}
+	}
+}
+
+// A session may also expect the text of an error as a field.
+func TestErrorFieldOfEarlierRelease(t *testing.T) {
+	a := answer{document: `{"ok":false,"code":"usage",` +
+		`"error":"\"x\" is not a link; write larry>gary for one direction, or larry<>gary for both"}`}
+	for line, want := range map[string]bool{
+		`.error = "\"x\" is no link; it is larry>gary one way, larry<>gary both"`: true,
+		`.error = "\"y\" is no link; it is larry>gary one way, larry<>gary both"`: false,
+	} {
+		e, err := newExpectation(1, line, splitWords(line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := a.meetsInOldWords([]expectation{e}); got != want {
+			t.Errorf("%s is met: %v, want %v", line, got, want)
 		}
 	}
 }

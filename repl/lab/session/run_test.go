@@ -176,7 +176,7 @@ larry> gates
 	cfg := testConfig(t, io.Discard)
 	cfg.Ledger = "raft"
 	const wrong = "start larry\nlarry> track_exit X\n   ok\n   raft: the lot is full\n"
-	if r := playScript(t.Context(), t, cfg, wrong); r.Err == nil || !strings.Contains(r.Err.Error(), "test.park:4: the answer is another") {
+	if r := playScript(t.Context(), t, cfg, wrong); r.Err == nil || !strings.Contains(r.Err.Error(), "test.park:4: unexpected answer") {
 		t.Errorf("a wrong expectation gives %v", r.Err)
 	}
 	cfg.Ledger = "crdt"
@@ -240,13 +240,13 @@ gary> quit
 
 func TestExpectationsOfLastAnswer(t *testing.T) {
 	for script, want := range map[string]string{
-		"start larry\nlarry> kill-node\n  ok lives\n":             "test.park:3: the answer is another\n  expected   ok lives\n  seen       ok   dies",
-		"start larry\nlarry> kill-node\n  .ok = false\n":          "test.park:3: the answer is another\n  expected   .ok = false\n  seen       .ok = true",
-		"start larry gary\ngary> kill-node larry\n  ok lives\n":   "test.park:3: the answer is another\n  expected   ok lives\n  seen       ok   dies",
-		"start larry gary\ngary> kill-node larry\n  .ok = 1\n":    "test.park:3: the answer is another\n  expected   .ok = 1\n  seen       .ok = true",
-		"start larry\nlarry> quit\n  goodbye\n":                   "test.park:3: the answer is another\n  expected   goodbye\n  seen       nothing",
-		"start larry\nlarry> quit\n  .ok = false\n":               "test.park:3: the answer is another\n  expected   .ok = false\n  seen       .ok = true",
-		"start larry gary\ngary> kill-node larry\n  dies\n  so\n": "test.park:4: the answer is another\n  expected   so\n  seen       ok   dies",
+		"start larry\nlarry> kill-node\n  ok lives\n":             "test.park:3: unexpected answer\n  expected   ok lives\n  seen       ok   dies",
+		"start larry\nlarry> kill-node\n  .ok = false\n":          "test.park:3: unexpected answer\n  expected   .ok = false\n  seen       .ok = true",
+		"start larry gary\ngary> kill-node larry\n  ok lives\n":   "test.park:3: unexpected answer\n  expected   ok lives\n  seen       ok   dies",
+		"start larry gary\ngary> kill-node larry\n  .ok = 1\n":    "test.park:3: unexpected answer\n  expected   .ok = 1\n  seen       .ok = true",
+		"start larry\nlarry> quit\n  goodbye\n":                   "test.park:3: unexpected answer\n  expected   goodbye\n  seen       nothing",
+		"start larry\nlarry> quit\n  .ok = false\n":               "test.park:3: unexpected answer\n  expected   .ok = false\n  seen       .ok = true",
+		"start larry gary\ngary> kill-node larry\n  dies\n  so\n": "test.park:4: unexpected answer\n  expected   so\n  seen       ok   dies",
 	} {
 		if r := playScript(t.Context(), t, testConfig(t, io.Discard), script); r.Err == nil || !strings.HasPrefix(r.Err.Error(), want) {
 			t.Errorf("%q gives\n%v\nwant\n%s", script, r.Err, want)
@@ -262,15 +262,15 @@ func TestFailures(t *testing.T) {
 		step               time.Duration // time limit of a step; 0: the default
 	}{
 		{"another answer", "start larry\nlarry> gates\n  2 larry\n  1 larry\n",
-			"test.park:4: the answer is another\n  expected   1 larry\n  seen        1   larry   running\n              2   larry", 0},
+			"test.park:4: unexpected answer\n  expected   1 larry\n  seen        1   larry   running\n              2   larry", 0},
 		{"a range that ends too early", "start larry\nlarry> gates\n  3-5 larry\n",
-			"test.park:3: the answer is another\n  expected   5 larry\n", 0},
+			"test.park:3: unexpected answer\n  expected   5 larry\n", 0},
 		{"another value", "start larry\nlarry> gates\n  .gates.0.gate = 1\n  .gates.1.gate = 3 # not so\n",
-			"test.park:4: the answer is another\n  expected   .gates.1.gate = 3 # not so\n  seen       .gates.1.gate = 2\n             {\"gates\":[{", 0},
+			"test.park:4: unexpected answer\n  expected   .gates.1.gate = 3 # not so\n  seen       .gates.1.gate = 2\n             {\"gates\":[{", 0},
 		{"no such field", "start larry\nlarry> gates\n  .gats = 1\n",
-			"test.park:3: the answer is another\n  expected   .gats = 1\n  seen       no field .gats\n             {\"gates\":[{", 0},
+			"test.park:3: unexpected answer\n  expected   .gats = 1\n  seen       no field .gats\n             {\"gates\":[{", 0},
 		{"another code", "start larry\n! larry> track_exit X\n  .code = \"full\"\n",
-			"test.park:3: the answer is another\n  expected   .code = \"full\"\n  seen       .code = \"absent\"\n             {\"ok\":false,", 0},
+			"test.park:3: unexpected answer\n  expected   .code = \"full\"\n  seen       .code = \"absent\"\n             {\"ok\":false,", 0},
 		{"a group of which one does not start", "start larry+gary --be stillborn\n",
 			"test.park:1: larry did not start: exit status 1", 0},
 		{"a refusal", "start larry\nlarry> track_exit X\n",
@@ -280,25 +280,25 @@ func TestFailures(t *testing.T) {
 		{"no refusal", "start larry\n! larry> gates\n",
 			"test.park:2: the command did not fail\n  expected   an error\n  seen        1   larry", 0},
 		{"no answer", "start larry\nlarry> await converged\n",
-			"test.park:2: larry has not answered: a step may take 300ms", short},
+			"test.park:2: larry has not answered: a step timed out after 300ms", short},
 		{"no answer is no refusal", "start larry\n! larry> await converged\n",
-			"test.park:2: larry has not answered: a step may take 300ms", short},
+			"test.park:2: larry has not answered: a step timed out after 300ms", short},
 		{"a death is no refusal", "start larry\n! larry> members\n",
-			"test.park:2: larry ended by itself: exit status 2; the last it said:\n  panic: boom", 0},
+			"test.park:2: larry ended by itself: exit status 2; its last output:\n  panic: boom", 0},
 		{"a death elsewhere", "start larry gary\ngary> rebalance\n",
-			"test.park:2: larry ended by itself: signal: killed; it said nothing", short},
+			"test.park:2: larry ended by itself: signal: killed; it printed nothing", short},
 		{"no start", "start larry gary --be stillborn\n",
-			"test.park:1: larry did not start: exit status 1; the last it said:\n  there is no room for me", 0},
+			"test.park:1: larry did not start: exit status 1; its last output:\n  there is no room for me", 0},
 		{"no readiness", "start larry --be mute\n",
-			"test.park:1: larry is not ready: a start may take 2s; it said nothing", 0},
+			"test.park:1: larry is not ready: a start timed out after 2s; it printed nothing", 0},
 		{"a rude leave", "start larry --be rude\nstop larry\n",
-			"test.park:2: larry did not leave in good order: exit status 3; it said nothing", 0},
+			"test.park:2: larry did not leave cleanly: exit status 3; it printed nothing", 0},
 		{"no leave", "start larry --be deaf\nstop larry\n",
-			"test.park:2: larry still runs: a step may take 300ms", short},
+			"test.park:2: larry still runs: a step timed out after 300ms", short},
 		{"no leave at the end", "start larry gary --be deaf\n",
-			"within 100ms of SIGTERM these did not leave and were killed: larry gary", 0},
+			"100ms after SIGTERM, these nodes still ran and were killed: larry gary", 0},
 		{"a frozen node", "start larry gary\nlarry> spaces\n",
-			"test.park:2: larry has not answered: a step may take 300ms", short},
+			"test.park:2: larry has not answered: a step timed out after 300ms", short},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := testConfig(t, io.Discard)

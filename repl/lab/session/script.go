@@ -112,10 +112,10 @@ func (p *parser) unknownStepError(words []string) error {
 	case word == "sleep" || word == "wait":
 		return errors.New("a session never sleeps; write what it waits for: NAME> await CONDITION")
 	case p.running[word] && len(words) > 1:
-		return fmt.Errorf("%q begins no step; did you mean %[1]s> %.40s?", word, strings.Join(words[1:], " "))
+		return fmt.Errorf("%q does not begin a step; did you mean %[1]s> %.40s?", word, strings.Join(words[1:], " "))
 	}
-	return fmt.Errorf("%.40q begins no step; %s", word, repl.DidYouMean(word, []string{"start", "restart", "kill", "stop"},
-		"NAME> COMMAND, ! NAME> COMMAND, start NAME..., restart NAME, kill NAME and stop NAME do, and # begins prose"))
+	return fmt.Errorf("%.40q does not begin a step; %s", word, repl.DidYouMean(word, []string{"start", "restart", "kill", "stop"},
+		"the steps are NAME> COMMAND, ! NAME> COMMAND, start NAME..., restart NAME, kill NAME and stop NAME; # begins prose"))
 }
 
 // parseStart reads the names and flags of a start or restart. In "start larry+gary moe", larry and gary start at the
@@ -183,7 +183,7 @@ func (p *parser) parseCommand(refused bool, node, typed string) (*command, error
 		return c, err
 	}
 	if len(splitWords(typed)) == 0 {
-		return c, fmt.Errorf("nothing is typed at %s's prompt; write a command behind it, for example %[1]s> read", node)
+		return c, fmt.Errorf("nothing is typed at %s's prompt; write a command after it, for example %[1]s> read", node)
 	}
 	for _, other := range slices.Sorted(maps.Keys(p.running)) {
 		if p.paused[node] && !p.paused[other] {
@@ -216,7 +216,7 @@ func (p *parser) checkRunning(node string) error {
 	case p.running[node]:
 		return nil
 	case len(p.running) == 0:
-		return fmt.Errorf("%.40q does not run here, nor does another node; start it above", node)
+		return fmt.Errorf("no node runs at this line; start %.40q above", node)
 	}
 	names := strings.Join(slices.Sorted(maps.Keys(p.running)), " ")
 	return fmt.Errorf("%.40q does not run here; start it above, or use one that does: %s", node, names)

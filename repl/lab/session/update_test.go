@@ -181,7 +181,7 @@ func TestUpdateUnderRaft(t *testing.T) {
 		}
 	}
 	r := playScript(t.Context(), t, cfg, "start a\na> gates\n   1 moe\n")
-	if want := "3: with --ledger raft the answer is another, and --update changes only lines that begin with raft:\n"; r.Err == nil || !strings.Contains(r.Err.Error(), want) {
+	if want := "3: the answer differs with --ledger raft, and --update changes only lines that begin with raft:\n"; r.Err == nil || !strings.Contains(r.Err.Error(), want) {
 		t.Errorf("a line for both ledgers gives %v", r.Err)
 	}
 }

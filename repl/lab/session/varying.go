@@ -83,7 +83,7 @@ var masks = []mask{
 	newMask(`^digest DIGEST here( +)DIGEST`, "digest ... here$1..."),
 	newMask(`( taken.* as of) [\d.]+ s ago$`, "$1 ... s ago"),
 	newMask(`(\S   +)CLOCK_TIME  \d[\ddhms]+(  |$)`, "$1...$2"),
-	newMask(`^ (?:and \d+ changes? to who runs the gates|It is on its way just now).*`, ""),
+	newMask(`^ (?:and \d+ changes? to the owners and counters|Both nodes have all changes by now).*`, ""),
 
 	// why and spread; a sequence number also counts the claims and the counters of gates
 	newMask(`^( [a-z0-9-]+)/[0-9a-f]{4} +\d+ +(?:CLOCK_TIME|-)( +(?:own|served|log) )`, "$1/...   ...$2"),

@@ -57,13 +57,13 @@ func BuildWithBug(ctx context.Context, bug string) (exe string, remove func(), e
 func findBug(ctx context.Context, bug string) (root, patch string, err error) {
 	goMod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
 	if errors.Is(err, exec.ErrNotFound) {
-		return "", "", errors.New("a program with a bug has to be built first, and Go is not installed; see https://go.dev/dl")
+		return "", "", errors.New("planting a bug needs Go, which is not installed; see https://go.dev/dl")
 	}
 	root = filepath.Dir(strings.TrimSpace(string(goMod)))
 	// Glob fails only if the pattern is malformed.
 	patches, _ := filepath.Glob(filepath.Join(root, "scripts", "mutants", "*.patch"))
 	if len(patches) == 0 {
-		return "", "", errors.New("a program with a bug has to be built first; change to a clone of parking's source")
+		return "", "", errors.New("planting a bug needs parking's source; run this command in a clone of it")
 	}
 	var names []string
 	for _, path := range patches {

@@ -97,7 +97,7 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 	if task.Bug != "" { // first, so that a reader without the source does not wait for the session in vain
 		exe, remove, err := BuildWithBug(ctx, task.Bug)
 		if err != nil {
-			return fmt.Errorf("the exercise of lesson %d needs parking's source: %w", lesson, err)
+			return fmt.Errorf("cannot check the exercise of lesson %d: %w", lesson, err)
 		}
 		defer remove()
 		buggyExe = exe

@@ -61,7 +61,7 @@ func (d *Demo) Run(ctx context.Context, sig *console.Signals, names []string) er
 			return err
 		}
 		if d.Update && slices.Contains(scripts.Names(), name) {
-			return fmt.Errorf("%s comes along with the program and has no file to update; give the path of one", name)
+			return fmt.Errorf("%s is built into the program, so --update has no file to write; give the path of a session", name)
 		}
 		if asked := script.Ledger; asked != "" && asked != d.Ledger && d.IsSet("ledger") {
 			fmt.Fprintf(os.Stderr, "the nodes of %s keep --ledger %s, because the session asks for it\n", script.Name, asked)
@@ -234,7 +234,7 @@ func ReadSession(name string) (*session.Script, error) {
 		f, err = os.Open(name)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no file %q, nor is it one of the sessions that come along: %s",
+		return nil, fmt.Errorf("there is no file %q, and no built-in session of that name; there are %s",
 			name, strings.Join(scripts.Names(), ", "))
 	}
 	if err != nil {

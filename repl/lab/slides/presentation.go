@@ -215,7 +215,7 @@ func (p *Presentation) describeEnd(err error, isAborted, hasNodes bool) string {
 	case errors.Is(err, session.ErrCastChanged):
 		return repl.Plain(err) + ". So the lesson stops here."
 	case isAborted && p.script.IsLesson && !errors.Is(err, context.Canceled):
-		return "The last step has gone otherwise than the lesson expects, perhaps because of a command of yours. So the lesson stops here."
+		return "The last step did not go as the lesson expects, perhaps because of one of your commands. So the lesson stops here."
 	case isAborted:
 		return "The session has ended before its last step: " + repl.Plain(err)
 	case !hasNodes:

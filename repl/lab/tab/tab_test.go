@@ -261,7 +261,7 @@ func TestExercises(t *testing.T) {
 		"with CR and BOM": {1, "\ufeff" + strings.ReplaceAll(lessons[0].Answer, "\n", "\r\n"), "Your session solves the exercise."},
 		"wrong":           {1, "start larry gary --ledger crdt", "no step records its exit"},
 		"failed step":     {1, "start larry\nlarry> spaces\n   <7>", "expected   &lt;7&gt;"},
-		"no session":      {1, "<b>hello", "my.park:1: &#34;&lt;b&#34; does not run here"},
+		"no session":      {1, "<b>hello", "my.park:1: no node runs at this line; start &#34;&lt;b&#34;"},
 		"unusable flag":   {1, "start larry gary --bind 0.0.0.0", "a node in a browser tab cannot use"},
 		"with a bug":      {7, lessons[6].Answer, "go run ./cmd/parking learn 7 my.park"},
 	} {
