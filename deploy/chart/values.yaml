@@ -3,6 +3,7 @@
 
 # The number of nodes. Each node runs in a pod of its own. The pods are called NAME-0,
 # NAME-1 and so on. The ledger raft needs at least 2, and 3 to go on after a crash.
+# Change it with helm upgrade, and not with kubectl scale: see docs/containers.md.
 replicas: 3
 
 image:

@@ -19,11 +19,11 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// fakeAPI is a Kubernetes API for the lookup function of templates. It has the Secrets, ConfigMaps and StatefulSets of
-// one namespace, and the first pod of each StatefulSet.
+// fakeAPI is a Kubernetes API for the lookup function of templates. It has the Secrets, ConfigMaps, claims and StatefulSets
+// of one namespace, and the first pod of each StatefulSet.
 type fakeAPI struct {
 	mu      sync.Mutex
-	objects map[string]runtime.Object // under secrets/NAME, configmaps/NAME or pods/NAME
+	objects map[string]runtime.Object // under RESOURCE/NAME, such as secrets/NAME
 	sets    apps.StatefulSetList
 }
 
@@ -39,7 +39,7 @@ func newFakeAPI(t *testing.T) (*fakeAPI, *rest.Config) {
 		}
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, http.StatusOK, list) })
 	}
-	resources("/api/v1", "v1", "Secret", "ConfigMap", "Pod")
+	resources("/api/v1", "v1", "Secret", "ConfigMap", "Pod", "PersistentVolumeClaim")
 	resources("/apis/apps/v1", "apps/v1", "StatefulSet")
 	mux.HandleFunc("GET /apis/apps/v1/namespaces/"+namespace+"/statefulsets", func(w http.ResponseWriter, _ *http.Request) {
 		c.mu.Lock()
@@ -93,6 +93,8 @@ func (c *fakeAPI) apply(objects ...runtime.Object) {
 			c.objects["secrets/"+o.Name] = o
 		case *core.ConfigMap:
 			c.objects["configmaps/"+o.Name] = o
+		case *core.PersistentVolumeClaim:
+			c.objects["persistentvolumeclaims/"+o.Name] = o
 		case *apps.StatefulSet:
 			c.sets.Items = []apps.StatefulSet{*o}
 			c.objects["pods/"+o.Name+"-0"] = &core.Pod{TypeMeta: metav1.TypeMeta{Kind: "Pod", APIVersion: "v1"}, Spec: o.Spec.Template.Spec}

@@ -10,7 +10,9 @@ import (
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
+	core "k8s.io/api/core/v1"
 	policy "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // There are volumes only on request. Their template has nothing that a new version of the chart would change.
@@ -74,7 +76,74 @@ func TestUpgradeKeepsVolumes(t *testing.T) {
 	for _, text := range []string{`{}`, `persistence: {enabled: true, size: 2Gi}`, `persistence: {enabled: true, storageClass: fast}`} {
 		expectError(t, upgrade(text), says)
 	}
-	expectError(t, upgrade(`{ledger: raft, persistence: {enabled: true}}`), "uninstall the release and delete its volumes first")
+}
+
+// An install over the volumes of a Raft lot has forgotten the ledger, so no pod becomes ready. Helm accepts the correction.
+// While pods are ready it refuses, and its advice keeps the lot.
+func TestCorrectionOfLedger(t *testing.T) {
+	api, config := newFakeAPI(t)
+	api.apply(release{name: "lot", values: values(t, `persistence: {enabled: true}`), cluster: config}.objects(t)...)
+	correction := release{"lot", values(t, `{ledger: raft, persistence: {enabled: true}}`), true, config}
+	correction.objects(t)
+	api.sets.Items[0].Status.ReadyReplicas = 1
+	expectError(t, correction, "uninstall the release and install it with the new one; the volumes stay")
+}
+
+// With volumes, removed pods keep their votes. The notes warn if they may be a majority of the voters.
+func TestNotesOfScalingDown(t *testing.T) {
+	for _, c := range []struct {
+		values   string
+		from, to int
+		warns    bool
+	}{
+		{"ledger: raft, persistence: {enabled: true}", 5, 2, true},
+		{"ledger: raft, persistence: {enabled: true}", 4, 2, true},
+		{"ledger: raft, persistence: {enabled: true}", 7, 4, true},
+		{"ledger: raft, persistence: {enabled: true}", 5, 3, false},
+		{"ledger: raft, persistence: {enabled: true}", 3, 2, false},
+		{"ledger: raft, persistence: {enabled: true}", 2, 5, false},
+		{"ledger: raft", 5, 2, false},
+		{"persistence: {enabled: true}", 5, 2, false},
+	} {
+		api, config := newFakeAPI(t)
+		with := func(replicas int) map[string]any {
+			return values(t, fmt.Sprintf("{%s, replicas: %d}", c.values, replicas))
+		}
+		api.apply(release{name: "lot", values: with(c.from), cluster: config}.objects(t)...)
+		if n := renderNotes(t, release{"lot", with(c.to), true, config}); strings.Contains(n, "helm rollback -n garage lot") != c.warns {
+			t.Errorf("%+v: the notes are:\n%s", c, n)
+		}
+	}
+}
+
+// The notes name the claims of an earlier installation, but not those that the running pods use.
+func TestNotesOfEarlierClaims(t *testing.T) {
+	const says = "WARNING: the pods take these claims of an earlier installation: data-lot-parking-0.\n"
+	api, config := newFakeAPI(t)
+	on := values(t, `persistence: {enabled: true}`)
+	expect := func(when string, isUpgrade, want bool) {
+		t.Helper()
+		if n := renderNotes(t, release{"lot", on, isUpgrade, config}); strings.Contains(n, says) != want {
+			t.Errorf("%s, the notes are:\n%s", when, n)
+		}
+	}
+	expect("at the first install", false, false)
+	api.apply(&core.PersistentVolumeClaim{
+		TypeMeta:   metav1.TypeMeta{Kind: "PersistentVolumeClaim", APIVersion: "v1"},
+		ObjectMeta: metav1.ObjectMeta{Name: "data-lot-parking-0"},
+	})
+	expect("at the second install", false, true)
+	api.apply(release{name: "lot", cluster: config}.objects(t)...)
+	api.sets.Items = nil // kubectl delete statefulset --cascade=orphan
+	expect("when pods get volumes", true, true)
+	api.apply(release{"lot", on, true, config}.objects(t)...)
+	expect("at a later upgrade", true, false)
+	api.sets.Items = nil
+	pod := api.objects["pods/lot-parking-0"].(*core.Pod)
+	pod.Spec.Volumes = append(pod.Spec.Volumes, core.Volume{Name: "data", VolumeSource: core.VolumeSource{
+		PersistentVolumeClaim: &core.PersistentVolumeClaimVolumeSource{ClaimName: "data-lot-parking-0"},
+	}})
+	expect("when the size of the volumes changes", true, false)
 }
 
 // A running release gets volumes, in the steps of docs/containers.md. Its lot then survives the crash of two pods, the

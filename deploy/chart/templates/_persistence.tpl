@@ -29,3 +29,18 @@ spec:
     requests:
       storage: {{ $persistence.size }}
 {{- end }}
+
+{{/* The names of the claims that the pods will take, but that exist already and are not in use. */}}
+{{- define "parking.unusedClaims" -}}
+{{- $unused := list -}}
+{{- range until (int .Values.replicas) -}}
+{{- $pod := printf "%s-%d" (include "parking.fullname" $) . -}}
+{{- $claim := printf "data-%s" $pod -}}
+{{- $isUnused := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $claim -}}
+{{- range dig "spec" "volumes" list (lookup "v1" "Pod" $.Release.Namespace $pod) -}}
+{{- if .persistentVolumeClaim }}{{ $isUnused = false }}{{ end -}}
+{{- end -}}
+{{- if $isUnused }}{{ $unused = append $unused $claim }}{{ end -}}
+{{- end -}}
+{{- join " " $unused -}}
+{{- end }}

@@ -37,13 +37,20 @@ true
 {{- end -}}
 {{- end }}
 
-{{/* The object is the StatefulSet or the ConfigMap, which have the same name and labels. */}}
+{{/*
+The object is the StatefulSet or the ConfigMap, which have the same name and labels. If the
+pods have volumes and none is ready, a change cannot split a running cluster. It may be the
+correction after an install that forgot the cluster or the ledger of the volumes.
+*/}}
 {{- define "parking.sameSettings" -}}
 {{- $config := lookup "v1" "ConfigMap" .root.Release.Namespace .object.metadata.name -}}
 {{- $is := include "parking.settings" .root | fromYaml -}}
 {{- $was := get (default dict $config.data) "parking.yaml" | fromYaml | default $is -}}
-{{- $erase := "uninstall the release first" -}}
-{{- if dig "spec" "volumeClaimTemplates" false .object -}}{{- $erase = "uninstall the release and delete its volumes first" -}}{{- end -}}
+{{- $advice := "install a second release with the new one; an uninstall would end this lot" -}}
+{{- if dig "spec" "volumeClaimTemplates" false .object -}}
+{{- $advice = "uninstall the release and install it with the new one; the volumes stay, and keep their lot for pods with the same names, cluster and ledger" -}}
+{{- if not (dig "status" "readyReplicas" 0 .object) -}}{{- $was = $is -}}{{- end -}}
+{{- end -}}
 {{- range list
       (list "fullnameOverride or nameOverride" .object.metadata.name (include "parking.fullname" .root))
       (list "nameOverride" (get .object.metadata.labels "app.kubernetes.io/name") (include "parking.name" .root))
@@ -52,7 +59,7 @@ true
       (list "clusterDomain" $was.discover $is.discover)
       (list "ledger" (default "crdt" $was.ledger) (default "crdt" $is.ledger)) -}}
 {{- if ne (index . 1) (index . 2) -}}
-{{- fail (printf "%s: the running pods use %s, and pods with %s could not join them; keep the old value, or %s, which deletes all vehicles" (index . 0) (index . 1) (index . 2) $erase) -}}
+{{- fail (printf "%s: the running pods use %s, and pods with %s could not join them; keep the old value, or %s" (index . 0) (index . 1) (index . 2) $advice) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}

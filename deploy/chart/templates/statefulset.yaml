@@ -9,9 +9,9 @@ metadata:
 spec:
   replicas: {{ int .Values.replicas }}
   serviceName: {{ include "parking.headless" . }}
-  # The nodes can start in any order. An update still replaces one pod at a time, and
-  # waits until the new node has joined and has all data. But it may begin while another
-  # pod is not ready.
+  # All pods start at once, because a node of raft does not become ready alone. An update
+  # still replaces one pod at a time, and waits until the new node has joined and has all
+  # data. But it may begin while another pod is not ready.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
