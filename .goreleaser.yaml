@@ -1,12 +1,13 @@
-# To write a release to dist/, check out a tag vX.Y.Z and run: goreleaser release --clean
+# CONTRIBUTING.md says how to make a release.
 version: 2
 project_name: parking
 before:
   hooks:
     - go mod verify
-    - scripts/completions completions
-    - scripts/licences licences
-    - go run ./cmd/site site
+    - go run ./scripts/archive # empties the directory archive, and writes the pages and examples into it
+    - scripts/completions archive/completions
+    - scripts/licences archive/licences
+    - go run ./cmd/site archive/site
 builds:
   - id: parking
     main: ./cmd/parking
@@ -22,21 +23,8 @@ archives:
   - formats: [tar.gz]
     name_template: "{{ .ProjectName }}_{{ .Version }}_{{ .Os }}_{{ .Arch }}"
     wrap_in_directory: true # otherwise unpacking could overwrite files such as README.md
-    # All files that the documentation tells users to run: sessions, compose, the chart, completions.
     files:
-      - README.md
-      - CHANGELOG.md
-      - SECURITY.md
-      - CONTRIBUTING.md
-      - docs/**
-      - scripts/*.park
-      - deploy/compose.yaml
-      - deploy/compose.volumes.yaml
-      - deploy/local.Dockerfile
-      - deploy/chart/**
-      - completions/*
-      - site/** # the cluster in a browser tab, for any web server
-      - licences/** # of Go and of all libraries in the program
+      - {src: archive, dst: .}
 checksum:
   name_template: "{{ .ProjectName }}_{{ .Version }}_SHA256SUMS"
   algorithm: sha256

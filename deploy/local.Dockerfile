@@ -5,6 +5,9 @@
 #   chmod -R a+rX dist/image
 #   docker build -t parking -f deploy/local.Dockerfile dist/image
 #
+# The chmod is for user 65532, whatever your umask is. A release archive for Linux has the program and the licences
+# already, so give its directory to the last two commands.
+#
 # The last stage is the same in both files.
 FROM scratch AS build
 COPY parking /out/parking

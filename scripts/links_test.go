@@ -1,6 +1,7 @@
 package scripts_test
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,7 +14,12 @@ import (
 // readRepoFile returns the text of a file. The path starts at the root of the repository.
 func readRepoFile(t *testing.T, path string) string {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join("..", path))
+	return readFile(t, "..", path)
+}
+
+func readFile(t *testing.T, root, path string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(root, path))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,17 +28,17 @@ func readRepoFile(t *testing.T, path string) string {
 
 // textWithoutCode returns the text of a Markdown page without its code blocks. A block between four backticks can
 // contain one between three.
-func textWithoutCode(t *testing.T, path string) string {
+func textWithoutCode(t *testing.T, root, path string) string {
 	t.Helper()
-	return regexp.MustCompile("(?ms)^ *````.*?^ *````$|^ *```.*?^ *```$").ReplaceAllString(readRepoFile(t, path), "")
+	return regexp.MustCompile("(?ms)^ *````.*?^ *````$|^ *```.*?^ *```$").ReplaceAllString(readFile(t, root, path), "")
 }
 
 // anchors returns the link targets that GitHub creates for the headings of a page.
-func anchors(t *testing.T, path string) (all []string) {
+func anchors(t *testing.T, root, path string) (all []string) {
 	t.Helper()
 	gone := regexp.MustCompile(`[^\p{L}\p{N}\p{M}_ -]`)
 	times := make(map[string]int)
-	for _, m := range regexp.MustCompile(`(?m)^#{1,6} +(.*?) *$`).FindAllStringSubmatch(textWithoutCode(t, path), -1) {
+	for _, m := range regexp.MustCompile(`(?m)^#{1,6} +(.*?) *$`).FindAllStringSubmatch(textWithoutCode(t, root, path), -1) {
 		a := strings.ReplaceAll(gone.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-")
 		if times[a]++; times[a] > 1 {
 			a += "-" + strconv.Itoa(times[a]-1)
@@ -45,15 +51,21 @@ func anchors(t *testing.T, path string) (all []string) {
 // Every link in the documentation leads to an existing file and heading. TestTour checks the links to lines of code.
 func TestLinks(t *testing.T) {
 	t.Parallel()
+	checkLinks(t, "..", "*.md", "docs/*.md", "docs/course/*.md", "cmd/mini/*.md", "scripts/mutants/*.md")
+}
+
+// checkLinks checks the links in all pages below root that match one of the patterns, and returns these pages.
+func checkLinks(t *testing.T, root string, patterns ...string) (checked []string) {
+	t.Helper()
 	link := regexp.MustCompile(`\]\(([^()\s]+)\)`)
-	for _, pattern := range []string{"*.md", "docs/*.md", "docs/course/*.md", "cmd/mini/*.md", "scripts/mutants/*.md"} {
-		pages, err := filepath.Glob(filepath.Join("..", pattern))
+	for _, pattern := range patterns {
+		pages, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil || len(pages) == 0 {
 			t.Fatalf("%s: no pages, %v", pattern, err)
 		}
+		checked = append(checked, pages...)
 		for _, page := range pages {
-			page = strings.TrimPrefix(page, "../")
-			for _, m := range link.FindAllStringSubmatch(textWithoutCode(t, page), -1) {
+			for _, m := range link.FindAllStringSubmatch(textWithoutCode(t, root, page), -1) {
 				if strings.Contains(m[1], "://") {
 					continue
 				}
@@ -62,12 +74,13 @@ func TestLinks(t *testing.T) {
 				if file != "" {
 					target = filepath.Join(filepath.Dir(page), file)
 				}
-				if _, err := os.Stat(filepath.Join("..", target)); err != nil {
+				if _, err := os.Stat(filepath.Join(root, target)); err != nil {
 					t.Errorf("%s links to %s: %v", page, m[1], err)
-				} else if anchored && !strings.HasSuffix(file, ".go") && !slices.Contains(anchors(t, target), anchor) {
+				} else if anchored && !strings.HasSuffix(file, ".go") && !slices.Contains(anchors(t, root, target), anchor) {
 					t.Errorf("%s links to %s, and %s has no such heading", page, m[1], target)
 				}
 			}
 		}
 	}
+	return checked
 }

@@ -33,7 +33,7 @@ type release struct {
 		Formats         []string
 		NameTemplate    string `yaml:"name_template"`
 		WrapInDirectory bool   `yaml:"wrap_in_directory"`
-		Files           []string
+		Files           []struct{ Src, Dst string }
 	}
 	Checksum struct {
 		NameTemplate string `yaml:"name_template"`
@@ -64,36 +64,53 @@ func TestReleases(t *testing.T) {
 	if !r.Archives[0].WrapInDirectory {
 		t.Error("an archive unpacks into the current directory, and may overwrite files there")
 	}
-	if !slices.Contains(r.Before.Hooks, "scripts/completions completions") {
-		t.Errorf("the hooks %q do not write the completion files before the archives are packed", r.Before.Hooks)
+	hooks := []string{
+		"go run ./scripts/archive", // comes first, because it empties the directory
+		"scripts/completions archive/completions",
+		"scripts/licences archive/licences",
+		"go run ./cmd/site archive/site",
 	}
-	if !slices.Contains(r.Before.Hooks, "scripts/licences licences") || !slices.Contains(r.Archives[0].Files, "licences/**") {
-		t.Errorf("the hooks %q and files %q do not put the licences of the libraries into the archives", r.Before.Hooks, r.Archives[0].Files)
+	if len(r.Before.Hooks) == 0 || !slices.Equal(r.Before.Hooks[1:], hooks) {
+		t.Errorf("the hooks are %q, want a check of the modules and then %q", r.Before.Hooks, hooks)
 	}
-	if !slices.Contains(r.Before.Hooks, "go run ./cmd/site site") || !slices.Contains(r.Archives[0].Files, "site/**") {
-		t.Errorf("the hooks %q and files %q do not put the web site into the archives", r.Before.Hooks, r.Archives[0].Files)
+	if files := r.Archives[0].Files; len(files) != 1 || files[0].Src != "archive" || files[0].Dst != "." {
+		t.Errorf("the archives have the files %+v, and not those that the hooks write", files)
 	}
-	var packed []string
-	for _, path := range append(r.Archives[0].Files, b.Main) {
-		if path == "completions/*" || path == "licences/**" || path == "site/**" {
-			continue // the hooks write these files before a release
-		}
-		found, err := filepath.Glob("../" + path)
-		if err != nil || len(found) == 0 {
-			t.Errorf("no file matches %s: %v, %v", path, found, err)
-		}
-		packed = append(packed, found...)
-	}
+	readRepoFile(t, b.Main+"/main.go")
+}
 
-	// The documentation in an archive tells users to run some files. The archive must contain these files.
-	used := regexp.MustCompile(`\b(?:scripts/[a-z]+\.park|deploy/(?:chart|[\w.]*(?:yaml|Dockerfile)))`)
-	for _, page := range packed {
-		if filepath.Ext(page) != ".md" || page == "../CHANGELOG.md" {
-			continue
+// An archive begins with a command that needs no Go. It has every file that its pages link to, or tell users to run.
+func TestArchive(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	exe := filepath.Join(dir, "program")
+	if out, err := exec.Command("go", "build", "-o", exe, "./archive").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for _, name := range []string{"README.md", "CHANGELOG.md", "SECURITY.md", "docs", "scripts", "deploy"} {
+		source, _ := filepath.Abs(filepath.Join("..", name))
+		if err := os.Symlink(source, filepath.Join(dir, name)); err != nil {
+			t.Fatal(err)
 		}
-		for _, path := range used.FindAllString(readRepoFile(t, strings.TrimPrefix(page, "../")), -1) {
-			if !slices.ContainsFunc(packed, func(p string) bool { return strings.HasPrefix(p, "../"+path) }) {
-				t.Errorf("%s refers to %s, which no archive has", page, path)
+	}
+	c := exec.Command(exe)
+	c.Dir = dir
+	if out, err := c.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	root := filepath.Join(dir, "archive")
+	if first := readFile(t, root, "README.md"); !strings.HasPrefix(first, "# parking\n\n    ./parking demo\n") ||
+		strings.Contains(first, "go run") || !strings.Contains(first, "](docs/commands.md)") {
+		t.Errorf("the first page is:\n%s", first)
+	}
+	used := regexp.MustCompile(`\b(?:scripts/[a-z]+\.park|deploy/(?:chart\b|[\w.]*(?:yaml|Dockerfile)))|srcset="[^"]+|src="[^"]+`)
+	for _, page := range checkLinks(t, root, "*.md", "docs/*.md", "docs/course/*.md") {
+		for _, path := range used.FindAllString(readFile(t, root, page), -1) {
+			if _, picture, ok := strings.Cut(path, `="`); ok {
+				path = filepath.Join(filepath.Dir(page), picture)
+			}
+			if _, err := os.Stat(filepath.Join(root, path)); err != nil {
+				t.Errorf("%s refers to %s, which the archive lacks", page, path)
 			}
 		}
 	}

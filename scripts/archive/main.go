@@ -1,0 +1,113 @@
+// Command archive writes the pages and examples of a release archive into the directory archive, and removes what was there.
+// Run it in the root of a clone. .goreleaser.yaml adds the program, the site, the completions and the licences.
+//
+// The user of an archive has no source. So its README begins with intro.md, and a link to a file that the archive lacks
+// becomes plain text.
+package main
+
+import (
+	_ "embed"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// patterns match the files and directories that the archive takes from the source.
+var patterns = []string{
+	"README.md", "CHANGELOG.md", "SECURITY.md",
+	"docs/*.md", "docs/*.svg", "docs/page-*.png", "docs/course/*.md",
+	"scripts/*.park",
+	"deploy/compose*.yaml", "deploy/local.Dockerfile", "deploy/chart",
+}
+
+//go:embed intro.md
+var intro string
+
+func main() {
+	if err := write("archive"); err != nil {
+		fmt.Fprintln(os.Stderr, "archive:", err)
+		os.Exit(1)
+	}
+}
+
+func write(dir string) error {
+	files, err := collect(os.DirFS("."))
+	if err != nil {
+		return err
+	}
+	if err := os.RemoveAll(dir); err != nil {
+		return err
+	}
+	for name, text := range files {
+		to := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o755), os.WriteFile(to, []byte(text), 0o644)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// collect returns the content of each file of the archive, by its path.
+func collect(source fs.FS) (map[string]string, error) {
+	files := make(map[string]string)
+	add := func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		content, err := fs.ReadFile(source, name)
+		files[name] = string(content)
+		return err
+	}
+	for _, pattern := range patterns {
+		names, _ := fs.Glob(source, pattern) // fails only if the pattern is malformed
+		if len(names) == 0 {
+			return nil, fmt.Errorf("no file matches %s; run this command in the root of a clone", pattern)
+		}
+		for _, name := range names {
+			if err := fs.WalkDir(source, name, add); err != nil {
+				return nil, err
+			}
+		}
+	}
+	var err error
+	if files["README.md"], err = firstPage(files["README.md"]); err != nil {
+		return nil, err
+	}
+	for name := range files {
+		if path.Ext(name) == ".md" {
+			files[name] = withoutDeadLinks(name, files)
+		}
+	}
+	return files, nil
+}
+
+// firstPage replaces the beginning of the README by the intro, and leaves out its section about the code.
+func firstPage(readme string) (string, error) {
+	before, rest, hasCode := strings.Cut(readme, "\n## Read it\n")
+	start, next := strings.Index(before, "## Three terminals\n"), strings.Index(rest, "\n## ")
+	if !hasCode || start < 0 || next < 0 {
+		return "", errors.New(`README.md needs the sections "Three terminals" and "Read it"; adapt firstPage to its headings`)
+	}
+	return intro + before[start:] + rest[next:], nil
+}
+
+var link = regexp.MustCompile(`\[([^\[\]]+)\]\(([^()#:\s]+)(?:#[^()\s]*)?\)`) // to another file: its text and its path
+
+// withoutDeadLinks returns a page in which each link to a missing file or directory is plain text.
+func withoutDeadLinks(page string, files map[string]string) string {
+	return link.ReplaceAllStringFunc(files[page], func(whole string) string {
+		parts := link.FindStringSubmatch(whole)
+		target := path.Join(path.Dir(page), parts[2])
+		for name := range files {
+			if strings.HasPrefix(name+"/", target+"/") {
+				return whole
+			}
+		}
+		return parts[1]
+	})
+}
