@@ -3,7 +3,14 @@
 //	go run ./cmd/site        builds the site, serves it on this computer, and opens it in a browser
 //	go run ./cmd/site DIR    writes the site and its licences to a directory, for any web server
 //
-// docs/page.md describes the site. Its program is cmd/tab, and its scripts are in static:
+// docs/page.md describes the site. Its program is cmd/tab, in which repl/lab/tab replaces the server of the live page: it
+// runs the nodes on a network in memory, and decrypts their messages to describe them.
+//
+// Go in WebAssembly has one thread, and gets its time, timers and random numbers from the browser. clock.js replaces all
+// three, and its clock jumps from one timer to the next. So even on a busy computer, no node looks dead, and the same seed
+// and inputs give the same run. To go back, the page repeats the run from its beginning.
+//
+// The scripts are in static:
 //
 //   - worker.js and run.js run the program in a web worker, at the chosen speed and with the clock of clock.js.
 //   - tab.js and cluster.js connect the scripts of the live page to the worker, in place of a server.

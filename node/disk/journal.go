@@ -2,7 +2,8 @@
 // in a journal, and read it again at their next start.
 //
 // The journal appends records to files that are called segments. From time to time, its user replaces all records by a
-// snapshot, which needs less space. docs/disk.md describes the files.
+// snapshot, which needs less space. docs/disk.md describes the files. Package persist connects the journal to the ledger
+// crdt, and lot/raft/saves.go decides what raft writes. A database such as bbolt would sync twice for each commit.
 //
 // After its first error, a journal writes nothing more. In particular it never repeats a failed sync: the operating
 // system may have dropped the data, and would then report success. A sync that hangs for too long is an error, too.

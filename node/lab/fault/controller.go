@@ -7,6 +7,10 @@
 // faults, so that a heal reaches a node that is cut off. A pause concerns one computer, whose nodes share it through a
 // [Board], and compare it with the state of the process (process.go).
 //
+// While a fault is in force, each node compares its state with a random node every 30 seconds. To notice a restart, it
+// calls each second all nodes of the fault that have ended, and one that is out of reach on another computer. A heal
+// leaves a tombstone, which each new process gets, so a node that has missed the heal cannot bring the fault back.
+//
 // A link is one direction between two nodes. A [Transport] wraps the network of a node, and applies the faults of
 // its links: lost, doubled and late packets, and slow and cut streams. So this package needs neither root nor a
 // firewall, and works on a laptop and in containers.
