@@ -126,7 +126,7 @@ func (n *node) Join(addr string) error {
 	}
 	i := slices.IndexFunc(l.nodes, func(o *node) bool { return o.host.Addr() == addr && o.ctx.Err() == nil })
 	if i < 0 {
-		return errors.New("no answer from the nodes")
+		return errors.New("nobody answers")
 	}
 	all := maps.Clone(n.members)
 	for name, m := range l.nodes[i].members {

@@ -20,7 +20,7 @@ func TestState(t *testing.T) {
 	join, ready := enter(Joining, "joining"), enter(Ready, "")
 	leave, end := enter(Leaving, "leaving"), enter(Ended, "")
 	sync, outdated := enter(Syncing, "catching up from gary"), enter(Outdated, "old cookie")
-	conflict, isolate := enter(Conflicted, "name taken"), enter(Isolated, "no answer from the nodes")
+	conflict, isolate := enter(Conflicted, "name taken"), enter(Isolated, "nobody answers")
 	for _, c := range []struct {
 		what   string
 		steps  []func(State) State
