@@ -86,7 +86,9 @@ func TestCorrectionOfLedger(t *testing.T) {
 	correction := release{"lot", values(t, `{ledger: raft, persistence: {enabled: true}}`), true, config}
 	correction.objects(t)
 	api.sets.Items[0].Status.ReadyReplicas = 1
-	expectError(t, correction, "uninstall the release and install it with the new one; the volumes stay")
+	expectError(t, correction, "keep the old value, or install a second release")
+	otherPort := release{"lot", values(t, `{gossip: {port: 7000}, persistence: {enabled: true}}`), true, config}
+	expectError(t, otherPort, "install it with the new one; the volumes keep the lot")
 }
 
 // With volumes, removed pods keep their votes. The notes warn if they may be a majority of the voters.

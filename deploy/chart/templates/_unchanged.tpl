@@ -46,11 +46,8 @@ correction after an install that forgot the cluster or the ledger of the volumes
 {{- $config := lookup "v1" "ConfigMap" .root.Release.Namespace .object.metadata.name -}}
 {{- $is := include "parking.settings" .root | fromYaml -}}
 {{- $was := get (default dict $config.data) "parking.yaml" | fromYaml | default $is -}}
-{{- $advice := "install a second release with the new one; an uninstall would end this lot" -}}
-{{- if dig "spec" "volumeClaimTemplates" false .object -}}
-{{- $advice = "uninstall the release and install it with the new one; the volumes stay, and keep their lot for pods with the same names, cluster and ledger" -}}
-{{- if not (dig "status" "readyReplicas" 0 .object) -}}{{- $was = $is -}}{{- end -}}
-{{- end -}}
+{{- $hasVolumes := dig "spec" "volumeClaimTemplates" false .object -}}
+{{- if and $hasVolumes (not (dig "status" "readyReplicas" 0 .object)) -}}{{- $was = $is -}}{{- end -}}
 {{- range list
       (list "fullnameOverride or nameOverride" .object.metadata.name (include "parking.fullname" .root))
       (list "nameOverride" (get .object.metadata.labels "app.kubernetes.io/name") (include "parking.name" .root))
@@ -59,6 +56,10 @@ correction after an install that forgot the cluster or the ledger of the volumes
       (list "clusterDomain" $was.discover $is.discover)
       (list "ledger" (default "crdt" $was.ledger) (default "crdt" $is.ledger)) -}}
 {{- if ne (index . 1) (index . 2) -}}
+{{- $advice := "install a second release with the new one, which starts an empty lot" -}}
+{{- if and $hasVolumes (has (index . 0) (list "gossip.port" "clusterDomain")) -}}
+{{- $advice = "uninstall the release and install it with the new one; the volumes keep the lot" -}}
+{{- end -}}
 {{- fail (printf "%s: the running pods use %s, and pods with %s could not join them; keep the old value, or %s" (index . 0) (index . 1) (index . 2) $advice) -}}
 {{- end -}}
 {{- end -}}
