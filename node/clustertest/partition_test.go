@@ -182,7 +182,7 @@ func TestLoneFounderAdoptsSettings(t *testing.T) {
 			t.Errorf("zed moved gates: epochs %s, then %s", epochs, now)
 		}
 		notices := zed.received(node.Notice)
-		if n := slices.IndexFunc(notices, func(e node.Event) bool { return strings.Contains(e.Reason, "gates 6 was given") }); n < 0 {
+		if n := slices.IndexFunc(notices, func(e node.Event) bool { return strings.Contains(e.Reason, "ignores --gates 6") }); n < 0 {
 			t.Errorf("zed's notices are %+v, want one about its gates 6", notices)
 		}
 		for _, e := range gary.received() {
