@@ -180,7 +180,7 @@ func (c *composition) measure() {
 	const other = "10.79.46.99"
 	docker(t, "network", "disconnect", network, harry.name)
 	docker(t, "network", "connect", "--ip", other, "--alias", network, network, harry.name)
-	harry.awaitNotReady("no address " + address + " any more")
+	harry.awaitNotReady("has lost the address " + address)
 	docker(t, "restart", harry.name)
 	begin = time.Now()
 	f.addTime("docker restart with another address: until harry is ready", harry.awaitReady(begin))
