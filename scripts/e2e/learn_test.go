@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -116,6 +117,31 @@ func judgeAnswers(t *testing.T, lesson int) {
 				t.Errorf("the judgement is %v, want a refusal with %q", err, missing)
 			}
 		})
+	}
+}
+
+// A command at a paused node races with the news, so the judge gives it another run. No other step gets one. The
+// step fails only in the first run here, because the test then creates the directory that save lacks.
+func TestJudgeRepeatsCommandAtPausedNode(t *testing.T) {
+	t.Parallel()
+	for before, isSolved := range map[string]bool{"gary> pause larry": true, "gary> read": false} {
+		dir := filepath.Join(t.TempDir(), "missing")
+		text := fmt.Sprintf("start larry gary\ngary> await members 2\n%s\nlarry> save %q\n", before, filepath.Join(dir, "lot.json"))
+		script, err := session.Parse("race.park", strings.NewReader(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		cfg := session.DefaultConfig()
+		cfg.Exe, cfg.Env, cfg.Temp = parking, testkit.Env(t), os.TempDir()
+		cfg.Show = func(_ context.Context, c session.Scene) error {
+			if strings.Contains(c.Answer, "error") {
+				return os.MkdirAll(dir, 0o700)
+			}
+			return nil
+		}
+		if err := (exercise.Exercise{}).Judge(t.Context(), cfg, script, ""); (err == nil) != isSolved {
+			t.Errorf("after %s, the judgement is %v", before, err)
+		}
 	}
 }
 

@@ -12,8 +12,9 @@ import (
 )
 
 const (
-	// If a session only drops pushes, a pull sometimes delivers a change before the last step. Then Judge plays the
-	// session again. maxRuns limits the number of these runs.
+	// If a session only drops pushes, a pull sometimes delivers a change before the last step. And a node that wakes from
+	// a pause sometimes hears the news before it runs the waiting command. Then Judge plays the session again. maxRuns
+	// limits the number of these runs.
 	maxRuns = 3
 	// slowPace is the pause before each step of a slow run. In this time, messages arrive unless a fault stops them.
 	slowPace = 20 * time.Millisecond
@@ -24,12 +25,15 @@ const (
 func (e Exercise) Judge(ctx context.Context, cfg session.Config, script *session.Script, buggyExe string) (err error) {
 	show := cfg.Show
 	for range maxRuns {
-		cfg.Observer = &run{exercise: e, options: cfg.Options}
+		played := &run{exercise: e, options: cfg.Options}
+		cfg.Observer = played
 		var report session.Report
 		if report, err = play(ctx, cfg, script); err == nil {
 			err = e.explain(ctx, report)
 		}
-		if missing, ok := errors.AsType[*Unsolved](err); !ok || !missing.maybePulled {
+		missing, ok := errors.AsType[*Unsolved](err)
+		mayHaveLostRace := ok && (missing.maybePulled || missing.Failure != nil && played.endsPause)
+		if !mayHaveLostRace {
 			break
 		}
 		cfg.Show = session.ShowNothing

@@ -60,8 +60,9 @@ type run struct {
 	nodes    session.Nodes
 	ledger   string
 
-	steps []step // the steps so far
-	now   network
+	steps     []step // the steps so far
+	now       network
+	endsPause bool // the step that has begun last is a command at a paused node
 
 	hasSeenTakeover  bool // lesson 6: the other nodes have run all gates while larry was silent
 	hasSeenOvercount bool // lesson 4: a gate has counted more vehicles than have passed it
@@ -74,6 +75,7 @@ func (r *run) Begin(nodes session.Nodes, ledger string) {
 
 // BeforeStep implements session.Observer.
 func (r *run) BeforeStep(ctx context.Context, s session.Step) {
+	r.endsPause = r.now.paused[s.Node]
 	if r.exercise.beforeStep != nil {
 		r.exercise.beforeStep(ctx, r, s)
 	}
