@@ -19,6 +19,8 @@ type headcount struct {
 	ended     []string // these have lost their logs, or their nodes run with other logs now
 	restarted []string // those of ended whose nodes run with other logs now
 	down      []string // this node has seen their processes end, or has not met them since it started
+	inMemory  []string // those of ended and down that ran without a disk
+	isUnsure  bool     // this node can't tell whether all of ended and down had a disk
 	silent    []string // these may run behind a partition
 	unmet     int      // this node knows not even the names of these, because it has joined after their end
 	informant string   // a voter that answers, and may know more; if possible, one that lists other voters
@@ -30,6 +32,11 @@ func (c headcount) quorum() int { return c.voters/2 + 1 }
 
 // isHopeless reports whether the voters that still have their logs are no majority.
 func (c headcount) isHopeless() bool { return c.voters-len(c.ended) < c.quorum() }
+
+// without returns the names that are not in except.
+func without(names, except []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(except, name) })
+}
 
 func (c headcount) rule() string {
 	return fmt.Sprintf("%d of %d voters must agree%s", c.quorum(), c.voters, c.when)
@@ -61,8 +68,15 @@ func (n *network) count(voters []raft.ID) headcount {
 		default:
 			c.down = append(c.down, name)
 		}
+		if slices.Contains(c.ended, name) || slices.Contains(c.down, name) {
+			if hasDisk, isKnown := n.hasDisk[id]; !isKnown {
+				c.isUnsure = true
+			} else if !hasDisk {
+				c.inMemory = append(c.inMemory, name)
+			}
+		}
 	}
-	for _, names := range [][]string{c.ended, c.restarted, c.down, c.silent} {
+	for _, names := range [][]string{c.ended, c.restarted, c.down, c.inMemory, c.silent} {
 		slices.Sort(names)
 	}
 	return c

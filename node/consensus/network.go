@@ -48,6 +48,7 @@ type network struct {
 	silentNodes  map[string]bool      // the nodes that this node has lost without a sign that their processes have ended
 	memberNames  map[raft.ID]string   // the names of all present and former members
 	endedMembers map[raft.ID]bool     // the members that have certainly ended, and have lost their log
+	hasDisk      map[raft.ID]bool     // whether a member stores its log; no entry until it has described itself
 	unsavedNames []disk.Record        // the entries of memberNames that the journal lacks
 
 	acceptsParts map[raft.ID]bool // the members that can put a snapshot together from its parts
@@ -77,7 +78,7 @@ func newNetwork(c Config) *network {
 	return &network{
 		Config: c, nodes: make(map[string]*peerNode), unseenPeers: make(map[string]raft.Peer),
 		silentNodes: make(map[string]bool), memberNames: make(map[raft.ID]string),
-		endedMembers: make(map[raft.ID]bool), acceptsParts: make(map[raft.ID]bool),
+		endedMembers: make(map[raft.ID]bool), hasDisk: make(map[raft.ID]bool), acceptsParts: make(map[raft.ID]bool),
 	}
 }
 
@@ -328,6 +329,7 @@ func (n *network) storeDescription(from string, s *wire.GroupMember) (changed []
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.setName(peer.ID, from)
+	n.hasDisk[peer.ID] = peer.HasDisk
 	n.acceptsParts[peer.ID] = s.GetAcceptsParts()
 	o, before := n.nodes[from], n.unseenPeers[from]
 	if o != nil {

@@ -25,6 +25,10 @@ const (
 	hangingSync = 1500 * time.Millisecond
 )
 
+// ifInMemory follows the advice to restart voters with their --data, at a node that can't tell whether they had any.
+const ifInMemory = "; a voter that ran without --data had its log only in memory, so a restart does not bring its vote back; " +
+	"start every node with --data to prevent that"
+
 // explain returns a refusal that explains an error of the group to the user.
 func (l *Ledger) explain(err error) error {
 	switch {
@@ -85,7 +89,7 @@ func (l *Ledger) explainNoGroup() string {
 			self, strings.Join(silent, " or "))
 	case keeper != "":
 		return fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; "+
-			"type status at %[1]s to see why", keeper, self)
+			"type status at %[1]s to see why; if a missing voter had --data, start it with the same --data", keeper, self) + ifInMemory
 	case len(l.View.Live()) < 2:
 		dataFlag, stored := "", []string(nil)
 		if l.Journal != nil {
@@ -126,29 +130,43 @@ func (l *Ledger) explainNoMajority(s raft.Status) string {
 
 // explainEndedVoters explains that too many voters have lost their logs.
 func (l *Ledger) explainEndedVoters(c headcount) string {
-	self, ended := l.Self.Node, strings.Join(c.ended, " and ")
-	if l.Journal != nil { // then a wrong --data is more likely than lost disks
-		return fmt.Sprintf("this lot cannot go on, because %s ended, and %s; start %[1]s again with the --data of this lot; "+
-			"if those directories are lost, save FILE keeps the copy of %[3]s, and nodes with another --data can load it",
-			ended, c.rule(), self)
+	self, onDisk := l.Self.Node, strings.Join(without(c.ended, c.inMemory), " and ")
+	text := fmt.Sprintf("this lot cannot go on, because %s ended, and %s; ", strings.Join(c.ended, " and "), c.rule())
+	startOver := fmt.Sprintf("read --stale shows the copy of %s, and save FILE keeps it; the others can open a new lot after %[1]s quits", self)
+	switch {
+	case c.voters-len(c.inMemory) < c.quorum():
+		if l.Journal != nil {
+			startOver += ", and " + self + " can join it with another --data"
+		}
+		return text + startOver + fmt.Sprintf("; restarting %s does not help: without --data, the log was only in memory; "+
+			"start every node with --data to prevent that", strings.Join(c.inMemory, " and "))
+	case l.Journal == nil:
+		text += fmt.Sprintf("%s; to keep this lot instead, start %s again with the --data of this lot", startOver, onDisk)
+	default: // a wrong --data is more likely than lost disks
+		text += fmt.Sprintf("start %s again with the --data of this lot; "+
+			"if those directories are lost, save FILE keeps the copy of %s, and nodes with another --data can load it", onDisk, self)
 	}
-	return fmt.Sprintf("this lot cannot go on, because %s ended, and %s; read --stale shows the copy of %s, and save FILE keeps it; "+
-		"the others can open a new lot after %[3]s quits", ended, c.rule(), self)
+	if c.isUnsure {
+		text += ifInMemory
+	}
+	return text
 }
 
-// explainMissing names the missing voters of a node with a disk. It returns "" for other nodes.
+// explainMissing names the missing voters that may come back. A node without a disk names only those that had one.
 func (l *Ledger) explainMissing(c headcount) (text string) {
-	if l.Journal == nil {
-		return ""
-	}
-	if len(c.silent) > 0 {
+	if len(c.silent) > 0 && l.Journal != nil {
 		text += "; it cannot reach " + strings.Join(c.silent, " or ")
 	}
-	isRunning := func(name string) bool { return slices.Contains(c.restarted, name) }
-	if back := slices.DeleteFunc(slices.Concat(c.ended, c.down), isRunning); len(back) > 0 {
+	if back := without(slices.Concat(c.ended, c.down), slices.Concat(c.restarted, c.inMemory)); len(back) > 0 {
 		text += fmt.Sprintf("; it waits for %s to come back with the same --data", strings.Join(back, " or "))
 	}
-	return text + explainRestarted(c)
+	if l.Journal != nil {
+		text += explainRestarted(c)
+	}
+	if c.isUnsure {
+		text += ifInMemory
+	}
+	return text
 }
 
 // explainRestarted names the nodes that run, but cannot cast their votes.
