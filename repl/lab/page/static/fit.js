@@ -38,7 +38,8 @@ export class Fit {
     if (this.freePart !== part) this.freePart = null;
     if ((slide || page.mode === 'live') && page.area && this.freePart === null && !page.pointer.drag) {
       const wanted = this.choose(slide), rest = (page.zoom / wanted) ** Math.exp(-passed / GLIDE);
-      page.zoom = Math.abs(rest - 1) < .003 ? wanted : wanted * rest;
+      // Nothing fits while the history is empty or the diagram has no width. A zoom of NaN would never recover.
+      if (wanted > 0) page.zoom = Math.abs(rest - 1) < .003 ? wanted : wanted * rest;
       page.isDirty ||= page.zoom !== this.zoom;
     }
     this.zoom = page.zoom;

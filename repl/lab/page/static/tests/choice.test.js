@@ -98,6 +98,21 @@ test('fit: an action stays in view with all its effects, until the next one', ()
   equal(page.zoom, 1, 'the zoom while a program lets vehicles in');
 });
 
+test('fit: the zoom survives a frame in which nothing can fit', () => {
+  const c = begin();
+  c.enter('gary', 'A');
+  draw(c);
+  page.area = { ...page.area, right: page.area.left - 1 };
+  page.fit.advance(16);
+  equal(page.zoom, 1, 'the zoom after a frame without room for the diagram');
+  draw(c);
+  page.clear();
+  Object.defineProperty(page, 'firstInView', { value: 0, configurable: true }); // the site knows a run's inputs before its events
+  page.fit.advance(16);
+  delete page.firstInView;
+  equal(page.zoom, 1, 'the zoom after a frame without events');
+});
+
 test('headline: under Raft, an election comes before the gates, and a cut link has no detour', () => {
   const c = begin(), headline = () => Object.values(page.history.headlines.at(page.history.scale.position(c.at + 9000))).join(' ');
   for (const node of NAMES) c.report(node, { leader: 'larry' });

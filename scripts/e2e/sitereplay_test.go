@@ -1,0 +1,92 @@
+//go:build long
+
+package e2e
+
+import (
+	"fmt"
+	"testing"
+)
+
+// testReplays checks that the diagram is still drawn after each action that replaces the run or refills its history.
+func testReplays(t *testing.T, dir string) {
+	browser := startBrowser(t)
+	server, _ := serveSite(t, dir, false)
+	home := server.URL + "/some/where/"
+	for _, ledger := range []string{"crdt", "raft"} {
+		t.Run(ledger, func(t *testing.T) {
+			p := openSite(t, browser, home+"play.html?ledger="+ledger)
+			p.enterVehicle("BUS")
+			p.wantDiagram("the first vehicle")
+
+			p.click("Go back…")
+			p.replayBy(`document.querySelector('#moments li button')`)
+			p.wantDiagram("Go back")
+			p.enterVehicle("CAB")
+			p.enterVehicle("JEEP")
+			p.wantDiagram("a vehicle that follows Go back")
+
+			p.click("Go back…")
+			p.replayBy(`document.querySelector('#moments li:last-child button:last-child')`)
+			p.await("only the second vehicle is left", `parking.stream.state.inputs.length === 1`)
+			p.wantDiagram("Repeat without it")
+			for _, subject := range []string{"dots", ""} {
+				p.chooseSubject(subject)
+				p.wantDiagram(fmt.Sprintf("choosing the subject %q", subject))
+			}
+
+			p.click("Menu")
+			p.click("Link")
+			p.await("the page shows a link", `document.querySelector('#link textarea').value`)
+			p = p.replace(browser, evaluate[string](p, `document.querySelector('#link textarea').value`))
+			p.wantDiagram("opening a link")
+			p.replayBy(`[...document.querySelectorAll('button')].find(button => button.textContent === 'Watch from the start')`)
+			p.wantDiagram("Watch from the start")
+
+			p.enterVehicle("TRAM")
+			p.replayBy(`document.querySelector('#again')`)
+			p.wantDiagram("Start again")
+			p.wantClean()
+		})
+	}
+	t.Run("lesson", func(t *testing.T) {
+		p := openSite(t, browser, home+"lesson-1.html")
+		for range 3 {
+			p.playSlide()
+		}
+		evaluate[any](p, `parking.prompt.run('larry', 'track_entry BUS 1')`)
+		p.replayBy(`document.querySelector('#resume')`)
+		p.wantDiagram("Resume the lesson")
+	})
+}
+
+// enterVehicle records a vehicle at larry, and waits until every node has it.
+func (p *tab) enterVehicle(plate string) {
+	p.t.Helper()
+	evaluate[any](p, fmt.Sprintf(`(parking.changeSpeed(1), parking.prompt.run('larry', 'track_entry %s 1'))`, plate))
+	p.await("every node has "+plate, fmt.Sprintf(`parking.history.running().every(node =>
+		node.vehicles().some(vehicle => vehicle.plate === %q))`, plate))
+}
+
+// replayBy clicks a button that replaces the run, and waits for the new run. It forces a frame while the history is empty,
+// because a fast worker could otherwise report the first events before the browser draws one.
+func (p *tab) replayBy(button string) {
+	p.t.Helper()
+	evaluate[bool](p, `(`+button+`.click(), parking.fit.advance(16), true)`)
+	p.awaitRun()
+}
+
+// wantDiagram checks the pixels of the canvas: each node's line must lead up to the right edge of the diagram.
+func (p *tab) wantDiagram(after string) {
+	p.t.Helper()
+	evaluate[bool](p, `new Promise(requestAnimationFrame).then(() => new Promise(requestAnimationFrame)).then(() => true)`)
+	p.await("the canvas shows each node's line after "+after, `(() => {
+		const canvas = document.querySelector('#diagram'), { rows, right, width } = parking.area, scale = canvas.width / width;
+		const background = [1, 3, 5].map(i => parseInt(parking.theme.background.slice(i, i + 2), 16));
+		const isInk = (x, y) => {
+			const pixel = canvas.getContext('2d').getImageData(x * scale, y * scale, 1, 1).data;
+			return pixel[3] > 0 && background.some((value, i) => Math.abs(pixel[i] - value) > 30);
+		};
+		const columns = Array.from({ length: 20 }, (_, i) => right - 20 - 3 * i);
+		return rows.length > 1 && rows.every(row => columns.filter(x => isInk(x, row.line)).length > columns.length / 2);
+	})()`)
+}
