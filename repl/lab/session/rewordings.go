@@ -3,8 +3,12 @@ package session
 import (
 	"encoding/json"
 	"regexp"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/tidwall/gjson"
+
+	"parking/lot"
 )
 
 // A rewording is a phrase that a later version of parking has replaced in its answers. Users keep sessions that expect
@@ -44,6 +48,16 @@ var rewordings = []rewording{
 	{"0d3585b9", regexp.MustCompile(`it is not a regular file`), "it is no regular file"},
 	{"0d3585b9", regexp.MustCompile(`is outside a string; put each string in plain double quotes`),
 		`stands outside a text; put each text between two "`},
+	{"0d3585b9", regexp.MustCompile(`is leaving, and takes no gate`), "is leaving itself"},
+	{"0d3585b9", regexp.MustCompile(`lacks changes that (gate \d+) has recorded (on \S+); try again`), "has not got what $1 admitted $2"},
+	{"0d3585b9", regexp.MustCompile(`does not know this request; give`), "does not know that order; give"},
+
+	// reasons in the answer of the command status
+	{"0d3585b9", regexp.MustCompile(`a rotation has replaced its cookie`), "its cookie was rotated away"},
+	{"0d3585b9", regexp.MustCompile(`no answer from the nodes that it should join`), "nobody answers of those that it was to join"},
+	{"0d3585b9", regexp.MustCompile(`another node has its name`), "its name is another's"},
+	{"0d3585b9", regexp.MustCompile(`has lost the address (\S+), at which other nodes reach this one; restart the node`),
+		"has no address $1 any more, by which the others know this node; restart it"},
 
 	// answers of the commands diff and cookie rotate
 	{"0d3585b9", regexp.MustCompile(`there is no connection to ([a-z0-9-]+)`), "$1 is not there to be spoken to"},
@@ -55,6 +69,20 @@ var rewordings = []rewording{
 	{"0d3585b9", regexp.MustCompile(`it switches by itself if it has received .* start it with the new cookie`), "it follows by itself, " +
 		"if it had the cookie before it went and is back within ten minutes; " +
 		"else cookie accept FILE at its prompt, or start it with the new one"},
+	{"0d3585b9", regexp.MustCompile(`Both nodes have all changes by now`), "It is on its way just now: all changes are on both"},
+	{"0d3585b9", regexp.MustCompile(`or remove the file, and the node creates a cookie`), "or remove it and have one made"},
+	{"0d3585b9", regexp.MustCompile(`is in quotation marks`), "stands in quotation marks"},
+	{"0d3585b9", regexp.MustCompile(`has neither the old nor the new cookie, so it stays unchanged`),
+		"holds a third cookie, which is left there"},
+	{"0d3585b9", regexp.MustCompile(`before its next start, put the new cookie into the source of the mount (.*?), such as a Secret`),
+		"put the new cookie where $1 is mounted from before its next start, as into the Kubernetes Secret"},
+	{"0d3585b9", regexp.MustCompile(`the change of the cookie timed out, because the node is busy; try again`),
+		"it did not come to the rotation in time"},
+	{"0d3585b9", regexp.MustCompile(`does not know this step of a rotation`), "does not know that step of a rotation"},
+	{"0d3585b9", regexp.MustCompile(`the older version of parking on ([^;]+) cannot take it`),
+		"$1 cannot take such a cookie, being of an older version of parking"},
+	{"0d3585b9", regexp.MustCompile(`the older version of parking on ([^;]+ cannot rotate the cookie)`),
+		"$1, being of an older version of parking"},
 
 	// answers of the command read; the digest of such a node differs
 	{"b7a98d17", regexp.MustCompile(`(digest \S+ \S+ .*differs on(?: \S+)+)   same vehicles on`), "$1"},
@@ -129,17 +157,19 @@ func earlierAnswers(answer string) (all []string) {
 	return all
 }
 
-// meetsInOldWords reports whether the answer meets all expectations in the words of one earlier release.
+// meetsInOldWords reports whether the answer meets all expectations in the words of one earlier release. The rows apply
+// to the text, and to every sentence in the JSON document.
 func (a answer) meetsInOldWords(expected []expectation) bool {
-	failure := gjson.Get(a.document, "error") // the only field with a sentence
-	failures := earlierAnswers(failure.Str)
 	for i, text := range earlierAnswers(a.text) {
-		old := answer{text: text, document: a.document}
-		if failures[i] != failure.Str {
-			quoted, _ := json.Marshal(failures[i]) // never fails for a string
-			old.document = a.document[:failure.Index] + string(quoted) + a.document[failure.Index+len(failure.Raw):]
-		}
-		if _, err := old.check(expected); err == nil {
+		document := stringOrDots.ReplaceAllStringFunc(a.document, func(quoted string) string {
+			value := gjson.Parse(quoted).Str
+			if utf8.RuneCountInString(value) <= lot.MaxPlate || !strings.Contains(value, " ") { // not a sentence
+				return quoted
+			}
+			old, _ := json.Marshal(earlierAnswers(value)[i]) // never fails for a string
+			return string(old)
+		})
+		if _, err := (answer{text: text, document: document}).check(expected); err == nil {
 			return true
 		}
 	}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -117,6 +118,60 @@ func TestWordsOfEarlierReleases(t *testing.T) {
 	}
 }
 
+// Each pair is a message in its current wording and as 0.3.0 printed it. A session may expect the old one as text or in any field.
+func TestMessagesOfRelease030(t *testing.T) {
+	const upgrade, sameVersion = "; nothing was changed; upgrade first", "; give all nodes the same version of parking"
+	for _, c := range [][2]string{
+		{"a rotation has replaced its cookie", "its cookie was rotated away"},
+		{"no answer from the nodes that it should join", "nobody answers of those that it was to join"},
+		{"another node has its name", "its name is another's"},
+		{"another node has its name, at 127.0.0.1:7946", "its name is another's, at 127.0.0.1:7946"},
+		{"this host has lost the address 10.0.0.5, at which other nodes reach this one; restart the node",
+			"this host has no address 10.0.0.5 any more, by which the others know this node; restart it"},
+		{"this lot takes entries once 2 nodes run; start another: parking --sname gary --ledger raft (with the same --cookie, if any)",
+			"this lot takes entries once 2 nodes run; start another: parking --sname gary --ledger raft"},
+		{"the link between gary and moe is too slow: a round trip takes 1.2 s, and the limit is 0.9 s",
+			"the link between gary and moe is too slow: a message and its answer take 1.2 s, and not 0.9 s at most"},
+		{"gary is leaving, and takes no gate", "gary is leaving itself"},
+		{"gary lacks changes that gate 2 has recorded on moe; try again", "gary has not got what gate 2 admitted on moe"},
+		{"gary does not know this request" + sameVersion, "gary does not know that order" + sameVersion},
+		{"gary does not know this step of a rotation" + sameVersion, "gary does not know that step of a rotation" + sameVersion},
+		{"Both nodes have all changes by now.", "It is on its way just now: all changes are on both."},
+		{"/c is empty; put 1 to 1024 bytes there, or remove the file, and the node creates a cookie",
+			"/c is empty; put 1 to 1024 bytes there, or remove it and have one made"},
+		{"the cookie in /c is in quotation marks", "the cookie in /c stands in quotation marks"},
+		{"/c has neither the old nor the new cookie, so it stays unchanged", "/c holds a third cookie, which is left there"},
+		{"before its next start, put the new cookie into the source of the mount /run/my cookie, such as a Secret",
+			"put the new cookie where /run/my cookie is mounted from before its next start, as into the Kubernetes Secret"},
+		{"gary: the change of the cookie timed out, because the node is busy; try again; nothing was changed",
+			"gary: it did not come to the rotation in time; nothing was changed"},
+		{"the older version of parking on gary moe cannot rotate the cookie" + upgrade,
+			"gary moe cannot rotate the cookie, being of an older version of parking" + upgrade},
+		{"the cookie is not UTF-8 text, and the older version of parking on gary cannot take it" + upgrade,
+			"the cookie is not UTF-8 text, and gary cannot take such a cookie, being of an older version of parking" + upgrade},
+		{"it switches by itself if it has received the new cookie and returns within ten minutes; " +
+			"otherwise type cookie accept FILE at its prompt, or start it with the new cookie; gary has it in the file /c",
+			"it follows by itself, if it had the cookie before it went and is back within ten minutes; " +
+				"else cookie accept FILE at its prompt, or start it with the new one; gary has it in the file /c"},
+	} {
+		current, old := c[0], c[1]
+		if err := checkAnswer(t, current, old); err != nil {
+			t.Error(err)
+		}
+		a := answer{document: fmt.Sprintf(`{"awaits":%q,"problem":%[1]q,"nodes":[{"todo":""},{"todo":%[1]q}]}`, current)}
+		for _, path := range []string{"awaits", "problem", "nodes.1.todo", "nodes.0.todo"} {
+			line := fmt.Sprintf(".%s = %q", path, old)
+			e, err := newExpectation(1, line, splitWords(line))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, want := a.meetsInOldWords([]expectation{e}), path != "nodes.0.todo"; got != want {
+				t.Errorf("%s is met: %v, want %v", line, got, want)
+			}
+		}
+	}
+}
+
 // A session may also expect the text of an error as a field.
 func TestErrorFieldOfEarlierRelease(t *testing.T) {
 	a := answer{document: `{"ok":false,"code":"usage",` +
@@ -184,7 +239,7 @@ func TestSeveralLinesOfAnEarlierRelease(t *testing.T) {
 
 // A row only counts for releases in which the old phrase was used, so the releases must be in order.
 func TestRewordingsAreInOrder(t *testing.T) {
-	releases := []string{"0d3585b9", "b7a98d17", "314b13b6", "1d11378", "e425a28"}
+	releases := []string{"379ca7ea", "0d3585b9", "b7a98d17", "314b13b6", "1d11378", "e425a28"}
 	at := 0
 	for _, r := range rewordings {
 		i := slices.Index(releases, r.release)
