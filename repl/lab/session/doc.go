@@ -9,8 +9,8 @@
 //     alone, the node of the prompt dies. If a node ends for another reason, the script fails.
 //   - A node refuses a command only by answering with an error. A node that ends, or that does not
 //     answer in time, has not refused.
-//   - A command at a node that "pause NODE" has paused ends the pause. The node runs this command first,
-//     before it learns what it has missed.
+//   - A command at a node that "pause NODE" has paused ends the pause. The command races with the
+//     messages that the node has missed, and almost always wins.
 //   - The punctuation . , ; : ( ) and quotes around a word do not count in comparisons. A word in
 //     quotes is not a range.
 //   - The answer is everything that the prompt shows for the command: output, warnings and errors.

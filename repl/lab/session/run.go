@@ -35,7 +35,7 @@ type Options struct {
 	Start time.Duration // time limit for the start of a node
 
 	// Resume is the longest time between typing a command at a paused node and resuming the node. In this time, the
-	// command reaches the node. So the node runs this command before it receives the changes of other nodes.
+	// command reaches the node. So the node almost always runs it before it receives the changes of other nodes.
 	Resume time.Duration
 }
 

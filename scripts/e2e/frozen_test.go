@@ -1,0 +1,35 @@
+package e2e
+
+import (
+	"strings"
+	"testing"
+
+	"parking/node"
+	"parking/repl/lab/session"
+)
+
+// In the session frozen, the woken node's command races with the news that its gate has moved. Under raft, the session must
+// also pass if the news wins, and must fail if the former owner records the vehicle.
+func TestFrozenWhenNewsArrivesFirst(t *testing.T) {
+	t.Parallel()
+	const late, news = `larry> gate 1 enter "LATE 1"`, "gary> resume larry\ngary> await members 3\nlarry> await converged\n"
+	text := readRepoFile(t, "scripts/frozen.park")
+	play := func(before string) (err error) {
+		script, err := session.Parse("frozen.park", strings.NewReader(strings.Replace(text, late, before+late, 1)))
+		if err != nil || !strings.Contains(text, late) {
+			t.Fatalf("cannot insert steps before %s: %v", late, err)
+		}
+		inVirtualTime(t, func(t *testing.T) {
+			opt := session.DefaultOptions()
+			opt.Show = session.ShowNothing
+			err = simulate(t, script, opt, node.RaftLedger)
+		})
+		return err
+	}
+	if err := play(news); err != nil {
+		t.Errorf("larry forwards the vehicle: %v", err)
+	}
+	if err := play(news + "gary> gate 1 move larry\n"); err == nil || !strings.Contains(err.Error(), `= ["LATE 1"]`) {
+		t.Errorf("larry records the vehicle, and the error is %v", err)
+	}
+}
