@@ -71,7 +71,8 @@ type Log struct {
 	coder        coder
 	encoded      Record    // the record that coder encodes; in a variable, each record would escape to the heap
 	writtenEnd   int       // where the last record in the latest segment ends
-	lastSeen     time.Time // the time of the latest heartbeat
+	lastSeen     time.Time // the time in the head of the latest segment
+	lastBeat     time.Time // the time of NewLog, or of the latest call of Heartbeat
 
 	pending Record // the latest record, which is not in a segment yet, because Add may combine it with the next one
 	// For each process, seen has the numbers of its changes that have arrived here. Each segment begins with these
@@ -81,7 +82,7 @@ type Log struct {
 
 // NewLog begins the log of a process.
 func NewLog(a Archive, host lot.Host, ledger string) (*Log, error) {
-	l := &Log{archive: a, host: host, ledger: ledger, seen: make(map[lot.Host]*spans.Set)}
+	l := &Log{archive: a, host: host, ledger: ledger, lastBeat: time.Now(), seen: make(map[lot.Host]*spans.Set)}
 	return l, l.beginSegment()
 }
 
@@ -263,11 +264,14 @@ func (l *Log) Heartbeat() {
 	if !l.pending.IsRead() { // a node that reads all the time would otherwise write a record at each heartbeat
 		l.flush()
 	}
-	last := l.lastSeen
-	if l.heartbeat(); l.lastSeen.Sub(last) > stallTime {
+	l.heartbeat()
+	last := l.lastBeat
+	l.lastBeat = l.lastSeen
+	// The monotonic clock stops while the host sleeps, and the wall clock may be set back, so either can miss a pause.
+	if max(l.lastBeat.Sub(last), l.lastBeat.Round(0).Sub(last)) > stallTime {
 		id := rand.Uint64()
 		l.write(Record{Kind: FaultBegan, Real: last, First: id, Text: l.host.Node + Stalled})
-		l.write(Record{Kind: FaultEnded, Real: l.lastSeen, First: id})
+		l.write(Record{Kind: FaultEnded, Real: l.lastBeat, First: id})
 	}
 }
 
