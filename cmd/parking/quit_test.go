@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"parking/node/lab/testkit"
@@ -47,4 +48,36 @@ func TestQuitBehindCut(t *testing.T) {
 	gary.send("quit\r")
 	gary.expect("no other node has confirmed its latest changes|is the last node|was the last node")
 	gary.expectExit(0)
+}
+
+// gary has listed larry as failed, and has claimed its gates. The lot ends with gary only if larry is really gone.
+func TestQuitAloneBehindCut(t *testing.T) {
+	testkit.NeedsLong(t, "waits until a node counts as failed")
+	for _, ledger := range []string{"crdt", "raft"} {
+		for _, fate := range []string{"runs", "killed", "restarted"} {
+			t.Run(ledger+"/"+fate, func(t *testing.T) {
+				h, flags := newHost(t), []string{"--profile", "laptop", "--ledger", ledger}
+				larry := h.serve("larry", flags...)
+				gary := h.open(24, append(flags, "--sname", "gary", "--cookie", secret)...)
+				gary.expectPrompt("gary")
+				larry.awaitReady()
+				h.open(24, "attach", "larry", "-c", "await members 2", "-c", "track_entry X 1", "-c", "await converged",
+					"-c", "partition larry | gary --keep").expectExit(0)
+				h.open(24, "attach", "gary", "-c", "await members 1").expectExit(0)
+				if fate != "runs" {
+					h.open(24, "attach", "gary", "-c", "kill-node larry").expectExit(0)
+					testkit.Await(t, "larry's end", larry.HasEnded)
+				}
+				if fate == "restarted" {
+					h.serve("larry", flags...)
+					h.open(24, "attach", "larry", "-c", "members").expectExit(0)
+				}
+				gary.send("quit\r")
+				gary.expectExit(0)
+				if got := strings.Count(gary.text(), "the last node"); (got == 0) != (fate == "runs") || got > 1 {
+					t.Errorf("gary has warned %d times:\n%s", got, gary.text())
+				}
+			})
+		}
+	}
 }

@@ -112,6 +112,7 @@ func (n *Node) initLedger() {
 		Interval:    n.cfg.Pull,
 		Rand:        NewRand(n.cfg.Rand),
 		DropsPushes: n.cfg.LosesPush,
+		Survivors:   func() []lot.Host { return join.Survivors(n.Joiner) },
 		Log:         n.cfg.Log,
 	}, n.Replica, n.Bus, n.Links)
 	n.Ledger = crdtLedger{n.Replica, n.Replicator}

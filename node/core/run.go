@@ -15,6 +15,7 @@ import (
 	"parking/node/core/join"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/core/replicate"
 	"parking/node/event"
 	"parking/node/member"
@@ -150,7 +151,11 @@ func (n *Node) leave() {
 	defer endRetiring()
 	n.Controller.Retire(retiring)
 	if len(n.View.Others()) > 0 && !n.Ledger.HandOver(ctx) {
-		n.cfg.Log.Warn("left before another node had everything that was recorded here")
+		if n.Ledger.Kind() == replica.DefaultLedger {
+			n.cfg.Log.Warn("left before another node had everything that was recorded here")
+		} else { // a majority has every confirmed change
+			n.cfg.Log.Warn("left before the Raft group had released this node")
+		}
 	}
 	if err := n.Agent.Leave(); err != nil {
 		n.cfg.Log.Info("left without telling everyone", "err", err)

@@ -3,21 +3,46 @@ package host
 import (
 	"fmt"
 
+	"parking/node/core/join"
+	"parking/node/core/replica"
+	"parking/node/core/replicate"
 	"parking/node/member"
 	"parking/repl"
 )
 
 // UnsavedVehicles returns the number of vehicles that get lost if this node ends now, and the digest of its lot. The
-// number is 0 if the lot is on disk, on another node, or in a file that a user has saved or loaded at this node.
+// number is 0 if the lot is on disk, on another node that may be running, or in a file that a user has saved or loaded at
+// this node.
 func (h *Node) UnsavedVehicles() (vehicles int, digest string) {
 	if h.data != nil || len(OtherMembers(h.Node)) > 0 {
 		return 0, ""
 	}
 	r := h.Read()
-	if digest = fmt.Sprintf("%x", r.Digest[:]); h.Engine.IsSaved(digest) {
+	if digest = fmt.Sprintf("%x", r.Digest[:]); r.Spaces.Taken == 0 || h.Engine.IsSaved(digest) || h.isLotCopied() {
 		return 0, ""
 	}
 	return r.Spaces.Taken, digest
+}
+
+// isLotCopied reports whether members that are out of reach, but may be running, have this node's whole lot.
+func (h *Node) isLotCopied() bool {
+	survivors, status := join.Survivors(h.Joiner), h.Status()
+	if status.Ledger == replica.DefaultLedger {
+		return replicate.IsCopied(h.Replicator, survivors)
+	}
+	// A majority of the voters has each change, so a survivor has it unless the others could have been that majority.
+	// Any member may have been a voter at the time.
+	others := make(map[string]bool)
+	for _, m := range h.Members() {
+		others[m.Name] = true
+	}
+	for _, name := range status.Group.Voters {
+		others[name] = true
+	}
+	for _, s := range survivors {
+		delete(others, s.Node)
+	}
+	return len(others) <= len(status.Group.Voters)/2
 }
 
 // LossLine says that the lot has ended with this node, or returns "". Call it after the node has left, because nodes that

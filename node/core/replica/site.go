@@ -10,6 +10,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/lot/spans"
 	"parking/lot/wire"
 )
 
@@ -29,6 +30,19 @@ func claimKey(g lot.GateID) string { return claimPrefix + strconv.Itoa(int(g)) }
 func claimedGate(key string) lot.GateID {
 	g, _ := strconv.Atoi(strings.TrimPrefix(key, claimPrefix)) // 0 if a newer version of parking wrote the key
 	return lot.GateID(g)
+}
+
+// ClaimsAfter returns the sequence numbers above seq with which a replica has claimed gates. It returns none if the log of
+// s no longer reaches back to seq.
+func ClaimsAfter(s *Store, r crdt.Replica, seq uint64) (claims spans.Set) {
+	s.View(func(d *crdt.Document) {
+		for _, m := range d.After(r, seq) {
+			if strings.HasPrefix(m.Key, claimPrefix) {
+				claims.Insert(m.Dot.Seq)
+			}
+		}
+	})
+	return claims
 }
 
 func settingKey(setting string) string { return settingPrefix + setting }

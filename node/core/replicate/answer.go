@@ -2,12 +2,14 @@ package replicate
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
 
+	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/node/core/peer"
@@ -33,7 +35,12 @@ func (s Server) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*
 
 // Pull streams the mutations that the caller lacks.
 func (s Server) Pull(ctx context.Context, req *connect.Request[wire.PullRequest], stream *connect.ServerStream[wire.PullChunk]) error {
-	if err := s.Replicator.Answer(peer.Caller(ctx).Name, req.Msg, stream.Send); err != nil {
+	caller := peer.Caller(ctx)
+	// Only a request with a digest has the caller's whole version. Answer refuses a malformed one.
+	if v, err := crdt.DecodeVersion(req.Msg.GetVersion()); err == nil && len(req.Msg.GetDigest()) > 0 {
+		RecordVersion(s.Replicator, lot.Host{Node: caller.Name, Incarnation: caller.Incarnation}, v)
+	}
+	if err := s.Replicator.Answer(caller.Name, req.Msg, stream.Send); err != nil {
 		return connect.NewError(connect.CodeInvalidArgument, err)
 	}
 	return nil
@@ -129,14 +136,15 @@ func sizeOf(c *wire.StateChunk) int {
 }
 
 // HandOver makes the other nodes pull everything that this replica has, because this node is about to leave. It
-// reports whether at least one node that stays has everything in time. From now on, this node's answers to pulls say
-// that it is leaving.
+// reports whether a node that stays has everything in time, or else whether earlier confirmations show that nothing is
+// lost. From now on, this node's answers to pulls say that it is leaving.
 func (r *Replicator) HandOver(ctx context.Context) bool {
 	r.leaving.Store(true)
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	ours := r.store.Version()
 	var kept atomic.Bool
+	var leavers sync.Map // by name
 	var peers sync.WaitGroup
 	for _, name := range r.peers.Names() {
 		peers.Go(func() {
@@ -149,6 +157,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 				switch {
 				case err != nil:
 				case got.leaving:
+					leavers.Store(name, true)
 					return
 				case got.version.Covers(ours):
 					kept.Store(true)
@@ -162,8 +171,19 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 		})
 	}
 	peers.Wait()
-	if !kept.Load() && ctx.Err() != nil { // otherwise the others leave, too
+	if kept.Load() {
+		return true
+	}
+	isLeaving := func(h lot.Host) bool {
+		_, ok := leavers.Load(h.Node)
+		return ok
+	}
+	hasTimedOut := ctx.Err() != nil // otherwise the others leave, too
+	if IsCopied(r, slices.DeleteFunc(r.cfg.Survivors(), isLeaving)) {
+		return true
+	}
+	if hasTimedOut {
 		r.bus.Notice("%s leaves, but no other node has confirmed its latest changes; without --data, they may be lost", r.cfg.Self)
 	}
-	return kept.Load()
+	return false
 }

@@ -145,7 +145,8 @@ func (r *Replicator) pullFrom(ctx context.Context, name string, what scope) erro
 
 // hasSameDigest reports whether a peer's digest equals the digest of this replica.
 func (r *Replicator) hasSameDigest(ctx context.Context, client wireconnect.PeerClient, name string) (same bool, err error) {
-	begin, digest := time.Now(), r.store.Digest()
+	begin := time.Now()
+	digest, version := r.store.DigestAndVersion()
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	reply, err := client.Digest(ctx, connect.NewRequest(&wire.DigestRequest{}))
@@ -154,6 +155,8 @@ func (r *Replicator) hasSameDigest(ctx context.Context, client wireconnect.PeerC
 		outcome = event.Failed
 	} else if string(digest[:]) != string(reply.Msg.GetDigest()) {
 		return false, nil
+	} else {
+		RecordVersion(r, hostBehind(client), version)
 	}
 	r.bus.Pulled.Emit(event.Pulled{Outcome: outcome, Took: time.Since(begin)})
 	return err == nil, err
@@ -226,6 +229,9 @@ func (r *Replicator) pullOnce(ctx context.Context, client wireconnect.PeerClient
 		a.outcome = event.Whole
 		a.countRefused(a.state.Partial())
 		a.countRefused(r.store.MergeState(a.state.State(), a.delivery(a.stateSize)))
+	}
+	if err == nil && !req.Own {
+		RecordVersion(r, hostBehind(client), a.version)
 	}
 	r.bus.Pulled.Emit(event.Pulled{Outcome: a.outcome, Took: time.Since(a.begin)})
 	return a.pullResult, err

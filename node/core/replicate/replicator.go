@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
@@ -57,7 +58,9 @@ type Config struct {
 	// DropsPushes reports whether an injected fault loses the changes that a node pushes to this one. It is
 	// core.Extensions.LosesPush, which node.New fills from fault.Table.DropsPushes. Nil means that nothing gets lost.
 	DropsPushes func(from string) bool
-	Log         *slog.Logger
+	// Survivors returns the other processes that may still be running. It is join.Survivors; nil means that none is.
+	Survivors func() []lot.Host
+	Log       *slog.Logger
 }
 
 // A Replicator exchanges the mutations of a replica with other nodes.
@@ -70,6 +73,7 @@ type Replicator struct {
 
 	opened  atomic.Bool // Open was called; until then, the node ignores gossip and requests to pull
 	leaving atomic.Bool // HandOver was called
+	copies  copies
 
 	// Pushes. Any of them may get lost.
 	outbox        outbox        // the mutations that wait for sendGossip
@@ -88,6 +92,9 @@ type Replicator struct {
 
 // New returns a replicator that does nothing before Run.
 func New(cfg Config, s *replica.Store, bus *event.Bus, p Peers) *Replicator {
+	if cfg.Survivors == nil {
+		cfg.Survivors = func() []lot.Host { return nil }
+	}
 	r := &Replicator{
 		cfg:      cfg,
 		store:    s,

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/node/core/replica"
@@ -49,6 +50,7 @@ type sender struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	lane   PushStream // nil if none is open; only the sending goroutine uses it
+	host   lot.Host   // the process at the other end of lane
 }
 
 // A batch is one message. Once a node has acknowledged a batch, it has the mutations of this and of all earlier
@@ -218,7 +220,8 @@ func (r *Replicator) deliver(name string, to *sender, b *batch) error {
 			if err != nil {
 				return err
 			}
-			to.lane = lane
+			client, _ := r.peers.Client(name)
+			to.lane, to.host = lane, hostBehind(client)
 		}
 		err := to.lane.Carry(req, answerTimeout)
 		if err == nil {
@@ -231,6 +234,7 @@ func (r *Replicator) deliver(name string, to *sender, b *batch) error {
 		}
 	}
 	r.senders.recordProgress(name, b.lastOwnSeq)
+	r.recordAck(to.host, b)
 	if b.size > 0 && !b.pull {
 		r.bus.Sent.Emit(event.Sent{Way: event.Fanout, Deltas: 1, Changes: b.size, Bytes: len(req.GetDelta())})
 	}

@@ -1,0 +1,103 @@
+package replicate
+
+import (
+	"slices"
+	"sync"
+
+	"parking/lot"
+	"parking/lot/crdt"
+	"parking/lot/spans"
+	"parking/lot/wire/wireconnect"
+	"parking/node/core/peer"
+	"parking/node/core/replica"
+	"parking/node/event"
+)
+
+// maxCopies limits the processes in copies. Forgetting one costs at most a needless warning.
+const maxCopies = 256
+
+// A PeerVersion is the event that another process has reported its whole version vector.
+type PeerVersion struct {
+	Host    lot.Host
+	Version crdt.Version
+}
+
+// copies records which mutations other processes have confirmed. Unlike a sender, it outlasts a partition.
+type copies struct {
+	mu     sync.Mutex
+	byHost map[lot.Host]peerCopy
+}
+
+type peerCopy struct {
+	version crdt.Version // the latest one that the process has reported
+	pushed  spans.Set    // this replica's own mutations that the process has acknowledged
+}
+
+func (c *copies) update(h lot.Host, change func(*peerCopy)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byHost == nil || len(c.byHost) > maxCopies {
+		c.byHost = make(map[lot.Host]peerCopy)
+	}
+	known := c.byHost[h]
+	change(&known)
+	c.byHost[h] = known
+}
+
+// hostBehind returns the process that last answered a client, or the zero Host.
+func hostBehind(client wireconnect.PeerClient) lot.Host {
+	link, ok := client.(*peer.Link)
+	if !ok {
+		return lot.Host{}
+	}
+	id := link.Peer()
+	return lot.Host{Node: id.Name, Incarnation: id.Incarnation}
+}
+
+// RecordVersion tells r that the process h has all mutations in v. It is a function so that it stays out of the API of
+// package core, as does IsCopied.
+func RecordVersion(r *Replicator, h lot.Host, v crdt.Version) {
+	r.copies.update(h, func(c *peerCopy) { c.version = v })
+	event.On[PeerVersion](r.bus).Emit(PeerVersion{h, v})
+}
+
+// recordAck records that the process h has acknowledged a batch.
+func (r *Replicator) recordAck(h lot.Host, b *batch) {
+	self := r.store.Self()
+	r.copies.update(h, func(c *peerCopy) {
+		if b.pull && b.lastOwnSeq > 0 {
+			c.pushed.Add(spans.Span{First: 1, Last: b.lastOwnSeq})
+		}
+		for _, ms := range b.groups {
+			for i := range ms {
+				if ms[i].Dot.Replica == self {
+					c.pushed.Insert(ms[i].Dot.Seq)
+				}
+			}
+		}
+	})
+}
+
+// IsCopied reports whether the given processes together have everything in r's replica: one of them has made or
+// confirmed each mutation. Gate claims don't count, because a node that is cut off claims all gates on its own.
+func IsCopied(r *Replicator, holders []lot.Host) bool {
+	held, self := make(map[crdt.Replica]spans.Set), r.store.Self()
+	r.copies.mu.Lock()
+	for _, h := range holders {
+		c := r.copies.byHost[h]
+		held[self] = held[self].Union(c.pushed)
+		for author, seqs := range c.version.Seen() {
+			held[author] = held[author].Union(seqs)
+		}
+	}
+	r.copies.mu.Unlock()
+	for author, seqs := range r.store.Version().Seen() {
+		if slices.Contains(holders, author.Host()) {
+			continue
+		}
+		if len(seqs.Without(held[author]).Without(replica.ClaimsAfter(r.store, author, held[author].Max()))) > 0 {
+			return false
+		}
+	}
+	return len(holders) > 0
+}
