@@ -13,6 +13,9 @@ import (
 // stallTime is how long a rolling restart waits for a node before it gives up.
 const stallTime = 15 * time.Second
 
+// leaveInOrder is the end of a process that leaves while no fault is in force, and all nodes see each other.
+const leaveInOrder = "leave, without a fault"
+
 func (s *sim) join(string) {
 	if x := s.slots[s.size]; x.node == nil {
 		s.start(x)
@@ -110,7 +113,7 @@ func (s *sim) noteEnd(x *slot, how string) {
 	delete(s.faults.nodes, x.name)
 	s.lostLogs++
 	s.updateDNS()
-	if s.computers != oneComputer {
+	if s.exited = append(s.exited, n); s.computers != oneComputer && how != leaveInOrder {
 		s.note(historyGone)
 	}
 	if s.isRaft() && s.pace != calm {
@@ -166,12 +169,21 @@ func (s *sim) leave(at string, x *slot) {
 		s.kill(at, x)
 		return
 	}
-	s.noteEnd(x, "leave")
+	how := "leave"
+	if s.pace != overlapping && len(s.faults.faults) == 0 && len(s.faults.awake()) == len(s.faults.nodes) && !s.faults.isCatchingUp &&
+		len(s.running()) > 1 && s.allListAlive(len(s.running())) {
+		how = leaveInOrder
+	}
+	s.noteEnd(x, how)
 	n, mayLose := x.node, s.pace != calm && s.disk == "none"
 	s.do(func() {
 		wasAlone := !n.hasPeers()
 		n.stop()
 		s.checkExit(n)
+		if s.computers != oneComputer && s.hasOwnChanges(n) {
+			s.note(historyGone)
+		}
+		s.checkWarning(n)
 		if mayLose && (wasAlone || !n.hasPeers() || n.warnings.count("left before another node had everything") > 0) {
 			s.lot.recordLosses(n, s.running())
 		}

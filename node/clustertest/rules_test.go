@@ -11,9 +11,11 @@ import (
 	"parking/lot"
 	"parking/lot/crdt"
 	"parking/node"
+	"parking/node/core/replicate"
 	"parking/node/event"
 	"parking/node/event/news"
 	"parking/node/lab/verdict"
+	"parking/node/member"
 )
 
 // A fact is something that the steps have done, and after which the manual promises less.
@@ -24,7 +26,7 @@ type fact string
 const (
 	logsGone    fact = "a majority of the logs may be gone"
 	twoLots     fact = "nodes that did not know of the lot have opened another"
-	historyGone fact = "a history has ended on another computer"
+	historyGone fact = "a history that may matter has ended on another computer"
 	recordGone  fact = "a snapshot may replace a change whose node has ended before it learned the result"
 	hiddenFault fact = "the network, a process or a disk has failed without a command"
 )
@@ -52,10 +54,15 @@ func (s *sim) failf(rule, format string, args ...any) {
 func (s *sim) observe(n *testNode) {
 	n.ObserveLot(func() { s.lastFull.Store(time.Now().UnixNano()) })
 	n.Bus.Member.Attach(func(e event.MemberChanged) {
-		n.hasListed.Store(e.Host.Node, true)
+		if n.hasListed.Store(e.Host.Node, true); e.Status == string(member.Alive) {
+			s.met.Store([2]lot.Host{n.Self, e.Host}, true)
+		}
 		if s.pace == calm && e.Transition == event.Lost && !n.isEnding.Load() && !s.hasEnded.Load() {
 			s.failf("calm", "%s calls %s dead: %s", n.Name(), e.Host.Node, e.Reason)
 		}
+	})
+	event.On[replicate.PeerVersion](n.Bus).Attach(func(e replicate.PeerVersion) {
+		s.reported.Store([2]lot.Host{n.Self, e.Host}, e.Version)
 	})
 	owners := make(map[lot.GateID]lot.Host)
 	n.Bus.Applied.Attach(func(a event.Applied) {
@@ -102,6 +109,25 @@ func commonEntries(nodes []*testNode) []crdt.Dot {
 func (s *sim) checkSurvival(n *testNode, entries []crdt.Dot) {
 	if !every(entries, n.Version().Contains) {
 		s.failf("rolling restart", "%s is ready, but lacks some of the %d vehicles that all nodes had", n.Name(), len(entries))
+	}
+}
+
+// hasOwnChanges reports whether n has made a change. Under raft, only the others may have carried it out.
+func (s *sim) hasOwnChanges(n *testNode) bool {
+	return slices.ContainsFunc(append(s.running(), n), func(o *testNode) bool { return o.Version().Max(n.Replica.Self()) > 0 })
+}
+
+// Under crdt, a node that has left has not warned of a loss if a running member had confirmed its whole lot. The model of
+// the lot checks the opposite: it forgives the loss of a vehicle only after a warning.
+func (s *sim) checkWarning(n *testNode) {
+	if s.pace == overlapping || n.warnings.count("left before another node had everything") == 0 {
+		return
+	}
+	for _, o := range s.running() {
+		v, ok := s.reported.Load([2]lot.Host{n.Self, o.Self})
+		if ok && n.hasInView(o) && isReady(o) && v.(crdt.Version).Covers(n.Version()) {
+			s.failf("warning", "%s warns of a loss, although %s has confirmed its lot", n.Name(), o.Name())
+		}
 	}
 }
 
@@ -243,12 +269,19 @@ func (s *sim) checkRaft() (wrong []string) {
 	return slices.Concat(wrong, s.replays.errors(), s.answers.check())
 }
 
-// The verdict, which uses only the histories, finds no broken promise. It is inconclusive only if evidence is missing.
+// The verdict, which uses only the histories, finds no broken promise. It is inconclusive only if evidence is missing,
+// and it is not kept without the history of a member that has made changes.
 func (s *sim) checkVerdict(n *testNode) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), 12*time.Second)
 	defer cancel()
 	r, err := n.Verdict(ctx)
 	s.must(err)
+	for _, o := range s.exited {
+		_, hasMet := s.met.Load([2]lot.Host{n.Self, o.Self})
+		if r.Outcome == verdict.Kept && s.computers != oneComputer && o.Name() != n.Name() && hasMet && s.hasOwnChanges(o) {
+			s.failf("verdict", "the verdict at %s is kept, although %v has ended with its history", n.Name(), o.Self)
+		}
+	}
 	for _, c := range r.Checks {
 		for _, f := range c.Findings {
 			if f.Level == verdict.Broken || f.Level == verdict.Inconclusive && !s.lacksEvidence(f.Text) {

@@ -78,6 +78,9 @@ type sim struct {
 	lostLogs int          // under raft without disks, the processes that have ended since the group was last whole
 	lastFull atomic.Int64 // when any lot was last full, in Unix nanoseconds
 	facts    sync.Map     // has each fact that has come true
+	exited   []*testNode  // the processes that have ended
+	met      sync.Map     // has the pair of each process and each other one that it has listed
+	reported sync.Map     // for a pair of processes, the latest crdt.Version that the first has heard from the second
 	log      logLines
 	hasEnded atomic.Bool // all nodes leave at once now, which no rule judges
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"runtime"
 	"slices"
+	"sync"
 	"time"
 
 	"connectrpc.com/connect"
@@ -51,6 +52,8 @@ type Auditor struct {
 	History     *history.Log         // what has happened on this node; nil if nothing is recorded
 	Archive     history.Archive      // the histories of all nodes on this host; nil if nothing is recorded
 	Log         *slog.Logger
+
+	inSync sync.Map // by lot.Host, the members for which the history needs no new record of history.InSync
 }
 
 // A Server answers other nodes that request a report from this node.

@@ -3,9 +3,12 @@ package audit
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"parking/lot"
+	"parking/node/core/replica"
+	"parking/node/core/replicate"
 	"parking/node/core/wait"
 	"parking/node/disk/mapped"
 	"parking/node/event"
@@ -42,6 +45,7 @@ func (a *Auditor) OpenHistory(bus *event.Bus) {
 		a.recordRecovery()
 	}
 	bus.Member.Attach(a.recordMember)
+	event.On[replicate.PeerVersion](bus).Attach(a.recordVersion)
 	bus.Gate.Attach(a.recordGate)
 	event.On[news.FaultChanged](bus).Attach(a.recordFault)
 	event.On[news.FaultTyped](bus).Attach(func(e news.FaultTyped) { log.Add(history.TypedFault(a.Self, e.ID, e.Command)) })
@@ -92,6 +96,31 @@ func (a *Auditor) recordMember(m event.MemberChanged) {
 		what += " (" + m.Reason + ")"
 	}
 	a.History.Add(history.Record{Kind: history.Member, Host: m.Host, Text: what})
+	a.inSync.Delete(m.Host)
+	if a.Kind != replica.DefaultLedger { // a replicated log has every confirmed change of a member
+		a.recordInSync(m.Host)
+	}
+}
+
+// recordVersion records that a member is in sync if it has made no change at all.
+func (a *Auditor) recordVersion(e replicate.PeerVersion) {
+	for author := range e.Version.Seen() {
+		if author.Host() == e.Host {
+			return
+		}
+	}
+	a.recordInSync(e.Host)
+}
+
+// recordInSync writes history.InSync for a live member. A verdict needs it to tell a leave right after a heal from one that
+// began behind the cut, because the news of both arrives after the heal.
+func (a *Auditor) recordInSync(h lot.Host) {
+	if h == a.Self || !slices.Contains(a.View.Live(), h) {
+		return
+	}
+	if _, isRecorded := a.inSync.LoadOrStore(h, true); !isRecorded {
+		a.History.Add(history.Record{Kind: history.Member, Host: h, Text: history.InSync})
+	}
 }
 
 func (a *Auditor) recordGate(g event.Gate) {
@@ -111,6 +140,12 @@ func (a *Auditor) recordFault(f news.FaultChanged) {
 		a.History.Add(history.Record{Kind: history.FaultBegan, First: f.ID, Text: f.What})
 	case f.Transition == news.Healed && f.Part == "":
 		a.History.Add(history.Record{Kind: history.FaultEnded, First: f.ID, Text: f.What})
+	}
+	a.inSync.Clear()
+	if a.Kind != replica.DefaultLedger && f.Transition == news.Healed && f.Reason == "" { // not if a leave has ended it
+		for _, h := range a.View.Live() {
+			a.recordInSync(h)
+		}
 	}
 }
 

@@ -71,6 +71,10 @@ const (
 	Unhindered = ignoredStatus + "not hindered"
 )
 
+// InSync is the Text of a record of the kind Member about another process. It says that the process is in reach, and has
+// made no change that only it could have. A node records this once after each fault and each change of that member.
+const InSync = ignoredStatus + "in sync"
+
 // ignoredStatus begins the Text of a record of the kind Member from which earlier versions of parking conclude nothing.
 const ignoredStatus = "alive, "
 

@@ -93,7 +93,7 @@ func (s *session) endOf(p *process) time.Time {
 	return p.history.LastSeen
 }
 
-// readFaults fills session.faults and session.faultTimes. A fault begins when the first node records its
+// readFaults fills session.faultByID, faults and faultTimes. A fault begins when the first node records its
 // beginning, and ends when the last node records its end.
 func (s *session) readFaults() {
 	byID := make(map[uint64]*period)
@@ -118,6 +118,7 @@ func (s *session) readFaults() {
 			byID[id].to = latest(byID[id].to, s.endOf(p))
 		}
 	}
+	s.faultByID = byID
 	for _, f := range byID {
 		s.faults = append(s.faults, *f)
 	}

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -8,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"parking/lot"
 	"parking/node/lab/history"
 )
 
@@ -23,7 +25,7 @@ func (s *session) findMissing() {
 		} else if p.isIncomplete() {
 			nodes = append(nodes, p.Node)
 		}
-		if p.history == nil && p.mayHideChanges && slices.ContainsFunc(s.States, p.isReplacedBy) {
+		if p.history == nil && p.mayHideChanges() && slices.ContainsFunc(s.States, p.isReplacedBy) {
 			replaced = append(replaced, p.Node)
 		}
 	}
@@ -53,11 +55,62 @@ func (s *session) findMissing() {
 // leaveTime is how long after the attempt to hand its changes over the others may hear that a node has left.
 const leaveTime = 6 * time.Second
 
-// showsEndOutOfReach reports whether a record about a member says that it has failed, or has left during a fault.
-func (s *session) showsEndOutOfReach(r *history.Record) bool {
-	isDuring := func(fault period) bool { return !r.Real.Before(fault.from) && r.Real.Sub(fault.to) < leaveTime }
-	return strings.HasPrefix(r.Text, "failed") || strings.HasPrefix(r.Text, "left") && slices.ContainsFunc(s.faultTimes, isDuring)
+// readEnds notes how other processes ended, as the history of a witness shows it.
+//
+// A leave is in order if the witness has listed the process as alive, and no fault has affected it, since the leave
+// began. That may be up to leaveTime before the news, but not before the process was last known to be in sync.
+func (s *session) readEnds(witness *process) {
+	aliveSince, inSync := make(map[*process]time.Time), make(map[*process]time.Time)
+	healed := make(map[uint64]time.Time) // by the witness's clock, which may differ from the clocks of other nodes
+	for _, r := range witness.history.Records.All() {
+		switch p := s.byHost[r.Host]; {
+		case r.Kind == history.FaultBegan:
+			clear(inSync)
+			delete(healed, r.First)
+		case r.Kind == history.FaultEnded:
+			healed[r.First] = r.Real
+		case r.Kind != history.Member || p == nil:
+		case strings.HasPrefix(r.Text, "alive"):
+			aliveSince[p] = cmp.Or(aliveSince[p], r.Real)
+			if r.Text == history.InSync {
+				inSync[p] = r.Real
+			}
+		case strings.HasPrefix(r.Text, "failed"):
+			p.wasOutOfReach = true
+			delete(aliveSince, p)
+		case strings.HasPrefix(r.Text, "left"):
+			began, isAffected := latest(r.Real.Add(-leaveTime), inSync[p]), false
+			for id, f := range s.faultByID {
+				end, isHealed := healed[id]
+				isOver := isHealed && !end.After(began) || f.to.Before(began)
+				isAffected = isAffected || !isOver && !f.from.After(r.Real) && mayAffect(f.fault, p.Node, witness.Node)
+			}
+			since, isAlive := aliveSince[p]
+			p.wasOutOfReach = p.wasOutOfReach || isAffected
+			p.hasLeftInOrder = p.hasLeftInOrder || !isAffected && isAlive && !since.After(began)
+		}
+	}
 }
+
+// mayAffect reports whether the fault with this description may affect a node, or hide it from a witness. Go programs can
+// describe a fault in any words, so only a description that names other nodes rules that out.
+func mayAffect(description, node, witness string) bool {
+	if stalled, ok := strings.CutSuffix(description, history.Stalled); ok {
+		return stalled == node || stalled == witness
+	}
+	f := history.ReadFault(description)
+	names := strings.Fields(strings.Join(f.Sides, " "))
+	switch {
+	case slices.Contains(names, node) || slices.ContainsFunc(names, func(name string) bool { return !lot.ValidName(name) }):
+		return true
+	case f.Name == "pause" || f.Name == "isolate":
+		return f.Target == witness || f.Target == ""
+	}
+	return f.Name != "link" && f.Name != "partition" || len(f.Sides) < 2 || f.Unnamed > 0
+}
+
+// mayHideChanges reports whether p may have ended with changes that no other process has seen.
+func (p *process) mayHideChanges() bool { return p.wasOutOfReach && !p.hasLeftInOrder }
 
 func (p *process) isReplacedBy(st NodeState) bool { return st.Host.Node == p.Node && st.Host != p.Host }
 
@@ -126,7 +179,7 @@ func (p *process) isIncomplete() bool {
 	if h := p.history; h != nil {
 		return h.Missing > 0 || h.Damaged || p.lacksChanges
 	}
-	return p.isMentioned || p.mayHideChanges || p.state != nil || p.unreached
+	return p.isMentioned || p.mayHideChanges() || p.state != nil || p.unreached
 }
 
 // qualify marks a statement about the whole session as uncertain if the histories are incomplete.

@@ -44,6 +44,7 @@ type session struct {
 
 	figures Figures
 
+	faultByID  map[uint64]*period
 	faults     []period // sorted by their beginning
 	faultTimes []period // the periods in which at least one fault was in force
 	doubts     []period // see readDoubts; sorted by their beginning
@@ -63,7 +64,8 @@ type process struct {
 	isMentioned     bool                   // some process has seen a change by this process
 	data            string                 // history.CreatedData or history.RecoveredData; empty if the process had the lot only in memory
 	boot            string                 // see history.Booted; empty if unknown
-	mayHideChanges  bool                   // it has failed, or left during a fault, so it may have changes that no other has seen
+	wasOutOfReach   bool                   // some process has listed it as failed, or has seen it leave during a fault that affected it
+	hasLeftInOrder  bool                   // some process has seen it leave in order: see readEnds
 	hasRunGates     bool
 	hasLeft         bool // a user has stopped the process
 	hasDecisions    bool // the history has a refusal, or an entry through a gate
@@ -132,6 +134,7 @@ func newSession(e Evidence) *session {
 		if !s.readHistory(p) {
 			p.history.Damaged = true
 		}
+		s.readEnds(p)
 		for origin, arrivals := range p.arrivals {
 			slices.SortStableFunc(arrivals, func(a, b arrival) int { return cmp.Compare(a.First, b.First) })
 			origin.isMentioned = true
@@ -192,8 +195,7 @@ func (s *session) readHistory(p *process) bool {
 		case history.Member:
 			p.boot = cmp.Or(history.BootIn(r), p.boot)
 			if p.data = cmp.Or(r.Data(), p.data); len(s.processes) < maxProcesses {
-				o := s.process(r.Host)
-				o.mayHideChanges = o.mayHideChanges || s.showsEndOutOfReach(r)
+				s.process(r.Host)
 			}
 		case history.Saw:
 			if len(s.processes) >= maxProcesses && s.byHost[r.Host] == nil {

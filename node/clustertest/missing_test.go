@@ -1,0 +1,141 @@
+package clustertest
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parking/node"
+	"parking/node/lab/verdict"
+)
+
+const unconfirmed = "no other node has confirmed its latest changes"
+
+// onLaptops runs f with larry, gary and harry on a computer each. larry runs all gates, and has recorded a vehicle.
+func onLaptops(t *testing.T, change func(*node.Config), f func(t *testing.T, l *lab, larry, gary, harry *testNode)) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) {
+			c.Profile = node.LAN
+			change(c)
+		}
+		larry, gary, harry := l.atLaptop(0, "larry", 0), l.atLaptop(1, "gary", 0), l.atLaptop(2, "harry", 0)
+		l.settled(10 * time.Second)
+		time.Sleep(10 * time.Second)
+		mustEnter(t, larry, "FIRST")
+		l.settled(10 * time.Second)
+		f(t, l, larry, gary, harry)
+	})
+}
+
+func (l *lab) cutOffHarry(at *testNode) {
+	l.t.Helper()
+	_, err := at.Partition(l.t.Context(), [][]string{{"larry", "gary"}, {"harry"}}, "partition larry gary | harry")
+	l.must(err)
+}
+
+func TestLeaveWithoutChangesHidesNothing(t *testing.T) {
+	for _, ledger := range []string{node.Ledger, "raft"} {
+		for story, want := range map[string]verdict.Level{"heal": verdict.Kept, "outage": verdict.Kept, "cut": verdict.Inconclusive} {
+			t.Run(ledger+"/"+story, func(t *testing.T) {
+				onLaptops(t, func(c *node.Config) { c.Ledger = ledger }, func(t *testing.T, l *lab, larry, gary, harry *testNode) {
+					if story == "outage" { // harry notices nothing, as in a sleep, and so claims no gate
+						harry.Controller.Hold()
+						harry.host.Freeze(true)
+						l.eventually(time.Minute, "harry's failure", func() bool { return len(larry.View.Others()) == 1 })
+						harry.host.Freeze(false)
+						l.eventually(time.Minute, "harry's return", func() bool { return l.allListAlive(3) })
+					} else {
+						l.cutOffHarry(larry)
+					}
+					if story == "heal" {
+						_, _, _, err := larry.Heal(t.Context(), node.Selection{All: true})
+						l.must(err)
+					}
+					l.leave("harry")
+					if r := l.verdict(larry); r.Outcome != want {
+						t.Errorf("the verdict is %s, want %s: %s", r.Outcome, want, r.Checks[1].Text)
+					}
+				})
+			})
+		}
+	}
+}
+
+// Whenever a heal interrupts harry's leave, its vehicle arrives, or the verdict says that something may be missing.
+func TestHealDuringLeaveHidesNoLoss(t *testing.T) {
+	for delay := 500 * time.Millisecond; delay < 4*time.Second; delay += 500 * time.Millisecond {
+		t.Run(fmt.Sprint(delay), func(t *testing.T) {
+			onLaptops(t, func(*node.Config) {}, func(t *testing.T, l *lab, larry, _, harry *testNode) {
+				l.cutOffHarry(larry)
+				mustEnter(t, harry, "LOST")
+				harry.stop()
+				time.Sleep(delay)
+				_, _, _, err := larry.Heal(t.Context(), node.Selection{All: true})
+				l.must(err)
+				l.leave("harry")
+				time.Sleep(time.Minute)
+				if r := l.verdict(larry); r.Outcome != verdict.Inconclusive {
+					t.Errorf("the verdict is %s, and larry has the vehicle: %t", r.Outcome, larry.has("LOST"))
+				}
+			})
+		})
+	}
+}
+
+// harry leaves behind a cut. It warns only if it has a change that no running member is known to have.
+func TestWarningBehindCut(t *testing.T) {
+	record := func(l *lab) { mustEnter(l.t, l.get("harry"), "OWN") }
+	confirm := func(l *lab) {
+		record(l)
+		l.eventually(time.Second, "the same digests", func() bool { return len(l.get("harry").Compare(l.t.Context())) == 0 })
+	}
+	for name, c := range map[string]struct {
+		isDirect      bool
+		before, after func(*lab) // the cut
+		warnings      int
+	}{
+		"nothing recorded": {},
+		"each of the others has recorded": {before: func(l *lab) {
+			mustEnter(l.t, l.get("larry"), "A")
+			mustEnter(l.t, l.get("gary"), "B")
+			time.Sleep(20 * time.Millisecond)
+		}},
+		"confirmed by a digest": {before: confirm},
+		"confirmed by a pull":   {before: func(l *lab) { record(l); time.Sleep(time.Minute) }},
+		"confirmed by a push":   {isDirect: true, before: func(l *lab) { record(l); time.Sleep(20 * time.Millisecond) }},
+		"a gate claimed behind the cut": {after: func(l *lab) {
+			_, err := l.get("harry").Controller.Take(l.t.Context(), "larry", 1, "larry failed")
+			l.must(err)
+		}},
+		"one holder has died":     {before: confirm, after: func(l *lab) { l.crash("gary") }},
+		"recorded behind the cut": {before: confirm, after: func(l *lab) { mustEnter(l.t, l.get("harry"), "LATE") }, warnings: 1},
+		"both holders have died":  {before: confirm, after: func(l *lab) { l.crash("larry"); l.crash("gary") }, warnings: 1},
+		"one has died, and one has restarted": {before: confirm, warnings: 1, after: func(l *lab) {
+			l.crash("gary")
+			l.crash("larry")
+			l.atLaptop(0, "larry", 0)
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			push := func(cfg *node.Config) {
+				if c.isDirect {
+					cfg.Push = node.Fanout
+				}
+			}
+			onLaptops(t, push, func(t *testing.T, l *lab, larry, _, harry *testNode) {
+				if c.before != nil {
+					c.before(l)
+				}
+				if l.cutOffHarry(larry); c.after != nil {
+					c.after(l)
+				}
+				l.leave("harry")
+				synctest.Wait()
+				if harry.countNotices(unconfirmed) != c.warnings || harry.warnings.count("left before") != c.warnings {
+					t.Errorf("harry has said %v, and logged %q", harry.received(node.Notice), harry.warnings.all)
+				}
+			})
+		})
+	}
+}
