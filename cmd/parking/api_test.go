@@ -33,7 +33,8 @@ var writeAPI = flag.String("write-api", "", "write the present Go API to testdat
 //
 //	go test ./cmd/parking -run TestProgramsForReleases -write-api RELEASE
 //
-// The files keep the names of their time. Do not adapt them when a type is renamed or moved.
+// The files keep the names of their time. Do not adapt them when a type is renamed or moved. If this test passes in
+// the tree of a new release, its file covers all earlier ones, and you can delete them.
 func TestProgramsForReleases(t *testing.T) {
 	present := listAPI(loadPackages(t))
 	if *writeAPI != "" {
