@@ -4,7 +4,6 @@ import (
 	"context"
 	cryptorand "crypto/rand"
 	"fmt"
-	"math/rand/v2"
 	"net/netip"
 
 	"parking/lot"
@@ -27,8 +26,8 @@ func (l *lab) newcomer(port int) join.Newcomer {
 			return []netip.Addr{netip.MustParseAddr(ip)}, nil
 		},
 		Dialer: rawDialer{host},
-		Certify: func(name string) (peer.Credentials, error) {
-			return simcluster.Keys().Certify(cookie.Identity{Cluster: "parking", Name: name, Incarnation: rand.Uint64()}, cryptorand.Reader)
+		Certify: func(h lot.Host) (peer.Credentials, error) {
+			return simcluster.Keys().Certify(cookie.Identity{Cluster: "parking", Name: h.Node, Incarnation: h.Incarnation}, cryptorand.Reader)
 		},
 		RuntimeDir: fmt.Sprint(slotAt(host.Addr())),
 		IsLocal:    func(addr string) bool { return addr != "" && slotAt(addr) == slotAt(host.Addr()) },

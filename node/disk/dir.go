@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"parking/node/disk/mapped"
 )
 
@@ -55,6 +57,21 @@ func OpenDir(path string) (*Dir, error) {
 		return nil, fmt.Errorf("another process uses %s; end that process, or give --data another directory", path)
 	}
 	return nil, explain("lock", path, err)
+}
+
+// CheckCreatable returns the error with which OpenDir would fail to create a directory. It creates nothing.
+func CheckCreatable(path string) error {
+	if _, err := os.Lstat(path); err == nil {
+		return nil
+	}
+	for dir := filepath.Dir(path); ; dir = filepath.Dir(dir) {
+		switch err := mapped.Access(dir+"/", unix.W_OK); { // the slash demands a directory
+		case err == nil:
+			return nil
+		case !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir):
+			return explain("create", path, err)
+		}
+	}
 }
 
 // lock locks a file or directory without waiting. NFS without a lock service answers ENOLCK, Lustre without the option flock

@@ -2,6 +2,7 @@ package host
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -11,18 +12,41 @@ import (
 	"parking/repl/settings"
 )
 
-// openData opens and locks the directory of the flag --data, if the user has given this flag.
-func (h *Node) openData() error {
-	path, err := h.settings.DataDir()
-	if path == "" {
+// A refusedLotError means that a node cannot open what --data holds under its name. Another name may work.
+type refusedLotError struct{ error }
+
+func (e refusedLotError) Unwrap() error { return e.error }
+
+// checkData returns an error if the node has no directory in --data, and could not create one.
+func checkData(s *settings.Settings) error {
+	path, err := s.DataDir()
+	if path == "" || disk.HasJournal(path) {
 		return err
 	}
-	h.isDataNew = !disk.HasJournal(path)
-	if parent := filepath.Dir(path); h.isDataNew && disk.HasJournal(parent) { // status shows this path, so users copy it
+	if parent := filepath.Dir(path); disk.HasJournal(parent) { // status shows this path, so users copy it
 		return fmt.Errorf("%s is the directory of one node, and --data needs the one above it; give --data %s",
 			parent, filepath.Dir(parent))
 	}
+	return disk.CheckCreatable(path)
+}
+
+// openData opens and locks the directory of the flag --data, if the user has given this flag.
+func (h *Node) openData() (err error) {
+	path, _ := h.settings.DataDir() // checkData reports the error
+	if err := checkData(h.settings); err != nil || path == "" {
+		return err
+	}
+	_, err = os.Lstat(path)
+	h.hadData, h.isDataNew = err == nil, !disk.HasJournal(path)
 	h.data, err = disk.OpenDir(path)
+	return h.blameData(err)
+}
+
+// blameData marks an error from opening the node's directory as a refusedLotError, unless the directory is new.
+func (h *Node) blameData(err error) error {
+	if err != nil && h.hadData {
+		return refusedLotError{err}
+	}
 	return err
 }
 

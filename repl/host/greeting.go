@@ -3,6 +3,7 @@ package host
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"parking/node/core/join"
@@ -51,6 +52,9 @@ func GreetingText(h *Node, s *settings.Settings) string {
 		name, addr := "", ""
 		if h.Address.ip.IsLoopback() || s.IsSet("sname") && !s.OnCommandLine("sname") {
 			name = join.SuggestName(n.View, storedLots(s))
+		}
+		if h.isDataNew && !s.IsSet("sname") && slices.Contains(storedLots(s), name) { // this node has skipped that lot
+			name = ""
 		}
 		if !s.JoinLocal {
 			addr = n.Addr()

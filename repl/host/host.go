@@ -50,6 +50,7 @@ type Node struct {
 	socket      *attach.Socket // accepts connections from parking attach
 	historyLock io.Closer      // keeps the history directory locked until the process ends
 	data        *disk.Dir      // nil without --data
+	hadData     bool           // the directory of data existed before this start
 	isDataNew   bool           // no earlier process has used data
 	Address     *addressMonitor
 	page        *PageServer // nil if this node has no live page
@@ -132,7 +133,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	}
 	cfg.Exec, cfg.Page = repl.ExecForPage(h.Engine.Exec, p.Die), func() string { return h.pageAddress }
 	if h.Node, err = node.New(cfg); err != nil {
-		return nil, err
+		return nil, h.blameData(err)
 	}
 	h.Address.notice, h.Address.life, h.Address.needsSave = h.Events().Notice, h.Life, h.needsSave
 	if err = h.listenPage(ctx); err != nil {

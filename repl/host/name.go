@@ -1,11 +1,13 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	cryptorand "crypto/rand"
 	"errors"
-	"math/rand/v2"
+	"log/slog"
 	"net"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -20,6 +22,7 @@ import (
 	"parking/node/discover"
 	"parking/node/discover/dns"
 	"parking/node/lab/history"
+	"parking/node/member"
 	"parking/repl"
 	"parking/repl/settings"
 )
@@ -28,7 +31,8 @@ import (
 const joinInterval = 2 * time.Second
 
 // RunUnderFreeName sets s.Name to the name that [join.Newcomer] chooses, and calls run, which runs the node. It chooses
-// again if another node was faster, or if the node must wait for the one in --join. run gets a note that skips repeats.
+// again if another node was faster, if the node refuses the lot stored under that name, or if it must wait for the node in
+// --join. run gets a note that skips repeats.
 func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(string), run func(note func(string)) error) error {
 	var noted sync.Map
 	noteOnce := func(text string) {
@@ -50,9 +54,13 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 		}
 		refusal, isTaken := errors.AsType[*node.NameTakenError](err)
 		unreachable, isUnreachable := errors.AsType[*node.UnreachableError](err)
+		_, isLotRefused := errors.AsType[refusedLotError](err)
 		switch {
 		case ctx.Err() != nil:
 			return err
+		case isLotRefused:
+			noteOnce("note: skipping the name " + s.Name + ", because " + repl.Plain(err))
+			taken = append(taken, s.Name)
 		case isTaken:
 			taken = append(append(taken, s.Name), refusal.Members...)
 		case errors.Is(err, discover.ErrNameTaken): // a node of this host has the name
@@ -68,7 +76,8 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 	}
 }
 
-// chooseName tells a join.Newcomer what this host knows, and sets s.Name. New reports the errors that it ignores.
+// chooseName tells a join.Newcomer what this host knows, and sets s.Name. It leaves mistakes in the settings to New,
+// unless the node has to wait for --join first.
 func chooseName(ctx context.Context, s *settings.Settings, taken []string, note func(string)) error {
 	dir, _, err := s.RuntimeDir()
 	if err != nil {
@@ -87,15 +96,15 @@ func chooseName(ctx context.Context, s *settings.Settings, taken []string, note 
 	if s.Seeds != nil {
 		n.Found, _ = s.Seeds.Seeds(ctx)
 	}
-	running, _ := discover.List(dir)
+	running, dirErr := discover.List(dir)
 	var keys *cookie.Keys
 	if len(n.Join)+len(n.Found)+len(running) > 0 { // the first node saves the time for Argon2
 		if _, keys, err = openCookie(s, note); err != nil {
 			return err
 		}
 	}
-	n.Certify = func(name string) (peer.Credentials, error) {
-		return cookie.NewRing(keys, cookie.Identity{Cluster: s.Cluster, Name: name, Incarnation: rand.Uint64()}, cryptorand.Reader)
+	n.Certify = func(h lot.Host) (peer.Credentials, error) {
+		return cookie.NewRing(keys, cookie.Identity{Cluster: s.Cluster, Name: h.Node, Incarnation: h.Incarnation}, cryptorand.Reader)
 	}
 	for _, e := range running {
 		if e.Cluster == s.Cluster && e.Fingerprint == keys.Fingerprint() {
@@ -110,11 +119,46 @@ func chooseName(ctx context.Context, s *settings.Settings, taken []string, note 
 			n.Ended = append(n.Ended, h.Host)
 		}
 	}
+	if len(n.Join) > 0 {
+		network, err := listenAsNewcomer(ctx, *s, n.Found)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = network.Shutdown() }()
+		n.Incoming = network.StreamCh()
+	}
 	s.Name, err = n.ChooseName(ctx)
-	if _, isUnreachable := errors.AsType[*node.UnreachableError](err); isUnreachable && !mustJoin(s) {
+	if _, isUnreachable := errors.AsType[*node.UnreachableError](err); !isUnreachable {
+		return err
+	} else if !mustJoin(s) {
 		return nil
 	}
-	return err
+	id := func() discover.ID { return discover.ID{Cluster: s.Cluster, Fingerprint: keys.Fingerprint()} }
+	return cmp.Or(dirErr, checkData(s), checkWebPorts(s, &pageKeeper{dir: dir, id: id}), err)
+}
+
+// listenAsNewcomer listens where the node will, given the addresses of the nodes that it has found without --join.
+func listenAsNewcomer(ctx context.Context, s settings.Settings, found []string) (_ member.Transport, err error) {
+	s.Join, s.JoinLocal, s.Seeds = slices.Concat(s.Join, found), false, nil
+	if s.Addr, err = listenAddress(ctx, s, nil); err != nil {
+		return nil, err
+	}
+	return listenForNodes(&s, 0, slog.New(slog.DiscardHandler))
+}
+
+// checkWebPorts returns an error if the node could not listen at the addresses that the user has given in --ui and --metrics.
+func checkWebPorts(s *settings.Settings, pages *pageKeeper) error {
+	check := func(flag string, at netip.AddrPort) error {
+		if !s.IsSet(flag) || !at.IsValid() || len(overlapping(pages.records(), at)) > 0 { // a stand-in gives its port back
+			return nil
+		}
+		l, err := listenAt(flag, at)
+		if err != nil {
+			return err
+		}
+		return l.Close()
+	}
+	return cmp.Or(check("ui", s.UIAddr), check("metrics", s.MetricsAddr))
 }
 
 // mustJoin reports whether the node starts only if the nodes in --join answer. A node that has the name of its lot need

@@ -39,7 +39,7 @@ type sourceAddrFunc func(to netip.Addr) (netip.Addr, error)
 // isOnThisHost reports whether a node runs on this host. If it does, this host sends packets to the node from the
 // node's own address.
 func (r sourceAddrFunc) isOnThisHost(e endpoint) bool {
-	if e.seen.IsLoopback() {
+	if e.seen.IsLoopback() || e.seen.IsUnspecified() {
 		return true
 	}
 	from, err := r(e.seen)

@@ -65,9 +65,6 @@ type greeting struct {
 // greet tries them one after another, and returns the first answer that accepts this node. The caller must close the
 // greeting.
 func (j *Joiner) greet(ctx context.Context, addr string) (*greeting, error) {
-	if at, err := netip.ParseAddrPort(addr); err == nil {
-		return j.greetAt(ctx, at, addr)
-	}
 	addrs, err := resolve(ctx, j.Lookup, addr, j.Addr.Addr())
 	if err != nil {
 		return nil, err
@@ -80,9 +77,14 @@ func (j *Joiner) greet(ctx context.Context, addr string) (*greeting, error) {
 	}
 	g, err := hedge.First(ctx, greetDelay, tries, func(late *greeting) { late.Close() })
 	if several, ok := err.(interface{ Unwrap() []error }); ok {
-		err = slices.MaxFunc(several.Unwrap(), func(a, b error) int { return cmp.Compare(usefulness(a), usefulness(b)) })
+		err = mostUseful(several.Unwrap())
 	}
 	return g, err
+}
+
+// mostUseful returns the error that stands for a host whose addresses have all failed.
+func mostUseful(errs []error) error {
+	return slices.MaxFunc(errs, func(a, b error) int { return cmp.Compare(usefulness(a), usefulness(b)) })
 }
 
 // usefulness returns a higher number for an error that tells the user more about the problem.
@@ -110,6 +112,9 @@ func labelOf(addr string, at netip.AddrPort) string {
 
 // resolve returns the addresses of HOST:PORT. Those with the IP version of own come first.
 func resolve(ctx context.Context, lookup Lookup, addr string, own netip.Addr) (addrs []netip.AddrPort, err error) {
+	if at, err := netip.ParseAddrPort(addr); err == nil { // a lookup would drop a zone, and reject 0.0.0.0
+		return []netip.AddrPort{at}, nil
+	}
 	var port int
 	var found []netip.Addr
 	host, text, err := net.SplitHostPort(addr)
@@ -118,6 +123,9 @@ func resolve(ctx context.Context, lookup Lookup, addr string, own netip.Addr) (a
 	}
 	if err == nil {
 		found, err = lookup(ctx, host)
+	}
+	if err == nil && len(found) == 0 {
+		err = errors.New("the name has no address")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w at %s: %w", errSilent, addr, peer.Cause(err))
@@ -141,9 +149,12 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 		}
 	}()
 	reply, err := j.firstHello(ctx, link)
-	if errors.Is(err, errCut) {
+	switch {
+	case leadsTo(link, j.Self):
+		return nil, errSelf
+	case errors.Is(err, errCut):
 		return nil, err
-	} else if reply == nil {
+	case reply == nil:
 		return nil, explainHello(err, at, label)
 	}
 	listens := at
@@ -155,9 +166,6 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 		host:  lot.Host{Node: reply.GetNode(), Incarnation: reply.GetIncarnation()},
 		addr:  listens.String(),
 		reply: reply,
-	}
-	if g.host == j.Self {
-		return nil, errSelf
 	}
 	name := g.host.Node
 	if name == j.Self.Node {
@@ -184,6 +192,13 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 			errStranger, label, g.host.Node, owner.Addr)
 	}
 	return g, nil
+}
+
+// leadsTo reports whether the process h has answered on a link. This is how a node recognizes its own address, since
+// comparing addresses would miss wildcards and forwarded ports.
+func leadsTo(link *peer.Link, h lot.Host) bool {
+	id := link.Peer()
+	return id.Name == h.Node && id.Incarnation == h.Incarnation
 }
 
 // firstHello does the same as hello, but first learns the injected faults, if the other node has any. It returns errCut

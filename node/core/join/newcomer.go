@@ -3,8 +3,11 @@ package join
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"maps"
+	"math/rand/v2"
+	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -17,14 +20,16 @@ import (
 	"parking/node/core/peer"
 )
 
-// A Newcomer is a node that has no name yet, and so no files and no port.
+// A Newcomer is a node that has no name yet, and so no files.
 type Newcomer struct {
 	Join   []string // HOST:PORT of the nodes that the user has named
 	Found  []string // IP:PORT of the nodes in the runtime directory or the DNS
 	Lookup Lookup
 	Dialer peer.Dialer
-	// Certify returns credentials for any name, with a new incarnation.
-	Certify func(name string) (peer.Credentials, error)
+	// Incoming delivers the connections to the port that the node is going to use. It may be nil if Join is empty.
+	Incoming <-chan net.Conn
+	// Certify returns credentials for any name.
+	Certify func(h lot.Host) (peer.Credentials, error)
 	Kind    string // of the ledger
 
 	RuntimeDir string
@@ -34,16 +39,21 @@ type Newcomer struct {
 	Taken      []string   // names that are locked in the runtime directory, or that a member has refused
 }
 
-// ChooseName asks the cluster which names are in use, and reserves one. If a node in Join does not answer, it returns
-// an *UnreachableError, together with the best name that it knows.
+// ChooseName asks the cluster which names are in use, and reserves one. If an address in Join is silent and isn't the
+// node's own, it returns an *UnreachableError, together with the best name that it knows.
 func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
-	q := &inquiry{Newcomer: n, contacts: make(map[string]*contact)}
+	q := &inquiry{Newcomer: n, self: lot.Host{Node: "newcomer", Incarnation: rand.Uint64()}, contacts: make(map[string]*contact)}
 	if len(n.Join)+len(n.Found) > 0 {
-		if q.credentials, err = n.Certify("newcomer"); err != nil {
+		if q.credentials, err = n.Certify(q.self); err != nil {
 			return "", err
 		}
 	}
+	var answering sync.WaitGroup
+	life, stop := context.WithCancel(ctx)
+	answering.Go(func() { q.identify(life) })
 	defer func() {
+		stop()
+		answering.Wait()
 		for _, c := range q.contacts {
 			c.Close()
 		}
@@ -51,7 +61,7 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 	for _, addr := range n.Join {
 		if failure := q.askHost(ctx, addr); errors.Is(failure, errRefused) {
 			return "", failure
-		} else if failure != nil && err == nil {
+		} else if failure != nil && !errors.Is(failure, errSelf) && err == nil {
 			err = &UnreachableError{failure}
 		}
 	}
@@ -67,6 +77,7 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 // An inquiry is one call of ChooseName.
 type inquiry struct {
 	Newcomer
+	self        lot.Host
 	credentials peer.Credentials
 	contacts    map[string]*contact // by address
 }
@@ -76,6 +87,24 @@ type contact struct {
 	*peer.Link
 	reply *wire.NamesReply
 	err   error
+}
+
+// identify completes the TLS handshake of each incoming connection and hangs up, until ctx ends. That is enough for the
+// newcomer to recognize its own address.
+func (q *inquiry) identify(ctx context.Context) {
+	var handshakes sync.WaitGroup
+	defer handshakes.Wait()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case c := <-q.Incoming:
+			handshakes.Go(func() {
+				defer c.Close()
+				_ = tls.Server(c, q.credentials.Server("h2")).HandshakeContext(ctx)
+			})
+		}
+	}
 }
 
 // askHost asks the nodes at HOST:PORT. If none answers, it returns the error that a handshake would return.
@@ -89,16 +118,18 @@ func (q *inquiry) askHost(ctx context.Context, addr string) error {
 		addrs = append(addrs, at.String())
 	}
 	q.askAll(ctx, addrs)
+	var failures []error
 	for _, at := range targets {
-		c := q.contacts[at.String()]
-		if c.err == nil {
+		switch c := q.contacts[at.String()]; {
+		case c.err == nil:
 			return nil
-		}
-		if failure := explainHello(c.err, at, labelOf(addr, at)); err == nil || usefulness(failure) > usefulness(err) {
-			err = failure
+		case leadsTo(c.Link, q.self):
+			failures = append(failures, errSelf)
+		default:
+			failures = append(failures, explainHello(c.err, at, labelOf(addr, at)))
 		}
 	}
-	return err
+	return mostUseful(failures)
 }
 
 // askAll calls the new ones of the addresses at once, and reports whether there were any.
@@ -129,7 +160,7 @@ func (q *inquiry) ask(ctx context.Context, c *contact, reserve string) {
 
 // askOld returns the live members of a node before version 0.4.0, which lists them when it refuses its own name.
 func (q *inquiry) askOld(ctx context.Context, c *contact) (names []string) {
-	if twin, err := q.Certify(c.Peer().Name); err == nil {
+	if twin, err := q.Certify(lot.Host{Node: c.Peer().Name, Incarnation: rand.Uint64()}); err == nil {
 		link := peer.NewLink(q.Dialer, twin, c.Peer().Name, c.Addr())
 		defer link.Close()
 		if reply, err := link.Hello(ctx, connect.NewRequest(&wire.HelloRequest{Schema: wire.Schema, Ledger: q.Kind})); err == nil {
@@ -177,7 +208,7 @@ func (q *inquiry) choose() string {
 	}
 	for h, addr := range addrs {
 		c, hasEndedHere := q.contacts[addr], slices.Contains(q.Ended, h)
-		isGone := c != nil && (peer.IsGone(c.err) || c.err == nil && c.Peer().Incarnation != h.Incarnation)
+		isGone := c != nil && (peer.IsGone(c.err) || c.Peer().Name != "" && !leadsTo(c.Link, h))
 		isLocal := hasEndedHere || q.IsLocal(addr) || addr == "" && slices.Contains(q.Stored, h.Node)
 		u.add(h.Node, isLocal, hasEndedHere || isGone || ended[h])
 	}

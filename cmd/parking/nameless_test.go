@@ -1,0 +1,87 @@
+package main
+
+import (
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// listen occupies a port of the loopback address until the test ends.
+func listen(t *testing.T) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
+// forward returns an address whose connections lead to another one, as a published port of a container does.
+func forward(t *testing.T, to string) string {
+	t.Helper()
+	l := listen(t)
+	pipe := func(from, to net.Conn) {
+		_, _ = io.Copy(to, from)
+		_ = to.Close()
+	}
+	go func() {
+		for in, err := l.Accept(); err == nil; in, err = l.Accept() {
+			out, err := net.Dial("tcp", to)
+			if err != nil {
+				_ = in.Close()
+				continue
+			}
+			go pipe(in, out)
+			go pipe(out, in)
+		}
+	}()
+	return l.Addr().String()
+}
+
+// A whole class can share one command line: it starts the first node as well as the later ones.
+func TestNamelessNodeJoinsOwnAddress(t *testing.T) {
+	h, port := newHost(t), freePort(t)
+	own := "127.0.0.1:" + port
+	forms := []string{own, "localhost:" + port, "0.0.0.0:" + port, "[::ffff:127.0.0.1]:" + port, forward(t, own)}
+	wantName := func(name string, flags ...string) {
+		if out := h.run(append(flags, "--format", "json", "-c", "status")...); !strings.Contains(out, `"node":"`+name+`"`) {
+			t.Errorf("with %v, status answers %s, want %s", flags, out, name)
+		}
+	}
+	for _, addr := range forms {
+		wantName("larry", "--bind", own, "--join", addr)
+	}
+	h.open(24, "--bind", own, "--join", own).expectPrompt("larry")
+	for _, addr := range forms {
+		wantName("gary", "--discover", "none", "--join", addr)
+	}
+}
+
+// A node that has to wait for --join first reports what would keep it from starting afterwards.
+func TestNamelessNodeChecksFlagsBeforeWaiting(t *testing.T) {
+	h, busy := newHost(t), listen(t).Addr().String()
+	file := filepath.Join(h.dir, "file")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for flag, c := range map[string]struct{ value, want string }{
+		"--data":    {filepath.Join(file, "lots"), "not a directory"},
+		"--bind":    {busy, "in use; give --bind"},
+		"--ui":      {busy, "in use; give --ui"},
+		"--metrics": {busy, "in use; give --metrics"},
+	} {
+		n := h.open(24, "--join", "127.0.0.1:1", flag, c.value)
+		n.expect(regexp.QuoteMeta(c.want))
+		n.expectExit(1)
+	}
+	lots := filepath.Join(h.dir, "lots")
+	h.open(24, "--join", "127.0.0.1:1", "--data", lots).expect("trying again, Ctrl-C gives up")
+	if entries, _ := os.ReadDir(lots); len(entries) > 0 {
+		t.Errorf("a node without a name has created %v", entries)
+	}
+}
