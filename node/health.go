@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"parking/lot"
+	"parking/node/core/join"
 	"parking/node/core/lifecycle"
 	"parking/node/member"
 )
@@ -18,12 +19,17 @@ func (n *Node) Readiness() (ready bool, why string) {
 	if len(others) > 0 {
 		s = s.Solve(lifecycle.Conflicted) // no name conflict, because live members accept this node
 	}
+	// A node cannot finish meeting its members or catching up while it lacks the lot or its group, so those causes come first.
+	switch synced := s.Solve(lifecycle.Syncing); {
+	case synced.Phase() == lifecycle.Empty:
+		return false, synced.Reason() + "; " + join.AdviseOnSilence(n.Joiner)
+	case synced.Phase() == lifecycle.Ready && n.raftLedger != nil:
+		if why = n.raftLedger.Awaited(); why != "" {
+			return false, why
+		}
+	}
 	if s.Phase() == lifecycle.Ready && n.Joiner.IsJoining() && len(n.Controller.Running()) == 0 {
 		return false, "meeting " + strings.Join(others, " ")
-	}
-	if s.Phase() == lifecycle.Ready && n.raftLedger != nil {
-		why = n.raftLedger.Awaited()
-		return why == "", why
 	}
 	return s.Phase() == lifecycle.Ready, s.Reason()
 }

@@ -176,17 +176,19 @@ func (n *Node) newLedger(p *core.Parts, initial []lot.Setting, clock *fault.Cloc
 	switch {
 	case n.cfg.Ledger == RaftLedger:
 		n.raftLedger = consensus.New(consensus.Config{
-			Self:          p.Self,
-			Replica:       p.Replica,
-			Journal:       journal,
-			Initial:       initial,
-			View:          p.View,
-			Links:         p.Links,
-			Bus:           p.Bus,
-			Now:           clock.Now,
-			Rand:          core.NewRand(n.cfg.Rand),
-			Log:           n.cfg.Log,
-			QuorumChanged: p.Bus.SiteChanged.Send,
+			Self:            p.Self,
+			Replica:         p.Replica,
+			Journal:         journal,
+			Initial:         initial,
+			View:            p.View,
+			Links:           p.Links,
+			Bus:             p.Bus,
+			Now:             clock.Now,
+			Rand:            core.NewRand(n.cfg.Rand),
+			Log:             n.cfg.Log,
+			QuorumChanged:   p.Bus.SiteChanged.Send,
+			IsDialling:      func() bool { return join.IsDialling(n.Joiner) },
+			AdviseOnSilence: func() string { return join.AdviseOnSilence(n.Joiner) },
 		})
 		return n.raftLedger
 	case journal != nil:

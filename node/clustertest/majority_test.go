@@ -123,9 +123,8 @@ func TestTwoLotsAfterPartition(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {
 		older, younger := []string{"larry", "gary"}, []string{"moe", "curly"}
 		apart := l.cutFrom(l.start("larry").host, l.start("gary").host)
-		for _, name := range younger {
-			l.start(name, apart)
-		}
+		moe := l.start("moe", apart, joining(l.get("larry").Addr())) // on other computers, or they would wait for their neighbours
+		l.start("curly", apart, joining(l.get("larry").Addr(), moe.Addr()))
 		l.eventually(20*time.Second, "two lots", func() bool {
 			return l.get("gary").Status().Group.Leader != "" && l.get("curly").Status().Group.Leader != "" && l.get("curly").Gates() > 0
 		})

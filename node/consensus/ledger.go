@@ -40,8 +40,11 @@ type Config struct {
 	// The Ledger calls QuorumChanged when the result of HasQuorum may have changed. It must not block. node.Node.newLedger
 	// fills it with Bus.SiteChanged.Send, which makes the gates.Controller plan again.
 	QuorumChanged func()
-	Rand          *rand.Rand
-	Log           *slog.Logger
+	// node.Node.newLedger fills these with join.IsDialling and join.AdviseOnSilence. Both may be nil.
+	IsDialling      func() bool
+	AdviseOnSilence func() string
+	Rand            *rand.Rand
+	Log             *slog.Logger
 }
 
 // A Ledger implements core.Ledger with a replicated log.
@@ -55,10 +58,13 @@ type Ledger struct {
 
 // New returns a ledger, which does nothing until Run is called.
 func New(c Config) *Ledger {
+	if c.IsDialling == nil {
+		c.IsDialling, c.AdviseOnSilence = func() bool { return false }, func() string { return "check the network" }
+	}
 	l := &Ledger{Config: c, network: newNetwork(c)}
 	member := raft.Config{
 		Machine: machine{c.Replica}, Rand: c.Rand, Log: c.Log, Background: func(f func()) { go f() },
-		ReadsAnswered: l.reportReads, HasUnheard: func() bool { return len(l.network.unheard()) > 0 },
+		ReadsAnswered: l.reportReads, HasUnheard: func() bool { return c.IsDialling() || len(l.network.unheard()) > 0 },
 	}
 	if c.Journal != nil {
 		member.Disk = groupDisk{c.Journal, l.network, func() int { return c.Replica.Spaces().Taken }}

@@ -85,8 +85,7 @@ func (l *Ledger) explainNoGroup() string {
 	self, keeper := l.Self.Node, l.network.findLotKeeper()
 	switch silent := l.View.Silent(); {
 	case len(silent) > 0 && keeper == "":
-		return fmt.Sprintf("%s is cut off from the lot, which %s may have; type heal, or check the network",
-			self, strings.Join(silent, " or "))
+		return fmt.Sprintf("%s is cut off from the lot, which %s may have; %s", self, strings.Join(silent, " or "), l.AdviseOnSilence())
 	case keeper != "":
 		return fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; "+
 			"type status at %[1]s to see why; if a missing voter had --data, start it with the same --data", keeper, self) + ifInMemory

@@ -35,6 +35,7 @@ type LiveNode struct {
 	PID         int       `json:"pid"`
 	Incarnation uint64    `json:"incarnation,string"` // a new random number at each start
 	Started     time.Time `json:"started"`
+	Ledger      string    `json:"ledger,omitempty"`  // empty before version 0.5.0
 	Retired     []string  `json:"retired,omitempty"` // fingerprints of the node's latest former cookies
 }
 

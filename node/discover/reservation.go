@@ -103,6 +103,13 @@ func (c *Reservation) Socket() string {
 	return c.paths.socket
 }
 
+// SetLedger sets the kind of ledger that Publish adds to the entry.
+func (c *Reservation) SetLedger(kind string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.entry.Ledger = kind
+}
+
 // Publish adds the node to the result of [List], or updates its address and incarnation there. addr is
 // HOST:PORT, and the node must accept connections there already. Call Publish before List. Then, if two nodes
 // start at the same time, at least one of them sees the other.

@@ -59,7 +59,7 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 		switch {
 		case e.ID == d.ownID:
 		case inCluster && (e.Fingerprint == d.ownID.Fingerprint || slices.Contains(d.accepted, e.Fingerprint)):
-			out = append(out, node.Neighbour{Name: e.Name, Addr: e.Addr, PID: e.PID, Incarnation: e.Incarnation})
+			out = append(out, node.Neighbour{Name: e.Name, Addr: e.Addr, PID: e.PID, Incarnation: e.Incarnation, Ledger: e.Ledger})
 		case inCluster && slices.Contains(e.Retired, d.ownID.Fingerprint):
 			err = cmp.Or(err, fmt.Errorf("the cookie of the cluster %s, to which %s on this host belongs, was rotated, "+
 				"and this node has the old one; give it the new one: in its cookie file, or by --cookie", e.Cluster, e.Name))

@@ -81,6 +81,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if err != nil {
 		return nil, err
 	}
+	reservation.SetLedger(s.Ledger)
 	if discover.IsExposed(dir) && s.PodIP == "" { // an emptyDir is open to all, but only the pod sees it
 		note("note: another user can replace files in " + dir + "; set PARKING_RUNTIME_DIR to a directory of your own")
 	}

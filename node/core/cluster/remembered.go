@@ -41,6 +41,17 @@ func (v *View) Remember(h lot.Host, addr string) {
 	v.Refresh()
 }
 
+// Forget undoes Remember.
+func Forget(v *View, h lot.Host) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if r, ok := v.remembered[h.Node]; ok && r.Incarnation == h.Incarnation {
+		r.expiry.Stop()
+		delete(v.remembered, h.Node)
+		v.Refresh()
+	}
+}
+
 // addRemembered adds the remembered processes to Serf's sorted list. Each replaces an earlier process of its node. The
 // caller must hold v.mu.
 func (v *View) addRemembered(listed []member.Member) []member.Member {

@@ -21,6 +21,7 @@ type Neighbour struct {
 	Name, Addr  string
 	PID         int
 	Incarnation uint64
+	Ledger      string // "" if it is not known
 }
 
 // A Member is a node of the cluster, as this node sees it.

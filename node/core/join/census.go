@@ -3,6 +3,7 @@ package join
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -38,6 +39,14 @@ func (j *Joiner) lacksLot() bool {
 	return isFound || j.awaitsLot.Load() || len(j.View.Silent()) > 0
 }
 
+// IsCutOff reports whether a node's copy is no substitute for the lot, which other nodes may have. A node that has a disk,
+// or whose --join is silent, may be the last of its cluster, so its copy counts unless it is empty. A ledger with a shared
+// log refuses reads instead.
+func IsCutOff(j *Joiner) bool {
+	isAlone := !j.hasJoined.Load() && (j.Life.State().Phase() == lifecycle.Isolated || len(j.View.Silent()) > 0)
+	return !j.hasSharedLog() && (j.lacksLot() || isAlone && j.Replica.Spaces().Taken == 0)
+}
+
 // offersLot reports whether a node that has pulled this one's state has the lot.
 func (j *Joiner) offersLot() bool { return j.hasLot.Load() || j.Life.IsReady() && !j.lacksLot() }
 
@@ -59,7 +68,19 @@ func (j *Joiner) reportLot(holders []string) {
 	}
 	j.awaitsLot.Store(true)
 	who := cmp.Or(strings.Join(holders, " or "), "another node")
-	j.Life.Enter(lifecycle.Empty, "cut off from the lot, which "+who+" may have; type heal, or check the network")
+	j.Life.Enter(lifecycle.Empty, "cut off from the lot, which "+who+" may have")
+}
+
+// AdviseOnSilence says what the user can do about a silent member that may have the lot. A restarted node forgets that
+// member, unless a fault names it or it is a neighbour.
+func AdviseOnSilence(j *Joiner) string {
+	if faults, ok := j.Faults.(interface{ HasFaults() bool }); ok && faults.HasFaults() {
+		return "type heal, or check the network"
+	}
+	if unreached := j.unreachedNeighbours(); len(unreached) > 0 {
+		return fmt.Sprintf("resume or kill process %d, or check the firewall", unreached[0].PID)
+	}
+	return "check the network, or give up that lot by restarting this node and any other that is waiting for it"
 }
 
 // findLot takes a census whenever this node lacks the lot, until ctx ends.
@@ -68,6 +89,7 @@ func (j *Joiner) findLot(ctx context.Context) {
 		changed := j.View.Changed()
 		var again <-chan time.Time
 		if j.reportLot(j.View.Silent()); j.lacksLot() {
+			j.checkNeighbours(ctx)
 			holders := j.takeCensus(ctx)
 			j.isLotGone.Store(len(holders) == 0)
 			j.reportLot(holders)
@@ -111,7 +133,7 @@ func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool)
 	reply, err := wireconnect.NewCensusClient(link.HTTP, link.URL).Count(asking, connect.NewRequest(&wire.CountRequest{}))
 	j.strangers.Record(m.Addr, err)
 	switch {
-	case peer.IsGone(err):
+	case peer.IsGone(err) && !j.isUnreached(m.Host()):
 		j.View.MarkFailed(m.Host(), "connection refused")
 		return false
 	case err == nil && reply.Msg.GetLacksLot():

@@ -136,6 +136,8 @@ type Joiner struct {
 	welcomed     time.Time  // when another node first accepted this one; it does not change after the start
 	hasFullState bool       // Start has pulled the complete state of the cluster from one node
 	unsynced     []lot.Host // live members whose state this node still has to pull
+
+	unreached atomic.Value // []unreachedNeighbour: those that may have the lot; nil until Start has dialled all neighbours
 }
 
 // New returns a Joiner that does nothing before Start.
@@ -149,9 +151,8 @@ func New(cfg Config) *Joiner {
 }
 
 const (
-	neighbourTimeout = 300 * time.Millisecond // how long Start tries to join a silent node of this host
-	maxCallers       = 64                     // limits the callers of Hello that this node has not called back yet
-	rotationTimeout  = time.Minute            // how long Start waits until the nodes in Join have rotated the cookie
+	maxCallers      = 64          // limits the callers of Hello that this node has not called back yet
+	rotationTimeout = time.Minute // how long Start waits until the nodes in Join have rotated the cookie
 )
 
 // These texts tell people why a node is not ready.
@@ -179,7 +180,8 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if err := j.joinConfigured(ctx); err != nil {
 		return err
 	}
-	if err := j.joinNeighbours(ctx, neighbours); err != nil {
+	unreached, err := j.joinNeighbours(ctx, neighbours)
+	if err != nil {
 		return err
 	}
 	if err := j.search.start(ctx, j.hasJoined.Load); err != nil {
@@ -188,6 +190,7 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if err := j.joinOwnSide(ctx); err != nil {
 		return err
 	}
+	j.reportNeighbours(ctx, unreached)
 	j.reportLot(j.View.Silent()) // pullAll asks only the members that are alive now
 	if err := cmp.Or(j.pullAll(ctx), ctx.Err()); err != nil {
 		return err
@@ -245,34 +248,6 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 	return nil
 }
 
-// joinNeighbours joins the nodes of this host that this node does not list as members yet.
-func (j *Joiner) joinNeighbours(ctx context.Context, neighbours []cluster.Neighbour) error {
-	for _, n := range neighbours {
-		for deadline := time.Now().Add(neighbourTimeout); ctx.Err() == nil; wait.For(ctx, 100*time.Millisecond) {
-			m, _ := j.View.Find(n.Name)
-			inSerf, _ := j.View.InSerf(n.Name)
-			if m.Addr == n.Addr && (m.Status == member.Alive || inSerf.Incarnation == n.Incarnation) || j.Faults.IsCut(n.Name) {
-				break
-			}
-			g, err := j.greet(ctx, n.Addr)
-			if err == nil {
-				err = j.joinNode(ctx, g)
-				g.Close()
-			}
-			if errors.Is(err, errStranger) || // a node of another cluster may use the port now
-				errors.Is(err, errAddress) && len(j.View.Others()) > 0 { // this node has other members, so it need not end
-				j.reportRefusal(n.Addr, err)
-			} else if errors.Is(err, errRefused) {
-				return err
-			} else if err != nil && time.Now().Before(deadline) {
-				continue
-			}
-			break
-		}
-	}
-	return nil
-}
-
 // joinOwnSide joins the nodes of which this node has learned with the faults, if it has found no others. The nodes that
 // it was told to join may all be behind a cut.
 func (j *Joiner) joinOwnSide(ctx context.Context) error {
@@ -284,7 +259,8 @@ func (j *Joiner) joinOwnSide(ctx context.Context) error {
 	for _, m := range j.View.All() {
 		known = append(known, cluster.Neighbour{Name: m.Name, Addr: m.Addr, Incarnation: m.Incarnation})
 	}
-	return j.joinNeighbours(ctx, known)
+	_, err := j.joinNeighbours(ctx, known)
+	return err
 }
 
 // Run joins nodes that are not members yet, and looks for members that have failed or left. It returns when ctx ends.

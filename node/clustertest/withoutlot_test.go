@@ -1,0 +1,169 @@
+package clustertest
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"parking/node"
+)
+
+func (n *testNode) wantAwaits(t *testing.T, want string) {
+	t.Helper()
+	if ready, why := n.Readiness(); ready || !strings.Contains(why, want) {
+		t.Errorf("%s is ready: %t, and awaits %q, want %q", n.Name(), ready, why, want)
+	}
+}
+
+func (n *testNode) hasNotice(text string) bool {
+	return slices.ContainsFunc(n.received(node.Notice), func(e node.Event) bool { return strings.Contains(e.Reason, text) })
+}
+
+// forEachLedger runs f in one lab per ledger.
+func forEachLedger(t *testing.T, name string, f func(*testing.T, *lab)) {
+	for _, ledger := range []string{node.Ledger, node.RaftLedger} {
+		t.Run(name+"/"+ledger, labTest(func(t *testing.T, l *lab) {
+			l.configure = func(c *node.Config) { c.Ledger = ledger }
+			f(t, l)
+		}))
+	}
+}
+
+// The nodes with the lot are stopped, and new ones start at the same time. They report that, and wait for as long as it lasts.
+func TestSilentNeighbourMayHaveLot(t *testing.T) {
+	for ending, end := range map[string]func(*lab, *testNode){
+		"answers": func(_ *lab, n *testNode) { n.host.Freeze(false) },
+		"exits":   func(l *lab, n *testNode) { l.vanish(n); n.host.Freeze(false) }, // even its port stays silent
+	} {
+		forEachLedger(t, ending, func(t *testing.T, l *lab) {
+			old := l.cluster("ann", "ben")
+			mustEnter(t, old[0], "ONE")
+			l.settled(3 * time.Second)
+			for _, n := range old {
+				n.host.Freeze(true)
+			}
+			l.mu.Lock()
+			frozen := l.listed
+			l.listed = nil
+			l.mu.Unlock()
+			last := func(c *node.Config) { c.Directory = withMore{c.Directory.(directory), frozen} }
+			young := []*testNode{l.launch("cay", last), l.launch("dan", last), l.launch("eve", last)}
+			for _, n := range young {
+				l.await(n)
+			}
+			time.Sleep(20 * time.Second)
+			for _, n := range young {
+				n.wantAwaits(t, "cut off from the lot, which ann or ben may have; resume or kill process 7001")
+				if !n.hasNotice("ann is running on this host at " + old[0].Addr() + ", but " + n.Name() + " cannot reach it") {
+					t.Errorf("%s reports %v", n.Name(), n.received(node.Notice))
+				}
+			}
+			for _, n := range old {
+				end(l, n)
+			}
+			l.eventually(30*time.Second, "ready nodes", func() bool {
+				return every(young, func(n *testNode) bool { return isReady(n) && n.has("ONE") == (ending == "answers") })
+			})
+		})
+	}
+}
+
+// withMore is a directory that lists more neighbours last, for as long as they are alive.
+type withMore struct {
+	directory
+	more []node.Neighbour
+}
+
+func (d withMore) Neighbours() ([]node.Neighbour, error) {
+	all, err := d.directory.Neighbours()
+	d.l.mu.Lock()
+	defer d.l.mu.Unlock()
+	for _, n := range d.more {
+		if o := d.l.nodes[n.Name]; o != nil && !o.dead {
+			all = append(all, n)
+		}
+	}
+	return all, err
+}
+
+// A neighbour with another ledger cannot have the lot. One that doesn't publish its ledger counts until it answers.
+func TestSilentNeighbourWithOtherLedger(t *testing.T) {
+	for name, published := range map[string]string{"published": node.RaftLedger, "unknown": ""} {
+		t.Run(name, labTest(func(t *testing.T, l *lab) {
+			ann := l.start("ann", func(c *node.Config) { c.Ledger = node.RaftLedger })
+			ann.host.Freeze(true)
+			l.listed[0].Ledger = published
+			ben := l.start("ben")
+			if time.Sleep(10 * time.Second); isReady(ben) != (published != "") || !ben.hasNotice("ann is running on this host") {
+				t.Errorf("ben is ready: %t, and reports %v", isReady(ben), ben.received(node.Notice))
+			}
+			ann.host.Freeze(false)
+			l.eventually(10*time.Second, "ben on its own", func() bool { return isReady(ben) && len(ben.Members()) == 1 })
+		}))
+	}
+}
+
+// A firewall may reject connections to a running neighbour, and the wait outlasts the view's memory of a silent member.
+func TestNeighbourThatRejectsConnections(t *testing.T) {
+	needsLongWithoutRace(t, "lets an hour pass")
+	inLab(t, func(t *testing.T, l *lab) {
+		l.listed = []node.Neighbour{{Name: "ann", Addr: addrs(7999, 1)[0], PID: 7999, Incarnation: 1}}
+		ben := l.start("ben")
+		time.Sleep(61 * time.Minute)
+		ben.wantAwaits(t, "which ann may have")
+		l.mu.Lock()
+		l.unlist("ann")
+		l.mu.Unlock()
+		l.eventually(10*time.Second, "a ready ben", func() bool { return isReady(ben) })
+	})
+}
+
+// Under raft, two nodes that restart together behind a cut can neither finish meeting nor catch up. They report the cause.
+func TestReadinessNamesLastingCause(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		ann := l.cluster("ann", "ben", "cay")[0]
+		mustEnter(t, ann, "ONE")
+		l.partitionKept(ann, "ann")
+		l.crash("ben")
+		l.crash("cay")
+		restarted := []*testNode{l.start("ben"), l.start("cay")}
+		time.Sleep(10 * time.Second)
+		for _, n := range restarted {
+			n.wantAwaits(t, "is cut off from the lot, which ann may have; type heal")
+		}
+		l.healLinks(ann, node.Selection{All: true})
+	})
+}
+
+// Two nodes restart without the lot, and only a kept fault tells them of a third, whose machine is gone. Each piece of
+// advice leads on, and the last one opens a new lot.
+func TestAdviceAboutMachineThatIsGone(t *testing.T) {
+	forEachLedger(t, "cut", func(t *testing.T, l *lab) {
+		all := l.cluster("ann", "ben", "cay")
+		mustEnter(t, all[0], "ONE")
+		_, err := all[0].Partition(node.WithKeep(t.Context()), [][]string{{"ann"}, {"ben"}, {"cay"}}, "partition --keep")
+		l.must(err)
+		l.vanish(all[2])
+		l.crash("ben")
+		l.start("ben")
+		l.crash("ann")
+		l.start("ann")
+		wantAdvice := func(advice string) {
+			time.Sleep(20 * time.Second)
+			for _, name := range []string{"ann", "ben"} {
+				l.get(name).wantAwaits(t, "cay may have; "+advice)
+			}
+		}
+		wantAdvice("type heal")
+		_, _, _, err = l.get("ann").Heal(t.Context(), node.Selection{All: true})
+		l.must(err)
+		wantAdvice("check the network, or give up that lot by restarting this node and any other")
+		for _, name := range []string{"ann", "ben"} {
+			l.leave(name)
+			l.start(name)
+		}
+		l.eventually(20*time.Second, "a new lot", func() bool { return isReady(l.get("ann")) && isReady(l.get("ben")) })
+		mustEnter(t, l.get("ann"), "TWO")
+	})
+}

@@ -1,0 +1,79 @@
+package repl
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/lab/testkit"
+)
+
+// save runs the command save at a terminal of the node.
+func (a *terminal) save(path string) (string, error) {
+	out := new(strings.Builder)
+	s := &Shell{Session: a.Engine, Name: a.node.Name(), Options: a.opt, Out: out, Remarks: out}
+	err := s.Exec(a.t.Context(), "save "+path)
+	return out.String(), err
+}
+
+func (a *terminal) mustSave(path, want string) {
+	a.t.Helper()
+	if text, err := a.save(path); err != nil || !strings.HasSuffix(text, want+"\n") {
+		a.t.Errorf("save answers %q, %v, want %q at the end", text, err, want)
+	}
+}
+
+func (a *terminal) mustKeepBackup(path string) {
+	a.t.Helper()
+	text, err := a.save(path)
+	if lot.CodeOf(err) != lot.Unreachable || !strings.Contains(err.Error(), "cut off from the lot") {
+		a.t.Errorf("save answers %q, %v", text, err)
+	}
+	if content, err := os.ReadFile(path); err != nil || !strings.Contains(string(content), "ONE") {
+		a.t.Errorf("the backup is %q, %v", content, err)
+	}
+}
+
+// A node that has restarted behind a cut saves to a new file, but replaces no saved lot until it has the lot again.
+func TestSaveWhileCutOff(t *testing.T) {
+	dir := t.TempDir()
+	backup := filepath.Join(dir, "lot.json")
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		ann, ben := l.start("ann"), l.start("ben")
+		ann.mustExec("track_entry ONE 1")
+		ann.mustExec("await converged")
+		ann.mustExec("partition ann | ben --keep")
+		ann.mustExec("await members 1")
+		ann.mustSave(backup, "lot.json")
+		ann.mustSave(backup, "lot.json") // the cut alone is no reason to refuse
+		ben.crash()
+		ben = l.start("ben")
+		ben.mustExec("track_entry TWO 1")
+		ben.mustKeepBackup(backup)
+		ben.mustSave(filepath.Join(dir, "new.json"), "; ben is cut off from the lot, so the file has only its own copy")
+		ben.json().mustSave(filepath.Join(dir, "newer.json"), `"stale":true,"age_seconds":0}`)
+		ann.mustExec("heal")
+		ben.mustExec("await members 2")
+		ben.mustExec("await vehicle ONE")
+		testkit.Await(t, "the lot at ben", func() bool { return !ben.node.Status().IsCutOff })
+		ben.mustSave(backup, "2 vehicles saved in "+backup)
+	})
+}
+
+// A node whose --join is silent may be the last of its cluster, so only its empty copy is refused.
+func TestSaveWhileJoinIsSilent(t *testing.T) {
+	backup := filepath.Join(t.TempDir(), "lot.json")
+	withCluster(t, func(_ *testing.T, l *testCluster) {
+		ann := l.start("ann")
+		ann.mustExec("track_entry ONE 1")
+		ann.mustSave(backup, "lot.json")
+		ann.crash()
+		ben := l.start("ben", func(c *node.Config) { c.Join = []string{ann.node.Addr()} })
+		ben.mustKeepBackup(backup)
+		ben.mustExec("track_entry TWO 1")
+		ben.mustSave(backup, "1 vehicle saved in "+backup)
+	})
+}
