@@ -53,6 +53,7 @@ func (n *Node) onCookiesChanged(usesAnother bool) {
 		}
 	}
 	if usesAnother {
+		n.InForce() // checking the pauses moves their notes to the new cookie, where this node finds them after a crash
 		n.Life.Solve(lifecycle.Outdated)
 		n.Parts.Links.Renew()
 		n.Joiner.Reconnect()

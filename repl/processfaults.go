@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"parking/lot"
+	"parking/node"
+	"parking/node/member"
 )
 
 var killNodeCommand = &Command{
@@ -138,8 +141,22 @@ var resumeCommand = &Command{
 
 func resumeNode(c *call) (answer, error) {
 	name := c.Args[0]
-	return c.answerOK(c.node.Resume(c.ctx, name), "%s goes on, and the nodes see each other%s", name,
+	if err := c.node.Resume(c.ctx, name); err != nil {
+		return answer{}, err
+	}
+	return c.answerOK(nil, "%s goes on, %s%s", name, c.describeReturn(name),
 		c.foregroundHint("; type fg in %s's terminal if it shows the shell", name))
+}
+
+// describeReturn says whether the nodes that a command has resumed are back in the cluster.
+func (c *call) describeReturn(resumed ...string) string {
+	for _, name := range resumed {
+		if slices.ContainsFunc(c.node.Members(), func(m node.Member) bool { return m.Name == name && m.Status == member.Failed }) {
+			return fmt.Sprintf("but %s does not see %s: check faults, or type cookie accept at %[2]s if it has missed a rotation",
+				c.node.Name(), name)
+		}
+	}
+	return "and the nodes see each other"
 }
 
 var clockCommand = &Command{

@@ -1,6 +1,7 @@
 package discover
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"syscall"
 )
 
 // notesDir is the directory of the notes, within the runtime directory. It may be missing before the first note.
@@ -29,8 +31,9 @@ func PostNote(dir, name string, text []byte) error {
 			return runtimeDirError(err)
 		}
 		live := listFiles(dir, files)
-		for name := range ReadNotes(dir) {
-			if !slices.ContainsFunc(live, func(n LiveNode) bool { return fmt.Sprintf("%016x", n.Incarnation) == name[:16] }) {
+		for name, note := range ReadNotes(dir) {
+			isListed := slices.ContainsFunc(live, func(n LiveNode) bool { return fmt.Sprintf("%016x", n.Incarnation) == name[:16] })
+			if !isListed && !mayExist(note) {
 				os.Remove(filepath.Join(dir, notesDir, name))
 			}
 		}
@@ -45,6 +48,17 @@ func PostNote(dir, name string, text []byte) error {
 		}
 		return runtimeDirError(ReplaceFile(path, path+".tmp", text))
 	})
+}
+
+// mayExist reports whether a note names a process ID that is in use. A stopped process can't restore its deleted entry, so
+// the note of its pause may be the only trace of it.
+func mayExist(note []byte) bool {
+	var about struct{ Process struct{ PID int } }
+	if json.Unmarshal(note, &about) != nil || about.Process.PID <= 0 {
+		return false
+	}
+	_, err := syscall.Getpgid(about.Process.PID)
+	return !errors.Is(err, syscall.ESRCH)
 }
 
 // ReadNotes returns the notes of dir by their names. It needs no lock, and ignores what it cannot read.

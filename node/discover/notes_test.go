@@ -41,3 +41,18 @@ func TestNotes(t *testing.T) {
 		t.Error("a note outside the directory was accepted")
 	}
 }
+
+// The note about a process without an entry stays for as long as its process ID is in use.
+func TestNoteOfUnlistedProcess(t *testing.T) {
+	dir := testkit.ShortDir(t)
+	const exists, exited = "0000000000000001-pause", "0000000000000002-pause"
+	for name, pid := range map[string]int{exists: os.Getpid(), exited: 1<<31 - 1} {
+		if err := PostNote(dir, name, fmt.Appendf(nil, `{"Process":{"PID":%d}}`, pid)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	err := PostNote(dir, "0000000000000003-keeps", nil)
+	if notes := ReadNotes(dir); err != nil || len(notes) != 1 || notes[exists] == nil {
+		t.Errorf("the notes are %q, %v", notes, err)
+	}
+}

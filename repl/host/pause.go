@@ -25,6 +25,15 @@ func (d *directory) Notes() map[string][]byte { return discover.ReadNotes(d.path
 // IsStopped implements fault.Processes.
 func (*directory) IsStopped(pid int) (stopped, isKnown bool) { return isStopped(pid) }
 
+// StartTime lets package fault tell a paused process from a later one with the same ID.
+func (*directory) StartTime(pid int) (start string, isKnown bool) { return startTime(pid) }
+
+// ClusterID lets package fault tell this cluster's pauses from those of other clusters on this host.
+func (d *directory) ClusterID() string {
+	id := d.id()
+	return id.Cluster + "/" + id.Fingerprint
+}
+
 // pauseOrResume returns a function that pauses or resumes the process of a node. While it pauses a process, it holds
 // the lock of the runtime directory. Otherwise it could pause a process that has this lock, and all other nodes would
 // wait for the lock.

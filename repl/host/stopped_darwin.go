@@ -1,12 +1,33 @@
 package host
 
-import "golang.org/x/sys/unix"
+import (
+	"errors"
+	"fmt"
 
-// stateStopped is SSTOP of <sys/proc.h>.
-const stateStopped = 4
+	"golang.org/x/sys/unix"
+)
+
+// These are SSTOP, SZOMB and P_WEXIT of <sys/proc.h>.
+const (
+	stateStopped = 4
+	stateZombie  = 5
+	flagExiting  = 0x2000
+)
 
 // isStopped reports whether a signal has stopped a process. isKnown is false if the kernel does not tell.
 func isStopped(pid int) (stopped, isKnown bool) {
 	info, err := unix.SysctlKinfoProc("kern.proc.pid", pid)
 	return err == nil && info.Proc.P_stat == stateStopped, err == nil
+}
+
+// startTime returns when a process started, or "" if it has exited. isKnown is false if the kernel does not tell.
+func startTime(pid int) (start string, isKnown bool) {
+	info, err := unix.SysctlKinfoProc("kern.proc.pid", pid)
+	if err != nil { // the answer for an unused ID is empty, which package unix reports as EIO
+		return "", errors.Is(err, unix.EIO) || errors.Is(err, unix.ESRCH)
+	}
+	if info.Proc.P_stat == stateZombie || info.Proc.P_flag&flagExiting != 0 {
+		return "", true
+	}
+	return fmt.Sprint(info.Proc.P_starttime.Nano()), true
 }

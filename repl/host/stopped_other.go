@@ -4,9 +4,12 @@ package host
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
+	"syscall"
 )
 
 // These states of proc_pid_stat(5) mean that a thread is stopped.
@@ -14,6 +17,9 @@ const (
 	stateStopped = 'T'
 	stateTraced  = 't' // replaces stateStopped under a tracer such as strace
 )
+
+// flagExiting is PF_EXITING of <linux/sched.h>. The kernel sets it before the process closes its sockets.
+const flagExiting = 0x4
 
 // isStopped reports whether a signal has stopped a process. isKnown is false if /proc does not show it.
 func isStopped(pid int) (stopped, isKnown bool) {
@@ -31,12 +37,38 @@ func isStopped(pid int) (stopped, isKnown bool) {
 	return true, true
 }
 
+// startTime returns when a process started, or "" if it has exited. isKnown is false if /proc can't be read. The time is in
+// ticks since the boot. A wall-clock time, such as gopsutil's, would change whenever the clock is set.
+func startTime(pid int) (start string, isKnown bool) {
+	fields, err := readStat(fmt.Sprintf("/proc/%d/stat", pid))
+	if err != nil {
+		return "", errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ESRCH)
+	}
+	state, flags, ticks := fields[0], fields[6], fields[19]
+	if bits, _ := strconv.ParseUint(string(flags), 10, 64); state[0] == 'Z' || bits&flagExiting != 0 {
+		return "", true
+	}
+	return string(ticks), true
+}
+
 // readState returns the state in the stat file of a process or thread.
 func readState(path string) (state byte, ok bool) {
-	stat, err := os.ReadFile(path)
-	i := bytes.LastIndex(stat, []byte(") ")) // the state follows the program's name, which may contain any character
-	if err != nil || i < 0 || i+2 == len(stat) {
+	fields, err := readStat(path)
+	if err != nil {
 		return 0, false
 	}
-	return stat[i+2], true
+	return fields[0][0], true
+}
+
+// readStat returns the fields of a stat file that follow the program's name, at least up to the start time.
+func readStat(path string) ([][]byte, error) {
+	stat, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:]) // the name may contain any character
+	if len(fields) < 20 {
+		return nil, fmt.Errorf("%s is incomplete", path)
+	}
+	return fields, nil
 }

@@ -23,6 +23,22 @@ type Processes interface {
 	IsStopped(pid int) (isStopped, isKnown bool)
 }
 
+// An identifier is a Board that can recognize a paused process after it has dropped out of the list of neighbours, which
+// happens when the cookie is rotated or its files are deleted.
+type identifier interface {
+	// StartTime returns an opaque value that tells a process from later ones with the same ID, or "" if it has exited.
+	// isKnown is false if the system does not tell.
+	StartTime(pid int) (start string, isKnown bool)
+	// ClusterID returns a value that is the same for all nodes with this node's cluster name and current cookie.
+	ClusterID() string
+}
+
+// noIdentifier stands in for a Board that is not an identifier. Only the list of neighbours then shows who exists.
+type noIdentifier struct{}
+
+func (noIdentifier) StartTime(int) (string, bool) { return "", false }
+func (noIdentifier) ClusterID() string            { return "" }
+
 // A MemoryBoard is a Board for nodes in one process. The zero value has no notes, and is safe for concurrent use.
 type MemoryBoard struct {
 	mu    sync.Mutex

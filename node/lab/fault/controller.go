@@ -98,7 +98,10 @@ func New(cfg Config) *Controller {
 	c := &Controller{cfg: cfg}
 	c.state = state{records: make(map[uint64]record), learned: make(map[uint64]uint64), confirmed: make(map[uint64]uint64)}
 	c.released = make(map[cluster.Member]time.Time)
-	c.pauses.reported = make(map[uint64]pause)
+	c.pauses.reported, c.pauses.active = make(map[uint64]pause), make(map[uint64]pause)
+	if c.pauses.identifier, _ = cfg.Board.(identifier); c.pauses.identifier == nil {
+		c.pauses.identifier = noIdentifier{}
+	}
 	if cfg.Guard != nil {
 		cfg.Guard.c = c
 	}

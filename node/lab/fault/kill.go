@@ -29,7 +29,10 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 	if a.isSilent() { // a stopped process cannot answer
 		if resumed, _, _ := c.resumeEverywhere(ctx, &wire.ResumeRequest{Nodes: []string{name}}); len(resumed) > 0 {
 			_ = c.Back(ctx, name)
-			a = c.sync(ctx, named(name))[name]
+			if a = c.sync(ctx, named(name))[name]; a.isSilent() {
+				return lot.Refuse(lot.Unreachable, "%s was resumed, but does not answer, so it was not killed; "+
+					"if it has missed a cookie rotation, type kill-node at its own prompt", name)
+			}
 		}
 	}
 	if a.err != nil {

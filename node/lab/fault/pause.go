@@ -36,7 +36,8 @@ func (c *Controller) Pause(ctx context.Context, name string, d time.Duration, co
 		return false, c.pauseSelf(ctx, d, command)
 	}
 	a := c.sync(ctx, named(name))[name]
-	if slices.ContainsFunc(c.knownFaults(), pausing(name)) {
+	isPaused := func(f Fault) bool { return pausing(name)(f) && (!f.Stops || a.err != nil) } // a newer process may have the name
+	if slices.ContainsFunc(c.knownFaults(), isPaused) {
 		return false, lot.Refuse(lot.Refused, "%s is paused already; resume %[1]s lets it go on", name)
 	} else if errors.Is(a.err, errStopped) {
 		return false, lot.Refuse(lot.Refused, "%s's process is stopped already; resume %[1]s lets it go on", name)

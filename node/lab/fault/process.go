@@ -27,11 +27,18 @@ type pause struct {
 	Since    time.Time
 	Until    time.Time // zero: until a user resumes the process
 	Process  cluster.Neighbour
-	Pauser   uint64 // the incarnation of the node that has sent the signal
+	Pauser   uint64 // the incarnation of the node that has sent the signal; 0 if that node has given the pause up
+	Start    string // identifier.StartTime of the process; nodes before 0.5.0 leave it and Cluster out
+	Cluster  string // identifier.ClusterID of the nodes that look after the pause
 }
 
 func (p pause) noteName() string {
 	return fmt.Sprintf("%016x-pause-%016x", p.Process.Incarnation, p.ID)
+}
+
+func (p pause) note() []byte {
+	text, _ := json.Marshal(p) // cannot fail for this type
+	return text
 }
 
 func (p pause) isOverdue() bool { return !p.Until.IsZero() && !time.Now().Before(p.Until) }
@@ -42,9 +49,11 @@ func (p pause) fault() Fault {
 
 // pauses is this node's part in the pauses of its computer.
 type pauses struct {
+	identifier
 	found wait.Signal // wakes watchPauses
 
-	mu sync.Mutex
+	mu     sync.Mutex
+	active map[uint64]pause // the pauses that were in force at the last check, by ID
 	// reported has the pauses whose beginning this node has published, by ID: its own, and those whose pauser does not run.
 	reported map[uint64]pause
 }
@@ -81,6 +90,11 @@ func (c *Controller) mayBeStopped(n cluster.Neighbour) bool {
 func (c *Controller) stoppedNeighbours() round {
 	answers := make(round)
 	neighbours, _ := c.neighbours()
+	c.pauses.mu.Lock()
+	for _, p := range c.pauses.active {
+		neighbours = append(neighbours, p.Process)
+	}
+	c.pauses.mu.Unlock()
 	neighbours = slices.DeleteFunc(neighbours, func(n cluster.Neighbour) bool { return !c.isStopped(n) })
 	for _, m := range c.processes() {
 		if slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Incarnation == m.Incarnation }) {
@@ -104,8 +118,9 @@ func (c *Controller) pauseProcess(process cluster.Neighbour, d time.Duration, by
 	if d > 0 {
 		p.Until = time.Now().Add(d)
 	}
-	text, _ := json.Marshal(p) // cannot fail for this type
-	c.post(p.noteName(), text)
+	p.Start, _ = c.pauses.StartTime(process.PID)
+	p.Cluster = c.pauses.ClusterID()
+	c.post(p.noteName(), p.note())
 	c.reportPause(p)
 	return nil
 }
@@ -118,21 +133,44 @@ func (c *Controller) checkPauses() []pause {
 
 // resumePauses compares the pauses of this computer with the states of their processes. It resumes those that are
 // overdue, and the selected ones among those that this node reports. by is the node at which a user gave the command.
-// resumePauses never signals a process that has ended, because another process may have the same process ID now.
+// resumePauses never signals a process that has ended, because another process may have the same process ID now. The
+// start time tells them apart; the list of neighbours decides only where no start time is known.
 func (c *Controller) resumePauses(by string, selected func(pause) bool) (active []pause, resumed []string) {
 	c.pauses.mu.Lock()
 	defer c.pauses.mu.Unlock()
-	all := c.knownPauses()
+	all, notes := c.knownPauses()
 	if len(all) == 0 {
 		return nil, nil
 	}
 	neighbours, ok := c.neighbours()
-	if !ok {
-		return slices.Collect(maps.Values(c.pauses.reported)), nil
-	}
+	clusterID := c.pauses.ClusterID()
 	for _, p := range all {
 		_, isReported := c.pauses.reported[p.ID]
+		_, wasActive := c.pauses.active[p.ID]
+		note, isPosted := notes[p.ID]
 		isNeighbour := slices.Contains(neighbours, p.Process)
+		isOurs := isNeighbour || wasActive || p.Cluster != "" && p.Cluster == clusterID
+		if p.Start == "" && isNeighbour {
+			p.Start, _ = c.pauses.StartTime(p.Process.PID)
+		}
+		exists, isKnown := isNeighbour, ok
+		if p.Start != "" {
+			start, isRead := c.pauses.StartTime(p.Process.PID)
+			exists, isKnown = start == p.Start, isRead
+		}
+		if !isKnown {
+			if isReported {
+				active = append(active, p)
+			}
+			continue
+		}
+		delete(c.pauses.active, p.ID)
+		if !isPosted && !isReported {
+			if isNeighbour {
+				continue // another node has seen the process run
+			}
+			p.Pauser = 0 // a node before 0.5.0 forgets the pause of a process that is not its neighbour
+		}
 		isOrphan := !slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Incarnation == p.Pauser && !c.isStopped(n) })
 		end := news.FaultChanged{Transition: news.Healed}
 		if p.isOverdue() {
@@ -142,9 +180,9 @@ func (c *Controller) resumePauses(by string, selected func(pause) bool) (active 
 		}
 		switch {
 		case p.Process.Incarnation == c.cfg.Bus.Self.Incarnation: // this process runs, so its pause is over
-		case !isNeighbour && !isReported:
+		case !isReported && (!exists || !isOurs):
 			continue // the process has ended, or belongs to another cluster
-		case !isNeighbour:
+		case !exists:
 			end.By, end.Reason = "", p.Process.Name+" ended"
 		case slices.ContainsFunc(active, func(later pause) bool { return later.Process == p.Process }):
 			end.Replaced = true
@@ -155,7 +193,11 @@ func (c *Controller) resumePauses(by string, selected func(pause) bool) (active 
 			}
 			isDue := !c.cfg.Disabled && (p.isOverdue() || isReported && selected(p))
 			if !isDue || !c.resumeProcess(p.Process) {
-				active = append(active, p)
+				p.Cluster = clusterID
+				active, c.pauses.active[p.ID] = append(active, p), p
+				if ok && (note.Start != p.Start || note.Cluster != p.Cluster) { // the next node to start has only the note
+					_ = c.cfg.Board.Post(p.noteName(), p.note()) // the next check tries again
+				}
 				c.cfg.Remember(lot.Host{Node: p.Process.Name, Incarnation: p.Process.Incarnation}, p.Process.Addr)
 				continue
 			}
@@ -170,16 +212,19 @@ func (c *Controller) resumePauses(by string, selected func(pause) bool) (active 
 	return active, resumed
 }
 
-// knownPauses returns the pauses on the board and those that this node reports, the latest first. The caller must hold
-// c.pauses.mu.
-func (c *Controller) knownPauses() []pause {
-	all := maps.Clone(c.pauses.reported)
+// knownPauses returns the pauses on the board and those that this node remembers, the latest first. notes has the former
+// by ID. The caller must hold c.pauses.mu.
+func (c *Controller) knownPauses() (all []pause, notes map[uint64]pause) {
+	notes = make(map[uint64]pause)
 	for name, text := range c.cfg.Board.Notes() {
 		if p := (pause{}); json.Unmarshal(text, &p) == nil && p.noteName() == name && lot.ValidName(p.By) {
-			all[p.ID] = p
+			notes[p.ID] = p
 		}
 	}
-	return slices.SortedStableFunc(maps.Values(all), func(a, b pause) int { return b.Since.Compare(a.Since) })
+	byID := maps.Clone(c.pauses.active)
+	maps.Copy(byID, notes)
+	maps.Copy(byID, c.pauses.reported)
+	return slices.SortedStableFunc(maps.Values(byID), func(a, b pause) int { return b.Since.Compare(a.Since) }), notes
 }
 
 // reportPause makes this node report a pause until its end. The caller must hold c.pauses.mu.
