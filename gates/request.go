@@ -77,7 +77,7 @@ func (c *Controller) Move(ctx context.Context, g lot.GateID, to string) error {
 }
 
 // Rebalance spreads the gates evenly over the nodes, with as few moves as possible. It returns
-// the number of moves.
+// the number of moves. If nothing has to move, it returns an error unless every gate has a node that runs it.
 func (c *Controller) Rebalance(ctx context.Context) (moved int, err error) {
 	if err := c.Ready(ctx); err != nil {
 		return 0, err
@@ -91,7 +91,20 @@ func (c *Controller) Rebalance(ctx context.Context) (moved int, err error) {
 		}
 		moved++
 	}
-	return moved, nil
+	for g := lot.GateID(1); int(g) <= site.Gates && moved == 0 && err == nil; g++ {
+		err = c.awaitOwner(ctx, g) // Spread counts an orphan for the node that should take it
+	}
+	return moved, err
+}
+
+// awaitOwner waits until a node runs a gate, for as long as a request to the gate would.
+func (c *Controller) awaitOwner(ctx context.Context, g lot.GateID) error {
+	return c.callOwner(ctx, g, func(_ context.Context, node string) error {
+		if node == c.Self.Node && !c.Runs(g) {
+			return ErrElsewhere
+		}
+		return nil
+	})
 }
 
 // owner returns the live host that holds a gate.

@@ -63,6 +63,9 @@ var rebalanceCommand = &Command{
 }
 
 func rebalanceGates(c *call) (answer, error) {
+	if err := c.node.CatchUp(c.ctx); err != nil { // without a majority, no gate runs, whatever the claims say
+		return answer{}, err
+	}
 	moved, err := c.node.Rebalance(c.ctx)
 	if err == nil && moved == 0 {
 		return c.answerOK(nil, "the gates are spread already")
