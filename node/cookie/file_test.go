@@ -169,3 +169,22 @@ func TestLoadFileOfAnotherUser(t *testing.T) {
 		}
 	}
 }
+
+// Only Load creates a missing file, so only its error advises removing one.
+func TestAdviceToRemoveFile(t *testing.T) {
+	for _, text := range []string{"", strings.Repeat("x", MaxLen+1)} {
+		path := filepath.Join(t.TempDir(), "cookie")
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		_, read := Read(path)
+		for _, err := range []error{read, Replace(path, "old", "new")} {
+			if !errors.Is(err, ErrFile) || !strings.HasSuffix(err.Error(), "bytes there") {
+				t.Errorf("the error is %v", err)
+			}
+		}
+		if _, _, err := Load(path); !errors.Is(err, ErrFile) || !strings.Contains(err.Error(), "bytes there, or remove the file") {
+			t.Errorf("the error of Load is %v", err)
+		}
+	}
+}
