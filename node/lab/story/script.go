@@ -2,6 +2,7 @@ package story
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -42,9 +43,20 @@ func (s *script) addToStart(node, flags, dataFlag string) {
 // writeStart writes a start command for the nodes that have started since the last step.
 func (s *script) writeStart() {
 	if s.newNodes != "" {
-		s.WriteString("start" + s.newNodes + s.newFlags + s.newDataFlag + "\n")
+		s.WriteString("start" + s.newNodes + withoutRepeats(s.newFlags) + s.newDataFlag + "\n")
 		s.newNodes, s.newFlags = "", ""
 	}
+}
+
+// withoutRepeats keeps only the last of the flags with the same name, which is the one that counts. A process records the
+// settings each time it tries to open a lot, and nodes that start together may each open one.
+func withoutRepeats(flags string) (unique string) {
+	for _, flag := range slices.Backward(strings.Split(flags, " --")[1:]) {
+		if name, _, _ := strings.Cut(flag, " "); !strings.Contains(unique, " --"+name+" ") {
+			unique = " --" + flag + unique
+		}
+	}
+	return unique
 }
 
 // writeStep writes a step, and what its answer must contain.

@@ -84,7 +84,7 @@ func (t *teller) start(p *process) {
 		dataFlag = " --data " + p.dir
 	}
 	if len(earlier) > 0 {
-		t.writeStep("restart " + p.Node + flags + dataFlag)
+		t.writeStep("restart " + p.Node + withoutRepeats(flags) + dataFlag)
 	} else {
 		t.addToStart(p.Node, flags, dataFlag)
 	}
