@@ -70,7 +70,6 @@ var rewordings = []rewording{
 		"if it had the cookie before it went and is back within ten minutes; " +
 		"else cookie accept FILE at its prompt, or start it with the new one"},
 	{"0d3585b9", regexp.MustCompile(`Both nodes have all changes by now`), "It is on its way just now: all changes are on both"},
-	{"0d3585b9", regexp.MustCompile(`or remove the file, and the node creates a cookie`), "or remove it and have one made"},
 	{"0d3585b9", regexp.MustCompile(`is in quotation marks`), "stands in quotation marks"},
 	{"0d3585b9", regexp.MustCompile(`has neither the old nor the new cookie, so it stays unchanged`),
 		"holds a third cookie, which is left there"},

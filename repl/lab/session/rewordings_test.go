@@ -137,8 +137,6 @@ func TestMessagesOfRelease030(t *testing.T) {
 		{"gary does not know this request" + sameVersion, "gary does not know that order" + sameVersion},
 		{"gary does not know this step of a rotation" + sameVersion, "gary does not know that step of a rotation" + sameVersion},
 		{"Both nodes have all changes by now.", "It is on its way just now: all changes are on both."},
-		{"/c is empty; put 1 to 1024 bytes there, or remove the file, and the node creates a cookie",
-			"/c is empty; put 1 to 1024 bytes there, or remove it and have one made"},
 		{"the cookie in /c is in quotation marks", "the cookie in /c stands in quotation marks"},
 		{"/c has neither the old nor the new cookie, so it stays unchanged", "/c holds a third cookie, which is left there"},
 		{"before its next start, put the new cookie into the source of the mount /run/my cookie, such as a Secret",
