@@ -170,8 +170,9 @@ func (s *sim) leave(at string, x *slot) {
 		return
 	}
 	how := "leave"
-	if s.pace != overlapping && len(s.faults.faults) == 0 && len(s.faults.awake()) == len(s.faults.nodes) && !s.faults.isCatchingUp &&
-		len(s.running()) > 1 && s.allListAlive(len(s.running())) {
+	// The histories never learn that a computer of the simulation has woken, so any hidden fault may still be in force.
+	if s.pace != overlapping && !s.is(hiddenFault) && len(s.faults.faults) == 0 && len(s.faults.awake()) == len(s.faults.nodes) &&
+		!s.faults.isCatchingUp && len(s.running()) > 1 && s.allListAlive(len(s.running())) {
 		how = leaveInOrder
 	}
 	s.noteEnd(x, how)
