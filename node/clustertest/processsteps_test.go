@@ -178,13 +178,13 @@ func (s *sim) leave(at string, x *slot) {
 	s.noteEnd(x, how)
 	n, mayLose := x.node, s.pace != calm && s.disk == "none"
 	s.do(func() {
-		wasAlone := !n.hasPeers()
+		wasAlone, confirmed := !n.hasPeers(), s.confirmations(n)
 		n.stop()
 		s.checkExit(n)
 		if s.computers != oneComputer && s.hasOwnChanges(n) {
 			s.note(historyGone)
 		}
-		s.checkWarning(n)
+		s.checkWarning(n, confirmed)
 		if mayLose && (wasAlone || !n.hasPeers() || n.warnings.count("left before another node had everything") > 0) {
 			s.lot.recordLosses(n, s.running())
 		}

@@ -117,15 +117,25 @@ func (s *sim) hasOwnChanges(n *testNode) bool {
 	return slices.ContainsFunc(append(s.running(), n), func(o *testNode) bool { return o.Version().Max(n.Replica.Self()) > 0 })
 }
 
-// Under crdt, a node that has left has not warned of a loss if a running member had confirmed its whole lot. The model of
+// confirmations returns what the running nodes have reported to n so far.
+func (s *sim) confirmations(n *testNode) map[lot.Host]crdt.Version {
+	all := make(map[lot.Host]crdt.Version)
+	for _, o := range s.running() {
+		if v, ok := s.reported.Load([2]lot.Host{n.Self, o.Self}); ok {
+			all[o.Self] = v.(crdt.Version)
+		}
+	}
+	return all
+}
+
+// Under crdt, a node doesn't warn of a loss if a running member has confirmed its whole lot before the leave. The model of
 // the lot checks the opposite: it forgives the loss of a vehicle only after a warning.
-func (s *sim) checkWarning(n *testNode) {
+func (s *sim) checkWarning(n *testNode, confirmed map[lot.Host]crdt.Version) {
 	if s.pace == overlapping || n.warnings.count("left before another node had everything") == 0 {
 		return
 	}
 	for _, o := range s.running() {
-		v, ok := s.reported.Load([2]lot.Host{n.Self, o.Self})
-		if ok && n.hasInView(o) && isReady(o) && v.(crdt.Version).Covers(n.Version()) {
+		if v, ok := confirmed[o.Self]; ok && isReady(o) && v.Covers(n.Version()) {
 			s.failf("warning", "%s warns of a loss, although %s has confirmed its lot", n.Name(), o.Name())
 		}
 	}
