@@ -143,6 +143,7 @@ func (s *sim) checkWarning(n *testNode, confirmed map[lot.Host]crdt.Version) {
 
 // A node that starts is found. It gets the lot if the others have it, and members can work on all links.
 func (s *sim) checkJoin(n *testNode) {
+	s.checkMissingLot(n)
 	if !s.within(recoveryLimit*2/3, func() bool { return len(n.Members()) > 1 }) {
 		s.failf("join", "nobody has found %s", n.Name())
 	}
@@ -169,6 +170,7 @@ func (s *sim) checkStep() {
 		s.checkProcesses()
 		s.checkMarkers()
 		s.checkLinks()
+		s.checkAdvice()
 	}
 }
 
