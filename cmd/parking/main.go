@@ -24,7 +24,7 @@ import (
 )
 
 // version is the version of the program. A release build sets it: go build -ldflags '-X main.version=1.2.3'.
-var version = "0.4.0"
+var version = "0.5.0"
 
 // env returns the environment variables of this process.
 func env() settings.Env { return os.Environ() }

@@ -99,7 +99,7 @@ func (l *Ledger) explainNoGroup() string {
 			"(with the same --cookie, if any)",
 			join.SuggestName(l.View, stored), Name, dataFlag)
 	}
-	return "the nodes are still founding their group; try again in a moment"
+	return "the nodes are still founding their group; try again in a moment, and type status at the others if this lasts"
 }
 
 // explainNoMajority explains why a group that has accepted requests does not answer now.
@@ -131,7 +131,8 @@ func (l *Ledger) explainNoMajority(s raft.Status) string {
 func (l *Ledger) explainEndedVoters(c headcount) string {
 	self, onDisk := l.Self.Node, strings.Join(without(c.ended, c.inMemory), " and ")
 	text := fmt.Sprintf("this lot cannot go on, because %s ended, and %s; ", strings.Join(c.ended, " and "), c.rule())
-	startOver := fmt.Sprintf("read --stale shows the copy of %s, and save FILE keeps it; the others can open a new lot after %[1]s quits", self)
+	startOver := fmt.Sprintf("read --stale shows the copy of %s, and save FILE keeps it; "+
+		"the others can open a new lot after %[1]s quits", self)
 	switch {
 	case c.voters-len(c.inMemory) < c.quorum():
 		if l.Journal != nil {

@@ -40,6 +40,9 @@ func (g *Guard) IsCut(name string) bool {
 	return slices.ContainsFunc(g.c.cfg.Table.Faults(), func(f Fault) bool { return f.cuts(g.c.cfg.Self, name) })
 }
 
+// HasFaults reports whether heal would find something to end, even if it only affects other nodes.
+func (g *Guard) HasFaults() bool { return g.c.hasFaults() || len(g.c.InForce()) > 0 }
+
 // Processes returns the members that have not left, and the processes that the faults name, even ended ones.
 func (g *Guard) Processes() []cluster.Member { return g.c.processes() }
 
