@@ -33,6 +33,13 @@ type rewording struct {
 // A row also counts for earlier releases, because earlierAnswers goes back from release to release. TestOldSessions in
 // scripts/e2e finds missing rows, and TestFalseExpectationsFail in repl/lab/tab finds rows that change facts.
 var rewordings = []rewording{
+	// advice at the end of refusals of the ledger raft, for sessions that compare a whole field
+	{"379ca7ea", regexp.MustCompile(`; (?:restarting [^;]+ does not help|a voter that ran without --data)[^;]+; ` +
+		`start every node with --data to prevent that`), ""},
+	{"379ca7ea", regexp.MustCompile(`; if a missing voter had --data, start it with the same --data`), ""},
+	{"379ca7ea", regexp.MustCompile(`; to keep this lot instead, start [^;]+ again with the --data of this lot`), ""},
+	{"379ca7ea", regexp.MustCompile(`, and type status at the others if this lasts`), ""},
+
 	// refusals
 	{"0d3585b9", regexp.MustCompile(` \(with the same --cookie, if any\)`), ""},
 	{"0d3585b9", regexp.MustCompile(`, but only (\d+) of (\d+) other nodes have confirmed it \(ack \d+\)`),

@@ -261,3 +261,22 @@ func TestUpdateReplacesOldWords(t *testing.T) {
 		t.Errorf("the script is now %q, %v", strings.Join(r.updated, ""), r.Err)
 	}
 }
+
+// A session of 0.4.0 may compare a whole refusal, to which later versions have appended advice.
+func TestRefusalsOfRelease040(t *testing.T) {
+	const (
+		ended   = "this lot cannot go on, because gary ended, and 2 of 2 voters must agree; the others can open a new lot after larry quits"
+		prevent = "; start every node with --data to prevent that"
+	)
+	for _, c := range [][2]string{
+		{ended, "; restarting gary does not help: without --data, the log was only in memory" + prevent},
+		{ended, "; to keep this lot instead, start gary again with the --data of this lot"},
+		{"type status at larry to see why", "; if a missing voter had --data, start it with the same --data; " +
+			"a voter that ran without --data had its log only in memory, so a restart does not bring its vote back" + prevent},
+		{"try again in a moment", ", and type status at the others if this lasts"},
+	} {
+		if got := earlierAnswers(c[0] + c[1])[0]; got != c[0] {
+			t.Errorf("0.4.0 has said %q, and not %q", c[0], got)
+		}
+	}
+}
