@@ -27,6 +27,9 @@ type Engine struct {
 	// IsInTab says that all nodes run in one browser tab.
 	IsInTab bool
 
+	// HasSkippedLot says that the node chose its name by passing over a lot in --data that it could not open.
+	HasSkippedLot bool
+
 	// Typed receives each command and its answer, for live pages. It may be nil.
 	Typed *event.Topic[news.Typed]
 

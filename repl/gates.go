@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -39,9 +40,9 @@ func useGate(c *call) (answer, error) {
 	case operand != "" && len(rest) == 0:
 		return answer{}, lot.Refuse(lot.Usage, "missing argument: gate %d %s %s", g, verb, operand)
 	case verb == "crash":
-		return c.answerOK(c.node.Crash(c.ctx, g), "gate %d crashed; its supervisor starts it again", g)
+		return c.answerOK(c.withCause(c.node.Crash(c.ctx, g)), "gate %d crashed; its supervisor starts it again", g)
 	case verb == "move":
-		return c.answerOK(c.node.Move(c.ctx, g, rest[0]), "gate %d runs on %s", g, rest[0])
+		return c.answerOK(c.withCause(c.node.Move(c.ctx, g, rest[0])), "gate %d runs on %s", g, rest[0])
 	}
 	p, err := lot.ParsePlate(rest[0])
 	if err != nil {
@@ -53,6 +54,14 @@ func useGate(c *call) (answer, error) {
 	}
 	err = c.node.Enter(c.ctx, g, p)
 	return c.answerEntry(c.node.Spaces(), err)
+}
+
+// withCause replaces the advice to retry at a gate with the Raft group's problem, since no gate runs without a majority.
+func (c *call) withCause(err error) error {
+	if lot.CodeOf(err) != lot.Unreachable || !strings.HasSuffix(err.Error(), "try again in a moment") {
+		return err
+	}
+	return cmp.Or(c.node.CatchUp(c.ctx), err)
 }
 
 var rebalanceCommand = &Command{

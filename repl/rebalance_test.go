@@ -27,5 +27,8 @@ func TestRebalanceWithoutMajority(t *testing.T) {
 		gary.crash()
 		larry.mustExec("await members 1")
 		wantRefusal("2 of 2 voters must agree")
+		for _, line := range []string{"gate 1 crash", "gate 4 crash"} {
+			larry.mustFail(line, lot.Unreachable, "2 of 2 voters must agree")
+		}
 	})
 }

@@ -79,6 +79,12 @@ func TestNamelessNodeChecksFlagsBeforeWaiting(t *testing.T) {
 		n.expect(regexp.QuoteMeta(c.want))
 		n.expectExit(1)
 	}
+	link, free := filepath.Join(h.dir, "link"), "127.0.0.1:"+freePort(t)
+	if err := os.Symlink("missing", link); err != nil {
+		t.Fatal(err)
+	}
+	h.open(24, "--join", "127.0.0.1:1", "--data", link).expectExit(1)
+	h.open(24, "--join", "127.0.0.1:1", "--ui", free, "--metrics", free).expectExit(1)
 	lots := filepath.Join(h.dir, "lots")
 	h.open(24, "--join", "127.0.0.1:1", "--data", lots).expect("trying again, Ctrl-C gives up")
 	if entries, _ := os.ReadDir(lots); len(entries) > 0 {

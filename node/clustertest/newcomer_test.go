@@ -11,6 +11,8 @@ import (
 	"parking/node"
 	"parking/node/core/join"
 	"parking/node/disk"
+	"parking/node/lab/simcluster"
+	"parking/node/member"
 )
 
 // nameAt returns the name that a student's node chooses on the computer with a number.
@@ -145,5 +147,25 @@ func TestVotersKeepNames(t *testing.T) {
 		start(0)
 		l.wantName(3, "moe")
 		l.wantName(2, "harry", withLots("curly", "harry"))
+	})
+}
+
+// Another node on the newcomer's computer may want its port, so it listens only if --join is silent, and only briefly.
+func TestNewcomerHoldsPortBriefly(t *testing.T) {
+	inClass(t, func(t *testing.T, l *lab) {
+		n, opened := l.newcomer(firstPort+3), time.Time{}
+		n.Join = addrs(firstPort, 1)
+		n.Listen = func() (member.Transport, error) {
+			opened = time.Now()
+			return l.net.Host(simcluster.IP, firstPort+3)
+		}
+		if _, err := n.ChooseName(t.Context()); err != nil || !opened.IsZero() {
+			t.Errorf("with an answer, the newcomer listens at %v: %v", opened, err)
+		}
+		l.vanish(l.get("larry"))
+		n.Dialer = l.newcomer(firstPort + 3).Dialer
+		if _, err := n.ChooseName(t.Context()); err == nil || time.Since(opened) > time.Second/2 {
+			t.Errorf("without an answer, the newcomer listens for %v: %v", time.Since(opened), err)
+		}
 	})
 }

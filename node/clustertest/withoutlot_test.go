@@ -1,12 +1,16 @@
 package clustertest
 
 import (
+	"net"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"parking/node"
+	"parking/node/disk"
+	"parking/node/member"
 )
 
 func (n *testNode) wantAwaits(t *testing.T, want string) {
@@ -104,6 +108,57 @@ func TestSilentNeighbourWithOtherLedger(t *testing.T) {
 	}
 }
 
+// What a node has on its disk doesn't excuse it from waiting, and neither does another node that has only its disk.
+func TestSilentNeighbourOutranksDisk(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		ann, disks := l.start("ann"), map[string]*disk.Memory{"ben": {}, "cay": {}}
+		start := func(name string) *testNode { return l.start(name, func(c *node.Config) { c.Data = disks[name] }) }
+		for name := range disks {
+			start(name)
+			l.leave(name)
+		}
+		mustEnter(t, ann, "ONE")
+		ann.host.Freeze(true)
+		late := []*testNode{start("ben"), start("cay")}
+		time.Sleep(10 * time.Second)
+		for _, n := range late {
+			if n.wantAwaits(t, "which ann may have"); !n.Status().IsCutOff {
+				t.Errorf("%s would replace a saved lot", n.Name())
+			}
+		}
+		ann.host.Freeze(false)
+		l.eventually(20*time.Second, "the lot", func() bool { return every(late, func(n *testNode) bool { return isReady(n) && n.has("ONE") }) })
+	})
+}
+
+// A firewall that rejects connections to ann lets ann's own through. If they made ann a member, its port would prove it dead.
+func TestNeighbourThatOnlyCallsOut(t *testing.T) {
+	inRaftLab(t, func(t *testing.T, l *lab) {
+		ann := l.start("ann")
+		reject := func(c *node.Config) { c.Network = rejecting{c.Network, ann.Addr()} }
+		late := []*testNode{l.start("ben", reject), l.start("cay", reject)}
+		time.Sleep(20 * time.Second)
+		for _, n := range late {
+			if n.wantAwaits(t, "which ann may have"); len(n.received(node.NodeFailed)) > 0 {
+				t.Errorf("%s reports %v", n.Name(), n.received(node.NodeFailed))
+			}
+		}
+	})
+}
+
+// rejecting is a network on which an address refuses connections.
+type rejecting struct {
+	member.Transport
+	addr string
+}
+
+func (r rejecting) DialAddressTimeout(a member.Address, timeout time.Duration) (net.Conn, error) {
+	if a.Addr == r.addr {
+		return nil, syscall.ECONNREFUSED
+	}
+	return r.Transport.DialAddressTimeout(a, timeout)
+}
+
 // A firewall may reject connections to a running neighbour, and the wait outlasts the view's memory of a silent member.
 func TestNeighbourThatRejectsConnections(t *testing.T) {
 	needsLongWithoutRace(t, "lets an hour pass")
@@ -158,7 +213,7 @@ func TestAdviceAboutMachineThatIsGone(t *testing.T) {
 		wantAdvice("type heal")
 		_, _, _, err = l.get("ann").Heal(t.Context(), node.Selection{All: true})
 		l.must(err)
-		wantAdvice("check the network, or give up that lot by restarting this node and any other")
+		wantAdvice("check the network, or give up that lot by restarting all nodes")
 		for _, name := range []string{"ann", "ben"} {
 			l.leave(name)
 			l.start(name)

@@ -90,14 +90,15 @@ func (l *Ledger) explainNoGroup() string {
 		return fmt.Sprintf("%s keeps the lot, but has no majority now, and so cannot take %s in; "+
 			"type status at %[1]s to see why; if a missing voter had --data, start it with the same --data", keeper, self) + ifInMemory
 	case len(l.View.Live()) < 2:
-		dataFlag, stored := "", []string(nil)
+		var dataFlag string
+		var stored, foreign []string
 		if l.Journal != nil {
 			parent := filepath.Dir(l.Journal.FS.String())
-			dataFlag, stored = " --data "+parent, disk.Lots(parent)
+			dataFlag, stored, foreign = " --data "+parent, disk.Lots(parent), disk.ForeignLots(parent, l.Journal.Cluster, Name)
 		}
 		return fmt.Sprintf("this lot takes entries once 2 nodes run; start another: parking --sname %s --ledger %s%s "+
 			"(with the same --cookie, if any)",
-			join.SuggestName(l.View, stored), Name, dataFlag)
+			join.SuggestName(l.View, stored, foreign...), Name, dataFlag)
 	}
 	return "the nodes are still founding their group; try again in a moment, and type status at the others if this lasts"
 }

@@ -65,12 +65,13 @@ func CheckCreatable(path string) error {
 		return nil
 	}
 	for dir := filepath.Dir(path); ; dir = filepath.Dir(dir) {
-		switch err := mapped.Access(dir+"/", unix.W_OK); { // the slash demands a directory
-		case err == nil:
-			return nil
-		case !errors.Is(err, fs.ErrNotExist) || dir == filepath.Dir(dir):
+		if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) {
+			continue
+		}
+		if err := mapped.Access(dir+"/", unix.W_OK); err != nil { // the slash demands a directory
 			return explain("create", path, err)
 		}
+		return nil
 	}
 }
 

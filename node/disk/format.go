@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -94,6 +95,14 @@ func Lots(parent string) (names []string) {
 		}
 	}
 	return names
+}
+
+// ForeignLots returns those of Lots whose formatFile doesn't fit a node with this cluster and ledger.
+func ForeignLots(parent, cluster, ledger string) []string {
+	return slices.DeleteFunc(Lots(parent), func(name string) bool {
+		text, _ := os.ReadFile(filepath.Join(parent, name, formatFile))
+		return string(text) == fmt.Sprintf(formatText, formatVersion, cluster, name, ledger)
+	})
 }
 
 // isBlank reports whether a segment exists, and has only the records that follow syncs.

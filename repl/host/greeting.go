@@ -3,10 +3,10 @@ package host
 import (
 	"fmt"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"parking/node/core/join"
+	"parking/node/disk"
 	"parking/repl"
 	"parking/repl/console"
 	"parking/repl/lab/tmux"
@@ -51,10 +51,8 @@ func GreetingText(h *Node, s *settings.Settings) string {
 		// chooses, unless it would inherit this one's name from a file or a variable.
 		name, addr := "", ""
 		if h.Address.ip.IsLoopback() || s.IsSet("sname") && !s.OnCommandLine("sname") {
-			name = join.SuggestName(n.View, storedLots(s))
-		}
-		if h.isDataNew && !s.IsSet("sname") && slices.Contains(storedLots(s), name) { // this node has skipped that lot
-			name = ""
+			parent, _ := s.Expand(s.Data) // openData has reported the error
+			name = join.SuggestName(n.View, disk.Lots(parent), disk.ForeignLots(parent, s.Cluster, s.Ledger)...)
 		}
 		if !s.JoinLocal {
 			addr = n.Addr()

@@ -146,7 +146,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if h.socket, err = attach.Listen(reservation.Socket()); err != nil {
 		return nil, fmt.Errorf("no socket for terminals: %w", err)
 	}
-	*h.Engine = repl.Engine{Node: h.Node, Restart: h.restart, Typed: event.On[news.Typed](h.Events())}
+	*h.Engine = repl.Engine{Node: h.Node, Restart: h.restart, HasSkippedLot: s.HasSkippedLot, Typed: event.On[news.Typed](h.Events())}
 	return h, nil
 }
 

@@ -60,7 +60,7 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 			return err
 		case isLotRefused:
 			noteOnce("note: skipping the name " + s.Name + ", because " + repl.Plain(err))
-			taken = append(taken, s.Name)
+			taken, s.HasSkippedLot = append(taken, s.Name), true
 		case isTaken:
 			taken = append(append(taken, s.Name), refusal.Members...)
 		case errors.Is(err, discover.ErrNameTaken): // a node of this host has the name
@@ -119,14 +119,7 @@ func chooseName(ctx context.Context, s *settings.Settings, taken []string, note 
 			n.Ended = append(n.Ended, h.Host)
 		}
 	}
-	if len(n.Join) > 0 {
-		network, err := listenAsNewcomer(ctx, *s, n.Found)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = network.Shutdown() }()
-		n.Incoming = network.StreamCh()
-	}
+	n.Listen = func() (member.Transport, error) { return listenAsNewcomer(ctx, *s, n.Found) }
 	s.Name, err = n.ChooseName(ctx)
 	if _, isUnreachable := errors.AsType[*node.UnreachableError](err); !isUnreachable {
 		return err
@@ -148,17 +141,18 @@ func listenAsNewcomer(ctx context.Context, s settings.Settings, found []string) 
 
 // checkWebPorts returns an error if the node could not listen at the addresses that the user has given in --ui and --metrics.
 func checkWebPorts(s *settings.Settings, pages *pageKeeper) error {
-	check := func(flag string, at netip.AddrPort) error {
+	for i, at := range []netip.AddrPort{s.UIAddr, s.MetricsAddr} {
+		flag := []string{"ui", "metrics"}[i]
 		if !s.IsSet(flag) || !at.IsValid() || len(overlapping(pages.records(), at)) > 0 { // a stand-in gives its port back
-			return nil
+			continue
 		}
 		l, err := listenAt(flag, at)
 		if err != nil {
 			return err
 		}
-		return l.Close()
+		defer l.Close() // not earlier, because both flags may name one port
 	}
-	return cmp.Or(check("ui", s.UIAddr), check("metrics", s.MetricsAddr))
+	return nil
 }
 
 // mustJoin reports whether the node starts only if the nodes in --join answer. A node that has the name of its lot need

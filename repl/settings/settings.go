@@ -42,6 +42,8 @@ type Settings struct {
 	UIAddr      netip.AddrPort // where to serve the live page; the zero value if --ui is off
 	JoinLocal   bool           // whether to join the nodes of this host
 	Seeds       node.Seeds     // looks up nodes by DNS; nil unless --discover is dns:NAME
+
+	HasSkippedLot bool // set while a node without --sname chooses its name, if it can't open a stored lot
 }
 
 // TerminalFlags holds the flags that parking attach shares with parking node.

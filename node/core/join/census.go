@@ -3,6 +3,7 @@ package join
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -52,10 +53,15 @@ func (j *Joiner) offersLot() bool { return j.hasLot.Load() || j.Life.IsReady() &
 
 // notePull records that this node has pulled the state of the node that has sent the reply.
 func (j *Joiner) notePull(reply *wire.HelloReply) {
-	if !reply.GetLacksLot() {
-		j.hasLot.Store(true)
-	} else if reply.GetReadyMs() > 0 {
+	switch isReady := reply.GetReadyMs() > 0; {
+	case reply.GetLacksLot() && isReady:
 		j.awaitsLot.Store(true)
+	case reply.GetLacksLot():
+	case isReady:
+		j.hasLot.Store(true)
+		j.hasPulledLot.Store(true)
+	case len(j.unreachedNeighbours()) == 0: // otherwise that node is about to withdraw its offer: see reportNeighbours
+		j.hasLot.Store(true)
 	}
 }
 
@@ -80,7 +86,7 @@ func AdviseOnSilence(j *Joiner) string {
 	if unreached := j.unreachedNeighbours(); len(unreached) > 0 {
 		return fmt.Sprintf("resume or kill process %d, or check the firewall", unreached[0].PID)
 	}
-	return "check the network, or give up that lot by restarting this node and any other that is waiting for it"
+	return "check the network, or give up that lot by restarting all nodes that are waiting for it, each with its --sname"
 }
 
 // findLot takes a census whenever this node lacks the lot, until ctx ends.
@@ -88,8 +94,10 @@ func (j *Joiner) findLot(ctx context.Context) {
 	for interval := minPull; ctx.Err() == nil; {
 		changed := j.View.Changed()
 		var again <-chan time.Time
+		if j.checkNeighbours(ctx); len(j.unreachedNeighbours()) > 0 {
+			again = time.After(interval)
+		}
 		if j.reportLot(j.View.Silent()); j.lacksLot() {
-			j.checkNeighbours(ctx)
 			holders := j.takeCensus(ctx)
 			j.isLotGone.Store(len(holders) == 0)
 			j.reportLot(holders)
@@ -149,6 +157,9 @@ func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool)
 // Count answers a census. If the lot is gone, the first node to notice that must not make the others wait for its empty one.
 func (s Server) Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error) {
 	j := s.Joiner
+	if j.Directory != nil && !j.Apart && IsDialling(j) && j.hasLot.Load() { // a silent neighbour would outrank the disk
+		return nil, connect.NewError(connect.CodeUnavailable, errors.New("this node is still starting"))
+	}
 	isEmpty := j.isLotGone.Load() && j.Replica.Spaces().Taken == 0
 	return connect.NewResponse(&wire.CountReply{LacksLot: isEmpty || !j.offersLot()}), nil
 }

@@ -121,14 +121,15 @@ type Config struct {
 // A Joiner joins the cluster and keeps this node joined.
 type Joiner struct {
 	Config
-	search      *search
-	reconnect   chan struct{} // Reconnect sends a value here, to check the failed members at once
-	hasJoined   atomic.Bool   // this node has joined another node that was ready
-	hasLot      atomic.Bool   // from the disk, or from a node that offers it
-	awaitsLot   atomic.Bool   // this node has once known of a member that might have the lot
-	isLotGone   atomic.Bool   // a census has found no such member any more
-	hasWelcomed atomic.Bool   // this node has accepted one that was starting
-	strangers   peer.Strangers
+	search       *search
+	reconnect    chan struct{} // Reconnect sends a value here, to check the failed members at once
+	hasJoined    atomic.Bool   // this node has joined another node that was ready
+	hasLot       atomic.Bool   // from the disk, or from a node that offers it
+	hasPulledLot atomic.Bool   // from a ready node that offers it
+	awaitsLot    atomic.Bool   // this node has once known of a member that might have the lot
+	isLotGone    atomic.Bool   // a census has found no such member any more
+	hasWelcomed  atomic.Bool   // this node has accepted one that was starting
+	strangers    peer.Strangers
 
 	departed atomic.Value                   // []cluster.Member: those that recallDeparted calls
 	recaller atomic.Pointer[cluster.Member] // the latest ready node that this one has accepted

@@ -61,9 +61,9 @@ func firstDefault(names []string) (name string, ok bool) {
 }
 
 // SuggestName returns the name that a new node on this computer would choose if it asked only this node. stored has the
-// names of the lots in its --data.
-func SuggestName(v *cluster.View, stored []string) string {
-	u := nameUse{stored: stored}
+// names of the lots in its --data, and unusable has those of them that it would refuse to open.
+func SuggestName(v *cluster.View, stored []string, unusable ...string) string {
+	u := nameUse{stored: stored, running: slices.Clone(unusable)}
 	members := v.All()
 	for _, m := range members {
 		isLocal := slices.ContainsFunc(members, func(o cluster.Member) bool { return o.Self && ipOf(o.Addr) == ipOf(m.Addr) })

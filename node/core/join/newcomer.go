@@ -3,11 +3,9 @@ package join
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"net/netip"
 	"slices"
 	"sync"
@@ -18,16 +16,17 @@ import (
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/peer"
+	"parking/node/member"
 )
 
-// A Newcomer is a node that has no name yet, and so no files.
+// A Newcomer is a node that has no name yet, and so no files and no port.
 type Newcomer struct {
 	Join   []string // HOST:PORT of the nodes that the user has named
 	Found  []string // IP:PORT of the nodes in the runtime directory or the DNS
 	Lookup Lookup
 	Dialer peer.Dialer
-	// Incoming delivers the connections to the port that the node is going to use. It may be nil if Join is empty.
-	Incoming <-chan net.Conn
+	// Listen opens the port that the node is going to use. If it is nil, no address counts as the node's own.
+	Listen func() (member.Transport, error)
 	// Certify returns credentials for any name.
 	Certify func(h lot.Host) (peer.Credentials, error)
 	Kind    string // of the ledger
@@ -48,22 +47,17 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 			return "", err
 		}
 	}
-	var answering sync.WaitGroup
-	life, stop := context.WithCancel(ctx)
-	answering.Go(func() { q.identify(life) })
 	defer func() {
-		stop()
-		answering.Wait()
 		for _, c := range q.contacts {
 			c.Close()
 		}
 	}()
 	for _, addr := range n.Join {
-		if failure := q.askHost(ctx, addr); errors.Is(failure, errRefused) {
+		failure := q.askHost(ctx, addr)
+		if _, isUnreachable := errors.AsType[*UnreachableError](failure); failure != nil && !isUnreachable {
 			return "", failure
-		} else if failure != nil && !errors.Is(failure, errSelf) && err == nil {
-			err = &UnreachableError{failure}
 		}
+		err = cmp.Or(err, failure)
 	}
 	// One member is not enough: it knows nothing of a node that was silent when it joined.
 	for q.askAll(ctx, slices.Concat(n.Found, q.mayRunAt())) {
@@ -89,29 +83,12 @@ type contact struct {
 	err   error
 }
 
-// identify completes the TLS handshake of each incoming connection and hangs up, until ctx ends. That is enough for the
-// newcomer to recognize its own address.
-func (q *inquiry) identify(ctx context.Context) {
-	var handshakes sync.WaitGroup
-	defer handshakes.Wait()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case c := <-q.Incoming:
-			handshakes.Go(func() {
-				defer c.Close()
-				_ = tls.Server(c, q.credentials.Server("h2")).HandshakeContext(ctx)
-			})
-		}
-	}
-}
-
-// askHost asks the nodes at HOST:PORT. If none answers, it returns the error that a handshake would return.
+// askHost asks the nodes at HOST:PORT. If none answers, it returns the refusal or the *UnreachableError with which a named
+// node would fail. Like such a node, it accepts its own address.
 func (q *inquiry) askHost(ctx context.Context, addr string) error {
 	targets, err := resolve(ctx, q.Lookup, addr, netip.IPv4Unspecified())
 	if err != nil {
-		return err
+		return &UnreachableError{err}
 	}
 	var addrs []string
 	for _, at := range targets {
@@ -120,16 +97,20 @@ func (q *inquiry) askHost(ctx context.Context, addr string) error {
 	q.askAll(ctx, addrs)
 	var failures []error
 	for _, at := range targets {
-		switch c := q.contacts[at.String()]; {
-		case c.err == nil:
+		c := q.contacts[at.String()]
+		if c.err == nil {
 			return nil
-		case leadsTo(c.Link, q.self):
-			failures = append(failures, errSelf)
-		default:
-			failures = append(failures, explainHello(c.err, at, labelOf(addr, at)))
 		}
+		failures = append(failures, explainHello(c.err, at, labelOf(addr, at)))
 	}
-	return mostUseful(failures)
+	failure := mostUseful(failures)
+	if errors.Is(failure, errRefused) {
+		return failure
+	}
+	if isOwn, err := q.isOwn(ctx, addrs); isOwn || err != nil {
+		return err
+	}
+	return &UnreachableError{failure}
 }
 
 // askAll calls the new ones of the addresses at once, and reports whether there were any.
@@ -208,7 +189,7 @@ func (q *inquiry) choose() string {
 	}
 	for h, addr := range addrs {
 		c, hasEndedHere := q.contacts[addr], slices.Contains(q.Ended, h)
-		isGone := c != nil && (peer.IsGone(c.err) || c.Peer().Name != "" && !leadsTo(c.Link, h))
+		isGone := c != nil && (peer.IsGone(c.err) || c.err == nil && !leadsTo(c.Link, h))
 		isLocal := hasEndedHere || q.IsLocal(addr) || addr == "" && slices.Contains(q.Stored, h.Node)
 		u.add(h.Node, isLocal, hasEndedHere || isGone || ended[h])
 	}

@@ -49,7 +49,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		return answer(fmt.Sprintf("this cluster runs --ledger %[1]s, not %[2]s; "+
 			"start this node with --ledger %[1]s, or %[3]s with --ledger %[2]s", j.Kind, l, j.Self.Node))
 	}
-	if m, _ := j.View.Find(caller.Node); m.Host() != caller {
+	if m, _ := j.View.Find(caller.Node); m.Host() != caller || j.isUnreached(caller) {
 		why, err := j.checkAddress(ctx, caller.Node, addr, req.Peer().Addr)
 		if err != nil {
 			return nil, connect.NewError(connect.CodeUnavailable, err)

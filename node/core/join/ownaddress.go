@@ -1,0 +1,65 @@
+package join
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot/wire"
+	"parking/node/core/peer"
+)
+
+// ownDialTimeout limits a newcomer's attempt to connect to itself. It is short because the newcomer holds a port meanwhile,
+// which another node on this host may want.
+const ownDialTimeout = 200 * time.Millisecond
+
+// isOwn listens where the node is going to, and reports whether one of the addresses leads there.
+func (q *inquiry) isOwn(ctx context.Context, addrs []string) (bool, error) {
+	if q.Listen == nil {
+		return false, nil
+	}
+	own, err := q.Listen()
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = own.Shutdown() }()
+	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
+	var server, calls sync.WaitGroup
+	defer server.Wait()
+	defer cancel()
+	server.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case c := <-own.StreamCh():
+				server.Go(func() {
+					defer c.Close()
+					_ = tls.Server(c, q.credentials.Server("h2")).HandshakeContext(ctx)
+				})
+			}
+		}
+	})
+	var found atomic.Bool
+	for _, addr := range addrs {
+		calls.Go(func() {
+			link := peer.NewLink(quickDialer{q.Dialer}, q.credentials, "", addr)
+			defer link.Close()
+			_, _ = link.Digest(ctx, connect.NewRequest(&wire.DigestRequest{})) // only the TLS handshake matters
+			found.CompareAndSwap(false, leadsTo(link, q.self))
+		})
+	}
+	calls.Wait()
+	return found.Load(), nil
+}
+
+type quickDialer struct{ peer.Dialer }
+
+func (d quickDialer) Dial(addr, name string, _ time.Duration) (net.Conn, error) {
+	return d.Dialer.Dial(addr, name, ownDialTimeout)
+}
