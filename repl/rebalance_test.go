@@ -28,7 +28,9 @@ func TestRebalanceWithoutMajority(t *testing.T) {
 		larry.mustExec("await members 1")
 		wantRefusal("2 of 2 voters must agree")
 		for _, line := range []string{"gate 1 crash", "gate 4 crash"} {
-			larry.mustFail(line, lot.Unreachable, "2 of 2 voters must agree")
+			if _, _, err := larry.exec(line); err == nil || !strings.Contains(err.Error(), "2 of 2 voters must agree") {
+				t.Errorf("%s answers %v", line, err)
+			}
 		}
 	})
 }

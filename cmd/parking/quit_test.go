@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -54,10 +55,10 @@ func TestQuitBehindCut(t *testing.T) {
 func TestQuitAloneBehindCut(t *testing.T) {
 	testkit.NeedsLong(t, "waits until a node counts as failed")
 	for _, ledger := range []string{"crdt", "raft"} {
-		for _, fate := range []string{"runs", "killed", "restarted"} {
+		for _, fate := range []string{"runs", "killed", "restarted", "replaced"} {
 			t.Run(ledger+"/"+fate, func(t *testing.T) {
-				h, flags := newHost(t), []string{"--profile", "laptop", "--ledger", ledger}
-				larry := h.serve("larry", flags...)
+				h, flags, port := newHost(t), []string{"--profile", "laptop", "--ledger", ledger}, "--bind=:"+freePort(t)
+				larry := h.serve("larry", append(flags, port)...)
 				gary := h.open(24, append(flags, "--sname", "gary", "--cookie", secret)...)
 				gary.expectPrompt("gary")
 				larry.awaitReady()
@@ -72,6 +73,9 @@ func TestQuitAloneBehindCut(t *testing.T) {
 					h.serve("larry", flags...)
 					h.open(24, "attach", "larry", "-c", "members").expectExit(0)
 				}
+				if fate == "replaced" {
+					h.serve("larry", port, "--cookie", "another").awaitReady()
+				}
 				gary.send("quit\r")
 				gary.expectExit(0)
 				if got := strings.Count(gary.text(), "the last node"); (got == 0) != (fate == "runs") || got > 1 {
@@ -79,5 +83,44 @@ func TestQuitAloneBehindCut(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// Under raft, a voter's name doesn't vouch for its log, but one member that has everything is enough.
+func TestQuitBehindCutWithLostVoters(t *testing.T) {
+	testkit.NeedsLong(t, "waits until a node counts as failed")
+	for name, lost := range map[string][]string{"one killed": {"harry"}, "two restarted": {"harry", "larry"}} {
+		t.Run(name, func(t *testing.T) {
+			h, flags := newHost(t), []string{"--profile", "laptop", "--ledger", "raft"}
+			others := map[string]*service{"larry": h.serve("larry", flags...), "harry": h.serve("harry", flags...)}
+			gary := h.open(24, append(flags, "--sname", "gary", "--cookie", secret)...)
+			gary.expectPrompt("gary")
+			for _, s := range others {
+				s.awaitReady()
+			}
+			atGary := func(command string) { h.open(24, "attach", "gary", "-c", command).expectExit(0) }
+			testkit.Await(t, "three voters", func() bool {
+				return strings.Contains(h.run("attach", "gary", "-c", "status"), "gary harry larry")
+			})
+			atGary("track_entry X 1")
+			h.open(24, "attach", "larry", "-c", "await vehicle X").expectExit(0)
+			for _, name := range lost {
+				others[name].Kill()
+			}
+			atGary(fmt.Sprint("await members ", 3-len(lost)))
+			if len(lost) == 2 {
+				for _, name := range lost {
+					h.serve(name, flags...)
+				}
+				atGary("await members 3")
+			}
+			atGary("isolate gary")
+			atGary("await members 1")
+			gary.send("quit\r")
+			gary.expectExit(0)
+			if strings.Contains(gary.text(), "the last node") != (len(lost) == 2) {
+				t.Errorf("gary says:\n%s", gary.text())
+			}
+		})
 	}
 }

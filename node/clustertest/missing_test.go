@@ -1,13 +1,17 @@
 package clustertest
 
 import (
+	"context"
 	"fmt"
+	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"parking/node"
 	"parking/node/lab/verdict"
+	"parking/node/member"
 )
 
 const unconfirmed = "no other node has confirmed its latest changes"
@@ -138,4 +142,90 @@ func TestWarningBehindCut(t *testing.T) {
 			})
 		})
 	}
+}
+
+// After heal harry, the rest of the partition is a fault between other nodes.
+func TestLeaveAfterPartialHeal(t *testing.T) {
+	for healed, want := range map[string]verdict.Level{"harry": verdict.Kept, "gary": verdict.Inconclusive} {
+		t.Run(healed, func(t *testing.T) {
+			onLaptops(t, func(*node.Config) {}, func(t *testing.T, l *lab, larry, _, harry *testNode) {
+				harry.Controller.Hold()
+				_, err := larry.Partition(t.Context(), [][]string{{"larry"}, {"gary", "harry"}}, "partition larry | gary harry")
+				l.must(err)
+				l.healLinks(larry, node.Selection{Nodes: []string{healed}})
+				time.Sleep(8 * time.Second)
+				l.leave("harry")
+				if r := l.verdict(larry); r.Outcome != want {
+					t.Errorf("the verdict is %s, want %s: %s", r.Outcome, want, r.Checks[1].Text)
+				}
+			})
+		})
+	}
+}
+
+// harry's streams fail, but its packets arrive. So the others hear of its leave, although it can't hand its vehicle over.
+func TestFailedHandOverHidesNoLoss(t *testing.T) {
+	network := &withoutStreams{}
+	change := func(c *node.Config) {
+		if c.Push = node.Fanout; c.Name == "harry" {
+			ctx, stop := context.WithCancel(context.Background())
+			network.Transport, network.streams, network.stop = c.Network, make(chan net.Conn, 64), stop
+			c.Network = network
+			go network.accept(ctx)
+		}
+	}
+	onLaptops(t, change, func(t *testing.T, l *lab, larry, _, harry *testNode) {
+		network.isBlocked.Store(true)
+		mustEnter(t, harry, "LAST")
+		l.leave("harry")
+		if r := l.verdict(larry); r.Outcome != verdict.Inconclusive || !larry.has("LAST") {
+			t.Errorf("the verdict is %s, and larry has the vehicle: %t", r.Outcome, larry.has("LAST"))
+		}
+	})
+}
+
+// withoutStreams is a network that can lose everything that its node writes to a stream.
+type withoutStreams struct {
+	member.Transport
+	isBlocked atomic.Bool
+	streams   chan net.Conn
+	stop      context.CancelFunc
+}
+
+func (n *withoutStreams) Shutdown() error {
+	n.stop()
+	return n.Transport.Shutdown()
+}
+
+func (n *withoutStreams) DialAddressTimeout(a member.Address, timeout time.Duration) (net.Conn, error) {
+	c, err := n.Transport.DialAddressTimeout(a, timeout)
+	if err != nil {
+		return nil, err
+	}
+	return blockedConn{c, &n.isBlocked}, nil
+}
+
+func (n *withoutStreams) accept(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case c := <-n.Transport.StreamCh():
+			n.streams <- blockedConn{c, &n.isBlocked}
+		}
+	}
+}
+
+func (n *withoutStreams) StreamCh() <-chan net.Conn { return n.streams }
+
+type blockedConn struct {
+	net.Conn
+	isBlocked *atomic.Bool
+}
+
+func (c blockedConn) Write(b []byte) (int, error) {
+	if c.isBlocked.Load() {
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"parking/lot"
 	"parking/lot/crdt"
 	"parking/lot/raft"
 	"parking/node/event"
@@ -36,6 +37,20 @@ type Status struct {
 	IsVoter  bool     // this process votes
 	Problem  string   // why the group accepts no requests now; empty if it accepts requests
 	Warning  string   // names the voters that Voters leaves out, unless Problem does
+
+	intact []string // the voters that may still have their logs
+	quorum int
+}
+
+// IsMajority reports whether the given processes include a majority of the voters, with their logs.
+func IsMajority(s Status, hosts []lot.Host) bool {
+	count := 0
+	for _, h := range hosts {
+		if slices.Contains(s.intact, h.Node) {
+			count++
+		}
+	}
+	return count >= s.quorum
 }
 
 // Describe returns the state of the group.
@@ -47,7 +62,9 @@ func (l *Ledger) Describe() Status {
 		IsVoter: slices.Contains(s.Voters, s.Self.ID),
 	}
 	d.Problem = l.explainProblem(l.checkQuorum())
-	if c := l.network.count(s.Voters); d.Problem == "" && len(c.restarted) > 0 {
+	c := l.network.count(s.Voters)
+	d.intact, d.quorum = without(d.Voters, c.ended), c.quorum()
+	if d.Problem == "" && len(c.restarted) > 0 {
 		d.Warning = c.rule() + explainRestarted(c) + "; the leader moves such a vote within a minute, so end no other voter until then"
 	}
 	return d

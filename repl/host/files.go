@@ -59,7 +59,7 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 		switch {
 		case e.ID == d.ownID:
 		case inCluster && (e.Fingerprint == d.ownID.Fingerprint || slices.Contains(d.accepted, e.Fingerprint)):
-			out = append(out, node.Neighbour{Name: e.Name, Addr: e.Addr, PID: e.PID, Incarnation: e.Incarnation, Ledger: e.Ledger})
+			out = append(out, neighbourOf(e))
 		case inCluster && slices.Contains(e.Retired, d.ownID.Fingerprint):
 			err = cmp.Or(err, fmt.Errorf("the cookie of the cluster %s, to which %s on this host belongs, was rotated, "+
 				"and this node has the old one; give it the new one: in its cookie file, or by --cookie", e.Cluster, e.Name))
@@ -73,6 +73,10 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 	}
 	d.isDeciding = false
 	return out, err
+}
+
+func neighbourOf(e discover.LiveNode) node.Neighbour {
+	return node.Neighbour{Name: e.Name, Addr: e.Addr, PID: e.PID, Incarnation: e.Incarnation, Ledger: e.Ledger}
 }
 
 // noteStranger prints a note about a node of another cluster, or with another cookie. If this node begins a lot of its

@@ -3,8 +3,8 @@ package host
 import (
 	"fmt"
 
+	"parking/node/consensus"
 	"parking/node/core/join"
-	"parking/node/core/replica"
 	"parking/node/core/replicate"
 	"parking/node/member"
 	"parking/repl"
@@ -27,22 +27,11 @@ func (h *Node) UnsavedVehicles() (vehicles int, digest string) {
 // isLotCopied reports whether members that are out of reach, but may be running, have this node's whole lot.
 func (h *Node) isLotCopied() bool {
 	survivors, status := join.Survivors(h.Joiner), h.Status()
-	if status.Ledger == replica.DefaultLedger {
-		return replicate.IsCopied(h.Replicator, survivors)
+	if replicate.IsCopied(h.Replicator, survivors) {
+		return true
 	}
-	// A majority of the voters has each change, so a survivor has it unless the others could have been that majority.
-	// Any member may have been a voter at the time.
-	others := make(map[string]bool)
-	for _, m := range h.Members() {
-		others[m.Name] = true
-	}
-	for _, name := range status.Group.Voters {
-		others[name] = true
-	}
-	for _, s := range survivors {
-		delete(others, s.Node)
-	}
-	return len(others) <= len(status.Group.Voters)/2
+	// Raft's followers confirm nothing to each other. A minority may have an entry in its logs that it can never commit.
+	return status.Ledger == consensus.Name && (consensus.IsMajority(status.Group, survivors) || join.IsCopied(h.Joiner))
 }
 
 // LossLine says that the lot has ended with this node, or returns "". Call it after the node has left, because nodes that

@@ -34,6 +34,15 @@ func (d *directory) ClusterID() string {
 	return id.Cluster + "/" + id.Fingerprint
 }
 
+// Everyone lets package fault find a stopped member that has missed a cookie rotation.
+func (d *directory) Everyone() (all []node.Neighbour) {
+	entries, _ := discover.List(d.path) // Neighbours reports the error
+	for _, e := range entries {
+		all = append(all, neighbourOf(e))
+	}
+	return all
+}
+
 // pauseOrResume returns a function that pauses or resumes the process of a node. While it pauses a process, it holds
 // the lock of the runtime directory. Otherwise it could pause a process that has this lock, and all other nodes would
 // wait for the lock.

@@ -30,6 +30,12 @@ func TestPauseOutlivesRegistration(t *testing.T) {
 			c.must("ben", "cookie accept")
 			c.must("ann", "await members 2")
 		},
+		"rotation after Ctrl-Z": func(c *pauseCluster) {
+			c.must("ann", "resume ben")
+			c.nodes["ben"].Cmd.Process.Signal(syscall.SIGSTOP)
+			rotate(c)
+			c.wantAnswer("ann", "heal", "ben resumed, but ann does not see ben")
+		},
 		"rotation and crash": func(c *pauseCluster) {
 			rotate(c)
 			c.crash("ann")

@@ -2,6 +2,7 @@ package join
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -11,16 +12,36 @@ import (
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
+	"parking/node/core/credential"
 	"parking/node/core/peer"
+	"parking/node/core/replicate"
 	"parking/node/member"
 )
 
-// survivorTimeout is how long Survivors waits for a member. It is short because a user is waiting to quit.
+// survivorTimeout is how long askMembers waits for a member. It is short because a user is waiting to quit.
 const survivorTimeout = 300 * time.Millisecond
 
 // Survivors returns the other processes that may still be running with the lot. An injected cut hides a death or a
 // restart from the view, so Survivors also asks each process directly. One that stays silent counts as running.
 func Survivors(j *Joiner) []lot.Host {
+	return j.askMembers(func(ctx context.Context, link *peer.Link, h lot.Host) bool {
+		reply, err := wireconnect.NewCensusClient(link.HTTP, link.URL).Count(ctx, connect.NewRequest(&wire.CountRequest{}))
+		isOther := link.Peer().Name != "" && !leadsTo(link, h) || errors.Is(err, credential.ErrCookie)
+		return !peer.IsGone(err) && !isOther && (err != nil || !reply.Msg.GetLacksLot())
+	})
+}
+
+// IsCopied asks the members directly, and reports whether one of them has everything in this node's replica.
+func IsCopied(j *Joiner) bool {
+	ours := j.Replica.Version()
+	return len(j.askMembers(func(ctx context.Context, link *peer.Link, h lot.Host) bool {
+		theirs, err := replicate.VersionOf(ctx, link, h.Node, j.Replica)
+		return err == nil && theirs.Covers(ours)
+	})) > 0
+}
+
+// askMembers calls ask for all live and silent members at once, and returns those for which it is true.
+func (j *Joiner) askMembers(ask func(context.Context, *peer.Link, lot.Host) bool) []lot.Host {
 	ctx, cancel := context.WithTimeout(context.Background(), survivorTimeout)
 	defer cancel()
 	members, silent := j.View.All(), j.View.Silent()
@@ -33,9 +54,7 @@ func Survivors(j *Joiner) []lot.Host {
 		calls.Go(func() {
 			link := peer.NewLink(directDialer{j.Network}, j.Credentials, m.Name, m.Addr)
 			defer link.Close()
-			reply, err := wireconnect.NewCensusClient(link.HTTP, link.URL).Count(ctx, connect.NewRequest(&wire.CountRequest{}))
-			isGone := peer.IsGone(err) || err == nil && (reply.Msg.GetLacksLot() || link.Peer().Incarnation != m.Incarnation)
-			if !isGone {
+			if ask(ctx, link, m.Host()) {
 				hosts[i] = m.Host()
 			}
 		})

@@ -86,6 +86,26 @@ func (r *Replicator) gossipVersion(ctx context.Context) {
 	}
 }
 
+// maxLatest limits the mutations that gossipLatest sends.
+const maxLatest = 32
+
+// gossipLatest gossips this process's latest mutations after a failed hand-over. A node that hears of the leave then also
+// hears that this process made changes, so its verdict doesn't take the leave for harmless.
+func (r *Replicator) gossipLatest() {
+	var events [][]byte
+	self := r.store.Self()
+	r.store.View(func(d *crdt.Document) {
+		for author, seqs := range d.Version().Seen() {
+			if author == self {
+				events = crdt.Pack(r.cfg.MaxEvent, d.After(self, max(seqs.Max(), maxLatest)-maxLatest))
+			}
+		}
+	})
+	for _, e := range events {
+		r.broadcast(e)
+	}
+}
+
 func (r *Replicator) broadcast(event []byte) {
 	if err := r.gossip.Broadcast(event); err != nil {
 		r.cfg.Log.Debug("event not sent, other nodes will pull", "err", err)

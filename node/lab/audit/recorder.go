@@ -3,7 +3,9 @@ package audit
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"parking/lot"
@@ -133,13 +135,20 @@ func (a *Auditor) recordGate(g event.Gate) {
 }
 
 // recordFault records the beginning of each fault that can keep replicas from converging. It records the end only when
-// the whole fault has ended, and not when users have healed some of its links.
+// the whole fault has ended. If users heal a part of a partition, it records which members are out of it.
 func (a *Auditor) recordFault(f news.FaultChanged) {
-	switch {
+	switch name := history.ReadFault(f.What).Name; {
 	case f.Transition == news.Injected && f.Hinders:
 		a.History.Add(history.Record{Kind: history.FaultBegan, First: f.ID, Text: f.What})
 	case f.Transition == news.Healed && f.Part == "":
 		a.History.Add(history.Record{Kind: history.FaultEnded, First: f.ID, Text: f.What})
+	case f.Transition == news.Healed && f.Reason == "" && len(f.Cut) > 0 && (name == "partition" || name == "isolate"):
+		stillCut := strings.Split(strings.Join(f.Cut, ">"), ">")
+		for _, m := range a.View.All() {
+			if !slices.Contains(stillCut, m.Name) {
+				a.History.Add(history.Record{Kind: history.Member, Host: a.Self, Text: fmt.Sprintf(history.HealedAt, f.ID, m.Name)})
+			}
+		}
 	}
 	a.inSync.Clear()
 	if a.Kind != replica.DefaultLedger && f.Transition == news.Healed && f.Reason == "" { // not if a leave has ended it

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"parking/node/core/cluster"
 )
 
 // A Board has the notes that the nodes of one computer share. A note outlives the process that has posted it. Its name
@@ -31,13 +33,16 @@ type identifier interface {
 	StartTime(pid int) (start string, isKnown bool)
 	// ClusterID returns a value that is the same for all nodes with this node's cluster name and current cookie.
 	ClusterID() string
+	// Everyone returns all nodes of this computer, whatever their cookie.
+	Everyone() []cluster.Neighbour
 }
 
 // noIdentifier stands in for a Board that is not an identifier. Only the list of neighbours then shows who exists.
 type noIdentifier struct{}
 
-func (noIdentifier) StartTime(int) (string, bool) { return "", false }
-func (noIdentifier) ClusterID() string            { return "" }
+func (noIdentifier) StartTime(int) (string, bool)  { return "", false }
+func (noIdentifier) Everyone() []cluster.Neighbour { return nil }
+func (noIdentifier) ClusterID() string             { return "" }
 
 // A MemoryBoard is a Board for nodes in one process. The zero value has no notes, and is safe for concurrent use.
 type MemoryBoard struct {

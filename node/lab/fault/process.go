@@ -67,9 +67,16 @@ func (c *Controller) neighbours() (all []cluster.Neighbour, ok bool) {
 	return slices.DeleteFunc(all, func(n cluster.Neighbour) bool { return n.PID <= 1 }), err == nil
 }
 
+// localProcesses returns the neighbours, and the stopped nodes of this computer, which may have missed a cookie rotation.
+// Callers pick members from them by incarnation.
+func (c *Controller) localProcesses() []cluster.Neighbour {
+	all, _ := c.neighbours()
+	return append(all, slices.DeleteFunc(c.pauses.Everyone(), func(n cluster.Neighbour) bool { return n.PID <= 1 || !c.isStopped(n) })...)
+}
+
 // findProcess returns the process of another node. It returns false if the node does not run on this host.
 func (c *Controller) findProcess(h lot.Host) (cluster.Neighbour, bool) {
-	all, _ := c.neighbours()
+	all := c.localProcesses()
 	if i := slices.IndexFunc(all, func(n cluster.Neighbour) bool { return n.Name == h.Node && n.Incarnation == h.Incarnation }); i >= 0 {
 		return all[i], true
 	}
@@ -89,7 +96,7 @@ func (c *Controller) mayBeStopped(n cluster.Neighbour) bool {
 // stoppedNeighbours returns an answer with errStopped for each stopped process of the cluster on this computer.
 func (c *Controller) stoppedNeighbours() round {
 	answers := make(round)
-	neighbours, _ := c.neighbours()
+	neighbours := c.localProcesses()
 	c.pauses.mu.Lock()
 	for _, p := range c.pauses.active {
 		neighbours = append(neighbours, p.Process)

@@ -75,6 +75,10 @@ const (
 // made no change that only it could have. A node records this once after each fault and each change of that member.
 const InSync = ignoredStatus + "in sync"
 
+// HealedAt is the format for the Text of a record of the kind Member about the process itself. It says that the fault with
+// this number lasts, but no longer affects the named node.
+const HealedAt = ignoredStatus + "healed %d at %s"
+
 // ignoredStatus begins the Text of a record of the kind Member from which earlier versions of parking conclude nothing.
 const ignoredStatus = "alive, "
 

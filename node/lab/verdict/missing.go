@@ -62,6 +62,7 @@ const leaveTime = 6 * time.Second
 func (s *session) readEnds(witness *process) {
 	aliveSince, inSync := make(map[*process]time.Time), make(map[*process]time.Time)
 	healed := make(map[uint64]time.Time) // by the witness's clock, which may differ from the clocks of other nodes
+	own := make(map[string]time.Time)    // the witness's records about itself, by text
 	for _, r := range witness.history.Records.All() {
 		switch p := s.byHost[r.Host]; {
 		case r.Kind == history.FaultBegan:
@@ -70,6 +71,8 @@ func (s *session) readEnds(witness *process) {
 		case r.Kind == history.FaultEnded:
 			healed[r.First] = r.Real
 		case r.Kind != history.Member || p == nil:
+		case p == witness:
+			own[r.Text] = r.Real
 		case strings.HasPrefix(r.Text, "alive"):
 			aliveSince[p] = cmp.Or(aliveSince[p], r.Real)
 			if r.Text == history.InSync {
@@ -82,6 +85,9 @@ func (s *session) readEnds(witness *process) {
 			began, isAffected := latest(r.Real.Add(-leaveTime), inSync[p]), false
 			for id, f := range s.faultByID {
 				end, isHealed := healed[id]
+				if at, ok := own[fmt.Sprintf(history.HealedAt, id, p.Node)]; ok {
+					end, isHealed = at, true
+				}
 				isOver := isHealed && !end.After(began) || f.to.Before(began)
 				isAffected = isAffected || !isOver && !f.from.After(r.Real) && mayAffect(f.fault, p.Node, witness.Node)
 			}
