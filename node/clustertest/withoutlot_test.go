@@ -131,6 +131,20 @@ func TestSilentNeighbourOutranksDisk(t *testing.T) {
 	})
 }
 
+// cay, like a node of 0.4.0, doesn't wait for ann, and offers an empty lot. ben still replaces no saved one with it.
+func TestEmptyLotBesideSilentNeighbour(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.start("ann").host.Freeze(true)
+		ben, cay := l.start("ben"), l.start("cay", withoutDirectory)
+		l.start("dan", joining(cay.Addr()))
+		time.Sleep(time.Second)
+		l.must(cay.View.Join(ben.Addr()))
+		if time.Sleep(10 * time.Second); !ben.Status().IsCutOff {
+			t.Error("ben would replace a saved lot")
+		}
+	})
+}
+
 // A firewall that rejects connections to ann lets ann's own through. If they made ann a member, its port would prove it dead.
 func TestNeighbourThatOnlyCallsOut(t *testing.T) {
 	inRaftLab(t, func(t *testing.T, l *lab) {

@@ -45,7 +45,8 @@ func (j *Joiner) lacksLot() bool {
 // log refuses reads instead.
 func IsCutOff(j *Joiner) bool {
 	isAlone := !j.hasJoined.Load() && (j.Life.State().Phase() == lifecycle.Isolated || len(j.View.Silent()) > 0)
-	return !j.hasSharedLog() && (j.lacksLot() || isAlone && j.Replica.Spaces().Taken == 0)
+	isWaiting := len(j.unreachedNeighbours()) > 0 // a node before 0.5.0 doesn't wait, and offers an empty lot meanwhile
+	return !j.hasSharedLog() && (j.lacksLot() || (isAlone || isWaiting) && j.Replica.Spaces().Taken == 0)
 }
 
 // offersLot reports whether a node that has pulled this one's state has the lot.

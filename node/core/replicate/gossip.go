@@ -86,23 +86,14 @@ func (r *Replicator) gossipVersion(ctx context.Context) {
 	}
 }
 
-// maxLatest limits the mutations that gossipLatest sends.
-const maxLatest = 32
-
-// gossipLatest gossips this process's latest mutations after a failed hand-over. A node that hears of the leave then also
-// hears that this process made changes, so its verdict doesn't take the leave for harmless.
-func (r *Replicator) gossipLatest() {
+// gossipFirstChanges gossips one event with this process's first mutations, after a failed hand-over. A node that has seen
+// no change of a process takes its leave for harmless in a verdict. Later mutations would leave a gap that nobody can fill.
+func (r *Replicator) gossipFirstChanges() {
 	var events [][]byte
 	self := r.store.Self()
-	r.store.View(func(d *crdt.Document) {
-		for author, seqs := range d.Version().Seen() {
-			if author == self {
-				events = crdt.Pack(r.cfg.MaxEvent, d.After(self, max(seqs.Max(), maxLatest)-maxLatest))
-			}
-		}
-	})
-	for _, e := range events {
-		r.broadcast(e)
+	r.store.View(func(d *crdt.Document) { events = crdt.Pack(r.cfg.MaxEvent, d.After(self, 0)) })
+	if len(events) > 0 {
+		r.broadcast(events[0])
 	}
 }
 
