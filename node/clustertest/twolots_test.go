@@ -16,7 +16,7 @@ func TestUnusedLotDissolves(t *testing.T) {
 		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
 		names := []string{"larry", "gary", "harry", "moe", "joe"}
 		for _, name := range names {
-			l.launch(name)
+			l.launch(name, joining(addrs(7001, len(names))...)) // on one computer, they would wait for each other
 		}
 		l.cut(names[:2], names[2:])
 		l.eventually(20*time.Second, "two lots", func() bool {
