@@ -73,7 +73,8 @@ for (const seed of seeds(1)) {
     l.shows('Silence', /probe \(lost\)/, /try larry/, /probe \(lost\)/, /suspicion/);
     const { scale, subject } = l.history;
     const lasted = subject.periods.map(({ from, to }) => Math.round((scale.time(to) - scale.time(from)) / 10));
-    assert.ok(lasted.includes(10) && lasted.some(time => time >= 75), `both timeouts are among ${lasted} × 10 ms`);
+    // A suspicion lasts 750 ms, and the picture starts it at its first message, which can wait one round of gossip (50 ms).
+    assert.ok(lasted.includes(10) && lasted.some(time => time >= 70 && time <= 75), `both timeouts are among ${lasted} × 10 ms`);
   });
 
   test(`consensus: the cards agree with status, and show a refusal and an overwritten entry (SEED=${seed})`, async () => {
