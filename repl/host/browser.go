@@ -5,9 +5,14 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
+	"slices"
+	"strings"
+	"syscall"
 	"time"
 
+	"github.com/kballard/go-shellquote"
 	"golang.org/x/term"
 
 	"parking/repl/lab/page"
@@ -18,7 +23,7 @@ import (
 // in place of the key. A file with the key would not do: a browser from snap may read neither the runtime directory nor
 // the temporary one.
 func OpenPage(ctx context.Context, env settings.Env, address string) {
-	if browserOpener(env) == "" {
+	if browserCommand(env) == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
@@ -31,25 +36,53 @@ func OpenPage(ctx context.Context, env settings.Env, address string) {
 	OpenBrowser(env, withTicket)
 }
 
-// OpenBrowser opens an address if the user has a terminal on a desktop. Every user of this host can read the address in
+// OpenBrowser opens an address if the user has a terminal and a browser. Every user of this host can read the address in
 // the browser's command line. The caller prints an address, too, so an error does not matter.
 func OpenBrowser(env settings.Env, address string) {
-	if program := browserOpener(env); program != "" {
-		if c := exec.Command(program, address); c.Start() == nil {
-			_ = c.Process.Release()
-		}
+	command := browserCommand(env)
+	if command == nil {
+		return
+	}
+	if !strings.Contains(strings.Join(command, " "), "%s") {
+		command = append(command, "%s")
+	}
+	for i, word := range command {
+		command[i] = strings.ReplaceAll(word, "%s", address)
+	}
+	c := exec.Command(command[0], command[1:]...)
+	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // out of reach of the terminal's Ctrl-C and hangup
+	if c.Start() == nil {
+		_ = c.Process.Release()
 	}
 }
 
-// browserOpener returns the program that starts the user's browser, or "" if the user has no terminal on a desktop.
-func browserOpener(env settings.Env) string {
-	switch {
-	case !term.IsTerminal(int(os.Stdout.Fd())):
-		return ""
-	case runtime.GOOS == "darwin":
-		return "open"
-	case env.Get("DISPLAY") == "" && env.Get("WAYLAND_DISPLAY") == "":
-		return ""
+// textBrowsers cannot run the page's scripts.
+var textBrowsers = []string{"elinks", "links", "lynx", "w3m", "www-browser"}
+
+// browserCommand returns the first usable command in BROWSER, or else the desktop's opener. It returns nil if there is
+// neither, or if standard output is not a terminal.
+func browserCommand(env settings.Env) []string {
+	if !term.IsTerminal(int(os.Stdout.Fd())) {
+		return nil
 	}
-	return "xdg-open"
+	for _, entry := range filepath.SplitList(env.Get("BROWSER")) {
+		words, _ := shellquote.Split(entry)
+		for _, command := range [][]string{{entry}, words} { // an unquoted path may contain spaces
+			if len(command) > 0 && isProgram(command[0]) && !slices.Contains(textBrowsers, filepath.Base(command[0])) {
+				return command
+			}
+		}
+	}
+	switch {
+	case runtime.GOOS == "darwin":
+		return []string{"open"}
+	case env.Get("DISPLAY") == "" && env.Get("WAYLAND_DISPLAY") == "":
+		return nil
+	}
+	return []string{"xdg-open"}
+}
+
+func isProgram(name string) bool {
+	_, err := exec.LookPath(name)
+	return err == nil
 }
