@@ -34,7 +34,7 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 		}
 		return printStartCommands(s, "lab needs a terminal", names, flags)
 	}
-	l := &tmux.Lab{Tmux: path, Name: tmux.LabName(s.Cluster), Env: s.Env, Flags: flags, InsideTmux: s.Get("TMUX") != ""}
+	l := &tmux.Lab{Tmux: path, Name: tmux.LabName(s.Cluster), Env: s.Env, Flags: flags, InsideTmux: tmux.IsInside(path, s.Env)}
 	toAttach, toEnd := "tmux -L "+l.Name+" attach", "tmux -L "+l.Name+" kill-server"
 	if !l.InsideTmux && l.IsOpen() {
 		return fmt.Errorf("a lab of the cluster %s is open already; %s returns to it, %s ends it", s.Cluster, toAttach, toEnd)

@@ -32,6 +32,9 @@ func (h *Node) restart(ctx context.Context, name string) error {
 	if pane == "" {
 		return h.startError(ctx, name)
 	}
+	if program := os.Args[0]; !isProgram(program) { // every pane of the lab runs this path
+		return lot.Refuse(lot.Refused, "cannot restart %s: %s is gone, as after go run; use go build, and start a new lab", name, program)
+	}
 	if name == h.Name() {
 		return lot.Refuse(lot.Refused, "%s does not restart itself; type restart %[1]s at another node, or kill-node and Enter here", name)
 	}
@@ -51,7 +54,7 @@ func (h *Node) findLab() (*tmux.Lab, map[string]string, error) {
 	}
 	l := &tmux.Lab{Tmux: path, InsideTmux: true, Env: env}
 	list, err := l.Run("", "list-panes", "-t", own, "-F", "#{pane_id} #{pane_pid} #{pane_title}")
-	if err != nil {
+	if err != nil && tmux.StartedByLab(env) { // for any other node, TMUX may just be stale
 		return nil, nil, err
 	}
 	panes, isLab := map[string]string{}, false

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"parking/repl/settings"
 )
 
 // unsetVariable lists the variables that paneScript unsets. tmux can add a variable to one pane, but not remove it.
@@ -11,6 +13,20 @@ const unsetVariable = "UNSET_IN_PARKING_LAB"
 
 // terminalVariables describe the pane. They are the only variables that a node gets from tmux.
 var terminalVariables = []string{"COLORTERM", "TERM", "TERM_PROGRAM", "TERM_PROGRAM_VERSION", "TMUX", "TMUX_PANE"}
+
+// IsInside reports whether the server that set TMUX still has a session. The variable can outlive its server, for example
+// in an editor's terminal, and a new server may have taken over the socket.
+func IsInside(program string, env settings.Env) bool {
+	fields := strings.Split(env.Get("TMUX"), ",") // the socket, the server's process ID, and the session
+	if len(fields) < 3 {
+		return false
+	}
+	pids, _ := (&Lab{Tmux: program, InsideTmux: true}).Run("", "list-sessions", "-F", "#{pid}")
+	return slices.Contains(strings.Fields(pids), fields[len(fields)-2])
+}
+
+// StartedByLab reports whether a lab has passed its environment to this process.
+func StartedByLab(env settings.Env) bool { return env.Get(labVariable) != "" }
 
 // environmentFlags returns the flags that give a node the environment l.Env, in the session of this pane. Without them,
 // the node would inherit the variables with which the server once started, and those that tmux commands have set.

@@ -59,7 +59,7 @@ type Node interface {
 // ShowTitle shows the state of a node in the title of its pane, until the caller calls stop. Outside a lab, it does
 // nothing.
 func ShowTitle(env settings.Env, n Node, to io.Writer) (stop func()) {
-	if env.Get(labVariable) == "" {
+	if !StartedByLab(env) {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -39,6 +39,7 @@ until printf '\033]2;%s\a' "$0"; "$@"; do
 	code=$?
 	stty sane 2>/dev/null
 	printf '\033]2;%s  has ended\a' "$0"
+	[ -x "$1" ] || printf '\n%s is gone, as after go run; use go build, and start a new lab' "$1"
 	printf '\n%s ended with code %s; Enter starts it again, Ctrl-C closes this pane ' "$0" "$code"
 	read -r _ || exit
 done`
@@ -73,9 +74,12 @@ func (l *Lab) Open(ctx context.Context, names []string, isRunning func(name stri
 	if _, err := l.Script(commands...); err != nil {
 		return err
 	}
-	for end := time.Now().Add(FirstNodeTimeout); !isRunning(names[0]) && time.Now().Before(end) && ctx.Err() == nil; {
-		time.Sleep(10 * time.Millisecond)
+	await := func(name string) {
+		for end := time.Now().Add(FirstNodeTimeout); !isRunning(name) && time.Now().Before(end) && ctx.Err() == nil; {
+			time.Sleep(10 * time.Millisecond)
+		}
 	}
+	await(names[0])
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -91,6 +95,9 @@ func (l *Lab) Open(ctx context.Context, names []string, isRunning func(name stri
 		)
 	}
 	_, err = l.Script(append(commands, []string{"select-pane", "-t", firstPane})...)
+	if err == nil && l.InsideTmux { // this process is about to exit, and go run then deletes the program
+		await(names[len(names)-1])
+	}
 	return err
 }
 
