@@ -66,6 +66,6 @@ func runAttach(ctx context.Context, sig *console.Signals, t settings.TerminalFla
 		fmt.Printf("attached to %s %s   cluster %s\nhelp lists commands; quit ends this terminal, not the node\n",
 			e.Name, e.Addr, e.Cluster)
 	}
-	c := console.New(terminal, console.Node{Name: e.Name, Cluster: e.Cluster, Session: client, Connect: host.ConnectHere(t.Env, e.Cluster)})
+	c := console.New(terminal, console.Node{Name: e.Name, Cluster: e.Cluster, Session: client, Connect: host.ConnectHere(t.Env, e)})
 	return c.Report(c.Run(ctx))
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"parking/node/discover"
 	"parking/repl"
 	"parking/repl/console"
 	"parking/repl/host"
@@ -94,7 +93,7 @@ func (b *benchmark) run(ctx context.Context, sig *console.Signals, flags *pflag.
 		return settings.Usagef("%w", err)
 	}
 	if b.attachTo != "" {
-		if b.Targets, err = clusterTargets(b.attachTo, b.cluster); err != nil {
+		if b.Targets, err = host.FindLot(ctx, env(), b.attachTo, b.cluster); err != nil {
 			return err
 		}
 	}
@@ -198,14 +197,4 @@ func splitFlags(name string, values []string) (args []string, err error) {
 		args = append(args, words...)
 	}
 	return args, nil
-}
-
-// clusterTargets returns all nodes on this host that belong to the same cluster as the named node.
-func clusterTargets(name, cluster string) (all []discover.LiveNode, err error) {
-	e, err := host.FindNode(env(), name, cluster)
-	if err != nil {
-		return nil, err
-	}
-	all, err = host.RunningNodes(env())
-	return slices.DeleteFunc(all, func(o discover.LiveNode) bool { return o.Cluster != e.Cluster || o.Fingerprint != e.Fingerprint }), err
 }

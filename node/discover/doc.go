@@ -29,7 +29,8 @@
 // The directory notes has what nodes tell each other about a process, such as why it is stopped: see [PostNote].
 //
 // Programs that clean temporary directories may remove these files while the node lives. [Reservation.Refresh]
-// updates their times, which prevents most removals, and restores missing files.
+// updates their times, which prevents most removals, and restores missing files. Until then, [Unregistered] can tell that
+// the node is running.
 //
 // Other programs may write to the directory, too. The package never changes their files. It accepts only
 // well-formed entries in files of the right name, and reads a limited size without blocking.

@@ -37,6 +37,8 @@ type LiveNode struct {
 	Started     time.Time `json:"started"`
 	Ledger      string    `json:"ledger,omitempty"`  // empty before version 0.5.0
 	Retired     []string  `json:"retired,omitempty"` // fingerprints of the node's latest former cookies
+	Second      string    `json:"second,omitempty"`  // fingerprint of the other cookie that it accepts during a rotation
+	IsApart     bool      `json:"apart,omitempty"`   // it does not join the nodes of this directory by itself
 }
 
 const (

@@ -103,11 +103,18 @@ func (c *Reservation) Socket() string {
 	return c.paths.socket
 }
 
-// SetLedger sets the kind of ledger that Publish adds to the entry.
-func (c *Reservation) SetLedger(kind string) {
+// Describe sets optional fields of the entry. The next Publish or ChangeCookie writes them.
+func (c *Reservation) Describe(set func(*LiveNode)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.entry.Ledger = kind
+	set(&c.entry)
+}
+
+// Entry returns the node's own entry, without its socket.
+func (c *Reservation) Entry() LiveNode {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.entry
 }
 
 // Publish adds the node to the result of [List], or updates its address and incarnation there. addr is

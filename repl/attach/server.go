@@ -35,9 +35,10 @@ const maxRequest = repl.MaxSavedLotSize * 3 / 2
 type Server struct {
 	Session       repl.Session
 	Node, Cluster string
-	Die           func()                  // ends the process at once
-	WaitsFor      func() string           // returns what delays the execution of commands, or "" if the node is ready
-	Services      map[string]http.Handler // additional services at the same socket, by path
+	Die           func()                   // ends the process at once
+	WaitsFor      func() string            // returns what delays the execution of commands, or "" if the node is ready
+	Members       func() map[string]string // returns the addresses of the members that have not left, by name; may be nil
+	Services      map[string]http.Handler  // additional services at the same socket, by path
 }
 
 // Serve serves terminals at l until ctx is cancelled, which also cancels their commands. It closes l, and returns
@@ -91,6 +92,9 @@ func (h handler) Who(context.Context, *connect.Request[wire.WhoRequest]) (*conne
 	reply := &wire.WhoReply{Node: h.server.Node, Cluster: h.server.Cluster}
 	if h.server.WaitsFor != nil {
 		reply.WaitsFor = h.server.WaitsFor()
+	}
+	if h.server.Members != nil {
+		reply.Members = h.server.Members()
 	}
 	return connect.NewResponse(reply), nil
 }

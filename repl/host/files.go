@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 
@@ -20,6 +21,7 @@ import (
 type directory struct {
 	*discover.Reservation // reserves this node's name
 	path                  string
+	env                   settings.Env
 	note                  func(text string)
 
 	mu         sync.Mutex
@@ -39,6 +41,7 @@ func (d *directory) id() discover.ID {
 // Accept implements node.Directory. It also shows the other nodes of this host which cookie this node uses now, and
 // which cookies are retired.
 func (d *directory) Accept(fingerprints, retired []string) error {
+	d.Describe(func(e *discover.LiveNode) { e.Second = strings.Join(fingerprints[1:], "") })
 	err := d.ChangeCookie(fingerprints[0], retired)
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -70,6 +73,9 @@ func (d *directory) Neighbours() (out []node.Neighbour, err error) {
 	}
 	for i, stranger := range strangers {
 		d.noteStranger(stranger, i == 0 && d.isDeciding && len(out) == 0 && err == nil)
+	}
+	if d.isDeciding && len(out) == 0 && err == nil {
+		d.noteUnlisted()
 	}
 	d.isDeciding = false
 	return out, err

@@ -1,9 +1,9 @@
 package host
 
 import (
-	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,11 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"parking/lot"
-	"parking/node/core/hedge"
 	"parking/node/core/wait"
 	"parking/node/discover"
-	"parking/repl"
 	"parking/repl/attach"
 	"parking/repl/console"
 	"parking/repl/settings"
@@ -30,36 +27,21 @@ func DialNode(
 	if err != nil {
 		return nil, e, err
 	}
+	client, err := dialReady(ctx, e, timeout)
+	return client, e, err
+}
+
+func dialReady(ctx context.Context, e discover.LiveNode, timeout time.Duration) (*attach.Client, error) {
 	client, err := attach.Dial(ctx, e.Socket)
 	if err != nil {
-		return nil, e, fmt.Errorf("%s does not answer: %w", e.Name, err)
+		return nil, fmt.Errorf("%s does not answer: %w", e.Name, err)
 	}
 	if err := awaitReady(ctx, client.WaitsFor, e.Name, timeout, os.Stderr); err != nil {
 		client.Close()
-		return nil, e, err
+		return nil, err
 	}
-	return client, e, nil
+	return client, nil
 }
-
-// ConnectHere returns a function that connects a terminal to other nodes of the cluster on this host.
-func ConnectHere(env settings.Env, cluster string) repl.Connector {
-	return func(ctx context.Context, node string) (repl.Session, func(), error) {
-		if found, _ := FindNodes(env, node, cluster); len(found) == 0 {
-			return nil, nil, lot.Refuse(lot.Unreachable,
-				"%s does not run on this computer; type the command at its own prompt, "+
-					"or start it here, with the flags of the others: %s --sname %[1]s",
-				node, env.ProgramName())
-		}
-		client, _, err := DialNode(ctx, env, node, cluster, connectTimeout)
-		if err != nil {
-			return nil, nil, err
-		}
-		return client, client.Close, nil
-	}
-}
-
-// connectTimeout limits how long a user at a prompt waits for another node, which can be paused.
-const connectTimeout = 3 * time.Second
 
 const (
 	AttachTimeout = 30 * time.Second       // longest wait for a node to become ready; a prompt waits without a limit
@@ -106,9 +88,12 @@ func FindNodes(env settings.Env, name, cluster string) (found []discover.LiveNod
 	if err != nil {
 		return nil, err
 	}
-	for _, e := range all {
-		if (name == "" || e.Name == name) && (cluster == "" || e.Cluster == cluster) {
-			found = append(found, e)
+	matches := func(e discover.LiveNode) bool {
+		return (name == "" || e.Name == name) && (cluster == "" || e.Cluster == cluster)
+	}
+	if found = filter(all, matches); len(found) == 0 {
+		if why := explainUnlisted(env, name, matches); why != "" {
+			return nil, errors.New(why)
 		}
 	}
 	wanted, start := "node", env.ProgramName()+" --sname "+cmp.Or(name, "larry")
@@ -122,15 +107,16 @@ func FindNodes(env settings.Env, name, cluster string) (found []discover.LiveNod
 	inSeveralClusters := slices.ContainsFunc(found, func(e discover.LiveNode) bool { return e.Cluster != found[0].Cluster })
 	switch {
 	case len(all) == 0:
-		return nil, fmt.Errorf("no %s runs here; %s starts one", wanted, start)
+		return nil, fmt.Errorf("no %s runs here; %s starts one%s", wanted, start, whereLooked(env))
 	case len(found) == 0:
-		return nil, fmt.Errorf("no %s runs here; there is %s", wanted, formatNodeNames(all))
+		return nil, fmt.Errorf("no %s runs here; there is %s%s", wanted, formatNodeNames(all), whereLooked(env))
 	case inSeveralClusters && name == "":
 		return found, fmt.Errorf("nodes of several clusters run here; say which with --cluster: %s", formatNodeNames(found))
 	case inSeveralClusters:
 		return found, fmt.Errorf("several nodes are called %s; say which with --cluster: %s", name, formatNodeNames(found))
 	case name != "" && len(found) > 1:
-		return found, fmt.Errorf("several nodes are called %s in the cluster %s, with different cookies; end one", name, found[0].Cluster)
+		return found, fmt.Errorf("several nodes are called %s in the cluster %s, with different cookies; end one (such as process %d, "+
+			"the newest), or type %[1]s> at another prompt of the lot you mean", name, found[0].Cluster, slices.MaxFunc(found, byStart).PID)
 	}
 	return found, nil
 }
@@ -147,44 +133,18 @@ func FindNode(env settings.Env, name, cluster string) (discover.LiveNode, error)
 	return found[0], nil
 }
 
+func byStart(a, b discover.LiveNode) int { return a.Started.Compare(b.Started) }
+
+func filter(nodes []discover.LiveNode, keep func(discover.LiveNode) bool) []discover.LiveNode {
+	return slices.DeleteFunc(slices.Clone(nodes), func(e discover.LiveNode) bool { return !keep(e) })
+}
+
 func formatNodeNames(entries []discover.LiveNode) string {
 	var names []string
 	for _, e := range entries {
 		names = append(names, e.Name+" (cluster "+e.Cluster+")")
 	}
 	return strings.Join(names, ", ")
-}
-
-// askTimeout limits how long Ask waits for an answer. The command story may need half of this time, because the node
-// waits for the histories of other nodes.
-const askTimeout = time.Minute
-
-// Ask runs a command on all nodes that FindNodes finds, at the same time, and returns the first answer. So a paused
-// node, which does not answer, delays nothing.
-func Ask(ctx context.Context, env settings.Env, name, cluster, command string) (answer string, err error) {
-	nodes, err := FindNodes(env, name, cluster)
-	if err != nil {
-		return "", err
-	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	var tries []func(context.Context) (string, error)
-	for _, e := range nodes {
-		tries = append(tries, func(ctx context.Context) (string, error) {
-			client, err := attach.Dial(ctx, e.Socket)
-			if err != nil {
-				return "", fmt.Errorf("%s does not answer: %w", e.Name, err)
-			}
-			defer client.Close()
-			var answer bytes.Buffer
-			err = client.Exec(ctx, repl.Parse(command), repl.Options{Format: repl.Table}, &answer, os.Stderr)
-			if ctx.Err() != nil {
-				return "", fmt.Errorf("%s has not answered after %v", e.Name, askTimeout)
-			}
-			return answer.String(), err
-		})
-	}
-	return hedge.First(ctx, 0, tries, nil)
 }
 
 // RunningNodes returns all nodes that run on this host.

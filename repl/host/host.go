@@ -18,7 +18,6 @@ import (
 	"runtime"
 	"runtime/debug"
 	"syscall"
-	"time"
 
 	"github.com/kballard/go-shellquote"
 	"golang.org/x/sync/errgroup"
@@ -81,13 +80,13 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if err != nil {
 		return nil, err
 	}
-	reservation.SetLedger(s.Ledger)
+	reservation.Describe(func(e *discover.LiveNode) { e.Ledger, e.IsApart = s.Ledger, !s.JoinLocal })
 	if discover.IsExposed(dir) && s.PodIP == "" { // an emptyDir is open to all, but only the pod sees it
 		note("note: another user can replace files in " + dir + "; set PARKING_RUNTIME_DIR to a directory of your own")
 	}
 	h := &Node{Program: p, settings: s, fingerprint: keys.Fingerprint(), log: log, Engine: new(repl.Engine)}
 	h.directory = &directory{Reservation: reservation, path: dir, ownID: id, notedNodes: map[discover.ID]bool{}, note: note}
-	h.directory.isDeciding = s.JoinLocal && len(s.Join) == 0
+	h.directory.env, h.directory.isDeciding = s.Env, s.JoinLocal && len(s.Join) == 0
 	var network member.Transport
 	defer func() {
 		if err != nil && network != nil {
@@ -205,7 +204,7 @@ func (h *Node) Start(ctx context.Context) (life context.Context, wait func() err
 	watchPath, watchService := h.WatchService()
 	server := &attach.Server{
 		Session: h.Engine, Node: h.Name(), Cluster: h.Cluster(), Die: func() { h.Die("") }, WaitsFor: h.waitsFor,
-		Services: map[string]http.Handler{path: service, watchPath: watchService},
+		Members: h.memberAddresses, Services: map[string]http.Handler{path: service, watchPath: watchService},
 	}
 	group.Go(func() error {
 		defer stopProbes() // not earlier, so that probes can see that the node is leaving
@@ -243,21 +242,6 @@ func (h *Node) waitsFor() string {
 	default:
 		_, why := h.Readiness()
 		return cmp.Or(why, "starting")
-	}
-}
-
-// refreshFiles restores the node's files in the runtime directory until ctx ends, because other processes need them to
-// find the node. The system may remove them when it cleans temporary directories or when the user logs out.
-func (h *Node) refreshFiles(ctx context.Context) {
-	for failed := false; wait.For(ctx, 10*time.Second); {
-		restored, err := h.directory.Refresh(h.socket.Renew)
-		switch {
-		case err != nil && !failed:
-			h.log.Warn("this node cannot be found on this host: its files in the runtime directory are gone", "err", err)
-		case restored || err == nil && failed:
-			h.log.Info("this node's files are back in the runtime directory; somebody had removed them")
-		}
-		failed = err != nil
 	}
 }
 

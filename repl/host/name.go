@@ -97,6 +97,7 @@ func chooseName(ctx context.Context, s *settings.Settings, taken []string, note 
 		n.Found, _ = s.Seeds.Seeds(ctx)
 	}
 	running, dirErr := discover.List(dir)
+	n.Taken = append(n.Taken, discover.Unregistered(dir)...)
 	var keys *cookie.Keys
 	if len(n.Join)+len(n.Found)+len(running) > 0 { // the first node saves the time for Argon2
 		if _, keys, err = openCookie(s, note); err != nil {

@@ -527,7 +527,8 @@ type WhoReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	Cluster       string                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
-	WaitsFor      string                 `protobuf:"bytes,3,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"` // why the node does not execute commands yet; empty if it does
+	WaitsFor      string                 `protobuf:"bytes,3,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`                                                         // why the node does not execute commands yet; empty if it does
+	Members       map[string]string      `protobuf:"bytes,4,rep,name=members,proto3" json:"members,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // the addresses of the members that have not left, by name; empty before 0.5.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -581,6 +582,13 @@ func (x *WhoReply) GetWaitsFor() string {
 		return x.WaitsFor
 	}
 	return ""
+}
+
+func (x *WhoReply) GetMembers() map[string]string {
+	if x != nil {
+		return x.Members
+	}
+	return nil
 }
 
 type CompleteReply_Suggestion struct {
@@ -674,11 +682,15 @@ const file_repl_attach_attach_proto_rawDesc = "" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\"\f\n" +
 	"\n" +
-	"WhoRequest\"U\n" +
+	"WhoRequest\"\xd5\x01\n" +
 	"\bWhoReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x1b\n" +
-	"\twaits_for\x18\x03 \x01(\tR\bwaitsFor*(\n" +
+	"\twaits_for\x18\x03 \x01(\tR\bwaitsFor\x12B\n" +
+	"\amembers\x18\x04 \x03(\v2(.parking.attach.v1.WhoReply.MembersEntryR\amembers\x1a:\n" +
+	"\fMembersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*(\n" +
 	"\x06Events\x12\b\n" +
 	"\x04EACH\x10\x00\x12\v\n" +
 	"\aGROUPED\x10\x01\x12\a\n" +
@@ -702,7 +714,7 @@ func file_repl_attach_attach_proto_rawDescGZIP() []byte {
 }
 
 var file_repl_attach_attach_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_repl_attach_attach_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_repl_attach_attach_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_repl_attach_attach_proto_goTypes = []any{
 	(Events)(0),                      // 0: parking.attach.v1.Events
 	(*Options)(nil),                  // 1: parking.attach.v1.Options
@@ -715,6 +727,7 @@ var file_repl_attach_attach_proto_goTypes = []any{
 	(*WhoRequest)(nil),               // 8: parking.attach.v1.WhoRequest
 	(*WhoReply)(nil),                 // 9: parking.attach.v1.WhoReply
 	(*CompleteReply_Suggestion)(nil), // 10: parking.attach.v1.CompleteReply.Suggestion
+	nil,                              // 11: parking.attach.v1.WhoReply.MembersEntry
 }
 var file_repl_attach_attach_proto_depIdxs = []int32{
 	1,  // 0: parking.attach.v1.ExecRequest.options:type_name -> parking.attach.v1.Options
@@ -722,19 +735,20 @@ var file_repl_attach_attach_proto_depIdxs = []int32{
 	0,  // 2: parking.attach.v1.WatchRequest.events:type_name -> parking.attach.v1.Events
 	0,  // 3: parking.attach.v1.WatchReply.events:type_name -> parking.attach.v1.Events
 	10, // 4: parking.attach.v1.CompleteReply.suggestions:type_name -> parking.attach.v1.CompleteReply.Suggestion
-	8,  // 5: parking.attach.v1.Terminal.Who:input_type -> parking.attach.v1.WhoRequest
-	2,  // 6: parking.attach.v1.Terminal.Exec:input_type -> parking.attach.v1.ExecRequest
-	4,  // 7: parking.attach.v1.Terminal.Watch:input_type -> parking.attach.v1.WatchRequest
-	6,  // 8: parking.attach.v1.Terminal.Complete:input_type -> parking.attach.v1.CompleteRequest
-	9,  // 9: parking.attach.v1.Terminal.Who:output_type -> parking.attach.v1.WhoReply
-	3,  // 10: parking.attach.v1.Terminal.Exec:output_type -> parking.attach.v1.ExecReply
-	5,  // 11: parking.attach.v1.Terminal.Watch:output_type -> parking.attach.v1.WatchReply
-	7,  // 12: parking.attach.v1.Terminal.Complete:output_type -> parking.attach.v1.CompleteReply
-	9,  // [9:13] is the sub-list for method output_type
-	5,  // [5:9] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	11, // 5: parking.attach.v1.WhoReply.members:type_name -> parking.attach.v1.WhoReply.MembersEntry
+	8,  // 6: parking.attach.v1.Terminal.Who:input_type -> parking.attach.v1.WhoRequest
+	2,  // 7: parking.attach.v1.Terminal.Exec:input_type -> parking.attach.v1.ExecRequest
+	4,  // 8: parking.attach.v1.Terminal.Watch:input_type -> parking.attach.v1.WatchRequest
+	6,  // 9: parking.attach.v1.Terminal.Complete:input_type -> parking.attach.v1.CompleteRequest
+	9,  // 10: parking.attach.v1.Terminal.Who:output_type -> parking.attach.v1.WhoReply
+	3,  // 11: parking.attach.v1.Terminal.Exec:output_type -> parking.attach.v1.ExecReply
+	5,  // 12: parking.attach.v1.Terminal.Watch:output_type -> parking.attach.v1.WatchReply
+	7,  // 13: parking.attach.v1.Terminal.Complete:output_type -> parking.attach.v1.CompleteReply
+	10, // [10:14] is the sub-list for method output_type
+	6,  // [6:10] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_repl_attach_attach_proto_init() }
@@ -749,7 +763,7 @@ func file_repl_attach_attach_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_repl_attach_attach_proto_rawDesc), len(file_repl_attach_attach_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

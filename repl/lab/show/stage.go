@@ -2,6 +2,7 @@ package show
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/netip"
@@ -146,7 +147,14 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 	if _, err := n.Client.WaitsFor(hello); err != nil {
 		return lot.Refuse(lot.Unreachable, "%s does not answer; if it is paused, type resume %[1]s", n.Name)
 	}
-	return n.Client.Exec(ctx, line, opt, out, remarks)
+	err = n.Client.Exec(ctx, line, opt, out, remarks)
+	switch hasNoPage := command == "ui" && errors.Is(err, lot.Refused); { // the node's own advice doesn't apply to a demo
+	case hasNoPage && s.server == nil:
+		return lot.Refuse(lot.Refused, "%s serves no live page; to get one, start parking demo with --ui", node)
+	case hasNoPage:
+		return lot.Refuse(lot.Refused, "%s serves no live page of its own; the demo printed the address of its page at the start", node)
+	}
+	return err
 }
 
 // find returns the latest process of a node.

@@ -1,0 +1,113 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// start opens a node with a prompt, and waits until it is ready.
+func (h *testHost) start(name string, flags ...string) *window {
+	h.t.Helper()
+	w := h.open(60, append([]string{"--sname", name}, flags...)...)
+	w.expectPrompt(name)
+	return w
+}
+
+// expectAnswer types a line, and waits for an answer that matches the pattern.
+func (w *window) expectAnswer(line, pattern string) {
+	w.t.Helper()
+	w.send(line + "\r")
+	w.expect(pattern)
+}
+
+// expectFailure runs parking, and checks that it prints an error that matches the pattern.
+func (h *testHost) expectFailure(pattern string, args ...string) []string {
+	h.t.Helper()
+	w := h.open(24, args...)
+	match := w.expect("^parking: " + pattern)
+	w.expectExit(1)
+	return match
+}
+
+// A prefix reaches the nodes of its own lot, even behind a partition, and never the namesakes in another lot.
+func TestPrefixStaysInItsLot(t *testing.T) {
+	h := newHost(t, "PARKING_UI=off")
+	gary, harry := h.start("gary", "--cookie", "first"), h.start("harry", "--cookie", "first")
+	larry, twin := h.start("larry", "--cookie", "second"), h.start("harry", "--cookie", "second")
+	attached := h.open(60, "attach", "gary")
+	attached.expectPrompt("gary")
+	for _, line := range []string{"larry> track_entry STRAY 1", "larry> kill-node", "larry>"} {
+		gary.expectAnswer(line, "^error: the larry on this computer is not a member of this lot; ")
+		attached.expectAnswer(line, "^error: the larry on this computer is not a member of this lot; ")
+	}
+	gary.expectAnswer("partition gary | harry", "^ok ")
+	gary.expectAnswer("harry> track_entry ONE 1", "^ok +99 of 100")
+	attached.expectAnswer("harry> track_entry TWO 1", "^ok +98 of 100")
+	larry.expectAnswer("harry> track_entry OTHER 1", "^ok +99 of 100")
+	harry.expectAnswer("spaces", "^100 spaces: 2 taken")
+	twin.expectAnswer("spaces", "^100 spaces: 1 taken")
+	h.expectFailure("several nodes are called harry in the cluster parking, with different cookies; ", "attach", "harry")
+}
+
+// A member that has missed a rotation is still a member, even for a node that never had its cookie.
+func TestPrefixAfterMissedRotation(t *testing.T) {
+	h := newHost(t, "PARKING_UI=off")
+	file := h.write("new.cookie", "the next cookie\n")
+	if err := os.Chmod(file, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	gary, harry := h.start("gary", "--cookie", "first"), h.start("harry", "--cookie", "first")
+	gary.expectAnswer("partition gary | harry", "^ok ")
+	gary.expectAnswer("await members 1", "^ok ")
+	gary.expectAnswer("cookie rotate "+file, "gary +rotated")
+	gary.expectAnswer("harry> status", "^ node +harry$")
+	harry.expectAnswer("gary> status", "^ node +gary$")
+	h.start("moe", "--cookie-file", file).expectAnswer("harry> status", "^ node +harry$")
+}
+
+// Nodes that don't join their neighbours can share a cookie without sharing a lot.
+func TestPrefixWithoutDiscovery(t *testing.T) {
+	h := newHost(t, "PARKING_UI=off", "PARKING_DISCOVER=none")
+	larry := h.start("larry")
+	larry.send("members\r")
+	gary := h.start("gary", "--join", larry.expect(`^ larry +(127\S+) `)[1])
+	gary.expectAnswer("larry> status", "^ node +larry$")
+	if story := h.run("story"); !strings.Contains(story, "gary") {
+		t.Errorf("the story of one lot is %q", story)
+	}
+	moe := h.start("moe")
+	gary.expectAnswer("moe> status", "^error: the moe on this computer is not a member of this lot; ")
+	moe.expectAnswer("gary> status", "^error: the gary on this computer is not a member of this lot; ")
+	h.expectFailure("the nodes that run here belong to more than one lot; ", "story")
+}
+
+// Sub-commands without a name choose a lot only if no other lot could answer.
+func TestSubCommandsDoNotGuessTheLot(t *testing.T) {
+	h := newHost(t)
+	h.start("larry", "--cookie", "first", "--ui", "127.0.0.1:0")
+	h.start("gary", "--cookie", "second", "--ui", "off")
+	if got, want := h.run("ui"), h.run("ui", "larry"); got != want {
+		t.Errorf("ui prints %q, but the only page is at %q", got, want)
+	}
+	h.expectFailure("the nodes that run here belong to more than one lot; .* attach NAME -c story$", "story")
+	h.start("harry", "--cookie", "second", "--ui", "127.0.0.1:0")
+	h.expectFailure("the nodes that run here belong to more than one lot; ", "ui")
+}
+
+// attach says how to reach the node of a demo, and the advice works.
+func TestAttachFindsDemo(t *testing.T) {
+	h := newHost(t)
+	h.env = append(h.env, "PARKING_RUNTIME_DIR=", "XDG_RUNTIME_DIR="+h.dir, "TMPDIR="+h.dir)
+	h.expectFailure("no node called nobody runs here; .*looked in "+h.dir+"/parking; ", "attach", "nobody")
+	demo, _ := h.demo("larry> await members 2")
+	demo.expect("this is a prompt on larry")
+	demo.expectAnswer("ui", "^error: larry serves no live page; to get one, start parking demo with --ui$")
+	advice := h.expectFailure(`gary is running, but .* of a demo; .* run: (PARKING_RUNTIME_DIR=`+h.dir+`\S+) parking attach gary$`, "attach", "gary")
+	if _, err := os.Stat(filepath.Join(h.dir, "parking")); err == nil {
+		t.Error("attach has created the runtime directory")
+	}
+	h.env = append(h.env[:len(h.env):len(h.env)], advice[1])
+	h.run("attach", "gary", "-c", "await members 2")
+}

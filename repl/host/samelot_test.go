@@ -1,0 +1,96 @@
+package host
+
+import (
+	"crypto/rand"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"parking/node/discover"
+	"parking/node/lab/testkit"
+	"parking/repl/settings"
+)
+
+func TestCookieMates(t *testing.T) {
+	entry := func(name, cluster, cookie, second string, retired ...string) discover.LiveNode {
+		return discover.LiveNode{ID: discover.ID{Name: name, Cluster: cluster, Fingerprint: cookie}, Second: second, Retired: retired}
+	}
+	nodes := []discover.LiveNode{
+		entry("switched", "parking", "new", "old"),
+		entry("waiting", "parking", "old", ""),
+		entry("other-cluster", "other", "old", ""),
+		entry("rotated", "parking", "y", "", "x"),
+		entry("newcomer", "parking", "y", ""),
+		entry("away", "parking", "x", ""),
+		entry("stranger", "parking", "z", ""),
+	}
+	for _, want := range [][]discover.LiveNode{nodes[:2], nodes[2:3], nodes[3:6], nodes[6:]} {
+		for _, own := range want {
+			if got := cookieMates(nodes, own); !slices.EqualFunc(got, want, func(a, b discover.LiveNode) bool { return a.ID == b.ID }) {
+				t.Errorf("the mates of %s are %s, want %s", own.Name, formatNodeNames(got), formatNodeNames(want))
+			}
+		}
+	}
+}
+
+// The entry of a node has both cookies of a rotation.
+func TestEntryDuringRotation(t *testing.T) {
+	const old, next = "0123456789abcdef", "fedcba9876543210"
+	dir, id := testkit.ShortDir(t), discover.ID{Name: "larry", Cluster: "parking", Fingerprint: old}
+	d := &directory{Reservation: register(t, dir, id), path: dir, ownID: id}
+	for _, cookies := range [][]string{{old, next}, {next, old}, {next}} {
+		if err := d.Accept(cookies, nil); err != nil {
+			t.Fatal(err)
+		}
+		if all, _ := discover.List(dir); len(all) != 1 || all[0].Fingerprint+all[0].Second != strings.Join(cookies, "") {
+			t.Errorf("with the cookies %s, the entries are %+v", cookies, all)
+		}
+	}
+}
+
+// A service without XDG_RUNTIME_DIR is reported to those who have the variable, but not joined.
+func TestNodeInDefaultDirectory(t *testing.T) {
+	dir, err := discover.RuntimeDir("", "")
+	testkit.Needs(t, "the default runtime directory", err)
+	id := discover.ID{Name: "t" + strings.ToLower(rand.Text()), Cluster: "test", Fingerprint: "0123456789abcdef"}
+	t.Cleanup(func() {
+		files, _ := filepath.Glob(filepath.Join(dir, id.Name+"-*"))
+		for _, f := range files {
+			os.Remove(f)
+		}
+	})
+	register(t, dir, id)
+	env := settings.Env{"XDG_RUNTIME_DIR=" + testkit.ShortDir(t)}
+	if _, err := FindNode(env, id.Name, ""); err == nil || !strings.HasSuffix(err.Error(), "PARKING_RUNTIME_DIR="+dir) {
+		t.Errorf("with XDG_RUNTIME_DIR: %v", err)
+	}
+	if _, err := FindNode(append(env, "PARKING_RUNTIME_DIR="+dir), id.Name, ""); err != nil {
+		t.Errorf("after following the advice: %v", err)
+	}
+	if _, err := FindNode(append(env, "PARKING_RUNTIME_DIR="+testkit.ShortDir(t)), id.Name, ""); err == nil ||
+		!strings.HasPrefix(err.Error(), "no node called") {
+		t.Errorf("with a directory of the user's choice: %v", err)
+	}
+}
+
+// register creates the files of a running node.
+func register(t *testing.T, dir string, id discover.ID) *discover.Reservation {
+	t.Helper()
+	r, err := discover.ReserveName(dir, id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = r.Release() })
+	l, err := net.Listen("unix", r.Socket())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	if err := r.Publish("127.0.0.1:7946", 1); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}

@@ -1,0 +1,111 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kballard/go-shellquote"
+
+	"parking/node/core/wait"
+	"parking/node/discover"
+	"parking/repl/settings"
+)
+
+const runtimeDirVariable = settings.EnvPrefix + "RUNTIME_DIR"
+
+// explainUnlisted looks for a running node that the runtime directory doesn't list, and says how to reach it. It returns
+// "" if it finds none. A node whose files were removed has only a name to go by; an empty name matches any.
+func explainUnlisted(env settings.Env, name string, matches func(discover.LiveNode) bool) string {
+	own, _, _ := env.RuntimeDir()
+	usual, demos := []string{own}, []string(nil)
+	if env.Get(runtimeDirVariable) == "" { // whoever sets it wants to be left alone
+		usual, demos = append(usual, discover.UsualDirs(env.Get("XDG_RUNTIME_DIR"))...), demoDirs(env)
+	}
+	for _, dir := range usual {
+		if nodes := filter(discover.Peek(dir), matches); len(nodes) > 0 && dir != own {
+			return fmt.Sprintf("%s is running, but uses another runtime directory; to reach it, start parking with %s=%s",
+				nodes[0].Name, runtimeDirVariable, shellquote.Join(dir))
+		}
+		names := discover.Unregistered(dir)
+		if i := slices.IndexFunc(names, func(n string) bool { return name == "" || n == name }); i >= 0 {
+			when := "within ten seconds"
+			if _, err := os.Stat(filepath.Dir(dir)); err != nil {
+				when = "when you log in again"
+			}
+			return fmt.Sprintf("%s is running, but its files in %s were removed, probably by a logout; it restores them %s", names[i], dir, when)
+		}
+	}
+	for _, dir := range demos {
+		if nodes := filter(discover.Peek(dir), matches); len(nodes) > 0 && !slices.Contains(usual, dir) {
+			return fmt.Sprintf("%s is running, but has a runtime directory of its own, like all nodes of a demo; to get a prompt on it, run: "+
+				"%s=%s %s attach %[1]s", nodes[0].Name, runtimeDirVariable, shellquote.Join(dir), env.ProgramName())
+		}
+	}
+	return ""
+}
+
+// demoDirs returns the directories that process.Open may have created.
+func demoDirs(env settings.Env) (dirs []string) {
+	for _, temp := range slices.Compact([]string{env.Get("TMPDIR"), "/tmp"}) {
+		files, _ := os.ReadDir(temp)
+		for _, f := range files {
+			if strings.HasPrefix(f.Name(), "parking-") {
+				dirs = append(dirs, filepath.Join(temp, f.Name()))
+			}
+		}
+	}
+	return dirs
+}
+
+// whereLooked completes the message that no node was found, unless the user has chosen the directory.
+func whereLooked(env settings.Env) string {
+	if env.Get(runtimeDirVariable) != "" {
+		return ""
+	}
+	dir, _, _ := env.RuntimeDir()
+	return fmt.Sprintf(" (looked in %s; set %s to look elsewhere)", dir, runtimeDirVariable)
+}
+
+// noteUnlisted warns a node that is opening a new lot if its user probably meant to join a node that it can't see. The
+// caller must hold d.mu.
+func (d *directory) noteUnlisted() {
+	isMate := func(e discover.LiveNode) bool {
+		return e.Cluster == d.ownID.Cluster && e.Fingerprint == d.ownID.Fingerprint && e.PID != os.Getpid()
+	}
+	if why := explainUnlisted(d.env, "", isMate); why != "" {
+		d.note("note: this node has a lot of its own: " + why)
+	}
+}
+
+const (
+	refreshInterval = 10 * time.Second
+	restoreInterval = time.Second // short, so that the node is back before a user who has just logged in looks for it
+)
+
+// refreshFiles restores the node's files in the runtime directory until ctx ends, because other processes need them to
+// find the node. The system may remove them when it cleans temporary directories or when the user logs out.
+func (h *Node) refreshFiles(ctx context.Context) {
+	var last error
+	for interval := refreshInterval; wait.For(ctx, interval); {
+		restored, err := h.directory.Refresh(h.socket.Renew)
+		isHidden := errors.Is(err, discover.ErrNameTaken)
+		switch {
+		case isHidden && !errors.Is(last, discover.ErrNameTaken):
+			h.Events().Notice("this node is hidden: its files in the runtime directory were removed, and a newer %s has taken its place; "+
+				"stop that node, and this one can be found again", h.Name())
+		case err != nil && last == nil:
+			h.log.Warn("this node cannot be found on this host: its files in the runtime directory are gone", "err", err)
+		case restored || err == nil && last != nil:
+			h.log.Info("this node's files are back in the runtime directory; somebody had removed them")
+		}
+		if last, interval = err, refreshInterval; err != nil {
+			interval = restoreInterval
+		}
+	}
+}
