@@ -155,7 +155,7 @@ func (k *pageKeeper) takeOver(ctx context.Context, ended *wait.Signal) {
 		// A node that leaves closes its port shortly after the other nodes have noticed this. So try several times.
 		for end := time.Now().Add(takeoverPeriod); len(records) > 0 && time.Now().Before(end) && ctx.Err() == nil; {
 			for port, r := range records {
-				l, err := net.Listen("tcp", port.String())
+				l, err := listenTCP(port)
 				if err != nil {
 					continue // the node still runs, or another one was faster
 				}
