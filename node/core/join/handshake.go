@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"runtime"
 	"slices"
 	"syscall"
 	"time"
@@ -267,7 +268,10 @@ func explainHello(err error, at netip.AddrPort, label string) error {
 	case errors.Is(err, syscall.ECONNREFUSED): // a node at this address probably listens only on its loopback address
 		hint = fmt.Sprintf("; a node that was started without --bind is reached from its own machine only: "+
 			"start it there with --bind %s", at)
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, syscall.EHOSTUNREACH):
+	case errors.Is(err, syscall.EHOSTUNREACH) && runtime.GOOS == "darwin":
+		hint = "; check the address, and that System Settings gives this terminal the Local Network permission"
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, syscall.EHOSTUNREACH),
+		errors.Is(err, syscall.EHOSTDOWN):
 		hint = fmt.Sprintf("; check the address, and whether a firewall lets TCP and UDP through to port %d there", at.Port())
 	}
 	return fmt.Errorf("%w at %s: %w%s", errSilent, label, peer.Cause(err), hint)
