@@ -172,7 +172,7 @@ func TestLabWithUnknownTerminal(t *testing.T) {
 	h := newTmuxHost(t)
 	h.env = append(h.env, "TERM=nonsense")
 	w := h.open(40, "lab", "larry")
-	w.expect("^parking: the program tmux: .*terminal: nonsense; set TERM ")
+	w.expect("^parking: the program tmux: .*(terminal: nonsense|terminfo database); set TERM ")
 	w.expectExit(1)
 	if out, err := h.tmux("list-sessions"); err == nil {
 		t.Errorf("tmux still has %s", out)
