@@ -187,10 +187,8 @@ func announcedAddr(ip netip.Addr) netip.Addr {
 // A monitoredTransport sends nothing while the host lacks the node's address. So this node and the other nodes list
 // each other as failed, as after any other loss of the network.
 //
-// An ordinary transport would mislead the nodes. If the node listens at one address, the system refuses to send
-// packets, and Serf does not take this as a failure of the other nodes. If the node listens at all addresses, the
-// system sends from another address. The other nodes then receive gossip, but cannot answer, so they list the node as
-// alive and as failed in turn.
+// An ordinary transport would mislead the nodes. If the node listens at all addresses, the system sends from another
+// address. The other nodes then receive gossip, but cannot answer, so they list the node as alive and as failed in turn.
 type monitoredTransport struct {
 	member.Transport
 	address *addressMonitor
