@@ -1,6 +1,7 @@
 package prompt
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -17,7 +18,7 @@ import (
 
 const (
 	// If nothing follows the byte Esc for escapeTime, the user has typed the key Esc. Otherwise the byte begins an escape
-	// sequence.
+	// sequence. An unfinished sequence is dropped after the same time, because Alt-_ or Alt-[ looks like the start of one.
 	escapeTime = 100 * time.Millisecond
 	// foregroundPoll is the interval at which a background job checks whether it is in the foreground
 	// again. No signal reports that reliably.
@@ -156,8 +157,10 @@ func (k *keyboard) waitForInput() bool {
 		return false
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		if k.tokens.escapePending() && time.Now().After(deadline) {
+			if bytes.HasSuffix(k.tokens.incomplete, []byte(escape)) {
+				k.queue = append(k.queue, escape)
+			}
 			k.tokens.incomplete = nil
-			k.queue = append(k.queue, escape)
 		}
 		return true
 	}

@@ -2,6 +2,7 @@ package prompt
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 	"unicode"
@@ -35,6 +36,16 @@ const (
 // supportedControls are the control characters that the prompt passes on to go-prompt. It drops all others, because
 // they would make go-prompt accept the selected suggestion.
 const supportedControls = "\x01\x02" + ctrlD + "\x05\x06" + ctrlG + "\x08\x0b" + ctrlL + "\x0e\x10" + ctrlR + "\x15\x17" + backspace
+
+// aliases maps other encodings of Home, End and the word keys to the ones that the prompt knows.
+var aliases = map[string]string{
+	"\x1bOH": "\x1b[H", "\x1bOF": "\x1b[F", // Home and End in application mode
+	"\x1b[1;3D": "\x1bb", "\x1b[1;3C": "\x1bf", // Alt-Left and Alt-Right in xterm and tmux
+	"\x1b[1;9D": "\x1bb", "\x1b[1;9C": "\x1bf", // in iTerm2
+	"\x1b\x1b[D": "\x1bb", "\x1b\x1b[C": "\x1bf", "\x1b\x1bOD": "\x1bb", "\x1b\x1bOC": "\x1bf", // in rxvt, and with Option as Esc+
+	"\x1bOd": "\x1bb", "\x1bOc": "\x1bf", // Ctrl-Left and Ctrl-Right in rxvt
+	"\x1b\b": "\x1b\x7f", // Alt-Backspace where Backspace sends Ctrl-H
+}
 
 // isKey reports whether the escape sequence is a key that the prompt supports.
 func isKey(seq string) bool {
@@ -88,9 +99,10 @@ func (t *tokenizer) feed(read []byte) (tokens []string) {
 	return tokens
 }
 
-// escapePending reports whether the last read ended with the byte Esc. It may be the key Esc, or the
-// beginning of an escape sequence.
-func (t *tokenizer) escapePending() bool { return !t.pasting && string(t.incomplete) == escape }
+// escapePending reports whether the last read ended with the key Esc or an unfinished escape sequence.
+func (t *tokenizer) escapePending() bool {
+	return !t.pasting && bytes.HasPrefix(t.incomplete, []byte(escape))
+}
 
 // nextToken returns the first token of the input, and its number of bytes, which is 0 if the token is
 // incomplete. The token is empty if the prompt ignores these bytes.
@@ -138,7 +150,7 @@ func printablePrefix(in []byte) (text string, n int) {
 // The key is empty if the prompt does not support it, or if the sequence was pasted.
 func (t *tokenizer) escapeSequence(in []byte) (key string, n int) {
 	n = sequenceLen(in)
-	seq := string(in[:n])
+	seq := cmp.Or(aliases[string(in[:n])], string(in[:n]))
 	switch {
 	case seq == pasteBegins:
 		t.pasting, t.transcript = true, transcript{isPaste: true}
@@ -155,6 +167,14 @@ func (t *tokenizer) escapeSequence(in []byte) (key string, n int) {
 func sequenceLen(in []byte) int {
 	if len(in) < 2 {
 		return 0
+	}
+	for alias := range aliases {
+		if n := min(len(in), len(alias)); string(in[:n]) == alias[:n] {
+			if n < len(alias) {
+				return 0
+			}
+			return n
+		}
 	}
 	switch in[1] {
 	case '[':
@@ -174,13 +194,16 @@ func sequenceLen(in []byte) int {
 		if len(in) < 3 {
 			return 0
 		}
+		if in[2] < ' ' { // Alt-O, followed by a key such as Enter
+			return 2
+		}
 		return 3
 	case ']', 'P', 'X', '^', '_': // control string, which ends with BEL or ESC \
 		for i, c := range in[2:] {
 			if c == '\a' {
 				return i + 3
 			}
-			if c == escape[0] || c == ctrlC[0] {
+			if c < ' ' { // Esc, or a key such as Enter
 				return i + 2
 			}
 		}

@@ -218,7 +218,7 @@ func Quiet(f *os.File) (restore func()) {
 		return func() {}
 	}
 	quiet := *before
-	quiet.Lflag &^= unix.ECHO | unix.ECHONL | unix.ICANON
+	quiet.Lflag &^= unix.ECHO | unix.ECHONL | unix.ICANON | unix.IEXTEN // with IEXTEN, Ctrl-Y suspends a program on macOS
 	quiet.Cc[unix.VMIN], quiet.Cc[unix.VTIME] = 1, 0
 	quiet.Cc[unix.VSUSP] = disabledChar
 	_ = unix.IoctlSetTermios(fd, setTermios, &quiet) // if this fails, keys are visible, and arrive after Enter
