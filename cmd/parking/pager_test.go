@@ -67,7 +67,7 @@ func TestPagerReadsKeys(t *testing.T) {
 // user might not see these lines, because the answer has scrolled or the pager has cleared the screen.
 func TestStartOfLongAnswerStaysVisible(t *testing.T) {
 	for _, c := range []struct{ name, pager, wantScreen string }{
-		{"with a pager", "true", `^crdt on larry .* 30 of 100 taken$\s+PLATE .*^ CAR\d+ .*^ \.\.\. and 15 more lines$\s+larry> $`},
+		{"with a pager", "cat >/dev/null", `^crdt on larry .* 30 of 100 taken$\s+PLATE .*^ CAR\d+ .*^ \.\.\. and 15 more lines$\s+larry> $`},
 		{"without one", "", `^ CAR9 [^\n]*\n^crdt on larry [^\n]*\n([^\n]*taken\n)?larry> $`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -6,12 +6,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/jedib0t/go-pretty/v6/text"
 
 	"parking/repl"
 	"parking/repl/prompt"
@@ -158,29 +162,45 @@ func firstLine(answer []byte) []byte {
 	return answer[:end]
 }
 
-// runPager shows the answer in the pager $PAGER, by default "less -R". It returns false if it cannot start the pager.
+// runPager shows the answer in $PAGER, a shell command that defaults to less. It returns false if there is no pager or it fails.
 func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 	command, ok := env.Lookup("PAGER")
-	if !ok {
-		command = "less -R"
+	if _, err := exec.LookPath("less"); !ok && err == nil {
+		command = "less"
 	}
 	args := strings.Fields(command)
-	if len(args) == 0 || args[0] == "cat" {
+	if len(args) == 0 || strings.TrimSpace(command) == "cat" {
 		return false
 	}
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(answer), os.Stdout, os.Stderr
-	cmd.Env = env
-	if _, isSet := env.Lookup("LESS"); !isSet { // without this text, less shows only a colon in the last row
-		cmd.Env = append(slices.Clone(cmd.Env), "LESS=-Psq returns to the prompt, the space bar shows more$")
+	script := "exec " + command // so that SIGTERM reaches the pager
+	isCompound := strings.ContainsAny(command, "|&;(\n") || strings.Contains(args[0], "=")
+	if isCompound { // wait for the user to quit: without its shell, the pager would compete with the prompt for keys
+		ctx, script = context.WithoutCancel(ctx), "trap : INT; "+command
 	}
+	if isCompound || filepath.Base(args[0]) != "less" { // other pagers may show colours as escape codes
+		answer = []byte(text.StripEscape(string(answer)))
+	}
+	r, w, err := os.Pipe()
+	if err != nil {
+		return false
+	}
+	defer r.Close()
+	go func() {
+		defer w.Close()
+		_, _ = w.Write(answer)
+	}()
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", script)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = r, os.Stdout, os.Stderr
+	options, isSet := env.Lookup("LESS")
+	if !isSet { // without this text, less shows only a colon in the last row
+		options = "-Psq returns to the prompt, the space bar shows more$"
+	}
+	cmd.Env = append(slices.Clone(env), "LESS=-R "+options)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // SIGTERM lets the pager restore the terminal
 	cmd.WaitDelay = time.Second
-	if cmd.Start() != nil {
-		return false
-	}
-	_ = cmd.Wait() // the pager prints its own errors
-	return true
+	err = cmd.Run()                     // the shell or the pager prints the error
+	unread, _ := io.Copy(io.Discard, r) // less refuses some bad flags with exit code 0, but then it reads nothing
+	return err == nil && int(unread) < len(answer) || ctx.Err() != nil
 }
 
 // runPlain reads lines as prompt.Run does, but without line editing. It never changes printed text, because screen
