@@ -83,8 +83,14 @@ const windowScript = `trap : INT HUP TERM; echo "before $(stty -g)"; parking "$@
 // open runs parking with args in a new window that has the given number of rows.
 func (h *testHost) open(rows uint16, args ...string) *window {
 	h.t.Helper()
+	return h.openScript(windowScript, rows, args...)
+}
+
+// openScript is open with a variant of windowScript.
+func (h *testHost) openScript(script string, rows uint16, args ...string) *window {
+	h.t.Helper()
 	w := &window{testHost: h, outputEnded: make(chan struct{})}
-	w.shell = exec.Command("sh", append([]string{"-c", windowScript, "sh"}, args...)...)
+	w.shell = exec.Command("sh", append([]string{"-c", script, "sh"}, args...)...)
 	w.shell.Env = h.env
 	var err error
 	w.pty, err = pty.StartWithSize(w.shell, &pty.Winsize{Rows: rows, Cols: 100})

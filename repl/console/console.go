@@ -2,6 +2,7 @@
 package console
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/term"
 
 	"parking/node/core/wait"
 	"parking/repl"
@@ -139,8 +142,28 @@ func (c *Console) runStdin(ctx context.Context) error {
 	// After a signal, do not wait for the next line, which may never come. But when the node ends, wait a moment for the
 	// running command, because its error may contain details.
 	return runUntil(ctx, 0, func() error {
-		return runUntil(life, 200*time.Millisecond, func() error { return c.Shell.Run(ctx, "stdin", os.Stdin) })
+		return runUntil(life, 200*time.Millisecond, func() error { return c.readStdin(ctx) })
 	})
+}
+
+// readStdin runs the lines of standard input. A script stops at its first error, but a person at a terminal can try again.
+func (c *Console) readStdin(ctx context.Context) error {
+	if !term.IsTerminal(int(os.Stdin.Fd())) {
+		in, _ := os.Stdin.Stat()
+		if null, _ := os.Stat(os.DevNull); c.Die != nil && os.SameFile(in, null) {
+			fmt.Fprintln(c.Remarks, "note: standard input is /dev/null, so this node exits; use parking serve to run it in the background")
+		}
+		return c.Shell.Run(ctx, "stdin", os.Stdin)
+	}
+	lines := bufio.NewScanner(os.Stdin)
+	for lines.Scan() {
+		err := c.Shell.Exec(ctx, lines.Text())
+		if errors.Is(err, repl.ErrQuit) || errors.Is(err, repl.ErrDie) || errors.Is(err, repl.ErrGone) || ctx.Err() != nil {
+			return err
+		}
+		_ = c.Report(err)
+	}
+	return lines.Err()
 }
 
 // lastEventsDelay is how long a script that shows events waits at its end. Events travel apart from answers, so the one
