@@ -46,7 +46,7 @@ func (c *Console) history() (past *prompt.TypedLines, k *historyKeeper) {
 	k.file.createMissing = c.Die != nil // parking attach, where Die is nil, must not create files
 	dir, _, err := c.StateDir()
 	if err == nil && k.file.createMissing {
-		err = os.MkdirAll(dir, 0o700)
+		err = settings.MakeUserDir(dir)
 	}
 	var lines []string
 	if err == nil {
@@ -142,6 +142,7 @@ func (h *historyFile) add(line string) error {
 	if err := discover.ReplaceFile(path, path+".new", []byte(text)); err != nil {
 		return fmt.Errorf("cannot write %s: %w", h.path, repl.FileCause(err))
 	}
+	settings.InheritOwner(path)
 	return nil
 }
 

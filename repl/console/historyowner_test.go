@@ -1,0 +1,35 @@
+package console
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"parking/node/lab/testkit"
+	"parking/repl/settings"
+)
+
+// sudo may keep HOME. The history and the directories that root creates there still belong to the user.
+func TestHistoryUnderSudo(t *testing.T) {
+	const user = 4321
+	home := t.TempDir()
+	testkit.GiveAway(t, home, user, user)
+	c := &Console{
+		Terminal: &Terminal{TerminalFlags: settings.TerminalFlags{Env: settings.Env{"HOME=" + home}}, Remarks: new(remarkWriter)},
+		Node:     Node{Cluster: "parking", Die: func() {}},
+	}
+	_, keeper := c.history()
+	for _, line := range []string{"creates the file", "replaces the file"} {
+		keeper.remember(line)
+		for path := keeper.file.path; path != home; path = filepath.Dir(path) {
+			info, err := os.Stat(path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if owner := info.Sys().(*syscall.Stat_t).Uid; owner != user {
+				t.Errorf("when root %s, %s belongs to user %d", line, path, owner)
+			}
+		}
+	}
+}
