@@ -24,6 +24,7 @@ const ReadingTime = 40 * time.Millisecond
 type Screen struct {
 	Out    io.Writer
 	Color  bool                        // whether Out gets colours
+	Width  int                         // the column at which prose wraps; 0: no limit
 	Pace   time.Duration               // pause before each line, which is then typed key by key; 0: no pauses
 	Pause  func(context.Context, int)  // replaces this pause; gets the number of letters since the last one; may be nil
 	Next   func(context.Context) error // blocks until the audience wants the next answer or slide; may be nil
@@ -65,7 +66,7 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 			return s.Next(ctx)
 		}
 	case isLine:
-		s.write(Bold(c.Title+c.Prose) + "\n")
+		s.write(Bold(repl.Wrap(c.Title+c.Prose, 0, s.Width)) + "\n")
 	case c.Answer != "":
 		s.write(c.Answer)
 	case c.Failure != "":

@@ -74,9 +74,7 @@ func (l *Learn) printLessons(out io.Writer, p *progress) error {
 			next = of.Number
 		}
 		title := strings.TrimPrefix(of.Title, strconv.Itoa(of.Number)+". ")
-		if _, err := fmt.Fprintf(out, "%2d. %s%s\n", of.Number, title, state); err != nil {
-			return err
-		}
+		printNote(out, "%2d. %s%s\n", of.Number, title, state)
 	}
 	_, err := fmt.Fprintf(out, "\n%s learn %d plays the next lesson.\n", l.ProgramName(), cmp.Or(next, 1))
 	return err
@@ -112,7 +110,7 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 		if missing.Failure != nil {
 			fmt.Fprintln(os.Stderr, missing.Failure)
 		}
-		fmt.Fprintf(os.Stderr, "%s does not solve the exercise yet: %s. %s learn %d --answer prints an answer.\n",
+		printNote(os.Stderr, "%s does not solve the exercise yet: %s. %s learn %d --answer prints an answer.\n",
 			file, missing, l.ProgramName(), lesson)
 		return console.ErrReported
 	}

@@ -64,9 +64,9 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 	switch {
 	case c.Title != "":
 		l.printMarkdown("# " + c.Title)
-		fmt.Fprint(l.Out, "This lesson starts nodes of its own. Enter shows the next paragraph, or runs the commands that you see.\n\n")
+		printNote(l.Out, "This lesson starts nodes of its own. Enter shows the next paragraph, or runs the commands that you see.\n\n")
 		if l.skippedSteps > 0 {
-			fmt.Fprintf(l.Out, "You stopped at step %d. The steps before it run again.\n\n", l.skippedSteps+1)
+			printNote(l.Out, "You stopped at step %d. The steps before it run again.\n\n", l.skippedSteps+1)
 		}
 	case c.Command != "":
 		l.startedSteps++
@@ -105,7 +105,7 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 func (l *lesson) finish(isComplete bool) (advice string, err error) {
 	if !isComplete {
 		advice = fmt.Sprintf("%s learn %d starts new nodes, and continues at this step.", l.program, l.Number)
-		fmt.Fprintln(l.Out, advice)
+		printNote(l.Out, "%s\n", advice)
 		return advice, nil
 	}
 	for block := range strings.SplitSeq("## Exercise\n"+strings.TrimRight(l.Task, "\n"), "\n\n") {
@@ -114,9 +114,9 @@ func (l *lesson) finish(isComplete bool) (advice string, err error) {
 		}
 	}
 	advice = fmt.Sprintf("%s learn %d FILE checks your answer to the exercise.", l.program, l.Number)
-	fmt.Fprintf(l.Out, "%s Begin the file like this:\n\n", advice)
+	printNote(l.Out, "%s Begin the file like this:\n\n", advice)
 	l.printMarkdown("```\n" + l.Beginning() + "```")
-	fmt.Fprintf(l.Out, "The written lesson, docs/course/%s, also names real systems and papers.\n", l.File)
+	printNote(l.Out, "The written lesson, docs/course/%s, also names real systems and papers.\n", l.File)
 	if !l.isLast {
 		next := fmt.Sprintf("Next lesson: %s learn %d", l.program, l.Number+1)
 		fmt.Fprintln(l.Out, next)
@@ -151,7 +151,7 @@ func (l *lesson) ask(ctx context.Context, q *session.Question) error {
 			if n, bad := strconv.Atoi(strings.TrimSpace(typed)); bad != nil || len(q.Choices) == 0 || n >= 1 && n <= len(q.Choices) {
 				return typed, err
 			}
-			fmt.Fprintln(l.Out, "No answer has this number. Type another one, or only Enter to skip the question.")
+			printNote(l.Out, "No answer has this number. Type another one, or only Enter to skip the question.\n")
 		}
 	}
 	if l.presentation != nil {

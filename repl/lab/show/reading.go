@@ -1,14 +1,18 @@
 package show
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"os"
+	"regexp"
 	"strings"
 	"time"
 
 	"golang.org/x/term"
 
+	"parking/repl"
 	"parking/repl/lab/session"
 	"parking/repl/prompt"
 )
@@ -17,6 +21,20 @@ const (
 	typingPace  = 400 * time.Millisecond // the value of Screen.Pace for a speed of typing that people can follow
 	readingHint = "Press Enter to skip a pause. --pace 0 leaves out all pauses."
 )
+
+// printNote is Fprintf that wraps lines between words if w is a terminal. A writer other than a file counts as standard output.
+func printNote(w io.Writer, format string, args ...any) {
+	f, _ := w.(*os.File)
+	width, _, _ := term.GetSize(int(cmp.Or(f, os.Stdout).Fd()))
+	for line := range strings.Lines(fmt.Sprintf(format, args...)) {
+		line = strings.TrimSuffix(line, "\n")
+		head := leadingColumns.FindString(line)
+		fmt.Fprintln(w, head+repl.Wrap(line[len(head):], len(head), width))
+	}
+}
+
+// leadingColumns matches a row of a table up to its last column, the only one that printNote wraps.
+var leadingColumns = regexp.MustCompile(`^.*  `)
 
 // hasReader reports whether a person reads the session while it plays. Several sessions are probably a test.
 func (d *Demo) hasReader(sessions int) bool {
@@ -41,7 +59,7 @@ func waitForReader(screen *session.Screen) (restoreEcho func()) {
 	if !hasKeys {
 		return func() {}
 	}
-	fmt.Fprintf(os.Stderr, "%s\n\n", readingHint)
+	printNote(os.Stderr, "%s\n\n", readingHint)
 	return prompt.Quiet(os.Stdin)
 }
 
@@ -51,7 +69,7 @@ func (d *Demo) suggestCommands() {
 	if dir, err := os.Getwd(); err == nil {
 		program = strings.Replace(program, dir+"/", "./", 1)
 	}
-	fmt.Printf("\nTry next:\n"+
+	printNote(os.Stdout, "\nTry next:\n"+
 		"  %[1]s                      starts a node; type this in three terminals\n"+
 		"  %[1]s demo partition --ui  cuts the network, and shows it in your browser\n"+
 		"  %[1]s learn 1              plays the first lesson of a course\n", program)

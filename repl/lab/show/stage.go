@@ -69,7 +69,8 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 	if awaitBrowser {
 		hint = "the session begins when you open the page"
 	}
-	fmt.Fprintf(os.Stderr, "live page %s\n%s\n", address, hint)
+	fmt.Fprintln(os.Stderr, "live page", address) // in one piece, so that the terminal recognizes the link
+	printNote(os.Stderr, "%s\n", hint)
 	host.OpenPage(ctx, env, address)
 	if awaitBrowser {
 		select {

@@ -1,0 +1,53 @@
+package show
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/creack/pty"
+
+	"parking/node/lab/testkit"
+	"parking/repl/lab/session"
+)
+
+func TestNotesWrapOnlyInTerminals(t *testing.T) {
+	const note = "you can play the steps there, or in this terminal\n\n  learn 1  plays the first lesson of a short course\n"
+	window, tty, err := pty.Open()
+	testkit.Needs(t, "a pseudo-terminal", err)
+	defer window.Close()
+	defer tty.Close()
+	if err := pty.Setsize(tty, &pty.Winsize{Rows: 24, Cols: 44}); err != nil {
+		t.Fatal(err)
+	}
+	var shown testkit.Output
+	go func() { _, _ = io.Copy(&shown, window) }()
+	printNote(tty, note)
+	const want = "you can play the steps there, or in this\nterminal\n\n  learn 1  plays the first lesson of a short\n           course\n"
+	if !shown.Poll(testkit.Patience, func(text string) bool { return strings.ReplaceAll(text, "\r", "") == want }) {
+		t.Errorf("the terminal shows\n%s", shown.String())
+	}
+
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	printNote(log, note)
+	if text, err := os.ReadFile(log.Name()); string(text) != note {
+		t.Errorf("the file has %q, %v", text, err)
+	}
+}
+
+func TestProseWraps(t *testing.T) {
+	var shown strings.Builder
+	screen := &session.Screen{Out: &shown, Width: 20}
+	if err := screen.Show(t.Context(), session.Scene{Prose: "A vehicle comes through a gate."}); err != nil {
+		t.Fatal(err)
+	}
+	if want := "A vehicle comes\nthrough a gate.\n"; shown.String() != want {
+		t.Errorf("got %q, want %q", &shown, want)
+	}
+}
