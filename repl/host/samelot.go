@@ -109,7 +109,8 @@ func dialMate(ctx context.Context, env settings.Env, own discover.LiveNode, name
 	if slices.ContainsFunc(all, isNamed) {
 		why = fmt.Sprintf("the %s on this computer is not a member of this lot; type the command at the prompt of the %[1]s you mean", name)
 	}
-	return nil, lot.Refuse(lot.Unreachable, "%s, or start it here, with the flags of the others: %s --sname %s", why, env.ProgramName(), name)
+	return nil, lot.Refuse(lot.Unreachable, "%s, or start it here, with the flags of the others: %s --sname %s",
+		why, env.ProgramName(), name)
 }
 
 // FindLot returns the named node and the other nodes of its lot on this host.
@@ -125,5 +126,7 @@ func FindLot(ctx context.Context, env settings.Env, name, cluster string) ([]dis
 	defer client.Close()
 	all, err := RunningNodes(env)
 	members := membersOf(ctx, client)
-	return filter(cookieMates(all, e), func(o discover.LiveNode) bool { return o.Fingerprint == e.Fingerprint && isJoined(e, o, members) }), err
+	return filter(all, func(o discover.LiveNode) bool {
+		return o.Cluster == e.Cluster && o.Fingerprint == e.Fingerprint && isJoined(e, o, members)
+	}), err
 }

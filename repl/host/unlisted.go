@@ -38,13 +38,15 @@ func explainUnlisted(env settings.Env, name string, matches func(discover.LiveNo
 			if _, err := os.Stat(filepath.Dir(dir)); err != nil {
 				when = "when you log in again"
 			}
-			return fmt.Sprintf("%s is running, but its files in %s were removed, probably by a logout; it restores them %s", names[i], dir, when)
+			return fmt.Sprintf("%s is running, but its files in %s were removed, probably by a logout; it restores them %s",
+				names[i], dir, when)
 		}
 	}
 	for _, dir := range demos {
 		if nodes := filter(discover.Peek(dir), matches); len(nodes) > 0 && !slices.Contains(usual, dir) {
-			return fmt.Sprintf("%s is running, but has a runtime directory of its own, like all nodes of a demo; to get a prompt on it, run: "+
-				"%s=%s %s attach %[1]s", nodes[0].Name, runtimeDirVariable, shellquote.Join(dir), env.ProgramName())
+			return fmt.Sprintf("%s is running, but has a runtime directory of its own, like all nodes of a demo; "+
+				"to get a prompt on it, run: %s=%s %s attach %[1]s",
+				nodes[0].Name, runtimeDirVariable, shellquote.Join(dir), env.ProgramName())
 		}
 	}
 	return ""
