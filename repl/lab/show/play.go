@@ -64,7 +64,7 @@ func (d *Demo) Run(ctx context.Context, sig *console.Signals, names []string) er
 			return fmt.Errorf("%s is built into the program, so --update has no file to write; give the path of a session", name)
 		}
 		if asked := script.Ledger; asked != "" && asked != d.Ledger && d.IsSet("ledger") {
-			fmt.Fprintf(os.Stderr, "the nodes of %s keep --ledger %s, because the session asks for it\n", script.Name, asked)
+			printNote(os.Stderr, "the nodes of %s keep --ledger %s, because the session asks for it\n", script.Name, asked)
 		}
 		all = append(all, script)
 	}
@@ -149,11 +149,12 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 		d.StepByStep = true // somebody presents the session
 	}
 	screen = &session.Screen{Out: os.Stdout, Color: d.UseColor(term.IsTerminal(int(os.Stdout.Fd()))), Pace: d.Pace}
+	screen.Width, _, _ = term.GetSize(int(os.Stdout.Fd()))
 	restoreEcho = func() {}
 	switch {
 	case d.StepByStep:
 		if term.IsTerminal(int(os.Stderr.Fd())) {
-			fmt.Fprintln(os.Stderr, stepHint)
+			printNote(os.Stderr, "%s\n", stepHint)
 		}
 		restoreEcho = prompt.Quiet(os.Stdin) // otherwise the echo of Enter breaks lines of the transcript
 		screen.Out, screen.Next = stepByStep(os.Stdin, screen.Out, d.Get("TERM") != "dumb")
@@ -189,7 +190,7 @@ func printOnce(out io.Writer) func(line string) {
 	return func(line string) {
 		if !printed[line] {
 			printed[line] = true
-			fmt.Fprintln(out, line)
+			printNote(out, "%s\n", line)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func (p *progress) read() error {
 // have changed the file.
 func (p *progress) update(lesson int, change func(*lessonProgress)) error {
 	dir := filepath.Dir(p.path)
-	err := cmp.Or(os.MkdirAll(dir, 0o700), discover.WithLock(dir, func() error {
+	err := cmp.Or(settings.MakeUserDir(dir), discover.WithLock(dir, func() error {
 		if err := p.read(); err != nil {
 			return err
 		}
@@ -80,6 +80,7 @@ func (p *progress) update(lesson int, change func(*lessonProgress)) error {
 		if err != nil {
 			return err
 		}
+		defer settings.InheritOwner(p.path)
 		return repl.ReplaceFile(p.path, text, 0o600)
 	}))
 	if err != nil {
