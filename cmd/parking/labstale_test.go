@@ -22,16 +22,18 @@ func (h *testHost) refusal(node, command string) string {
 }
 
 func TestLabWithStaleTmuxVariable(t *testing.T) {
-	for _, kind := range []string{"no server", "new server"} {
+	for _, kind := range []string{"no server", "new server", "closed pane"} {
 		t.Run(kind, func(t *testing.T) {
 			h := newTmuxHost(t, "TMUX_PANE=%7")
-			socket := filepath.Join(h.dir, "old")
-			if kind == "new server" {
-				h.mustTmux("-S", socket, "new-session", "-d", "cat")
+			socket, pid := filepath.Join(h.dir, "old"), "1"
+			if kind != "no server" {
+				if server := h.mustTmux("-S", socket, "new-session", "-d", "-P", "-F", "#{pid}", "cat"); kind == "closed pane" {
+					pid = strings.TrimSpace(server)
+				}
 				t.Cleanup(func() { _, _ = h.tmux("-S", socket, "kill-server") })
 			}
 			stale := *h.testHost
-			stale.env = append(slices.Clip(h.env), "TMUX="+socket+",1,0")
+			stale.env = append(slices.Clip(h.env), "TMUX="+socket+","+pid+",0")
 			stale.open(40, "lab", "larry", "gary").expect("joined larry")
 			h.awaitTitle("lab.1", "^gary .* taken$")
 			h.run("attach", "larry", "-c", "restart gary", "-c", "await members 2")

@@ -16,20 +16,27 @@ import (
 
 // Only root can give a file away, and root is never denied access, so the test supplies the error.
 func TestAdviceForAnotherUsersFile(t *testing.T) {
-	dir := testkit.ShortDir(t)
+	const user, other = 12345, 12346
+	home := testkit.ShortDir(t)
+	dir := filepath.Join(home, "secrets")
 	path := filepath.Join(dir, "cookie")
 	check := func(want string) {
 		t.Helper()
-		if err := explainDenial(path, fs.ErrPermission); !errors.Is(err, fs.ErrPermission) || !strings.HasSuffix(err.Error(), want) {
+		if err := explainDenial(path, user, fs.ErrPermission); !errors.Is(err, fs.ErrPermission) || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("got %q, want it to end in %q", err, want)
 		}
 	}
-	check(fs.ErrPermission.Error())
-	testkit.GiveAway(t, dir, os.Getuid()+1, 0)
-	check(fmt.Sprintf("sudo chown %d %s %s", os.Getuid(), path, dir))
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	check("name another file with --cookie-file") // the user owns no directory on the way
+	testkit.GiveAway(t, home, user, 0)
+	check(fmt.Sprintf("sudo chown %d %s %s", user, path, dir))
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	testkit.GiveAway(t, path, os.Getuid()+1, 0)
-	check(fmt.Sprintf("sudo chown %d %s", os.Getuid(), path))
+	testkit.GiveAway(t, path, other, 0)
+	check(fmt.Sprintf("sudo chown %d %s", user, path))
+	testkit.GiveAway(t, path, user, 0)
+	check(fs.ErrPermission.Error())
 }

@@ -12,16 +12,17 @@ func TestRunPager(t *testing.T) {
 	const coloured, plain = "\x1b[38;5;28mok\x1b[0m\n", "ok\n"
 	dir := t.TempDir()
 	for name, mode := range map[string]os.FileMode{"less": 0o700, "my pager": 0o700, "text": 0o600} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n{ echo \"$LESS\"; cat; } >~/shown\n"), mode); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\n{ echo $LESS \"$@\"; cat; } >~/shown\n"), mode); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for pager, want := range map[string]string{ // "": the caller must print the answer
-		"less":            "-R FX\n" + coloured,
-		"~/less --tabs=4": "-R FX\n" + coloured,
-		"'my pager'":      "-R FX\n" + plain,
+		"less":            "FX -R\n" + coloured,
+		"~/less --tabs=4": "FX --tabs=4 -R\n" + coloured,
+		"'my pager'":      "FX\n" + plain,
+		"command less":    "FX\n" + plain,
 		"LESS=S less":     "S\n" + plain,
-		"cat | less":      "-R FX\n" + plain,
+		"cat | less":      "FX\n" + plain,
 		"missing | cat":   "",
 		"true":            "",
 		"~/missing":       "",

@@ -172,12 +172,14 @@ func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 	if len(args) == 0 || strings.TrimSpace(command) == "cat" {
 		return false
 	}
-	script := "exec " + command // so that SIGTERM reaches the pager
-	isCompound := strings.ContainsAny(command, "|&;(\n") || strings.Contains(args[0], "=")
+	script := "exec env " + command // so that SIGTERM reaches the pager
+	isCompound := strings.ContainsAny(command, "|&;(#\n") || args[0] == "exec" || args[0] == "command"
 	if isCompound { // wait for the user to quit: without its shell, the pager would compete with the prompt for keys
 		ctx, script = context.WithoutCancel(ctx), "trap : INT; "+command
 	}
-	if isCompound || filepath.Base(args[0]) != "less" { // other pagers may show colours as escape codes
+	if !isCompound && filepath.Base(args[0]) == "less" {
+		script += " -R" // not in LESS, which a lesskey file overrides
+	} else { // other pagers may show colours as escape codes
 		answer = []byte(text.StripEscape(string(answer)))
 	}
 	r, w, err := os.Pipe()
@@ -191,11 +193,10 @@ func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 	}()
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", script)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = r, os.Stdout, os.Stderr
-	options, isSet := env.Lookup("LESS")
-	if !isSet { // without this text, less shows only a colon in the last row
-		options = "-Psq returns to the prompt, the space bar shows more$"
+	cmd.Env = env
+	if _, isSet := env.Lookup("LESS"); !isSet { // without this text, less shows only a colon in the last row
+		cmd.Env = append(slices.Clone(cmd.Env), "LESS=-Psq returns to the prompt, the space bar shows more$")
 	}
-	cmd.Env = append(slices.Clone(env), "LESS=-R "+options)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // SIGTERM lets the pager restore the terminal
 	cmd.WaitDelay = time.Second
 	err = cmd.Run()                     // the shell or the pager prints the error

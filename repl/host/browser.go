@@ -57,7 +57,7 @@ func OpenBrowser(env settings.Env, address string) {
 }
 
 // textBrowsers cannot run the page's scripts.
-var textBrowsers = []string{"elinks", "links", "lynx", "w3m", "www-browser"}
+var textBrowsers = []string{"elinks", "links", "links2", "lynx", "w3m", "www-browser"}
 
 // browserCommand returns the first usable command in BROWSER, or else the desktop's opener. It returns nil if there is
 // neither, or if standard output is not a terminal.

@@ -33,7 +33,8 @@ func (h *Node) restart(ctx context.Context, name string) error {
 		return h.startError(ctx, name)
 	}
 	if program := os.Args[0]; !isProgram(program) { // every pane of the lab runs this path
-		return lot.Refuse(lot.Refused, "cannot restart %s: %s is gone, as after go run; use go build, and start a new lab", name, program)
+		return lot.Refuse(lot.Refused, "cannot restart %s: %s is gone, as after go run; use go build, quit this lab and start a new one",
+			name, program)
 	}
 	if name == h.Name() {
 		return lot.Refuse(lot.Refused, "%s does not restart itself; type restart %[1]s at another node, or kill-node and Enter here", name)

@@ -56,6 +56,16 @@ func TestUnfinishedSequenceExpires(t *testing.T) {
 	}
 }
 
+// The prompt waits longer for a sequence that a slow link has split than for a key that may be complete.
+func TestPatienceForSequences(t *testing.T) {
+	for start, isSequence := range map[string]bool{"\x1b": false, "\x1b_": false, "\x1b[": true, "\x1bO": true, "\x1b]11;rgb": true} {
+		var tokens tokenizer
+		if tokens.feed([]byte(start)); tokens.patience() > escapeTime != isSequence {
+			t.Errorf("after %q, the prompt waits %v", start, tokens.patience())
+		}
+	}
+}
+
 // On macOS, Ctrl-Y suspends a program unless IEXTEN is off.
 func TestQuietTurnsOffExtendedKeys(t *testing.T) {
 	_, tty := openPTY(t)

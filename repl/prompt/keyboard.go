@@ -18,8 +18,10 @@ import (
 
 const (
 	// If nothing follows the byte Esc for escapeTime, the user has typed the key Esc. Otherwise the byte begins an escape
-	// sequence. An unfinished sequence is dropped after the same time, because Alt-_ or Alt-[ looks like the start of one.
+	// sequence. The same goes for keys such as Alt-_, which look like the start of a terminal's report.
 	escapeTime = 100 * time.Millisecond
+	// sequenceTime is how long a slow link may delay the rest of an escape sequence, as in bash.
+	sequenceTime = 500 * time.Millisecond
 	// foregroundPoll is the interval at which a background job checks whether it is in the foreground
 	// again. No signal reports that reliably.
 	foregroundPoll = 50 * time.Millisecond
@@ -149,7 +151,7 @@ func (k *keyboard) waitForInput() bool {
 	}
 	var deadline time.Time
 	if k.tokens.escapePending() {
-		deadline = k.lastRead.Add(escapeTime)
+		deadline = k.lastRead.Add(k.tokens.patience())
 	}
 	err := k.read(deadline)
 	switch {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -102,6 +103,14 @@ func (t *tokenizer) feed(read []byte) (tokens []string) {
 // escapePending reports whether the last read ended with the key Esc or an unfinished escape sequence.
 func (t *tokenizer) escapePending() bool {
 	return !t.pasting && bytes.HasPrefix(t.incomplete, []byte(escape))
+}
+
+// patience returns how long to wait for the rest of a pending escape sequence.
+func (t *tokenizer) patience() time.Duration {
+	if len(t.incomplete) > 2 || bytes.ContainsAny(t.incomplete, "[O") {
+		return sequenceTime
+	}
+	return escapeTime
 }
 
 // nextToken returns the first token of the input, and its number of bytes, which is 0 if the token is

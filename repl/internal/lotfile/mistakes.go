@@ -21,15 +21,16 @@ import (
 // This file finds the line and the reason of a mistake in a saved lot.
 
 // damagedHead matches the beginning of a saved lot, even if an editor has changed its quotes, blanks or field "format".
-// Without that field, it takes the other fields in save's order, because any car park's data may have some of them.
-var damagedHead = regexp.MustCompile(`(?is)format\PL{1,8}parking\PL?lot|\bversion\W+\d.*\bspaces\W+\d+\W+gates\W+\d+\W+vehicles\b`)
+// Without that field, it takes a ledger, or the other fields in save's order, because any car park's data may have some of them.
+var damagedHead = regexp.MustCompile(`(?is)format\PL{1,8}parking\PL?lot|\bledger\W+(crdt|raft)\b|` +
+	`\bversion\W+\d.*\bspaces\W+\d+\W+gates\W+\d+\W+vehicles\b`)
 
 // describeForeignFile explains why load refuses a file that is not a saved lot, and what the user can do instead.
 func describeForeignFile(name string, content []byte) string {
 	switch {
 	case len(bytes.TrimSpace(content)) == 0:
 		return "is empty; load reads only files that save has written"
-	case bytes.HasPrefix(bytes.TrimPrefix(content, []byte{0}), []byte("{\x00")): // JSON in UTF-16, unlike a spreadsheet
+	case bytes.HasPrefix(bytes.TrimLeft(content, "\x00 \t\r\n"), []byte("{\x00")): // JSON in UTF-16, unlike a spreadsheet
 		return fmt.Sprintf("is not a saved lot: %v", spelling.CheckText(content))
 	case strings.EqualFold(filepath.Ext(name), ".park"):
 		return "is a scripted session; type parking demo FILE in a terminal to play it"

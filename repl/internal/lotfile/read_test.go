@@ -176,6 +176,8 @@ func TestLoadNamesOtherFiles(t *testing.T) {
 		"north.json":   {`{"total_spaces":400,"cars":[]}`, "is not a saved lot, which save writes; for a list of vehicles"},
 		"south.json":   {`{"version":2,"spaces":400,"vehicles":["A"]}`, "is not a saved lot, which save writes; for a list of vehicles"},
 		"utf16be.json": {"\x00{\x00\"", "is not a saved lot: this is not text in UTF-8"},
+		"blank16.json": {"\n\x00{\x00\"\x00", "is not a saved lot: this is not text in UTF-8"},
+		"sorted.json":  {`{"gates":4,"ledger":"crdt","spaces":100,"vehicles":[],"version":1}`, "is not a saved lot: line 1 lacks"},
 		"lot.html":     {"<!doctype html>", "is not a saved lot, which save writes"},
 		"story.park":   {"start larry", "is a scripted session; type parking demo FILE in a terminal to play it"},
 		"utf16.json":   {"{\x00\"\x00", "is not a saved lot: this is not text in UTF-8, but perhaps UTF-16 without a byte-order mark; save the file as UTF-8"},

@@ -24,7 +24,7 @@ const ReadingTime = 40 * time.Millisecond
 type Screen struct {
 	Out    io.Writer
 	Color  bool                        // whether Out gets colours
-	Width  int                         // the column at which prose wraps; 0: no limit
+	Width  int                         // the column at which lines wrap; 0: no limit
 	Pace   time.Duration               // pause before each line, which is then typed key by key; 0: no pauses
 	Pause  func(context.Context, int)  // replaces this pause; gets the number of letters since the last one; may be nil
 	Next   func(context.Context) error // blocks until the audience wants the next answer or slide; may be nil
@@ -68,12 +68,12 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	case isLine:
 		s.write(Bold(repl.Wrap(c.Title+c.Prose, 0, s.Width)) + "\n")
 	case c.Answer != "":
-		s.write(c.Answer)
+		s.write(Fit(c.Answer, s.Width))
 	case c.Failure != "":
 		s.hasFailed = true
 		s.write(c.Failure + "\n")
 	default: // an event, or an empty line
-		s.write(c.Event + "\n")
+		s.write(Fit(c.Event+"\n", s.Width))
 	}
 	return s.err
 }
@@ -132,6 +132,30 @@ func (s *Screen) write(line string) {
 
 // keyPattern matches a character with the colour sequences beside it.
 var keyPattern = regexp.MustCompile(`(?:\x1b\[[0-9;]*m)*[^\x1b](?:\x1b\[[0-9;]*m)*`)
+
+// Fit wraps long lines between words. In a row of a table it wraps the last column, below the others if they leave too
+// little room. A width of 0 means no limit.
+func Fit(lines string, width int) string {
+	const minRoom, fallbackIndent = 24, "      "
+	var b strings.Builder
+	for line := range strings.Lines(lines) {
+		row, end := strings.TrimSuffix(line, "\n"), line[len(strings.TrimSuffix(line, "\n")):]
+		head := leadingColumns.FindString(row)
+		indent, last := text.StringWidthWithoutEscSequences(head), row[len(head):]
+		switch {
+		case width == 0 || text.StringWidthWithoutEscSequences(row) <= width || !strings.Contains(row, " "):
+			b.WriteString(line)
+			continue
+		case head != "" && width-indent < minRoom:
+			head, indent = strings.TrimRight(head, " ")+"\n"+fallbackIndent, len(fallbackIndent)
+		}
+		b.WriteString(head + repl.Wrap(last, indent, width) + end)
+	}
+	return b.String()
+}
+
+// leadingColumns matches a row of a table up to its last column.
+var leadingColumns = regexp.MustCompile(`^.*  `)
 
 // paintNode returns text in the colour of a node.
 func paintNode(name, text string) string { return repl.NodeColor(name).Paint(text) }

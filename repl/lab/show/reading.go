@@ -6,13 +6,11 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"regexp"
 	"strings"
 	"time"
 
 	"golang.org/x/term"
 
-	"parking/repl"
 	"parking/repl/lab/session"
 	"parking/repl/prompt"
 )
@@ -26,15 +24,8 @@ const (
 func printNote(w io.Writer, format string, args ...any) {
 	f, _ := w.(*os.File)
 	width, _, _ := term.GetSize(int(cmp.Or(f, os.Stdout).Fd()))
-	for line := range strings.Lines(fmt.Sprintf(format, args...)) {
-		line = strings.TrimSuffix(line, "\n")
-		head := leadingColumns.FindString(line)
-		fmt.Fprintln(w, head+repl.Wrap(line[len(head):], len(head), width))
-	}
+	fmt.Fprint(w, session.Fit(fmt.Sprintf(format, args...), width))
 }
-
-// leadingColumns matches a row of a table up to its last column, the only one that printNote wraps.
-var leadingColumns = regexp.MustCompile(`^.*  `)
 
 // hasReader reports whether a person reads the session while it plays. Several sessions are probably a test.
 func (d *Demo) hasReader(sessions int) bool {

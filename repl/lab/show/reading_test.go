@@ -51,3 +51,18 @@ func TestProseWraps(t *testing.T) {
 		t.Errorf("got %q, want %q", &shown, want)
 	}
 }
+
+func TestAnswersWrap(t *testing.T) {
+	const wide = "  /a/very/long/path/to/the/program learn"
+	for answer, want := range map[string]string{
+		" gates  split  gates 1-4 ran on two nodes for 4 s\n": " gates  split  gates 1-4 ran on two nodes\n               for 4 s\n",
+		wide + "  plays the first lesson\n":                   wide + "\n      plays the first lesson\n",
+		strings.Repeat("x", 50) + "\n":                        strings.Repeat("x", 50) + "\n",
+	} {
+		var shown strings.Builder
+		screen := &session.Screen{Out: &shown, Width: 44}
+		if err := screen.Show(t.Context(), session.Scene{Answer: answer}); err != nil || shown.String() != want {
+			t.Errorf("got %q, %v; want %q", &shown, err, want)
+		}
+	}
+}

@@ -14,15 +14,15 @@ const unsetVariable = "UNSET_IN_PARKING_LAB"
 // terminalVariables describe the pane. They are the only variables that a node gets from tmux.
 var terminalVariables = []string{"COLORTERM", "TERM", "TERM_PROGRAM", "TERM_PROGRAM_VERSION", "TMUX", "TMUX_PANE"}
 
-// IsInside reports whether the server that set TMUX still has a session. The variable can outlive its server, for example
+// IsInside reports whether the server and the pane that set TMUX still exist. The variable can outlive them, for example
 // in an editor's terminal, and a new server may have taken over the socket.
 func IsInside(program string, env settings.Env) bool {
 	fields := strings.Split(env.Get("TMUX"), ",") // the socket, the server's process ID, and the session
 	if len(fields) < 3 {
 		return false
 	}
-	pids, _ := (&Lab{Tmux: program, InsideTmux: true}).Run("", "list-sessions", "-F", "#{pid}")
-	return slices.Contains(strings.Fields(pids), fields[len(fields)-2])
+	list, _ := (&Lab{Tmux: program, InsideTmux: true}).Run("", "list-panes", "-a", "-F", "#{pid} #{pid}#{pane_id}")
+	return slices.Contains(strings.Fields(list), fields[len(fields)-2]+env.Get("TMUX_PANE")) // a popup has no pane
 }
 
 // StartedByLab reports whether a lab has passed its environment to this process.

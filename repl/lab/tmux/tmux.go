@@ -39,7 +39,7 @@ until printf '\033]2;%s\a' "$0"; "$@"; do
 	code=$?
 	stty sane 2>/dev/null
 	printf '\033]2;%s  has ended\a' "$0"
-	[ -x "$1" ] || printf '\n%s is gone, as after go run; use go build, and start a new lab' "$1"
+	[ -x "$1" ] || printf '\n%s is gone, as after go run; use go build, quit this lab and start a new one' "$1"
 	printf '\n%s ended with code %s; Enter starts it again, Ctrl-C closes this pane ' "$0" "$code"
 	read -r _ || exit
 done`
