@@ -1,4 +1,4 @@
-package scripts
+package scripts_test
 
 import (
 	"path/filepath"
@@ -8,7 +8,7 @@ import (
 
 // demo wraps each line of prose by itself, so a longer one would leave a word alone in a terminal of 80 columns.
 func TestProseFitsTerminal(t *testing.T) {
-	files, _ := filepath.Glob("*" + Ext)
+	files, _ := filepath.Glob("*.park")
 	if len(files) == 0 {
 		t.Fatal("no sessions")
 	}

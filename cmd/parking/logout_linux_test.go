@@ -25,22 +25,49 @@ func TestNodeAfterLogout(t *testing.T) {
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
-	h.expectFailure("larry is running, but its files in "+dir+" were removed", "attach", "larry")
+	h.expectFailure("a node called larry is running, but its files are missing from "+dir, "attach", "larry")
 	if _, err := os.Stat(dir); err == nil {
 		t.Error("attach has created the runtime directory")
 	}
-	nameless := h.open(24, "-c", "spaces")
-	nameless.expect("this node is called gary")
-	nameless.expectExit(0)
+	for cluster, name := range map[string]string{"parking": "gary", "other": "larry"} {
+		nameless := h.open(24, "--cluster", cluster, "-c", "spaces")
+		nameless.expect("this node is called " + name)
+		nameless.expectExit(0)
+	}
 	newer := h.open(24, "--sname", "larry")
-	newer.expect("^note: this node has a lot of its own: larry is running, but its files ")
+	newer.expect("^note: this node found nobody to join: a node called larry is running, but its files ")
 	newer.expectPrompt("larry")
 	if err := syscall.Kill(nodes[0].PID, syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	older.expect("this node is hidden: ")
+	older.expect(`this node \(process \d+\) is hidden: `)
 	newer.send("quit\r")
 	newer.expectExit(0)
 	testkit.Await(t, "the older node's return", func() bool { return len(discover.Peek(dir)) == 1 })
 	h.run("attach", "larry", "-c", "await vehicle ONE")
+}
+
+// A prefix doesn't mistake a newer node for the member whose name it took after a logout.
+func TestPrefixAfterLogout(t *testing.T) {
+	h := newHost(t, "PARKING_UI=off")
+	dir := filepath.Join(h.dir, "run")
+	h.start("larry")
+	gary := h.start("gary")
+	nodes, err := discover.List(dir)
+	if err != nil || len(nodes) != 2 {
+		t.Fatal(nodes, err)
+	}
+	h.signal("larry", syscall.SIGSTOP)
+	h.signal("gary", syscall.SIGSTOP)
+	if err := os.RemoveAll(dir); err != nil {
+		t.Fatal(err)
+	}
+	h.start("larry")
+	for _, e := range nodes {
+		if err := syscall.Kill(e.PID, syscall.SIGCONT); err != nil {
+			t.Fatal(err)
+		}
+	}
+	testkit.Await(t, "gary's return", func() bool { return len(discover.Peek(dir)) == 2 })
+	gary.expectAnswer("larry> track_entry STRAY 1", "^error: the larry on this computer is not a member of this lot; ")
 }

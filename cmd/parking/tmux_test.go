@@ -24,7 +24,7 @@ case "$*" in *source-file*) input="
 printf '%s\n' "$*$input" >>"$HOME/tmux.log"
 case "$*$input" in
 *has-session*) exit 1 ;;
-list-sessions*) echo 1 ;;
+list-panes*) echo 1 ;;
 *'#{destroy-unattached}') echo 1 ;;
 *'"split-window"'*no-room*) echo "no space for new pane" >&2; exit 1 ;;
 *'"-gH"'*) printf 'status-format[0] x\nclient-detached[0] kill-server\npane-died\n' ;;
@@ -183,7 +183,7 @@ func TestLabInsideTmuxOpensWindow(t *testing.T) {
 		"-eUNSET_IN_PARKING_LAB=PARKING_ACK "
 	got := tmuxCommands(t, w)
 	want := slices.Concat([]string{
-		"list-sessions -F #{pid}",
+		"list-panes -a -F #{pid} #{pid}#{pane_id}",
 		run,
 		"< new-window -n parking-parking -P -F #{window_id} #{pane_id} sleep 60",
 		run,

@@ -73,8 +73,12 @@ func TestPrefixWithoutDiscovery(t *testing.T) {
 	larry := h.start("larry")
 	larry.send("members\r")
 	gary := h.start("gary", "--join", larry.expect(`^ larry +(127\S+) `)[1])
+	gary.expectAnswer("isolate larry", "^ok ")
+	larry.send("kill-node\r")
+	larry.expectExit(137)
+	h.start("larry") // it knows nobody, but gary still lists it
 	gary.expectAnswer("larry> status", "^ node +larry$")
-	if story := h.run("story"); !strings.Contains(story, "gary") {
+	if story := h.run("story"); !strings.Contains(story, "start larry") {
 		t.Errorf("the story of one lot is %q", story)
 	}
 	moe := h.start("moe")
@@ -93,7 +97,7 @@ func TestSubCommandsDoNotGuessTheLot(t *testing.T) {
 	}
 	h.expectFailure("the nodes that run here belong to more than one lot; .* attach NAME -c story$", "story")
 	h.start("harry", "--cookie", "second", "--ui", "127.0.0.1:0")
-	h.expectFailure("the nodes that run here belong to more than one lot; ", "ui")
+	h.expectFailure("the nodes that run here belong to more than one lot; .* ui NAME$", "ui")
 }
 
 // attach says how to reach the node of a demo, and the advice works.

@@ -1,7 +1,7 @@
 package discover
 
 import (
-	"maps"
+	"cmp"
 	"net"
 	"os"
 	"path/filepath"
@@ -50,16 +50,28 @@ func isListening(socket string) bool {
 	return err == nil
 }
 
-// Unregistered returns the names of running nodes whose files were removed from dir, as systemd does at a logout. Linux
-// still lists their sockets; on other systems, the result is empty.
-func Unregistered(dir string) []string {
+// Matches reports whether a node has this ID. An empty field matches any value.
+func (id ID) Matches(e LiveNode) bool {
+	return ID{cmp.Or(id.Name, e.Name), cmp.Or(id.Cluster, e.Cluster), cmp.Or(id.Fingerprint, e.Fingerprint)} == e.ID
+}
+
+// Unregistered returns the names of running nodes whose files are missing from dir, as after a logout. Linux still lists
+// their sockets; on other systems, the result is empty. A socket's name reveals the cluster only together with the cookie,
+// so want.Cluster counts only if want has a fingerprint.
+func Unregistered(dir string, want ID) (names []string) {
 	if info, err := os.Lstat(dir); err == nil && isForeign(info) {
 		return nil
 	}
 	missing := make(map[string]int) // counted by name, because a rotation renames the file but not the listed socket
 	count := func(file string, n int) {
-		if match := fileNamePattern.FindStringSubmatch(file); match != nil && match[2] == "sock" {
-			missing[match[1][:len(match[1])-len("-1a2b3c4d")]] += n
+		match := fileNamePattern.FindStringSubmatch(file)
+		if match == nil || match[2] != "sock" {
+			return
+		}
+		id := ID{match[1][:len(match[1])-len("-1a2b3c4d")], want.Cluster, want.Fingerprint}
+		missing[id.Name] += n
+		if n > 0 && cmp.Or(want.Name, id.Name) == id.Name && (want.Fingerprint == "" || id.fileStem() == match[1]) {
+			names = append(names, id.Name)
 		}
 	}
 	sockets, _ := os.ReadFile("/proc/net/unix")
@@ -73,6 +85,6 @@ func Unregistered(dir string) []string {
 	for _, file := range files {
 		count(file.Name(), -1)
 	}
-	maps.DeleteFunc(missing, func(_ string, n int) bool { return n <= 0 })
-	return slices.Sorted(maps.Keys(missing))
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return missing[name] <= 0 })
 }

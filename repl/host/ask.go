@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"parking/lot"
@@ -21,29 +20,35 @@ import (
 // waits for the histories of other nodes.
 const askTimeout = time.Minute
 
-// Ask runs a command on all nodes that FindNodes finds, at the same time, and returns the first answer. So a paused
-// node, which does not answer, delays nothing. If the nodes belong to several lots, Ask returns an error, unless all but
-// one of the lots refuse the command.
+// Ask runs a command on all nodes that FindNodes finds, at the same time, and returns the first answer. So it doesn't
+// wait for a paused node of the same lot. If there are several lots, all but one must refuse the command.
 func Ask(ctx context.Context, env settings.Env, name, cluster, command string) (answer string, err error) {
 	nodes, err := FindNodes(env, name, cluster)
 	if err != nil {
 		return "", err
 	}
 	first, err := askAny(ctx, nodes, command)
-	if err != nil || len(first.strangers) == 0 {
-		return first.text, err
+	if err != nil {
+		return "", err
 	}
-	if _, err := askAny(ctx, first.strangers, command); errors.Is(err, lot.Refused) {
+	strangers := filter(nodes, func(e discover.LiveNode) bool {
+		return !sharesCookie(nodes, first.from, e) || !isJoined(ctx, first.from, e)
+	})
+	if _, err := askAny(ctx, strangers, command); len(strangers) == 0 || errors.Is(err, lot.Refused) {
 		return first.text, nil
 	}
+	choose := "attach NAME -c " + command
+	if command == "ui" {
+		choose = "ui NAME"
+	}
 	return "", fmt.Errorf("the nodes that run here belong to more than one lot; type %s at a prompt of the lot you mean, "+
-		"or choose a node: %s attach NAME -c %[1]s", command, env.ProgramName())
+		"or choose a node: %s %s", command, env.ProgramName(), choose)
 }
 
 // A reply is the answer of one of several nodes.
 type reply struct {
-	text      string
-	strangers []discover.LiveNode // the nodes that belong to other lots
+	from discover.LiveNode
+	text string
 }
 
 func askAny(ctx context.Context, nodes []discover.LiveNode, command string) (reply, error) {
@@ -62,10 +67,7 @@ func askAny(ctx context.Context, nodes []discover.LiveNode, command string) (rep
 			if ctx.Err() != nil {
 				return reply{}, fmt.Errorf("%s has not answered after %v", e.Name, askTimeout)
 			}
-			mates, members := cookieMates(nodes, e), membersOf(ctx, client)
-			return reply{answer.String(), filter(nodes, func(o discover.LiveNode) bool {
-				return !isJoined(e, o, members) || !slices.ContainsFunc(mates, func(m discover.LiveNode) bool { return m.ID == o.ID })
-			})}, err
+			return reply{e, answer.String()}, err
 		})
 	}
 	return hedge.First(ctx, 0, tries, nil)

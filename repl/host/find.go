@@ -88,11 +88,9 @@ func FindNodes(env settings.Env, name, cluster string) (found []discover.LiveNod
 	if err != nil {
 		return nil, err
 	}
-	matches := func(e discover.LiveNode) bool {
-		return (name == "" || e.Name == name) && (cluster == "" || e.Cluster == cluster)
-	}
-	if found = filter(all, matches); len(found) == 0 {
-		if why := explainUnlisted(env, name, matches); why != "" {
+	want := discover.ID{Name: name, Cluster: cluster}
+	if found = filter(all, want.Matches); len(found) == 0 {
+		if why := explainUnlisted(env, want); why != "" {
 			return nil, errors.New(why)
 		}
 	}

@@ -97,12 +97,12 @@ func chooseName(ctx context.Context, s *settings.Settings, taken []string, note 
 		n.Found, _ = s.Seeds.Seeds(ctx)
 	}
 	running, dirErr := discover.List(dir)
-	n.Taken = append(n.Taken, discover.Unregistered(dir)...)
 	var keys *cookie.Keys
-	if len(n.Join)+len(n.Found)+len(running) > 0 { // the first node saves the time for Argon2
+	if len(n.Join)+len(n.Found)+len(running)+len(discover.Unregistered(dir, discover.ID{})) > 0 { // the first node saves the time for Argon2
 		if _, keys, err = openCookie(s, note); err != nil {
 			return err
 		}
+		n.Taken = append(n.Taken, discover.Unregistered(dir, discover.ID{Cluster: s.Cluster, Fingerprint: keys.Fingerprint()})...)
 	}
 	n.Certify = func(h lot.Host) (peer.Credentials, error) {
 		return cookie.NewRing(keys, cookie.Identity{Cluster: s.Cluster, Name: h.Node, Incarnation: h.Incarnation}, cryptorand.Reader)

@@ -19,33 +19,46 @@ import (
 // Several lots can share a runtime directory, a cluster name and even the names of their nodes. The cookie tells them
 // apart. A list of members alone would not do, because a node that starts behind a partition is on nobody's list.
 
-// cookieMates returns the nodes that share a cluster and a cookie with own. The cookies of an unfinished rotation count
-// too, and so do replaced ones, because a member that missed a rotation still has one.
-func cookieMates(nodes []discover.LiveNode, own discover.LiveNode) []discover.LiveNode {
-	cookiesOf := func(e discover.LiveNode) []string { return slices.Concat([]string{e.Fingerprint, e.Second}, e.Retired) }
-	nodes = filter(nodes, func(e discover.LiveNode) bool { return e.Cluster == own.Cluster })
-	known := cookiesOf(own)
-	shares := func(e discover.LiveNode) bool {
-		return slices.ContainsFunc(cookiesOf(e), func(f string) bool { return f != "" && slices.Contains(known, f) })
+// sharesCookie reports whether a and b are in one cluster, and one of them uses a cookie that the other knows. The other
+// cookie of an unfinished rotation counts, and so does a replaced one, because a member may have missed the rotation.
+func sharesCookie(nodes []discover.LiveNode, a, b discover.LiveNode) bool {
+	knows := func(e discover.LiveNode, cookie string) bool { // a node that started after a rotation goes by the older ones
+		return slices.ContainsFunc(append(slices.Clip(nodes), e), func(o discover.LiveNode) bool {
+			return o.Cluster == e.Cluster && o.Fingerprint == e.Fingerprint && (o.Second == cookie || slices.Contains(o.Retired, cookie))
+		})
 	}
-	for _, e := range filter(nodes, shares) { // a node that started after a rotation doesn't know the replaced cookie
-		known = append(known, cookiesOf(e)...)
-	}
-	return filter(nodes, shares)
+	return a.Cluster == b.Cluster && (a.Fingerprint == b.Fingerprint || knows(a, b.Fingerprint) || knows(b, a.Fingerprint))
 }
 
-// isJoined reports whether the node e, which has the given members, is in one lot with a node that shares its cookie.
-// That isn't a given if either has a --discover that keeps it from joining the nodes of this host.
-func isJoined(e, mate discover.LiveNode, members map[string]string) bool {
-	return !e.IsApart && !mate.IsApart || e.PID == mate.PID || len(members) == 0 || members[mate.Name] == mate.Addr
+// isJoined reports whether two nodes that share a cookie are in one lot. They are if either lists the other. Otherwise a
+// partition probably hides them from each other, unless one lists a namesake of the other or has a --discover that keeps
+// it from joining its neighbours.
+func isJoined(ctx context.Context, a, b discover.LiveNode) bool {
+	if a.PID == b.PID {
+		return true
+	}
+	isSeparate := false
+	for _, pair := range [][2]discover.LiveNode{{a, b}, {b, a}} {
+		members, other := membersOf(ctx, pair[0]), pair[1]
+		addr, isListed := members[other.Name]
+		if addr == other.Addr {
+			return true
+		}
+		isSeparate = isSeparate || isListed || len(members) > 0 && (a.IsApart || b.IsApart)
+	}
+	return !isSeparate
 }
 
-// membersOf returns nothing if the node doesn't say, so that the cookie alone decides.
-func membersOf(ctx context.Context, client *attach.Client) map[string]string {
-	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+// membersOf returns the addresses of a node's members, or nothing if the node is paused or older than 0.5.0.
+func membersOf(ctx context.Context, e discover.LiveNode) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	members, _ := client.Members(ctx)
-	return members
+	client, err := attach.Dial(ctx, e.Socket)
+	if err != nil {
+		return nil
+	}
+	defer client.Close()
+	return client.Members
 }
 
 func (h *Node) memberAddresses() map[string]string {
@@ -78,7 +91,7 @@ func ConnectHere(env settings.Env, own discover.LiveNode) repl.Connector {
 	}
 }
 
-// dialMate connects to the named node of own's lot. It never asks own, which may be paused.
+// dialMate connects to the named node of own's lot. It works even if own is paused.
 func dialMate(ctx context.Context, env settings.Env, own discover.LiveNode, name string) (*attach.Client, error) {
 	all, err := RunningNodes(env)
 	if err != nil {
@@ -87,22 +100,22 @@ func dialMate(ctx context.Context, env settings.Env, own discover.LiveNode, name
 	if i := slices.IndexFunc(all, func(e discover.LiveNode) bool { return e.Incarnation == own.Incarnation }); i >= 0 {
 		own = all[i] // its cookie or address may have changed
 	} else {
-		own.IsApart = true // nodes that have started since its files were removed could not find it
+		own.IsApart, own.Socket = true, "" // nodes that have started since its files were removed could not find it
 	}
 	isNamed := func(e discover.LiveNode) bool { return e.Name == name }
-	mates := filter(cookieMates(all, own), isNamed)
+	mates := filter(all, func(e discover.LiveNode) bool { return isNamed(e) && sharesCookie(all, e, own) })
 	if same := filter(mates, func(e discover.LiveNode) bool { return e.Fingerprint == own.Fingerprint }); len(same) > 0 {
 		mates = same // the others were left behind by a rotation
 	}
 	for _, e := range mates {
 		client, err := dialReady(ctx, e, connectTimeout)
-		if err != nil || isJoined(e, own, membersOf(ctx, client)) {
+		if err != nil || isJoined(ctx, e, own) {
 			return client, err
 		}
 		client.Close()
 	}
-	isMate := func(e discover.LiveNode) bool { return isNamed(e) && len(cookieMates([]discover.LiveNode{e}, own)) > 0 }
-	if why := explainUnlisted(env, name, isMate); why != "" {
+	want := discover.ID{Name: name, Cluster: own.Cluster, Fingerprint: own.Fingerprint}
+	if why := explainUnlisted(env, want); why != "" && len(mates) == 0 {
 		return nil, lot.Refuse(lot.Unreachable, "%s", why)
 	}
 	why := name + " does not run on this computer; type the command at its own prompt"
@@ -119,14 +132,8 @@ func FindLot(ctx context.Context, env settings.Env, name, cluster string) ([]dis
 	if err != nil {
 		return nil, err
 	}
-	client, err := attach.Dial(ctx, e.Socket)
-	if err != nil {
-		return nil, fmt.Errorf("%s does not answer: %w", e.Name, err)
-	}
-	defer client.Close()
 	all, err := RunningNodes(env)
-	members := membersOf(ctx, client)
 	return filter(all, func(o discover.LiveNode) bool {
-		return o.Cluster == e.Cluster && o.Fingerprint == e.Fingerprint && isJoined(e, o, members)
+		return o.Cluster == e.Cluster && o.Fingerprint == e.Fingerprint && isJoined(ctx, e, o)
 	}), err
 }

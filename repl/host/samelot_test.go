@@ -14,7 +14,7 @@ import (
 	"parking/repl/settings"
 )
 
-func TestCookieMates(t *testing.T) {
+func TestSharesCookie(t *testing.T) {
 	entry := func(name, cluster, cookie, second string, retired ...string) discover.LiveNode {
 		return discover.LiveNode{ID: discover.ID{Name: name, Cluster: cluster, Fingerprint: cookie}, Second: second, Retired: retired}
 	}
@@ -26,10 +26,13 @@ func TestCookieMates(t *testing.T) {
 		entry("newcomer", "parking", "y", ""),
 		entry("away", "parking", "x", ""),
 		entry("stranger", "parking", "z", ""),
+		entry("left-side", "parking", "l", "", "common"),
+		entry("right-side", "parking", "r", "", "common"),
 	}
-	for _, want := range [][]discover.LiveNode{nodes[:2], nodes[2:3], nodes[3:6], nodes[6:]} {
+	for _, want := range [][]discover.LiveNode{nodes[:2], nodes[2:3], nodes[3:6], nodes[6:7], nodes[7:8], nodes[8:]} {
 		for _, own := range want {
-			if got := cookieMates(nodes, own); !slices.EqualFunc(got, want, func(a, b discover.LiveNode) bool { return a.ID == b.ID }) {
+			got := filter(nodes, func(e discover.LiveNode) bool { return sharesCookie(nodes, own, e) })
+			if !slices.EqualFunc(got, want, func(a, b discover.LiveNode) bool { return a.ID == b.ID }) {
 				t.Errorf("the mates of %s are %s, want %s", own.Name, formatNodeNames(got), formatNodeNames(want))
 			}
 		}
@@ -89,6 +92,7 @@ func register(t *testing.T, dir string, id discover.ID) *discover.Reservation {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
+	r.Describe(func(e *discover.LiveNode) { e.PID = os.Getppid() })
 	if err := r.Publish("127.0.0.1:7946", 1); err != nil {
 		t.Fatal(err)
 	}

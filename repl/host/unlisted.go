@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,8 +21,9 @@ import (
 const runtimeDirVariable = settings.EnvPrefix + "RUNTIME_DIR"
 
 // explainUnlisted looks for a running node that the runtime directory doesn't list, and says how to reach it. It returns
-// "" if it finds none. A node whose files were removed has only a name to go by; an empty name matches any.
-func explainUnlisted(env settings.Env, name string, matches func(discover.LiveNode) bool) string {
+// "" if it finds none.
+func explainUnlisted(env settings.Env, want discover.ID) string {
+	matches := func(e discover.LiveNode) bool { return want.Matches(e) && e.PID != os.Getpid() }
 	own, _, _ := env.RuntimeDir()
 	usual, demos := []string{own}, []string(nil)
 	if env.Get(runtimeDirVariable) == "" { // whoever sets it wants to be left alone
@@ -32,14 +34,15 @@ func explainUnlisted(env settings.Env, name string, matches func(discover.LiveNo
 			return fmt.Sprintf("%s is running, but uses another runtime directory; to reach it, start parking with %s=%s",
 				nodes[0].Name, runtimeDirVariable, shellquote.Join(dir))
 		}
-		names := discover.Unregistered(dir)
-		if i := slices.IndexFunc(names, func(n string) bool { return name == "" || n == name }); i >= 0 {
+		if names := discover.Unregistered(dir, want); len(names) > 0 {
 			when := "within ten seconds"
 			if _, err := os.Stat(filepath.Dir(dir)); err != nil {
 				when = "when you log in again"
+			} else if strings.HasPrefix(dir, "/tmp/parking-") {
+				when += " (but a service with a private /tmp needs a " + runtimeDirVariable + " outside it)"
 			}
-			return fmt.Sprintf("%s is running, but its files in %s were removed, probably by a logout; it restores them %s",
-				names[i], dir, when)
+			return fmt.Sprintf("a node called %s is running, but its files are missing from %s; unless it is paused, it restores them %s",
+				names[0], dir, when)
 		}
 	}
 	for _, dir := range demos {
@@ -77,11 +80,9 @@ func whereLooked(env settings.Env) string {
 // noteUnlisted warns a node that is opening a new lot if its user probably meant to join a node that it can't see. The
 // caller must hold d.mu.
 func (d *directory) noteUnlisted() {
-	isMate := func(e discover.LiveNode) bool {
-		return e.Cluster == d.ownID.Cluster && e.Fingerprint == d.ownID.Fingerprint && e.PID != os.Getpid()
-	}
-	if why := explainUnlisted(d.env, "", isMate); why != "" {
-		d.note("note: this node has a lot of its own: " + why)
+	anyMate := discover.ID{Cluster: d.ownID.Cluster, Fingerprint: d.ownID.Fingerprint}
+	if why := explainUnlisted(d.env, anyMate); why != "" {
+		d.note("note: this node found nobody to join: " + cmp.Or(explainUnlisted(d.env, d.ownID), why)) // a namesake matters most
 	}
 }
 
@@ -99,8 +100,8 @@ func (h *Node) refreshFiles(ctx context.Context) {
 		isHidden := errors.Is(err, discover.ErrNameTaken)
 		switch {
 		case isHidden && !errors.Is(last, discover.ErrNameTaken):
-			h.Events().Notice("this node is hidden: its files in the runtime directory were removed, and a newer %s has taken its place; "+
-				"stop that node, and this one can be found again", h.Name())
+			h.Events().Notice("this node (process %d) is hidden: its files in the runtime directory were removed, and a newer %s has "+
+				"taken its place; stop that one, which parking attach %[2]s now reaches, and this node can be found again", os.Getpid(), h.Name())
 		case err != nil && last == nil:
 			h.log.Warn("this node cannot be found on this host: its files in the runtime directory are gone", "err", err)
 		case restored || err == nil && last != nil:
