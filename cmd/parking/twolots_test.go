@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"parking/node/discover"
+	"parking/node/lab/testkit"
 )
 
 // start opens a node with a prompt, and waits until it is ready.
@@ -85,6 +88,11 @@ func TestPrefixWithoutDiscovery(t *testing.T) {
 	gary.expectAnswer("moe> status", "^error: the moe on this computer is not a member of this lot; ")
 	moe.expectAnswer("gary> status", "^error: the gary on this computer is not a member of this lot; ")
 	h.expectFailure("the nodes that run here belong to more than one lot; ", "story")
+
+	gary.expectAnswer("larry> kill-node", "^ok ")
+	testkit.Await(t, "larry's exit", func() bool { return len(discover.Peek(filepath.Join(h.dir, "run"))) == 2 })
+	h.start("larry", "--ledger", "raft") // at the address at which gary lists the dead larry
+	gary.expectAnswer("larry> status", "^error: the larry on this computer is not a member of this lot; ")
 }
 
 // Sub-commands without a name choose a lot only if no other lot could answer.

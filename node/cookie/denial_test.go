@@ -39,4 +39,9 @@ func TestAdviceForAnotherUsersFile(t *testing.T) {
 	check(fmt.Sprintf("sudo chown %d %s", user, path))
 	testkit.GiveAway(t, path, user, 0)
 	check(fs.ErrPermission.Error())
+	path = filepath.Join(home, "link", "missing")
+	if err := os.Symlink(dir, filepath.Dir(path)); err != nil {
+		t.Fatal(err)
+	}
+	check("name another file with --cookie-file")
 }

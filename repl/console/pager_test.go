@@ -18,7 +18,7 @@ func TestRunPager(t *testing.T) {
 	}
 	for pager, want := range map[string]string{ // "": the caller must print the answer
 		"less":            "FX -R\n" + coloured,
-		"~/less --tabs=4": "FX --tabs=4 -R\n" + coloured,
+		"~/less --tabs=4": "FX -R --tabs=4\n" + coloured,
 		"'my pager'":      "FX\n" + plain,
 		"command less":    "FX\n" + plain,
 		"LESS=S less":     "S\n" + plain,

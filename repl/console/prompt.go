@@ -172,15 +172,16 @@ func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 	if len(args) == 0 || strings.TrimSpace(command) == "cat" {
 		return false
 	}
-	script := "exec env " + command // so that SIGTERM reaches the pager
-	isCompound := strings.ContainsAny(command, "|&;(#\n") || args[0] == "exec" || args[0] == "command"
-	if isCompound { // wait for the user to quit: without its shell, the pager would compete with the prompt for keys
+	script := "exec " + command                       // so that SIGTERM reaches the pager
+	shown := []byte(text.StripEscape(string(answer))) // most pagers would show colours as escape codes
+	switch variable, _, hasEquals := strings.Cut(args[0], "="); {
+	case strings.ContainsAny(command, "|&;(\n"), args[0] == "exec", args[0] == "command":
+		// Wait for the user to quit: without its shell, the pager would compete with the prompt for keys.
 		ctx, script = context.WithoutCancel(ctx), "trap : INT; "+command
-	}
-	if !isCompound && filepath.Base(args[0]) == "less" {
-		script += " -R" // not in LESS, which a lesskey file overrides
-	} else { // other pagers may show colours as escape codes
-		answer = []byte(text.StripEscape(string(answer)))
+	case hasEquals && !strings.Contains(variable, "/"):
+		script = "exec env " + command
+	case filepath.Base(args[0]) == "less": // -R doesn't go into LESS, because a lesskey file overrides that
+		script, shown = "exec "+strings.Replace(command, args[0], args[0]+" -R", 1), answer
 	}
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -189,7 +190,7 @@ func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 	defer r.Close()
 	go func() {
 		defer w.Close()
-		_, _ = w.Write(answer)
+		_, _ = w.Write(shown)
 	}()
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", script)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = r, os.Stdout, os.Stderr
@@ -201,7 +202,7 @@ func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 	cmd.WaitDelay = time.Second
 	err = cmd.Run()                     // the shell or the pager prints the error
 	unread, _ := io.Copy(io.Discard, r) // less refuses some bad flags with exit code 0, but then it reads nothing
-	return err == nil && int(unread) < len(answer) || ctx.Err() != nil
+	return err == nil && int(unread) < len(shown) || ctx.Err() != nil
 }
 
 // runPlain reads lines as prompt.Run does, but without line editing. It never changes printed text, because screen

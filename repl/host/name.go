@@ -98,7 +98,8 @@ func chooseName(ctx context.Context, s *settings.Settings, taken []string, note 
 	}
 	running, dirErr := discover.List(dir)
 	var keys *cookie.Keys
-	if len(n.Join)+len(n.Found)+len(running)+len(discover.Unregistered(dir, discover.ID{})) > 0 { // the first node saves the time for Argon2
+	unlisted := discover.Unregistered(dir, discover.ID{})
+	if len(n.Join)+len(n.Found)+len(running)+len(unlisted) > 0 { // the first node saves the time for Argon2
 		if _, keys, err = openCookie(s, note); err != nil {
 			return err
 		}

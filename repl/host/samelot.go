@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"slices"
 	"time"
@@ -36,6 +35,9 @@ func sharesCookie(nodes []discover.LiveNode, a, b discover.LiveNode) bool {
 func isJoined(ctx context.Context, a, b discover.LiveNode) bool {
 	if a.PID == b.PID {
 		return true
+	}
+	if a.Ledger != b.Ledger && a.Ledger != "" && b.Ledger != "" { // even if one has the address of the other's dead member
+		return false
 	}
 	isSeparate := false
 	for _, pair := range [][2]discover.LiveNode{{a, b}, {b, a}} {
@@ -114,13 +116,16 @@ func dialMate(ctx context.Context, env settings.Env, own discover.LiveNode, name
 		}
 		client.Close()
 	}
-	want := discover.ID{Name: name, Cluster: own.Cluster, Fingerprint: own.Fingerprint}
-	if why := explainUnlisted(env, want); why != "" && len(mates) == 0 {
+	stranger := "the " + name + " on this computer is not a member of this lot; type the command at the prompt of the " + name + " you mean"
+	if len(mates) > 0 {
+		return nil, lot.Refuse(lot.Unreachable, "%s", stranger)
+	}
+	if why := explainUnlisted(env, discover.ID{Name: name, Cluster: own.Cluster, Fingerprint: own.Fingerprint}); why != "" {
 		return nil, lot.Refuse(lot.Unreachable, "%s", why)
 	}
 	why := name + " does not run on this computer; type the command at its own prompt"
 	if slices.ContainsFunc(all, isNamed) {
-		why = fmt.Sprintf("the %s on this computer is not a member of this lot; type the command at the prompt of the %[1]s you mean", name)
+		why = stranger + " (if it missed a cookie rotation, type cookie accept FILE there first)"
 	}
 	return nil, lot.Refuse(lot.Unreachable, "%s, or start it here, with the flags of the others: %s --sname %s",
 		why, env.ProgramName(), name)

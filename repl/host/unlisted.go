@@ -101,7 +101,8 @@ func (h *Node) refreshFiles(ctx context.Context) {
 		switch {
 		case isHidden && !errors.Is(last, discover.ErrNameTaken):
 			h.Events().Notice("this node (process %d) is hidden: its files in the runtime directory were removed, and a newer %s has "+
-				"taken its place; stop that one, which parking attach %[2]s now reaches, and this node can be found again", os.Getpid(), h.Name())
+				"taken its place; stop that one, which parking attach %[2]s now reaches, and this node can be found again",
+				os.Getpid(), h.Name())
 		case err != nil && last == nil:
 			h.log.Warn("this node cannot be found on this host: its files in the runtime directory are gone", "err", err)
 		case restored || err == nil && last != nil:

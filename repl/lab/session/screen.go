@@ -66,14 +66,14 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 			return s.Next(ctx)
 		}
 	case isLine:
-		s.write(Bold(repl.Wrap(c.Title+c.Prose, 0, s.Width)) + "\n")
+		s.writeAs(Bold(c.Title+c.Prose)+"\n", Bold(repl.Wrap(c.Title+c.Prose, 0, s.Width))+"\n")
 	case c.Answer != "":
-		s.write(Fit(c.Answer, s.Width))
+		s.writeAs(c.Answer, Fit(c.Answer, s.Width))
 	case c.Failure != "":
 		s.hasFailed = true
 		s.write(c.Failure + "\n")
 	default: // an event, or an empty line
-		s.write(Fit(c.Event+"\n", s.Width))
+		s.writeAs(c.Event+"\n", Fit(c.Event+"\n", s.Width))
 	}
 	return s.err
 }
@@ -116,9 +116,12 @@ func (s *Screen) typeCommand(ctx context.Context, c Scene, atOnce bool) (err err
 func keyDelay(pace time.Duration) time.Duration { return min(pace/20, 80*time.Millisecond) }
 
 // write writes to the recording and to Out. The caller must hold mu.
-func (s *Screen) write(line string) {
+func (s *Screen) write(line string) { s.writeAs(line, line) }
+
+// writeAs is like write, but Out gets a wrapped line. A recording must not depend on the terminal in which it was made.
+func (s *Screen) writeAs(recorded, line string) {
 	if s.Record != nil {
-		_, _ = s.Record.Write([]byte(line))
+		_, _ = s.Record.Write([]byte(recorded))
 	}
 	plain := text.StripEscape(line)
 	if !s.Color {
@@ -143,7 +146,8 @@ func Fit(lines string, width int) string {
 		head := leadingColumns.FindString(row)
 		indent, last := text.StringWidthWithoutEscSequences(head), row[len(head):]
 		switch {
-		case width == 0 || text.StringWidthWithoutEscSequences(row) <= width || !strings.Contains(row, " "):
+		case width == 0 || text.StringWidthWithoutEscSequences(row) <= width,
+			!strings.Contains(row, " "), strings.HasPrefix(row, "#"): // a link or a story's comment must survive copying
 			b.WriteString(line)
 			continue
 		case head != "" && width-indent < minRoom:
@@ -154,8 +158,8 @@ func Fit(lines string, width int) string {
 	return b.String()
 }
 
-// leadingColumns matches a row of a table up to its last column.
-var leadingColumns = regexp.MustCompile(`^.*  `)
+// leadingColumns matches a row of a table up to its last column, or the indentation of another line.
+var leadingColumns = regexp.MustCompile(`^(.*  | )`)
 
 // paintNode returns text in the colour of a node.
 func paintNode(name, text string) string { return repl.NodeColor(name).Paint(text) }

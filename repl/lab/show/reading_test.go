@@ -55,9 +55,11 @@ func TestProseWraps(t *testing.T) {
 func TestAnswersWrap(t *testing.T) {
 	const wide = "  /a/very/long/path/to/the/program learn"
 	for answer, want := range map[string]string{
-		" gates  split  gates 1-4 ran on two nodes for 4 s\n": " gates  split  gates 1-4 ran on two nodes\n               for 4 s\n",
-		wide + "  plays the first lesson\n":                   wide + "\n      plays the first lesson\n",
-		strings.Repeat("x", 50) + "\n":                        strings.Repeat("x", 50) + "\n",
+		" gates  split  gates 1-4 ran on two nodes for 4 s\n":   " gates  split  gates 1-4 ran on two nodes\n               for 4 s\n",
+		" crdt allows nodes that cannot reach each other\n":     " crdt allows nodes that cannot reach each\n other\n",
+		"# Timing can decide how this story goes, so beware.\n": "# Timing can decide how this story goes, so beware.\n",
+		wide + "  plays the first lesson\n":                     wide + "\n      plays the first lesson\n",
+		strings.Repeat("x", 50) + "\n":                          strings.Repeat("x", 50) + "\n",
 	} {
 		var shown strings.Builder
 		screen := &session.Screen{Out: &shown, Width: 44}
