@@ -151,7 +151,7 @@ func Fit(lines string, width int) string {
 			b.WriteString(line)
 			continue
 		case head != "" && width-indent < minRoom:
-			head, indent = strings.TrimRight(head, " ")+"\n"+fallbackIndent, len(fallbackIndent)
+			head, indent = strings.TrimRight(head, " ")+" \n"+fallbackIndent, len(fallbackIndent)
 		}
 		b.WriteString(head + repl.Wrap(last, indent, width) + end)
 	}

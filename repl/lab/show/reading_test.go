@@ -58,7 +58,7 @@ func TestAnswersWrap(t *testing.T) {
 		" gates  split  gates 1-4 ran on two nodes for 4 s\n":   " gates  split  gates 1-4 ran on two nodes\n               for 4 s\n",
 		" crdt allows nodes that cannot reach each other\n":     " crdt allows nodes that cannot reach each\n other\n",
 		"# Timing can decide how this story goes, so beware.\n": "# Timing can decide how this story goes, so beware.\n",
-		wide + "  plays the first lesson\n":                     wide + "\n      plays the first lesson\n",
+		wide + "  plays the first lesson\n":                     wide + " \n      plays the first lesson\n",
 		strings.Repeat("x", 50) + "\n":                          strings.Repeat("x", 50) + "\n",
 	} {
 		var shown strings.Builder
