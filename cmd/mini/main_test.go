@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,36 +43,8 @@ func newComputer(t *testing.T) computer {
 		t.Skip("starts processes")
 	}
 	t.Parallel()
-	for port := 10_000; port < 30_000; port += 1 + maxNodes { // below the ports that the system hands out
-		// A listener on the port before them reserves the ports against other tests, also in other processes.
-		reservation, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
-		if err != nil {
-			continue
-		}
-		t.Cleanup(func() { reservation.Close() })
-		if c := (computer{t: t, firstPort: port + 1}); c.hasFreePorts() {
-			return c
-		}
-	}
-	t.Fatalf("there are no %d free ports in a row", 1+maxNodes)
-	return computer{}
-}
-
-func (c computer) hasFreePorts() bool {
-	for i := range maxNodes {
-		address := fmt.Sprint("127.0.0.1:", c.firstPort+i)
-		tcp, err := net.Listen("tcp", address)
-		if err != nil {
-			return false
-		}
-		tcp.Close()
-		udp, err := net.ListenPacket("udp", address)
-		if err != nil {
-			return false
-		}
-		udp.Close()
-	}
-	return true
+	const _ = uint(testkit.ReservedPorts - maxNodes) // doesn't compile if the reservation is too small
+	return computer{t: t, firstPort: testkit.ReservePorts(t)}
 }
 
 // A process is a running mini.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -110,15 +109,10 @@ func TestScripts(t *testing.T) {
 	})
 }
 
-// freePort returns a port on which no process listens.
+// freePort returns a port that stays free for this test.
 func freePort(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
+	return strconv.Itoa(testkit.ReservePorts(t))
 }
 
 // scriptKey is the key under which the environment of a testscript stores its *script.

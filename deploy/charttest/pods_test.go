@@ -408,18 +408,26 @@ func rotateCookie(t *testing.T, k *kubelet, pods []*pod, objects []k8s.Object, l
 	files["cookie"] = next
 }
 
-// freePorts returns two TCP ports on which no process listens.
-func freePorts(t *testing.T) (ports [2]int) {
+// freePorts returns two ports that stay free for this test. They lie below the ports that the system hands out, and
+// above those of the main module's tests. A listener on the port before them reserves them against other tests.
+func freePorts(t *testing.T) [2]int {
 	t.Helper()
-	for i := range ports {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		ports[i] = l.Addr().(*net.TCPAddr).Port
+	isFree := func(port int) bool {
+		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+		return err == nil && l.Close() == nil
 	}
-	return ports
+	for port := 31_000; port < 32_000; port += 3 {
+		reservation, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { reservation.Close() })
+		if isFree(port+1) && isFree(port+2) {
+			return [2]int{port + 1, port + 2}
+		}
+	}
+	t.Fatal("there are no three free ports in a row")
+	return [2]int{}
 }
 
 // A pod can have an IPv6 address. It then passes its probes at this address.

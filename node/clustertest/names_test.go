@@ -2,16 +2,13 @@ package clustertest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"parking/node"
@@ -82,33 +79,6 @@ func onHost(t *testing.T, name, ip string, port int, change ...func(*node.Config
 	return h
 }
 
-// freePort returns a port that is free at all these addresses.
-func freePort(t *testing.T, ips ...string) int {
-	t.Helper()
-	testkit.NeedsAddresses(t, ips...)
-	for try := 0; ; try++ {
-		port, err := portOf(ips)
-		switch {
-		case err == nil:
-			return port
-		case !errors.Is(err, syscall.EADDRINUSE) || try == 50:
-			t.Fatal(err)
-		}
-	}
-}
-
-func portOf(ips []string) (port int, err error) {
-	for _, ip := range ips {
-		l, err := net.Listen("tcp", net.JoinHostPort(ip, strconv.Itoa(port)))
-		if err != nil {
-			return 0, err
-		}
-		defer l.Close()
-		port = l.Addr().(*net.TCPAddr).Port
-	}
-	return port, nil
-}
-
 // joinByDNS makes a node look up the other nodes by a DNS name, at the given name server.
 func joinByDNS(t *testing.T, s *dnstest.Server, name string) func(*node.Config) {
 	t.Helper()
@@ -168,7 +138,8 @@ func TestJoinByNameServer(t *testing.T) {
 	needsRealNetwork(t)
 	t.Parallel()
 	s := dnstest.Start(t)
-	port := freePort(t, "127.0.0.2", "127.0.0.3", "127.0.0.5", "127.0.0.6")
+	testkit.NeedsAddresses(t, "127.0.0.2", "127.0.0.3", "127.0.0.5", "127.0.0.6")
+	port := testkit.ReservePorts(t)
 	name := fmt.Sprint("lot.test:", port)
 	larry := onHost(t, "larry", "127.0.0.2", port, joinByDNS(t, s, name))
 	gary := onHost(t, "gary", "127.0.0.3", port, joinByDNS(t, s, name))

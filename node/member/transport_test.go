@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parking/node/lab/simnet"
+	"parking/node/lab/testkit"
 	"parking/node/member"
 )
 
@@ -175,9 +176,12 @@ func TestListen(t *testing.T) {
 	if err := first.Shutdown(); err != nil {
 		t.Error(err)
 	}
-	again, err := member.Listen(ip, port, log)
-	if err != nil {
-		t.Fatalf("listening at the released port: %v", err)
+	port = testkit.ReservePorts(t)
+	for _, what := range []string{"a given port", "the released port"} {
+		h, err := member.Listen(ip, port, log)
+		if err != nil {
+			t.Fatalf("listening at %s: %v", what, err)
+		}
+		_ = h.Shutdown()
 	}
-	_ = again.Shutdown()
 }

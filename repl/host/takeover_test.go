@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -60,10 +61,16 @@ func (t keeperTest) start(name, cluster string) (k *pageKeeper, end func()) {
 	}, slog.New(slog.DiscardHandler)}, func() { _ = r.Release() }
 }
 
+// reservedAt returns an address whose port stays free while a page moves from one node to another.
+func reservedAt(t testing.TB, ip string) string {
+	t.Helper()
+	return net.JoinHostPort(ip, strconv.Itoa(testkit.ReservePorts(t)))
+}
+
 // serve serves a page at any free port. The page counts as used. The function stop ends the server.
 func (t keeperTest) serve(k *pageKeeper) (p *PageServer, stop func()) {
 	t.Helper()
-	l, _, err := k.listen(t.Context(), netip.MustParseAddrPort("127.0.0.1:0"), false)
+	l, _, err := k.listen(t.Context(), netip.MustParseAddrPort(reservedAt(t, "127.0.0.1")), false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +206,7 @@ func TestTicketsMoveWithPage(t *testing.T) {
 // starts can find the record. The channel ended closes when the stand-in has closed the port.
 func (t keeperTest) standIn(k *pageKeeper, ip string) (port netip.AddrPort, ended <-chan struct{}) {
 	t.Helper()
-	l, err := net.Listen("tcp", net.JoinHostPort(ip, "0"))
+	l, err := net.Listen("tcp", reservedAt(t, ip))
 	testkit.Needs(t, "the address "+ip, err)
 	p, done := k.newServer(l, "KEY"), make(chan struct{})
 	p.MarkUsed()
@@ -238,7 +245,7 @@ func TestNodeReturnsBeforeTakeover(t *testing.T) {
 	k := newKeeperTest(t)
 	gary, _ := k.start("gary", "parking")
 	larry, _ := k.start("larry", "parking")
-	l, err := net.Listen("tcp", "0.0.0.0:0")
+	l, err := net.Listen("tcp", reservedAt(t, "0.0.0.0"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -357,7 +364,7 @@ func TestOtherRecords(t *testing.T) {
 func TestUnusedPagesEnd(t *testing.T) {
 	k := newKeeperTest(t)
 	larry, _ := k.start("larry", "parking")
-	l, _, err := larry.listen(t.Context(), netip.MustParseAddrPort("127.0.0.1:0"), false)
+	l, _, err := larry.listen(t.Context(), netip.MustParseAddrPort(reservedAt(t, "127.0.0.1")), false)
 	if err != nil {
 		t.Fatal(err)
 	}
