@@ -36,6 +36,7 @@ func (t *trial) disseminate(ctx context.Context, members []*instance, visibleNam
 	first, begin := t.reservePlates(total), time.Now().Add(startDelay)
 	shown := make([][]int64, len(members)) // when each member began to show each entry, in Unix nanoseconds; 0: not yet
 	defer t.startTimedProgressBar(t.label+phase, t.cfg.Duration)()
+	defer t.watchCPU()()
 	limited, cancel := repl.WithTimeLimit(ctx, "arriving everywhere", t.cfg.Duration+clusterTimeout)
 	defer cancel()
 	group, streaming := errgroup.WithContext(limited)

@@ -24,6 +24,7 @@ func (t *trial) remoteGates(ctx context.Context) error {
 	total := t.cfg.entryCount() / 2 // vehicles enter in the first half of the time and exit in the second half
 	first, interval := t.reservePlates(total), time.Second/time.Duration(t.cfg.Rate)
 	defer t.startTimedProgressBar(t.label, t.cfg.Duration)()
+	defer t.watchCPU()()
 	for _, verb := range []string{"enter", "exit"} {
 		if err := openLoop(ctx, total, interval, alarm.sleepUntil, func(ctx context.Context, i int, due time.Time) error {
 			r := routes[i%len(routes)]

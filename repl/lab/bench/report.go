@@ -76,6 +76,7 @@ type Result struct {
 	nodeFlags []string   // flags of the nodes that Run starts
 	mu        sync.Mutex // guards Latencies
 	measured  bool       // whether the current run has measured anything
+	saturated bool       // whether an open-loop run used nearly all cores
 }
 
 // A runSpread has the median, the lowest and the highest value of a figure over several runs.

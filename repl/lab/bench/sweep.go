@@ -97,8 +97,12 @@ func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart
 		return cmp.Or(cmp.Compare(s.lineGroup(a), s.lineGroup(b)), cmp.Compare(s.xValue(a), s.xValue(b)))
 	})
 	var xs []int
+	var saturated int
 	for _, r := range results {
 		xs = append(xs, s.xValue(r))
+		if r.saturated && saturated == 0 {
+			saturated = r.Nodes // open-loop workloads have no size
+		}
 	}
 	slices.Sort(xs)
 	xs = slices.Compact(xs)
@@ -134,7 +138,7 @@ func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart
 		for _, l := range c.Lines {
 			label := strings.ReplaceAll(l.Label, ",", "")
 			if g, ok := fitPowerLaw(l.Points); ok {
-				g.Workload, g.Along, g.Figure = workload, s.dimension, c.Title+l.Label
+				g.Workload, g.Along, g.Figure, g.SaturatedAt = workload, s.dimension, c.Title+l.Label, saturated
 				growths = append(growths, g)
 				label += " ~ n^" + g.exponentText()
 			}
@@ -152,6 +156,8 @@ type powerLaw struct {
 	From     int     `json:"from"`
 	To       int     `json:"to"`
 	Exponent float64 `json:"exponent"`
+
+	SaturatedAt int `json:"saturated_at,omitempty"` // the smallest number of nodes that saturated the CPU; 0: none did
 }
 
 func (g powerLaw) exponentText() string {
@@ -200,14 +206,19 @@ func (r *Report) WriteGrowth(w io.Writer, color bool) error {
 	_, laws := r.compareResults()
 	for _, measured := range workloads {
 		var rows [][]string
+		var saturated int
 		for _, g := range laws {
 			if g.Workload == measured.name {
 				rows = append(rows, []string{g.Figure, g.Along + "^" + g.exponentText(),
 					fmt.Sprintf("from %s to %s", formatCount(g.From), formatCount(g.To))})
+				saturated = g.SaturatedAt
 			}
 		}
 		if rows != nil {
 			out += fmt.Sprintf("\n%s   grows as\n%s", styleText(measured.name, text.Bold, color), renderTable(rows))
+		}
+		if saturated > 0 {
+			out += fmt.Sprintf("  note: %d nodes saturated the CPU, so these exponents reflect this computer; lower --rate\n", saturated)
 		}
 	}
 	_, err := io.WriteString(w, out)

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
+	"runtime"
 	"slices"
 	"time"
 
+	"github.com/shirou/gopsutil/v4/cpu"
 	gopsutil "github.com/shirou/gopsutil/v4/process"
 
 	"parking/repl/lab/bench/wire"
@@ -55,6 +58,45 @@ func (t *trial) addCosts(ctx context.Context, operations int, unit string) (high
 		t.addValue("CPU per "+unit+", all nodes", "s", total.cpu/float64(operations))
 	}
 	return highest, err
+}
+
+// watchCPU returns a function that adds a note if the members and bench have used nearly all cores in the meantime.
+func (t *trial) watchCPU() (stop func()) {
+	const nearlyAll = 0.85 // saturated runs reach about 0.97; this leaves room for other programs
+	begin, before := time.Now(), t.cpuSeconds()
+	return func() {
+		elapsed := time.Since(begin).Seconds() // CPU time comes in 10 ms ticks, too coarse for a very short run
+		if elapsed > 0.5 && t.cpuSeconds()-before > nearlyAll*elapsed*t.cores() {
+			t.saturated = true
+			t.addNote("the nodes and bench saturated the CPU, so these latencies reflect this computer; lower --rate or use fewer nodes")
+		}
+	}
+}
+
+// cpuSeconds returns the CPU time that the members and bench have used so far.
+func (t *trial) cpuSeconds() (sum float64) {
+	for _, m := range append([]*instance{{pid: os.Getpid()}}, t.members...) {
+		if times, err := (&gopsutil.Process{Pid: int32(m.pid)}).Times(); err == nil {
+			sum += times.User + times.System
+		}
+	}
+	return sum
+}
+
+var quotaFile = "/sys/fs/cgroup/cpu.max" // a container's CPU limit; tests replace it
+
+// cores returns how many cores the members can use. Only those that bench started share its affinity and cgroup quota.
+func (t *trial) cores() float64 {
+	if t.cfg.usesRunningCluster() {
+		all, _ := cpu.Counts(true)
+		return float64(max(all, runtime.NumCPU()))
+	}
+	var quota, period float64
+	limit, _ := os.ReadFile(quotaFile)
+	if _, err := fmt.Sscan(string(limit), &quota, &period); err != nil { // no such file, or the quota is "max"
+		return float64(runtime.NumCPU())
+	}
+	return min(quota/period, float64(runtime.NumCPU()))
 }
 
 // idle measures the CPU time, the traffic and the memory of a cluster without work.

@@ -1,0 +1,100 @@
+package bench
+
+import (
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"parking/node/discover"
+	"parking/node/lab/testkit"
+)
+
+// setQuota fakes a container's CPU limit. The calling test must not be parallel.
+func setQuota(t *testing.T, limit string) {
+	t.Helper()
+	original := quotaFile
+	t.Cleanup(func() { quotaFile = original })
+	quotaFile = filepath.Join(t.TempDir(), "cpu.max")
+	if err := os.WriteFile(quotaFile, []byte(limit), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestCores(t *testing.T) {
+	all := float64(runtime.NumCPU())
+	for limit, want := range map[string]float64{"50000 100000\n": 0.5, "max 100000\n": all, "900000000 100000\n": all, "": all} {
+		setQuota(t, limit)
+		if got := (&trial{cfg: &Config{}}).cores(); got != want {
+			t.Errorf("cpu.max %q: %v cores, want %v", limit, got, want)
+		}
+		attached := &trial{cfg: &Config{Targets: make([]discover.LiveNode, 1)}}
+		if got := attached.cores(); got < all {
+			t.Errorf("cpu.max %q limits nodes that bench didn't start to %v cores", limit, got)
+		}
+	}
+}
+
+// TestSaturationNote spends real CPU time while the clock is virtual, so the speed of the machine doesn't matter.
+func TestSaturationNote(t *testing.T) {
+	setQuota(t, "2000 100000") // 20 ms per second
+	for elapsed, want := range map[time.Duration]int{time.Second: 1, time.Hour: 0, 10 * time.Millisecond: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			tr := &trial{cluster: &cluster{}, Result: &Result{}, cfg: &Config{}}
+			for range 2 { // repeated runs share one note
+				stop := tr.watchCPU()
+				for before := tr.cpuSeconds(); tr.cpuSeconds() < before+0.02; {
+				}
+				time.Sleep(elapsed)
+				stop()
+			}
+			if len(tr.Notes) != want || tr.saturated != (want > 0) {
+				t.Errorf("20 ms of CPU time in %v: saturated is %v, notes are %q", elapsed, tr.saturated, tr.Notes)
+			}
+		})
+	}
+}
+
+func TestOnlyOpenLoopsReportSaturation(t *testing.T) {
+	testkit.NeedsLong(t, "runs a benchmark")
+	setQuota(t, "1 100000") // any work exceeds this
+	cfg := smallConfig(t, "convergence", "freeze", "gates", "throughput")
+	cfg.Duration = 600 * time.Millisecond
+	r, err := Run(t.Context(), cfg, ignoreResult)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, x := range r.Results {
+		noted := slices.ContainsFunc(x.Notes, func(n string) bool { return strings.Contains(n, "saturated the CPU") })
+		if noted != (x.Workload != "throughput") {
+			t.Errorf("%s has the notes %q", x.Workload, x.Notes)
+		}
+	}
+}
+
+func TestGrowthReportsSaturation(t *testing.T) {
+	r := sweepReport() // its workload, idle, must get no note
+	for _, nodes := range []int{30, 3, 10} {
+		result := &Result{Workload: "convergence", Nodes: nodes, saturated: nodes >= 10}
+		result.addLatency("visible", time.Duration(nodes)*time.Millisecond)
+		result.endRun()
+		r.Results = append(r.Results, result)
+	}
+	var text, doc strings.Builder
+	if err := r.WriteGrowth(&text, false); err != nil {
+		t.Fatal(err)
+	}
+	if got := text.String(); strings.Count(got, "note:") != 1 || !strings.Contains(got, "from 3 to 30\n  note: 10 nodes saturated the CPU") {
+		t.Errorf("want one note about 10 nodes below the exponents of convergence:\n%s", got)
+	}
+	if err := r.WriteJSON(&doc); err != nil {
+		t.Fatal(err)
+	}
+	if got := doc.String(); strings.Count(got, "saturated_at") != 1 || !strings.Contains(got, `"saturated_at":10`) {
+		t.Errorf("want one exponent with saturated_at 10: %s", got)
+	}
+}
