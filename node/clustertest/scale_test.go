@@ -1,0 +1,169 @@
+package clustertest
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"text/tabwriter"
+	"time"
+
+	"parking/node/lab/simnet"
+	"parking/node/lab/testkit"
+)
+
+const (
+	scaleHop     = 200 * time.Microsecond // the delay of the network
+	scaleQuiet   = 5 * time.Second        // by then, the gossip and the extra pulls after a change or a join are over
+	scaleIdle    = 15 * time.Second       // how long each sample of idle traffic takes
+	scaleRepeats = 3                      // the number of changes and of joins
+)
+
+// TestScale prints what each node of a large cluster sends, with the LAN profile and the default intervals. It is a
+// benchmark, but virtual time needs a *testing.T, so it is a test that runs only if -run names it:
+//
+//	go test ./node/clustertest -v -run 'TestScale/nodes=30$'
+//	go test ./node/clustertest -v -run 'TestScale/nodes=100$'
+//	go test ./node/clustertest -v -run 'TestScale/nodes=300$' -timeout 2h
+//
+// Memory grows with the square of the size. 100 nodes need 2 GB and a few minutes, so expect about 15 GB for 300.
+//
+// The nodes start one after another, and each joins the first one, as they would on separate machines. The table shows the
+// mean per node. Packets are UDP packets, kB covers UDP and TCP without their headers, and a TLS connection counts for the
+// node that dials. A change and a join are net of idle traffic.
+//
+// The idle figures are those of a young cluster. A joining node dials all older ones, but they dial it only when they first
+// pull from it. Until each node has dialled every other, some of the regular pulls cost a TLS handshake.
+//
+// Only the start includes memberlist's exchanges of member lists. The regular ones come in waves, 15 seconds apart at 30
+// nodes and 75 at 300, which would swamp the bytes of a change.
+func TestScale(t *testing.T) {
+	if !strings.Contains(flag.Lookup("test.run").Value.String(), t.Name()) {
+		t.Skip("a benchmark; run it with -run TestScale")
+	}
+	// Undo the savings of main_test.go: handshakes must have their real size, and memory is what limits this test.
+	t.Setenv("GODEBUG", "tlsmlkem=1")
+	defer debug.SetGCPercent(debug.SetGCPercent(50))
+	for _, size := range []int{30, 100, 300} {
+		t.Run(fmt.Sprint("nodes=", size), func(t *testing.T) {
+			inLabWithSeed(t, testkit.Seed(t), func(t *testing.T, l *lab) { measureScale(t, l, size) })
+		})
+	}
+}
+
+func measureScale(t *testing.T, l *lab, size int) {
+	meter := new(trafficMeter)
+	l.net.Carrier = meter
+	l.net.SetDelay(scaleHop)
+	l.configure = useLAN
+	var first *testNode
+	start := meter.during(func() {
+		first = l.start("first", joining())
+		for _, name := range names("node-", size-1) {
+			l.start(name, joining(first.Addr()))
+		}
+		l.settled(testkit.Patience)
+		time.Sleep(scaleQuiet)
+	})
+	meter.ignoresLists.Store(true)
+
+	// Idle traffic declines as the links fill in, so each cost is net of the mean of a sample before it and one after it.
+	measureIdle := func() trafficCount { return meter.during(func() { time.Sleep(scaleIdle) }).per(scaleIdle.Seconds()) }
+	idle := measureIdle()
+	latestIdle := idle
+	costOf := func(action func(i int)) trafficCount {
+		begin, idleBefore := time.Now(), latestIdle
+		total := meter.during(func() {
+			for i := range scaleRepeats {
+				action(i)
+				time.Sleep(scaleQuiet)
+				l.settled(testkit.Patience)
+			}
+		})
+		seconds := time.Since(begin).Seconds()
+		latestIdle = measureIdle()
+		return total.plus(-seconds/2, idleBefore).plus(-seconds/2, latestIdle).per(scaleRepeats)
+	}
+	change := costOf(func(i int) {
+		if _, err := l.living()[l.rand.IntN(size)].TrackEntry(t.Context(), plate(i), 1); err != nil {
+			t.Fatal(err)
+		}
+	})
+	join := costOf(func(i int) { l.start(fmt.Sprint("late-", i), joining(first.Addr())) })
+
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 3, ' ', tabwriter.AlignRight)
+	fmt.Fprintf(table, "%d nodes, per node\tpackets\tkB\tTLS connections\t\n", size)
+	printRow := func(name string, total trafficCount) {
+		c := total.per(float64(size))
+		fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%.2f\t\n", name, c.packets, c.bytes/1000, c.connections)
+	}
+	printRow("start", start)
+	printRow("idle, per second", idle)
+	printRow("one change", change)
+	printRow("one join", join)
+	table.Flush()
+
+	for _, n := range l.living() { // much quicker than letting them all leave
+		l.crash(n.Name())
+	}
+}
+
+// A trafficCount is an amount of traffic, or a rate.
+type trafficCount struct{ packets, bytes, connections float64 }
+
+// plus returns c + factor*d.
+func (c trafficCount) plus(factor float64, d trafficCount) trafficCount {
+	return trafficCount{c.packets + factor*d.packets, c.bytes + factor*d.bytes, c.connections + factor*d.connections}
+}
+
+func (c trafficCount) per(n float64) trafficCount { return trafficCount{}.plus(1/n, c) }
+
+// A trafficMeter is a simnet.Carrier that counts what it carries.
+type trafficMeter struct {
+	ignoresLists atomic.Bool // don't count the streams of memberlist
+
+	mu    sync.Mutex
+	total trafficCount
+}
+
+func (m *trafficMeter) CarryPacket(_, _ string, packet []byte, deliver func()) {
+	m.add(trafficCount{packets: 1, bytes: float64(len(packet))})
+	time.AfterFunc(scaleHop, deliver)
+}
+
+func (m *trafficMeter) OpenStream(_, _ string) (there, back simnet.CarryWrite) {
+	const tlsHandshake = 0x16 // the first byte of a TLS connection, but never of a memberlist stream
+	var opening sync.Once
+	var isTLS bool
+	carry := func(data []byte, deliver func()) {
+		opening.Do(func() {
+			if isTLS = len(data) > 0 && data[0] == tlsHandshake; isTLS {
+				m.add(trafficCount{connections: 1})
+			}
+		})
+		if isTLS || !m.ignoresLists.Load() {
+			m.add(trafficCount{bytes: float64(len(data))})
+		}
+		time.AfterFunc(scaleHop, deliver)
+	}
+	return carry, carry
+}
+
+// add counts traffic, and returns the new total.
+func (m *trafficMeter) add(c trafficCount) trafficCount {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.total = m.total.plus(1, c)
+	return m.total
+}
+
+// during returns the traffic of all nodes while f runs.
+func (m *trafficMeter) during(f func()) trafficCount {
+	before := m.add(trafficCount{})
+	f()
+	return m.add(trafficCount{}).plus(-1, before)
+}
