@@ -21,6 +21,11 @@
 //     would delay each of them. TestHasPackets.
 //   - Serf queues an event before UserEvent or NotifyMsg returns, and its queue returns new messages first. So the gossiper
 //     can send an event without waiting for a round. TestEventsDoNotWaitForGossipRounds.
+//   - The key "event_time" of Serf.Stats, and that Serf accepts a user event that sendDirect has encoded, keeps its coalesce
+//     flag and otherwise ignores it. TestPlainSerfDeliversDirectEvents.
+//   - Serf relays an event byte for byte, and eight times in a cluster of 10 to 99 members. Direct events rely on both.
+//     TestDirectEvents.
+//   - Serf's queue hands out intents before events, however often it has sent them. TestEventBehindIntents.
 //   - No stream of memberlist begins with the first byte of TLS, so a Mux can share the port. TestAgentsJoinThroughMux.
 //   - The size of the headers, and that a packet counts its messages in one byte. Both set the limits of packets and events.
 //     TestLargestEventFitsLANPacket, TestMaximumMessagesPerPacket.

@@ -141,3 +141,37 @@ func TestSerfLogsLevels(t *testing.T) {
 		}
 	})
 }
+
+// Plain Serf, which earlier releases use, delivers direct events with their flag, however far its clock has advanced.
+func TestPlainSerfDeliversDirectEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := simnet.New(1, hop)
+		crowd := newCrowd(t, network, 10)
+		host, err := network.Host("10.0.0.1", 8000)
+		if err != nil {
+			t.Fatal(err)
+		}
+		events, conf := make(chan serf.Event, 1000), serf.DefaultConfig()
+		conf.NodeName, conf.EventCh, conf.LogOutput, conf.EventBuffer = "plain", events, io.Discard, 16
+		list := conf.MemberlistConfig
+		list.Transport, list.SecretKey, list.Label, list.LogOutput = host, make([]byte, 32), "test", io.Discard
+		plain, err := serf.Create(conf)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = plain.Shutdown() }()
+		if _, err := plain.Join([]string{"10.0.0.1:7000"}, false); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		want := crowd.broadcast(200, 10*time.Millisecond)
+		time.Sleep(2 * hop)
+		var last serf.UserEvent
+		for len(events) > 0 {
+			last, _ = (<-events).(serf.UserEvent)
+		}
+		if string(last.Payload) != want || !last.Coalesce || last.LTime != 200 {
+			t.Errorf("the last event is %q at time %d, flag %t; want %q at time 200, with the flag", last.Payload, last.LTime, last.Coalesce, want)
+		}
+	})
+}

@@ -1,0 +1,55 @@
+package member
+
+import (
+	"bytes"
+	"strconv"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+)
+
+// Plain gossip costs every node about seven packets per event, which a large, busy cluster cannot afford. So there the
+// author sends a direct event: one packet to every member. The gossiper skips such an event, although it still uses up
+// six of its eight transmissions. Serf's next round spends the other two, with many events in each packet.
+//
+// The price: a member that misses the author's packet waits for a round or a pull, not for the next hop.
+
+const (
+	// Below minLarge members, Serf allows only four transmissions, so none would be left for the rounds. Above maxLarge,
+	// a single writer would need too much bandwidth.
+	minLarge, maxLarge = 10, 99
+	// A cluster is busy while it is more than busyLead events ahead of busyRate events per second. People don't type that
+	// fast, not even a class that presses Enter at the same moment.
+	busyRate, busyLead = 20, 32
+	// busyReserve keeps a cluster busy through a lull of 0.4 s.
+	busyReserve = 8
+)
+
+// isLargeAndBusy reports whether this node's next event should be direct. Every event takes a token from a.load.
+func (a *Agent) isLargeAndBusy() bool {
+	size := a.gossip.list.NumMembers()
+	return size >= minLarge && size <= maxLarge && a.load.Tokens() < busyReserve
+}
+
+// sendDirect sends a direct event. Serf's UserEvent does not return the message that it queues, so sendDirect encodes
+// its own and hands it to Serf as if it had arrived.
+func (a *Agent) sendDirect(payload []byte) {
+	now, _ := strconv.ParseUint(a.serf.Stats()["event_time"], 10, 64)
+	event := bytes.NewBuffer([]byte{userEvent})
+	_ = codec.NewEncoder(event, &msgpack).Encode(struct { // writes to a buffer never fail
+		CC      bool
+		LTime   uint64
+		Name    string
+		Payload []byte
+	}{true, now, lotEvent, payload})
+	stamped := a.routes.stamp(event.Bytes(), bytes.Clone(payload))
+	a.gossip.queueing.Lock()
+	a.routes.Delegate.NotifyMsg(event.Bytes())
+	a.gossip.queueing.Unlock()
+	for _, m := range a.peers() {
+		_ = a.gossip.list.SendBestEffort(&m, stamped) // after an error, a gossip round may succeed later
+	}
+}
+
+// isDirect reports whether a message is a user event whose first field, CC, is true. That is Serf's coalesce flag, which
+// has no effect while coalescing is off. Nodes up to 0.4.0 keep the flag, and relay the event like any other.
+func isDirect(m []byte) bool { return bytes.HasPrefix(m, []byte("\x03\x84\xa2CC\xc3")) }
