@@ -14,6 +14,10 @@
 //	go test ./node/clustertest -run '^TestSimulation$' -timeout 1h -sim.seed=1 -sim.rounds=1500
 //	go test -tags long ./node/clustertest -run '^TestWorldsCoverAllPairs$' -v
 //
+// Every fiftieth seed has a large, busy cluster. This runs only those:
+//
+//	go test ./node/clustertest -run '^TestSimulation$/=(.*[05])?9$' -timeout 1h -sim.seed=1 -sim.rounds=2500
+//
 // Two simulations run without nodes. The first compares replicas and the placement of gates with a simple model, on one
 // goroutine, so a seed repeats its run exactly. The second checks that the answers of the Raft protocol are linearizable.
 //

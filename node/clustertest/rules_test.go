@@ -1,6 +1,7 @@
 package clustertest
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -154,6 +155,19 @@ func (s *sim) checkJoin(n *testNode) {
 	}
 	if !s.within(recoveryLimit, func() bool { return hasResident(n) && n.hasPeers() }) {
 		s.failf("join", "%s has not got the lot, with a delay of %v", n.Name(), worst.Delay)
+	}
+}
+
+// In a burst, authors push to all members. Plain gossip would reach at most eight in one hop.
+func (s *sim) checkBusy() {
+	nodes := s.running()
+	var latest []byte
+	nodes[0].Agent.Route(func(payload []byte) bool { latest = payload; return true })
+	time.Sleep(10 * time.Millisecond)
+	for _, n := range nodes {
+		if route, _ := n.Agent.Route(func(payload []byte) bool { return bytes.Equal(payload, latest) }); route.Hops > 1 {
+			s.failf("busy", "%s got a change from %s, after %d hops", n.Name(), route.From, route.Hops)
+		}
 	}
 }
 

@@ -47,7 +47,7 @@ func TestSimulation(t *testing.T) {
 			t.Parallel()
 			w := drawWorld(first + i)
 			if (testkit.Race || runtime.GOOS == "js") && *simSeed == 0 { // an hour or twelve nodes would take a minute here
-				w.idlesLong, w.size = false, min(w.size, 5)
+				w.idlesLong, w.isBusy, w.size = false, false, min(w.size, 5)
 			}
 			t.Log("the world:", w.choices())
 			inLabWithSeed(t, first+i, func(_ *testing.T, l *lab) { newSim(l, w).run() })
@@ -152,6 +152,12 @@ func (s *sim) run() {
 		for i := 0; i < stepsPerPhase && !s.t.Failed(); i++ {
 			s.noticeEnds()
 			s.sendUsers()
+			if s.isBusy && i == 0 {
+				s.burst()
+				s.checkBusy()
+			} else if s.has[bursts] && s.rand.IntN(4) == 0 || s.isBusy && s.rand.IntN(2) == 0 {
+				s.burst()
+			}
 			s.drawStep()(pick(s.rand, s.faults.awake()...))
 			s.checkStep()
 			gap := s.upTo(pick(s.rand, 0, 10*time.Millisecond, 500*time.Millisecond, 2*time.Second, 6*time.Second))

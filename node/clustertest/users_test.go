@@ -51,6 +51,23 @@ func (s *sim) sendUsers() {
 	time.Sleep(s.upTo(span / 4))
 }
 
+// burst makes users send 125 requests per second for two seconds. It returns halfway, so the next step hits a busy cluster.
+func (s *sim) burst() {
+	s.logf("a burst of writes begins")
+	for i := range 250 {
+		x, choice := s.drawRequest(), s.rand.Int()
+		x.byGate, x.acks = false, 0
+		s.pending.Go(func() {
+			time.Sleep(time.Duration(i) * 8 * time.Millisecond)
+			if nodes := s.running(); len(nodes) > 0 {
+				x.node = nodes[choice%len(nodes)]
+				s.send(x)
+			}
+		})
+	}
+	time.Sleep(time.Second)
+}
+
 func (s *sim) drawRequest() *request {
 	r := s.rand
 	x := &request{out: r.IntN(5) < 2, gate: lot.GateID(1 + r.IntN(4)), byGate: r.IntN(2) == 0}

@@ -27,6 +27,7 @@ type world struct {
 	choosesNames bool // nodes start without --sname
 	has          map[kind]bool
 	idlesLong    bool // more than an hour passes after one step, so that Serf forgets failed members
+	isBusy       bool // twelve nodes gossip, and most steps come in a burst of writes, so authors push to all members
 }
 
 // The paces of a world.
@@ -61,6 +62,7 @@ const (
 	clocks    kind = "clock"
 	gateMoves kind = "gate-move"
 	settings  kind = "setting"
+	bursts    kind = "burst"
 	logLosses kind = "log-loss" // under raft, even a majority of the logs may end
 )
 
@@ -78,12 +80,16 @@ func drawWorld(seed uint64) world {
 		shortLogs: r.IntN(2) == 0,
 		has:       make(map[kind]bool),
 		idlesLong: seed%64 == 8,
+		isBusy:    seed%50 == 9,
 	}
 	if r.IntN(25) == 0 {
 		w.size = 12 // each node watches only a few others
 	}
 	if w.idlesLong { // in any other world, the hour would take too long
 		w.pace, w.ledger, w.size, w.computers, w.profile = stepwise, "gossip", 3, oneComputer, node.LAN
+	}
+	if w.isBusy {
+		w.ledger, w.size = "gossip", 12
 	}
 	if w.pace == calm {
 		w.size, w.disk = max(w.size, 3), pick(r, "none", "fast")
@@ -105,6 +111,7 @@ func drawWorld(seed uint64) world {
 		}
 	}
 	w.choosesNames = w.computers == classroom && r.IntN(4) > 0 || w.computers == oneComputer && r.IntN(3) == 0
+	w.has[bursts] = w.isBusy || w.ledger == "gossip" && r.IntN(2) == 0
 	return w
 }
 

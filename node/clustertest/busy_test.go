@@ -1,0 +1,120 @@
+package clustertest
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"parking/lot"
+	"parking/node"
+	"parking/node/event"
+	"parking/node/member"
+)
+
+// startWithDefaults starts a cluster with the product's own intervals, and waits until it is quiet.
+func (l *lab) startWithDefaults(size int, profile member.Profile) []*testNode {
+	l.configure = func(cfg *node.Config) { cfg.Gossip, cfg.Profile = 0, profile }
+	l.startTogether(size)
+	time.Sleep(5 * time.Second)
+	return l.living()
+}
+
+// writeSteadily lets the writers take turns recording count entries, one per gap. It returns the sorted times until all
+// nodes had each entry.
+func (l *lab) writeSteadily(writers []*testNode, count int, gap time.Duration) (latencies []time.Duration) {
+	l.t.Helper()
+	var mu sync.Mutex
+	begin, arrivals, nodes := make(map[lot.Plate]time.Time), make(map[lot.Plate]int), l.living()
+	for _, n := range nodes {
+		defer n.Bus.Applied.Attach(func(a event.Applied) {
+			mu.Lock()
+			defer mu.Unlock()
+			for _, m := range a.Changes {
+				if arrivals[m.Plate]++; arrivals[m.Plate] == 1 {
+					begin[m.Plate] = time.Now()
+				} else if arrivals[m.Plate] == len(nodes) && m.Plate != "" {
+					latencies = append(latencies, time.Since(begin[m.Plate]))
+				}
+			}
+		})()
+	}
+	first := writers[0].Spaces().Taken
+	for i := range count {
+		writers[i%len(writers)].track(l.t, false, plate(first+i))
+		time.Sleep(gap)
+	}
+	l.eventually(10*time.Second, "every entry at every node", l.converged)
+	mu.Lock()
+	defer mu.Unlock()
+	if len(latencies) != count {
+		l.t.Fatalf("%d of %d entries have reached all nodes", len(latencies), count)
+	}
+	slices.Sort(latencies)
+	return latencies
+}
+
+// A busy cluster gives up gossip's fast detours, but rounds and pulls still bring most changes within half a second.
+func TestBusyClusterDespiteFaults(t *testing.T) {
+	for _, c := range []struct {
+		size    int
+		profile member.Profile
+	}{{10, node.Laptop}, {30, node.LAN}} {
+		for _, fault := range []string{"loss", "cut"} {
+			t.Run(fmt.Sprint(c.size, "/", fault), func(t *testing.T) {
+				if c.size > 10 {
+					needsLongWithoutRace(t, "starts thirty nodes")
+				}
+				inLab(t, func(t *testing.T, l *lab) {
+					writers := l.startWithDefaults(c.size, c.profile)
+					if fault == "loss" {
+						l.net.SetLoss(0.1)
+					} else {
+						l.net.Cut(writers[0].host, writers[1].host)
+						writers = writers[:1] // so that every change has to go around the cut
+					}
+					latencies := l.writeSteadily(writers, 400, 10*time.Millisecond)
+					p90 := latencies[len(latencies)*9/10]
+					if t.Logf("p50 %v, p90 %v", latencies[len(latencies)/2], p90); p90 > 500*time.Millisecond {
+						t.Error("want a p90 of half a second at most")
+					}
+				})
+			})
+		}
+	}
+}
+
+// Nodes compare digests often after gossip, except during a stream of changes that shows no losses.
+func TestPullsDuringStream(t *testing.T) {
+	for _, c := range []struct {
+		name        string
+		gap         time.Duration
+		loss        float64
+		least, most int64 // pulls per node in ten seconds
+	}{
+		{"stream", 100 * time.Millisecond, 0, 4, 9},
+		{"lossy stream", 20 * time.Millisecond, 0.6, 12, 200},
+		{"fast typists", 150 * time.Millisecond, 0, 30, 60},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			inLab(t, func(t *testing.T, l *lab) {
+				nodes := l.startWithDefaults(3, node.LAN)
+				l.net.SetLoss(c.loss)
+				var comparisons atomic.Int64
+				for _, n := range nodes {
+					n.Bus.Pulled.Attach(func(e event.Pulled) {
+						if e.Outcome == event.Same { // gaps cause pulls, too, but those find something
+							comparisons.Add(1)
+						}
+					})
+				}
+				l.writeSteadily(nodes, int(10*time.Second/c.gap), c.gap)
+				if got := comparisons.Load() / 3; got < c.least || got > c.most {
+					t.Errorf("%d comparisons per node, want %d to %d", got, c.least, c.most)
+				}
+			})
+		})
+	}
+}
