@@ -75,7 +75,8 @@ func (a *Agent) Join(addr string) error {
 	if _, err := a.serf.Join([]string{addr}, true); err != nil {
 		return fmt.Errorf("joining %s: %w", addr, err)
 	}
-	a.gossip.sendSoon(maxIntent) // the join message should overtake a late leave message of the former process
+	a.gossip.hasPeers.Store(false) // receive may not have seen the new members yet
+	a.gossip.sendSoon(maxIntent)   // the join message should overtake a late leave message of the former process
 	return nil
 }
 
