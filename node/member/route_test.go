@@ -31,7 +31,7 @@ func userEventMessage(t *testing.T, name, payload string) []byte {
 		Name    string
 		Payload []byte
 		CC      bool
-	}{7, name, []byte(payload), true})
+	}{7, name, []byte(payload), false})
 	if err != nil {
 		t.Fatal(err)
 	}
