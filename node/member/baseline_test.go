@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	baselineEventSize = 40                    // in bytes; about the size of one entry
+	baselineEventSize = 30                    // in bytes; about the size of one entry
 	baselinePeriod    = 10 * time.Millisecond // between two events
 	baselineWarmUp    = time.Second
 	baselineDrain     = 3 * time.Second // how long the last event gets to reach all nodes
