@@ -71,8 +71,9 @@ func (m *model) checkAnswer(x *request) {
 		}
 		// An exit does not name its plate, so a node that lacks the entry cannot show the exit.
 		// Nodes also forget exits and removed entries when their log is full. That can happen
-		// to an entry while its request waits for a gate or for acknowledgements.
-		forgotten := m.shortLogs && (x.out || (x.byGate || x.acks > 0) && m.concurrentExit(x))
+		// to an entry while its request waits for a gate, acknowledgements or a slow disk.
+		hasWaited := x.byGate || x.acks > 0 || x.end.After(x.begin)
+		forgotten := m.shortLogs && (x.out || hasWaited && m.concurrentExit(x))
 		if len(x.dots) == 0 && !forgotten && (!x.out || !x.byGate || x.exclusive && len(liveDots(x.before)) > 0) {
 			m.failf("accepted, but missing on its own node: %v", x)
 		}

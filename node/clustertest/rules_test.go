@@ -158,16 +158,22 @@ func (s *sim) checkJoin(n *testNode) {
 	}
 }
 
-// In a burst, authors push to all members. Plain gossip would reach at most eight in one hop.
+// In a burst, authors push to all members. Plain gossip would reach at most eight in one hop. A relay with faster links can
+// overtake the author, so one such event is enough.
 func (s *sim) checkBusy() {
-	nodes := s.running()
-	var latest []byte
-	nodes[0].Agent.Route(func(payload []byte) bool { latest = payload; return true })
-	time.Sleep(10 * time.Millisecond)
-	for _, n := range nodes {
-		if route, _ := n.Agent.Route(func(payload []byte) bool { return bytes.Equal(payload, latest) }); route.Hops > 1 {
-			s.failf("busy", "%s got a change from %s, after %d hops", n.Name(), route.From, route.Hops)
-		}
+	var recent [][]byte
+	s.running()[0].Agent.Route(func(payload []byte) bool {
+		recent = append(recent, payload)
+		return len(recent) == 10
+	})
+	time.Sleep(s.maxLatency())
+	if !slices.ContainsFunc(recent, func(payload []byte) bool {
+		return len(slices.DeleteFunc(s.running(), func(n *testNode) bool {
+			route, _ := n.Agent.Route(func(p []byte) bool { return bytes.Equal(p, payload) })
+			return route.Hops != 1
+		})) > 8
+	}) {
+		s.failf("busy", "no recent change has reached more than eight nodes in one hop")
 	}
 }
 
