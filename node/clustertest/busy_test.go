@@ -62,18 +62,21 @@ func TestBusyClusterDespiteFaults(t *testing.T) {
 		size    int
 		profile member.Profile
 	}{{10, node.Laptop}, {30, node.LAN}} {
-		for _, fault := range []string{"loss", "cut"} {
+		for _, fault := range []string{"loss", "cut", "four cuts"} {
 			t.Run(fmt.Sprint(c.size, "/", fault), func(t *testing.T) {
 				if c.size > 10 {
 					needsLongWithoutRace(t, "starts thirty nodes")
 				}
 				inLab(t, func(t *testing.T, l *lab) {
 					writers := l.startWithDefaults(c.size, c.profile)
-					if fault == "loss" {
+					if cuts := map[string]int{"cut": 1, "four cuts": 4}[fault]; cuts == 0 {
 						l.net.SetLoss(0.1)
 					} else {
-						l.net.Cut(writers[0].host, writers[1].host)
-						writers = writers[:1] // so that every change has to go around the cut
+						victim := writers[cuts]
+						writers = writers[:cuts] // so that every change has to go around a cut
+						for _, w := range writers {
+							l.net.Cut(w.host, victim.host)
+						}
 					}
 					latencies := l.writeSteadily(writers, 400, 10*time.Millisecond)
 					p90 := latencies[len(latencies)*9/10]
@@ -117,4 +120,16 @@ func TestPullsDuringStream(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A node that gets no gossip at all sees no gaps, and its own writes look like a stream. It still pulls often.
+func TestStreamWithoutGossip(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		nodes := l.startWithDefaults(2, node.Laptop)
+		l.net.SetLoss(1)
+		latencies := l.writeSteadily(nodes, 400, 50*time.Millisecond)
+		if p90 := latencies[len(latencies)*9/10]; p90 > 500*time.Millisecond {
+			t.Errorf("the p90 is %v, want half a second at most", p90)
+		}
+	})
 }

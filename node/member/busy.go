@@ -3,6 +3,7 @@ package member
 import (
 	"bytes"
 	"strconv"
+	"time"
 
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
@@ -22,12 +23,15 @@ const (
 	busyRate, busyLead = 20, 32
 	// busyReserve keeps a cluster busy through a lull of 0.4 s.
 	busyReserve = 8
+	// A writer that has been silent for longer than maxSilence uses plain gossip, because no next event would reveal a loss.
+	maxSilence = time.Second
 )
 
-// isLargeAndBusy reports whether this node's next event should be direct. Every event takes a token from a.load.
-func (a *Agent) isLargeAndBusy() bool {
-	size := a.gossip.list.NumMembers()
-	return size >= minLarge && size <= maxLarge && a.load.Tokens() < busyReserve
+// chooseDirect reports whether this node is a steady writer in a large, busy cluster. Call it once for each own event.
+func (a *Agent) chooseDirect() bool {
+	now, size := time.Now().UnixNano(), a.gossip.list.NumMembers()
+	isSteady := time.Duration(now-a.lastWrite.Swap(now)) <= maxSilence
+	return isSteady && size >= minLarge && size <= maxLarge && a.load.Tokens() < busyReserve
 }
 
 // sendDirect sends a direct event. Serf's UserEvent does not return the message that it queues, so sendDirect encodes

@@ -12,18 +12,18 @@ import (
 	"parking/node/member"
 )
 
-// A crowd is a cluster of agents that records which events have arrived, and when.
+// A crowd is a cluster of agents that counts the copies of each event.
 type crowd struct {
 	t      *testing.T
 	agents []*member.Agent
 	sent   int
 
 	mu     sync.Mutex
-	copies map[string][]time.Time // by payload
+	copies map[string]int // by payload
 }
 
 func newCrowd(t *testing.T, network *simnet.Network, size int) *crowd {
-	c := &crowd{t: t, copies: make(map[string][]time.Time)}
+	c := &crowd{t: t, copies: make(map[string]int)}
 	for i := range size {
 		host, err := network.Host("10.0.0.1", 7000+i)
 		if err != nil {
@@ -34,7 +34,7 @@ func newCrowd(t *testing.T, network *simnet.Network, size int) *crowd {
 			OnCopy: func(e member.Copy) {
 				c.mu.Lock()
 				defer c.mu.Unlock()
-				c.copies[string(e.Payload)] = append(c.copies[string(e.Payload)], time.Now())
+				c.copies[string(e.Payload)]++
 			},
 		})
 		for j := range i {
@@ -75,7 +75,7 @@ func TestDirectEvents(t *testing.T) {
 		{"small", 9, 60, 10 * time.Millisecond, 100 * time.Millisecond, false, 9 * 4},
 		{"people type", 10, 100, 60 * time.Millisecond, 100 * time.Millisecond, false, 10 * 8},
 		{"everybody presses Enter", 10, 30, time.Millisecond, 100 * time.Millisecond, false, 10 * 8},
-		{"quiet again", 10, 200, 10 * time.Millisecond, time.Second, false, 10 * 8},
+		{"quiet again", 10, 200, 10 * time.Millisecond, 600 * time.Millisecond, false, 10 * 8},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -96,12 +96,48 @@ func TestDirectEvents(t *testing.T) {
 				}
 				crowd.mu.Lock()
 				defer crowd.mu.Unlock()
-				if got, want := len(crowd.copies[payload]), c.copies*reached/c.size; got != want { // gossip may miss a member
+				if got, want := crowd.copies[payload], c.copies*reached/c.size; got != want { // gossip may miss a member
 					t.Errorf("%d copies have arrived, want %d", got, want)
 				}
 			})
 		})
 	}
+}
+
+// A node that writes only now and then uses plain gossip even in a busy cluster.
+func TestOccasionalWriter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		crowd := newCrowd(t, simnet.New(1, hop), 10)
+		typist := crowd.agents[0]
+		crowd.agents = crowd.agents[1:]
+		for _, payload := range []string{"first", "later"} {
+			crowd.broadcast(60, 20*time.Millisecond)
+			time.Sleep(2 * member.BurstInterval)
+			if err := typist.Broadcast([]byte(payload)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(3 * member.BurstInterval)
+			crowd.mu.Lock()
+			if got := crowd.copies[payload]; got <= 9+10*2 {
+				t.Errorf("only %d copies of the %s event have arrived", got, payload)
+			}
+			crowd.mu.Unlock()
+		}
+	})
+}
+
+// With few members, an author uses its spare transmissions at once, so that a lost packet rarely costs a round.
+func TestAuthorSendsTwice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		crowd := newCrowd(t, simnet.New(1, hop), 2)
+		payload := crowd.broadcast(1, 0)
+		time.Sleep(hop + hop/2)
+		crowd.mu.Lock()
+		defer crowd.mu.Unlock()
+		if got := crowd.copies[payload]; got < 2 {
+			t.Errorf("%d copies have arrived after one hop, want 2", got)
+		}
+	})
 }
 
 // Direct events that wait for a round do not hold up a report of a death.
@@ -141,7 +177,7 @@ func TestEventBehindIntents(t *testing.T) {
 		if err := agents[1].Join("10.0.0.1:7000"); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * member.BurstInterval) // the join intent has transmissions left
+		time.Sleep(2 * member.BurstInterval) // the join intent has three transmissions left
 		if err := agents[1].Broadcast([]byte("news")); err != nil {
 			t.Fatal(err)
 		}

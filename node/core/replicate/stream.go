@@ -1,6 +1,11 @@
 package replicate
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"parking/lot/crdt"
+)
 
 const (
 	// Gossip is a stream while the average node writes more than once per streamGap, which is faster than people type.
@@ -30,4 +35,13 @@ func (s *gossipStream) postponesPull(lastLoss time.Time) bool {
 	now, previous := time.Now(), s.latest
 	s.latest = now
 	return now.Sub(previous) < s.maxGap && now.Sub(lastLoss) > lossMemory && now.Before(s.deadline)
+}
+
+// noticeSilentLoss records a loss if a pull has brought several changes of one writer. A node that gets none of a writer's
+// gossip never sees a gap. A single change proves nothing, because the pull may have overtaken it.
+func (r *Replicator) noticeSilentLoss(pulled []crdt.Mutation) {
+	hasSameWriter := func(m crdt.Mutation) bool { return m.Dot.Replica == pulled[0].Dot.Replica }
+	if r.opened.Load() && slices.ContainsFunc(pulled[1:], hasSameWriter) {
+		r.lastLoss.Store(time.Now().UnixNano())
+	}
 }
