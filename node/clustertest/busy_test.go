@@ -62,21 +62,18 @@ func TestBusyClusterDespiteFaults(t *testing.T) {
 		size    int
 		profile member.Profile
 	}{{10, node.Laptop}, {30, node.LAN}} {
-		for _, fault := range []string{"loss", "cut", "four cuts"} {
+		for _, fault := range []string{"loss", "cut"} {
 			t.Run(fmt.Sprint(c.size, "/", fault), func(t *testing.T) {
 				if c.size > 10 {
 					needsLongWithoutRace(t, "starts thirty nodes")
 				}
 				inLab(t, func(t *testing.T, l *lab) {
 					writers := l.startWithDefaults(c.size, c.profile)
-					if cuts := map[string]int{"cut": 1, "four cuts": 4}[fault]; cuts == 0 {
+					if fault == "loss" {
 						l.net.SetLoss(0.1)
 					} else {
-						victim := writers[cuts]
-						writers = writers[:cuts] // so that every change has to go around a cut
-						for _, w := range writers {
-							l.net.Cut(w.host, victim.host)
-						}
+						l.net.Cut(writers[0].host, writers[1].host)
+						writers = writers[:1] // so that every change has to go around the cut
 					}
 					latencies := l.writeSteadily(writers, 400, 10*time.Millisecond)
 					p90 := latencies[len(latencies)*9/10]

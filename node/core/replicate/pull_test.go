@@ -1,0 +1,40 @@
+package replicate
+
+import (
+	"net/http"
+	"testing"
+	"time"
+
+	"parking/lot/wire/wireconnect"
+)
+
+// silentTransport never answers.
+type silentTransport struct{}
+
+func (silentTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Body != nil {
+		defer r.Body.Close()
+	}
+	<-r.Context().Done()
+	return nil, r.Context().Err()
+}
+
+// Requests to pull from silent peers take all slots until they time out. Regular pulls go on meanwhile.
+func TestRegularPullsPassStuckOnes(t *testing.T) {
+	inMesh(t, maxPulls+2, func(c *Config) { c.Interval = 20 * time.Millisecond }, func(t *testing.T, m *mesh) {
+		m.lose(func(way string) bool { return way == "gossip" })
+		self, writer := m.nodes[0], m.nodes[maxPulls+1]
+		for _, silent := range m.nodes[1 : maxPulls+1] {
+			self.mu.Lock()
+			self.clients[silent.name] = wireconnect.NewPeerClient(&http.Client{Transport: silentTransport{}}, "http://"+silent.name)
+			self.mu.Unlock()
+			self.RequestPull(silent.name)
+		}
+		time.Sleep(time.Millisecond)
+		writer.enter("CAR ", 1)
+		time.Sleep(answerTimeout * 3 / 4)
+		if self.store.Digest() != writer.store.Digest() {
+			t.Error("the node hasn't pulled the change from the one peer that answers")
+		}
+	})
+}
