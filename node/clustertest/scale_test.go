@@ -30,7 +30,7 @@ const (
 //	go test ./node/clustertest -v -run 'TestScale/nodes=100$'
 //	go test ./node/clustertest -v -run 'TestScale/nodes=300$' -timeout 2h
 //
-// Memory grows with the square of the size. 100 nodes need 2 GB and a few minutes, so expect about 15 GB for 300.
+// On two cores, 100 nodes take two minutes and 2 GB of memory, and 300 take about a quarter of an hour and 11 GB.
 //
 // The nodes start one after another, and each joins the first one, as they would on separate machines. The table shows the
 // mean per node. Packets are UDP packets, kB covers UDP and TCP without their headers, and a TLS connection counts for the
@@ -107,8 +107,9 @@ func measureScale(t *testing.T, l *lab, size int) {
 	printRow("one join", join)
 	table.Flush()
 
-	for _, n := range l.living() { // much quicker than letting them all leave
-		l.crash(n.Name())
+	// Every node that stops tries to hand its lot to all the others. That is cheapest if their calls simply hang.
+	for _, n := range l.living() {
+		n.host.Freeze(true)
 	}
 }
 
