@@ -11,6 +11,7 @@ import (
 	"parking/lot"
 	"parking/node"
 	"parking/node/event"
+	"parking/node/lab/fault"
 	"parking/node/member"
 )
 
@@ -119,14 +120,28 @@ func TestPullsDuringStream(t *testing.T) {
 	}
 }
 
-// A node that gets no gossip at all sees no gaps, and its own writes look like a stream. It still pulls often.
-func TestStreamWithoutGossip(t *testing.T) {
+// A node that gets none of a writer's pushes sees no gaps. It still pulls often, while the others postpone their pulls.
+func TestStreamThatNeverArrives(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
-		nodes := l.startWithDefaults(2, node.Laptop)
-		l.net.SetLoss(1)
-		latencies := l.writeSteadily(nodes, 400, 50*time.Millisecond)
+		nodes := l.startWithDefaults(3, node.Laptop)
+		l.inject(nodes[2], "drop pushes", fault.Effect{DropPushes: true}, fault.Link{From: nodes[0].Name(), To: nodes[1].Name()})
+		latencies := l.writeSteadily(nodes[:1], 600, 100*time.Millisecond)
 		if p90 := latencies[len(latencies)*9/10]; p90 > 500*time.Millisecond {
 			t.Errorf("the p90 is %v, want half a second at most", p90)
+		}
+	})
+}
+
+// A failed pull suggests a broken link, so the node compares digests often again.
+func TestStreamWithBrokenLink(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		nodes := l.startWithDefaults(3, node.Laptop)
+		l.net.Cut(nodes[1].host, nodes[2].host)
+		var pulls atomic.Int64
+		nodes[1].Bus.Pulled.Attach(func(event.Pulled) { pulls.Add(1) })
+		l.writeSteadily(nodes[:1], 600, 100*time.Millisecond)
+		if got := pulls.Load(); got < 60 { // postponed pulls would make 30
+			t.Errorf("%d pulls in a minute, want more than one per second", got)
 		}
 	})
 }

@@ -249,6 +249,7 @@ func (r *Replicator) Receive(ctx context.Context, from string, req *wire.PushReq
 	if r.isPushLost(from) {
 		return errPushLost
 	}
+	r.heard.set(from)
 	ms, partial := crdt.Decode(req.GetDelta())
 	if !crdt.Joinable(partial) {
 		return r.refuse("push", from, partial)

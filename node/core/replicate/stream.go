@@ -1,10 +1,10 @@
 package replicate
 
 import (
-	"slices"
+	"sync"
 	"time"
 
-	"parking/lot/crdt"
+	"parking/node/core/wait"
 )
 
 const (
@@ -37,11 +37,34 @@ func (s *gossipStream) postponesPull(lastLoss time.Time) bool {
 	return now.Sub(previous) < s.maxGap && now.Sub(lastLoss) > lossMemory && now.Before(s.deadline)
 }
 
-// noticeSilentLoss records a loss if a pull has brought several changes of one writer. A node that gets none of a writer's
-// gossip never sees a gap. A single change proves nothing, because the pull may have overtaken it.
-func (r *Replicator) noticeSilentLoss(pulled []crdt.Mutation) {
-	hasSameWriter := func(m crdt.Mutation) bool { return m.Dot.Replica == pulled[0].Dot.Replica }
-	if r.opened.Load() && slices.ContainsFunc(pulled[1:], hasSameWriter) {
-		r.lastLoss.Store(time.Now().UnixNano())
-	}
+// lastHeard records when each writer's latest push arrived.
+type lastHeard struct {
+	mu sync.Mutex
+	at map[string]time.Time
+}
+
+func (h *lastHeard) set(writer string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.at[writer] = time.Now()
+}
+
+func (h *lastHeard) since(writer string) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return time.Since(h.at[writer])
+}
+
+// recordLoss keeps gossip from postponing pulls for a while.
+func (r *Replicator) recordLoss() { r.lastLoss.Store(time.Now().UnixNano()) }
+
+// checkPushes is called when a pull has brought a writer's change. The pull may just have overtaken the push. But if
+// nothing arrives from that writer, its pushes are getting lost, and no gap will ever show it.
+func (r *Replicator) checkPushes(writer string) {
+	time.AfterFunc(streamGap, func() {
+		if r.heard.since(writer) > 2*streamGap {
+			r.recordLoss()
+			wait.TrySend(r.gossiped, struct{}{}) // pull as often as if the gossip had arrived
+		}
+	})
 }
