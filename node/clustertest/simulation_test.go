@@ -211,6 +211,9 @@ func (s *sim) healEverything() {
 		s.sleep(catchUpTime)
 		s.healSelected(s.faults.awake()[0], node.Selection{All: true})
 		s.sleep(catchUpTime)
+		if s.profile == node.LAN { // a node may have missed the heal in an outage, and a suspicion can take 8 s to become a death
+			s.sleep(8 * time.Second)
+		}
 	}
 	s.noticeEnds()
 	for _, x := range s.ended() {
