@@ -126,16 +126,16 @@ func TestOccasionalWriter(t *testing.T) {
 	})
 }
 
-// With few members, an author uses its spare transmissions at once, so that a lost packet rarely costs a round.
+// With few members, an author repeats its burst, so that a lost packet rarely costs a round.
 func TestAuthorSendsTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		crowd := newCrowd(t, simnet.New(1, hop), 2)
 		payload := crowd.broadcast(1, 0)
-		time.Sleep(hop + hop/2)
+		time.Sleep(member.BurstInterval + 2*hop)
 		crowd.mu.Lock()
 		defer crowd.mu.Unlock()
-		if got := crowd.copies[payload]; got < 2 {
-			t.Errorf("%d copies have arrived after one hop, want 2", got)
+		if got := crowd.copies[payload]; got < 3 { // the other member relays one
+			t.Errorf("%d copies have arrived after two bursts, want 3", got)
 		}
 	})
 }
