@@ -8,8 +8,8 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// Plain gossip costs every node about seven packets per event, which a large, busy cluster cannot afford. So there the
-// author sends a direct event: one packet to every member. The gossiper skips such an event, although it still uses up
+// Plain gossip costs every node about seven packets per event, which a large, busy cluster cannot afford. So there a
+// steady writer sends a direct event: one packet to every member. The gossiper skips such an event, although it still uses up
 // six of its eight transmissions. Serf's next round spends the other two, with many events in each packet.
 //
 // The price: a member that misses the author's packet waits for a round or a pull, not for the next hop.
