@@ -25,9 +25,26 @@ const (
 type election struct {
 	nextAttempt time.Time     // when the member asks for pre-votes again; zero if it has a leader
 	retry       time.Duration // the pause after the latest attempt; each attempt doubles it, up to maxRetry
+	attempts    int           // how often the member has asked for pre-votes
 	isVoting    bool          // the member has voted, and waits for the result until nextAttempt
 	turn        int64         // the number of the present turn: see claimPriority
 	favourite   ID            // the member with priority among those that want to lead in this turn; 0 if there is none
+}
+
+// A Timer is the state of a voter's election timer. It is zero for the leader and for learners.
+type Timer struct {
+	Deadline time.Time // when the voter gives up on a silent leader or, if it has none, next asks for pre-votes
+	Attempts int       // how often it has asked in this election
+}
+
+func (m *GroupMember) timer() Timer {
+	switch {
+	case !m.isVoter || m.leader == m.id:
+		return Timer{}
+	case m.leader == etcd.None:
+		return Timer{Deadline: m.election.nextAttempt, Attempts: m.election.attempts}
+	}
+	return Timer{Deadline: m.lastTick.Add(time.Duration(maxSilence+1-m.silentTicks) * tick)}
 }
 
 // planElection makes this member call an election soon. This is necessary when it has lost the leader, and when a
@@ -62,6 +79,7 @@ func (m *GroupMember) callElection() {
 	}
 	_ = m.node.Campaign() // never fails
 	e.isVoting = false
+	e.attempts++
 	m.claimPriority(m.id)
 	e.retry = min(max(minRetry, 2*e.retry), maxRetry)
 	e.nextAttempt = m.now.Add(e.retry + m.electionRank()*electionDelay)

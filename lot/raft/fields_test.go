@@ -23,7 +23,7 @@ func eachField[S any](f func(name string, only S)) {
 			switch v.Kind() {
 			case reflect.Bool:
 				v.SetBool(true)
-			case reflect.Int64:
+			case reflect.Int, reflect.Int64:
 				v.SetInt(7)
 			case reflect.Uint64:
 				v.SetUint(7)

@@ -20,6 +20,7 @@ type Loop struct {
 	send   func(self Peer, out []Frame)
 	// Run calls StatusChanged when any field of the status except Heard has changed. StatusChanged must not block.
 	StatusChanged func(before, now Status)
+	TimerChanged  func(Timer)   // likewise for the election timer, which every heartbeat resets
 	wake          chan struct{} // has an element if there is new input
 
 	mu           sync.Mutex
@@ -32,7 +33,7 @@ type Loop struct {
 // NewLoop returns a loop that does nothing before Run. The loop calls send when this member has messages for others
 // (out), and when its description of itself (self) has changed. send must not block.
 func NewLoop(c Config, send func(self Peer, out []Frame)) *Loop {
-	l := &Loop{send: send, StatusChanged: func(before, now Status) {}, wake: make(chan struct{}, 1)}
+	l := &Loop{send: send, StatusChanged: func(before, now Status) {}, TimerChanged: func(Timer) {}, wake: make(chan struct{}, 1)}
 	l.writer = diskWriter{disk: c.Disk, wake: make(chan struct{}, 1)}
 	background := c.Background
 	c.Background = func(f func()) {
@@ -78,6 +79,7 @@ func (l *Loop) Run(ctx context.Context) error {
 		l.pendingInput, l.pendingRead = Input{}, nil
 		l.mu.Unlock()
 		now := time.Now()
+		electionTimer := l.member.timer()
 		out, next := l.member.Step(now, in)
 		if err := l.member.Err(); err != nil {
 			return err
@@ -93,6 +95,9 @@ func (l *Loop) Run(ctx context.Context) error {
 		}
 		if !status.equalsExceptHeard(before) {
 			l.StatusChanged(before, status)
+		}
+		if t := l.member.timer(); t != electionTimer {
+			l.TimerChanged(t)
 		}
 		timer.Reset(time.Until(next))
 	}

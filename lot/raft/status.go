@@ -35,6 +35,7 @@ type Status struct {
 
 	uncommitted, replaced []*raftpb.Entry
 	committed             latestEntries
+	ended                 int // how many members have lost their logs; one more can doom a group that is already leaderless
 }
 
 // tailLength is the number of entries that Status.Tail returns.
@@ -47,7 +48,7 @@ func (m *GroupMember) status() Status {
 	return Status{
 		Self: m.Self(), Leader: m.leader, IsFounded: m.hasServed, HasJoined: m.hasJoined && !m.isSuperseded, IsCurrent: m.reads.isCurrent,
 		IsSuperseded: m.isSuperseded, Term: m.term, Vote: m.vote, Votes: m.votes, Applied: m.applied,
-		Voters: m.roster.voters, OldVoters: m.oldVoters, Learners: m.roster.learners, Heard: m.leaderHeardAt,
+		Voters: m.roster.voters, OldVoters: m.oldVoters, Learners: m.roster.learners, Heard: m.leaderHeardAt, ended: len(m.ended),
 		IsWaiting: len(m.writes.unanswered) > 0, uncommitted: m.uncommitted, replaced: m.replaced, committed: m.committed,
 	}
 }
@@ -77,7 +78,7 @@ func (s Status) Silence() time.Duration {
 func (s Status) equalsExceptHeard(o Status) bool {
 	return s.Self == o.Self && s.Leader == o.Leader && s.IsFounded == o.IsFounded && s.HasJoined == o.HasJoined &&
 		s.IsCurrent == o.IsCurrent && s.IsSuperseded == o.IsSuperseded && s.IsWaiting == o.IsWaiting &&
-		s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied && s.committed == o.committed &&
+		s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied && s.committed == o.committed && s.ended == o.ended &&
 		slices.Equal(s.Votes, o.Votes) && slices.Equal(s.Voters, o.Voters) && slices.Equal(s.OldVoters, o.OldVoters) &&
 		slices.Equal(s.Learners, o.Learners) && slices.Equal(s.uncommitted, o.uncommitted) && slices.Equal(s.replaced, o.replaced)
 }

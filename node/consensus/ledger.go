@@ -71,6 +71,7 @@ func New(c Config) *Ledger {
 	}
 	l.loop = raft.NewLoop(member, l.network.send)
 	l.loop.StatusChanged = l.publishStatus
+	l.loop.TimerChanged = func(t raft.Timer) { event.On[raft.Timer](l.Bus).Emit(t) }
 	return l
 }
 

@@ -103,13 +103,30 @@ func (l *Ledger) explainNoGroup() string {
 	return "the nodes are still founding their group; try again in a moment, and type status at the others if this lasts"
 }
 
-// explainNoMajority explains why a group that has accepted requests does not answer now.
-func (l *Ledger) explainNoMajority(s raft.Status) string {
-	self, c := l.Self.Node, l.network.count(s.Voters)
+// countVoters counts the voters or, during a change, the former ones if they are the obstacle.
+func (l *Ledger) countVoters(s raft.Status) headcount {
+	c := l.network.count(s.Voters)
 	if old := l.network.count(s.OldVoters); len(s.OldVoters) > 0 && !c.isHopeless() && old.answering < old.quorum() {
 		c = old
 		c.when = " until a change of the voters is complete"
 	}
+	return c
+}
+
+// explainLostQuorum returns the refusal that users get once too many voters have lost their logs, and "" until then.
+func (l *Ledger) explainLostQuorum(s raft.Status) string {
+	if s.Leader != 0 || !s.IsFounded || s.IsSuperseded || len(s.Voters) < 2 {
+		return ""
+	}
+	if c := l.countVoters(s); c.isHopeless() {
+		return l.explainEndedVoters(c)
+	}
+	return ""
+}
+
+// explainNoMajority explains why a group that has accepted requests does not answer now.
+func (l *Ledger) explainNoMajority(s raft.Status) string {
+	self, c := l.Self.Node, l.countVoters(s)
 	isTooFew, slow, advice := c.answering < c.quorum(), l.slowPart(), "try again in a moment"
 	switch {
 	case c.isHopeless():

@@ -32,6 +32,7 @@ func (l *Ledger) describeGroup(s raft.Status) news.GroupChanged {
 		Group: news.Group{
 			Term: s.Term, Leader: n.memberName(s.Leader), Vote: n.memberName(s.Vote), Votes: n.names(s.Votes),
 			Voters: n.currentNames(s.Voters), Learners: n.currentNames(s.Learners), Waiting: s.IsWaiting,
+			Problem: l.explainLostQuorum(s),
 		},
 		Uncommitted: func() []news.LogEntry { return n.describeEntries(s.Uncommitted()) },
 		Replaced:    func() []news.LogEntry { return n.describeEntries(s.Replaced()) },

@@ -52,7 +52,7 @@ type GroupChanged struct {
 	Tail func() []TailEntry
 }
 
-// A Group is the state of one node in the Raft group, which keeps the replicated log. All strings are names of nodes.
+// A Group is the state of one node in the Raft group, which keeps the replicated log. It identifies nodes by name.
 type Group struct {
 	Term     uint64   `json:"term"`
 	Leader   string   `json:"leader"` // "" if the node follows none
@@ -61,6 +61,7 @@ type Group struct {
 	Voters   []string `json:"voters"`
 	Learners []string `json:"learners"`          // these nodes copy the log, but do not vote
 	Waiting  bool     `json:"waiting,omitempty"` // the node has handed requests to the leader, and has no answer yet
+	Problem  string   `json:"problem,omitempty"` // the node's refusal, once too many voters have lost their logs
 }
 
 // A LogEntry is an entry of the replicated log. It contains requests that one node has sent together.
