@@ -179,7 +179,7 @@ func (c *pageTest) testServerDeath() {
 func (c *pageTest) testSilentServer() {
 	p := c.tabs[1]
 	c.larry.mustRun("pause gary")
-	p.await("the page says that gary does not answer", "document.querySelector('[role=alert]').innerText.includes('gary, which serves this page, does not answer')")
+	p.await("the page says that gary does not answer", "document.querySelector('[role=alert]').innerText.includes('gary, which serves this page, is not responding')")
 	p.do(chromedp.Click(chromedp.CSS("[role=alert] a")))
 	p.await("the page of larry opens", "document.querySelector('#served').innerText.includes('served by larry') && observer.node('larry')")
 	c.larry.mustRun("resume gary")

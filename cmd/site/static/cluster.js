@@ -34,7 +34,7 @@ export class Cluster {
       Object.assign(this, { isOpening: false, program: report.program });
       page.begin(report);
     }
-    page.isDirty ||= page.showsMessages || report.isResting;
+    page.isDirty ||= page.showsMessages || report.isResting || page.history.subject.timers.size > 0;
   }
 
   /** Replaces the run by that of another scenario. Inputs after its end play at the viewer's speed. */

@@ -11,7 +11,7 @@ export class Run {
     const run = new Run(scenario), go = new Go();
     run.clock = new Clock(go, scenario.seed);
     go.env = { GOGC: '400' }; // the heap is small, so it may grow more between two collections
-    go.exit = () => { run.failure ??= 'The program has ended because of a bug. The console of the browser has the details.'; };
+    go.exit = () => { run.failure ??= 'The program crashed because of a bug. The browser console has the details.'; };
     const instance = await WebAssembly.instantiate(module, go.importObject);
     instance.exports.mem.grow(768); // by 48 MB at once, which is much faster than the many small steps that Go would take
     run.program = globalThis.parkingPage = { setup: JSON.stringify(scenario.setup), receive: text => run.receive(text), fail: text => { run.failure = text; } };
@@ -47,7 +47,7 @@ export class Run {
     }
     if (kind === 'reply') this.replies.set(event.number, event);
     this.events.push(event);
-    this.activeAt = this.now;
+    if (kind !== 'timer') this.activeAt = this.now; // heartbeats never stop
   }
 
   /** Runs the program until a time, or until isDone returns true. */

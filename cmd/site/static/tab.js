@@ -9,6 +9,7 @@ import { Lesson } from './lesson.js';
 import { encode } from './link.js';
 import { Note } from './note.js';
 import { $, setText } from './page/dom.js';
+import { TAB_TERMS } from './page/guide.js';
 import { Page } from './page/page.js';
 import { timeZone } from './page/words.js';
 import { drawRounds } from './rounds/index.js';
@@ -30,7 +31,8 @@ class TabPage extends Page {
     this.companion = lesson ? new Lesson(this) : new Suggestion(this); // offers the visitor the next thing to do
   }
 
-  get moreKeys() { return [[['n'], 'go on to the next message', () => this.stepToMessage()]]; }
+  get moreKeys() { return [[['n'], 'skip to the next message', () => this.stepToMessage()]]; }
+  get moreTerms() { return TAB_TERMS; }
   get speed() { return Number($('#speed').value) || $('#speed').value; }
   get isPaused() { return this.isStopped || this.stream.state.isResting; }
   get showsMessages() { return this.isPaused || this.isFrozen || !(this.speed >= .1); }
@@ -150,5 +152,5 @@ $('#link').onbeforetoggle = async ({ newState }) => {
   $('#link textarea').value = link;
   $('#link textarea').select();
   const isCopied = await navigator.clipboard?.writeText(link).then(() => true, () => false);
-  setText($('#link b'), isCopied ? 'The link is in your clipboard' : 'Copy this link');
+  setText($('#link b'), isCopied ? 'The link is on your clipboard' : 'Copy this link');
 };

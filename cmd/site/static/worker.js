@@ -88,6 +88,6 @@ onmessage = async ({ data }) => {
     const more = await requests[data.kind](data);
     if (run) report(run, latest, more);
   } catch (error) {
-    postMessage({ failure: `The nodes cannot run: ${error.message}. Load the page again.` });
+    postMessage({ failure: `The nodes cannot run: ${error.message}. Reload the page.` });
   }
 };

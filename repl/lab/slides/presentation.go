@@ -191,7 +191,7 @@ func (p *Presentation) finishStep(s *watch.Slide) {
 const maxAnswerLetters = 100
 
 // SessionOver is the last sentence of each session on the page.
-const SessionOver = "The session is over. The nodes go on, so you can try other commands."
+const SessionOver = "The session is over. The nodes are still running, so you can try other commands."
 
 // Finish shows the end of the session, whether nodes still run, and an advice what to do next, which may be empty.
 func (p *Presentation) Finish(r session.Report, hasNodes bool, advice string) {
@@ -217,11 +217,11 @@ func (p *Presentation) describeEnd(err error, isAborted, hasNodes bool) string {
 	case isAborted && p.script.IsLesson && !errors.Is(err, context.Canceled):
 		return "The last step did not go as the lesson expects, perhaps because of one of your commands. So the lesson stops here."
 	case isAborted:
-		return "The session has ended before its last step: " + repl.Plain(err)
+		return "The session ended before its last step: " + repl.Plain(err)
 	case !hasNodes:
-		return "The session is over, and no node runs any more."
+		return "The session is over, and all nodes have stopped."
 	case p.script.IsLesson:
-		return "The lesson is over. The nodes go on, so you can try other commands."
+		return "The lesson is over. The nodes are still running, so you can try other commands."
 	}
 	return SessionOver
 }

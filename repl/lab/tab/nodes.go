@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/raft"
 	"parking/node"
 	"parking/node/cookie"
 	"parking/node/core/wait"
@@ -43,6 +44,7 @@ type nodes struct {
 	keyLog    keyLog
 	network   *simnet.Network
 	dropped   func(from, toAddress string, packet []byte) // learns of each packet that a fault drops; may be nil
+	timerSet  func(name string, t raft.Timer)             // learns of each change to an election timer; may be nil
 	hub       *watch.Hub
 	histories history.Memory
 	board     fault.MemoryBoard
@@ -176,6 +178,11 @@ func (n *nodes) run(p *process) {
 		_ = p.host.Shutdown()
 		leave() // Go cannot kill goroutines, so the node leaves, but without a network
 	}
+	event.On[raft.Timer](p.node.Events()).Attach(func(t raft.Timer) {
+		if n.timerSet != nil && p.runs() {
+			n.timerSet(p.node.Name(), t)
+		}
+	})
 	tracer := p.node.Tracer()
 	tracer.AtOnce = true
 	n.running.Go(func() {

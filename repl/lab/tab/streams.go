@@ -161,12 +161,12 @@ func (s *streamReader) readCalls(side *decrypter, isAnswer bool) (c contents) {
 
 // raftMessages describes the messages of go.etcd.io/raft by their names.
 var raftMessages = map[string]contents{
-	"MsgPreVote": {What: "the question whether it could win an election"}, "MsgPreVoteResp": {What: "yes, it could win"},
+	"MsgPreVote": {What: "a request for a pre-vote"}, "MsgPreVoteResp": {What: "a pre-vote"},
 	"MsgVote": {What: "a request for its vote"}, "MsgVoteResp": {What: "a vote"},
 	"MsgProp": {What: "a request for the log"}, "MsgApp": {What: "entries of the log"}, "MsgAppResp": {What: "a confirmation of its log"},
-	"MsgReadIndex": {What: "the question what is committed"}, "MsgReadIndexResp": {What: "the index of the last committed entry"},
+	"MsgReadIndex": {What: "a request for the commit index"}, "MsgReadIndexResp": {What: "the index of the last committed entry"},
 	"MsgHeartbeat": {What: "a heartbeat", IsRoutine: true}, "MsgHeartbeatResp": {What: "the answer to a heartbeat", IsRoutine: true},
-	"MsgSnap": {What: "a snapshot"}, "MsgTimeoutNow": {What: "the order to begin an election"},
+	"MsgSnap": {What: "a snapshot"}, "MsgTimeoutNow": {What: "a request to take over as leader"},
 }
 
 // readLane describes the messages that a node has written to a peer.Lane.

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/raft"
 	"parking/node"
 	"parking/node/core/wait"
 	"parking/node/event/news"
@@ -85,7 +86,7 @@ const startTime = time.Second
 const joinTime = 200 * time.Millisecond
 
 // New returns a tab that has not started. The tab calls send with each event, as JSON: with the events of the live page,
-// with those about messages, and with replies.
+// with those about messages and election timers, and with replies.
 func New(s Setup, send func(event []byte)) (t *Tab, err error) {
 	t = &Tab{setup: s, send: send, ready: make(chan struct{})}
 	if s.Lesson != 0 {
@@ -100,6 +101,7 @@ func New(s Setup, send func(event []byte)) (t *Tab, err error) {
 		return nil, err
 	}
 	t.carrier = newCarrier(t.nodes, t.emit)
+	t.nodes.timerSet = t.reportTimer
 	if s.Lesson != 0 {
 		t.slides = slides.New(t.lesson.Script, hub)
 	}
@@ -257,6 +259,12 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 	p.Typed.Emit(news.Typed{Line: line.Text, Began: began, Answer: answer}) // so that a repeated run shows the command, too
 	_, err = io.WriteString(out, answer)
 	return err
+}
+
+// reportTimer tells the page about a node's election timer: see Timer in repl/lab/page/static/timers.js.
+func (t *Tab) reportTimer(name string, timer raft.Timer) {
+	due := max(0, timer.Deadline.UnixMilli())
+	t.emit(map[string]any{"kind": "timer", "at": now(), "node": name, "due": due, "attempts": timer.Attempts})
 }
 
 // emit sends an event to the page.

@@ -138,6 +138,8 @@ function checkMembers(p, history) {
 
 /** Also checks that all nodes show the same entry at each committed index, during the whole run. */
 function checkLogs(p, history) {
+  const rows = p.names.map(node => find(cardOf(history, node), 'cell').map(([index]) => index));
+  for (const a of rows) for (const b of rows) assert.ok(a.every((index, i) => !index || !b[i] || index === b[i]), `${a} is above ${b}`);
   for (const node of p.names) {
     const status = p.ask(node, 'status'), card = cardOf(history, node), field = name => new RegExp(`\n ${name} +(\\S+)`).exec(status)?.[1];
     const { leader, term } = history.node(node).now.group, [[caption]] = find(card, 'caption');

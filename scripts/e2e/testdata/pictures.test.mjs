@@ -84,8 +84,10 @@ for (const seed of seeds(1)) {
     assert.deepEqual([plate, l.committed.get(index)[0]], ['LATE', 'new leader']);
     assert.ok(l.history.marks.some(mark => mark.what === 'dropped' && mark.plate === 'LATE'));
     l.shows('A commit', /^entry/, /^stored/, /committed$/);
-    l.shows('An election', /vote for me/, /no: old log/);
-    l.shows('An election', /vote for me/, /yes/, /^entry|committed$/);
+    l.shows('An election', /pre-vote/, /no: old log/);
+    l.shows('An election', /pre-vote/, /I would/, /vote for me/, /yes/, /^entries 10–/);
+    assert.equal(l.arrowsOf['An election'].filter(label => label === 'vote for me?').length, 1, 'one term, one candidate');
+    l.shows('The cut ends', new RegExp(`^entries ${index}–`));
   });
 }
 

@@ -1,12 +1,12 @@
+import { Elections } from './elections.js';
 import { Acknowledgements } from './log.js';
 import { Probes } from './probes.js';
 import { Digests, Pushes } from './pushes.js';
-import { Rounds } from './rounds.js';
 
-/** @type {Record<string, typeof Rounds>} by the names in repl/lab/session/subject.go */
-const SUBJECTS = { gossip: Pushes, 'anti-entropy': Digests, 'failure detection': Probes, consensus: Acknowledgements };
+/** @type {Record<string, (typeof import('./rounds.js').Rounds)[]>} by the names in repl/lab/session/subject.go */
+const SUBJECTS = { gossip: [Pushes], 'anti-entropy': [Digests], 'failure detection': [Probes], consensus: [Acknowledgements, Elections] };
 
-/** @type {WeakMap<object, Rounds>} by the subject of a history, which each new run replaces */
+/** @type {WeakMap<object, import('./rounds.js').Rounds[]>} by the subject of a history, which each new run replaces */
 const all = new WeakMap();
 
 /**
@@ -15,7 +15,7 @@ const all = new WeakMap();
  * @param {import('./rounds.js').Event} event
  */
 export function drawRounds(history, event) {
-  const { subject } = history, rounds = all.get(subject) ?? new (SUBJECTS[subject.name] ?? Rounds)(history);
+  const { subject } = history, rounds = all.get(subject) ?? (SUBJECTS[subject.name] ?? []).map(Kind => new Kind(history));
   all.set(subject, rounds);
-  rounds.hear(event);
+  for (const round of rounds) round.hear(event);
 }

@@ -1,5 +1,5 @@
 // Consensus. The page infers votes, entries and commits from what the nodes report. These rounds add what changes no state:
-// the acknowledgement of a vehicle's entry, and in an election the request that fails because the candidate's log is too old.
+// the acknowledgement of a vehicle's entry.
 import { Rounds } from './rounds.js';
 
 /** @typedef {import('./rounds.js').Part} Part */
@@ -8,8 +8,6 @@ import { Rounds } from './rounds.js';
 const REACTION = 2; // milliseconds in which a node stores an entry, and carries it out
 
 export class Acknowledgements extends Rounds {
-  /** @type {Map<string, Part>} by candidate and voter: the latest request for a pre-vote */
-  requests = new Map();
   /** @type {Map<string, number>} by follower: the highest index that it has acknowledged */
   acknowledged = new Map();
   /** @type {Map<string, Part>} by follower: the latest message of the leader with entries, or with news of a commit */
@@ -24,25 +22,8 @@ export class Acknowledgements extends Rounds {
 
   /** @type {Rounds['choose']} */
   choose(m) {
-    /** @type {{leader?: string, tail?: Entry[]}} */
-    const group = this.history.node(m.from).now.group ?? {}, { tail = [] } = group;
-    if (m.type === 'MsgPreVote') this.requests.set(`${m.from}>${m.to}`, m);
-    else if (m.type === 'MsgApp') this.appends.set(m.to, m);
-    else if (m.type === 'MsgPreVoteResp' && m.reject && !group.leader) this.refuse(m, tail.at(-1));
-    else if (m.type === 'MsgAppResp' && !m.reject) this.acknowledge(m, tail);
-  }
-
-  /**
-   * @param {Part} m
-   * @param {Entry | undefined} last the end of the voter's log
-   */
-  refuse(m, last) {
-    const { from, to } = m, request = this.requests.get(`${to}>${from}`);
-    const isOlder = request && last && (request.logTerm - last.term || request.index - last.index) < 0;
-    if (!isOlder || !this.isFirst('refusal', from, to)) return;
-    const reason = `Its log ends with entry ${last.index} of term ${last.term}, but that of ${to} with entry ${request.index}.`;
-    this.draw(request, 'vote for me?', [`${to} asked whether ${from} would vote for it.`], 'soft');
-    this.announce(m, 'no: old log', [`${from} refused to vote for ${to}.`, reason], 'bad');
+    if (m.type === 'MsgApp') this.appends.set(m.to, m);
+    else if (m.type === 'MsgAppResp' && !m.reject) this.acknowledge(m, this.history.node(m.from).now.group?.tail ?? []);
   }
 
   /**
@@ -54,6 +35,6 @@ export class Acknowledgements extends Rounds {
     const entry = tail.findLast(e => before < e.index && e.index <= index && e.wants[0]?.plate);
     this.acknowledged.set(from, index);
     if (!entry || entry.committed) return;
-    this.draw(m, `stored ${entry.index}`, [`${from} told ${to} that it has stored entry ${entry.index}.`], 'soft');
+    this.draw(m, `stored ${entry.index}`, [`${from} told ${to} that it had stored entry ${entry.index}.`], 'soft');
   }
 }

@@ -51,13 +51,13 @@ export class Rounds {
    * @param {Message} message
    * @param {string} label
    * @param {string[]} text what the message means, and a reason or a result
-   * @param {'ink' | 'soft' | 'good' | 'bad'} tone
+   * @param {'ink' | 'soft' | 'faint' | 'good' | 'bad'} tone
    */
   draw({ from, to, sent, at, isLost }, label, text, tone = 'ink') {
     const { scale } = this.history;
     for (const time of [sent, at]) scale.mark(time);
     const start = scale.position(sent), x = isLost ? start + LOST_WIDTH : scale.position(at);
-    const arrow = { from, to, start, x, label, tone, isLost, text: isLost ? [text[0], 'A fault has stopped the message.'] : text };
+    const arrow = { from, to, start, x, label, tone, isLost, text: isLost ? [text[0], 'A fault blocked the message.'] : text };
     this.history.addArrow(arrow);
     return arrow;
   }

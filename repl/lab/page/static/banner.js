@@ -38,17 +38,17 @@ export class Banner {
     notice.hidden = stream.isLive;
     if (stream.isLive) return;
     const reason = {
-      silent: `${server}, which serves this page, does not answer.`,
-      frozen: `${server}, which serves this page, does not answer. If it is paused, it keeps its port, and no node can take over.`,
-      replaced: `${server} has started again, and its page has a new address.`,
-      stuck: `${server} answers, but its events do not arrive.`,
+      silent: `${server}, which serves this page, is not responding.`,
+      frozen: `${server}, which serves this page, is not responding. If it is paused, it keeps its port, and no node can take over.`,
+      replaced: `${server} has restarted, and its page has a new address.`,
+      stuck: `${server} answers, but its events are not arriving.`,
       refused: `${server} sends no events to this page${stream.refusal && ': ' + stream.refusal}.`,
     }[stream.problem];
     notice.replaceChildren(`Not live since ${clock(stream.now).slice(0, 8)}: ${reason}`);
     const others = [...history.nodes.values()].filter(node => node.name !== info.node && node.now.state === 'up' && node.now.page);
     others.forEach((node, i) => {
       if (!node.now.page.includes('?key=')) return notice.append(i ? ' or ' : ' For another page, type ', `"parking ui ${node.name}"`);
-      notice.append(i ? ' or ' : ' Go on at the page of ');
+      notice.append(i ? ' or ' : ' Switch to the page served by ');
       Object.assign(make('a', '', notice), { href: node.now.page, textContent: node.name });
     });
   }

@@ -32,7 +32,7 @@ export class Consensus {
   before(name) { return this.history.nodes.get(name)?.now.group ?? NOTHING; }
 
   /** Records the new state of a node, and adds marks, arrows and headlines for what has changed. */
-  report({ node, group, sent }, x) {
+  report({ node, group, sent, cause }, x) {
     const before = this.before(node), isNewTerm = group.term !== before.term;
     if (group.vote && (isNewTerm || !before.vote)) this.vote(node, group, x);
     for (const voter of group.votes) if (isNewTerm || !before.votes.includes(voter)) this.countVote(voter, node, group, x);
@@ -43,6 +43,7 @@ export class Consensus {
     if (group.leader === before.leader) return;
     if (group.leader === node) this.history.stops.push(x);
     const leadership = this.leaderships.findLast(r => r.node === node), isReplaced = () => this.history.running().some(n => n.now.group?.leader === n.name);
+    if (group.leader === node) leadership.cause = cause; // only a tab knows what started the election
     if (group.leader === node) this.history.headlines.add(x, 6, 'leadership', leadership); // stays longer, because much happens in the next milliseconds
     else if (before.leader === node && !isReplaced()) this.history.headlines.add(x, 4, 'leadership', leadership);
   }

@@ -10,6 +10,7 @@ import { drawBursts, drawLives, drawMarks } from './marks.js';
 import { drawArrows, drawCuts, drawLosses, findCuts } from './messages.js';
 import { FADE, Pen } from './pen.js';
 import { Targets } from './targets.js';
+import { drawTimers } from './timers.js';
 import { firstFrom } from './timescale.js';
 import { duration } from './words.js';
 
@@ -17,7 +18,7 @@ const MARGIN = 300; // units left of the picture that the diagram also draws, be
 
 /**
  * Draws the diagram. The method draw takes a view, which has:
- * - position, the moment at the right edge, and zoom;
+ * - position, the moment at the right edge, and zoom; now, the present time if the page is live, or null;
  * - rows, each with top, height, line (the height of the line through time) and members, the names of its nodes;
  * - left, right, bottom, width, height and lotLeft, which say where the parts are;
  * - density, which says how much room a row has, and small, which is true in a narrow window;
@@ -58,6 +59,7 @@ export class Diagram {
       drawLosses(this, cuts);
     });
     this.pen.line(view.right, 4, view.right, view.bottom, { colour: view.theme.ink, width: view.isFocused ? 5 : 2 });
+    drawTimers(this);
     this.clipped(view.left, view.right + 12, () => {
       drawMarks(this);
       drawLives(this);

@@ -3,6 +3,7 @@
 import { fitCanvas } from './canvas.js';
 import { $, make } from './dom.js';
 import { Pen } from './pen.js';
+import { drawRing } from './timers.js';
 
 const WIDTH = 130, HEIGHT = 44, TOP = 10, BOTTOM = 34; // of a drawing, and of the lines of its two nodes, in units
 const [OLD, NEW] = [0, 1]; // the colours of the vehicles before and after a change
@@ -68,8 +69,8 @@ function drawEntry(pen, hasMajority) {
 /** How to read the picture: a function that draws a sign, and what it means. */
 const SIGNS = [
   [pen => drawComparison(pen, '=', OLD), 'Same colour and shape: these nodes have the same vehicles.'],
-  [pen => drawComparison(pen, '≈', OLD), 'The same vehicles, but other digests: the records of the gates differ.'],
-  [pen => drawComparison(pen, '≠', NEW), 'Other colour and shape: their vehicles differ.'],
+  [pen => drawComparison(pen, '≈', OLD), 'Same vehicles, different digests: their gate records differ.'],
+  [pen => drawComparison(pen, '≠', NEW), 'Different colour and shape: different vehicles.'],
   [pen => {
     pen.text('+ B 52', 60, 10, { size: 17, weight: 650, align: 'center' });
     pen.line(0, 32, 60, 32, { colour: pen.content(OLD), width: 5 });
@@ -82,7 +83,7 @@ const SIGNS = [
     pen.noEntry(60, 32, 9);
   }, 'A node turns a vehicle away.'],
   [pen => drawMessage(pen), 'A message brings a change to another node.'],
-  [pen => drawMessage(pen, [8, 6]), 'Dashed: the other node had missed the change, and asked for it.'],
+  [pen => drawMessage(pen, [8, 6]), 'Dashed: the other node missed the change and asked for it.'],
   [pen => {
     drawNodes(pen, 32);
     pen.line(32, TOP, 60, 26, { colour: pen.content(NEW), width: 2.5 });
@@ -97,14 +98,14 @@ const SIGNS = [
     pen.line(0, 22, 50, 22, { colour: pen.content(OLD), width: 5 });
     pen.cross(50, 22, 9, 6);
     pen.text('died', 70, 22, { size: 18, weight: 650, colour: pen.theme.bad });
-  }, 'The process of the node has died.'],
+  }, "The node's process died."],
   [pen => drawGates(pen), 'The node runs these gates.'],
   [pen => drawGates(pen, true), 'Hatched: another node runs them, too.'],
   [drawMove, 'Dotted: a gate moves to another node.'],
   [pen => {
     pen.box(25, 4, 105, 40, pen.content(NEW), 7);
     pen.text('B 52', 65, 23, { size: 19, weight: 700, colour: pen.theme.background, align: 'center' });
-  }, 'A car in colour: some nodes do not have this vehicle.'],
+  }, 'A coloured car: some nodes are missing this vehicle.'],
 ];
 
 /** The terms of Raft, for nodes with --ledger raft: a function that draws a sign, the term, and its explanation. */
@@ -120,9 +121,15 @@ const TERMS = [
   [pen => {
     pen.line(0, 22, WIDTH, 22, { colour: pen.content(OLD), width: 5 });
     pen.ring(60, 22, 11, '✓');
-  }, 'Vote:', 'each node has one in each term. A majority makes a leader.'],
-  [pen => drawEntry(pen), 'Entry:', 'a change that waits in the log of a node.'],
+  }, 'Vote:', 'each node gets one per term. A majority makes a leader.'],
+  [pen => drawEntry(pen), 'Entry:', "a change stored in a node's log."],
   [pen => drawEntry(pen, true), 'Majority:', 'more than half of the nodes. The leader needs them to commit an entry.'],
+];
+
+/** The terms for what only a tab can draw. */
+export const TAB_TERMS = [
+  [pen => drawRing(pen, [60, 22, 15], .7, pen.theme.ink), 'Timer:', 'heartbeats reset it. If it runs out, an election starts.'],
+  [pen => drawArrow(pen, [32, TOP], [90, BOTTOM], { colour: pen.theme.faint }), 'Pre-vote:', 'a poll before the vote. It starts no term.'],
 ];
 
 export class Guide {
@@ -130,7 +137,7 @@ export class Guide {
     this.page = page;
     this.drawings = []; // a canvas, and the function that draws on it
     for (const [draw, text] of SIGNS) this.add('#signs', draw).append(text);
-    for (const [draw, term, text] of TERMS) {
+    for (const [draw, term, text] of [...TERMS, ...page.moreTerms ?? []]) {
       const line = this.add('#terms', draw);
       make('b', '', line).textContent = term;
       line.append(' ' + text);

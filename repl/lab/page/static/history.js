@@ -75,7 +75,7 @@ export class History {
   ownersOf(gate, x) { return this.running(x).filter(n => n.at(x).state === 'up' && n.at(x).gates.includes(gate)).map(n => n.name); }
 
   add(reported) {
-    if (reported.kind === 'message') return; // only a tab has these, for its rounds
+    if (reported.kind === 'message' || reported.kind === 'timer') return; // only a tab has these, for its rounds
     this.latest = Math.max(this.latest, reported.at);
     if (reported.slide) this.setSlide(reported.slide);
     const event = this.hidden.filter(reported, this.changes);
@@ -278,7 +278,7 @@ export class History {
 
   lost({ node, to, dots, what }, x) {
     const last = this.drops.at(-1);
-    if (last?.x === x && last.node === node && !what) last.to.push(to);
+    if (last?.x === x && last.node === node && !what) last.to = [...new Set([...last.to, to])];
     else this.drops.push({ x, node, to: [to], dots, what, colour: this.node(node).now.colour, isMinor: !what && !this.changes.get(dots[0])?.plate });
     if (!what) return;
     this.headlines.add(x, 3, 'drop', this.drops.at(-1)); // a viewer has chosen this message

@@ -3,15 +3,15 @@ import { $, make } from './dom.js';
 
 /** Returns the keys for each action, a text for the help, and a function. cutter.js and show.js handle keys without one. */
 const keys = page => [
-  [['ArrowLeft', 'ArrowRight'], 'go to the previous or the next event', event => page.step(event.key === 'ArrowLeft' ? -1 : 1)],
-  [[' '], 'pause, or go on from here', () => page.togglePause()],
+  [['ArrowLeft', 'ArrowRight'], 'go to the previous or next event', event => page.step(event.key === 'ArrowLeft' ? -1 : 1)],
+  [[' '], 'pause, or resume from here', () => page.togglePause()],
   [['l'], 'go back to live', () => page.goLive()],
-  [['+', '-'], 'show less time or more time', event => page.zoomBy(event.key === '+' ? 1.4 : 1 / 1.4)],
-  [['Enter'], 'on the diagram: light up the way of the change', event => {
+  [['+', '-'], 'zoom in or out', event => page.zoomBy(event.key === '+' ? 1.4 : 1 / 1.4)],
+  [['Enter'], 'on the diagram: highlight the path of a change', event => {
     if (event.target.id === 'diagram') page.follow(page.pointer.latestMark);
   }],
   ...page.info.faults ? [[['c'], 'on a node: cut the network between this node and another one', null]] : [],
-  [['Escape'], 'end that, close a panel, or leave the prompt', () => page.follow(null)],
+  [['Escape'], 'cancel that, close a panel, or leave the prompt', () => page.follow(null)],
   [['PageDown', 'PageUp'], 'play the next step of a session, or show earlier ones', null],
   ...page.moreKeys ?? [],
   [['/'], 'type a command; the up arrow brings back earlier ones', () => $('#line').focus()],

@@ -137,7 +137,7 @@ function removeVehicle(card, plate) {
 }
 
 /** Says why the page shows no lot for a node. */
-const reasonFor = view => view ? { dead: 'does not run', unheard: 'this page does not hear it' }[view.state] ?? 'has nothing yet' : '';
+const reasonFor = view => view ? { dead: 'down', unheard: "this page can't reach it" }[view.state] ?? "doesn't have the lot" : '';
 
 function renderSpaces(card, count, grid) {
   const key = `${count} in ${grid.columns} x ${grid.rows}`;

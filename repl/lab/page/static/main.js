@@ -5,4 +5,4 @@ import { Server } from './server.js';
 
 const info = await fetch('info').then(reply => reply.json()).catch(() => null);
 if (info) globalThis.parking = new Page(info, page => new Server(page)); // global for tests
-else $('#headline h1').textContent = 'The process that serves this page does not answer. Load the page again.';
+else $('#headline h1').textContent = 'The process that serves this page is not responding. Reload the page.';

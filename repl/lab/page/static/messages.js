@@ -103,8 +103,8 @@ function drawArrow(diagram, arrow, from, to, cuts, width) {
   c.setLineDash([]);
   if (arrow.isLost) pen.cross(tipX, tipY, 6, 3.5);
   else pen.arrowHead(tipX, tipY, ux, uy, head, colour);
-  const isLabelled = label && !arrow.isMinor && view.density !== 'slim';
-  return isLabelled && { arrow, text: label, curve: [[x1, bendX, x2], [y1, bendY, y2]], colour };
+  const isLabelled = label && !arrow.isMinor && view.density !== 'slim', legible = arrow.tone === 'faint' ? view.theme.soft : colour;
+  return isLabelled && { arrow, text: label, curve: [[x1, bendX, x2], [y1, bendY, y2]], colour: legible };
 }
 
 /**

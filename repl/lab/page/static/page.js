@@ -173,7 +173,7 @@ export class Page {
   get view() {
     return {
       ...this.area, position: this.position, zoom: this.zoom, theme: this.theme, isFocused: document.activeElement === canvas,
-      followed: this.followed && new Set(this.followed.dots),
+      followed: this.followed && new Set(this.followed.dots), now: this.mode === 'live' ? this.now : null,
     };
   }
 

@@ -104,7 +104,7 @@ function drawText(c, node, style) {
     Object.assign(c, { font: `${style.fontWeight} ${style.fontSize} ${style.fontFamily}`, fillStyle: style.color, textAlign: 'left', textBaseline: 'middle' });
     const middle = (top + bottom) / 2;
     c.fillText(text, left, middle, right - left);
-    if (style.textDecorationLine === 'line-through') c.fillRect(left, middle, right - left, 2);
+    if (style.textDecorationLine?.includes('line-through')) c.fillRect(left, middle, right - left, 2);
   }
 }
 

@@ -55,8 +55,8 @@ export class Rows {
     return this.size;
   }
 
-  /** The room between the diagram and the cards, in which the diagram says which lots are equal. */
-  get signsWidth() { return this.history.subject.showsLots ? this.size.small ? 34 : 64 : 14; }
+  /** The room between the diagram and the cards, in which the diagram says which lots are equal, or shows the timers. */
+  get signsWidth() { return this.history.subject.showsLots || this.history.subject.timers.size ? this.size.small ? 34 : 64 : 14; }
 
   /** Makes the next call of place put all rows at their places at once, without gliding. */
   settle() { this.placedAt = -Infinity; }
@@ -115,15 +115,16 @@ export class Rows {
 function describeState(view, name, running, position) {
   if (!view) return { text: 'not known yet' };
   if (view.state === 'paused') return { text: 'paused', isOdd: true };
-  if (view.state === 'up' && view.group?.voters.length) return describeRole(view.group, name);
-  if (view.state !== 'up') return { text: view.state === 'unheard' ? 'not heard' : view.hasLeft ? 'has left' : 'dead' };
+  if (view.state === 'up' && view.group) return describeRole(view.group, name);
+  if (view.state !== 'up') return { text: view.state === 'unheard' ? 'no contact' : view.hasLeft ? 'has left' : 'dead' };
   const unseen = running.filter(other => other !== name && !view.sees.has(other)), seen = running.length - unseen.length;
   if (!unseen.length || position - view.stateSince < 60) return { text: 'running' }; // a node that has just started sees no other node yet
   return { text: seen === 1 ? 'sees no others' : unseen.length === 1 ? `cannot see ${unseen[0]}` : `sees ${seen} of ${running.length} nodes`, isOdd: true };
 }
 
 /** Says whether a node leads the group that keeps the replicated log, or which leader it follows. */
-function describeRole({ leader, term, learners }, name) {
+function describeRole({ leader, term, voters, learners }, name) {
+  if (!voters.length) return { text: 'not in a group', isOdd: true };
   if (!leader) return { text: 'has no leader', isOdd: true };
   return { text: leader === name ? `leads in term ${term}` : `follows ${leader}` + (learners.includes(name) ? ', no vote' : '') };
 }
@@ -135,7 +136,7 @@ function renderGates(element, gates, isTwice) {
   element.replaceChildren(...gates.map(g => {
     const tile = make('span', 'gate' + (isTwice(g) ? ' twice' : ''));
     tile.textContent = g;
-    tile.title = `${gateNames([g])} runs here` + (isTwice(g) ? ', and on another node' : '');
+    tile.title = `${gateNames([g])} runs here` + (isTwice(g) ? ' and on another node' : '');
     return tile;
   }));
 }

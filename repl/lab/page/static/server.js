@@ -16,9 +16,9 @@ export class Server extends Stream {
   /** Runs a command at the prompt of a node. Returns whether it has succeeded, as ok, and its answer. */
   command(node, line) {
     const { server } = this.page, [, target] = /(?:kill[-_]node|restart)\s+(\S+)\s*$/i.exec(line) ?? [];
-    const failure = this.isLive && target === server ? { ok: true, answer: `${server} has ended before it could pass the answer on` }
+    const failure = this.isLive && target === server ? { ok: true, answer: `${server} exited before it could relay the answer` }
       : { ok: false, answer: `${server} does not answer` };
-    return post('command', { node, line }).then(async r => parseReply(await r.text(), `${server} answers with the error ${r.status}`))
+    return post('command', { node, line }).then(async r => parseReply(await r.text(), `${server} responded with error ${r.status}`))
       .catch(() => failure);
   }
 

@@ -27,7 +27,7 @@ export class Spaces {
     const lots = new Map();
     for (const name of names) {
       const node = this.history.node(name), view = node.at(position);
-      if (!isUp(view) || !view.content) continue;
+      if (!isUp(view) || !view.content || view.group && !view.group.voters.length) continue;
       if (!lots.has(view.content)) {
         const vehicles = node.vehicles(position), dots = new Set(vehicles.map(vehicle => vehicle.dot));
         lots.set(view.content, { nodes: [], view, plates: byPlate(vehicles), lacks: vehicle => vehicle.at >= since && !dots.has(vehicle.dot) });

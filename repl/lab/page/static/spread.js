@@ -8,11 +8,11 @@ export const isFromUser = ({ plate, what }) => !!plate || what === 'set';
 /** Says what some changes did, all of which a node made at once. */
 export function describeChanges(node, changes) {
   const moves = changes.filter(change => change.plate), { what, plate, gate, key, value } = moves[0] ?? changes.find(isFromUser) ?? changes[0];
-  if (moves.length > 1) return `${count(moves.length, 'vehicle')} came or left at ${node}.`;
-  if (plate) return `${plate} ${what === 'exit' ? 'left' : 'came in'} at ${node}${gate ? `, by gate ${gate}` : ''}.`;
+  if (moves.length > 1) return `${count(moves.length, 'vehicle')} came in or left at ${node}.`;
+  if (plate) return `${plate} ${what === 'exit' ? 'left' : 'came in'} at ${node}${gate ? ` through gate ${gate}` : ''}.`;
   if (what === 'set') return `${node} set ${SETTINGS[key] ?? key} to ${value}.`;
   const claims = changes.filter(change => change.what === 'claim').map(change => change.gate);
-  return claims.length ? `${node} recorded that it runs ${gateList(claims)}.` : `${node} updated the counters of its gates.`;
+  return claims.length ? `${node} recorded that it runs ${gateList(claims)}.` : `${node} updated its gate counters.`;
 }
 
 /** Returns the nodes that run at a position, those of them that have the change, and how it reached them. */
@@ -35,28 +35,28 @@ export const hasAsked = seen => seen.lane === 'pull' || seen.lane === 'state';
 export function describeWay(history, change, position) {
   const { arrivals, knowers } = findKnowers(history, change, position);
   const others = [...arrivals.values()].filter(seen => seen.node !== change.node);
-  const steps = others.map(seen => `${seen.node} knew it ${duration(seen.at - change.at)} later${hasAsked(seen) ? ', because it asked' : ''}`);
+  const steps = others.map(seen => `${seen.node} had it ${duration(seen.at - change.at)} later${hasAsked(seen) ? ' because it asked' : ''}`);
   if (steps.length) return steps.join('; ') + '.';
-  return knowers.some(name => name !== change.node) ? '' : 'No other node knows it.';
+  return knowers.some(name => name !== change.node) ? '' : 'No other node has it.';
 }
 
 /** Says which nodes have a change at a position. */
 export function describeSpread(history, change, position) {
   const { running, arrivals, knowers } = findKnowers(history, change, position);
   const others = running.filter(name => !knowers.includes(name)), stopped = findLosses(history, change, position).filter(name => others.includes(name));
-  if (!knowers.length) return change.seen.length ? 'No running node knows it.' : '';
+  if (!knowers.length) return change.seen.length ? 'No running node has it.' : '';
   if (stopped.length || others.length && knowers.length === 1) {
-    const knowing = knowers.length > 1 ? `${nodeNames(knowers)} know it.` : `Only ${knowers[0]} knows.`;
+    const knowing = knowers.length > 1 ? `${nodeNames(knowers)} have it.` : `Only ${knowers[0]} knows.`;
     return stopped.length ? `${knowing} The message to ${nodeNames(stopped)} was lost.` : knowing;
   }
-  if (others.length) return `${nodeNames(knowers)} know it, ${nodeNames(others)} ${others.length > 1 ? 'do' : 'does'} not.`;
-  if (running.length === 1) return 'No other node runs.';
+  if (others.length) return `${nodeNames(knowers)} have it, but ${nodeNames(others)} ${others.length > 1 ? 'do' : 'does'} not.`;
+  if (running.length === 1) return 'No other node is running.';
   const all = allNodes(running.length);
-  if (!running.every(name => arrivals.has(name))) return `${all} know it.`;
+  if (!running.every(name => arrivals.has(name))) return `${all} have it.`;
   const recovery = describeRecovery(history, change, position);
   if (recovery) return recovery;
   const last = Math.max(...running.map(name => arrivals.get(name).at)), asked = running.filter(name => hasAsked(arrivals.get(name)));
-  return `${all} know it ${duration(last - change.at)} later${asked.length ? `; ${list(asked)} had to ask` : ''}.`;
+  return `${all} had it ${duration(last - change.at)} later${asked.length ? `; ${list(asked)} had to ask` : ''}.`;
 }
 
 /** Says how a change has reached the nodes that its author's message did not reach. Returns '' if there are none. */
@@ -81,5 +81,5 @@ export function describeRecovery(history, change, position) {
 /** Returns the nodes for which a fault has stopped the message about a change. */
 function findLosses({ drops }, change, position) {
   const since = drops.slice(firstFrom(drops, 'x', change.seen[0]?.x ?? Infinity));
-  return since.filter(drop => drop.x <= position && drop.dots.includes(change.dot)).flatMap(drop => drop.to);
+  return [...new Set(since.filter(drop => drop.x <= position && drop.dots.includes(change.dot)).flatMap(drop => drop.to))];
 }

@@ -61,5 +61,5 @@ export function describeCut(names, cut) {
   const links = [...cut].map(link => link.split('>')), [[from, to] = []] = links;
   if (links.length === 2 && cut.has(to + '>' + from)) return `The network between ${from} and ${to} is cut.`;
   if (links.length === 1) return `Messages from ${from} to ${to} are lost.`;
-  return `The network is cut in ${links.length} directions.`;
+  return `${links.length} one-way links are cut.`;
 }

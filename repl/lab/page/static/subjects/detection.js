@@ -34,7 +34,7 @@ export class Detection extends Subject {
     if (turn === 'failed' && this.reach(x, of)) this.step = null;
     const isBack = turn === 'joined', status = isBack ? 'alive' : turn;
     history.node(node).set(x, { gone: { ...history.node(node).now.gone, [of]: isBack ? undefined : turn } });
-    const text = [`${node} lists ${of} as ${status}.`, why && `The reason: ${why}.`];
+    const text = [`${node} lists ${of} as ${status}.`, why && `Reason: ${why}.`];
     const note = history.addNote(node, x, `${of} ${status}`, isBack ? 'good' : 'bad', text);
     if (why) history.headlines.add(x, 3, 'note', note);
   }

@@ -42,7 +42,7 @@ export class Gossip extends Subject {
     if (!from) return;
     // Only a tab knows when a copy was sent. Elsewhere its arrow begins where its sender got the change.
     const start = sent ? this.history.scale.position(sent) : arrivals.find(a => a.node === from)?.x ?? x;
-    const text = [`${from} sent ${node} a copy of ${change.plate}.`, `${node} had the change already.`];
+    const text = [`${from} sent ${node} a copy of ${change.plate}.`, `${node} already had the change.`];
     const arrow = { from, to: node, start, x, dots, text, tone: 'faint', isMinor: true };
     this.waiting.push({ change, arrow, lane: isFirst ? event.lane : undefined }); // a pull can still overtake the first copy
   }

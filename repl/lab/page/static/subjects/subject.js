@@ -19,6 +19,8 @@ export class Subject {
   showsLots = true;
   /** @type {{from: number, to: number}[]} periods whose durations the diagram shows instead */
   periods = [];
+  /** @type {Map<string, import('../timers.js').Timer[]>} by node: every setting of its election timer, which only a tab sees */
+  timers = new Map();
 
   /**
    * @param {string} name

@@ -117,14 +117,14 @@ test('headline: under Raft, an election comes before the gates, and a cut link h
   const c = begin(), headline = () => Object.values(page.history.headlines.at(page.history.scale.position(c.at + 9000))).join(' ');
   for (const node of NAMES) c.report(node, { leader: 'larry' });
   c.add({ kind: 'fault', id: '1', on: true, what: 'link', cut: ['larry>harry', 'harry>larry'], after: 5000 });
-  equal(headline().includes('no node passes messages on'), true, headline());
+  equal(headline().includes('nodes relay nothing'), true, headline());
   c.add({ kind: 'life', node: 'larry', turn: 'died', after: 5000 });
   c.add({ kind: 'member', node: 'gary', of: 'larry', turn: 'failed' });
   c.report('gary', { term: 2, leader: 'gary' });
   c.add({ kind: 'gate', node: 'gary', gates: [1], on: true, why: 'larry failed' });
-  equal(headline(), 'larry has died. gary wins the election of term 2. Then gary takes gate 1.', 'after an election');
+  equal(headline(), 'larry has died. gary wins the election for term 2. Then gary takes gate 1.', 'after an election');
   c.add({ kind: 'life', node: 'gary', turn: 'died', after: 5000 });
-  equal(headline(), 'gary has died. The lot stands still: 2 of 3 voters must run.', 'without a majority');
+  equal(headline(), 'gary has died. The lot is unavailable: 2 of 3 voters must agree.', 'without a majority');
 });
 
 test('headline: it tells of an election that the page has missed', () => {
@@ -132,7 +132,7 @@ test('headline: it tells of an election that the page has missed', () => {
   for (const node of NAMES) c.report(node, { leader: 'larry' });
   const { group, ...state } = page.history.node('gary').now;
   const gary = { ...state, name: 'gary', sees: [], group: { ...group, term: 2, leader: 'gary' } };
-  equal(page.history.headlines.at(c.add({ kind: 'snapshot', part: true, nodes: [gary], after: 5000 })).what, 'gary leads the group.', 'it');
+  equal(page.history.headlines.at(c.add({ kind: 'snapshot', part: true, nodes: [gary], after: 5000 })).what, 'gary is the leader.', 'it');
 });
 
 test('loss: the cross of a message between distant rows lies on no line', () => {

@@ -64,8 +64,8 @@ test('history: nodes with the same vehicles have the same colour, whoever runs t
   claim('larry', 'd1', 'empty/4', [1]);
   claim('gary', 'd2', 'empty/4', [1, 2]);
   equal([now('larry').colour, history.agreements.at(-1).equal], [now('gary').colour, true], 'colour, and whether the lots are equal');
-  equal(history.headlines.sentences.compareLots([now('larry'), now('gary')]), 'Same vehicles, different gates: gate 1 runs twice.', 'the comparison');
-  equal(history.headlines.sentences.agreement(history.agreements.at(-1), history.scale.position(c.at))[0], 'Same vehicles, different gates: gate 1 runs twice.', 'the explanation of =');
+  equal(history.headlines.sentences.compareLots([now('larry'), now('gary')]), 'Same vehicles, different gates: gate 1 runs on more than one node.', 'the comparison');
+  equal(history.headlines.sentences.agreement(history.agreements.at(-1), history.scale.position(c.at))[0], 'Same vehicles, different gates: gate 1 runs on more than one node.', 'the explanation of =');
   claim('gary', 'd3', 'empty/5', [3]);
   equal([now('larry').colour === now('gary').colour, history.agreements.at(-1).equal], [false, false], 'after gary has another number of spaces');
 });
@@ -78,12 +78,12 @@ test('headline: it names the nodes of each gate that runs twice', () => {
   };
   run('larry', [1, 2, 3, 4]);
   const reason = 'The lot has more gates now.';
-  equal(run('gary', [1]), ['Gate 1 runs twice: on gary and larry.', reason], 'one gate');
-  equal(run('gary', [3]), ['Gates 1 and 3 run twice: on gary and larry.', reason], 'two gates');
-  equal(run('harry', [2, 4]), ['Gates 1, 2, 3 and 4 run twice.', 'Gates 1 and 3 on gary and larry, gates 2 and 4 on harry and larry.'], 'two pairs of nodes');
-  equal(run('moe', [1]), ['Gates 1, 2, 3 and 4 run more than once.', 'Gate 1 on moe, gary and larry, gates 2 and 4 on harry and larry, gate 3 on gary and larry.'], 'a gate on three nodes');
-  equal(run('curly', [4]), ['4 gates run more than once.', reason], 'too many groups for a headline');
-  equal(run('larry', [1, 2, 3, 4], false), ['Gates 1 and 4 run twice.', 'Gate 1 on moe and gary, gate 4 on curly and harry.'], 'after larry has stopped its gates');
+  equal(run('gary', [1]), ['Gate 1 runs on two nodes at once: gary and larry.', reason], 'one gate');
+  equal(run('gary', [3]), ['Gates 1 and 3 run on two nodes at once: gary and larry.', reason], 'two gates');
+  equal(run('harry', [2, 4]), ['Gates 1, 2, 3 and 4 run on two nodes at once.', 'Gates 1 and 3 on gary and larry, gates 2 and 4 on harry and larry.'], 'two pairs of nodes');
+  equal(run('moe', [1]), ['Gates 1, 2, 3 and 4 run on several nodes at once.', 'Gate 1 on moe, gary and larry, gates 2 and 4 on harry and larry, gate 3 on gary and larry.'], 'a gate on three nodes');
+  equal(run('curly', [4]), ['4 gates run on several nodes at once.', reason], 'too many groups for a headline');
+  equal(run('larry', [1, 2, 3, 4], false), ['Gates 1 and 4 run on two nodes at once.', 'Gate 1 on moe and gary, gate 4 on curly and harry.'], 'after larry has stopped its gates');
 });
 
 test('headline: a node believes that another one has failed only while it does not see it', () => {
@@ -160,7 +160,7 @@ test('history: the past has marks and colours, but no arrows', () => {
     equal(new Set(['larry', 'gary'].map(name => history.node(name).now.colour)).size, 1, 'colours');
     const between = (history.marks[0].x + history.marks[1].x) / 2;
     equal(history.node('larry').at(between).digest, '', 'the digest, which the lots print');
-    equal(history.headlines.sentences.mark(history.marks[1], Infinity), ['gary learned of A.', 'No page was open then, so the page does not know who sent it.'], 'the explanation');
+    equal(history.headlines.sentences.mark(history.marks[1], Infinity), ['gary learned of A.', 'No page was open at the time, so the sender is unknown.'], 'the explanation');
     c.add({ kind: 'snapshot', part: true, nodes: [{ name: 'larry', state: 'up', digest: 'd9', content: 'A/4', taken: 1, spaces: 4, gates: [], sees: [] }], lots: {} });
     equal(history.node('larry').now.colour, history.marks[0].colour, 'the colour of the present');
   }
@@ -169,11 +169,11 @@ test('history: the past has marks and colours, but no arrows', () => {
 test('headline: the page of a node that was always alone says what to do next', () => {
   const c = new Cluster(['larry']), headline = () => c.history.headlines.at(Infinity).more;
   c.add({ kind: 'gate', node: 'larry', gates: [1], on: true });
-  equal(headline(), 'Start a second node, and this page shows what they tell each other.', 'the headline while larry is alone');
+  equal(headline(), 'Start a second node to see what they tell each other.', 'the headline while larry is alone');
   c.add({ kind: 'slide', slide: {} });
   equal(headline(), '', 'the headline while a session plays');
   c.add({ kind: 'life', node: 'gary', turn: 'started', life: 'gary/1', spaces: 4, after: 2000 });
-  equal(headline(), 'Each keeps its own list of the vehicles.', 'the headline after gary has started');
+  equal(headline(), 'Each keeps its own list of vehicles.', 'the headline after gary has started');
 });
 
 test('gates: the last node that ran a gate hands it over', () => {
@@ -194,7 +194,7 @@ test('log: an election shows who asked, who voted, and who leads', () => {
   const x = c.report('gary', { leader: 'gary', votes: ['harry'] });
   equal(arrows().slice(1), ['harry vote gary'], 'the vote');
   equal(c.history.consensus.leaderships.map(r => [r.node, r.term, r.to === Infinity]), [['larry', 1, false], ['gary', 2, true]], 'leaders');
-  equal(c.history.headlines.at(x), { what: 'gary leads the group.', more: 'harry voted for gary in term 2.' }, 'headline');
+  equal(c.history.headlines.at(x), { what: 'gary is the leader.', more: 'harry voted for gary in term 2.' }, 'headline');
 });
 
 test('log: an entry waits until a majority has it, or a new leader replaces it', () => {
@@ -335,7 +335,7 @@ test('headlines: more than 25 changes in a second are only counted', () => {
   for (let round = 0; round < 2; round++) {
     c.at += 1000;
     for (let i = 0; i < 25; i++) c.enter('larry', 'P' + i);
-    equal(headline(Infinity), 'P24 came in at larry, by gate 1.', 'with 25 changes');
+    equal(headline(Infinity), 'P24 came in at larry through gate 1.', 'with 25 changes');
     c.enter('larry', 'LAST');
     equal(headline(Infinity), '26 changes in one second.', 'with one more');
   }
@@ -343,14 +343,14 @@ test('headlines: more than 25 changes in a second are only counted', () => {
 
 test('headlines: they tell the start of a node from that of a new process', () => {
   const c = new Cluster([]), start = (node, life) => c.history.headlines.at(c.add({ kind: 'life', node, turn: 'started', life, spaces: 4, after: 5000 })).what;
-  equal([start('larry', '1'), start('gary', '1')], ['larry runs alone.', '2 nodes share a lot with 4 spaces.'], 'while the cluster forms');
+  equal([start('larry', '1'), start('gary', '1')], ['larry is running alone.', '2 nodes share a lot with 4 spaces.'], 'while the cluster forms');
   c.enter('larry', 'A');
-  equal([start('moe', '1'), start('gary', '2')], ['moe has started.', 'gary is back, as a new process.'], 'later');
+  equal([start('moe', '1'), start('gary', '2')], ['moe has started.', 'gary is back as a new process.'], 'later');
 });
 
 test('headlines: a vehicle that left without a gate', () => {
   const c = new Cluster(['larry', 'gary']), entry = c.enter('larry', 'A', { gate: 2 });
-  equal(c.history.headlines.at(Infinity).what, 'A came in at larry, by gate 2.', 'the entry');
+  equal(c.history.headlines.at(Infinity).what, 'A came in at larry through gate 2.', 'the entry');
   c.change('gary', { what: 'exit', plate: 'A', supersedes: [entry.dot], gate: undefined });
   equal(c.history.headlines.at(Infinity).what, 'A left at gary.', 'the exit');
 });
@@ -421,7 +421,7 @@ test('words: durations, lists and numbers at their limits', () => {
   equal([0, 1, 2, 1000].map(n => count(n, 'vehicle')), ['0 vehicles', '1 vehicle', '2 vehicles', '1,000 vehicles'], 'counts');
   const names = ['a', 'b', 'c', 'd', 'e', 'f'], cut = (...links) => describeCut(names, new Set(links)), around = names.slice(1).flatMap(name => ['a>' + name, name + '>a']);
   equal([cut('a>b'), cut('a>b', 'b>a'), cut('a>b', 'b>c'), cut(...around), cut(...around.slice(1))], [
-    'Messages from a to b are lost.', 'The network between a and b is cut.', 'The network is cut in 2 directions.', 'The network is cut: a | 5 nodes.', 'The network is cut in 9 directions.',
+    'Messages from a to b are lost.', 'The network between a and b is cut.', '2 one-way links are cut.', 'The network is cut: a | 5 nodes.', '9 one-way links are cut.',
   ], 'cuts');
   const between = ['a', 'b'].flatMap(x => ['c', 'd', 'e', 'f'].flatMap(y => [`${x}>${y}`, `${y}>${x}`]));
   equal(cut(...between), 'The network is cut: a b | c d e f.', 'a cut with four nodes on one side');

@@ -3,7 +3,7 @@ import { browser, reply } from './browser.js';
 import { equal } from './cluster.js';
 
 test('load: if the server does not answer, the page says so, and it works when the viewer loads it again', async () => {
-  const headline = () => document.querySelector('#headline h1').textContent, problem = 'The process that serves this page does not answer. Load the page again.';
+  const headline = () => document.querySelector('#headline h1').textContent, problem = 'The process that serves this page is not responding. Reload the page.';
   const answers = [() => { throw new TypeError('no connection'); }, () => reply('no key', { status: 401 }), () => reply('', { status: 503 })];
   for (const [i, answer] of answers.entries()) {
     browser.answers.info = answer;

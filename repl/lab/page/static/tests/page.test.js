@@ -194,7 +194,7 @@ test('mouse: it explains things, follows changes, and moves in time', () => {
     draw();
     const mark = page.history.marks.findLast(m => m.plate === 'TWO'), [x, y] = page.diagram.targets.where(mark);
     canvas.dispatch('pointermove', at(x, y));
-    equal([tip.hidden, tip.firstChild.textContent, canvas.classList.contains('pointed')], [false, 'TWO came in at larry, by gate 1.', true], 'the tip');
+    equal([tip.hidden, tip.firstChild.textContent, canvas.classList.contains('pointed')], [false, 'TWO came in at larry through gate 1.', true], 'the tip');
     canvas.dispatch('pointermove', at(x, 1e4));
     equal([tip.hidden, canvas.classList.contains('pointed')], [true, false], 'the tip beside all things');
     canvas.dispatch('pointerdown', at(x, y));
@@ -202,7 +202,7 @@ test('mouse: it explains things, follows changes, and moves in time', () => {
     canvas.dispatch('pointerup', at(x + 3, y));
     equal([page.followed === mark, page.mode], [true, 'live'], 'the followed change after a click');
     page.render();
-    equal($('#headline h1').textContent, 'TWO came in at larry, by gate 1.', 'the headline about it');
+    equal($('#headline h1').textContent, 'TWO came in at larry through gate 1.', 'the headline about it');
     press(document.body, 'Escape');
     const { position } = page;
     canvas.dispatch('pointerdown', at(500, y));
@@ -214,7 +214,7 @@ test('mouse: it explains things, follows changes, and moves in time', () => {
       .find(element => element.querySelector('b').textContent === 'TWO');
     for (const [enter, leave] of [['pointerover', 'pointerout'], ['focusin', 'focusout']]) {
       vehicle.lastChild.dispatch(enter);
-      equal([tip.hidden, tip.firstChild.textContent], [false, 'TWO came in at larry, by gate 1.'], 'the tip of a vehicle after ' + enter);
+      equal([tip.hidden, tip.firstChild.textContent], [false, 'TWO came in at larry through gate 1.'], 'the tip of a vehicle after ' + enter);
       vehicle.lastChild.dispatch(leave);
       equal(tip.hidden, true, 'whether the tip is hidden after ' + leave);
     }
@@ -267,7 +267,7 @@ test('rows: the row of a node that ended long ago disappears, and comes back wit
     c.enter('larry', 'LATER ' + i);
     page.goLive();
     page.render();
-    equal($('#headline h1').textContent, `LATER ${i} came in at larry, by gate 1.`, 'the headline if the page has forgotten the followed change');
+    equal($('#headline h1').textContent, `LATER ${i} came in at larry through gate 1.`, 'the headline if the page has forgotten the followed change');
     page.follow(null);
     equal([rows(), document.querySelectorAll('.lot').length, page.lots.cards.size, page.controls.selected], ['gary,larry', 2, 2, 'gary'], 'rows and lots without harry');
     c.add({ kind: 'life', node: 'harry', turn: 'started', life: 'harry/' + i, spaces: 4 });

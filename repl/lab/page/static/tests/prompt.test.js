@@ -28,7 +28,7 @@ test('prompt: each answer of the server, and each failure, becomes readable text
     [() => reply('{"ok":false,"answer":"the lot is full"}'), 'larry> readerror: the lot is full'],
     [() => reply('{"ok":false,"answer":"the command is too long"}', { status: 413 }), 'larry> readerror: the command is too long'],
     [() => reply('open the page again\n', { status: 401 }), 'larry> readerror: open the page again'],
-    [() => reply('', { status: 503 }), 'larry> readerror: larry answers with the error 503'],
+    [() => reply('', { status: 503 }), 'larry> readerror: larry responded with error 503'],
     [broken, 'larry> readerror: larry does not answer'],
     [() => ({ ...reply(''), text: broken, json: broken }), 'larry> readerror: larry does not answer'],
   ]) {
@@ -160,7 +160,7 @@ test('save: the picture has the headline, the diagram and the vehicles, and plat
     $('#savepicture').click();
     const file = browser.downloads.at(-1), text = await file.text(), texts = [...text.matchAll(/<text[^>]*>([^<]*)</g)].map(([, found]) => found);
     equal(file.type, 'image/svg+xml', 'the type of the file');
-    for (const want of ['&lt;b&gt;&amp;&quot; came in at larry, by gate 1.', '+ &lt;b&gt;&amp;&quot;', '&lt;b&gt;&amp;&quot;', 'larry', 'Only larry knows.']) equal(texts.includes(want), true, `whether the picture has ${want}`);
+    for (const want of ['&lt;b&gt;&amp;&quot; came in at larry through gate 1.', '+ &lt;b&gt;&amp;&quot;', '&lt;b&gt;&amp;&quot;', 'larry', 'Only larry knows.']) equal(texts.includes(want), true, `whether the picture has ${want}`);
     equal([text.includes('<b>'), texts.includes('Save the picture')], [false, false], 'whether the picture has markup of plates, and buttons');
   }
   c.leave('larry', vehicle);

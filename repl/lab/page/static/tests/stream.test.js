@@ -7,7 +7,7 @@ const session = 'S1', info = () => reply(JSON.stringify({ node: 'larry', faults:
 const unreachable = () => { throw new TypeError('failed to fetch'); };
 const notice = () => document.querySelector('#notice').hidden ? '' : document.querySelector('#notice').textContent.replace(/^.*?\d: /, '');
 const open = () => browser.streams.filter(stream => stream.readyState !== EventSource.CLOSED).length;
-const others = ' Go on at the page of gary';
+const others = ' Switch to the page served by gary';
 
 const page = await openPage({ node: 'larry', faults: true, session }), c = connectCluster(page, ['larry', 'gary']);
 page.history.addNode('gary').now.page = 'http://127.0.0.1:4001/ui?key=K';
@@ -38,13 +38,13 @@ test('stream: after each break, the page asks for the events after its last one'
 test('stream: the page says why it is not live, each time', async () => {
   for (let i = 0; i < 2; i++) {
     for (const [answer, want] of [
-      [unreachable, 'larry, which serves this page, does not answer.'],
-      [() => reply('', { status: 500 }), 'larry, which serves this page, does not answer.'],
-      [() => reply('', { status: 503 }), 'larry, which serves this page, does not answer.'],
+      [unreachable, 'larry, which serves this page, is not responding.'],
+      [() => reply('', { status: 500 }), 'larry, which serves this page, is not responding.'],
+      [() => reply('', { status: 503 }), 'larry, which serves this page, is not responding.'],
       [() => { throw new DOMException('', 'TimeoutError'); },
-        'larry, which serves this page, does not answer. If it is paused, it keeps its port, and no node can take over.'],
+        'larry, which serves this page, is not responding. If it is paused, it keeps its port, and no node can take over.'],
       [() => reply('the pass is revoked', { status: 403 }), 'larry sends no events to this page: the pass is revoked.'],
-      [() => reply('', { status: 401 }), 'larry has started again, and its page has a new address.'],
+      [() => reply('', { status: 401 }), 'larry has restarted, and its page has a new address.'],
     ]) {
       const heard = page.stream.now;
       browser.answers.info = answer;
@@ -67,7 +67,7 @@ test('stream: a page without the key of another node names the command that open
   browser.answers.info = unreachable;
   browser.stream.break();
   await browser.pass(251);
-  equal(notice(), 'larry, which serves this page, does not answer. For another page, type "parking ui gary"', 'the notice');
+  equal(notice(), 'larry, which serves this page, is not responding. For another page, type "parking ui gary"', 'the notice');
   now.page = address;
   browser.answers.info = info;
   await browser.pass(501);
@@ -101,8 +101,8 @@ test('stream: the page notices within seconds that nothing arrives, although the
   await browser.pass(3000);
   equal([notice(), open()], ['', 1], 'the same after exactly three quiet seconds');
   for (const [answer, want, streams] of [
-    [info, 'larry answers, but its events do not arrive.', 1], [info, 'larry answers, but its events do not arrive.', 1],
-    [unreachable, 'larry, which serves this page, does not answer.', 0],
+    [info, 'larry answers, but its events are not arriving.', 1], [info, 'larry answers, but its events are not arriving.', 1],
+    [unreachable, 'larry, which serves this page, is not responding.', 0],
   ]) {
     browser.answers.info = answer;
     await browser.pass(3001);

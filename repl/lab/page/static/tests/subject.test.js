@@ -110,7 +110,7 @@ test('hidden: each word leaves out its part of the page, and nothing else', () =
       drawn: [texts('.gate'), history.marks, history.arrows, history.drops, history.scale.times.slice(moments)].map(list => list.length),
     };
   };
-  const all = { headline: 'Gate 1 runs twice: on gary and larry.', state: 'cannot see larry', digest: 'c1a1 ', drawn: [2, 2, 1, 1, 4] };
+  const all = { headline: 'Gate 1 runs on two nodes at once: gary and larry.', state: 'cannot see larry', digest: 'c1a1 ', drawn: [2, 2, 1, 1, 4] };
   const doubt = 'gary believes that larry has failed.', cut = 'The network is cut: harry gary | larry.';
   equal(look(''), all, 'a talk');
   equal(look('digests'), { ...all, digest: '' }, 'digests');
@@ -148,7 +148,7 @@ test('headline: it tells how a lost change arrived after all', () => {
     c.receive('harry', [change]);
     c.receive('gary', [change], { sent: c.at, ...arrival });
     const { what, more } = c.history.headlines.at(Infinity);
-    equal(what, 'A came in at larry, by gate 1.', 'the first line');
+    equal(what, 'A came in at larry through gate 1.', 'the first line');
     return more;
   };
   const lost = 'The message to gary was lost, but 2 ms later ';

@@ -38,7 +38,7 @@ test('a kept verdict above a lot that is too full gives the reason', () => {
     if (isLater) c.enter('larry', 'B'); // the verdict is more important, and stays for a while
     const { what, more } = c.history.headlines.at(c.history.scale.position(c.at), true);
     equal(what, 'Verdict: every promise was kept.', 'the headline');
-    equal(more, '2 vehicles in 1 space? The ledger crdt does not promise this limit.', 'its reason');
+    equal(more, '2 vehicles in 1 space? The crdt ledger does not promise this limit.', 'its reason');
   }
 });
 
@@ -74,4 +74,36 @@ test('under Raft, a node that starts its own gate again takes nothing over', () 
   equal(c.history.headlines.at(gate('harry', true)).what, 'larry has died.', 'the headline after the election');
   gate('harry', false);
   equal(c.history.headlines.at(gate('gary', true)).what, 'gary takes gate 3.', 'the headline after a move');
+});
+
+test('several lost copies name their receiver once', () => {
+  const c = new Cluster(NAMES), { dot } = c.enter('larry', 'A');
+  for (const after of [1, 0, 50]) c.add({ kind: 'lost', node: 'larry', to: 'gary', dots: [dot], after });
+  equal(c.history.headlines.at(Infinity).more, 'Only larry knows. The message to gary was lost.', 'the headline');
+  equal(c.history.drops.map(drop => drop.to), [['gary'], ['gary']], 'the receivers');
+});
+
+test('a Raft node outside the group shows no lot', () => {
+  page.clear();
+  connectCluster(page, NAMES).report('gary', { voters: [] });
+  page.goLive();
+  browser.draw();
+  equal(document.querySelector('.lot[data-node="gary"] .reason').textContent, "doesn't have the lot", 'the card');
+});
+
+test('a timer runs down until it is set again, and counts the attempts of a node without a leader', () => {
+  page.clear();
+  const c = connectCluster(page, NAMES);
+  c.report('gary', { leader: 'larry' });
+  c.report('harry', {});
+  const { at } = c, timer = (from, attempts) => ({ at: at + from, due: at + from + 600, attempts });
+  c.history.subject.timers.set('gary', [timer(0, 0), timer(450, 0)]).set('harry', [timer(0, 7)]);
+  c.add({ kind: 'verdict', outcome: 'kept', checks: [], after: 1000 });
+  const left = [100, 400, 550].map(passed => {
+    page.go(c.history.scale.position(at + passed));
+    browser.draw();
+    return page.diagram.targets.points.find(point => point.kind === 'note').item.text[0].slice(-6);
+  });
+  equal(left, ['0.5 s.', '0.2 s.', '0.5 s.'], "gary's timer");
+  equal(document.querySelector('#diagram').getContext().texts.includes('still asking (7×)'), true, "harry's label");
 });

@@ -1,0 +1,67 @@
+// The picture of the logs explains what real nodes do under Raft. See pictures.test.mjs for the variables.
+import assert from 'node:assert/strict';
+import test from 'node:test';
+import { Picture, find } from './picture.mjs';
+
+const { SEED = 1 } = process.env;
+
+async function start(hasDisks = true) {
+  const p = await Picture.start({ ledger: 'raft', hasDisks }, Number(SEED)), history = p.chosen.get('consensus');
+  p.wait(1);
+  const notes = label => history.marks.filter(mark => mark.label === label);
+  return { p, history, notes, timers: history.subject.timers, headline: () => Object.values(history.headlines.at(1e9)).join(' ') };
+}
+
+test(`an isolated leader's followers time out when their timers say so (SEED=${SEED})`, async () => {
+  const { p, history, notes, timers, headline } = await start(), before = timers.get('gary').length;
+  p.wait(1);
+  assert.equal(timers.get('gary').length - before, 10, 'each heartbeat resets the timer');
+  p.ask('larry', 'isolate larry');
+  p.wait(.2);
+  const due = node => timers.get(node).at(-1).due, promised = { gary: due('gary'), harry: due('harry') };
+  p.wait(5);
+  assert.deepEqual(notes('timed out').map(note => note.node).sort(), ['gary', 'harry']);
+  for (const { node } of notes('timed out')) {
+    const next = timers.get(node).find(timer => timer.due > promised[node]);
+    assert.ok(Math.abs(next.at - promised[node]) < 3, `${node} gave up at ${next.at}, not ${promised[node]}`);
+  }
+  assert.match(headline(), /is the leader.*election timeout expired/);
+  const { attempts } = timers.get('larry').at(-1), { activeAt } = p.run;
+  p.wait(2);
+  assert.ok(timers.get('larry').at(-1).attempts >= attempts + 3, 'larry keeps asking');
+  assert.equal(history.node('larry').now.group.term, 2, 'pre-votes start no term');
+  assert.equal(p.run.activeAt, activeAt, 'timers let an idle run rest');
+});
+
+test(`a kill starts the election early (SEED=${SEED})`, async () => {
+  const { p, notes, headline } = await start();
+  p.ask('gary', 'kill-node larry');
+  p.wait(2);
+  assert.deepEqual([notes('disconnected').length, notes('timed out').length], [2, 0]);
+  assert.match(headline(), /is the leader.*broken connection to larry/);
+});
+
+test(`the point where two logs diverge stays in view (SEED=${SEED})`, async () => {
+  const { p, history } = await start(), cells = node => find(history.subject.card(node, Infinity), 'cell');
+  p.ask('larry', 'isolate larry');
+  p.ask('larry', 'track_entry LATE 1');
+  for (let i = 0; i < 12; i++) p.ask('gary', `track_entry A${i} 1`);
+  const [short, long] = [cells('larry'), cells('gary')];
+  assert.deepEqual(short[0], long[0]);
+  assert.deepEqual([short[1], long[1]], [[long[1][0], 'LATE', 'term 2'], [short[1][0], 'new leader', 'term 3']]);
+  assert.deepEqual([short[3], long[3][1]], [[], 'A11']);
+});
+
+for (const hasDisks of [false, true]) {
+  test(`two of three nodes restart ${hasDisks ? 'with' : 'without'} disks (SEED=${SEED})`, async () => {
+    const { p, headline } = await start(hasDisks);
+    // The cut makes harry leaderless before it learns of the deaths.
+    for (const line of ['isolate harry', 'kill-node larry', 'kill-node gary', 'heal', 'restart larry', 'restart gary']) {
+      p.ask('harry', line);
+      p.wait(3);
+    }
+    const words = text => text.toLowerCase().match(/[\w-]+/g).join(' ');
+    if (hasDisks) assert.doesNotMatch(headline(), /cannot go on/);
+    else assert.equal(words(headline()), words(p.ask('harry', 'read')));
+  });
+}
