@@ -9,9 +9,12 @@ import (
 	"parking/repl/lab/session"
 )
 
+// changeCommands are the commands that can change the lot.
+var changeCommands = []string{"track_entry", "track_exit", "gate", "set", "rebalance", "load"}
+
 // checkHasFault checks that an answer to an exercise with a bug causes a fault. None of these bugs shows reliably in a healthy cluster.
 func checkHasFault(_ context.Context, r *run) error {
-	if r.lastStep(func(s step) bool { return s.is("partition", "isolate", "link", "pause") || s.endsNode() }) < 0 {
+	if len(r.stepsSinceFault()) == 0 {
 		return unsolved("it causes no fault, but the bug %s needs a fault to show", r.exercise.Bug)
 	}
 	return nil
@@ -19,7 +22,7 @@ func checkHasFault(_ context.Context, r *run) error {
 
 // checkLostPush checks the exercise of lesson 3: the session first waits for the nodes, and then loses a push.
 func checkLostPush(ctx context.Context, r *run) error {
-	change := r.lastStep(func(s step) bool { return s.is("track_entry", "track_exit", "gate", "set", "rebalance", "load") })
+	change := r.lastStep(func(s step) bool { return s.is(changeCommands...) })
 	if change >= 0 && !slices.ContainsFunc(r.steps[:change], func(s step) bool { return s.is("await") }) {
 		return unsolved("line %d changes the lot before any step has waited for equal replicas; begin with await converged",
 			r.steps[change].Line)

@@ -23,6 +23,7 @@ type Exercise struct {
 	checkStep    func(context.Context, *run, step) error   // follows each step with the right program; may be nil
 	checkEnd     func(context.Context, *run) error         // follows the last step with the right program; may be nil
 	checkFailure func(*run) error                          // follows a run that has failed with the bug; may be nil
+	necessary    func(context.Context, *run) error         // stands in for the run with the bug in Check; nil without a bug
 }
 
 // Of returns the exercise of a lesson. If the lesson has no rules, every session that passes solves its exercise.
@@ -30,20 +31,27 @@ func Of(lesson int) Exercise {
 	return map[int]Exercise{
 		1: {checkEnd: checkStaleRead},
 		2: {checkEnd: checkDetour},
-		3: {Bug: "digests-compared-by-length", ledger: node.Ledger, beforeStep: awaitEndOfGossip, checkEnd: checkLostPush},
+		3: {
+			Bug:        "digests-compared-by-length",
+			ledger:     node.Ledger,
+			beforeStep: awaitEndOfGossip,
+			checkEnd:   checkLostPush,
+			necessary:  needMissedChange,
+		},
 		4: {
 			Bug:          "one-counter-for-all-nodes",
 			ledger:       node.Ledger,
 			beforeStep:   compareCounters,
 			checkEnd:     checkHasFault,
 			checkFailure: checkOvercount,
+			necessary:    needSharedGate,
 		},
-		5:  {Bug: "exit-removes-one-sibling", ledger: node.Ledger, checkEnd: checkHasFault},
+		5:  {Bug: "exit-removes-one-sibling", ledger: node.Ledger, checkEnd: checkHasFault, necessary: needExitAfterTwoEntries},
 		6:  {checkStep: checkFalseAlarmStep, checkEnd: checkFalseAlarm},
-		7:  {Bug: "old-epoch-admits", ledger: node.RaftLedger, checkEnd: checkHasFault},
+		7:  {Bug: "old-epoch-admits", ledger: node.RaftLedger, checkEnd: checkHasFault, necessary: needGateAfterFault},
 		8:  {checkStep: checkEscrowStep, checkEnd: checkEscrow},
 		9:  {checkEnd: checkLostEntry},
-		10: {Bug: "lost-proposal-answered", ledger: node.RaftLedger, checkEnd: checkHasFault},
+		10: {Bug: "lost-proposal-answered", ledger: node.RaftLedger, checkEnd: checkHasFault, necessary: needChangeDuringFault},
 	}[lesson]
 }
 
@@ -62,11 +70,16 @@ func unsolved(format string, args ...any) *Unsolved {
 	return &Unsolved{Missing: fmt.Sprintf(format, args...)}
 }
 
-// Check plays a session with the right program, and applies the rules of the exercise. It does not check that the session
-// exposes the bug of the exercise. Unless ctx ends, the error is an *Unsolved.
+// Check plays a session with the right program, and applies the rules of the exercise. If the exercise has a bug, Check
+// only tests one necessary condition for exposing it. Unless ctx ends, the error is an *Unsolved.
 func (e Exercise) Check(ctx context.Context, opt session.Options, script *session.Script, nodes session.Nodes, ledger string) error {
-	opt.Observer = &run{exercise: e, options: opt}
-	return e.explain(ctx, session.Play(ctx, opt, script, nodes, ledger))
+	played := &run{exercise: e, options: opt}
+	opt.Observer = played
+	report := session.Play(ctx, opt, script, nodes, ledger)
+	if report.Err == nil && e.necessary != nil {
+		report.Err = e.necessary(ctx, played)
+	}
+	return e.explain(ctx, report)
 }
 
 // explain turns the report of a run with the right program into a judgement.

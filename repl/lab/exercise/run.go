@@ -50,6 +50,9 @@ func (s step) plate(command, gateAction string) string {
 	return ""
 }
 
+// usesGate reports whether the step tries to send a vehicle through a gate.
+func (s step) usesGate() bool { return s.Name == "gate" && (s.entering() != "" || s.leaving() != "") }
+
 // endsNode reports whether the step has ended the process of a node.
 func (s step) endsNode() bool { return s.is("kill", "stop", "restart", "kill-node", "quit") }
 
@@ -185,6 +188,16 @@ func (r *run) networksSince(i int) (all []network) {
 		all = append(all, s.before)
 	}
 	return append(all, r.now)
+}
+
+// stepsSinceFault returns the first step that caused a fault, and all later steps.
+func (r *run) stepsSinceFault() []step {
+	for i, s := range r.steps {
+		if s.is("partition", "isolate", "link", "pause") || s.endsNode() {
+			return r.steps[i:]
+		}
+	}
+	return nil
 }
 
 // lastStep returns the index of the last step that fulfils a condition, or -1.

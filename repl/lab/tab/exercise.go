@@ -44,15 +44,16 @@ func (t *Tab) checkAnswer(ctx context.Context, options session.Options) {
 func (t *Tab) judge(failure error) {
 	l, bug := t.lesson, exercise.Of(t.lesson.Number).Bug
 	t.slides.Update(func(s *watch.Slide) {
-		s.Session, s.Headings, s.IsRight = "The exercise of lesson "+l.Title, "", failure == nil
+		s.Session, s.Headings, s.IsRight = "Exercise for lesson "+l.Title, "", failure == nil
 		switch {
 		case failure != nil:
 			s.Text = describeFailure(failure, *t.setup.Answer)
-			s.Outcome = "Change your session, and check it again. You find an answer below your session."
+			s.Outcome = "Change your session and check it again. If you get stuck, open “One answer” below it."
 		case bug != "":
-			s.Text = fmt.Sprintf("<p>To see whether your session fails with the bug <code>%s</code>, save it as <code>my.park</code> "+
-				"in a clone of parking, and type <code>go run ./cmd/parking learn %d my.park</code>.</p>", bug, l.Number)
-			s.Outcome = "Your session passes with the right program."
+			s.Text = fmt.Sprintf("<p>Every step worked. But the session must also fail with the bug <code>%s</code>, "+
+				"which a browser can't test. Save it as <code>my.park</code> in a clone of parking and run "+
+				"<code>go run ./cmd/parking learn %d my.park</code>.</p>", bug, l.Number)
+			s.Outcome = "Your session is not fully checked."
 		default:
 			s.Outcome = "Your session solves the exercise."
 		}
@@ -60,7 +61,7 @@ func (t *Tab) judge(failure error) {
 }
 
 // pauseNote explains why a session with the command pause may give other answers in a tab.
-const pauseNote = "(A browser tab cannot stop one node. So here, pause cuts all its connections, and the node goes on alone.)"
+const pauseNote = "(A browser tab can't freeze a node, so here pause only cuts it off and the node keeps running.)"
 
 // describeFailure returns a text in HTML that explains why a session does not solve the exercise.
 func describeFailure(failure error, answer string) string {

@@ -279,6 +279,49 @@ func TestExercises(t *testing.T) {
 	}
 }
 
+// What the tab says about an exercise with a bug, depending on whether the answer meets its necessary condition.
+const (
+	notFullyChecked = "Your session is not fully checked."
+	unmetCondition  = "does not solve the exercise yet: the bug only shows if"
+)
+
+// The tab cannot plant a bug, but it still rejects answers that have no chance of exposing it.
+func TestExercisesWithBug(t *testing.T) {
+	const cut, heal = "larry> isolate gary\n", "larry> heal\n"
+	nearMisses := map[int]string{
+		3:  cut + heal + "larry> track_entry A 1",
+		4:  "larry> gate 1 enter A\n" + cut + "larry> gate 1 enter B\nlarry> gate 2 enter C",
+		5:  cut + "larry> track_entry A 1\ngary> track_entry B 1\nlarry> track_exit A",
+		7:  "larry> gate 1 enter A\n" + cut + "larry> track_entry B 1",
+		10: "larry> track_entry A 1\n" + cut + heal + "larry> track_exit A",
+	}
+	for _, l := range session.Lessons() {
+		if exercise.Of(l.Number).Bug == "" {
+			continue
+		}
+		first, _, _ := strings.Cut(l.Answer, "\n\n")
+		for name, c := range map[string]struct{ answer, want string }{
+			"given":        {l.Answer, notFullyChecked},
+			"first lines":  {first, "it causes no fault"},
+			"only a fault": {first + "\nlarry> await converged\n" + cut + heal, unmetCondition},
+			"near miss":    {first + "\n" + nearMisses[l.Number], unmetCondition},
+		} {
+			t.Run(strconv.Itoa(l.Number)+"/"+name, func(t *testing.T) { wantJudgement(t, l.Number, c.answer, c.want) })
+		}
+	}
+}
+
+// wantJudgement checks an answer in a tab. The result must contain a text.
+func wantJudgement(t *testing.T, lesson int, answer, want string) {
+	t.Helper()
+	inTab(t, Setup{Lesson: lesson, Answer: &answer}, func(p *page) {
+		s := p.await("the result", func(e reported) bool { return e.Slide != nil && e.Slide.Outcome != "" }).Slide
+		if got := html.UnescapeString(s.Text) + s.Outcome; !strings.Contains(got, want) {
+			t.Errorf("the page says %q, want %q", got, want)
+		}
+	})
+}
+
 // The tab judges the stored answers as parking learn does, except that it cannot play them with a bug.
 func TestStoredAnswers(t *testing.T) {
 	files, err := filepath.Glob("../exercise/testdata/*.park")
@@ -302,19 +345,14 @@ func TestStoredAnswers(t *testing.T) {
 		switch {
 		case name == "7-right-follower-after-move.park": // expects an answer that only a really paused node gives
 			want = pauseNote
+		case name == "4-wrong-different-gates.park", name == "10-wrong-kill-leader.park", name == "10-wrong-race-with-the-kill.park":
+			want = unmetCondition
 		case exercise.Of(lesson).Bug != "" && (!isWrong || strings.Contains(want, "with the bug")):
-			want = "Your session passes with the right program."
+			want = notFullyChecked
 		case !isWrong:
 			want = "Your session solves the exercise."
 		}
-		t.Run(name, func(t *testing.T) {
-			inTab(t, Setup{Lesson: lesson, Answer: &answer}, func(p *page) {
-				s := p.await("the result", func(e reported) bool { return e.Slide != nil && e.Slide.Outcome != "" }).Slide
-				if got := html.UnescapeString(s.Text) + s.Outcome; !strings.Contains(got, want) {
-					t.Errorf("the page says %q, want %q", got, want)
-				}
-			})
-		})
+		t.Run(name, func(t *testing.T) { wantJudgement(t, lesson, answer, want) })
 	}
 }
 
