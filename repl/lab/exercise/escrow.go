@@ -23,11 +23,11 @@ func checkEscrowStep(ctx context.Context, r *run, s step) error {
 		return unsolved("line %d lets %s in at %s; only LARRY 1 and LARRY 2 may enter at larry, and only GARY 1 and GARY 2 at gary",
 			s.Line, plate, s.Node)
 	case !isPartitioned(s.before):
-		return unsolved("%s enters in line %d, when there is no partition; cut the network between larry and gary in both directions",
+		return unsolved("%s enters on line %d, when there is no partition; cut the network between larry and gary in both directions",
 			plate, s.Line)
 	}
 	if total := r.ask(ctx, s.Node, "spaces").Get("total").Int(); total > int64(len(share)) {
-		return unsolved("%s may use %d spaces when %s enters in line %d; give each node a share of two spaces first",
+		return unsolved("%s may use %d spaces when %s enters on line %d; give each node a share of two spaces first",
 			s.Node, total, plate, s.Line)
 	}
 	return nil

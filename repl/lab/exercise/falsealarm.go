@@ -11,19 +11,19 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 	from, to, _ := strings.Cut(s.arg(0), ">")
 	switch isCut := s.is("link") && slices.Equal(s.Args[1:], []string{"cut"}); {
 	case s.endsNode():
-		return unsolved("line %d ends a node, but all three nodes must keep running", s.Line)
+		return unsolved("line %d stops a node, but all three nodes must keep running", s.Line)
 	case s.is("gate") && s.arg(1) == "move" && len(s.before.links) > 0:
 		return unsolved("line %d moves a gate by hand, but the nodes must take over the gates by themselves", s.Line)
 	case s.is("partition", "isolate", "pause", "clock", "link") && !isCut:
 		return unsolved("line %d uses the fault %s, but only link A>B cut is allowed",
 			s.Line, strings.Join(append([]string{s.Name}, s.Args...), " "))
 	case isCut && (to == "larry" || from == "larry<"):
-		return unsolved("line %d stops messages to larry, but only the messages of larry may get lost", s.Line)
+		return unsolved("line %d blocks messages to larry, but only messages from larry may be lost", s.Line)
 	case isCut && from != "larry":
-		return unsolved("the cut in line %d is not needed; use as few cuts as possible", s.Line)
+		return unsolved("the cut on line %d is not needed; use as few cuts as possible", s.Line)
 	case isCut && isSilenced(r.now) && !isSilenced(s.before) && !larryHasGates(ctx, r, "larry"):
-		return unsolved("larry runs no gate in line %d, so the others have nothing to take over; "+
-			"start larry first, and leave the gates there", s.Line)
+		return unsolved("larry has no gates on line %d, so the others have nothing to take over; "+
+			"start larry first and leave the gates there", s.Line)
 	case s.is("await") && s.arg(0) == "gates" && isSilenced(s.before):
 		// The step alone is not enough: await gates 1 node ends at once, while larry still has all gates.
 		if !larryHasGates(ctx, r, s.Node) && r.succeeds(ctx, "gary", "await members 2") && r.succeeds(ctx, "harry", "await members 2") {
@@ -47,9 +47,9 @@ func checkFalseAlarm(_ context.Context, r *run) error {
 	case err != nil:
 		return err
 	case !slices.ContainsFunc(r.networksSince(0), isSilenced):
-		return unsolved("larry's messages always reach gary or harry, so larry can refute each suspicion")
+		return unsolved("larry's messages always reach gary or harry, so larry can refute every suspicion")
 	case !r.hasSeenTakeover:
-		return unsolved("it does not wait until the other nodes have taken over larry's gates; type gary> await gates 2 nodes before heal")
+		return unsolved("it does not wait until the other nodes have taken over larry's gates; add gary> await gates 2 nodes before heal")
 	case len(r.now.links) > 0:
 		return unsolved("a link is still cut at the end; repair the network with heal")
 	}

@@ -19,14 +19,14 @@ func checkStaleRead(ctx context.Context, r *run) error {
 	}
 	exit := r.steps[i]
 	if slices.ContainsFunc(r.networksSince(i), func(n network) bool { return n.pushReaches(exit.Node, "gary") }) {
-		return unsolved("the exit in line %d can reach gary; a fault must stop it, from this line to the end", exit.Line)
+		return unsolved("the exit on line %d can reach gary; a fault must block it from that line on", exit.Line)
 	}
 	atGary, err := r.plates(ctx, "gary")
 	if err != nil {
 		return err
 	}
 	if !slices.Contains(atGary, plate) {
-		missing := unsolved("gary must list %s at the end, but it does not; gary must get the entry, and not the exit", plate)
+		missing := unsolved("gary must list %s at the end, but it does not; gary must get the entry but not the exit", plate)
 		missing.maybePulled = r.now.dropsPushes(exit.Node, "gary")
 		return missing
 	}
@@ -34,7 +34,7 @@ func checkStaleRead(ctx context.Context, r *run) error {
 	case err != nil:
 		return err
 	case len(atLarry) > 0:
-		return unsolved("larry must list no vehicle at the end, but it lists %s", strings.Join(atLarry, ", "))
+		return unsolved("larry's list must be empty at the end, but it lists %s", strings.Join(atLarry, ", "))
 	}
 	r.ask(ctx, "larry", "heal")
 	if !r.succeeds(ctx, "gary", "await no vehicle %q", plate) {
@@ -52,13 +52,13 @@ func checkDetour(ctx context.Context, r *run) error {
 	case !r.now.isCut("larry", "gary"):
 		return unsolved("larry can still send messages to gary at the end; cut this link")
 	case len(r.now.started) > enoughNodes:
-		return unsolved("it starts %d nodes, and fewer are enough", len(r.now.started))
+		return unsolved("it starts %d nodes, but you can do it with fewer", len(r.now.started))
 	}
 	if refusal := r.ask(ctx, "larry", "track_entry %q 1", plate).Get("error"); refusal.Exists() {
-		return unsolved("larry must record a new vehicle at the end, but it says: %s", refusal)
+		return unsolved("larry must be able to record a new vehicle at the end, but it says: %s", refusal)
 	}
 	if !r.succeeds(ctx, "gary", "await vehicle %q", plate) {
-		return unsolved("a new vehicle of larry does not reach gary; the change needs a way around the cut")
+		return unsolved("a vehicle recorded on larry never reaches gary; the change needs a way around the cut")
 	}
 	return nil
 }
@@ -90,13 +90,13 @@ func checkLostEntry(ctx context.Context, r *run) error {
 func checkIsLost(ctx context.Context, r *run, i int) error {
 	entry, plate := r.steps[i], r.steps[i].entering()
 	if exit := r.lastStep(func(s step) bool { return s.leaving() == plate && s.refusal == "" }); exit > i {
-		return unsolved("%s leaves in line %d, but the vehicle must get lost without an exit", plate, r.steps[exit].Line)
+		return unsolved("%s leaves on line %d, but the vehicle must disappear without an exit", plate, r.steps[exit].Line)
 	}
 	for _, name := range r.now.running {
 		if name != "larry" && slices.ContainsFunc(r.networksSince(i), func(n network) bool {
 			return n.hasSameProcess("larry", entry.before) && n.hasSameProcess(name, r.now) && n.pushReaches("larry", name)
 		}) {
-			return unsolved("the entry in line %d can reach %s; a fault must stop it for as long as larry runs", entry.Line, name)
+			return unsolved("the entry on line %d can reach %s; a fault must block it for as long as larry is up", entry.Line, name)
 		}
 		plates, err := r.plates(ctx, name)
 		if err != nil {

@@ -91,9 +91,9 @@ func (r *run) AfterStep(ctx context.Context, played session.Step, refusal lot.Co
 	r.updateNetwork(ctx, s)
 	switch {
 	case r.exercise.ledger != "" && r.exercise.ledger != r.ledger:
-		return unsolved("its nodes must have --ledger %s", r.exercise.ledger)
+		return unsolved("its nodes must use --ledger %s", r.exercise.ledger)
 	case s.is("source"):
-		return unsolved("line %d runs commands from another file, which this check cannot follow; write them into the session", s.Line)
+		return unsolved("line %d runs commands from another file, which this check cannot follow; put them in the session", s.Line)
 	case r.exercise.checkStep != nil:
 		return r.exercise.checkStep(ctx, r, s)
 	}
