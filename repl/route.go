@@ -17,8 +17,8 @@ type Reach int
 
 // The values of Reach.
 const (
-	OwnNode Reach = iota // a script, a scripted session, a node's own page, and every Session
-	AnyNode              // a prompt in a terminal, the page of a demo, and the browser tab
+	OwnNode Reach = iota // a script, a scripted session, and every Session
+	AnyNode              // a prompt in a terminal, a live page, and the browser tab
 )
 
 // Route decides which node runs a line that was typed at the prompt of the node at. It returns the line without its prefix.

@@ -13,8 +13,9 @@ import (
 // The kinds of entrances. They index the outcomes of a row.
 const (
 	terminalPrompt = iota
-	oneNode        // scripts, sessions, and a node's own page
+	oneNode        // scripts and sessions
 	clusterPage    // the demo's page, and the tab
+	nodePage       // a node's own page
 )
 
 var entrances = []struct {
@@ -32,8 +33,8 @@ var entrances = []struct {
 	{"stdin", oneNode, openScript(""), "", false},
 	{"source", oneNode, openSource, "", false},
 	{"session", oneNode, openSession, "-larry", false},
-	{"larry's page", oneNode, openPageOf("larry"), "", false},
-	{"gary's page", oneNode, openPageOf("gary"), "", false},
+	{"larry's page", nodePage, openPageOf("larry"), "", false},
+	{"gary's page", nodePage, openPageOf("gary"), "", false},
 	{"demo's page", clusterPage, openDemoPage, "-larry", true},
 	{"tab", clusterPage, openTab, "-larry", true},
 }
@@ -43,7 +44,7 @@ type outcome struct{ seen, fate string }
 
 const asEntrance = "?" // the fate that the entrance has for quit
 
-func everywhere(o outcome) [3]outcome { return [3]outcome{o, o, o} }
+func everywhere(o outcome) [4]outcome { return [4]outcome{o, o, o, o} }
 
 var (
 	readByLarry = outcome{"crdt on larry", ""}
@@ -54,6 +55,7 @@ var (
 	spared      = outcome{"leave it out to end larry", ""}
 	noSuchNode  = outcome{"moe does not run|no node (is )?called moe", ""}
 	deadNode    = outcome{"harry does not run", ""}
+	noAnswer    = outcome{"harry does not answer", ""}
 	noQuit      = outcome{"quit works only at gary's own prompt", ""}
 	noTerminal  = outcome{"works only at a prompt", ""}
 	wrapped     = outcome{spared.seen + "|" + noTerminal.seen, ""}
@@ -63,41 +65,41 @@ var (
 // routes has the outcomes of lines typed at larry, for each kind of entrance. FILE contains quit.
 var routes = []struct {
 	line     string
-	outcomes [3]outcome
+	outcomes [4]outcome
 }{
 	{"read", everywhere(readByLarry)},
 	{"larry> read", everywhere(readByLarry)},
-	{"gary> read", [3]outcome{readByGary, readAnyway, readByGary}},
-	{"moe> read", [3]outcome{noSuchNode, readAnyway, noSuchNode}},
-	{"harry> read", [3]outcome{deadNode, readAnyway, deadNode}},
-	{"larry> gary> read", [3]outcome{readByGary, readAnyway, readByGary}},
+	{"gary> read", [4]outcome{readByGary, readAnyway, readByGary, readByGary}},
+	{"moe> read", [4]outcome{noSuchNode, readAnyway, noSuchNode, noSuchNode}},
+	{"harry> read", [4]outcome{deadNode, readAnyway, deadNode, noAnswer}},
+	{"larry> gary> read", [4]outcome{readByGary, readAnyway, readByGary, readByGary}},
 	{"gary> larry> read", everywhere(readByLarry)},
 
-	{"moe> kill-node", [3]outcome{noSuchNode, spared, noSuchNode}},
-	{"harry> kill-node", [3]outcome{deadNode, spared, deadNode}},
-	{"gary> kill-node", [3]outcome{garyDies, spared, garyDies}},
-	{`gary> kill-node ""`, [3]outcome{garyDies, spared, garyDies}},
-	{"larry> gary> kill-node", [3]outcome{garyDies, spared, garyDies}},
-	{"gary> watch 50ms kill-node", [3]outcome{garyDies, wrapped, noTerminal}},
-	{"watch 50ms gary> kill-node", [3]outcome{garyDies, wrapped, noTerminal}},
+	{"moe> kill-node", [4]outcome{noSuchNode, spared, noSuchNode, noSuchNode}},
+	{"harry> kill-node", [4]outcome{deadNode, spared, deadNode, noAnswer}},
+	{"gary> kill-node", [4]outcome{garyDies, spared, garyDies, garyDies}},
+	{`gary> kill-node ""`, [4]outcome{garyDies, spared, garyDies, garyDies}},
+	{"larry> gary> kill-node", [4]outcome{garyDies, spared, garyDies, garyDies}},
+	{"gary> watch 50ms kill-node", [4]outcome{garyDies, wrapped, noTerminal, noTerminal}},
+	{"watch 50ms gary> kill-node", [4]outcome{garyDies, wrapped, noTerminal, noTerminal}},
 	{"gary> kill-node larry", everywhere(outcome{"", "-larry"})},
 	{"larry> kill-node", everywhere(larryDies)},
 
 	{"quit gary", everywhere(outcome{"quit takes none", ""})},
-	{"moe> quit", [3]outcome{noSuchNode, spared, noSuchNode}},
-	{"harry> quit", [3]outcome{{deadNode.seen + "|works only at harry's", ""}, spared, deadNode}},
-	{"gary> watch quit", [3]outcome{noQuit, wrapped, noTerminal}},
-	{"gary> source FILE", [3]outcome{noQuit, wrapped, noTerminal}},
-	{"gary> quit", [3]outcome{noQuit, spared, {"gary has left", "-gary"}}},
+	{"moe> quit", [4]outcome{noSuchNode, spared, noSuchNode, noSuchNode}},
+	{"harry> quit", [4]outcome{{deadNode.seen + "|works only at harry's", ""}, spared, deadNode, noAnswer}},
+	{"gary> watch quit", [4]outcome{noQuit, wrapped, noTerminal, noTerminal}},
+	{"gary> source FILE", [4]outcome{noQuit, wrapped, noTerminal, noTerminal}},
+	{"gary> quit", [4]outcome{noQuit, spared, {"gary has left", "-gary"}, noTerminal}},
 	{"larry> quit", everywhere(outcome{"", asEntrance})},
 
-	{"moe> restart gary", [3]outcome{noSuchNode, {startsAgain, ""}, noSuchNode}},
+	{"moe> restart gary", [4]outcome{noSuchNode, {startsAgain, ""}, noSuchNode, noSuchNode}},
 	{"larry> restart gary", everywhere(outcome{startsAgain, "+gary"})},
 	{"gary> restart harry", everywhere(outcome{startsAgain, "+harry"})},
 
 	{"larry>", everywhere(outcome{})},
-	{"moe>", [3]outcome{noSuchNode, {}, noSuchNode}},
-	{"gary>", [3]outcome{{"this prompt is on gary now", ""}}},
+	{"moe>", [4]outcome{noSuchNode, {}, noSuchNode, noSuchNode}},
+	{"gary>", [4]outcome{{"this prompt is on gary now", ""}}},
 }
 
 // A line runs on the node that the manual names, and never ends another node than the one that its user means.
@@ -127,6 +129,15 @@ func TestEveryEntrance(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A prefix on a node's page reaches the other side of a partition, and the change stays on that side.
+func TestPagePrefixCrossesPartition(t *testing.T) {
+	s := openPageOf("larry")(newHost(t))
+	s.check(t, "isolate larry", outcome{"^ok", ""})
+	s.check(t, "gary> track_entry WON 1", outcome{"^ok", ""})
+	s.check(t, "gary> read", outcome{"crdt on gary.*WON", ""})
+	s.check(t, "read", outcome{"crdt on larry.* 0 of ", ""})
 }
 
 // hostWithin returns a host like h for the test t, with directories of its own.

@@ -86,6 +86,9 @@ func (v *visitor) exec(node, line string) (answer string, ok bool) {
 	v.t.Helper()
 	body, _ := json.Marshal(map[string]string{"node": node, "line": line})
 	r, err := v.http.Post(v.base+"/command", "application/json", strings.NewReader(string(body)))
+	if err != nil && strings.Contains(line, "kill-node ") {
+		return err.Error(), false // the command may have killed the node that serves the page
+	}
 	if err != nil {
 		v.t.Fatal(err)
 	}

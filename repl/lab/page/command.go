@@ -16,13 +16,13 @@ import (
 // maxCommand is the maximum size of a request with a command, in bytes.
 const maxCommand = 64 << 10
 
-// serveCommand runs a command at the prompt of a node.
+// serveCommand runs a command on the selected node, or on the node in its prefix.
 func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request) {
 	var req struct{ Node, Line string }
 	if !readRequest(w, r, &req, `a command is {"node": NAME, "line": COMMAND} in UTF-8`) {
 		return
 	}
-	reply := s.Reach.ExecFromPage(r.Context(), req.Node, req.Line, s.Cluster().ExecOn)
+	reply := repl.AnyNode.ExecFromPage(r.Context(), req.Node, req.Line, s.Cluster().ExecOn)
 	s.extendWriteDeadline(w)
 	writeJSON(w, http.StatusOK, reply)
 }

@@ -29,6 +29,8 @@ func TestCommand(t *testing.T) {
 		{`{"node":"larry","line":"hael"}`, 200, repl.PageReply{Node: "larry", Line: "hael", Answer: "unknown command", Code: lot.Usage}},
 		{`{"node":"moe","line":"heal"}`, 200, repl.PageReply{Node: "moe", Line: "heal", Answer: "no node is called moe", Code: lot.Unreachable}},
 		{`{"node":"larry","line":` + "\"track_entry \xff 1\"}", 400, repl.PageReply{Code: lot.Usage}},
+		{`{"node":"moe","line":"larry> heal"}`, 200, repl.PageReply{Node: "larry", Line: "heal", OK: true, Answer: "nothing to heal\n"}},
+		{`{"node":"larry","line":"moe> heal"}`, 200, repl.PageReply{Node: "moe", Line: "heal", Code: lot.Unreachable}},
 		{`{"node":"larry","line":7}`, 400, repl.PageReply{Code: lot.Usage}},
 		{`{"node":"larry","line":"heal"} more`, 400, repl.PageReply{Code: lot.Usage}},
 		{`heal`, 400, repl.PageReply{Code: lot.Usage}},
