@@ -355,7 +355,7 @@ func testLessonOnPhone(p *tab) {
 	p.await("Back returns to the place in the lesson", place)
 
 	p.leaveBy(func() { evaluate[bool](p, fmt.Sprintf(`!setTimeout(() => { location.hash = %q; })`, other)) })
-	p.awaitText("#note", "the lesson begins at its start")
+	p.awaitText("#note", "the lesson starts over")
 	p.await("the lesson is at its start", `parking.show.slide.shown === 1 && parking.show.canPlay`)
 	for evaluate[bool](p, `!parking.show.slide.outcome`) {
 		p.playSlide()

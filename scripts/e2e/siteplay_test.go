@@ -40,7 +40,7 @@ func testFreePlay(t *testing.T, dir string) {
 	p.click("The same under a CRDT")
 	p.await("only the run under Raft loses the message", `['crdt', 'raft'].map(ledger =>
 		document.querySelector('.' + ledger + ' iframe').run.scenario.inputs.some(input => input.kind === 'lose')).join() === 'false,true' &&
-		document.querySelector('#comparison aside').innerText.includes('only with raft')`)
+		document.querySelector('#comparison aside').innerText.includes('affect only raft')`)
 	p.await("each picture gives the reason for its verdict", `[...document.querySelectorAll('#comparison iframe')].every(frame =>
 		frame.contentDocument.querySelector('#headline > p').checkVisibility())`)
 	p.send(kb.Escape)

@@ -68,10 +68,10 @@ func testWritingOnPhone(t *testing.T, dir string) {
 	// Only a browser tells the line of a syntax error, and can end a loop.
 	inLine5 := func(text string) string { return strings.Replace(first, "return [...state, plate];", text, 1) }
 	p.attack(inLine5("return [...state, plate;"), "error", "Line 5 has a syntax error")
-	p.attack(inLine5("return [“TAXI”];"), "error", "Line 5 has a syntax error: it has typographic quotes")
-	p.attack(inLine5("if (plate) {"), "error", "The code ends too early, in line 15")
-	p.attack(inLine5("while (true);"), "error", "enter does not end")
-	p.attack(inLine5(`throw new Error("<b>x</b>");`), "error", "enter fails in line 5: <b>x</b>")
+	p.attack(inLine5("return [“TAXI”];"), "error", "Line 5 has a syntax error: it has curly quotes")
+	p.attack(inLine5("if (plate) {"), "error", "The code ends too early, on line 15")
+	p.attack(inLine5("while (true);"), "error", "enter didn’t finish")
+	p.attack(inLine5(`throw new Error("<b>x</b>");`), "error", "enter fails on line 5: <b>x</b>")
 	p.checkStoryAccessibility()
 
 	// A long story fits on the screen, and its list follows the film.
@@ -91,7 +91,7 @@ func testWritingOnPhone(t *testing.T, dir string) {
 	p.await("the next task has no result yet", `!document.querySelector('[data-outcome]')`)
 	doorkeeper := strings.Replace(evaluate[string](p, `document.querySelector('#answer').textContent`),
 		"Math.ceil((spaces - rank) / nodes.length)", "rank ? 0 : spaces", 1)
-	p.attack(doorkeeper, "kept", "larry is a single doorkeeper")
+	p.attack(doorkeeper, "kept", "larry is the only gatekeeper")
 
 	p.do(chromedp.Reload())
 	p.await("a reload keeps the code", fmt.Sprintf(`document.querySelector('#code').value === %q`, doorkeeper))

@@ -30,16 +30,16 @@ function adviseUnderCRDT(history, inputs, hasCompared) {
   const all = [...history.nodes.values()], up = all.filter(node => node.now.state === 'up'), names = up.map(node => node.name);
   const dead = all.find(node => node.now.state === 'dead'), [node, ...others] = names;
   if (dead) {
-    const text = `${dead.name} has lost its list. When it starts again, it copies the list of another node, if one runs.`;
+    const text = `${dead.name} has lost its list. When it restarts, it copies the list from another node, if any is up.`;
     return { text, label: `Start ${dead.name} again`, node: node ?? dead.name, line: `restart ${dead.name}` };
   }
   if (findSides(history, names).length > 1) return adviseWhileCut(history, inputs, up);
   if (node && !inputs.some(isEntry)) {
-    const text = 'Watch in slow motion how the news of a vehicle reaches the other nodes.';
+    const text = 'Watch in slow motion as news of a vehicle reaches the other nodes.';
     return { text, label: 'Let a vehicle in', speed: 'messages', ...enterAt(history, inputs, node) };
   }
   if (others.length && !history.allFaults.some(fault => fault.cut.size)) {
-    const text = 'You can click a message on its way, and lose it. But what if a node gets no messages at all?';
+    const text = 'You can click a message in flight to lose it. But what if a node gets no messages at all?';
     return { text, label: `Cut ${node} off`, node, line: `partition ${node} | ${others.join(' ')}` };
   }
   if (!hasCompared) {
@@ -47,7 +47,7 @@ function adviseUnderCRDT(history, inputs, hasCompared) {
     return { text, label: 'The same under Raft', compares: true };
   }
   if (others.length && !history.lives.some(life => life.turn === 'died')) {
-    const text = `Each gate runs on one node. What happens to the gates of ${node} if it dies?`;
+    const text = `Each gate runs on one node. What happens to ${node}’s gates if it dies?`;
     return { text, label: `Kill ${node}`, node: others[0], line: `kill-node ${node}` };
   }
   if (node && all.length < 4) {
@@ -62,10 +62,10 @@ function adviseWhileCut(history, inputs, nodes) {
   const { name, now: { taken, spaces } } = nodes.toSorted((a, b) => a.now.taken - b.now.taken)[0];
   const tries = inputs.slice(inputs.findLastIndex(input => input.line === 'heal') + 1).filter(isEntry).length;
   if (vehicles <= spaces && taken < spaces && tries < MOST_WHILE_CUT) {
-    const text = `${name} counts ${count(spaces - taken, 'free space')}, and hears nothing from the other side. Can you overfill the lot?`;
+    const text = `${name} counts ${count(spaces - taken, 'free space')} and can’t hear the other side. Can you overfill the lot?`;
     return { text, label: `Let a vehicle in at ${name}`, ...enterAt(history, inputs, name) };
   }
-  const text = `Together, the sides have ${count(vehicles, 'vehicle')} for ${count(spaces, 'space')}. What happens when they meet again?`;
+  const text = `In all, the sides have ${count(vehicles, 'vehicle')} for ${count(spaces, 'space')}. What happens when they reconnect?`;
   return { text, label: 'Heal the network', node: name, line: 'heal' };
 }
 
@@ -78,33 +78,33 @@ function adviseUnderRaft(history, inputs, hasCompared, hasDisks) {
   const isMajority = nodes => nodes.filter(name => living.includes(name)).length > voters.length / 2;
   const dead = all.find(node => node.now.state === 'dead');
   if (hasDisks && dead && (!isMajority(living) || !history.faults.size)) {
-    const text = `${dead.name} has its log on a disk.${isMajority(living) ? '' : ' The lot goes on when a majority runs again.'}`;
+    const text = `${dead.name}’s log is safe on disk.${isMajority(living) ? '' : ' The lot recovers once a majority is back.'}`;
     return { text, label: `Start ${dead.name} again`, node: names[0] ?? dead.name, line: `restart ${dead.name}` };
   }
   if (!hasDisks && !isMajority(living)) {
-    const text = 'This lot cannot go on: too many voters have ended, and without a disk their logs are gone.';
+    const text = 'This lot can’t recover: too many voters have died, and without disks their logs are gone.';
     return { text, label: 'Start again', startsAgain: true };
   }
   const groups = findSides(history, names);
   if (groups.length > 1) return adviseMajority(history, inputs, names, groups.find(isMajority));
   const isLed = names.includes(leader), isFaulty = history.faults.size > 0;
   if (dead && !hasDisks && (isLed || !isFaulty)) { // only a leader can take a node in
-    const warning = isMajority(living.slice(1)) ? '' : ' Until then, another voter’s death would end this lot.';
-    const text = `${dead.name} has lost its log, and gets the leader’s when it starts again.${warning}`;
+    const warning = isMajority(living.slice(1)) ? '' : ' Until then, the lot can’t survive another lost voter.';
+    const text = `${dead.name} has lost its log and will copy the leader’s when it restarts.${warning}`;
     return { text, label: `Start ${dead.name} again`, node: living[0], line: `restart ${dead.name}` };
   }
   if (!isLed) {
-    const text = 'No node leads, so the lot takes no changes. An election needs a majority of voters that hear each other.';
+    const text = 'With no leader, the lot accepts no changes. To elect one, a majority of voters must reach each other.';
     const remedy = isFaulty ? { label: 'Heal the network', line: 'heal' } : { label: 'Ask why', line: 'status' };
     return { text, node: living[0] ?? names[0], ...remedy };
   }
   const others = names.filter(name => name !== leader);
   if (!inputs.some(isEntry)) {
-    const text = `Watch in slow motion how ${leader}, the leader, waits until a majority has stored a vehicle.`;
+    const text = `Watch in slow motion as ${leader}, the leader, waits for a majority to store a vehicle.`;
     return { text, label: 'Let a vehicle in', speed: 'messages', ...enterAt(history, inputs, leader) };
   }
   if (others.length && !history.allFaults.some(fault => fault.cut.size)) {
-    const text = 'You can click a message on its way, and lose it. But what if the leader gets no messages at all?';
+    const text = 'You can click a message in flight to lose it. But what if the leader gets no messages at all?';
     return { text, label: `Cut ${leader} off`, node: leader, line: `partition ${leader} | ${others.join(' ')}` };
   }
   if (!hasCompared) {
@@ -112,11 +112,11 @@ function adviseUnderRaft(history, inputs, hasCompared, hasDisks) {
     return { text, label: 'The same under a CRDT', compares: true };
   }
   if (isMajority(others) && !isFaulty && !history.lives.some(life => life.turn === 'died')) {
-    const text = `${leader} leads. Watch in slow motion how the others elect a new leader if it dies.`;
+    const text = `Kill ${leader}, the leader, and watch the others elect a new one in slow motion.`;
     return { text, label: `Kill ${leader}`, speed: 'messages', node: others[0], line: `kill-node ${leader}` };
   }
   if (all.length < 4) {
-    const text = 'A fourth node copies the log, but gets no vote. Five nodes all vote.';
+    const text = 'A fourth node copies the log but can’t vote. With five, all vote.';
     return { text, label: 'Start mary', node: leader, line: 'start mary' };
   }
   return COURSE;
@@ -132,8 +132,8 @@ function adviseMajority(history, inputs, names, majority = []) {
   }
   const { taken, spaces } = history.node(majority[0] ?? minority[0]).now;
   if (majority.length && taken < spaces && tries.length < MOST_WHILE_CUT) {
-    return enter(`Only the side of ${majority[0]} has a majority. Can it fill its ${count(spaces - taken, 'free space')}?`, majority[0]);
+    return enter(`Only ${majority[0]}’s side has a majority. Can it fill its ${count(spaces - taken, 'free space')}?`, majority[0]);
   }
-  const text = majority.length ? `${minority[0]} hears nothing of what the majority decides.` : 'No side has a majority.';
-  return { text: text + ' What happens when the sides meet again?', label: 'Heal the network', node: names[0], line: 'heal' };
+  const text = majority.length ? `${minority[0]} can’t hear what the majority decides.` : 'No side has a majority.';
+  return { text: text + ' What happens when the sides reconnect?', label: 'Heal the network', node: names[0], line: 'heal' };
 }

@@ -23,7 +23,7 @@ export function listMoments(page) {
   };
   list.replaceChildren();
   const shown = Math.floor((page.history.scale.time(page.position) - START) * 1000);
-  if (page.mode !== 'live') addMoment('the moment that the picture shows', Math.max(1, Math.min(shown, past.until)));
+  if (page.mode !== 'live') addMoment('the moment shown in the picture', Math.max(1, Math.min(shown, past.until)));
   for (const input of past.inputs.toReversed()) {
     const { kind, at, node, line, about, slide } = input, { command } = page.show.slides.find(s => s.number === slide) ?? {};
     if (kind === 'next' && !command) continue;

@@ -19,8 +19,8 @@ export async function download(report) {
 
 /** Fetches and compiles the program. It stores only a file that has compiled. */
 async function fetchAndStore(mode, cache, report) {
-  const reply = await fetch(ADDRESS, { cache: mode }).catch(() => { throw new Error('the server does not answer'); });
-  if (!reply.ok) throw new Error(`the server answers with the error ${reply.status}`);
+  const reply = await fetch(ADDRESS, { cache: mode }).catch(() => { throw new Error('the server is not responding'); });
+  if (!reply.ok) throw new Error(`the server returned error ${reply.status}`);
   const copy = cache && reply.clone();
   const program = await compile(reply, report).catch(cause => {
     throw cause instanceof TypeError || cause.name === 'AbortError' ? new Error('the download is incomplete or damaged', { cause }) : cause;

@@ -75,8 +75,8 @@ export class InFlight {
     this.chosen = message;
     setText($('#message b'), describe(message) + '.');
     setText($('#message p'), message.tcp
-      ? 'It travels on a TCP connection. If it gets lost, TCP sends it again after 200 ms. Later messages on this connection wait behind it.'
-      : 'It travels in a UDP packet. If it gets lost, the sender does not notice this.');
+      ? 'It travels over TCP. If it gets lost, TCP resends it after 200 ms, and later messages on the connection wait behind it.'
+      : 'It travels in a UDP packet. If it gets lost, the sender won’t notice.');
     $('[data-action=hold]').hidden = isHeld;
     $('[data-action=release]').hidden = !isHeld;
     $('#message').showPopover();

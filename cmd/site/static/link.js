@@ -24,9 +24,9 @@ export async function decode(hash) {
     const times = [0, ...scenario.inputs.map(input => input.at), scenario.until];
     if (!scenario.setup || !times.every((time, i) => Number.isInteger(time) && time >= (times[i - 1] ?? 0))) throw new Error();
   } catch {
-    throw new Error('This link is damaged, so the page begins a new run. Copy the whole link again: its end may be missing.');
+    throw new Error('This link is damaged, so the page started a new run. The link may have been cut short, so try copying it again.');
   }
-  if (scenario.until > LONGEST) throw new Error('The run in this link lasts more than four hours, so the page begins a new run.');
+  if (scenario.until > LONGEST) throw new Error('The run in this link is longer than four hours, so the page started a new run.');
   return scenario;
 }
 
@@ -38,8 +38,8 @@ export function adapt(scenario, source) {
   const { version, seed, setup } = scenario, origin = `This ${source} comes from another version of the site`;
   if (version === VERSION) return { scenario };
   if (setup.lesson && setup.answer === undefined) {
-    const note = `${origin}, whose slides may differ. So the lesson begins at its start.`;
+    const note = `${origin}. The slides may have changed, so the lesson starts over.`;
     return { scenario: { seed, setup: { lesson: setup.lesson }, inputs: [] }, note };
   }
-  return { scenario, note: `${origin}. The page has repeated its commands, but the run may differ.` };
+  return { scenario, note: `${origin}. Its commands were replayed, but the run may differ.` };
 }

@@ -3,7 +3,7 @@ import { first, lesson } from './start.js';
 import { $, setText } from './page/dom.js';
 
 const WATCHING = 'You are watching a shared run. Take over whenever you like.';
-const DIFFERS = 'This run differs from the one in the link. That is a bug of parking or of this browser.';
+const DIFFERS = 'This run differs from the one in the link. That is a bug in parking or in this browser.';
 
 export class Note {
   problem = '';

@@ -11,7 +11,7 @@ export const newScenario = ({ ledger, ...more } = {}) => ({
 
 export const worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
 export const early = []; // what the worker reports before the page listens
-worker.onerror = () => showProgress({ failure: 'This browser cannot run the nodes. Use a current Firefox or Chromium, and a web server instead of a file: address.' });
+worker.onerror = () => showProgress({ failure: 'This browser cannot run the nodes. Use a recent Firefox or Chromium, and open the page from a web server, not from a file.' });
 worker.onmessage = ({ data }) => {
   showProgress(data);
   if (early.push(data) === 1) import('./tab.js'); // not earlier, because its many files would delay the download
@@ -32,7 +32,7 @@ export function showProgress({ task, share, failure }) {
 function newRun() {
   const ledger = !lesson && new URLSearchParams(location.search).get('ledger')?.toLowerCase();
   if (!ledger || ['crdt', 'raft'].includes(ledger)) return { scenario: newScenario({ ledger }) };
-  const note = `There is no ledger “${ledger.slice(0, 20)}”, so the nodes use crdt. For Raft, write ?ledger=raft.`;
+  const note = `There is no ledger “${ledger.slice(0, 20)}”, so the nodes use crdt. For Raft, use ?ledger=raft.`;
   return { scenario: newScenario(), note };
 }
 

@@ -121,9 +121,9 @@ test('a story has a late message if only that breaks the code', () => {
     'gary has lost a car',
     'larry sends its state, but the message is delayed.',
     'TAXI comes in at larry.',
-    'gary merges the state of larry.',
-    'The message of step 1 reaches gary late.',
-    'At gary, `read` gave `0`. The right answer is `1`: gary has heard of the entry of step 2, and each entry counts once.',
+    'gary merges larry’s state.',
+    'The message from step 1 reaches gary late.',
+    'At gary, `read` returned `0`. The right answer is `1`: gary has heard of the entry in step 2, and each entry counts once.',
     'More merges would repair this, but `read` must be right after each step.',
   ]);
 });

@@ -37,16 +37,16 @@ export class Probes extends Rounds {
     const answers = question => question?.from === to && question.to === from && question.seq === m.seq;
     if (this.drawn.has('suspect')) {
       const isLate = request && m.seq === request.seq && from === request.node && to === request.from;
-      if (isLate) this.draw(m, 'late answer', [`${from} answered the probe of ${to}, but too late.`], 'soft');
-    } else if (answers(indirect)) this.draw(m, 'answer', [`${from} answered the probe of ${to}.`]);
+      if (isLate) this.draw(m, 'late answer', [`${from} answered ${to}’s probe, but too late.`], 'soft');
+    } else if (answers(indirect)) this.draw(m, 'answer', [`${from} answered ${to}’s probe.`]);
     else if (request && answers(request)) {
-      const text = [`${from} told ${to} that ${request.node} has answered.`, `So ${to} raises no alarm.`];
+      const text = [`${from} told ${to} that ${request.node} answered.`, `So ${to} raises no alarm.`];
       this.announce(m, `${request.node} answers`, text, 'good');
     } else if (round && answers(round[0])) {
       round.push(m);
       const isAfterAction = typeof this.part === 'object' && !this.history.faults.size;
       if (this.part !== 1 && !isAfterAction || m.isLost || !this.isFirst('success')) return;
-      const text = [`${to} probed ${from}, and got an answer.`, 'The probes never stop, but the picture shows only one.'];
+      const text = [`${to} probed ${from} and got an answer.`, 'The probes never stop, but the picture shows only one.'];
       this.draw(round[0], 'probe', [`${to} probed ${from}.`]);
       if (isAfterAction) this.draw(m, 'answer', text);
       else this.announce(m, 'answer', text);
@@ -63,7 +63,7 @@ export class Probes extends Rounds {
     if (m.isLost || probe?.seq !== m.seq || !isTelling || !this.isFirst('failure')) return;
     Object.assign(this, { request: m, indirect: undefined });
     this.time(this.draw(probe, 'probe', [`${from} probed ${node}.`]));
-    if (answer) this.draw(answer, 'answer', [`${node} answered the probe of ${from}.`]);
+    if (answer) this.draw(answer, 'answer', [`${node} answered ${from}’s probe.`]);
     this.time(this.announce(m, `try ${node}!`, [`${from} got no answer from ${node}.`, `It asks ${to} to try: an indirect probe.`]));
   }
 
@@ -78,7 +78,7 @@ export class Probes extends Rounds {
     if (isLost || !this.drawn.has('failure')) return;
     if (type === 'suspect' && from !== node && this.isFirst(type, to === node ? node : 'another')) {
       const who = to === node ? 'it' : node;
-      const text = [`${from} told ${to} that ${who} is suspected.`, `Unless ${node} refutes this soon, it counts as failed.`];
+      const text = [`${from} told ${to} that ${who} is suspected.`, `Unless ${node} refutes this soon, it is declared failed.`];
       const arrow = this.announce(m, 'suspicion', text, 'bad');
       if (this.isFirst(type)) this.time(arrow);
     } else if (type === 'alive' && from === node && this.drawn.has(`suspect,${node}`) && this.isFirst(type)) {

@@ -38,8 +38,8 @@ export class Digests extends Rounds {
     this.mergedAt = at;
     if (!isNews || !changes) return;
     this.draw(question, 'digest?', [`${question.from} asked ${question.to} for its digest.`]);
-    this.draw(digest, 'differs', [`${digest.from} sent its digest.`, `It differs from that of ${digest.to}.`], 'bad');
-    for (const m of pulls) if (!m.isAnswer) this.draw(m, 'pull', [`${m.from} asked ${m.to} for the changes that it lacks.`]);
+    this.draw(digest, 'differs', [`${digest.from} sent its digest.`, `It differs from ${digest.to}’s.`], 'bad');
+    for (const m of pulls) if (!m.isAnswer) this.draw(m, 'pull', [`${m.from} asked ${m.to} for the changes it is missing.`]);
     event.sent = changes.sent; // the node knows only when it has asked
   }
 
@@ -52,6 +52,6 @@ export class Digests extends Rounds {
     const isRoutine = type === 'Digest' && round[1] === m && mine === theirs && round[0].sent > this.mergedAt + AWAITING;
     if (!isRoutine || this.part !== 1 || !this.isFirst('equal')) return;
     this.draw(round[0], 'digest?', [`${to} asked ${from} for its digest.`]);
-    this.announce(m, 'equal', [`${to} compared its digest with that of ${from}.`, 'They are equal, so there is nothing to do.']);
+    this.announce(m, 'equal', [`${to} compared its digest with ${from}’s.`, 'They match, so there is nothing to do.']);
   }
 }

@@ -185,7 +185,7 @@ const list = words => new Intl.ListFormat('en').format(words);
 /** Says in words what a picture shows. */
 export function describe({ lots, cables, messages }) {
   const describeLot = ({ name, spaces, cars, gates, arrival, isDead, note, verdict }) => isDead ? `${name} is dead.` : classes(
-    `${name} has the ${list(cars.map(car => car.colour))} ${cars.length === 1 ? 'car' : 'cars'} in ${spaces} spaces,`,
+    `${name} has the ${list(cars.map(car => car.colour))} ${cars.length === 1 ? 'car' : 'cars'} in its ${spaces}-space lot`,
     `and runs ${list(gates.map(gate => `gate ${gate.number}`)) || 'no gate'}.`,
     arrival && `The ${arrival.colour} car is outside.`,
     note && `Beside its gate: ${note.text}.`,

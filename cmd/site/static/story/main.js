@@ -90,7 +90,7 @@ function setStatus(sentence) {
 function fail(cause) {
   worker.terminate();
   document.body.classList.add('failed');
-  setStatus(`The story cannot go on: ${cause}. Load the page again.`);
+  setStatus(`The story can’t continue: ${cause}. Reload the page.`);
   $('#status').hidden = false;
 }
 
@@ -100,7 +100,7 @@ function addStep(step) {
   if (steps.length === 1) navigator.serviceWorker?.register('offline.js').catch(() => {});
   if (isLast(step)) worker.terminate();
   if (isWaiting()) showAddress();
-  if (!isWaiting()) setStatus('The three computers are real programs, and run in this tab.');
+  if (!isWaiting()) setStatus('The three computers are real programs running in this tab.');
   showDots();
 }
 

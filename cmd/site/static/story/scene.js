@@ -89,7 +89,7 @@ export class Scene {
 
   /** Notes that the car in front of a node has asked to enter. */
   ask(name, time) {
-    Object.assign(this.nodes[name], { askedAt: time, note: { text: 'the car waits' } });
+    Object.assign(this.nodes[name], { askedAt: time, note: { text: 'car waiting' } });
   }
 
   park(node, entry, time) {

@@ -13,8 +13,8 @@ const CUT = 'partition larry | gary harry';
 
 /** The last step of a story in which the nodes have surprised us. */
 export const SURPRISE = {
-  title: 'The computers have not done what this story expects.',
-  text: 'The picture and their answers show what has happened instead.',
+  title: 'The computers didn’t do what this story expected.',
+  text: 'The picture and their answers show what happened instead.',
 };
 
 const allHave = (nodes, cars) => nodes.picture.lots.every(lot => lot.cars.length === cars && lot.spaces === 3);
@@ -31,7 +31,7 @@ export async function tell(nodes) {
   nodes.sayAbout({ lots, cables: [], messages: [] }, {
     chapter: 'The trade-off',
     title: 'When cables break, you have to choose.',
-    text: 'Here is the price that larry paid under each rule. With a CRDT, decisions can clash. With Raft, a computer alone must stop.',
+    text: 'Here is the price larry paid under each rule. With a CRDT, decisions can clash. With Raft, an isolated computer must stop.',
   });
 }
 
@@ -43,7 +43,7 @@ async function tellCRDT(nodes) {
   nodes.say({
     chapter: 'A distributed system in two minutes',
     title: 'Three computers share one parking lot.',
-    text: 'They are called larry, gary and harry. Each keeps its own copy of the lot, and runs one gate.',
+    text: 'They are called larry, gary and harry. Each keeps its own copy of the lot and runs one gate.',
     button: 'Let the taxi in',
   });
 
@@ -51,8 +51,8 @@ async function tellCRDT(nodes) {
   nodes.until(() => isHalfway(nodes));
   nodes.say({
     chapter,
-    title: 'larry lets the taxi in, and tells the others.',
-    text: 'larry asks nobody. Until its messages arrive, only its own copy has the taxi.',
+    title: 'larry lets the taxi in and tells the others.',
+    text: 'larry doesn’t ask first. Until its messages arrive, only its own copy has the taxi.',
     button: 'Deliver the messages',
   });
 
@@ -83,7 +83,7 @@ async function tellCRDT(nodes) {
       { text: 'Neither? That is safe, but this rule never waits.' },
     ],
     title: 'Both get in.',
-    text: 'Each computer looked only at its own copy, and saw a free space. The messages to the other side are lost.',
+    text: 'Each computer looked only at its own copy and saw a free space. Messages to the other side were lost.',
     button: 'Repair the cables',
   });
 
@@ -92,7 +92,7 @@ async function tellCRDT(nodes) {
   nodes.say({
     chapter,
     title: 'The copies merge: four cars in three spaces.',
-    text: 'The computers fetch what they missed. Data that merges like this is a CRDT. No car had to wait, but the lot is too full.',
+    text: 'The computers fetch what they missed. Data that merges like this is a CRDT. No car had to wait, but the lot is overfull.',
     button: 'Crash harry',
   });
   return nodes.lot('larry');
@@ -130,7 +130,7 @@ async function tellRaft(nodes) {
   nodes.say({
     chapter,
     title: 'A majority agrees, and the gate opens.',
-    text: 'The taxi had to wait until an answer came back. Again, one space is left.',
+    text: 'The taxi had to wait for an answer. Again, one space is left.',
     button: 'Cut larry’s cables',
   });
 
@@ -150,8 +150,8 @@ async function tellRaft(nodes) {
   nodes.expect(!blue.ok && nodes.lot('larry').arrival?.isRefused && allHave(nodes, 2));
   nodes.say({
     chapter,
-    title: 'larry refuses, although a space is free.',
-    text: 'Alone, larry is no majority, so it turns every car away. The others take it for dead, and take over its gate.',
+    title: 'larry refuses even though a space is free.',
+    text: 'larry alone isn’t a majority, so it turns every car away. The others assume it’s dead and take over its gate.',
     button: 'Let pink ask gary',
   });
   const refusing = nodes.lot('larry');
@@ -166,7 +166,7 @@ async function tellRaft(nodes) {
       { text: 'Neither? gary and harry can still agree.' },
     ],
     title: 'Only the pink car gets in.',
-    text: 'gary and harry are two of three, so they go on without larry.',
+    text: 'gary and harry are two out of three, so they carry on without larry.',
     button: 'Repair the cables',
   });
 
@@ -178,7 +178,7 @@ async function tellRaft(nodes) {
   nodes.say({
     chapter,
     title: 'larry catches up: three cars in three spaces.',
-    text: 'Raft has kept the lot correct. The price: larry could serve nobody while it was cut off.',
+    text: 'Raft kept the lot correct. The price: larry couldn’t serve anyone while it was cut off.',
     button: 'Compare the two rules',
   });
   return refusing;

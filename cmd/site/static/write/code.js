@@ -37,7 +37,7 @@ function limitConsole() {
   let calls = 0;
   const limit = method => (...values) => {
     if (++calls <= MAX_LOGS) console[method](...values);
-    else if (calls === MAX_LOGS + 1) console.info(`The attack shows only the first ${MAX_LOGS} messages of your code.`);
+    else if (calls === MAX_LOGS + 1) console.info(`The attack shows only the first ${MAX_LOGS} messages from your code.`);
   };
   return new Proxy({}, { get: (_, method) => limit(method) });
 }
@@ -71,16 +71,16 @@ function reportsLines() {
 }
 
 function explain(error, who) {
-  const line = findLine(error), place = line ? ` in line ${line}` : '';
+  const line = findLine(error), place = line ? ` on line ${line}` : '';
   return new Mistake(error instanceof Impurity
-    ? `${who} uses ${error.message}${place}, so no story would repeat: use the node's name and a counter in its state instead.`
+    ? `${who} uses ${error.message}${place}, so stories can't be replayed: use the node's name and a counter in its state instead.`
     : `${who} fails${place}: ${error instanceof Error ? error.message : JSON.stringify(error)}.`.slice(0, 300), { line });
 }
 
 function explainSyntax(error, source) {
   const lines = source.trimEnd().split('\n'), line = findLine(error) ?? (reportsLines() ? findReportedLine(error) : undefined);
-  if (line > lines.length) return new Mistake(`The code ends too early, in line ${lines.length}: close the open bracket or comment.`);
-  const cause = /[‘’“”„]/.test(lines[line - 1]) ? 'it has typographic quotes; type straight ones' : error.message;
+  if (line > lines.length) return new Mistake(`The code ends too early, on line ${lines.length}: close the open bracket or comment.`);
+  const cause = /[‘’“”„]/.test(lines[line - 1]) ? 'it has curly quotes; use straight ones' : error.message;
   return new Mistake(`${line ? `Line ${line}` : 'The code'} has a syntax error: ${cause}.`, { line });
 }
 
@@ -131,10 +131,10 @@ function toJSON(name, result) {
   if (result === undefined) throw new Mistake(`\`${name}\` returns undefined: end it with \`return\` and a value.`);
   const flaw = findFlaw(result), json = flaw ? '' : JSON.stringify(result);
   if (flaw === 'too much' || json.length > MAX_SIZE) {
-    throw new Mistake(`The result of \`${name}\` contains itself, or has far more than 10,000 characters: keep less, and nothing twice.`);
+    throw new Mistake(`The result of \`${name}\` contains itself, or has far more than 10,000 characters: store less and avoid duplicates.`);
   }
   if (!flaw) return json;
-  throw new Mistake(`The result of \`${name}\` is not JSON, because it has ${flaw}: ` +
+  throw new Mistake(`The result of \`${name}\` is not JSON because it contains ${flaw}: ` +
     'use only plain objects, arrays, strings, finite numbers, booleans and null.');
 }
 
@@ -146,7 +146,7 @@ export class Code {
     this.onCall = onCall;
     this.functions = compile(source);
     const missing = Object.keys(PARAMETERS).find(name => !this.functions[name]);
-    if (missing) throw new Mistake(`The code lacks \`function ${missing}(${PARAMETERS[missing].join(', ')})\`: add it.`);
+    if (missing) throw new Mistake(`The code is missing \`function ${missing}(${PARAMETERS[missing].join(', ')})\`: add it.`);
   }
 
   /** Calls a function with frozen values, and returns its result as JSON. */
@@ -169,7 +169,7 @@ export class Code {
     } catch (error) {
       const changed = error instanceof TypeError && this.findChangedArgument(name, values), line = findLine(error);
       if (!changed) throw explain(error, `\`${name}\``);
-      throw new Mistake(`\`${name}\` changes its argument \`${changed}\`${line ? ` in line ${line}` : ''}: ` +
+      throw new Mistake(`\`${name}\` changes its argument \`${changed}\`${line ? ` on line ${line}` : ''}: ` +
         `change a copy instead, such as \`structuredClone(${changed})\`.`, { line });
     }
   }
@@ -192,7 +192,7 @@ export class Code {
     for (const { name, values, json } of this.firstCalls.splice(0)) {
       if (this.call(name, ...values) === json) continue;
       throw new Mistake(`\`${name}\` returns different results for the same arguments: ` +
-        'keep all that a node knows in its state, and nothing in outer variables.', { call: formatCall(name, values) });
+        'keep everything a node knows in its state, not in outer variables.', { call: formatCall(name, values) });
     }
   }
 }

@@ -60,17 +60,17 @@ function attack() {
   };
   const fail = sentence => end({ outcome: 'error', sentence });
   worker = new Worker(new URL('worker.js', import.meta.url), { type: 'module' });
-  worker.onerror = ({ message = 'a script is missing, or this browser is too old' }) => fail(`The attack cannot go on: ${message}.`);
+  worker.onerror = ({ message = 'a script is missing, or this browser is too old' }) => fail(`The attack can’t continue: ${message}.`);
   worker.onmessage = ({ data: { result, verdict, running, calls } }) => {
     if (result) return end(result);
     if (verdict) show(verdict);
-    if (calls) progress.textContent = `${calls.toLocaleString('en')} calls of your functions`;
+    if (calls) progress.textContent = `${calls.toLocaleString('en')} calls to your functions`;
     isJudged ||= Boolean(verdict);
     [suspect, ticks] = [running, 0];
   };
   watchdog = setInterval(() => {
     if (!suspect || ++ticks < PATIENCE * (isJudged ? 10 : 1)) return; // the measurement passes far larger states
-    fail(`${suspect} does not end within ${PATIENCE * TICK / 1000} seconds: look for an endless loop.`);
+    fail(`${suspect} didn’t finish within ${PATIENCE * TICK / 1000} seconds: look for an infinite loop.`);
   }, TICK);
   worker.postMessage({ name, source: editor.value });
 }
@@ -79,7 +79,7 @@ editor.oninput = () => { storage[storageKey()] = editor.value; };
 editor.onkeydown = ({ key, ctrlKey, metaKey }) => { if (key === 'Enter' && (ctrlKey || metaKey)) attack(); };
 $('#attack').onclick = attack;
 $('#reset').onclick = () => {
-  if (editor.value !== TASKS[name].first && !confirm('Replace your code with the first code of this task?')) return;
+  if (editor.value !== TASKS[name].first && !confirm('Replace your code with this task’s starter code?')) return;
   delete storage[storageKey()];
   showTask();
 };

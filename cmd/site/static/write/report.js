@@ -28,7 +28,7 @@ function reportError({ sentence, line, call }, name, source) {
 
 function describeCost([, { admitters }]) {
   if (admitters.length === 1) {
-    return `The limit has a cost: ${admitters[0]} is a single doorkeeper. While it is dead or cut off, no car gets in at the other ` +
+    return `The limit has a cost: ${admitters[0]} is the only gatekeeper. While it is dead or cut off, no car gets in at the other ` +
       'nodes, even if the lot is empty.';
   }
   return 'The limit has a cost, as with all escrow: a node may refuse a car while a space is free, because another node holds ' +
@@ -61,10 +61,10 @@ function reportSuccess({ searches }, name) {
   const task = TASKS[name], names = Object.keys(TASKS), next = names[names.indexOf(name) + 1];
   const [href, text] = next ? [`#${next}`, `Next task: ${TASKS[next].title}`] : ['lesson-10.html', 'Lesson 10 lets a majority decide'];
   return [
-    create('h2', {}, 'Your code has survived'),
-    paragraph('The attack has tried a few cars, and messages that arrive late or several times:'),
+    create('h2', {}, 'Your code survived'),
+    paragraph('The attack tried a few cars, with late and duplicate messages:'),
     create('ul', {}, ...searches.map(describeSearch), create('li', {}, `${stories} random stories of ${STORIES[0].steps} steps or more`)),
-    paragraph('That is no proof. More steps, cars or nodes could still break your code.'),
+    paragraph('This isn’t a proof. More steps, cars or nodes could still break your code.'),
     task.hasLimit ? paragraph(describeCost(searches)) : [],
     task.smallAnswer ? create('div', { id: 'sizes' }, 'Measuring the size of your state…') : [],
     create('p', {}, create('a', { href }, text)),

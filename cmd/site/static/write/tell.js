@@ -22,15 +22,15 @@ function tellStep(situation, situations) {
   const earlier = situations.slice(1, situation.length).map(({ step }) => step);
   const isRepeated = earlier.some(step => step.node === node && step.theirs === theirs);
   const sentence = kind === 'merge'
-    ? `${node} merges the state of ${from}${isRepeated ? ' again' : ''}.`
-    : `The message of step ${earlier.findLastIndex(step => step.kind === 'send') + 1} reaches ${node}${isRepeated ? ' again' : ' late'}.`;
+    ? `${node} merges ${from}’s state${isRepeated ? ' again' : ''}.`
+    : `The message from step ${earlier.findLastIndex(step => step.kind === 'send') + 1} reaches ${node}${isRepeated ? ' again' : ' late'}.`;
   return { ...step, sentence, call: returns('merge', theirs.state) };
 }
 
-/** Names some steps of one kind, such as "the entries of steps 1 and 3". */
+/** Names some steps of one kind, such as "the entries in steps 1 and 3". */
 function nameSteps(one, many, steps) {
   if (steps.length > MAX_NAMED) return `the ${steps.length} ${many} from step ${steps[0]} to step ${steps.at(-1)}`;
-  return `the ${steps.length > 1 ? `${many} of steps` : `${one} of step`} ${list(steps)}`;
+  return `the ${steps.length > 1 ? `${many} in steps` : `${one} in step`} ${list(steps)}`;
 }
 
 function nameEntries(entries, situations) {
@@ -53,14 +53,14 @@ function tellOutlook(replicas, situation) {
   const differ = settled.some(({ got }) => quote(got) !== quote(first.got));
   if (differ) return `Even after two more rounds of merges, the nodes differ: ${reads}.`;
   if (!first.isWrong) return 'More merges would repair this, but `read` must be right after each step.';
-  return `After more merges, all nodes read ${quote(first.got)}: they agree, but have ${hasLost(first) ? 'lost a car' : 'a car too many'}.`;
+  return `After more merges, all nodes read ${quote(first.got)}: they agree, but have ${hasLost(first) ? 'lost a car' : 'one car too many'}.`;
 }
 
 function explainCount(wrong, situations) {
   const { node, facts: { entries } } = wrong;
   return {
     title: `${node} ${hasLost(wrong) ? 'has lost a car' : 'counts too many cars'}`,
-    reason: `${node} has heard of ${entries.length ? `${nameEntries(entries, situations)}, and each entry counts once` : 'no entry'}`,
+    reason: `${node} has heard of ${entries.length ? `${nameEntries(entries, situations)}, and each entry counts once` : 'no entries'}`,
   };
 }
 
@@ -69,17 +69,17 @@ function explainList(wrong, situations) {
   const { node, got, right, facts } = wrong, isLost = hasLost(wrong);
   const plate = isLost ? right.find(plate => !got.includes(plate)) : got.find(plate => !right.includes(plate));
   const entries = (isLost ? liveEntries(facts) : facts.entries).filter(entry => plateOf(entry) === plate);
-  if (!entries.length) return { title: `${node} lists an unknown car`, reason: `${node} has heard of no entry of ${quote(plate)}` };
+  if (!entries.length) return { title: `${node} lists an unknown car`, reason: `${node} hasn’t heard of any entry for ${quote(plate)}` };
   const exits = situations.flatMap(({ step }, i) => step?.kind === 'leave' && step.plate === plate ? i : []);
   const exit = nameSteps('exit', 'exits', exits), entry = nameEntries(entries, situations);
   if (!isLost) return { title: `${node} lists a car that has left`, reason: `${exit} removed ${entry}`, note: `${plate} has left` };
   const rule = exits.length ? `. An exit removes only the entries that its node has seen, so ${exit} did not` : '';
-  return { title: `${node} has lost ${plate}`, reason: `nothing has removed ${entry}${rule}`, note: `lacks ${plate}` };
+  return { title: `${node} has lost ${plate}`, reason: `nothing has removed ${entry}${rule}`, note: `lost ${plate}` };
 }
 
 function tellWrongRead({ wrong }, replicas, situations) {
   const { title, reason, note } = (replicas.task.counts ? explainCount : explainList)(wrong, situations);
-  const verdict = `At ${wrong.node}, \`read\` gave ${quote(wrong.got)}. The right answer is ${quote(wrong.right)}: ${reason}.`;
+  const verdict = `At ${wrong.node}, \`read\` returned ${quote(wrong.got)}. The right answer is ${quote(wrong.right)}: ${reason}.`;
   return { title, ending: [verdict].concat(tellOutlook(replicas, situations.at(-1))), blame: { node: wrong.node, note } };
 }
 
@@ -88,9 +88,9 @@ function tellOverfull({ entries }, { task }, situations) {
   return {
     title: `${entries.length} cars are in ${task.spaces} spaces`,
     ending: [
-      `\`read\` gave ${list(reads)}.`,
+      `\`read\` returned ${list(reads)}.`,
       `Each node has its own copy, but there is only one lot, and ${nameEntries(entries, situations)} each take a space in it. ` +
-        'The nodes had to refuse one of these cars.',
+        'The nodes should have refused one of these cars.',
     ],
     blame: { node: step.node, note: 'one too many' },
   };
@@ -102,11 +102,11 @@ function tellRefusal({ plate }, replicas, situations) {
   const isSettled = replicas.settle(situation.at).every((replica, i) => replica === situation.at[i]);
   return {
     title: 'there is room, but nobody gets in',
-    lastStep: { kind: 'refuse', plate, lots: toLots(situation), sentence: `${plate} asks at each node, and each refuses.`, call },
+    lastStep: { kind: 'refuse', plate, lots: toLots(situation), sentence: `${plate} tries every node, and they all refuse.`, call },
     ending: [
-      `No node has missed an entry or an exit. \`read\` gave ${quote(got)}, with ${spaces - liveEntries(facts).length} of ${spaces} ` +
+      `No node has missed an entry or an exit. \`read\` returned ${quote(got)}, with ${spaces - liveEntries(facts).length} of ${spaces} ` +
         `spaces free. So at least one node must let ${plate} in.`,
-      isSettled ? 'More merges change nothing.' : 'A space may need some merges to reach another node. But after two more rounds of ' +
+      isSettled ? 'More merges change nothing.' : 'A space may take a few merges to reach another node. But after two more rounds of ' +
         'merges, each node still refuses.',
     ],
   };
@@ -115,9 +115,9 @@ function tellRefusal({ plate }, replicas, situations) {
 function tellGrowth({ large: { node, size }, limit }) {
   const [has, allowed] = [size, limit].map(n => n.toLocaleString('en'));
   return {
-    title: `the state of ${node} grows too fast`,
-    ending: [`\`read\` is still right, but the state has ${has} characters, where the attack allows ${allowed}. Soon no message ` +
-      'could carry it. Keep nothing twice.'],
+    title: `${node}’s state grows too fast`,
+    ending: [`\`read\` is still right, but the state has ${has} characters and the limit is ${allowed}. Soon no message ` +
+      'could carry it. Avoid storing duplicates.'],
     blame: { node, note: 'too large' },
   };
 }
@@ -128,7 +128,7 @@ function nameStates(situations) {
   for (const { at, length } of situations) {
     for (const { node, state } of at) {
       const json = JSON.stringify(state);
-      if (!names.has(json)) names.set(json, `${node}’s ${length ? `state after step ${length}` : 'first state'}`);
+      if (!names.has(json)) names.set(json, `${node}’s ${length ? `state after step ${length}` : 'initial state'}`);
     }
   }
   return [...names].map(([json, name]) => ({ json, name }));

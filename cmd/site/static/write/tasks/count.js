@@ -1,8 +1,8 @@
 export default {
   title: 'Count cars',
   goal: '`read` returns how many times a car has come in, at any node. Each entry that the node has heard of counts exactly once, ' +
-    'even if the car has left since.',
-  hint: 'One number cannot tell which entries two nodes have both counted. Keep a number for each node, and let a node ' +
+    'even if the car has since left.',
+  hint: 'A single number can’t tell you which entries both nodes have counted. Keep one number per node, and let each node ' +
     'increase only its own.',
   lesson: 4,
   plates: ['TAXI', 'BLUE'],

@@ -3,9 +3,9 @@ import { LEAVE_MERGE_READ } from './list.js';
 export default {
   title: 'The last space',
   goal: 'List the cars as in task 2, in a lot with two spaces. Each entry takes a space until an exit removes it, even if two nodes ' +
-    'record the same car. `enter` may return `null` to refuse a car, so that the lot is never too full. But when a space is free and ' +
+    'record the same car. `enter` may return `null` to refuse a car so that the lot never overfills. But when a space is free and ' +
     'all nodes have merged, at least one must let a car in.',
-  hint: 'A node cannot know whom the others let in at this moment. So divide the spaces in `start`, and let each node count ' +
+  hint: 'A node can’t know which cars the others are letting in. So divide the spaces in `start`, and let each node count ' +
     'only its own entries against its share. Two spaces do not divide evenly among three nodes.',
   lesson: 8,
   plates: ['TAXI', 'BLUE', 'PINK'],

@@ -18,10 +18,10 @@ function inside({ entries, removed }) {
 
 export default {
   title: 'List cars',
-  goal: '`read` returns an array of the plates in the lot; order and repetitions do not matter. When a car leaves at a node, the ' +
-    'exit removes those entries of the car that this node has seen, and no others.',
-  hint: 'Record entries, not plates. Give each entry an ID of its own, from the name of the node and a counter. An exit ' +
-    'notes the IDs that it removes.',
+  goal: '`read` returns an array of the plates in the lot; order and duplicates don’t matter. When a car leaves at a node, the ' +
+    'exit removes exactly those entries for the car that the node has seen.',
+  hint: 'Record entries, not plates. Give each entry a unique ID, made from the node’s name and a counter. An exit ' +
+    'records the IDs it removes.',
   lesson: 4,
   plates: ['TAXI', 'BLUE'],
   spaces: 3,
