@@ -75,18 +75,28 @@ func (p *tab) replayBy(button string) {
 	p.awaitRun()
 }
 
-// wantDiagram checks the pixels of the canvas: each node's line must lead up to the right edge of the diagram.
+// wantDiagram checks the pixels of the canvas: each node's line must be drawn from the node's start to the right edge.
+// Marks and labels may cover up to half of a line, and the dotted line of a node that is down has far less ink.
 func (p *tab) wantDiagram(after string) {
 	p.t.Helper()
 	evaluate[bool](p, `new Promise(requestAnimationFrame).then(() => new Promise(requestAnimationFrame)).then(() => true)`)
 	p.await("the canvas shows each node's line after "+after, `(() => {
-		const canvas = document.querySelector('#diagram'), { rows, right, width } = parking.area, scale = canvas.width / width;
+		const canvas = document.querySelector('#diagram'), { rows, left, right, width } = parking.area, scale = canvas.width / width;
 		const background = [1, 3, 5].map(i => parseInt(parking.theme.background.slice(i, i + 2), 16));
-		const isInk = (x, y) => {
-			const pixel = canvas.getContext('2d').getImageData(x * scale, y * scale, 1, 1).data;
-			return pixel[3] > 0 && background.some((value, i) => Math.abs(pixel[i] - value) > 30);
-		};
-		const columns = Array.from({ length: 20 }, (_, i) => right - 20 - 3 * i);
-		return rows.length > 1 && rows.every(row => columns.filter(x => isInk(x, row.line)).length > columns.length / 2);
+		const isInk = pixel => pixel[3] > 0 && background.some((value, i) => Math.abs(pixel[i] - value) > 30);
+		const lines = rows.map(row => {
+			const node = parking.history.node(row.name), { data } = canvas.getContext('2d').getImageData(0, row.line * scale, canvas.width, 1);
+			let ink = 0, wanted = 0;
+			for (let x = right - 4; x > left; x--) {
+				const position = parking.position - (right - x) / parking.zoom;
+				if (position < node.positions[0]) break;
+				ink += isInk(data.subarray(4 * Math.floor(x * scale)));
+				wanted += (node.at(position)?.state ?? 'up') === 'up' ? .5 : .05;
+			}
+			return { ink, wanted };
+		});
+		const SHORT = 20; // one mark can hide the line of a node that has just started
+		return lines.length > 1 && lines.every(({ ink, wanted }) => ink >= wanted || wanted < SHORT) &&
+			(parking.mode !== 'live' || lines.some(({ ink }) => ink > 0));
 	})()`)
 }
