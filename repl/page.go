@@ -25,18 +25,11 @@ type PageReply struct {
 }
 
 // ExecFromPage routes a line that was typed on a page with the node at selected. execOn gets it without a prefix.
-func (r Reach) ExecFromPage(
+func ExecFromPage(
 	ctx context.Context, at, typed string, execOn func(ctx context.Context, node, line string) (answer string, code lot.Code),
 ) PageReply {
-	var note strings.Builder
-	name, line, err := r.Route(at, Parse(typed), &note)
-	if err != nil {
-		return PageReply{Node: at, Line: typed, Answer: Plain(err), Code: lot.CodeOf(err)}
-	}
+	name, line, _ := AnyNode.Route(at, Parse(typed), io.Discard) // AnyNode refuses nothing
 	answer, code := execOn(ctx, name, line.Text)
-	if code == "" {
-		answer = note.String() + answer
-	}
 	return PageReply{Node: name, Line: line.Text, OK: code == "", Answer: answer, Code: code}
 }
 

@@ -70,6 +70,7 @@ func TestSite(t *testing.T) {
 	})
 	t.Run("runs", func(t *testing.T) { runNodeTests(t, "runs.test.mjs", dir) })
 	t.Run("pictures", func(t *testing.T) { runNodeTests(t, "pictures.test.mjs", dir) })
+	t.Run("raft", func(t *testing.T) { runNodeTests(t, "raft.test.mjs", dir) })
 	t.Run("browser", func(t *testing.T) { testSiteInBrowser(t, dir) })
 	t.Run("advice", func(t *testing.T) { runNodeTests(t, "advice.test.mjs", dir) })
 	t.Run("free play", func(t *testing.T) { testFreePlay(t, dir) })

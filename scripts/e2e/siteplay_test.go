@@ -98,7 +98,7 @@ func (p *tab) growOnPhones(message string) {
 	p.wantCarsOnPhones(5)
 }
 
-// wantCarsOnPhones checks that the first screen of each phone shows the headline, the suggestion, and the cars of all nodes, and
+// wantCarsOnPhones checks that the first screen of each phone shows the headline, the suggestion, the prompt and all cars, and
 // that a finger can reach the cars and the messages.
 func (p *tab) wantCarsOnPhones(nodes int) {
 	p.t.Helper()
@@ -106,7 +106,7 @@ func (p *tab) wantCarsOnPhones(nodes int) {
 		p.do(chromedp.EmulateViewport(size[0], size[1]))
 		p.await(fmt.Sprintf("%d x %d: the first screen shows the cars of %d nodes", size[0], size[1], nodes), fmt.Sprintf(`(() => {
 			scrollTo(0, 0);
-			const parts = [...document.querySelectorAll('.vehicle, .message, #headline, #suggestion, #suggestion .primary')];
+			const parts = [...document.querySelectorAll('.vehicle, .message, #headline, #suggestion, #suggestion .primary, #line')];
 			const isSeen = part => {
 				const { x, y, width, height, top, bottom } = part.getBoundingClientRect();
 				return width > 20 && top >= 0 && bottom <= innerHeight &&

@@ -8,7 +8,7 @@ const SETTLING = 3e6; // microseconds after the end of the run, in which command
 export async function compare({ past, program }) {
   $('#comparison tbody').replaceChildren();
   $('#comparison dl').replaceChildren();
-  setText($('#difference'), 'The page repeats your commands with both ledgers…');
+  setText($('#difference'), 'Replaying your commands under both ledgers…');
   const [crdt, raft] = await Promise.all(['crdt', 'raft'].map(ledger => repeat(past, program, ledger)));
   const failed = [crdt, raft].find(run => !run.ok);
   if (failed) return setText($('#difference'), `The page cannot compare the runs: ${failed.answer}.`);

@@ -22,7 +22,7 @@ func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request) {
 	if !readRequest(w, r, &req, `a command is {"node": NAME, "line": COMMAND} in UTF-8`) {
 		return
 	}
-	reply := repl.AnyNode.ExecFromPage(r.Context(), req.Node, req.Line, s.Cluster().ExecOn)
+	reply := repl.ExecFromPage(r.Context(), req.Node, req.Line, s.Cluster().ExecOn)
 	s.extendWriteDeadline(w)
 	writeJSON(w, http.StatusOK, reply)
 }

@@ -20,7 +20,6 @@ import (
 	"parking/lot"
 	"parking/node/core/wait"
 	"parking/node/lab/watch"
-	"parking/repl"
 )
 
 //go:embed static/*.html static/*.css static/*.js static/subjects
@@ -63,8 +62,6 @@ type Server struct {
 	// LocalIP is the IP address in the addresses with a ticket. New takes it from the page's address. Set it to loopback
 	// if the page listens there, too: tickets work only from loopback and from LocalIP.
 	LocalIP netip.Addr
-	// Reach says whether a prefix such as "gary>" can choose another node than the selected one.
-	Reach repl.Reach
 
 	cluster atomic.Pointer[Cluster]
 	info    atomic.Pointer[Info]

@@ -58,7 +58,6 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 	}
 	var address string
 	s.server, address = host.NewPageServer(l, netip.Addr{}, s, page.Info{Node: "parking demo", Version: version, Faults: true})
-	s.server.Reach = repl.AnyNode
 	serving, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	opened := s.server.Opened()

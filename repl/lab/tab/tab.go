@@ -185,7 +185,7 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 	<-t.ready
 	switch in.Kind {
 	case "command":
-		t.emit(reply{Kind: "reply", Number: in.Number, PageReply: repl.AnyNode.ExecFromPage(ctx, in.Node, in.Line, t.execOn)})
+		t.emit(reply{Kind: "reply", Number: in.Number, PageReply: repl.ExecFromPage(ctx, in.Node, in.Line, t.execOn)})
 	case "measure":
 		figures, err := t.measure(ctx)
 		r := newReply(in.Number, err)

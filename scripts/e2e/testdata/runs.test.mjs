@@ -107,7 +107,7 @@ for (const release of readdirSync(releases)) {
     const [page, hash] = link.split(/(?=#)/), { scenario, note } = adapt(await decode(hash), 'link');
     const run = await Run.start(program, scenario);
     assert.ok(existsSync(`${SITE}/${page.split('?')[0]}`), `the site has ${page}`);
-    assert.match(note, lesson ? /begins at its start/ : /has repeated its commands/);
+    assert.match(note, lesson ? /starts over/ : /commands were replayed/);
     run.advance(scenario.until ?? 5 * SECOND);
     assert.equal(run.failure ?? run.replies.get(0).answer, '');
     const { session, shown } = run.events.findLast(event => event.slide)?.slide ?? {};

@@ -31,6 +31,10 @@ export class Prompt {
     const own = this.own = { node, line, isPending: true, heard: [] }; // heard: the events that come before the reply
     const reply = await this.page.stream.command(node, line);
     Object.assign(own, reply, { isPending: false }); // the reply names the node that has run the line, which a prefix may choose
+    if (reply.node && !reply.line) { // "gary>" alone moves the prompt, as in a terminal
+      own.line = '';
+      if (reply.ok) this.page.controls.select(reply.node);
+    }
     if (!own.heard.some(event => isAbout(own, event))) this.answered = own;
     this.page.isDirty = true;
     if (isTyped && reply.ok && own.line !== 'verdict' && countLines(reply.answer) > 1) this.open(own);

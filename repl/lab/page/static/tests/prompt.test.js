@@ -171,3 +171,12 @@ test('prompt: a command of another user can have no answer', () => {
   page.goLive();
   equal(shown(), 'gary> ui', 'the command');
 });
+
+test('prompt: a prefix alone selects its node', async () => {
+  for (const [text, answer, want] of [['harry>', {}, 'harry'], ['gary> read', { line: 'read' }, 'harry'], ['gary>', {}, 'gary']]) {
+    browser.answers.command = () => reply(JSON.stringify({ ok: true, answer: '', node: text.split('>')[0], ...answer }));
+    type(text);
+    await browser.settle();
+    equal(page.controls.selected, want, 'the selected node after ' + text);
+  }
+});
