@@ -22,6 +22,9 @@ func testFreePlay(t *testing.T, dir string) {
 	p := openSite(t, browser, home+"?ledger=paxos")
 	p.awaitText("#note", "There is no ledger “paxos”, so the nodes use crdt.")
 	p.wantCarsOnPhones(3)
+	p.click("Buttons")
+	p.await("the buttons come into view", `(({ height, bottom }) => height > 0 && bottom < innerHeight)(
+		document.querySelector('#actions button').getBoundingClientRect())`)
 	p.growOnPhones("the entry of BUS → gary")
 
 	// From here on, the browser has no server.

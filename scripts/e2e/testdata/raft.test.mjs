@@ -41,6 +41,14 @@ test(`a kill starts the election early (SEED=${SEED})`, async () => {
   assert.match(headline(), /is the leader.*broken connection to larry/);
 });
 
+test(`a pre-vote fails while the others hear the leader (SEED=${SEED})`, async () => {
+  const { p, notes, headline } = await start();
+  p.ask('larry', 'link larry>gary delay 1s');
+  p.wait(1.5);
+  assert.deepEqual(notes('has a leader').map(note => note.node), ['harry']);
+  assert.match(headline(), /gary heard from larry and stopped asking/);
+});
+
 test(`the point where two logs diverge stays in view (SEED=${SEED})`, async () => {
   const { p, history } = await start(), cells = node => find(history.subject.card(node, Infinity), 'cell');
   p.ask('larry', 'isolate larry');
@@ -62,6 +70,6 @@ for (const hasDisks of [false, true]) {
     }
     const words = text => text.toLowerCase().match(/[\w-]+/g).join(' ');
     if (hasDisks) assert.doesNotMatch(headline(), /cannot go on/);
-    else assert.equal(words(headline()), words(p.ask('harry', 'read')));
+    else assert.equal(words(headline()), words(p.ask('harry', 'read').replace('read', 'harry> $&').replace('FILE', "$& in harry's terminal")));
   });
 }

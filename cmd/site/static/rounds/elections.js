@@ -14,12 +14,16 @@ export class Elections extends Rounds {
   /** @type {Rounds['hear']} */
   hear(event) {
     super.hear(event);
-    const { kind, node, group } = event, { subject: { timers }, consensus } = this.history;
+    const { kind, node, group } = event, { subject: { timers }, consensus, headlines, scale } = this.history;
     if (kind === 'timer') (timers.get(node) ?? timers.set(node, []).get(node))?.push(/** @type {Timer} */ (event));
     if (kind !== 'group') return;
     if (!group.leader && consensus.before(node).leader) this.causes.set(node, { part: this.part, text: this.markCause(event) });
     const cause = this.causes.get(node);
     if (cause?.part === this.part) event.cause = cause?.text; // for the headline, if the node wins
+    const { item } = headlines.all.at(-1) ?? {};
+    if (group.leader && item?.label === 'timed out' && item.node === node) {
+      headlines.add(scale.place(event.at), 4, 'note', { text: [`${node} heard from ${group.leader} and stopped asking.`] });
+    }
   }
 
   /** @type {(event: import('./rounds.js').Event) => string | undefined} Marks why a node has lost its leader, and returns the reason. */
@@ -32,7 +36,7 @@ export class Elections extends Rounds {
     /** @type {(label: string, text: string[]) => string} */
     const mark = (label, text) => {
       history.scale.mark(at);
-      const note = history.addNote(node, history.scale.place(at), label, 'bad', text);
+      const note = history.addNote(node, history.scale.place(at), label, leader === node ? 'soft' : 'bad', text);
       if (isNews) history.headlines.add(note.x, 4, 'note', note);
       return text[0];
     };
@@ -54,7 +58,10 @@ export class Elections extends Rounds {
     const { type, from, to } = m, { consensus, faults } = this.history, { leader, term, tail = [] } = consensus.before(from);
     if (type === 'MsgPreVote') {
       this.requests.set(`${from}>${to}`, m);
-      if (!leader && this.isFirst(type, from, to, term, faults.size)) this.drawRequest(m);
+      if (!leader && this.isFirst(type, from, to, term, faults.size)) {
+        this.drawRequest(m);
+        this.markIgnored(m, term);
+      }
     }
     const request = this.requests.get(`${to}>${from}`), last = tail.at(-1);
     if (type !== 'MsgPreVoteResp' || !request || !this.isFirst(type, from, to, term, faults.size, m.reject)) return;
@@ -64,7 +71,16 @@ export class Elections extends Rounds {
     else if (!leader && last && (request.logTerm - last.term || request.index - last.index) < 0) {
       const reason = `Its log ends at entry ${last.index} (term ${last.term}), and ${to}'s at ${request.index} (term ${request.logTerm}).`;
       this.announce(m, 'no: old log', [refusal, reason], 'bad');
-    } else this.draw(m, 'no', [refusal], 'faint');
+    } else if (term > consensus.before(to).term) this.draw(m, 'no: old term', [refusal, `Term ${term} has already begun.`], 'faint');
+    else this.draw(m, 'no', [refusal], 'faint');
+  }
+
+  /** @type {(request: Part, term: number) => void} Explains the silence of a node that still has the leader of the sender's term. */
+  markIgnored({ from, to, at }, term) {
+    const { history } = this, voter = history.consensus.before(to);
+    if (!voter.leader || [from, to].includes(voter.leader) || voter.term !== term) return;
+    const text = [`${to} ignored ${from}'s pre-vote.`, `It hasn't given up on its leader, ${voter.leader}.`];
+    history.addNote(to, history.scale.place(at), 'has a leader', 'soft', text);
   }
 
   /** @param {Part} m */

@@ -5,6 +5,7 @@ import { FADE } from './pen.js';
 const MOST_LABELS = 60; // more would cover each other
 const SMALLEST = 10; // units; nobody can read a smaller label
 const ENDS = 34; // units that a label leaves free for the marks and the head of its arrow
+const SETBACK = 6; // units by which a label sits closer to the tail, because the head needs more room
 const ALONG = [-1, -.75, -.5, -.25, 0, .25, .5, .75, 1]; // the points that stand for a label, from its beginning to its end
 
 /** @typedef {Record<string, any>} Diagram see diagram.js */
@@ -26,16 +27,17 @@ export function drawArrowLabels(diagram, labels) {
   /** @type {{left: number, right: number, top: number, bottom: number}[]} */
   const taken = [...diagram.labels.taken];
   for (const label of labels.length > MOST_LABELS ? [] : labels.toReversed().sort((a, b) => b.text.length - a.text.length)) {
-    const place = findPlaces(diagram, label).find(({ x, size, boxes }) => size >= SMALLEST && x > view.left + FADE / 2 && x < view.right &&
+    const places = [label.text, label.arrow.shortLabel].flatMap(text => text ? findPlaces(diagram, { ...label, text }) : []);
+    const place = places.find(({ x, size, boxes }) => size >= SMALLEST && x > view.left + FADE / 2 && x < view.right &&
       !boxes.some(a => taken.some(b => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom)));
     if (!place) continue;
-    const { x, y, angle, size, half, boxes } = place;
+    const { text, x, y, angle, size, half, boxes } = place;
     taken.push(...boxes);
     c.save();
     c.translate(x, y);
     c.rotate(angle);
     pen.box(-half, -size * .5, half, size * .5, view.theme.background, 4);
-    pen.text(label.text, 0, 1, { size, colour: label.colour, align: 'center' });
+    pen.text(text, 0, 1, { size, colour: label.colour, align: 'center' });
     c.restore();
   }
 }
@@ -56,12 +58,13 @@ function findPlaces({ pen, view, rows, history }, { arrow, text, curve }) {
   if (crowd(arrow.from, arrow.start) >= crowd(arrow.to, arrow.x)) middles.reverse();
   const shares = [0, .1, -.1, .25, -.25].flatMap(shift => middles.map(middle => [middle + shift / steps, 1 - 2 * Math.abs(shift)]));
   return [view.small ? 14 : 17, 11].flatMap(largest => shares.map(([share, room]) => {
-    const [x, y] = curve.map(([p, q, r]) => (1 - share) ** 2 * p + 2 * share * (1 - share) * q + share ** 2 * r);
+    const [onX, onY] = curve.map(([p, q, r]) => (1 - share) ** 2 * p + 2 * share * (1 - share) * q + share ** 2 * r);
     const [dx, dy] = curve.map(([p, q, r]) => 2 * (1 - share) * (q - p) + 2 * share * (r - q)), length = Math.hypot(dx, dy);
-    const free = Math.min(room * length / steps, 2 * Math.hypot(x - curve[0][2], y - curve[1][2])); // a curve slows down at its end
+    const x = onX - SETBACK * dx / length, y = onY - SETBACK * dy / length;
+    const free = Math.min(room * length / steps, 2 * Math.hypot(onX - curve[0][2], onY - curve[1][2])); // a curve slows down at its end
     const size = Math.min(largest, (free - ENDS) / width), half = width * size / 2 + 3, radius = size * .45;
     const boxes = ALONG.map(t => [x + t * (half - radius) * dx / length, y + t * (half - radius) * dy / length])
       .map(([a, b]) => ({ left: a - radius, right: a + radius, top: b - radius, bottom: b + radius }));
-    return { x, y, angle: Math.atan2(dy, dx), size, half, boxes };
+    return { text, x, y, angle: Math.atan2(dy, dx), size, half, boxes };
   }));
 }

@@ -24,7 +24,7 @@ export function drawGates(diagram) {
 
 function describe({ gates, twice }) {
   if (!twice.length) return gateNames(gates);
-  return twice.length === gates.length ? `${gateNames(gates)}, twice` : `${gateNames(gates)}, ${twice.join(' ')} twice`;
+  return twice.length === gates.length ? `${gateNames(gates)}, split` : `${gateNames(gates)}, ${twice.join(' ')} split`;
 }
 
 /** Draws a dotted arrow for gates that moved from one node to another. */

@@ -122,7 +122,7 @@ const TERMS = [
     pen.line(0, 22, WIDTH, 22, { colour: pen.content(OLD), width: 5 });
     pen.ring(60, 22, 11, '✓');
   }, 'Vote:', 'each node gets one per term. A majority makes a leader.'],
-  [pen => drawEntry(pen), 'Entry:', "a change stored in a node's log."],
+  [pen => drawEntry(pen), 'Entry:', "a change waiting in a node's log."],
   [pen => drawEntry(pen, true), 'Majority:', 'more than half of the nodes. The leader needs them to commit an entry.'],
 ];
 

@@ -28,7 +28,7 @@ export class Sentences {
   /** Describes a thing for the headline. If there is no reason or result, says whether all nodes have the same lot. */
   headline(thing, position) {
     const views = this.history.running(position).map(node => node.at(position));
-    const text = thing.kind !== 'verdict' && this.lostQuorum(views) || this.describe(thing, position);
+    const text = thing.kind !== 'verdict' && this.lostQuorum(position) || this.describe(thing, position);
     if (!text || text.more) return text;
     const needsAdvice = this.history.nodes.size === 1 && !this.history.lastSlide;
     if (needsAdvice) return { ...text, more: 'Start a second node to see what they tell each other.' };
@@ -36,10 +36,13 @@ export class Sentences {
   }
 
   /** Repeats what the terminal says once a Raft lot has lost its majority for good. Nothing else matters then. */
-  lostQuorum(views) {
-    const problem = views.find(view => view.group?.problem)?.group.problem;
-    if (!problem || views.some(view => view.group?.leader)) return null;
-    const [what, ...more] = problem.split('; ');
+  lostQuorum(position) {
+    const groups = this.history.running(position).map(node => ({ name: node.name, ...node.at(position).group }));
+    const { name, problem } = groups.find(group => group.problem) ?? {};
+    if (!problem || groups.some(group => group.leader)) return null;
+    // The advice is meant for that node's prompt, but the page may have another node selected.
+    const text = problem.replace('read --stale', `“${name}> $&”`).replace('save FILE', `“$&” in ${name}'s terminal`);
+    const [what, ...more] = text.split('; ');
     return { what: capital(what) + '.', more: more.join('; ') + '.' };
   }
 

@@ -26,7 +26,10 @@ export class Show {
       this.jump(Number(target.value));
     };
     $('#show .explanation').onscroll = () => this.renderButtons();
-    $('#unfold').onclick = () => this.unfold(!document.body.classList.contains('unfolded'));
+    $('#unfold').onclick = () => {
+      this.unfold(!document.body.classList.contains('unfolded'));
+      $('#actions').scrollIntoView({ block: 'nearest' }); // on a phone, they unfold below the first screen
+    };
     $('#line').addEventListener('input', () => this.unfold(true)); // the answer needs room
     new ResizeObserver(() => this.fit()).observe($('#show .explanation'));
     addEventListener('keydown', event => this.press(event));

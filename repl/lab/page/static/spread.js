@@ -35,28 +35,28 @@ export const hasAsked = seen => seen.lane === 'pull' || seen.lane === 'state';
 export function describeWay(history, change, position) {
   const { arrivals, knowers } = findKnowers(history, change, position);
   const others = [...arrivals.values()].filter(seen => seen.node !== change.node);
-  const steps = others.map(seen => `${seen.node} had it ${duration(seen.at - change.at)} later${hasAsked(seen) ? ' because it asked' : ''}`);
+  const steps = others.map(seen => `${seen.node} knew about it ${duration(seen.at - change.at)} later${hasAsked(seen) ? ' because it asked' : ''}`);
   if (steps.length) return steps.join('; ') + '.';
-  return knowers.some(name => name !== change.node) ? '' : 'No other node has it.';
+  return knowers.some(name => name !== change.node) ? '' : 'No other node knows about it.';
 }
 
 /** Says which nodes have a change at a position. */
 export function describeSpread(history, change, position) {
   const { running, arrivals, knowers } = findKnowers(history, change, position);
   const others = running.filter(name => !knowers.includes(name)), stopped = findLosses(history, change, position).filter(name => others.includes(name));
-  if (!knowers.length) return change.seen.length ? 'No running node has it.' : '';
+  if (!knowers.length) return change.seen.length ? 'No running node knows about it.' : '';
   if (stopped.length || others.length && knowers.length === 1) {
-    const knowing = knowers.length > 1 ? `${nodeNames(knowers)} have it.` : `Only ${knowers[0]} knows.`;
+    const knowing = knowers.length > 1 ? `${nodeNames(knowers)} know about it.` : `Only ${knowers[0]} knows.`;
     return stopped.length ? `${knowing} The message to ${nodeNames(stopped)} was lost.` : knowing;
   }
-  if (others.length) return `${nodeNames(knowers)} have it, but ${nodeNames(others)} ${others.length > 1 ? 'do' : 'does'} not.`;
+  if (others.length) return `${nodeNames(knowers)} know about it, but ${nodeNames(others)} ${others.length > 1 ? 'do' : 'does'} not.`;
   if (running.length === 1) return 'No other node is running.';
   const all = allNodes(running.length);
-  if (!running.every(name => arrivals.has(name))) return `${all} have it.`;
+  if (!running.every(name => arrivals.has(name))) return `${all} know about it.`;
   const recovery = describeRecovery(history, change, position);
   if (recovery) return recovery;
   const last = Math.max(...running.map(name => arrivals.get(name).at)), asked = running.filter(name => hasAsked(arrivals.get(name)));
-  return `${all} had it ${duration(last - change.at)} later${asked.length ? `; ${list(asked)} had to ask` : ''}.`;
+  return `${all} knew about it ${duration(last - change.at)} later${asked.length ? `; ${list(asked)} had to ask` : ''}.`;
 }
 
 /** Says how a change has reached the nodes that its author's message did not reach. Returns '' if there are none. */

@@ -35,12 +35,12 @@ export class Log extends Subject {
     if (group.leader === node) this.markCommit(node, group.voters, x);
     if (!this.repair) return;
     const { history, repair: { range, hasVehicle } } = this, from = group.leader, since = history.node(node).now.stateSince;
-    const text = [`${from} sent ${node} ${range}.`];
+    const text = [`${from} sent ${node} ${range}.`], labels = { label: range, shortLabel: range.replace('entries ', '') };
     const arrows = history.arrows.filter(a => a.message === 'entry' && a.to === node && a.x === x);
-    arrows.forEach((arrow, i) => Object.assign(arrow, { text, label: i ? '' : range }));
+    arrows.forEach((arrow, i) => Object.assign(arrow, { text }, i ? { label: '' } : labels));
     if (arrows.length || hasVehicle) return; // a vehicle has its own arrow
     const start = sent ? history.scale.position(sent) : Math.min(x, history.consensus.earliest(from, node, since));
-    history.addArrow({ from, to: node, start, x, label: range, tone: 'soft', text });
+    history.addArrow({ from, to: node, start, x, ...labels, tone: 'soft', text });
   }
 
   /**

@@ -35,8 +35,9 @@ function chooseIndexes(nodes, position) {
   const ends = nodes.flatMap(node => tailOf(node, position).at(-1)?.index ?? []), last = Math.max(CELLS, ...ends);
   /** @type {Entry[][]} */
   const uncommitted = nodes.map(node => [...node.at(position).group?.log ?? [], ...tailOf(node, position).filter(e => !e.committed)]);
-  /** @type {(entry: Entry) => boolean} */
-  const conflicts = ({ index, term }) => nodes.some(node => (findEntry(node, position, index)?.term ?? term) !== term);
+  /** @type {(entry: Entry) => boolean} An entry that the page hasn't seen may differ, too. */
+  const conflicts = ({ index, term }) =>
+    nodes.some(node => tailOf(node, position).some(e => e.index >= index) && findEntry(node, position, index)?.term !== term);
   const forks = uncommitted.map(entries => Math.min(...entries.filter(conflicts).map(e => e.index))).filter(Number.isFinite);
   const latest = Array.from({ length: CELLS }, (_, i) => last - i);
   const wanted = new Set([last, Math.min(last, ...ends), ...forks, ...forks.map(index => index - 1), ...ends, ...latest]);
@@ -49,7 +50,7 @@ export function logCard(node, running, position) {
   /** @param {number} index */
   const cell = index => {
     const entry = findEntry(node, position, index);
-    if (!entry) return index > end ? box('cell') : box('cell unseen', box('index', String(index)));
+    if (!entry) return index > end ? box('cell') : box('cell unseen', box('index', String(index)), box('other', 'not seen'));
     const style = `cell term${entry.term % TERM_COLOURS} ${entry.committed ? 'committed' : 'stored'}`;
     const what = box(entry.wants[0]?.plate ? 'plate' : 'other', describe(entry));
     return box(style, box('index', String(entry.index)), what, box('term', `term ${entry.term}`));

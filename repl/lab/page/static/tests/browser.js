@@ -122,6 +122,7 @@ class Element {
     return event;
   }
   click() { this.dispatch('click'); }
+  scrollIntoView() {}
   focus() {
     document.activeElement = this;
     this.onfocus?.();

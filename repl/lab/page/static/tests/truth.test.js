@@ -107,3 +107,13 @@ test('a timer runs down until it is set again, and counts the attempts of a node
   equal(left, ['0.5 s.', '0.2 s.', '0.5 s.'], "gary's timer");
   equal(document.querySelector('#diagram').getContext().texts.includes('still asking (7×)'), true, "harry's label");
 });
+
+test('logs show where they may diverge, even if the page has not seen the entries there', () => {
+  const c = new Cluster(['larry', 'gary']);
+  const tail = (first, term, commit) => [...Array(8).keys()].map(i => ({ index: first + i, term, committed: first + i <= commit, wants: [] }));
+  c.add({ kind: 'slide', slide: { subject: 'consensus' } });
+  c.report('larry', { tail: tail(3, 2, 8) });
+  c.report('gary', { tail: tail(12, 3, 19) });
+  const columns = c.history.subject.card('gary', Infinity)[0].parts.map(({ parts: [first] }) => first.parts?.[0] ?? first);
+  equal(columns, ['8', '9', '10', '…', '19'], 'the columns');
+});
