@@ -100,7 +100,7 @@ func TestMessagesOfRaft(t *testing.T) {
 		p.awaitMessage("larry", "gary", "a heartbeat")
 		p.want("harry> await converged", "ok")
 		p.want("harry> kill-node larry", "ok")
-		p.awaitMessage("gary", "harry", "the question whether it could win an election")
+		p.awaitMessage("gary", "harry", "a request for a pre-vote")
 		p.awaitMessage("gary", "harry", "a request for its vote")
 		p.awaitMessage("harry", "gary", "a vote")
 	})
