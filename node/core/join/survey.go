@@ -82,6 +82,10 @@ func (j *Joiner) ask(ctx context.Context, s *survey, names []string) {
 			if err == nil {
 				behind, err = j.catchUp(ctx, link, reply, i < directJoins)
 			}
+			if err == nil && j.Life.IsReady() && reply.GetMet() && j.hasUnlistedClaimant() {
+				j.exchangeMembers(link)
+				j.View.AwaitRefresh(ctx)
+			}
 			if err != nil && !j.Life.IsReady() {
 				j.awaitsLot.Store(true)
 			} else if err == nil && !behind {
@@ -113,9 +117,7 @@ func (j *Joiner) catchUp(ctx context.Context, link *cluster.Link, reply *wire.He
 	differs := !j.hasSharedLog() && !bytes.Equal(reply.GetDigest(), ours[:])
 	// The member pulls in turn. If it got claims before it lists their nodes, it would take their gates.
 	if mayJoin && !j.Life.IsReady() && (differs || !reply.GetListed()) {
-		if err := j.View.Join(link.Addr()); err != nil {
-			j.Log.Info("member lists not exchanged; gossip will spread them", "peer", name, "err", err)
-		}
+		j.exchangeMembers(link)
 	}
 	switch {
 	case !differs && !j.hasSharedLog(): // a log may be ahead of both replicas
@@ -125,6 +127,26 @@ func (j *Joiner) catchUp(ctx context.Context, link *cluster.Link, reply *wire.He
 		return j.Ledger.PullChanges(ctx, name)
 	}
 	return false, j.Ledger.PullFrom(ctx, name)
+}
+
+// hasUnlistedClaimant reports whether a gate is claimed by a node that this one has never heard of. When clusters merge, a
+// claim can arrive before gossip announces its node, and the gate would look like an orphan.
+func (j *Joiner) hasUnlistedClaimant() bool {
+	for _, claims := range j.Replica.Site().Claims {
+		for _, c := range claims {
+			if _, isListed := j.View.Find(c.Host.Node); !isListed {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// exchangeMembers merges this node's member list with a member's, without waiting for gossip.
+func (j *Joiner) exchangeMembers(link *cluster.Link) {
+	if err := j.View.Join(link.Addr()); err != nil {
+		j.Log.Info("member lists not exchanged; gossip will spread them", "peer", link.Host.Node, "err", err)
+	}
 }
 
 // helloMember calls Hello on a member. If another starting node has this node's name, but must give it up (see

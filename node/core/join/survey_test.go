@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"parking/lot"
 	"parking/node/core/cluster"
 )
 
@@ -89,4 +90,26 @@ func TestJoinWithSharedLog(t *testing.T) {
 			}
 		})
 	}
+}
+
+// zed started alone, and meets carl. It already has larry's claim, but gossip hasn't announced larry yet. zed must list
+// larry before it runs gates again, or it would take larry's gate for an orphan.
+func TestClaimArrivesBeforeItsNode(t *testing.T) {
+	inLab(t, func(l *lab) {
+		larry, zed := l.found("larry", 1), l.found("zed", 3)
+		carl := l.start("carl", 2, func(c *Config) { c.Join = []string{addr(1)} })
+		if err := carl.join(); err != nil {
+			t.Fatal(err)
+		}
+		claim := lot.GateClaim{Gate: 1, Claim: lot.Claim{Host: larry.Self, Epoch: 1}}
+		settings := []lot.Setting{{Name: "gates", Value: 1, Initial: true}}
+		if _, err := zed.Replica.Record(zed.ctx, lot.Request{Settings: settings, Claims: []lot.GateClaim{claim}}); err != nil {
+			t.Fatal(err)
+		}
+		l.set(func() { zed.list(carl.members["carl"]) })
+		for zed.View.AwaitRefresh(zed.ctx); zed.IsJoining(); {
+			l.sleep(time.Millisecond)
+		}
+		l.want("zed's members", zed.sees(), "carl.2 alive, larry.1 alive, zed.3 alive")
+	})
 }
