@@ -70,7 +70,10 @@ func simulate(t *testing.T, f func(t *testing.T, w *cluster)) {
 }
 
 // start starts a node.
-func (w *cluster) start(name string) *node {
+func (w *cluster) start(name string) *node { return w.startAs(name, history.Unhindered) }
+
+// startAs starts a node that, under Raft, is hindered or unhindered from the beginning.
+func (w *cluster) startAs(name, state string) *node {
 	n := &node{
 		cluster: w, host: lot.Host{Node: name, Incarnation: uint64(len(w.nodes) + 1)},
 		all: make(map[dot]*mutation), removed: make(map[dot]bool), running: make(map[lot.GateID]bool), faults: make(map[uint64]string),
@@ -80,7 +83,7 @@ func (w *cluster) start(name string) *node {
 		w.t.Fatal(err)
 	}
 	if w.e.Ledger == "raft" {
-		n.note(n, history.Unhindered)
+		n.note(n, state)
 	}
 	w.nodes = append(w.nodes, n)
 	return n

@@ -31,6 +31,8 @@ type transition struct {
 	ownerDelta int    // the change of the gate's number of owners: 1 or -1
 	gateDelta  int    // the change of the number of gates
 	nodeDelta  int    // the change of the number of live nodes: 1 or -1
+
+	admitted time.Time // for a starting node: see session.admissionOf
 }
 
 // An anomaly is a period in which some gates had several owners, or had none.
@@ -150,8 +152,11 @@ func (s *session) transitions() (out []transition) {
 		for gate, start := range started {
 			out = append(out, transition{at: latest(start, end), gate: gate, ownerDelta: -1})
 		}
-		from := p.history.From
-		out = append(out, transition{at: from, nodeDelta: 1}, transition{at: latest(from, end), nodeDelta: -1})
+		from, admitted := p.history.From, s.admissionOf(p, end)
+		out = append(out, transition{at: from, nodeDelta: 1, admitted: admitted}, transition{at: latest(from, end), nodeDelta: -1})
+		if admitted.After(from) {
+			out = append(out, transition{at: admitted})
+		}
 	}
 	total := 0
 	var counting []*changeRecord

@@ -229,6 +229,33 @@ func TestDoubts(t *testing.T) {
 	})
 }
 
+// A newcomer doesn't restore a lost majority, but it excuses no gap once there is a majority again.
+func TestNewcomerWithoutMajority(t *testing.T) {
+	// gapAfter loses two of three voters, starts a newcomer and calls next. The gate stays down for another 30 seconds.
+	gapAfter := func(next func(w *cluster, moe *node)) func(w *cluster, l, g, h *node) {
+		return func(w *cluster, l, g, h *node) {
+			g.crash()
+			h.crash()
+			l.stopGates(1)
+			time.Sleep(time.Second)
+			moe := w.startAs("moe", history.Hindered)
+			time.Sleep(time.Second)
+			next(w, moe)
+			time.Sleep(30 * time.Second)
+			w.start("harry")
+			l.startGates(1)
+			w.share(l.sorted()...)
+			time.Sleep(time.Minute)
+		}
+	}
+	checkLines(t, []lineCase{
+		{"it waits", "raft", gapAfter(func(*cluster, *node) {}), Kept, nil},
+		{"it dies", "raft", gapAfter(func(_ *cluster, moe *node) { moe.crash() }), Kept, nil},
+		{"it is admitted", "raft", gapAfter(func(_ *cluster, moe *node) { moe.note(moe, history.Unhindered) }), Broken, nil},
+		{"a voter returns", "raft", gapAfter(func(w *cluster, _ *node) { w.startAs("gary", history.Hindered) }), Inconclusive, nil},
+	})
+}
+
 // A line covers the whole session, and not only its worst episode.
 func TestLinesSumUp(t *testing.T) {
 	// splitDuring lets n run gates for some seconds during a fault, although larry runs them.

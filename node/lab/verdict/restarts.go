@@ -72,25 +72,51 @@ func (s *session) hasOutlivedHistory() bool {
 
 // minorityTimes returns the periods in which so many nodes were dead that a replicated log may have lacked a majority
 // of its voters. The histories do not say which nodes vote, so minorityTimes assumes that all dead nodes do.
+// A newcomer can't end such a period just by starting, because only a majority can admit it.
 func (s *session) minorityTimes(transitions []transition) (all []period) {
 	if s.isOptimistic() {
 		return nil
 	}
 	live, most := 0, 0
 	var since time.Time
+	var waiting []time.Time // when each waiting newcomer is admitted
 	for _, t := range slices.Concat(transitions, []transition{{at: s.Now}}) {
 		if !since.IsZero() {
 			all = append(all, period{from: since, to: t.at})
 		}
+		if !since.IsZero() && live > 0 {
+			waiting = append(waiting, t.admitted)
+		}
+		waiting = slices.DeleteFunc(waiting, func(at time.Time) bool { return !at.After(t.at) })
 		live += t.nodeDelta
-		most, since = max(most, live), time.Time{}
+		inGroup := live - len(waiting)
+		most, since = max(most, inGroup), time.Time{}
 		voters := min(most, 3)
 		if most >= 5 {
 			voters = 5
 		}
-		if 2*(most-live) >= voters {
+		if 2*(most-inGroup) >= voters {
 			since = t.at
 		}
 	}
 	return mergePeriods(all)
+}
+
+// admissionOf returns when a newcomer that started without a majority first had one, or end if it never did. It returns
+// zero for any other process, including one whose name has run before.
+func (s *session) admissionOf(p *process, end time.Time) (at time.Time) {
+	isPredecessor := func(o *process) bool { return o.Node == p.Node && o.history.From.Before(p.history.From) }
+	if s.isOptimistic() || p.data == history.RecoveredData || slices.ContainsFunc(s.withHistory, isPredecessor) {
+		return at
+	}
+	for _, r := range p.history.Records.All() {
+		switch {
+		case r.Kind != history.Member:
+		case r.Text == history.Hindered:
+			at = end
+		case r.Text == history.Unhindered:
+			return earliest(at, r.Real)
+		}
+	}
+	return at
 }
