@@ -28,6 +28,8 @@ const (
 
 // A survey is what the members have answered to one call of pullAll.
 type survey struct {
+	exchange sync.Once // a merging node asks for only one member list, because exchanges queue up while the gates are held
+
 	mu       sync.Mutex
 	refusal  error // of a member that lists another node with this node's name
 	hasReady bool  // a member is ready
@@ -83,7 +85,7 @@ func (j *Joiner) ask(ctx context.Context, s *survey, names []string) {
 				behind, err = j.catchUp(ctx, link, reply, i < directJoins)
 			}
 			if err == nil && j.Life.IsReady() && reply.GetMet() && j.hasUnlistedClaimant() {
-				j.exchangeMembers(link)
+				s.exchange.Do(func() { j.exchangeMembers(link) })
 				j.View.AwaitRefresh(ctx)
 			}
 			if err != nil && !j.Life.IsReady() {
@@ -129,12 +131,13 @@ func (j *Joiner) catchUp(ctx context.Context, link *cluster.Link, reply *wire.He
 	return false, j.Ledger.PullFrom(ctx, name)
 }
 
-// hasUnlistedClaimant reports whether a gate is claimed by a node that this one has never heard of. When clusters merge, a
-// claim can arrive before gossip announces its node, and the gate would look like an orphan.
+// hasUnlistedClaimant reports whether an open gate is claimed by a node that this one has never heard of. When clusters merge,
+// a claim can arrive before gossip announces its node, and the gate would look like an orphan.
 func (j *Joiner) hasUnlistedClaimant() bool {
-	for _, claims := range j.Replica.Site().Claims {
+	site := j.Replica.Site()
+	for g, claims := range site.Claims {
 		for _, c := range claims {
-			if _, isListed := j.View.Find(c.Host.Node); !isListed {
+			if _, isListed := j.View.Find(c.Host.Node); !isListed && int(g) <= site.Gates {
 				return true
 			}
 		}

@@ -2,6 +2,8 @@ package join
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -112,4 +114,30 @@ func TestClaimArrivesBeforeItsNode(t *testing.T) {
 		}
 		l.want("zed's members", zed.sees(), "carl.2 alive, larry.1 alive, zed.3 alive")
 	})
+}
+
+// A claim can outlive its node. That costs a merging node one exchange of member lists, or none if the gate is closed.
+func TestMergeWithStaleClaim(t *testing.T) {
+	for gates, want := range map[int]int{1: 0, 2: 1} {
+		inLab(t, func(l *lab) {
+			members, _ := l.crowd(5, "crdt")
+			zed := l.found("zed", 9)
+			for _, r := range []lot.Request{
+				{Settings: []lot.Setting{{Name: "gates", Value: 2, Initial: true}}},
+				{Claims: []lot.GateClaim{{Gate: 2, Claim: lot.Claim{Host: lot.Host{Node: "ghost", Incarnation: 10}, Epoch: 1}}}},
+				{Settings: []lot.Setting{{Name: "gates", Value: gates}}},
+			} {
+				if _, err := zed.Replica.Record(zed.ctx, r); err != nil {
+					t.Fatal(err)
+				}
+			}
+			l.set(func() { zed.list(slices.Collect(maps.Values(members[0].members))...) })
+			for zed.View.AwaitRefresh(zed.ctx); zed.IsJoining(); {
+				l.sleep(time.Millisecond)
+			}
+			if got := strings.Count(zed.takeLog(), "join "); got != want {
+				t.Errorf("with %d gates, zed exchanged member lists %d times, want %d", gates, got, want)
+			}
+		})
+	}
 }
