@@ -118,6 +118,7 @@ func (n *node) PullChanges(_ context.Context, name string) (behind bool, err err
 // Join makes one list of the members that this node and the node at addr list.
 func (n *node) Join(addr string) error {
 	n.note("join " + addr)
+	time.Sleep(time.Millisecond) // a real exchange takes a round trip, so concurrent callers overlap
 	l := n.lab
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"parking/lot/wire"
@@ -28,7 +29,9 @@ const (
 
 // A survey is what the members have answered to one call of pullAll.
 type survey struct {
-	exchange sync.Once // a merging node asks for only one member list, because exchanges queue up while the gates are held
+	// A merging node asks for only one member list, because exchanges queue up while the gates are held. A sync.Once would
+	// block the other callers on a mutex during the exchange, which stops virtual time in tests.
+	exchanged atomic.Bool
 
 	mu       sync.Mutex
 	refusal  error // of a member that lists another node with this node's name
@@ -84,8 +87,8 @@ func (j *Joiner) ask(ctx context.Context, s *survey, names []string) {
 			if err == nil {
 				behind, err = j.catchUp(ctx, link, reply, i < directJoins)
 			}
-			if err == nil && j.Life.IsReady() && reply.GetMet() && j.hasUnlistedClaimant() {
-				s.exchange.Do(func() { j.exchangeMembers(link) })
+			if err == nil && j.Life.IsReady() && reply.GetMet() && j.hasUnlistedClaimant() && !s.exchanged.Swap(true) {
+				j.exchangeMembers(link)
 				j.View.AwaitRefresh(ctx)
 			}
 			if err != nil && !j.Life.IsReady() {
