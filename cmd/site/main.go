@@ -3,7 +3,7 @@
 //	go run ./cmd/site        builds the site, serves it on this computer, and opens it in a browser
 //	go run ./cmd/site DIR    writes the site and its licences to a directory, for any web server
 //
-// docs/page.md describes the site. Its program is cmd/tab, in which repl/lab/tab replaces the server of the live page: it
+// docs/site.md describes the site. Its program is cmd/tab, in which repl/lab/tab replaces the server of the live page: it
 // runs the nodes on a network in memory, and decrypts their messages to describe them.
 //
 // Go in WebAssembly has one thread, and gets its time, timers and random numbers from the browser. clock.js replaces all

@@ -323,7 +323,8 @@ func (s *sim) checkVerdict(n *testNode) {
 	}
 }
 
-// lacksEvidence reports whether the model knows why a finding is inconclusive: see "Missing evidence" in docs/faults.md.
+// lacksEvidence reports whether the model knows why a finding is inconclusive: see "Missing evidence" in
+// docs/troubleshooting.md.
 func (s *sim) lacksEvidence(finding string) bool {
 	for cause, isKnown := range map[string]bool{
 		"histor":                    s.is(historyGone) || s.is(recordGone),
