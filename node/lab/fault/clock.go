@@ -83,7 +83,7 @@ func (c *Controller) replaceClock(d time.Duration, by, command string) (wasWrong
 	} else {
 		f := Fault{ID: rand.Uint64(), What: peer.Clip(command), By: by, Since: c.cfg.Clock.now(), Node: c.cfg.Self}
 		c.setClock(&f, d, by)
-		c.store(record{Fault: f, ends: map[string]end{c.cfg.Self: endAt(self)}})
+		c.store(record{Fault: f, endpoints: map[string]endpoint{c.cfg.Self: endpointAt(self)}})
 	}
 	if old != nil {
 		c.store(record{Fault: Fault{ID: old.ID}, healed: healing{at: time.Now(), by: by}})

@@ -11,7 +11,7 @@
 // calls each second all nodes of the fault that have ended, and one that is out of reach on another computer. A heal
 // leaves a tombstone, which each new process gets, so a node that has missed the heal cannot bring the fault back.
 //
-// A link is one direction between two nodes. A [Transport] wraps the network of a node, and applies the faults of
+// A link is one direction between two nodes, its endpoints. A [Transport] wraps a node's network and applies the faults of
 // its links: lost, doubled and late packets, and slow and cut streams. So this package needs neither root nor a
 // firewall, and works on a laptop and in containers.
 package fault

@@ -47,7 +47,7 @@ func TestSides(t *testing.T) {
 	})
 }
 
-// Any node can inject a fault into a link, and any node can heal it. The nodes at both ends of the link store
+// Any node can inject a fault into a link, and any node can heal it. Both endpoints of the link store
 // the fault.
 func TestFaultsOfLinks(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {

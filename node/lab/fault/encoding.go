@@ -22,7 +22,7 @@ func encodeRecord(r record) *wire.KnownFaults_Record {
 	if !r.until.IsZero() { // a duration, because the clocks of two computers may differ
 		w.RemainingMs = max(1, time.Until(r.until).Milliseconds())
 	}
-	for name, e := range r.ends {
+	for name, e := range r.endpoints {
 		w.Ends = append(w.Ends, &wire.KnownFaults_End{
 			Node: name, Incarnation: e.incarnation, Addr: e.addr, Revision: e.revision, Life: e.life, Missed: e.isMissed,
 		})
@@ -46,15 +46,15 @@ func decodeRecord(w *wire.KnownFaults_Record) (r record, err error) {
 	if ms := min(w.GetRemainingMs(), MaxPause.Milliseconds()); ms > 0 {
 		r.until = time.Now().Add(time.Duration(ms) * time.Millisecond)
 	}
-	sent := make(map[string]end)
+	sent := make(map[string]endpoint)
 	for _, e := range w.GetEnds() {
 		if _, err := netip.ParseAddrPort(e.GetAddr()); err == nil {
-			sent[e.GetNode()] = end{e.GetIncarnation(), e.GetAddr(), e.GetRevision(), e.GetLife(), e.GetMissed()}
+			sent[e.GetNode()] = endpoint{e.GetIncarnation(), e.GetAddr(), e.GetRevision(), e.GetLife(), e.GetMissed()}
 		}
 	}
-	r.ends = make(map[string]end)
+	r.endpoints = make(map[string]endpoint)
 	for _, name := range r.names() {
-		r.ends[name] = sent[name]
+		r.endpoints[name] = sent[name]
 	}
 	return r, nil
 }

@@ -79,7 +79,7 @@ func (c *Controller) sync(ctx context.Context, selected func(name string) bool) 
 	return answers
 }
 
-// exchangeWith exchanges the state once with some processes, and checks the ends of the faults by their answers. wasNews
+// exchangeWith exchanges the state once with some processes, and checks the endpoints of the faults by their answers. wasNews
 // reports whether another exchange would tell them more: what this node has learned, or who else has the state now.
 func (c *Controller) exchangeWith(ctx context.Context, to []cluster.Member) (answers round, wasNews bool) {
 	c.mu.Lock()
@@ -93,7 +93,7 @@ func (c *Controller) exchangeWith(ctx context.Context, to []cluster.Member) (ans
 		calls.Go(func() { all[i] = c.exchange(ctx, m, known, sent) })
 	}
 	calls.Wait()
-	c.update(func(r record) record { return c.checkEnds(r, before[r.ID], all) })
+	c.update(func(r record) record { return c.checkEndpoints(r, before[r.ID], all) })
 	answers = make(round)
 	for _, a := range all {
 		if best, ok := answers[a.Name]; !ok || peer.IsGone(best.err) || best.err != nil && a.err == nil {
@@ -166,7 +166,7 @@ func (c *Controller) updateOld(ctx context.Context, a answer) answer {
 	isChanged := false
 	for id, r := range records {
 		var err error
-		switch e := r.ends[a.Name]; {
+		switch e := r.endpoints[a.Name]; {
 		case r.isOver() && a.lists(id):
 			_, _, err = healCall.send(ctx, c, a.Member, &wire.HealRequest{Id: id})
 		case e.isMissed && e.incarnation == a.Incarnation && !a.lists(id):
@@ -186,12 +186,12 @@ func (c *Controller) updateOld(ctx context.Context, a answer) answer {
 	return a
 }
 
-// checkEnds returns a record after the answers have shown what has become of its ends. sent is the record before the
-// calls; the answers say nothing about an end that has changed since.
-func (c *Controller) checkEnds(r, sent record, answers []answer) record {
+// checkEndpoints returns a record after the answers have shown what has become of its endpoints. sent is the record before the
+// calls; the answers say nothing about an endpoint that has changed since.
+func (c *Controller) checkEndpoints(r, sent record, answers []answer) record {
 	now := time.Now()
-	for name, e := range sent.ends {
-		if latest, isEnd := r.ends[name]; !isEnd || latest != e {
+	for name, e := range sent.endpoints {
+		if latest, isEndpoint := r.endpoints[name]; !isEndpoint || latest != e {
 			continue
 		}
 		atAddr := slices.IndexFunc(answers, func(a answer) bool { return a.Name == name && a.Addr == e.addr })
@@ -200,7 +200,7 @@ func (c *Controller) checkEnds(r, sent record, answers []answer) record {
 		switch {
 		case atAddr < 0 && e.addr != "": // the process has not been called, so it may still have the name
 		case same >= 0 && answers[same].lists(r.ID) && e.isMissed:
-			r = r.with(name, endAt(answers[same].Member))
+			r = r.with(name, endpointAt(answers[same].Member))
 		case same >= 0 && e.isMissed && answers[same].refusal != nil:
 			r = r.over(healing{at: now, reason: answers[same].refusal.Error()})
 		case same >= 0 && name == c.cfg.Self && e.incarnation != c.cfg.Bus.Self.Incarnation:
@@ -208,7 +208,7 @@ func (c *Controller) checkEnds(r, sent record, answers []answer) record {
 				name, e.addr, r.Describe())
 		case same >= 0:
 		case other >= 0 && answers[other].lists(r.ID):
-			r = r.with(name, endAt(answers[other].Member))
+			r = r.with(name, endpointAt(answers[other].Member))
 		case other >= 0:
 			r = r.without(name, healing{at: now, reason: name + restarted})
 		case atAddr >= 0 && peer.IsGone(answers[atAddr].err):

@@ -47,7 +47,9 @@ func (g *Guard) HasFaults() bool { return g.c.hasFaults() || len(g.c.InForce()) 
 func (g *Guard) Processes() []cluster.Member { return g.c.processes() }
 
 // Ask learns the faults from the node at an address, and tells all nodes that this process runs.
-func (g *Guard) Ask(ctx context.Context, name, addr string) { g.ask(ctx, end{addr: addr}.member(name)) }
+func (g *Guard) Ask(ctx context.Context, name, addr string) {
+	g.ask(ctx, endpoint{addr: addr}.member(name))
+}
 
 // AskNeighbours does the same as Ask with each neighbour whose note says that it keeps a fault. Hello alone would not
 // do: the first neighbour that answers may be starting too, on the other side.
@@ -56,7 +58,7 @@ func (g *Guard) AskNeighbours(ctx context.Context, neighbours []cluster.Neighbou
 	var keepers []cluster.Member
 	for _, n := range neighbours {
 		if isStopped, _ := g.c.cfg.IsStopped(n.PID); notes[keepsNote(n.Incarnation)] != nil && !isStopped {
-			keepers = append(keepers, end{incarnation: n.Incarnation, addr: n.Addr}.member(n.Name))
+			keepers = append(keepers, endpoint{incarnation: n.Incarnation, addr: n.Addr}.member(n.Name))
 		}
 	}
 	if len(keepers) > 0 {
@@ -101,8 +103,8 @@ func (g *Guard) Admit(ctx context.Context) error {
 	if isAware {
 		return nil
 	}
-	for end := time.Now().Add(callTimeout); isCut; isCut, isAware = g.check(caller) {
-		if isAware || time.Now().After(end) || !wait.For(ctx, admitPoll) {
+	for deadline := time.Now().Add(callTimeout); isCut; isCut, isAware = g.check(caller) {
+		if isAware || time.Now().After(deadline) || !wait.For(ctx, admitPoll) {
 			return errCut
 		}
 	}
@@ -132,7 +134,7 @@ func admit[Request, Reply any](
 func (s guardedCalls) Hello(ctx context.Context, r *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
 	caller := peer.Caller(ctx)
 	if r.Msg.GetIsStarting() && s.c.hasFaults() {
-		s.c.newcomers.Store(caller.Name, end{incarnation: caller.Incarnation, addr: r.Msg.GetAddr()}.member(caller.Name))
+		s.c.newcomers.Store(caller.Name, endpoint{incarnation: caller.Incarnation, addr: r.Msg.GetAddr()}.member(caller.Name))
 	}
 	if r.Msg.GetWantsFaults() && (s.c.hasFaults() || s.c.hasNewsFor(caller.Incarnation)) {
 		return connect.NewResponse(&wire.HelloReply{Node: s.c.cfg.Self, HasFaults: true}), nil

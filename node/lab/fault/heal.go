@@ -29,7 +29,7 @@ func (s Selection) hasLink(l Link) bool {
 	return s.hasNode(l.From) || s.hasNode(l.To) || slices.Contains(s.Links, l)
 }
 
-// names returns the names of the selected nodes, and of the nodes at both ends of each selected link.
+// names returns the names of the selected nodes, and of both endpoints of each selected link.
 func (s Selection) names() []string {
 	names := slices.Clone(s.Nodes)
 	for _, l := range s.Links {
@@ -55,7 +55,7 @@ func (s Selection) command() string {
 }
 
 // Heal removes the faults of the selected links on all nodes. Then it waits for up to three seconds until the
-// nodes at both ends of each link see each other alive. It returns the healed links, and the nodes of these links that
+// two endpoints of each link see each other alive. It returns the healed links, and the nodes of these links that
 // it did not reach; they learn of the heal when they answer again. If A does not see B alive yet, apart has the healed
 // link from A to B. If two processes run under one name, Heal returns an error after it has healed.
 func (c *Controller) Heal(
@@ -66,7 +66,7 @@ func (c *Controller) Heal(
 	}
 	event.On[news.FaultTyped](c.cfg.Bus).Emit(news.FaultTyped{Command: which.command()})
 	isSelected := func(_ Fault, l Link) bool { return which.hasLink(l) }
-	before := c.processes() // a healed fault forgets its ends
+	before := c.processes() // a healed fault forgets its endpoints
 	healed = c.healKnown(c.cfg.Self, isSelected)
 	answers := c.sync(ctx, everyNode)
 	if more := c.healKnown(c.cfg.Self, isSelected); len(more) > 0 { // this node has only now learned of these
@@ -87,7 +87,7 @@ func (c *Controller) Heal(
 		latest, _ := c.exchangeWith(ctx, rest)
 		maps.Copy(answers, latest)
 	}
-	c.cfg.Reconnect() // each node has tried this already, but maybe before the other end of a link was healed
+	c.cfg.Reconnect() // each node has tried this already, but maybe before the other endpoint of a link was healed
 	slices.SortStableFunc(healed, Link.Compare)
 	healed = slices.Compact(healed)
 	apart = c.awaitReconnected(ctx, answers, func(l Link) bool {
@@ -124,7 +124,8 @@ func (c *Controller) healKnown(by string, selected func(Fault, Link) bool) (heal
 				healed = append(healed, l)
 			}
 		}
-		if r.Keep && rest.isOver() && !slices.ContainsFunc(cluster.LiveHosts(c.cfg.Members()), r.affects) { // no end can record this
+		if r.Keep && rest.isOver() && !slices.ContainsFunc(cluster.LiveHosts(c.cfg.Members()), r.affects) {
+			// No endpoint can record this.
 			c.publish(r.Fault, news.FaultChanged{Transition: news.Healed, By: by})
 		}
 		return rest
@@ -145,7 +146,7 @@ func (c *Controller) answerHeal(by lot.Host, req *wire.HealRequest) *wire.HealRe
 // returns the links from A to B for which A still does not see B alive. It ignores the links of nodes that do not
 // answer, and links that a fault still stops in either direction. It takes the first answers from the caller.
 func (c *Controller) awaitReconnected(ctx context.Context, answers round, selected func(Link) bool) (apart []Link) {
-	for end := time.Now().Add(healTimeout); ; {
+	for deadline := time.Now().Add(healTimeout); ; {
 		stopped := make(map[Link]bool)
 		for _, a := range answers {
 			for _, w := range a.reply.GetFaults() {
@@ -167,7 +168,7 @@ func (c *Controller) awaitReconnected(ctx context.Context, answers round, select
 				}
 			}
 		}
-		if len(apart) == 0 || time.Now().After(end) || !wait.For(ctx, 20*time.Millisecond) {
+		if len(apart) == 0 || time.Now().After(deadline) || !wait.For(ctx, 20*time.Millisecond) {
 			return apart
 		}
 		answers, _ = c.exchangeWith(ctx, answering)

@@ -45,9 +45,9 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 	// The process ends a moment after its reply, or even before. Then its address refuses connections.
 	link := c.cfg.Direct.Link(a.Member)
 	defer link.Close()
-	for end := time.Now().Add(killTimeout); time.Now().Before(end) && wait.For(ctx, killDelay/2); {
+	for deadline := time.Now().Add(killTimeout); time.Now().Before(deadline) && wait.For(ctx, killDelay/2); {
 		if link.RefusesConnections() {
-			c.noteEnd(a.Host(), dead)
+			c.noteExit(a.Host(), dead)
 			return nil
 		}
 	}

@@ -88,7 +88,7 @@ func cutsBetween(groups [][]string) map[Link]Effect {
 	return links
 }
 
-// Inject applies an effect to each of the links, on the nodes at both ends. command describes the fault to
+// Inject applies an effect to each of the links, on both endpoints. command describes the fault to
 // users. Inject returns the nodes that it did not reach, except dead nodes. They learn of the fault when they answer
 // again.
 func (c *Controller) Inject(ctx context.Context, command string, links map[Link]Effect) ([]string, error) {
@@ -127,13 +127,13 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 	if err != nil {
 		return nil, err
 	}
-	r := record{Fault: f, ends: make(map[string]end)}
+	r := record{Fault: f, endpoints: make(map[string]endpoint)}
 	for _, name := range names {
-		e := endAt(before[name].Member)
+		e := endpointAt(before[name].Member)
 		if e.isMissed = before[name].isSilent() || missed[name] != nil; peer.IsGone(before[name].err) {
 			e.life = dead
 		}
-		r.ends[name] = e
+		r.endpoints[name] = e
 	}
 	if d > 0 {
 		r.until = time.Now().Add(d)
@@ -201,11 +201,11 @@ func (c *Controller) answerInject(_ lot.Host, req *wire.InjectRequest) *wire.Inj
 	}
 	if err == nil {
 		f.Since = c.cfg.Clock.now()
-		r, processes := record{Fault: f, ends: make(map[string]end)}, c.processes()
+		r, processes := record{Fault: f, endpoints: make(map[string]endpoint)}, c.processes()
 		for _, name := range f.names() {
 			m, _ := cluster.Lookup(processes, name)
-			if r.ends[name] = endAt(m); m.Self {
-				r = r.with(name, endAt(m)) // this wins against the guess of another node
+			if r.endpoints[name] = endpointAt(m); m.Self {
+				r = r.with(name, endpointAt(m)) // this wins against the guess of another node
 			}
 		}
 		c.add(r)

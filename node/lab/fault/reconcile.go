@@ -60,9 +60,9 @@ func (c *Controller) reconcile(ctx context.Context) {
 			return
 		}
 		for _, r := range active {
-			c.rememberEnds(r)
+			c.rememberEndpoints(r)
 		}
-		due := restartedEnds(active, processes)
+		due := restartedEndpoints(active, processes)
 		if isQuiet {
 			due = append(due, lagging...)
 		}
@@ -86,24 +86,24 @@ func (c *Controller) reconcile(ctx context.Context) {
 	}
 }
 
-// restartedEnds returns the live members of whose names a fault knows another process.
-func restartedEnds(active []record, processes []cluster.Member) []cluster.Member {
+// restartedEndpoints returns the live members of whose names a fault knows another process.
+func restartedEndpoints(active []record, processes []cluster.Member) []cluster.Member {
 	return slices.DeleteFunc(slices.Clone(processes), func(m cluster.Member) bool {
 		return m.Status != member.Alive || !slices.ContainsFunc(active, func(r record) bool {
-			e, isEnd := r.ends[m.Name]
-			return isEnd && e.incarnation != m.Incarnation
+			e, isEndpoint := r.endpoints[m.Name]
+			return isEndpoint && e.incarnation != m.Incarnation
 		})
 	})
 }
 
-// toRecall returns the ends at whose addresses a new process may run: all that have died or left, and a random one of
+// toRecall returns the endpoints at whose addresses a new process may run: all that have died or left, and a random one of
 // those that are out of reach on other computers. Each of the latter costs a TLS handshake.
 func (c *Controller) toRecall(active []record, processes []cluster.Member) (due []cluster.Member) {
 	var unseen []cluster.Member
 	neighbours, _ := c.neighbours()
 	for _, m := range processes {
 		switch {
-		case slices.ContainsFunc(active, func(r record) bool { return r.ends[m.Name].life != running }):
+		case slices.ContainsFunc(active, func(r record) bool { return r.endpoints[m.Name].life != running }):
 			due = append(due, m)
 		case m.Status == member.Alive, slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Name == m.Name }):
 		case slices.ContainsFunc(active, func(r record) bool { return r.affects(m.Host()) }):
@@ -128,21 +128,21 @@ func (c *Controller) noticeLeaves() {
 	for _, m := range c.cfg.Members() {
 		if m.Self {
 			c.update(func(r record) record {
-				if e := r.ends[m.Name]; e.incarnation != m.Incarnation || e.life == running || c.hasLeft.Load() {
+				if e := r.endpoints[m.Name]; e.incarnation != m.Incarnation || e.life == running || c.hasLeft.Load() {
 					return r
 				}
-				return r.with(m.Name, endAt(m))
+				return r.with(m.Name, endpointAt(m))
 			})
 		} else if m.Status == member.Left {
-			c.noteEnd(m.Host(), left)
+			c.noteExit(m.Host(), left)
 		}
 	}
 }
 
-// noteEnd notes in the records that a process has died or left.
-func (c *Controller) noteEnd(h lot.Host, how wire.KnownFaults_End_Life) {
+// noteExit notes in the records that a process has died or left.
+func (c *Controller) noteExit(h lot.Host, how wire.KnownFaults_End_Life) {
 	c.update(func(r record) record {
-		if r.ends[h.Node].incarnation != h.Incarnation {
+		if r.endpoints[h.Node].incarnation != h.Incarnation {
 			return r
 		}
 		return r.ended(h.Node, how, time.Now())
@@ -156,7 +156,7 @@ func (c *Controller) announceLeave(e event.End) {
 		return
 	}
 	c.hasLeft.Store(true)
-	c.noteEnd(c.cfg.Bus.Self, left)
+	c.noteExit(c.cfg.Bus.Self, left)
 	processes := c.processes()
 	c.mu.Lock()
 	isNews := slices.ContainsFunc(processes, c.lags)

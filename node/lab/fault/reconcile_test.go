@@ -147,7 +147,7 @@ func TestNewMemberGetsTombstones(t *testing.T) {
 }
 
 // Serf may list a new process as left for a moment. A kept fault must go on saying that it runs, because a node that
-// starts waits only for running ends.
+// starts waits only for running endpoints.
 func TestProcessRefutesItsLeave(t *testing.T) {
 	inLab(t, "larry gary", func(t *testing.T, l *lab, nodes []*node) {
 		nodes[0].Partition(fault.WithKeep(t.Context()), [][]string{{"gary"}}, "isolate gary --keep")

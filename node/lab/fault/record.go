@@ -18,9 +18,9 @@ import (
 // from returning. Records are immutable.
 type record struct {
 	Fault
-	ends   map[string]end // Invariant: the keys are Fault.names
-	until  time.Time      // when the fault ends by itself, by this node's clock; zero if it does not
-	healed healing        // the latest one
+	endpoints map[string]endpoint // Invariant: the keys are Fault.names
+	until     time.Time           // when the fault ends by itself, by this node's clock; zero if it does not
+	healed    healing             // the latest one
 }
 
 // A healing says who has ended a fault or a part of it.
@@ -30,12 +30,12 @@ type healing struct {
 	reason string // why the fault has ended without a command
 }
 
-// An end is the process to which a fault applies for one name. With its address, nodes reach it across the fault,
+// An endpoint is the process to which a fault applies for one name. With its address, nodes reach it across the fault,
 // whatever Serf knows.
-type end struct {
+type endpoint struct {
 	incarnation uint64
 	addr        string
-	revision    uint64 // whoever changes an end raises it, so that the change wins each merge
+	revision    uint64 // whoever changes an endpoint raises it, so that the change wins each merge
 	life        wire.KnownFaults_End_Life
 	isMissed    bool // the process did not answer when the fault was injected, and has not applied it yet
 }
@@ -46,20 +46,20 @@ const (
 	left    = wire.KnownFaults_End_LEFT
 )
 
-func endAt(m cluster.Member) end { return end{incarnation: m.Incarnation, addr: m.Addr} }
+func endpointAt(m cluster.Member) endpoint { return endpoint{incarnation: m.Incarnation, addr: m.Addr} }
 
-func (e end) member(name string) cluster.Member {
+func (e endpoint) member(name string) cluster.Member {
 	return cluster.Member{Member: member.Member{Name: name, Addr: e.addr, Incarnation: e.incarnation, Status: member.Failed}}
 }
 
-// compare orders all descriptions of an end, so that each node chooses the same of two.
-func (e end) compare(o end) int {
+// compare orders all descriptions of an endpoint, so that each node chooses the same of two.
+func (e endpoint) compare(o endpoint) int {
 	missed := map[bool]int{true: 1}
 	return cmp.Or(cmp.Compare(e.revision, o.revision), cmp.Compare(e.life, o.life), cmp.Compare(e.incarnation, o.incarnation),
 		cmp.Compare(e.addr, o.addr), cmp.Compare(missed[e.isMissed], missed[o.isMissed]))
 }
 
-func (r record) isOver() bool { return len(r.ends) == 0 }
+func (r record) isOver() bool { return len(r.endpoints) == 0 }
 
 // isPartition reports whether the fault has divided all nodes of its time into sides, and still does.
 func (r record) isPartition() bool {
@@ -68,18 +68,18 @@ func (r record) isPartition() bool {
 
 // affects reports whether the process h must apply the fault.
 func (r record) affects(h lot.Host) bool {
-	e, isEnd := r.ends[h.Node]
-	return isEnd && (r.Keep || e.incarnation == h.Incarnation)
+	e, isEndpoint := r.endpoints[h.Node]
+	return isEndpoint && (r.Keep || e.incarnation == h.Incarnation)
 }
 
 // isInForce reports whether the fault affects a process that runs, or one that may start later.
 func (r record) isInForce() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(r.ends)), func(e end) bool { return r.Keep || e.life == running })
+	return slices.ContainsFunc(slices.Collect(maps.Values(r.endpoints)), func(e endpoint) bool { return r.Keep || e.life == running })
 }
 
 // equal reports whether two records say the same, if one of them is the result of merging the other.
 func (r record) equal(o record) bool {
-	return len(r.Links) == len(o.Links) && maps.Equal(r.ends, o.ends)
+	return len(r.Links) == len(o.Links) && maps.Equal(r.endpoints, o.endpoints)
 }
 
 // merge returns what two records of the same fault say together.
@@ -88,10 +88,10 @@ func (r record) merge(o record) record {
 		return r.over(o.healed)
 	}
 	r = r.heal(o.healed, func(l Link) bool { return o.Links[l] == Effect{} })
-	for name, e := range o.ends {
-		if own, isEnd := r.ends[name]; isEnd && own.compare(e) < 0 {
-			r.ends = maps.Clone(r.ends)
-			r.ends[name] = e
+	for name, e := range o.endpoints {
+		if own, isEndpoint := r.endpoints[name]; isEndpoint && own.compare(e) < 0 {
+			r.endpoints = maps.Clone(r.endpoints)
+			r.endpoints[name] = e
 		}
 	}
 	return r
@@ -115,9 +115,9 @@ func (r record) heal(h healing, selected func(Link) bool) record {
 	case 0:
 		return r.over(h)
 	}
-	r.Links, r.Healed, r.healed, r.ends = rest, true, h, maps.Clone(r.ends)
+	r.Links, r.Healed, r.healed, r.endpoints = rest, true, h, maps.Clone(r.endpoints)
 	names := r.names()
-	maps.DeleteFunc(r.ends, func(name string, _ end) bool { return !slices.Contains(names, name) })
+	maps.DeleteFunc(r.endpoints, func(name string, _ endpoint) bool { return !slices.Contains(names, name) })
 	return r
 }
 
@@ -129,20 +129,20 @@ func (r record) without(name string, h healing) record {
 	return r.heal(h, func(l Link) bool { return l.touches(name) })
 }
 
-// with returns the record with a new description of one end.
-func (r record) with(name string, e end) record {
-	e.revision = r.ends[name].revision + 1
-	r.ends = maps.Clone(r.ends)
-	r.ends[name] = e
+// with returns the record with a new description of one endpoint.
+func (r record) with(name string, e endpoint) record {
+	e.revision = r.endpoints[name].revision + 1
+	r.endpoints = maps.Clone(r.endpoints)
+	r.endpoints[name] = e
 	return r
 }
 
-// ended returns the record after the process at one end has died or left. A pause and a wrong clock end with their
-// process. Faults of links outlast a death, and end with the restart: see [Controller.checkEnds].
+// ended returns the record after the process at one endpoint has died or left. A pause and a wrong clock end with their
+// process. Faults of links outlast a death, and end with the restart: see [Controller.checkEndpoints].
 func (r record) ended(name string, how wire.KnownFaults_End_Life, at time.Time) record {
-	e, isEnd := r.ends[name]
+	e, isEndpoint := r.endpoints[name]
 	switch {
-	case !isEnd || e.life >= how:
+	case !isEndpoint || e.life >= how:
 		return r
 	case how == left && !r.Keep:
 		return r.without(name, healing{at: at, reason: name + " left"})

@@ -10,7 +10,7 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// Three nodes heal parts of a fault, change its ends, and send each other their records in any order. In the end all have
+// Three nodes heal parts of a fault, change its endpoints, and send each other their records in any order. Eventually all have
 // the same record, with exactly the links that nobody has healed.
 func TestRecordsConverge(t *testing.T) {
 	seed := testkit.Seed(t)
@@ -23,14 +23,17 @@ func TestRecordsConverge(t *testing.T) {
 		return arrived
 	}
 	for range 1000 {
-		first := record{Fault: Fault{ID: 1, By: "a", Keep: true, Links: cutsBetween([][]string{names[:2], names[2:]})}, ends: make(map[string]end)}
+		first := record{
+			Fault:     Fault{ID: 1, By: "a", Keep: true, Links: cutsBetween([][]string{names[:2], names[2:]})},
+			endpoints: make(map[string]endpoint),
+		}
 		for _, name := range names {
-			first.ends[name] = end{addr: "10.0.0.1:1"}
+			first.endpoints[name] = endpoint{addr: "10.0.0.1:1"}
 		}
 		copies, want := []record{first, first, first}, maps.Clone(first.Links)
 		for range random.IntN(30) {
 			r, a, b := &copies[random.IntN(3)], names[random.IntN(4)], names[random.IntN(4)]
-			switch _, isEnd := r.ends[a]; random.IntN(3) {
+			switch _, isEndpoint := r.endpoints[a]; random.IntN(3) {
 			case 0:
 				isHealed := func(l Link) bool { return l == Link{a, b} || a == b && l.touches(a) }
 				*r = r.heal(healing{at: time.Now()}, isHealed)
@@ -38,8 +41,8 @@ func TestRecordsConverge(t *testing.T) {
 			case 1:
 				*r = r.merge(send(copies[random.IntN(3)]))
 			default:
-				if isEnd {
-					*r = r.with(a, end{incarnation: random.Uint64N(3), addr: "10.0.0.1:1", isMissed: random.IntN(2) == 0})
+				if isEndpoint {
+					*r = r.with(a, endpoint{incarnation: random.Uint64N(3), addr: "10.0.0.1:1", isMissed: random.IntN(2) == 0})
 				}
 			}
 		}
@@ -48,7 +51,8 @@ func TestRecordsConverge(t *testing.T) {
 			for _, j := range random.Perm(3) {
 				copies[i] = copies[i].merge(send(all[j]))
 			}
-			if r := copies[i]; !maps.Equal(r.Links, want) || !r.equal(copies[0]) || !slices.Equal(slices.Sorted(maps.Keys(r.ends)), r.names()) {
+			r := copies[i]
+			if !maps.Equal(r.Links, want) || !r.equal(copies[0]) || !slices.Equal(slices.Sorted(maps.Keys(r.endpoints)), r.names()) {
 				t.Fatalf("node %d has %+v, and node 0 %+v; want the links %v", i, r, copies[0], want)
 			}
 		}
@@ -61,7 +65,7 @@ func TestTombstonesAreLimited(t *testing.T) {
 	tombstone := func(id uint64) record {
 		return record{Fault: Fault{ID: id}, healed: healing{at: time.Unix(int64(id), 0)}}
 	}
-	s.put(record{Fault: Fault{ID: 1, Node: "a"}, ends: map[string]end{"a": {}}})
+	s.put(record{Fault: Fault{ID: 1, Node: "a"}, endpoints: map[string]endpoint{"a": {}}})
 	for id := range uint64(2*maxRecords + 10) {
 		s.put(tombstone(id + 2))
 	}

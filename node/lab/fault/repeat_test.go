@@ -126,7 +126,7 @@ func TestLimitsOfFaults(t *testing.T) {
 	})
 }
 
-// A node stores up to fault.MaxFaults faults. If one end of a link has no room, the other end does not keep the fault.
+// A node stores up to fault.MaxFaults faults. If one endpoint of a link has no room, the other endpoint does not keep the fault.
 func TestManyFaults(t *testing.T) {
 	inLab(t, "larry gary harry", func(t *testing.T, l *lab, nodes []*node) {
 		larry, gary := nodes[0], nodes[1]

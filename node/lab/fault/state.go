@@ -28,7 +28,7 @@ type state struct {
 	changedAt time.Time         // when version was last raised
 	learned   map[uint64]uint64 // for each ID in records, the version that added it
 	confirmed map[uint64]uint64 // by incarnation, the highest version of which that process is known to have everything
-	// released has the running ends of the faults that users have healed, with the time. A tombstone has no ends, and the
+	// released has the running endpoints of the faults that users have healed, with the time. A tombstone has no endpoints, and the
 	// view may still list the former process of a node that has restarted behind a cut.
 	released map[cluster.Member]time.Time
 }
@@ -63,8 +63,8 @@ func (s *state) put(r record) (isNews bool) {
 		delete(s.records, oldest.ID)
 		delete(s.learned, oldest.ID)
 	}
-	for name, e := range old.ends {
-		if _, isEnd := r.ends[name]; !isEnd && e.life == running && e.addr != "" && r.healed.by != "" {
+	for name, e := range old.endpoints {
+		if _, isEndpoint := r.endpoints[name]; !isEndpoint && e.life == running && e.addr != "" && r.healed.by != "" {
 			s.released[e.member(name)] = time.Now()
 		}
 	}
@@ -158,10 +158,10 @@ func (c *Controller) store(r record) {
 	case r.Node == "" && c.applies(r) && !c.applies(old):
 		c.cfg.Table.add(r.Fault, math.MaxInt) // the node that has injected the fault has checked the limit
 		c.publish(r.Fault, news.FaultChanged{Transition: news.Injected, By: r.By, Cut: r.Cut()})
-		if r.ends[c.cfg.Self].incarnation != c.cfg.Bus.Self.Incarnation {
+		if r.endpoints[c.cfg.Self].incarnation != c.cfg.Bus.Self.Incarnation {
 			c.cfg.Bus.Notice("%s starts under the fault %q; heal ends it", c.cfg.Self, r.Describe())
 		}
-	case !isKnown && r.isPartition() && r.ends[c.cfg.Self] == end{}:
+	case !isKnown && r.isPartition() && r.endpoints[c.cfg.Self] == endpoint{}:
 		c.cfg.Bus.Notice("%s belongs to no side of %q, so it reaches all sides, and can carry changes between them; "+
 			"type the command again to include it", c.cfg.Self, r.Describe())
 	case c.hasEnded.Load() && r.healed.reason == c.cfg.Self+" left":
@@ -182,7 +182,7 @@ func (c *Controller) store(r record) {
 			}
 		})
 	}
-	c.rememberEnds(r)
+	c.rememberEndpoints(r)
 	if r.Keep || old.Keep {
 		c.postKeeps()
 	}
@@ -208,10 +208,10 @@ func (c *Controller) healHere(how healing, selected func(Fault, Link) bool) []Li
 	return links
 }
 
-// rememberEnds keeps the running ends of a fault among the members, however long they are out of reach.
-func (c *Controller) rememberEnds(r record) {
+// rememberEndpoints keeps the running endpoints of a fault among the members, however long they are out of reach.
+func (c *Controller) rememberEndpoints(r record) {
 	members := c.cfg.Members()
-	for name, e := range r.ends {
+	for name, e := range r.endpoints {
 		isAlive := slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Name == name && m.Status == member.Alive })
 		if name != c.cfg.Self && e.life == running && e.addr != "" && !isAlive {
 			c.cfg.Remember(lot.Host{Node: name, Incarnation: e.incarnation}, e.addr)
@@ -219,20 +219,20 @@ func (c *Controller) rememberEnds(r record) {
 	}
 }
 
-// processes returns the members that have not left, and the ends of all faults. A name has several processes while the
+// processes returns the members that have not left, and the endpoints of all faults. A name has several processes while the
 // view and a fault disagree; the one from the view comes first.
 func (c *Controller) processes() []cluster.Member {
 	all := slices.DeleteFunc(slices.Clone(c.cfg.Members()), func(m cluster.Member) bool { return m.Status == member.Left })
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.released, func(m cluster.Member, at time.Time) bool { return !c.lags(m) || time.Since(at) > releaseTimeout })
-	ends := slices.Collect(maps.Keys(c.released))
+	endpoints := slices.Collect(maps.Keys(c.released))
 	for _, r := range c.active() {
-		for name, e := range r.ends {
-			ends = append(ends, e.member(name))
+		for name, e := range r.endpoints {
+			endpoints = append(endpoints, e.member(name))
 		}
 	}
-	for _, m := range ends {
+	for _, m := range endpoints {
 		if m.Addr != "" && !slices.ContainsFunc(all, func(o cluster.Member) bool { return o.Host() == m.Host() }) {
 			all = append(all, m)
 		}

@@ -78,7 +78,7 @@ func (e Effect) combine(o Effect) Effect {
 	}
 }
 
-// Stops reports whether nothing arrives at the end of the link.
+// Stops reports whether nothing gets through the link.
 func (e Effect) Stops() bool { return e.Cut || e.Drop >= 1 }
 
 // delaysStreams reports whether bytes on a stream arrive late.

@@ -24,7 +24,7 @@ const (
 )
 
 // A Transport applies the faults of a Table to the packets that a node sends and the streams that it dials. So the
-// nodes at both ends of a link must store its faults; until they do, a [Guard] enforces cuts on what arrives. Without
+// two endpoints of a link must store its faults; until they do, a [Guard] enforces cuts on what arrives. Without
 // faults, a Transport uses the wrapped transport directly.
 //
 // For the nodes, these faults have the same effect as packet filters on their hosts; a test in scripts
@@ -213,8 +213,8 @@ func (t *Transport) DialAddressTimeout(a member.Address, timeout time.Duration) 
 	if t.ctx.Err() != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: net.ErrClosed}
 	}
-	end, _ := ctx.Deadline()
-	c, err := t.Transport.DialAddressTimeout(a, max(time.Until(end), time.Millisecond))
+	deadline, _ := ctx.Deadline()
+	c, err := t.Transport.DialAddressTimeout(a, max(time.Until(deadline), time.Millisecond))
 	if err != nil {
 		return nil, err
 	}

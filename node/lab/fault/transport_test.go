@@ -221,7 +221,7 @@ func TestPacketsOneWay(t *testing.T) {
 	})
 }
 
-// stream opens a stream from larry to gary. It returns larry's end, then gary's.
+// stream opens a stream from larry to gary. It returns larry's endpoint, then gary's.
 func (p *pair) stream() (near, far net.Conn) {
 	p.t.Helper()
 	near, err := p.larry.DialAddressTimeout(member.Address{Addr: p.gary.Addr(), Name: "gary"}, time.Second)
@@ -300,7 +300,7 @@ func TestCutStreams(t *testing.T) {
 							t.Errorf("the stream goes on without the lost bytes: %v", err)
 						}
 						if _, err := read(far, time.Second); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-							t.Errorf("the far end: %v", err)
+							t.Errorf("the far endpoint: %v", err)
 						}
 						return
 					}
