@@ -1,10 +1,3 @@
-// Package join finds the other nodes of a cluster, joins them, and keeps this node joined.
-//
-// A node joins another one in three steps. In a handshake both nodes compare their cookies, clusters, names
-// and addresses. Then Serf exchanges the lists of members. Finally the node gets the state of each member,
-// so that it claims no gate that another node has.
-//
-// A node without a name first chooses one: see [Newcomer].
 package join
 
 import (

@@ -1,0 +1,53 @@
+// Package join finds the other nodes of a cluster, joins them, and reconnects to those that drop out.
+//
+// Joining takes three steps. In a handshake (the Hello call), two nodes compare their cookies, clusters, names and
+// addresses. Serf then exchanges their member lists. Finally, the new node pulls the members' state, so that it won't claim
+// a gate that already has an owner. On its first join it also pulls right after the handshake, so that no member ever lists
+// a node without state.
+//
+// A node that has no name chooses one first; see [Newcomer].
+//
+// # Loops
+//
+// [Joiner.Start] makes the first attempt to join. [Joiner.Run] then runs seven loops. The last column says whether injected
+// faults apply: they do to Config.Dialer, Config.Links and Serf, while Config.Network bypasses them.
+//
+//	loop              dials                         when                           faults
+//	----------------  ----------------------------  -----------------------------  ------
+//	search.run        non-members from Join or      every 2s                       yes
+//	                  Directory
+//	                  non-members that sent Hello   once, in the next 2s round     yes
+//	                  non-members from Seeds        at once, then every 2s..30s    yes
+//
+//	reconnectFailed   up to 4 members that failed   every 500ms (10s if this       yes
+//	                  or have been leaving for 3s;  node's cookie is outdated),
+//	                  a replaced process, or its    and on Reconnect
+//	                  successor once Serf gives up
+//
+//	recallDeparted    members that left             every 2s, for an hour          yes
+//	(16 per round)    failed members that Serf has  every 30s, until the           yes
+//	                  forgotten                     connection is refused
+//
+//	mergeClusters     live members, for their       every 100ms while IsJoining    yes
+//	                  state (under Raft, a few
+//	                  may be enough)
+//
+//	pullMissing       members that answered during  every 100ms..2s, until each    yes
+//	                  Start, but whose state is     is pulled or gone
+//	                  still missing
+//
+//	findLot           members that haven't left,    every 100ms..5s while this     no
+//	                  to ask who has the lot        node is missing the lot
+//	                  a member that has it          right away, to pull it         yes
+//	                  nodes on this host that       every 100ms..5s, until each    yes
+//	                  Start couldn't reach          joins, refuses or exits
+//
+//	checkConnections  a live member that this node  once, about 3s after it        no
+//	                  has never connected to        becomes alive
+//
+// A range is an exponential backoff. A membership change also wakes mergeClusters and findLot.
+//
+// The search's handshake bypasses faults in two places: to learn which faults are in force ([Faults]), and to check that
+// the other node's advertised address is reachable. No call that bypasses them carries changes to the lot, so nothing leaks
+// across an injected partition.
+package join
