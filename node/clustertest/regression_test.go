@@ -10,12 +10,8 @@ import (
 	"parking/node"
 )
 
-// Parking replaces an older system. Its faults were measured and numbered, and each test here makes
-// sure that one of them does not return. The tests for fault 1 are in start_test.go: nodes that
-// start together, and nodes of other clusters.
-
-// Fault 2: gate placement depended on timing. Only 3 of 6 starts put all gates on the first node.
-// In 5 of 6 failovers, one of the two remaining nodes got three of the four gates.
+// Gate placement doesn't depend on timing. The first node keeps all four gates when two others join at once, and the
+// survivors get two each when it crashes.
 func TestGatePlacementIsDeterministic(t *testing.T) {
 	inLabs(t, 12, func(t *testing.T, l *lab) {
 		for i, name := range []string{"larry", "gary", "harry"} {
@@ -40,8 +36,7 @@ func TestGatePlacementIsDeterministic(t *testing.T) {
 	})
 }
 
-// Fault 3: one gate admitted 101 vehicles to 100 spaces, and several gates of one node admitted even
-// more. In parking the gates of a node share one count.
+// Gates on the same node share one count of free spaces, so concurrent entries can't overfill the lot.
 func TestGatesShareOneCount(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary", "harry")
@@ -66,8 +61,8 @@ func TestGatesShareOneCount(t *testing.T) {
 	})
 }
 
-// Fault 4: the caller got the answer ok for an unknown gate, an absent vehicle or a second entry. The
-// gate of an entry was not stored.
+// An unknown gate, an absent vehicle and a duplicate entry each return the right error, even from a gate on another
+// node. An entry records its gate, and a refused duplicate leaves it unchanged.
 func TestRefusalsReachTheCaller(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		nodes := l.cluster("larry", "gary")
@@ -106,9 +101,8 @@ func TestRefusalsReachTheCaller(t *testing.T) {
 	})
 }
 
-// Fault 5: times came from clocks that other nodes could not compare, and decided conflicts. In
-// parking a clock that is an hour off cannot override causality. All nodes show the same time for
-// an entry, taken from the clock of the node that recorded it.
+// A clock that is an hour off can't override causal order. Every node shows the same time for an entry, taken from the
+// clock of the node that recorded it.
 func TestWrongClockKeepsCausality(t *testing.T) {
 	for _, off := range []time.Duration{-time.Hour, time.Hour} {
 		t.Run(off.String(), func(t *testing.T) {
@@ -154,9 +148,8 @@ func TestWrongClockKeepsCausality(t *testing.T) {
 	}
 }
 
-// Fault 7: causal contexts had only a maximum for each node, so a delta that arrived out of order
-// was lost forever. Here events overtake each other, and no change is lost, although the nodes do
-// not pull.
+// Replicas converge when gossip is reordered, with no periodic pull to repair them. A causal context that kept only each
+// node's highest sequence number would discard a late delta as already seen.
 func TestDeltasOutOfOrder(t *testing.T) {
 	inLabs(t, 5, func(t *testing.T, l *lab) {
 		l.disturbGossip(0, 0.3, 500*time.Millisecond)
