@@ -17,5 +17,7 @@
 //	       Controller.Run -> Controller.Reconcile -> gates.Decide, then Store.Record with a claim, then Keeper.Start
 //
 // The claim travels like an entry, and excludes nobody: both sides of a partition run the gate. Other packages listen on
-// the bus, for example to print a line, or plug into [Extensions]. CONTRIBUTING.md follows both flows call by call.
+// the bus, for example to print a line, or plug into [Extensions].
+//
+// docs/development/architecture.md follows both flows call by call.
 package core
