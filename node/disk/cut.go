@@ -14,6 +14,8 @@ type paddedFS interface{ blockSize() int }
 //
 // A power cut while the file grows leaves whole sectors, and at least one block if any record was synced. A file that
 // ends between two records may have lost only its zeros.
+//
+// Truncation at a block boundary goes unnoticed, unless it empties the first segment: see openFormat.
 func (j *Journal) checkLength(name string, b []byte, c fileContent) error {
 	padded, ok := j.FS.(paddedFS)
 	if !ok || c.hasEnded || len(b)%padded.blockSize() == 0 {

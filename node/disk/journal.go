@@ -2,11 +2,31 @@
 // in a journal, and read it again at their next start.
 //
 // The journal appends records to files that are called segments. From time to time, its user replaces all records by a
-// snapshot, which needs less space. docs/disk.md describes the files. Package persist connects the journal to the ledger
+// snapshot, which needs less space. docs/disk.md lists the files. Package persist connects the journal to the ledger
 // crdt, and lot/raft/saves.go decides what raft writes. A database such as bbolt would sync twice for each commit.
 //
 // After its first error, a journal writes nothing more. In particular it never repeats a failed sync: the operating
 // system may have dropped the data, and would then report success. A sync that hangs for too long is an error, too.
+//
+// # Compaction
+//
+// A snapshot rewrites the whole lot, so the larger the last one was, the more the journal must grow before the next: see
+// [Journal.NeedsSnapshot]. [Journal.Compact] seals the current segment with an end record, syncs it and starts segment N.
+// Appends continue there while a goroutine writes snapshot N, which also closes with an end record. The older files are
+// deleted only once that snapshot is synced, so a crash at any point leaves a complete set.
+//
+// # Crash recovery
+//
+// [Open] reads the newest snapshot that has its end record, then every segment from that number on. A record that fails
+// its checksum is either a torn write or corruption. To tell them apart, the journal follows each sync with a marker that
+// says how much of the segment is durable:
+//
+//   - A bad record in the durable part, or in any segment but the last, can't be the result of a crash. Open refuses the
+//     directory and leaves it untouched, as it does if a segment is missing.
+//   - Any other bad record counts as a torn write. Open zeroes it and everything after it, even records that look valid,
+//     because unsynced pages can reach the disk in any order.
+//
+// Truncation removes the markers along with the records, so cut.go checks the last segment's length as well.
 package disk
 
 import (

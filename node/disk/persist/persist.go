@@ -4,6 +4,9 @@
 // a second it syncs the journal, so a power cut loses only the changes of the last second. Other nodes may have a
 // change that this node has lost. The next process of this node has a new incarnation, so it never reuses the dot of
 // that change.
+//
+// Changes from other nodes go into the journal too. A whole state is the exception: it triggers a snapshot after the next
+// sync, and a crash before that snapshot is complete means pulling the state again.
 package persist
 
 import (
