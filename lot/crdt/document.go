@@ -14,7 +14,8 @@
 // context, the document would ignore the missing mutation when it arrives, and so would keep the values that the
 // missing mutation supersedes.
 //
-// docs/patterns.md has the rules and limits in tables.
+// [Decode] and [Document.Check] say what happens to malformed, invalid and forged mutations. The size limits are in
+// codec.go and stream.go.
 //
 // The ideas come from Almeida, Shoker and Baquero, "Delta State Replicated Data Types" (2018),
 // section 7 (causal delta-CRDTs and the add-wins map), from Bieniusa et al., "An Optimized

@@ -37,6 +37,9 @@ import (
 //
 // Distances may be negative, and so use the zigzag encoding. Only the distance to a superseded dot is always positive,
 // and does without it.
+//
+// An entry with an eight-character plate takes about 34 bytes on its own, and a third of that in a large group.
+// TestSizeOfDeltas guards these sizes, and BenchmarkPack measures them.
 const (
 	packFormat = 1 // the number of this format; two bits leave room for three others
 
