@@ -3,7 +3,8 @@
 //
 // A [GroupMember] is one process of the group. It wraps the Raft algorithm of go.etcd.io/raft and adds what that
 // library leaves to its users: who founds the group, who votes, how a command survives the death of the leader, and
-// what a caller learns if the group cannot answer. docs/patterns.md describes the protocol.
+// what a caller learns if the group cannot answer. See group.go, voters.go, writes.go and timeouts.go respectively, or
+// "Consensus" in docs/patterns.md for an overview.
 //
 // A GroupMember is pure. It has no goroutine, lock, clock or file: time, messages and requests come in through
 // [GroupMember.Step], and the tasks for a [Disk] go out through [GroupMember.TakeSaves]. A [Loop] runs a GroupMember in
@@ -357,7 +358,7 @@ func (m *GroupMember) apply(e *raftpb.Entry) {
 	switch {
 	case e.GetType() != raftpb.EntryNormal:
 		m.applyRoster(e)
-	case len(e.GetData()) > 0: // the first entry of each new leader is empty
+	case len(e.GetData()) > 0: // a new leader appends an empty entry to commit those of earlier terms (Raft paper, 5.4.2)
 		m.applyBatch(e.GetData())
 	}
 }

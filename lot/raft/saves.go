@@ -10,6 +10,9 @@ import (
 
 // A member never waits for its Disk. It asks its caller to save records, and holds back only those messages that depend
 // on a sync. So it sends heartbeats, answers reads and keeps its time limits even while a sync hangs.
+//
+// The leader sends new entries while it is still syncing them, so all voters sync in parallel. Like any other copy, its own
+// counts towards the majority only once it is synced.
 
 // A Save is a task for the Disk: a record to append, or a snapshot that replaces all records so far.
 type Save struct {

@@ -116,6 +116,9 @@ func (r roster) configChanges(next roster) (all []*raftpb.ConfChangeSingle) {
 }
 
 // improveRoster proposes the next change of the roster, if this member leads the group.
+//
+// Replacing a voter takes two log entries (joint consensus). Between them, the roster already lists the new voter, but
+// commits and elections need a majority of the old voters as well.
 func (m *GroupMember) improveRoster() {
 	if m.leader != m.id || m.isSuperseded || m.isJoint || m.now.Sub(m.lastProposal) < electionTimeout || m.isRosterSettled() {
 		return

@@ -2,7 +2,7 @@
 // of the voters has stored it, and all nodes carry out the same requests in the same order.
 //
 // Package lot/raft brings the requests into one order. The replica is the same as with the CRDT, so all code that reads
-// the replica works in the same way. docs/patterns.md describes the protocol.
+// the replica works in the same way. "Consensus" in docs/patterns.md gives an overview.
 package consensus
 
 import (
