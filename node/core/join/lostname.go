@@ -13,6 +13,7 @@ import (
 )
 
 // Members pull by name, so they never ask a process that has lost its name. It asks them to pull from its address.
+// The pull includes its claims, so gates may move once as a result.
 
 // unknownOutcome ends the message of a process to which no member has said what it has.
 const unknownOutcome = "; some vehicles may exist only here, so first type save FILE"

@@ -30,7 +30,11 @@ func (u *nameUse) add(name string, isLocal, hasEnded bool) {
 	}
 }
 
-// choose returns the name of a new node: see "Names" in docs/clusters.md.
+// choose picks one of the default names for a new node, never one whose process may still be running. In order, it prefers:
+//
+//  1. a name with a stored lot, so that a restart finds its data. This computer's names come first, and other computers' last;
+//  2. the name of a member that has exited on this computer, if the cluster spans several;
+//  3. the first name that no other computer has used, so that a node there can restart under its old one.
 func (u *nameUse) choose() string {
 	elsewhere := without(u.remote, u.local)
 	own := u.local

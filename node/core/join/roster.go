@@ -29,7 +29,8 @@ type Roster struct {
 	reservations []reservation
 }
 
-// A reservation keeps two newcomers that start at once from choosing one name.
+// A reservation keeps two newcomers that start at once from choosing one name. It expires after joinTimeout in case its
+// newcomer never joins.
 type reservation struct {
 	former lot.Host // the name, and the incarnation that the view listed for it then
 	by     lot.Host
@@ -38,6 +39,9 @@ type reservation struct {
 }
 
 // Names answers a newcomer. Injected faults do not affect the call.
+//
+// Besides the members, it lists the departed nodes that this one still dials, and r.Others: the nodes in a fault or a stored
+// Raft group. A node that has just started alone delays its answer, so that it doesn't give away its former cluster's names.
 func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error) {
 	j := r.Joiner
 	for j.mayBeRecalled() && wait.For(ctx, yieldInterval) {

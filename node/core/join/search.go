@@ -164,6 +164,8 @@ func (s *search) dueAddrs(now time.Time) (addrs []string) {
 
 // handleAnswer handles the result of a call of Hello. If the other node has accepted this one, this node joins it. If
 // the other node has refused, handleAnswer returns the refusal. It also plans the next attempt at the address.
+//
+// Silent addresses from Seeds back off exponentially. Those from Join and Directory are retried every searchInterval.
 func (s *search) handleAnswer(ctx context.Context, addr string, g *greeting, err error) error {
 	delete(s.pending, addr)
 	p := s.target(addr)

@@ -38,7 +38,10 @@ const (
 // Seeds lists only this node, or if no listed node answers in time. In the second case the listed nodes may be a
 // cluster that this node cannot reach, so the phase of this node is Isolated. Until a call of Seeds succeeds, start
 // waits, unless MustJoin is set. If this node creates a cluster too early, the search finds the other cluster later,
-// and the states of both merge.
+// and the states of both merge. Raft logs can't merge: see lot/raft/twogroups.go.
+//
+// start fails if a retry can't help: this node's name is taken, its address is unusable, its ledger differs or its cookie
+// has been replaced. It skips nodes with an unrelated cookie or cluster, because a stale record can point to anyone.
 func (s *search) start(ctx context.Context, joined func() bool) error {
 	if s.Seeds == nil {
 		return nil

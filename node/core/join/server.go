@@ -82,6 +82,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 // joins with this name. The new process counts only once it is ready, because a starting node may still give up the name:
 // see keepsName. If both have joined on different sides of a cut, neither has replaced the other. Then h loses the name after
 // tieChecks seconds. With the lower incarnation it gets twice as long, so that another member can end its rival first.
+// Each member decides on its own, so on rare occasions both processes lose.
 func (s Server) AwaitNameOwner(ctx context.Context, h lot.Host) (owner cluster.Member, ok bool) {
 	j := s.Joiner
 	for checks := 0; ; {
