@@ -121,7 +121,7 @@ func setting(d *crdt.Document, key string) int {
 // a node's configuration. If all values come from configurations, the earliest wins. So a node that starts alone
 // changes nothing in the cluster that it joins later.
 func settingAndSource(d *crdt.Document, key string) (value int, byUser bool) {
-	for _, s := range d.Siblings(key) { // the latest value comes first
+	for _, s := range d.Siblings(key) { // the latest value comes first, and wins among those of users
 		v, isInitial, ok := decodeSetting(key, s.Value)
 		if !ok {
 			continue

@@ -17,7 +17,8 @@ type pusher struct{ *Replicator }
 func (p pusher) Push(ms []crdt.Mutation, acks int) {
 	names := p.peers.Names()
 	switch {
-	case len(names) == 0 && ms[0].Dot.Seq == 1 && ms[0].Key != "": // nodes pull the initial settings: see docs/patterns.md
+	case len(names) == 0 && ms[0].Dot.Seq == 1 && ms[0].Key != "":
+		// Leave a lone node's initial settings to be pulled. A queued push could override those of a cluster that it joins.
 	case len(names) > maxDirect || acks == 0 && !p.cfg.Direct:
 		p.outbox.add(ms)
 	case acks == 0:
@@ -27,6 +28,9 @@ func (p pusher) Push(ms []crdt.Mutation, acks int) {
 
 // Confirm pushes mutations directly. It blocks until n nodes have acknowledged them or ctx ends, and returns the number
 // of acknowledgements.
+//
+// Gossip has no acknowledgements, so this applies to large clusters too. There, Confirm sends to maxDirect nodes and Push
+// gossips to the rest. If fewer than n peers are alive, Confirm returns as soon as they have all answered.
 func (p pusher) Confirm(ctx context.Context, ms []crdt.Mutation, n int) (have int) {
 	names := p.peers.Names()
 	if len(names) > maxDirect {

@@ -39,7 +39,7 @@ type senders struct {
 	reported wait.Signal // sent after each progressReport
 }
 
-// A sender pushes mutations to one node.
+// A sender pushes mutations to one node. Each has its own queue, so a slow node doesn't delay messages to the others.
 type sender struct {
 	queue []*batch // Invariant: len(queue) <= maxBatches+1
 	busy  bool     // a goroutine is sending the queue. Invariant: true if queue is not empty
