@@ -13,6 +13,8 @@ import (
 // six of its eight transmissions. Serf's next round spends the other two, with many events in each packet.
 //
 // The price: a member that misses the author's packet waits for a round or a pull, not for the next hop.
+// One that is cut off from half the cluster can lag by a second or two. Unlike fan-out, though, direct events need no
+// connections or acknowledgements, and still get around a broken link.
 
 const (
 	// Below minLarge members, Serf allows only four transmissions, so none would be left for the rounds. Above maxLarge,

@@ -41,7 +41,8 @@ const (
 )
 
 const (
-	// lanPacket is the maximum packet size of the LAN profile. It leaves room for a tunnel over IPv6.
+	// lanPacket is the maximum packet size of the LAN profile. It leaves room for a tunnel over IPv6. A larger packet
+	// could be fragmented, and losing any fragment loses all of it.
 	lanPacket = 1400
 	// laptopPacket is the maximum packet size of the Laptop profile. Larger packets could hold more than 255
 	// events, and memberlist counts the messages of a packet in one byte.
@@ -62,10 +63,10 @@ func (c Config) serf() *serf.Config {
 		ml.HandoffQueueDepth = 4096
 		ml.TCPTimeout = 5 * time.Second
 		// An exchange of member lists is expensive, because it repeats the latest events. It can be rare, because a
-		// comparer finds lists that differ.
+		// comparer finds lists that differ. A real network loses more gossip than loopback, so it gets more exchanges.
 		ml.PushPullInterval = 15 * time.Second
 	} else {
-		conf.LeavePropagateDelay = 100 * time.Millisecond
+		conf.LeavePropagateDelay = 100 * time.Millisecond // two gossip rounds
 		ml.GossipInterval = 50 * time.Millisecond
 		ml.UDPBufferSize = laptopPacket
 		ml.HandoffQueueDepth = 65536
