@@ -10,7 +10,7 @@ import (
 )
 
 // Retire hands every gate of this node over to other nodes, because this node is leaving. If no other
-// node takes a gate before ctx ends, the gate stops.
+// node takes a gate before ctx ends, the gate stops. A successor that refuses or misses a ping is skipped for the next best.
 func (c *Controller) Retire(ctx context.Context) {
 	c.mu.Lock()
 	c.retired = true

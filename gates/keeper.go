@@ -48,6 +48,7 @@ func (k *Keeper[R]) Start(id lot.GateID) bool {
 				k.onCrash(id, p.PanicMsg)
 			}
 		},
+		// Restart immediately unless the gate is in a crash loop. The crash count halves every FailureDecay seconds.
 		FailureThreshold: 5,
 		FailureDecay:     10,
 		FailureBackoff:   time.Second,

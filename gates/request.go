@@ -115,6 +115,9 @@ func (c *Controller) owner(g lot.GateID) (Host, bool) {
 
 // callOwner calls send with the name of the node that runs a gate. If no node runs the gate, or if that node cannot be
 // reached, callOwner tries again until findTimeout ends. The failed attempts have changed nothing.
+//
+// It never resends a request that the gate may have handled. The retry of a successful entry would be refused as a
+// duplicate, and the user would think that it had failed.
 func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx context.Context, node string) error) error {
 	if err := c.Ready(ctx); err != nil {
 		return err
