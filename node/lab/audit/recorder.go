@@ -20,6 +20,7 @@ import (
 )
 
 // heartbeat is the interval at which a node records in its history that it still runs.
+// A verdict dates a crash by the last heartbeat or record, so it can overstate a gate's downtime by this much.
 const heartbeat = 50 * time.Millisecond
 
 // A booted archive knows the boot of its computer, by which a verdict tells a power cut from the death of a process.

@@ -31,6 +31,8 @@ const (
 
 // Dir is an archive in a directory. Its segments are files that are mapped into memory, so that
 // the operating system keeps their content even if the process dies.
+//
+// Nothing syncs these files, so a power cut can lose the latest records.
 type Dir struct {
 	path          string
 	clusterHash   string // the names of the cluster's files begin with it

@@ -11,6 +11,7 @@ import (
 
 const (
 	// SegmentSize is the maximum size of a segment in bytes.
+	// A track_entry takes under 60 bytes, so one segment holds at least 270,000 of them.
 	SegmentSize = 16 << 20
 
 	// A segment begins with a head: this text, and then three numbers.

@@ -25,6 +25,7 @@ func newCounter(f promauto.Factory, name, help string) prometheus.Counter {
 }
 
 // newCounters creates a metric with one label, and returns a counter for each value of the label.
+// Creating them up front exports every series from the first scrape, so rate() sees the first increment.
 func newCounters[V ~string](f promauto.Factory, name, help, label string, values ...V) map[V]prometheus.Counter {
 	vec := f.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, []string{label})
 	counters := make(map[V]prometheus.Counter, len(values))

@@ -76,6 +76,8 @@ func (s *session) checkOrder() Check {
 
 // checkReads checks that each read has all changes that any node had confirmed before the read began. For this, it
 // compares times of two nodes, so both need the same clock. Therefore it checks only the nodes on this computer.
+//
+// A killed process's last read may go unchecked, because history.Log holds it back to combine it with the next one.
 func (s *session) checkReads(c *Check) {
 	type confirmation struct {
 		at     int64         // in microseconds since 1970

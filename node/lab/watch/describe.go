@@ -108,6 +108,8 @@ func describeChange(c *lot.Change) LotChange {
 
 // blockedReceivers returns the nodes to which a node cannot send its changes because of faults. For each of them, it
 // returns the first fault that stops the changes.
+//
+// The tracer doesn't know which peers gossip picked, so the page shows a loss on every blocked link, used or not.
 func blockedReceivers(from string, faults []fault.Fault) map[string]FaultID {
 	nodes := make(map[string]FaultID)
 	for _, f := range faults {

@@ -15,8 +15,8 @@ import (
 // The kinds of events. The comments name the fields that each kind sets, apart from Kind, At and Node. A folded event
 // sums up many events that came too fast to send each of them.
 const (
-	KindSnapshot = "snapshot" // From, Part, Nodes, Lots, Faults
-	KindLife     = "life"     // Turn, Life, Spaces
+	KindSnapshot = "snapshot" // From, Part, Nodes, Lots, Faults, Slide
+	KindLife     = "life"     // Turn, Life, Spaces, Why
 	KindChange   = "change"   // By, Made; Dots, Entries and Exits if the event is folded; Digest, Content, Taken, Spaces
 	KindMerge    = "merge"    // Lane, From, Via, Sent, Dots, Made, Digest, Content, Taken, Spaces; Entries and Exits if it is folded
 	KindCopy     = "copy"     // Lane, From, Dots; a hub passes it on only after Hub.WantDetails, or while a slide has a subject
@@ -54,6 +54,9 @@ const (
 
 // An Event is something that has happened on a node, as one line of JSON. The constants above say which fields
 // each kind sets, and docs/page.md describes the stream.
+//
+// A dot such as larry/5677abcd:5 identifies the fifth change made by the process larry/5677abcd. Two nodes have equal
+// Content if their vehicles and number of spaces match. A snapshot can also arrive mid-stream, in place of omitted events.
 type Event struct {
 	Kind string `json:"kind"`
 	At   Millis `json:"at"`             // never decreases within a stream
@@ -64,7 +67,7 @@ type Event struct {
 	Turn string `json:"turn,omitempty"` // a Turn constant; for a member: joined, left or failed
 	Life string `json:"life,omitempty"` // the process; see lifeID
 
-	By      string      `json:"by,omitempty"`      // of a change: an event.Way; of a fault: the node at which a user typed it
+	By      string      `json:"by,omitempty"`      // of a change: "own" or "served" (see event.Way); of a fault: the node where it was typed
 	Lane    string      `json:"lane,omitempty"`    // how the changes came: an event.Way, or LaneSeveral
 	Sent    Millis      `json:"sent,omitempty"`    // when the changes were sent or asked for, or when the command began
 	Made    []LotChange `json:"made,omitempty"`    // the changes, each with its dot

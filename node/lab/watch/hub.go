@@ -213,6 +213,7 @@ func (h *Hub) Read(ctx context.Context, after uint64) ([]Line, error) {
 
 // ReadWithPast is like Read, but the result does not begin with the present state. It begins with the state at an
 // earlier moment and the events since then, as far as the nodes have recorded them.
+// A partial snapshot of each node then brings the reader up to date.
 func (h *Hub) ReadWithPast(ctx context.Context, after uint64) ([]Line, error) {
 	return h.read(ctx, func() []Line {
 		if !h.hasPast && !h.merger.has(after) && time.Since(h.opened) < pastTimeout {

@@ -38,6 +38,7 @@ type Source struct {
 }
 
 // follow adds the events of a process to the hub until ctx ends or the process has ended.
+// A refused connection reveals a crash, which follow backdates to the moment the stream broke.
 func (h *Hub) follow(ctx context.Context, s Source) {
 	heard := time.Now()
 	canFollow := true
