@@ -38,6 +38,8 @@ func OpenPage(ctx context.Context, env settings.Env, address string) {
 
 // OpenBrowser opens an address if the user has a terminal and a browser. Every user of this host can read the address in
 // the browser's command line. The caller prints an address, too, so an error does not matter.
+//
+// The address replaces %s in the browser's command, or is appended if there is no %s.
 func OpenBrowser(env settings.Env, address string) {
 	command := browserCommand(env)
 	if command == nil {

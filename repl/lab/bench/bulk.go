@@ -18,6 +18,7 @@ import (
 const minForMemory = 10_000
 
 // throughput records entries at every node as fast as possible, and then waits until all replicas are equal.
+// Under crdt, backpressure blocks writers that outrun replication, which gives the batch latencies a long tail.
 func (t *trial) throughput(ctx context.Context) error {
 	first, begin := t.nextPlate.Load(), time.Now()
 	defer t.startTimedProgressBar(t.label, t.cfg.Duration)()

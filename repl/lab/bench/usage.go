@@ -19,7 +19,7 @@ import (
 type resources struct {
 	sent float64 // bytes on the network
 	cpu  float64 // seconds
-	rss  float64 // bytes of resident memory
+	rss  float64 // bytes of resident memory, including uncollected garbage
 }
 
 // measureUsage returns the resources that the members have used since the previous call of measureUsage, or since their
@@ -51,6 +51,8 @@ func (t *trial) measureUsage(ctx context.Context, members []*instance) (total, h
 
 // addCosts measures the resources that all members have used since the last measurement, and adds the average traffic
 // and CPU time per operation to the result. unit is the name of an operation in the report, such as "change".
+//
+// The averages include background work such as failure detection, which dominates at low rates. idle measures that baseline.
 func (t *trial) addCosts(ctx context.Context, operations int, unit string) (highest resources, err error) {
 	total, highest, err := t.measureUsage(ctx, t.members)
 	if err == nil && operations > 0 {

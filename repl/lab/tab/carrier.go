@@ -40,6 +40,8 @@ type message struct {
 //
 // It delivers at once what people learn nothing from: handshakes, the acknowledgements of HTTP/2, and the calls that
 // inject faults or collect a verdict. So these commands need no time, even in slow motion.
+//
+// Injected delays elapse before a message reaches the carrier, so the page animates only the final latency.
 type carrier struct {
 	nodes *nodes
 	emit  func(event any)
