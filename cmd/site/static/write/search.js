@@ -1,5 +1,8 @@
 // A breadth-first search through all stories, so the first failure that it finds has a shortest story.
 //
+// In one step, a node admits a car that it doesn't list, lets out one that it does, merges another node's state, or sends or
+// receives the single delayed message. The task's rules are checked after every step.
+//
 // A situation is { at, late, plates, length, step, before }: the replica of each node, the replica in a delayed message,
 // how many plates and steps the story has used, and the step that has led here from the situation before.
 import { liveEntries, unite } from './replicas.js';
