@@ -1,5 +1,6 @@
 # values.schema.json says which values are valid, and Helm refuses all others.
 # docs/containers.md explains how to change the values of a running cluster.
+# Pass --reuse-values to helm upgrade, or --set resets your other values to these defaults.
 
 # The number of nodes. Each node runs in a pod of its own. The pods are called NAME-0,
 # NAME-1 and so on. The ledger raft needs at least 2, and 3 to go on after a crash.

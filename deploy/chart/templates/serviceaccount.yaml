@@ -9,5 +9,6 @@ metadata:
   annotations:
     {{- toYaml . | nindent 4 }}
   {{- end }}
+{{- /* Nodes find each other through DNS and never call the Kubernetes API. */}}
 automountServiceAccountToken: false
 {{- end }}
