@@ -114,6 +114,7 @@ func showStatus(c *call) (answer, error) {
 const maxVersionEntries = 8
 
 // describeVersion returns a short version vector as it is. Of a long one, it returns the sum for each node.
+// The vector omits changes after a gap. The JSON answer always lists every replica.
 func describeVersion(vector map[string]uint64) string {
 	list := func(numbers map[string]uint64) []string {
 		return mapSlice(slices.Sorted(maps.Keys(numbers)), func(name string) string { return fmt.Sprintf("%s=%d", name, numbers[name]) })
