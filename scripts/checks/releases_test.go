@@ -1,4 +1,4 @@
-package scripts_test
+package checks
 
 import (
 	"bytes"
@@ -84,11 +84,11 @@ func TestArchive(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	exe := filepath.Join(dir, "program")
-	if out, err := exec.Command("go", "build", "-o", exe, "./archive").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-o", exe, "../archive").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for _, name := range []string{"README.md", "CHANGELOG.md", "SECURITY.md", "docs", "scripts", "deploy"} {
-		source, _ := filepath.Abs(filepath.Join("..", name))
+		source, _ := filepath.Abs(filepath.Join(repoRoot, name))
 		if err := os.Symlink(source, filepath.Join(dir, name)); err != nil {
 			t.Fatal(err)
 		}
@@ -122,7 +122,7 @@ func copyLicences(t *testing.T, env ...string) (dir string, err error) {
 	t.Helper()
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	dir = t.TempDir()
-	c := exec.Command("./licences", dir)
+	c := exec.Command("../licences", dir)
 	c.Env = append(os.Environ(), env...)
 	if out, err := c.CombinedOutput(); err != nil {
 		return dir, fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))

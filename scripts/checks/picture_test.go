@@ -1,8 +1,7 @@
-package scripts_test
+package checks
 
 import (
 	"html"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -13,11 +12,7 @@ import (
 //	parking demo glance --verbose --record docs/glance.svg
 func TestPictureMatchesSession(t *testing.T) {
 	t.Parallel()
-	b, err := os.ReadFile("../docs/glance.svg")
-	if err != nil {
-		t.Fatal(err)
-	}
-	picture := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(string(b), ""))
+	picture := html.UnescapeString(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(readRepoFile(t, "docs/glance.svg"), ""))
 	for line := range strings.Lines(readRepoFile(t, "scripts/glance.park")) {
 		step := strings.TrimPrefix(strings.TrimRight(line, "\n"), "# ")
 		if step == "" || step[0] == ' ' { // the picture need not show expected answers

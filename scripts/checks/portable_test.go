@@ -1,4 +1,4 @@
-package scripts_test
+package checks
 
 import (
 	"io/fs"
@@ -36,7 +36,7 @@ func writeFiles(t *testing.T, files map[string]string) string {
 func TestScriptsOnMacOS(t *testing.T) {
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	bin := writeFiles(t, map[string]string{"uname": "#!/bin/sh\necho Darwin\n"})
-	repo, refusing := os.DirFS(".."), 0
+	repo, refusing := os.DirFS(repoRoot), 0
 	check := func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -47,7 +47,7 @@ func TestScriptsOnMacOS(t *testing.T) {
 			return err
 		}
 		refusing++
-		c := exec.Command("bash", filepath.Join("..", path))
+		c := exec.Command("bash", filepath.Join(repoRoot, path))
 		c.Env = []string{"PATH=" + bin} // so a script that goes on finds no program to run
 		if out, err := c.CombinedOutput(); err == nil || !regexp.MustCompile(`^`+path+` needs Linux.*\n$`).Match(out) {
 			t.Errorf("%s uses %s, and on macOS it prints %q, %v", path, use[1], out, err)

@@ -1,7 +1,8 @@
-package scripts_test
+package checks
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,13 +21,13 @@ var patchHeader = regexp.MustCompile(`^name: ([a-z-]+)\nwhat: ([A-Z].*\.)\ntests
 // in the README beside it.
 func TestMutantsApply(t *testing.T) {
 	testkit.NeedsProgram(t, "git", "--version")
-	patches, err := filepath.Glob("mutants/*.patch")
+	patches, err := fs.Glob(os.DirFS(repoRoot), "scripts/mutants/*.patch")
 	if err != nil || len(patches) < 22 {
 		t.Fatalf("%d patches: %v", len(patches), err)
 	}
 	readme := readRepoFile(t, "scripts/mutants/README.md")
 	for _, patch := range patches {
-		b, err := os.ReadFile(patch)
+		b, err := os.ReadFile(filepath.Join(repoRoot, patch))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -38,11 +39,11 @@ func TestMutantsApply(t *testing.T) {
 		if row := fmt.Sprintf("| %s | %s |", h[1], h[2]); !strings.Contains(readme, row) {
 			t.Errorf("scripts/mutants/README.md lacks the row %s", row)
 		}
-		if _, err := os.Stat(filepath.Join("..", string(h[3]))); err != nil {
+		if _, err := os.Stat(filepath.Join(repoRoot, string(h[3]))); err != nil {
 			t.Errorf("%s: %v", patch, err)
 		}
-		cmd := exec.Command("git", "apply", "--check", "-C1", filepath.Join("scripts", patch))
-		cmd.Dir = ".."
+		cmd := exec.Command("git", "apply", "--check", "-C1", patch)
+		cmd.Dir = repoRoot
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v: %s", patch, err, out)
 		}

@@ -1,4 +1,4 @@
-package scripts_test
+package checks
 
 import (
 	"go/ast"
@@ -66,7 +66,7 @@ func TestTour(t *testing.T) {
 // findFunction returns the function with a name such as "Decide" or "Store.Merge" in a file, or nil.
 func findFunction(t *testing.T, files *token.FileSet, path, name string) *ast.FuncDecl {
 	t.Helper()
-	file, err := parser.ParseFile(files, filepath.Join("..", path), nil, parser.SkipObjectResolution)
+	file, err := parser.ParseFile(files, filepath.Join(repoRoot, path), nil, parser.SkipObjectResolution)
 	if err != nil {
 		t.Fatal(err)
 	}

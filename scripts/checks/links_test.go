@@ -1,4 +1,4 @@
-package scripts_test
+package checks
 
 import (
 	"io/fs"
@@ -11,10 +11,12 @@ import (
 	"testing"
 )
 
+const repoRoot = "../.."
+
 // readRepoFile returns the text of a file. The path starts at the root of the repository.
 func readRepoFile(t *testing.T, path string) string {
 	t.Helper()
-	return readFile(t, "..", path)
+	return readFile(t, repoRoot, path)
 }
 
 func readFile(t *testing.T, root, path string) string {
@@ -24,6 +26,20 @@ func readFile(t *testing.T, root, path string) string {
 		t.Fatal(err)
 	}
 	return string(b)
+}
+
+// glob returns the matching paths, relative to root. Every pattern must match something, so that moving a folder can't
+// silently exempt it from a check.
+func glob(t *testing.T, root string, patterns ...string) (paths []string) {
+	t.Helper()
+	for _, pattern := range patterns {
+		matches, err := fs.Glob(os.DirFS(root), pattern)
+		if err != nil || len(matches) == 0 {
+			t.Fatalf("no file matches %s (error: %v)", pattern, err)
+		}
+		paths = append(paths, matches...)
+	}
+	return paths
 }
 
 // textWithoutCode returns the text of a Markdown page without its code blocks. A block between four backticks can
@@ -51,36 +67,30 @@ func anchors(t *testing.T, root, path string) (all []string) {
 // Every link in the documentation leads to an existing file and heading. TestTour checks the links to lines of code.
 func TestLinks(t *testing.T) {
 	t.Parallel()
-	checkLinks(t, "..", "*.md", "docs/*.md", "docs/course/*.md", "cmd/mini/*.md", "scripts/mutants/*.md")
+	checkLinks(t, repoRoot, "*.md", "docs/*.md", "docs/course/*.md", "cmd/mini/*.md", "scripts/mutants/*.md")
 }
 
 // checkLinks checks the links in all pages below root that match one of the patterns, and returns these pages.
-func checkLinks(t *testing.T, root string, patterns ...string) (checked []string) {
+func checkLinks(t *testing.T, root string, patterns ...string) []string {
 	t.Helper()
 	link := regexp.MustCompile(`\]\(([^()\s]+)\)`)
-	for _, pattern := range patterns {
-		pages, err := fs.Glob(os.DirFS(root), pattern)
-		if err != nil || len(pages) == 0 {
-			t.Fatalf("%s: no pages, %v", pattern, err)
-		}
-		checked = append(checked, pages...)
-		for _, page := range pages {
-			for _, m := range link.FindAllStringSubmatch(textWithoutCode(t, root, page), -1) {
-				if strings.Contains(m[1], "://") {
-					continue
-				}
-				file, anchor, anchored := strings.Cut(m[1], "#")
-				target := page
-				if file != "" {
-					target = filepath.Join(filepath.Dir(page), file)
-				}
-				if _, err := os.Stat(filepath.Join(root, target)); err != nil {
-					t.Errorf("%s links to %s: %v", page, m[1], err)
-				} else if anchored && !strings.HasSuffix(file, ".go") && !slices.Contains(anchors(t, root, target), anchor) {
-					t.Errorf("%s links to %s, and %s has no such heading", page, m[1], target)
-				}
+	pages := glob(t, root, patterns...)
+	for _, page := range pages {
+		for _, m := range link.FindAllStringSubmatch(textWithoutCode(t, root, page), -1) {
+			if strings.Contains(m[1], "://") {
+				continue
+			}
+			file, anchor, anchored := strings.Cut(m[1], "#")
+			target := page
+			if file != "" {
+				target = filepath.Join(filepath.Dir(page), file)
+			}
+			if _, err := os.Stat(filepath.Join(root, target)); err != nil {
+				t.Errorf("%s links to %s: %v", page, m[1], err)
+			} else if anchored && !strings.HasSuffix(file, ".go") && !slices.Contains(anchors(t, root, target), anchor) {
+				t.Errorf("%s links to %s, and %s has no such heading", page, m[1], target)
 			}
 		}
 	}
-	return checked
+	return pages
 }
