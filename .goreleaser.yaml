@@ -4,9 +4,9 @@ project_name: parking
 before:
   hooks:
     - go mod verify
-    - go run ./scripts/archive # empties the directory archive, and writes the pages and examples into it
-    - scripts/completions archive/completions
-    - scripts/licences archive/licences
+    - go run ./scripts/tools/archive # empties the directory archive, and writes the pages and examples into it
+    - scripts/tools/completions archive/completions
+    - scripts/tools/licences archive/licences
     - go run ./cmd/site archive/site
 builds:
   - id: parking

@@ -65,9 +65,9 @@ func TestReleases(t *testing.T) {
 		t.Error("an archive unpacks into the current directory, and may overwrite files there")
 	}
 	hooks := []string{
-		"go run ./scripts/archive", // comes first, because it empties the directory
-		"scripts/completions archive/completions",
-		"scripts/licences archive/licences",
+		"go run ./scripts/tools/archive", // comes first, because it empties the directory
+		"scripts/tools/completions archive/completions",
+		"scripts/tools/licences archive/licences",
 		"go run ./cmd/site archive/site",
 	}
 	if len(r.Before.Hooks) == 0 || !slices.Equal(r.Before.Hooks[1:], hooks) {
@@ -84,7 +84,7 @@ func TestArchive(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	exe := filepath.Join(dir, "program")
-	if out, err := exec.Command("go", "build", "-o", exe, "../archive").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-o", exe, "../tools/archive").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for _, name := range []string{"README.md", "CHANGELOG.md", "SECURITY.md", "docs", "scripts", "deploy"} {
@@ -116,13 +116,13 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-// copyLicences runs scripts/licences with the additional environment variables, and returns the directory that the
+// copyLicences runs scripts/tools/licences with the additional environment variables, and returns the directory that the
 // script has written.
 func copyLicences(t *testing.T, env ...string) (dir string, err error) {
 	t.Helper()
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	dir = t.TempDir()
-	c := exec.Command("../licences", dir)
+	c := exec.Command("../tools/licences", dir)
 	c.Env = append(os.Environ(), env...)
 	if out, err := c.CombinedOutput(); err != nil {
 		return dir, fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))

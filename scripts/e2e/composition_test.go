@@ -31,7 +31,7 @@ func needDocker(t *testing.T) (compose []string) {
 	if runtime.GOOS != "linux" {
 		t.Skip("on this system containers run in a virtual machine, so the test cannot see their processes or reach their addresses")
 	}
-	testkit.NeedsCommand(t, "a Docker daemon (scripts/withdocker starts one, as root)", exec.CommandContext(ctx, "docker", "version"))
+	testkit.NeedsCommand(t, "a Docker daemon (scripts/tools/withdocker starts one, as root)", exec.CommandContext(ctx, "docker", "version"))
 	for _, name := range hostNames {
 		if exec.CommandContext(ctx, "docker", "container", "inspect", name).Run() == nil {
 			testkit.Needs(t, "the container name "+name, errors.New("it is in use"))
@@ -68,7 +68,7 @@ func newComposition(t *testing.T) *composition {
 	if err := runQuietly(build); err != nil {
 		t.Fatal(err)
 	}
-	if err := runQuietly(exec.CommandContext(t.Context(), "scripts/licences", filepath.Join(dir, "licences"))); err != nil {
+	if err := runQuietly(exec.CommandContext(t.Context(), "scripts/tools/licences", filepath.Join(dir, "licences"))); err != nil {
 		t.Fatal(err)
 	}
 	if err := runQuietly(exec.CommandContext(t.Context(), "chmod", "-R", "a+rX", dir)); err != nil {

@@ -4,7 +4,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { Clock } from '../cmd/site/static/clock.js';
+import { Clock } from '../../cmd/site/static/clock.js';
 
 const [root, seed, program, ...flags] = process.argv.slice(2);
 
