@@ -97,6 +97,8 @@ func TestBenchCommandsInDocs(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	nested, _ := filepath.Glob("../../docs/*/*.md")
+	pages = append(pages, nested...)
 	command := regexp.MustCompile("(?m)(?:^    |`)(parking bench [^`#\n]+)")
 	seen := 0
 	for _, page := range pages {

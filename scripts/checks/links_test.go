@@ -67,7 +67,7 @@ func anchors(t *testing.T, root, path string) (all []string) {
 // Every link in the documentation leads to an existing file and heading. TestTour checks the links to lines of code.
 func TestLinks(t *testing.T) {
 	t.Parallel()
-	checkLinks(t, repoRoot, "*.md", "docs/*.md", "docs/course/*.md", "cmd/mini/*.md", "scripts/mutants/*.md")
+	checkLinks(t, repoRoot, "*.md", "docs/*.md", "docs/*/*.md", "cmd/mini/*.md", "scripts/mutants/*.md")
 }
 
 // checkLinks checks the links in all pages below root that match one of the patterns, and returns these pages.

@@ -103,8 +103,11 @@ func TestArchive(t *testing.T) {
 		strings.Contains(first, "go run") || !strings.Contains(first, "](docs/commands.md)") {
 		t.Errorf("the first page is:\n%s", first)
 	}
+	if _, err := os.Stat(filepath.Join(root, "docs", "development")); err == nil {
+		t.Error("the archive contains docs/development, which is of no use without the source")
+	}
 	used := regexp.MustCompile(`\b(?:scripts/[a-z]+\.park|deploy/(?:chart\b|[\w.]*(?:yaml|Dockerfile)))|srcset="[^"]+|src="[^"]+`)
-	for _, page := range checkLinks(t, root, "*.md", "docs/*.md", "docs/course/*.md") {
+	for _, page := range checkLinks(t, root, "*.md", "docs/*.md", "docs/*/*.md") {
 		for _, path := range used.FindAllString(readFile(t, root, page), -1) {
 			if _, picture, ok := strings.Cut(path, `="`); ok {
 				path = filepath.Join(filepath.Dir(page), picture)

@@ -8,7 +8,7 @@ import (
 // An interactive zsh passes a trailing comment on as arguments. parking ignores them, but other programs don't.
 func TestCommandsInDocsHaveNoComments(t *testing.T) {
 	commented := regexp.MustCompile(`(?m)^ {4,}(go|curl|kind|minikube|helm|docker|kubectl|\.ci/\S+|scripts/\S+) (.* )?# .*`)
-	for _, page := range glob(t, repoRoot, "*.md", "docs/*.md", "docs/course/*.md", "scripts/*/*.md", "scripts/tools/*/*.md", "cmd/*/*.md") {
+	for _, page := range glob(t, repoRoot, "*.md", "docs/*.md", "docs/*/*.md", "scripts/*/*.md", "scripts/tools/*/*.md", "cmd/*/*.md") {
 		for _, line := range commented.FindAllString(readRepoFile(t, page), -1) {
 			t.Errorf("%s: move the comment out of the command:\n%s", page, line)
 		}

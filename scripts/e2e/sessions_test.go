@@ -32,7 +32,7 @@ func playInParallel(t *testing.T) {
 // sessionFiles returns the paths of the *.park files and of all documentation pages.
 func sessionFiles(t *testing.T) (all []string) {
 	t.Helper()
-	for _, pattern := range []string{"scripts/*.park", "README.md", "docs/*.md", "docs/course/*.md"} {
+	for _, pattern := range []string{"scripts/*.park", "README.md", "docs/*.md", "docs/*/*.md"} {
 		paths, err := filepath.Glob(pattern)
 		if err != nil {
 			t.Fatal(err)

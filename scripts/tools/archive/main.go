@@ -17,7 +17,8 @@ import (
 	"strings"
 )
 
-// patterns match the files and directories that the archive takes from the source.
+// patterns match the files and directories that the archive takes from the source. The pages for contributors
+// (CONTRIBUTING.md and docs/development) are left out on purpose.
 var patterns = []string{
 	"README.md", "CHANGELOG.md", "SECURITY.md",
 	"docs/*.md", "docs/*.svg", "docs/page-*.png", "docs/course/*.md",
