@@ -1,4 +1,4 @@
-# CONTRIBUTING.md says how to make a release.
+# docs/development/releases.md explains how to make a release.
 version: 2
 project_name: parking
 before:
