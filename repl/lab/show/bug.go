@@ -72,6 +72,6 @@ func findBug(ctx context.Context, bug string) (root, patch string, err error) {
 	if i := slices.Index(names, bug); i >= 0 {
 		return root, patches[i], nil
 	}
-	advice := repl.DidYouMean(bug, names, "scripts/mutants/README.md lists them all")
+	advice := repl.DidYouMean(bug, names, "use the name of a patch in "+filepath.Dir(patches[0])+", without .patch")
 	return "", "", fmt.Errorf("there is no planted bug %q; %s", bug, advice)
 }
