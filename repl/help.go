@@ -58,19 +58,33 @@ func helpDocument(commands ...*Command) object {
 	})}}
 }
 
-// helpText lists all commands in their groups. On a screen, the list has two columns of 22 rows, which fit into 24. On a
-// narrow screen, it has one column. Without a screen, helpText adds examples.
+// helpText lists all commands by group, in two columns if the terminal is wide enough. Without a terminal, it uses one
+// column and adds examples.
 func (c *call) helpText() string {
-	left, right := c.helpColumn(groups[:3]), c.helpColumn(groups[3:])
+	left, right := c.helpColumns()
 	width := text.LongestLineLen(strings.Join(left, "\n"))
 	gap := min(4, c.Width-width-text.LongestLineLen(strings.Join(right, "\n")))
 	if gap > 0 {
 		for i, row := range right {
+			if i == len(left) {
+				left = append(left, "")
+			}
 			left[i] = text.Pad(left[i], width+gap, ' ') + row
 		}
 		return strings.Join(left, "\n") + "\n"
 	}
 	return strings.Join(c.helpColumn(groups), "\n") + "\n"
+}
+
+// helpColumns divides the groups between two columns, in order, so that the list is as short as possible.
+func (c *call) helpColumns() (left, right []string) {
+	for split := 1; split < len(groups); split++ {
+		l, r := c.helpColumn(groups[:split]), c.helpColumn(groups[split:])
+		if left == nil || max(len(l), len(r)) < max(len(left), len(right)) {
+			left, right = l, r
+		}
+	}
+	return left, right
 }
 
 // helpColumn returns the headings of the groups, and a row for each command below them.

@@ -2,6 +2,9 @@ package repl
 
 import (
 	"os"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -58,6 +61,35 @@ func TestDocsHaveGroupsOfHelp(t *testing.T) {
 		}
 		if !strings.Contains(section, "`"+cmd.Name) {
 			t.Errorf("%s is not below the heading %q", cmd.Name, cmd.group)
+		}
+	}
+}
+
+// Whichever group gains commands, help lists them all and keeps its columns aligned and balanced.
+func TestHelpWithMoreCommands(t *testing.T) {
+	original := commands
+	t.Cleanup(func() { commands = original })
+	for _, g := range groups {
+		for _, added := range []int{1, 2, 30} {
+			commands = slices.Clone(original)
+			for i := range added {
+				commands = append(commands, &Command{Name: "new" + strconv.Itoa(i), Help: "a new command", group: g})
+			}
+			help := (&call{Options: Options{Width: 120}}).helpText()
+			columns := make(map[int]bool)
+			for _, cmd := range commands {
+				before := regexp.MustCompile(`(?m)^(.*) ` + cmd.Name + ` +` + regexp.QuoteMeta(cmd.Help)).FindStringSubmatch(help)
+				if before == nil {
+					t.Fatalf("%s is missing:\n%s", cmd.Name, help)
+				}
+				columns[text.StringWidth(before[1])] = true
+			}
+			if len(columns) != 2 {
+				t.Fatalf("the commands start in %d columns, want 2:\n%s", len(columns), help)
+			}
+			if g == waitAndRepeat && added == 30 && !strings.Contains(help, "\n"+string(manageNodes)) {
+				t.Errorf("%q should have moved to the shorter column:\n%s", manageNodes, help)
+			}
 		}
 	}
 }
