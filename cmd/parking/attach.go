@@ -18,7 +18,7 @@ func attachCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:               "attach [NAME [events]]",
 		ValidArgsFunction: completeNode,
-		Short:             "open a prompt on a node that runs on this host, or print its events",
+		Short:             "open a prompt on a local node, or print its events",
 		Long: "attach opens a prompt on a node that runs on this host.\n" +
 			"With the word events after the name, it prints all events of the node until Ctrl-C.",
 		Example: "  parking attach larry\n  parking attach larry -c \"await members 3\"\n  parking attach larry events --format json",

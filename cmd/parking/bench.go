@@ -40,7 +40,7 @@ func benchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:               "bench [WORKLOAD...]",
 		ValidArgsFunction: completeWorkload,
-		Short:             "measure a cluster of real node processes",
+		Short:             "benchmark a cluster of real nodes",
 		Long: "bench starts nodes on this host, loads them and measures them. With --attach, it measures a\n" +
 			"running cluster, and at the end removes the vehicles that it has recorded there. Without a\n" +
 			"WORKLOAD, it runs all of these except freeze, mend and start:\n" + workloads.String(),

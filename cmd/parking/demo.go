@@ -101,7 +101,7 @@ func compareCommand(from settings.Sources) *cobra.Command {
 	d := newDemo(from)
 	c := &cobra.Command{
 		Use:   "compare [FILE]",
-		Short: "play one session under both ledgers, and compare what users get",
+		Short: "play a session under both ledgers and compare the results",
 		Long: "compare plays a session first with --ledger crdt and then with --ledger raft, and prints what\n" +
 			"users get from each ledger, and what it costs. FILE is a session as for parking demo. Without a\n" +
 			"FILE, a lot with 100 spaces has 95 vehicles when the network breaks into two parts, and then 10\n" +
@@ -141,7 +141,7 @@ func learnCommand(from settings.Sources) *cobra.Command {
 	l := &show.Learn{Demo: newDemo(from)}
 	c := &cobra.Command{
 		Use:   "learn [LESSON [FILE]]",
-		Short: "a course about distributed systems, in ten lessons",
+		Short: "take a ten-lesson course on distributed systems",
 		Long: "learn lists the lessons of a course about distributed systems. With the number of a LESSON, it\n" +
 			"plays the lesson with real nodes: it explains, asks for your prediction, and shows step by step\n" +
 			"what happens. If you stop in the middle, the lesson later continues there.\n\n" +

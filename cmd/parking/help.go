@@ -89,7 +89,7 @@ func addHelp(root *cobra.Command, from settings.Sources) {
 		c.SetOut(&text)
 		write(c, args)
 		c.SetOut(out)
-		fmt.Fprint(out, wrapHelp(text.String(), width))
+		fmt.Fprint(out, wrapHelp(groupFlags(text.String(), c.LocalFlags()), width))
 	})
 	root.InitDefaultHelpCmd()
 	help, _, _ := root.Find([]string{"help"})

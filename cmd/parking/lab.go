@@ -20,7 +20,7 @@ func labCommand(from settings.Sources) *cobra.Command {
 	s := newSettings(from)
 	c := &cobra.Command{
 		Use:   "lab [NAME...]",
-		Short: "start several nodes in one window, each in a pane of tmux",
+		Short: "run several nodes side by side in tmux",
 		Long: "lab starts a node for each NAME in a pane of tmux, or the nodes larry, gary and harry. All\n" +
 			"nodes get the flags.\n" +
 			"The line above a pane shows the digest of the node's lot, the spaces taken, and the nodes\n" +

@@ -83,17 +83,16 @@ func rootCommand(serve *settings.Settings) *cobra.Command {
 	from := serve.Sources // all commands can share this map, because each process runs only one of them
 	root := nodeCommand(from)
 	root.Use = "parking [node] [--sname NAME]"
-	root.Long = "parking runs one node of a cluster, and opens a prompt on it.\n" +
-		"Start it in several terminals: the nodes find each other.\n" +
-		"You can also set each flag in an environment variable or in a file: parking help config."
+	root.Long = overview
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return from.Load(c.Flags(), env()) }
 	node := nodeCommand(from)
 	node.Use, node.Short = "node [--sname NAME]", "run a node with a prompt (the default)"
-	root.AddCommand(node, serveCommand(serve), attachCommand(), demoCommand(from), learnCommand(from), benchCommand())
-	root.AddCommand(labCommand(from), uiCommand(), storyCommand(), compareCommand(from))
+	addCommandGroup(root, "Run Nodes", node, serveCommand(serve), labCommand(from))
+	addCommandGroup(root, "Work with a Cluster", attachCommand(), uiCommand(), storyCommand())
+	addCommandGroup(root, "Learn and Experiment", demoCommand(from), learnCommand(from), compareCommand(from), benchCommand())
 	root.AddCommand(&cobra.Command{
 		Use:   "version",
-		Short: "print the version of this program",
+		Short: "print the version",
 		Args:  noArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			_, err := fmt.Fprintln(c.OutOrStdout(), thisProgram().Line())
@@ -166,7 +165,7 @@ func addCompletion(root *cobra.Command) {
 			}
 		}
 		if c.CommandPath() == "parking completion" {
-			c.Short = "print a script with which your shell completes command lines"
+			c.Short = "print a shell completion script"
 			c.Run = func(c *cobra.Command, _ []string) { _ = c.Help() } // without Run, cobra does not check Args
 			for _, shell := range append(c.Commands(), c) {
 				shell.Args = noArgs

@@ -19,7 +19,7 @@ func uiCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:               "ui [NAME]",
 		ValidArgsFunction: completeNode,
-		Short:             "open the live page of a node that runs on this host",
+		Short:             "open a local node's live page in your browser",
 		Long: "ui prints the address of a node's live page, and opens the page if this terminal has a browser.\n" +
 			"The page shows what happens on all nodes, and has a prompt for each of them. Without a NAME,\n" +
 			"ui chooses a node.",
@@ -47,7 +47,7 @@ func storyCommand() *cobra.Command {
 	var cluster string
 	c := &cobra.Command{
 		Use:   "story [FILE]",
-		Short: "save what has happened as a scripted session",
+		Short: "save a cluster's history as a scripted session",
 		Long: "story saves the commands of all nodes as a scripted session, which\n" +
 			"parking demo FILE plays again. It replaces an older story, but no other file. Without a\n" +
 			"FILE, it prints the session. It warns if timing can make the story go another way.",
