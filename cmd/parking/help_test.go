@@ -97,7 +97,7 @@ func TestHelpFitsWindow(t *testing.T) {
 	if got, want := strings.Fields(wrapped), strings.Fields(out.String()); !slices.Equal(got, want) {
 		t.Error("a word was broken or is missing")
 	}
-	want := "      --join HOST:PORT         HOST:PORT of a node to join\n" + strings.Repeat(" ", 31) + "(repeatable)\n"
+	want := "      --discover HOW           HOW to find other nodes: host,\n" + strings.Repeat(" ", 31) + "dns:NAME[:PORT] or none"
 	if !strings.Contains(wrapped, want) {
 		t.Errorf("the text lacks\n%s", want)
 	}

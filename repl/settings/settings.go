@@ -67,6 +67,8 @@ const (
 
 const defaultCookieFile = "~/.parking.cookie"
 
+const nameUsage = "this node's `NAME`, up to 32 characters from a-z, 0-9 and -"
+
 // AddNodeFlags adds the flags of parking node.
 func (s *Settings) AddNodeFlags(f *pflag.FlagSet) {
 	s.addCommonFlags(f)
@@ -77,6 +79,7 @@ func (s *Settings) AddNodeFlags(f *pflag.FlagSet) {
 // usually reaches other nodes over a real network, and monitoring programs watch it.
 func (s *Settings) AddServeFlags(f *pflag.FlagSet) {
 	s.addCommonFlags(f)
+	f.Lookup("sname").Usage = nameUsage + " (required)"
 	s.Format = string(repl.Table) // parking serve has no --format, but "help config" needs a format
 	for name, value := range map[string]string{
 		"profile":   string(node.LAN),
@@ -92,44 +95,44 @@ func (s *Settings) AddServeFlags(f *pflag.FlagSet) {
 
 func (s *Settings) addCommonFlags(f *pflag.FlagSet) {
 	f.SortFlags = false // help lists the flags in the order of the calls below
-	f.StringVar(&s.Name, "sname", "", "`NAME` of this node: 1 to 32 of a-z, 0-9 and -; without it, the node takes a free name")
-	f.StringVar(&s.Cookie, "cookie", "", "`SECRET` that all nodes of the cluster share")
+	f.StringVar(&s.Name, "sname", "", nameUsage+"; if omitted, the node picks a free one")
+	f.StringVar(&s.Cookie, "cookie", "", "`SECRET` shared by all nodes in the cluster")
 	f.StringVar(&s.CookieFile, "cookie-file", defaultCookieFile,
-		"`FILE` with the cookie, if --cookie is not set; the first start creates it")
-	f.StringVar(&s.Cluster, "cluster", "parking", "`NAME` of the cluster")
-	f.StringArrayVar(&s.Join, "join", nil, "`HOST:PORT` of a node to join (repeatable)")
+		"read the cookie from `FILE` unless --cookie is set; created on first start")
+	f.StringVar(&s.Cluster, "cluster", "parking", "cluster `NAME`")
+	f.StringArrayVar(&s.Join, "join", nil, "join the node at `HOST:PORT` (repeatable)")
 	f.StringVar(&s.Discover, "discover", DiscoverHost, "`HOW` to find other nodes: host, dns:NAME[:PORT] or none")
-	f.StringVar(&s.DNSServer, "dns-server", "", "`HOST:PORT` of the name server for --discover dns, instead of the system's")
-	f.StringVar(&s.Bind, "bind", "127.0.0.1", "`ADDR[:PORT]` to listen on, or the name of a network interface")
-	f.StringVar(&s.PodIP, "pod-ip", "", "`IP` of the pod in Kubernetes, on which the node listens")
+	f.StringVar(&s.DNSServer, "dns-server", "", "use the name server at `HOST:PORT` for --discover dns instead of the system's")
+	f.StringVar(&s.Bind, "bind", "127.0.0.1", "listen on `ADDR[:PORT]` or on a named network interface")
+	f.StringVar(&s.PodIP, "pod-ip", "", "listen on this Kubernetes pod `IP`")
 	f.IntVar(&s.Gates, "gates", 4, "number `N` of gates in a new lot")
 	f.IntVar(&s.Spaces, "spaces", 100, "number `N` of spaces in a new lot")
-	f.StringVar(&s.Ledger, "ledger", node.Ledger, "`KIND` of ledger: with crdt, each node answers alone; with raft, a majority must agree")
-	f.StringVar(&s.Data, "data", "", "`DIR` that keeps the lot on disk; this node uses DIR/NAME")
+	f.StringVar(&s.Ledger, "ledger", node.Ledger, "`KIND` of ledger: crdt (each node answers on its own) or raft (a majority must agree)")
+	f.StringVar(&s.Data, "data", "", "store the lot on disk, in `DIR`/NAME")
 	f.StringVar(&s.Push, "push", string(node.Gossip),
-		"`LANE` on which changes travel: gossip through other nodes, or fanout to each node directly")
-	f.IntVar(&s.Ack, "ack", 0, "answer a change only when `N` other nodes have it")
+		"`LANE` for sending changes: gossip (through other nodes) or fanout (directly to every node)")
+	f.IntVar(&s.Ack, "ack", 0, "confirm a change only after `N` other nodes have it")
 	f.BoolVar(&s.NoFaults, "no-faults", false, "refuse kill-node and other faults")
-	f.StringVar(&s.Profile, "profile", string(node.Laptop), "`PROFILE` of the network between the nodes: laptop or lan")
-	f.StringVar(&s.Metrics, "metrics", ListenerOff, "`ADDR:PORT` for probes and metrics (HTTP), or off")
-	f.StringVar(&s.UI, "ui", DefaultUI, "`ADDR:PORT` of the live page, or off")
-	f.BoolVar(&s.Pprof, "pprof", false, "serve profiles of the process on the port of the metrics")
-	f.StringVar(&s.LogLevel, "log-level", "error", "lowest `LEVEL` of messages in the log on stderr: debug, info, warn or error")
-	f.StringVar(&s.LogFormat, "log-format", logText, "`FORMAT` of the log: text or json")
-	f.StringVar(&s.Config, "config", "", "YAML `FILE` with settings, which have the names of the flags")
+	f.StringVar(&s.Profile, "profile", string(node.Laptop), "network `PROFILE`: laptop or lan")
+	f.StringVar(&s.Metrics, "metrics", ListenerOff, "`ADDR:PORT` for HTTP health checks and metrics, or off")
+	f.StringVar(&s.UI, "ui", DefaultUI, "`ADDR:PORT` for the live page, or off")
+	f.BoolVar(&s.Pprof, "pprof", false, "serve Go profiles on the metrics port")
+	f.StringVar(&s.LogLevel, "log-level", "error", "minimum `LEVEL` to log to stderr: debug, info, warn or error")
+	f.StringVar(&s.LogFormat, "log-format", logText, "log `FORMAT`: text or json")
+	f.StringVar(&s.Config, "config", "", "read settings from a YAML `FILE` whose keys are flag names")
 }
 
 // AddFlags adds the flags that parking attach also has.
 func (t *TerminalFlags) AddFlags(f *pflag.FlagSet) {
-	f.StringArrayVarP(&t.Commands, "command", "c", nil, "run a `COMMAND`, and then end (repeatable)")
-	f.StringArrayVarP(&t.Files, "file", "f", nil, "run the commands in a `FILE`, and then end (repeatable)")
-	f.StringVar(&t.Format, "format", string(repl.Table), "`FORMAT` of answers: table or json")
+	f.StringArrayVarP(&t.Commands, "command", "c", nil, "run `COMMAND` and exit (repeatable)")
+	f.StringArrayVarP(&t.Files, "file", "f", nil, "run the commands in `FILE` and exit (repeatable)")
+	f.StringVar(&t.Format, "format", string(repl.Table), "output `FORMAT`: table or json")
 	t.AddColorFlag(f)
 }
 
 // AddColorFlag adds --no-color.
 func (t *TerminalFlags) AddColorFlag(f *pflag.FlagSet) {
-	f.BoolVar(&t.NoColor, "no-color", false, "print no colours (NO_COLOR does the same)")
+	f.BoolVar(&t.NoColor, "no-color", false, "turn off colours (same as setting NO_COLOR)")
 }
 
 // RenderOptions returns the options for rendering answers, or a usage error.
