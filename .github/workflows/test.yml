@@ -1,4 +1,4 @@
-# The README's test command. .ci/run has all other checks.
+# Runs the check that contributors run before a pull request. The full .ci/run needs root and isn't run here.
 name: test
 on:
   push:
@@ -7,18 +7,34 @@ on:
 permissions:
   contents: read
 jobs:
-  test:
+  quick:
     strategy:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest]
-        go: [go.mod, stable]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version: ${{ matrix.go == 'stable' && 'stable' || '' }}
-          go-version-file: ${{ matrix.go == 'go.mod' && 'go.mod' || '' }}
+          go-version-file: go.mod
+      - uses: actions/setup-node@v5 # without Node, the JavaScript checks would be skipped
+        with:
+          node-version: 24
+      - run: .ci/run quick
+
+  # .ci/run quick always uses the Go release in go.mod, so the newest one needs its own job.
+  newest-go:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
       - run: go test ./...
