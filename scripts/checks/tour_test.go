@@ -13,12 +13,13 @@ import (
 )
 
 // tourName matches a name in backticks, an optional link to a file and its lines, and an optional arrow.
-var tourName = regexp.MustCompile("\\[?`([\\w.]+)`(?:\\]\\(([\\w/]+\\.go)(?:#L(\\d+)(?:-L(\\d+))?)?\\))?(\\s+→)?")
+var tourName = regexp.MustCompile("\\[?`([\\w.]+)`(?:\\]\\(\\.\\./\\.\\./([\\w/]+\\.go)(?:#L(\\d+)(?:-L(\\d+))?)?\\))?(\\s+→)?")
 
-// The tour in CONTRIBUTING.md names functions that exist, calls that happen, and lines of mini that are in the named function.
+// The tour in docs/development/architecture.md names functions that exist, calls that happen, and lines of mini that are
+// in the named function.
 func TestTour(t *testing.T) {
 	t.Parallel()
-	_, tour, _ := strings.Cut(readRepoFile(t, "CONTRIBUTING.md"), "### An entry reaches another prompt")
+	_, tour, _ := strings.Cut(readRepoFile(t, "docs/development/architecture.md"), "### An entry reaches another prompt")
 	tour, _, _ = strings.Cut(tour, "\n## ")
 	files := token.NewFileSet()
 	named := make(map[string]bool)
