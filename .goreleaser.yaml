@@ -6,7 +6,7 @@ before:
     - go mod verify
     - go run ./scripts/tools/archive # empties the directory archive, and writes the pages and examples into it
     - scripts/tools/completions archive/completions
-    - scripts/tools/licences archive/licences
+    - scripts/licences archive/licences
     - go run ./cmd/site archive/site
 builds:
   - id: parking

@@ -18,7 +18,7 @@ COPY . .
 ARG TARGETOS TARGETARCH VERSION
 RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath \
     -ldflags="-s -w ${VERSION:+-X main.version=$VERSION}" -o /out/parking ./cmd/parking
-RUN scripts/tools/licences /out/licences
+RUN scripts/licences /out/licences
 WORKDIR /out/empty
 
 FROM scratch

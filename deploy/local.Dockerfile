@@ -1,7 +1,7 @@
 # Builds the same image as ../Dockerfile, from a program that was built outside Docker:
 #
 #   CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" -o dist/image/parking ./cmd/parking
-#   scripts/tools/licences dist/image/licences
+#   scripts/licences dist/image/licences
 #   chmod -R a+rX dist/image
 #   docker build -t parking -f deploy/local.Dockerfile dist/image
 #

@@ -60,7 +60,7 @@ func build(ctx context.Context, dir string) error {
 	}
 	for name, content := range s {
 		file := filepath.Join(dir, name)
-		_ = os.Remove(file) // scripts/tools/licences may have left a read-only file
+		_ = os.Remove(file) // scripts/licences may have left a read-only file
 		if err := cmp.Or(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, content, 0o644)); err != nil {
 			return err
 		}
@@ -127,8 +127,7 @@ func (s site) addLicences(ctx context.Context) error {
 	defer os.RemoveAll(dir)
 	root, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Dir}}", "parking").Output()
 	if err == nil {
-		script := filepath.Join(strings.TrimSpace(string(root)), "scripts", "tools", "licences")
-		c := exec.CommandContext(ctx, "bash", script, dir, "tab")
+		c := exec.CommandContext(ctx, "bash", filepath.Join(strings.TrimSpace(string(root)), "scripts", "licences"), dir, "tab")
 		c.Stderr = os.Stderr
 		err = c.Run()
 	}

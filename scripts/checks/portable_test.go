@@ -64,7 +64,7 @@ func TestScriptsOnMacOS(t *testing.T) {
 	}
 }
 
-// scripts/tools/licences finds the licence of Go wherever a package manager has put it.
+// scripts/licences finds the licence of Go wherever a package manager has put it.
 func TestLicenceOfPackagedGo(t *testing.T) {
 	const fakeGo = `#!/bin/sh
 case "$1 $2" in

@@ -67,7 +67,7 @@ func TestReleases(t *testing.T) {
 	hooks := []string{
 		"go run ./scripts/tools/archive", // comes first, because it empties the directory
 		"scripts/tools/completions archive/completions",
-		"scripts/tools/licences archive/licences",
+		"scripts/licences archive/licences",
 		"go run ./cmd/site archive/site",
 	}
 	if len(r.Before.Hooks) == 0 || !slices.Equal(r.Before.Hooks[1:], hooks) {
@@ -119,13 +119,13 @@ func TestArchive(t *testing.T) {
 	}
 }
 
-// copyLicences runs scripts/tools/licences with the additional environment variables, and returns the directory that the
+// copyLicences runs scripts/licences with the additional environment variables, and returns the directory that the
 // script has written.
 func copyLicences(t *testing.T, env ...string) (dir string, err error) {
 	t.Helper()
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	dir = t.TempDir()
-	c := exec.Command("../tools/licences", dir)
+	c := exec.Command("../licences", dir)
 	c.Env = append(os.Environ(), env...)
 	if out, err := c.CombinedOutput(); err != nil {
 		return dir, fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))

@@ -68,7 +68,7 @@ func newComposition(t *testing.T) *composition {
 	if err := runQuietly(build); err != nil {
 		t.Fatal(err)
 	}
-	if err := runQuietly(exec.CommandContext(t.Context(), "scripts/tools/licences", filepath.Join(dir, "licences"))); err != nil {
+	if err := runQuietly(exec.CommandContext(t.Context(), "scripts/licences", filepath.Join(dir, "licences"))); err != nil {
 		t.Fatal(err)
 	}
 	if err := runQuietly(exec.CommandContext(t.Context(), "chmod", "-R", "a+rX", dir)); err != nil {

@@ -151,7 +151,7 @@ func TestLicences(t *testing.T) {
 	testkit.NeedsProgram(t, "bash", "-c", ":")
 	t.Parallel()
 	dir := t.TempDir()
-	if err := runQuietly(exec.Command("scripts/tools/licences", dir)); err != nil {
+	if err := runQuietly(exec.Command("scripts/licences", dir)); err != nil {
 		t.Fatal(err)
 	}
 	program, err := buildinfo.ReadFile(parking)
