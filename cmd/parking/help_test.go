@@ -36,9 +36,9 @@ func settingsInDocs(t *testing.T, heading string) map[string][]string {
 func TestSettingsInDocs(t *testing.T) {
 	ofNode := nodeCommand(nil).Flags()
 	for heading, flags := range map[string]*pflag.FlagSet{
-		"The settings of a node": ofNode,
-		"The settings of serve":  serveCommand(new(settings.Settings)).Flags(),
-		"The settings of attach": attachCommand().Flags(),
+		"Node settings":       ofNode,
+		"Settings for serve":  serveCommand(new(settings.Settings)).Flags(),
+		"Settings for attach": attachCommand().Flags(),
 	} {
 		rows := settingsInDocs(t, heading)
 		for _, name := range settings.SettingNames(flags) {

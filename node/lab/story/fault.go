@@ -84,7 +84,7 @@ func newFault(id uint64, text string, running []string) (f *fault, command strin
 	switch f.Name {
 	case "link":
 		command = text
-	case "pause", "isolate":
+	case "pause", "isolate": // a pause from another machine only cuts the node's links
 		command = "isolate " + f.Target
 	default:
 		for _, names := range sides {
