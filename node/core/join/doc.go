@@ -45,7 +45,8 @@
 //	checkConnections  a live member that this node  once, about 3s after it        no
 //	                  has never connected to        becomes alive
 //
-// A range is an exponential backoff. A membership change also wakes mergeClusters and findLot.
+// A range is an exponential backoff. A membership change also wakes mergeClusters and findLot. If a node with a different
+// cookie answers at a member's address, reconnectFailed, recallDeparted and findLot back off from it for up to 30s.
 //
 // The search's handshake bypasses faults in two places: to learn which faults are in force ([Faults]), and to check that
 // the other node's advertised address is reachable. No call that bypasses them carries changes to the lot, so nothing leaks
