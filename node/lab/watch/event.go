@@ -67,7 +67,7 @@ type Event struct {
 	Turn string `json:"turn,omitempty"` // a Turn constant; for a member: joined, left or failed
 	Life string `json:"life,omitempty"` // the process; see lifeID
 
-	By      string      `json:"by,omitempty"`      // of a change: "own" or "served" (see event.Way); of a fault: the node where it was typed
+	By      string      `json:"by,omitempty"`      // of a change: "own" or "served"; of a fault: the node where it was typed
 	Lane    string      `json:"lane,omitempty"`    // how the changes came: an event.Way, or LaneSeveral
 	Sent    Millis      `json:"sent,omitempty"`    // when the changes were sent or asked for, or when the command began
 	Made    []LotChange `json:"made,omitempty"`    // the changes, each with its dot
