@@ -749,6 +749,7 @@ func (*CountRequest) Descriptor() ([]byte, []int) {
 type CountReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	LacksLot      bool                   `protobuf:"varint,1,opt,name=lacks_lot,json=lacksLot,proto3" json:"lacks_lot,omitempty"` // the callee has started empty, and has not got the lot yet
+	Leaving       bool                   `protobuf:"varint,2,opt,name=leaving,proto3" json:"leaving,omitempty"`                   // the callee is shutting down; never set before version 0.5.0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -786,6 +787,13 @@ func (*CountReply) Descriptor() ([]byte, []int) {
 func (x *CountReply) GetLacksLot() bool {
 	if x != nil {
 		return x.LacksLot
+	}
+	return false
+}
+
+func (x *CountReply) GetLeaving() bool {
+	if x != nil {
+		return x.Leaving
 	}
 	return false
 }
@@ -4288,10 +4296,11 @@ const file_lot_wire_parking_proto_rawDesc = "" +
 	"\aprofile\x18\f \x01(\tR\aprofile\x12\x16\n" +
 	"\x06digest\x18\r \x01(\fR\x06digest\x12\x1b\n" +
 	"\tlacks_lot\x18\x0e \x01(\bR\blacksLot\"\x0e\n" +
-	"\fCountRequest\")\n" +
+	"\fCountRequest\"C\n" +
 	"\n" +
 	"CountReply\x12\x1b\n" +
-	"\tlacks_lot\x18\x01 \x01(\bR\blacksLot\"I\n" +
+	"\tlacks_lot\x18\x01 \x01(\bR\blacksLot\x12\x18\n" +
+	"\aleaving\x18\x02 \x01(\bR\aleaving\"I\n" +
 	"\fNamesRequest\x12\x18\n" +
 	"\areserve\x18\x01 \x01(\tR\areserve\x12\x1f\n" +
 	"\vruntime_dir\x18\x02 \x01(\tR\n" +

@@ -115,6 +115,10 @@ func TestWarningBehindCut(t *testing.T) {
 		"one holder has died":     {before: confirm, after: func(l *lab) { l.crash("gary") }},
 		"recorded behind the cut": {before: confirm, after: func(l *lab) { mustEnter(l.t, l.get("harry"), "LATE") }, warnings: 1},
 		"both holders have died":  {before: confirm, after: func(l *lab) { l.crash("larry"); l.crash("gary") }, warnings: 1},
+		"one has died, and one is leaving": {before: confirm, warnings: 1, after: func(l *lab) {
+			l.crash("gary")
+			l.get("larry").stop()
+		}},
 		"one has died, and one has restarted": {before: confirm, warnings: 1, after: func(l *lab) {
 			l.crash("gary")
 			l.crash("larry")

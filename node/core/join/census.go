@@ -162,5 +162,8 @@ func (s Server) Count(context.Context, *connect.Request[wire.CountRequest]) (*co
 		return nil, connect.NewError(connect.CodeUnavailable, errors.New("this node is still starting"))
 	}
 	isEmpty := j.isLotGone.Load() && j.Replica.Spaces().Taken == 0
-	return connect.NewResponse(&wire.CountReply{LacksLot: isEmpty || !j.offersLot()}), nil
+	return connect.NewResponse(&wire.CountReply{
+		LacksLot: isEmpty || !j.offersLot(),
+		Leaving:  j.Life.State().Phase() >= lifecycle.Leaving,
+	}), nil
 }

@@ -23,18 +23,22 @@ const survivorTimeout = 300 * time.Millisecond
 
 // Survivors returns the other processes that may still be running with the lot. An injected cut hides a death or a
 // restart from the view, so Survivors also asks each process directly. One that stays silent counts as running.
+// One that is leaving doesn't, or nodes that leave together would each rely on the other's copy.
 func Survivors(j *Joiner) []lot.Host {
 	return j.askMembers(func(ctx context.Context, link *peer.Link, h lot.Host) bool {
 		reply, err := wireconnect.NewCensusClient(link.HTTP, link.URL).Count(ctx, connect.NewRequest(&wire.CountRequest{}))
 		isOther := link.Peer().Name != "" && !leadsTo(link, h) || errors.Is(err, credential.ErrCookie)
-		return !peer.IsGone(err) && !isOther && (err != nil || !reply.Msg.GetLacksLot())
+		return !peer.IsGone(err) && !isOther && (err != nil || !reply.Msg.GetLacksLot() && !reply.Msg.GetLeaving())
 	})
 }
 
-// IsCopied asks the members directly, and reports whether one of them has everything in this node's replica.
-func IsCopied(j *Joiner) bool {
+// IsCopied asks the survivors directly, and reports whether one of them has everything in this node's replica.
+func IsCopied(j *Joiner, survivors []lot.Host) bool {
 	ours := j.Replica.Version()
 	return len(j.askMembers(func(ctx context.Context, link *peer.Link, h lot.Host) bool {
+		if !slices.Contains(survivors, h) {
+			return false
+		}
 		theirs, err := replicate.VersionOf(ctx, link, h.Node, j.Replica)
 		return err == nil && theirs.Covers(ours)
 	})) > 0
