@@ -142,6 +142,8 @@ func (h Holdings) TransfersSince(last Holdings, self Host) (transfers []Transfer
 			switch {
 			case had && claim.Host != self && claim.Reason == was.Host.Node+" failed" && slices.Contains(h.live, was.Host):
 				t.Reason, t.From = "", was.Host // the previous host had not failed
+			case had && claim.Reason == was.Host.Node+" is gone" && slices.Contains(h.live, was.Host): // a restart without --join
+				t.Reason = "started without " + was.Host.Node
 			case claim.Reason == ReasonMoved+self.Node:
 				t.Reason = "as ordered here"
 			}
