@@ -127,7 +127,7 @@ func dialMate(ctx context.Context, env settings.Env, own discover.LiveNode, name
 	if slices.ContainsFunc(all, isNamed) {
 		why = stranger + " (if it missed a cookie rotation, type cookie accept FILE there first)"
 	}
-	return nil, lot.Refuse(lot.Unreachable, "%s, or start it here, with the flags of the others: %s --sname %s",
+	return nil, lot.Refuse(lot.Unreachable, "%s, or if it is down, start it here with the same flags as the others: %s --sname %s",
 		why, env.ProgramName(), name)
 }
 
