@@ -37,7 +37,7 @@ func (a *terminal) mustKeepBackup(path string) {
 	}
 }
 
-// A node that has restarted behind a cut saves to a new file, but replaces no saved lot until it has the lot again.
+// A node that has restarted behind a cut saves to a new file, but drops no saved vehicle until it has the lot again.
 func TestSaveWhileCutOff(t *testing.T) {
 	dir := t.TempDir()
 	backup := filepath.Join(dir, "lot.json")
@@ -54,16 +54,17 @@ func TestSaveWhileCutOff(t *testing.T) {
 		ben.mustExec("track_entry TWO 1")
 		ben.mustKeepBackup(backup)
 		ben.mustSave(filepath.Join(dir, "new.json"), "; ben is cut off from the lot, so the file has only its own copy")
-		ben.json().mustSave(filepath.Join(dir, "newer.json"), `"stale":true,"age_seconds":0}`)
+		ben.mustExec("track_entry THREE 1")
+		ben.json().mustSave(filepath.Join(dir, "new.json"), `"stale":true,"age_seconds":0}`)
 		ann.mustExec("heal")
 		ben.mustExec("await members 2")
 		ben.mustExec("await vehicle ONE")
 		testkit.Await(t, "the lot at ben", func() bool { return !ben.node.Status().IsCutOff })
-		ben.mustSave(backup, "2 vehicles saved in "+backup)
+		ben.mustSave(backup, "3 vehicles saved in "+backup)
 	})
 }
 
-// A node whose --join is silent may be the last of its cluster, so only its empty copy is refused.
+// A node whose --join is silent may be the last of its cluster, so only an unused copy is refused.
 func TestSaveWhileJoinIsSilent(t *testing.T) {
 	backup := filepath.Join(t.TempDir(), "lot.json")
 	withCluster(t, func(_ *testing.T, l *testCluster) {
@@ -75,5 +76,7 @@ func TestSaveWhileJoinIsSilent(t *testing.T) {
 		ben.mustKeepBackup(backup)
 		ben.mustExec("track_entry TWO 1")
 		ben.mustSave(backup, "1 vehicle saved in "+backup)
+		ben.mustExec("track_exit TWO 1")
+		ben.mustSave(backup, "0 vehicles saved in "+backup)
 	})
 }

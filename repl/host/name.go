@@ -40,14 +40,23 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 			note(text)
 		}
 	}
+	// A script must not mistake a new, empty lot for the one that the default name has stored.
+	var ifNoLot error
+	var skipped string
 	for taken := []string(nil); ; {
 		var err error
 		chosen := make(chan error, 1)
-		go func() { chosen <- chooseName(ctx, s, taken, noteOnce) }()
+		go func() { chosen <- chooseName(ctx, s, taken, ifNoLot, noteOnce) }()
 		select {
 		case err = <-chosen:
 		case <-ctx.Done(): // the disk of --data may hang
 			return ctx.Err()
+		}
+		if _, hasNoLot := errors.AsType[refusedLotError](err); hasNoLot {
+			return err
+		}
+		if skipped != "" {
+			noteOnce(skipped)
 		}
 		if err == nil {
 			err = run(noteOnce)
@@ -59,7 +68,10 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 		case ctx.Err() != nil:
 			return err
 		case isLotRefused:
-			noteOnce("note: skipping the name " + s.Name + ", because " + repl.Plain(err))
+			skipped = "note: skipping the name " + s.Name + ", because " + repl.Plain(err)
+			if !s.Interactive() && (s.Name == lot.FreeName(nil) || ifNoLot != nil) {
+				ifNoLot = err
+			}
 			taken, s.HasSkippedLot = append(taken, s.Name), true
 		case isTaken:
 			taken = append(append(taken, s.Name), refusal.Members...)
@@ -77,8 +89,8 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 }
 
 // chooseName tells a join.Newcomer what this host knows, and sets s.Name. It leaves mistakes in the settings to New,
-// unless the node has to wait for --join first.
-func chooseName(ctx context.Context, s *settings.Settings, taken []string, note func(string)) error {
+// unless the node has to wait for --join first. If the node has no lot to open or join, it returns ifNoLot.
+func chooseName(ctx context.Context, s *settings.Settings, taken []string, ifNoLot error, note func(string)) error {
 	dir, _, err := s.RuntimeDir()
 	if err != nil {
 		return err
@@ -123,6 +135,9 @@ func chooseName(ctx context.Context, s *settings.Settings, taken []string, note 
 	}
 	n.Listen = func() (member.Transport, error) { return listenAsNewcomer(ctx, *s, n.Found) }
 	s.Name, err = n.ChooseName(ctx)
+	if err == nil && len(n.Join)+len(n.Found) == 0 && !slices.Contains(n.Stored, s.Name) {
+		return ifNoLot
+	}
 	if _, isUnreachable := errors.AsType[*node.UnreachableError](err); !isUnreachable {
 		return err
 	} else if !mustJoin(s) {

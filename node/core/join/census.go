@@ -12,6 +12,7 @@ import (
 
 	"connectrpc.com/connect"
 
+	"parking/lot/crdt"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
@@ -41,12 +42,21 @@ func (j *Joiner) lacksLot() bool {
 }
 
 // IsCutOff reports whether a node's copy is no substitute for the lot, which other nodes may have. A node that has a disk,
-// or whose --join is silent, may be the last of its cluster, so its copy counts unless it is empty. A ledger with a shared
-// log refuses reads instead.
+// or whose --join is silent, may be the last of its cluster, so its copy counts unless it started empty and still is.
+// A ledger with a shared log refuses reads instead.
 func IsCutOff(j *Joiner) bool {
 	isAlone := !j.hasJoined.Load() && (j.Life.State().Phase() == lifecycle.Isolated || len(j.View.Silent()) > 0)
 	isWaiting := len(j.unreachedNeighbours()) > 0 // a node before 0.5.0 doesn't wait, and offers an empty lot meanwhile
-	return !j.hasSharedLog() && (j.lacksLot() || (isAlone || isWaiting) && j.Replica.Spaces().Taken == 0)
+	isEmpty := j.Replica.Spaces().Taken == 0
+	return !j.hasSharedLog() && (j.lacksLot() || isEmpty && (isWaiting || isAlone && !j.hasRecordedExit()))
+}
+
+// hasRecordedExit distinguishes a lot that this process has emptied from one that it never had.
+func (j *Joiner) hasRecordedExit() (found bool) {
+	j.Replica.View(func(d *crdt.Document) {
+		found = slices.ContainsFunc(d.After(d.Self(), 0), func(m crdt.Mutation) bool { return m.Kind == crdt.Exit })
+	})
+	return found
 }
 
 // offersLot reports whether a node that has pulled this one's state has the lot.
