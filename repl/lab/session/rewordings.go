@@ -152,12 +152,19 @@ var rewordings = []rewording{
 		"$1 decisions justified by what the node could know"},
 }
 
-// earlierAnswers returns an answer as each earlier release has worded it, the latest release first.
+// diskOnlyAdvice matches advice that only nodes with a disk gave up to release 379ca7ea. It can't be a row, because an
+// answer doesn't show whether its node has a disk.
+var diskOnlyAdvice = regexp.MustCompile(`; it waits for [^;]+ to come back with the same --data`)
+
+// earlierAnswers returns an answer as each earlier release has worded it, the latest release first: once for a node with
+// a disk, and once for a node without. The result has the same length for every answer.
 func earlierAnswers(answer string) (all []string) {
-	for i, r := range rewordings {
-		answer = r.newPhrase.ReplaceAllString(answer, r.oldPhrase)
-		if i+1 == len(rewordings) || rewordings[i+1].release != r.release {
-			all = append(all, answer)
+	for _, text := range []string{answer, diskOnlyAdvice.ReplaceAllString(answer, "")} {
+		for i, r := range rewordings {
+			text = r.newPhrase.ReplaceAllString(text, r.oldPhrase)
+			if i+1 == len(rewordings) || rewordings[i+1].release != r.release {
+				all = append(all, text)
+			}
 		}
 	}
 	return all

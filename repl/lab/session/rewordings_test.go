@@ -280,3 +280,37 @@ func TestRefusalsOfRelease040(t *testing.T) {
 		}
 	}
 }
+
+// Up to 0.4.0, only a node with a disk named the voters that it waits for. Sessions may expect either refusal.
+func TestOldRefusalWithAndWithoutDisk(t *testing.T) {
+	const (
+		tooFew = "larry sees too few nodes, and changes nothing: 2 of 3 voters must agree"
+		change = " until a change of the voters is complete"
+		waits  = "; it waits for gary or harry to come back with the same --data"
+		unsure = "; a voter that ran without --data had its log only in memory, so a restart does not bring its vote back; " +
+			"start every node with --data to prevent that"
+	)
+	for _, c := range []struct {
+		now, old string
+		want     bool
+	}{
+		{tooFew + waits, tooFew, true},
+		{tooFew + waits + unsure, tooFew, true},
+		{tooFew + waits + unsure, tooFew + waits, true},
+		{tooFew + change + waits, tooFew + change, true},
+		{tooFew + change + waits + unsure, tooFew, true},
+		{tooFew + change + waits + unsure, tooFew + waits, true},
+		{tooFew, tooFew + waits, false},
+		{tooFew + waits, tooFew + strings.Replace(waits, "gary", "moe", 1), false},
+	} {
+		line := fmt.Sprintf(".error = %q", c.old)
+		e, err := newExpectation(1, line, splitWords(line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		a := answer{document: fmt.Sprintf(`{"error":%q}`, c.now)}
+		if got := a.meetsInOldWords([]expectation{e}); got != c.want {
+			t.Errorf("%q meets %s: %v, want %v", c.now, line, got, c.want)
+		}
+	}
+}
