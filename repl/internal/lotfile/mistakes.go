@@ -21,8 +21,10 @@ import (
 // This file finds the line and the reason of a mistake in a saved lot.
 
 // damagedHead matches the beginning of a saved lot, even if an editor has changed its quotes, blanks or field "format".
-// Without that field, it takes a ledger, or the other fields in save's order, because any car park's data may have some of them.
-var damagedHead = regexp.MustCompile(`(?is)format\PL{1,8}parking\PL?lot|\bledger\W+(crdt|raft)\b|` +
+// Without that field, it takes an object with a ledger and vehicles, or the other fields in save's order, because logs,
+// configuration files and any car park's data may have some of them.
+var damagedHead = regexp.MustCompile(`(?is)format\PL{1,8}parking\PL?lot|` +
+	`^\W*\{(?:[^}]*\bledger\W+(?:crdt|raft)\b[^}]*\bvehicles\W*\[|[^}]*\bvehicles\W*\[.*\bledger\W+(?:crdt|raft)\b)|` +
 	`\bversion\W+\d.*\bspaces\W+\d+\W+gates\W+\d+\W+vehicles\b`)
 
 // describeForeignFile explains why load refuses a file that is not a saved lot, and what the user can do instead.
