@@ -31,6 +31,7 @@ type transition struct {
 	ownerDelta int    // the change of the gate's number of owners: 1 or -1
 	gateDelta  int    // the change of the number of gates
 	nodeDelta  int    // the change of the number of live nodes: 1 or -1
+	blindDelta int    // 1 at the beginning of one of session.blindSpots, and -1 at its end
 
 	admitted time.Time // for a starting node: see session.admissionOf
 }
@@ -158,6 +159,9 @@ func (s *session) transitions() (out []transition) {
 			out = append(out, transition{at: admitted})
 		}
 	}
+	for _, spot := range s.blindSpots() {
+		out = append(out, transition{at: spot.from, blindDelta: 1}, transition{at: spot.to, blindDelta: -1})
+	}
 	total := 0
 	var counting []*changeRecord
 	for _, step := range s.steps(func(c *changeRecord) bool { return c.setting != nil && c.setting.Name == "gates" }) {
@@ -172,6 +176,7 @@ func (s *session) transitions() (out []transition) {
 
 // findAnomalies returns the periods in which gates had several owners, and those in which gates had no owner. A gate
 // without an owner counts only after its first start, and only while the lot has this gate and a node is alive.
+// It doesn't count during a blind spot, because only an owner's own history says which gates it ran.
 func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 	var gates [lot.MaxGates + 1]struct {
 		owners  int
@@ -180,9 +185,9 @@ func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 		found   *[]anomaly // the list for the gate's current anomaly: &split or &orphaned; nil if the gate has one owner
 		since   time.Time
 	}
-	total, nodes := 0, 0
+	total, nodes, blind := 0, 0, 0
 	for i, t := range transitions {
-		total, nodes = total+t.gateDelta, nodes+t.nodeDelta
+		total, nodes, blind = total+t.gateDelta, nodes+t.nodeDelta, blind+t.blindDelta
 		if uint(t.gate) <= lot.MaxGates { // because a damaged history may contain any gate number
 			gates[t.gate].owners += t.ownerDelta
 			gates[t.gate].started = gates[t.gate].started || t.ownerDelta > 0
@@ -196,7 +201,7 @@ func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 			switch {
 			case g.owners > 1:
 				found = &split
-			case g.owners == 0 && g.started && id <= total && nodes > 0:
+			case g.owners == 0 && g.started && id <= total && nodes > 0 && blind == 0:
 				found = &orphaned
 			}
 			if found == g.found {

@@ -188,6 +188,54 @@ func (p *process) isIncomplete() bool {
 	return p.isMentioned || p.mayHideChanges() || p.state != nil || p.unreached
 }
 
+// blindSpots returns the periods in which a process was alive, according to other processes, but which its own history
+// doesn't cover. They may overlap.
+func (s *session) blindSpots() (all []period) {
+	if s.missing == "" {
+		return nil
+	}
+	for _, witness := range s.withHistory {
+		for p, life := range s.lifetimesSeenBy(witness) {
+			switch {
+			case !p.isIncomplete() || p.isSavedAuthor():
+			case p.history == nil:
+				all = append(all, life)
+			default:
+				all = append(all, period{from: life.from, to: p.history.From})
+				if p.history.Damaged || p.lacksChanges {
+					all = append(all, period{from: p.history.LastSeen, to: life.to})
+				}
+			}
+		}
+	}
+	return slices.DeleteFunc(all, func(p period) bool { return !p.to.After(p.from) })
+}
+
+// lifetimesSeenBy returns, for each process, from when to when a witness listed it as alive, ignoring interruptions.
+func (s *session) lifetimesSeenBy(witness *process) map[*process]period {
+	lives := make(map[*process]period)
+	alive := make(map[string]*process) // by name, because a restarted node may replace its predecessor without a failure
+	for _, r := range witness.history.Records.All() {
+		if r.Kind != history.Member {
+			continue
+		}
+		p, listed := s.byHost[r.Host], alive[r.Host.Node]
+		switch _, _, isEntry := history.EntryIn(r); {
+		case p == nil || isEntry:
+		case strings.HasPrefix(r.Text, "alive"):
+			if listed != nil {
+				lives[listed] = period{from: lives[listed].from, to: r.Real}
+			}
+			alive[p.Node] = p
+			lives[p] = period{from: cmp.Or(lives[p].from, r.Real), to: s.endOf(witness)}
+		case p == listed && (strings.HasPrefix(r.Text, "failed") || strings.HasPrefix(r.Text, "left")):
+			lives[p] = period{from: lives[p].from, to: r.Real}
+			delete(alive, p.Node)
+		}
+	}
+	return lives
+}
+
 // qualify marks a statement about the whole session as uncertain if the histories are incomplete.
 func (s *session) qualify(statement string) string {
 	if s.missing == "" {

@@ -328,3 +328,70 @@ func TestLinesSumUp(t *testing.T) {
 		}},
 	})
 }
+
+// A gate isn't ownerless just because its owner's history is missing.
+func TestGateOwnerWithoutHistory(t *testing.T) {
+	const noGary = ", as far as the histories show; the history of gary is incomplete"
+	noGap := map[string]string{"gates": "open: each gate always ran on one node" + noGary}
+	shortGap := map[string]string{"gates": "gap: gate 1 ran on no node for 92 ms" + noGary}
+	handOver := func(l, g *node) {
+		l.note(g, "alive")
+		l.stopGates(1)
+		l.cluster.share(g.makeChange(history.Record{Kind: history.Other}))
+		g.startGates(1)
+		time.Sleep(20 * time.Second)
+	}
+	takeBack := func(l *node) {
+		time.Sleep(92 * time.Millisecond)
+		l.startGates(1)
+	}
+	checkLines(t, []lineCase{
+		{"it is killed", "raft", func(_ *cluster, l, g, h *node) {
+			handOver(l, g)
+			g.crash().hidden = true
+			l.note(g, "failed")
+			takeBack(l)
+			h.note(g, "failed") // hearsay, because harry never saw gary alive
+		}, Inconclusive, shortGap},
+		{"it returns from a partition, and then leaves", "crdt", func(_ *cluster, l, g, _ *node) {
+			handOver(l, g)
+			l.note(g, "failed")
+			time.Sleep(time.Second)
+			l.note(g, "alive")
+			g.crash().hidden = true
+			l.note(g, "left")
+			takeBack(l)
+		}, Inconclusive, shortGap},
+		{"it restarts before anyone misses it", "crdt", func(w *cluster, l, g, _ *node) {
+			handOver(l, g)
+			g.crash().hidden = true
+			next := w.start("gary")
+			next.merge(l)
+			l.note(next, "alive")
+			takeBack(l)
+		}, Inconclusive, shortGap},
+		{"it still runs", "crdt", func(_ *cluster, l, g, _ *node) {
+			handOver(l, g)
+			g.hidden = true
+		}, Inconclusive, noGap},
+		{"it joined after a gap", "crdt", func(_ *cluster, l, g, _ *node) {
+			l.stopGates(1)
+			takeBack(l)
+			handOver(l, g)
+			g.hidden = true
+		}, Inconclusive, shortGap},
+		{"its history has lost its beginning", "crdt", func(_ *cluster, l, g, _ *node) {
+			handOver(l, g)
+			h := g.history()
+			g.missing = h.Records.Len()
+			g.stopGates(1)
+			takeBack(l)
+		}, Inconclusive, shortGap},
+		{"its history has lost its end", "crdt", func(_ *cluster, l, g, _ *node) {
+			g.crash()
+			handOver(l, g)
+			l.note(g, "failed")
+			takeBack(l)
+		}, Inconclusive, shortGap},
+	})
+}
