@@ -47,7 +47,7 @@ export class History {
     this.commands = [];
     this.verdicts = [];
     this.gaps = []; // where this page missed events
-    this.stops = []; // positions where the arrow keys stop
+    this.stops = []; // positions where something changed; the arrow keys stop there, and at notes
     this.headlines = new Headlines(this);
     this.consensus = new Consensus(this);
     this.subject = null;
@@ -116,7 +116,6 @@ export class History {
   /** Adds a mark with a label to the line of a node, and returns it. text can also be a function of the position shown. */
   addNote(node, x, label, tone, text) {
     this.marks.push({ x, node, what: 'note', label, tone, text, dots: [] });
-    this.stops.push(x);
     return this.marks.at(-1);
   }
 

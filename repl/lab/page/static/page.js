@@ -145,7 +145,8 @@ export class Page {
 
   /** Moves to the next or the previous event. */
   step(direction) {
-    const stops = [...new Set(this.history.stops)].sort((a, b) => a - b);
+    const notes = this.history.marks.filter(mark => mark.what === 'note').map(note => note.x);
+    const stops = [...new Set([...this.history.stops, ...notes])].sort((a, b) => a - b);
     const i = lastIndexUpTo(stops, this.position + (direction > 0 ? .01 : -.01));
     this.go((direction > 0 ? stops[i + 1] : stops[i]) ?? (direction > 0 ? this.edge : 0));
   }

@@ -62,6 +62,15 @@ test('verdict: it takes the place of the buttons until the viewer closes it, or 
     c.enter('larry', 'V' + i);
     equal(isShown(), false, 'a verdict after which a vehicle came');
   }
+  verdict();
+  const x = c.add({ kind: 'gate', node: 'gary', gates: [], on: false, after: 100 }); // only lets time pass
+  c.history.addNote('harry', x, 'has a leader', 'soft', ['harry ignored a pre-vote.']);
+  equal([isShown(), page.position >= x], [true, true], 'a verdict after which a note came');
+  page.go(x - 2);
+  page.step(1);
+  equal(page.position, x, 'where the arrow key stops');
+  c.history.marks.pop();
+  page.goLive();
 });
 
 test('time: the viewer goes back to each event and to the present, twice', () => {
