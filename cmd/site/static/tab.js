@@ -35,6 +35,7 @@ class TabPage extends Page {
   get moreTerms() { return TAB_TERMS; }
   get speed() { return Number($('#speed').value) || $('#speed').value; }
   get isPaused() { return this.isStopped || this.stream.state.isResting; }
+  get isFullSpeed() { return !lesson && this.mode === 'live' && !this.isPaused && this.speed >= 1; }
   get showsMessages() { return this.isPaused || this.isFrozen || !(this.speed >= .1); }
 
   get usualZoom() { return frame ? 1 : 2; }

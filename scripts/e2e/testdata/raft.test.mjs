@@ -49,6 +49,18 @@ test(`a pre-vote fails while the others hear the leader (SEED=${SEED})`, async (
   assert.match(headline(), /gary heard from larry and stopped asking/);
 });
 
+for (const fault of ['link larry>gary cut', 'link larry>gary delay 1s', 'pause gary 9s']) {
+  test(`at full speed, there is time to read about ${fault} (SEED=${SEED})`, async () => {
+    const { p, history: { headlines, scale, allFaults } } = await start();
+    p.ask('larry', fault);
+    p.wait(7);
+    const after = (ms, isFullSpeed) => headlines.at(scale.position(scale.time(allFaults[0].from) + ms), true, isFullSpeed).what;
+    assert.equal(after(1500, true), after(100, true));
+    assert.match(after(1500, false), /timeout expired|stopped asking/);
+    assert.equal(after(6000, true), after(6000, false));
+  });
+}
+
 test(`the point where two logs diverge stays in view (SEED=${SEED})`, async () => {
   const { p, history } = await start(), cells = node => find(history.subject.card(node, Infinity), 'cell');
   p.ask('larry', 'isolate larry');

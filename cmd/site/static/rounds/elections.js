@@ -22,7 +22,7 @@ export class Elections extends Rounds {
     if (cause?.part === this.part) event.cause = cause?.text; // for the headline, if the node wins
     const { item } = headlines.all.at(-1) ?? {};
     if (group.leader && item?.label === 'timed out' && item.node === node) {
-      headlines.add(scale.place(event.at), 4, 'note', { text: [`${node} heard from ${group.leader} and stopped asking.`] });
+      headlines.add(scale.place(event.at), 4, 'note', { text: [`${node} heard from ${group.leader} and stopped asking.`], isAside: true });
     }
   }
 
@@ -37,7 +37,7 @@ export class Elections extends Rounds {
     const mark = (label, text) => {
       history.scale.mark(at);
       const note = history.addNote(node, history.scale.place(at), label, leader === node ? 'soft' : 'bad', text);
-      if (isNews) history.headlines.add(note.x, 4, 'note', note);
+      if (isNews) history.headlines.add(note.x, 4, 'note', { ...note, isAside: true });
       return text[0];
     };
     if (leader === node) return mark('steps down', [`${node} stepped down.`, "It hadn't heard from a majority in time."]);

@@ -11,7 +11,7 @@ export class Banner {
     setText($('#cards'), history.subject.heading(position));
     setText($('#clock'), clock(time) + (mode === 'live' ? '' : `, ${duration(page.now - time)} ago`));
     // The page may have forgotten the followed change in the meantime.
-    const headline = (page.followed && this.describeFollowed()) ?? history.headlines.at(position, mode !== 'still');
+    const headline = (page.followed && this.describeFollowed()) ?? history.headlines.at(position, mode !== 'still', page.isFullSpeed);
     const [what, more] = hasNodes ? ['Nothing has happened yet.', 'Let a vehicle in, or break something.'] : page.show.beginning ?? ['Looking for the nodes…', ''];
     setText($('#served span'), page.info.node ? `served by ${page.info.node}` : ''); // another node can have taken over
     this.showTitle(headline?.what ?? what);

@@ -12,6 +12,7 @@ const LONG = 500; // milliseconds; a shorter difference between the lots gets no
 const READING = 60; // for this distance while the page moves,
 const STANDING = 4; // for this distance while the page stands still,
 const LONGEST = 1000; // and at most for this many milliseconds, because idle time has almost no width
+const FAULT_READING = 5000; // milliseconds that a viewer needs to read about a fault
 const RESULTS = new Set(['beginning', 'mark', 'drop', 'full', 'agreement', 'leadership', 'verdict']); // routine never replaces these
 
 export class Headlines {
@@ -51,14 +52,19 @@ export class Headlines {
   /** Whether the latest headline is a result, which the viewer may still be reading about. */
   get showsResult() { return RESULTS.has(this.all.at(-1)?.kind); }
 
-  /** Returns the headline for a position: the latest one, or an older one that is more important and still stays. */
-  at(x, isMoving = false) {
+  /**
+   * Returns the headline for a position: the latest one, or an older one that is more important and still stays. At full
+   * speed, an item with isAside waits until the viewer has read about the fault before it.
+   */
+  at(x, isMoving = false, isFullSpeed = false) {
     const { scale } = this.history, reach = isMoving ? READING : STANDING, latest = lastIndexUpTo(this.positions, x);
     let best = this.all[latest];
     for (let i = latest - 1; i >= 0 && x - this.positions[i] < 5 * reach; i--) {
       const older = this.all[i], lead = older.weight - best.weight;
       if (x - older.x < reach * lead && scale.time(x) - scale.time(older.x) < LONGEST * lead) best = older;
     }
+    const main = isFullSpeed && best?.item?.isAside && this.all.findLast(headline => headline.x <= x && !headline.item?.isAside);
+    if (main?.kind === 'fault' && scale.time(x) - scale.time(main.x) < FAULT_READING) best = main;
     return best && this.sentences.headline(best, x);
   }
 
