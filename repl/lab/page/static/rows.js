@@ -125,7 +125,7 @@ function describeState(view, name, running, position) {
 /** Says whether a node leads the group that keeps the replicated log, or which leader it follows. */
 function describeRole({ leader, term, voters, learners }, name) {
   if (!voters.length) return { text: 'not in a group', isOdd: true };
-  if (!leader) return { text: 'has no leader', isOdd: true };
+  if (!leader) return { text: 'no leader', isOdd: true }; // on a phone, a longer text would cover the election's labels
   return { text: leader === name ? `leads in term ${term}` : `follows ${leader}` + (learners.includes(name) ? ', no vote' : '') };
 }
 

@@ -108,6 +108,18 @@ test('a timer runs down until it is set again, and counts the attempts of a node
   equal(document.querySelector('#diagram').getContext().texts.includes('still asking (7×)'), true, "harry's label");
 });
 
+test("on a phone, the leader's bar has a label wherever it begins", () => {
+  page.clear();
+  const c = connectCluster(page, NAMES), start = c.report('larry', { leader: 'larry', term: 2 });
+  page.goLive();
+  browser.draw();
+  const context = document.querySelector('#diagram').getContext();
+  for (let position = start + 200; position < start + 240; position += 5) {
+    page.diagram.draw(context, { ...page.view, small: true, left: 64, right: 256, zoom: 1, position });
+    equal(context.texts.includes('leader'), true, `the label at ${position}`);
+  }
+});
+
 test('logs show where they may diverge, even if the page has not seen the entries there', () => {
   const c = new Cluster(['larry', 'gary']);
   const tail = (first, term, commit) => [...Array(8).keys()].map(i => ({ index: first + i, term, committed: first + i <= commit, wants: [] }));
