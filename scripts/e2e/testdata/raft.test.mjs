@@ -61,6 +61,17 @@ for (const fault of ['link larry>gary cut', 'link larry>gary delay 1s', 'pause g
   });
 }
 
+test(`the commit of a refused request doesn't hide the refusal (SEED=${SEED})`, async () => {
+  const { p, headline } = await start();
+  p.ask('larry', 'track_entry VAN 1');
+  for (const [spaces, want] of [[1, /turned BUS away/], [2, /committed entry \d+: BUS/]]) {
+    p.ask('larry', `set spaces ${spaces}`);
+    p.ask('larry', 'track_entry BUS 1');
+    p.wait(1);
+    assert.match(headline(), want);
+  }
+});
+
 test(`the point where two logs diverge stays in view (SEED=${SEED})`, async () => {
   const { p, history } = await start(), cells = node => find(history.subject.card(node, Infinity), 'cell');
   p.ask('larry', 'isolate larry');

@@ -62,7 +62,9 @@ export class Log extends Subject {
       const late = voters.filter(lacks), rest = late.length ? ` ${nodeNames(late)} ${late.length > 1 ? 'are' : 'is'} missing it.` : '';
       return [`${node} committed entry ${entry.index}: ${describe(entry)}.`, `A majority, ${majority}, had stored it.${rest}`];
     };
-    history.headlines.add(x, 3, 'note', history.addNote(node, x, `commits ${entry.index}`, 'good', text));
+    const note = history.addNote(node, x, `commits ${entry.index}`, 'good', text), last = history.headlines.all.at(-1)?.item;
+    const isRefused = last?.what === 'refused' && last.plate === entry.wants[0].plate; // the commit would read like a success
+    if (!isRefused) history.headlines.add(x, 3, 'note', note);
   }
 
   /** @type {Subject['label']} */
