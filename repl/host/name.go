@@ -40,7 +40,6 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 			note(text)
 		}
 	}
-	// A script must not mistake a new, empty lot for the one that the default name has stored.
 	var ifNoLot error
 	var skipped string
 	for taken := []string(nil); ; {
@@ -69,7 +68,7 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 			return err
 		case isLotRefused:
 			skipped = "note: skipping the name " + s.Name + ", because " + repl.Plain(err)
-			if !s.Interactive() && (s.Name == lot.FreeName(nil) || ifNoLot != nil) {
+			if ifNoLot != nil || !mayStartOver(s) {
 				ifNoLot = err
 			}
 			taken, s.HasSkippedLot = append(taken, s.Name), true
