@@ -101,6 +101,8 @@ func (s *session) checkGates() Check {
 	case doubt != "" && c.Worst() == Inconclusive:
 		c.Text += doubtClause(doubt)
 	case c.Text != "":
+	case mayHideGap(transitions):
+		c.Text = "a gate had no known owner for a while"
 	case slices.ContainsFunc(transitions, func(t transition) bool { return t.ownerDelta > 0 }):
 		c.Text = s.qualify("each gate always ran on one node")
 	default:
@@ -108,6 +110,12 @@ func (s *session) checkGates() Check {
 	}
 	s.noteIncomplete(&c, 0)
 	return c
+}
+
+// mayHideGap reports whether there would be a gap if no gate had run unseen in a blind spot.
+func mayHideGap(transitions []transition) bool {
+	_, orphaned := findAnomalies(slices.DeleteFunc(slices.Clone(transitions), func(t transition) bool { return t.blindDelta != 0 }))
+	return len(orphaned) > 0
 }
 
 // sumUpAnomalies returns the total time in which there was at least one anomaly, and a text that names the gates of all

@@ -332,7 +332,7 @@ func TestLinesSumUp(t *testing.T) {
 // A gate isn't ownerless just because its owner's history is missing.
 func TestGateOwnerWithoutHistory(t *testing.T) {
 	const noGary = ", as far as the histories show; the history of gary is incomplete"
-	noGap := map[string]string{"gates": "open: each gate always ran on one node" + noGary}
+	noGap := map[string]string{"gates": "open: a gate had no known owner for a while; the history of gary is incomplete"}
 	shortGap := map[string]string{"gates": "gap: gate 1 ran on no node for 92 ms" + noGary}
 	handOver := func(l, g *node) {
 		l.note(g, "alive")
