@@ -20,6 +20,7 @@ const frame = frameElement?.run ? frameElement : null; // the frame of a compari
 
 class TabPage extends Page {
   isStopped = false; // the viewer has paused the cluster
+  isStepping = false; // the viewer has skipped to a message since pausing
   isFrozen = false; // time stands still while the viewer decides about a message
   goesOn = !!lesson; // time passes when the worker has repeated the run; a link can end in the middle of a lesson's step
 
@@ -35,7 +36,7 @@ class TabPage extends Page {
   get moreTerms() { return TAB_TERMS; }
   get speed() { return Number($('#speed').value) || $('#speed').value; }
   get isPaused() { return this.isStopped || this.stream.state.isResting; }
-  get isFullSpeed() { return !lesson && this.mode === 'live' && !this.isPaused && this.speed >= 1; }
+  get isFullSpeed() { return !lesson && this.mode === 'live' && !this.isStepping && this.speed >= 1; }
   get showsMessages() { return this.isPaused || this.isFrozen || !(this.speed >= .1); }
 
   get usualZoom() { return frame ? 1 : 2; }
@@ -58,6 +59,7 @@ class TabPage extends Page {
 
   pause(isStopped) {
     this.isStopped = isStopped;
+    this.isStepping = false;
     this.stream.setSpeed(isStopped || this.isFrozen ? 0 : this.speed, true);
     this.goLive();
   }
@@ -75,6 +77,7 @@ class TabPage extends Page {
 
   stepToMessage() {
     this.pause(true);
+    this.isStepping = true;
     this.stream.step();
   }
 
@@ -83,6 +86,7 @@ class TabPage extends Page {
     this.stream.open(scenario);
     this.goesOn = true;
     this.isStopped = false;
+    this.isStepping = false;
     scrollTo(0, 0);
   }
 

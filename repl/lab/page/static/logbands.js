@@ -15,7 +15,8 @@ export function drawReigns(diagram) {
     diagram.targets.addArea('leadership', leadership, left, top, right, top + height);
     pen.box(left, top, right - 2, top + height, theme.soft, 6);
     if (!hasLabel || row.members.length > 1) continue;
-    const label = view.small ? 'leader' : `leads in term ${leadership.term}`;
+    const isNarrow = view.right - view.left < 300;
+    const label = isNarrow ? 'leader' : `leads in term ${leadership.term}`;
     const style = { size, weight: 650, colour: theme.background, background: theme.soft };
     labels.addInBand(label, pen.textWidth(label, size, 650), start, [view.left + FADE, right], top + height / 2 + 1, style);
   }

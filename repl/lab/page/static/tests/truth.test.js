@@ -117,6 +117,8 @@ test("on a phone, the leader's bar has a label wherever it begins", () => {
   for (let position = start + 200; position < start + 240; position += 5) {
     page.diagram.draw(context, { ...page.view, small: true, left: 64, right: 256, zoom: 1, position });
     equal(context.texts.includes('leader'), true, `the label at ${position}`);
+    page.diagram.draw(context, { ...page.view, small: true, left: 64, right: 466, zoom: 1, position });
+    equal(context.texts.includes('leads in term 2'), true, `the label in a wider window at ${position}`);
   }
 });
 
