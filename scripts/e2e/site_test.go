@@ -74,6 +74,7 @@ func TestSite(t *testing.T) {
 	t.Run("browser", func(t *testing.T) { testSiteInBrowser(t, dir) })
 	t.Run("advice", func(t *testing.T) { runNodeTests(t, "advice.test.mjs", dir) })
 	t.Run("free play", func(t *testing.T) { testFreePlay(t, dir) })
+	t.Run("pause", func(t *testing.T) { testPauseKeepsHeadline(t, dir) })
 	t.Run("replays", func(t *testing.T) { testReplays(t, dir) })
 	t.Run("controls", func(t *testing.T) { testControls(t, dir) })
 	t.Run("story", func(t *testing.T) { testSiteStory(t, dir) })

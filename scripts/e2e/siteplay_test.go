@@ -120,3 +120,15 @@ func (p *tab) wantCarsOnPhones(nodes int) {
 		})()`, size[1], nodes))
 	}
 }
+
+// A viewer may pause to read about a fault, so only stepping lets an election's notes replace that headline.
+func testPauseKeepsHeadline(t *testing.T, dir string) {
+	server, _ := serveSite(t, dir, false)
+	p := openSite(t, startBrowser(t), server.URL+"/some/where/play.html?ledger=raft")
+	evaluate[any](p, `parking.pause(true)`)
+	p.await("a pause holds the notes back", `parking.isPaused && parking.isFullSpeed`)
+	p.stepToMessage()
+	p.await("a step shows them", `!parking.isFullSpeed`)
+	evaluate[any](p, `parking.pause(false)`)
+	p.await("playing holds them back again", `parking.isFullSpeed`)
+}
