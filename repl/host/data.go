@@ -9,6 +9,7 @@ import (
 	"parking/lot"
 	"parking/node/discover"
 	"parking/node/disk"
+	"parking/node/disk/persist"
 	"parking/repl"
 	"parking/repl/settings"
 )
@@ -89,4 +90,13 @@ func (h *Node) idleDirectories() []string {
 func storedLots(s *settings.Settings) []string {
 	parent, _ := s.Expand(s.Data) // openData reports the error
 	return disk.Lots(parent)
+}
+
+// preferredLots returns the stored lots that a node without --sname tries first. A start with the wrong --cluster or
+// --ledger leaves an unused lot behind, which must not hide the real one.
+func preferredLots(s *settings.Settings) []string {
+	if parent, _ := s.Expand(s.Data); len(disk.ForeignLots(parent, s.Cluster, s.Ledger)) > 0 {
+		return disk.UsedLots(parent, persist.IsUnused)
+	}
+	return storedLots(s)
 }

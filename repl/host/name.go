@@ -101,7 +101,7 @@ func chooseName(ctx context.Context, s *settings.Settings, taken []string, ifNoL
 		Kind:       s.Ledger,
 		RuntimeDir: dir,
 		IsLocal:    join.IsLocal,
-		Stored:     storedLots(s),
+		Stored:     preferredLots(s),
 		Taken:      slices.Clone(taken),
 	}
 	if s.Seeds != nil {
