@@ -326,6 +326,7 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	gary.expectExit(137)
 	larry.send("gary> read\r")
 	larry.expect("^error: gary does not run on this computer; ")
+	larry.expect(strings.ReplaceAll("or if it is down, start it here", " ", `\s+`)) // it may be running on another machine
 	larry.expectPrompt("larry")
 	larry.send("quit\r")
 	larry.expectExit(0)
