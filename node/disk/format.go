@@ -105,16 +105,6 @@ func ForeignLots(parent, cluster, ledger string) []string {
 	})
 }
 
-// UsedLots returns those of Lots that are damaged or that a user has changed. isUnused is as in Config.
-func UsedLots(parent string, isUnused func([]Record) bool) []string {
-	j := &Journal{Config: Config{IsUnused: isUnused}}
-	return slices.DeleteFunc(Lots(parent), func(name string) bool {
-		first, err := os.ReadFile(filepath.Join(parent, name, fileName(1, segmentExt)))
-		content := decodeFile(first)
-		return err == nil && !content.hasEnded && j.isUnused(content)
-	})
-}
-
 // isBlank reports whether a segment exists, and has only the records that follow syncs.
 func isBlank(path string) bool {
 	f, err := os.Open(path)

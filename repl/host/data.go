@@ -9,7 +9,6 @@ import (
 	"parking/lot"
 	"parking/node/discover"
 	"parking/node/disk"
-	"parking/node/disk/persist"
 	"parking/repl"
 	"parking/repl/settings"
 )
@@ -20,8 +19,8 @@ type refusedLotError struct{ error }
 func (e refusedLotError) Unwrap() error { return e.error }
 
 // mayStartOver reports whether a node that can't open the lot of s.Name may start a new one under another name. A damaged
-// or locked lot is probably the one that the user means, and an empty one would hide it on every later start. A script
-// also fails for the default name, because nobody may be reading its notes.
+// or locked lot is probably the one that the user means, and an empty one would hide the problem. A script also fails
+// for the default name, because nobody may be reading its notes.
 func mayStartOver(s *settings.Settings) bool {
 	parent, _ := s.Expand(s.Data)
 	isForeign := slices.Contains(disk.ForeignLots(parent, s.Cluster, s.Ledger), s.Name)
@@ -92,11 +91,39 @@ func storedLots(s *settings.Settings) []string {
 	return disk.Lots(parent)
 }
 
-// preferredLots returns the stored lots that a node without --sname tries first. A start with the wrong --cluster or
-// --ledger leaves an unused lot behind, which must not hide the real one.
-func preferredLots(s *settings.Settings) []string {
-	if parent, _ := s.Expand(s.Data); len(disk.ForeignLots(parent, s.Cluster, s.Ledger)) > 0 {
-		return disk.UsedLots(parent, persist.IsUnused)
+// fallbackFile marks a lot that a node created after skipping another, perhaps because of a wrong --cluster or --ledger.
+// Until the user chooses that lot with --sname, opening it counts as another skip.
+const fallbackFile = "fallback"
+
+func isFallback(s *settings.Settings, name string) bool {
+	parent, _ := s.Expand(s.Data)
+	_, err := os.Stat(filepath.Join(parent, name, fallbackFile))
+	return s.Data != "" && err == nil
+}
+
+// updateFallback creates, reports or removes the node's fallbackFile.
+func (h *Node) updateFallback(note func(string)) error {
+	dir, _ := h.settings.DataDir() // openData reports the error
+	switch path := filepath.Join(dir, fallbackFile); {
+	case h.data == nil:
+	case !h.settings.HasSkippedLot:
+		_ = os.Remove(path) // usually there is none
+	case h.isDataNew:
+		return os.WriteFile(path, nil, 0o600)
+	case isFallback(h.settings, h.Name()):
+		note(fmt.Sprintf("note: %s was created because another lot in --data could not be opened; "+
+			"if it's the one you want, start it once with --sname %[1]s", h.Name()))
 	}
-	return storedLots(s)
+	return nil
+}
+
+// preferredLots returns the stored lots that a node without --sname tries first. Once the user has corrected the flags,
+// a fallback for the wrong ones must not hide the real lot.
+func preferredLots(s *settings.Settings) []string {
+	parent, _ := s.Expand(s.Data)
+	lots, foreign := disk.Lots(parent), disk.ForeignLots(parent, s.Cluster, s.Ledger)
+	if len(foreign) == len(lots) {
+		return lots
+	}
+	return slices.DeleteFunc(lots, func(name string) bool { return slices.Contains(foreign, name) && isFallback(s, name) })
 }

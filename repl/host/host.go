@@ -135,6 +135,9 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	if h.Node, err = node.New(cfg); err != nil {
 		return nil, h.blameData(err)
 	}
+	if err = h.updateFallback(note); err != nil {
+		return nil, err
+	}
 	h.Address.notice, h.Address.life, h.Address.needsSave = h.Events().Notice, h.Life, h.needsSave
 	if err = h.listenPage(ctx); err != nil {
 		return nil, err

@@ -58,6 +58,7 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 			noteOnce(skipped)
 		}
 		if err == nil {
+			s.HasSkippedLot = skipped != "" || isFallback(s, s.Name)
 			err = run(noteOnce)
 		}
 		refusal, isTaken := errors.AsType[*node.NameTakenError](err)
@@ -71,7 +72,7 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 			if ifNoLot != nil || !mayStartOver(s) {
 				ifNoLot = err
 			}
-			taken, s.HasSkippedLot = append(taken, s.Name), true
+			taken = append(taken, s.Name)
 		case isTaken:
 			taken = append(append(taken, s.Name), refusal.Members...)
 		case errors.Is(err, discover.ErrNameTaken): // a node of this host has the name

@@ -43,7 +43,7 @@ type Settings struct {
 	JoinLocal   bool           // whether to join the nodes of this host
 	Seeds       node.Seeds     // looks up nodes by DNS; nil unless --discover is dns:NAME
 
-	HasSkippedLot bool // set while a node without --sname chooses its name, if it can't open a stored lot
+	HasSkippedLot bool // a node without --sname couldn't open a stored lot, either now or when it created its own
 }
 
 // TerminalFlags holds the flags that parking attach shares with parking node.
