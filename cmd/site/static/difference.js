@@ -25,5 +25,5 @@ function compareExcess(crdt, raft) {
 
 function compareWaits(crdt, raft) {
   const [ofCRDT, ofRaft] = [crdt, raft].map(({ p99_ms: wait }) => wait ? duration(wait) : 'no time');
-  return ofCRDT !== ofRaft && `the slowest answer in a hundred took ${ofCRDT} with the CRDT and ${ofRaft} with Raft`;
+  return ofCRDT !== ofRaft && `the slowest answers took ${ofCRDT} with the CRDT and ${ofRaft} with Raft`;
 }

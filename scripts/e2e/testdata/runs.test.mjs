@@ -95,7 +95,7 @@ test(`without a fault, the ledgers differ only in their speed (SEED=${seed})`, a
     results.push(measure(run));
   }
   assert.match(describeDifference(...results).sentence,
-    /^The same commands succeeded with both; the slowest answer in a hundred took .* and \d+ ms with Raft\.$/);
+    /^The same commands succeeded with both; the slowest answers took .* and \d+ ms with Raft\.$/);
 });
 
 // Users keep links. A file links.json has links that the site of a release has made. Beside each link it has the lesson
