@@ -21,6 +21,8 @@ const (
 	scaleQuiet   = 5 * time.Second        // by then, the gossip and the extra pulls after a change or a join are over
 	scaleIdle    = 15 * time.Second       // how long each sample of idle traffic takes
 	scaleRepeats = 3                      // the number of changes and of joins
+
+	scaleIdleRate = 2.5 // an idle node sends fewer packets per second: a probe and an answer
 )
 
 // TestScale prints what each node of a large cluster sends, with the LAN profile and the default intervals. It is a
@@ -67,7 +69,11 @@ func measureScale(t *testing.T, l *lab, size int) {
 			l.start(name, joining(first.Addr()))
 		}
 		l.settled(testkit.Patience)
-		time.Sleep(scaleQuiet)
+		// With hundreds of nodes, the gossip about the joins can outlast scaleQuiet, and would count as idle traffic.
+		for isBusy := true; isBusy; {
+			sent := meter.during(func() { time.Sleep(scaleQuiet) })
+			isBusy = sent.per(scaleQuiet.Seconds()*float64(size)).packets > scaleIdleRate
+		}
 	})
 	meter.ignoresLists.Store(true)
 
