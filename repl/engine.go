@@ -27,7 +27,7 @@ type Engine struct {
 	// IsInTab says that all nodes run in one browser tab.
 	IsInTab bool
 
-	// HasSkippedLot says that the node chose its name by passing over a lot in --data that it could not open.
+	// HasSkippedLot says that the node got its name, now or earlier, by passing over a lot in --data that it could not open.
 	HasSkippedLot bool
 
 	// Typed receives each command and its answer, for live pages. It may be nil.

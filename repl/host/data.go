@@ -48,6 +48,7 @@ func (h *Node) openData() (err error) {
 	}
 	_, err = os.Lstat(path)
 	h.hadData, h.isDataNew = err == nil, !disk.HasJournal(path)
+	h.hadLot = slices.Contains(storedLots(h.settings), h.settings.Name)
 	h.data, err = disk.OpenDir(path)
 	return h.blameData(err)
 }
@@ -108,11 +109,11 @@ func (h *Node) updateFallback(note func(string)) error {
 	case h.data == nil:
 	case !h.settings.HasSkippedLot:
 		_ = os.Remove(path) // usually there is none
-	case h.isDataNew:
+	case !h.hadLot:
 		return os.WriteFile(path, nil, 0o600)
 	case isFallback(h.settings, h.Name()):
 		note(fmt.Sprintf("note: %s was created because another lot in --data could not be opened; "+
-			"if it's the one you want, start it once with --sname %[1]s", h.Name()))
+			"check --cluster and --ledger, or start once with --sname %[1]s to keep this lot", h.Name()))
 	}
 	return nil
 }

@@ -51,6 +51,7 @@ type Node struct {
 	data        *disk.Dir      // nil without --data
 	hadData     bool           // the directory of data existed before this start
 	isDataNew   bool           // no earlier process has used data
+	hadLot      bool           // an earlier process has written records to data
 	Address     *addressMonitor
 	page        *PageServer // nil if this node has no live page
 	pages       *pageKeeper

@@ -58,7 +58,7 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 			noteOnce(skipped)
 		}
 		if err == nil {
-			s.HasSkippedLot = skipped != "" || isFallback(s, s.Name)
+			s.HasSkippedLot = skipped != "" || isFallback(s, s.Name) && slices.Contains(preferredLots(s), s.Name)
 			err = run(noteOnce)
 		}
 		refusal, isTaken := errors.AsType[*node.NameTakenError](err)
