@@ -18,6 +18,10 @@
 //
 //	go test ./node/clustertest -run '^TestSimulation$/=(.*[05])?9$' -timeout 1h -sim.seed=1 -sim.rounds=2500
 //
+// Some worlds use a short push/pull interval, which exposes races in Serf's membership. -sim.fastpushpull forces it:
+//
+//	go test ./node/clustertest -run '^TestSimulation$' -count=50 -sim.seed=7 -sim.rounds=1 -sim.fastpushpull
+//
 // Two simulations run without nodes. The first compares replicas and the placement of gates with a simple model, on one
 // goroutine, so a seed repeats its run exactly. The second checks that the answers of the Raft protocol are linearizable.
 //

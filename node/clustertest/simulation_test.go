@@ -22,6 +22,8 @@ var (
 	simFull   = flag.Bool("sim.full", false, "run each cluster test with all its seeds, not with a fifth of them")
 	simSeed   = flag.Uint64("sim.seed", 0, "first seed of the simulation (0: see testkit.Seed)")
 	simRounds = flag.Int("sim.rounds", 0, "number of seeds of the simulation (0: a few)")
+
+	simFastPushPull = flag.Bool("sim.fastpushpull", false, "use the short push/pull interval in every world")
 )
 
 const (
@@ -49,6 +51,7 @@ func TestSimulation(t *testing.T) {
 			if (testkit.Race || runtime.GOOS == "js") && *simSeed == 0 { // an hour or twelve nodes would take a minute here
 				w.idlesLong, w.isBusy, w.size = false, false, min(w.size, 5)
 			}
+			w.fastPushPull = w.fastPushPull || *simFastPushPull
 			t.Log("the world:", w.choices())
 			inLabWithSeed(t, first+i, func(_ *testing.T, l *lab) { newSim(l, w).run() })
 		})
@@ -92,7 +95,12 @@ func newSim(l *lab, w world) *sim {
 	s.syncTime = limit - s.upTo(limit)*3/4
 	s.replays.digests = make(map[lot.ChangeID][16]byte)
 	s.addSlots()
-	l.beforeRun = s.observe
+	l.beforeRun = func(n *testNode) {
+		if w.fastPushPull {
+			n.Mux.Transport = fastPushPullNetwork{n.Mux.Transport}
+		}
+		s.observe(n)
+	}
 	return s
 }
 

@@ -28,7 +28,13 @@ type world struct {
 	has          map[kind]bool
 	idlesLong    bool // more than an hour passes after one step, so that Serf forgets failed members
 	isBusy       bool // twelve nodes gossip, and most steps come in a burst of writes, so authors push to all members
+	fastPushPull bool // Serf exchanges member lists so often that they race with leaves and restarts
 }
+
+// fastPushPullNetwork makes a node's Serf agent start a push/pull every 300 ms.
+type fastPushPullNetwork struct{ member.Transport }
+
+func (fastPushPullNetwork) PushPullInterval() time.Duration { return 300 * time.Millisecond }
 
 // The paces of a world.
 const (
@@ -112,6 +118,9 @@ func drawWorld(seed uint64) world {
 	}
 	w.choosesNames = w.computers == classroom && r.IntN(4) > 0 || w.computers == oneComputer && r.IntN(3) == 0
 	w.has[bursts] = w.isBusy || w.ledger == "gossip" && r.IntN(2) == 0
+	// Calm worlds get it most often, because only they forbid every false report of a failure.
+	wantsFastPushPull := r.IntN(4) == 0 || w.pace == calm && r.IntN(3) > 0
+	w.fastPushPull = wantsFastPushPull && !w.idlesLong && !w.isBusy
 	return w
 }
 
@@ -127,8 +136,8 @@ func (w world) maxLatency() time.Duration {
 
 // choices returns one word for each choice of the seed.
 func (w world) choices() []string {
-	all := strings.Fields(fmt.Sprintf("pace=%s ledger=%s disk=%s nodes=%d computers=%s profile=%s short-logs=%t sname=%t",
-		w.pace, w.ledger, w.disk, w.size, w.computers, w.profile, w.shortLogs, !w.choosesNames))
+	all := strings.Fields(fmt.Sprintf("pace=%s ledger=%s disk=%s nodes=%d computers=%s profile=%s short-logs=%t sname=%t fast-push-pull=%t",
+		w.pace, w.ledger, w.disk, w.size, w.computers, w.profile, w.shortLogs, !w.choosesNames, w.fastPushPull))
 	for _, k := range slices.Sorted(maps.Keys(w.has)) {
 		all = append(all, map[bool]string{true: "+", false: "-"}[w.has[k]]+string(k))
 	}

@@ -51,6 +51,12 @@ const (
 	checksumSize = 5
 )
 
+// A pushPullTuner is a simulated network that overrides the profile's push/pull interval, to provoke races in tests.
+// A field in Config would become part of the public API.
+type pushPullTuner interface {
+	PushPullInterval() time.Duration
+}
+
 // serf returns the configuration of Serf and memberlist.
 func (c Config) serf() *serf.Config {
 	ml := memberlist.DefaultLANConfig()
@@ -78,6 +84,11 @@ func (c Config) serf() *serf.Config {
 	}
 	if c.Gossip > 0 {
 		ml.GossipInterval = c.Gossip
+	}
+	if mux, ok := c.Transport.(*Mux); ok {
+		if tuner, ok := mux.Transport.(pushPullTuner); ok {
+			ml.PushPullInterval = tuner.PushPullInterval()
+		}
 	}
 	ml.SuspicionMaxTimeoutMult = 2
 	// A restarted pod has another address. It may reuse its name at once, because a handshake has checked the name.
