@@ -12,6 +12,10 @@ import (
 // steady writer sends a direct event: one packet to every member. The gossiper skips such an event, although it still uses up
 // six of its eight transmissions. Serf's next round spends the other two, with many events in each packet.
 //
+// Those two relays are best effort. memberlist restarts its queue's IDs whenever the queue is briefly empty, so a new event
+// can replace a waiting one of the same length. A steady stream loses up to a third of its relays that way, and relies on
+// anti-entropy to fill the gaps.
+//
 // The price: a member that misses the author's packet waits for a round or a pull, not for the next hop.
 // One that is cut off from half the cluster can lag by a second or two. Unlike fan-out, though, direct events need no
 // connections or acknowledgements, and still get around a broken link.
