@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/jedib0t/go-pretty/v6/text"
@@ -33,11 +32,8 @@ type Engine struct {
 	// Typed receives each command and its answer, for live pages. It may be nil.
 	Typed *event.Topic[news.Typed]
 
-	savedDigest atomic.Value // the digest of the last lot that a file is known to have, as a string
+	saved savedState
 }
-
-// IsSaved reports whether a user of this node has saved or loaded the lot with the given digest.
-func (e *Engine) IsSaved(digest string) bool { return e.savedDigest.Load() == digest }
 
 // Exec implements Session.
 func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, remarks io.Writer) (err error) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"compress/gzip"
 	"encoding/base64"
-	"fmt"
 	"io"
 	"os"
 	"strconv"
@@ -109,7 +108,7 @@ func loadLot(c *call) (answer, error) {
 		c.printRemark("note: the ledger raft keeps only one entry of each vehicle; conflicting entries left out: %d", r.Dropped)
 	}
 	if now := c.node.Read(); r.Present == 0 && now.Spaces.Taken == r.Loaded { // the file has the whole lot
-		c.engine.savedDigest.Store(fmt.Sprintf("%x", now.Digest[:]))
+		c.engine.saved.set(contentsOf(now, saved.Gates))
 	}
 	c.warnIfOver(r.Spaces)
 	text := Count(r.Loaded, "vehicle") + " loaded"

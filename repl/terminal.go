@@ -20,7 +20,7 @@ var quitCommand = &Command{
 }
 
 func quit(c *call) (answer, error) {
-	if c.shell.isGuest { // ErrQuit would end the terminal's own node
+	if c.shell.origin != nil { // ErrQuit would end the terminal's own node
 		return answer{}, lot.Refuse(lot.Usage, "quit works only at %s's own prompt; from here, %[1]s> kill-node ends it", c.shell.Name)
 	}
 	return answer{document: success}, ErrQuit

@@ -51,6 +51,14 @@ func (s *Shell) Return() bool {
 	return true
 }
 
+// homeSession returns the session of the terminal's own node while commands go to another node, and nil otherwise.
+func (s *Shell) homeSession() Session {
+	if s.visit != nil {
+		return s.visit.session
+	}
+	return s.origin
+}
+
 // execOn runs a single command on another node.
 func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error {
 	session, disconnect, err := s.Connect(ctx, node)
@@ -58,9 +66,13 @@ func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error
 		return err
 	}
 	defer disconnect()
-	ownSession, ownName, wasGuest := s.Session, s.Name, s.isGuest
-	s.Session, s.Name, s.isGuest = session, node, true
-	defer func() { s.Session, s.Name, s.isGuest = ownSession, ownName, wasGuest }()
+	if s.origin == nil { // prefixes can nest
+		s.origin = s.Session
+		defer func() { s.origin = nil }()
+	}
+	ownSession, ownName := s.Session, s.Name
+	s.Session, s.Name = session, node
+	defer func() { s.Session, s.Name = ownSession, ownName }()
 	if err = s.exec(ctx, line); errors.Is(err, ErrDie) {
 		return nil // the other node has died, and not the node of this terminal
 	}

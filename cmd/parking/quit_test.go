@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 
 	"parking/node/lab/testkit"
@@ -120,6 +121,36 @@ func TestQuitBehindCutWithLostVoters(t *testing.T) {
 			gary.expectExit(0)
 			if strings.Contains(gary.text(), "the last node") != (len(lost) == 2) {
 				t.Errorf("gary says:\n%s", gary.text())
+			}
+		})
+	}
+}
+
+// A frozen member is no copy, although it is still listed as alive. A signal leaves no time for Ctrl-C, but is reported too.
+func TestQuitBesideFrozenMember(t *testing.T) {
+	for how, want := range map[string]string{
+		"quit":   "larry is the last node, so the lot with 1 vehicle ends with it",
+		"signal": "larry was the last node, so the lot with 1 vehicle is gone, unless .*gary",
+	} {
+		t.Run(how, func(t *testing.T) {
+			testkit.NeedsLong(t, "waits for the timeouts of a leave")
+			h := newHost(t)
+			h.serve("gary", "--profile", "lan").awaitReady()
+			larry := h.open(24, "--sname", "larry", "--profile", "lan", "--cookie", secret)
+			larry.expectPrompt("larry")
+			h.run("attach", "larry", "-c", "await members 2", "-c", "track_entry X 1", "-c", "await converged")
+			h.signal("gary", syscall.SIGSTOP)
+			code := 0
+			if how == "quit" {
+				larry.send("quit\r")
+			} else {
+				h.signal("larry", syscall.SIGTERM)
+				code = 128 + int(syscall.SIGTERM)
+			}
+			larry.expect(want)
+			larry.expectExit(code)
+			if count := strings.Count(larry.text(), "the last node"); count != 1 {
+				t.Errorf("larry has warned %d times:\n%s", count, larry.text())
 			}
 		})
 	}

@@ -10,26 +10,27 @@ import (
 	"parking/repl"
 )
 
-// UnsavedVehicles returns the number of vehicles that get lost if this node ends now, and the digest of its lot. The
-// number is 0 if the lot is on disk, on another node that may be running, or in a file that a user has saved or loaded at
-// this node.
+// UnsavedVehicles returns how many vehicles would be lost if this node exited now, and the lot's digest. It returns 0 if the
+// lot is on disk, in a file that was saved or loaded at this node, or on another node that answers. If the members are
+// silent, it blocks for a second or two.
 func (h *Node) UnsavedVehicles() (vehicles int, digest string) {
-	if h.data != nil || len(OtherMembers(h.Node)) > 0 {
+	if h.data != nil {
 		return 0, ""
 	}
 	r := h.Read()
-	if digest = fmt.Sprintf("%x", r.Digest[:]); r.Spaces.Taken == 0 || h.Engine.IsSaved(digest) || h.isLotCopied() {
+	if r.Spaces.Taken == 0 || h.Engine.IsSaved(r) || h.isLotCopied() {
 		return 0, ""
 	}
-	return r.Spaces.Taken, digest
+	return r.Spaces.Taken, fmt.Sprintf("%x", r.Digest[:])
 }
 
-// isLotCopied reports whether members that are out of reach, but may be running, have this node's whole lot.
+// isLotCopied reports whether the members that answer have this node's whole lot, or will get it when the node leaves.
 func (h *Node) isLotCopied() bool {
-	survivors, status := join.Survivors(h.Joiner), h.Status()
-	if replicate.IsCopied(h.Replicator, survivors) {
+	survivors, hasSuccessor := join.FindCopies(h.Joiner)
+	if hasSuccessor || replicate.IsCopied(h.Replicator, survivors) {
 		return true
 	}
+	status := h.Status()
 	// Raft's followers confirm nothing to each other. A minority may have an entry in its logs that it can never commit.
 	return status.Ledger == consensus.Name && (consensus.IsMajority(status.Group, survivors) || join.IsCopied(h.Joiner, survivors))
 }
@@ -48,7 +49,9 @@ func (h *Node) LossLine() string {
 			failed = append(failed, m.Name)
 		}
 	}
-	if len(failed) > 0 {
+	if listed := OtherMembers(h.Node); len(listed) > 0 { // silent or leaving, but the view hasn't caught up
+		line += fmt.Sprintf(", unless another node (%s) is still running", abbreviateNames(append(listed, failed...)))
+	} else if len(failed) > 0 {
 		line += fmt.Sprintf(", unless a failed node (%s) still runs", abbreviateNames(failed))
 	}
 	line += "; --data DIR or save FILE keeps a lot"

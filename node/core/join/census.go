@@ -14,7 +14,6 @@ import (
 
 	"parking/lot/crdt"
 	"parking/lot/wire"
-	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
@@ -149,13 +148,13 @@ func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool)
 	defer link.Close()
 	asking, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	reply, err := wireconnect.NewCensusClient(link.HTTP, link.URL).Count(asking, connect.NewRequest(&wire.CountRequest{}))
+	reply, err := askCensus(asking, link)
 	j.strangers.Record(m.Addr, err)
 	switch {
 	case peer.IsGone(err) && !j.isUnreached(m.Host()):
 		j.View.MarkFailed(m.Host(), "connection refused")
 		return false
-	case err == nil && reply.Msg.GetLacksLot():
+	case err == nil && reply.GetLacksLot():
 		return false
 	case err == nil || connect.CodeOf(err) == connect.CodeUnimplemented: // a node of an old version cannot tell
 		if j.Ledger.PullFrom(ctx, m.Name) == nil {

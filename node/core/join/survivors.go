@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -12,42 +13,91 @@ import (
 	"parking/lot"
 	"parking/lot/wire"
 	"parking/lot/wire/wireconnect"
+	"parking/node/core/cluster"
 	"parking/node/core/credential"
 	"parking/node/core/peer"
 	"parking/node/core/replicate"
 	"parking/node/member"
 )
 
-// survivorTimeout is how long askMembers waits for a member. It is short because a user is waiting to quit.
-const survivorTimeout = 300 * time.Millisecond
+// These limit how long a leaving node waits for a member. They are short because a user is waiting to quit.
+const (
+	survivorTimeout = 300 * time.Millisecond // where silence counts as a yes
+	// Where silence causes a warning, there must be time for a TLS handshake on a slow link or a busy machine.
+	failedMemberTimeout = time.Second
+	liveMemberTimeout   = 2 * time.Second
+)
 
 // Survivors returns the other processes that may still be running with the lot. An injected cut hides a death or a
 // restart from the view, so Survivors also asks each process directly. One that stays silent counts as running.
 // One that is leaving doesn't, or nodes that leave together would each rely on the other's copy.
 func Survivors(j *Joiner) []lot.Host {
-	return j.askMembers(func(ctx context.Context, link *peer.Link, h lot.Host) bool {
-		reply, err := wireconnect.NewCensusClient(link.HTTP, link.URL).Count(ctx, connect.NewRequest(&wire.CountRequest{}))
-		isOther := link.Peer().Name != "" && !leadsTo(link, h) || errors.Is(err, credential.ErrCookie)
-		return !peer.IsGone(err) && !isOther && (err != nil || !reply.Msg.GetLacksLot() && !reply.Msg.GetLeaving())
+	ctx, cancel := context.WithTimeout(context.Background(), survivorTimeout)
+	defer cancel()
+	return j.askMembers(func(link *peer.Link, m cluster.Member) bool {
+		reply, err := askCensus(ctx, link)
+		isOther := link.Peer().Name != "" && !leadsTo(link, m.Host()) || errors.Is(err, credential.ErrCookie)
+		return !peer.IsGone(err) && !isOther && !reply.GetLacksLot() && !reply.GetLeaving()
 	})
+}
+
+// FindCopies finds out who would keep the lot if this node exited now. Unlike [Survivors], it counts only the members that
+// answer, whatever the view says: a closed laptop is listed as alive for several seconds.
+//
+// It returns with hasSuccessor as soon as a live member answers, because leaving hands the lot over to it. Otherwise it
+// returns the members that are listed as failed but answer with a lot, as they do behind an injected cut.
+func FindCopies(j *Joiner) (cutOff []lot.Host, hasSuccessor bool) {
+	search, stop := context.WithCancel(context.Background())
+	defer stop()
+	var found atomic.Bool
+	cutOff = j.askMembers(func(link *peer.Link, m cluster.Member) bool {
+		timeout := failedMemberTimeout
+		if m.Status == member.Alive {
+			timeout = liveMemberTimeout
+		}
+		ctx, cancel := context.WithTimeout(search, timeout)
+		defer cancel()
+		reply, err := askCensus(ctx, link)
+		// A node that is still starting, or is too old to know the call, answers with an error.
+		hasAnswered := err == nil || connect.IsWireError(err) || connect.CodeOf(err) == connect.CodeUnimplemented
+		if !hasAnswered || !leadsTo(link, m.Host()) || reply.GetLeaving() {
+			return false
+		}
+		if m.Status == member.Alive {
+			found.Store(true)
+			stop()
+			return false
+		}
+		return !reply.GetLacksLot()
+	})
+	return cutOff, found.Load()
+}
+
+func askCensus(ctx context.Context, link *peer.Link) (*wire.CountReply, error) {
+	reply, err := wireconnect.NewCensusClient(link.HTTP, link.URL).Count(ctx, connect.NewRequest(&wire.CountRequest{}))
+	if err != nil {
+		return nil, err
+	}
+	return reply.Msg, nil
 }
 
 // IsCopied asks the survivors directly, and reports whether one of them has everything in this node's replica.
 func IsCopied(j *Joiner, survivors []lot.Host) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), failedMemberTimeout)
+	defer cancel()
 	ours := j.Replica.Version()
-	return len(j.askMembers(func(ctx context.Context, link *peer.Link, h lot.Host) bool {
-		if !slices.Contains(survivors, h) {
+	return len(j.askMembers(func(link *peer.Link, m cluster.Member) bool {
+		if !slices.Contains(survivors, m.Host()) {
 			return false
 		}
-		theirs, err := replicate.VersionOf(ctx, link, h.Node, j.Replica)
+		theirs, err := replicate.VersionOf(ctx, link, m.Name, j.Replica)
 		return err == nil && theirs.Covers(ours)
 	})) > 0
 }
 
-// askMembers calls ask for all live and silent members at once, and returns those for which it is true.
-func (j *Joiner) askMembers(ask func(context.Context, *peer.Link, lot.Host) bool) []lot.Host {
-	ctx, cancel := context.WithTimeout(context.Background(), survivorTimeout)
-	defer cancel()
+// askMembers calls ask for all live and silent members at once, and returns those for which it is true. The links bypass
+// injected faults.
+func (j *Joiner) askMembers(ask func(*peer.Link, cluster.Member) bool) []lot.Host {
 	members, silent := j.View.All(), j.View.Silent()
 	hosts := make([]lot.Host, len(members))
 	var calls sync.WaitGroup
@@ -58,7 +108,7 @@ func (j *Joiner) askMembers(ask func(context.Context, *peer.Link, lot.Host) bool
 		calls.Go(func() {
 			link := peer.NewLink(directDialer{j.Network}, j.Credentials, m.Name, m.Addr)
 			defer link.Close()
-			if ask(ctx, link, m.Host()) {
+			if ask(link, m) {
 				hosts[i] = m.Host()
 			}
 		})
