@@ -93,8 +93,8 @@ func (s *changingLot) Exec(_ context.Context, line CommandLine, opt Options, out
 	return writeJSON(out, object{{"node", "larry"}, {"ledger", "raft"}, {"digest", fmt.Sprint(s.plates)}, {"age_seconds", 61}, {"spaces", object{{"total", 33}}}, {"vehicles", vehicles}})
 }
 
-// However often a user saves the lot, the file has the latest state, and no other file remains. If a command fails, the
-// older file stays as it was.
+// However often a user saves the lot, the file has the latest state, and only backups appear beside it. If a command
+// fails, the older file stays as it was.
 func TestSaveAgainAndAgain(t *testing.T) {
 	dir := t.TempDir()
 	session := &changingLot{errs: make(map[string]error)}
@@ -103,6 +103,7 @@ func TestSaveAgainAndAgain(t *testing.T) {
 	s.Expand = func(path string) (string, error) { return strings.Replace(path, "~", "home", 1), nil }
 	noMajority := lot.Refuse(lot.Unreachable, "no majority")
 	want := []string(nil) // the saved plates
+	backups := 0
 	for i, c := range []struct {
 		plates string
 		errs   map[string]error
@@ -127,6 +128,9 @@ func TestSaveAgainAndAgain(t *testing.T) {
 			t.Errorf("step %d: save answers %q, %v, want %q", i, s.out.String(), err, c.answer)
 		}
 		if c.answer != "" {
+			if len(want) > 0 && !slices.Contains(session.plates, want[0]) {
+				backups++
+			}
 			want = session.plates
 		}
 		f, err := os.Open(filepath.Join(dir, "homelot"))
@@ -139,7 +143,7 @@ func TestSaveAgainAndAgain(t *testing.T) {
 		if err != nil || !slices.Equal(got, want) || saved.Spaces != 33 || saved.Gates != 11 || saved.Ledger != "raft" || s.SavedDigest != fmt.Sprint(want) {
 			t.Errorf("step %d: the file has %+v, %v, want the plates %v; the saved digest is %s", i, saved, err, want, s.SavedDigest)
 		}
-		if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {
+		if files, err := os.ReadDir(dir); err != nil || len(files) != 1+backups {
 			t.Errorf("step %d: the directory has %v, %v", i, files, err)
 		}
 	}
