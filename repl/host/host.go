@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"parking/node"
+	"parking/node/core/join"
 	"parking/node/core/wait"
 	"parking/node/discover"
 	"parking/node/disk"
@@ -135,6 +136,10 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	cfg.Exec, cfg.Page = repl.ExecForPage(h.Engine.Exec, p.Die), func() string { return h.pageAddress }
 	if h.Node, err = node.New(cfg); err != nil {
 		return nil, h.blameData(err)
+	}
+	if s.Scripted() && !s.IsSet("bind") {
+		// If the --join node is down on this machine, the script has just taken its port, and would run on an empty lot.
+		join.RequirePeer(h.Joiner)
 	}
 	if err = h.updateFallback(note); err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"sync"
@@ -123,6 +124,7 @@ type Joiner struct {
 	isLotGone    atomic.Bool   // a census has found no such member any more
 	hasWelcomed  atomic.Bool   // this node has accepted one that was starting
 	strangers    peer.Strangers
+	requiresPeer bool // see RequirePeer
 
 	departed atomic.Value                   // []cluster.Member: those that recallDeparted calls
 	recaller atomic.Pointer[cluster.Member] // the latest ready node that this one has accepted
@@ -143,6 +145,10 @@ func New(cfg Config) *Joiner {
 	j.search = newSearch(&j.Config, j.greet, j.joinNode)
 	return j
 }
+
+// RequirePeer makes Start fail if every address in Join leads back to this node. Call it before Start. It isn't one of the
+// Options because those are public API.
+func RequirePeer(j *Joiner) { j.requiresPeer = true }
 
 const (
 	maxCallers      = 64          // limits the callers of Hello that this node has not called back yet
@@ -231,6 +237,10 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 			j.Bus.Notice("%v; trying again", err)
 			j.Life.Enter(lifecycle.Isolated, nobodyAnswers)
 		}
+	}
+	if j.requiresPeer && j.search.areAllSelf(j.Join) {
+		return &UnreachableError{fmt.Errorf("%w at %s: only this process is listening there; "+
+			"start that node first, or pass --bind %s if this is meant to be that node", errSilent, j.Join[0], j.Addr)}
 	}
 	for _, g := range accepted {
 		if err := j.joinNode(ctx, g); err != nil && j.MustJoin {

@@ -239,3 +239,8 @@ func (s *search) isSelf(addr string) bool {
 	p := s.targets[addr]
 	return addr == s.Addr.String() || p != nil && p.self
 }
+
+// areAllSelf reports whether there is at least one address, and all of them lead to this node.
+func (s *search) areAllSelf(addrs []string) bool {
+	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(addr string) bool { return !s.isSelf(addr) })
+}

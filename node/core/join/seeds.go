@@ -147,6 +147,4 @@ func (s *search) triedAllSeeds() bool {
 }
 
 // seedsAreSelf reports whether all addresses from Seeds lead to this node.
-func (s *search) seedsAreSelf() bool {
-	return len(s.seeds) > 0 && !slices.ContainsFunc(s.seeds, func(addr string) bool { return !s.isSelf(addr) })
-}
+func (s *search) seedsAreSelf() bool { return s.areAllSelf(s.seeds) }
