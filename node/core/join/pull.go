@@ -15,6 +15,7 @@ import (
 	"parking/node/core/cluster"
 	"parking/node/core/lifecycle"
 	"parking/node/core/peer"
+	"parking/node/core/replica"
 	"parking/node/core/wait"
 	"parking/node/event"
 )
@@ -45,6 +46,7 @@ func (j *Joiner) joinNode(ctx context.Context, g *greeting) error {
 		j.notePull(g.reply)
 		j.Ledger.Open()
 		j.Ledger.AdoptCluster()
+		j.returnGates(g.reply)
 	}
 	if err := j.View.Join(g.addr); err != nil {
 		return err
@@ -65,6 +67,14 @@ func (j *Joiner) joinNode(ctx context.Context, g *greeting) error {
 	}
 	j.Bus.ClusterJoined.Emit(event.ClusterJoined{})
 	return nil
+}
+
+// returnGates gives back the gates that this node took while it was alone, if the peer has been running for longer.
+// Otherwise the whole cluster has probably restarted, and the previous owners are gone.
+func (j *Joiner) returnGates(reply *wire.HelloReply) {
+	if !j.hasSharedLog() && reply.GetReadyMs() > j.readyMillis() {
+		replica.RestoreClaims(j.Replica)
+	}
 }
 
 func (j *Joiner) setJoined() {

@@ -87,6 +87,9 @@ func (j *Joiner) ask(ctx context.Context, s *survey, names []string) {
 			if err == nil {
 				behind, err = j.catchUp(ctx, link, reply, i < directJoins)
 			}
+			if err == nil {
+				j.returnGates(reply) // first, so that hasUnlistedClaimant sees their owners
+			}
 			if err == nil && j.Life.IsReady() && reply.GetMet() && j.hasUnlistedClaimant() && !s.exchanged.Swap(true) {
 				j.exchangeMembers(link)
 				j.View.AwaitRefresh(ctx)

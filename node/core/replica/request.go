@@ -103,7 +103,8 @@ func (s *Store) makeChanges(r lot.Request, now time.Time) []crdt.Mutation {
 	// Leave out a claim if the gate already has one with the same or a higher epoch. The gates.Controller then plans
 	// again, and takes the existing claim into account.
 	for _, c := range r.Claims {
-		if lot.HighestEpoch(claims(s.doc, c.Gate)) < c.Epoch {
+		if current := claims(s.doc, c.Gate); lot.HighestEpoch(current) < c.Epoch {
+			s.rememberDisplaced(c.Gate, current)
 			ms = append(ms, setClaim(s.doc, now, c.Gate, c.Claim))
 		}
 	}

@@ -39,6 +39,8 @@ type Store struct {
 	changes    []lot.Change   // the current step. Invariant: empty while mu is free
 	superseded []lot.ChangeID // the memory of the Supersedes slices in changes
 
+	displaced map[lot.GateID]lot.Claim // see RestoreClaims; guarded by mu
+
 	// These fields copy parts of doc for readers that must not wait for mu. Invariant: while mu is free, they agree with doc.
 	site       atomic.Pointer[lot.Site] // the settings and the gate claims
 	ownChanges atomic.Uint64            // the sequence number of the latest change that pusher got from id
@@ -51,6 +53,7 @@ type Store struct {
 func New(self lot.Host, logSize int, now func() time.Time, bus *event.Bus) *Store {
 	s := &Store{self: self, id: crdt.ReplicaOf(self), logSize: logSize, now: now, bus: bus}
 	s.doc = crdt.New(s.id, logSize)
+	s.displaced = make(map[lot.GateID]lot.Claim)
 	s.site.Store(&lot.Site{})
 	return s
 }

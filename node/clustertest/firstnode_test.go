@@ -1,0 +1,81 @@
+package clustertest
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	"parking/gates"
+	"parking/lot"
+	"parking/node"
+)
+
+// startClass starts three nodes with disks on separate machines, and spreads the gates. Only larry has no --join.
+// The returned function starts a node again with the same flags.
+func startClass(t *testing.T, l *lab) (d *disks, restart func(name string) *testNode) {
+	l.configure = func(c *node.Config) { c.Directory = nil }
+	d = l.addDisks(node.Ledger, 0)
+	ports := map[string]int{"larry": 7001, "gary": 7002, "harry": 7003}
+	restart = func(name string) *testNode {
+		return l.await(l.launchAt(ports[name], name, func(c *node.Config) {
+			if name != "larry" {
+				c.Join = []string{"10.0.0.1:7001"}
+			}
+		}))
+	}
+	larry := restart("larry")
+	restart("gary")
+	restart("harry")
+	l.settled(10 * time.Second)
+	if _, err := larry.Rebalance(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	l.settled(10 * time.Second)
+	return d, restart
+}
+
+func gateHolders(n *testNode) map[lot.GateID]lot.Host {
+	return gates.Holders(n.Replica.Site(), n.View.Live())
+}
+
+// The first node runs every gate while it is alone, and gives them all back once the others have found it.
+func TestFirstNodeReturnsGates(t *testing.T) {
+	for name, stop := range map[string]func(*lab, *disks){
+		"quit":          func(l *lab, _ *disks) { l.leave("larry") },
+		"killed":        func(_ *lab, d *disks) { d.kill("larry") },
+		"an owner dies": func(l *lab, d *disks) { l.leave("larry"); d.kill("harry") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inLabs(t, 15, func(t *testing.T, l *lab) {
+				d, restart := startClass(t, l)
+				stop(l, d)
+				l.settled(10 * time.Second)
+				time.Sleep(time.Duration(l.rand.Int64N(int64(5 * time.Second))))
+				before := gateHolders(l.get("gary"))
+				larry := restart("larry")
+				l.settled(10 * time.Second)
+				if after := gateHolders(larry); !maps.Equal(after, before) {
+					t.Errorf("the gates have moved from %v to %v", before, after)
+				}
+			})
+		})
+	}
+}
+
+// When the whole cluster restarts, the previous owners are gone, so the first node's gates stay put.
+func TestFirstNodeKeepsOrphanedGates(t *testing.T) {
+	inLabs(t, 5, func(t *testing.T, l *lab) {
+		d, restart := startClass(t, l)
+		d.endAll(d.kill, "larry", "gary", "harry")
+		larry := restart("larry")
+		changes := larry.Replica.OwnChanges()
+		for _, name := range []string{"gary", "harry"} {
+			restart(name)
+			l.settled(10 * time.Second)
+		}
+		l.eventually(10*time.Second, "the end of larry's join", func() bool { return !larry.Joiner.IsJoining() })
+		if len(larry.RunsHere()) != 4 || larry.Replica.OwnChanges() != changes {
+			t.Errorf("larry runs %v after %d more changes", larry.RunsHere(), larry.Replica.OwnChanges()-changes)
+		}
+	})
+}
