@@ -41,5 +41,6 @@ func (pausing) Name() string { return "larry" }
 func (pausing) Pause(context.Context, string, time.Duration, string) (isolated bool, err error) {
 	return false, nil
 }
-func (pausing) Members() []node.Member               { return nil }
-func (pausing) Resume(context.Context, string) error { return nil }
+func (pausing) Members() []node.Member                 { return nil }
+func (pausing) Consents(context.Context, string) error { return nil }
+func (pausing) Resume(context.Context, string) error   { return nil }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"parking/lot"
-	"parking/node"
 	"parking/node/member"
 )
 
@@ -151,12 +150,22 @@ func resumeNode(c *call) (answer, error) {
 // describeReturn says whether the nodes that a command has resumed are back in the cluster.
 func (c *call) describeReturn(resumed ...string) string {
 	for _, name := range resumed {
-		if slices.ContainsFunc(c.node.Members(), func(m node.Member) bool { return m.Name == name && m.Status == member.Failed }) {
+		if !c.isBack(name) {
 			return fmt.Sprintf("but %s does not see %s: check faults, or type cookie accept at %[2]s if it has missed a rotation",
 				c.node.Name(), name)
 		}
 	}
 	return "and the nodes see each other"
+}
+
+// isBack reports whether a resumed node has rejoined. The member list isn't enough: a node that has missed a cookie rotation
+// can look alive for a moment, although it fails every new handshake.
+func (c *call) isBack(name string) bool {
+	if slices.Contains(membersWith(c.node, member.Failed), name) {
+		return false
+	}
+	err := c.node.Consents(c.ctx, name) // even a refusal is an answer
+	return !errors.Is(err, lot.Unreachable)
 }
 
 var clockCommand = &Command{
