@@ -28,6 +28,25 @@ func TestTypoWithPipedOutput(t *testing.T) {
 	}
 }
 
+// When its output pipe closes, attach exits. A node keeps running, because it holds the lot.
+func TestClosedOutputPipe(t *testing.T) {
+	const pipeline = `{ parking "$@"; echo $? >~/code; } | { exec <&-; echo pipe closed; }; code=$(cat ~/code)`
+	script := strings.Replace(windowScript, `parking "$@"; code=$?`, pipeline, 1)
+	h := newHost(t)
+	larry := h.openScript(script, 20, "--sname", "larry")
+	larry.expect("pipe closed")
+	larry.send("help\n")
+	larry.expect("broken pipe")
+
+	attached := h.openScript(script, 20, "attach", "larry")
+	attached.expect("pipe closed")
+	attached.send("spaces\n")
+	attached.expectExit(1)
+
+	larry.send("quit\n")
+	larry.expectExit(0)
+}
+
 func TestNullInputMentionsServe(t *testing.T) {
 	h := newHost(t)
 	for _, c := range []struct {

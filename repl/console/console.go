@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/term"
@@ -159,6 +160,10 @@ func (c *Console) readStdin(ctx context.Context) error {
 	for lines.Scan() {
 		err := c.Shell.Exec(ctx, lines.Text())
 		if errors.Is(err, repl.ErrQuit) || errors.Is(err, repl.ErrDie) || errors.Is(err, repl.ErrGone) || ctx.Err() != nil {
+			return err
+		}
+		// Nobody reads the answers any more. An attached terminal can exit, but a node would take its lot with it.
+		if isAttached := c.Die == nil; isAttached && errors.Is(err, syscall.EPIPE) {
 			return err
 		}
 		_ = c.Report(err)
