@@ -237,7 +237,7 @@ func TestSeveralLinesOfAnEarlierRelease(t *testing.T) {
 
 // A row only counts for releases in which the old phrase was used, so the releases must be in order.
 func TestRewordingsAreInOrder(t *testing.T) {
-	releases := []string{"379ca7ea", "0d3585b9", "b7a98d17", "314b13b6", "1d11378", "e425a28"}
+	releases := []string{"813d7b5c", "379ca7ea", "0d3585b9", "b7a98d17", "314b13b6", "1d11378", "e425a28"}
 	at := 0
 	for _, r := range rewordings {
 		i := slices.Index(releases, r.release)

@@ -105,7 +105,9 @@ for (const release of readdirSync(releases)) {
   const file = new URL(`${release}/links.json`, releases);
   if (!existsSync(file)) continue;
   JSON.parse(readFileSync(file, 'utf8')).forEach(({ link, lesson, commands, lot }, i) => test(`link ${i + 1} of ${release}`, async () => {
-    const [page, hash] = link.split(/(?=#)/), { scenario, note } = adapt(await decode(hash), 'link');
+    const [page, hash] = link.split(/(?=#)/);
+    // Right after a release, the site still has the link's version, so force a mismatch.
+    const { scenario, note } = adapt({ ...await decode(hash), version: release }, 'link');
     const run = await Run.start(program, scenario);
     assert.ok(existsSync(`${SITE}/${page.split('?')[0]}`), `the site has ${page}`);
     assert.match(note, lesson ? /starts over/ : /commands were replayed/);
