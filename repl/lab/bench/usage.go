@@ -4,9 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io/fs"
+	"math"
 	"os"
+	"path"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/shirou/gopsutil/v4/cpu"
@@ -85,7 +89,7 @@ func (t *trial) cpuSeconds() (sum float64) {
 	return sum
 }
 
-var quotaFile = "/sys/fs/cgroup/cpu.max" // a container's CPU limit; tests replace it
+var rootFS = os.DirFS("/") // tests replace it
 
 // cores returns how many cores the members can use. Only those that bench started share its affinity and cgroup quota.
 func (t *trial) cores() float64 {
@@ -93,12 +97,36 @@ func (t *trial) cores() float64 {
 		all, _ := cpu.Counts(true)
 		return float64(max(all, runtime.NumCPU()))
 	}
-	var quota, period float64
-	limit, _ := os.ReadFile(quotaFile)
-	if _, err := fmt.Sscan(string(limit), &quota, &period); err != nil { // no such file, or the quota is "max"
-		return float64(runtime.NumCPU())
+	return min(cpuLimit(rootFS), float64(runtime.NumCPU()))
+}
+
+// cpuLimit returns the tightest CPU quota, in cores, among this process's cgroup and its ancestors, or +Inf if there is none.
+//
+// A container without a cgroup namespace sees the host's path for its cgroup, but may have that cgroup mounted as the
+// root. So the walk continues past missing directories.
+func cpuLimit(root fs.FS) float64 {
+	limit := math.Inf(1)
+	for group := ownCgroup(root); ; group = path.Dir(group) {
+		var quota, period float64
+		text, _ := fs.ReadFile(root, path.Join("sys/fs/cgroup", group, "cpu.max"))
+		if _, err := fmt.Sscan(string(text), &quota, &period); err == nil { // fails if the file is missing or the quota is "max"
+			limit = min(limit, quota/period)
+		}
+		if group == "/" {
+			return limit
+		}
 	}
-	return min(quota/period, float64(runtime.NumCPU()))
+}
+
+// ownCgroup returns this process's absolute path in the cgroup v2 hierarchy, or "/" if it is unknown.
+func ownCgroup(root fs.FS) string {
+	text, _ := fs.ReadFile(root, "proc/self/cgroup")
+	for line := range strings.SplitSeq(string(text), "\n") {
+		if group, ok := strings.CutPrefix(line, "0::"); ok {
+			return path.Join("/", group)
+		}
+	}
+	return "/"
 }
 
 // idle measures the CPU time, the traffic and the memory of a cluster without work.

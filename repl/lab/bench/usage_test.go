@@ -1,12 +1,13 @@
 package bench
 
 import (
-	"os"
-	"path/filepath"
+	"math"
+	"path"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 	"time"
 
@@ -17,11 +18,40 @@ import (
 // setQuota fakes a container's CPU limit. The calling test must not be parallel.
 func setQuota(t *testing.T, limit string) {
 	t.Helper()
-	original := quotaFile
-	t.Cleanup(func() { quotaFile = original })
-	quotaFile = filepath.Join(t.TempDir(), "cpu.max")
-	if err := os.WriteFile(quotaFile, []byte(limit), 0o600); err != nil {
-		t.Fatal(err)
+	original := rootFS
+	t.Cleanup(func() { rootFS = original })
+	rootFS = fstest.MapFS{"sys/fs/cgroup/cpu.max": {Data: []byte(limit)}}
+}
+
+func TestCPULimit(t *testing.T) {
+	const half, two, unlimited = "50000 100000\n", "20000 10000\n", "max 100000\n"
+	type quotas map[string]string // cpu.max by cgroup
+	for _, c := range []struct {
+		name   string
+		self   string // /proc/self/cgroup
+		quotas quotas
+		want   float64
+	}{
+		{"own quota", "0::/a.slice/b.scope\n", quotas{"/a.slice": unlimited, "/a.slice/b.scope": half}, 0.5},
+		{"inherited quota", "0::/a/b/c\n", quotas{"/a": two, "/a/b": unlimited}, 2},
+		{"tighter parent", "0::/a/b\n", quotas{"/a": half, "/a/b": two}, 0.5},
+		{"looser parent", "0::/a/b\n", quotas{"/a": two, "/a/b": half}, 0.5},
+		{"sibling and child", "0::/a\n", quotas{"/a": unlimited, "/b": half, "/a/c": half}, math.Inf(1)},
+		{"v1 entries", "10:pids:/b\n0::/a\n", quotas{"/a": two, "/b": half}, 2},
+		{"colon and space in the name", "0::/a:b c\n", quotas{"/a:b c": half}, 0.5},
+		{"container with a namespace", "0::/\n", quotas{"/": half}, 0.5},
+		{"container without a namespace", "0::/system.slice/docker-1.scope\n", quotas{"/": half}, 0.5},
+		{"outside the namespace", "0::/../../a\n", quotas{"/": half}, 0.5},
+		{"unknown cgroup", "", quotas{"/": half}, 0.5},
+		{"no cgroups", "", nil, math.Inf(1)},
+	} {
+		root := fstest.MapFS{"proc/self/cgroup": {Data: []byte(c.self)}}
+		for group, quota := range c.quotas {
+			root[path.Join("sys/fs/cgroup", group, "cpu.max")] = &fstest.MapFile{Data: []byte(quota)}
+		}
+		if got := cpuLimit(root); got != c.want {
+			t.Errorf("%s: %v cores, want %v", c.name, got, c.want)
+		}
 	}
 }
 
