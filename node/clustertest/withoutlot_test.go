@@ -58,7 +58,7 @@ func TestSilentNeighbourMayHaveLot(t *testing.T) {
 			}
 			time.Sleep(20 * time.Second)
 			for _, n := range young {
-				n.wantAwaits(t, "cut off from the lot, which ann or ben may have; resume or kill process 7001")
+				n.wantAwaits(t, `cut off from the lot, which ann or ben may have; run "kill -CONT 7001" to resume the process or "kill -9 7001"`)
 				if !n.hasNotice("ann is running on this host at " + old[0].Addr() + ", but " + n.Name() + " cannot reach it") {
 					t.Errorf("%s reports %v", n.Name(), n.received(node.Notice))
 				}

@@ -94,7 +94,9 @@ func AdviseOnSilence(j *Joiner) string {
 		return "type heal, or check the network"
 	}
 	if unreached := j.unreachedNeighbours(); len(unreached) > 0 {
-		return fmt.Sprintf("resume or kill process %d, or check the firewall", unreached[0].PID)
+		// A stopped process doesn't handle SIGTERM until it continues.
+		return fmt.Sprintf(`run "kill -CONT %d" to resume the process or "kill -9 %[1]d" to kill it, or check the firewall`,
+			unreached[0].PID)
 	}
 	return "check the network, or give up that lot by restarting all nodes that are waiting for it, each with its --sname"
 }

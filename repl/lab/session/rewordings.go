@@ -33,6 +33,10 @@ type rewording struct {
 // A row also counts for earlier releases, because earlierAnswers goes back from release to release. TestOldSessions in
 // scripts/e2e finds missing rows, and TestFalseExpectationsFail in repl/lab/tab finds rows that change facts.
 var rewordings = []rewording{
+	// advice about a stopped process
+	{"813d7b5c", regexp.MustCompile(`run "kill -CONT (\d+)" to resume the process or "kill -9 \d+" to kill it`),
+		"resume or kill process $1"},
+
 	// advice at the end of refusals of the ledger raft, for sessions that compare a whole field
 	{"379ca7ea", regexp.MustCompile(`; (?:restarting [^;]+ does not help|a voter that ran without --data)[^;]+; ` +
 		`start every node with --data to prevent that`), ""},

@@ -262,6 +262,13 @@ func TestUpdateReplacesOldWords(t *testing.T) {
 	}
 }
 
+func TestAdviceOfRelease050(t *testing.T) {
+	const answer = `run "kill -CONT 7001" to resume the process or "kill -9 7001" to kill it, or check the firewall`
+	if err := checkAnswer(t, answer, "resume or kill process 7001, or check the firewall"); err != nil {
+		t.Error(err)
+	}
+}
+
 // A session of 0.4.0 may compare a whole refusal, to which later versions have appended advice.
 func TestRefusalsOfRelease040(t *testing.T) {
 	const (
@@ -275,7 +282,7 @@ func TestRefusalsOfRelease040(t *testing.T) {
 			"a voter that ran without --data had its log only in memory, so a restart does not bring its vote back" + prevent},
 		{"try again in a moment", ", and type status at the others if this lasts"},
 	} {
-		if got := earlierAnswers(c[0] + c[1])[0]; got != c[0] {
+		if got := earlierAnswers(c[0] + c[1])[1]; got != c[0] {
 			t.Errorf("0.4.0 has said %q, and not %q", c[0], got)
 		}
 	}
