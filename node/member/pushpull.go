@@ -13,8 +13,9 @@ import (
 // drops the members for which that intent would be false.
 type pushPullFilter struct {
 	memberlist.Delegate
-	self    string
-	members func() []Member // Agent.Members
+	self     string
+	members  func() []Member // Agent.Members
+	arrivals *arrivals
 }
 
 // LocalState omits members that are still leaving. The receiver would record a join at the leave's Lamport time, discard
@@ -26,11 +27,13 @@ func (f pushPullFilter) LocalState(join bool) []byte {
 	})
 }
 
-// MergeRemoteState ignores the leave of a member that is still alive. memberlist has already merged the sender's deaths, so
-// that leave most likely belongs to a previous process. This node's own leave goes through, so that Serf refutes it.
+// MergeRemoteState ignores the leave of a member that has arrived recently and is still alive. If that process had left,
+// memberlist would have just merged its death, so the leave belongs to a previous one. For an older process, the leave may
+// be the only news left, as it is for a laptop that slept through it. This node's own leave goes through for Serf to refute.
 func (f pushPullFilter) MergeRemoteState(state []byte, join bool) {
 	state = f.omit(state, func(m Member, listedAsLeft bool) bool {
-		return listedAsLeft && m.Status == Alive && m.Name != f.self
+		isLivePeer := m.Status == Alive && m.Name != f.self
+		return listedAsLeft && isLivePeer && f.arrivals.isRecent(m)
 	})
 	f.Delegate.MergeRemoteState(state, join)
 }
