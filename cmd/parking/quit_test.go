@@ -34,6 +34,20 @@ func TestQuitAtLastNode(t *testing.T) {
 	}
 }
 
+func TestSignalAfterCancelledQuit(t *testing.T) {
+	h := newHost(t, "TEST_QUIT_DELAY=1")
+	larry := h.open(24, "--sname", "larry")
+	larry.expectPrompt("larry")
+	h.run("attach", "larry", "-c", "track_entry X 1")
+	larry.send("quit\r")
+	larry.expect("^To keep the lot")
+	larry.send("\x03")
+	larry.expectPrompt("larry")
+	h.signal("larry", syscall.SIGTERM)
+	larry.expect("larry was the last node, so the lot with 1 vehicle is gone")
+	larry.expectExit(128 + int(syscall.SIGTERM))
+}
+
 // The prompt cannot warn before it quits, because it still lists the other side of the cut as alive.
 func TestQuitBehindCut(t *testing.T) {
 	testkit.NeedsLong(t, "waits for the timeouts of a leave")
