@@ -1,9 +1,11 @@
 package clustertest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"parking/node"
 	"parking/node/core/join"
 )
 
@@ -27,6 +29,24 @@ func TestOnlyAnsweringMembersAreCopies(t *testing.T) {
 			if cutOff, hasSuccessor := join.FindCopies(larry.Joiner); hasSuccessor || len(cutOff) > 0 {
 				t.Errorf("with %d silent members listed as alive, FindCopies = %v, %v", alive, cutOff, hasSuccessor)
 			}
+		}
+	})
+}
+
+// A Raft voter that has lost its log answers, but can't get the lot back without a quorum.
+func TestEmptyRaftNodeIsNoCopy(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		l.configure = func(c *node.Config) { c.Ledger = node.RaftLedger }
+		larry := l.cluster("larry", "gary")[0]
+		mustEnter(t, larry, "CAR")
+		if _, hasSuccessor := join.FindCopies(larry.Joiner); !hasSuccessor {
+			t.Error("a healthy voter doesn't count")
+		}
+		l.crash("gary")
+		gary := l.start("gary")
+		l.eventually(10*time.Second, "gary's return", func() bool { return slices.Contains(larry.View.Live(), gary.Self) })
+		if cutOff, hasSuccessor := join.FindCopies(larry.Joiner); hasSuccessor || len(cutOff) > 0 {
+			t.Errorf("beside an empty node, FindCopies = %v, %v", cutOff, hasSuccessor)
 		}
 	})
 }

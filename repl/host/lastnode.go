@@ -49,8 +49,8 @@ func (h *Node) LossLine() string {
 			failed = append(failed, m.Name)
 		}
 	}
-	if listed := OtherMembers(h.Node); len(listed) > 0 { // silent or leaving, but the view hasn't caught up
-		line += fmt.Sprintf(", unless another node (%s) is still running", abbreviateNames(append(listed, failed...)))
+	if listed := OtherMembers(h.Node); len(listed) > 0 { // listed as alive, but silent, leaving or empty
+		line += fmt.Sprintf(", unless another node (%s) still has it", abbreviateNames(append(listed, failed...)))
 	} else if len(failed) > 0 {
 		line += fmt.Sprintf(", unless a failed node (%s) still runs", abbreviateNames(failed))
 	}

@@ -44,8 +44,8 @@ func Survivors(j *Joiner) []lot.Host {
 // FindCopies finds out who would keep the lot if this node exited now. Unlike [Survivors], it counts only the members that
 // answer, whatever the view says: a closed laptop is listed as alive for several seconds.
 //
-// It returns with hasSuccessor as soon as a live member answers, because leaving hands the lot over to it. Otherwise it
-// returns the members that are listed as failed but answer with a lot, as they do behind an injected cut.
+// It returns with hasSuccessor as soon as it finds a live member that can take the lot over. Otherwise it returns the
+// members that are listed as failed but answer with a lot, as they do behind an injected cut.
 func FindCopies(j *Joiner) (cutOff []lot.Host, hasSuccessor bool) {
 	search, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -63,14 +63,34 @@ func FindCopies(j *Joiner) (cutOff []lot.Host, hasSuccessor bool) {
 		if !hasAnswered || !leadsTo(link, m.Host()) || reply.GetLeaving() {
 			return false
 		}
-		if m.Status == member.Alive {
+		if m.Status != member.Alive {
+			return !reply.GetLacksLot()
+		}
+		if j.canTakeOver(ctx, link, m.Name) {
 			found.Store(true)
 			stop()
-			return false
 		}
-		return !reply.GetLacksLot()
+		return false
 	})
 	return cutOff, found.Load()
+}
+
+// canTakeOver reports whether a live member would have the lot after this node has left. Any CRDT replica can merge it.
+// A Raft node may lag, but must already follow this lot's log: one that restarted empty gets nothing without a quorum.
+func (j *Joiner) canTakeOver(ctx context.Context, link *peer.Link, name string) bool {
+	if !j.hasSharedLog() {
+		return true
+	}
+	theirs, err := replicate.VersionOf(ctx, link, name, j.Replica)
+	if err != nil {
+		return false
+	}
+	for author := range j.Replica.Version().Replicas() {
+		if theirs.Max(author) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func askCensus(ctx context.Context, link *peer.Link) (*wire.CountReply, error) {
