@@ -164,14 +164,24 @@ func TestPlainSerfDeliversDirectEvents(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		want := crowd.broadcast(200, 10*time.Millisecond)
-		time.Sleep(2 * hop)
-		var last serf.UserEvent
-		for len(events) > 0 {
-			last, _ = (<-events).(serf.UserEvent)
+		lastDelivered := func(count int) (last serf.UserEvent) {
+			t.Helper()
+			want := crowd.broadcast(count, 10*time.Millisecond)
+			time.Sleep(2 * hop)
+			for len(events) > 0 {
+				last, _ = (<-events).(serf.UserEvent)
+			}
+			if string(last.Payload) != want || !last.Coalesce {
+				t.Fatalf("the last event is %q, flag %t; want %q with the flag", last.Payload, last.Coalesce, want)
+			}
+			return last
 		}
-		if string(last.Payload) != want || !last.Coalesce || last.LTime != 200 {
-			t.Errorf("the last event is %q at time %d, flag %t; want %q at time 200, with the flag", last.Payload, last.LTime, last.Coalesce, want)
+		// Events are gossiped until the cluster is busy, and a writer that misses one reuses its Lamport time.
+		// Only direct events are sure to advance the clock.
+		before := lastDelivered(100)
+		after := lastDelivered(100)
+		if ticks := after.LTime - before.LTime; ticks != 100 {
+			t.Errorf("100 direct events advanced the clock by %d", ticks)
 		}
 	})
 }
