@@ -227,14 +227,13 @@ func stacks(function string) (found []string) {
 // awaitBlocked waits until the goroutine that runs the function is blocked at a channel.
 func awaitBlocked(t *testing.T, function string) {
 	t.Helper()
-	tick := time.NewTicker(100 * time.Microsecond)
-	defer tick.Stop()
 	var last []string
-	for until := time.Now().Add(timeout); time.Now().Before(until); <-tick.C {
+	for until := time.Now().Add(timeout); time.Now().Before(until); {
 		last = stacks(function)
 		if len(last) == 1 && (strings.Contains(last[0], "[select") || strings.Contains(last[0], "[chan send")) {
 			return
 		}
+		time.Sleep(time.Millisecond) // unlike a ticker, this yields the processor however long the stack dump took
 	}
 	t.Fatalf("%s is not blocked: %q", function, last)
 }
