@@ -228,12 +228,14 @@ func stacks(function string) (found []string) {
 func awaitBlocked(t *testing.T, function string) {
 	t.Helper()
 	var last []string
-	for until := time.Now().Add(timeout); time.Now().Before(until); {
+	isBlocked := func() bool {
 		last = stacks(function)
-		if len(last) == 1 && (strings.Contains(last[0], "[select") || strings.Contains(last[0], "[chan send")) {
-			return
+		if len(last) != 1 {
+			return false
 		}
-		time.Sleep(time.Millisecond) // unlike a ticker, this yields the processor however long the stack dump took
+		return strings.Contains(last[0], "[select") || strings.Contains(last[0], "[chan send")
 	}
-	t.Fatalf("%s is not blocked: %q", function, last)
+	if !testkit.Poll(timeout, isBlocked) {
+		t.Fatalf("%s is not blocked: %q", function, last)
+	}
 }
