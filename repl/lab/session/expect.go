@@ -71,18 +71,46 @@ type rowMatch struct {
 func (e expectation) findRows(rows []string, from int) rowMatch {
 	m := rowMatch{first: from, next: from}
 	for _, want := range e.expectedRows {
-		i := slices.IndexFunc(rows[m.next:], func(row string) bool { return containsWords(bareWords(row), bareWords(want)) })
+		i := findRow(rows, m.next, bareWords(want))
 		if i < 0 {
 			m.missing = want
 			return m
 		}
 		if m.foundRows == 0 {
-			m.first += i
+			m.first = i
 		}
-		m.next += i + 1
+		m.next = i + 1
 		m.foundRows++
 	}
 	return m
+}
+
+// findRow returns the index of the first match in rows[from:], or -1.
+func findRow(rows []string, from int, want []string) int {
+	for i := from; i < len(rows); i++ {
+		if i > 0 && isDenied(want, rows[i-1]+"\n"+rows[i]) {
+			continue
+		}
+		if containsWords(bareWords(rows[i]), want) {
+			return i
+		}
+	}
+	return -1
+}
+
+// emptyRead matches the answer of a read that finds nothing, and captures the plate or the prefix. It goes by the header
+// rather than the command, because source prints such answers too.
+var emptyRead = regexp.MustCompile(`^\w+ on \S+ +digest .*\n(?:(.+) is not in the lot|no plate in the lot begins with (.+))$`)
+
+// isDenied reports whether want is just the plate that a read says is missing. Whoever expects "ABC 123" means that
+// the vehicle is there, so "ABC 123 is not in the lot" must not match.
+func isDenied(want []string, twoRows string) bool {
+	m := emptyRead.FindStringSubmatch(twoRows)
+	if m == nil {
+		return false
+	}
+	isWildcard := containsWords(nil, want)
+	return !isWildcard && containsWords(bareWords(m[1]+m[2]), want)
 }
 
 // check returns the number of expected rows and fields that the answer has. If a row or a field is missing, the error
