@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,7 +25,7 @@ const (
 	awaitReportDelay    = time.Second           // after this time, a waiting user sees the current state
 
 	// conditionsHelp lists the conditions of the await command, for the help text and for errors.
-	conditionsHelp = "converged, members N, gates N nodes, vehicle PLATE, no vehicle PLATE"
+	conditionsHelp = "converged, converged N nodes, members N, gates N nodes, vehicle PLATE, no vehicle PLATE"
 )
 
 // A condition reports whether the state that an await command waits for is reached. It also describes the current state
@@ -96,12 +97,19 @@ func (c *call) splitTimeout() (args []string, timeout time.Duration, err error) 
 	// needed is the number of words of the condition. It is 0 if the condition ends in a plate, because the next word can
 	// belong to this plate: people forget the quotes around plates with blanks.
 	needed := map[string]int{"converged": 1, "members": 2, "gates": 3}[args[0]]
+	if args[0] == "converged" && countsNodes(args) {
+		needed = 3
+	}
 	switch {
 	case c.quoted, isPlate && goErr != nil:
 		return args, defaultAwaitTimeout, nil
 	case err != nil && last > 0 && last == needed:
-		return nil, 0, lot.Refuse(lot.Usage, "await %s takes a duration such as 5s or 2m after it, not %.40q",
-			strings.Join(before, " "), word)
+		hint := ""
+		if n, err := strconv.Atoi(word); err == nil && n > 0 && needed == 1 {
+			hint = fmt.Sprintf(`; to count nodes, type "await converged %s"`, Count(n, "node"))
+		}
+		return nil, 0, lot.Refuse(lot.Usage, "await %s takes a duration such as 5s or 2m after it, not %.40q%s",
+			strings.Join(before, " "), word, hint)
 	case err != nil, last == 1 && needed > 1: // the 0 in "members 0" is a number, not a duration
 		return args, defaultAwaitTimeout, nil
 	case last == 0:
@@ -112,6 +120,11 @@ func (c *call) splitTimeout() (args []string, timeout time.Duration, err error) 
 		return nil, 0, lot.Refuse(lot.Usage, "%s is over before it begins; give a positive duration", word)
 	}
 	return before, d, nil
+}
+
+// countsNodes reports whether a condition continues with "N nodes".
+func countsNodes(args []string) bool {
+	return len(args) >= 3 && strings.TrimSuffix(args[2], "s") == "node"
 }
 
 func (c *call) parseCondition(args []string) (condition, error) {
@@ -125,13 +138,13 @@ func (c *call) parseCondition(args []string) (condition, error) {
 		return nil, lot.Refuse(lot.Usage, "missing argument: await %s", operands[text])
 	case text == "converged":
 		return c.checkConverged, nil
+	case len(args) == 3 && first == "converged" && countsNodes(args):
+		want, err := parsePositiveNumber(args[1], "the number of nodes")
+		return func(ctx context.Context) (bool, string) { return c.checkConvergedNodes(ctx, want) }, err
 	case len(args) == 2 && first == "members":
 		want, err := parsePositiveNumber(args[1], "the number of members")
-		return func(context.Context) (bool, string) {
-			alive := membersWith(c.node, member.Alive)
-			return len(alive) == want, fmt.Sprintf("alive: %d (%s)", len(alive), strings.Join(alive, " "))
-		}, err
-	case len(args) == 3 && first == "gates" && strings.TrimSuffix(args[2], "s") == "node":
+		return func(context.Context) (bool, string) { return c.checkMembers(want) }, err
+	case len(args) == 3 && first == "gates" && countsNodes(args):
 		want, err := parsePositiveNumber(args[1], "the number of nodes")
 		return func(context.Context) (bool, string) { return checkGateOwners(c.node.GateStates(), want) }, err
 	case len(args) == 2 && first == "vehicle", len(args) == 3 && first == "no" && args[1] == "vehicle":
@@ -161,6 +174,24 @@ func (c *call) checkConverged(ctx context.Context) (holds bool, state string) {
 		state += "; not compared, because they failed: " + strings.Join(mapSlice(failed, c.paintNode), " ")
 	}
 	return len(others.Differ)+len(others.NoAnswer) == 0 && ctx.Err() == nil, state
+}
+
+// checkConvergedNodes reports whether exactly want nodes are alive and all have the same digest.
+func (c *call) checkConvergedNodes(ctx context.Context, want int) (holds bool, state string) {
+	if ok, alive := c.checkMembers(want); !ok {
+		return false, alive
+	}
+	holds, state = c.checkConverged(ctx)
+	if ok, alive := c.checkMembers(want); !ok { // a node joined or failed during the comparison
+		return false, alive
+	}
+	return holds, state
+}
+
+// checkMembers reports whether exactly want nodes are alive, including this one.
+func (c *call) checkMembers(want int) (holds bool, state string) {
+	alive := membersWith(c.node, member.Alive)
+	return len(alive) == want, fmt.Sprintf("alive: %d (%s)", len(alive), strings.Join(alive, " "))
 }
 
 // checkGateOwners reports whether each gate runs on exactly one node, and all gates together run on want nodes.

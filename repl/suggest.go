@@ -154,7 +154,8 @@ func suggestRead(c completionRequest) (out []candidate) {
 }
 
 var suggestCondition = choiceCompleter(
-	choice{"converged", "all living nodes have the same digest", nil},
+	choice{"converged", "all living nodes have the same digest",
+		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "are alive and have the same lot", nil})}},
 	choice{"members", "that many nodes are alive", []completer{suggestAliveCount}},
 	choice{"gates", "each gate has one owner, on that many nodes",
 		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "together run all gates", nil})}},

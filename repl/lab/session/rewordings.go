@@ -37,6 +37,10 @@ var rewordings = []rewording{
 	{"813d7b5c", regexp.MustCompile(`run "kill -CONT (\d+)" to resume the process or "kill -9 \d+" to kill it`),
 		"resume or kill process $1"},
 
+	// await's help and usage errors
+	{"813d7b5c", regexp.MustCompile(`converged, converged N nodes,`), "converged,"},
+	{"813d7b5c", regexp.MustCompile(`; to count nodes, type "await converged \d+ nodes?"`), ""},
+
 	// advice at the end of refusals of the ledger raft, for sessions that compare a whole field
 	{"379ca7ea", regexp.MustCompile(`; (?:restarting [^;]+ does not help|a voter that ran without --data)[^;]+; ` +
 		`start every node with --data to prevent that`), ""},
