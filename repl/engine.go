@@ -11,6 +11,7 @@ import (
 
 	"parking/lot"
 	"parking/node"
+	"parking/node/consensus"
 	"parking/node/event"
 	"parking/node/event/news"
 )
@@ -47,6 +48,9 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 	}
 	if _, line, err = OwnNode.Route(e.Node.Name(), line, remarks); err != nil { // the page of an earlier version sends prefixes
 		return err
+	}
+	if line.Text == joiningQuery {
+		return writeJSON(out, consensus.IsJoining(e.Node.Status().Group))
 	}
 	if opt.Ack != nil {
 		ctx = node.WithAck(ctx, *opt.Ack)

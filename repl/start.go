@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
+
+	"parking/node/core/wait"
 )
 
 // WithTimeLimit returns a context that is cancelled after d. The cause of the cancellation names the activity. The
@@ -24,4 +27,28 @@ func CheckNodeFlags(flags []string) error {
 		return errors.New("--sname is not allowed here, because the nodes have names already; leave it out")
 	}
 	return nil
+}
+
+const (
+	// joiningQuery asks a node whether it's still joining its Raft group. Unlike a command, it doesn't appear on live pages.
+	joiningQuery = "status joining:"
+	// voteTimeout allows for the half-dozen round trips that a new voter needs, on the slowest link that Raft tolerates.
+	voteTimeout = 8 * time.Second
+)
+
+// AwaitVotes waits until newly started nodes have finished joining their Raft group, so that it can survive the loss of
+// a voter. It is best effort: it skips nodes that can't join or don't answer, and gives up after voteTimeout.
+func AwaitVotes(ctx context.Context, nodes ...Session) {
+	ctx, cancel := context.WithTimeout(ctx, voteTimeout)
+	defer cancel()
+	isJoining := func(s Session) bool {
+		var answer strings.Builder
+		err := s.Exec(ctx, Parse(joiningQuery), Options{Format: JSON}, &answer, io.Discard)
+		return err == nil && answer.String() == "true\n"
+	}
+	for slices.ContainsFunc(nodes, isJoining) {
+		if !wait.For(ctx, awaitInterval) {
+			return
+		}
+	}
 }

@@ -40,7 +40,12 @@ type Status struct {
 
 	intact []string // the voters that may still have their logs
 	quorum int
+
+	isJoining bool
 }
+
+// IsJoining reports whether the node doesn't take part in the group yet, but can get there without a user's help.
+func IsJoining(s Status) bool { return s.isJoining }
 
 // IsMajority reports whether the given processes include a majority of the voters, with their logs.
 func IsMajority(s Status, hosts []lot.Host) bool {
@@ -64,10 +69,24 @@ func (l *Ledger) Describe() Status {
 	d.Problem = l.explainProblem(l.checkQuorum())
 	c := l.network.count(s.Voters)
 	d.intact, d.quorum = without(d.Voters, c.ended), c.quorum()
+	d.isJoining = l.isJoining(s)
 	if d.Problem == "" && len(c.restarted) > 0 {
 		d.Warning = c.rule() + explainRestarted(c) + "; the leader moves such a vote within a minute, so end no other voter until then"
 	}
 	return d
+}
+
+func (l *Ledger) isJoining(s raft.Status) bool {
+	switch {
+	case s.HasJoined, s.IsSuperseded, len(l.View.Live()) < 2:
+		return false
+	case s.IsFounded:
+		c := l.countVoters(s)
+		return s.Leader != 0 || c.answering >= c.quorum()
+	case l.network.findLotKeeper() != "":
+		return s.Leader != 0 // only a leader can admit this node
+	}
+	return len(l.View.Silent()) == 0 // nobody founds a group while a silent member may have one
 }
 
 // Awaited says what this node is waiting for before it takes part in the group. It returns "" as soon as it takes part.

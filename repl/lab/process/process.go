@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"parking/node/discover"
+	"parking/repl"
 )
 
 // Cluster is the name of the cluster that the nodes of each group form.
@@ -117,8 +118,12 @@ func (g *Group) Restart(ctx context.Context, name string) error {
 	if err := last.End(ctx, syscall.SIGTERM); err != nil {
 		return err
 	}
-	_, err := g.Start(ctx, []string{name}, last.flags)
-	return err
+	started, err := g.Start(ctx, []string{name}, last.flags)
+	if err != nil {
+		return err
+	}
+	repl.AwaitVotes(ctx, started[0].Client)
+	return nil
 }
 
 // Close ends all nodes at the same time, and removes the directory. It kills nodes that have not left after grace,

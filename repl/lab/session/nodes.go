@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 
+	"parking/node"
 	"parking/repl"
 )
 
@@ -42,6 +43,19 @@ func (p *player) startNodes(ctx context.Context, names, flags []string) error {
 	ctx, cancel := repl.WithTimeLimit(ctx, "a start", p.cfg.Start)
 	defer cancel()
 	return p.nodes.Start(ctx, names, flags)
+}
+
+// awaitVotes gives new Raft nodes time to become voters. They answer commands before that, and if the next step killed
+// a voter too early, the group would lose its quorum for good.
+func (p *player) awaitVotes(ctx context.Context, names []string) {
+	if p.ledger != node.RaftLedger {
+		return
+	}
+	var sessions []repl.Session
+	for _, name := range names {
+		sessions = append(sessions, p.nodes.Shell(name).Session)
+	}
+	repl.AwaitVotes(ctx, sessions...)
 }
 
 // endNode ends a node, and blocks until the node has ended.

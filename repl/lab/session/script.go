@@ -135,7 +135,8 @@ func (p *parser) parseStart(restart bool, names, flags []string) (action, error)
 	} else if restart && len(flags) == 0 {
 		flags = last
 	}
-	for name := range strings.SplitSeq(strings.Join(names, "+"), "+") {
+	all := strings.Split(strings.Join(names, "+"), "+")
+	for _, name := range all {
 		if err := lot.CheckName("name", name); err != nil {
 			return nil, err
 		}
@@ -156,6 +157,7 @@ func (p *parser) parseStart(restart bool, names, flags []string) (action, error)
 				return err
 			}
 		}
+		p.awaitVotes(ctx, all)
 		return nil
 	}, nil
 }
