@@ -87,8 +87,8 @@ func awaitCondition(c *call) (answer, error) {
 }
 
 // splitTimeout separates the condition of an await command from the duration that can follow it.
-func (c *call) splitTimeout() (args []string, timeout time.Duration, err error) {
-	args = c.Args
+func (l CommandLine) splitTimeout() (args []string, timeout time.Duration, err error) {
+	args = l.Args
 	last := len(args) - 1
 	before, word := args[:last], args[last]
 	d, err := parseDuration(word)
@@ -101,7 +101,7 @@ func (c *call) splitTimeout() (args []string, timeout time.Duration, err error) 
 		needed = 3
 	}
 	switch {
-	case c.quoted, isPlate && goErr != nil:
+	case l.quoted, isPlate && goErr != nil:
 		return args, defaultAwaitTimeout, nil
 	case err != nil && last > 0 && last == needed:
 		hint := ""
@@ -120,6 +120,18 @@ func (c *call) splitTimeout() (args []string, timeout time.Duration, err error) 
 		return nil, 0, lot.Refuse(lot.Usage, "%s is over before it begins; give a positive duration", word)
 	}
 	return before, d, nil
+}
+
+// awaitDuration returns the duration at the end of an await command, or 0 if the line has none.
+func (l CommandLine) awaitDuration() time.Duration {
+	if l.Name() != "await" || len(l.Args) == 0 {
+		return 0
+	}
+	condition, timeout, err := l.splitTimeout()
+	if err != nil || len(condition) == len(l.Args) {
+		return 0
+	}
+	return timeout
 }
 
 // countsNodes reports whether a condition continues with "N nodes".

@@ -35,8 +35,11 @@ type command struct {
 }
 
 func (c *command) play(ctx context.Context, p *player) error {
-	ctx, cancel := repl.WithTimeLimit(ctx, "a step", p.cfg.Step)
-	defer cancel()
+	ctx, timer := startStepTimer(ctx, p.cfg.Step)
+	defer timer.stop()
+	shell := p.nodes.Shell(c.node)
+	shell.OnAwait = timer.extend
+	defer func() { shell.OnAwait = nil }()
 	p.keepOrder(ctx, c.node)
 	defer func() { p.lastNode, p.lastAnswer = c.node, time.Now() }()
 	isRaft := p.ledger == node.RaftLedger

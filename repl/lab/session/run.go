@@ -31,7 +31,7 @@ type Options struct {
 	Update    bool // if an answer is not as expected, do not fail, but store the answer for Report.Save
 	GoOn      bool // after a failed command, show why it has failed, and play the next step; the run fails nevertheless
 
-	Step  time.Duration // time limit for a step
+	Step  time.Duration // time limit for a step, on top of the durations that its awaits specify
 	Start time.Duration // time limit for the start of a node
 
 	// Resume is the longest time between typing a command at a paused node and resuming the node. In this time, the
