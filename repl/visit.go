@@ -9,6 +9,11 @@ import (
 // A Connector connects a terminal to another node. The caller must call disconnect after its last command.
 type Connector func(ctx context.Context, node string) (s Session, disconnect func(), err error)
 
+// A connectError marks a Connector's error, which would otherwise look like a refusal by the node.
+type connectError struct{ error }
+
+func (e connectError) Unwrap() error { return e.error }
+
 // A visit lasts while the prompt of a terminal is on another node.
 type visit struct {
 	home       string  // the terminal's own node
@@ -63,7 +68,7 @@ func (s *Shell) homeSession() Session {
 func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error {
 	session, disconnect, err := s.Connect(ctx, node)
 	if err != nil {
-		return err
+		return connectError{err}
 	}
 	defer disconnect()
 	if s.origin == nil { // prefixes can nest

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -81,14 +82,14 @@ type watchView struct {
 func (v *watchView) refresh(ctx context.Context, line CommandLine) error {
 	s := v.shell
 	if s.Size == nil || s.Options.Format != Table {
-		return s.exec(ctx, line)
+		return v.run(ctx, line)
 	}
 	const up, eraseLine, eraseBelow = "\x1b[%dA", "\x1b[2K", "\x1b[J"
 	title := Line(0, v.title, time.Now().Local().Format(time.TimeOnly), "(Ctrl-C ends)")
 	shown := bytes.NewBufferString(s.Options.paintDim(title) + "\n")
 	out, remarks := s.Out, s.Remarks
 	s.Out, s.Remarks = shown, shown
-	failed := s.exec(ctx, line)
+	failed := v.run(ctx, line)
 	s.Out, s.Remarks = out, remarks
 	if ctx.Err() != nil {
 		return failed // the answer can be incomplete, so the previous answer stays on the screen
@@ -110,4 +111,26 @@ func (v *watchView) refresh(ctx context.Context, line CommandLine) error {
 	v.height, v.columns, v.rows = len(lines), columns, rows
 	_, err := fmt.Fprint(s.Out, b.String(), eraseBelow)
 	return cmp.Or(err, failed)
+}
+
+// run runs the command once. At a prompt, it shows a refusal like any other answer, because the user is probably
+// watching a fault come and go. A script stops at its first failure.
+func (v *watchView) run(ctx context.Context, line CommandLine) error {
+	s := v.shell
+	err := s.exec(ctx, line)
+	isPrompt := s.Size != nil || s.Connect != nil // with TERM=dumb, a prompt has no Size
+	if !isPrompt || ctx.Err() != nil || !isWorthRepeating(err) {
+		return err
+	}
+	WriteFailure(err, s.Options, s.Out, s.Remarks)
+	return nil
+}
+
+// isWorthRepeating reports whether err is a live node's refusal of a valid command.
+func isWorthRepeating(err error) bool {
+	if _, isDown := errors.AsType[connectError](err); isDown || errors.Is(err, ErrGone) {
+		return false
+	}
+	refusal, ok := errors.AsType[*lot.Refusal](err)
+	return ok && refusal.Code != lot.Usage
 }

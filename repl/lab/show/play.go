@@ -179,8 +179,10 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 		d.Show = d.lesson.Show
 	}
 	if d.UI {
-		d.presentation.Terminal, d.Show, d.GoOn = d.Show, d.presentation.Show, d.StepByStep
+		d.presentation.Terminal = d.Show
+		d.Show = d.presentation.Show
 	}
+	d.GoOn = d.StepByStep
 	return screen, restoreEcho
 }
 
