@@ -23,6 +23,7 @@ type RecordConfig struct {
 	Term, Shell   string        // names of the terminal and the shell, for the asciicast
 	Color         bool          // keep colours
 	Pace          time.Duration // pause before each line in the recording; the session does not wait for it
+	FitsPauses    bool          // make each pause as long as the text before it takes to read; Pace only sets the typing speed
 }
 
 // A Recording stores what a session shows, and writes it to a file at the end. Its clock runs only while the nodes work
@@ -31,6 +32,8 @@ type Recording struct {
 	cfg   RecordConfig
 	began time.Time
 	texts []timedText
+
+	unread int // letters since the last pause
 
 	elapsed   time.Duration // time on the clock when it was last started or stopped
 	startedAt time.Time     // when the clock was last started; zero: the clock is stopped
@@ -62,8 +65,25 @@ func (r *Recording) Write(p []byte) (int, error) {
 		s = text.StripEscape(s)
 	}
 	r.texts = append(r.texts, timedText{r.now(), s})
+	r.unread += countLetters(s)
 	return len(p), nil
 }
+
+// pauseBefore adds the pause before a line, and returns the time between its keystrokes.
+func (r *Recording) pauseBefore(c Scene) (perKey time.Duration) {
+	switch {
+	case !r.cfg.FitsPauses:
+		r.skip(r.cfg.Pace)
+	case c.needsNoPause():
+		return 0
+	default:
+		r.skip(r.timeToRead())
+	}
+	r.unread = 0
+	return keyDelay(r.cfg.Pace)
+}
+
+func (r *Recording) timeToRead() time.Duration { return time.Duration(r.unread) * ReadingTime }
 
 // skip stops the clock and moves it forward by the duration of a pause.
 func (r *Recording) skip(d time.Duration) { r.elapsed, r.startedAt = r.now()+d, time.Time{} }
@@ -100,7 +120,10 @@ func (r *Recording) renderCast() []byte {
 		Title     string            `json:"title"`
 		Env       map[string]string `json:"env"`
 	}{2, r.cfg.Width, r.cfg.Height, r.began.Unix(), r.cfg.Title, map[string]string{"TERM": r.cfg.Term, "SHELL": r.cfg.Shell}})
-	for _, t := range r.texts {
+	// Players stop or loop at the last event, so an empty one keeps the final frame on the screen.
+	const minHold = 3 * time.Second
+	hold := timedText{at: r.now() + max(minHold, r.timeToRead())}
+	for _, t := range append(r.texts, hold) {
 		seconds := math.Round(t.at.Seconds()*1e6) / 1e6
 		_ = lines.Encode([]any{seconds, "o", strings.ReplaceAll(t.text, "\n", "\r\n")})
 	}

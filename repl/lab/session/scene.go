@@ -56,3 +56,6 @@ func (c Scene) Typed() string {
 func (c Scene) Waits() bool {
 	return c.EndsSlide || c.Prediction != nil || c.Command != "" && !c.IsOpening && !c.Follows && !IsAwait(c.Command)
 }
+
+// needsNoPause reports whether the scene is a step that belongs with the one before it, such as an await.
+func (c Scene) needsNoPause() bool { return c.Command != "" && !c.Waits() }

@@ -42,8 +42,9 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	isLine := c.Title+c.Prose+c.Command != ""
+	var recordedKeyDelay time.Duration
 	if isLine && s.Record != nil {
-		s.Record.skip(s.Record.cfg.Pace)
+		recordedKeyDelay = s.Record.pauseBefore(c)
 	}
 	atOnce := s.playsAtOnce(c)
 	if isLine && !atOnce {
@@ -60,7 +61,7 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	switch {
 	case c.Command != "":
 		s.hasFailed = false
-		return s.typeCommand(ctx, c, atOnce)
+		return s.typeCommand(ctx, c, atOnce, recordedKeyDelay)
 	case c.EndsSlide:
 		if s.Next != nil {
 			return s.Next(ctx)
@@ -80,7 +81,7 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 
 // playsAtOnce reports whether the screen plays a step without waiting for a person who reads along or presses keys.
 func (s *Screen) playsAtOnce(c Scene) bool {
-	return c.Command != "" && !c.Waits() && !s.hasFailed && (s.Next != nil || s.Pause != nil)
+	return c.needsNoPause() && !s.hasFailed && (s.Next != nil || s.Pause != nil)
 }
 
 // IsAwait reports whether a command only waits for the effect of the commands before it.
@@ -89,7 +90,7 @@ func IsAwait(command string) bool { return repl.Parse(command).Name() == "await"
 // typeCommand types a command key by key. It presses Enter when the audience wants to see the answer. The caller must
 // hold mu, so that events wait for the end of the line. If too many events wait, the node drops some of them, and
 // reports how many.
-func (s *Screen) typeCommand(ctx context.Context, c Scene, atOnce bool) (err error) {
+func (s *Screen) typeCommand(ctx context.Context, c Scene, atOnce bool, recordedKeyDelay time.Duration) (err error) {
 	if c.Node != "" {
 		s.write(paintNode(c.Node, c.Node+"> "))
 	}
@@ -98,7 +99,7 @@ func (s *Screen) typeCommand(ctx context.Context, c Scene, atOnce bool) (err err
 			wait.For(ctx, keyDelay(s.Pace))
 		}
 		if s.Record != nil {
-			s.Record.skip(keyDelay(s.Record.cfg.Pace))
+			s.Record.skip(recordedKeyDelay)
 		}
 		s.write(key)
 	}
@@ -123,14 +124,18 @@ func (s *Screen) writeAs(recorded, line string) {
 	if s.Record != nil {
 		_, _ = s.Record.Write([]byte(recorded))
 	}
-	plain := text.StripEscape(line)
 	if !s.Color {
-		line = plain
+		line = text.StripEscape(line)
 	}
-	s.letters += utf8.RuneCountInString(strings.Join(strings.Fields(plain), ""))
+	s.letters += countLetters(line)
 	if s.err == nil && line != "" {
 		_, s.err = s.Out.Write([]byte(line))
 	}
+}
+
+// countLetters counts the characters that a person has to read, which excludes spaces and colour codes.
+func countLetters(s string) int {
+	return utf8.RuneCountInString(strings.Join(strings.Fields(text.StripEscape(s)), ""))
 }
 
 // keyPattern matches a character with the colour sequences beside it.

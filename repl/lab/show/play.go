@@ -209,10 +209,11 @@ func (d *Demo) startRecording(title string) (*session.Recording, error) {
 	cfg := session.RecordConfig{
 		Path: d.RecordPath, Title: title, Width: 100, Height: 30,
 		Term: d.Get("TERM"), Shell: d.Get("SHELL"),
-		Color: !d.NoColor && d.Get("NO_COLOR") == "", Pace: 700 * time.Millisecond,
+		Color: !d.NoColor && d.Get("NO_COLOR") == "", Pace: d.Pace,
 	}
-	if d.IsSet("pace") {
-		cfg.Pace = d.Pace
+	if !d.IsSet("pace") {
+		cfg.Pace = typingPace
+		cfg.FitsPauses = true
 	}
 	if w, h, err := term.GetSize(int(os.Stdout.Fd())); err == nil && w > 0 && h > 0 {
 		cfg.Width, cfg.Height = w, h
