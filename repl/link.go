@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -49,7 +50,22 @@ func injectLinkFault(c *call) (answer, error) {
 	}
 	what := strings.Join(args, " ") + keep
 	unreached, err := c.node.Inject(ctx, "link "+what, all)
+	if err == nil && c.hasSeveralFaults(links) {
+		what += "; this adds to earlier faults on the link, which are still active"
+	}
 	return c.answerFault(unreached, err, "%s", what)
+}
+
+// hasSeveralFaults reports whether more than one fault affects any of the links.
+func (c *call) hasSeveralFaults(links []fault.Link) bool {
+	faults, _ := c.node.Faults(c.ctx) // best effort: the new fault is in force either way
+	count := make(map[fault.Link]int)
+	for _, f := range faults {
+		for l := range f.Links {
+			count[l]++
+		}
+	}
+	return slices.ContainsFunc(links, func(l fault.Link) bool { return count[l] > 1 })
 }
 
 // parseLink parses larry>gary or, for both directions, larry<>gary.

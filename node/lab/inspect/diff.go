@@ -111,7 +111,8 @@ func compareReplicas(replica *replica.Store, name string, peer peerReplica, ther
 		return diff
 	}
 	if ours != nil {
-		diff.Whole = true
+		// A peer that has nothing new also sends its state, but not because its log is too short.
+		diff.Whole = !complete || !there.version.Covers(peer.version)
 		theirs := cmp.Or(peer.state, &crdt.State{Version: peer.version})
 		ours.Compare(theirs, func(side crdt.Side, m crdt.Mutation) {
 			switch {
