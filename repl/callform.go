@@ -11,14 +11,6 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// People come with lines from the README of the Elixir sandbox that parking re-implements.
-var (
-	// elixirRead matches the call that prints the CRDT there.
-	elixirRead = regexp.MustCompile(`(?i)^DeltaCrdt\.read(?:\([\s\pZ]*(?:Parking\.)?Lot\.Crdt[\s\pZ]*\)|[\s\pZ]+(?:Parking\.)?Lot\.Crdt\b)`)
-	// elixirModule matches the module before the name of a function.
-	elixirModule = regexp.MustCompile(`(?i)^(?:Parking\.)?Lot\.\b`)
-)
-
 var (
 	// callBegin matches the name of a function and its opening parenthesis. A blank between them counts only before a
 	// list of arguments, because (A) is a plate.
@@ -33,7 +25,7 @@ var (
 // returns other lines unchanged.
 func rewriteCall(line string) (string, error) {
 	call := strings.TrimFunc(line, spelling.IsBlank)
-	if plain := elixirModule.ReplaceAllString(elixirRead.ReplaceAllString(call, "read"), ""); plain != call {
+	if plain := translateElixir(call); plain != call {
 		line, call = plain, plain
 	}
 	begin := callBegin.FindStringSubmatchIndex(call)

@@ -114,7 +114,7 @@ func findCommand(name string) (*Command, error) {
 			spelling.Printable(name))
 	}
 	hint := spelling.DidYouMean(name, names, "help lists the commands")
-	if command := commandSynonyms[canonical]; command != "" {
+	if command := commandSynonyms[strings.TrimPrefix(canonical, "parking.")]; command != "" {
 		hint = "did you mean " + command + "?"
 	}
 	return nil, lot.Refuse(lot.Usage, "unknown command %.40s; %s", spelling.Printable(name), hint)
@@ -126,6 +126,7 @@ var commandSynonyms = map[string]string{
 	"ps": "members", "nodes": "members", "add": "track_entry", "park": "track_entry", "remove": "track_exit",
 	"cut": "partition", "start": "parking --sname NAME in another terminal",
 	"enter": "gate 1 enter PLATE", "leave": "gate 1 exit PLATE", "cls": "clear", "bye": "quit", "deltacrdt.read": "read",
+	"gate.enter": "gate 1 enter PLATE", "gate.exit": "gate 1 exit PLATE", "available_spaces": "spaces",
 }
 
 // A call is one execution of a command.

@@ -52,6 +52,10 @@ func (l CommandLine) endsItsNode() bool {
 func cutPrompt(line string) (node, rest string) {
 	for {
 		begin := strings.TrimLeftFunc(line, spelling.IsBlank)
+		if m := iexPrompt.FindStringSubmatch(begin); m != nil {
+			node, line = cmp.Or(m[1], node), begin[len(m[0]):]
+			continue
+		}
 		name, after, isPrompt := strings.Cut(begin, ">")
 		next, _ := utf8.DecodeRuneInString(after)
 		if !isPrompt || !lot.ValidName(name) || after != "" && !unicode.IsSpace(next) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"parking/lot"
 )
 
 // A Connector connects a terminal to another node. The caller must call disconnect after its last command.
@@ -67,6 +69,9 @@ func (s *Shell) homeSession() Session {
 // execOn runs a single command on another node.
 func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error {
 	session, disconnect, err := s.Connect(ctx, node)
+	if err != nil && node == "iex" {
+		return lot.Refuse(lot.Usage, `"iex>" is Elixir's prompt; leave it out and type: %s`, line.Text)
+	}
 	if err != nil {
 		return connectError{err}
 	}
