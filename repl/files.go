@@ -80,6 +80,20 @@ func FileCause(err error) error {
 	return err
 }
 
+// locate returns path, unless the file is missing and one of the fallback directories has it.
+func (s *Shell) locate(path string) string {
+	if _, err := os.Stat(path); err == nil || filepath.IsAbs(path) {
+		return path
+	}
+	for _, dir := range s.FallbackDirs {
+		candidate := filepath.Join(dir, path)
+		if _, err := os.Stat(candidate); err == nil {
+			return candidate
+		}
+	}
+	return path
+}
+
 // OpenText opens a file that a command reads. For errors, content says what the file should contain, and name is the
 // path as the user typed it. Unless canWait is set, OpenText refuses pipes and other files that can block.
 func OpenText(content, name, path string, canWait bool) (*os.File, error) {

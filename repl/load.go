@@ -36,6 +36,7 @@ func sendSavedLot(c *call) (answer, error) {
 	if _, failed := os.Stat(path); failed != nil && s.SaveDir != "" {
 		path = name
 	}
+	path = s.locate(path)
 	switch info, err := os.Stat(path); {
 	case err != nil: // OpenText explains it
 	case info.IsDir():

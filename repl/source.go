@@ -38,7 +38,7 @@ func sourceFile(c *call) (answer, error) {
 			return answer{}, lot.Refuse(lot.Usage, "cannot read the commands in %q: %v", name, err)
 		}
 	}
-	f, err := OpenText("the commands", name, path, false)
+	f, err := OpenText("the commands", name, s.locate(path), false)
 	if err != nil {
 		return answer{}, err
 	}

@@ -28,6 +28,7 @@ type command struct {
 	mayRefuse   bool   // the script accepts both a refusal and a success
 	endsNode    string // name of the node that ends because of the command; empty: no node ends
 	resumer     string // name of another node, which resumes this one; empty: this node is not paused
+	hasPage     bool   // the node was started with --ui
 	expected    []expectation
 	// With --ledger raft, expectedOnRaft replaces expected and wantRefusal, unless it is empty. Its text then shows
 	// whether the node refuses the command.
@@ -38,6 +39,8 @@ func (c *command) play(ctx context.Context, p *player) error {
 	ctx, timer := startStepTimer(ctx, p.cfg.Step)
 	defer timer.stop()
 	shell := p.nodes.Shell(c.node)
+	p.history[c.node] = append(p.history[c.node], c.line)
+	shell.History = func() []string { return p.history[c.node] }
 	shell.OnAwait = timer.extend
 	defer func() { shell.OnAwait = nil }()
 	p.keepOrder(ctx, c.node)
@@ -68,7 +71,7 @@ func (c *command) play(ctx context.Context, p *player) error {
 	case isForRaft && !got.quit && c.endsNode == "": // only the expected text decides whether the step succeeds
 	case got.refusal != nil && c.mayRefuse:
 	case got.refusal != nil && !c.wantRefusal:
-		err = &difference{0, "the command failed", "no error", got.text}
+		err = &difference{0, "the command failed" + adviseOnRefusal(got.refusal), "no error", got.text}
 	case got.refusal == nil && c.wantRefusal:
 		err = &difference{0, "the command did not fail", "an error", got.text}
 	case got.refusal != nil:
@@ -83,6 +86,7 @@ func (c *command) play(ctx context.Context, p *player) error {
 	}
 	c.noteTypingMistake(p, got, want)
 	c.noteUnchecked(p)
+	c.noteBarePrefix(p)
 	// With --ledger raft, an expectation that also counts for crdt may be right there. So --update must not replace it.
 	return p.check(got, want, p.cfg.Update && (!isRaft || isForRaft || p.script.Ledger != ""))
 }
@@ -106,29 +110,6 @@ func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
 	}
 	p.report.Checks += matched
 	return err
-}
-
-// anyRefusal has only what all refusals have in common.
-var anyRefusal = answer{text: "error:\n", document: `{"ok":false,"code":"","error":""}`}
-
-// noteTypingMistake tells the user if the node has not understood a command, and the session takes that for the refusal
-// that it expects.
-func (c *command) noteTypingMistake(p *player, got answer, want []expectation) {
-	if _, err := anyRefusal.check(want); err != nil || got.refusal == nil {
-		return
-	}
-	if why := repl.Plain(got.refusal); lot.CodeOf(got.refusal) == lot.Usage || strings.HasPrefix(why, "no node is called ") {
-		p.note(c.number, "this line may pass only because of a typing mistake (%s); correct it, or expect this text below it", why)
-	}
-}
-
-// noteUnchecked tells the user about expectations that no run checks, because the session has chosen its ledger.
-func (c *command) noteUnchecked(p *player) {
-	unchecked := map[string][]expectation{node.Ledger: c.expectedOnRaft, node.RaftLedger: c.expected}[p.script.Ledger]
-	if len(unchecked) > 0 && len(c.expectedOnRaft) > 0 {
-		p.note(unchecked[0].line, "no run checks this line, because the session starts its nodes with --ledger %s; "+
-			"remove the line, or the flag", p.script.Ledger)
-	}
 }
 
 // keepOrder waits until a command at the named node counts as later than the previous command. Nodes rank concurrent

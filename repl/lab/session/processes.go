@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -88,16 +90,29 @@ type processes struct{ *Player }
 
 func (p processes) Start(ctx context.Context, names, flags []string) error {
 	started, err := p.Group.Start(ctx, names, flags)
-	if err != nil || !p.cfg.Verbose {
+	if err != nil {
 		return err
 	}
 	for _, n := range started {
-		name := paintNode(n.Name, fmt.Sprintf("%-*s", p.script.maxNameLen, n.Name))
-		n.ShowEvents(ctx, repl.Options{Format: repl.Table, Color: true}, func(line string) {
-			_ = p.cfg.Show(ctx, Scene{Event: name + "  " + line}) // the next step reports the same error, too
-		})
+		n.Shell.FallbackDirs = []string{filepath.Dir(p.script.File)}
+		if p.cfg.Verbose {
+			p.showEvents(ctx, n)
+		}
 	}
 	return nil
+}
+
+// showEvents shows a node's events, except between "events off" and "events on".
+func (p processes) showEvents(ctx context.Context, n *process.Node) {
+	var isOn atomic.Bool
+	isOn.Store(true)
+	n.Shell.Events = isOn.Store
+	name := paintNode(n.Name, fmt.Sprintf("%-*s", p.script.maxNameLen, n.Name))
+	n.ShowEvents(ctx, repl.Options{Format: repl.Table, Color: true}, func(line string) {
+		if isOn.Load() {
+			_ = p.cfg.Show(ctx, Scene{Event: name + "  " + line}) // the next step reports the same error, too
+		}
+	})
 }
 
 func (p processes) End(ctx context.Context, name string, how Ending) error {

@@ -69,6 +69,13 @@ func (r *Recording) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// clear clears the screen of an asciicast. A picture keeps the whole transcript.
+func (r *Recording) clear() {
+	if extension(r.cfg.Path) == ".cast" {
+		r.texts = append(r.texts, timedText{r.now(), ClearCode})
+	}
+}
+
 // pauseBefore adds the pause before a line, and returns the time between its keystrokes.
 func (r *Recording) pauseBefore(c Scene) (perKey time.Duration) {
 	switch {

@@ -37,6 +37,9 @@ var rewordings = []rewording{
 	{"813d7b5c", regexp.MustCompile(`run "kill -CONT (\d+)" to resume the process or "kill -9 \d+" to kill it`),
 		"resume or kill process $1"},
 
+	// "events on" printed its note even with --verbose
+	{"813d7b5c", regexp.MustCompile(`^ok +events on`), "note: a session shows events only with parking demo --verbose\n$0"},
+
 	// await's help and usage errors
 	{"813d7b5c", regexp.MustCompile(`converged, converged N nodes,`), "converged,"},
 	{"813d7b5c", regexp.MustCompile(`; to count nodes, type "await converged \d+ nodes?"`), ""},

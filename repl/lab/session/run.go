@@ -98,6 +98,8 @@ type player struct {
 	past        past // what the steps so far have done
 	hasOldWords bool // an expectation has matched only in the words of an earlier release
 
+	history map[string][]string // the commands so far, by node
+
 	lastNode   string    // the node that has answered the latest command
 	lastAnswer time.Time // when it has answered
 
@@ -107,7 +109,7 @@ type player struct {
 // Play plays a script until its end, until a step fails, or until ctx ends. The nodes go on afterwards. ledger is the
 // kind of ledger that they have.
 func Play(ctx context.Context, opt Options, script *Script, nodes Nodes, ledger string) Report {
-	p := &player{cfg: opt, script: script, nodes: nodes, ledger: ledger}
+	p := &player{cfg: opt, script: script, nodes: nodes, ledger: ledger, history: make(map[string][]string)}
 	p.report = Report{Script: script.Name, source: script.source, updated: splitLines(script.source)}
 	began := time.Now()
 	if opt.Observer != nil {

@@ -30,6 +30,8 @@ type Screen struct {
 	Next   func(context.Context) error // blocks until the audience wants the next answer or slide; may be nil
 	Record *Recording                  // stores the text, too; the caller closes the recording; may be nil
 
+	CanClear bool // Out understands ClearCode
+
 	mu      sync.Mutex
 	err     error // the first error of Out, after which Out gets nothing
 	letters int   // number of characters that have appeared since the last pause, without blanks
@@ -107,10 +109,31 @@ func (s *Screen) typeCommand(ctx context.Context, c Scene, atOnce bool, recorded
 		err = s.Next(ctx)
 	}
 	s.write("\n")
+	if line := repl.Parse(c.Command); err == nil && line.Name() == "clear" && len(line.Args) == 0 {
+		s.clear()
+	}
 	if s.Record != nil {
 		s.Record.startedAt = time.Now()
 	}
 	return cmp.Or(err, s.err)
+}
+
+// ClearCode clears a terminal and moves its cursor to the top left.
+const ClearCode = "\x1b[H\x1b[2J"
+
+// clear carries out the clear command, which the session's shells can't do because they write to buffers. It bypasses
+// write, which takes every escape sequence for a colour.
+func (s *Screen) clear() {
+	if s.Record != nil {
+		s.Record.clear()
+	}
+	shown := ClearCode
+	if !s.CanClear {
+		shown = "note: this output can't be cleared; clear needs a terminal\n"
+	}
+	if s.err == nil {
+		_, s.err = io.WriteString(s.Out, shown)
+	}
 }
 
 // keyDelay returns the time between two typed keys.

@@ -110,7 +110,7 @@ func (p *parser) unknownStepError(words []string) error {
 	word := words[0]
 	switch {
 	case word == "sleep" || word == "wait":
-		return errors.New("a session never sleeps; write what it waits for: NAME> await CONDITION")
+		return errSleep
 	case p.running[word] && len(words) > 1:
 		return fmt.Errorf("%q does not begin a step; did you mean %[1]s> %.40s?", word, strings.Join(words[1:], " "))
 	}
@@ -181,6 +181,7 @@ func (p *parser) parseLedger(flags []string) error {
 // parseCommand reads a command at a node's prompt.
 func (p *parser) parseCommand(refused bool, node, typed string) (*command, error) {
 	c := &command{node: node, line: typed, wantRefusal: refused}
+	c.hasPage = slices.ContainsFunc(p.flags[node], func(flag string) bool { return strings.HasPrefix(flag, "--ui") })
 	if err := p.checkRunning(node); err != nil {
 		return c, err
 	}

@@ -91,6 +91,9 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 	if err != nil {
 		return err
 	}
+	if err := script.CheckCommands(); err != nil {
+		return err
+	}
 	d, task, buggyExe := l.Demo, exercise.Of(lesson), ""
 	if task.Bug != "" { // first, so that a reader without the source does not wait for the session in vain
 		exe, remove, err := BuildWithBug(ctx, task.Bug)

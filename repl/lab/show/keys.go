@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 	"golang.org/x/term"
 
+	"parking/repl/lab/session"
 	"parking/repl/prompt"
 )
 
@@ -55,7 +56,7 @@ type presenter struct {
 
 // Write implements io.Writer for the transcript.
 func (p *presenter) Write(b []byte) (int, error) {
-	p.transcript.Write(b)
+	p.transcript.WriteString(strings.ReplaceAll(string(b), session.ClearCode, "")) // looking back must not clear the screen
 	return p.out.Write(b)
 }
 

@@ -60,6 +60,9 @@ func (d *Demo) Run(ctx context.Context, sig *console.Signals, names []string) er
 		if err != nil {
 			return err
 		}
+		if err := script.CheckCommands(); err != nil {
+			return err
+		}
 		if d.Update && slices.Contains(scripts.Names(), name) {
 			return fmt.Errorf("%s is built into the program, so --update has no file to write; give the path of a session", name)
 		}
@@ -150,6 +153,7 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 	}
 	screen = &session.Screen{Out: os.Stdout, Color: d.UseColor(term.IsTerminal(int(os.Stdout.Fd()))), Pace: d.Pace}
 	screen.Width, _, _ = term.GetSize(int(os.Stdout.Fd()))
+	screen.CanClear = term.IsTerminal(int(os.Stdout.Fd())) && d.Get("TERM") != "dumb"
 	restoreEcho = func() {}
 	switch {
 	case d.StepByStep:

@@ -1,0 +1,93 @@
+package session
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"parking/lot"
+	"parking/node"
+	"parking/repl"
+)
+
+// CheckCommands returns a [*repl.LineError] for the first command that must succeed but never can. It isn't part of
+// [Parse] because it only applies to real processes: in a browser tab, one node can restart another.
+func (s *Script) CheckCommands() error {
+	for _, l := range s.lines {
+		c := l.command
+		if c == nil || c.wantRefusal || c.mayRefuse || len(c.expectedOnRaft) > 0 {
+			continue
+		}
+		if err := c.checkPlayable(); err != nil {
+			return &repl.LineError{Source: s.File, Line: l.number, Err: err}
+		}
+	}
+	return nil
+}
+
+func (c *command) checkPlayable() error {
+	_, line, err := repl.OwnNode.Route(c.node, repl.Parse(c.line), io.Discard)
+	if err != nil {
+		return err
+	}
+	word, args, _ := strings.Cut(strings.Join(splitWords(line.Text), " "), " ")
+	switch name := cmp.Or(line.Name(), strings.ToLower(word)); name {
+	case "start", "restart", "kill", "stop":
+		return fmt.Errorf(`in a session, %s is a step of its own; leave out "%s>" and write "%[1]s %[3]s"`, name, c.node, cmp.Or(args, "NAME"))
+	case "sleep", "wait":
+		return errSleep
+	case "watch":
+		return fmt.Errorf(`watch never finishes; write "%s> await CONDITION", or type watch at the prompt of --stay`, c.node)
+	case "ui":
+		if !c.hasPage {
+			return errors.New(`a session's nodes serve no live page; remove this line and run "parking demo" with --ui`)
+		}
+	}
+	return line.CheckUsage()
+}
+
+var errSleep = errors.New("a session never sleeps; write what it waits for: NAME> await CONDITION")
+
+// startAdvice matches a refusal's advice to start a node from a shell, where it wouldn't find the session's cluster.
+var startAdvice = regexp.MustCompile(`start another: parking --sname (\S+)`)
+
+// adviseOnRefusal translates a node's advice into a step, or returns "" if there's no need to.
+func adviseOnRefusal(refusal error) string {
+	if m := startAdvice.FindStringSubmatch(refusal.Error()); m != nil {
+		return fmt.Sprintf(`; to add a node to a session, write "start %s" above this line`, m[1])
+	}
+	return ""
+}
+
+// noteBarePrefix warns about a line such as "larry> gary>", which would switch nodes at a real prompt.
+func (c *command) noteBarePrefix(p *player) {
+	if line := repl.Parse(c.line); line.Prompt != "" && line.Command == nil && line.Err == nil {
+		p.note(c.number, `this line does nothing in a session; write "%s> COMMAND" instead`, line.Prompt)
+	}
+}
+
+// anyRefusal has only what all refusals have in common.
+var anyRefusal = answer{text: "error:\n", document: `{"ok":false,"code":"","error":""}`}
+
+// noteTypingMistake tells the user if the node has not understood a command, and the session takes that for the refusal
+// that it expects.
+func (c *command) noteTypingMistake(p *player, got answer, want []expectation) {
+	if _, err := anyRefusal.check(want); err != nil || got.refusal == nil {
+		return
+	}
+	if why := repl.Plain(got.refusal); lot.CodeOf(got.refusal) == lot.Usage || strings.HasPrefix(why, "no node is called ") {
+		p.note(c.number, "this line may pass only because of a typing mistake (%s); correct it, or expect this text below it", why)
+	}
+}
+
+// noteUnchecked tells the user about expectations that no run checks, because the session has chosen its ledger.
+func (c *command) noteUnchecked(p *player) {
+	unchecked := map[string][]expectation{node.Ledger: c.expectedOnRaft, node.RaftLedger: c.expected}[p.script.Ledger]
+	if len(unchecked) > 0 && len(c.expectedOnRaft) > 0 {
+		p.note(unchecked[0].line, "no run checks this line, because the session starts its nodes with --ledger %s; "+
+			"remove the line, or the flag", p.script.Ledger)
+	}
+}
