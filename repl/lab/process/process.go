@@ -68,6 +68,11 @@ func shorten(dir string) string {
 // Dir returns the group's directory, which Close removes.
 func (g *Group) Dir() string { return g.dir }
 
+// JoinEnv returns the environment variables with which a command in another terminal reaches or joins the group.
+func (g *Group) JoinEnv() []string {
+	return []string{"PARKING_RUNTIME_DIR=" + g.runtimeDir, "PARKING_COOKIE_FILE=" + CookieFile(g.dir), "PARKING_LEDGER=" + g.cfg.Ledger}
+}
+
 // CookieFile returns the path of the cookie in a group's directory.
 func CookieFile(dir string) string { return filepath.Join(dir, "cookie") }
 

@@ -38,7 +38,7 @@ var rewordings = []rewording{
 		"resume or kill process $1"},
 
 	// "events on" printed its note even with --verbose
-	{"813d7b5c", regexp.MustCompile(`^ok +events on`), "note: a session shows events only with parking demo --verbose\n$0"},
+	{"813d7b5c", regexp.MustCompile(`(?m)^ok +events on`), "note: a session shows events only with parking demo --verbose\n$0"},
 
 	// await's help and usage errors
 	{"813d7b5c", regexp.MustCompile(`converged, converged N nodes,`), "converged,"},

@@ -106,7 +106,7 @@ func (d Demo) CompareOnPage(ctx context.Context, sig *console.Signals, script *s
 				slide.Heading, slide.Text = "Both ledgers", renderComparison(crdt, raft)
 				slide.Last, slide.Outcome = nil, slides.SessionOver
 			})
-			return d.keepNodes(ctx, sig, s)
+			return d.keepNodes(ctx, sig, s, script)
 		}
 		return again.play(ctx, sig, []*session.Script{script})
 	}

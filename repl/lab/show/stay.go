@@ -7,8 +7,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
+
+	"github.com/kballard/go-shellquote"
 
 	"parking/repl"
 	"parking/repl/attach"
@@ -56,7 +61,7 @@ func (d *Demo) playAndStay(
 		if d.afterwards != nil {
 			failed = cmp.Or(failed, d.afterwards(ctx, s, screen))
 		} else {
-			failed = cmp.Or(failed, d.keepNodes(ctx, sig, s))
+			failed = cmp.Or(failed, d.keepNodes(ctx, sig, s, script))
 		}
 		stopPage() // before the nodes end, so that the page keeps its last picture
 	}
@@ -71,7 +76,7 @@ func (d *Demo) playAndStay(
 // keepNodes keeps the nodes running after a session. With --stay, it shows a prompt on the first node that is not paused.
 // When this node ends, the prompt continues on the next one, until the user quits it. Without a prompt, a signal ends
 // the demo.
-func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoCluster) error {
+func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoCluster, script *session.Script) error {
 	d.Format = string(repl.Table)
 	for d.KeepNodes {
 		n := session.FirstAwake(ctx, s.group)
@@ -86,6 +91,12 @@ func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoClust
 			fmt.Printf("\nthis is a prompt on %s; quit ends all nodes\n", n.Name)
 		}
 		c := console.New(t, console.Node{Name: n.Name, Cluster: process.Cluster, Session: demoSession{n.Client, s}, Connect: s.connect})
+		c.Shell.FallbackDirs = []string{s.group.Dir(), filepath.Dir(script.File)}
+		c.Shell.OnFailure = func(err error) {
+			if strings.Contains(err.Error(), "parking --sname") {
+				s.explainOtherTerminal(c.Shell.Remarks)
+			}
+		}
 		err = c.Run(ctx)
 		isGone := errors.Is(err, repl.ErrGone) || errors.Is(err, repl.ErrDie)
 		if !isGone || !c.Interactive() {
@@ -105,6 +116,11 @@ func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoClust
 	return nil
 }
 
+// explainOtherTerminal completes the advice to run parking in a shell, where it wouldn't find the demo's private cluster.
+func (s *demoCluster) explainOtherTerminal(w io.Writer) {
+	fmt.Fprintln(w, "note: to reach this demo from another terminal, first run: export", shellquote.Join(s.group.JoinEnv()...))
+}
+
 // connect connects a prompt to another node of the demo. It implements repl.Connector.
 func (s *demoCluster) connect(_ context.Context, node string) (repl.Session, func(), error) {
 	n, err := s.find(node)
@@ -122,5 +138,13 @@ type demoSession struct {
 
 // Exec implements repl.Session.
 func (s demoSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+	switch line.Name() {
+	case "pause", "resume":
+		opt.Width = 0 // omits the advice to type fg, because a demo's nodes have no terminals
+	case "help":
+		if slices.Contains(line.Args, "story") { // which recommends "parking story"
+			defer s.cluster.explainOtherTerminal(remarks)
+		}
+	}
 	return s.cluster.exec(ctx, s.Node, line, opt, out, remarks)
 }
