@@ -1,7 +1,6 @@
 package repl
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -49,23 +48,26 @@ func injectLinkFault(c *call) (answer, error) {
 		all[l] = e
 	}
 	what := strings.Join(args, " ") + keep
+	earlier, err := c.node.Faults(ctx)
+	if err != nil {
+		return answer{}, err
+	}
 	unreached, err := c.node.Inject(ctx, "link "+what, all)
-	if err == nil && c.hasSeveralFaults(links) {
+	if affectsAny(earlier, links) {
 		what += "; this adds to earlier faults on the link, which are still active"
 	}
 	return c.answerFault(unreached, err, "%s", what)
 }
 
-// hasSeveralFaults reports whether more than one fault affects any of the links.
-func (c *call) hasSeveralFaults(links []fault.Link) bool {
-	faults, _ := c.node.Faults(c.ctx) // best effort: the new fault is in force either way
-	count := make(map[fault.Link]int)
+func affectsAny(faults []node.FaultState, links []fault.Link) bool {
 	for _, f := range faults {
-		for l := range f.Links {
-			count[l]++
+		for _, l := range links {
+			if _, ok := f.Links[l]; ok {
+				return true
+			}
 		}
 	}
-	return slices.ContainsFunc(links, func(l fault.Link) bool { return count[l] > 1 })
+	return false
 }
 
 // parseLink parses larry>gary or, for both directions, larry<>gary.
