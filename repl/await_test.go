@@ -32,7 +32,7 @@ func TestAwaitSeparatesConditionAndDuration(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		args, within, err := (&call{CommandLine: w}).splitTimeout()
+		args, within, err := w.splitTimeout()
 		if got := strings.Join(args, " "); err != nil || got != want.condition || within != want.within {
 			t.Errorf("%s: %s within %v, %v", line, got, within, err)
 		}
@@ -42,13 +42,13 @@ func TestAwaitSeparatesConditionAndDuration(t *testing.T) {
 func TestAwaitRefusesUnknownConditions(t *testing.T) {
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		larry := l.start("larry")
-		const known = "converged, members N, gates N nodes, vehicle PLATE, no vehicle PLATE"
+		const known = "converged, converged N nodes, members N, gates N nodes, vehicle PLATE, no vehicle PLATE"
 		for line, want := range map[string]string{
 			`await`:                  `missing argument: await CONDITION [DURATION]; for example await members 3 5s`,
 			`await sunshine`:         `unknown condition "sunshine"; there are ` + known,
 			`await sunshine 2s`:      `unknown condition "sunshine"; there are ` + known,
 			`await convergd 5s`:      `unknown condition "convergd"; did you mean converged?`,
-			`await converged 5`:      `await converged takes a duration such as 5s or 2m after it, not "5"`,
+			`await converged 5`:      `await converged takes a duration such as 5s or 2m after it, not "5"; to count nodes, type "await converged 5 nodes"`,
 			`await members 2 1y`:     `await members 2 takes a duration such as 5s or 2m after it, not "1y"`,
 			`await gates 2 nodes 1y`: `await gates 2 nodes takes a duration such as 5s or 2m after it, not "1y"`,
 			`await members 0`:        `the number of members is 1 or more, not 0`,
@@ -175,5 +175,24 @@ func TestAwaitConvergedNamesNodes(t *testing.T) {
 		const state = "same on harry; not compared, because they failed: gary"
 		checkEqual(t, "after a cut", times.ReplaceAllString(larry.mustExec("await converged"), "T"), "ok   after T; "+state+"\n")
 		checkEqual(t, "as JSON", larry.json().mustExec("await converged"), `{"ok":true,"state":"`+state+`"}`+"\n")
+	})
+}
+
+func TestAwaitConvergedCountsNodes(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry, gary := startPartitioned(l)
+		larry.mustExec("await converged")
+		larry.mustExec("await converged 1 node")
+		larry.mustFail("await converged 2 nodes 1s", lot.Timeout, "not within 1s: converged 2 nodes; alive: 1 (larry)")
+		larry.mustFail("await converged 0 nodes", lot.Usage, "the number of nodes is 1 or more, not 0")
+
+		gary.mustExec("track_entry LATE 1")
+		larry.mustExec("heal")
+		larry.mustExec("await converged 2 nodes")
+		larry.mustExec("await vehicle LATE 0s")
+		larry.mustFail("await converged 1 node", lot.Timeout, "not within 10s: converged 1 node; alive: 2 (gary larry)")
+
+		larry.mustExec("isolate gary") // gary still counts as alive for a moment
+		larry.mustFail("await converged 2 nodes 50ms", lot.Timeout, "not within 50ms: converged 2 nodes; no answer from gary")
 	})
 }

@@ -27,6 +27,14 @@ func TestParseReadsCalls(t *testing.T) {
 		`link(larry>gary,drop,30%)`:                    "link|larry>gary|drop|30%",
 		`watch(1s,gates)`:                              "watch|1s|gates",
 
+		`Parking.Gate.enter(1, "XYZ 789")`: "gate|1|enter|XYZ 789",
+		`Gate.exit( 2,“XYZ 789” )`:         "gate|2|exit|XYZ 789",
+		`Parking.Gate.enter 1, "XYZ 789"`:  "gate|1|enter|XYZ 789",
+		`Parking.Lot.available_spaces()`:   "spaces",
+		`Parking.Lot.vehicles`:             "read",
+		`iex(1)> Node.list()`:              "members",
+		`iex(gary@my-laptop)12> Node.list`: "members",
+
 		// Commas, colons and parentheses are also characters of plates and files.
 		`track_entry(A,B, 1)`:        "track_entry|A,B|1",
 		`track_entry(:A 1)`:          "track_entry|:A|1",
@@ -54,6 +62,7 @@ func TestParseReadsCalls(t *testing.T) {
 func TestParseRefusesWrongCalls(t *testing.T) {
 	for line, want := range map[string]string{
 		`Parking.Lot.track_entyr("ABC 123", 1)`: "unknown command track_entyr; did you mean track_entry?",
+		`Parking.Gate.exit("ABC 123", 1)`:       "unknown command Parking.Gate.exit; did you mean gate 1 exit PLATE?",
 		`File.read("lot.json")`:                 "unknown command File.read; help lists the commands",
 		`DeltaCrdt.read(Other.Crdt)`:            "unknown command DeltaCrdt.read; did you mean read?",
 		`track_entry("ABC 123, 1)`:              `unclosed quote "; close it, as in "ABC 123"`,
@@ -62,6 +71,18 @@ func TestParseRefusesWrongCalls(t *testing.T) {
 	} {
 		if err := Parse(line).Err; err == nil || err.Error() != want {
 			t.Errorf("%s: %v, want %s", line, err, want)
+		}
+	}
+}
+
+func TestIexPromptActsAsPrefix(t *testing.T) {
+	for line, want := range map[string]string{
+		"iex(gary@laptop)3> read":   "gary",
+		"larry> iex(3)> read":       "larry",
+		"iex(My_App@laptop)3> read": "",
+	} {
+		if got := Parse(line); got.Prompt != want || got.Text != "read" {
+			t.Errorf("%s: got %q at %q, want read at %q", line, got.Text, got.Prompt, want)
 		}
 	}
 }

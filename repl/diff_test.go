@@ -75,3 +75,16 @@ func TestDiff(t *testing.T) {
 		larry.mustFail("diff", lot.Usage, "missing argument: diff NODE; for example diff gary")
 	})
 }
+
+func TestDiffAtNodeThatIsAhead(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry, _ := l.start("larry"), l.start("gary")
+		larry.mustExec("await converged 2 nodes")
+		larry.mustExec("isolate gary")
+		larry.mustExec("track_entry A 1")
+		larry.mustExec("track_exit A")
+		if got := larry.mustExec("diff gary"); strings.Count(got, "only here") != 2 || strings.Contains(got, "reach back") {
+			t.Errorf("got:\n%s", got)
+		}
+	})
+}

@@ -295,3 +295,16 @@ func TestPauseExplainsForeground(t *testing.T) {
 		}
 	}
 }
+
+func TestLinkMentionsEarlierFaults(t *testing.T) {
+	withCluster(t, func(t *testing.T, l *testCluster) {
+		larry, gary := l.start("larry"), l.start("gary")
+		larry.mustExec("await members 2")
+		checkEqual(t, "first", larry.mustExec("link larry>gary delay 2ms"), "ok   larry>gary delay 2ms\n")
+		checkEqual(t, "other direction", larry.mustExec("link gary>larry delay 2ms"), "ok   gary>larry delay 2ms\n")
+		checkEqual(t, "second", gary.mustExec("link larry<>gary delay 1ms"),
+			"ok   larry<>gary delay 1ms; this adds to earlier faults on the link, which are still active\n")
+		larry.mustExec("heal")
+		checkEqual(t, "after heal", larry.mustExec("link larry>gary delay 2ms"), "ok   larry>gary delay 2ms\n")
+	})
+}

@@ -36,7 +36,8 @@ func (c *command) checkPlayable() error {
 	word, args, _ := strings.Cut(strings.Join(splitWords(line.Text), " "), " ")
 	switch name := cmp.Or(line.Name(), strings.ToLower(word)); name {
 	case "start", "restart", "kill", "stop":
-		return fmt.Errorf(`in a session, %s is a step of its own; leave out "%s>" and write "%[1]s %[3]s"`, name, c.node, cmp.Or(args, "NAME"))
+		step := name + " " + cmp.Or(args, "NAME")
+		return fmt.Errorf(`in a session, %s is a step of its own; leave out "%s>" and write "%s"`, name, c.node, step)
 	case "sleep", "wait":
 		return errSleep
 	case "watch":

@@ -169,6 +169,7 @@ func TestClockOfRecording(t *testing.T) {
 [4.16,"o","b"]
 [4.16,"o","\r\n"]
 [5.16,"o","über\r\n"]
+[8.16,"o",""]
 `
 		if string(got) != want {
 			t.Errorf("the recording is\n%s\nwant\n%s", got, want)
@@ -193,5 +194,47 @@ func TestAwaitFollowsAtOnce(t *testing.T) {
 	const want = "pause before pause larry, key, pause before members, key, pause before await members 3, key"
 	if got := strings.Join(waits, ", "); got != want {
 		t.Errorf("the screen has waited for: %s\nwant: %s", got, want)
+	}
+}
+
+func TestRecordingPausesLikeTerminal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const pace = 400 * time.Millisecond
+		rec := &Recording{cfg: RecordConfig{Pace: pace, FitsPauses: true}}
+		recorder := &Screen{Out: io.Discard, Record: rec}
+		terminal := &Screen{Out: io.Discard, Pace: pace}
+		terminal.Pause = func(_ context.Context, letters int) { time.Sleep(time.Duration(letters) * ReadingTime) }
+		scenes := []Scene{
+			{Prose: "A title."},
+			{Node: "larry", Command: "verdict"},
+			{Answer: strings.Repeat("kept ", 100)},
+			{Node: "larry", Command: "await converged"},
+			{Prose: "The end."},
+		}
+		began := time.Now()
+		for _, screen := range []*Screen{recorder, terminal} {
+			for _, scene := range scenes {
+				if err := screen.Show(t.Context(), scene); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		if got, want := rec.now(), time.Since(began); got != want {
+			t.Errorf("the recording lasts %v, want %v", got, want)
+		}
+	})
+}
+
+func TestClear(t *testing.T) {
+	for canClear, want := range map[bool]string{true: ClearCode, false: "clear needs a terminal\n"} {
+		var out strings.Builder
+		rec := &Recording{cfg: RecordConfig{Path: "x.cast"}}
+		screen := &Screen{Out: &out, CanClear: canClear, Record: rec}
+		if err := screen.Show(t.Context(), Scene{Node: "larry", Command: "clear"}); err != nil || !strings.HasSuffix(out.String(), want) {
+			t.Errorf("got %q, %v; want it to end in %q", out.String(), err, want)
+		}
+		if cast := rec.renderCast(); !bytes.Contains(cast, []byte("[2J")) {
+			t.Errorf("the recording isn't cleared:\n%s", cast)
+		}
 	}
 }

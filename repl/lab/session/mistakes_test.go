@@ -1,0 +1,36 @@
+package session
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestCheckCommands(t *testing.T) {
+	const accepted = "<nil>"
+	for line, want := range map[string]string{
+		"larry> restart gary # again": `x.park:2: in a session, restart is a step of its own; leave out "larry>" and write "restart gary"`,
+		"larry> start moe":            `write "start moe"`,
+		"larry> sleep 2":              "await CONDITION",
+		"larry> watch gates":          "watch never finishes",
+		"larry> ui":                   "with --ui",
+		"larry> raed":                 "did you mean read?",
+		"larry> track_entry A":        "missing argument",
+		"larry> await convergd":       "did you mean converged?",
+		"larry> gary> quit":           "leave it out",
+
+		"! larry> restart gary":         accepted,
+		"? larry> watch gates":          accepted,
+		"larry> ui\n   raft: error":     accepted,
+		"start moe --ui=:0\nmoe> ui":    accepted,
+		"larry> await gates 2 nodes 1m": accepted,
+	} {
+		script, err := Parse("x.park", strings.NewReader("start larry gary\n"+line))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(script.CheckCommands()); !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", line, got, want)
+		}
+	}
+}
