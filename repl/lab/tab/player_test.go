@@ -84,7 +84,7 @@ func TestAwaitExtendsStep(t *testing.T) {
 func TestStartWaitsForVote(t *testing.T) {
 	t.Parallel()
 	r := playSimulated(t, node.RaftLedger, "start ann ben", "ann> link ann<>ben delay 300ms", "start cid",
-		"cid> status", "   .voters.# = 3")
+		"cid> status", `   .@keys.#(=="awaits")# = []`)
 	if r.Err != nil {
 		t.Error(r.Err)
 	}
