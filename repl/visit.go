@@ -11,10 +11,13 @@ import (
 // A Connector connects a terminal to another node. The caller must call disconnect after its last command.
 type Connector func(ctx context.Context, node string) (s Session, disconnect func(), err error)
 
-// A connectError marks a Connector's error, which would otherwise look like a refusal by the node.
-type connectError struct{ error }
+// A DownError marks the refusal of a command that never reached its node. Unlike [ErrGone], it doesn't mean that the
+// prompt has lost its own session.
+type DownError struct{ Err error }
 
-func (e connectError) Unwrap() error { return e.error }
+func (e DownError) Error() string { return e.Err.Error() }
+
+func (e DownError) Unwrap() error { return e.Err }
 
 // A visit lasts while the prompt of a terminal is on another node.
 type visit struct {
@@ -73,7 +76,7 @@ func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error
 		return lot.Refuse(lot.Usage, `"iex>" is Elixir's prompt; leave it out and type: %s`, line.Text)
 	}
 	if err != nil {
-		return connectError{err}
+		return DownError{err}
 	}
 	defer disconnect()
 	if s.origin == nil { // prefixes can nest

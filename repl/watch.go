@@ -119,7 +119,10 @@ func (v *watchView) run(ctx context.Context, line CommandLine) error {
 	s := v.shell
 	err := s.exec(ctx, line)
 	isPrompt := s.Size != nil || s.Connect != nil // with TERM=dumb, a prompt has no Size
-	if !isPrompt || ctx.Err() != nil || !isWorthRepeating(err) {
+	if !isPrompt || s.sourceDepth > 0 {
+		return err
+	}
+	if ctx.Err() != nil || !isWorthRepeating(err) {
 		return err
 	}
 	WriteFailure(err, s.Options, s.Out, s.Remarks)
@@ -128,9 +131,9 @@ func (v *watchView) run(ctx context.Context, line CommandLine) error {
 
 // isWorthRepeating reports whether err is a live node's refusal of a valid command.
 func isWorthRepeating(err error) bool {
-	if _, isDown := errors.AsType[connectError](err); isDown || errors.Is(err, ErrGone) {
+	if _, isDown := errors.AsType[DownError](err); isDown || errors.Is(err, ErrGone) {
 		return false
 	}
 	refusal, ok := errors.AsType[*lot.Refusal](err)
-	return ok && refusal.Code != lot.Usage
+	return ok && refusal.Code != lot.Usage && refusal.Code != lot.Range
 }

@@ -31,6 +31,7 @@ func TestWatchOnScreenSurvivesOnlyRefusals(t *testing.T) {
 	}{
 		"refusal":                   {"read", refusal, true},
 		"usage error":               {"read", lot.Refuse(lot.Usage, "bad argument"), false},
+		"no such gate":              {"read", lot.Refuse(lot.Range, "gate 9"), false},
 		"dead node":                 {"read", errors.Join(refusal, ErrGone), false},
 		"dead node behind a prefix": {"gary> read", nil, false},
 	} {

@@ -41,7 +41,7 @@ func TestEventsOffInVerboseSession(t *testing.T) {
 
 func TestFilesAndAdviceAfterTalk(t *testing.T) {
 	t.Parallel()
-	file := sessionFile(t, "start larry gary\nlarry> source cars.txt\nlarry> save lot.json\nlarry> track_exit A\n")
+	file := sessionFile(t, "start larry gary harry\nlarry> source cars.txt\nlarry> save lot.json\nlarry> track_exit A\n")
 	if err := os.WriteFile(filepath.Join(filepath.Dir(file), "cars.txt"), []byte("track_entry A 1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -56,8 +56,11 @@ func TestFilesAndAdviceAfterTalk(t *testing.T) {
 		{"gary> kill-node", "gary dies"},
 		{"watch gary> read", "error:"},
 		{"spaces", "99 free"},
+		{"harry>", "this prompt is on harry"},
+		{"gary> read", "error:"},
+		{"read", "crdt on harry"},
 	} {
-		await("larry> ")
+		await("arry> ") // larry or harry
 		if _, err := io.WriteString(keyboard, c.line+"\r"); err != nil {
 			t.Fatal(err)
 		}

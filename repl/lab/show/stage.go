@@ -138,7 +138,7 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 		}
 	}
 	if n.Exited() {
-		return downError{lot.Refuse(lot.Unreachable, "%s does not run; restart %[1]s starts it again", node)}
+		return repl.DownError{Err: lot.Refuse(lot.Unreachable, "%s does not run; restart %[1]s starts it again", node)}
 	}
 	// A command may take minutes, so the call of Exec has no time limit. First make sure that the node answers at all: a
 	// paused node does not.
@@ -156,11 +156,6 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 	}
 	return err
 }
-
-// A downError is a refusal that also matches [repl.ErrGone].
-type downError struct{ error }
-
-func (e downError) Unwrap() []error { return []error{e.error, repl.ErrGone} }
 
 // find returns the latest process of a node.
 func (s *demoCluster) find(node string) (*process.Node, error) {

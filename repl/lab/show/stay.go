@@ -140,7 +140,9 @@ type demoSession struct {
 func (s demoSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	switch line.Name() {
 	case "pause", "resume":
-		opt.Width = 0 // omits the advice to type fg, because a demo's nodes have no terminals
+		if len(line.Args) > 0 && s.cluster.group.Find(line.Args[0]) != nil {
+			opt.Width = 0 // omits the advice to type fg, because the demo's own nodes have no terminals
+		}
 	case "help":
 		if slices.Contains(line.Args, "story") { // which recommends "parking story"
 			defer s.cluster.explainOtherTerminal(remarks)
