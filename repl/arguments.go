@@ -16,22 +16,6 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// CheckUsage returns the usage errors that can be found without a node. A line that passes may still be refused.
-func (l CommandLine) CheckUsage() error {
-	if l.Command == nil {
-		return l.Err
-	}
-	if err := l.Command.checkArguments(l); err != nil || l.Name() != "await" {
-		return err
-	}
-	condition, _, err := l.splitTimeout()
-	if err != nil || slices.Contains(condition, "vehicle") { // only the node can normalize a plate
-		return err
-	}
-	_, err = new(call).parseCondition(condition)
-	return err
-}
-
 // checkArguments returns an error for an unknown option, or for a wrong number of arguments.
 func (c *Command) checkArguments(l CommandLine) error {
 	if err := c.checkOptions(l); err != nil {

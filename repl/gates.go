@@ -30,18 +30,13 @@ func useGate(c *call) (answer, error) {
 		return answer{}, err
 	}
 	verb, rest := c.Args[1], c.Args[2:]
-	operand, known := map[string]string{"enter": "PLATE", "exit": "PLATE", "move": "NODE", "crash": ""}[verb]
-	switch {
-	case !known:
-		return answer{}, lot.Refuse(lot.Usage, "unknown gate command %.40s; %s", spelling.Printable(verb),
-			spelling.DidYouMean(verb, []string{"enter", "exit", "crash", "move"}, "a gate can enter, exit, crash or move"))
-	case operand == "" && len(rest) > 0:
-		return answer{}, lot.Refuse(lot.Usage, "too many arguments: gate %d crash takes no more", g)
-	case operand != "" && len(rest) == 0:
-		return answer{}, lot.Refuse(lot.Usage, "missing argument: gate %d %s %s", g, verb, operand)
-	case verb == "crash":
+	if err := checkGateVerb(g, verb, rest); err != nil {
+		return answer{}, err
+	}
+	switch verb {
+	case "crash":
 		return c.answerOK(c.withCause(c.node.Crash(c.ctx, g)), "gate %d crashed; its supervisor starts it again", g)
-	case verb == "move":
+	case "move":
 		return c.answerOK(c.withCause(c.node.Move(c.ctx, g, rest[0])), "gate %d runs on %s", g, rest[0])
 	}
 	p, err := lot.ParsePlate(rest[0])
@@ -54,6 +49,20 @@ func useGate(c *call) (answer, error) {
 	}
 	err = c.node.Enter(c.ctx, g, p)
 	return c.answerEntry(c.node.Spaces(), err)
+}
+
+func checkGateVerb(g lot.GateID, verb string, rest []string) error {
+	operand, known := map[string]string{"enter": "PLATE", "exit": "PLATE", "move": "NODE", "crash": ""}[verb]
+	switch {
+	case !known:
+		return lot.Refuse(lot.Usage, "unknown gate command %.40s; %s", spelling.Printable(verb),
+			spelling.DidYouMean(verb, []string{"enter", "exit", "crash", "move"}, "a gate can enter, exit, crash or move"))
+	case operand == "" && len(rest) > 0:
+		return lot.Refuse(lot.Usage, "too many arguments: gate %d crash takes no more", g)
+	case operand != "" && len(rest) == 0:
+		return lot.Refuse(lot.Usage, "missing argument: gate %d %s %s", g, verb, operand)
+	}
+	return nil
 }
 
 // withCause replaces the advice to retry at a gate with the Raft group's problem, since no gate runs without a majority.

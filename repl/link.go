@@ -37,9 +37,6 @@ func injectLinkFault(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if e == (fault.Effect{}) {
-		return answer{}, lot.Refuse(lot.Usage, "%s changes nothing; give %s, or heal the link", strings.Join(args[1:], " "), effectsHelp)
-	}
 	if e.DropPushes && c.node.LedgerKind() == node.RaftLedger {
 		return answer{}, lot.Refuse(lot.Usage, "drop pushes needs nodes with --ledger crdt; with raft, use drop 30%% or cut")
 	}
@@ -129,6 +126,9 @@ func parseEffect(args []string) (e fault.Effect, err error) {
 		} else if *delay, err = time.ParseDuration(args[i]); err != nil {
 			return e, lot.Refuse(lot.Usage, "%s takes a duration such as 200ms, not %.40q", name, args[i])
 		}
+	}
+	if e == (fault.Effect{}) {
+		return e, lot.Refuse(lot.Usage, "%s changes nothing; give %s, or heal the link", strings.Join(args, " "), effectsHelp)
 	}
 	return e, nil
 }

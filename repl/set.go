@@ -33,8 +33,7 @@ func changeSetting(c *call) (answer, error) {
 	case "ack": // the live page has no terminal that could keep it
 		return answer{}, lot.Refuse(lot.Usage, "set ack works only at a prompt in a terminal; or start the node with --ack N")
 	default:
-		return answer{}, lot.Refuse(lot.Usage, "unknown setting %.40s; %s", spelling.Printable(name),
-			spelling.DidYouMean(name, []string{"spaces", "gates", "ack"}, "there are set spaces N, set gates N and set ack N"))
+		return answer{}, unknownSettingError(name)
 	}
 	v, err := parseNumber(c.Args[1], "the number of "+name)
 	if lot.CodeOf(err) == lot.Range {
@@ -47,6 +46,13 @@ func changeSetting(c *call) (answer, error) {
 		c.printRemark("warning: the lot is over by %d; nobody is turned out", over)
 	}
 	return c.answerOK(err, "%s %d, for all nodes", name, v)
+}
+
+var settingNames = []string{"spaces", "gates", "ack"}
+
+func unknownSettingError(name string) error {
+	return lot.Refuse(lot.Usage, "unknown setting %.40s; %s", spelling.Printable(name),
+		spelling.DidYouMean(name, settingNames, "there are set spaces N, set gates N and set ack N"))
 }
 
 // setAtTerminal executes the command set. It handles "set ack N" itself, because this changes only the terminal. It

@@ -70,8 +70,8 @@ var eventsCommand = &Command{
 func switchOnOff(c *call) (answer, error) {
 	s, state := c.shell, c.Args[0]
 	on := state == "on"
-	if !on && state != "off" {
-		return answer{}, lot.Refuse(lot.Usage, "%s is on or off, not %.40s", c.Command.Name, spelling.Printable(state))
+	if err := checkOnOff(c.CommandLine); err != nil {
+		return answer{}, err
 	}
 	switch {
 	case c.Command.Name == "time":
@@ -82,6 +82,13 @@ func switchOnOff(c *call) (answer, error) {
 		c.printRemark("note: a session shows events only with parking demo --verbose")
 	}
 	return c.answerOK(nil, "%s %s", c.Command.Name, state)
+}
+
+func checkOnOff(l CommandLine) error {
+	if state := l.Args[0]; state != "on" && state != "off" {
+		return lot.Refuse(lot.Usage, "%s is on or off, not %.40s", l.Name(), spelling.Printable(state))
+	}
+	return nil
 }
 
 var historyCommand = &Command{

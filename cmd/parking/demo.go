@@ -122,6 +122,9 @@ func compareCommand(from settings.Sources) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := script.CheckCommands(); err != nil {
+				return err
+			}
 			if script.Ledger != "" {
 				return fmt.Errorf("the session %s asks for --ledger %s, so there is nothing to compare", script.Name, script.Ledger)
 			}

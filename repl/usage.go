@@ -1,0 +1,49 @@
+package repl
+
+import (
+	"cmp"
+	"slices"
+
+	"parking/lot"
+	"parking/repl/internal/spelling"
+)
+
+// CheckUsage looks for mistakes in a line without running it: unknown commands, options and keywords, and a wrong
+// number of arguments. A node may still refuse a line that passes, for example because of a name or a number in it.
+func (l CommandLine) CheckUsage() error {
+	if l.Command == nil {
+		return l.Err
+	}
+	if err := l.Command.checkArguments(l); err != nil {
+		return err
+	}
+	if l.Name() == "await" || l.Name() == "gate" {
+		l.Args = mapSlice(l.Args, func(arg string) string { // as normalizePlates would in an empty lot
+			return spelling.NormalizePlate(arg, func(string) bool { return false })
+		})
+	}
+	switch l.Name() {
+	case "await":
+		condition, _, err := l.splitTimeout()
+		if err != nil {
+			return err
+		}
+		_, err = new(call).parseCondition(condition)
+		return err
+	case "gate":
+		g, err := parseNumber(l.Args[0], "a gate")
+		return cmp.Or(err, checkGateVerb(lot.GateID(g), l.Args[1], l.Args[2:]))
+	case "link":
+		args := withoutKeep(l.Args)
+		_, linkErr := parseLink(args[0])
+		_, effectErr := parseEffect(args[1:])
+		return cmp.Or(linkErr, effectErr)
+	case "set":
+		if !slices.Contains(settingNames, l.Args[0]) {
+			return unknownSettingError(l.Args[0])
+		}
+	case "time", "events":
+		return checkOnOff(l)
+	}
+	return nil
+}
