@@ -12,11 +12,11 @@ import (
 
 func TestStepSurvivesWrongAnswer(t *testing.T) {
 	t.Parallel()
-	d := newDemo(t, sessionFile(t, "start larry\nlarry> spaces\n   5 taken\nlarry> gates\n"), "--step")
-	d.Stdin = strings.NewReader("\n\n\n")
+	d := newDemo(t, sessionFile(t, "start larry\nlarry> spaces\n   5 taken\nlarry> gates\n"), "--step", "--verdict")
+	d.Stdin = strings.NewReader("\n\n\n\n")
 	d.run(t)
 	got := d.awaitExit(t, 1)
-	if _, rest, _ := strings.Cut(got, "unexpected answer"); !strings.Contains(rest, "running") {
+	if _, rest, _ := strings.Cut(got, "unexpected answer"); !strings.Contains(rest, "running") || !strings.Contains(rest, "kept:") {
 		t.Errorf("the talk didn't continue:\n%s", got)
 	}
 }

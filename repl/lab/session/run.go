@@ -134,7 +134,7 @@ func (p *player) playAll(ctx context.Context) error {
 		}
 	}
 	running := p.nodes.Running()
-	if p.failure != nil || !p.cfg.Verdict || len(running) == 0 {
+	if !p.cfg.Verdict || len(running) == 0 {
 		return p.failure
 	}
 	last, judged := p.script.lines[len(p.script.lines)-1], running[0]
@@ -149,7 +149,7 @@ func (p *player) playAll(ctx context.Context) error {
 	if err != nil && ctx.Err() == nil {
 		_ = judge("verdict --details") // show the events now, because the nodes end soon
 	}
-	return err
+	return cmp.Or(p.failure, err)
 }
 
 // note tells the user something about a line of the script.
