@@ -88,7 +88,8 @@ func (e expectation) findRows(rows []string, from int) rowMatch {
 // findRow returns the index of the first match in rows[from:], or -1.
 func findRow(rows []string, from int, want []string) int {
 	for i := from; i < len(rows); i++ {
-		if i > 0 && isDenied(want, rows[i-1]+"\n"+rows[i]) {
+		// The header counts as part of the denial, or the plate 100 would match "0 of 100 taken".
+		if isDenied(want, rows, i) || isDenied(want, rows, i-1) {
 			continue
 		}
 		if containsWords(bareWords(rows[i]), want) {
@@ -102,10 +103,13 @@ func findRow(rows []string, from int, want []string) int {
 // rather than the command, because source prints such answers too.
 var emptyRead = regexp.MustCompile(`^\w+ on \S+ +digest .*\n(?:(.+) is not in the lot|no plate in the lot begins with (.+))$`)
 
-// isDenied reports whether want is just the plate that a read says is missing. Whoever expects "ABC 123" means that
-// the vehicle is there, so "ABC 123 is not in the lot" must not match.
-func isDenied(want []string, twoRows string) bool {
-	m := emptyRead.FindStringSubmatch(twoRows)
+// isDenied reports whether want is just the plate that the read at rows[header] says is missing. Whoever expects
+// "ABC 123" means that the vehicle is there, so "ABC 123 is not in the lot" must not match.
+func isDenied(want, rows []string, header int) bool {
+	if header < 0 || header+1 >= len(rows) {
+		return false
+	}
+	m := emptyRead.FindStringSubmatch(rows[header] + "\n" + rows[header+1])
 	if m == nil {
 		return false
 	}

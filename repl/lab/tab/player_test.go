@@ -54,6 +54,7 @@ func TestPlateDoesNotMatchItsDenial(t *testing.T) {
 		{`read "ABC 123"`, "ABC 123", false},
 		{`read "ABC 123"`, `“ABC 123” ...`, false},
 		{`read ABC*`, "ABC", false},
+		{`read 100`, "100", false},
 		{sourced(t, "read ABC"), "ABC", false},
 		{`read "ABC 123"`, "ABC 123 is not in the lot", true},
 		{`read "ABC 123"`, "0 of 100 taken\n   ...", true},
