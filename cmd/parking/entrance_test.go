@@ -146,11 +146,12 @@ func openDemoPage(h *testHost) seat {
 	return s.atPage(v)
 }
 
-// openSession returns a seat for one line, which is the last step of a session.
+// openSession returns a seat for one line, which is the last step of a session. The step may fail, because otherwise
+// some lines would be rejected before they reach a node.
 func openSession(h *testHost) seat {
 	running := func() map[string]any { return map[string]any{"larry": true, "gary": true} }
 	enter := func(line string) func() string {
-		w, s := h.demo("larry> await members 2\nlarry> "+line, "--verbose")
+		w, s := h.demo("larry> await members 2\n? larry> "+line, "--verbose")
 		w.expect("this is a prompt on")
 		running = func() map[string]any {
 			all := s.running()
