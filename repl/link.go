@@ -1,6 +1,7 @@
 package repl
 
 import (
+	"context"
 	"strconv"
 	"strings"
 	"time"
@@ -45,7 +46,10 @@ func injectLinkFault(c *call) (answer, error) {
 		all[l] = e
 	}
 	what := strings.Join(args, " ") + keep
-	earlier, err := c.node.Faults(ctx)
+	// Don't wait for silent members just to word the answer. Without their replies, Faults lists what this node knows.
+	listing, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+	defer cancel()
+	earlier, err := c.node.Faults(listing)
 	if err != nil {
 		return answer{}, err
 	}

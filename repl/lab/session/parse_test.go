@@ -51,7 +51,7 @@ func TestParse(t *testing.T) {
 func TestParseErrors(t *testing.T) {
 	for script, want := range map[string]string{
 		"larry runs":                      `1: "larry" does not begin a step; the steps are NAME> COMMAND, ! NAME> COMMAND, start NAME..., restart NAME, kill NAME and stop NAME; # begins prose`,
-		"pause gary":                      `1: "pause" is a command, so it needs a node's prompt; write: NAME> pause gary`,
+		"pause gary":                      `1: "pause" is a command, so it needs a node's prompt; put "NAME>" before it`,
 		"stert larry":                     `1: "stert" does not begin a step; did you mean start?`,
 		"start a\nRestart a":              `2: "Restart" does not begin a step; did you mean restart?`,
 		"start a\na read":                 `2: "a" does not begin a step; did you mean a> read?`,

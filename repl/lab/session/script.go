@@ -114,7 +114,7 @@ func (p *parser) unknownStepError(words []string) error {
 	case p.running[word] && len(words) > 1:
 		return fmt.Errorf("%q does not begin a step; did you mean %[1]s> %.40s?", word, strings.Join(words[1:], " "))
 	case repl.Parse(word).Command != nil && !strings.EqualFold(word, "restart"):
-		return fmt.Errorf("%q is a command, so it needs a node's prompt; write: NAME> %.60s", word, strings.Join(words, " "))
+		return fmt.Errorf(`%q is a command, so it needs a node's prompt; put "NAME>" before it`, word)
 	}
 	return fmt.Errorf("%.40q does not begin a step; %s", word, repl.DidYouMean(word, []string{"start", "restart", "kill", "stop"},
 		"the steps are NAME> COMMAND, ! NAME> COMMAND, start NAME..., restart NAME, kill NAME and stop NAME; # begins prose"))
