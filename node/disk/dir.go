@@ -100,8 +100,8 @@ func (d *Dir) takeLockFile(flags int) error {
 	return nil
 }
 
-// prepareChange creates lockFile unless d holds it. OpenDir does not, because a refused directory must stay unchanged.
-func (d *Dir) prepareChange() error {
+// ensureLockFile creates lockFile unless d holds it. OpenDir does not, because a refused directory must stay unchanged.
+func (d *Dir) ensureLockFile() error {
 	if d.lock.Load() != nil {
 		return nil
 	}
@@ -161,7 +161,7 @@ func (d *Dir) Read(name string) ([]byte, error) { return os.ReadFile(filepath.Jo
 
 // Remove implements FS.
 func (d *Dir) Remove(name string) error {
-	if err := d.prepareChange(); err != nil {
+	if err := d.ensureLockFile(); err != nil {
 		return err
 	}
 	return os.Remove(filepath.Join(d.path, name))
@@ -169,7 +169,7 @@ func (d *Dir) Remove(name string) error {
 
 // Open implements FS. It maps segments into memory, because they get many small writes.
 func (d *Dir) Open(name string) (File, error) {
-	if err := d.prepareChange(); err != nil {
+	if err := d.ensureLockFile(); err != nil {
 		return nil, err
 	}
 	f, err := os.OpenFile(filepath.Join(d.path, name), os.O_RDWR|os.O_CREATE, 0o600)

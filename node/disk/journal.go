@@ -26,7 +26,7 @@
 //   - Any other bad record counts as a torn write. Open zeroes it and everything after it, even records that look valid,
 //     because unsynced pages can reach the disk in any order.
 //
-// Truncation removes the markers along with the records, so cut.go checks the last segment's length as well.
+// Truncation removes the markers along with the records, so truncation.go checks the last segment's length as well.
 package disk
 
 import (
@@ -81,15 +81,15 @@ type Journal struct {
 	compaction   sync.WaitGroup
 	isCompacting atomic.Bool
 	isInHurry    atomic.Bool
-	// switched is not nil between the end of a segment and the beginning of the next one, and closes then. It changes
+	// rotated is not nil between the end of a segment and the beginning of the next one, and closes then. It changes
 	// only while mu is locked.
-	switched atomic.Pointer[chan struct{}]
+	rotated atomic.Pointer[chan struct{}]
 
 	mu           sync.Mutex
 	file         File // the latest segment
 	number       int  // the number of the latest segment
 	end          int  // where the last record in the latest segment ends
-	isUnsynced   bool // Append was called after the last sync began
+	isDirty      bool // Append was called after the last sync began
 	appended     int  // the size of all segments after the latest snapshot
 	snapshotSize int
 	buffer       []byte
@@ -128,8 +128,8 @@ func (j *Journal) failIf(action string, err error) {
 func (j *Journal) Append(r Record) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.isUnsynced = true
-	if j.switched.Load() != nil {
+	j.isDirty = true
+	if j.rotated.Load() != nil {
 		j.backlog = r.appendTo(j.backlog)
 	} else {
 		j.append(r)
@@ -140,12 +140,12 @@ func (j *Journal) Append(r Record) error {
 // AwaitWritten blocks until the files have all records so far, and returns false if this takes longer than limit. It
 // blocks only while Compact begins a new segment, which takes two syncs.
 func (j *Journal) AwaitWritten(limit time.Duration) bool {
-	switched := j.switched.Load()
-	if switched == nil {
+	rotated := j.rotated.Load()
+	if rotated == nil {
 		return true
 	}
 	select {
-	case <-*switched:
+	case <-*rotated:
 		return true
 	case <-time.After(limit):
 		return false
@@ -173,10 +173,10 @@ func (j *Journal) write(b []byte) {
 // Sync blocks until all records so far are on the disk. Meanwhile, other goroutines can append more records.
 func (j *Journal) Sync() error {
 	j.mu.Lock()
-	isUnsynced, end := j.isUnsynced, j.end
-	j.isUnsynced = false
+	isDirty, end := j.isDirty, j.end
+	j.isDirty = false
 	j.mu.Unlock()
-	if isUnsynced && j.Err() == nil {
+	if isDirty && j.Err() == nil {
 		j.failIf("sync", j.await(j.file.Sync))
 		j.mu.Lock()
 		j.append(Record{kindSynced, binary.LittleEndian.AppendUint64(nil, uint64(end))})
@@ -202,19 +202,19 @@ func (j *Journal) IsCompacting() bool { return j.isCompacting.Load() }
 // complete yet, Compact waits for it first.
 func (j *Journal) Compact(snapshot iter.Seq[Record]) {
 	j.compaction.Wait()
-	_ = j.Sync() // shortens the sync in beginSegment, for which AwaitWritten waits
-	switched := make(chan struct{})
+	_ = j.Sync() // shortens the sync in rotateSegment, for which AwaitWritten waits
+	rotated := make(chan struct{})
 	j.mu.Lock()
 	j.append(Record{Kind: kindEnd})
-	j.switched.Store(&switched)
+	j.rotated.Store(&rotated)
 	j.mu.Unlock()
-	j.beginSegment()
+	j.rotateSegment()
 	j.mu.Lock()
 	j.write(j.backlog)
 	j.appended, j.backlog = len(j.backlog), nil
-	j.switched.Store(nil)
+	j.rotated.Store(nil)
 	j.mu.Unlock()
-	close(switched)
+	close(rotated)
 	if j.Err() != nil {
 		return
 	}
@@ -226,9 +226,9 @@ func (j *Journal) Compact(snapshot iter.Seq[Record]) {
 	})
 }
 
-// beginSegment syncs the latest segment, and then creates the next one. The caller must have appended a record of the
+// rotateSegment syncs the latest segment, and then creates the next one. The caller must have appended a record of the
 // kind kindEnd, and no other goroutine may write to the segment meanwhile.
-func (j *Journal) beginSegment() {
+func (j *Journal) rotateSegment() {
 	if j.Err() == nil {
 		j.failIf("sync", j.await(j.file.Sync))
 	}

@@ -27,8 +27,8 @@ type memoryFile struct {
 	disk    *Memory
 	name    string
 	cached  []byte       // what a process reads
-	stored  []byte       // what is on the disk for certain
-	changed map[int]bool // the numbers of the sectors that the next sync will store
+	durable []byte       // what is on the disk for certain
+	dirty   map[int]bool // the numbers of the sectors that the next sync will store
 }
 
 // String implements FS.
@@ -59,7 +59,7 @@ func (m *Memory) Open(name string) (File, error) {
 		m.files = make(map[string]*memoryFile)
 	}
 	if m.files[name] == nil {
-		m.files[name] = &memoryFile{disk: m, name: name, changed: make(map[int]bool)}
+		m.files[name] = &memoryFile{disk: m, name: name, dirty: make(map[int]bool)}
 	}
 	m.removed = make(map[string]*memoryFile) // a real Open syncs the directory
 	return m.files[name], nil
@@ -86,7 +86,7 @@ func (m *Memory) AfterKill() *Memory {
 	clone := func(files map[string]*memoryFile) map[string]*memoryFile {
 		clones := make(map[string]*memoryFile)
 		for name, f := range files {
-			clones[name] = &memoryFile{next, name, slices.Clone(f.cached), slices.Clone(f.stored), maps.Clone(f.changed)}
+			clones[name] = &memoryFile{next, name, slices.Clone(f.cached), slices.Clone(f.durable), maps.Clone(f.dirty)}
 		}
 		return clones
 	}
@@ -99,22 +99,22 @@ func (m *Memory) AfterKill() *Memory {
 // comes back.
 func (m *Memory) AfterPowerCut(r *rand.Rand) *Memory {
 	next := m.AfterKill()
-	share := max(0, 2*r.Float64()-1) // half of the power cuts keep nothing
+	survivalRate := max(0, 2*r.Float64()-1) // half of the power cuts keep nothing
 	for _, name := range slices.Sorted(maps.Keys(next.removed)) {
-		if r.Float64() >= share {
+		if r.Float64() >= survivalRate {
 			next.files[name] = next.removed[name]
 		}
 	}
 	clear(next.removed)
 	for _, name := range slices.Sorted(maps.Keys(next.files)) {
 		f := next.files[name]
-		for _, sector := range slices.Sorted(maps.Keys(f.changed)) {
-			if r.Float64() < share {
-				f.store(sector)
+		for _, sector := range slices.Sorted(maps.Keys(f.dirty)) {
+			if r.Float64() < survivalRate {
+				f.writeBack(sector)
 			}
 		}
-		f.cached = slices.Clone(f.stored)
-		clear(f.changed)
+		f.cached = slices.Clone(f.durable)
+		clear(f.dirty)
 	}
 	return next
 }
@@ -126,10 +126,10 @@ func overwrite(content, b []byte, offset int) []byte {
 	return content
 }
 
-// store writes a sector from the cache to the disk.
-func (f *memoryFile) store(sector int) {
+// writeBack writes a sector from the cache to the disk.
+func (f *memoryFile) writeBack(sector int) {
 	start := sector * sectorSize
-	f.stored = overwrite(f.stored, f.cached[start:min(start+sectorSize, len(f.cached))], start)
+	f.durable = overwrite(f.durable, f.cached[start:min(start+sectorSize, len(f.cached))], start)
 }
 
 func (f *memoryFile) WriteAt(b []byte, offset int64) (int, error) {
@@ -137,7 +137,7 @@ func (f *memoryFile) WriteAt(b []byte, offset int64) (int, error) {
 	defer f.disk.mu.Unlock()
 	f.cached = overwrite(f.cached, b, int(offset))
 	for sector := int(offset) / sectorSize; sector*sectorSize < int(offset)+len(b); sector++ {
-		f.changed[sector] = true
+		f.dirty[sector] = true
 	}
 	return len(b), nil
 }
@@ -150,12 +150,12 @@ func (f *memoryFile) Sync() (err error) {
 	}
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
-	for sector := range f.changed {
+	for sector := range f.dirty {
 		if err == nil {
-			f.store(sector)
+			f.writeBack(sector)
 		}
 	}
-	clear(f.changed)
+	clear(f.dirty)
 	return err
 }
 

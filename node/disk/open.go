@@ -40,7 +40,7 @@ func Open(c Config) (*Journal, []Record, error) {
 			return nil, nil, err
 		}
 	}
-	if err := j.continueSegment(content); err != nil {
+	if err := j.recoverSegment(content); err != nil {
 		return nil, nil, err
 	}
 	return j, records, nil
@@ -126,7 +126,7 @@ func (j *Journal) readSnapshot(snapshots, segments []int) (records []Record, fir
 			return nil, 0, err
 		}
 		content := decodeFile(b)
-		if content.hasEnded {
+		if content.isSealed {
 			j.snapshotSize = len(b)
 			return content.records, number, nil
 		}
@@ -147,27 +147,27 @@ func (j *Journal) readSegment(isLatest bool) (content fileContent, err error) {
 		return content, err
 	case !exists:
 		return content, j.damageError("%s is missing", name)
-	case content.synced > len(content.valid) || !isLatest && !content.hasEnded:
+	case content.synced > len(content.valid) || !isLatest && !content.isSealed:
 		return content, j.damageError("%s has a bad record at byte %d", name, len(content.valid))
 	}
-	return content, j.checkLength(name, b, content)
+	return content, j.checkTruncation(name, b, content)
 }
 
-// continueSegment prepares the latest segment for more records, and removes an unfinished write from its end.
+// recoverSegment prepares the latest segment for more records, and removes an unfinished write from its end.
 //
 // The last process may have died before it synced its last records, or its sync may have failed. Then these records
-// are perhaps only in the cache of the operating system. The node will rely on them, so continueSegment writes them
+// are perhaps only in the cache of the operating system. The node will rely on them, so recoverSegment writes them
 // again, and syncs them.
-func (j *Journal) continueSegment(c fileContent) (err error) {
+func (j *Journal) recoverSegment(c fileContent) (err error) {
 	name := fileName(j.number, segmentExt)
 	if j.file, err = j.openFile(name); err != nil {
 		return explain("write", j.path(name), err)
 	}
 	j.end = c.synced
 	j.write(slices.Concat(c.valid[c.synced:], make([]byte, len(c.rest))))
-	j.end, j.isUnsynced = len(c.valid), true
-	if c.hasEnded { // the last process has died just before it began the next segment
-		j.beginSegment()
+	j.end, j.isDirty = len(c.valid), true
+	if c.isSealed { // the last process has died just before it began the next segment
+		j.rotateSegment()
 	}
 	if err := j.Sync(); err != nil {
 		_ = j.await(j.file.Close)

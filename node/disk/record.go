@@ -62,19 +62,19 @@ type fileContent struct {
 	valid    []byte   // the file up to the end of its last valid record
 	rest     []byte   // the bytes after that, without the zeros at the end of the file
 	synced   int      // the number of bytes that are known to have reached the disk
-	hasEnded bool     // the last valid record has the kind kindEnd
+	isSealed bool     // the last valid record has the kind kindEnd
 }
 
 // decodeFile reads the records of a file up to the first bad one.
 func decodeFile(b []byte) (c fileContent) {
 	end := 0
-	for !c.hasEnded {
+	for !c.isSealed {
 		r, size := decodeRecord(b[end:])
 		if size == 0 {
 			break
 		}
 		end += size
-		if c.hasEnded = r.Kind == kindEnd; !c.hasEnded && r.Kind != kindSynced {
+		if c.isSealed = r.Kind == kindEnd; !c.isSealed && r.Kind != kindSynced {
 			c.records = append(c.records, r)
 		}
 	}

@@ -17,8 +17,8 @@ const (
 	waitStep = 100 * time.Millisecond
 )
 
-// errHangs is the error for a disk that has not finished a call in time.
-var errHangs = errors.New("the disk has not answered")
+// errTimedOut is the error for a disk that has not finished a call in time.
+var errTimedOut = errors.New("the disk has not answered")
 
 // Hurry shortens Config.Timeout to two seconds, because the process wants to end.
 func (j *Journal) Hurry() { j.isInHurry.Store(true) }
@@ -26,8 +26,8 @@ func (j *Journal) Hurry() { j.isInHurry.Store(true) }
 // await makes a call to the disk, and gives up if the call hangs. Nothing can interrupt such a call, so its goroutine
 // stays behind, and the journal makes no further call.
 func (j *Journal) await(call func() error) error {
-	if errors.Is(j.Err(), errHangs) {
-		return errHangs
+	if errors.Is(j.Err(), errTimedOut) {
+		return errTimedOut
 	}
 	done := make(chan error, 1)
 	go func() { done <- call() }()
@@ -42,7 +42,7 @@ func (j *Journal) await(call func() error) error {
 		}
 		switch {
 		case waited >= j.Timeout, waited >= closingTimeout && j.isInHurry.Load():
-			return fmt.Errorf("%w for %.0f s", errHangs, waited.Seconds())
+			return fmt.Errorf("%w for %.0f s", errTimedOut, waited.Seconds())
 		case waited == stallDelay && j.OnStall != nil:
 			j.OnStall(waited)
 		}

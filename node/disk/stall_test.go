@@ -18,7 +18,7 @@ func TestHangingSync(t *testing.T) {
 		j.OnStall = nil
 		began := time.Now()
 		_ = j.Append(numberRecord('+', 2))
-		if err := errors.Join(j.Sync(), j.Close()); !errors.Is(err, errHangs) || time.Since(began) != j.Timeout {
+		if err := errors.Join(j.Sync(), j.Close()); !errors.Is(err, errTimedOut) || time.Since(began) != j.Timeout {
 			t.Errorf("after %v, the error is %v", time.Since(began), err)
 		}
 		time.Sleep(2 * time.Hour) // the sync that has stayed behind ends
@@ -65,7 +65,7 @@ func TestHangingWrite(t *testing.T) {
 		began := time.Now()
 		err := j.Append(numberRecord('+', 19))
 		_ = j.Append(numberRecord('+', 20))
-		if !errors.Is(err, errHangs) || !errors.Is(j.Close(), errHangs) || warned != stallDelay || time.Since(began) != j.Timeout {
+		if !errors.Is(err, errTimedOut) || !errors.Is(j.Close(), errTimedOut) || warned != stallDelay || time.Since(began) != j.Timeout {
 			t.Errorf("after %v and a warning after %v, the error is %v", time.Since(began), warned, err)
 		}
 		time.Sleep(time.Hour)

@@ -9,16 +9,16 @@ import (
 // normally end before its file does. [Dir] implements it.
 type paddedFS interface{ blockSize() int }
 
-// checkLength looks for signs that the latest segment, whose bytes are b, has lost its end, as in an interrupted copy.
+// checkTruncation looks for signs that the latest segment, whose bytes are b, has lost its end, as in an interrupted copy.
 // Then it sets j.ShortFile. With j.RefusesShort, it returns an error if no crash could have left such a file.
 //
 // A power cut while the file grows leaves whole sectors, and at least one block if any record was synced. A file that
 // ends between two records may have lost only its zeros.
 //
 // Truncation at a block boundary goes unnoticed, unless it empties the first segment: see openFormat.
-func (j *Journal) checkLength(name string, b []byte, c fileContent) error {
+func (j *Journal) checkTruncation(name string, b []byte, c fileContent) error {
 	padded, ok := j.FS.(paddedFS)
-	if !ok || c.hasEnded || len(b)%padded.blockSize() == 0 {
+	if !ok || c.isSealed || len(b)%padded.blockSize() == 0 {
 		return nil
 	}
 	tail := b[len(c.valid):]
