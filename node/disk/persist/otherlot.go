@@ -12,7 +12,7 @@ import (
 // PullWith implements join.Puller. A directory knows its cluster only by name, so it may have the lot of another
 // cluster. PullWith tells the user if the vehicles from the disk mix with those of such a lot.
 func (l *Ledger) PullWith(ctx context.Context, client wireconnect.PeerClient, name string) error {
-	isOtherLot := l.hasReadVehicles && l.sharesNoChange(ctx, client, name)
+	isOtherLot := l.hasRecoveredVehicles && l.hasDisjointHistory(ctx, client, name)
 	before := l.vehicleDigest()
 	err := l.Ledger.PullWith(ctx, client, name)
 	if isOtherLot && l.vehicleDigest() != before { // a new node that has started first has another lot, too, but an empty one
@@ -22,9 +22,9 @@ func (l *Ledger) PullWith(ctx context.Context, client wireconnect.PeerClient, na
 	return err
 }
 
-// sharesNoChange reports whether another node has none of the changes that this one has. Two replicas of one lot share
+// hasDisjointHistory reports whether another node has none of the changes that this one has. Two replicas of one lot share
 // at least its first settings. After an error, it returns false.
-func (l *Ledger) sharesNoChange(ctx context.Context, client wireconnect.PeerClient, name string) bool {
+func (l *Ledger) hasDisjointHistory(ctx context.Context, client wireconnect.PeerClient, name string) bool {
 	ours := l.replica.Version()
 	theirs, err := replicate.VersionOf(ctx, client, name, l.replica)
 	return err == nil && len(maps.Collect(ours.Meet(theirs).Seen())) == 0

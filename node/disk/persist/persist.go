@@ -48,10 +48,10 @@ type Ledger struct {
 	replica     *replica.Store
 	bus         *event.Bus
 	journal     *disk.Journal
-	// lacksState means that the journal lacks a whole state that the replica has merged from another node. Only a new
+	// hasUnsavedState means that the journal lacks a whole state that the replica has merged from another node. Only a new
 	// snapshot brings the changes in this state to the disk.
-	lacksState      atomic.Bool
-	hasReadVehicles bool // Recover has found vehicles in the journal
+	hasUnsavedState      atomic.Bool
+	hasRecoveredVehicles bool // Recover has found vehicles in the journal
 }
 
 // New returns a ledger that wraps p.Ledger. The caller must call Recover and then Start, before the node runs.
@@ -65,7 +65,7 @@ func (l *Ledger) Recover(records []disk.Record) (err error) {
 		if records, err = joinSnapshot(d, records); err == nil {
 			err = joinDeltas(d, records)
 		}
-		l.hasReadVehicles = d.Taken() > 0
+		l.hasRecoveredVehicles = d.Taken() > 0
 	})
 	return err
 }
@@ -129,7 +129,7 @@ func IsUnused(records []disk.Record) bool {
 func (l *Ledger) Start() {
 	l.bus.Applied.Attach(func(e event.Applied) {
 		if e.Whole {
-			l.lacksState.Store(true)
+			l.hasUnsavedState.Store(true)
 		} else {
 			_ = l.journal.Append(disk.Record{Kind: kindDelta, Data: crdt.Encode(e.Mutations)}) // Record reports the error
 		}
@@ -172,11 +172,11 @@ func (l *Ledger) Run(ctx context.Context, agent replicate.Gossip) {
 		for next := time.Now(); wait.For(ctx, time.Until(next)); {
 			next = time.Now().Add(syncInterval)
 			_ = l.journal.Sync() // after an error, the journal makes the node end
-			if !l.journal.IsCompacting() && (l.lacksState.Swap(false) || l.journal.NeedsSnapshot(l.replica.Spaces().Taken)) {
+			if !l.journal.IsCompacting() && (l.hasUnsavedState.Swap(false) || l.journal.NeedsSnapshot(l.replica.Spaces().Taken)) {
 				l.journal.Compact(l.snapshot)
 			}
 		}
-		if l.lacksState.Load() {
+		if l.hasUnsavedState.Load() {
 			l.journal.Compact(l.snapshot)
 		}
 	})
