@@ -20,7 +20,7 @@ const btrfsSize = 128 << 20
 // overwrite its files. The test skips itself without root, mkfs.btrfs or loop devices.
 func RunOnBtrfs(t *testing.T, test func(*Disk)) {
 	t.Helper()
-	if os.Getenv(testVariable) != t.Name() {
+	if os.Getenv(testEnv) != t.Name() {
 		cmd := testCommand(t)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS} // the mount ends with the process
 		runTest(t, cmd)

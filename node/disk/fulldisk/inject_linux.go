@@ -12,17 +12,17 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// dirVariable is the environment variable with the directory that Inject has made for a test.
-const dirVariable = "TEST_DIRECTORY"
+// dirEnv is the environment variable with the directory that Inject has made for a test.
+const dirEnv = "TEST_DIRECTORY"
 
 // Inject calls test with an empty directory, in a process in which strace injects a fault. The test fails unless each
 // of the fault's system calls has failed at least once. Without strace, the test skips itself.
 func Inject(t *testing.T, f Fault, test func(dir string)) {
 	t.Helper()
-	if os.Getenv(testVariable) == t.Name() {
+	if os.Getenv(testEnv) == t.Name() {
 		runtime.LockOSThread() // strace counts the calls of each thread
 		defer runtime.UnlockOSThread()
-		test(os.Getenv(dirVariable))
+		test(os.Getenv(dirEnv))
 		return
 	}
 	dir := testkit.ShortDir(t)
@@ -35,7 +35,7 @@ func Inject(t *testing.T, f Fault, test func(dir string)) {
 	// strace may be too old to inject, the kernel may forbid tracing, and the processor may lack one of the calls.
 	testkit.NeedsProgram(t, "strace", append(slices.Clone(strace[1:]), "true")...)
 	cmd := testCommand(t, strace...)
-	cmd.Env = append(cmd.Env, dirVariable+"="+dir)
+	cmd.Env = append(cmd.Env, dirEnv+"="+dir)
 	runTest(t, cmd)
 	text, err := os.ReadFile(trace)
 	for _, call := range f.Calls {

@@ -16,15 +16,15 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// testVariable is the environment variable by which a process knows that this package has started it for one test.
+// testEnv is the environment variable by which a process knows that this package has started it for one test.
 // Its value is the name of the test.
-const testVariable = "TEST_ON_FULL_DISK"
+const testEnv = "TEST_ON_FULL_DISK"
 
 // Run calls test with a disk of the given size in bytes. For this it starts the test binary again, as a process with a
 // user namespace, in which every user may mount a disk. If the system does not allow that, the test skips itself.
 func Run(t *testing.T, size int, test func(*Disk)) {
 	t.Helper()
-	if os.Getenv(testVariable) == t.Name() {
+	if os.Getenv(testEnv) == t.Name() {
 		dir := testkit.ShortDir(t)
 		testkit.Needs(t, "the right to mount a disk", unix.Mount("parking", dir, "tmpfs", 0, fmt.Sprint("size=", size)))
 		t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
@@ -47,7 +47,7 @@ func testCommand(t *testing.T, wrapper ...string) *exec.Cmd {
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
 	args := append(wrapper, os.Args[0], "-test.run="+pattern, "-test.v", "-test.timeout=60s")
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Env = append(os.Environ(), testVariable+"="+t.Name())
+	cmd.Env = append(os.Environ(), testEnv+"="+t.Name())
 	return cmd
 }
 
