@@ -77,8 +77,8 @@ func (id ID) fileStem() string {
 	return id.Name + "-" + hex.EncodeToString(sum[:4])
 }
 
-// portOf returns the port of an address HOST:PORT. It returns an error if HOST could garble a terminal.
-func portOf(addr string) (port int, err error) {
+// parsePort returns the port of an address HOST:PORT. It returns an error if HOST could garble a terminal.
+func parsePort(addr string) (port int, err error) {
 	host, digits, err := net.SplitHostPort(addr)
 	if err != nil || !hostPattern.MatchString(host) {
 		return 0, fmt.Errorf("address %.80q: want HOST:PORT", addr)
@@ -101,7 +101,7 @@ func decodeEntry(stem string, data []byte) (LiveNode, error) {
 	if err := json.Unmarshal(data, &e); err != nil {
 		return LiveNode{}, fmt.Errorf("entry %s: %w", stem, err)
 	}
-	_, err := portOf(e.Addr)
+	_, err := parsePort(e.Addr)
 	malformed := func(f string) bool { return !fingerprintPattern.MatchString(f) }
 	if err != nil || e.validate() != nil || e.fileStem() != stem || e.PID <= 0 ||
 		len(e.Retired) > maxRetired || slices.ContainsFunc(e.Retired, malformed) {

@@ -40,7 +40,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if _, err := portOf(e.Addr); err != nil || e.validate() != nil || e.PID <= 0 || e.fileStem() != stem || !fileNamePattern.MatchString(stem+".json") {
+		if _, err := parsePort(e.Addr); err != nil || e.validate() != nil || e.PID <= 0 || e.fileStem() != stem || !fileNamePattern.MatchString(stem+".json") {
 			t.Fatalf("%q was read as %+v", data, e)
 		}
 		again, err := json.Marshal(e)

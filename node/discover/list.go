@@ -26,7 +26,7 @@ func List(dir string) (live []LiveNode, err error) {
 		if err != nil {
 			return runtimeDirError(err)
 		}
-		live = listFiles(dir, files)
+		live = scanDir(dir, files)
 		return nil
 	})
 	if errors.Is(err, fs.ErrNotExist) {
@@ -35,9 +35,9 @@ func List(dir string) (live []LiveNode, err error) {
 	return live, err
 }
 
-// listFiles returns the sorted entries of the live nodes in dir, and removes the files of dead nodes. files lists all
+// scanDir returns the sorted entries of the live nodes in dir, and removes the files of dead nodes. files lists all
 // files in dir. The caller must lock the directory first.
-func listFiles(dir string, files []fs.DirEntry) (live []LiveNode) {
+func scanDir(dir string, files []fs.DirEntry) (live []LiveNode) {
 	var ports []fs.FileInfo // the files with the ports of dead nodes
 	pruned, last := 0, ""
 	for _, file := range files {
@@ -55,9 +55,9 @@ func listFiles(dir string, files []fs.DirEntry) (live []LiveNode) {
 			continue
 		}
 		if err == nil {
-			if pruned < maxPruned && p.isLockOfNode() {
+			if pruned < maxPruned && p.isNodeLock() {
 				pruned++
-				p.cleanUpDead()
+				p.removeStale()
 				os.Remove(p.lock) // last, because List removes the other files of a node only if this one exists
 			}
 			unlock(lock)
@@ -74,12 +74,12 @@ func listFiles(dir string, files []fs.DirEntry) (live []LiveNode) {
 	return live
 }
 
-// cleanUpDead removes the entry and the socket of a dead node, and saves its port. The caller must lock the directory
-// and the node's lock file first. cleanUpDead ignores errors, because the next List tries again. It does not remove
+// removeStale removes the entry and the socket of a dead node, and saves its port. The caller must lock the directory
+// and the node's lock file first. removeStale ignores errors, because the next List tries again. It does not remove
 // files that another program may have written.
-func (p paths) cleanUpDead() {
+func (p paths) removeStale() {
 	if e, err := p.readEntry(); err == nil {
-		port, _ := portOf(e.Addr) // readEntry has checked the address
+		port, _ := parsePort(e.Addr) // readEntry has checked the address
 		_ = ReplaceFile(p.port, p.temp, []byte(strconv.Itoa(port)+"\n"))
 		os.Remove(p.entry)
 	}
@@ -90,8 +90,8 @@ func (p paths) cleanUpDead() {
 	}
 }
 
-// isLockOfNode reports whether a node, and not another program, has created the lock file.
-func (p paths) isLockOfNode() bool {
+// isNodeLock reports whether a node, and not another program, has created the lock file.
+func (p paths) isNodeLock() bool {
 	if _, err := readNumber(p.lock, 31); err == nil {
 		return true
 	}

@@ -30,10 +30,10 @@ func PostNote(dir, name string, text []byte) error {
 		if err != nil {
 			return runtimeDirError(err)
 		}
-		live := listFiles(dir, files)
+		live := scanDir(dir, files)
 		for name, note := range ReadNotes(dir) {
 			isListed := slices.ContainsFunc(live, func(n LiveNode) bool { return fmt.Sprintf("%016x", n.Incarnation) == name[:16] })
-			if !isListed && !mayExist(note) {
+			if !isListed && !processMayExist(note) {
 				os.Remove(filepath.Join(dir, notesDir, name))
 			}
 		}
@@ -50,9 +50,9 @@ func PostNote(dir, name string, text []byte) error {
 	})
 }
 
-// mayExist reports whether a note names a process ID that is in use. A stopped process can't restore its deleted entry, so
+// processMayExist reports whether a note names a process ID that is in use. A stopped process can't restore its deleted entry, so
 // the note of its pause may be the only trace of it.
-func mayExist(note []byte) bool {
+func processMayExist(note []byte) bool {
 	var about struct{ Process struct{ PID int } }
 	if json.Unmarshal(note, &about) != nil || about.Process.PID <= 0 {
 		return false

@@ -30,17 +30,17 @@ func Protect(dir string) (removed fs.FileMode) {
 	return removed
 }
 
-// claimSubdirs creates the subdirectories before another user does, in a directory that stays open, such as /tmp or an
+// reserveSubdirs creates the subdirectories before another user does, in a directory that stays open, such as /tmp or an
 // emptyDir of Kubernetes. The files themselves are private, and they stay where nodes of earlier versions look for them.
-func claimSubdirs(dir string) error {
+func reserveSubdirs(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
 		return err
 	}
-	isOpen := info.Mode()&othersWrite != 0
+	isShared := info.Mode()&othersWrite != 0
 	for _, name := range subdirs {
 		path := filepath.Join(dir, name)
-		if isOpen {
+		if isShared {
 			_ = os.Mkdir(path, 0o700) // it may exist
 		}
 		// The nodes of another user may share dir, but they create no links and no open directories.

@@ -43,19 +43,19 @@ func ReserveName(dir string, id ID) (*Reservation, error) {
 	if len(p.socket) > maxSocketPath {
 		return nil, runtimeDirError(fmt.Errorf("%s is too long for a socket: %d bytes of %d", p.socket, len(p.socket), maxSocketPath))
 	}
-	c := &Reservation{dir: dir, paths: p, entry: LiveNode{ID: id, PID: os.Getpid(), Started: time.Now().UTC()}}
+	r := &Reservation{dir: dir, paths: p, entry: LiveNode{ID: id, PID: os.Getpid(), Started: time.Now().UTC()}}
 	err := WithLock(dir, func() (err error) {
-		if c.lock, err = lockName(id, p); err != nil {
+		if r.lock, err = lockName(id, p); err != nil {
 			return err
 		}
-		p.cleanUpDead()
-		c.port, _ = readNumber(p.port, 16) // 0 if the file is missing
+		p.removeStale()
+		r.port, _ = readNumber(p.port, 16) // 0 if the file is missing
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	return c, nil
+	return r, nil
 }
 
 // lockName locks the lock file of a name and writes the ID of this process into it.
@@ -92,110 +92,110 @@ func nameTakenError(id ID, p paths) error {
 }
 
 // Port returns the port that the previous process with this name had, or 0 if it is unknown.
-func (c *Reservation) Port() int { return c.port }
+func (r *Reservation) Port() int { return r.port }
 
 // Socket returns the path at which the node should listen for terminals. ReserveName has removed any old file there.
 // The caller must set the permissions of the socket, and close the listener before it calls Release. ChangeCookie moves
 // the socket to another path.
-func (c *Reservation) Socket() string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.paths.socket
+func (r *Reservation) Socket() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.paths.socket
 }
 
 // Describe sets optional fields of the entry. The next Publish or ChangeCookie writes them.
-func (c *Reservation) Describe(set func(*LiveNode)) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	set(&c.entry)
+func (r *Reservation) Describe(set func(*LiveNode)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	set(&r.entry)
 }
 
 // Entry returns the node's own entry, without its socket.
-func (c *Reservation) Entry() LiveNode {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.entry
+func (r *Reservation) Entry() LiveNode {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.entry
 }
 
 // Publish adds the node to the result of [List], or updates its address and incarnation there. addr is
 // HOST:PORT, and the node must accept connections there already. Call Publish before List. Then, if two nodes
 // start at the same time, at least one of them sees the other.
-func (c *Reservation) Publish(addr string, incarnation uint64) error {
-	if _, err := portOf(addr); err != nil {
+func (r *Reservation) Publish(addr string, incarnation uint64) error {
+	if _, err := parsePort(addr); err != nil {
 		return err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.withLocks(func() error {
-		c.entry.Addr, c.entry.Incarnation = addr, incarnation
-		return c.writeEntry()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.withLocks(func() error {
+		r.entry.Addr, r.entry.Incarnation = addr, incarnation
+		return r.writeEntry()
 	})
 }
 
 // withLocks runs change while this process holds the locks of the directory and of the name. It creates the lock file
-// again if somebody has removed it. The caller must hold c.mu.
-func (c *Reservation) withLocks(change func() error) error {
-	return WithLock(c.dir, func() error {
-		if c.lock == nil {
-			return fmt.Errorf("the reservation of %s has ended", c.entry.Name)
+// again if somebody has removed it. The caller must hold r.mu.
+func (r *Reservation) withLocks(change func() error) error {
+	return WithLock(r.dir, func() error {
+		if r.lock == nil {
+			return fmt.Errorf("the reservation of %s has ended", r.entry.Name)
 		}
-		if !isFileAt(c.lock, c.paths.lock) {
-			lock, err := lockName(c.entry.ID, c.paths)
+		if !isFileAt(r.lock, r.paths.lock) {
+			lock, err := lockName(r.entry.ID, r.paths)
 			if err != nil {
 				return err
 			}
-			unlock(c.lock)
-			c.lock = lock
+			unlock(r.lock)
+			r.lock = lock
 		}
 		return change()
 	})
 }
 
 // writeEntry writes the entry if the node has published its address.
-func (c *Reservation) writeEntry() error {
-	if c.entry.Addr == "" {
+func (r *Reservation) writeEntry() error {
+	if r.entry.Addr == "" {
 		return nil
 	}
-	data, err := json.Marshal(c.entry)
+	data, err := json.Marshal(r.entry)
 	if err != nil {
-		return fmt.Errorf("entry of %s: %w", c.entry.Name, err)
+		return fmt.Errorf("entry of %s: %w", r.entry.Name, err)
 	}
-	return runtimeDirError(ReplaceFile(c.paths.entry, c.paths.temp, data))
+	return runtimeDirError(ReplaceFile(r.paths.entry, r.paths.temp, data))
 }
 
 // ChangeCookie changes the reservation after the node has changed its cookie. The entry and the socket get new
 // paths, and terminals stay connected. retired has the fingerprints of the former cookies, the oldest first.
 // If another process with the new cookie already uses the name, the error wraps [ErrNameTaken].
-func (c *Reservation) ChangeCookie(fingerprint string, retired []string) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	id := c.entry.ID
+func (r *Reservation) ChangeCookie(fingerprint string, retired []string) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	id := r.entry.ID
 	id.Fingerprint = fingerprint
 	if err := id.validate(); err != nil {
 		return err
 	}
 	retired = retired[max(0, len(retired)-maxRetired):]
-	return c.withLocks(func() error {
-		if id == c.entry.ID {
-			c.entry.Retired = retired
-			return c.writeEntry()
+	return r.withLocks(func() error {
+		if id == r.entry.ID {
+			r.entry.Retired = retired
+			return r.writeEntry()
 		}
-		p := pathsOf(c.dir, id.fileStem())
+		p := pathsOf(r.dir, id.fileStem())
 		lock, err := lockName(id, p)
 		if err != nil {
 			return err
 		}
-		p.cleanUpDead()
+		p.removeStale()
 		// The listener still works after the file of the socket has moved.
-		if err := os.Rename(c.paths.socket, p.socket); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Rename(r.paths.socket, p.socket); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			os.Remove(p.lock)
 			unlock(lock)
 			return runtimeDirError(err)
 		}
-		oldPaths, oldLock := c.paths, c.lock
-		c.paths, c.lock = p, lock
-		c.entry.ID, c.entry.Retired = id, retired
-		err = c.writeEntry()
+		oldPaths, oldLock := r.paths, r.lock
+		r.paths, r.lock = p, lock
+		r.entry.ID, r.entry.Retired = id, retired
+		err = r.writeEntry()
 		os.Remove(oldPaths.entry)
 		os.Remove(oldPaths.lock)
 		unlock(oldLock)
@@ -207,28 +207,28 @@ func (c *Reservation) ChangeCookie(fingerprint string, retired []string) error {
 // updates the times of the files, and restores the lock file and the entry if they are missing. It also calls renew
 // with the path of the socket. If the socket is missing, renew must create it again and report true. Refresh reports
 // whether any file was restored. If another process uses the name now, the error wraps [ErrNameTaken].
-func (c *Reservation) Refresh(renew func(socket string) (renewed bool, err error)) (restored bool, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.lock == nil {
+func (r *Reservation) Refresh(renew func(socket string) (renewed bool, err error)) (restored bool, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.lock == nil {
 		return false, nil
 	}
-	_, err = os.Lstat(c.paths.entry)
-	if !isFileAt(c.lock, c.paths.lock) || c.entry.Addr != "" && errors.Is(err, fs.ErrNotExist) {
-		if err := makeDir(c.dir); err != nil {
+	_, err = os.Lstat(r.paths.entry)
+	if !isFileAt(r.lock, r.paths.lock) || r.entry.Addr != "" && errors.Is(err, fs.ErrNotExist) {
+		if err := makeDir(r.dir); err != nil {
 			return false, err
 		}
-		if err := c.withLocks(c.writeEntry); err != nil {
+		if err := r.withLocks(r.writeEntry); err != nil {
 			return false, err
 		}
 		restored = true
 	}
-	renewed, err := renew(c.paths.socket)
+	renewed, err := renew(r.paths.socket)
 	if err != nil {
 		return restored, err
 	}
 	now := time.Now()
-	for _, path := range []string{c.dir, c.paths.lock, c.paths.entry, c.paths.socket} {
+	for _, path := range []string{r.dir, r.paths.lock, r.paths.entry, r.paths.socket} {
 		_ = os.Chtimes(path, now, now) // fails if the directory belongs to another user
 	}
 	return restored || renewed, nil
@@ -236,18 +236,18 @@ func (c *Reservation) Refresh(renew func(socket string) (renewed bool, err error
 
 // Release removes the entry of the node and frees its name. The name is free even if Release returns an error. The
 // directory keeps the port of the node. Further calls do nothing.
-func (c *Reservation) Release() error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.lock == nil {
+func (r *Reservation) Release() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.lock == nil {
 		return nil
 	}
-	defer func() { unlock(c.lock); c.lock = nil }()
-	return WithLock(c.dir, func() error {
-		if !isFileAt(c.lock, c.paths.lock) {
+	defer func() { unlock(r.lock); r.lock = nil }()
+	return WithLock(r.dir, func() error {
+		if !isFileAt(r.lock, r.paths.lock) {
 			return nil // somebody has removed the files, and the present ones belong to another node
 		}
-		c.paths.cleanUpDead()
-		return os.Remove(c.paths.lock)
+		r.paths.removeStale()
+		return os.Remove(r.paths.lock)
 	})
 }

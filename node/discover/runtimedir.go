@@ -52,7 +52,7 @@ func makeDir(dir string) error {
 		err = checkDir(dir)
 	}
 	if err == nil {
-		err = claimSubdirs(dir)
+		err = reserveSubdirs(dir)
 	}
 	return runtimeDirError(err)
 }
