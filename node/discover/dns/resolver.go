@@ -98,11 +98,11 @@ func (r *Resolver) String() string { return r.name }
 // Seeds looks up the name and returns up to MaxAddrs different addresses as HOST:PORT, sorted. It blocks for
 // a few seconds at most. It returns an error only if it has found no address. The error has one line.
 func (r *Resolver) Seeds(ctx context.Context) ([]string, error) {
-	found, err := askServers(ctx, r.servers, true, func(ctx context.Context, dns *net.Resolver) ([]netip.AddrPort, error) {
+	found, err := queryServers(ctx, r.servers, true, func(ctx context.Context, dns *net.Resolver) ([]netip.AddrPort, error) {
 		if r.port == 0 {
-			return lookUpService(ctx, dns, r.host)
+			return lookupService(ctx, dns, r.host)
 		}
-		return lookUpHost(ctx, dns, r.host, r.port)
+		return lookupHost(ctx, dns, r.host, r.port)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", r.name, err)
@@ -125,8 +125,8 @@ func (r *Resolver) Seeds(ctx context.Context) ([]string, error) {
 // which may know more names, for example from the hosts file or multicast DNS. If there is no answer within
 // half a second, it also asks the system's second and third name server.
 func Lookup(ctx context.Context, name string) (addrs []netip.Addr, err error) {
-	found, err := askServers(ctx, nil, false, func(ctx context.Context, dns *net.Resolver) ([]netip.AddrPort, error) {
-		return lookUpHost(ctx, dns, name, 0)
+	found, err := queryServers(ctx, nil, false, func(ctx context.Context, dns *net.Resolver) ([]netip.AddrPort, error) {
+		return lookupHost(ctx, dns, name, 0)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
@@ -142,24 +142,24 @@ func Lookup(ctx context.Context, name string) (addrs []netip.Addr, err error) {
 // A lookupFunc finds addresses. Its errors wrap ErrNoName, ErrNoAnswer or ErrServer.
 type lookupFunc = func(context.Context) ([]netip.AddrPort, error)
 
-// askServers calls query with a resolver for each server, until one call has found addresses. If servers is
+// queryServers calls query with a resolver for each server, until one call has found addresses. If servers is
 // empty, it asks the system's name servers. If preferGo is false, the first call may use the C library's
 // resolver.
-func askServers(
+func queryServers(
 	ctx context.Context, servers []string, preferGo bool, query func(context.Context, *net.Resolver) ([]netip.AddrPort, error),
 ) ([]netip.AddrPort, error) {
 	if len(servers) == 0 {
 		servers = append([]string{""}, fallbackServers("/etc/resolv.conf")...)
 	}
-	var lookUps []lookupFunc
+	var lookups []lookupFunc
 	for i, server := range servers {
-		lookUps = append(lookUps, func(ctx context.Context) ([]netip.AddrPort, error) {
+		lookups = append(lookups, func(ctx context.Context) ([]netip.AddrPort, error) {
 			ctx, cancel := context.WithTimeout(ctx, serverTimeout)
 			defer cancel()
 			return query(ctx, &net.Resolver{PreferGo: preferGo || i > 0, Dial: dialServer(ctx, server)})
 		})
 	}
-	return firstAnswer(ctx, lookUps)
+	return firstAnswer(ctx, lookups)
 }
 
 // dialServer returns a function that connects Go's resolver to server, or to the system's servers if server is empty.
@@ -195,9 +195,9 @@ func fallbackServers(path string) (servers []string) {
 // firstAnswer returns the result of the first look-up that finds addresses. It starts the next look-up after
 // hedgeDelay, or when one fails. If the first server answers "no such name", the search ends at once. The same answer
 // from a later server does not end the search, because that server may not know the names of a private network.
-func firstAnswer(ctx context.Context, lookUps []lookupFunc) ([]netip.AddrPort, error) {
-	for i, look := range lookUps {
-		lookUps[i] = func(ctx context.Context) ([]netip.AddrPort, error) {
+func firstAnswer(ctx context.Context, lookups []lookupFunc) ([]netip.AddrPort, error) {
+	for i, look := range lookups {
+		lookups[i] = func(ctx context.Context) ([]netip.AddrPort, error) {
 			found, err := look(ctx)
 			err = pickReason(err, ErrNoAnswer, ErrServer, ErrNoName)
 			if len(found) > 0 || i == 0 && errors.Is(err, ErrNoName) {
@@ -206,7 +206,7 @@ func firstAnswer(ctx context.Context, lookUps []lookupFunc) ([]netip.AddrPort, e
 			return nil, err
 		}
 	}
-	found, err := hedge.First(ctx, hedgeDelay, lookUps, nil)
+	found, err := hedge.First(ctx, hedgeDelay, lookups, nil)
 	if len(found) > 0 {
 		return found, nil
 	}
@@ -226,9 +226,9 @@ func pickReason(err error, reasons ...error) error {
 	return reasons[len(reasons)-1]
 }
 
-// lookUpHost returns the addresses of a host. It asks for IPv4 and IPv6 addresses separately, so that it can return
+// lookupHost returns the addresses of a host. It asks for IPv4 and IPv6 addresses separately, so that it can return
 // those of one kind if the look-up of the other kind fails.
-func lookUpHost(ctx context.Context, dns *net.Resolver, name string, port uint16) (found []netip.AddrPort, err error) {
+func lookupHost(ctx context.Context, dns *net.Resolver, name string, port uint16) (found []netip.AddrPort, err error) {
 	networks := [...]string{"ip4", "ip6"}
 	var addrs [len(networks)][]netip.Addr
 	var errs [len(networks)]error
@@ -248,8 +248,8 @@ func lookUpHost(ctx context.Context, dns *net.Resolver, name string, port uint16
 	return found, errors.Join(errs[:]...)
 }
 
-// lookUpService returns the addresses of the hosts in the SRV records of name.
-func lookUpService(ctx context.Context, dns *net.Resolver, name string) ([]netip.AddrPort, error) {
+// lookupService returns the addresses of the hosts in the SRV records of name.
+func lookupService(ctx context.Context, dns *net.Resolver, name string) ([]netip.AddrPort, error) {
 	_, records, err := dns.LookupSRV(ctx, "", "", name)
 	if err != nil && len(records) == 0 {
 		return nil, classifyError(err)
@@ -262,7 +262,7 @@ func lookUpService(ctx context.Context, dns *net.Resolver, name string) ([]netip
 	group.SetLimit(maxLookups)
 	for i, s := range records {
 		group.Go(func() error {
-			found[i], errs[i] = lookUpHost(ctx, dns, s.Target, s.Port)
+			found[i], errs[i] = lookupHost(ctx, dns, s.Target, s.Port)
 			return nil
 		})
 	}
