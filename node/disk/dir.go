@@ -43,7 +43,8 @@ func OpenDir(path string) (*Dir, error) {
 		return nil, explain("open", path, err)
 	}
 	d := &Dir{path: path, dir: dir}
-	if d.info, err = dir.Stat(); err == nil {
+	d.info, err = dir.Stat()
+	if err == nil {
 		err = lock(dir)
 	}
 	if err == nil {
@@ -204,7 +205,8 @@ func (f plainFile) Check() error {
 	if err == nil {
 		err = mapped.Access(f.Name(), syscall.F_OK)
 	}
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(now, f.dir.info) {
+	isReplaced := err == nil && !os.SameFile(now, f.dir.info)
+	if errors.Is(err, fs.ErrNotExist) || isReplaced {
 		return errGone
 	}
 	return err

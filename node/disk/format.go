@@ -43,7 +43,8 @@ func (j *Journal) encodeFormat() []byte {
 // checkVersion returns an error if the text of formatFile comes from a newer version of this program.
 func (j *Journal) checkVersion(text []byte) error {
 	words := append(strings.Fields(string(text)), "", "", "")
-	if version, _ := strconv.Atoi(words[2]); words[0] == "parking" && words[1] == "data" && version > formatVersion {
+	version, _ := strconv.Atoi(words[2])
+	if words[0] == "parking" && words[1] == "data" && version > formatVersion {
 		return fmt.Errorf("a newer parking has written %s in format %d, and this one reads only format %d; "+
 			"upgrade parking, or give --data another directory",
 			j.FS, version, formatVersion)
@@ -90,7 +91,9 @@ func HasJournal(path string) bool {
 func Lots(parent string) (names []string) {
 	entries, _ := os.ReadDir(parent) // Open reports errors
 	for _, e := range entries {
-		if path := filepath.Join(parent, e.Name()); HasJournal(path) && !isBlank(filepath.Join(path, fileName(1, segmentExt))) {
+		path := filepath.Join(parent, e.Name())
+		firstSegment := filepath.Join(path, fileName(1, segmentExt))
+		if HasJournal(path) && !isBlank(firstSegment) {
 			names = append(names, e.Name())
 		}
 	}

@@ -173,7 +173,8 @@ func (j *Journal) write(b []byte) {
 // Sync blocks until all records so far are on the disk. Meanwhile, other goroutines can append more records.
 func (j *Journal) Sync() error {
 	j.mu.Lock()
-	isDirty, end := j.isDirty, j.end
+	end := j.end
+	isDirty := j.isDirty
 	j.isDirty = false
 	j.mu.Unlock()
 	if isDirty && j.Err() == nil {
@@ -211,7 +212,8 @@ func (j *Journal) Compact(snapshot iter.Seq[Record]) {
 	j.rotateSegment()
 	j.mu.Lock()
 	j.write(j.backlog)
-	j.appended, j.backlog = len(j.backlog), nil
+	j.appended = len(j.backlog)
+	j.backlog = nil
 	j.rotated.Store(nil)
 	j.mu.Unlock()
 	close(rotated)
@@ -237,10 +239,13 @@ func (j *Journal) rotateSegment() {
 	}
 	j.number++
 	next, err := j.openFile(fileName(j.number, segmentExt))
-	if j.failIf("create", err); err == nil {
-		_ = j.file.Close() // its records are on the disk
-		j.file, j.end = next, 0
+	if err != nil {
+		j.failIf("create", err)
+		return
 	}
+	_ = j.file.Close() // its records are on the disk
+	j.file = next
+	j.end = 0
 }
 
 // writeSnapshot writes a snapshot, and then removes the files that it replaces.

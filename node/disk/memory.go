@@ -90,7 +90,8 @@ func (m *Memory) AfterKill() *Memory {
 		}
 		return clones
 	}
-	next.files, next.removed = clone(m.files), clone(m.removed)
+	next.files = clone(m.files)
+	next.removed = clone(m.removed)
 	return next
 }
 

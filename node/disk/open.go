@@ -11,7 +11,8 @@ import (
 // all later records. If the files are damaged or belong to another node, Open changes nothing, and returns an error of
 // one line. The caller must close the journal.
 func Open(c Config) (*Journal, []Record, error) {
-	c.SegmentSize, c.Timeout = cmp.Or(c.SegmentSize, defaultSegmentSize), cmp.Or(c.Timeout, defaultTimeout)
+	c.SegmentSize = cmp.Or(c.SegmentSize, defaultSegmentSize)
+	c.Timeout = cmp.Or(c.Timeout, defaultTimeout)
 	j := &Journal{Config: c, failed: make(chan struct{})}
 	segments, snapshots, err := j.listFiles()
 	if err == nil {
@@ -27,10 +28,12 @@ func Open(c Config) (*Journal, []Record, error) {
 	var content fileContent
 	for j.number = first; ; j.number++ {
 		isLatest := len(segments) == 0 || j.number >= slices.Max(segments)
-		if content, err = j.readSegment(isLatest); err != nil {
+		content, err = j.readSegment(isLatest)
+		if err != nil {
 			return nil, nil, err
 		}
-		records, j.appended = append(records, content.records...), j.appended+len(content.valid)
+		records = append(records, content.records...)
+		j.appended += len(content.valid)
 		if isLatest {
 			break
 		}
@@ -84,7 +87,8 @@ func (j *Journal) openFormat(segments []int) error {
 	if err := j.checkVersion(text); err != nil {
 		return err
 	}
-	first, mismatch := fileName(1, segmentExt), j.checkOwner(text)
+	mismatch := j.checkOwner(text)
+	first := fileName(1, segmentExt)
 	content, _, err := j.read(first)
 	switch isAlone := slices.Equal(segments, []int{1}); {
 	case err != nil:
@@ -112,7 +116,13 @@ func (j *Journal) openFormat(segments []int) error {
 
 // isUnused reports whether a segment is undamaged, and holds nothing that a user has done.
 func (j *Journal) isUnused(c fileContent) bool {
-	return len(c.rest) == 0 && c.synced <= len(c.valid) && (len(c.records) == 0 || j.IsUnused != nil && j.IsUnused(c.records))
+	if len(c.rest) > 0 || c.synced > len(c.valid) {
+		return false
+	}
+	if len(c.records) == 0 {
+		return true
+	}
+	return j.IsUnused != nil && j.IsUnused(c.records)
 }
 
 // readSnapshot returns the records of the latest complete snapshot, and the number of the first segment after it. A
@@ -142,12 +152,14 @@ func (j *Journal) readSegment(isLatest bool) (content fileContent, err error) {
 	name := fileName(j.number, segmentExt)
 	b, exists, err := j.read(name)
 	content = decodeFile(b)
+	lostSyncedData := content.synced > len(content.valid)
+	lostSeal := !isLatest && !content.isSealed
 	switch {
 	case err != nil:
 		return content, err
 	case !exists:
 		return content, j.damageError("%s is missing", name)
-	case content.synced > len(content.valid) || !isLatest && !content.isSealed:
+	case lostSyncedData || lostSeal:
 		return content, j.damageError("%s has a bad record at byte %d", name, len(content.valid))
 	}
 	return content, j.checkTruncation(name, b, content)
@@ -160,12 +172,14 @@ func (j *Journal) readSegment(isLatest bool) (content fileContent, err error) {
 // again, and syncs them.
 func (j *Journal) recoverSegment(c fileContent) (err error) {
 	name := fileName(j.number, segmentExt)
-	if j.file, err = j.openFile(name); err != nil {
+	j.file, err = j.openFile(name)
+	if err != nil {
 		return explain("write", j.path(name), err)
 	}
 	j.end = c.synced
 	j.write(slices.Concat(c.valid[c.synced:], make([]byte, len(c.rest))))
-	j.end, j.isDirty = len(c.valid), true
+	j.end = len(c.valid)
+	j.isDirty = true
 	if c.isSealed { // the last process has died just before it began the next segment
 		j.rotateSegment()
 	}

@@ -38,8 +38,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // appendTo appends the encoded record to b.
 func (r Record) appendTo(b []byte) []byte {
 	start := len(b)
-	b = binary.LittleEndian.AppendUint32(append(b, 0, 0, 0, 0), uint32(len(r.Data)))
-	b = append(append(b, r.Kind), r.Data...)
+	b = append(b, 0, 0, 0, 0) // room for the checksum
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(r.Data)))
+	b = append(b, r.Kind)
+	b = append(b, r.Data...)
 	binary.LittleEndian.PutUint32(b[start:], crc32.Checksum(b[start+lengthOffset:], castagnoli))
 	return b
 }
@@ -74,11 +76,14 @@ func decodeFile(b []byte) (c fileContent) {
 			break
 		}
 		end += size
-		if c.isSealed = r.Kind == kindEnd; !c.isSealed && r.Kind != kindSynced {
+		c.isSealed = r.Kind == kindEnd
+		if !c.isSealed && r.Kind != kindSynced {
 			c.records = append(c.records, r)
 		}
 	}
-	c.valid, c.rest, c.synced = b[:end], bytes.TrimRight(b[end:], "\x00"), findSynced(b)
+	c.valid = b[:end]
+	c.rest = bytes.TrimRight(b[end:], "\x00")
+	c.synced = findSynced(b)
 	return c
 }
 
@@ -87,7 +92,8 @@ func decodeFile(b []byte) (c fileContent) {
 func findSynced(b []byte) int {
 	lengthAndKind := []byte{8, 0, 0, 0, kindSynced}
 	for end := len(b); ; {
-		if end = bytes.LastIndex(b[:end], lengthAndKind); end < lengthOffset {
+		end = bytes.LastIndex(b[:end], lengthAndKind)
+		if end < lengthOffset {
 			return 0
 		}
 		if r, size := decodeRecord(b[end-lengthOffset:]); size > 0 {

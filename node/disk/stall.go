@@ -79,7 +79,8 @@ type directWriter interface {
 func (j *Journal) writeSegment(b []byte, offset int64) (err error) {
 	if j.AwaitsWrites {
 		if f, ok := j.file.(directWriter); ok {
-			if err = j.awaitWrite(f.writeDirectly, b, offset); err != nil {
+			err = j.awaitWrite(f.writeDirectly, b, offset)
+			if err != nil {
 				j.buffer = nil // a call that hangs may still read it
 			}
 			return err

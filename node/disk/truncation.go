@@ -27,7 +27,10 @@ func (j *Journal) checkTruncation(name string, b []byte, c fileContent) error {
 	}
 	_, size := decodeRecord(slices.Concat(tail, make([]byte, 8))) // a record of the kind kindSynced ends with zeros
 	endsInRecord := len(c.rest) > 0 && size == 0
-	if j.RefusesShort && endsInRecord && (len(b)%sectorSize != 0 || len(b) < padded.blockSize() && c.synced > 0) {
+	endsInSector := len(b)%sectorSize != 0
+	lostSyncedBlock := len(b) < padded.blockSize() && c.synced > 0
+	rulesOutCrash := endsInSector || lostSyncedBlock
+	if j.RefusesShort && endsInRecord && rulesOutCrash {
 		return j.damageError("%s is cut off after byte %d, as in an interrupted copy", name, len(b))
 	}
 	j.ShortFile = j.path(name)
