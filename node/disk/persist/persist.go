@@ -62,7 +62,8 @@ func New(p *core.Parts, journal *disk.Journal) *Ledger {
 // Recover fills the replica with the changes in the records of the journal.
 func (l *Ledger) Recover(records []disk.Record) (err error) {
 	l.replica.Rebuild(func(d *crdt.Document) {
-		if records, err = joinSnapshot(d, records); err == nil {
+		records, err = joinSnapshot(d, records)
+		if err == nil {
 			err = joinDeltas(d, records)
 		}
 		l.hasRecoveredVehicles = d.Taken() > 0
@@ -172,7 +173,11 @@ func (l *Ledger) Run(ctx context.Context, agent replicate.Gossip) {
 		for next := time.Now(); wait.For(ctx, time.Until(next)); {
 			next = time.Now().Add(syncInterval)
 			_ = l.journal.Sync() // after an error, the journal makes the node end
-			if !l.journal.IsCompacting() && (l.hasUnsavedState.Swap(false) || l.journal.NeedsSnapshot(l.replica.Spaces().Taken)) {
+			if l.journal.IsCompacting() {
+				continue
+			}
+			hasUnsavedState := l.hasUnsavedState.Swap(false)
+			if hasUnsavedState || l.journal.NeedsSnapshot(l.replica.Spaces().Taken) {
 				l.journal.Compact(l.snapshot)
 			}
 		}
