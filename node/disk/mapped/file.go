@@ -100,8 +100,11 @@ func (m *File) WriteAt(b []byte, offset int64) (int, error) {
 	if err := m.Room(end); err != nil {
 		return 0, err
 	}
-	if end <= len(m.bytes) && Guard(func() { copy(m.bytes[offset:], b) }) {
-		return len(b), nil
+	if end <= len(m.bytes) {
+		copied := Guard(func() { copy(m.bytes[offset:], b) })
+		if copied {
+			return len(b), nil
+		}
 	}
 	return m.WriteDirectly(b, offset) // a fault does not tell its cause, but a system call does
 }
