@@ -26,7 +26,8 @@ func RunOnBtrfs(t *testing.T, test func(*Disk)) {
 		runTest(t, cmd)
 		return
 	}
-	image, dir := filepath.Join(t.TempDir(), "image"), testkit.ShortDir(t)
+	image := filepath.Join(t.TempDir(), "image")
+	dir := testkit.ShortDir(t)
 	if err := errors.Join(os.WriteFile(image, nil, 0o600), os.Truncate(image, btrfsSize)); err != nil {
 		t.Fatal(err)
 	}

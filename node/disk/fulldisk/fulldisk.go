@@ -34,7 +34,8 @@ func (d *Disk) Fill() {
 	defer f.Close()
 	// A copy-on-write file system reserves more than it needs, and frees the rest at a sync. So fill it until it stays full.
 	for written := -1; written != 0; {
-		written, err = 0, nil
+		written = 0
+		err = nil
 		syncDisk(f)
 		for n := 0; err == nil; written += n {
 			n, err = f.Write(make([]byte, 1<<12))

@@ -26,7 +26,8 @@ func Inject(t *testing.T, f Fault, test func(dir string)) {
 		return
 	}
 	dir := testkit.ShortDir(t)
-	trace, calls := filepath.Join(t.TempDir(), "trace"), strings.Join(f.Calls, ",")
+	trace := filepath.Join(t.TempDir(), "trace")
+	calls := strings.Join(f.Calls, ",")
 	inject := "inject=" + calls + ":error=" + f.Error + ":when=" + f.When
 	strace := []string{"strace", "-f", "-o", trace, "-e", "trace=" + calls, "-e", inject}
 	for _, name := range f.Files {
