@@ -26,7 +26,10 @@ func UsualDirs(xdg string) []string {
 func Peek(dir string) (live []LiveNode) {
 	link, errLink := os.Lstat(dir)
 	info, err := os.Stat(dir)
-	if errLink != nil || err != nil || !info.IsDir() || ownerID(link) != os.Getuid() || ownerID(info) != os.Getuid() {
+	if errLink != nil || err != nil || !info.IsDir() {
+		return nil
+	}
+	if ownerID(link) != os.Getuid() || ownerID(info) != os.Getuid() {
 		return nil
 	}
 	files, _ := os.ReadDir(dir)
@@ -68,9 +71,14 @@ func Unregistered(dir string, want ID) (names []string) {
 		if match == nil || match[2] != "sock" {
 			return
 		}
-		id := ID{match[1][:len(match[1])-len("-1a2b3c4d")], want.Cluster, want.Fingerprint}
+		stem := match[1]
+		id := ID{stem[:len(stem)-len("-1a2b3c4d")], want.Cluster, want.Fingerprint}
 		missing[id.Name] += n
-		if n > 0 && cmp.Or(want.Name, id.Name) == id.Name && (want.Fingerprint == "" || id.fileStem() == match[1]) {
+		nameMatches := cmp.Or(want.Name, id.Name) == id.Name
+		if n <= 0 || !nameMatches {
+			return
+		}
+		if want.Fingerprint == "" || id.fileStem() == stem {
 			names = append(names, id.Name)
 		}
 	}

@@ -101,13 +101,21 @@ func decodeEntry(stem string, data []byte) (LiveNode, error) {
 	if err := json.Unmarshal(data, &e); err != nil {
 		return LiveNode{}, fmt.Errorf("entry %s: %w", stem, err)
 	}
-	_, err := parsePort(e.Addr)
-	malformed := func(f string) bool { return !fingerprintPattern.MatchString(f) }
-	if err != nil || e.validate() != nil || e.fileStem() != stem || e.PID <= 0 ||
-		len(e.Retired) > maxRetired || slices.ContainsFunc(e.Retired, malformed) {
+	if !e.isWellFormed() || e.fileStem() != stem {
 		return LiveNode{}, fmt.Errorf("entry %s is malformed", stem)
 	}
 	return e, nil
+}
+
+func (e LiveNode) isWellFormed() bool {
+	if _, err := parsePort(e.Addr); err != nil {
+		return false
+	}
+	if e.validate() != nil || e.PID <= 0 {
+		return false
+	}
+	malformed := func(f string) bool { return !fingerprintPattern.MatchString(f) }
+	return len(e.Retired) <= maxRetired && !slices.ContainsFunc(e.Retired, malformed)
 }
 
 // paths has the paths of a node's files.
@@ -174,7 +182,8 @@ func ReplaceFile(path, temp string, data []byte) error {
 			return err
 		}
 		_, err = f.Write(data)
-		return cmp.Or(err, f.Close())
+		closeErr := f.Close()
+		return cmp.Or(err, closeErr)
 	})
 	if err == nil {
 		err = os.Rename(temp, path)

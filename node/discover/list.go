@@ -39,7 +39,8 @@ func List(dir string) (live []LiveNode, err error) {
 // files in dir. The caller must lock the directory first.
 func scanDir(dir string, files []fs.DirEntry) (live []LiveNode) {
 	var ports []fs.FileInfo // the files with the ports of dead nodes
-	pruned, last := 0, ""
+	pruned := 0
+	last := ""
 	for _, file := range files {
 		match := fileNamePattern.FindStringSubmatch(file.Name())
 		if match == nil || match[1] == last {

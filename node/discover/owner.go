@@ -20,12 +20,19 @@ const othersWrite = 0o022
 // returns the permissions that it has removed. The caller must tell the user, because others may work in dir.
 func Protect(dir string) (removed fs.FileMode) {
 	info, err := os.Stat(dir)
-	if err != nil || !info.IsDir() || ownerID(info) != os.Getuid() || info.Mode()&fs.ModeSticky != 0 {
+	if err != nil || !info.IsDir() {
+		return 0
+	}
+	isSticky := info.Mode()&fs.ModeSticky != 0
+	if ownerID(info) != os.Getuid() || isSticky {
 		return 0
 	}
 	removed = info.Mode() & othersWrite
-	if removed == 0 || os.Chmod(dir, info.Mode()&^removed) != nil { // after a failure, IsExposed is true
+	if removed == 0 {
 		return 0
+	}
+	if err := os.Chmod(dir, info.Mode()&^removed); err != nil {
+		return 0 // after a failure, IsExposed is true
 	}
 	return removed
 }
@@ -43,8 +50,12 @@ func reserveSubdirs(dir string) error {
 		if isShared {
 			_ = os.Mkdir(path, 0o700) // it may exist
 		}
+		sub, err := os.Lstat(path)
+		if err != nil || !isForeign(sub) {
+			continue
+		}
 		// The nodes of another user may share dir, but they create no links and no open directories.
-		if sub, err := os.Lstat(path); err == nil && isForeign(sub) && (!sub.IsDir() || sub.Mode()&othersWrite != 0) {
+		if !sub.IsDir() || sub.Mode()&othersWrite != 0 {
 			return fmt.Errorf("%s belongs to another user", path)
 		}
 	}
@@ -60,7 +71,11 @@ func IsExposed(dir string) bool {
 		}
 	}
 	info, err := os.Stat(dir)
-	return err == nil && (isForeign(info) || info.Mode()&othersWrite != 0 && info.Mode()&fs.ModeSticky == 0)
+	if err != nil {
+		return false
+	}
+	othersCanReplace := info.Mode()&othersWrite != 0 && info.Mode()&fs.ModeSticky == 0
+	return isForeign(info) || othersCanReplace
 }
 
 // checkOwner refuses a file that another user has put into the runtime directory. Only root uses such files, because it may

@@ -45,7 +45,8 @@ func ReserveName(dir string, id ID) (*Reservation, error) {
 	}
 	r := &Reservation{dir: dir, paths: p, entry: LiveNode{ID: id, PID: os.Getpid(), Started: time.Now().UTC()}}
 	err := WithLock(dir, func() (err error) {
-		if r.lock, err = lockName(id, p); err != nil {
+		r.lock, err = lockName(id, p)
+		if err != nil {
 			return err
 		}
 		p.removeStale()
@@ -67,7 +68,8 @@ func lockName(id ID, p paths) (*os.File, error) {
 	if err != nil {
 		return nil, runtimeDirError(err)
 	}
-	if err = lock.Truncate(0); err == nil {
+	err = lock.Truncate(0)
+	if err == nil {
 		_, err = fmt.Fprintln(lock, os.Getpid())
 	}
 	if err != nil {
@@ -127,7 +129,8 @@ func (r *Reservation) Publish(addr string, incarnation uint64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.withLocks(func() error {
-		r.entry.Addr, r.entry.Incarnation = addr, incarnation
+		r.entry.Addr = addr
+		r.entry.Incarnation = incarnation
 		return r.writeEntry()
 	})
 }
@@ -192,9 +195,12 @@ func (r *Reservation) ChangeCookie(fingerprint string, retired []string) error {
 			unlock(lock)
 			return runtimeDirError(err)
 		}
-		oldPaths, oldLock := r.paths, r.lock
-		r.paths, r.lock = p, lock
-		r.entry.ID, r.entry.Retired = id, retired
+		oldPaths := r.paths
+		oldLock := r.lock
+		r.paths = p
+		r.lock = lock
+		r.entry.ID = id
+		r.entry.Retired = retired
 		err = r.writeEntry()
 		os.Remove(oldPaths.entry)
 		os.Remove(oldPaths.lock)
@@ -214,7 +220,9 @@ func (r *Reservation) Refresh(renew func(socket string) (renewed bool, err error
 		return false, nil
 	}
 	_, err = os.Lstat(r.paths.entry)
-	if !isFileAt(r.lock, r.paths.lock) || r.entry.Addr != "" && errors.Is(err, fs.ErrNotExist) {
+	lostEntry := r.entry.Addr != "" && errors.Is(err, fs.ErrNotExist)
+	lostLock := !isFileAt(r.lock, r.paths.lock)
+	if lostEntry || lostLock {
 		if err := makeDir(r.dir); err != nil {
 			return false, err
 		}
@@ -242,7 +250,10 @@ func (r *Reservation) Release() error {
 	if r.lock == nil {
 		return nil
 	}
-	defer func() { unlock(r.lock); r.lock = nil }()
+	defer func() {
+		unlock(r.lock)
+		r.lock = nil
+	}()
 	return WithLock(r.dir, func() error {
 		if !isFileAt(r.lock, r.paths.lock) {
 			return nil // somebody has removed the files, and the present ones belong to another node

@@ -95,7 +95,10 @@ func checkPrivate(dir string) error {
 // isUsableXDG reports whether this user owns the directory xdg and can use it.
 func isUsableXDG(xdg string) bool {
 	info, err := os.Stat(xdg)
-	return err == nil && filepath.IsAbs(xdg) && ownerID(info) == os.Getuid() && checkDir(xdg) == nil
+	if err != nil || !filepath.IsAbs(xdg) {
+		return false
+	}
+	return ownerID(info) == os.Getuid() && checkDir(xdg) == nil
 }
 
 // runtimeDirError wraps err in [ErrRuntimeDir], with advice for the user. It returns nil for nil.
