@@ -200,7 +200,8 @@ func firstAnswer(ctx context.Context, lookups []lookupFunc) ([]netip.AddrPort, e
 		lookups[i] = func(ctx context.Context) ([]netip.AddrPort, error) {
 			found, err := look(ctx)
 			err = pickReason(err, ErrNoAnswer, ErrServer, ErrNoName)
-			if len(found) > 0 || i == 0 && errors.Is(err, ErrNoName) {
+			isFinalDenial := i == 0 && errors.Is(err, ErrNoName)
+			if len(found) > 0 || isFinalDenial {
 				return found, nil
 			}
 			return nil, err
@@ -241,7 +242,8 @@ func lookupHost(ctx context.Context, dns *net.Resolver, name string, port uint16
 	}
 	group.Wait()
 	for _, a := range slices.Concat(addrs[:]...) {
-		if a = a.Unmap(); a.IsValid() && !a.IsUnspecified() && !a.IsMulticast() {
+		a = a.Unmap()
+		if a.IsValid() && !a.IsUnspecified() && !a.IsMulticast() {
 			found = append(found, netip.AddrPortFrom(a, port))
 		}
 	}
@@ -274,10 +276,11 @@ func lookupService(ctx context.Context, dns *net.Resolver, name string) ([]netip
 func classifyError(err error) error {
 	var d *net.DNSError
 	isDNS := errors.As(err, &d)
+	isDNSTimeout := isDNS && d.IsTimeout
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, context.DeadlineExceeded) || isDNS && d.IsTimeout:
+	case errors.Is(err, context.DeadlineExceeded) || isDNSTimeout:
 		return ErrNoAnswer
 	case isDNS && d.IsNotFound:
 		return ErrNoName
