@@ -112,8 +112,9 @@ func (s *Server) answer(network string, w dns.ResponseWriter, q *dns.Msg) {
 	}
 	m := new(dns.Msg).SetReply(q)
 	m.RecursionAvailable = true // otherwise clients ask another server after an empty answer
+	ignoresNetwork := mode == NoTCP && network == "tcp"
 	switch {
-	case mode == Silent || mode == NoTCP && network == "tcp":
+	case mode == Silent || ignoresNetwork:
 		return
 	case mode == Garbage:
 		_, _ = w.Write([]byte("\x00nonsense"))
