@@ -7,11 +7,11 @@ import (
 
 func TestFreeName(t *testing.T) {
 	for taken, want := range map[string]string{
-		"":                                "larry",
-		"gary larry":                      "harry",
-		strings.Join(usualNames, " "):     "node-11",
-		strings.Join(usualNames[1:], " "): "larry",
-		"node-11 " + strings.Join(usualNames, " "): "node-12",
+		"":                                  "larry",
+		"gary larry":                        "harry",
+		strings.Join(defaultNames, " "):     "node-11",
+		strings.Join(defaultNames[1:], " "): "larry",
+		"node-11 " + strings.Join(defaultNames, " "): "node-12",
 	} {
 		if got := FreeName(strings.Fields(taken)); got != want {
 			t.Errorf("after %q: %s, want %s", taken, got, want)

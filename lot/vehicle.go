@@ -80,7 +80,7 @@ func (p Plate) Valid() bool { return CheckPlate(p) == nil }
 
 // CheckPlate returns a refusal with code Usage if p is not a valid plate.
 func CheckPlate(p Plate) error {
-	if p.isPlain() {
+	if p.isValidASCII() {
 		return nil
 	}
 	if p == "" {
@@ -103,9 +103,9 @@ func CheckPlate(p Plate) error {
 	return nil
 }
 
-// isPlain reports whether p is a valid plate in ASCII. This check is fast and succeeds for almost all
+// isValidASCII reports whether p is a valid plate in ASCII. This check is fast and succeeds for almost all
 // plates, so CheckPlate begins with it.
-func (p Plate) isPlain() bool {
+func (p Plate) isValidASCII() bool {
 	if p == "" || len(p) > MaxPlate || p[0] == ' ' || p[len(p)-1] == ' ' {
 		return false
 	}
