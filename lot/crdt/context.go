@@ -85,7 +85,7 @@ func (v Version) set(rep Replica, s spans.Set) {
 // add adds d to v, and updates h, which is the hash of v. It reports whether d was new.
 func (v *Version) add(d Dot, h *hashSum) (isNew bool) {
 	before := v.seqs[d.Replica]
-	was, s := before.Max(), before
+	oldMax, s := before.Max(), before
 	if !s.Insert(d.Seq) {
 		return false
 	}
@@ -95,18 +95,18 @@ func (v *Version) add(d Dot, h *hashSum) (isNew bool) {
 	if len(s) != len(before) { // otherwise Insert has changed the set of v in place
 		v.seqs[d.Replica] = s
 	}
-	top := s.Max()
-	if top == was {
+	newMax := s.Max()
+	if newMax == oldMax {
 		h.add(factHash(tagCloud, d))
 		return true
 	}
-	if was > 0 {
-		h.remove(factHash(tagVector, Dot{d.Replica, was}))
+	if oldMax > 0 {
+		h.remove(factHash(tagVector, Dot{d.Replica, oldMax}))
 	}
-	for seq := d.Seq + 1; seq <= top; seq++ { // d has closed the gap before these dots
+	for seq := d.Seq + 1; seq <= newMax; seq++ { // d has closed the gap before these dots
 		h.remove(factHash(tagCloud, Dot{d.Replica, seq}))
 	}
-	h.add(factHash(tagVector, Dot{d.Replica, top}))
+	h.add(factHash(tagVector, Dot{d.Replica, newMax}))
 	return true
 }
 

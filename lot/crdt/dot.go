@@ -82,34 +82,34 @@ func (d Dot) compare(o Dot) int {
 // A dotIndex maps dots to numbers above 0, such as the places of their mutations in a log. To save memory, it keeps the
 // numbers of 64 consecutive dots together: most dots of a replica are consecutive. The zero value is empty.
 type dotIndex struct {
-	words    map[Dot]*[64]uint32
-	lastWord Dot         // the key that add used last
-	last     *[64]uint32 // words[lastWord]; it saves most look-ups, because dots mostly come in order
+	blocks  map[Dot]*[64]uint32
+	lastKey Dot         // the key that add used last
+	last    *[64]uint32 // blocks[lastKey]; it saves most look-ups, because dots mostly come in order
 }
 
-// word returns the key under which dotIndex.words has the number of d. 64 consecutive dots have the same key.
-func (d Dot) word() Dot { return Dot{d.Replica, d.Seq >> 6} }
+// blockKey returns the key under which dotIndex.blocks has the number of d. 64 consecutive dots have the same key.
+func (d Dot) blockKey() Dot { return Dot{d.Replica, d.Seq >> 6} }
 
 // find returns the number of a dot, or 0 if the index lacks the dot.
 func (x *dotIndex) find(d Dot) uint32 {
-	word := d.word()
-	if x.last != nil && word == x.lastWord {
+	key := d.blockKey()
+	if x.last != nil && key == x.lastKey {
 		return x.last[d.Seq&63]
 	}
-	if numbers := x.words[word]; numbers != nil {
-		return numbers[d.Seq&63]
+	if block := x.blocks[key]; block != nil {
+		return block[d.Seq&63]
 	}
 	return 0
 }
 
 func (x *dotIndex) add(d Dot, n uint32) {
-	if word := d.word(); x.last == nil || word != x.lastWord {
-		if x.words == nil {
-			x.words = make(map[Dot]*[64]uint32)
+	if key := d.blockKey(); x.last == nil || key != x.lastKey {
+		if x.blocks == nil {
+			x.blocks = make(map[Dot]*[64]uint32)
 		}
-		if x.lastWord, x.last = word, x.words[word]; x.last == nil {
+		if x.lastKey, x.last = key, x.blocks[key]; x.last == nil {
 			x.last = new([64]uint32)
-			x.words[word] = x.last
+			x.blocks[key] = x.last
 		}
 	}
 	x.last[d.Seq&63] = n
@@ -117,11 +117,11 @@ func (x *dotIndex) add(d Dot, n uint32) {
 
 // remove removes a dot that is in the index.
 func (x *dotIndex) remove(d Dot) {
-	word := d.word()
-	numbers := x.words[word]
-	if numbers[d.Seq&63] = 0; *numbers == ([64]uint32{}) {
-		delete(x.words, word)
-		if word == x.lastWord {
+	key := d.blockKey()
+	block := x.blocks[key]
+	if block[d.Seq&63] = 0; *block == ([64]uint32{}) {
+		delete(x.blocks, key)
+		if key == x.lastKey {
 			x.last = nil
 		}
 	}
@@ -135,9 +135,9 @@ func (s *dotSet) has(d Dot) bool { return s.index.find(d) != 0 }
 
 // all yields the dots in random order.
 func (s *dotSet) all(yield func(Dot) bool) {
-	for word, numbers := range s.index.words {
-		for i, n := range numbers {
-			if n != 0 && !yield(Dot{word.Replica, word.Seq<<6 + uint64(i)}) {
+	for key, block := range s.index.blocks {
+		for i, n := range block {
+			if n != 0 && !yield(Dot{key.Replica, key.Seq<<6 + uint64(i)}) {
 				return
 			}
 		}

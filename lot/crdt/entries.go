@@ -21,11 +21,11 @@ import (
 // Readers use a frozen copy, which shares the pages of records with the original. The first change to a page
 // after a freeze copies that page.
 type entries struct {
-	pages     []*page       // record n is in page n>>pageBits
-	copiedAt  []uint64      // for each page, the value of freezes when it was made; later frozen copies share the page
-	freezes   atomic.Uint64 // the number of frozen copies so far
-	firstFree uint32        // the first record in the list of free records, or 0
-	used      uint32        // the highest number of a record that ever had an entry; record 0 never has an entry
+	pages      []*page       // record n is in page n>>pageBits
+	pageGen    []uint64      // for each page, the value of generation when it was made; later frozen copies share the page
+	generation atomic.Uint64 // the number of frozen copies so far
+	firstFree  uint32        // the first record in the list of free records, or 0
+	highWater  uint32        // the highest number of a record that ever had an entry; record 0 never has an entry
 
 	seed       maphash.Seed
 	byHash     map[uint32]uint32    // the first record whose plate has this hash; record.next leads to the others
@@ -74,9 +74,9 @@ func (e *entries) at(n uint32) *record { return &e.pages[n>>pageBits][n&(pageSiz
 // mutableRecord first makes a copy of the page.
 func (e *entries) mutableRecord(n uint32) *record {
 	i := n >> pageBits
-	if e.copiedAt[i] != e.freezes.Load() {
+	if e.pageGen[i] != e.generation.Load() {
 		own := *e.pages[i]
-		e.pages[i], e.copiedAt[i] = &own, e.freezes.Load()
+		e.pages[i], e.pageGen[i] = &own, e.generation.Load()
 	}
 	return e.at(n)
 }
@@ -84,10 +84,10 @@ func (e *entries) mutableRecord(n uint32) *record {
 // freeze returns a copy that callers can read while e changes. The copy shares the pages of records with
 // e, and lacks the indexes, so methods that need an index do not work on it.
 func (e *entries) freeze() *entries {
-	e.freezes.Add(1)
+	e.generation.Add(1)
 	return &entries{
 		pages:      slices.Clone(e.pages),
-		used:       e.used,
+		highWater:  e.highWater,
 		longPlates: maps.Clone(e.longPlates),
 		replicas:   slices.Clip(e.replicas),
 		count:      e.count,
@@ -174,18 +174,18 @@ func (e *entries) add(dot Dot, stamp Stamp, wall int64, p lot.Plate, gate lot.Ga
 	if n != 0 {
 		e.firstFree = e.at(n).next
 	} else {
-		if e.used++; int(e.used>>pageBits) >= len(e.pages) {
-			e.pages, e.copiedAt = append(e.pages, new(page)), append(e.copiedAt, e.freezes.Load())
+		if e.highWater++; int(e.highWater>>pageBits) >= len(e.pages) {
+			e.pages, e.pageGen = append(e.pages, new(page)), append(e.pageGen, e.generation.Load())
 		}
-		n = e.used
+		n = e.highWater
 	}
-	number, ok := e.replicaIndex[dot.Replica]
+	replica, ok := e.replicaIndex[dot.Replica]
 	if !ok {
-		number = uint32(len(e.replicas))
-		e.replicas, e.replicaIndex[dot.Replica] = append(e.replicas, dot.Replica), number
+		replica = uint32(len(e.replicas))
+		e.replicas, e.replicaIndex[dot.Replica] = append(e.replicas, dot.Replica), replica
 	}
 	r := e.mutableRecord(n)
-	*r = record{stamp: stamp, wall: wall, seqGate: dot.Seq<<16 | uint64(gate), replica: number, next: first}
+	*r = record{stamp: stamp, wall: wall, seqGate: dot.Seq<<16 | uint64(gate), replica: replica, next: first}
 	e.byHash[h] = n
 	if len(p) <= len(r.plate) {
 		copy(r.plate[:], p)
@@ -208,11 +208,11 @@ func (e *entries) remove(n uint32) {
 		p = lot.Plate(r.inlinePlate()) // saves an allocation: unlike the result of e.plate, p stays on the stack
 	}
 	h := e.hash(p)
-	if before := e.byHash[h]; before != n {
-		for e.at(before).next != n {
-			before = e.at(before).next
+	if prev := e.byHash[h]; prev != n {
+		for e.at(prev).next != n {
+			prev = e.at(prev).next
 		}
-		e.mutableRecord(before).next = r.next
+		e.mutableRecord(prev).next = r.next
 	} else if r.next != 0 {
 		e.byHash[h] = r.next
 	} else {
@@ -232,7 +232,7 @@ func (e *entries) remove(n uint32) {
 // all yields the live records in the order of their numbers. The caller may remove a
 // record in the body of the loop.
 func (e *entries) all(yield func(uint32, *record) bool) {
-	for n := uint32(1); n <= e.used; n++ {
+	for n := uint32(1); n <= e.highWater; n++ {
 		if r := e.at(n); r.seqGate != 0 && !yield(n, r) {
 			return
 		}

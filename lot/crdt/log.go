@@ -11,9 +11,9 @@ import (
 type log struct {
 	cap   int        // the maximum number of mutations in the log
 	size  int        // the number of mutations in the log
-	next  int        // the place of the next mutation; once the log is full, the next mutation replaces the oldest
-	pages []*logPage // place n is in page n/logPageSize
-	index dotIndex   // for each dot in the log, the place of its mutation, plus 1
+	next  int        // the slot of the next mutation; once the log is full, the next mutation replaces the oldest
+	pages []*logPage // slot n is in page n/logPageSize
+	index dotIndex   // for each dot in the log, the slot of its mutation, plus 1
 }
 
 const logPageSize = 64
@@ -21,7 +21,7 @@ const logPageSize = 64
 // The log grows by pages, so that it never has to copy its mutations.
 type logPage [logPageSize]Mutation
 
-func (l *log) at(place int) *Mutation { return &l.pages[place/logPageSize][place%logPageSize] }
+func (l *log) at(slot int) *Mutation { return &l.pages[slot/logPageSize][slot%logPageSize] }
 
 // add adds m to the log. Callers must add each mutation only once.
 func (l *log) add(m *Mutation) {
@@ -29,9 +29,9 @@ func (l *log) add(m *Mutation) {
 		l.pages = append(l.pages, new(logPage))
 	}
 	l.size = min(l.size+1, l.cap)
-	place := l.at(l.next)
-	oldest := place.Dot
-	*place = *m
+	slot := l.at(l.next)
+	oldest := slot.Dot
+	*slot = *m
 	l.index.add(m.Dot, uint32(l.next)+1)
 	if oldest != (Dot{}) {
 		l.index.remove(oldest)
@@ -41,8 +41,8 @@ func (l *log) add(m *Mutation) {
 
 // all yields the mutations in the log. The caller must not change them.
 func (l *log) all(yield func(*Mutation) bool) {
-	for place := range l.size {
-		if !yield(l.at(place)) {
+	for slot := range l.size {
+		if !yield(l.at(slot)) {
 			return
 		}
 	}
@@ -55,17 +55,17 @@ func (l *log) appendTo(out []Mutation, rep Replica, seqs spans.Set, limit int) (
 		return out, false
 	}
 	out = slices.Grow(out, int(seqs.Size()))
-	place := 0
+	slot := 0
 	for seq := range seqs.Each {
-		// Consecutive mutations usually have consecutive places, so look at the next place before searching the index.
-		if place++; place >= l.size || l.at(place).Dot != (Dot{rep, seq}) {
+		// Consecutive mutations usually have consecutive slots, so look at the next slot before searching the index.
+		if slot++; slot >= l.size || l.at(slot).Dot != (Dot{rep, seq}) {
 			n := l.index.find(Dot{rep, seq})
 			if n == 0 {
 				return out, false
 			}
-			place = int(n) - 1
+			slot = int(n) - 1
 		}
-		out = append(out, *l.at(place))
+		out = append(out, *l.at(slot))
 	}
 	return out, true
 }

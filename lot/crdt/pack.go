@@ -65,11 +65,11 @@ type packer struct {
 	index     map[Replica]int // the index of each replica in table
 	tableSize int             // the size of the encoded table, in bytes
 	body      []byte          // the encoded mutations
-	last      lastFields
+	last      predictor
 }
 
-// lastFields has the values from which encoder and decoder predict the fields of the next mutation.
-type lastFields struct {
+// predictor has the values from which encoder and decoder predict the fields of the next mutation.
+type predictor struct {
 	replica int      // the index of the last mutation's replica in the table
 	seqs    []uint64 // the last sequence number of each replica in the table
 	millis  int64    // the millisecond of the last stamp
@@ -77,17 +77,17 @@ type lastFields struct {
 }
 
 // seq returns a pointer to the last sequence number of a replica.
-func (a *lastFields) seq(replica int) *uint64 {
-	for len(a.seqs) <= replica {
-		a.seqs = append(a.seqs, 0)
+func (p *predictor) seq(replica int) *uint64 {
+	for len(p.seqs) <= replica {
+		p.seqs = append(p.seqs, 0)
 	}
-	return &a.seqs[replica]
+	return &p.seqs[replica]
 }
 
 func (p *packer) reset() {
 	p.table, p.body, p.tableSize = p.table[:0], p.body[:0], 1
 	clear(p.index)
-	p.last = lastFields{millis: packEpoch}
+	p.last = predictor{millis: packEpoch}
 }
 
 // replica returns the index of r in the table. If the table lacks r, replica first adds r.
@@ -154,13 +154,13 @@ func (p *packer) add(m *Mutation) {
 	head := byte(m.Kind)
 	b = p.dot(b, &head, m.Dot)
 	millis, counter := int64(m.Stamp>>16), uint64(m.Stamp&0xffff)
-	expected := p.last.counter
+	predicted := p.last.counter
 	if millis != p.last.millis {
 		head |= headMillis
 		b = binary.AppendVarint(b, millis-p.last.millis)
-		expected = 0
+		predicted = 0
 	}
-	if counter != expected {
+	if counter != predicted {
 		head |= headCounter
 		b = binary.AppendUvarint(b, counter)
 	}
@@ -242,140 +242,140 @@ func Pack(limit int, parts ...[]Mutation) (out [][]byte) {
 	return out
 }
 
-// A reader decodes a group. Its methods keep the first error in err and still return a value, which may then be
+// An unpacker decodes a group. Its methods keep the first error in err and still return a value, which may then be
 // wrong. So callers may read several fields before they check err, but must check err before they use the values.
-type reader struct {
-	text    string // the rest of the group; plates and keys are parts of this string
+type unpacker struct {
+	rest    string // the rest of the group; plates and keys are parts of this string
 	table   []Replica
-	last    lastFields
+	last    predictor
 	err     error // says why the group is malformed
 	invalid error // describes the last invalid value
 }
 
-// newReader reads the table of replicas at the beginning of a group, and returns a reader for the mutations after it.
-func newReader(data []byte) (*reader, error) {
-	r := &reader{text: string(data), last: lastFields{millis: packEpoch}}
-	head := r.uvarint()
+// newUnpacker reads the table of replicas at the beginning of a group, and returns an unpacker for the mutations after it.
+func newUnpacker(data []byte) (*unpacker, error) {
+	u := &unpacker{rest: string(data), last: predictor{millis: packEpoch}}
+	head := u.uvarint()
 	n := head >> 2
-	r.check(head&3 == packFormat, "format")
-	r.check(n <= min(maxReplicas, uint64(len(r.text))/10), "number of replicas")
-	for i := uint64(0); i < n && r.err == nil; i++ {
-		name, incarnation := r.readBytes(r.uvarint()), r.readBytes(8)
-		if r.err == nil {
+	u.check(head&3 == packFormat, "format")
+	u.check(n <= min(maxReplicas, uint64(len(u.rest))/10), "number of replicas")
+	for i := uint64(0); i < n && u.err == nil; i++ {
+		name, incarnation := u.readBytes(u.uvarint()), u.readBytes(8)
+		if u.err == nil {
 			var rep Replica
-			rep, r.err = DecodeReplica(name, binary.BigEndian.Uint64([]byte(incarnation)))
-			r.table = append(r.table, rep)
+			rep, u.err = DecodeReplica(name, binary.BigEndian.Uint64([]byte(incarnation)))
+			u.table = append(u.table, rep)
 		}
 	}
-	r.check(n > 0 || r.text == "", "group without replicas")
-	return r, r.err
+	u.check(n > 0 || u.rest == "", "group without replicas")
+	return u, u.err
 }
 
 // check records an error if isValid is false. The error names the field.
-func (r *reader) check(isValid bool, field string) {
-	if !isValid && r.err == nil {
-		r.err = malformed("invalid %s", field)
+func (u *unpacker) check(isValid bool, field string) {
+	if !isValid && u.err == nil {
+		u.err = malformed("invalid %s", field)
 	}
 }
 
 // uvarint reads a number.
-func (r *reader) uvarint() uint64 {
-	x, n := binary.Uvarint([]byte(r.text)) // the compiler avoids the copy
-	if r.check(n > 0, "number"); n <= 0 {
+func (u *unpacker) uvarint() uint64 {
+	x, n := binary.Uvarint([]byte(u.rest)) // the compiler avoids the copy
+	if u.check(n > 0, "number"); n <= 0 {
 		return 0
 	}
-	r.text = r.text[n:]
+	u.rest = u.rest[n:]
 	return x
 }
 
 // varint reads a number that may be negative.
-func (r *reader) varint() int64 { return protowire.DecodeZigZag(r.uvarint()) }
+func (u *unpacker) varint() int64 { return protowire.DecodeZigZag(u.uvarint()) }
 
 // readBytes reads n bytes.
-func (r *reader) readBytes(n uint64) string {
-	if n > uint64(len(r.text)) {
-		r.check(false, "length")
+func (u *unpacker) readBytes(n uint64) string {
+	if n > uint64(len(u.rest)) {
+		u.check(false, "length")
 		return ""
 	}
-	s := r.text[:n]
-	r.text = r.text[n:]
+	s := u.rest[:n]
+	u.rest = u.rest[n:]
 	return s
 }
 
 // head reads the first byte of a mutation.
-func (r *reader) head() byte {
-	h := r.text[0]
-	r.text = r.text[1:]
+func (u *unpacker) head() byte {
+	h := u.rest[0]
+	u.rest = u.rest[1:]
 	return h
 }
 
 // replica reads the index of a replica in the table.
-func (r *reader) replica() int {
-	i := r.uvarint()
-	if i >= uint64(len(r.table)) {
-		r.check(false, "replica")
+func (u *unpacker) replica() int {
+	i := u.uvarint()
+	if i >= uint64(len(u.table)) {
+		u.check(false, "replica")
 		return 0
 	}
 	return int(i)
 }
 
-// dot returns the next dot. If isExpected is true, the dot is not encoded, because it is one higher than the
+// dot returns the next dot. If isPredicted is true, the dot is not encoded, because it is one higher than the
 // previous dot of the same replica.
-func (r *reader) dot(isExpected bool) Dot {
-	i, distance := r.last.replica, int64(0)
-	if !isExpected {
-		x := r.uvarint()
+func (u *unpacker) dot(isPredicted bool) Dot {
+	i, distance := u.last.replica, int64(0)
+	if !isPredicted {
+		x := u.uvarint()
 		if distance = protowire.DecodeZigZag(x >> 1); x&1 != 0 {
-			i = r.replica()
+			i = u.replica()
 		}
 	}
-	last := r.last.seq(i)
+	last := u.last.seq(i)
 	*last += 1 + uint64(distance)
-	r.check(*last > 0 && *last <= MaxSeq, "sequence number")
-	r.last.replica = i
-	return Dot{r.table[i], *last}
+	u.check(*last > 0 && *last <= MaxSeq, "sequence number")
+	u.last.replica = i
+	return Dot{u.table[i], *last}
 }
 
-// readMutation reads a mutation into m. It appends the superseded dots to sups, and m.Supersedes becomes this part of
-// sups. If the value is invalid, m becomes an exit without a plate: see Decode.
+// readMutation reads a mutation into m. It appends the superseded dots to dots, and m.Supersedes becomes this part of
+// dots. If the value is invalid, m becomes an exit without a plate: see Decode.
 //
 // m.Kind is 0 if only newer programs know the kind of the mutation. Callers must not join such a mutation. So its dot
 // stays unseen, and the mutation can come again after an upgrade.
-func (r *reader) readMutation(m *Mutation, sups *[]Dot) error {
-	head := r.head()
-	*m = Mutation{Kind: Kind(head & headKind), Dot: r.dot(head&headDot == 0)}
-	millis, counter := r.last.millis, r.last.counter
+func (u *unpacker) readMutation(m *Mutation, dots *[]Dot) error {
+	head := u.head()
+	*m = Mutation{Kind: Kind(head & headKind), Dot: u.dot(head&headDot == 0)}
+	millis, counter := u.last.millis, u.last.counter
 	if head&headMillis != 0 {
-		millis, counter = millis+r.varint(), 0
+		millis, counter = millis+u.varint(), 0
 	}
 	if head&headCounter != 0 {
-		counter = r.uvarint()
+		counter = u.uvarint()
 	}
-	r.check(millis >= 0 && millis <= maxMillis && counter <= 0xffff, "stamp")
-	r.last.millis, r.last.counter = millis, counter+1
+	u.check(millis >= 0 && millis <= maxMillis && counter <= 0xffff, "stamp")
+	u.last.millis, u.last.counter = millis, counter+1
 	m.Stamp, m.Wall = Stamp(millis)<<16|Stamp(counter), millis
 	if head&headWall != 0 {
-		m.Wall += r.varint()
-		r.check(m.Wall >= 0 && m.Wall <= maxMillis && m.Kind != Register, "wall time")
+		m.Wall += u.varint()
+		u.check(m.Wall >= 0 && m.Wall <= maxMillis && m.Kind != Register, "wall time")
 	}
-	m.Supersedes = r.superseded(head&headSuperseded, m.Dot, sups)
-	invalid := r.value(m)
-	if r.err == nil && invalid != "" {
-		r.invalid = fmt.Errorf("%w: %v: %s", ErrInvalid, m.Dot, invalid)
+	m.Supersedes = u.superseded(head&headSuperseded, m.Dot, dots)
+	invalid := u.value(m)
+	if u.err == nil && invalid != "" {
+		u.invalid = fmt.Errorf("%w: %v: %s", ErrInvalid, m.Dot, invalid)
 		*m = Mutation{Dot: m.Dot, Supersedes: m.Supersedes, Stamp: m.Stamp, Kind: Exit, Wall: millis}
 	}
-	return r.err
+	return u.err
 }
 
 // value reads the value of m. If a part of the value is invalid, it returns a description of this part.
-func (r *reader) value(m *Mutation) (invalid string) {
+func (u *unpacker) value(m *Mutation) (invalid string) {
 	switch m.Kind {
 	case Entry, Exit:
-		gate := r.uvarint()
+		gate := u.uvarint()
 		m.Gate = lot.GateID(min(gate, lot.MaxGates+1))
 		hasPlate := m.Kind == Entry || len(m.Supersedes) == 0
 		if hasPlate {
-			m.Plate = lot.Plate(r.readBytes(r.uvarint()))
+			m.Plate = lot.Plate(u.readBytes(u.uvarint()))
 		}
 		if m.Kind == Exit && m.Plate == noPlate {
 			m.Plate, hasPlate = "", false
@@ -388,37 +388,37 @@ func (r *reader) value(m *Mutation) (invalid string) {
 		}
 	case Register:
 		m.Wall = 0
-		key, value := r.readBytes(r.uvarint()), r.readBytes(r.uvarint())
+		key, value := u.readBytes(u.uvarint()), u.readBytes(u.uvarint())
 		if key == "" || len(key) > MaxKey || len(value) > MaxValue {
 			return fmt.Sprintf("register %.40q of %d bytes", key, len(value))
 		}
 		m.Key, m.Value = key, []byte(value)
 	default:
-		r.readBytes(r.uvarint())
+		u.readBytes(u.uvarint())
 	}
 	return ""
 }
 
-// superseded reads the dots that the mutation with this dot supersedes. It appends them to sups, and returns this part
-// of sups. form says how the dots are encoded: headOne, headList, or 0 if there are none.
-func (r *reader) superseded(form byte, dot Dot, sups *[]Dot) []Dot {
-	from := len(*sups)
+// superseded reads the dots that the mutation with this dot supersedes. It appends them to dots, and returns this part
+// of dots. form says how the dots are encoded: headOne, headList, or 0 if there are none.
+func (u *unpacker) superseded(form byte, dot Dot, dots *[]Dot) []Dot {
+	from := len(*dots)
 	switch form {
 	case 0:
 		return nil
 	case headOne:
-		*sups = append(*sups, Dot{dot.Replica, dot.Seq - r.uvarint()})
+		*dots = append(*dots, Dot{dot.Replica, dot.Seq - u.uvarint()})
 	default:
-		n := r.uvarint()
-		r.check(form == headList && n > 0 && n <= uint64(len(r.text))/2, "list of superseded dots")
-		for i := uint64(0); i < n && r.err == nil; i++ {
-			*sups = append(*sups, Dot{r.table[r.replica()], r.uvarint()})
+		n := u.uvarint()
+		u.check(form == headList && n > 0 && n <= uint64(len(u.rest))/2, "list of superseded dots")
+		for i := uint64(0); i < n && u.err == nil; i++ {
+			*dots = append(*dots, Dot{u.table[u.replica()], u.uvarint()})
 		}
 	}
-	for _, s := range (*sups)[from:] {
-		r.check(s.Seq > 0 && s.Seq <= MaxSeq && s != dot, "superseded dot")
+	for _, s := range (*dots)[from:] {
+		u.check(s.Seq > 0 && s.Seq <= MaxSeq && s != dot, "superseded dot")
 	}
-	return slices.Clip((*sups)[from:])
+	return slices.Clip((*dots)[from:])
 }
 
 // Decode checks a delta and returns its mutations. An exit that supersedes an entry has no plate
@@ -433,16 +433,16 @@ func Decode(delta []byte) ([]Mutation, error) {
 	if len(delta) == 0 {
 		return nil, nil
 	}
-	r, err := newReader(delta)
+	u, err := newUnpacker(delta)
 	if err != nil {
 		return nil, err
 	}
-	var sups []Dot
-	ms := make([]Mutation, 0, min(1+len(r.text)/10, 1<<14))
+	var dots []Dot
+	ms := make([]Mutation, 0, min(1+len(u.rest)/10, 1<<14))
 	var newer error
-	for len(r.text) > 0 {
+	for len(u.rest) > 0 {
 		var m Mutation
-		if err := r.readMutation(&m, &sups); err != nil {
+		if err := u.readMutation(&m, &dots); err != nil {
 			return nil, err
 		}
 		if m.Kind == 0 {
@@ -451,5 +451,5 @@ func Decode(delta []byte) ([]Mutation, error) {
 			ms = append(ms, m)
 		}
 	}
-	return slices.Clip(ms), errors.Join(newer, r.invalid)
+	return slices.Clip(ms), errors.Join(newer, u.invalid)
 }

@@ -116,8 +116,8 @@ func entriesViolation(e *entries) string {
 			return fmt.Sprintf("record %d lives and is free", n)
 		}
 	}
-	if count != e.count || count+free != int(e.used) {
-		return fmt.Sprintf("%d records live and %d are free, of %d; counted are %d", count, free, e.used, e.count)
+	if count != e.count || count+free != int(e.highWater) {
+		return fmt.Sprintf("%d records live and %d are free, of %d; counted are %d", count, free, e.highWater, e.count)
 	}
 	if len(plates) != e.plateCount || long != len(e.longPlates) || live != e.liveHash {
 		return fmt.Sprintf("%d plates, not %d; %d of them long, not %d; or the sum is wrong", e.plateCount, len(plates), len(e.longPlates), long)
@@ -127,7 +127,7 @@ func entriesViolation(e *entries) string {
 			return fmt.Sprintf("hash %x leads to record %d", hash, n)
 		}
 	}
-	for _, page := range e.byDot.words {
+	for _, page := range e.byDot.blocks {
 		for _, n := range page {
 			if n != 0 {
 				count--
@@ -148,7 +148,7 @@ func logViolation(d *Document) string {
 		}
 	}
 	indexed := 0
-	for _, numbers := range d.log.index.words {
+	for _, numbers := range d.log.index.blocks {
 		for _, n := range numbers {
 			if n != 0 {
 				indexed++

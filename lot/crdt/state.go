@@ -82,7 +82,7 @@ func (d *Document) JoinState(s *State) Merge {
 		}
 	}
 	if s.entries.isIndexed() && s.entries.count > d.entries.count {
-		m.Added = d.mergeInto(s)
+		m.Added = d.adoptEntries(s)
 	} else {
 		for n, r := range s.entries.all {
 			d.clock.observe(r.stamp)
@@ -118,12 +118,12 @@ func (d *Document) isNew(s *State, dot Dot) bool {
 
 // applyRemovals removes the values that the state's sender has seen but no longer holds.
 func (d *Document) applyRemovals(s *State, m *Merge) {
-	holds := s.holds()
+	isLive := s.liveFunc()
 	var early dotSet
 	for _, dot := range s.early {
 		early.add(dot)
 	}
-	isRemoved := func(dot Dot) bool { return early.has(dot) || s.Version.Contains(dot) && !holds(dot) }
+	isRemoved := func(dot Dot) bool { return early.has(dot) || s.Version.Contains(dot) && !isLive(dot) }
 	for n, r := range d.entries.all {
 		if isRemoved(d.entries.dot(r)) {
 			d.entries.remove(n)
@@ -138,8 +138,8 @@ func (d *Document) applyRemovals(s *State, m *Merge) {
 	}
 }
 
-// holds returns a function that reports whether the sender of the state has a live value with a given dot.
-func (s *State) holds() func(Dot) bool {
+// liveFunc returns a function that reports whether the sender of the state has a live value with a given dot.
+func (s *State) liveFunc() func(Dot) bool {
 	var others dotSet
 	for i := range s.registers {
 		others.add(s.registers[i].Dot)
@@ -153,10 +153,10 @@ func (s *State) holds() func(Dot) bool {
 	return func(dot Dot) bool { return others.has(dot) || s.held.has(dot) }
 }
 
-// mergeInto merges the document's entries into those of the state, which then become the document's entries. If the
-// state has more entries than the document, this is faster than the other direction. mergeInto returns how many entries
+// adoptEntries merges the document's entries into those of the state, which then become the document's entries. If the
+// state has more entries than the document, this is faster than the other direction. adoptEntries returns how many entries
 // are new to the document.
-func (d *Document) mergeInto(s *State) (added int) {
+func (d *Document) adoptEntries(s *State) (added int) {
 	ours, theirs := d.entries, s.entries
 	for n, r := range theirs.all {
 		d.clock.observe(r.stamp)
@@ -225,16 +225,16 @@ const (
 func (s *State) Compare(theirs *State, each func(Side, Mutation)) {
 	removal := func(dot Dot, p lot.Plate) Mutation { return Mutation{Kind: Exit, Plate: p, Supersedes: []Dot{dot}} }
 	hasValues := theirs.entries != nil
-	holds := func(Dot) bool { return true }
+	isLive := func(Dot) bool { return true }
 	if hasValues {
-		holds = theirs.holds()
+		isLive = theirs.liveFunc()
 	}
 	var ours dotSet
 	for m := range s.values {
 		ours.add(m.Dot)
 		if !theirs.Version.Contains(m.Dot) {
 			each(Here, m)
-		} else if m.Kind == Entry && !holds(m.Dot) {
+		} else if m.Kind == Entry && !isLive(m.Dot) {
 			each(There, removal(m.Dot, m.Plate))
 		}
 	}

@@ -102,7 +102,7 @@ func (st *Stager) Add(c *wire.StateChunk) (err error) {
 		return err
 	}
 	for _, dot := range held {
-		if err := st.check(dot, true); err != nil {
+		if err := st.checkDot(dot, true); err != nil {
 			return err
 		}
 		s.held.add(dot)
@@ -112,7 +112,7 @@ func (st *Stager) Add(c *wire.StateChunk) (err error) {
 		return err
 	}
 	for _, dot := range early {
-		if err := st.check(dot, false); err != nil {
+		if err := st.checkDot(dot, false); err != nil {
 			return err
 		}
 		st.dots.add(dot)
@@ -124,10 +124,10 @@ func (st *Stager) Add(c *wire.StateChunk) (err error) {
 	return nil
 }
 
-// check checks the dot of a live value or, if isLive is false, of an early removal: a value that was removed before it
+// checkDot checks the dot of a live value or, if isLive is false, of an early removal: a value that was removed before it
 // arrived. The version of the state must contain the dots of live values, but not those of early removals. No dot may
 // come twice.
-func (st *Stager) check(dot Dot, isLive bool) error {
+func (st *Stager) checkDot(dot Dot, isLive bool) error {
 	s := &st.state
 	if s.Version.Contains(dot) != isLive {
 		return malformed("%v is live: %v, and in the context: %v", dot, isLive, !isLive)
@@ -146,14 +146,14 @@ func (st *Stager) addLive(data []byte) error {
 		return nil
 	}
 	s := &st.state
-	r, err := newReader(data)
+	u, err := newUnpacker(data)
 	if err != nil {
 		return err
 	}
 	var m Mutation
-	var sups []Dot
-	for len(r.text) > 0 {
-		err := r.readMutation(&m, &sups)
+	var dots []Dot
+	for len(u.rest) > 0 {
+		err := u.readMutation(&m, &dots)
 		switch {
 		case err != nil:
 			return err
@@ -161,13 +161,13 @@ func (st *Stager) addLive(data []byte) error {
 			s.Version.remove(m.Dot)
 			st.partial = ErrNewer
 			continue
-		case r.invalid != nil:
-			st.partial, r.invalid = r.invalid, nil
+		case u.invalid != nil:
+			st.partial, u.invalid = u.invalid, nil
 			continue
 		case m.Kind == Exit || len(m.Supersedes) > 0:
 			return malformed("%v is no live value", m.Dot)
 		}
-		if err := st.check(m.Dot, true); err != nil {
+		if err := st.checkDot(m.Dot, true); err != nil {
 			return err
 		}
 		if m.Kind == Register {
@@ -208,16 +208,16 @@ func decodeDots(data []byte) ([]Dot, error) {
 	if len(data) == 0 {
 		return nil, nil
 	}
-	r, err := newReader(data)
+	u, err := newUnpacker(data)
 	if err != nil {
 		return nil, err
 	}
-	dots := make([]Dot, 0, len(r.text))
-	for len(r.text) > 0 {
-		head := r.head()
-		r.check(head&^headDot == 0, "head of a dot")
-		if dots = append(dots, r.dot(head == 0)); r.err != nil {
-			return nil, r.err
+	dots := make([]Dot, 0, len(u.rest))
+	for len(u.rest) > 0 {
+		head := u.head()
+		u.check(head&^headDot == 0, "head of a dot")
+		if dots = append(dots, u.dot(head == 0)); u.err != nil {
+			return nil, u.err
 		}
 	}
 	return dots, nil

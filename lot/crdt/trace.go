@@ -27,14 +27,14 @@ func (d *Document) Traces(p lot.Plate) (all []Trace, whole bool) {
 			all = append(all, t)
 		}
 	}
-	var unnamed []*Mutation // exits without a plate, because they arrived before their entries
+	var plateless []*Mutation // exits without a plate, because they arrived before their entries
 	for m := range d.log.all {
 		switch {
 		case m.Kind == Register:
 		case m.Plate == p:
 			add(Trace{Mutation: *m, Told: true, Seen: true, Live: d.entries.find(m.Dot) != 0})
 		case m.Plate == "":
-			unnamed = append(unnamed, m)
+			plateless = append(plateless, m)
 		}
 	}
 	for n := range d.entries.withPlate(p) {
@@ -47,7 +47,7 @@ func (d *Document) Traces(p lot.Plate) (all []Trace, whole bool) {
 		if i < len(all)-1 {
 			continue
 		}
-		unnamed = slices.DeleteFunc(unnamed, func(m *Mutation) bool {
+		plateless = slices.DeleteFunc(plateless, func(m *Mutation) bool {
 			isOfPlate := slices.ContainsFunc(m.Supersedes, func(s Dot) bool { _, ok := index[s]; return ok })
 			if isOfPlate {
 				exit := *m
