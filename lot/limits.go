@@ -38,7 +38,9 @@ func checkSetting(name string, value, highest int) error {
 // and the hyphen.
 func ValidName(s string) bool {
 	for _, c := range []byte(s) {
-		if (c < 'a' || 'z' < c) && (c < '0' || '9' < c) && c != '-' {
+		isLetter := 'a' <= c && c <= 'z'
+		isDigit := '0' <= c && c <= '9'
+		if !isLetter && !isDigit && c != '-' {
 			return false
 		}
 	}

@@ -45,7 +45,8 @@ func (s Spaces) CheckAdmit() error {
 // AlreadyIn returns the refusal (code Present) for an entry of v, which is already in the lot. The text includes the
 // date of the earlier entry, unless that entry was on the same day as now.
 func AlreadyIn(v Vehicle, now time.Time) error {
-	since, layout := v.Since.Local(), time.TimeOnly
+	since := v.Since.Local()
+	layout := time.TimeOnly
 	if since.Format(time.DateOnly) != now.Local().Format(time.DateOnly) {
 		layout = time.DateTime
 	}
@@ -106,7 +107,10 @@ func CheckPlate(p Plate) error {
 // isValidASCII reports whether p is a valid plate in ASCII. This check is fast and succeeds for almost all
 // plates, so CheckPlate begins with it.
 func (p Plate) isValidASCII() bool {
-	if p == "" || len(p) > MaxPlate || p[0] == ' ' || p[len(p)-1] == ' ' {
+	if p == "" || len(p) > MaxPlate {
+		return false
+	}
+	if p[0] == ' ' || p[len(p)-1] == ' ' {
 		return false
 	}
 	for i := range len(p) {
