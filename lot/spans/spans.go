@@ -122,7 +122,8 @@ func (s Set) Union(o Set) Set {
 
 // Without returns a new set with the numbers of s that are not in o.
 func (s Set) Without(o Set) Set {
-	gaps, next := make(Set, 0, len(o)+1), uint64(0) // next is the lowest number above the visited spans of o
+	gaps := make(Set, 0, len(o)+1)
+	next := uint64(0) // next is the lowest number above the visited spans of o
 	for _, x := range o {
 		if x.First > next {
 			gaps = append(gaps, Span{next, x.First - 1})
@@ -135,8 +136,9 @@ func (s Set) Without(o Set) Set {
 // Meet returns a new set with the numbers that are in both s and o.
 func (s Set) Meet(o Set) (both Set) {
 	for len(s) > 0 && len(o) > 0 {
-		if x := (Span{max(s[0].First, o[0].First), min(s[0].Last, o[0].Last)}); x.First <= x.Last {
-			both = append(both, x)
+		overlap := Span{max(s[0].First, o[0].First), min(s[0].Last, o[0].Last)}
+		if overlap.First <= overlap.Last {
+			both = append(both, overlap)
 		}
 		if s[0].Last < o[0].Last {
 			s = s[1:]
