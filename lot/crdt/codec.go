@@ -83,7 +83,8 @@ func DecodeVersion(w *wire.Version) (Version, error) {
 			return Version{}, malformed("%v twice in a version", rep)
 		}
 		last := wr.GetMax()
-		if last > MaxSeq || last == 0 && len(wr.GetCloud()) == 0 {
+		isEmpty := last == 0 && len(wr.GetCloud()) == 0
+		if last > MaxSeq || isEmpty {
 			return Version{}, malformed("maximum %d of %v", last, rep)
 		}
 		var s spans.Set

@@ -77,7 +77,8 @@ func (v Version) Replicas() iter.Seq2[Replica, uint64] {
 
 // set replaces the sequence numbers of a replica in v.
 func (v Version) set(rep Replica, s spans.Set) {
-	if v.seqs[rep] = s; len(s) == 0 {
+	v.seqs[rep] = s
+	if len(s) == 0 {
 		delete(v.seqs, rep)
 	}
 }
@@ -85,7 +86,8 @@ func (v Version) set(rep Replica, s spans.Set) {
 // add adds d to v, and updates h, which is the hash of v. It reports whether d was new.
 func (v *Version) add(d Dot, h *hashSum) (isNew bool) {
 	before := v.seqs[d.Replica]
-	oldMax, s := before.Max(), before
+	oldMax := before.Max()
+	s := before
 	if !s.Insert(d.Seq) {
 		return false
 	}
@@ -145,7 +147,8 @@ func (v Version) clone() Version {
 	for _, s := range v.seqs {
 		n += len(s)
 	}
-	c, all := Version{make(map[Replica]spans.Set, len(v.seqs))}, make(spans.Set, 0, n)
+	c := Version{make(map[Replica]spans.Set, len(v.seqs))}
+	all := make(spans.Set, 0, n)
 	for rep, s := range v.seqs {
 		all = append(all, s...)
 		c.seqs[rep] = slices.Clip(all[len(all)-len(s):])

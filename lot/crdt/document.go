@@ -239,7 +239,8 @@ func (d *Document) Vehicle(p lot.Plate) (v lot.Vehicle, in bool) {
 func (d *Document) Plates() iter.Seq[lot.Plate] {
 	return func(yield func(lot.Plate) bool) {
 		for n := range d.entries.all {
-			if p := d.entries.plate(n); d.entries.firstRecord(p) == n && !yield(p) {
+			p := d.entries.plate(n)
+			if d.entries.firstRecord(p) == n && !yield(p) {
 				return
 			}
 		}

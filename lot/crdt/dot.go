@@ -107,7 +107,9 @@ func (x *dotIndex) add(d Dot, n uint32) {
 		if x.blocks == nil {
 			x.blocks = make(map[Dot]*[64]uint32)
 		}
-		if x.lastKey, x.last = key, x.blocks[key]; x.last == nil {
+		x.lastKey = key
+		x.last = x.blocks[key]
+		if x.last == nil {
 			x.last = new([64]uint32)
 			x.blocks[key] = x.last
 		}
@@ -119,7 +121,8 @@ func (x *dotIndex) add(d Dot, n uint32) {
 func (x *dotIndex) remove(d Dot) {
 	key := d.blockKey()
 	block := x.blocks[key]
-	if block[d.Seq&63] = 0; *block == ([64]uint32{}) {
+	block[d.Seq&63] = 0
+	if *block == ([64]uint32{}) {
 		delete(x.blocks, key)
 		if key == x.lastKey {
 			x.last = nil

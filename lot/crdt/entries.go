@@ -76,7 +76,8 @@ func (e *entries) mutableRecord(n uint32) *record {
 	i := n >> pageBits
 	if e.pageGen[i] != e.generation.Load() {
 		own := *e.pages[i]
-		e.pages[i], e.pageGen[i] = &own, e.generation.Load()
+		e.pages[i] = &own
+		e.pageGen[i] = e.generation.Load()
 	}
 	return e.at(n)
 }
@@ -127,7 +128,10 @@ func (e *entries) hasPlate(n uint32, p lot.Plate) bool {
 	if len(p) > len(r.plate) {
 		return e.longPlates[n] == p
 	}
-	return string(r.plate[:len(p)]) == string(p) && (len(p) == len(r.plate) || r.plate[len(p)] == 0)
+	if string(r.plate[:len(p)]) != string(p) {
+		return false
+	}
+	return len(p) == len(r.plate) || r.plate[len(p)] == 0
 }
 
 // firstRecord returns the number of the first record of a plate, or 0 if there is none.
@@ -174,15 +178,18 @@ func (e *entries) add(dot Dot, stamp Stamp, wall int64, p lot.Plate, gate lot.Ga
 	if n != 0 {
 		e.firstFree = e.at(n).next
 	} else {
-		if e.highWater++; int(e.highWater>>pageBits) >= len(e.pages) {
-			e.pages, e.pageGen = append(e.pages, new(page)), append(e.pageGen, e.generation.Load())
+		e.highWater++
+		if int(e.highWater>>pageBits) >= len(e.pages) {
+			e.pages = append(e.pages, new(page))
+			e.pageGen = append(e.pageGen, e.generation.Load())
 		}
 		n = e.highWater
 	}
 	replica, ok := e.replicaIndex[dot.Replica]
 	if !ok {
 		replica = uint32(len(e.replicas))
-		e.replicas, e.replicaIndex[dot.Replica] = append(e.replicas, dot.Replica), replica
+		e.replicas = append(e.replicas, dot.Replica)
+		e.replicaIndex[dot.Replica] = replica
 	}
 	r := e.mutableRecord(n)
 	*r = record{stamp: stamp, wall: wall, seqGate: dot.Seq<<16 | uint64(gate), replica: replica, next: first}
@@ -203,7 +210,8 @@ func (e *entries) add(dot Dot, stamp Stamp, wall int64, p lot.Plate, gate lot.Ga
 // remove removes record n.
 func (e *entries) remove(n uint32) {
 	r := e.mutableRecord(n)
-	dot, p := e.dot(r), e.longPlates[n]
+	dot := e.dot(r)
+	p := e.longPlates[n]
 	if r.plate[0] != 0 {
 		p = lot.Plate(r.inlinePlate()) // saves an allocation: unlike the result of e.plate, p stays on the stack
 	}

@@ -58,7 +58,8 @@ func (l *log) appendTo(out []Mutation, rep Replica, seqs spans.Set, limit int) (
 	slot := 0
 	for seq := range seqs.Each {
 		// Consecutive mutations usually have consecutive slots, so look at the next slot before searching the index.
-		if slot++; slot >= l.size || l.at(slot).Dot != (Dot{rep, seq}) {
+		slot++
+		if slot >= l.size || l.at(slot).Dot != (Dot{rep, seq}) {
 			n := l.index.find(Dot{rep, seq})
 			if n == 0 {
 				return out, false

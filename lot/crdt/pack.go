@@ -85,7 +85,9 @@ func (p *predictor) seq(replica int) *uint64 {
 }
 
 func (p *packer) reset() {
-	p.table, p.body, p.tableSize = p.table[:0], p.body[:0], 1
+	p.table = p.table[:0]
+	p.body = p.body[:0]
+	p.tableSize = 1
 	clear(p.index)
 	p.last = predictor{millis: packEpoch}
 }
@@ -143,7 +145,8 @@ func (p *packer) dot(b []byte, head *byte, d Dot) []byte {
 			b = binary.AppendUvarint(b, x)
 		}
 	}
-	p.last.replica, *last = i, d.Seq
+	p.last.replica = i
+	*last = d.Seq
 	return b
 }
 
@@ -164,7 +167,8 @@ func (p *packer) add(m *Mutation) {
 		head |= headCounter
 		b = binary.AppendUvarint(b, counter)
 	}
-	p.last.millis, p.last.counter = millis, counter+1
+	p.last.millis = millis
+	p.last.counter = counter + 1
 	if m.Kind != Register && m.Wall != millis {
 		head |= headWall
 		b = binary.AppendVarint(b, m.Wall-millis)
@@ -227,10 +231,14 @@ func Pack(limit int, parts ...[]Mutation) (out [][]byte) {
 	}
 	for _, ms := range parts {
 		for i := range ms {
-			table, size, body := len(p.table), p.tableSize, len(p.body)
+			tableLen := len(p.table)
+			tableSize := p.tableSize
+			bodyLen := len(p.body)
 			p.add(&ms[i])
-			if p.size() > limit && body > 0 {
-				p.table, p.tableSize, p.body = p.table[:table], size, p.body[:body]
+			if p.size() > limit && bodyLen > 0 {
+				p.table = p.table[:tableLen]
+				p.tableSize = tableSize
+				p.body = p.body[:bodyLen]
 				flush()
 				p.add(&ms[i])
 			}
@@ -260,7 +268,8 @@ func newUnpacker(data []byte) (*unpacker, error) {
 	u.check(head&3 == packFormat, "format")
 	u.check(n <= min(maxReplicas, uint64(len(u.rest))/10), "number of replicas")
 	for i := uint64(0); i < n && u.err == nil; i++ {
-		name, incarnation := u.readBytes(u.uvarint()), u.readBytes(8)
+		name := u.readBytes(u.uvarint())
+		incarnation := u.readBytes(8)
 		if u.err == nil {
 			var rep Replica
 			rep, u.err = DecodeReplica(name, binary.BigEndian.Uint64([]byte(incarnation)))
@@ -281,7 +290,8 @@ func (u *unpacker) check(isValid bool, field string) {
 // uvarint reads a number.
 func (u *unpacker) uvarint() uint64 {
 	x, n := binary.Uvarint([]byte(u.rest)) // the compiler avoids the copy
-	if u.check(n > 0, "number"); n <= 0 {
+	u.check(n > 0, "number")
+	if n <= 0 {
 		return 0
 	}
 	u.rest = u.rest[n:]
@@ -322,10 +332,12 @@ func (u *unpacker) replica() int {
 // dot returns the next dot. If isPredicted is true, the dot is not encoded, because it is one higher than the
 // previous dot of the same replica.
 func (u *unpacker) dot(isPredicted bool) Dot {
-	i, distance := u.last.replica, int64(0)
+	i := u.last.replica
+	var distance int64
 	if !isPredicted {
 		x := u.uvarint()
-		if distance = protowire.DecodeZigZag(x >> 1); x&1 != 0 {
+		distance = protowire.DecodeZigZag(x >> 1)
+		if x&1 != 0 {
 			i = u.replica()
 		}
 	}
@@ -346,14 +358,17 @@ func (u *unpacker) readMutation(m *Mutation, dots *[]Dot) error {
 	*m = Mutation{Kind: Kind(head & headKind), Dot: u.dot(head&headDot == 0)}
 	millis, counter := u.last.millis, u.last.counter
 	if head&headMillis != 0 {
-		millis, counter = millis+u.varint(), 0
+		millis += u.varint()
+		counter = 0
 	}
 	if head&headCounter != 0 {
 		counter = u.uvarint()
 	}
 	u.check(millis >= 0 && millis <= maxMillis && counter <= 0xffff, "stamp")
-	u.last.millis, u.last.counter = millis, counter+1
-	m.Stamp, m.Wall = Stamp(millis)<<16|Stamp(counter), millis
+	u.last.millis = millis
+	u.last.counter = counter + 1
+	m.Stamp = Stamp(millis)<<16 | Stamp(counter)
+	m.Wall = millis
 	if head&headWall != 0 {
 		m.Wall += u.varint()
 		u.check(m.Wall >= 0 && m.Wall <= maxMillis && m.Kind != Register, "wall time")
@@ -378,9 +393,11 @@ func (u *unpacker) value(m *Mutation) (invalid string) {
 			m.Plate = lot.Plate(u.readBytes(u.uvarint()))
 		}
 		if m.Kind == Exit && m.Plate == noPlate {
-			m.Plate, hasPlate = "", false
+			m.Plate = ""
+			hasPlate = false
 		}
-		if gate > lot.MaxGates || gate == 0 && m.Kind == Entry {
+		isGateMissing := gate == 0 && m.Kind == Entry
+		if gate > lot.MaxGates || isGateMissing {
 			return fmt.Sprintf("gate %d", gate)
 		}
 		if hasPlate && !m.Plate.Valid() {
@@ -388,11 +405,13 @@ func (u *unpacker) value(m *Mutation) (invalid string) {
 		}
 	case Register:
 		m.Wall = 0
-		key, value := u.readBytes(u.uvarint()), u.readBytes(u.uvarint())
+		key := u.readBytes(u.uvarint())
+		value := u.readBytes(u.uvarint())
 		if key == "" || len(key) > MaxKey || len(value) > MaxValue {
 			return fmt.Sprintf("register %.40q of %d bytes", key, len(value))
 		}
-		m.Key, m.Value = key, []byte(value)
+		m.Key = key
+		m.Value = []byte(value)
 	default:
 		u.readBytes(u.uvarint())
 	}
@@ -412,7 +431,9 @@ func (u *unpacker) superseded(form byte, dot Dot, dots *[]Dot) []Dot {
 		n := u.uvarint()
 		u.check(form == headList && n > 0 && n <= uint64(len(u.rest))/2, "list of superseded dots")
 		for i := uint64(0); i < n && u.err == nil; i++ {
-			*dots = append(*dots, Dot{u.table[u.replica()], u.uvarint()})
+			rep := u.table[u.replica()]
+			seq := u.uvarint()
+			*dots = append(*dots, Dot{rep, seq})
 		}
 	}
 	for _, s := range (*dots)[from:] {

@@ -123,7 +123,12 @@ func (d *Document) applyRemovals(s *State, m *Merge) {
 	for _, dot := range s.early {
 		early.add(dot)
 	}
-	isRemoved := func(dot Dot) bool { return early.has(dot) || s.Version.Contains(dot) && !isLive(dot) }
+	isRemoved := func(dot Dot) bool {
+		if early.has(dot) {
+			return true
+		}
+		return s.Version.Contains(dot) && !isLive(dot)
+	}
 	for n, r := range d.entries.all {
 		if isRemoved(d.entries.dot(r)) {
 			d.entries.remove(n)
@@ -172,7 +177,8 @@ func (d *Document) adoptEntries(s *State) (added int) {
 			theirs.add(dot, r.stamp, r.wall, ours.plate(n), r.gate())
 		}
 	}
-	d.entries, s.entries = theirs, newEntries()
+	d.entries = theirs
+	s.entries = newEntries()
 	return added
 }
 
@@ -199,7 +205,8 @@ func (d *Document) Since(v Version) (delta []Mutation, state *State) {
 	limit := 2*(d.entries.count+len(d.keys)) + 1024
 	for rep, seen := range d.seen.Seen() {
 		var ok bool
-		if delta, ok = d.log.appendTo(delta, rep, seen.Without(v.seqs[rep]), limit); !ok {
+		delta, ok = d.log.appendTo(delta, rep, seen.Without(v.seqs[rep]), limit)
+		if !ok {
 			return nil, d.State().For(v)
 		}
 	}

@@ -89,7 +89,8 @@ func (st *Stager) Add(c *wire.StateChunk) (err error) {
 		if c.GetVersion() == nil {
 			return malformed("a state without a version")
 		}
-		if s.Version, err = DecodeVersion(c.GetVersion()); err != nil {
+		s.Version, err = DecodeVersion(c.GetVersion())
+		if err != nil {
 			return err
 		}
 		s.entries = newEntries()
@@ -162,7 +163,8 @@ func (st *Stager) addLive(data []byte) error {
 			st.partial = ErrNewer
 			continue
 		case u.invalid != nil:
-			st.partial, u.invalid = u.invalid, nil
+			st.partial = u.invalid
+			u.invalid = nil
 			continue
 		case m.Kind == Exit || len(m.Supersedes) > 0:
 			return malformed("%v is no live value", m.Dot)
@@ -216,7 +218,8 @@ func decodeDots(data []byte) ([]Dot, error) {
 	for len(u.rest) > 0 {
 		head := u.head()
 		u.check(head&^headDot == 0, "head of a dot")
-		if dots = append(dots, u.dot(head == 0)); u.err != nil {
+		dots = append(dots, u.dot(head == 0))
+		if u.err != nil {
 			return nil, u.err
 		}
 	}
@@ -255,12 +258,12 @@ func (d *Document) CheckState(s *State) (forged error) {
 			return malformed("a state without %v, for one that has seen it", dot)
 		}
 	}
+	forged = d.checkIssued(Dot{d.self, s.Version.seqs[d.self].Last()})
 	isForged := func(dot Dot) bool {
 		err := d.checkIssued(dot)
 		forged = cmp.Or(err, forged)
 		return err != nil
 	}
-	isForged(Dot{d.self, s.Version.seqs[d.self].Last()})
 	s.Version = d.withoutForged(s.Version)
 	s.early = slices.DeleteFunc(s.early, isForged)
 	return forged

@@ -27,6 +27,10 @@ func (d *Document) Traces(p lot.Plate) (all []Trace, whole bool) {
 			all = append(all, t)
 		}
 	}
+	isTraced := func(dot Dot) bool {
+		_, ok := index[dot]
+		return ok
+	}
 	var plateless []*Mutation // exits without a plate, because they arrived before their entries
 	for m := range d.log.all {
 		switch {
@@ -48,7 +52,7 @@ func (d *Document) Traces(p lot.Plate) (all []Trace, whole bool) {
 			continue
 		}
 		plateless = slices.DeleteFunc(plateless, func(m *Mutation) bool {
-			isOfPlate := slices.ContainsFunc(m.Supersedes, func(s Dot) bool { _, ok := index[s]; return ok })
+			isOfPlate := slices.ContainsFunc(m.Supersedes, isTraced)
 			if isOfPlate {
 				exit := *m
 				exit.Plate = p
@@ -77,8 +81,11 @@ func sortTraces(all []Trace, index map[Dot]int) {
 	stamps := make(map[Dot]Stamp, len(all))
 	for _, t := range all {
 		stamps[t.Dot] = t.Stamp
+		if t.Told {
+			continue
+		}
 		for i, by := range t.By {
-			if s := all[index[by]].Stamp; !t.Told && (i == 0 || s <= stamps[t.Dot]) {
+			if s := all[index[by]].Stamp; i == 0 || s <= stamps[t.Dot] {
 				stamps[t.Dot] = max(s, 1) - 1
 			}
 		}
