@@ -109,7 +109,7 @@ func (r *Replicator) answerOwn(peer string, theirs crdt.Version, send func(*wire
 	if !complete {
 		return send(&wire.PullChunk{Behind: true})
 	}
-	if len(delta) >= busyPeer {
+	if len(delta) >= largeDelta {
 		r.senders.setPulling(peer)
 	}
 	return r.sendDelta(delta, send)
@@ -143,7 +143,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	ours := r.store.Version()
-	var kept atomic.Bool
+	var replicated atomic.Bool
 	var leavers sync.Map // by name
 	var peers sync.WaitGroup
 	for _, name := range r.peers.Names() {
@@ -160,7 +160,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 					leavers.Store(name, true)
 					return
 				case got.version.Covers(ours):
-					kept.Store(true)
+					replicated.Store(true)
 					cancel()
 					return
 				}
@@ -171,7 +171,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 		})
 	}
 	peers.Wait()
-	if kept.Load() {
+	if replicated.Load() {
 		return true
 	}
 	isLeaving := func(h lot.Host) bool {

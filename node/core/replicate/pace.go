@@ -47,19 +47,19 @@ func (s *senders) setPulling(name string) {
 }
 
 // slowNodes returns the nodes that should pull soon. mustWait reports whether any node is more than paceWindow
-// mutations behind. made is the sequence number of this replica's latest mutation.
-func (s *senders) slowNodes(names []string, made uint64) (slow []string, mustWait bool) {
+// mutations behind. lastSeq is the sequence number of this replica's latest mutation.
+func (s *senders) slowNodes(names []string, lastSeq uint64) (slow []string, mustWait bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, name := range names {
 		to := s.all[name]
-		if to == nil || to.progress.seen+pullThreshold >= made || time.Since(to.progress.at) > maxReportAge {
+		if to == nil || to.progress.seen+pullThreshold >= lastSeq || time.Since(to.progress.at) > maxReportAge {
 			continue
 		}
 		if !to.progress.pulling {
 			slow = append(slow, name)
 		}
-		mustWait = mustWait || to.progress.seen+paceWindow < made
+		mustWait = mustWait || to.progress.seen+paceWindow < lastSeq
 	}
 	return slow, mustWait
 }

@@ -32,7 +32,7 @@ func TestRegularPullsPassStuckOnes(t *testing.T) {
 		}
 		time.Sleep(time.Millisecond)
 		writer.enter("CAR ", 1)
-		time.Sleep(answerTimeout * 3 / 4)
+		time.Sleep(responseTimeout * 3 / 4)
 		if self.store.Digest() != writer.store.Digest() {
 			t.Error("the node hasn't pulled the change from the one peer that answers")
 		}

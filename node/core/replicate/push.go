@@ -6,8 +6,8 @@ import (
 	"parking/lot/crdt"
 )
 
-// maxDirect is the largest number of other nodes to which a node pushes directly. Larger clusters gossip.
-const maxDirect = 32
+// maxFanout is the largest number of other nodes to which a node pushes directly. Larger clusters gossip.
+const maxFanout = 32
 
 // A pusher is the replica.Pusher of a node. It chooses between gossip (gossip.go) and direct pushes (sender.go).
 type pusher struct{ *Replicator }
@@ -19,7 +19,7 @@ func (p pusher) Push(ms []crdt.Mutation, acks int) {
 	switch {
 	case len(names) == 0 && ms[0].Dot.Seq == 1 && ms[0].Key != "":
 		// Leave a lone node's initial settings to be pulled. A queued push could override those of a cluster that it joins.
-	case len(names) > maxDirect || acks == 0 && !p.cfg.Direct:
+	case len(names) > maxFanout || acks == 0 && !p.cfg.Direct:
 		p.outbox.add(ms)
 	case acks == 0:
 		p.senders.send(names, ms, nil)
@@ -29,12 +29,12 @@ func (p pusher) Push(ms []crdt.Mutation, acks int) {
 // Confirm pushes mutations directly. It blocks until n nodes have acknowledged them or ctx ends, and returns the number
 // of acknowledgements.
 //
-// Gossip has no acknowledgements, so this applies to large clusters too. There, Confirm sends to maxDirect nodes and Push
+// Gossip has no acknowledgements, so this applies to large clusters too. There, Confirm sends to maxFanout nodes and Push
 // gossips to the rest. If fewer than n peers are alive, Confirm returns as soon as they have all answered.
 func (p pusher) Confirm(ctx context.Context, ms []crdt.Mutation, n int) (have int) {
 	names := p.peers.Names()
-	if len(names) > maxDirect {
-		names = names[:max(maxDirect, min(n, len(names)))]
+	if len(names) > maxFanout {
+		names = names[:max(maxFanout, min(n, len(names)))]
 	}
 	acks := make(chan bool, len(names))
 	for range p.senders.send(names, ms, acks) {

@@ -174,7 +174,7 @@ func TestGossipWithFullQueue(t *testing.T) {
 		larry, moe := m.nodes[0], m.nodes[1]
 		for round := range 4 {
 			for _, surplus := range []int32{0, 1} {
-				larry.depth.Store(maxQueue + surplus)
+				larry.depth.Store(maxQueueDepth + surplus)
 				events, news := larry.sent.Load(), moe.news.Load()
 				larry.enter(fmt.Sprint(round, surplus), 3)
 				time.Sleep(10 * time.Millisecond)
@@ -182,7 +182,7 @@ func TestGossipWithFullQueue(t *testing.T) {
 					t.Errorf("round %d: with %d events too many, the changes arrive by gossip: %v", round, surplus, isEqual)
 				}
 				larry.enter(fmt.Sprint("LATER ", round, surplus), 3)
-				larry.depth.Store(maxQueue/2 - 1)
+				larry.depth.Store(maxQueueDepth/2 - 1)
 				time.Sleep(100 * time.Millisecond)
 				if want := 2 - surplus; !m.isEqual() || larry.sent.Load()-events != want || moe.news.Load()-news != surplus {
 					t.Errorf("round %d: with %d events too many, the node sends %d events, want %d; moe needs %d pulls; the replicas are equal: %v",

@@ -21,8 +21,8 @@ const (
 	// that wait for one node. If more mutations come, one further message makes the node pull them.
 	batchSize  = 8192
 	maxBatches = 4
-	// senderPause is the pause after a failed push.
-	senderPause = 100 * time.Millisecond
+	// pushBackoff is the pause after a failed push.
+	pushBackoff = 100 * time.Millisecond
 )
 
 // senders push mutations directly to other nodes, over connections that stay open. While one batch is on its way, new
@@ -49,8 +49,8 @@ type sender struct {
 
 	ctx    context.Context
 	cancel context.CancelFunc
-	lane   PushStream // nil if none is open; only the sending goroutine uses it
-	host   lot.Host   // the process at the other end of lane
+	stream PushStream // nil if none is open; only the sending goroutine uses it
+	host   lot.Host   // the process at the other end of stream
 }
 
 // A batch is one message. Once a node has acknowledged a batch, it has the mutations of this and of all earlier
@@ -182,7 +182,7 @@ func (s *senders) sendQueue(name string, to *sender) {
 			to.lost = true
 		}
 		s.mu.Unlock()
-		wait.For(to.ctx, senderPause)
+		wait.For(to.ctx, pushBackoff)
 	}
 }
 
@@ -214,21 +214,21 @@ func (r *Replicator) deliver(name string, to *sender, b *batch) error {
 		req.Delta = crdt.Encode(b.groups...)
 	}
 	for {
-		fresh := to.lane == nil
+		fresh := to.stream == nil
 		if fresh {
-			lane, err := r.peers.Lane(to.ctx, name)
+			stream, err := r.peers.Lane(to.ctx, name)
 			if err != nil {
 				return err
 			}
 			client, _ := r.peers.Client(name)
-			to.lane, to.host = lane, hostBehind(client)
+			to.stream, to.host = stream, remoteHost(client)
 		}
-		err := to.lane.Carry(req, answerTimeout)
+		err := to.stream.Carry(req, responseTimeout)
 		if err == nil {
 			break
 		}
-		to.lane.Close()
-		to.lane = nil
+		to.stream.Close()
+		to.stream = nil
 		if fresh || to.ctx.Err() != nil {
 			return err
 		}
@@ -250,18 +250,18 @@ func (r *Replicator) Receive(ctx context.Context, from string, req *wire.PushReq
 		return errPushLost
 	}
 	r.heard.set(from)
-	ms, partial := crdt.Decode(req.GetDelta())
-	if !crdt.Joinable(partial) {
-		return r.refuse("push", from, partial)
+	ms, decodeErr := crdt.Decode(req.GetDelta())
+	if !crdt.Joinable(decodeErr) {
+		return r.refuse("push", from, decodeErr)
 	}
 	if err := r.store.Merge(ms, replica.Delivery{Way: event.Fanout, From: from, Bytes: len(req.GetDelta())}); err != nil {
 		return r.refuse("push", from, err)
 	}
-	if partial != nil {
-		_ = r.refuse("push", from, partial)
+	if decodeErr != nil {
+		_ = r.refuse("push", from, decodeErr)
 	}
-	if errors.Is(partial, crdt.ErrNewer) { // do not acknowledge mutations that this replica cannot store
-		return partial
+	if errors.Is(decodeErr, crdt.ErrNewer) { // do not acknowledge mutations that this replica cannot store
+		return decodeErr
 	}
 	if req.GetVersion() == nil {
 		return nil

@@ -138,12 +138,12 @@ func TestPushesLeaveNoGap(t *testing.T) {
 }
 
 func TestLargeClustersGossip(t *testing.T) {
-	for _, others := range []int{maxDirect, maxDirect + 1} {
+	for _, others := range []int{maxFanout, maxFanout + 1} {
 		withPeers(t, others, func(d *testReplicator) {
 			d.write(1)
 			time.Sleep(time.Second)
 			events := d.gossip.broadcast.Load()
-			if direct := events == 0; direct != (others <= maxDirect) || direct != (len(d.peers.all["peer-07"].pushed(d.t)) == 1) {
+			if direct := events == 0; direct != (others <= maxFanout) || direct != (len(d.peers.all["peer-07"].pushed(d.t)) == 1) {
 				d.t.Errorf("%d others: %d events", others, events)
 			}
 		})
@@ -303,9 +303,9 @@ func TestSendersPauseAfterAFailure(t *testing.T) {
 		for begin := time.Now(); time.Since(begin) < lasts; time.Sleep(time.Millisecond) {
 			d.write(1)
 		}
-		tries, most := len(only.pushed(t)), int(lasts/senderPause)+1
+		tries, most := len(only.pushed(t)), int(lasts/pushBackoff)+1
 		if tries < most/2 || tries > most {
-			t.Errorf("%d tries in %v, want one for each %v", tries, lasts, senderPause)
+			t.Errorf("%d tries in %v, want one for each %v", tries, lasts, pushBackoff)
 		}
 	})
 }

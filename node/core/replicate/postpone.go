@@ -27,7 +27,7 @@ type gossipStream struct {
 // pulled records a regular pull. interval is the mean time between the pulls of an idle node.
 func (s *gossipStream) pulled(peers int, interval time.Duration) {
 	s.maxGap = streamGap / time.Duration(peers+1)
-	s.deadline = time.Now().Add(min(interval, maxPostponement) - minInterval)
+	s.deadline = time.Now().Add(min(interval, maxPostponement) - minPullInterval)
 }
 
 // postponesPull records new gossip, and reports whether the wait for the next pull should start over.
@@ -58,9 +58,9 @@ func (h *lastHeard) since(writer string) time.Duration {
 // recordLoss keeps gossip from postponing pulls for a while.
 func (r *Replicator) recordLoss() { r.lastLoss.Store(time.Now().UnixNano()) }
 
-// checkPushes is called when a pull has brought a writer's change. The pull may just have overtaken the push. But if
+// detectLostPushes is called when a pull has brought a writer's change. The pull may just have overtaken the push. But if
 // nothing arrives from that writer, its pushes are getting lost, and no gap will ever show it.
-func (r *Replicator) checkPushes(writer string) {
+func (r *Replicator) detectLostPushes(writer string) {
 	time.AfterFunc(streamGap, func() {
 		if r.heard.since(writer) > 2*streamGap {
 			r.recordLoss()

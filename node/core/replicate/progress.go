@@ -13,8 +13,8 @@ import (
 	"parking/node/event"
 )
 
-// maxCopies limits the processes in copies. Forgetting one costs at most a needless warning.
-const maxCopies = 256
+// maxTrackedHosts limits the processes in peerProgress. Forgetting one costs at most a needless warning.
+const maxTrackedHosts = 256
 
 // A PeerVersion is the event that another process has reported its whole version vector.
 type PeerVersion struct {
@@ -22,30 +22,30 @@ type PeerVersion struct {
 	Version crdt.Version
 }
 
-// copies records which mutations other processes have confirmed. Unlike a sender, it outlasts a partition.
-type copies struct {
+// peerProgress records which mutations other processes have confirmed. Unlike a sender, it outlasts a partition.
+type peerProgress struct {
 	mu     sync.Mutex
-	byHost map[lot.Host]peerCopy
+	byHost map[lot.Host]hostProgress
 }
 
-type peerCopy struct {
+type hostProgress struct {
 	version crdt.Version // the latest one that the process has reported
 	pushed  spans.Set    // this replica's own mutations that the process has acknowledged
 }
 
-func (c *copies) update(h lot.Host, change func(*peerCopy)) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.byHost == nil || len(c.byHost) > maxCopies {
-		c.byHost = make(map[lot.Host]peerCopy)
+func (p *peerProgress) update(h lot.Host, change func(*hostProgress)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byHost == nil || len(p.byHost) > maxTrackedHosts {
+		p.byHost = make(map[lot.Host]hostProgress)
 	}
-	known := c.byHost[h]
+	known := p.byHost[h]
 	change(&known)
-	c.byHost[h] = known
+	p.byHost[h] = known
 }
 
-// hostBehind returns the process that last answered a client, or the zero Host.
-func hostBehind(client wireconnect.PeerClient) lot.Host {
+// remoteHost returns the process that last answered a client, or the zero Host.
+func remoteHost(client wireconnect.PeerClient) lot.Host {
 	link, ok := client.(*peer.Link)
 	if !ok {
 		return lot.Host{}
@@ -57,21 +57,21 @@ func hostBehind(client wireconnect.PeerClient) lot.Host {
 // RecordVersion tells r that the process h has all mutations in v. It is a function so that it stays out of the API of
 // package core, as does IsCopied.
 func RecordVersion(r *Replicator, h lot.Host, v crdt.Version) {
-	r.copies.update(h, func(c *peerCopy) { c.version = v })
+	r.peerProgress.update(h, func(p *hostProgress) { p.version = v })
 	event.On[PeerVersion](r.bus).Emit(PeerVersion{h, v})
 }
 
 // recordAck records that the process h has acknowledged a batch.
 func (r *Replicator) recordAck(h lot.Host, b *batch) {
 	self := r.store.Self()
-	r.copies.update(h, func(c *peerCopy) {
+	r.peerProgress.update(h, func(p *hostProgress) {
 		if b.pull && b.lastOwnSeq > 0 {
-			c.pushed.Add(spans.Span{First: 1, Last: b.lastOwnSeq})
+			p.pushed.Add(spans.Span{First: 1, Last: b.lastOwnSeq})
 		}
 		for _, ms := range b.groups {
 			for i := range ms {
 				if ms[i].Dot.Replica == self {
-					c.pushed.Insert(ms[i].Dot.Seq)
+					p.pushed.Insert(ms[i].Dot.Seq)
 				}
 			}
 		}
@@ -82,15 +82,15 @@ func (r *Replicator) recordAck(h lot.Host, b *batch) {
 // confirmed each mutation. Gate claims don't count, because a node that is cut off claims all gates on its own.
 func IsCopied(r *Replicator, holders []lot.Host) bool {
 	held, self := make(map[crdt.Replica]spans.Set), r.store.Self()
-	r.copies.mu.Lock()
+	r.peerProgress.mu.Lock()
 	for _, h := range holders {
-		c := r.copies.byHost[h]
-		held[self] = held[self].Union(c.pushed)
-		for author, seqs := range c.version.Seen() {
+		p := r.peerProgress.byHost[h]
+		held[self] = held[self].Union(p.pushed)
+		for author, seqs := range p.version.Seen() {
 			held[author] = held[author].Union(seqs)
 		}
 	}
-	r.copies.mu.Unlock()
+	r.peerProgress.mu.Unlock()
 	for author, seqs := range r.store.Version().Seen() {
 		if slices.Contains(holders, author.Host()) {
 			continue
