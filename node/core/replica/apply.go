@@ -49,5 +49,5 @@ func (s *Store) Rebuild(fill func(*crdt.Document)) {
 	defer s.mu.Unlock()
 	s.doc = crdt.New(s.id, s.logSize)
 	fill(s.doc)
-	s.announceStep(event.Applied{Way: event.State, Whole: true, Emptied: true, Seen: s.allChanges})
+	s.announceStep(event.Applied{Way: event.State, Whole: true, Emptied: true, Seen: s.seenDots})
 }

@@ -87,15 +87,15 @@ func (s *Store) MergeState(state *crdt.State, d Delivery) (forged error) {
 			Whole:   true,
 			Added:   m.Added,
 			Removed: m.Removed,
-			Seen:    s.allChanges,
+			Seen:    s.seenDots,
 		})
 	}
 	s.bus.Merged.Emit(merged)
 	return forged
 }
 
-// allChanges yields all changes that this replica has. The caller must hold s.mu.
-func (s *Store) allChanges(yield func(lot.Host, spans.Span) bool) {
+// seenDots yields all changes that this replica has. The caller must hold s.mu.
+func (s *Store) seenDots(yield func(lot.Host, spans.Span) bool) {
 	for replica, set := range s.doc.Version().Seen() {
 		for _, span := range set {
 			if !yield(replica.Host(), span) {

@@ -32,7 +32,7 @@ func CheckRequest(r lot.Request) error {
 
 // checkMovements checks whether the movements can happen one after the other, however full the lot is. It returns the
 // number of possible movements, and why the next one is impossible. The caller must hold s.mu.
-func (s *Store) checkMovements(moves []lot.Movement, now time.Time) (possible int, err error) {
+func (s *Store) checkMovements(moves []lot.Movement, now time.Time) (valid int, err error) {
 	var moved map[lot.Plate]bool // whether a plate is in the lot after the earlier movements
 	if len(moves) > 1 {
 		moved = make(map[lot.Plate]bool, len(moves))
@@ -66,10 +66,10 @@ func (s *Store) checkMovements(moves []lot.Movement, now time.Time) (possible in
 }
 
 // checkAdmissions is checkMovements for vehicles that still wait outside: each entry also needs a free space.
-func (s *Store) checkAdmissions(moves []lot.Movement, now time.Time) (possible int, err error) {
-	possible, err = s.checkMovements(moves, now)
+func (s *Store) checkAdmissions(moves []lot.Movement, now time.Time) (valid int, err error) {
+	valid, err = s.checkMovements(moves, now)
 	spaces := s.occupancy()
-	for i, m := range moves[:possible] {
+	for i, m := range moves[:valid] {
 		if m.Out {
 			spaces.Taken--
 			continue
@@ -79,7 +79,7 @@ func (s *Store) checkAdmissions(moves []lot.Movement, now time.Time) (possible i
 		}
 		spaces.Taken++
 	}
-	return possible, err
+	return valid, err
 }
 
 // makeChanges makes the changes of a checked request in the document. The caller must hold s.mu, and announce them.

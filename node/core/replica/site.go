@@ -182,7 +182,7 @@ func (s *Store) Passed() map[lot.GateID]lot.Passed {
 func (s *Store) AdoptCluster() bool {
 	return len(s.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 		for _, key := range []string{keyGates, keySpaces} {
-			if value, ok := initialValueOfOther(d, key); ok {
+			if value, ok := foreignInitialValue(d, key); ok {
 				ms = append(ms, setSetting(d, s.now(), key, value, true))
 			}
 		}
@@ -204,9 +204,9 @@ func (s *Store) AdoptCluster() bool {
 	})) > 0
 }
 
-// initialValueOfOther returns the initial value that another node wrote for a setting. ok is false unless
+// foreignInitialValue returns the initial value that another node wrote for a setting. ok is false unless
 // both this replica and another one wrote an initial value, and no user has set one, which a write would supersede.
-func initialValueOfOther(d *crdt.Document, key string) (value int, ok bool) {
+func foreignInitialValue(d *crdt.Document, key string) (value int, ok bool) {
 	var ours bool
 	for _, s := range d.Siblings(key) {
 		switch v, isInitial, ok := decodeSetting(key, s.Value); {
