@@ -24,10 +24,10 @@ func (n *Node) Events() *event.Bus { return n.Bus }
 func (n *Node) Gates() int { return cmp.Or(n.Replica.Gates(), n.cfg.Gates.Value) }
 
 // Spaces returns the number of taken and of free spaces in this replica's lot.
-func (n *Node) Spaces() lot.Spaces { return n.withSpaces(n.Replica.Spaces()) }
+func (n *Node) Spaces() lot.Spaces { return n.withDefaultTotal(n.Replica.Spaces()) }
 
-// withSpaces adds the number of spaces from this node's configuration if the lot has none yet.
-func (n *Node) withSpaces(s lot.Spaces) lot.Spaces {
+// withDefaultTotal adds the number of spaces from this node's configuration if the lot has none yet.
+func (n *Node) withDefaultTotal(s lot.Spaces) lot.Spaces {
 	s.Total = cmp.Or(s.Total, n.cfg.Spaces.Value)
 	return s
 }
@@ -35,7 +35,7 @@ func (n *Node) withSpaces(s lot.Spaces) lot.Spaces {
 // Read returns this replica's lot.
 func (n *Node) Read() replica.Reading {
 	r := n.Replica.Read()
-	r.Ledger, r.Spaces = n.Ledger.Kind(), n.withSpaces(r.Spaces)
+	r.Ledger, r.Spaces = n.Ledger.Kind(), n.withDefaultTotal(r.Spaces)
 	return r
 }
 

@@ -27,7 +27,7 @@ type server struct {
 	gateServer
 	joinServer
 	watchServer
-	unknownCalls
+	unimplementedServer
 }
 
 type (
@@ -35,8 +35,8 @@ type (
 	gateServer  = gaterpc.Server
 	joinServer  = join.Server
 	watchServer = cluster.Server
-	// unknownCalls refuses the calls that this package does not know.
-	unknownCalls struct {
+	// unimplementedServer refuses the calls that this package does not know.
+	unimplementedServer struct {
 		wireconnect.UnimplementedPeerHandler
 	}
 )
@@ -79,8 +79,8 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	}
 	n.View.Open(n.Agent)
 
-	// The context work ends when this node has left the cluster. It then ends the goroutines that Run starts.
-	work, stop := context.WithCancel(context.WithoutCancel(ctx))
+	// workCtx ends when this node has left the cluster. It then ends the goroutines that Run starts.
+	workCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	defer func() {
 		stop()
@@ -95,18 +95,18 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		if n.cfg.WrapListener != nil {
 			listener = n.cfg.WrapListener(listener)
 		}
-		if err := peer.Serve(work, listener, n.Credentials, n.handlers, n.cfg.Log); err != nil {
+		if err := peer.Serve(workCtx, listener, n.Credentials, n.handlers, n.cfg.Log); err != nil {
 			n.cfg.Log.Error("peer streams ended", "err", err)
 		}
 	})
-	running.Go(func() { n.followMembers(work) })
-	running.Go(func() { n.Ledger.Run(work, n.Agent) })
-	running.Go(func() { n.Links.CheckDeaths(work) })
+	running.Go(func() { n.followMembers(workCtx) })
+	running.Go(func() { n.Ledger.Run(workCtx, n.Agent) })
+	running.Go(func() { n.Links.CheckDeaths(workCtx) })
 
 	// Joining ends when ctx ends, or when Run returns.
-	joining, endJoin := context.WithCancel(ctx)
-	defer endJoin()
-	if err := n.Joiner.Start(joining); err != nil {
+	joinCtx, cancelJoin := context.WithCancel(ctx)
+	defer cancelJoin()
+	if err := n.Joiner.Start(joinCtx); err != nil {
 		if ctx.Err() != nil {
 			n.leave()
 			return nil
@@ -121,13 +121,13 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	n.Controller.Reconcile()
 	n.Bus.SetReady()
 	n.Life.Enter(lifecycle.Ready, "")
-	running.Go(func() { n.Controller.Run(work) })
-	running.Go(func() { n.Joiner.Run(work) })
+	running.Go(func() { n.Controller.Run(workCtx) })
+	running.Go(func() { n.Joiner.Run(workCtx) })
 
 	select {
 	case <-ctx.Done():
 		if n.Replica.Spaces().Taken > 0 {
-			n.Joiner.RecallBeforeLeave(work)
+			n.Joiner.RecallBeforeLeave(workCtx)
 		}
 		n.leave()
 		return nil
@@ -147,9 +147,9 @@ func (n *Node) leave() {
 	n.Bus.Leaving.Emit(event.Leaving{})
 	ctx, cancel := context.WithTimeout(context.Background(), 7*time.Second)
 	defer cancel()
-	retiring, endRetiring := context.WithTimeout(ctx, 3*time.Second)
-	defer endRetiring()
-	n.Controller.Retire(retiring)
+	retireCtx, cancelRetire := context.WithTimeout(ctx, 3*time.Second)
+	defer cancelRetire()
+	n.Controller.Retire(retireCtx)
 	if len(n.View.Others()) > 0 && !n.Ledger.HandOver(ctx) {
 		if n.Ledger.Kind() == replica.DefaultLedger {
 			n.cfg.Log.Warn("left before another node had everything that was recorded here")
