@@ -68,7 +68,8 @@ func (s *Store) MergeState(state *crdt.State, d Delivery) (forged error) {
 	defer s.mu.Unlock()
 	merged := event.Merged{Way: event.State, Bytes: d.Bytes}
 	if d.Way != event.Log { // a Raft snapshot may have this node's own changes, which CheckState would call forged
-		if forged = s.doc.CheckState(state); forged != nil {
+		forged = s.doc.CheckState(state)
+		if forged != nil {
 			merged.Forged = 1
 		}
 	}

@@ -34,7 +34,10 @@ func (s *Store) Version() (v crdt.Version) {
 
 // DigestAndVersion returns the digest and the version of this replica at the same moment.
 func (s *Store) DigestAndVersion() (d crdt.Digest, v crdt.Version) {
-	s.View(func(doc *crdt.Document) { d, v = doc.Digest(), doc.Version() })
+	s.View(func(doc *crdt.Document) {
+		d = doc.Digest()
+		v = doc.Version()
+	})
 	return d, v
 }
 

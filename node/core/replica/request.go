@@ -123,7 +123,8 @@ func (s *Store) wayOf(r lot.Request) event.Way {
 func (s *Store) receipt(r lot.Request, ms []crdt.Mutation, way event.Way) lot.Receipt {
 	receipt := Receipt(ms)
 	receipt.Spaces = s.occupancy()
-	if way == event.Served || way == event.Own && r.Gate != 0 {
+	ownPassage := way == event.Own && r.Gate != 0
+	if way == event.Served || ownPassage {
 		receipt.Delta = crdt.Encode(ms)
 	}
 	return receipt
@@ -132,7 +133,8 @@ func (s *Store) receipt(r lot.Request, ms []crdt.Mutation, way event.Way) lot.Re
 // Receipt returns the receipt for changes that one replica has made in a row.
 func Receipt(ms []crdt.Mutation) (r lot.Receipt) {
 	if len(ms) > 0 {
-		r.Host, r.First, r.Last = ms[0].Dot.Replica.Host(), ms[0].Dot.Seq, ms[len(ms)-1].Dot.Seq
+		r.Host = ms[0].Dot.Replica.Host()
+		r.First, r.Last = ms[0].Dot.Seq, ms[len(ms)-1].Dot.Seq
 	}
 	return r
 }

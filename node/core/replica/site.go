@@ -76,7 +76,8 @@ func readSite(d *crdt.Document) lot.Site {
 func claims(d *crdt.Document, g lot.GateID) (all []lot.Claim) {
 	for _, s := range d.Siblings(claimKey(g)) {
 		var w wire.Claim
-		if proto.Unmarshal(s.Value, &w) != nil || !lot.ValidName(w.GetNode()) {
+		err := proto.Unmarshal(s.Value, &w)
+		if err != nil || !lot.ValidName(w.GetNode()) {
 			continue
 		}
 		all = append(all, lot.Claim{
@@ -105,7 +106,10 @@ func decodeSetting(key string, b []byte) (value int, isInitial, ok bool) {
 		highest = lot.MaxGates
 	}
 	var w wire.Setting
-	if proto.Unmarshal(b, &w) != nil || w.GetValue() < 1 || w.GetValue() > highest {
+	if err := proto.Unmarshal(b, &w); err != nil {
+		return 0, false, false
+	}
+	if w.GetValue() < 1 || w.GetValue() > highest {
 		return 0, false, false
 	}
 	return int(w.GetValue()), w.GetFounding(), true
@@ -126,7 +130,8 @@ func settingAndSource(d *crdt.Document, key string) (value int, byUser bool) {
 		if !ok {
 			continue
 		}
-		if value = v; !isInitial {
+		value = v
+		if !isInitial {
 			return value, true
 		}
 	}
@@ -164,7 +169,7 @@ func (s *Store) Passed() map[lot.GateID]lot.Passed {
 			sum := sums[g]
 			for _, s := range d.Siblings(key) {
 				var w wire.Tally
-				if proto.Unmarshal(s.Value, &w) == nil {
+				if err := proto.Unmarshal(s.Value, &w); err == nil {
 					sum.In += w.GetIn()
 					sum.Out += w.GetOut()
 				}
@@ -180,7 +185,7 @@ func (s *Store) Passed() map[lot.GateID]lot.Passed {
 // nodes change a setting or a claim at the same time, their change wins, even if this node's clock is ahead.
 // AdoptCluster reports whether anything changed for this node.
 func (s *Store) AdoptCluster() bool {
-	return len(s.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
+	adopted := s.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 		for _, key := range []string{keyGates, keySpaces} {
 			if value, ok := foreignInitialValue(d, key); ok {
 				ms = append(ms, setSetting(d, s.now(), key, value, true))
@@ -201,7 +206,8 @@ func (s *Store) AdoptCluster() bool {
 			}
 		}
 		return ms
-	})) > 0
+	})
+	return len(adopted) > 0
 }
 
 // foreignInitialValue returns the initial value that another node wrote for a setting. ok is false unless
@@ -209,7 +215,8 @@ func (s *Store) AdoptCluster() bool {
 func foreignInitialValue(d *crdt.Document, key string) (value int, ok bool) {
 	var ours bool
 	for _, s := range d.Siblings(key) {
-		switch v, isInitial, ok := decodeSetting(key, s.Value); {
+		v, isInitial, ok := decodeSetting(key, s.Value)
+		switch {
 		case !ok:
 		case !isInitial:
 			return 0, false

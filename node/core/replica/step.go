@@ -31,7 +31,10 @@ func (s *Store) addChange(m *crdt.Mutation, outcome crdt.Outcome) {
 		s.superseded = append(s.superseded, lot.ChangeID{Host: d.Replica.Host(), Seq: d.Seq})
 	}
 	c.Supersedes = s.superseded[first:]
-	c.Dot, c.Value, c.Replaces = c.ChangeID, c.Setting.Value, c.Supersedes // deprecated, but programs read them
+	// deprecated, but programs read them
+	c.Dot = c.ChangeID
+	c.Value = c.Setting.Value
+	c.Replaces = c.Supersedes
 }
 
 // announceStep announces the current step on the event bus, and begins the next one. The caller must hold s.mu.
@@ -41,14 +44,19 @@ func (s *Store) announceStep(e event.Applied) {
 		s.site.Store(new(readSite(s.doc)))
 	}
 	s.stamp.Store(max(s.stamp.Load(), uint64(s.doc.Clock())))
-	e.Changes, e.Digest, e.Vehicles, e.Spaces = s.changes, s.doc.Digest(), s.doc.VehicleDigest(), s.occupancy()
+	e.Changes = s.changes
+	e.Digest = s.doc.Digest()
+	e.Vehicles = s.doc.VehicleDigest()
+	e.Spaces = s.occupancy()
 	if over := e.Spaces.Over(); over > s.overbooked {
 		e.Over = over
 	}
 	s.overbooked = e.Spaces.Over()
 	s.changed.Send()
 	s.bus.Applied.Emit(e)
-	s.changes, s.superseded = s.changes[:0], s.superseded[:0] // the next step uses the same memory
+	// the next step uses the same memory
+	s.changes = s.changes[:0]
+	s.superseded = s.superseded[:0]
 }
 
 // Describe converts a mutation to the change that it makes to the lot. The result lacks the field Supersedes.
@@ -68,12 +76,14 @@ func Describe(m *crdt.Mutation) lot.Change {
 		c.Kind = lot.Exited
 		return c
 	case m.Key == keyGates || m.Key == keySpaces:
-		c.Kind, c.Setting.Name = lot.SettingChanged, strings.TrimPrefix(m.Key, settingPrefix)
+		c.Kind = lot.SettingChanged
+		c.Setting.Name = strings.TrimPrefix(m.Key, settingPrefix)
 		c.Setting.Value, c.Setting.Initial, _ = decodeSetting(m.Key, m.Value)
 	case strings.HasPrefix(m.Key, countPrefix):
 		c.Kind = lot.Counted
 	default:
-		c.Kind, c.Gate = lot.Claimed, claimedGate(m.Key)
+		c.Kind = lot.Claimed
+		c.Gate = claimedGate(m.Key)
 	}
 	c.At = m.Stamp.Time()
 	return c

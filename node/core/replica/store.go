@@ -62,7 +62,8 @@ func New(self lot.Host, logSize int, now func() time.Time, bus *event.Bus) *Stor
 func (s *Store) WaitUntil(ctx context.Context, hasArrived func(*crdt.Document) bool) (ok bool) {
 	for {
 		changed := s.changed.Next()
-		if s.View(func(d *crdt.Document) { ok = hasArrived(d) }); ok {
+		s.View(func(d *crdt.Document) { ok = hasArrived(d) })
+		if ok {
 			return true
 		}
 		if !wait.Until(ctx, changed) {
