@@ -51,7 +51,9 @@ func (n *Node) Track(ctx context.Context, moves ...lot.Movement) (after lot.Spac
 	}
 	receipt, err := n.Ledger.Record(ctx, r)
 	if err != nil && len(moves) > 0 {
-		c.Plate, c.Gate = moves[receipt.Refused].Plate, moves[receipt.Refused].Gate
+		refused := moves[receipt.Refused]
+		c.Plate = refused.Plate
+		c.Gate = refused.Gate
 	}
 	n.endCommand(c, receipt, err)
 	return receipt.Spaces, err
@@ -75,7 +77,8 @@ func (n *Node) sendThroughGate(ctx context.Context, m lot.Movement) error {
 		return err
 	}
 	receipt, err := n.Controller.Pass(ctx, m.Gate, gates.Passage{Plate: m.Plate, Out: m.Out, For: n.Self.Node})
-	c.AtGate, c.GateTook = true, time.Since(c.Start)
+	c.AtGate = true
+	c.GateTook = time.Since(c.Start)
 	if err == nil {
 		err = n.Ledger.Confirm(ctx, receipt, r.Acks)
 	} else if lot.CodeOf(err) == lot.Unreachable { // if the majority is missing, report this instead
@@ -127,7 +130,8 @@ func (n *Node) beginCommand(ctx context.Context, r lot.Request, m lot.Movement) 
 		Start:      time.Now(),
 		StartStamp: n.Replica.Clock(),
 	}
-	if n.Ledger.Pace(ctx); n.hasLostName.Load() {
+	n.Ledger.Pace(ctx)
+	if n.hasLostName.Load() {
 		return c, lot.Refuse(lot.Unreachable, "another node is called %s now, so this one changes nothing; start it with another --sname",
 			n.Self.Node)
 	}
@@ -136,7 +140,9 @@ func (n *Node) beginCommand(ctx context.Context, r lot.Request, m lot.Movement) 
 
 // endCommand announces the result of a command on the bus.
 func (n *Node) endCommand(c event.Command, receipt lot.Receipt, err error) {
-	c.Host, c.First, c.Last, c.Stamp = receipt.Host, receipt.First, receipt.Last, n.Replica.Clock()
+	c.Host = receipt.Host
+	c.First, c.Last = receipt.First, receipt.Last
+	c.Stamp = n.Replica.Clock()
 	if err != nil {
 		c.Code = lot.CodeOf(err)
 	}

@@ -102,7 +102,7 @@ func (c *Config) validate() error {
 		return err
 	}
 	switch {
-	case c.Keys == nil || c.Network == nil || c.Rand == nil || c.Log == nil || c.Now == nil || c.Lookup == nil:
+	case c.Keys == nil, c.Network == nil, c.Rand == nil, c.Log == nil, c.Now == nil, c.Lookup == nil:
 		return errors.New("keys, network, randomness, log, clock and look-ups are needed")
 	case c.Gossip < 0 || c.Pull <= 0:
 		return errors.New("the intervals must be positive")

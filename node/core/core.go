@@ -65,7 +65,8 @@ func New(cfg Config) (*Node, error) {
 	}
 	n := &Node{cfg: cfg}
 	n.Self = lot.Host{Node: cfg.Name, Incarnation: cfg.Rand.Uint64()}
-	n.Bus, n.Life = event.NewBus(n.Self), lifecycle.New(cfg.Name)
+	n.Bus = event.NewBus(n.Self)
+	n.Life = lifecycle.New(cfg.Name)
 	n.View = cluster.NewView(n.Self, n.Bus)
 	network := cfg.Network
 	if cfg.WrapNetwork != nil {

@@ -36,12 +36,16 @@ func (n *Node) followMembers(ctx context.Context) {
 func pullSources(before, now []cluster.Member, watched []string) (names []string) {
 	wasLive, isLive := cluster.LiveHosts(before), cluster.LiveHosts(now)
 	for _, h := range isLive {
+		if slices.Contains(wasLive, h) {
+			continue
+		}
 		wasListed := slices.ContainsFunc(before, func(m cluster.Member) bool { return m.Host() == h })
-		if !slices.Contains(wasLive, h) && (wasListed || slices.Contains(watched, h.Node)) {
+		if wasListed || slices.Contains(watched, h.Node) {
 			names = append(names, h.Node)
 		}
 	}
-	if slices.ContainsFunc(wasLive, func(h lot.Host) bool { return !slices.Contains(isLive, h) }) {
+	lostMember := slices.ContainsFunc(wasLive, func(h lot.Host) bool { return !slices.Contains(isLive, h) })
+	if lostMember {
 		names = append(names, watched[:min(len(watched), pullsAfterLoss)]...)
 	}
 	return names

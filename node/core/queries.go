@@ -35,7 +35,8 @@ func (n *Node) withDefaultTotal(s lot.Spaces) lot.Spaces {
 // Read returns this replica's lot.
 func (n *Node) Read() replica.Reading {
 	r := n.Replica.Read()
-	r.Ledger, r.Spaces = n.Ledger.Kind(), n.withDefaultTotal(r.Spaces)
+	r.Ledger = n.Ledger.Kind()
+	r.Spaces = n.withDefaultTotal(r.Spaces)
 	return r
 }
 

@@ -150,7 +150,11 @@ func (n *Node) leave() {
 	retireCtx, cancelRetire := context.WithTimeout(ctx, 3*time.Second)
 	defer cancelRetire()
 	n.Controller.Retire(retireCtx)
-	if len(n.View.Others()) > 0 && !n.Ledger.HandOver(ctx) {
+	handedOver := true
+	if len(n.View.Others()) > 0 {
+		handedOver = n.Ledger.HandOver(ctx)
+	}
+	if !handedOver {
 		if n.Ledger.Kind() == replica.DefaultLedger {
 			n.cfg.Log.Warn("left before another node had everything that was recorded here")
 		} else { // a majority has every confirmed change
