@@ -29,7 +29,10 @@ type Server struct{ Replicator *Replicator }
 // Digest returns the digest of this replica. A caller with the same digest need not pull.
 func (s Server) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
 	var digest, vehicles crdt.Digest
-	s.Replicator.store.View(func(d *crdt.Document) { digest, vehicles = d.Digest(), d.VehicleDigest() })
+	s.Replicator.store.View(func(d *crdt.Document) {
+		digest = d.Digest()
+		vehicles = d.VehicleDigest()
+	})
 	return connect.NewResponse(&wire.DigestReply{Digest: digest[:], Vehicles: vehicles[:]}), nil
 }
 
@@ -66,10 +69,12 @@ func (r *Replicator) Answer(peer string, req *wire.PullRequest, send func(*wire.
 	)
 	r.store.View(func(d *crdt.Document) {
 		digest := d.Digest()
-		if same = string(digest[:]) == string(req.GetDigest()); same {
+		same = string(digest[:]) == string(req.GetDigest())
+		if same {
 			return
 		}
-		ours, covered = d.Version(), d.Covers(theirs)
+		ours = d.Version()
+		covered = d.Covers(theirs)
 		delta, state = d.Since(theirs)
 		if len(delta) == 0 && state == nil && covered {
 			// The versions are equal but the digests differ, so some node has forged a mutation. Once each replica has
@@ -179,7 +184,8 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 		return ok
 	}
 	hasTimedOut := ctx.Err() != nil // otherwise the others leave, too
-	if IsCopied(r, slices.DeleteFunc(r.cfg.Survivors(), isLeaving)) {
+	staying := slices.DeleteFunc(r.cfg.Survivors(), isLeaving)
+	if IsCopied(r, staying) {
 		return true
 	}
 	if hasTimedOut {

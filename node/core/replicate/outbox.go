@@ -35,7 +35,8 @@ func (o *outbox) take() (groups [][]crdt.Mutation, count int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	groups, count = o.groups, o.count
-	o.groups, o.count = nil, 0
+	o.groups = nil
+	o.count = 0
 	return groups, count
 }
 

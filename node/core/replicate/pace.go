@@ -53,13 +53,18 @@ func (s *senders) slowNodes(names []string, lastSeq uint64) (slow []string, must
 	defer s.mu.Unlock()
 	for _, name := range names {
 		to := s.all[name]
-		if to == nil || to.progress.seen+pullThreshold >= lastSeq || time.Since(to.progress.at) > maxReportAge {
+		if to == nil || to.progress.seen+pullThreshold >= lastSeq {
+			continue
+		}
+		if time.Since(to.progress.at) > maxReportAge {
 			continue
 		}
 		if !to.progress.pulling {
 			slow = append(slow, name)
 		}
-		mustWait = mustWait || to.progress.seen+paceWindow < lastSeq
+		if to.progress.seen+paceWindow < lastSeq {
+			mustWait = true
+		}
 	}
 	return slow, mustWait
 }

@@ -32,9 +32,10 @@ func (s *gossipStream) pulled(peers int, interval time.Duration) {
 
 // postponesPull records new gossip, and reports whether the wait for the next pull should start over.
 func (s *gossipStream) postponesPull(lastLoss time.Time) bool {
-	now, previous := time.Now(), s.latest
+	now := time.Now()
+	isSteady := now.Sub(s.latest) < s.maxGap
 	s.latest = now
-	return now.Sub(previous) < s.maxGap && now.Sub(lastLoss) > lossMemory && now.Before(s.deadline)
+	return isSteady && now.Sub(lastLoss) > lossMemory && now.Before(s.deadline)
 }
 
 // lastHeard records when each writer's latest push arrived.

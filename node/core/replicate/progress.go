@@ -81,7 +81,8 @@ func (r *Replicator) recordAck(h lot.Host, b *batch) {
 // IsCopied reports whether the given processes together have everything in r's replica: one of them has made or
 // confirmed each mutation. Gate claims don't count, because a node that is cut off claims all gates on its own.
 func IsCopied(r *Replicator, holders []lot.Host) bool {
-	held, self := make(map[crdt.Replica]spans.Set), r.store.Self()
+	held := make(map[crdt.Replica]spans.Set)
+	self := r.store.Self()
 	r.peerProgress.mu.Lock()
 	for _, h := range holders {
 		p := r.peerProgress.byHost[h]
@@ -95,7 +96,9 @@ func IsCopied(r *Replicator, holders []lot.Host) bool {
 		if slices.Contains(holders, author.Host()) {
 			continue
 		}
-		if len(seqs.Without(held[author]).Without(replica.ClaimsAfter(r.store, author, held[author].Max()))) > 0 {
+		unconfirmed := seqs.Without(held[author])
+		claims := replica.ClaimsAfter(r.store, author, held[author].Max())
+		if len(unconfirmed.Without(claims)) > 0 {
 			return false
 		}
 	}

@@ -17,14 +17,21 @@ type pusher struct{ *Replicator }
 func (p pusher) Push(ms []crdt.Mutation, acks int) {
 	names := p.peers.Names()
 	switch {
-	case len(names) == 0 && ms[0].Dot.Seq == 1 && ms[0].Key != "":
+	case len(names) == 0 && isInitialSettings(ms):
 		// Leave a lone node's initial settings to be pulled. A queued push could override those of a cluster that it joins.
-	case len(names) > maxFanout || acks == 0 && !p.cfg.Direct:
+	case len(names) > maxFanout:
 		p.outbox.add(ms)
-	case acks == 0:
+	case acks != 0:
+		// Confirm is about to send ms to every peer.
+	case p.cfg.Direct:
 		p.senders.send(names, ms, nil)
+	default:
+		p.outbox.add(ms)
 	}
 }
+
+// isInitialSettings reports whether ms starts with a process's first mutation and that mutation writes a register.
+func isInitialSettings(ms []crdt.Mutation) bool { return ms[0].Dot.Seq == 1 && ms[0].Key != "" }
 
 // Confirm pushes mutations directly. It blocks until n nodes have acknowledged them or ctx ends, and returns the number
 // of acknowledgements.
@@ -37,7 +44,8 @@ func (p pusher) Confirm(ctx context.Context, ms []crdt.Mutation, n int) (have in
 		names = names[:max(maxFanout, min(n, len(names)))]
 	}
 	acks := make(chan bool, len(names))
-	for range p.senders.send(names, ms, acks) {
+	queued := p.senders.send(names, ms, acks)
+	for range queued {
 		select {
 		case isAcked := <-acks:
 			if isAcked {

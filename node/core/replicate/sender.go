@@ -64,6 +64,9 @@ type batch struct {
 	acks       []chan<- bool // each gets true if the node has acknowledged the batch, and false if the push has failed
 }
 
+// hasRoomFor reports whether ms can join b. A pull batch carries no mutations, so it never fills up.
+func (b *batch) hasRoomFor(ms []crdt.Mutation) bool { return b.pull || b.size+len(ms) <= batchSize }
+
 // run lets the senders work until ctx ends, and returns when their goroutines have stopped.
 func (s *senders) run(ctx context.Context) {
 	s.mu.Lock()
@@ -133,15 +136,17 @@ func (s *senders) eachSender(names []string, f func(*sender)) {
 // has used.
 func (to *sender) add(ms []crdt.Mutation, self crdt.Replica) *batch {
 	n := len(to.queue)
-	if n == 0 || to.queue[n-1].size+len(ms) > batchSize && !to.queue[n-1].pull {
-		to.enqueue(&batch{pull: to.lost || n == maxBatches || len(ms) > batchSize})
+	if n == 0 || !to.queue[n-1].hasRoomFor(ms) {
+		overflows := n == maxBatches || len(ms) > batchSize
+		to.enqueue(&batch{pull: to.lost || overflows})
 	}
 	b := to.queue[len(to.queue)-1]
 	if b.pull {
 		b.ownOnly = false // other replicas may have made these mutations
 		return b
 	}
-	b.groups, b.size = append(b.groups, ms), b.size+len(ms)
+	b.groups = append(b.groups, ms)
+	b.size += len(ms)
 	for i := range ms {
 		if ms[i].Dot.Replica == self {
 			b.lastOwnSeq = ms[i].Dot.Seq
@@ -151,7 +156,8 @@ func (to *sender) add(ms []crdt.Mutation, self crdt.Replica) *batch {
 }
 
 func (to *sender) enqueue(b *batch) {
-	to.queue, to.lost = append(to.queue, b), false
+	to.queue = append(to.queue, b)
+	to.lost = false
 }
 
 // sendQueue sends batches to one node until its queue is empty.
@@ -177,7 +183,9 @@ func (s *senders) sendQueue(name string, to *sender) {
 		s.mu.Lock()
 		if len(to.queue) > 0 {
 			next := to.queue[0]
-			next.groups, next.pull, next.ownOnly = nil, true, false
+			next.groups = nil
+			next.pull = true
+			next.ownOnly = false
 		} else {
 			to.lost = true
 		}
@@ -221,7 +229,8 @@ func (r *Replicator) deliver(name string, to *sender, b *batch) error {
 				return err
 			}
 			client, _ := r.peers.Client(name)
-			to.stream, to.host = stream, remoteHost(client)
+			to.stream = stream
+			to.host = remoteHost(client)
 		}
 		err := to.stream.Carry(req, responseTimeout)
 		if err == nil {
@@ -278,7 +287,8 @@ func (r *Replicator) Receive(ctx context.Context, from string, req *wire.PushReq
 		return NotConnected(from)
 	}
 	// Usually this replica lacks only mutations that the sender has made.
-	if _, err := r.pullOnce(ctx, client, from, ownOnly); err == nil && r.store.Covers(theirs) {
+	_, err = r.pullOnce(ctx, client, from, ownOnly)
+	if err == nil && r.store.Covers(theirs) {
 		return nil
 	}
 	return r.PullWith(ctx, client, from)
