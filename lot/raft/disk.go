@@ -31,10 +31,10 @@ var (
 // errBadRecord is the error for a record that no member has written.
 var errBadRecord = errors.New("malformed record")
 
-// A recordHead is the first part of each record. The head names the member that has written the record. The second part
+// A recordHeader is the first part of each record. The head names the member that has written the record. The second part
 // is a message of the type MsgStorageAppend, with the term, the vote, the commit index, and any new snapshot and
 // entries.
-type recordHead struct {
+type recordHeader struct {
 	ID, Former ID
 	Group      GroupID
 	Restarts   uint32
@@ -46,19 +46,19 @@ type recordHead struct {
 // as duplicates, and a late answer to a question of the former process could permit a stale read.
 const restartShift = 40
 
-func (m *GroupMember) recordHead() recordHead {
-	return recordHead{m.id, m.formerID, m.group, m.restarts, m.hasServed}
+func (m *GroupMember) recordHeader() recordHeader {
+	return recordHeader{m.id, m.formerID, m.group, m.restarts, m.isEstablished}
 }
 
 // WriterOf returns the ID of the member that has written a record, or 0 if the record is malformed.
 func WriterOf(record []byte) ID {
-	var head recordHead
-	_, _ = binary.Decode(record, binary.LittleEndian, &head)
-	return head.ID
+	var header recordHeader
+	_, _ = binary.Decode(record, binary.LittleEndian, &header)
+	return header.ID
 }
 
-func encodeRecord(head recordHead, state *raftpb.HardState, snapshot *raftpb.Snapshot, entries []*raftpb.Entry) []byte {
-	b, _ := binary.Append(nil, binary.LittleEndian, head) // cannot fail: all fields have a fixed size
+func encodeRecord(header recordHeader, state *raftpb.HardState, snapshot *raftpb.Snapshot, entries []*raftpb.Entry) []byte {
+	b, _ := binary.Append(nil, binary.LittleEndian, header) // cannot fail: all fields have a fixed size
 	b, err := proto.MarshalOptions{}.MarshalAppend(b, &raftpb.Message{
 		Type: raftpb.MsgStorageAppend.Enum(), Snapshot: snapshot, Entries: entries,
 		Term: new(state.GetTerm()), Vote: new(state.GetVote()), Commit: new(state.GetCommit()),
@@ -84,16 +84,16 @@ func (m *GroupMember) Recover(records [][]byte) error {
 	if len(records) == 0 {
 		return nil
 	}
-	var head recordHead
+	var header recordHeader
 	var snapshot *raftpb.Snapshot
 	for _, record := range records {
 		var message raftpb.Message
-		size, err := binary.Decode(record, binary.LittleEndian, &head)
+		size, err := binary.Decode(record, binary.LittleEndian, &header)
 		if err != nil || proto.Unmarshal(record[size:], &message) != nil {
 			return errBadRecord
 		}
-		if head.ID != m.id || m.storage == nil { // each ID begins with an empty log
-			m.id, m.storage, snapshot = head.ID, newStorage(m), nil
+		if header.ID != m.id || m.storage == nil { // each ID begins with an empty log
+			m.id, m.storage, snapshot = header.ID, newStorage(m), nil
 		}
 		if s := message.GetSnapshot(); !etcd.IsEmptySnap(s) {
 			snapshot = s
@@ -102,9 +102,9 @@ func (m *GroupMember) Recover(records [][]byte) error {
 			return err
 		}
 	}
-	m.formerID, m.hasServed, m.restarts = head.Former, head.HasServed, head.Restarts+1
-	m.writes.number, m.reads.number = uint64(m.restarts)<<restartShift, uint64(m.restarts)<<restartShift
-	if head.Group == 0 {
+	m.formerID, m.isEstablished, m.restarts = header.Former, header.HasServed, header.Restarts+1
+	m.writes.lastSeq, m.reads.lastSeq = uint64(m.restarts)<<restartShift, uint64(m.restarts)<<restartShift
+	if header.Group == 0 {
 		m.storage = nil
 		return nil
 	}
@@ -113,15 +113,15 @@ func (m *GroupMember) Recover(records [][]byte) error {
 			return err
 		}
 	}
-	m.uncommitted, m.isRecovering = m.storage.allEntries(), true
+	m.unapplied, m.isRecovering = m.storage.allEntries(), true
 	m.term, m.vote = m.hardState().GetTerm(), m.hardState().GetVote()
-	m.startAlgorithm(head.Group)
+	m.startRawNode(header.Group)
 	m.save(etcd.Ready{}) // stores the new number of restarts
 	for m.err == nil && (m.node.HasReady() || m.saves.isSyncing()) {
 		m.handleReady(m.node.Ready())
 		m.finishSaves(WriteSaves(m.Disk, m.TakeSaves(), func() time.Time { return m.now }))
 	}
-	for _, id := range m.roster.voters {
+	for _, id := range m.conf.voters {
 		if id != m.id {
 			m.missingSince[id] = m.now // until setPeers finds the voter
 		}

@@ -191,7 +191,7 @@ func TestVoterWithDiskIsReplacedLate(t *testing.T) {
 		w.startGroup(4)
 		gone := []*proc{w.leader(), w.follower()}[w.rng.IntN(2)]
 		[]func(*proc){w.kill, w.leave}[w.rng.IntN(2)](gone)
-		isVoter := func() bool { return slices.Contains(w.leader().roster.voters, gone.id) }
+		isVoter := func() bool { return slices.Contains(w.leader().conf.voters, gone.id) }
 		if w.run(restartTimeout - time.Second); !isVoter() {
 			w.fail("the voter was replaced too early")
 		}

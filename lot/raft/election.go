@@ -12,19 +12,19 @@ const (
 	// electionStartDelay is the pause between the loss of the leader and the first election. During this time, the other
 	// members notice the loss, too. Until they do, they refuse to vote.
 	electionStartDelay = 10 * time.Millisecond
-	// electionDelay separates the elections of members that notice the death of the leader at the same time. If two
+	// electionStagger separates the elections of members that notice the death of the leader at the same time. If two
 	// members called an election at the same moment, each would vote for itself, and neither would win.
-	electionDelay = 40 * time.Millisecond
-	// minRetry and maxRetry limit the time between two attempts of a member to become the leader.
-	minRetry = 2 * electionDelay
-	maxRetry = electionTimeout
+	electionStagger = 40 * time.Millisecond
+	// minBackoff and maxBackoff limit the time between two attempts of a member to become the leader.
+	minBackoff = 2 * electionStagger
+	maxBackoff = electionTimeout
 )
 
 // An election is this member's attempt to become the leader. First, it asks the other members for pre-votes, which they
 // refuse while they have a leader. If a majority gives pre-votes, this member becomes a candidate, and asks for votes.
 type election struct {
 	nextAttempt time.Time     // when the member asks for pre-votes again; zero if it has a leader
-	retry       time.Duration // the pause after the latest attempt; each attempt doubles it, up to maxRetry
+	backoff     time.Duration // the pause after the latest attempt; each attempt doubles it, up to maxBackoff
 	attempts    int           // how often the member has asked for pre-votes
 	isVoting    bool          // the member has voted, and waits for the result until nextAttempt
 	turn        int64         // the number of the present turn: see claimPriority
@@ -47,32 +47,32 @@ func (m *GroupMember) timer() Timer {
 	return Timer{Deadline: m.lastTick.Add(time.Duration(maxSilence+1-m.silentTicks) * tick)}
 }
 
-// planElection makes this member call an election soon. This is necessary when it has lost the leader, and when a
+// scheduleElection makes this member call an election soon. This is necessary when it has lost the leader, and when a
 // majority of the voters is alive again.
-func (m *GroupMember) planElection() {
-	m.election = election{nextAttempt: m.now.Add(electionStartDelay + m.electionRank()*electionDelay)}
+func (m *GroupMember) scheduleElection() {
+	m.election = election{nextAttempt: m.now.Add(electionStartDelay + m.electionRank()*electionStagger)}
 }
 
 // electionRank returns the number of living voters with a lower ID than this member. A member with a higher rank waits
 // longer, so the voter with the lowest ID calls the first election.
 func (m *GroupMember) electionRank() (rank time.Duration) {
-	for _, p := range m.livingProcesses() {
-		if p.id < m.id && slices.Contains(m.roster.voters, p.id) {
+	for _, p := range m.liveProcesses() {
+		if p.id < m.id && slices.Contains(m.conf.voters, p.id) {
 			rank++
 		}
 	}
 	return rank
 }
 
-// callElection makes this member ask for pre-votes if there is no leader, and the time of its next attempt has come.
-func (m *GroupMember) callElection() {
+// maybeCampaign makes this member ask for pre-votes if there is no leader, and the time of its next attempt has come.
+func (m *GroupMember) maybeCampaign() {
 	e := &m.election
 	switch {
 	case m.leader != etcd.None || !m.isVoter:
 		*e = election{}
 		return
 	case e.nextAttempt.IsZero():
-		m.planElection()
+		m.scheduleElection()
 	}
 	if m.now.Before(e.nextAttempt) || m.saves.isSyncing() { // the sync may be that of a vote, which has not left yet
 		return
@@ -81,15 +81,15 @@ func (m *GroupMember) callElection() {
 	e.isVoting = false
 	e.attempts++
 	m.claimPriority(m.id)
-	e.retry = min(max(minRetry, 2*e.retry), maxRetry)
-	e.nextAttempt = m.now.Add(e.retry + m.electionRank()*electionDelay)
+	e.backoff = min(max(minBackoff, 2*e.backoff), maxBackoff)
+	e.nextAttempt = m.now.Add(e.backoff + m.electionRank()*electionStagger)
 }
 
 // awaitVotes postpones the next attempt of this member, because it has just voted for itself or for another candidate.
 // If a candidate asked for pre-votes again before the votes arrive, it would give up its candidacy.
 func (m *GroupMember) awaitVotes() {
-	wait := max(minRetry, m.election.retry, 2*m.syncedTrip())
-	m.election.nextAttempt, m.election.isVoting = m.now.Add(wait+m.electionRank()*electionDelay), true
+	wait := max(minBackoff, m.election.backoff, 2*m.rttWithFsync())
+	m.election.nextAttempt, m.election.isVoting = m.now.Add(wait+m.electionRank()*electionStagger), true
 }
 
 // claimPriority records that the member id wants to lead. It reports whether id has priority over all other members
@@ -98,22 +98,22 @@ func (m *GroupMember) awaitVotes() {
 // has died, another member can win in the next turn.
 func (m *GroupMember) claimPriority(id ID) bool {
 	e := &m.election
-	if turn := int64(m.now.Sub(m.leaderlessSince) / max(electionTimeout, 3*m.syncedTrip())); turn != e.turn {
+	if turn := int64(m.now.Sub(m.leaderlessSince) / max(electionTimeout, 3*m.rttWithFsync())); turn != e.turn {
 		e.turn, e.favourite = turn, 0
 	}
-	order := uint64(e.turn) * 0x9e3779b97f4a7c15 // a new mask in each turn, so id^order sorts the IDs in a new way
-	if e.favourite == 0 || id^order < e.favourite^order {
+	mask := uint64(e.turn) * 0x9e3779b97f4a7c15 // a new mask in each turn, so id^order sorts the IDs in a new way
+	if e.favourite == 0 || id^mask < e.favourite^mask {
 		e.favourite = id
 	}
 	return e.favourite == id
 }
 
-// refusesPreVote reports whether this member refuses a pre-vote to the sender of a message, although it has no leader.
+// shouldDropPreVote reports whether this member refuses a pre-vote to the sender of a message, although it has no leader.
 // On slow links, several members would otherwise become candidates before they hear of each other, and none would get
 // enough votes.
-func (m *GroupMember) refusesPreVote(message *raftpb.Message) bool {
+func (m *GroupMember) shouldDropPreVote(message *raftpb.Message) bool {
 	switch e := m.election; {
-	case m.leader != etcd.None, m.isNewer(message):
+	case m.leader != etcd.None, m.hasNewerLog(message):
 		return false
 	case e.isVoting && (m.now.Before(e.nextAttempt) || m.saves.isSyncing()):
 		return true
@@ -121,8 +121,8 @@ func (m *GroupMember) refusesPreVote(message *raftpb.Message) bool {
 	return !m.claimPriority(message.GetFrom())
 }
 
-// isNewer reports whether the sender of a MsgPreVote has a newer log than this member.
-func (m *GroupMember) isNewer(message *raftpb.Message) bool {
+// hasNewerLog reports whether the sender of a MsgPreVote has a newer log than this member.
+func (m *GroupMember) hasNewerLog(message *raftpb.Message) bool {
 	last, _ := m.storage.LastIndex()
 	term, _ := m.storage.Term(last)
 	return message.GetLogTerm() > term || message.GetLogTerm() == term && message.GetIndex() > last

@@ -126,12 +126,12 @@ func (w *world) disturb() {
 func (w *world) isWhole() bool {
 	all := w.living()
 	latest := slices.MaxFunc(all, func(a, b *proc) int { return int(a.applied) - int(b.applied) })
-	for _, id := range latest.roster.voters {
+	for _, id := range latest.conf.voters {
 		if !slices.ContainsFunc(all, func(p *proc) bool {
 			return p.id == id && !p.isEnding && p.hashVoters() == latest.hashVoters()
 		}) {
 			return false
 		}
 	}
-	return len(latest.roster.voters) >= fewVoters && !latest.isJoint
+	return len(latest.conf.voters) >= fewVoters && !latest.isJoint
 }

@@ -17,8 +17,8 @@ func eachField[S any](f func(name string, only S)) {
 			v.Set(reflect.ValueOf(time.Unix(7, 0)))
 		case Peer:
 			v.Set(reflect.ValueOf(Peer{ID: 7}))
-		case latestEntries:
-			v.Set(reflect.ValueOf(latestEntries{{}}))
+		case entryRing:
+			v.Set(reflect.ValueOf(entryRing{{}}))
 		default:
 			switch v.Kind() {
 			case reflect.Bool:

@@ -64,10 +64,10 @@ const (
 	orphanDelay = 10 * electionTimeout
 )
 
-// shouldFound reports whether this process has to found the group. The process with the lowest ID does so, because it
+// shouldBootstrap reports whether this process has to found the group. The process with the lowest ID does so, because it
 // has started first. It waits until it sees two other processes, or until it has seen a single other one for pairDelay.
 // So processes that start at the same time find each other before one of them founds a group.
-func (m *GroupMember) shouldFound() bool {
+func (m *GroupMember) shouldBootstrap() bool {
 	count := 1
 	for _, p := range m.peers {
 		switch {
@@ -84,9 +84,9 @@ func (m *GroupMember) shouldFound() bool {
 	return m.group == 0 && !m.isLeaving && isEnough && (m.HasUnheard == nil || !m.HasUnheard())
 }
 
-// foundGroup starts a group whose only voter is this process. Another process joins the group when it receives a
+// bootstrap starts a group whose only voter is this process. Another process joins the group when it receives a
 // message of the leader.
-func (m *GroupMember) foundGroup() {
+func (m *GroupMember) bootstrap() {
 	m.joinGroup(GroupID(m.id)) // so an older group has a lower ID
 	if err := m.node.Bootstrap([]etcd.Peer{{ID: m.id}}); err != nil {
 		panic(err) // impossible: the log is empty
@@ -94,7 +94,7 @@ func (m *GroupMember) foundGroup() {
 	for m.err == nil && m.node.HasReady() {
 		m.handleReady(m.node.Ready())
 	}
-	if m.isVoter { // otherwise the roster waits for a sync, and callElection follows
+	if m.isVoter { // otherwise the roster waits for a sync, and maybeCampaign follows
 		_ = m.node.Campaign() // succeeds, because no other member votes
 	}
 }
@@ -102,16 +102,16 @@ func (m *GroupMember) foundGroup() {
 // joinGroup makes this process a member of a group, with an empty log.
 func (m *GroupMember) joinGroup(g GroupID) {
 	m.storage = newStorage(m)
-	m.startAlgorithm(g)
+	m.startRawNode(g)
 }
 
-// startAlgorithm starts the algorithm of go.etcd.io/raft with the log in m.storage.
-func (m *GroupMember) startAlgorithm(g GroupID) {
+// startRawNode starts the algorithm of go.etcd.io/raft with the log in m.storage.
+func (m *GroupMember) startRawNode(g GroupID) {
 	m.group, m.leaderlessSince, m.lastTick = g, m.now, m.now
 	node, err := etcd.NewRawNode(&etcd.Config{
 		ID: m.id, Storage: m.storage, ElectionTick: electionTicks, HeartbeatTick: heartbeatTicks,
 		CheckQuorum: true, PreVote: true, ReadOnlyOption: etcd.ReadOnlySafe, StepDownOnRemoval: true,
-		MaxSizePerMsg: maxBatch, MaxInflightMsgs: 256, MaxInflightBytes: 16 << 20, MaxCommittedSizePerReady: maxBatch,
+		MaxSizePerMsg: maxBatchBytes, MaxInflightMsgs: 256, MaxInflightBytes: 16 << 20, MaxCommittedSizePerReady: maxBatchBytes,
 		MaxUncommittedEntriesSize: 64 << 20, AsyncStorageWrites: true, Logger: logger{m.Log},
 	})
 	if err != nil {
@@ -135,7 +135,7 @@ func (m *GroupMember) receive(f Frame) {
 		m.err = ErrLostEntries
 		return
 	}
-	m.hasServed = m.hasServed || f.HasServed
+	m.isEstablished = m.isEstablished || f.HasServed
 	switch from := f.message.GetFrom(); f.message.GetType() {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
 		if from == m.leader {
@@ -145,7 +145,7 @@ func (m *GroupMember) receive(f Frame) {
 		if from == m.leader {
 			m.forgetLeader() // a leader that asks for pre-votes has resigned, because no majority answered it
 		}
-		if m.refusesPreVote(f.message) {
+		if m.shouldDropPreVote(f.message) {
 			return
 		}
 	case raftpb.MsgVoteResp:
@@ -169,7 +169,7 @@ func (m *GroupMember) shouldLeaveGroup() bool {
 		return true // this member knows no voters, so isAbandoned could never notice that they have left
 	case m.isDissolved || m.isAbandoned():
 		return true
-	case m.hasServed:
+	case m.isEstablished:
 		return false
 	case m.leader == etcd.None && m.now.Sub(m.leaderlessSince) > orphanDelay:
 		return true // the founder died before it had a second voter
@@ -180,25 +180,25 @@ func (m *GroupMember) shouldLeaveGroup() bool {
 }
 
 // hasEntries reports whether this member has stored any entry of the log. Only such a member can become a voter.
-func (m *GroupMember) hasEntries() bool { return m.applied > 0 || len(m.uncommitted) > 0 }
+func (m *GroupMember) hasEntries() bool { return m.applied > 0 || len(m.unapplied) > 0 }
 
 // isAbandoned reports whether so many voters have left this group that the remaining ones are not a majority. A voter
 // leaves only if the group has dissolved, or if the voter has never stored a command. So an abandoned group has never
 // confirmed a user's change.
 func (m *GroupMember) isAbandoned() bool {
 	left := 0
-	for _, id := range m.roster.voters {
+	for _, id := range m.conf.voters {
 		if slices.Contains(m.formerIDs, id) {
 			left++
 		}
 	}
-	return left > 0 && 2*(len(m.roster.voters)-left) <= len(m.roster.voters)
+	return left > 0 && 2*(len(m.conf.voters)-left) <= len(m.conf.voters)
 }
 
 // leaveGroup makes this process forget its group and the group's state, and look for another group.
 func (m *GroupMember) leaveGroup() {
-	m.writes.forgetBatches(m.writes.number, ErrTooFew)
-	if m.hasCommands {
+	m.writes.failBatches(m.writes.lastSeq, ErrTooFew)
+	if m.hasAppliedBatch {
 		if err := m.Machine.Restore(nil); err != nil {
 			panic(err) // impossible: every Machine can become empty
 		}
@@ -216,7 +216,7 @@ func (m *GroupMember) reset() {
 	// group. The random low bits distinguish processes that start in the same millisecond.
 	m.id = ID(m.now.UnixMilli())<<20 | m.Rand.Uint64N(1<<20)
 	m.membership = membership{
-		finishedBatches: make(map[ID]uint64), snapshotProgress: make(map[ID]time.Time), ended: make(map[ID]bool),
+		lastAppliedBatch: make(map[ID]uint64), snapshotProgress: make(map[ID]time.Time), ended: make(map[ID]bool),
 		missingSince: make(map[ID]time.Time), leaderHeardAt: m.now,
 	}
 	m.reads.isCurrent = false

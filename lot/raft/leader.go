@@ -13,7 +13,7 @@ const maxSilence = electionTicks + 1
 
 // countTicks counts the ticks since the last call. Only the leader passes these ticks on to the algorithm of
 // go.etcd.io/raft. If the other members did so, too, their algorithm would begin a new election each second, even if
-// the votes need longer. Instead, countTicks notices when the leader is silent, and callElection calls the elections.
+// the votes need longer. Instead, countTicks notices when the leader is silent, and maybeCampaign calls the elections.
 func (m *GroupMember) countTicks() {
 	if m.lastTick.IsZero() {
 		m.lastTick = m.now
@@ -27,7 +27,7 @@ func (m *GroupMember) countTicks() {
 		m.lastTick = m.lastTick.Add(interval)
 		if m.leader == m.id {
 			m.node.Tick()
-			m.repeatSnapshots()
+			m.expireSnapshots()
 		} else if m.silentTicks++; m.silentTicks > maxSilence {
 			m.forgetLeader()
 		}
@@ -53,7 +53,7 @@ func (m *GroupMember) forgetLeader() {
 
 // reportFailures informs the algorithm about broken connections and lost snapshots. If the connection to the leader has
 // broken, this member soon calls an election. reportFailures also stores which members have received a part of a
-// snapshot, because repeatSnapshots needs this.
+// snapshot, because expireSnapshots needs this.
 func (m *GroupMember) reportFailures(in Input) {
 	for _, id := range in.Lost {
 		m.node.ReportUnreachable(id)
@@ -87,5 +87,5 @@ func (m *GroupMember) setLeader(id ID) {
 		return
 	}
 	m.leaderHeardAt, m.silentTicks = m.now, 0
-	m.writes.mustRepeat, m.reads.mustRepeat = true, true // the former leader may have lost the batches and the questions
+	m.writes.mustResend, m.reads.mustResend = true, true // the former leader may have lost the batches and the questions
 }

@@ -106,12 +106,12 @@ func (l *Loop) Run(ctx context.Context) error {
 // gatherRequests waits while other goroutines add requests, so that the member can put more of them into one batch. It
 // returns when no more requests come.
 func (l *Loop) gatherRequests() {
-	for last, now := -1, 0; now != last; {
+	for last, count := -1, 0; count != last; {
 		runtime.Gosched()
 		l.mu.Lock()
-		last, now = now, len(l.pendingInput.Writes)
+		last, count = count, len(l.pendingInput.Writes)
 		if l.pendingRead != nil {
-			now += l.pendingRead.callers
+			count += l.pendingRead.callers
 		}
 		l.mu.Unlock()
 	}
@@ -144,9 +144,9 @@ func (l *Loop) close() {
 	l.mu.Unlock()
 	in.refuse()
 	m := l.member
-	m.writes.forgetBatches(m.writes.number, ErrUnknown)
-	for _, q := range m.reads.openQuestions {
-		Input{Reads: q.reads}.refuse()
+	m.writes.failBatches(m.writes.lastSeq, ErrUnknown)
+	for _, req := range m.reads.inflight {
+		Input{Reads: req.reads}.refuse()
 	}
 	Input{Writes: m.writes.waiting, Reads: m.reads.waiting}.refuse()
 }

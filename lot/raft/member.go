@@ -101,43 +101,43 @@ type GroupMember struct {
 
 // A membership is what a member knows about its group. It is empty if the member belongs to no group yet.
 type membership struct {
-	group         GroupID
-	hasServed     bool // the group has had two voters, so users may have changed something
-	isSuperseded  bool // this member yields to another group: see yieldToOtherGroup
-	hasConflict   bool // users have changed this group and an older one, so this member stays superseded
-	hasCommands   bool // this member has carried out a batch of commands, perhaps an empty one
-	hasUserChange bool // the group has carried out a command that may come from a user
-	isDissolved   bool // the group has ended by an entry in its log
-	hasJoined     bool // this member has had the group's log, and a vote if the group needed it: see canSpareMember
-	isRecovering  bool // this process has read the log from the Disk, and has not caught up with a leader yet
+	group           GroupID
+	isEstablished   bool // the group has had two voters, so users may have changed something
+	isSuperseded    bool // this member yields to another group: see yieldToOtherGroup
+	hasConflict     bool // users have changed this group and an older one, so this member stays superseded
+	hasAppliedBatch bool // this member has carried out a batch of commands, perhaps an empty one
+	hasUserChange   bool // the group has carried out a command that may come from a user
+	isDissolved     bool // the group has ended by an entry in its log
+	hasJoined       bool // this member has had the group's log, and a vote if the group needed it: see canTolerateFailure
+	isRecovering    bool // this process has read the log from the Disk, and has not caught up with a leader yet
 
 	node             *etcd.RawNode
 	storage          *storage
 	held             []heldMessage    // the messages of node that wait for a sync
 	snapshotProgress map[ID]time.Time // when each member that is receiving a snapshot last received a part
 	applied          uint64           // the index of the last entry that this member has carried out
-	// finishedBatches maps each proposer to the number of its last batch that the group has carried out. The group keeps
+	// lastAppliedBatch maps each proposer to the number of its last batch that the group has carried out. The group keeps
 	// the numbers of dead processes, too. Otherwise it would carry out a batch twice if a late copy of it arrived. A
 	// number and its ID take 16 bytes, so even 100,000 restarts need little memory.
-	finishedBatches  map[ID]uint64
-	hasMoreCommitted bool // makeProgress has stopped early, so there may be more committed entries
+	lastAppliedBatch map[ID]uint64
+	hasMoreReady     bool // makeProgress has stopped early, so there may be more committed entries
 
-	roster       roster
-	oldVoters    []ID             // the voters before the change of the roster; empty unless isJoint is true
-	isVoter      bool             // this member may become the leader
-	isJoint      bool             // a change of the roster has begun, and the old voters still count
-	ended        map[ID]bool      // the members that have certainly ended, and have lost their log
-	missingSince map[ID]time.Time // since when each member with a Disk has been missing among the peers
-	lastRemoval  time.Time        // when the group last took the vote from a member
-	lastProposal time.Time        // when this member last proposed a change of the roster, or the end of the group
+	conf           configuration
+	outgoingVoters []ID             // the voters before the change of the roster; empty unless isJoint is true
+	isVoter        bool             // this member may become the leader
+	isJoint        bool             // a change of the roster has begun, and the old voters still count
+	ended          map[ID]bool      // the members that have certainly ended, and have lost their log
+	missingSince   map[ID]time.Time // since when each member with a Disk has been missing among the peers
+	lastRemoval    time.Time        // when the group last took the vote from a member
+	lastProposal   time.Time        // when this member last proposed a change of the roster, or the end of the group
 
 	leader          ID
 	term            uint64
 	vote            ID              // the candidate that this member has voted for in this term
 	votes           []ID            // the other members whose votes this member has received in this term
-	uncommitted     []*raftpb.Entry // the entries in the log that this member has not carried out yet
+	unapplied       []*raftpb.Entry // the entries in the log that this member has not carried out yet
 	replaced        []*raftpb.Entry // the latest entries that a new leader has replaced
-	committed       latestEntries   // the latest entries that this member has carried out
+	recentlyApplied entryRing       // the latest entries that this member has carried out
 	leaderlessSince time.Time       // when this member lost its latest leader
 	leaderHeardAt   time.Time       // when the leader last sent a message, or this process began to look for a group
 	silentTicks     int             // the number of ticks since leaderHeardAt
@@ -183,7 +183,7 @@ type Input struct {
 // Self describes this member to its peers.
 func (m *GroupMember) Self() Peer {
 	self := Peer{
-		ID: m.id, Group: m.group, HasServed: m.hasCommands && !m.isRecovering, HasDisk: m.Disk != nil, IsRecovering: m.isRecovering,
+		ID: m.id, Group: m.group, HasServed: m.hasAppliedBatch && !m.isRecovering, HasDisk: m.Disk != nil, IsRecovering: m.isRecovering,
 		IsUnchanged: m.isUnchanged(), IsLeaving: m.isLeaving, Voters: m.hashVoters(), SyncTime: m.saves.syncTime.Round(tick / 2),
 	}
 	if m.saves.voteSync <= m.saves.finished { // before this sync, a restart could return to the former ID
@@ -231,21 +231,21 @@ func (m *GroupMember) Step(now time.Time, in Input) (out []Frame, wake time.Time
 	}
 	m.checkRecovery()
 	m.yieldToOtherGroup()
-	if m.shouldFound() {
-		m.foundGroup()
+	if m.shouldBootstrap() {
+		m.bootstrap()
 	}
 	if m.node != nil {
 		m.countTicks()
 		m.reportFailures(in)
-		m.callElection()
+		m.maybeCampaign()
 		m.makeProgress()
-		m.compactDisk()
+		m.maybeCompactDisk()
 	}
 	if m.err != nil {
 		return nil, now.Add(tick)
 	}
 	m.isRecovering = m.isRecovering && !m.reads.isCurrent
-	m.hasJoined = m.hasJoined || m.canSpareMember()
+	m.hasJoined = m.hasJoined || m.canTolerateFailure()
 	limit, reason := m.waitLimit()
 	m.writes.expire(now, m.requestTimeout(), limit, reason)
 	m.reads.expire(now, limit, reason)
@@ -256,7 +256,7 @@ func (m *GroupMember) setPeers(peers []Peer) {
 	if !slices.EqualFunc(m.peers, peers, func(a, b Peer) bool { return a.ID == b.ID }) {
 		m.lastPeerChange = m.now
 	}
-	hadMajority := m.seesMajority()
+	hadQuorum := m.seesQuorum()
 	for _, p := range m.peers {
 		if p.HasDisk {
 			m.missingSince[p.ID] = m.now // the next loop deletes the peers that are still there
@@ -270,8 +270,8 @@ func (m *GroupMember) setPeers(peers []Peer) {
 			m.formerIDs = append(m.formerIDs, p.Former)
 		}
 	}
-	if m.leader == etcd.None && !hadMajority && m.seesMajority() {
-		m.planElection()
+	if m.leader == etcd.None && !hadQuorum && m.seesQuorum() {
+		m.scheduleElection()
 	}
 }
 
@@ -279,12 +279,12 @@ func (m *GroupMember) setPeers(peers []Peer) {
 // are waiting, it also asks the leader how far the log is committed. It repeats this until nothing is left to do. If
 // there are many commands, it returns earlier, so that heartbeats and answers do not have to wait.
 func (m *GroupMember) makeProgress() {
-	for size := 0; size < maxBatch; {
-		m.improveRoster()
+	for size := 0; size < maxBatchBytes; {
+		m.maybeProposeConfChange()
 		m.proposeBatches()
 		m.checkCurrent()
-		m.askLeader()
-		if m.hasMoreCommitted = m.node.HasReady(); !m.hasMoreCommitted || m.isDissolved || m.err != nil {
+		m.requestReadIndex()
+		if m.hasMoreReady = m.node.HasReady(); !m.hasMoreReady || m.isDissolved || m.err != nil {
 			return
 		}
 		size += m.handleReady(m.node.Ready())
@@ -311,12 +311,12 @@ func (m *GroupMember) handleReady(ready etcd.Ready) (size int) {
 	if !etcd.IsEmptySnap(ready.Snapshot) {
 		m.restore(ready.Snapshot)
 	}
-	m.addUncommitted(ready.Entries)
+	m.appendUnapplied(ready.Entries)
 	m.storage.add(ready.Entries)
 	for _, message := range ready.Messages {
 		m.deliverAfterSync(message)
 	}
-	m.reads.storeAnswers(ready.ReadStates)
+	m.reads.recordReadStates(ready.ReadStates)
 	m.reads.answer(m.applied, m.ReadsAnswered)
 	for _, e := range ready.CommittedEntries {
 		size += len(e.GetData())
@@ -333,31 +333,31 @@ func (m *GroupMember) deliver(message *raftpb.Message) {
 			m.apply(e)
 		}
 		m.reads.answer(m.applied, m.ReadsAnswered)
-		m.storage.truncate(m.applied, len(m.snapshotProgress) > 0)
+		m.storage.maybeCompact(m.applied, len(m.snapshotProgress) > 0)
 	case m.id:
 		_ = m.node.Step(message) // fails only if the group has removed this member
 	default:
-		m.out = append(m.out, Frame{message.GetTo(), m.group, m.hasServed, message})
+		m.out = append(m.out, Frame{message.GetTo(), m.group, m.isEstablished, message})
 	}
 	for _, response := range message.GetResponses() {
 		m.deliver(response)
 	}
 }
 
-// seesMajority reports whether a majority of the voters is alive, so that they can elect a leader.
-func (m *GroupMember) seesMajority() bool {
-	return m.node != nil && 2*m.roster.countLiving(m.livingProcesses(), m.roster.voters) > len(m.roster.voters)
+// seesQuorum reports whether a majority of the voters is alive, so that they can elect a leader.
+func (m *GroupMember) seesQuorum() bool {
+	return m.node != nil && 2*m.conf.countLive(m.liveProcesses(), m.conf.voters) > len(m.conf.voters)
 }
 
 func (m *GroupMember) apply(e *raftpb.Entry) {
 	if e.GetIndex() <= m.applied {
 		return // a snapshot has arrived while the entry waited for a sync
 	}
-	m.applied, m.uncommitted = e.GetIndex(), m.uncommitted[1:]
-	m.committed[m.applied%tailLength] = e
+	m.applied, m.unapplied = e.GetIndex(), m.unapplied[1:]
+	m.recentlyApplied[m.applied%tailLength] = e
 	switch {
 	case e.GetType() != raftpb.EntryNormal:
-		m.applyRoster(e)
+		m.applyConfChange(e)
 	case len(e.GetData()) > 0: // a new leader appends an empty entry to commit those of earlier terms (Raft paper, 5.4.2)
 		m.applyBatch(e.GetData())
 	}
@@ -367,7 +367,7 @@ func (m *GroupMember) apply(e *raftpb.Entry) {
 func (m *GroupMember) nextStepAt() time.Time {
 	next := m.now.Add(tick)
 	switch {
-	case m.hasMoreCommitted || m.isDissolved:
+	case m.hasMoreReady || m.isDissolved:
 		return m.now.Add(time.Microsecond)
 	case m.node != nil:
 		next = m.lastTick.Add(m.tickInterval())

@@ -105,10 +105,10 @@ func TestPeerWithIDOfLeader(t *testing.T) {
 	w := newWorld(t, 1)
 	w.startGroup(3)
 	leader := w.leader()
-	id, index := leader.id, leader.storage.rosterIndex
+	id, index := leader.id, leader.storage.confIndex
 	w.step(leader, Input{Peers: append(slices.Clone(leader.GroupMember.peers), Peer{ID: id})})
 	w.run(3 * time.Second)
-	if leader.id != id || leader.storage.rosterIndex != index {
+	if leader.id != id || leader.storage.confIndex != index {
 		w.fail("the leader has changed its ID or the roster")
 	}
 }
@@ -121,7 +121,7 @@ func TestFounderPauses(t *testing.T) {
 		delay := time.Duration(w.rng.IntN(3000)) * time.Microsecond
 		w.network.isLost = func(from *proc, f Frame) bool {
 			entries := f.message.GetEntries()
-			if founder == nil && len(entries) > 0 && entries[len(entries)-1].GetType() == raftpb.EntryConfChangeV2 && len(from.roster.learners) > 0 {
+			if founder == nil && len(entries) > 0 && entries[len(entries)-1].GetType() == raftpb.EntryConfChangeV2 && len(from.conf.learners) > 0 {
 				founder = from // it gives a vote to another process
 				w.after(delay, func() { w.pause(from, orphanDelay+time.Duration(w.rng.IntN(3000))*time.Millisecond) })
 			}
@@ -143,7 +143,7 @@ func TestSurvivorRefuses(t *testing.T) {
 		w.startGroup(3 + w.rng.IntN(3))
 		w.client(0, w.now.Add(time.Second))
 		w.run(8 * time.Second)
-		voters := w.procs[0].roster.voters
+		voters := w.procs[0].conf.voters
 		for _, p := range w.living() {
 			if slices.Contains(voters[:len(voters)/2+1], p.id) {
 				w.kill(p)
@@ -214,7 +214,7 @@ func TestReplaceEachProcess(t *testing.T) {
 				w.run(time.Second)
 			}
 			p := w.start()
-			w.runUntil(15*time.Second, "a process that takes part", p.canSpareMember)
+			w.runUntil(15*time.Second, "a process that takes part", p.canTolerateFailure)
 			w.enter(p, strconv.Itoa(i%testSpaces))
 		}
 	})
@@ -224,7 +224,7 @@ func TestReplaceEachProcess(t *testing.T) {
 func TestSilentLearner(t *testing.T) {
 	w := newWorld(t, 1)
 	w.startGroup(4)
-	learner := w.procs[slices.IndexFunc(w.procs, func(p *proc) bool { return slices.Equal(p.roster.learners, []ID{p.id}) })]
+	learner := w.procs[slices.IndexFunc(w.procs, func(p *proc) bool { return slices.Equal(p.conf.learners, []ID{p.id}) })]
 	w.isolate(learner, 3*time.Second, true, false)
 	w.runUntil(2*time.Second, "a learner without a leader", func() bool { return learner.leader == 0 })
 	w.runUntil(3*time.Second, "a learner with a leader", func() bool { return learner.leader != 0 })

@@ -14,18 +14,18 @@ type Read struct {
 	since  time.Time
 }
 
-// questionInterval is how long a member waits for the leader's answer to its latest question before it asks another
+// readIndexInterval is how long a member waits for the leader's answer to its latest question before it asks another
 // one. On a fast network, the answer comes earlier, and the member can ask the next question at once. This question
 // serves all reads that have begun in the meantime.
-const questionInterval = 50 * time.Millisecond
+const readIndexInterval = 50 * time.Millisecond
 
 // pendingReads has the reads of this process that have no answer yet. To answer them, the member asks the leader how
 // far the log is committed. One question serves many reads. Reads that begin later wait for the next question.
 type pendingReads struct {
-	waiting       []*Read
-	openQuestions []*question // the questions whose reads have no answer yet, in the order of their numbers
-	number        uint64      // the number of the latest question
-	mustRepeat    bool        // the leader may have lost the questions
+	waiting    []*Read
+	inflight   []*readIndexRequest // the questions whose reads have no answer yet, in the order of their numbers
+	lastSeq    uint64              // the number of the latest question
+	mustResend bool                // the leader may have lost the questions
 
 	isCurrent     bool // this member has a leader, and everything that was committed when it got this leader
 	isChecking    bool // checkCurrent has started a read, which will set isCurrent
@@ -33,11 +33,11 @@ type pendingReads struct {
 }
 
 // A question asks the leader how far the log is committed.
-type question struct {
-	number     uint64
-	reads      []*Read
-	firstAsked time.Time // when the member first asked
-	lastAsked  time.Time // when the member last asked
+type readIndexRequest struct {
+	seq       uint64
+	reads     []*Read
+	firstSent time.Time // when the member first asked
+	lastSent  time.Time // when the member last asked
 	// index is the index of the last committed entry, as the leader has answered. It is 0 before this answer. When the
 	// member has applied this entry, it answers the reads.
 	index uint64
@@ -47,7 +47,7 @@ type question struct {
 // the read has its answer, this member may lack entries that the others committed while it had no leader.
 func (m *GroupMember) checkCurrent() {
 	r := &m.reads
-	if m.leader == etcd.None || !m.hasServed || m.isSuperseded || r.isCurrent || r.isChecking {
+	if m.leader == etcd.None || !m.isEstablished || m.isSuperseded || r.isCurrent || r.isChecking {
 		return
 	}
 	leaders := r.leaderChanges
@@ -57,41 +57,41 @@ func (m *GroupMember) checkCurrent() {
 	}})
 }
 
-// askLeader asks the leader how far the log is committed, if a read is waiting. It repeats the questions that may be
+// requestReadIndex asks the leader how far the log is committed, if a read is waiting. It repeats the questions that may be
 // lost. A repeated question keeps its number, so that a late answer to the first one still counts.
-func (m *GroupMember) askLeader() {
+func (m *GroupMember) requestReadIndex() {
 	r := &m.reads
-	if m.leader == etcd.None || !m.hasServed || m.isSuperseded {
+	if m.leader == etcd.None || !m.isEstablished || m.isSuperseded {
 		return
 	}
-	for _, q := range r.openQuestions {
-		if q.index == 0 && (r.mustRepeat || m.now.Sub(q.lastAsked) >= m.repeatDelay()) {
-			m.sendQuestion(q)
+	for _, req := range r.inflight {
+		if req.index == 0 && (r.mustResend || m.now.Sub(req.lastSent) >= m.resendDelay()) {
+			m.sendReadIndex(req)
 		}
 	}
-	r.mustRepeat = false
+	r.mustResend = false
 	if len(r.waiting) == 0 ||
-		len(r.openQuestions) > 0 && m.now.Sub(r.openQuestions[len(r.openQuestions)-1].firstAsked) < questionInterval {
+		len(r.inflight) > 0 && m.now.Sub(r.inflight[len(r.inflight)-1].firstSent) < readIndexInterval {
 		return
 	}
-	r.number++
-	q := &question{number: r.number, reads: r.waiting, firstAsked: m.now}
-	r.openQuestions, r.waiting = append(r.openQuestions, q), nil
-	m.sendQuestion(q)
+	r.lastSeq++
+	req := &readIndexRequest{seq: r.lastSeq, reads: r.waiting, firstSent: m.now}
+	r.inflight, r.waiting = append(r.inflight, req), nil
+	m.sendReadIndex(req)
 }
 
-func (m *GroupMember) sendQuestion(q *question) {
-	q.lastAsked = m.now
-	m.node.ReadIndex(binary.BigEndian.AppendUint64(nil, q.number))
+func (m *GroupMember) sendReadIndex(req *readIndexRequest) {
+	req.lastSent = m.now
+	m.node.ReadIndex(binary.BigEndian.AppendUint64(nil, req.seq))
 }
 
-// storeAnswers stores the leader's answers. An answer also holds for earlier questions, because the log only grows.
-func (r *pendingReads) storeAnswers(states []etcd.ReadState) {
+// recordReadStates stores the leader's answers. An answer also holds for earlier questions, because the log only grows.
+func (r *pendingReads) recordReadStates(states []etcd.ReadState) {
 	for _, s := range states {
-		number := binary.BigEndian.Uint64(s.RequestCtx)
-		for _, q := range r.openQuestions {
-			if q.number <= number && q.index == 0 {
-				q.index = s.Index
+		seq := binary.BigEndian.Uint64(s.RequestCtx)
+		for _, req := range r.inflight {
+			if req.seq <= seq && req.index == 0 {
+				req.index = s.Index
 			}
 		}
 	}
@@ -101,14 +101,14 @@ func (r *pendingReads) storeAnswers(states []etcd.ReadState) {
 // entry. Just before it answers the reads of a question, it calls report with the time at which this member first asked
 // this question.
 func (r *pendingReads) answer(applied uint64, report func(asked time.Time)) {
-	for len(r.openQuestions) > 0 && r.openQuestions[0].index != 0 && r.openQuestions[0].index <= applied {
+	for len(r.inflight) > 0 && r.inflight[0].index != 0 && r.inflight[0].index <= applied {
 		if report != nil {
-			report(r.openQuestions[0].firstAsked)
+			report(r.inflight[0].firstSent)
 		}
-		for _, read := range r.openQuestions[0].reads {
+		for _, read := range r.inflight[0].reads {
 			read.Answer(nil)
 		}
-		r.openQuestions = r.openQuestions[1:]
+		r.inflight = r.inflight[1:]
 	}
 }
 
@@ -121,10 +121,10 @@ func (r *pendingReads) expire(now time.Time, limit time.Duration, reason error) 
 		read.Answer(reason)
 		return true
 	}
-	for _, q := range r.openQuestions {
-		q.reads = dropWhile(q.reads, isExpired)
+	for _, req := range r.inflight {
+		req.reads = dropWhile(req.reads, isExpired)
 	}
-	r.openQuestions = dropWhile(r.openQuestions, func(q *question) bool { return len(q.reads) == 0 })
+	r.inflight = dropWhile(r.inflight, func(req *readIndexRequest) bool { return len(req.reads) == 0 })
 	r.waiting = dropWhile(r.waiting, isExpired)
 }
 

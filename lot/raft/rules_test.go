@@ -40,8 +40,8 @@ func TestRequestsLeaveNothing(t *testing.T) {
 			}
 			w.runUntil(10*time.Second, "members without old requests", func() bool {
 				return !slices.ContainsFunc(w.procs, func(p *proc) bool {
-					return len(p.writes.unanswered)+len(p.writes.waiting)+len(p.reads.openQuestions)+len(p.reads.waiting)+len(p.snapshotProgress)+len(p.uncommitted) > 0 ||
-						!p.reads.isCurrent || p.reads.isChecking || p.writes.mustRepeat || p.reads.mustRepeat
+					return len(p.writes.inflight)+len(p.writes.waiting)+len(p.reads.inflight)+len(p.reads.waiting)+len(p.snapshotProgress)+len(p.unapplied) > 0 ||
+						!p.reads.isCurrent || p.reads.isChecking || p.writes.mustResend || p.reads.mustResend
 				})
 			})
 		}
@@ -86,14 +86,14 @@ func TestBatchesKeepCommands(t *testing.T) {
 	for i := range 1000 {
 		size := (i * i) % 3000
 		if i%100 == 99 {
-			size = maxBatch - 1 + i/100%3
+			size = maxBatchBytes - 1 + i/100%3
 		}
 		all = append(all, &Write{Command: bytes.Repeat([]byte{byte(i)}, size)})
 	}
 	next := 0
 	for number := uint64(1); next < len(all); number++ {
 		b, count := encodeBatch(7, number, all[next:])
-		if count == 0 || count > 1 && len(b)-len(all[next+count-1].Command) > maxBatch || next+count < len(all) && len(b) < maxBatch/2 {
+		if count == 0 || count > 1 && len(b)-len(all[next+count-1].Command) > maxBatchBytes || next+count < len(all) && len(b) < maxBatchBytes/2 {
 			t.Fatalf("batch %d has %d commands in %d bytes", number, count, len(b))
 		}
 		proposer, gotNumber, commands := decodeBatch(b)
@@ -121,7 +121,7 @@ func TestTimesGrowWithRoundTrip(t *testing.T) {
 		{time.Minute, maxRequestTimeout, 3 * time.Minute, 7500 * time.Millisecond},
 	} {
 		m := GroupMember{id: 1, roundTrip: c.roundTrip, membership: membership{leader: 1}}
-		p, r, i := m.requestTimeout(), m.repeatDelay(), m.tickInterval()
+		p, r, i := m.requestTimeout(), m.resendDelay(), m.tickInterval()
 		if p != c.patience || r != c.repeat || i != c.interval {
 			t.Errorf("with a round trip of %v, a member waits for %v, %v and %v, want %+v", c.roundTrip, p, r, i, c)
 		}
@@ -134,7 +134,7 @@ func TestTimesGrowWithRoundTrip(t *testing.T) {
 // A request waits only if the group may soon be able to answer it. The error says what is missing.
 func TestLimitOfRequests(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	three, lost := roster{voters: []ID{1, 2, 3}}, now.Add(-newLeaderTimeout-1)
+	three, lost := configuration{voters: []ID{1, 2, 3}}, now.Add(-newLeaderTimeout-1)
 	for name, c := range map[string]struct {
 		m      GroupMember
 		limit  time.Duration
@@ -142,12 +142,12 @@ func TestLimitOfRequests(t *testing.T) {
 	}{
 		"alone":                           {GroupMember{}, 0, ErrTooFew},
 		"before the founding":             {GroupMember{peers: []Peer{{ID: 2}}}, minRequestTimeout, ErrTooFew},
-		"a founder without other voters":  {GroupMember{membership: membership{hasServed: true, roster: roster{voters: []ID{1}}}}, 0, ErrTooFew},
-		"with a leader":                   {GroupMember{membership: membership{hasServed: true, roster: three, leader: 2, leaderlessSince: lost}}, minRequestTimeout, ErrNoLeader},
-		"a moment without a leader":       {GroupMember{membership: membership{hasServed: true, roster: three, leaderlessSince: lost.Add(1)}}, minRequestTimeout, ErrNoLeader},
-		"long without a leader":           {GroupMember{membership: membership{hasServed: true, roster: three, leaderlessSince: lost}}, 0, ErrNoLeader},
-		"beside an older group":           {GroupMember{membership: membership{hasServed: true, roster: three, isSuperseded: true}}, minRequestTimeout, ErrTwoLogs},
-		"beside an older group, and used": {GroupMember{membership: membership{hasServed: true, roster: three, isSuperseded: true, hasUserChange: true}}, 0, ErrTwoLogs},
+		"a founder without other voters":  {GroupMember{membership: membership{isEstablished: true, conf: configuration{voters: []ID{1}}}}, 0, ErrTooFew},
+		"with a leader":                   {GroupMember{membership: membership{isEstablished: true, conf: three, leader: 2, leaderlessSince: lost}}, minRequestTimeout, ErrNoLeader},
+		"a moment without a leader":       {GroupMember{membership: membership{isEstablished: true, conf: three, leaderlessSince: lost.Add(1)}}, minRequestTimeout, ErrNoLeader},
+		"long without a leader":           {GroupMember{membership: membership{isEstablished: true, conf: three, leaderlessSince: lost}}, 0, ErrNoLeader},
+		"beside an older group":           {GroupMember{membership: membership{isEstablished: true, conf: three, isSuperseded: true}}, minRequestTimeout, ErrTwoLogs},
+		"beside an older group, and used": {GroupMember{membership: membership{isEstablished: true, conf: three, isSuperseded: true, hasUserChange: true}}, 0, ErrTwoLogs},
 	} {
 		c.m.now = now
 		if limit, reason := c.m.waitLimit(); limit != c.limit || !errors.Is(reason, c.reason) {
@@ -169,12 +169,12 @@ func TestRequestsExpireAtLimit(t *testing.T) {
 		return &Read{since: start.Add(since), Answer: func(err error) { answers[name] = append(answers[name], err) }}
 	}
 	w := pendingWrites{
-		unanswered: []*batch{{number: 1}, {number: 2, writes: []*Write{write("sent 0", 0), write("sent 1", time.Second)}}, {number: 3, writes: []*Write{write("sent 2", 2*time.Second)}}},
-		waiting:    []*Write{write("waiting 2", 2*time.Second), write("waiting 3", 3*time.Second)},
+		inflight: []*batch{{seq: 1}, {seq: 2, writes: []*Write{write("sent 0", 0), write("sent 1", time.Second)}}, {seq: 3, writes: []*Write{write("sent 2", 2*time.Second)}}},
+		waiting:  []*Write{write("waiting 2", 2*time.Second), write("waiting 3", 3*time.Second)},
 	}
 	r := pendingReads{
-		openQuestions: []*question{{reads: []*Read{read("asked 0", 0), read("asked 1", time.Second)}}, {reads: []*Read{read("asked 2", 2*time.Second)}}},
-		waiting:       []*Read{read("read 2", 2*time.Second), read("read 3", 3*time.Second)},
+		inflight: []*readIndexRequest{{reads: []*Read{read("asked 0", 0), read("asked 1", time.Second)}}, {reads: []*Read{read("asked 2", 2*time.Second)}}},
+		waiting:  []*Read{read("read 2", 2*time.Second), read("read 3", 3*time.Second)},
 	}
 	expiry := map[string]time.Duration{
 		"sent 0": patience, "sent 1": patience + time.Second, "sent 2": patience + 2*time.Second, "waiting 2": limit + 2*time.Second, "waiting 3": limit + 3*time.Second,
@@ -195,8 +195,8 @@ func TestRequestsExpireAtLimit(t *testing.T) {
 			}
 		}
 	}
-	if len(w.unanswered) != 1 || w.unanswered[0].number != 1 || len(w.waiting)+len(r.openQuestions)+len(r.waiting) > 0 {
-		t.Errorf("there remain %d batches, %d writes and %d reads", len(w.unanswered), len(w.waiting), len(r.openQuestions)+len(r.waiting))
+	if len(w.inflight) != 1 || w.inflight[0].seq != 1 || len(w.waiting)+len(r.inflight)+len(r.waiting) > 0 {
+		t.Errorf("there remain %d batches, %d writes and %d reads", len(w.inflight), len(w.waiting), len(r.inflight)+len(r.waiting))
 	}
 }
 
@@ -225,7 +225,7 @@ func TestWhoFoundsGroup(t *testing.T) {
 		if c.change != nil {
 			c.change(&m)
 		}
-		if got := m.shouldFound(); got != c.isFound {
+		if got := m.shouldBootstrap(); got != c.isFound {
 			t.Errorf("%s: the process founds a group: %v", name, got)
 		}
 	}
@@ -235,7 +235,7 @@ func TestWhoFoundsGroup(t *testing.T) {
 func TestWhoLeavesGroup(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	long := now.Add(-orphanDelay - 1)
-	three := roster{voters: []ID{1, 2, 3}}
+	three := configuration{voters: []ID{1, 2, 3}}
 	for name, c := range map[string]struct {
 		in       membership
 		peers    []Peer
@@ -248,16 +248,16 @@ func TestWhoLeavesGroup(t *testing.T) {
 		"an older group":                {membership{group: 5, leader: 5}, []Peer{{Group: 5}, {Group: 4}}, true},
 		"a younger group":               {membership{group: 5, leader: 5}, []Peer{{Group: 6}}, false},
 		"a younger group with a lot":    {membership{group: 5, leader: 5}, []Peer{{Group: 6, HasServed: true}}, true},
-		"a lot, and an older group":     {membership{group: 5, hasServed: true, roster: three}, []Peer{{Group: 4, HasServed: true}}, false},
-		"a lot, and no leader":          {membership{group: 5, hasServed: true, roster: three, leaderlessSince: long}, nil, false},
-		"a group that has ended":        {membership{group: 5, hasServed: true, roster: three, isDissolved: true}, nil, true},
-		"superseded, with an empty log": {membership{group: 5, hasServed: true, isSuperseded: true}, nil, true},
-		"superseded, with a log":        {membership{group: 5, hasServed: true, isSuperseded: true, applied: 1}, nil, false},
-		"superseded, with a new entry":  {membership{group: 5, hasServed: true, isSuperseded: true, uncommitted: []*raftpb.Entry{{}}}, nil, false},
-		"one of three voters left":      {membership{group: 5, hasServed: true, roster: three}, []Peer{{Former: 2}, {Former: 9}}, false},
-		"two of three voters left":      {membership{group: 5, hasServed: true, roster: three}, []Peer{{Former: 2}, {Former: 3}}, true},
-		"one of two voters left":        {membership{group: 5, hasServed: true, roster: roster{voters: []ID{1, 2}}}, []Peer{{Former: 2}}, true},
-		"no voter left a group alone":   {membership{group: 5, hasServed: true, roster: roster{voters: []ID{1}}}, []Peer{{Former: 2}}, false},
+		"a lot, and an older group":     {membership{group: 5, isEstablished: true, conf: three}, []Peer{{Group: 4, HasServed: true}}, false},
+		"a lot, and no leader":          {membership{group: 5, isEstablished: true, conf: three, leaderlessSince: long}, nil, false},
+		"a group that has ended":        {membership{group: 5, isEstablished: true, conf: three, isDissolved: true}, nil, true},
+		"superseded, with an empty log": {membership{group: 5, isEstablished: true, isSuperseded: true}, nil, true},
+		"superseded, with a log":        {membership{group: 5, isEstablished: true, isSuperseded: true, applied: 1}, nil, false},
+		"superseded, with a new entry":  {membership{group: 5, isEstablished: true, isSuperseded: true, unapplied: []*raftpb.Entry{{}}}, nil, false},
+		"one of three voters left":      {membership{group: 5, isEstablished: true, conf: three}, []Peer{{Former: 2}, {Former: 9}}, false},
+		"two of three voters left":      {membership{group: 5, isEstablished: true, conf: three}, []Peer{{Former: 2}, {Former: 3}}, true},
+		"one of two voters left":        {membership{group: 5, isEstablished: true, conf: configuration{voters: []ID{1, 2}}}, []Peer{{Former: 2}}, true},
+		"no voter left a group alone":   {membership{group: 5, isEstablished: true, conf: configuration{voters: []ID{1}}}, []Peer{{Former: 2}}, false},
 	} {
 		m := GroupMember{id: 1, now: now, membership: c.in}
 		m.setPeers(c.peers)
@@ -269,7 +269,7 @@ func TestWhoLeavesGroup(t *testing.T) {
 
 // A member remembers that a voter has left, even if the process of that voter later reports another former ID.
 func TestVoterLeavesTwice(t *testing.T) {
-	m := GroupMember{id: 1, membership: membership{group: 5, hasServed: true, roster: roster{voters: []ID{1, 2, 3}}}}
+	m := GroupMember{id: 1, membership: membership{group: 5, isEstablished: true, conf: configuration{voters: []ID{1, 2, 3}}}}
 	m.setPeers([]Peer{{ID: 7, Former: 2}, {ID: 3}})
 	m.setPeers([]Peer{{ID: 8, Former: 7}, {ID: 9, Former: 3}})
 	if !m.shouldLeaveGroup() {
@@ -334,12 +334,12 @@ func TestSnapshotIsEncodedOnce(t *testing.T) {
 		for i := range 60 {
 			w.enter(p, strconv.Itoa((round+i)%(testSpaces-1)))
 		}
-		index, state, finished := p.applied, p.state.list(), len(p.finishedBatches)
-		p.storage.isRosterChanging = true
+		index, state, finished := p.applied, p.state.list(), len(p.lastAppliedBatch)
+		p.storage.isApplyingConfChange = true
 		if s, err := p.storage.Snapshot(); s != nil || err == nil || len(background) > 0 {
 			t.Errorf("round %d: during a change of the roster, the member encodes a snapshot", round)
 		}
-		p.storage.isRosterChanging = false
+		p.storage.isApplyingConfChange = false
 		for range 3 {
 			if s, err := p.storage.Snapshot(); s != nil || err == nil || len(background) != 1 {
 				t.Fatalf("round %d: before the encoding, there is the snapshot %v, and %d are being encoded", round, s.GetMetadata(), len(background))
@@ -357,7 +357,7 @@ func TestSnapshotIsEncodedOnce(t *testing.T) {
 			copied := newTestState()
 			other := New(Config{Machine: copied, Rand: w.rng, Log: p.Log}, w.now)
 			other.joinGroup(p.group)
-			if other.restore(s); copied.list() != state || other.applied != index || len(other.finishedBatches) != finished || !slices.Equal(other.roster.voters, p.roster.voters) {
+			if other.restore(s); copied.list() != state || other.applied != index || len(other.lastAppliedBatch) != finished || !slices.Equal(other.conf.voters, p.conf.voters) {
 				t.Errorf("round %d: the snapshot has the state %q at entry %d, want %q", round, copied.list(), other.applied, state)
 			}
 		}

@@ -30,18 +30,18 @@ type SaveResult struct {
 }
 
 // pendingSaves connects the messages of a member with the syncs on which they depend. Syncs have numbers from 1, and
-// finish in this order. Invariant: finished, voteSync and rosterSync are at most requested.
+// finish in this order. Invariant: finished, voteSync and confSync are at most requested.
 type pendingSaves struct {
-	untaken   []Save
-	head      recordHead // the head of the latest record
-	requested uint64     // the number of the latest sync that this member has asked for
+	queue     []Save
+	header    recordHeader // the head of the latest record
+	requested uint64       // the number of the latest sync that this member has asked for
 	finished  uint64
 	// No message leaves before voteSync, the latest sync of a new ID, term or vote. A candidate that led without this
 	// sync could lose power, win the same term again, and write other entries in it.
 	voteSync uint64
-	// No entry is applied before rosterSync, the latest sync of a commit index that changes the roster. Otherwise this
+	// No entry is applied before confSync, the latest sync of a commit index that changes the roster. Otherwise this
 	// member could return to a roster whose voters have ended long ago.
-	rosterSync    uint64
+	confSync      uint64
 	syncTime      time.Duration // how long the latest syncs took
 	needsSnapshot bool
 }
@@ -57,7 +57,7 @@ func (s *pendingSaves) isSyncing() bool { return s.finished < s.requested }
 // TakeSaves returns what the Disk has to do since the last call. The caller passes the saves to [WriteSaves] in this
 // order, and the results to Step.
 func (m *GroupMember) TakeSaves() (all []Save) {
-	all, m.saves.untaken = m.saves.untaken, nil
+	all, m.saves.queue = m.saves.queue, nil
 	return all
 }
 
@@ -97,37 +97,37 @@ func (m *GroupMember) save(ready etcd.Ready) {
 	if m.Disk == nil {
 		return
 	}
-	s, state, head := &m.saves, ready.HardState, m.recordHead()
-	changesRoster := slices.ContainsFunc(ready.CommittedEntries, func(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal })
-	mustSync := ready.MustSync || head != s.head || !etcd.IsEmptySnap(ready.Snapshot) || changesRoster
+	s, state, header := &m.saves, ready.HardState, m.recordHeader()
+	hasConfChange := slices.ContainsFunc(ready.CommittedEntries, func(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal })
+	mustSync := ready.MustSync || header != s.header || !etcd.IsEmptySnap(ready.Snapshot) || hasConfChange
 	if state == nil && !mustSync {
 		return
 	}
 	if state == nil {
 		state = m.hardState()
 	}
-	s.untaken = append(s.untaken, Save{record: encodeRecord(head, state, ready.Snapshot, ready.Entries), mustSync: mustSync})
+	s.queue = append(s.queue, Save{record: encodeRecord(header, state, ready.Snapshot, ready.Entries), mustSync: mustSync})
 	if mustSync {
 		s.requested++
 	}
-	if head.ID != s.head.ID || state.GetTerm() != m.term || state.GetVote() != m.vote {
+	if header.ID != s.header.ID || state.GetTerm() != m.term || state.GetVote() != m.vote {
 		s.voteSync = s.requested
 	}
-	if changesRoster {
-		s.rosterSync = s.requested
+	if hasConfChange {
+		s.confSync = s.requested
 	}
-	s.head = head
+	s.header = header
 }
 
-// compactDisk replaces the records on the disk by a snapshot and the entries after it, if the records have grown large.
+// maybeCompactDisk replaces the records on the disk by a snapshot and the entries after it, if the records have grown large.
 // It does nothing before a user has changed the state, because restoreState assumes that each snapshot contains such a
 // change.
-func (m *GroupMember) compactDisk() {
+func (m *GroupMember) maybeCompactDisk() {
 	if !m.saves.needsSnapshot || !m.hasUserChange {
 		return
 	}
-	head, state, entries, snapshot := m.recordHead(), m.hardState(), slices.Clone(m.uncommitted), m.storage.prepareSnapshot()
-	m.saves.untaken = append(m.saves.untaken, Save{snapshot: func() []byte { return encodeRecord(head, state, snapshot(), entries) }})
+	header, state, entries, snapshot := m.recordHeader(), m.hardState(), slices.Clone(m.unapplied), m.storage.prepareSnapshot()
+	m.saves.queue = append(m.saves.queue, Save{snapshot: func() []byte { return encodeRecord(header, state, snapshot(), entries) }})
 	m.saves.needsSnapshot = false
 }
 
@@ -138,7 +138,7 @@ func (m *GroupMember) deliverAfterSync(message *raftpb.Message) {
 	case raftpb.MsgStorageAppend: // it carries the votes and the confirmations of entries, also those for this member
 		sync = m.saves.requested
 	case raftpb.MsgStorageApply:
-		sync = m.saves.rosterSync
+		sync = m.saves.confSync
 	}
 	if sync <= m.saves.finished {
 		m.deliver(message)

@@ -33,37 +33,37 @@ type Status struct {
 	// IsWaiting means that this member has sent commands to the leader, and has no answer yet.
 	IsWaiting bool
 
-	uncommitted, replaced []*raftpb.Entry
-	committed             latestEntries
-	ended                 int // how many members have lost their logs; one more can doom a group that is already leaderless
+	unapplied, replaced []*raftpb.Entry
+	recentlyApplied     entryRing
+	ended               int // how many members have lost their logs; one more can doom a group that is already leaderless
 }
 
 // tailLength is the number of entries that Status.Tail returns.
 const tailLength = 8
 
-// latestEntries is a ring buffer in which an entry stands at its index modulo tailLength.
-type latestEntries [tailLength]*raftpb.Entry
+// entryRing is a ring buffer in which an entry stands at its index modulo tailLength.
+type entryRing [tailLength]*raftpb.Entry
 
 func (m *GroupMember) status() Status {
 	return Status{
-		Self: m.Self(), Leader: m.leader, IsFounded: m.hasServed, HasJoined: m.hasJoined && !m.isSuperseded, IsCurrent: m.reads.isCurrent,
-		IsSuperseded: m.isSuperseded, Term: m.term, Vote: m.vote, Votes: m.votes, Applied: m.applied,
-		Voters: m.roster.voters, OldVoters: m.oldVoters, Learners: m.roster.learners, Heard: m.leaderHeardAt, ended: len(m.ended),
-		IsWaiting: len(m.writes.unanswered) > 0, uncommitted: m.uncommitted, replaced: m.replaced, committed: m.committed,
+		Self: m.Self(), Leader: m.leader, IsFounded: m.isEstablished, HasJoined: m.hasJoined && !m.isSuperseded,
+		IsCurrent: m.reads.isCurrent, IsSuperseded: m.isSuperseded, Term: m.term, Vote: m.vote, Votes: m.votes, Applied: m.applied,
+		Voters: m.conf.voters, OldVoters: m.outgoingVoters, Learners: m.conf.learners, Heard: m.leaderHeardAt, ended: len(m.ended),
+		IsWaiting: len(m.writes.inflight) > 0, unapplied: m.unapplied, replaced: m.replaced, recentlyApplied: m.recentlyApplied,
 	}
 }
 
-// addUncommitted adds new entries of the log to m.uncommitted. A new entry replaces the old one with the same index,
+// appendUnapplied adds new entries of the log to m.uncommitted. A new entry replaces the old one with the same index,
 // and all that follow it.
-func (m *GroupMember) addUncommitted(entries []*raftpb.Entry) {
+func (m *GroupMember) appendUnapplied(entries []*raftpb.Entry) {
 	if len(entries) == 0 {
 		return
 	}
-	if kept := int(entries[0].GetIndex() - m.applied - 1); kept < len(m.uncommitted) {
-		m.replaced = m.uncommitted[kept:]
-		m.uncommitted = m.uncommitted[:kept:kept] // so that append does not overwrite m.replaced
+	if kept := int(entries[0].GetIndex() - m.applied - 1); kept < len(m.unapplied) {
+		m.replaced = m.unapplied[kept:]
+		m.unapplied = m.unapplied[:kept:kept] // so that append does not overwrite m.replaced
 	}
-	m.uncommitted = append(m.uncommitted, entries...)
+	m.unapplied = append(m.unapplied, entries...)
 }
 
 // Silence returns how long the member has heard nothing from the leader. It is 0 for the leader itself.
@@ -78,9 +78,9 @@ func (s Status) Silence() time.Duration {
 func (s Status) equalsExceptHeard(o Status) bool {
 	return s.Self == o.Self && s.Leader == o.Leader && s.IsFounded == o.IsFounded && s.HasJoined == o.HasJoined &&
 		s.IsCurrent == o.IsCurrent && s.IsSuperseded == o.IsSuperseded && s.IsWaiting == o.IsWaiting &&
-		s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied && s.committed == o.committed && s.ended == o.ended &&
+		s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied && s.recentlyApplied == o.recentlyApplied && s.ended == o.ended &&
 		slices.Equal(s.Votes, o.Votes) && slices.Equal(s.Voters, o.Voters) && slices.Equal(s.OldVoters, o.OldVoters) &&
-		slices.Equal(s.Learners, o.Learners) && slices.Equal(s.uncommitted, o.uncommitted) && slices.Equal(s.replaced, o.replaced)
+		slices.Equal(s.Learners, o.Learners) && slices.Equal(s.unapplied, o.unapplied) && slices.Equal(s.replaced, o.replaced)
 }
 
 // A Batch is an entry of the log with the commands of one process. Only Status.Tail also returns entries without commands.
@@ -93,7 +93,7 @@ type Batch struct {
 
 // Uncommitted returns the batches that this member has stored, but has not carried out, because it does not know yet
 // that they are committed.
-func (s Status) Uncommitted() []Batch { return batches(s.uncommitted) }
+func (s Status) Uncommitted() []Batch { return batches(s.unapplied) }
 
 // Replaced returns the batches that this member had stored, but then had to replace by the entries of a new leader. It
 // returns only the batches of the latest replacement.
@@ -101,11 +101,11 @@ func (s Status) Replaced() []Batch { return batches(s.replaced) }
 
 // Tail returns the last entries of the log, including those without commands. It lacks entries that a snapshot has replaced.
 func (s Status) Tail() (all []Batch) {
-	last := s.Applied + uint64(len(s.uncommitted))
+	last := s.Applied + uint64(len(s.unapplied))
 	for index := max(last, tailLength) - tailLength + 1; index <= last; index++ {
-		e := s.committed[index%tailLength]
+		e := s.recentlyApplied[index%tailLength]
 		if index > s.Applied {
-			e = s.uncommitted[index-s.Applied-1]
+			e = s.unapplied[index-s.Applied-1]
 		}
 		if e.GetIndex() == index {
 			all = append(all, toBatch(e))

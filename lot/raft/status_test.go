@@ -24,7 +24,7 @@ func TestStatus(t *testing.T) {
 		w.start()
 	}
 	w.runUntil(2*time.Second, "three voters", func() bool {
-		return !slices.ContainsFunc(w.procs, func(p *proc) bool { return len(p.roster.voters) != 3 || p.leader == 0 })
+		return !slices.ContainsFunc(w.procs, func(p *proc) bool { return len(p.conf.voters) != 3 || p.leader == 0 })
 	})
 	i := slices.IndexFunc(w.procs, func(p *proc) bool { return p.leader == p.id })
 	old, others := w.procs[i], slices.Delete(slices.Clone(w.procs), i, i+1)

@@ -24,13 +24,13 @@ const (
 // storage keeps the log in memory, and makes a snapshot when the algorithm needs one.
 type storage struct {
 	*etcd.MemoryStorage
-	member           *GroupMember
-	logSize          int // the size of all entries in the log, in bytes
-	roster           *raftpb.ConfState
-	rosterIndex      uint64 // the index of the latest change of the roster
-	isRosterChanging bool   // the algorithm is applying a change that is not in roster yet
-	isEncoding       atomic.Bool
-	snapshot         atomic.Pointer[raftpb.Snapshot]
+	member               *GroupMember
+	logSize              int // the size of all entries in the log, in bytes
+	confState            *raftpb.ConfState
+	confIndex            uint64 // the index of the latest change of the roster
+	isApplyingConfChange bool   // the algorithm is applying a change that is not in roster yet
+	isEncoding           atomic.Bool
+	snapshot             atomic.Pointer[raftpb.Snapshot]
 }
 
 func newStorage(m *GroupMember) *storage {
@@ -41,10 +41,10 @@ func newStorage(m *GroupMember) *storage {
 // returns only a snapshot that has the latest change of the roster.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	first, _ := s.FirstIndex()
-	if last := s.snapshot.Load(); last != nil && last.GetMetadata().GetIndex() >= max(s.rosterIndex, first-1) {
+	if last := s.snapshot.Load(); last != nil && last.GetMetadata().GetIndex() >= max(s.confIndex, first-1) {
 		return last, nil
 	}
-	if !s.isRosterChanging && s.isEncoding.CompareAndSwap(false, true) {
+	if !s.isApplyingConfChange && s.isEncoding.CompareAndSwap(false, true) {
 		s.startSnapshot()
 	}
 	return nil, etcd.ErrSnapshotTemporarilyUnavailable // the algorithm will ask again
@@ -65,7 +65,7 @@ func (s *storage) prepareSnapshot() func() *raftpb.Snapshot {
 	if err != nil {
 		panic(err) // impossible: truncate keeps the last entry that was applied
 	}
-	meta := &raftpb.SnapshotMetadata{ConfState: proto.Clone(s.roster).(*raftpb.ConfState), Index: &index, Term: &term}
+	meta := &raftpb.SnapshotMetadata{ConfState: proto.Clone(s.confState).(*raftpb.ConfState), Index: &index, Term: &term}
 	encode := s.member.snapshot()
 	return func() *raftpb.Snapshot { return &raftpb.Snapshot{Data: encode(), Metadata: meta} }
 }
@@ -106,7 +106,7 @@ func (s *storage) add(entries []*raftpb.Entry) {
 
 // truncate removes old entries that the member has applied. isSending means that a snapshot travels to another member.
 // Then the log may be four times as long, because that member will need the entries after the snapshot.
-func (s *storage) truncate(applied uint64, isSending bool) {
+func (s *storage) maybeCompact(applied uint64, isSending bool) {
 	maxCount, maxSize := s.member.maxEntries, maxLogSize
 	if isSending {
 		maxCount, maxSize = 4*maxCount, 4*maxSize
@@ -126,7 +126,7 @@ func (s *storage) truncate(applied uint64, isSending bool) {
 	_ = s.Compact(applied - uint64(kept)) // cannot fail: the entry exists
 	last, _ := s.LastIndex()
 	s.logSize = size
-	for _, e := range s.member.uncommitted[:last-applied] {
+	for _, e := range s.member.unapplied[:last-applied] {
 		s.logSize += len(e.GetData())
 	}
 }
@@ -134,10 +134,10 @@ func (s *storage) truncate(applied uint64, isSending bool) {
 // snapshotTimeout is how long a member may take to receive the next part of a snapshot, or to confirm the snapshot.
 const snapshotTimeout = 5 * time.Second
 
-// repeatSnapshots reports a snapshot as lost if the other member has neither received a part nor confirmed the snapshot
+// expireSnapshots reports a snapshot as lost if the other member has neither received a part nor confirmed the snapshot
 // for snapshotTimeout. Then the algorithm sends another one. Without this report, it would wait for the confirmation
 // for ever, and send no entries to that member.
-func (m *GroupMember) repeatSnapshots() {
+func (m *GroupMember) expireSnapshots() {
 	var late []ID
 	m.node.WithProgress(func(id ID, _ etcd.ProgressType, p tracker.Progress) {
 		since, isKnown := m.snapshotProgress[id]
@@ -158,11 +158,11 @@ func (m *GroupMember) repeatSnapshots() {
 
 // snapshot returns a function that encodes the present state, and the numbers of the finished batches.
 func (m *GroupMember) snapshot() (encode func() []byte) {
-	finished, encodeState := maps.Clone(m.finishedBatches), m.Machine.Snapshot()
+	lastApplied, encodeState := maps.Clone(m.lastAppliedBatch), m.Machine.Snapshot()
 	return func() []byte {
-		b := binary.AppendUvarint(nil, uint64(len(finished)))
-		for id, number := range finished {
-			b = binary.AppendUvarint(binary.BigEndian.AppendUint64(b, id), number)
+		b := binary.AppendUvarint(nil, uint64(len(lastApplied)))
+		for id, seq := range lastApplied {
+			b = binary.AppendUvarint(binary.BigEndian.AppendUint64(b, id), seq)
 		}
 		return append(b, encodeState()...)
 	}
@@ -176,8 +176,8 @@ func (m *GroupMember) restore(s *raftpb.Snapshot) {
 	if err := m.restoreState(s); err != nil {
 		panic(err) // impossible: the leader's Machine has encoded the snapshot
 	}
-	m.uncommitted, m.committed, m.storage.logSize = nil, latestEntries{}, 0
-	m.writes.forgetBatches(m.finishedBatches[m.id], ErrUnknown) // the snapshot may have their effects, but not the answers
+	m.unapplied, m.recentlyApplied, m.storage.logSize = nil, entryRing{}, 0
+	m.writes.failBatches(m.lastAppliedBatch[m.id], ErrUnknown) // the snapshot may have their effects, but not the answers
 }
 
 // restoreState takes the state, the roster and the numbers of the finished batches from a snapshot.
@@ -185,14 +185,14 @@ func (m *GroupMember) restoreState(s *raftpb.Snapshot) error {
 	b := s.GetData()
 	count, n := binary.Uvarint(b)
 	b = b[n:]
-	m.finishedBatches = make(map[ID]uint64)
+	m.lastAppliedBatch = make(map[ID]uint64)
 	for range count {
-		number, n := binary.Uvarint(b[8:])
-		m.finishedBatches[binary.BigEndian.Uint64(b)] = number
+		seq, n := binary.Uvarint(b[8:])
+		m.lastAppliedBatch[binary.BigEndian.Uint64(b)] = seq
 		b = b[8+n:]
 	}
 	m.applied = s.GetMetadata().GetIndex()
-	m.hasCommands, m.hasUserChange = true, true // the snapshot may contain changes of users
-	m.setRoster(s.GetMetadata().GetConfState(), m.applied)
+	m.hasAppliedBatch, m.hasUserChange = true, true // the snapshot may contain changes of users
+	m.setConfState(s.GetMetadata().GetConfState(), m.applied)
 	return m.Machine.Restore(b)
 }

@@ -26,9 +26,9 @@ const (
 	newLeaderTimeout = 3 * electionTimeout / 2
 )
 
-// syncedTrip returns how long a message and its answer take if the answer waits for a sync, as a vote and the
+// rttWithFsync returns how long a message and its answer take if the answer waits for a sync, as a vote and the
 // confirmation of an entry do. It assumes the slowest link and the slowest disk.
-func (m *GroupMember) syncedTrip() time.Duration {
+func (m *GroupMember) rttWithFsync() time.Duration {
 	syncTime := m.saves.syncTime
 	for _, p := range m.peers {
 		syncTime = max(syncTime, p.SyncTime)
@@ -37,37 +37,37 @@ func (m *GroupMember) syncedTrip() time.Duration {
 }
 
 // RequestTimeout returns how long a caller may wait for an answer of the group, if a message, a sync and the answer to
-// the message together take syncedTrip. An answer needs up to two such trips: from this member to the leader, and from
+// the message together take rttWithFsync. An answer needs up to two such trips: from this member to the leader, and from
 // the leader to the other voters. An election needs two more, and so does a new connection.
-func RequestTimeout(syncedTrip time.Duration) time.Duration {
-	return min(max(minRequestTimeout, 6*syncedTrip), maxRequestTimeout)
+func RequestTimeout(rttWithFsync time.Duration) time.Duration {
+	return min(max(minRequestTimeout, 6*rttWithFsync), maxRequestTimeout)
 }
 
 func (m *GroupMember) requestTimeout() time.Duration {
 	if m.mustHurry {
 		return minRequestTimeout
 	}
-	return RequestTimeout(m.syncedTrip())
+	return RequestTimeout(m.rttWithFsync())
 }
 
-// repeatDelay returns how long this member waits for an answer of the leader before it sends a message again.
-func (m *GroupMember) repeatDelay() time.Duration { return max(electionTimeout, 3*m.syncedTrip()) }
+// resendDelay returns how long this member waits for an answer of the leader before it sends a message again.
+func (m *GroupMember) resendDelay() time.Duration { return max(electionTimeout, 3*m.rttWithFsync()) }
 
 // waitLimit returns how long a request may wait in the present state of the group, and the error that it gets after
 // this time. Writes that this member has already sent to the leader have another limit: see pendingWrites.expire.
 func (m *GroupMember) waitLimit() (limit time.Duration, reason error) {
-	isFounded := m.hasServed && len(m.roster.voters) > 1
+	canServe := m.isEstablished && len(m.conf.voters) > 1
 	mayGetLeader := m.now.Sub(m.leaderlessSince) <= newLeaderTimeout || m.now.Sub(m.lastStranger) <= minRequestTimeout
 	switch {
 	case m.isSuperseded && m.hasUserChange:
 		return 0, ErrTwoLogs
 	case m.isSuperseded:
 		return m.requestTimeout(), ErrTwoLogs // this group is about to dissolve
-	case !isFounded && len(m.peers) == 0:
+	case !canServe && len(m.peers) == 0:
 		return 0, ErrTooFew
-	case !isFounded:
+	case !canServe:
 		return m.requestTimeout(), ErrTooFew // the group is about to begin
-	case m.leader == etcd.None && !mayGetLeader && !m.seesMajority():
+	case m.leader == etcd.None && !mayGetLeader && !m.seesQuorum():
 		return 0, ErrNoLeader
 	}
 	return m.requestTimeout(), ErrNoLeader

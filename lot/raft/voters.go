@@ -19,8 +19,8 @@ const (
 	manyVoters = 5
 )
 
-// maxMissingEntries is the largest number of log entries that a learner may lack when it becomes a voter.
-const maxMissingEntries = 1000
+// maxPromotionLag is the largest number of log entries that a learner may lack when it becomes a voter.
+const maxPromotionLag = 1000
 
 // restartTimeout is how long a missing voter with a Disk keeps its vote. The voter will probably come back with its
 // log, so the leader does not replace it at once.
@@ -28,7 +28,7 @@ const restartTimeout = time.Minute
 
 // A roster lists the members of a group. The voters elect the leader and confirm entries, and the learners only copy
 // the log.
-type roster struct {
+type configuration struct {
 	voters, learners []ID
 }
 
@@ -40,40 +40,40 @@ type process struct {
 	hasDisk    bool
 }
 
-// bestRoster returns the roster that the group should have now. hasEnded means that the process of a voter has
+// target returns the roster that the group should have now. hasLostVoter means that the process of a voter has
 // certainly ended. calm is the time since a process last came or went.
 //
 // A dead voter stays in the roster until a learner can replace it. It would not help to remove the voter earlier,
 // because two voters must agree in a group of two as well as in a group of three. And if the voter is not dead but only
-// cut off, it can vote again later. But bestRoster removes a dead voter at once if the living voters would otherwise
+// cut off, it can vote again later. But target removes a dead voter at once if the living voters would otherwise
 // not be a majority of all voters.
-func (r roster) bestRoster(living []process, hasEnded bool, calm time.Duration) (next roster) {
-	var able, learners []ID // the processes that can vote, and all other living ones
-	for _, p := range living {
-		if !p.isLeaving && slices.Contains(r.voters, p.id) {
-			able = append(able, p.id)
+func (c configuration) target(live []process, hasLostVoter bool, stableFor time.Duration) (next configuration) {
+	var eligible, learners []ID // the processes that can vote, and all other living ones
+	for _, p := range live {
+		if !p.isLeaving && slices.Contains(c.voters, p.id) {
+			eligible = append(eligible, p.id)
 		}
 	}
-	for _, p := range living {
+	for _, p := range live {
 		switch {
 		case p.isLeaving:
-			hasEnded = hasEnded || slices.Contains(r.voters, p.id)
-		case slices.Contains(r.voters, p.id):
-		case p.isUpToDate && slices.Contains(r.learners, p.id):
-			able = append(able, p.id)
+			hasLostVoter = hasLostVoter || slices.Contains(c.voters, p.id)
+		case slices.Contains(c.voters, p.id):
+		case p.isUpToDate && slices.Contains(c.learners, p.id):
+			eligible = append(eligible, p.id)
 		default:
 			learners = append(learners, p.id)
 		}
 	}
-	size := r.votersWanted(len(able), len(able)+len(learners), hasEnded)
-	if len(r.voters) == 1 && len(able) > 1 && (calm < groupDelay || calm < pairDelay && len(able) == 2) {
+	size := c.votersWanted(len(eligible), len(eligible)+len(learners), hasLostVoter)
+	if len(c.voters) == 1 && len(eligible) > 1 && (stableFor < groupDelay || stableFor < pairDelay && len(eligible) == 2) {
 		size = 1
 	}
-	count := min(size, len(able))
-	next = roster{able[:count:count], append(able[count:], learners...)}
-	for _, id := range r.voters {
-		isDead := !slices.ContainsFunc(living, func(p process) bool { return p.id == id })
-		if isDead && len(next.voters) < size && 2*r.countLiving(living, next.voters) > len(next.voters)+1 {
+	count := min(size, len(eligible))
+	next = configuration{eligible[:count:count], append(eligible[count:], learners...)}
+	for _, id := range c.voters {
+		isDead := !slices.ContainsFunc(live, func(p process) bool { return p.id == id })
+		if isDead && len(next.voters) < size && 2*c.countLive(live, next.voters) > len(next.voters)+1 {
 			next.voters = append(next.voters, id)
 		}
 	}
@@ -83,16 +83,16 @@ func (r roster) bestRoster(living []process, hasEnded bool, calm time.Duration) 
 // votersWanted returns how many voters the group should have. able is the number of processes that can vote now, and
 // count is the number of all living processes. A group with five voters goes back to three only if the process of a
 // voter has certainly ended, or is about to end. A voter that is only cut off will return.
-func (r roster) votersWanted(able, count int, hasEnded bool) int {
-	isLarge := len(r.voters) > fewVoters
-	if count >= manyVoters && (able >= manyVoters || isLarge) || isLarge && !hasEnded {
+func (c configuration) votersWanted(eligible, live int, hasLostVoter bool) int {
+	isLarge := len(c.voters) > fewVoters
+	if live >= manyVoters && (eligible >= manyVoters || isLarge) || isLarge && !hasLostVoter {
 		return manyVoters
 	}
 	return fewVoters
 }
 
-func (r roster) countLiving(living []process, ids []ID) (n int) {
-	for _, p := range living {
+func (c configuration) countLive(live []process, ids []ID) (n int) {
+	for _, p := range live {
 		if slices.Contains(ids, p.id) {
 			n++
 		}
@@ -100,8 +100,8 @@ func (r roster) countLiving(living []process, ids []ID) (n int) {
 	return n
 }
 
-// configChanges returns the configuration changes that lead from the roster r to next.
-func (r roster) configChanges(next roster) (all []*raftpb.ConfChangeSingle) {
+// changesTo returns the configuration changes that lead from the roster r to next.
+func (c configuration) changesTo(next configuration) (all []*raftpb.ConfChangeSingle) {
 	add := func(kind raftpb.ConfChangeType, ids, except []ID) {
 		for _, id := range ids {
 			if !slices.Contains(except, id) {
@@ -109,148 +109,148 @@ func (r roster) configChanges(next roster) (all []*raftpb.ConfChangeSingle) {
 			}
 		}
 	}
-	add(raftpb.ConfChangeAddNode, next.voters, r.voters)
-	add(raftpb.ConfChangeAddLearnerNode, next.learners, r.learners)
-	add(raftpb.ConfChangeRemoveNode, slices.Concat(r.voters, r.learners), slices.Concat(next.voters, next.learners))
+	add(raftpb.ConfChangeAddNode, next.voters, c.voters)
+	add(raftpb.ConfChangeAddLearnerNode, next.learners, c.learners)
+	add(raftpb.ConfChangeRemoveNode, slices.Concat(c.voters, c.learners), slices.Concat(next.voters, next.learners))
 	return all
 }
 
-// improveRoster proposes the next change of the roster, if this member leads the group.
+// maybeProposeConfChange proposes the next change of the roster, if this member leads the group.
 //
 // Replacing a voter takes two log entries (joint consensus). Between them, the roster already lists the new voter, but
 // commits and elections need a majority of the old voters as well.
-func (m *GroupMember) improveRoster() {
-	if m.leader != m.id || m.isSuperseded || m.isJoint || m.now.Sub(m.lastProposal) < electionTimeout || m.isRosterSettled() {
+func (m *GroupMember) maybeProposeConfChange() {
+	if m.leader != m.id || m.isSuperseded || m.isJoint || m.now.Sub(m.lastProposal) < electionTimeout || m.isConfSettled() {
 		return
 	}
-	if !m.seesMajority() {
+	if !m.seesQuorum() {
 		return // no majority could agree to a change
 	}
-	living := m.livingProcesses()
+	live := m.liveProcesses()
 	if m.isLeaving {
-		for _, p := range living {
-			if p.isUpToDate && !p.isLeaving && slices.Contains(m.roster.voters, p.id) {
+		for _, p := range live {
+			if p.isUpToDate && !p.isLeaving && slices.Contains(m.conf.voters, p.id) {
 				m.node.TransferLeader(p.id)
 				m.lastProposal = m.now
 				return
 			}
 		}
 	}
-	expected, hasEnded := m.expectedProcesses(living)
-	next := m.roster.bestRoster(expected, hasEnded, m.now.Sub(m.lastPeerChange))
+	expected, hasLostVoter := m.expectedProcesses(live)
+	next := m.conf.target(expected, hasLostVoter, m.now.Sub(m.lastPeerChange))
 	if len(next.voters) == 0 {
 		return // this is the last process, and it leaves
 	}
-	changes := m.roster.configChanges(next)
+	changes := m.conf.changesTo(next)
 	if len(changes) > 0 && m.node.ProposeConfChange(&raftpb.ConfChangeV2{Changes: changes}) == nil {
 		m.lastProposal = m.now
 	}
 }
 
-// isRosterSettled reports whether exactly the living processes vote, and none of them leaves. This is the usual case, in
+// isConfSettled reports whether exactly the living processes vote, and none of them leaves. This is the usual case, in
 // which the leader need not plan a roster for each message.
-func (m *GroupMember) isRosterSettled() bool {
-	r := m.roster
-	return !m.isLeaving && len(r.learners) == 0 && len(r.voters) == len(m.peers)+1 &&
+func (m *GroupMember) isConfSettled() bool {
+	c := m.conf
+	return !m.isLeaving && len(c.learners) == 0 && len(c.voters) == len(m.peers)+1 &&
 		!slices.ContainsFunc(m.peers, func(p Peer) bool {
-			return p.IsLeaving || p.Group != m.group || p.ID == m.id || !slices.Contains(r.voters, p.ID)
+			return p.IsLeaving || p.Group != m.group || p.ID == m.id || !slices.Contains(c.voters, p.ID)
 		})
 }
 
 // expectedProcesses returns the processes for which the leader plans the roster. A voter with a Disk will probably come
 // back. So the leader treats such a voter as a living process until the voter has been missing for restartTimeout.
-// hasEnded reports whether any voter will not come back.
+// hasLostVoter reports whether any voter will not come back.
 //
 // If the node of such a voter runs again without the disk, the leader does not wait, but it takes only one vote in this
 // way per restartTimeout. So if a user restarts one node after the other with a wrong --data, the right directories are
 // still a majority of the voters.
-func (m *GroupMember) expectedProcesses(living []process) (expected []process, hasEnded bool) {
-	for _, p := range living {
-		if p.hasDisk && slices.Contains(m.roster.voters, p.id) {
+func (m *GroupMember) expectedProcesses(live []process) (expected []process, hasLostVoter bool) {
+	for _, p := range live {
+		if p.hasDisk && slices.Contains(m.conf.voters, p.id) {
 			p.isLeaving = false
 		}
 		expected = append(expected, p)
 	}
-	for _, id := range m.roster.voters {
+	for _, id := range m.conf.voters {
 		switch since, isMissing := m.missingSince[id]; {
 		case !isMissing:
-			hasEnded = hasEnded || m.ended[id]
+			hasLostVoter = hasLostVoter || m.ended[id]
 		case m.now.Sub(since) >= restartTimeout, m.ended[id] && m.now.Sub(m.lastRemoval) >= restartTimeout:
-			hasEnded = true
+			hasLostVoter = true
 		default:
 			expected = append(expected, process{id: id})
 		}
 	}
-	return expected, hasEnded
+	return expected, hasLostVoter
 }
 
-// livingProcesses returns this process and all its peers that have another ID and do not belong to another group.
-func (m *GroupMember) livingProcesses() []process {
-	isFresh := make(map[ID]bool)
+// liveProcesses returns this process and all its peers that have another ID and do not belong to another group.
+func (m *GroupMember) liveProcesses() []process {
+	isUpToDate := make(map[ID]bool)
 	m.node.WithProgress(func(id ID, _ etcd.ProgressType, p tracker.Progress) {
-		isFresh[id] = p.State == tracker.StateReplicate && p.Match+maxMissingEntries >= m.applied
+		isUpToDate[id] = p.State == tracker.StateReplicate && p.Match+maxPromotionLag >= m.applied
 	})
 	all := []process{{m.id, true, m.isLeaving, m.Disk != nil}}
 	for _, p := range m.peers {
 		if p.ID != m.id && (p.Group == 0 || p.Group == m.group) {
-			all = append(all, process{p.ID, isFresh[p.ID], p.IsLeaving, p.HasDisk})
+			all = append(all, process{p.ID, isUpToDate[p.ID], p.IsLeaving, p.HasDisk})
 		}
 	}
 	return all
 }
 
-// applyRoster applies a committed change of the roster.
-func (m *GroupMember) applyRoster(e *raftpb.Entry) {
+// applyConfChange applies a committed change of the roster.
+func (m *GroupMember) applyConfChange(e *raftpb.Entry) {
 	var change raftpb.ConfChangeI
-	if e.GetType() == raftpb.EntryConfChange { // foundGroup has made this entry
+	if e.GetType() == raftpb.EntryConfChange { // bootstrap has made this entry
 		change = unmarshal(e.GetData(), new(raftpb.ConfChange))
 	} else {
 		change = unmarshal(e.GetData(), new(raftpb.ConfChangeV2))
 	}
-	m.storage.isRosterChanging = true
+	m.storage.isApplyingConfChange = true
 	state := m.node.ApplyConfChange(change)
-	m.storage.isRosterChanging = false
-	m.setRoster(state, e.GetIndex())
+	m.storage.isApplyingConfChange = false
+	m.setConfState(state, e.GetIndex())
 }
 
-func (m *GroupMember) setRoster(s *raftpb.ConfState, index uint64) {
-	m.storage.roster, m.storage.rosterIndex = s, index
-	if slices.ContainsFunc(m.roster.voters, func(id ID) bool { return !slices.Contains(s.GetVoters(), id) }) {
+func (m *GroupMember) setConfState(s *raftpb.ConfState, index uint64) {
+	m.storage.confState, m.storage.confIndex = s, index
+	if slices.ContainsFunc(m.conf.voters, func(id ID) bool { return !slices.Contains(s.GetVoters(), id) }) {
 		m.lastRemoval = m.now
 	}
-	m.roster = roster{s.GetVoters(), slices.Concat(s.GetLearners(), s.GetLearnersNext())}
+	m.conf = configuration{s.GetVoters(), slices.Concat(s.GetLearners(), s.GetLearnersNext())}
 	m.isVoter = slices.Contains(s.GetVoters(), m.id) || slices.Contains(s.GetVotersOutgoing(), m.id)
-	m.oldVoters, m.isJoint = s.GetVotersOutgoing(), len(s.GetVotersOutgoing()) > 0
-	m.hasServed = m.hasServed || len(m.roster.voters) > 1 && !m.isJoint
+	m.outgoingVoters, m.isJoint = s.GetVotersOutgoing(), len(s.GetVotersOutgoing()) > 0
+	m.isEstablished = m.isEstablished || len(m.conf.voters) > 1 && !m.isJoint
 	if !m.isJoint {
 		m.lastProposal = m.now.Add(-electionTimeout)
 	}
 }
 
 // hashVoters returns a number that is equal for two members if both know the same voters.
-func (m *GroupMember) hashVoters() (number uint64) {
+func (m *GroupMember) hashVoters() (hash uint64) {
 	if m.isJoint {
 		return 1
 	}
-	for _, id := range m.roster.voters {
-		number ^= id
+	for _, id := range m.conf.voters {
+		hash ^= id
 	}
-	return number
+	return hash
 }
 
-// canSpareMember reports whether another member may end now without danger to the group. For this, this member must
+// canTolerateFailure reports whether another member may end now without danger to the group. For this, this member must
 // have the group's log, and be a voter if the group needs its vote. All living voters must also know the same list of
 // voters. Otherwise the group could wait for the vote of a dead process.
-func (m *GroupMember) canSpareMember() bool {
+func (m *GroupMember) canTolerateFailure() bool {
 	if m.isJoint || !m.reads.isCurrent {
 		return false
 	}
-	living := m.livingProcesses()
-	if !slices.Contains(m.roster.voters, m.id) && 2*(m.roster.countLiving(living, m.roster.voters)-1) <= len(m.roster.voters) {
+	live := m.liveProcesses()
+	if !slices.Contains(m.conf.voters, m.id) && 2*(m.conf.countLive(live, m.conf.voters)-1) <= len(m.conf.voters) {
 		return false
 	}
 	return !slices.ContainsFunc(m.peers, func(p Peer) bool {
-		return slices.Contains(m.roster.voters, p.ID) && p.Voters != 0 && p.Voters != m.hashVoters()
+		return slices.Contains(m.conf.voters, p.ID) && p.Voters != 0 && p.Voters != m.hashVoters()
 	})
 }
 

@@ -41,8 +41,8 @@ func TestPlan(t *testing.T) {
 		{"one of three that has ended stays", "a b c!", "a* b*", "a b c", 0},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			next := parseRoster(tc.now).bestRoster(parseLiving(tc.living), strings.Contains(tc.now, "!"), tc.calm)
-			if got := formatRoster(next); got != tc.want {
+			next := parseConf(tc.now).target(parseLiving(tc.living), strings.Contains(tc.now, "!"), tc.calm)
+			if got := formatConf(next); got != tc.want {
 				t.Errorf("the next roster is %q, want %q", got, tc.want)
 			}
 		})
@@ -56,9 +56,9 @@ func parseIDs(text string) (ids []ID) {
 	return ids
 }
 
-func parseRoster(text string) roster {
+func parseConf(text string) configuration {
 	voters, learners, _ := strings.Cut(text, "|")
-	return roster{parseIDs(voters), parseIDs(learners)}
+	return configuration{parseIDs(voters), parseIDs(learners)}
 }
 
 func parseLiving(text string) (all []process) {
@@ -68,7 +68,7 @@ func parseLiving(text string) (all []process) {
 	return all
 }
 
-func formatRoster(r roster) string {
+func formatConf(r configuration) string {
 	format := func(ids []ID) (text string) {
 		for _, id := range slices.Sorted(slices.Values(ids)) {
 			text += fmt.Sprintf(" %c", rune(id))

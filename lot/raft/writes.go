@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// maxBatch is the size in bytes at which a batch is full. A larger batch would delay the heartbeats behind it.
-	maxBatch = 256 << 10
+	// maxBatchBytes is the size in bytes at which a batch is full. A larger batch would delay the heartbeats behind it.
+	maxBatchBytes = 256 << 10
 	// batchInterval is how long a member waits for the answer to its latest batch before it sends another one. On a fast
 	// network, the answer comes earlier, and the member can send the next batch at once. This batch gets all commands that
 	// have come in the meantime.
@@ -30,14 +30,14 @@ type Write struct {
 // higher than that of the last batch from the same process.
 type pendingWrites struct {
 	waiting    []*Write
-	unanswered []*batch // the batches without an answer, in the order of their numbers
-	number     uint64   // the number of the latest batch
-	mustRepeat bool     // the leader may have lost the batches
+	inflight   []*batch // the batches without an answer, in the order of their numbers
+	lastSeq    uint64   // the number of the latest batch
+	mustResend bool     // the leader may have lost the batches
 }
 
 // A batch contains commands that a member sends to the leader in one message.
 type batch struct {
-	number    uint64
+	seq       uint64
 	data      []byte
 	writes    []*Write  // an element is nil if its write has waited for too long, and already got an error
 	firstSent time.Time // when the member first sent the batch
@@ -47,11 +47,11 @@ type batch struct {
 // proposeBatches sends the next batch to the leader. It also sends those batches again that the leader may have lost.
 func (m *GroupMember) proposeBatches() {
 	w := &m.writes
-	if m.leader == etcd.None || !m.hasServed || m.isSuperseded || len(m.roster.voters) < 2 {
+	if m.leader == etcd.None || !m.isEstablished || m.isSuperseded || len(m.conf.voters) < 2 {
 		return
 	}
-	for _, b := range w.unanswered {
-		if !w.mustRepeat && m.now.Sub(b.lastSent) < m.repeatDelay() {
+	for _, b := range w.inflight {
+		if !w.mustResend && m.now.Sub(b.lastSent) < m.resendDelay() {
 			continue
 		}
 		if m.node.Propose(b.data) != nil {
@@ -59,18 +59,18 @@ func (m *GroupMember) proposeBatches() {
 		}
 		b.lastSent = m.now
 	}
-	w.mustRepeat = false
+	w.mustResend = false
 	// The first leader begins with an empty batch, so that other groups learn that this group accepts commands.
-	isFirst := !m.hasCommands && m.leader == m.id && len(w.unanswered) == 0
-	if len(w.waiting) == 0 && !isFirst || len(w.unanswered) > 0 && m.now.Sub(w.unanswered[len(w.unanswered)-1].firstSent) < batchInterval {
+	isFirst := !m.hasAppliedBatch && m.leader == m.id && len(w.inflight) == 0
+	if len(w.waiting) == 0 && !isFirst || len(w.inflight) > 0 && m.now.Sub(w.inflight[len(w.inflight)-1].firstSent) < batchInterval {
 		return
 	}
-	data, count := encodeBatch(m.id, w.number+1, w.waiting)
+	data, count := encodeBatch(m.id, w.lastSeq+1, w.waiting)
 	if m.node.Propose(data) != nil {
 		return // no leader accepts commands now, so the commands stay in w.waiting
 	}
-	w.number++
-	w.unanswered = append(w.unanswered, &batch{w.number, data, w.waiting[:count:count], m.now, m.now})
+	w.lastSeq++
+	w.inflight = append(w.inflight, &batch{w.lastSeq, data, w.waiting[:count:count], m.now, m.now})
 	if w.waiting = w.waiting[count:]; len(w.waiting) == 0 {
 		w.waiting = make([]*Write, 0, count) // the next batch will probably be as large
 	}
@@ -78,18 +78,18 @@ func (m *GroupMember) proposeBatches() {
 
 // applyBatch carries out a batch of commands. It skips a batch that the group has carried out before.
 func (m *GroupMember) applyBatch(data []byte) {
-	proposer, number, commands := decodeBatch(data)
+	proposer, seq, commands := decodeBatch(data)
 	if proposer == etcd.None {
 		m.dissolve()
 		return
 	}
-	if number <= m.finishedBatches[proposer] || m.isDissolved {
+	if seq <= m.lastAppliedBatch[proposer] || m.isDissolved {
 		return
 	}
-	m.finishedBatches[proposer], m.hasCommands = number, true
+	m.lastAppliedBatch[proposer], m.hasAppliedBatch = seq, true
 	var own *batch
 	if proposer == m.id {
-		own = m.takeBatch(number)
+		own = m.takeBatch(seq)
 	}
 	for i, command := range commands {
 		m.hasUserChange = m.hasUserChange || m.Machine.IsFromUser(command)
@@ -103,43 +103,43 @@ func (m *GroupMember) applyBatch(data []byte) {
 // takeBatch removes and returns the batch of this member that the group carries out now. It returns nil if the commands
 // have an answer already. From now on, the group skips all earlier batches of this member. So takeBatch puts the
 // commands of those batches back into the queue.
-func (m *GroupMember) takeBatch(number uint64) (taken *batch) {
+func (m *GroupMember) takeBatch(seq uint64) (taken *batch) {
 	w := &m.writes
-	var again []*Write
-	for len(w.unanswered) > 0 && w.unanswered[0].number <= number {
-		b := w.unanswered[0]
-		w.unanswered = w.unanswered[1:]
-		if b.number == number {
+	var requeued []*Write
+	for len(w.inflight) > 0 && w.inflight[0].seq <= seq {
+		b := w.inflight[0]
+		w.inflight = w.inflight[1:]
+		if b.seq == seq {
 			taken = b
 			break
 		}
-		again = append(again, slices.DeleteFunc(b.writes, func(w *Write) bool { return w == nil })...)
+		requeued = append(requeued, slices.DeleteFunc(b.writes, func(w *Write) bool { return w == nil })...)
 	}
-	if len(again) > 0 {
-		w.waiting = append(again, w.waiting...)
+	if len(requeued) > 0 {
+		w.waiting = append(requeued, w.waiting...)
 		slices.SortStableFunc(w.waiting, func(a, b *Write) int { return a.since.Compare(b.since) }) // expire needs this order
 	}
 	return taken
 }
 
-// forgetBatches removes the batches up to the number upTo, and answers their commands with err. This member can no
+// failBatches removes the batches up to the number upTo, and answers their commands with err. This member can no
 // longer learn how the group answers them.
-func (w *pendingWrites) forgetBatches(upTo uint64, err error) {
-	for len(w.unanswered) > 0 && w.unanswered[0].number <= upTo {
-		for _, write := range w.unanswered[0].writes {
+func (w *pendingWrites) failBatches(upTo uint64, err error) {
+	for len(w.inflight) > 0 && w.inflight[0].seq <= upTo {
+		for _, write := range w.inflight[0].writes {
 			if write != nil {
 				write.Answer(nil, err)
 			}
 		}
-		w.unanswered = w.unanswered[1:]
+		w.inflight = w.inflight[1:]
 	}
 }
 
 // expire answers the writes that have waited for too long. limit applies to writes that are in no batch yet: they get
 // the error reason. patience applies to writes that this member has sent to the leader: they get ErrUnknown, because
 // the group may still carry them out.
-func (w *pendingWrites) expire(now time.Time, patience, limit time.Duration, reason error) {
-	w.unanswered = slices.DeleteFunc(w.unanswered, func(b *batch) bool {
+func (w *pendingWrites) expire(now time.Time, inflightLimit, limit time.Duration, reason error) {
+	w.inflight = slices.DeleteFunc(w.inflight, func(b *batch) bool {
 		if len(b.writes) == 0 {
 			return false // keeps the group's first batch, which has no writes
 		}
@@ -147,7 +147,7 @@ func (w *pendingWrites) expire(now time.Time, patience, limit time.Duration, rea
 			if write == nil {
 				continue
 			}
-			if now.Sub(write.since) < patience {
+			if now.Sub(write.since) < inflightLimit {
 				return false
 			}
 			write.Answer(nil, ErrUnknown)
@@ -165,23 +165,23 @@ func (w *pendingWrites) expire(now time.Time, patience, limit time.Duration, rea
 }
 
 // encodeBatch puts the first writes into a batch, and returns how many of them it contains.
-func encodeBatch(proposer ID, number uint64, all []*Write) (b []byte, count int) {
+func encodeBatch(proposer ID, seq uint64, all []*Write) (b []byte, count int) {
 	size := 2 * binary.MaxVarintLen64
-	for count < len(all) && (count == 0 || size < maxBatch) {
+	for count < len(all) && (count == 0 || size < maxBatchBytes) {
 		size += len(all[count].Command) + binary.MaxVarintLen32
 		count++
 	}
 	b = binary.BigEndian.AppendUint64(make([]byte, 0, size), proposer)
-	b = binary.AppendUvarint(b, number)
+	b = binary.AppendUvarint(b, seq)
 	for _, w := range all[:count] {
 		b = append(binary.AppendUvarint(b, uint64(len(w.Command))), w.Command...)
 	}
 	return b, count
 }
 
-func decodeBatch(b []byte) (proposer ID, number uint64, commands iter.Seq2[int, []byte]) {
-	number, n := binary.Uvarint(b[8:])
-	return binary.BigEndian.Uint64(b), number, func(yield func(int, []byte) bool) {
+func decodeBatch(b []byte) (proposer ID, seq uint64, commands iter.Seq2[int, []byte]) {
+	seq, n := binary.Uvarint(b[8:])
+	return binary.BigEndian.Uint64(b), seq, func(yield func(int, []byte) bool) {
 		rest := b[8+n:]
 		for i := 0; len(rest) > 0; i++ {
 			size, n := binary.Uvarint(rest)

@@ -24,7 +24,7 @@ func (m *GroupMember) isUnchanged() bool {
 	if m.hasUserChange || !m.isRecovering {
 		return !m.hasUserChange
 	}
-	return !slices.ContainsFunc(batches(m.uncommitted), m.hasUserCommand)
+	return !slices.ContainsFunc(batches(m.unapplied), m.hasUserCommand)
 }
 
 // hasChangedPeer reports whether another member of this group knows that a user has changed it.
@@ -49,7 +49,7 @@ func (m *GroupMember) hasUserCommand(b Batch) bool {
 // If users have changed both groups, the member goes on refusing when it no longer sees the other one, because its users
 // may already have read the log of that group.
 func (m *GroupMember) yieldToOtherGroup() {
-	if !m.hasServed || m.hasConflict {
+	if !m.isEstablished || m.hasConflict {
 		return
 	}
 	own := Peer{Group: m.group, IsUnchanged: m.isUnchanged()}
@@ -82,7 +82,7 @@ func (m *GroupMember) dissolve() { m.isDissolved = m.isDissolved || !m.hasUserCh
 // no confirmed change rests on its log. If users have changed only its own group, it stays, and the other group
 // dissolves. If they have changed both, it stops.
 func (m *GroupMember) checkRecovery() {
-	if !m.isRecovering || !m.hasServed || slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && p.Group == m.group }) {
+	if !m.isRecovering || !m.isEstablished || slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && p.Group == m.group }) {
 		return
 	}
 	isUnchanged := m.isUnchanged() && !m.hasChangedPeer()
