@@ -60,8 +60,12 @@ func WriterOf(record []byte) ID {
 func encodeRecord(header recordHeader, state *raftpb.HardState, snapshot *raftpb.Snapshot, entries []*raftpb.Entry) []byte {
 	b, _ := binary.Append(nil, binary.LittleEndian, header) // cannot fail: all fields have a fixed size
 	b, err := proto.MarshalOptions{}.MarshalAppend(b, &raftpb.Message{
-		Type: raftpb.MsgStorageAppend.Enum(), Snapshot: snapshot, Entries: entries,
-		Term: new(state.GetTerm()), Vote: new(state.GetVote()), Commit: new(state.GetCommit()),
+		Type:     raftpb.MsgStorageAppend.Enum(),
+		Snapshot: snapshot,
+		Entries:  entries,
+		Term:     new(state.GetTerm()),
+		Vote:     new(state.GetVote()),
+		Commit:   new(state.GetCommit()),
 	})
 	if err != nil {
 		panic(err) // impossible: the algorithm has made all parts of the message
@@ -89,11 +93,16 @@ func (m *GroupMember) Recover(records [][]byte) error {
 	for _, record := range records {
 		var message raftpb.Message
 		size, err := binary.Decode(record, binary.LittleEndian, &header)
-		if err != nil || proto.Unmarshal(record[size:], &message) != nil {
+		if err != nil {
+			return errBadRecord
+		}
+		if err := proto.Unmarshal(record[size:], &message); err != nil {
 			return errBadRecord
 		}
 		if header.ID != m.id || m.storage == nil { // each ID begins with an empty log
-			m.id, m.storage, snapshot = header.ID, newStorage(m), nil
+			m.id = header.ID
+			m.storage = newStorage(m)
+			snapshot = nil
 		}
 		if s := message.GetSnapshot(); !etcd.IsEmptySnap(s) {
 			snapshot = s
@@ -102,8 +111,11 @@ func (m *GroupMember) Recover(records [][]byte) error {
 			return err
 		}
 	}
-	m.formerID, m.isEstablished, m.restarts = header.Former, header.HasServed, header.Restarts+1
-	m.writes.lastSeq, m.reads.lastSeq = uint64(m.restarts)<<restartShift, uint64(m.restarts)<<restartShift
+	m.formerID = header.Former
+	m.isEstablished = header.HasServed
+	m.restarts = header.Restarts + 1
+	m.writes.lastSeq = uint64(m.restarts) << restartShift
+	m.reads.lastSeq = uint64(m.restarts) << restartShift
 	if header.Group == 0 {
 		m.storage = nil
 		return nil
@@ -113,13 +125,16 @@ func (m *GroupMember) Recover(records [][]byte) error {
 			return err
 		}
 	}
-	m.unapplied, m.isRecovering = m.storage.allEntries(), true
-	m.term, m.vote = m.hardState().GetTerm(), m.hardState().GetVote()
+	m.unapplied = m.storage.allEntries()
+	m.isRecovering = true
+	state := m.hardState()
+	m.term, m.vote = state.GetTerm(), state.GetVote()
 	m.startRawNode(header.Group)
 	m.save(etcd.Ready{}) // stores the new number of restarts
 	for m.err == nil && (m.node.HasReady() || m.saves.isSyncing()) {
 		m.handleReady(m.node.Ready())
-		m.finishSaves(WriteSaves(m.Disk, m.TakeSaves(), func() time.Time { return m.now }))
+		result := WriteSaves(m.Disk, m.TakeSaves(), func() time.Time { return m.now })
+		m.finishSaves(result)
 	}
 	for _, id := range m.conf.voters {
 		if id != m.id {
@@ -133,7 +148,8 @@ func (m *GroupMember) Recover(records [][]byte) error {
 // only entries that this member has confirmed, so this happens only if somebody has replaced the disk by an older copy.
 func (m *GroupMember) lacksConfirmedEntries(message *raftpb.Message) bool {
 	last, _ := m.storage.LastIndex()
-	return m.isRecovering && message.GetType() == raftpb.MsgHeartbeat && message.GetTerm() >= m.term && message.GetCommit() > last
+	isCurrentHeartbeat := message.GetType() == raftpb.MsgHeartbeat && message.GetTerm() >= m.term
+	return m.isRecovering && isCurrentHeartbeat && message.GetCommit() > last
 }
 
 // Err returns why this member has stopped, or nil if it has not. A stopped member sends nothing, and answers no

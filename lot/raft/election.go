@@ -89,7 +89,8 @@ func (m *GroupMember) maybeCampaign() {
 // If a candidate asked for pre-votes again before the votes arrive, it would give up its candidacy.
 func (m *GroupMember) awaitVotes() {
 	wait := max(minBackoff, m.election.backoff, 2*m.rttWithFsync())
-	m.election.nextAttempt, m.election.isVoting = m.now.Add(wait+m.electionRank()*electionStagger), true
+	m.election.nextAttempt = m.now.Add(wait + m.electionRank()*electionStagger)
+	m.election.isVoting = true
 }
 
 // claimPriority records that the member id wants to lead. It reports whether id has priority over all other members
@@ -98,8 +99,11 @@ func (m *GroupMember) awaitVotes() {
 // has died, another member can win in the next turn.
 func (m *GroupMember) claimPriority(id ID) bool {
 	e := &m.election
-	if turn := int64(m.now.Sub(m.leaderlessSince) / max(electionTimeout, 3*m.rttWithFsync())); turn != e.turn {
-		e.turn, e.favourite = turn, 0
+	turnLength := max(electionTimeout, 3*m.rttWithFsync())
+	turn := int64(m.now.Sub(m.leaderlessSince) / turnLength)
+	if turn != e.turn {
+		e.turn = turn
+		e.favourite = 0
 	}
 	mask := uint64(e.turn) * 0x9e3779b97f4a7c15 // a new mask in each turn, so id^order sorts the IDs in a new way
 	if e.favourite == 0 || id^mask < e.favourite^mask {
@@ -112,18 +116,23 @@ func (m *GroupMember) claimPriority(id ID) bool {
 // On slow links, several members would otherwise become candidates before they hear of each other, and none would get
 // enough votes.
 func (m *GroupMember) shouldDropPreVote(message *raftpb.Message) bool {
-	switch e := m.election; {
-	case m.leader != etcd.None, m.hasNewerLog(message):
+	if m.leader != etcd.None || m.hasNewerLog(message) {
 		return false
-	case e.isVoting && (m.now.Before(e.nextAttempt) || m.saves.isSyncing()):
+	}
+	mayStillSucceed := m.now.Before(m.election.nextAttempt) || m.saves.isSyncing()
+	if m.election.isVoting && mayStillSucceed {
 		return true
 	}
-	return !m.claimPriority(message.GetFrom())
+	hasPriority := m.claimPriority(message.GetFrom())
+	return !hasPriority
 }
 
 // hasNewerLog reports whether the sender of a MsgPreVote has a newer log than this member.
 func (m *GroupMember) hasNewerLog(message *raftpb.Message) bool {
 	last, _ := m.storage.LastIndex()
 	term, _ := m.storage.Term(last)
-	return message.GetLogTerm() > term || message.GetLogTerm() == term && message.GetIndex() > last
+	if message.GetLogTerm() != term {
+		return message.GetLogTerm() > term
+	}
+	return message.GetIndex() > last
 }

@@ -80,8 +80,14 @@ func (m *GroupMember) shouldBootstrap() bool {
 		}
 		count++
 	}
-	isEnough := count >= 3 || count == 2 && m.now.Sub(m.lastPeerChange) >= pairDelay
-	return m.group == 0 && !m.isLeaving && isEnough && (m.HasUnheard == nil || !m.HasUnheard())
+	if m.group != 0 || m.isLeaving {
+		return false
+	}
+	isStablePair := count == 2 && m.now.Sub(m.lastPeerChange) >= pairDelay
+	if count < 3 && !isStablePair {
+		return false
+	}
+	return m.HasUnheard == nil || !m.HasUnheard()
 }
 
 // bootstrap starts a group whose only voter is this process. Another process joins the group when it receives a
@@ -107,12 +113,25 @@ func (m *GroupMember) joinGroup(g GroupID) {
 
 // startRawNode starts the algorithm of go.etcd.io/raft with the log in m.storage.
 func (m *GroupMember) startRawNode(g GroupID) {
-	m.group, m.leaderlessSince, m.lastTick = g, m.now, m.now
+	m.group = g
+	m.leaderlessSince = m.now
+	m.lastTick = m.now
 	node, err := etcd.NewRawNode(&etcd.Config{
-		ID: m.id, Storage: m.storage, ElectionTick: electionTicks, HeartbeatTick: heartbeatTicks,
-		CheckQuorum: true, PreVote: true, ReadOnlyOption: etcd.ReadOnlySafe, StepDownOnRemoval: true,
-		MaxSizePerMsg: maxBatchBytes, MaxInflightMsgs: 256, MaxInflightBytes: 16 << 20, MaxCommittedSizePerReady: maxBatchBytes,
-		MaxUncommittedEntriesSize: 64 << 20, AsyncStorageWrites: true, Logger: logger{m.Log},
+		ID:                        m.id,
+		Storage:                   m.storage,
+		ElectionTick:              electionTicks,
+		HeartbeatTick:             heartbeatTicks,
+		CheckQuorum:               true,
+		PreVote:                   true,
+		ReadOnlyOption:            etcd.ReadOnlySafe,
+		StepDownOnRemoval:         true,
+		MaxSizePerMsg:             maxBatchBytes,
+		MaxInflightMsgs:           256,
+		MaxInflightBytes:          16 << 20,
+		MaxCommittedSizePerReady:  maxBatchBytes,
+		MaxUncommittedEntriesSize: 64 << 20,
+		AsyncStorageWrites:        true,
+		Logger:                    logger{m.Log},
 	})
 	if err != nil {
 		panic(err) // impossible: the configuration is constant
@@ -139,7 +158,8 @@ func (m *GroupMember) receive(f Frame) {
 	switch from := f.message.GetFrom(); f.message.GetType() {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
 		if from == m.leader {
-			m.leaderHeardAt, m.silentTicks = m.now, 0
+			m.leaderHeardAt = m.now
+			m.silentTicks = 0
 		}
 	case raftpb.MsgPreVote:
 		if from == m.leader {
@@ -150,7 +170,7 @@ func (m *GroupMember) receive(f Frame) {
 		}
 	case raftpb.MsgVoteResp:
 		if f.message.GetTerm() == m.term && !f.message.GetReject() {
-			m.votes = append(m.votes[:len(m.votes):len(m.votes)], from) // a copy: a Status may use the old slice
+			m.votes = append(slices.Clip(m.votes), from) // a copy: a Status may use the old slice
 		}
 	}
 	_ = m.node.Step(f.message) // ignores errors: the sender repeats its commands, unless the group has removed it
@@ -175,7 +195,10 @@ func (m *GroupMember) shouldLeaveGroup() bool {
 		return true // the founder died before it had a second voter
 	}
 	return slices.ContainsFunc(m.peers, func(p Peer) bool {
-		return p.Group != 0 && p.Group != m.group && (p.HasServed || p.Group < m.group)
+		if p.Group == 0 || p.Group == m.group {
+			return false
+		}
+		return p.HasServed || p.Group < m.group
 	})
 }
 
@@ -192,7 +215,8 @@ func (m *GroupMember) isAbandoned() bool {
 			left++
 		}
 	}
-	return left > 0 && 2*(len(m.conf.voters)-left) <= len(m.conf.voters)
+	remaining := len(m.conf.voters) - left
+	return left > 0 && !m.conf.isQuorum(remaining)
 }
 
 // leaveGroup makes this process forget its group and the group's state, and look for another group.
@@ -216,8 +240,11 @@ func (m *GroupMember) reset() {
 	// group. The random low bits distinguish processes that start in the same millisecond.
 	m.id = ID(m.now.UnixMilli())<<20 | m.Rand.Uint64N(1<<20)
 	m.membership = membership{
-		lastAppliedBatch: make(map[ID]uint64), snapshotProgress: make(map[ID]time.Time), ended: make(map[ID]bool),
-		missingSince: make(map[ID]time.Time), leaderHeardAt: m.now,
+		lastAppliedBatch: make(map[ID]uint64),
+		snapshotProgress: make(map[ID]time.Time),
+		ended:            make(map[ID]bool),
+		missingSince:     make(map[ID]time.Time),
+		leaderHeardAt:    m.now,
 	}
 	m.reads.isCurrent = false
 }

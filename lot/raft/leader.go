@@ -28,7 +28,10 @@ func (m *GroupMember) countTicks() {
 		if m.leader == m.id {
 			m.node.Tick()
 			m.expireSnapshots()
-		} else if m.silentTicks++; m.silentTicks > maxSilence {
+			continue
+		}
+		m.silentTicks++
+		if m.silentTicks > maxSilence {
 			m.forgetLeader()
 		}
 	}
@@ -86,6 +89,9 @@ func (m *GroupMember) setLeader(id ID) {
 		m.leaderlessSince = m.now
 		return
 	}
-	m.leaderHeardAt, m.silentTicks = m.now, 0
-	m.writes.mustResend, m.reads.mustResend = true, true // the former leader may have lost the batches and the questions
+	m.leaderHeardAt = m.now
+	m.silentTicks = 0
+	// The former leader may have lost the batches and the questions.
+	m.writes.mustResend = true
+	m.reads.mustResend = true
 }

@@ -33,7 +33,12 @@ type Loop struct {
 // NewLoop returns a loop that does nothing before Run. The loop calls send when this member has messages for others
 // (out), and when its description of itself (self) has changed. send must not block.
 func NewLoop(c Config, send func(self Peer, out []Frame)) *Loop {
-	l := &Loop{send: send, StatusChanged: func(before, now Status) {}, TimerChanged: func(Timer) {}, wake: make(chan struct{}, 1)}
+	l := &Loop{
+		send:          send,
+		StatusChanged: func(before, now Status) {},
+		TimerChanged:  func(Timer) {},
+		wake:          make(chan struct{}, 1),
+	}
 	l.writer = diskWriter{disk: c.Disk, wake: make(chan struct{}, 1)}
 	background := c.Background
 	c.Background = func(f func()) {
@@ -76,7 +81,8 @@ func (l *Loop) Run(ctx context.Context) error {
 		l.gatherRequests()
 		l.mu.Lock()
 		in := l.pendingInput
-		l.pendingInput, l.pendingRead = Input{}, nil
+		l.pendingInput = Input{}
+		l.pendingRead = nil
 		l.mu.Unlock()
 		now := time.Now()
 		electionTimer := l.member.timer()
@@ -106,14 +112,19 @@ func (l *Loop) Run(ctx context.Context) error {
 // gatherRequests waits while other goroutines add requests, so that the member can put more of them into one batch. It
 // returns when no more requests come.
 func (l *Loop) gatherRequests() {
-	for last, count := -1, 0; count != last; {
+	last := 0
+	for {
 		runtime.Gosched()
 		l.mu.Lock()
-		last, count = count, len(l.pendingInput.Writes)
+		count := len(l.pendingInput.Writes)
 		if l.pendingRead != nil {
 			count += l.pendingRead.callers
 		}
 		l.mu.Unlock()
+		if count == last {
+			return
+		}
+		last = count
 	}
 }
 

@@ -183,8 +183,15 @@ type Input struct {
 // Self describes this member to its peers.
 func (m *GroupMember) Self() Peer {
 	self := Peer{
-		ID: m.id, Group: m.group, HasServed: m.hasAppliedBatch && !m.isRecovering, HasDisk: m.Disk != nil, IsRecovering: m.isRecovering,
-		IsUnchanged: m.isUnchanged(), IsLeaving: m.isLeaving, Voters: m.hashVoters(), SyncTime: m.saves.syncTime.Round(tick / 2),
+		ID:           m.id,
+		Group:        m.group,
+		HasServed:    m.hasAppliedBatch && !m.isRecovering,
+		HasDisk:      m.Disk != nil,
+		IsRecovering: m.isRecovering,
+		IsUnchanged:  m.isUnchanged(),
+		IsLeaving:    m.isLeaving,
+		Voters:       m.hashVoters(),
+		SyncTime:     m.saves.syncTime.Round(tick / 2),
 	}
 	if m.saves.voteSync <= m.saves.finished { // before this sync, a restart could return to the former ID
 		self.Former = m.formerID
@@ -202,8 +209,11 @@ func New(c Config, now time.Time) *GroupMember {
 // Step processes what has happened until now. It returns the messages to send, and the time at which the caller must
 // call Step again, even without new input.
 func (m *GroupMember) Step(now time.Time, in Input) (out []Frame, wake time.Time) {
-	m.now, m.out, m.isLeaving = now, nil, m.isLeaving || in.IsLeaving
-	m.roundTrip, m.mustHurry = cmp.Or(in.RoundTrip, m.roundTrip), m.mustHurry || in.MustHurry
+	m.now = now
+	m.out = nil
+	m.isLeaving = m.isLeaving || in.IsLeaving
+	m.mustHurry = m.mustHurry || in.MustHurry
+	m.roundTrip = cmp.Or(in.RoundTrip, m.roundTrip)
 	for _, result := range in.Saved {
 		m.finishSaves(result)
 	}
@@ -225,7 +235,8 @@ func (m *GroupMember) Step(now time.Time, in Input) (out []Frame, wake time.Time
 	for _, r := range in.Reads {
 		r.since = now
 	}
-	m.writes.waiting, m.reads.waiting = append(m.writes.waiting, in.Writes...), append(m.reads.waiting, in.Reads...)
+	m.writes.waiting = append(m.writes.waiting, in.Writes...)
+	m.reads.waiting = append(m.reads.waiting, in.Reads...)
 	if m.shouldLeaveGroup() {
 		m.leaveGroup()
 	}
@@ -284,7 +295,8 @@ func (m *GroupMember) makeProgress() {
 		m.proposeBatches()
 		m.checkCurrent()
 		m.requestReadIndex()
-		if m.hasMoreReady = m.node.HasReady(); !m.hasMoreReady || m.isDissolved || m.err != nil {
+		m.hasMoreReady = m.node.HasReady()
+		if !m.hasMoreReady || m.isDissolved || m.err != nil {
 			return
 		}
 		size += m.handleReady(m.node.Ready())
@@ -299,13 +311,15 @@ func (m *GroupMember) handleReady(ready etcd.Ready) (size int) {
 		m.setLeader(ready.Lead)
 	}
 	if ready.HardState != nil {
-		if m.term != ready.GetTerm() {
+		term, vote := ready.GetTerm(), ready.GetVote()
+		if term != m.term {
 			m.votes = nil
 		}
-		if ready.GetVote() != etcd.None && (m.term != ready.GetTerm() || m.vote != ready.GetVote()) {
+		isNewVote := term != m.term || vote != m.vote
+		if vote != etcd.None && isNewVote {
 			m.awaitVotes()
 		}
-		m.term, m.vote = ready.GetTerm(), ready.GetVote()
+		m.term, m.vote = term, vote
 		_ = m.storage.SetHardState(ready.HardState)
 	}
 	if !etcd.IsEmptySnap(ready.Snapshot) {
@@ -344,16 +358,22 @@ func (m *GroupMember) deliver(message *raftpb.Message) {
 	}
 }
 
+// canSendRequests reports whether the group accepts requests and has a leader to send them to.
+func (m *GroupMember) canSendRequests() bool {
+	return m.leader != etcd.None && m.isEstablished && !m.isSuperseded
+}
+
 // seesQuorum reports whether a majority of the voters is alive, so that they can elect a leader.
 func (m *GroupMember) seesQuorum() bool {
-	return m.node != nil && 2*m.conf.countLive(m.liveProcesses(), m.conf.voters) > len(m.conf.voters)
+	return m.node != nil && m.conf.isQuorum(m.conf.countLive(m.liveProcesses(), m.conf.voters))
 }
 
 func (m *GroupMember) apply(e *raftpb.Entry) {
 	if e.GetIndex() <= m.applied {
 		return // a snapshot has arrived while the entry waited for a sync
 	}
-	m.applied, m.unapplied = e.GetIndex(), m.unapplied[1:]
+	m.applied = e.GetIndex()
+	m.unapplied = m.unapplied[1:]
 	m.recentlyApplied[m.applied%tailLength] = e
 	switch {
 	case e.GetType() != raftpb.EntryNormal:
@@ -372,8 +392,10 @@ func (m *GroupMember) nextStepAt() time.Time {
 	case m.node != nil:
 		next = m.lastTick.Add(m.tickInterval())
 	}
-	if e := m.election.nextAttempt; !e.IsZero() && e.Before(next) && !m.saves.isSyncing() {
-		next = e
+	attempt := m.election.nextAttempt
+	willCampaign := !attempt.IsZero() && !m.saves.isSyncing()
+	if willCampaign && attempt.Before(next) {
+		next = attempt
 	}
 	return next
 }

@@ -47,13 +47,14 @@ type readIndexRequest struct {
 // the read has its answer, this member may lack entries that the others committed while it had no leader.
 func (m *GroupMember) checkCurrent() {
 	r := &m.reads
-	if m.leader == etcd.None || !m.isEstablished || m.isSuperseded || r.isCurrent || r.isChecking {
+	if !m.canSendRequests() || r.isCurrent || r.isChecking {
 		return
 	}
-	leaders := r.leaderChanges
+	changesAtStart := r.leaderChanges
 	r.isChecking = true
 	r.waiting = append(r.waiting, &Read{since: m.now, Answer: func(err error) {
-		r.isChecking, r.isCurrent = false, err == nil && leaders == r.leaderChanges
+		r.isChecking = false
+		r.isCurrent = err == nil && r.leaderChanges == changesAtStart
 	}})
 }
 
@@ -61,22 +62,28 @@ func (m *GroupMember) checkCurrent() {
 // lost. A repeated question keeps its number, so that a late answer to the first one still counts.
 func (m *GroupMember) requestReadIndex() {
 	r := &m.reads
-	if m.leader == etcd.None || !m.isEstablished || m.isSuperseded {
+	if !m.canSendRequests() {
 		return
 	}
 	for _, req := range r.inflight {
-		if req.index == 0 && (r.mustResend || m.now.Sub(req.lastSent) >= m.resendDelay()) {
+		if req.index != 0 {
+			continue
+		}
+		if r.mustResend || m.now.Sub(req.lastSent) >= m.resendDelay() {
 			m.sendReadIndex(req)
 		}
 	}
 	r.mustResend = false
-	if len(r.waiting) == 0 ||
-		len(r.inflight) > 0 && m.now.Sub(r.inflight[len(r.inflight)-1].firstSent) < readIndexInterval {
+	if len(r.waiting) == 0 {
+		return
+	}
+	if n := len(r.inflight); n > 0 && m.now.Sub(r.inflight[n-1].firstSent) < readIndexInterval {
 		return
 	}
 	r.lastSeq++
 	req := &readIndexRequest{seq: r.lastSeq, reads: r.waiting, firstSent: m.now}
-	r.inflight, r.waiting = append(r.inflight, req), nil
+	r.inflight = append(r.inflight, req)
+	r.waiting = nil
 	m.sendReadIndex(req)
 }
 
@@ -101,11 +108,15 @@ func (r *pendingReads) recordReadStates(states []etcd.ReadState) {
 // entry. Just before it answers the reads of a question, it calls report with the time at which this member first asked
 // this question.
 func (r *pendingReads) answer(applied uint64, report func(asked time.Time)) {
-	for len(r.inflight) > 0 && r.inflight[0].index != 0 && r.inflight[0].index <= applied {
-		if report != nil {
-			report(r.inflight[0].firstSent)
+	for len(r.inflight) > 0 {
+		req := r.inflight[0]
+		if req.index == 0 || req.index > applied {
+			return
 		}
-		for _, read := range r.inflight[0].reads {
+		if report != nil {
+			report(req.firstSent)
+		}
+		for _, read := range req.reads {
 			read.Answer(nil)
 		}
 		r.inflight = r.inflight[1:]

@@ -57,7 +57,8 @@ func (s *pendingSaves) isSyncing() bool { return s.finished < s.requested }
 // TakeSaves returns what the Disk has to do since the last call. The caller passes the saves to [WriteSaves] in this
 // order, and the results to Step.
 func (m *GroupMember) TakeSaves() (all []Save) {
-	all, m.saves.queue = m.saves.queue, nil
+	all = m.saves.queue
+	m.saves.queue = nil
 	return all
 }
 
@@ -97,16 +98,20 @@ func (m *GroupMember) save(ready etcd.Ready) {
 	if m.Disk == nil {
 		return
 	}
-	s, state, header := &m.saves, ready.HardState, m.recordHeader()
+	s := &m.saves
+	state := ready.HardState
+	header := m.recordHeader()
 	hasConfChange := slices.ContainsFunc(ready.CommittedEntries, func(e *raftpb.Entry) bool { return e.GetType() != raftpb.EntryNormal })
-	mustSync := ready.MustSync || header != s.header || !etcd.IsEmptySnap(ready.Snapshot) || hasConfChange
+	hasSnapshot := !etcd.IsEmptySnap(ready.Snapshot)
+	mustSync := ready.MustSync || hasConfChange || hasSnapshot || header != s.header
 	if state == nil && !mustSync {
 		return
 	}
 	if state == nil {
 		state = m.hardState()
 	}
-	s.queue = append(s.queue, Save{record: encodeRecord(header, state, ready.Snapshot, ready.Entries), mustSync: mustSync})
+	record := encodeRecord(header, state, ready.Snapshot, ready.Entries)
+	s.queue = append(s.queue, Save{record: record, mustSync: mustSync})
 	if mustSync {
 		s.requested++
 	}
@@ -126,8 +131,12 @@ func (m *GroupMember) maybeCompactDisk() {
 	if !m.saves.needsSnapshot || !m.hasUserChange {
 		return
 	}
-	header, state, entries, snapshot := m.recordHeader(), m.hardState(), slices.Clone(m.unapplied), m.storage.prepareSnapshot()
-	m.saves.queue = append(m.saves.queue, Save{snapshot: func() []byte { return encodeRecord(header, state, snapshot(), entries) }})
+	header := m.recordHeader()
+	state := m.hardState()
+	entries := slices.Clone(m.unapplied)
+	snapshot := m.storage.prepareSnapshot()
+	encode := func() []byte { return encodeRecord(header, state, snapshot(), entries) }
+	m.saves.queue = append(m.saves.queue, Save{snapshot: encode})
 	m.saves.needsSnapshot = false
 }
 
@@ -153,7 +162,8 @@ func (m *GroupMember) finishSaves(r SaveResult) {
 		m.err = r.err
 	}
 	s := &m.saves
-	if s.needsSnapshot = r.needsSnapshot; m.err != nil || r.syncs == 0 {
+	s.needsSnapshot = r.needsSnapshot
+	if m.err != nil || r.syncs == 0 {
 		return
 	}
 	s.finished += r.syncs

@@ -21,8 +21,11 @@ func (p Peer) Outranks(other Peer) bool {
 // isUnchanged reports whether no user has changed the group, as far as this member knows. After a restart, the entries
 // that it has not carried out count, too, because a power cut may have lost the news that they are committed.
 func (m *GroupMember) isUnchanged() bool {
-	if m.hasUserChange || !m.isRecovering {
-		return !m.hasUserChange
+	if m.hasUserChange {
+		return false
+	}
+	if !m.isRecovering {
+		return true
 	}
 	return !slices.ContainsFunc(batches(m.unapplied), m.hasUserCommand)
 }
@@ -57,16 +60,18 @@ func (m *GroupMember) yieldToOtherGroup() {
 		own.IsUnchanged = !m.hasChangedPeer()
 	}
 	m.isSuperseded = slices.ContainsFunc(m.peers, func(p Peer) bool {
-		isRival := p.HasServed || p.IsRecovering && !p.IsUnchanged && own.IsUnchanged
+		hasMoreToLose := p.IsRecovering && !p.IsUnchanged && own.IsUnchanged
+		isRival := p.HasServed || hasMoreToLose
 		return isRival && p.Group != m.group && p.Outranks(own)
 	})
 	if !m.isSuperseded {
 		return
 	}
-	m.hasConflict, m.reads.isCurrent = m.hasUserChange, false
+	m.hasConflict = m.hasUserChange
+	m.reads.isCurrent = false
 	if own.IsUnchanged && m.leader != etcd.None && m.now.Sub(m.lastProposal) >= electionTimeout {
 		end, _ := encodeBatch(etcd.None, 1, nil) // older versions of parking read this entry as an empty batch
-		if m.node.Propose(end) == nil {
+		if err := m.node.Propose(end); err == nil {
 			m.lastProposal = m.now
 		}
 	}
@@ -82,15 +87,20 @@ func (m *GroupMember) dissolve() { m.isDissolved = m.isDissolved || !m.hasUserCh
 // no confirmed change rests on its log. If users have changed only its own group, it stays, and the other group
 // dissolves. If they have changed both, it stops.
 func (m *GroupMember) checkRecovery() {
-	if !m.isRecovering || !m.isEstablished || slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && p.Group == m.group }) {
+	if !m.isRecovering || !m.isEstablished {
 		return
 	}
-	isUnchanged := m.isUnchanged() && !m.hasChangedPeer()
+	isOwnServing := slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && p.Group == m.group })
+	if isOwnServing {
+		return
+	}
+	isOwnUnchanged := m.isUnchanged() && !m.hasChangedPeer()
+	isOtherServing := slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed })
+	isOtherChanged := slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && !p.IsUnchanged })
 	switch {
-	case !slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed }):
-	case isUnchanged:
+	case isOtherServing && isOwnUnchanged:
 		m.leaveGroup()
-	case slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && !p.IsUnchanged }):
+	case isOtherChanged:
 		m.err = ErrOtherGroup
 	}
 }

@@ -46,10 +46,25 @@ type entryRing [tailLength]*raftpb.Entry
 
 func (m *GroupMember) status() Status {
 	return Status{
-		Self: m.Self(), Leader: m.leader, IsFounded: m.isEstablished, HasJoined: m.hasJoined && !m.isSuperseded,
-		IsCurrent: m.reads.isCurrent, IsSuperseded: m.isSuperseded, Term: m.term, Vote: m.vote, Votes: m.votes, Applied: m.applied,
-		Voters: m.conf.voters, OldVoters: m.outgoingVoters, Learners: m.conf.learners, Heard: m.leaderHeardAt, ended: len(m.ended),
-		IsWaiting: len(m.writes.inflight) > 0, unapplied: m.unapplied, replaced: m.replaced, recentlyApplied: m.recentlyApplied,
+		Self:            m.Self(),
+		Leader:          m.leader,
+		IsFounded:       m.isEstablished,
+		HasJoined:       m.hasJoined && !m.isSuperseded,
+		IsCurrent:       m.reads.isCurrent,
+		IsSuperseded:    m.isSuperseded,
+		Term:            m.term,
+		Vote:            m.vote,
+		Votes:           m.votes,
+		Applied:         m.applied,
+		Voters:          m.conf.voters,
+		OldVoters:       m.outgoingVoters,
+		Learners:        m.conf.learners,
+		Heard:           m.leaderHeardAt,
+		ended:           len(m.ended),
+		IsWaiting:       len(m.writes.inflight) > 0,
+		unapplied:       m.unapplied,
+		replaced:        m.replaced,
+		recentlyApplied: m.recentlyApplied,
 	}
 }
 

@@ -41,16 +41,21 @@ func newStorage(m *GroupMember) *storage {
 // returns only a snapshot that has the latest change of the roster.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	first, _ := s.FirstIndex()
-	if last := s.snapshot.Load(); last != nil && last.GetMetadata().GetIndex() >= max(s.confIndex, first-1) {
+	minIndex := max(s.confIndex, first-1)
+	if last := s.snapshot.Load(); last != nil && last.GetMetadata().GetIndex() >= minIndex {
 		return last, nil
 	}
-	if !s.isApplyingConfChange && s.isEncoding.CompareAndSwap(false, true) {
-		s.startSnapshot()
+	if !s.isApplyingConfChange {
+		s.maybeStartSnapshot()
 	}
 	return nil, etcd.ErrSnapshotTemporarilyUnavailable // the algorithm will ask again
 }
 
-func (s *storage) startSnapshot() {
+func (s *storage) maybeStartSnapshot() {
+	wasEncoding := s.isEncoding.Swap(true)
+	if wasEncoding {
+		return
+	}
 	snapshot := s.prepareSnapshot()
 	s.member.Background(func() {
 		s.snapshot.Store(snapshot())
@@ -73,7 +78,7 @@ func (s *storage) prepareSnapshot() func() *raftpb.Snapshot {
 // load adds the content of a record from the disk.
 func (s *storage) load(record *raftpb.Message) error {
 	if snapshot := record.GetSnapshot(); !etcd.IsEmptySnap(snapshot) {
-		if s.ApplySnapshot(&raftpb.Snapshot{Metadata: snapshot.GetMetadata()}) != nil {
+		if err := s.ApplySnapshot(&raftpb.Snapshot{Metadata: snapshot.GetMetadata()}); err != nil {
 			return errBadRecord
 		}
 		s.logSize = 0
@@ -112,16 +117,21 @@ func (s *storage) maybeCompact(applied uint64, isSending bool) {
 		maxCount, maxSize = 4*maxCount, 4*maxSize
 	}
 	first, _ := s.FirstIndex()
-	if applied <= first || applied-first <= uint64(maxCount) && s.logSize <= maxSize {
+	if applied <= first {
+		return
+	}
+	if applied-first <= uint64(maxCount) && s.logSize <= maxSize {
 		return
 	}
 	entries, err := s.Entries(first, applied+1, math.MaxUint64)
 	if err != nil {
 		panic(err) // impossible: these entries are in the log
 	}
-	kept, size := 0, 0
-	for ; kept < min(s.member.maxEntries/4, len(entries)-1) && size <= maxLogSize/4; kept++ {
-		size += len(entries[len(entries)-1-kept].GetData())
+	maxKept := min(s.member.maxEntries/4, len(entries)-1)
+	var kept, size int
+	for kept < maxKept && size <= maxLogSize/4 {
+		kept++
+		size += len(entries[len(entries)-kept].GetData())
 	}
 	_ = s.Compact(applied - uint64(kept)) // cannot fail: the entry exists
 	last, _ := s.LastIndex()
@@ -158,11 +168,13 @@ func (m *GroupMember) expireSnapshots() {
 
 // snapshot returns a function that encodes the present state, and the numbers of the finished batches.
 func (m *GroupMember) snapshot() (encode func() []byte) {
-	lastApplied, encodeState := maps.Clone(m.lastAppliedBatch), m.Machine.Snapshot()
+	lastApplied := maps.Clone(m.lastAppliedBatch)
+	encodeState := m.Machine.Snapshot()
 	return func() []byte {
 		b := binary.AppendUvarint(nil, uint64(len(lastApplied)))
 		for id, seq := range lastApplied {
-			b = binary.AppendUvarint(binary.BigEndian.AppendUint64(b, id), seq)
+			b = binary.BigEndian.AppendUint64(b, id)
+			b = binary.AppendUvarint(b, seq)
 		}
 		return append(b, encodeState()...)
 	}
@@ -176,7 +188,9 @@ func (m *GroupMember) restore(s *raftpb.Snapshot) {
 	if err := m.restoreState(s); err != nil {
 		panic(err) // impossible: the leader's Machine has encoded the snapshot
 	}
-	m.unapplied, m.recentlyApplied, m.storage.logSize = nil, entryRing{}, 0
+	m.unapplied = nil
+	m.recentlyApplied = entryRing{}
+	m.storage.logSize = 0
 	m.writes.failBatches(m.lastAppliedBatch[m.id], ErrUnknown) // the snapshot may have their effects, but not the answers
 }
 
@@ -192,7 +206,8 @@ func (m *GroupMember) restoreState(s *raftpb.Snapshot) error {
 		b = b[8+n:]
 	}
 	m.applied = s.GetMetadata().GetIndex()
-	m.hasAppliedBatch, m.hasUserChange = true, true // the snapshot may contain changes of users
+	m.hasAppliedBatch = true
+	m.hasUserChange = true // the snapshot may contain changes of users
 	m.setConfState(s.GetMetadata().GetConfState(), m.applied)
 	return m.Machine.Restore(b)
 }

@@ -66,14 +66,22 @@ func (c configuration) target(live []process, hasLostVoter bool, stableFor time.
 		}
 	}
 	size := c.votersWanted(len(eligible), len(eligible)+len(learners), hasLostVoter)
-	if len(c.voters) == 1 && len(eligible) > 1 && (stableFor < groupDelay || stableFor < pairDelay && len(eligible) == 2) {
-		size = 1
+	if len(c.voters) == 1 && len(eligible) > 1 {
+		awaitsThird := len(eligible) == 2 && stableFor < pairDelay
+		if stableFor < groupDelay || awaitsThird {
+			size = 1
+		}
 	}
 	count := min(size, len(eligible))
-	next = configuration{eligible[:count:count], append(eligible[count:], learners...)}
+	next.voters = eligible[:count:count]
+	next.learners = append(eligible[count:], learners...)
 	for _, id := range c.voters {
 		isDead := !slices.ContainsFunc(live, func(p process) bool { return p.id == id })
-		if isDead && len(next.voters) < size && 2*c.countLive(live, next.voters) > len(next.voters)+1 {
+		if !isDead || len(next.voters) >= size {
+			continue
+		}
+		keepsQuorum := 2*c.countLive(live, next.voters) > len(next.voters)+1
+		if keepsQuorum {
 			next.voters = append(next.voters, id)
 		}
 	}
@@ -85,11 +93,19 @@ func (c configuration) target(live []process, hasLostVoter bool, stableFor time.
 // voter has certainly ended, or is about to end. A voter that is only cut off will return.
 func (c configuration) votersWanted(eligible, live int, hasLostVoter bool) int {
 	isLarge := len(c.voters) > fewVoters
-	if live >= manyVoters && (eligible >= manyVoters || isLarge) || isLarge && !hasLostVoter {
+	switch {
+	case isLarge && !hasLostVoter:
+		return manyVoters
+	case live < manyVoters:
+		return fewVoters
+	case isLarge || eligible >= manyVoters:
 		return manyVoters
 	}
 	return fewVoters
 }
+
+// isQuorum reports whether n voters are a majority.
+func (c configuration) isQuorum(n int) bool { return 2*n > len(c.voters) }
 
 func (c configuration) countLive(live []process, ids []ID) (n int) {
 	for _, p := range live {
@@ -120,7 +136,11 @@ func (c configuration) changesTo(next configuration) (all []*raftpb.ConfChangeSi
 // Replacing a voter takes two log entries (joint consensus). Between them, the roster already lists the new voter, but
 // commits and elections need a majority of the old voters as well.
 func (m *GroupMember) maybeProposeConfChange() {
-	if m.leader != m.id || m.isSuperseded || m.isJoint || m.now.Sub(m.lastProposal) < electionTimeout || m.isConfSettled() {
+	if m.leader != m.id || m.isSuperseded {
+		return
+	}
+	isChanging := m.isJoint || m.now.Sub(m.lastProposal) < electionTimeout
+	if isChanging || m.isConfSettled() {
 		return
 	}
 	if !m.seesQuorum() {
@@ -142,7 +162,10 @@ func (m *GroupMember) maybeProposeConfChange() {
 		return // this is the last process, and it leaves
 	}
 	changes := m.conf.changesTo(next)
-	if len(changes) > 0 && m.node.ProposeConfChange(&raftpb.ConfChangeV2{Changes: changes}) == nil {
+	if len(changes) == 0 {
+		return
+	}
+	if err := m.node.ProposeConfChange(&raftpb.ConfChangeV2{Changes: changes}); err == nil {
 		m.lastProposal = m.now
 	}
 }
@@ -151,10 +174,16 @@ func (m *GroupMember) maybeProposeConfChange() {
 // which the leader need not plan a roster for each message.
 func (m *GroupMember) isConfSettled() bool {
 	c := m.conf
-	return !m.isLeaving && len(c.learners) == 0 && len(c.voters) == len(m.peers)+1 &&
-		!slices.ContainsFunc(m.peers, func(p Peer) bool {
-			return p.IsLeaving || p.Group != m.group || p.ID == m.id || !slices.Contains(c.voters, p.ID)
-		})
+	if m.isLeaving || len(c.learners) > 0 || len(c.voters) != len(m.peers)+1 {
+		return false
+	}
+	for _, p := range m.peers {
+		isOtherVoter := p.Group == m.group && p.ID != m.id && slices.Contains(c.voters, p.ID)
+		if !isOtherVoter || p.IsLeaving {
+			return false
+		}
+	}
+	return true
 }
 
 // expectedProcesses returns the processes for which the leader plans the roster. A voter with a Disk will probably come
@@ -192,7 +221,8 @@ func (m *GroupMember) liveProcesses() []process {
 	})
 	all := []process{{m.id, true, m.isLeaving, m.Disk != nil}}
 	for _, p := range m.peers {
-		if p.ID != m.id && (p.Group == 0 || p.Group == m.group) {
+		isInOtherGroup := p.Group != 0 && p.Group != m.group
+		if p.ID != m.id && !isInOtherGroup {
 			all = append(all, process{p.ID, isUpToDate[p.ID], p.IsLeaving, p.HasDisk})
 		}
 	}
@@ -214,17 +244,22 @@ func (m *GroupMember) applyConfChange(e *raftpb.Entry) {
 }
 
 func (m *GroupMember) setConfState(s *raftpb.ConfState, index uint64) {
-	m.storage.confState, m.storage.confIndex = s, index
+	m.storage.confState = s
+	m.storage.confIndex = index
 	if slices.ContainsFunc(m.conf.voters, func(id ID) bool { return !slices.Contains(s.GetVoters(), id) }) {
 		m.lastRemoval = m.now
 	}
 	m.conf = configuration{s.GetVoters(), slices.Concat(s.GetLearners(), s.GetLearnersNext())}
 	m.isVoter = slices.Contains(s.GetVoters(), m.id) || slices.Contains(s.GetVotersOutgoing(), m.id)
-	m.outgoingVoters, m.isJoint = s.GetVotersOutgoing(), len(s.GetVotersOutgoing()) > 0
-	m.isEstablished = m.isEstablished || len(m.conf.voters) > 1 && !m.isJoint
-	if !m.isJoint {
-		m.lastProposal = m.now.Add(-electionTimeout)
+	m.outgoingVoters = s.GetVotersOutgoing()
+	m.isJoint = len(m.outgoingVoters) > 0
+	if m.isJoint {
+		return
 	}
+	if len(m.conf.voters) > 1 {
+		m.isEstablished = true
+	}
+	m.lastProposal = m.now.Add(-electionTimeout)
 }
 
 // hashVoters returns a number that is equal for two members if both know the same voters.
@@ -246,7 +281,8 @@ func (m *GroupMember) canTolerateFailure() bool {
 		return false
 	}
 	live := m.liveProcesses()
-	if !slices.Contains(m.conf.voters, m.id) && 2*(m.conf.countLive(live, m.conf.voters)-1) <= len(m.conf.voters) {
+	survivors := m.conf.countLive(live, m.conf.voters) - 1
+	if !slices.Contains(m.conf.voters, m.id) && !m.conf.isQuorum(survivors) {
 		return false
 	}
 	return !slices.ContainsFunc(m.peers, func(p Peer) bool {

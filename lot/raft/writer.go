@@ -35,7 +35,8 @@ func (w *diskWriter) run(report func(Input)) {
 	for range w.wake {
 		w.mu.Lock()
 		saves := w.saves
-		w.saves, w.busySince = nil, time.Now()
+		w.saves = nil
+		w.busySince = time.Now()
 		w.mu.Unlock()
 		result := WriteSaves(w.disk, saves, time.Now)
 		w.mu.Lock()

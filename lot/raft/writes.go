@@ -47,14 +47,14 @@ type batch struct {
 // proposeBatches sends the next batch to the leader. It also sends those batches again that the leader may have lost.
 func (m *GroupMember) proposeBatches() {
 	w := &m.writes
-	if m.leader == etcd.None || !m.isEstablished || m.isSuperseded || len(m.conf.voters) < 2 {
+	if !m.canSendRequests() || len(m.conf.voters) < 2 {
 		return
 	}
 	for _, b := range w.inflight {
 		if !w.mustResend && m.now.Sub(b.lastSent) < m.resendDelay() {
 			continue
 		}
-		if m.node.Propose(b.data) != nil {
+		if err := m.node.Propose(b.data); err != nil {
 			return
 		}
 		b.lastSent = m.now
@@ -62,16 +62,26 @@ func (m *GroupMember) proposeBatches() {
 	w.mustResend = false
 	// The first leader begins with an empty batch, so that other groups learn that this group accepts commands.
 	isFirst := !m.hasAppliedBatch && m.leader == m.id && len(w.inflight) == 0
-	if len(w.waiting) == 0 && !isFirst || len(w.inflight) > 0 && m.now.Sub(w.inflight[len(w.inflight)-1].firstSent) < batchInterval {
+	if len(w.waiting) == 0 && !isFirst {
+		return
+	}
+	if n := len(w.inflight); n > 0 && m.now.Sub(w.inflight[n-1].firstSent) < batchInterval {
 		return
 	}
 	data, count := encodeBatch(m.id, w.lastSeq+1, w.waiting)
-	if m.node.Propose(data) != nil {
+	if err := m.node.Propose(data); err != nil {
 		return // no leader accepts commands now, so the commands stay in w.waiting
 	}
 	w.lastSeq++
-	w.inflight = append(w.inflight, &batch{w.lastSeq, data, w.waiting[:count:count], m.now, m.now})
-	if w.waiting = w.waiting[count:]; len(w.waiting) == 0 {
+	w.inflight = append(w.inflight, &batch{
+		seq:       w.lastSeq,
+		data:      data,
+		writes:    w.waiting[:count:count],
+		firstSent: m.now,
+		lastSent:  m.now,
+	})
+	w.waiting = w.waiting[count:]
+	if len(w.waiting) == 0 {
 		w.waiting = make([]*Write, 0, count) // the next batch will probably be as large
 	}
 }
@@ -86,7 +96,8 @@ func (m *GroupMember) applyBatch(data []byte) {
 	if seq <= m.lastAppliedBatch[proposer] || m.isDissolved {
 		return
 	}
-	m.lastAppliedBatch[proposer], m.hasAppliedBatch = seq, true
+	m.lastAppliedBatch[proposer] = seq
+	m.hasAppliedBatch = true
 	var own *batch
 	if proposer == m.id {
 		own = m.takeBatch(seq)
@@ -167,14 +178,15 @@ func (w *pendingWrites) expire(now time.Time, inflightLimit, limit time.Duration
 // encodeBatch puts the first writes into a batch, and returns how many of them it contains.
 func encodeBatch(proposer ID, seq uint64, all []*Write) (b []byte, count int) {
 	size := 2 * binary.MaxVarintLen64
-	for count < len(all) && (count == 0 || size < maxBatchBytes) {
+	for count < len(all) && size < maxBatchBytes {
 		size += len(all[count].Command) + binary.MaxVarintLen32
 		count++
 	}
 	b = binary.BigEndian.AppendUint64(make([]byte, 0, size), proposer)
 	b = binary.AppendUvarint(b, seq)
 	for _, w := range all[:count] {
-		b = append(binary.AppendUvarint(b, uint64(len(w.Command))), w.Command...)
+		b = binary.AppendUvarint(b, uint64(len(w.Command)))
+		b = append(b, w.Command...)
 	}
 	return b, count
 }
