@@ -47,7 +47,7 @@ type recordHeader struct {
 const restartShift = 40
 
 func (m *GroupMember) recordHeader() recordHeader {
-	return recordHeader{m.id, m.formerID, m.group, m.restarts, m.isEstablished}
+	return recordHeader{m.id, m.formerID, m.group, m.restarts, m.milestones.isEstablished}
 }
 
 // WriterOf returns the ID of the member that has written a record, or 0 if the record is malformed.
@@ -112,7 +112,9 @@ func (m *GroupMember) Recover(records [][]byte) error {
 		}
 	}
 	m.formerID = header.Former
-	m.isEstablished = header.HasServed
+	if header.HasServed {
+		m.milestones.noteEstablished()
+	}
 	m.restarts = header.Restarts + 1
 	m.writes.lastSeq = uint64(m.restarts) << restartShift
 	m.reads.lastSeq = uint64(m.restarts) << restartShift
@@ -126,7 +128,7 @@ func (m *GroupMember) Recover(records [][]byte) error {
 		}
 	}
 	m.unapplied = m.storage.allEntries()
-	m.isRecovering = true
+	m.startup.beginRecovery()
 	state := m.hardState()
 	m.term, m.vote = state.GetTerm(), state.GetVote()
 	m.startRawNode(header.Group)
@@ -149,7 +151,7 @@ func (m *GroupMember) Recover(records [][]byte) error {
 func (m *GroupMember) lacksConfirmedEntries(message *raftpb.Message) bool {
 	last, _ := m.storage.LastIndex()
 	isCurrentHeartbeat := message.GetType() == raftpb.MsgHeartbeat && message.GetTerm() >= m.term
-	return m.isRecovering && isCurrentHeartbeat && message.GetCommit() > last
+	return m.startup.isRecovering && isCurrentHeartbeat && message.GetCommit() > last
 }
 
 // Err returns why this member has stopped, or nil if it has not. A stopped member sends nothing, and answers no

@@ -133,5 +133,5 @@ func (w *world) isWhole() bool {
 			return false
 		}
 	}
-	return len(latest.conf.voters) >= fewVoters && !latest.isJoint
+	return len(latest.conf.voters) >= fewVoters && !latest.conf.isJoint()
 }

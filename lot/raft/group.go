@@ -154,7 +154,9 @@ func (m *GroupMember) receive(f Frame) {
 		m.err = ErrLostEntries
 		return
 	}
-	m.isEstablished = m.isEstablished || f.HasServed
+	if f.HasServed {
+		m.milestones.noteEstablished()
+	}
 	switch from := f.message.GetFrom(); f.message.GetType() {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgSnap:
 		if from == m.leader {
@@ -185,11 +187,11 @@ func (m *GroupMember) shouldLeaveGroup() bool {
 		return true // a peer has drawn the same ID, and leaveGroup draws a new one
 	case m.group == 0:
 		return false
-	case m.isSuperseded && !m.hasEntries():
+	case m.splitBrain.isSuperseded && !m.hasEntries():
 		return true // this member knows no voters, so isAbandoned could never notice that they have left
-	case m.isDissolved || m.isAbandoned():
+	case m.splitBrain.isDissolved || m.isAbandoned():
 		return true
-	case m.isEstablished:
+	case m.milestones.isEstablished:
 		return false
 	case m.leader == etcd.None && m.now.Sub(m.leaderlessSince) > orphanDelay:
 		return true // the founder died before it had a second voter
@@ -222,7 +224,7 @@ func (m *GroupMember) isAbandoned() bool {
 // leaveGroup makes this process forget its group and the group's state, and look for another group.
 func (m *GroupMember) leaveGroup() {
 	m.writes.failBatches(m.writes.lastSeq, ErrTooFew)
-	if m.hasAppliedBatch {
+	if m.milestones.hasAppliedBatch {
 		if err := m.Machine.Restore(nil); err != nil {
 			panic(err) // impossible: every Machine can become empty
 		}

@@ -91,10 +91,10 @@ func TestJoinedProcessHasLog(t *testing.T) {
 		}
 		late := w.start()
 		w.runUntil(10*time.Second, "a process that takes part", func() bool {
-			if late.hasJoined && late.state.list() != w.procs[0].state.list() {
+			if late.startup.hasJoined && late.state.list() != w.procs[0].state.list() {
 				w.fail("the new process takes part too early")
 			}
-			return late.hasJoined
+			return late.startup.hasJoined
 		})
 	})
 }

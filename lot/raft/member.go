@@ -99,51 +99,6 @@ type GroupMember struct {
 	out        []Frame
 }
 
-// A membership is what a member knows about its group. It is empty if the member belongs to no group yet.
-type membership struct {
-	group           GroupID
-	isEstablished   bool // the group has had two voters, so users may have changed something
-	isSuperseded    bool // this member yields to another group: see yieldToOtherGroup
-	hasConflict     bool // users have changed this group and an older one, so this member stays superseded
-	hasAppliedBatch bool // this member has carried out a batch of commands, perhaps an empty one
-	hasUserChange   bool // the group has carried out a command that may come from a user
-	isDissolved     bool // the group has ended by an entry in its log
-	hasJoined       bool // this member has had the group's log, and a vote if the group needed it: see canTolerateFailure
-	isRecovering    bool // this process has read the log from the Disk, and has not caught up with a leader yet
-
-	node             *etcd.RawNode
-	storage          *storage
-	held             []heldMessage    // the messages of node that wait for a sync
-	snapshotProgress map[ID]time.Time // when each member that is receiving a snapshot last received a part
-	applied          uint64           // the index of the last entry that this member has carried out
-	// lastAppliedBatch maps each proposer to the number of its last batch that the group has carried out. The group keeps
-	// the numbers of dead processes, too. Otherwise it would carry out a batch twice if a late copy of it arrived. A
-	// number and its ID take 16 bytes, so even 100,000 restarts need little memory.
-	lastAppliedBatch map[ID]uint64
-	hasMoreReady     bool // makeProgress has stopped early, so there may be more committed entries
-
-	conf           configuration
-	outgoingVoters []ID             // the voters before the change of the roster; empty unless isJoint is true
-	isVoter        bool             // this member may become the leader
-	isJoint        bool             // a change of the roster has begun, and the old voters still count
-	ended          map[ID]bool      // the members that have certainly ended, and have lost their log
-	missingSince   map[ID]time.Time // since when each member with a Disk has been missing among the peers
-	lastRemoval    time.Time        // when the group last took the vote from a member
-	lastProposal   time.Time        // when this member last proposed a change of the roster, or the end of the group
-
-	leader          ID
-	term            uint64
-	vote            ID              // the candidate that this member has voted for in this term
-	votes           []ID            // the other members whose votes this member has received in this term
-	unapplied       []*raftpb.Entry // the entries in the log that this member has not carried out yet
-	replaced        []*raftpb.Entry // the latest entries that a new leader has replaced
-	recentlyApplied entryRing       // the latest entries that this member has carried out
-	leaderlessSince time.Time       // when this member lost its latest leader
-	leaderHeardAt   time.Time       // when the leader last sent a message, or this process began to look for a group
-	silentTicks     int             // the number of ticks since leaderHeardAt
-	election        election
-}
-
 // A Peer describes another living process.
 type Peer struct {
 	ID           ID
@@ -185,9 +140,9 @@ func (m *GroupMember) Self() Peer {
 	self := Peer{
 		ID:           m.id,
 		Group:        m.group,
-		HasServed:    m.hasAppliedBatch && !m.isRecovering,
+		HasServed:    m.milestones.hasAppliedBatch && !m.startup.isRecovering,
 		HasDisk:      m.Disk != nil,
-		IsRecovering: m.isRecovering,
+		IsRecovering: m.startup.isRecovering,
 		IsUnchanged:  m.isUnchanged(),
 		IsLeaving:    m.isLeaving,
 		Voters:       m.hashVoters(),
@@ -255,8 +210,12 @@ func (m *GroupMember) Step(now time.Time, in Input) (out []Frame, wake time.Time
 	if m.err != nil {
 		return nil, now.Add(tick)
 	}
-	m.isRecovering = m.isRecovering && !m.reads.isCurrent
-	m.hasJoined = m.hasJoined || m.canTolerateFailure()
+	if m.reads.isCurrent {
+		m.startup.finishRecovery()
+	}
+	if !m.startup.hasJoined && m.canTolerateFailure() {
+		m.startup.finishJoin()
+	}
 	limit, reason := m.waitLimit()
 	m.writes.expire(now, m.requestTimeout(), limit, reason)
 	m.reads.expire(now, limit, reason)
@@ -296,7 +255,7 @@ func (m *GroupMember) makeProgress() {
 		m.checkCurrent()
 		m.requestReadIndex()
 		m.hasMoreReady = m.node.HasReady()
-		if !m.hasMoreReady || m.isDissolved || m.err != nil {
+		if !m.hasMoreReady || m.splitBrain.isDissolved || m.err != nil {
 			return
 		}
 		size += m.handleReady(m.node.Ready())
@@ -351,7 +310,7 @@ func (m *GroupMember) deliver(message *raftpb.Message) {
 	case m.id:
 		_ = m.node.Step(message) // fails only if the group has removed this member
 	default:
-		m.out = append(m.out, Frame{message.GetTo(), m.group, m.isEstablished, message})
+		m.out = append(m.out, Frame{message.GetTo(), m.group, m.milestones.isEstablished, message})
 	}
 	for _, response := range message.GetResponses() {
 		m.deliver(response)
@@ -360,7 +319,7 @@ func (m *GroupMember) deliver(message *raftpb.Message) {
 
 // canSendRequests reports whether the group accepts requests and has a leader to send them to.
 func (m *GroupMember) canSendRequests() bool {
-	return m.leader != etcd.None && m.isEstablished && !m.isSuperseded
+	return m.leader != etcd.None && m.milestones.isEstablished && !m.splitBrain.isSuperseded
 }
 
 // seesQuorum reports whether a majority of the voters is alive, so that they can elect a leader.
@@ -387,7 +346,7 @@ func (m *GroupMember) apply(e *raftpb.Entry) {
 func (m *GroupMember) nextStepAt() time.Time {
 	next := m.now.Add(tick)
 	switch {
-	case m.hasMoreReady || m.isDissolved:
+	case m.hasMoreReady || m.splitBrain.isDissolved:
 		return m.now.Add(time.Microsecond)
 	case m.node != nil:
 		next = m.lastTick.Add(m.tickInterval())

@@ -142,12 +142,12 @@ func TestLimitOfRequests(t *testing.T) {
 	}{
 		"alone":                           {GroupMember{}, 0, ErrTooFew},
 		"before the founding":             {GroupMember{peers: []Peer{{ID: 2}}}, minRequestTimeout, ErrTooFew},
-		"a founder without other voters":  {GroupMember{membership: membership{isEstablished: true, conf: configuration{voters: []ID{1}}}}, 0, ErrTooFew},
-		"with a leader":                   {GroupMember{membership: membership{isEstablished: true, conf: three, leader: 2, leaderlessSince: lost}}, minRequestTimeout, ErrNoLeader},
-		"a moment without a leader":       {GroupMember{membership: membership{isEstablished: true, conf: three, leaderlessSince: lost.Add(1)}}, minRequestTimeout, ErrNoLeader},
-		"long without a leader":           {GroupMember{membership: membership{isEstablished: true, conf: three, leaderlessSince: lost}}, 0, ErrNoLeader},
-		"beside an older group":           {GroupMember{membership: membership{isEstablished: true, conf: three, isSuperseded: true}}, minRequestTimeout, ErrTwoLogs},
-		"beside an older group, and used": {GroupMember{membership: membership{isEstablished: true, conf: three, isSuperseded: true, hasUserChange: true}}, 0, ErrTwoLogs},
+		"a founder without other voters":  {GroupMember{membership: membership{milestones: milestones{isEstablished: true}, conf: configuration{voters: []ID{1}}}}, 0, ErrTooFew},
+		"with a leader":                   {GroupMember{membership: membership{milestones: milestones{isEstablished: true}, conf: three, leader: 2, leaderlessSince: lost}}, minRequestTimeout, ErrNoLeader},
+		"a moment without a leader":       {GroupMember{membership: membership{milestones: milestones{isEstablished: true}, conf: three, leaderlessSince: lost.Add(1)}}, minRequestTimeout, ErrNoLeader},
+		"long without a leader":           {GroupMember{membership: membership{milestones: milestones{isEstablished: true}, conf: three, leaderlessSince: lost}}, 0, ErrNoLeader},
+		"beside an older group":           {GroupMember{membership: membership{milestones: milestones{isEstablished: true}, conf: three, splitBrain: splitBrain{isSuperseded: true}}}, minRequestTimeout, ErrTwoLogs},
+		"beside an older group, and used": {GroupMember{membership: membership{milestones: milestones{isEstablished: true, hasUserChange: true}, conf: three, splitBrain: splitBrain{isSuperseded: true}}}, 0, ErrTwoLogs},
 	} {
 		c.m.now = now
 		if limit, reason := c.m.waitLimit(); limit != c.limit || !errors.Is(reason, c.reason) {
@@ -248,16 +248,16 @@ func TestWhoLeavesGroup(t *testing.T) {
 		"an older group":                {membership{group: 5, leader: 5}, []Peer{{Group: 5}, {Group: 4}}, true},
 		"a younger group":               {membership{group: 5, leader: 5}, []Peer{{Group: 6}}, false},
 		"a younger group with a lot":    {membership{group: 5, leader: 5}, []Peer{{Group: 6, HasServed: true}}, true},
-		"a lot, and an older group":     {membership{group: 5, isEstablished: true, conf: three}, []Peer{{Group: 4, HasServed: true}}, false},
-		"a lot, and no leader":          {membership{group: 5, isEstablished: true, conf: three, leaderlessSince: long}, nil, false},
-		"a group that has ended":        {membership{group: 5, isEstablished: true, conf: three, isDissolved: true}, nil, true},
-		"superseded, with an empty log": {membership{group: 5, isEstablished: true, isSuperseded: true}, nil, true},
-		"superseded, with a log":        {membership{group: 5, isEstablished: true, isSuperseded: true, applied: 1}, nil, false},
-		"superseded, with a new entry":  {membership{group: 5, isEstablished: true, isSuperseded: true, unapplied: []*raftpb.Entry{{}}}, nil, false},
-		"one of three voters left":      {membership{group: 5, isEstablished: true, conf: three}, []Peer{{Former: 2}, {Former: 9}}, false},
-		"two of three voters left":      {membership{group: 5, isEstablished: true, conf: three}, []Peer{{Former: 2}, {Former: 3}}, true},
-		"one of two voters left":        {membership{group: 5, isEstablished: true, conf: configuration{voters: []ID{1, 2}}}, []Peer{{Former: 2}}, true},
-		"no voter left a group alone":   {membership{group: 5, isEstablished: true, conf: configuration{voters: []ID{1}}}, []Peer{{Former: 2}}, false},
+		"a lot, and an older group":     {membership{group: 5, milestones: milestones{isEstablished: true}, conf: three}, []Peer{{Group: 4, HasServed: true}}, false},
+		"a lot, and no leader":          {membership{group: 5, milestones: milestones{isEstablished: true}, conf: three, leaderlessSince: long}, nil, false},
+		"a group that has ended":        {membership{group: 5, milestones: milestones{isEstablished: true}, conf: three, splitBrain: splitBrain{isDissolved: true}}, nil, true},
+		"superseded, with an empty log": {membership{group: 5, milestones: milestones{isEstablished: true}, splitBrain: splitBrain{isSuperseded: true}}, nil, true},
+		"superseded, with a log":        {membership{group: 5, milestones: milestones{isEstablished: true}, splitBrain: splitBrain{isSuperseded: true}, applied: 1}, nil, false},
+		"superseded, with a new entry":  {membership{group: 5, milestones: milestones{isEstablished: true}, splitBrain: splitBrain{isSuperseded: true}, unapplied: []*raftpb.Entry{{}}}, nil, false},
+		"one of three voters left":      {membership{group: 5, milestones: milestones{isEstablished: true}, conf: three}, []Peer{{Former: 2}, {Former: 9}}, false},
+		"two of three voters left":      {membership{group: 5, milestones: milestones{isEstablished: true}, conf: three}, []Peer{{Former: 2}, {Former: 3}}, true},
+		"one of two voters left":        {membership{group: 5, milestones: milestones{isEstablished: true}, conf: configuration{voters: []ID{1, 2}}}, []Peer{{Former: 2}}, true},
+		"no voter left a group alone":   {membership{group: 5, milestones: milestones{isEstablished: true}, conf: configuration{voters: []ID{1}}}, []Peer{{Former: 2}}, false},
 	} {
 		m := GroupMember{id: 1, now: now, membership: c.in}
 		m.setPeers(c.peers)
@@ -269,7 +269,7 @@ func TestWhoLeavesGroup(t *testing.T) {
 
 // A member remembers that a voter has left, even if the process of that voter later reports another former ID.
 func TestVoterLeavesTwice(t *testing.T) {
-	m := GroupMember{id: 1, membership: membership{group: 5, isEstablished: true, conf: configuration{voters: []ID{1, 2, 3}}}}
+	m := GroupMember{id: 1, membership: membership{group: 5, milestones: milestones{isEstablished: true}, conf: configuration{voters: []ID{1, 2, 3}}}}
 	m.setPeers([]Peer{{ID: 7, Former: 2}, {ID: 3}})
 	m.setPeers([]Peer{{ID: 8, Former: 7}, {ID: 9, Former: 3}})
 	if !m.shouldLeaveGroup() {

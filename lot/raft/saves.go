@@ -128,7 +128,7 @@ func (m *GroupMember) save(ready etcd.Ready) {
 // It does nothing before a user has changed the state, because restoreState assumes that each snapshot contains such a
 // change.
 func (m *GroupMember) maybeCompactDisk() {
-	if !m.saves.needsSnapshot || !m.hasUserChange {
+	if !m.saves.needsSnapshot || !m.milestones.hasUserChange {
 		return
 	}
 	header := m.recordHeader()

@@ -115,7 +115,7 @@ func (w *world) logf(format string, args ...any) {
 }
 
 func (p *proc) String() string {
-	return fmt.Sprintf("%d: %x group %x served %v leader %x term %d applied %d voters %x learners %x joint %v peers %s", p.number, p.id, p.group, p.isEstablished, p.leader, p.term, p.applied, p.conf.voters, p.conf.learners, p.isJoint, p.peers)
+	return fmt.Sprintf("%d: %x group %x served %v leader %x term %d applied %d voters %x learners %x joint %v peers %s", p.number, p.id, p.group, p.milestones.isEstablished, p.leader, p.term, p.applied, p.conf.voters, p.conf.learners, p.conf.isJoint(), p.peers)
 }
 
 // setTime gives the virtual time to a message in the log.
@@ -277,7 +277,7 @@ func votersOf(count int) int {
 func (w *world) isOneGroup() bool {
 	all := w.living()
 	return !slices.ContainsFunc(all, func(p *proc) bool {
-		return p.group != all[0].group || p.leader == 0 || p.isJoint || len(p.conf.voters) != votersOf(len(all)) ||
+		return p.group != all[0].group || p.leader == 0 || p.conf.isJoint() || len(p.conf.voters) != votersOf(len(all)) ||
 			len(p.conf.voters)+len(p.conf.learners) != len(all)
 	})
 }

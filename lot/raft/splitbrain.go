@@ -21,10 +21,10 @@ func (p Peer) Outranks(other Peer) bool {
 // isUnchanged reports whether no user has changed the group, as far as this member knows. After a restart, the entries
 // that it has not carried out count, too, because a power cut may have lost the news that they are committed.
 func (m *GroupMember) isUnchanged() bool {
-	if m.hasUserChange {
+	if m.milestones.hasUserChange {
 		return false
 	}
-	if !m.isRecovering {
+	if !m.startup.isRecovering {
 		return true
 	}
 	return !slices.ContainsFunc(batches(m.unapplied), m.hasUserCommand)
@@ -52,22 +52,23 @@ func (m *GroupMember) hasUserCommand(b Batch) bool {
 // If users have changed both groups, the member goes on refusing when it no longer sees the other one, because its users
 // may already have read the log of that group.
 func (m *GroupMember) yieldToOtherGroup() {
-	if !m.isEstablished || m.hasConflict {
+	if !m.milestones.isEstablished || m.splitBrain.hasConflict {
 		return
 	}
 	own := Peer{Group: m.group, IsUnchanged: m.isUnchanged()}
 	if !m.hasEntries() { // an empty log says nothing about the group
 		own.IsUnchanged = !m.hasChangedPeer()
 	}
-	m.isSuperseded = slices.ContainsFunc(m.peers, func(p Peer) bool {
+	isOutranked := slices.ContainsFunc(m.peers, func(p Peer) bool {
 		hasMoreToLose := p.IsRecovering && !p.IsUnchanged && own.IsUnchanged
 		isRival := p.HasServed || hasMoreToLose
 		return isRival && p.Group != m.group && p.Outranks(own)
 	})
-	if !m.isSuperseded {
+	if !isOutranked {
+		m.splitBrain.resume()
 		return
 	}
-	m.hasConflict = m.hasUserChange
+	m.splitBrain.supersede(m.milestones.hasUserChange)
 	m.reads.isCurrent = false
 	if own.IsUnchanged && m.leader != etcd.None && m.now.Sub(m.lastProposal) >= electionTimeout {
 		end, _ := encodeBatch(etcd.None, 1, nil) // older versions of parking read this entry as an empty batch
@@ -77,9 +78,6 @@ func (m *GroupMember) yieldToOtherGroup() {
 	}
 }
 
-// dissolve carries out the entry that ends this group, unless a user's change came first.
-func (m *GroupMember) dissolve() { m.isDissolved = m.isDissolved || !m.hasUserChange }
-
 // checkRecovery decides what this member does if it has just recovered a log, and meets another group that accepts
 // commands. Then the user has probably started it with an old disk, whose log must not replace that of the running group.
 //
@@ -87,7 +85,7 @@ func (m *GroupMember) dissolve() { m.isDissolved = m.isDissolved || !m.hasUserCh
 // no confirmed change rests on its log. If users have changed only its own group, it stays, and the other group
 // dissolves. If they have changed both, it stops.
 func (m *GroupMember) checkRecovery() {
-	if !m.isRecovering || !m.isEstablished {
+	if !m.startup.isRecovering || !m.milestones.isEstablished {
 		return
 	}
 	isOwnServing := slices.ContainsFunc(m.peers, func(p Peer) bool { return p.HasServed && p.Group == m.group })

@@ -92,7 +92,7 @@ func TestLargerSideGoesOn(t *testing.T) {
 
 // open makes the leader of each group carry out a command that comes from no user, as a new lot does.
 func (w *world) open(p *proc) {
-	if p.leader == p.id && p.isEstablished && !p.hasAppliedBatch {
+	if p.leader == p.id && p.milestones.isEstablished && !p.milestones.hasAppliedBatch {
 		w.step(p, Input{Writes: []*Write{{Command: []byte("!open"), Answer: func(any, error) {}}}})
 	}
 	w.after(10*time.Millisecond, func() { w.open(p) })
@@ -122,12 +122,12 @@ func TestChangeWhileGroupDissolves(t *testing.T) {
 		for _, p := range w.procs {
 			w.open(p)
 		}
-		w.runUntil(time.Second, "an open lot", func() bool { return w.procs[0].hasAppliedBatch })
+		w.runUntil(time.Second, "an open lot", func() bool { return w.procs[0].milestones.hasAppliedBatch })
 		leader := w.leader()
 		err := errors.New("no answer")
 		w.step(leader, Input{Writes: []*Write{{Command: []byte("+1"), Answer: func(_ any, e error) { err = e }}}})
 		w.step(leader, Input{Peers: append(slices.Clone(leader.GroupMember.peers), Peer{ID: 1, Group: 1, HasServed: true})})
-		if !leader.isSuperseded || leader.hasUserChange {
+		if !leader.splitBrain.isSuperseded || leader.milestones.hasUserChange {
 			w.fail("the leader has not ordered the end of its group before the change")
 		}
 		w.run(3 * time.Second)

@@ -206,8 +206,7 @@ func (m *GroupMember) restoreState(s *raftpb.Snapshot) error {
 		b = b[8+n:]
 	}
 	m.applied = s.GetMetadata().GetIndex()
-	m.hasAppliedBatch = true
-	m.hasUserChange = true // the snapshot may contain changes of users
+	m.milestones.noteSnapshot()
 	m.setConfState(s.GetMetadata().GetConfState(), m.applied)
 	return m.Machine.Restore(b)
 }

@@ -56,12 +56,12 @@ func (m *GroupMember) resendDelay() time.Duration { return max(electionTimeout, 
 // waitLimit returns how long a request may wait in the present state of the group, and the error that it gets after
 // this time. Writes that this member has already sent to the leader have another limit: see pendingWrites.expire.
 func (m *GroupMember) waitLimit() (limit time.Duration, reason error) {
-	canServe := m.isEstablished && len(m.conf.voters) > 1
+	canServe := m.milestones.isEstablished && len(m.conf.voters) > 1
 	mayGetLeader := m.now.Sub(m.leaderlessSince) <= newLeaderTimeout || m.now.Sub(m.lastStranger) <= minRequestTimeout
 	switch {
-	case m.isSuperseded && m.hasUserChange:
+	case m.splitBrain.isSuperseded && m.milestones.hasUserChange:
 		return 0, ErrTwoLogs
-	case m.isSuperseded:
+	case m.splitBrain.isSuperseded:
 		return m.requestTimeout(), ErrTwoLogs // this group is about to dissolve
 	case !canServe && len(m.peers) == 0:
 		return 0, ErrTooFew

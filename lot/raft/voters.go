@@ -30,7 +30,10 @@ const restartTimeout = time.Minute
 // the log.
 type configuration struct {
 	voters, learners []ID
+	outgoing         []ID // the previous voters, during joint consensus
 }
+
+func (c configuration) isJoint() bool { return len(c.outgoing) > 0 }
 
 // A process is a living process that belongs to the group, or could join it.
 type process struct {
@@ -136,10 +139,10 @@ func (c configuration) changesTo(next configuration) (all []*raftpb.ConfChangeSi
 // Replacing a voter takes two log entries (joint consensus). Between them, the roster already lists the new voter, but
 // commits and elections need a majority of the old voters as well.
 func (m *GroupMember) maybeProposeConfChange() {
-	if m.leader != m.id || m.isSuperseded {
+	if m.leader != m.id || m.splitBrain.isSuperseded {
 		return
 	}
-	isChanging := m.isJoint || m.now.Sub(m.lastProposal) < electionTimeout
+	isChanging := m.conf.isJoint() || m.now.Sub(m.lastProposal) < electionTimeout
 	if isChanging || m.isConfSettled() {
 		return
 	}
@@ -249,22 +252,24 @@ func (m *GroupMember) setConfState(s *raftpb.ConfState, index uint64) {
 	if slices.ContainsFunc(m.conf.voters, func(id ID) bool { return !slices.Contains(s.GetVoters(), id) }) {
 		m.lastRemoval = m.now
 	}
-	m.conf = configuration{s.GetVoters(), slices.Concat(s.GetLearners(), s.GetLearnersNext())}
-	m.isVoter = slices.Contains(s.GetVoters(), m.id) || slices.Contains(s.GetVotersOutgoing(), m.id)
-	m.outgoingVoters = s.GetVotersOutgoing()
-	m.isJoint = len(m.outgoingVoters) > 0
-	if m.isJoint {
+	m.conf = configuration{
+		voters:   s.GetVoters(),
+		learners: slices.Concat(s.GetLearners(), s.GetLearnersNext()),
+		outgoing: s.GetVotersOutgoing(),
+	}
+	m.isVoter = slices.Contains(m.conf.voters, m.id) || slices.Contains(m.conf.outgoing, m.id)
+	if m.conf.isJoint() {
 		return
 	}
 	if len(m.conf.voters) > 1 {
-		m.isEstablished = true
+		m.milestones.noteEstablished()
 	}
 	m.lastProposal = m.now.Add(-electionTimeout)
 }
 
 // hashVoters returns a number that is equal for two members if both know the same voters.
 func (m *GroupMember) hashVoters() (hash uint64) {
-	if m.isJoint {
+	if m.conf.isJoint() {
 		return 1
 	}
 	for _, id := range m.conf.voters {
@@ -277,7 +282,7 @@ func (m *GroupMember) hashVoters() (hash uint64) {
 // have the group's log, and be a voter if the group needs its vote. All living voters must also know the same list of
 // voters. Otherwise the group could wait for the vote of a dead process.
 func (m *GroupMember) canTolerateFailure() bool {
-	if m.isJoint || !m.reads.isCurrent {
+	if m.conf.isJoint() || !m.reads.isCurrent {
 		return false
 	}
 	live := m.liveProcesses()

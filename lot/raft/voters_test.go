@@ -58,7 +58,7 @@ func parseIDs(text string) (ids []ID) {
 
 func parseConf(text string) configuration {
 	voters, learners, _ := strings.Cut(text, "|")
-	return configuration{parseIDs(voters), parseIDs(learners)}
+	return configuration{voters: parseIDs(voters), learners: parseIDs(learners)}
 }
 
 func parseLiving(text string) (all []process) {

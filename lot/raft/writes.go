@@ -61,7 +61,7 @@ func (m *GroupMember) proposeBatches() {
 	}
 	w.mustResend = false
 	// The first leader begins with an empty batch, so that other groups learn that this group accepts commands.
-	isFirst := !m.hasAppliedBatch && m.leader == m.id && len(w.inflight) == 0
+	isFirst := !m.milestones.hasAppliedBatch && m.leader == m.id && len(w.inflight) == 0
 	if len(w.waiting) == 0 && !isFirst {
 		return
 	}
@@ -90,20 +90,22 @@ func (m *GroupMember) proposeBatches() {
 func (m *GroupMember) applyBatch(data []byte) {
 	proposer, seq, commands := decodeBatch(data)
 	if proposer == etcd.None {
-		m.dissolve()
+		m.splitBrain.dissolve(m.milestones.hasUserChange)
 		return
 	}
-	if seq <= m.lastAppliedBatch[proposer] || m.isDissolved {
+	if seq <= m.lastAppliedBatch[proposer] || m.splitBrain.isDissolved {
 		return
 	}
 	m.lastAppliedBatch[proposer] = seq
-	m.hasAppliedBatch = true
+	m.milestones.noteBatch()
 	var own *batch
 	if proposer == m.id {
 		own = m.takeBatch(seq)
 	}
 	for i, command := range commands {
-		m.hasUserChange = m.hasUserChange || m.Machine.IsFromUser(command)
+		if !m.milestones.hasUserChange && m.Machine.IsFromUser(command) {
+			m.milestones.noteUserChange()
+		}
 		answer := m.Machine.Apply(proposer, command)
 		if own != nil && own.writes[i] != nil {
 			own.writes[i].Answer(answer, nil)
