@@ -71,13 +71,13 @@ func (l *Links) syncLocked() {
 			live[m.Name] = m
 		}
 	}
-	for name, k := range l.byName {
+	for name, link := range l.byName {
 		switch m, _ := find(members, func(m Member) bool { return m.Name == name }); {
-		case m.Host() != k.Host || m.Addr != k.Addr() || m.Status == member.Failed:
-			l.closeLocked(k)
+		case m.Host() != link.Host || m.Addr != link.Addr() || m.Status == member.Failed:
+			l.closeLocked(link)
 		case m.Status == member.Left: // its last answers may be on their way
 			delete(l.byName, name)
-			l.drain(k)
+			l.drain(link)
 		}
 	}
 	watched := WatchedBy(l.view.self.Node, slices.Sorted(maps.Keys(live)))
@@ -85,20 +85,20 @@ func (l *Links) syncLocked() {
 		if l.ctx.Err() != nil {
 			return
 		}
-		k := l.byName[name]
-		if k == nil {
-			k = &Link{Link: peer.NewLink(l.dialer, l.creds, name, m.Addr), Host: m.Host()}
-			l.byName[name] = k
+		link := l.byName[name]
+		if link == nil {
+			link = &Link{Link: peer.NewLink(l.dialer, l.creds, name, m.Addr), Host: m.Host()}
+			l.byName[name] = link
 			l.opened.Send()
 		}
 		switch watch := slices.Contains(watched, name); {
-		case watch && k.unwatch == nil:
+		case watch && link.unwatch == nil:
 			var watching context.Context
-			watching, k.unwatch = context.WithCancel(k.Context())
-			l.wg.Go(func() { l.watch(watching, k) })
-		case !watch && k.unwatch != nil:
-			k.unwatch()
-			k.unwatch = nil
+			watching, link.unwatch = context.WithCancel(link.Context())
+			l.wg.Go(func() { l.watch(watching, link) })
+		case !watch && link.unwatch != nil:
+			link.unwatch()
+			link.unwatch = nil
 		}
 	}
 }
@@ -111,19 +111,19 @@ func (l *Links) Renew() {
 	old := l.byName
 	l.byName = make(map[string]*Link)
 	l.syncLocked()
-	for _, k := range old {
-		l.drain(k)
+	for _, link := range old {
+		l.drain(link)
 	}
 }
 
 // drain closes a link that gets no new calls, after the running ones have had their time. The caller must hold l.mu.
-func (l *Links) drain(k *Link) {
-	if k.unwatch != nil {
-		k.unwatch()
+func (l *Links) drain(link *Link) {
+	if link.unwatch != nil {
+		link.unwatch()
 	}
 	l.wg.Go(func() {
 		wait.For(l.ctx, drainTimeout)
-		k.Close()
+		link.Close()
 	})
 }
 
@@ -131,17 +131,17 @@ func (l *Links) drain(k *Link) {
 func (l *Links) Close() {
 	l.cancel()
 	l.mu.Lock()
-	for _, k := range l.byName {
-		l.closeLocked(k)
+	for _, link := range l.byName {
+		l.closeLocked(link)
 	}
 	l.mu.Unlock()
 	l.wg.Wait()
 }
 
 // closeLocked closes one link. The caller must hold l.mu.
-func (l *Links) closeLocked(k *Link) {
-	k.Close()
-	delete(l.byName, k.Host.Node)
+func (l *Links) closeLocked(link *Link) {
+	link.Close()
+	delete(l.byName, link.Host.Node)
 }
 
 // Names returns the names of the other live nodes. Some of these nodes may not have a link yet.
@@ -151,34 +151,34 @@ func (l *Links) Names() []string { return l.view.Others() }
 func (l *Links) Link(name string) (*Link, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	k, ok := l.byName[name]
-	return k, ok
+	link, ok := l.byName[name]
+	return link, ok
 }
 
 // AwaitLink does the same as Link, but waits for the link until ctx ends.
 func (l *Links) AwaitLink(ctx context.Context, name string) (*Link, bool) {
 	for {
 		opened := l.opened.Next()
-		if k, ok := l.Link(name); ok || !wait.Until(ctx, opened) {
-			return k, ok
+		if link, ok := l.Link(name); ok || !wait.Until(ctx, opened) {
+			return link, ok
 		}
 	}
 }
 
 // Client returns a client for calls to a node, or false if there is no link to it.
 func (l *Links) Client(name string) (wireconnect.PeerClient, bool) {
-	k, ok := l.Link(name)
+	link, ok := l.Link(name)
 	if !ok {
 		return nil, false
 	}
-	return k.Link, true
+	return link.Link, true
 }
 
 // Lane opens a connection that carries pushed changes to a node.
 func (l *Links) Lane(ctx context.Context, name string) (replicate.PushStream, error) {
-	k, ok := l.Link(name)
+	link, ok := l.Link(name)
 	if !ok {
 		return nil, replicate.NotConnected(name)
 	}
-	return k.Lane(ctx, peer.DialTimeout)
+	return link.Lane(ctx, peer.DialTimeout)
 }

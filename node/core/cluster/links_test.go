@@ -229,7 +229,7 @@ func TestDeathsInLargeCluster(t *testing.T) {
 			l.wantStreams("large cluster, a node that others watch", paul, 0)
 		}
 		moe.stop()
-		l.sleep(reportPause / 2)
+		l.sleep(reportInterval / 2)
 		if got := fmt.Sprint(l.agent.reports()); got != "[{moe 2}]" {
 			t.Errorf("at first, larry reported the deaths %s", got)
 		}

@@ -63,7 +63,7 @@ func (v *View) addRemembered(listed []member.Member) []member.Member {
 		case !isListed:
 			listed = slices.Insert(slices.Clip(listed), i, r.Member)
 		case v.replacements[name].Incarnation == r.Incarnation: // it has answered, and applyReplacement lists it
-		case listed[i].Status == member.Failed || v.hasEnded(listed[i]) && listed[i].Incarnation != r.Incarnation:
+		case listed[i].Status == member.Failed || v.hasExited(listed[i]) && listed[i].Incarnation != r.Incarnation:
 			listed = slices.Concat(listed[:i], []member.Member{r.Member}, listed[i+1:])
 		default:
 			r.expiry.Stop()
@@ -73,7 +73,7 @@ func (v *View) addRemembered(listed []member.Member) []member.Member {
 	return listed
 }
 
-// hasEnded reports whether a process that Serf lists has left or died for certain. The caller must hold v.mu.
-func (v *View) hasEnded(m member.Member) bool {
-	return m.Status == member.Left || v.ended[Member{Member: m}.Host()] != ""
+// hasExited reports whether a process that Serf lists has left or died for certain. The caller must hold v.mu.
+func (v *View) hasExited(m member.Member) bool {
+	return m.Status == member.Left || v.exited[Member{Member: m}.Host()] != ""
 }

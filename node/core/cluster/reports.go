@@ -20,8 +20,8 @@ const (
 	// watchersPerNode is the number of nodes that watch each node of a large cluster, and report its death to all
 	// others.
 	watchersPerNode = 3
-	// reportPause is the time between the two reports of a death.
-	reportPause = 100 * time.Millisecond
+	// reportInterval is the time between the two reports of a death.
+	reportInterval = 100 * time.Millisecond
 	// maxDeathChecks is the largest number of reported deaths that a node checks at the same time.
 	maxDeathChecks = 4
 	// connectionRefused is the reason that commands show for a failed node if its address refuses connections.
@@ -51,7 +51,7 @@ func (l *Links) reportDeath(h lot.Host) {
 			if err := l.view.agent.ReportDeath(member.Death{Name: h.Node, Incarnation: h.Incarnation}); err != nil {
 				l.log.Debug("death not reported", "node", h.Node, "err", err)
 			}
-			wait.For(l.ctx, reportPause)
+			wait.For(l.ctx, reportInterval)
 		}
 	})
 }
@@ -66,8 +66,8 @@ func (l *Links) CheckDeaths(ctx context.Context) {
 		case <-ctx.Done():
 		case d := <-l.view.agent.Deaths():
 			checks.Go(func() error {
-				if k, ok := l.Link(d.Name); ok && k.Host.Incarnation == d.Incarnation && k.RefusesConnections() {
-					l.view.MarkFailed(k.Host, connectionRefused)
+				if link, ok := l.Link(d.Name); ok && link.Host.Incarnation == d.Incarnation && link.RefusesConnections() {
+					l.view.MarkFailed(link.Host, connectionRefused)
 				}
 				return nil
 			})

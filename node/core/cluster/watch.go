@@ -16,9 +16,9 @@ import (
 	"parking/node/core/wait"
 )
 
-// watch waits minRetry before it reopens a broken stream, and doubles this delay up to maxRetry. The first delay
+// watch waits minBackoff before it reopens a broken stream, and doubles this delay up to maxBackoff. The first delay
 // is short, because a process that dies stops listening a few milliseconds after its streams break.
-const minRetry, maxRetry = 2 * time.Millisecond, 200 * time.Millisecond
+const minBackoff, maxBackoff = 2 * time.Millisecond, 200 * time.Millisecond
 
 // watch keeps a stream to a node open until ctx ends. After the stream breaks, watch marks the node as failed if its
 // address refuses connections or another process answers. This takes milliseconds. But if a whole computer dies,
@@ -27,44 +27,44 @@ const minRetry, maxRetry = 2 * time.Millisecond, 200 * time.Millisecond
 //
 // In a small cluster, each node watches all others. In a large cluster, it watches only a few nodes, and reports their
 // deaths to all others.
-func (l *Links) watch(ctx context.Context, k *Link) {
-	report := sync.OnceFunc(func() { l.reportDeath(k.Host) })
-	for retry := minRetry; ctx.Err() == nil; retry = min(2*retry, maxRetry) {
-		answered, err := holdStream(ctx, k)
-		switch refusal, _ := errors.AsType[*connect.Error](err); {
+func (l *Links) watch(ctx context.Context, link *Link) {
+	report := sync.OnceFunc(func() { l.reportDeath(link.Host) })
+	for backoff := minBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
+		answered, err := holdStream(ctx, link)
+		switch rpcErr, _ := errors.AsType[*connect.Error](err); {
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, errRestarted):
-			l.view.MarkFailed(k.Host, "restarted")
+			l.view.MarkFailed(link.Host, "restarted")
 			return
-		case refusal != nil && refusal.Code() == connect.CodeAlreadyExists:
-			l.reportConflict(k.Host.Node, refusal.Message())
+		case rpcErr != nil && rpcErr.Code() == connect.CodeAlreadyExists:
+			l.reportConflict(link.Host.Node, rpcErr.Message())
 			return
 		}
 		if answered {
-			retry = minRetry
+			backoff = minBackoff
 		}
-		l.log.Debug("watch interrupted", "peer", k.Host.Node, "err", err)
-		if k.RefusesConnections() && ctx.Err() == nil {
+		l.log.Debug("watch interrupted", "peer", link.Host.Node, "err", err)
+		if link.RefusesConnections() && ctx.Err() == nil {
 			report()
-			l.view.MarkFailed(k.Host, connectionRefused)
+			l.view.MarkFailed(link.Host, connectionRefused)
 		}
-		wait.For(ctx, retry)
+		wait.For(ctx, backoff)
 	}
 }
 
 var errRestarted = errors.New("another process answers")
 
 // holdStream is the watcher's end of the stream. It blocks until the stream ends, and reports whether the node answered.
-func holdStream(ctx context.Context, k *Link) (answered bool, err error) {
-	stream, err := k.Hold(ctx, connect.NewRequest(&wire.HoldRequest{}))
+func holdStream(ctx context.Context, link *Link) (answered bool, err error) {
+	stream, err := link.Hold(ctx, connect.NewRequest(&wire.HoldRequest{}))
 	if err != nil {
 		return false, err
 	}
 	defer stream.Close()
 	for stream.Receive() {
 		answered = true
-		if k.Peer().Incarnation != k.Host.Incarnation {
+		if link.Peer().Incarnation != link.Host.Incarnation {
 			return true, errRestarted
 		}
 	}
@@ -94,11 +94,11 @@ func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], 
 	return nil
 }
 
-// reportConflict makes this node end, because the node by lists another process with its name, at addr.
-func (l *Links) reportConflict(by, addr string) {
+// reportConflict makes this node end, because the node reporter lists another process with its name, at addr.
+func (l *Links) reportConflict(reporter, addr string) {
 	if _, err := netip.ParseAddrPort(addr); err != nil {
 		addr = "an unknown address"
 	}
 	wait.TrySend(l.conflict, fmt.Errorf("%s knows another node called %s, at %s, "+
-		"because one of the two was unreachable when the other joined; give one of them another --sname", by, l.view.self.Node, addr))
+		"because one of the two was unreachable when the other joined; give one of them another --sname", reporter, l.view.self.Node, addr))
 }
