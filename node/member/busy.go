@@ -21,23 +21,23 @@ import (
 // connections or acknowledgements, and still get around a broken link.
 
 const (
-	// Below minLarge members, Serf allows only four transmissions, so none would be left for the rounds. Above maxLarge,
+	// Below minDirectMembers members, Serf allows only four transmissions, so none would be left for the rounds. Above maxDirectMembers,
 	// a single writer would need too much bandwidth.
-	minLarge, maxLarge = 10, 99
-	// A cluster is busy while it is more than busyLead events ahead of busyRate events per second. People don't type that
+	minDirectMembers, maxDirectMembers = 10, 99
+	// A cluster is busy while it is more than busyBurst events ahead of busyRate events per second. People don't type that
 	// fast, not even a class that presses Enter at the same moment.
-	busyRate, busyLead = 20, 32
+	busyRate, busyBurst = 20, 32
 	// busyReserve keeps a cluster busy through a lull of 0.4 s.
 	busyReserve = 8
-	// A writer that has been silent for longer than maxSilence uses plain gossip, because no next event would reveal a loss.
-	maxSilence = time.Second
+	// A writer that has been silent for longer than maxWriteGap uses plain gossip, because no next event would reveal a loss.
+	maxWriteGap = time.Second
 )
 
 // chooseDirect reports whether this node is a steady writer in a large, busy cluster. Call it once for each own event.
 func (a *Agent) chooseDirect() bool {
 	now, size := time.Now().UnixNano(), a.gossip.list.NumMembers()
-	isSteady := time.Duration(now-a.lastWrite.Swap(now)) <= maxSilence
-	return isSteady && size >= minLarge && size <= maxLarge && a.load.Tokens() < busyReserve
+	isSteady := time.Duration(now-a.lastWrite.Swap(now)) <= maxWriteGap
+	return isSteady && size >= minDirectMembers && size <= maxDirectMembers && a.load.Tokens() < busyReserve
 }
 
 // sendDirect sends a direct event. Serf's UserEvent does not return the message that it queues, so sendDirect encodes
@@ -52,9 +52,9 @@ func (a *Agent) sendDirect(payload []byte) {
 		Payload []byte
 	}{true, now, lotEvent, payload})
 	stamped := a.routes.stamp(event.Bytes(), bytes.Clone(payload))
-	a.gossip.queueing.Lock()
+	a.gossip.queueMu.Lock()
 	a.routes.Delegate.NotifyMsg(event.Bytes())
-	a.gossip.queueing.Unlock()
+	a.gossip.queueMu.Unlock()
 	for _, m := range a.peers() {
 		_ = a.gossip.list.SendBestEffort(&m, stamped) // after an error, a gossip round may succeed later
 	}

@@ -12,23 +12,23 @@ import (
 )
 
 const (
-	// exchangeDelay is how long the member lists of two nodes must have differed before the nodes exchange them. Gossip
+	// pushPullDelay is how long the member lists of two nodes must have differed before the nodes exchange them. Gossip
 	// about a change usually makes the lists equal sooner.
-	exchangeDelay = 3 * time.Second
-	// maxExchangeInterval limits the interval between exchanges of member lists. The interval doubles after each
+	pushPullDelay = 3 * time.Second
+	// maxPushPullInterval limits the interval between exchanges of member lists. The interval doubles after each
 	// exchange that changes nothing.
-	maxExchangeInterval = time.Minute
+	maxPushPullInterval = time.Minute
 )
 
 // A comparer finds out whether this node has missed gossip about a member. When a node answers a ping, it adds a hash
 // of its member list. If this hash differs from the hash of this node's list, the comparer makes the two nodes exchange
 // their lists. It implements memberlist.PingDelegate.
 type comparer struct {
-	agent     *Agent
-	differing chan string // the address of a node with which run should exchange lists
+	agent        *Agent
+	pushPullWith chan string // the address of a node with which run should exchange lists
 
 	// Only memberlist's probe goroutine uses these fields.
-	last     uint32    // the hash of this node's list when another node last had a different hash
+	lastHash uint32    // the hash of this node's list when another node last had a different hash
 	next     time.Time // the earliest time of the next exchange
 	interval time.Duration
 }
@@ -52,8 +52,8 @@ func (c *comparer) AckPayload() []byte { return binary.BigEndian.AppendUint32(ni
 func (c *comparer) NotifyPingComplete(other *memberlist.Node, _ time.Duration, payload []byte) {
 	own := c.hash()
 	isOlder := len(payload) != 4 // a node of an older version sends no hash
-	if !isOlder && binary.BigEndian.Uint32(payload) != own && c.shouldExchange(own, time.Now()) {
-		wait.TrySend(c.differing, other.Address())
+	if !isOlder && binary.BigEndian.Uint32(payload) != own && c.shouldPushPull(own, time.Now()) {
+		wait.TrySend(c.pushPullWith, other.Address())
 	}
 }
 
@@ -61,7 +61,7 @@ func (c *comparer) NotifyPingComplete(other *memberlist.Node, _ time.Duration, p
 func (c *comparer) run(done <-chan struct{}) {
 	for {
 		select {
-		case addr := <-c.differing:
+		case addr := <-c.pushPullWith:
 			_ = c.agent.Join(addr)
 		case <-done:
 			return
@@ -69,15 +69,15 @@ func (c *comparer) run(done <-chan struct{}) {
 	}
 }
 
-// shouldExchange reports whether this node should now exchange member lists with a node whose list differs. own is the
+// shouldPushPull reports whether this node should now exchange member lists with a node whose list differs. own is the
 // hash of this node's list.
-func (c *comparer) shouldExchange(own uint32, now time.Time) bool {
-	if own != c.last {
-		c.last, c.next, c.interval = own, now.Add(exchangeDelay), exchangeDelay
+func (c *comparer) shouldPushPull(own uint32, now time.Time) bool {
+	if own != c.lastHash {
+		c.lastHash, c.next, c.interval = own, now.Add(pushPullDelay), pushPullDelay
 	}
 	if now.Before(c.next) {
 		return false
 	}
-	c.next, c.interval = now.Add(c.interval), min(2*c.interval, maxExchangeInterval)
+	c.next, c.interval = now.Add(c.interval), min(2*c.interval, maxPushPullInterval)
 	return true
 }

@@ -13,7 +13,7 @@ func TestIntervalsBetweenExchanges(t *testing.T) {
 	begin := time.Unix(0, 0)
 	var exchanges []string
 	for s := range 120 {
-		if hash := uint32(1 + s/100); c.shouldExchange(hash, begin.Add(time.Duration(s)*time.Second)) {
+		if hash := uint32(1 + s/100); c.shouldPushPull(hash, begin.Add(time.Duration(s)*time.Second)) {
 			exchanges = append(exchanges, fmt.Sprint(s))
 		}
 	}

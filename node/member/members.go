@@ -75,16 +75,16 @@ func (a *Agent) Join(addr string) error {
 	if _, err := a.serf.Join([]string{addr}, true); err != nil {
 		return fmt.Errorf("joining %s: %w", addr, err)
 	}
-	a.gossip.hasPeers.Store(false) // receive may not have seen the new members yet
-	a.gossip.sendSoon(maxIntent)   // the join message should overtake a late leave message of the former process
+	a.gossip.peersCached.Store(false) // receive may not have seen the new members yet
+	a.gossip.sendSoon(maxIntentSize)  // the join message should overtake a late leave message of the former process
 	return nil
 }
 
 // Serf sends these messages to tell all members that a member leaves or joins.
 const (
-	leaveIntent byte = 0   // the type of a message about a leave
-	joinIntent  byte = 1   // the type of a message about a join
-	maxIntent        = 256 // limits the size of each message, in bytes
+	leaveIntent   byte = 0   // the type of a message about a leave
+	joinIntent    byte = 1   // the type of a message about a join
+	maxIntentSize      = 256 // limits the size of each message, in bytes
 )
 
 // encodeIntent encodes Serf's message that a member leaves or joins. at is the Lamport time of this event.
@@ -107,7 +107,7 @@ func (a *Agent) memberTime() uint64 {
 // name. So a late leave message of a node's former process may replace the join message of its new process.
 func (a *Agent) RefuteLeave(name string) {
 	a.gossip.NotifyMsg(encodeIntent(joinIntent, a.memberTime(), name))
-	a.gossip.sendSoon(maxIntent)
+	a.gossip.sendSoon(maxIntentSize)
 }
 
 // Stays is the former name of RefuteLeave.
@@ -115,13 +115,13 @@ func (a *Agent) RefuteLeave(name string) {
 // Deprecated: use [Agent.RefuteLeave].
 func (a *Agent) Stays(name string) { a.RefuteLeave(name) }
 
-// leaveLead dates a leave ahead of this node's Lamport clock. Shortly after a restart, members may have later times for its
+// leaveTimeOffset dates a leave ahead of this node's Lamport clock. Shortly after a restart, members may have later times for its
 // name, because Serf raises the time of the former leave in each exchange of lists. They would ignore this leave.
-const leaveLead = 64
+const leaveTimeOffset = 64
 
 // Leave informs the other members that this node leaves the cluster. It blocks for about a second at most.
 func (a *Agent) Leave() error {
-	leave := encodeIntent(leaveIntent, a.memberTime()+leaveLead, a.serf.LocalMember().Name)
+	leave := encodeIntent(leaveIntent, a.memberTime()+leaveTimeOffset, a.serf.LocalMember().Name)
 	// Serf's own message would wait for a gossip round at each hop, and Serf sends none to members that are leaving, too.
 	// So tell each member directly, but only after Serf has begun to leave. Until then it would refute an echo.
 	time.AfterFunc(burstInterval, func() {
@@ -134,7 +134,7 @@ func (a *Agent) Leave() error {
 	a.gossip.isMuted.Store(true)
 	time.AfterFunc(a.headStart, func() {
 		a.gossip.isMuted.Store(false)
-		a.gossip.sendSoon(maxIntent)
+		a.gossip.sendSoon(maxIntentSize)
 	})
 	if err := a.serf.Leave(); err != nil {
 		return fmt.Errorf("leaving: %w", err)

@@ -97,13 +97,13 @@ func (m *Mux) dial(addr Address, timeout time.Duration, sent *atomic.Uint64) (ne
 // accept receives the connections of the wrapped transport. It ends only after the transport's Shutdown has returned,
 // because Shutdown may block until accept has received the last connections.
 func (m *Mux) accept() {
-	var routes errgroup.Group
-	routes.SetLimit(maxPeeks)
-	defer func() { _ = routes.Wait() }()
+	var peeks errgroup.Group
+	peeks.SetLimit(maxPeeks)
+	defer func() { _ = peeks.Wait() }()
 	for {
 		select {
 		case c := <-m.Transport.StreamCh():
-			if !routes.TryGo(func() error { m.route(c); return nil }) {
+			if !peeks.TryGo(func() error { m.route(c); return nil }) {
 				c.Close()
 			}
 		case <-m.closed.Done():
@@ -189,10 +189,10 @@ func (c *muxConn) Write(b []byte) (int, error) {
 // members list it as failed until its next start.
 type startupTransport struct {
 	Transport
-	opened    chan struct{}
-	open      func()
-	configure func()
-	waits     atomic.Uint64 // the number of calls of PacketCh
+	opened        chan struct{}
+	open          func()
+	configure     func()
+	packetChCalls atomic.Uint64 // the number of calls of PacketCh
 }
 
 // newStartupTransport returns a transport that delivers nothing before open. It calls configure once, after Serf has
@@ -217,7 +217,7 @@ func (t *startupTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int,
 // PacketCh blocks until open is called. Memberlist calls PacketCh before it receives each packet.
 func (t *startupTransport) PacketCh() <-chan *Packet {
 	<-t.opened
-	t.waits.Add(1)
+	t.packetChCalls.Add(1)
 	return t.Transport.PacketCh()
 }
 

@@ -45,9 +45,9 @@ func Listen(ip net.IP, port int, log *slog.Logger) (Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	listens, _ := netip.AddrFromSlice(ip)
-	advertised, _ := AdvertisedAddr(listens.Unmap())
-	h := &netTransport{
+	bindIP, _ := netip.AddrFromSlice(ip)
+	advertised, _ := AdvertisedAddr(bindIP.Unmap())
+	t := &netTransport{
 		advertised: advertised.AsSlice(),
 		port:       tcp.Addr().(*net.TCPAddr).Port,
 		udp:        udp,
@@ -56,10 +56,10 @@ func Listen(ip net.IP, port int, log *slog.Logger) (Transport, error) {
 		packets:    make(chan *Packet),
 		streams:    make(chan net.Conn),
 	}
-	h.ctx, h.cancel = context.WithCancel(context.Background())
-	h.running.Go(h.receive)
-	h.running.Go(h.accept)
-	return h, nil
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	t.running.Go(t.receive)
+	t.running.Go(t.accept)
+	return t, nil
 }
 
 func bind(ip net.IP, port int) (*net.UDPConn, *net.TCPListener, error) {
@@ -79,42 +79,42 @@ func bind(ip net.IP, port int) (*net.UDPConn, *net.TCPListener, error) {
 }
 
 // receive passes packets to PacketCh until Shutdown.
-func (h *netTransport) receive() {
+func (t *netTransport) receive() {
 	buf := make([]byte, 1<<16) // larger than any UDP packet
 	for {
-		n, from, err := h.udp.ReadFromUDPAddrPort(buf)
+		n, from, err := t.udp.ReadFromUDPAddrPort(buf)
 		switch {
-		case h.ctx.Err() != nil:
+		case t.ctx.Err() != nil:
 			return
 		case err != nil: // for example, another host has refused a packet of this node
-			h.log.Debug("packet not received", "err", err)
+			t.log.Debug("packet not received", "err", err)
 			continue
 		case n == 0:
 			continue
 		}
 		p := &Packet{Buf: bytes.Clone(buf[:n]), From: net.UDPAddrFromAddrPort(from), Timestamp: time.Now()}
 		select {
-		case h.packets <- p:
-		case <-h.ctx.Done():
+		case t.packets <- p:
+		case <-t.ctx.Done():
 			return
 		}
 	}
 }
 
 // accept passes connections to StreamCh until Shutdown.
-func (h *netTransport) accept() {
-	for h.ctx.Err() == nil {
-		c, err := h.tcp.Accept()
+func (t *netTransport) accept() {
+	for t.ctx.Err() == nil {
+		c, err := t.tcp.Accept()
 		if err != nil {
-			if h.ctx.Err() == nil { // for example, too many open files
-				h.log.Warn("connection not accepted", "err", err)
+			if t.ctx.Err() == nil { // for example, too many open files
+				t.log.Warn("connection not accepted", "err", err)
 				time.Sleep(50 * time.Millisecond)
 			}
 			continue
 		}
 		select {
-		case h.streams <- c:
-		case <-h.ctx.Done():
+		case t.streams <- c:
+		case <-t.ctx.Done():
 			c.Close()
 		}
 	}
@@ -122,42 +122,42 @@ func (h *netTransport) accept() {
 
 // The methods below implement Transport.
 
-func (h *netTransport) PacketCh() <-chan *Packet  { return h.packets }
-func (h *netTransport) StreamCh() <-chan net.Conn { return h.streams }
+func (t *netTransport) PacketCh() <-chan *Packet  { return t.packets }
+func (t *netTransport) StreamCh() <-chan net.Conn { return t.streams }
 
-func (h *netTransport) WriteTo(b []byte, addr string) (time.Time, error) {
+func (t *netTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	to, err := netip.ParseAddrPort(addr)
 	if err != nil {
 		return time.Time{}, err
 	}
-	_, err = h.udp.WriteToUDPAddrPort(b, to)
+	_, err = t.udp.WriteToUDPAddrPort(b, to)
 	return time.Now(), err
 }
 
-func (h *netTransport) WriteToAddress(b []byte, to Address) (time.Time, error) {
-	return h.WriteTo(b, to.Addr)
+func (t *netTransport) WriteToAddress(b []byte, to Address) (time.Time, error) {
+	return t.WriteTo(b, to.Addr)
 }
 
-func (h *netTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+func (t *netTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	return net.DialTimeout("tcp", addr, timeout)
 }
 
-func (h *netTransport) DialAddressTimeout(to Address, timeout time.Duration) (net.Conn, error) {
-	return h.DialTimeout(to.Addr, timeout)
+func (t *netTransport) DialAddressTimeout(to Address, timeout time.Duration) (net.Conn, error) {
+	return t.DialTimeout(to.Addr, timeout)
 }
 
-func (h *netTransport) Shutdown() error {
-	if h.ctx.Err() != nil {
+func (t *netTransport) Shutdown() error {
+	if t.ctx.Err() != nil {
 		return nil
 	}
-	h.cancel()
-	err := errors.Join(h.udp.Close(), h.tcp.Close())
-	h.running.Wait()
+	t.cancel()
+	err := errors.Join(t.udp.Close(), t.tcp.Close())
+	t.running.Wait()
 	return err
 }
 
 // FinalAdvertiseAddr returns the address at which other nodes reach this one. It stays the same for the life of the
 // node.
-func (h *netTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	return h.advertised, h.port, nil
+func (t *netTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
+	return t.advertised, t.port, nil
 }
