@@ -65,15 +65,18 @@ func (l *Links) Sync() {
 
 // syncLocked does the work of Sync. The caller must hold l.mu.
 func (l *Links) syncLocked() {
-	members, live := l.view.All(), make(map[string]Member)
+	members := l.view.All()
+	live := make(map[string]Member)
 	for _, m := range members {
 		if !m.Self && m.Status == member.Alive {
 			live[m.Name] = m
 		}
 	}
 	for name, link := range l.byName {
-		switch m, _ := find(members, func(m Member) bool { return m.Name == name }); {
-		case m.Host() != link.Host || m.Addr != link.Addr() || m.Status == member.Failed:
+		m, _ := find(members, func(m Member) bool { return m.Name == name })
+		isStale := m.Host() != link.Host || m.Addr != link.Addr()
+		switch {
+		case isStale || m.Status == member.Failed:
 			l.closeLocked(link)
 		case m.Status == member.Left: // its last answers may be on their way
 			delete(l.byName, name)
@@ -91,7 +94,8 @@ func (l *Links) syncLocked() {
 			l.byName[name] = link
 			l.opened.Send()
 		}
-		switch watch := slices.Contains(watched, name); {
+		watch := slices.Contains(watched, name)
+		switch {
 		case watch && link.unwatch == nil:
 			var watching context.Context
 			watching, link.unwatch = context.WithCancel(link.Context())
@@ -159,8 +163,11 @@ func (l *Links) Link(name string) (*Link, bool) {
 func (l *Links) AwaitLink(ctx context.Context, name string) (*Link, bool) {
 	for {
 		opened := l.opened.Next()
-		if link, ok := l.Link(name); ok || !wait.Until(ctx, opened) {
-			return link, ok
+		if link, ok := l.Link(name); ok {
+			return link, true
+		}
+		if !wait.Until(ctx, opened) {
+			return nil, false
 		}
 	}
 }

@@ -25,8 +25,11 @@ func (v *View) Remember(h lot.Host, addr string) {
 	m := member.Member{Name: h.Node, Addr: addr, Incarnation: h.Incarnation, Status: member.Failed}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if r := v.remembered[m.Name]; r.Member == m && r.expiry.Reset(rememberTimeout) {
-		return
+	if old := v.remembered[m.Name]; old.Member == m {
+		wasPending := old.expiry.Reset(rememberTimeout)
+		if wasPending {
+			return
+		}
 	}
 	r := remembered{Member: m}
 	r.expiry = time.AfterFunc(rememberTimeout, func() {
@@ -63,7 +66,7 @@ func (v *View) addRemembered(listed []member.Member) []member.Member {
 		case !isListed:
 			listed = slices.Insert(slices.Clip(listed), i, r.Member)
 		case v.replacements[name].Incarnation == r.Incarnation: // it has answered, and applyReplacement lists it
-		case listed[i].Status == member.Failed || v.hasExited(listed[i]) && listed[i].Incarnation != r.Incarnation:
+		case v.supersedes(r, listed[i]):
 			listed = slices.Concat(listed[:i], []member.Member{r.Member}, listed[i+1:])
 		default:
 			r.expiry.Stop()
@@ -71,6 +74,15 @@ func (v *View) addRemembered(listed []member.Member) []member.Member {
 		}
 	}
 	return listed
+}
+
+// supersedes reports whether the view should list r instead of m, Serf's entry for the same node. The caller must hold
+// v.mu.
+func (v *View) supersedes(r remembered, m member.Member) bool {
+	if m.Status == member.Failed {
+		return true
+	}
+	return v.hasExited(m) && m.Incarnation != r.Incarnation
 }
 
 // hasExited reports whether a process that Serf lists has left or died for certain. The caller must hold v.mu.

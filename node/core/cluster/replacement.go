@@ -34,8 +34,9 @@ func (v *View) Replace(next lot.Host, addr string) (former Member, ok bool) {
 	former, listed := v.InSerf(next.Node)
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if !listed || former.Self || former.Status != member.Alive || former.Incarnation == next.Incarnation ||
-		v.replacements[next.Node].Host() == next {
+	isLivePeer := listed && !former.Self && former.Status == member.Alive
+	isKnown := former.Incarnation == next.Incarnation || v.replacements[next.Node].Host() == next
+	if !isLivePeer || isKnown {
 		return former, false
 	}
 	m := Member{Member: member.Member{Name: next.Node, Addr: addr, Incarnation: next.Incarnation, Status: member.Alive}}
@@ -63,10 +64,12 @@ func (v *View) applyReplacement(m Member) Member {
 		return m
 	}
 	if m.Incarnation == r.Incarnation && !r.accepted {
-		r.accepted, r.until = true, time.Now().Add(acceptedTimeout)
+		r.accepted = true
+		r.until = time.Now().Add(acceptedTimeout)
 		time.AfterFunc(acceptedTimeout, v.Refresh)
 	}
-	if m.Incarnation != r.Former.Incarnation && m.Incarnation != r.Incarnation || !time.Now().Before(r.until) {
+	isThirdProcess := m.Incarnation != r.Former.Incarnation && m.Incarnation != r.Incarnation
+	if isThirdProcess || !time.Now().Before(r.until) {
 		delete(v.replacements, m.Name)
 		return m
 	}
@@ -104,6 +107,8 @@ func (v *View) NameOwner(h lot.Host) (owner Member, ok bool) {
 	}
 	r := v.replacements[h.Node]
 	return find(v.members, func(m Member) bool {
-		return m.Name == h.Node && m.Host() != h && m.Status == member.Alive && (r.accepted || m.Host() != r.Host())
+		isSuccessor := m.Name == h.Node && m.Host() != h
+		isPending := !r.accepted && m.Host() == r.Host()
+		return isSuccessor && m.Status == member.Alive && !isPending
 	})
 }

@@ -66,7 +66,11 @@ func (l *Links) CheckDeaths(ctx context.Context) {
 		case <-ctx.Done():
 		case d := <-l.view.agent.Deaths():
 			checks.Go(func() error {
-				if link, ok := l.Link(d.Name); ok && link.Host.Incarnation == d.Incarnation && link.RefusesConnections() {
+				link, ok := l.Link(d.Name)
+				if !ok || link.Host.Incarnation != d.Incarnation {
+					return nil
+				}
+				if link.RefusesConnections() {
 					l.view.MarkFailed(link.Host, connectionRefused)
 				}
 				return nil

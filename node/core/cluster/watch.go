@@ -31,7 +31,8 @@ func (l *Links) watch(ctx context.Context, link *Link) {
 	report := sync.OnceFunc(func() { l.reportDeath(link.Host) })
 	for backoff := minBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
 		answered, err := holdStream(ctx, link)
-		switch rpcErr, _ := errors.AsType[*connect.Error](err); {
+		rpcErr, _ := errors.AsType[*connect.Error](err)
+		switch {
 		case ctx.Err() != nil:
 			return
 		case errors.Is(err, errRestarted):
