@@ -20,9 +20,11 @@ func AdvertisedAddr(ip netip.Addr) (_ netip.Addr, isGuess bool) {
 	if !ip.IsUnspecified() {
 		return ip, false
 	}
-	outside, loopback := documentationIPv6, netip.IPv6Loopback()
+	outside := documentationIPv6
+	loopback := netip.IPv6Loopback()
 	if ip.Is4() {
-		outside, loopback = documentationIPv4, netip.AddrFrom4([4]byte{127, 0, 0, 1})
+		outside = documentationIPv4
+		loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
 	source, _ := SourceAddr(outside) // invalid if there is no route to other networks
 	if a, isGuess := chooseAddr(hostAddrs(), source, ip.Is4()); a.IsValid() {

@@ -35,9 +35,15 @@ const (
 
 // chooseDirect reports whether this node is a steady writer in a large, busy cluster. Call it once for each own event.
 func (a *Agent) chooseDirect() bool {
-	now, size := time.Now().UnixNano(), a.gossip.list.NumMembers()
-	isSteady := time.Duration(now-a.lastWrite.Swap(now)) <= maxWriteGap
-	return isSteady && size >= minDirectMembers && size <= maxDirectMembers && a.load.Tokens() < busyReserve
+	now := time.Now().UnixNano()
+	size := a.gossip.list.NumMembers()
+	previous := a.lastWrite.Swap(now)
+	isSteady := time.Duration(now-previous) <= maxWriteGap
+	isLarge := size >= minDirectMembers && size <= maxDirectMembers
+	if !isSteady || !isLarge {
+		return false
+	}
+	return a.load.Tokens() < busyReserve
 }
 
 // sendDirect sends a direct event. Serf's UserEvent does not return the message that it queues, so sendDirect encodes

@@ -51,8 +51,13 @@ func (c *comparer) AckPayload() []byte { return binary.BigEndian.AppendUint32(ni
 // must not block, because memberlist calls it between two probes.
 func (c *comparer) NotifyPingComplete(other *memberlist.Node, _ time.Duration, payload []byte) {
 	own := c.hash()
-	isOlder := len(payload) != 4 // a node of an older version sends no hash
-	if !isOlder && binary.BigEndian.Uint32(payload) != own && c.shouldPushPull(own, time.Now()) {
+	if len(payload) != 4 {
+		return // a node of an older version sends no hash
+	}
+	if binary.BigEndian.Uint32(payload) == own {
+		return
+	}
+	if c.shouldPushPull(own, time.Now()) {
 		wait.TrySend(c.pushPullWith, other.Address())
 	}
 }
@@ -73,11 +78,14 @@ func (c *comparer) run(done <-chan struct{}) {
 // hash of this node's list.
 func (c *comparer) shouldPushPull(own uint32, now time.Time) bool {
 	if own != c.lastHash {
-		c.lastHash, c.next, c.interval = own, now.Add(pushPullDelay), pushPullDelay
+		c.lastHash = own
+		c.next = now.Add(pushPullDelay)
+		c.interval = pushPullDelay
 	}
 	if now.Before(c.next) {
 		return false
 	}
-	c.next, c.interval = now.Add(c.interval), min(2*c.interval, maxPushPullInterval)
+	c.next = now.Add(c.interval)
+	c.interval = min(2*c.interval, maxPushPullInterval)
 	return true
 }

@@ -130,10 +130,12 @@ var logLevels = map[string]slog.Level{
 }
 
 func (w logWriter) Write(line []byte) (int, error) {
-	level, text := slog.LevelDebug, bytes.TrimSpace(line)
+	level := slog.LevelDebug
+	text := bytes.TrimSpace(line)
 	if name, rest, ok := bytes.Cut(text, []byte("] ")); ok {
 		if known, ok := logLevels[string(name)]; ok {
-			level, text = known, rest
+			level = known
+			text = rest
 		}
 	}
 	// Memberlist logs ten of these lines per second while the host has no network.

@@ -54,7 +54,8 @@ func (a *Agent) Members() []Member {
 func (a *Agent) peers() (out []memberlist.Node) {
 	self := a.serf.LocalMember().Name
 	for _, m := range a.serf.Members() {
-		if m.Name != self && (m.Status == serf.StatusAlive || m.Status == serf.StatusLeaving) {
+		isUp := m.Status == serf.StatusAlive || m.Status == serf.StatusLeaving
+		if isUp && m.Name != self {
 			out = append(out, nodeOf(m))
 		}
 	}

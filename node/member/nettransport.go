@@ -73,7 +73,10 @@ func bind(ip net.IP, port int) (*net.UDPConn, *net.TCPListener, error) {
 		return nil, nil, err
 	}
 	// The kernel should buffer up to 2 MiB of unread packets. If it refuses this size, try smaller ones.
-	for size := 2 << 20; size > 0 && udp.SetReadBuffer(size) != nil; size /= 2 {
+	for size := 2 << 20; size > 0; size /= 2 {
+		if err := udp.SetReadBuffer(size); err == nil {
+			break
+		}
 	}
 	return udp, tcp, nil
 }

@@ -103,7 +103,11 @@ func (m *Mux) accept() {
 	for {
 		select {
 		case c := <-m.Transport.StreamCh():
-			if !peeks.TryGo(func() error { m.route(c); return nil }) {
+			started := peeks.TryGo(func() error {
+				m.route(c)
+				return nil
+			})
+			if !started {
 				c.Close()
 			}
 		case <-m.closed.Done():
@@ -124,9 +128,11 @@ func (m *Mux) route(c net.Conn) {
 		return
 	}
 	_ = c.SetReadDeadline(time.Time{})
-	to, sent := m.gossip, &m.gossipBytes
+	to := m.gossip
+	sent := &m.gossipBytes
 	if first[0] == tlsHandshake {
-		to, sent = m.peer, &m.streamBytes
+		to = m.peer
+		sent = &m.streamBytes
 	}
 	select {
 	case to <- &muxConn{c, r, sent}:
