@@ -44,7 +44,7 @@ func (r *Ring) Client(peer string, protocols ...string) *tls.Config {
 		}
 		certificate = matchingCertificate(accepted, state)
 		if state.NegotiatedProtocol != Retired {
-			r.recordProof(certificate, nil)
+			r.recordHandshake(certificate, nil)
 		}
 		return nil
 	}
@@ -87,7 +87,7 @@ func (r *Ring) configFor(hello *tls.ClientHelloInfo, protocols []string) *tls.Co
 		if err := verify(state); err != nil {
 			return err
 		}
-		if !r.recordProof(matchingCertificate(candidates, state), hello.Conn) && !isRetired {
+		if !r.recordHandshake(matchingCertificate(candidates, state), hello.Conn) && !isRetired {
 			return ErrCookie // the ring has dropped this cookie since the handshake began
 		}
 		return nil

@@ -80,38 +80,38 @@ func findProblem(cookie string) string {
 func Caution(cookie string) string {
 	cookie = trimNewline(cookie)
 	trimmed := strings.TrimSpace(cookie)
-	what, remedy := "", "remove it"
+	problem, remedy := "", "remove it"
 	switch {
 	case strings.HasPrefix(cookie, "\xff\xfe"), strings.HasPrefix(cookie, "\xfe\xff"):
-		what, remedy = "is saved as UTF-16", "save it as UTF-8"
+		problem, remedy = "is saved as UTF-16", "save it as UTF-8"
 	case strings.HasPrefix(cookie, "\uFEFF"):
-		what, remedy = "begins with a byte-order mark", "save it as UTF-8 without one"
+		problem, remedy = "begins with a byte-order mark", "save it as UTF-8 without one"
 	case !utf8.ValidString(cookie):
 		if strings.ContainsFunc(cookie, func(r rune) bool { return r < ' ' }) {
 			return "" // random bytes, which are not meant to be a text
 		}
-		what, remedy = "is not saved as UTF-8", "save it as UTF-8"
+		problem, remedy = "is not saved as UTF-8", "save it as UTF-8"
 	case !strings.HasPrefix(cookie, trimmed):
-		what = "begins with a blank"
+		problem = "begins with a blank"
 	case strings.HasSuffix(cookie, "\n"):
-		what = "ends with an empty line"
+		problem = "ends with an empty line"
 	case cookie != trimmed:
-		what = "ends with a blank"
+		problem = "ends with a blank"
 	case strings.Contains(cookie, "\n"):
-		what, remedy = "has more than one line", "keep one line"
+		problem, remedy = "has more than one line", "keep one line"
 	case isQuoted(cookie):
-		what, remedy = "is in quotation marks", "remove them"
+		problem, remedy = "is in quotation marks", "remove them"
 	case !norm.NFC.IsNormalString(cookie):
-		what, remedy = "has letters and their accents apart (Unicode NFD)", "save it in the composed form (NFC)"
+		problem, remedy = "has letters and their accents apart (Unicode NFD)", "save it in the composed form (NFC)"
 	default:
 		i := strings.IndexFunc(cookie, func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) })
 		if i < 0 {
 			return ""
 		}
 		r, _ := utf8.DecodeRuneInString(cookie[i:])
-		what = fmt.Sprintf("has the invisible character %U", r)
+		problem = fmt.Sprintf("has the invisible character %U", r)
 	}
-	return fmt.Sprintf("%s, which is part of the secret; if that is a mistake, %s", what, remedy)
+	return fmt.Sprintf("%s, which is part of the secret; if that is a mistake, %s", problem, remedy)
 }
 
 // isQuoted reports whether a cookie begins and ends with a quotation mark. A shell removes the marks, but

@@ -24,12 +24,12 @@ type Ring struct {
 	random io.Reader
 	ahead  chan struct{}
 
-	mu          sync.Mutex
-	accepted    []*Certificate             // one or two certificates, the one in use first; the slice is immutable
-	staged      bool                       // true if the second cookie is the next one, false if it is the former one
-	isNextInUse bool                       // another node uses the next cookie already
-	retired     []retiredCookie            // replaced cookies, the oldest first
-	conns       map[*acceptedConn]struct{} // open connections that other nodes have dialled
+	mu             sync.Mutex
+	accepted       []*Certificate            // one or two certificates, the one in use first; the slice is immutable
+	staged         bool                      // true if the second cookie is the next one, false if it is the former one
+	peerUsesStaged bool                      // another node uses the next cookie already
+	retired        []retiredCookie           // replaced cookies, the oldest first
+	conns          map[*inboundConn]struct{} // open connections that other nodes have dialled
 }
 
 // A retiredCookie is a former cookie that this node has dropped. With its certificate the node can still prove itself
@@ -48,7 +48,7 @@ func NewRing(keys *Keys, id Identity, random io.Reader) (*Ring, error) {
 	}
 	return &Ring{
 		id: id, random: random, accepted: []*Certificate{c}, ahead: make(chan struct{}, 1),
-		conns: make(map[*acceptedConn]struct{}),
+		conns: make(map[*inboundConn]struct{}),
 	}, nil
 }
 
@@ -70,8 +70,8 @@ func (r *Ring) Beside() (keys *Keys, staged bool) {
 	return r.accepted[1].Keys(), r.staged
 }
 
-// isSecond reports whether the second accepted cookie has the given fingerprint. The caller must hold r.mu.
-func (r *Ring) isSecond(fingerprint string) bool {
+// isSecondary reports whether the second accepted cookie has the given fingerprint. The caller must hold r.mu.
+func (r *Ring) isSecondary(fingerprint string) bool {
 	return len(r.accepted) == 2 && r.accepted[1].Keys().Fingerprint() == fingerprint
 }
 
@@ -108,7 +108,7 @@ func (r *Ring) Stage(keys *Keys) error {
 		return fmt.Errorf("%w: it is the one in use already", ErrInvalid)
 	}
 	r.retired = slices.DeleteFunc(r.retired, func(old retiredCookie) bool { return old.Keys().Fingerprint() == keys.Fingerprint() })
-	r.accepted, r.staged, r.isNextInUse = []*Certificate{r.accepted[0], next}, true, false
+	r.accepted, r.staged, r.peerUsesStaged = []*Certificate{r.accepted[0], next}, true, false
 	return nil
 }
 
@@ -117,7 +117,7 @@ func (r *Ring) Stage(keys *Keys) error {
 func (r *Ring) Use(fingerprint string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.staged || !r.isSecond(fingerprint) {
+	if !r.staged || !r.isSecondary(fingerprint) {
 		return false
 	}
 	r.accepted, r.staged = []*Certificate{r.accepted[1], r.accepted[0]}, false
@@ -130,7 +130,7 @@ func (r *Ring) Use(fingerprint string) bool {
 func (r *Ring) Drop(fingerprint string, why Retirement) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.isSecond(fingerprint) {
+	if !r.isSecondary(fingerprint) {
 		return false
 	}
 	if !r.staged {
@@ -148,22 +148,22 @@ func (r *Ring) Ahead() <-chan struct{} { return r.ahead }
 func (r *Ring) Seen() (keys *Keys, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.staged || !r.isNextInUse {
+	if !r.staged || !r.peerUsesStaged {
 		return nil, false
 	}
 	return r.accepted[1].Keys(), true
 }
 
-// recordProof records that the other side of a connection has proved that it has the cookie of c. It reports
+// recordHandshake records that the other side of a connection has proved that it has the cookie of c. It reports
 // whether the ring still accepts this cookie.
-func (r *Ring) recordProof(c *Certificate, on net.Conn) (accepted bool) {
+func (r *Ring) recordHandshake(c *Certificate, conn net.Conn) (accepted bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if on, ok := on.(*acceptedConn); ok {
-		on.fingerprint = c.Keys().Fingerprint()
+	if conn, ok := conn.(*inboundConn); ok {
+		conn.fingerprint = c.Keys().Fingerprint()
 	}
 	if r.staged && r.accepted[1] == c {
-		r.isNextInUse = true
+		r.peerUsesStaged = true
 		wait.TrySend(r.ahead, struct{}{})
 	}
 	return slices.Contains(r.accepted, c)
@@ -182,21 +182,21 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &acceptedConn{Conn: accepted, ring: l.ring}
+	c := &inboundConn{Conn: accepted, ring: l.ring}
 	l.ring.mu.Lock()
 	defer l.ring.mu.Unlock()
 	l.ring.conns[c] = struct{}{}
 	return c, nil
 }
 
-// An acceptedConn is a connection that another node has dialled.
-type acceptedConn struct {
+// An inboundConn is a connection that another node has dialled.
+type inboundConn struct {
 	net.Conn
 	ring        *Ring
 	fingerprint string // of the other node's cookie, or "" before the handshake; guarded by ring.mu
 }
 
-func (c *acceptedConn) Close() error {
+func (c *inboundConn) Close() error {
 	c.ring.mu.Lock()
 	delete(c.ring.conns, c)
 	c.ring.mu.Unlock()
