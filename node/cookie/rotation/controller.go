@@ -113,16 +113,16 @@ func (c *Controller) Run(ctx context.Context) {
 	}
 }
 
-// apply passes an input to the state machine and carries out the resulting actions. The error unsaved
+// apply passes an input to the state machine and carries out the resulting actions. The error saveErr
 // says why the store could not keep the new cookie.
-func (c *Controller) apply(ctx context.Context, in input) (unsaved, err error) {
+func (c *Controller) apply(ctx context.Context, in input) (saveErr, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if ctx.Err() != nil {
 		return nil, lot.Refuse(lot.Unreachable, "the change of the cookie timed out, because the node is busy; try again")
 	}
 	ring, store := c.cfg.Ring, c.cfg.Store
-	next, do, err := c.state.Load().step(time.Now(), ring, in)
+	next, eff, err := c.state.Load().step(time.Now(), ring, in)
 	if err != nil {
 		return nil, err
 	}
@@ -130,26 +130,26 @@ func (c *Controller) apply(ctx context.Context, in input) (unsaved, err error) {
 	if !next.deadline.IsZero() {
 		c.deadline.Reset(time.Until(next.deadline))
 	}
-	if do.hasChanged {
-		c.cfg.Changed(do.usesNext)
+	if eff.ringChanged {
+		c.cfg.Changed(eff.primaryChanged)
 		c.cfg.Log.Info("changed cookies", "accepted", ring.Fingerprints(), "by", next.coordinator)
 	}
-	if do.close {
+	if eff.closeConns {
 		if closed := ring.Sever(); closed > 0 { // these connections came from nodes that still used the former cookie
 			c.cfg.Log.Warn("connections by the former cookie were cut", "connections", closed)
 		}
 	}
-	if do.save != "" {
-		unsaved = store.Keep(do.save)
+	if eff.save != "" {
+		saveErr = store.Keep(eff.save)
 	}
-	if do.usesNext && next.coordinator != c.cfg.Self {
+	if eff.primaryChanged && next.coordinator != c.cfg.Self {
 		note := "it is kept in " + store.Source()
-		if unsaved != nil {
-			note = unsaved.Error()
+		if saveErr != nil {
+			note = saveErr.Error()
 		}
 		c.cfg.Bus.Notice("%s has rotated the cluster's cookie; %s", next.coordinator, note)
 	}
-	return unsaved, nil
+	return saveErr, nil
 }
 
 // A Cookie describes a node's cookie without revealing it.
@@ -169,11 +169,11 @@ func (c *Controller) Cookie(ctx context.Context) (Cookie, error) {
 	}
 	accepted := c.cfg.Ring.Fingerprints()
 	k := Cookie{Fingerprint: accepted[0], Accepted: accepted, Source: c.cfg.Store.Source(), Rotating: c.Rotating()}
-	switch second, isStaged := c.cfg.Ring.Beside(); {
+	switch secondary, isStaged := c.cfg.Ring.Beside(); {
 	case isStaged:
-		k.Staged = second.Fingerprint()
-	case second != nil:
-		k.Former = second.Fingerprint()
+		k.Staged = secondary.Fingerprint()
+	case secondary != nil:
+		k.Former = secondary.Fingerprint()
 	}
 	return k, nil
 }
@@ -182,9 +182,9 @@ func (c *Controller) Cookie(ctx context.Context) (Cookie, error) {
 func (c *Controller) Rotating() string { return c.state.Load().activeCoordinator(time.Now()) }
 
 // AcceptCookie changes the cookie of this node alone, so that a node that missed a rotation can rejoin the
-// cluster. If text is empty, the new cookie comes from the node's store. The error unsaved says why the
+// cluster. If text is empty, the new cookie comes from the node's store. The error saveErr says why the
 // store could not keep the new cookie.
-func (c *Controller) AcceptCookie(ctx context.Context, text string) (fingerprint string, unsaved, err error) {
+func (c *Controller) AcceptCookie(ctx context.Context, text string) (fingerprint string, saveErr, err error) {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return "", nil, err
 	}
@@ -200,8 +200,8 @@ func (c *Controller) AcceptCookie(ctx context.Context, text string) (fingerprint
 	if err := c.setCookie(&in, text); err != nil {
 		return "", nil, err
 	}
-	unsaved, err = c.apply(ctx, in)
-	return in.fingerprint, unsaved, err
+	saveErr, err = c.apply(ctx, in)
+	return in.fingerprint, saveErr, err
 }
 
 // derive returns the keys of a cookie. It remembers its last result: the steps of a rotation name the same cookie and
@@ -253,20 +253,20 @@ func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequ
 		err = lot.Refuse(lot.Usage, "%s does not know this step of a rotation; give all nodes the same version of parking",
 			s.Rotations.cfg.Self)
 	}
-	var unsaved error
+	var saveErr error
 	if err == nil {
-		unsaved, err = s.Rotations.apply(ctx, in)
+		saveErr, err = s.Rotations.apply(ctx, in)
 	}
 	if in.kind == stage && err == nil {
-		unsaved = s.Rotations.cfg.Store.Check(in.text)
+		saveErr = s.Rotations.cfg.Store.Check(in.text)
 	}
 	reply := &wire.CookieReply{
 		Verdict: peer.EncodeResult(err),
 		Source:  peer.ValidText(s.Rotations.cfg.Store.Source()),
-		Kept:    unsaved == nil,
+		Kept:    saveErr == nil,
 	}
-	if unsaved != nil {
-		reply.Why = peer.ValidText(unsaved.Error())
+	if saveErr != nil {
+		reply.Why = peer.ValidText(saveErr.Error())
 	}
 	return connect.NewResponse(reply), nil
 }

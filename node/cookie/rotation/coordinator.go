@@ -54,8 +54,8 @@ func (c *Controller) RotateCookie(ctx context.Context, next string) (r Result, e
 	if err := c.cfg.Ready(ctx); err != nil {
 		return r, err
 	}
-	random := next == ""
-	if random {
+	isGenerated := next == ""
+	if isGenerated {
 		next = cookie.Random()
 	}
 	to, err := c.derive(next)
@@ -66,13 +66,13 @@ func (c *Controller) RotateCookie(ctx context.Context, next string) (r Result, e
 		return r, errInUse
 	}
 	co := &coordinator{Controller: c, rotation: rand.Uint64(), replies: make(map[string]reply)}
-	begun := time.Now()
-	err = co.stage(ctx, next, random)
-	if err == nil && (ctx.Err() != nil || time.Since(begun) > LockLease/2) {
+	start := time.Now()
+	err = co.stage(ctx, next, isGenerated)
+	if err == nil && (ctx.Err() != nil || time.Since(start) > LockLease/2) {
 		err = lot.Refuse(lot.Timeout, "the nodes took too long; nothing was changed; try again")
 	}
 	ctx = context.WithoutCancel(ctx)
-	if err != nil { // a node that does not get this request forgets the staged cookie after stagedLease
+	if err != nil { // a node that does not get this request forgets the staged cookie after stagedTTL
 		co.sendStep(ctx, forgetTimeout, co.nodes(), &wire.CookieRequest{Step: &wire.CookieRequest_Forget{Forget: r.To}})
 		return r, err
 	}
@@ -83,7 +83,7 @@ func (c *Controller) RotateCookie(ctx context.Context, next string) (r Result, e
 		useNext := &wire.CookieRequest{Step: &wire.CookieRequest_Use{Use: []byte(next)}}
 		co.sendStep(ctx, stepTimeout, co.pendingNodes(), useNext)
 	}
-	r.Nodes = co.results(random)
+	r.Nodes = co.results(isGenerated)
 	wait.For(ctx, packetLifetime)
 	co.sendStep(ctx, stepTimeout, co.nodes(), &wire.CookieRequest{Step: &wire.CookieRequest_Drop{Drop: r.From}})
 	return r, nil
@@ -136,15 +136,15 @@ func (co *coordinator) sendStep(ctx context.Context, timeout time.Duration, name
 
 // call sends a step to one node, which may be this node itself.
 func (co *coordinator) call(ctx context.Context, name string, step *wire.CookieRequest) reply {
-	cookie := Server{Rotations: co.Controller}.Cookie
+	rpc := Server{Rotations: co.Controller}.Cookie
 	if name != co.cfg.Self {
 		client, ok := co.cfg.Client(name)
 		if !ok {
 			return reply{err: peer.ErrDial}
 		}
-		cookie = client.Cookie
+		rpc = client.Cookie
 	}
-	r, err := cookie(ctx, connect.NewRequest(step))
+	r, err := rpc(ctx, connect.NewRequest(step))
 	if err == nil {
 		err = peer.DecodeResult(r.Msg.GetVerdict())
 	}
@@ -160,7 +160,7 @@ func (co *coordinator) call(ctx context.Context, name string, step *wire.CookieR
 // stage makes all live nodes accept the next cookie. An error says why a node refuses. The first node by name gets the
 // order before the others. That node accepts only one rotation at a time. So if several users start rotations at once,
 // only one begins.
-func (co *coordinator) stage(ctx context.Context, next string, random bool) error {
+func (co *coordinator) stage(ctx context.Context, next string, isGenerated bool) error {
 	names := co.pendingNodes()
 	for names = names[:min(1, len(names))]; len(names) > 0; names = co.pendingNodes() {
 		co.sendStep(ctx, stepTimeout, names, &wire.CookieRequest{Step: &wire.CookieRequest_Stage{Stage: []byte(next)}})
@@ -169,7 +169,7 @@ func (co *coordinator) stage(ctx context.Context, next string, random bool) erro
 		}
 	}
 	for _, r := range co.replies {
-		if !random || r.Kept {
+		if !isGenerated || r.Kept {
 			return nil
 		}
 	}
@@ -180,7 +180,7 @@ func (co *coordinator) stage(ctx context.Context, next string, random bool) erro
 // stageError returns an error that says in one line why some of the named nodes have not staged the cookie. isText is
 // false if the cookie is not UTF-8. Older versions of parking refuse such a cookie.
 func (co *coordinator) stageError(names []string, isText bool) error {
-	var older, textOnly, silent []string
+	var older, textOnly, unreachable []string
 	for _, name := range names {
 		err := co.replies[name].err
 		r, refused := errors.AsType[*lot.Refusal](err)
@@ -195,7 +195,7 @@ func (co *coordinator) stageError(names []string, isText bool) error {
 		case code == connect.CodeInvalidArgument && !isText:
 			textOnly = append(textOnly, name)
 		case !connect.IsWireError(err), code == connect.CodeUnavailable, code == connect.CodeDeadlineExceeded, code == connect.CodeCanceled:
-			silent = append(silent, name)
+			unreachable = append(unreachable, name)
 		default:
 			return lot.Refuse(lot.Refused, "%s cannot take the cookie: %s; nothing was changed", name, peer.ClipLine(err.Error()))
 		}
@@ -209,28 +209,28 @@ func (co *coordinator) stageError(names []string, isText bool) error {
 		return lot.Refuse(lot.Refused, "the cookie is not UTF-8 text, and the older version of parking on %s cannot take it; "+
 			"nothing was changed; upgrade first, or give a cookie of plain characters",
 			strings.Join(textOnly, " "))
-	case len(silent) > 0:
+	case len(unreachable) > 0:
 		return lot.Refuse(lot.Unreachable,
 			"%s cannot be reached; nothing was changed; rotate again when members shows it alive and reachable, or failed",
-			strings.Join(silent, " "))
+			strings.Join(unreachable, " "))
 	}
 	return nil
 }
 
 // results returns how the rotation went at each node. It includes nodes that had failed before the rotation.
-func (co *coordinator) results(random bool) (all []NodeResult) {
+func (co *coordinator) results(isGenerated bool) (all []NodeResult) {
 	for _, m := range co.cfg.Members() {
-		r, ordered := co.replies[m.Name]
+		r, tookPart := co.replies[m.Name]
 		switch {
 		case r.Turned:
 			all = append(all, r.NodeResult)
-		case ordered:
+		case tookPart:
 			all = append(all, NodeResult{Node: m.Name, Why: "it did not answer"})
 		case m.Status == member.Failed:
 			all = append(all, NodeResult{Node: m.Name, Away: true, Why: "it was away"})
 		}
 	}
-	if !random || slices.ContainsFunc(all, func(n NodeResult) bool { return n.Kept }) {
+	if !isGenerated || slices.ContainsFunc(all, func(n NodeResult) bool { return n.Kept }) {
 		return all
 	}
 	for i := range all { // no store has kept the cookie, for example because the disks are full

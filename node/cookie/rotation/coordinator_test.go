@@ -163,7 +163,7 @@ func TestAcceptCookie(t *testing.T) {
 		if _, err := nodes[1].RotateCookie(t.Context(), "newer"); err != nil {
 			t.Error(err)
 		}
-		time.Sleep(2 * formerLease)
+		time.Sleep(2 * formerTTL)
 		checkCookie(t, nodes, "newer")
 	})
 }

@@ -11,12 +11,12 @@ const (
 	// LockLease is how long a node refuses other rotations after it has taken a step of one. If this lock did not
 	// expire, a coordinator that dies would prevent all later rotations.
 	LockLease = 30 * time.Second
-	// stagedLease is how long a node accepts the next cookie while no other node uses it. It is much longer than a
+	// stagedTTL is how long a node accepts the next cookie while no other node uses it. It is much longer than a
 	// rotation takes. After this time the node forgets the cookie. If it used the cookie later, it could not connect to
 	// nodes that have already forgotten it.
-	stagedLease = 10 * time.Minute
-	// formerLease is how long a node accepts the former cookie if the coordinator does not order it to drop the cookie.
-	formerLease = time.Minute
+	stagedTTL = 10 * time.Minute
+	// formerTTL is how long a node accepts the former cookie if the coordinator does not order it to drop the cookie.
+	formerTTL = time.Minute
 	// closeDelay is the time between dropping a cookie and closing the connections made with it. Calls
 	// on these connections can end in that time.
 	closeDelay = 5 * time.Second
@@ -62,83 +62,83 @@ type input struct {
 
 // effects lists what the node must do after an input.
 type effects struct {
-	hasChanged bool   // announce that the node now accepts other cookies than before
-	usesNext   bool   // announce that the node now uses the next cookie
-	close      bool   // close the connections that were made with dropped cookies
-	save       string // write this cookie to the store for the next start
+	ringChanged    bool   // announce that the node now accepts other cookies than before
+	primaryChanged bool   // announce that the node now uses the next cookie
+	closeConns     bool   // close the connections that were made with dropped cookies
+	save           string // write this cookie to the store for the next start
 }
 
 // step changes the cookies in the ring after an input. It returns the next state, and what else the node must do. An
 // error means that the node refuses the input and keeps its state.
-func (s state) step(now time.Time, ring *cookie.Ring, in input) (next state, do effects, err error) {
-	second, isStaged := ring.Beside()
-	isCurrent := ring.InUse().Fingerprint() == in.fingerprint
-	isSecond := second != nil && second.Fingerprint() == in.fingerprint
+func (s state) step(now time.Time, ring *cookie.Ring, in input) (next state, eff effects, err error) {
+	secondary, isStaged := ring.Beside()
+	isPrimary := ring.InUse().Fingerprint() == in.fingerprint
+	isSecondary := secondary != nil && secondary.Fingerprint() == in.fingerprint
 	next = s
 	switch in.kind {
 	case tick:
 		switch {
 		case s.deadline.IsZero() || now.Before(s.deadline):
-		case second != nil:
-			next.drop(now, ring, &do)
+		case secondary != nil:
+			next.drop(now, ring, &eff)
 		default:
-			next.deadline, do.close = time.Time{}, true
+			next.deadline, eff.closeConns = time.Time{}, true
 		}
 	case follow:
-		if isSecond && isStaged {
-			next.use(now, ring, &do)
+		if isSecondary && isStaged {
+			next.use(now, ring, &eff)
 		}
 	case adopt, stage, use:
 		if by := s.activeCoordinator(now); by != "" && s.rotation != in.rotation {
-			return s, do, lot.Refuse(lot.Refused, "a rotation started by %s is under way; try again in a moment", by)
+			return s, eff, lot.Refuse(lot.Refused, "a rotation started by %s is under way; try again in a moment", by)
 		}
-		if isCurrent && in.kind != use {
-			return s, do, errInUse
+		if isPrimary && in.kind != use {
+			return s, eff, errInUse
 		}
 		next.rotation, next.coordinator = in.rotation, in.coordinator
 		if in.kind != adopt {
 			next.lockedUntil = now.Add(LockLease)
 		}
-		if isCurrent { // the node has switched already: another node used the cookie, or the order comes again
-			do.save = in.text
+		if isPrimary { // the node has switched already: another node used the cookie, or the order comes again
+			eff.save = in.text
 			break
 		}
-		if !isSecond || !isStaged {
-			next.drop(now, ring, &do)
+		if !isSecondary || !isStaged {
+			next.drop(now, ring, &eff)
 			_ = ring.Stage(in.keys) // fails only if this cookie is in use already
-			do.hasChanged = true
+			eff.ringChanged = true
 		}
-		next.staged, next.deadline = in.text, now.Add(stagedLease)
+		next.staged, next.deadline = in.text, now.Add(stagedTTL)
 		if in.kind != stage {
-			next.use(now, ring, &do)
+			next.use(now, ring, &eff)
 		}
 	case drop:
 		// Ignore an order of an old rotation. Also ignore an order to drop the cookie in use. The node receives such an
 		// order if it has missed the step "use".
-		if s.rotation != in.rotation || isCurrent {
+		if s.rotation != in.rotation || isPrimary {
 			break
 		}
-		if isSecond {
-			next.drop(now, ring, &do)
+		if isSecondary {
+			next.drop(now, ring, &eff)
 		}
 		next.lockedUntil = time.Time{}
 	}
-	return next, do, nil
+	return next, eff, nil
 }
 
 // use makes the staged cookie the current one.
-func (s *state) use(now time.Time, ring *cookie.Ring, do *effects) {
+func (s *state) use(now time.Time, ring *cookie.Ring, eff *effects) {
 	next, _ := ring.Beside()
 	ring.Use(next.Fingerprint())
-	do.hasChanged, do.usesNext, do.save = true, true, s.staged
-	s.retirement, s.deadline = cookie.Retirement{At: now, By: s.coordinator}, now.Add(formerLease)
+	eff.ringChanged, eff.primaryChanged, eff.save = true, true, s.staged
+	s.retirement, s.deadline = cookie.Retirement{At: now, By: s.coordinator}, now.Add(formerTTL)
 }
 
 // drop makes the node stop accepting its second cookie, if there is one.
-func (s *state) drop(now time.Time, ring *cookie.Ring, do *effects) {
-	if second, _ := ring.Beside(); second != nil {
-		ring.Drop(second.Fingerprint(), s.retirement)
-		do.hasChanged, s.deadline = true, now.Add(closeDelay)
+func (s *state) drop(now time.Time, ring *cookie.Ring, eff *effects) {
+	if secondary, _ := ring.Beside(); secondary != nil {
+		ring.Drop(secondary.Fingerprint(), s.retirement)
+		eff.ringChanged, s.deadline = true, now.Add(closeDelay)
 	}
 }
 

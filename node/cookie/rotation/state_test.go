@@ -80,16 +80,16 @@ func (n *fakeNode) String() string {
 // String lists the effects, separated by commas.
 func (e effects) String() string {
 	var all []string
-	if e.hasChanged {
+	if e.ringChanged {
 		all = append(all, "change")
 	}
-	if e.usesNext {
+	if e.primaryChanged {
 		all = append(all, "use")
 	}
 	if e.save != "" {
 		all = append(all, "save "+e.save)
 	}
-	if e.close {
+	if e.closeConns {
 		all = append(all, "close")
 	}
 	return strings.Join(all, ", ")
@@ -127,13 +127,13 @@ func TestSteps(t *testing.T) {
 		},
 		"the coordinator dies after the first step": {
 			{0, stepInput(stage, "b"), "a (next b)", "change", ""},
-			{stagedLease - 1, input{}, "a (next b)", "", ""},
+			{stagedTTL - 1, input{}, "a (next b)", "", ""},
 			{1, input{}, "a", "change", ""},
 		},
 		"the coordinator dies after the second step": {
 			{0, stepInput(stage, "b"), "a (next b)", "change", ""},
 			{0, stepInput(use, "b"), "b (former a)", "change, use, save b", ""},
-			{formerLease, input{}, "b", "change", ""},
+			{formerTTL, input{}, "b", "change", ""},
 		},
 		"the node misses the order to use the cookie": {
 			{0, stepInput(stage, "b"), "a (next b)", "change", ""},
@@ -214,7 +214,7 @@ func TestTwoNodesAlwaysHaveACookieInCommon(t *testing.T) {
 			for i := range 16 {
 				c.connect(i/4, i%4)
 			}
-			c.now = c.now.Add(stagedLease)
+			c.now = c.now.Add(stagedTTL)
 			for i := range c.nodes {
 				c.step(i, input{})
 			}
