@@ -99,7 +99,7 @@ func (k *Keys) Certify(id Identity, random io.Reader) (*Certificate, error) {
 		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 		BasicConstraintsValid: true,
 	}
-	der, err := x509.CreateCertificate(random, template, k.authority, public, k.signer)
+	der, err := x509.CreateCertificate(random, template, k.caCert, public, k.caKey)
 	if err != nil {
 		return nil, fmt.Errorf("sign the certificate of %s: %w", id, err)
 	}
@@ -128,7 +128,7 @@ func (c *Certificate) Client(peer string, protocols ...string) *tls.Config {
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{c.pair},
 		NextProtos:             slices.Clone(protocols),
-		Time:                   func() time.Time { return checkTime },
+		Time:                   func() time.Time { return verifyTime },
 		ServerName:             serverName,
 		RootCAs:                Pool(c),
 		ClientCAs:              Pool(c),
@@ -146,7 +146,7 @@ func (c *Certificate) ReadRefusal(io.Reader) error { return ErrRejected }
 func Pool(certificates ...*Certificate) *x509.CertPool {
 	p := x509.NewCertPool()
 	for _, c := range certificates {
-		p.AddCert(c.keys.authority)
+		p.AddCert(c.keys.caCert)
 	}
 	return p
 }

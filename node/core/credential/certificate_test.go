@@ -187,7 +187,7 @@ func forge(t *testing.T, uris ...string) *Certificate {
 		}
 		template.URIs = append(template.URIs, u)
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, k.authority, public, k.signer)
+	der, err := x509.CreateCertificate(rand.Reader, template, k.caCert, public, k.caKey)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,8 +205,8 @@ func TestNodeCannotSignCertificates(t *testing.T) {
 	if parsed.IsCA || !parsed.NotBefore.Equal(notBefore) || !parsed.NotAfter.Equal(notAfter) {
 		t.Errorf("authority %v, valid from %v to %v", parsed.IsCA, parsed.NotBefore, parsed.NotAfter)
 	}
-	signer := leaf.pair.PrivateKey.(ed25519.PrivateKey)
-	moe := &Keys{signer: signer, authority: parsed}
+	caKey := leaf.pair.PrivateKey.(ed25519.PrivateKey)
+	moe := &Keys{caKey: caKey, caCert: parsed}
 	sub := certify(t, moe, Identity{Cluster: "parking", Name: "moe"})
 	sub.pair.Certificate = append(sub.pair.Certificate, leaf.pair.Certificate[0])
 	got := handshake(t, sub.Server("p"), leaf.Client("", "p"))
@@ -250,7 +250,7 @@ func TestHandshakeInVirtualTime(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, config := range []*tls.Config{server.Server("p"), client.Client("", "p")} {
-				if config.Time == nil || !config.Time().Equal(checkTime) {
+				if config.Time == nil || !config.Time().Equal(verifyTime) {
 					t.Fatal("a handshake depends on the clock")
 				}
 			}

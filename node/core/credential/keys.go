@@ -28,18 +28,18 @@ import (
 // SecretSize is the length of the secret that [FromSecret] needs, in bytes.
 const SecretSize = 32
 
-// Certificates never expire, because clocks may be wrong. Nodes verify them as if the time were checkTime.
+// Certificates never expire, because clocks may be wrong. Nodes verify them as if the time were verifyTime.
 var (
-	notBefore = time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC)
-	notAfter  = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) // the latest time in X.509 (RFC 5280, 4.1.2.5)
-	checkTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+	notBefore  = time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC)
+	notAfter   = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) // the latest time in X.509 (RFC 5280, 4.1.2.5)
+	verifyTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 )
 
 // Keys has the keys that are derived from one cookie. They never change and are safe for concurrent use.
 type Keys struct {
 	gossip      []byte
-	signer      ed25519.PrivateKey // the private key of the certificate authority
-	authority   *x509.Certificate
+	caKey       ed25519.PrivateKey // the private key of the certificate authority
+	caCert      *x509.Certificate
 	fingerprint string
 }
 
@@ -54,7 +54,7 @@ func FromSecret(secret []byte) (*Keys, error) {
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, fmt.Errorf("derive the keys: %w", err)
 	}
-	k := &Keys{gossip: gossip, signer: ed25519.NewKeyFromSeed(seed), fingerprint: hex.EncodeToString(fingerprint)}
+	k := &Keys{gossip: gossip, caKey: ed25519.NewKeyFromSeed(seed), fingerprint: hex.EncodeToString(fingerprint)}
 	template := &x509.Certificate{
 		SerialNumber:          big.NewInt(1),
 		Subject:               pkix.Name{CommonName: "parking cookie"},
@@ -66,9 +66,9 @@ func FromSecret(secret []byte) (*Keys, error) {
 		MaxPathLenZero:        true,
 	}
 	// Ed25519 signatures are deterministic (RFC 8032), so every node makes the same certificate.
-	der, err := x509.CreateCertificate(nil, template, template, k.signer.Public(), k.signer)
+	der, err := x509.CreateCertificate(nil, template, template, k.caKey.Public(), k.caKey)
 	if err == nil {
-		k.authority, err = x509.ParseCertificate(der)
+		k.caCert, err = x509.ParseCertificate(der)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("make the authority: %w", err)
@@ -88,6 +88,6 @@ func (k *Keys) Format(w fmt.State, _ rune) { fmt.Fprintf(w, "cookie.Keys(%s)", k
 // HasSigned reports whether the certificate authority of k has signed the certificate of the other side.
 func (k *Keys) HasSigned(state tls.ConnectionState) bool {
 	return slices.ContainsFunc(state.VerifiedChains, func(chain []*x509.Certificate) bool {
-		return len(chain) > 0 && chain[len(chain)-1].Equal(k.authority)
+		return len(chain) > 0 && chain[len(chain)-1].Equal(k.caCert)
 	})
 }

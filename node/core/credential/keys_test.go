@@ -26,7 +26,7 @@ func TestKeysAreIndependent(t *testing.T) {
 	if len(a.Gossip()) != 32 || bytes.Equal(a.Gossip(), b.Gossip()) {
 		t.Error("two secrets must give two gossip keys of 32 bytes")
 	}
-	if bytes.Equal(a.Gossip(), a.signer.Seed()) {
+	if bytes.Equal(a.Gossip(), a.caKey.Seed()) {
 		t.Error("one key serves two purposes")
 	}
 	if !regexp.MustCompile(`^[0-9a-f]{16}$`).MatchString(a.Fingerprint()) || a.Fingerprint() == b.Fingerprint() {
