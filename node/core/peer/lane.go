@@ -21,10 +21,10 @@ const (
 	laneProtocol = "parking-lane/1"
 	// laneTimeout limits the time to receive a message after its first byte, and the time to write the answer.
 	laneTimeout = 5 * time.Second
-	// laneBuffer is the largest buffer, in bytes, that a lane reuses for the next message.
-	laneBuffer = 1 << 18
-	// laneAnswer is the byte that acknowledges a message. A node that refuses a message closes the lane instead.
-	laneAnswer = 1
+	// maxLaneBuffer is the largest buffer, in bytes, that a lane reuses for the next message.
+	maxLaneBuffer = 1 << 18
+	// laneAck is the byte that acknowledges a message. A node that refuses a message closes the lane instead.
+	laneAck = 1
 )
 
 // ErrTooLarge means that a message is too large to be sent.
@@ -68,7 +68,7 @@ func (l *Lane) Send(m *wire.PushRequest, timeout time.Duration) error {
 	if err != nil {
 		return err
 	}
-	if l.buf = frame; cap(frame) > laneBuffer {
+	if l.buf = frame; cap(frame) > maxLaneBuffer {
 		l.buf = nil
 	}
 	n := len(frame) - 4
@@ -92,7 +92,7 @@ func (l *Lane) AwaitAnswer(timeout time.Duration) error {
 	if _, err := io.ReadFull(l.conn, answer[:]); err != nil {
 		return fmt.Errorf("no answer on the lane: %w", err)
 	}
-	if answer[0] != laneAnswer {
+	if answer[0] != laneAck {
 		return fmt.Errorf("the answer %d on a lane", answer[0])
 	}
 	return nil
@@ -128,7 +128,7 @@ func (l *laneReceiver) serve(ctx context.Context, to Receiver) error {
 		}
 		if err == nil && !m.GetUnconfirmed() {
 			_ = l.conn.SetWriteDeadline(time.Now().Add(laneTimeout))
-			_, err = l.conn.Write([]byte{laneAnswer})
+			_, err = l.conn.Write([]byte{laneAck})
 		}
 		if err != nil {
 			return err
@@ -147,7 +147,7 @@ func (l *laneReceiver) next() (*wire.PushRequest, error) {
 	if n > maxMessage {
 		return nil, fmt.Errorf("%w: %d bytes, %d at most", errMalformed, n, maxMessage)
 	}
-	if l.body.Reset(); l.body.Cap() > laneBuffer {
+	if l.body.Reset(); l.body.Cap() > maxLaneBuffer {
 		l.body = bytes.Buffer{}
 	}
 	// Grow the buffer only as data arrives, because the sender may claim any length.

@@ -48,7 +48,7 @@ func TestLaneCarriesMessages(t *testing.T) {
 			received = append(received, m)
 			return nil
 		})
-		for i, size := range []int{10, laneBuffer, 10, laneBuffer + 1, 10, maxMessage, 10} {
+		for i, size := range []int{10, maxLaneBuffer, 10, maxLaneBuffer + 1, 10, maxMessage, 10} {
 			m := sized(t, size)
 			m.Delta[0] = byte(i)
 			if err := l.Carry(m, time.Second); err != nil {
@@ -57,7 +57,7 @@ func TestLaneCarriesMessages(t *testing.T) {
 			if len(received) != i+1 || !bytes.Equal(received[i].GetDelta(), m.GetDelta()) {
 				t.Fatalf("message %d of %d bytes did not arrive unchanged", i, size)
 			}
-			if cap(l.buf) > 2*laneBuffer {
+			if cap(l.buf) > 2*maxLaneBuffer {
 				t.Errorf("after a message of %d bytes, the lane keeps %d", size, cap(l.buf))
 			}
 			time.Sleep(time.Hour)

@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// callProtocol is the ALPN name of connections that carry calls.
-	callProtocol = "h2"
+	// rpcProtocol is the ALPN name of connections that carry calls.
+	rpcProtocol = "h2"
 	// maxMessage is the largest size of a message, in bytes.
 	maxMessage = 4 << 20
 	// MaxRoundTrip is the round trip of the slowest link on which members work, because their calls wait that long.
@@ -72,8 +72,8 @@ type Link struct {
 	name   string
 	creds  Credentials
 
-	ctx   context.Context // ends when the link closes
-	close context.CancelFunc
+	ctx    context.Context // ends when the link closes
+	cancel context.CancelFunc
 
 	mu   sync.Mutex
 	peer credential.Identity // the identity of the other node in the latest handshake
@@ -82,11 +82,11 @@ type Link struct {
 // A conn is an open connection of a link. When the link closes, it also closes the connection.
 type conn struct {
 	net.Conn
-	forget func() bool // tells the link that it need not close the connection any more
+	stop func() bool // tells the link that it need not close the connection any more
 }
 
 func (c *conn) Close() error {
-	c.forget()
+	c.stop()
 	return c.Conn.Close()
 }
 
@@ -94,13 +94,13 @@ func (c *conn) Close() error {
 // answer at addr.
 func NewLink(d Dialer, creds Credentials, name, addr string) *Link {
 	l := &Link{dialer: d, addr: addr, name: name, creds: creds}
-	l.ctx, l.close = context.WithCancel(context.Background())
+	l.ctx, l.cancel = context.WithCancel(context.Background())
 	var h2 http.Protocols
 	h2.SetHTTP2(true)
 	transport := &http.Transport{
 		Protocols: &h2,
 		DialTLSContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return l.dialTLS(ctx, callProtocol, DialTimeout)
+			return l.dialTLS(ctx, rpcProtocol, DialTimeout)
 		},
 		DisableCompression: true,
 		HTTP2: &http.HTTP2Config{
@@ -120,15 +120,15 @@ func NewLink(d Dialer, creds Credentials, name, addr string) *Link {
 
 // dialTLS opens an authenticated connection for an ALPN protocol. The connection closes when the link closes.
 func (l *Link) dialTLS(ctx context.Context, protocol string, timeout time.Duration) (net.Conn, error) {
-	began := time.Now()
+	start := time.Now()
 	dialled, err := l.dialer.Dial(l.addr, l.name, max(timeout, MaxRoundTrip))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDial, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout+time.Since(began)) // the handshake needs another round trip
+	ctx, cancel := context.WithTimeout(ctx, timeout+time.Since(start)) // the handshake needs another round trip
 	defer cancel()
 	raw := &conn{dialled, context.AfterFunc(l.ctx, func() { _ = dialled.Close() })}
-	c := tls.Client(raw, hangingUp(l.creds.Client(l.name, protocol), raw))
+	c := tls.Client(raw, closeOnWrongPeer(l.creds.Client(l.name, protocol), raw))
 	err = credential.Classify(c.HandshakeContext(ctx))
 	if err == nil && c.ConnectionState().NegotiatedProtocol != protocol {
 		_ = raw.SetDeadline(time.Now().Add(DialTimeout))
@@ -148,9 +148,9 @@ func (l *Link) dialTLS(ctx context.Context, protocol string, timeout time.Durati
 	return c, nil
 }
 
-// hangingUp returns a configuration that closes the connection if the other side has the cookie, but another name or
+// closeOnWrongPeer returns a configuration that closes the connection if the other side has the cookie, but another name or
 // cluster. crypto/tls would send the same alert as for a wrong cookie, and the other side would count a stranger.
-func hangingUp(cfg *tls.Config, c net.Conn) *tls.Config {
+func closeOnWrongPeer(cfg *tls.Config, c net.Conn) *tls.Config {
 	verify := cfg.VerifyConnection
 	cfg = cfg.Clone()
 	cfg.VerifyConnection = func(state tls.ConnectionState) error {
@@ -187,4 +187,4 @@ func (l *Link) RefusesConnections() bool {
 func (l *Link) Context() context.Context { return l.ctx }
 
 // Close closes the link for good. Later calls on it fail.
-func (l *Link) Close() { l.close() }
+func (l *Link) Close() { l.cancel() }

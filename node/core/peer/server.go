@@ -55,12 +55,12 @@ func Serve(ctx context.Context, l net.Listener, creds Credentials, h Handlers, l
 	h2.SetHTTP2(true)
 	var running Drain
 	lane := func(_ *http.Server, c *tls.Conn, _ http.Handler) {
-		running.runCounted(func() {
+		running.track(func() {
 			id, err := credential.Peer(c.ConnectionState())
 			if err == nil {
 				ctx := context.WithValue(ctx, callerKey{}, id)
-				end := laneReceiver{conn: c, r: bufio.NewReader(c)}
-				err = end.serve(ctx, h.Pushes)
+				receiver := laneReceiver{conn: c, r: bufio.NewReader(c)}
+				err = receiver.serve(ctx, h.Pushes)
 			}
 			switch {
 			case errors.Is(err, errMalformed):
@@ -72,11 +72,11 @@ func Serve(ctx context.Context, l net.Listener, creds Credentials, h Handlers, l
 	}
 	protocols := map[string]func(*http.Server, *tls.Conn, http.Handler){laneProtocol: lane}
 	for name, handle := range h.Protocols {
-		protocols[name] = func(_ *http.Server, c *tls.Conn, _ http.Handler) { running.runCounted(func() { handle(c) }) }
+		protocols[name] = func(_ *http.Server, c *tls.Conn, _ http.Handler) { running.track(func() { handle(c) }) }
 	}
 	srv := &http.Server{
 		Handler:           running.Wrap(withCaller(mux)),
-		TLSConfig:         creds.Server(callProtocol, laneProtocol),
+		TLSConfig:         creds.Server(rpcProtocol, laneProtocol),
 		TLSNextProto:      protocols,
 		Protocols:         &h2,
 		ReadHeaderTimeout: 5 * time.Second,
@@ -144,21 +144,21 @@ func (l errorLog) Write(p []byte) (int, error) {
 // A Drain counts the running requests of a server, so that the owner can wait for them at the end. net/http does not
 // wait for requests whose connections it closes. The zero Drain is ready to use.
 type Drain struct {
-	mu      sync.Mutex
-	ended   bool
-	running sync.WaitGroup
+	mu       sync.Mutex
+	draining bool
+	running  sync.WaitGroup
 }
 
 // Wrap returns a handler that counts the requests to h. After Wait has started, the handler ignores new requests.
 func (d *Drain) Wrap(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		d.runCounted(func() { h.ServeHTTP(w, r) })
+		d.track(func() { h.ServeHTTP(w, r) })
 	})
 }
 
-func (d *Drain) runCounted(f func()) {
+func (d *Drain) track(f func()) {
 	d.mu.Lock()
-	if d.ended {
+	if d.draining {
 		d.mu.Unlock()
 		return
 	}
@@ -171,7 +171,7 @@ func (d *Drain) runCounted(f func()) {
 // Wait blocks until all requests have ended.
 func (d *Drain) Wait() {
 	d.mu.Lock()
-	d.ended = true
+	d.draining = true
 	d.mu.Unlock()
 	d.running.Wait()
 }

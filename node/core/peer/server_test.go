@@ -197,7 +197,7 @@ func TestLanesWithFaults(t *testing.T) {
 			answers, _ := io.ReadAll(conn)
 			conn.Close()
 			time.Sleep(time.Second)
-			if want := strings.Repeat(string(rune(laneAnswer)), c.answers); string(answers) != want {
+			if want := strings.Repeat(string(rune(laneAck)), c.answers); string(answers) != want {
 				t.Errorf("%s: the answers are %q, want %q", name, answers, want)
 			}
 			refused := s.takeRefused()

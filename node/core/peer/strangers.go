@@ -9,46 +9,46 @@ import (
 	"parking/node/core/credential"
 )
 
-const minPause, maxPause = 4 * time.Second, 30 * time.Second
+const minBackoff, maxBackoff = 4 * time.Second, 30 * time.Second
 
 // Strangers has the addresses of former members at which a node with another cookie has answered. That node logs each
-// call as a refused connection, so the pause between two calls doubles up to maxPause. The zero value has no address.
+// call as a refused connection, so the pause between two calls doubles up to maxBackoff. The zero value has no address.
 type Strangers struct {
-	mu     sync.Mutex
-	pauses map[string]pause
+	mu       sync.Mutex
+	backoffs map[string]backoff
 }
 
-type pause struct {
-	length time.Duration
-	end    time.Time
+type backoff struct {
+	delay time.Duration
+	until time.Time
 }
 
 // IsPaused reports whether it is too early to call an address again.
 func (s *Strangers) IsPaused(addr string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return time.Now().Before(s.pauses[addr].end)
+	return time.Now().Before(s.backoffs[addr].until)
 }
 
 // Record stores the result of a call.
 func (s *Strangers) Record(addr string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.pauses, func(_ string, p pause) bool { return time.Since(p.end) > maxPause })
+	maps.DeleteFunc(s.backoffs, func(_ string, b backoff) bool { return time.Since(b.until) > maxBackoff })
 	if !errors.Is(err, credential.ErrCookie) {
-		delete(s.pauses, addr)
+		delete(s.backoffs, addr)
 		return
 	}
-	if s.pauses == nil {
-		s.pauses = make(map[string]pause)
+	if s.backoffs == nil {
+		s.backoffs = make(map[string]backoff)
 	}
-	length := min(max(2*s.pauses[addr].length, minPause), maxPause)
-	s.pauses[addr] = pause{length, time.Now().Add(length)}
+	delay := min(max(2*s.backoffs[addr].delay, minBackoff), maxBackoff)
+	s.backoffs[addr] = backoff{delay, time.Now().Add(delay)}
 }
 
 // Forget ends all pauses.
 func (s *Strangers) Forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	clear(s.pauses)
+	clear(s.backoffs)
 }
