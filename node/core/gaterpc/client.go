@@ -156,8 +156,8 @@ func (c *Client) merge(node string, delta []byte) ([]crdt.Mutation, error) {
 	if err != nil {
 		c.Refusals.Refuse("answer", "a gate's node", err)
 	}
-	if forged := c.Ledger.Merge(ms, replica.Delivery{Way: event.Answer, From: node, Bytes: len(delta)}); forged != nil {
-		return nil, forged
+	if mergeErr := c.Ledger.Merge(ms, replica.Delivery{Way: event.Answer, From: node, Bytes: len(delta)}); mergeErr != nil {
+		return nil, mergeErr
 	}
 	return ms, err
 }
