@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// First calls the functions in tries, one after another. It calls the next function when an earlier one fails, or
+// First calls the functions in attempts, one after another. It calls the next function when an earlier one fails, or
 // after delay without a result. Earlier calls continue meanwhile. First returns the first successful result, or the
 // joined errors if all functions fail.
 //
-// After the first result, First cancels the context of the other tries and waits until they have returned. If discard
+// After the first result, First cancels the context of the other attempts and waits until they have returned. If discard
 // is not nil, First calls it with each further result.
 func First[T any](
-	ctx context.Context, delay time.Duration, tries []func(context.Context) (T, error), discard func(T),
+	ctx context.Context, delay time.Duration, attempts []func(context.Context) (T, error), discard func(T),
 ) (first T, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -24,10 +24,10 @@ func First[T any](
 	var errs []error
 	done := false
 	var running sync.WaitGroup
-	failed := make(chan struct{}, len(tries))
-	for _, try := range tries {
+	failed := make(chan struct{}, len(attempts))
+	for _, attempt := range attempts {
 		running.Go(func() {
-			value, err := try(ctx)
+			value, err := attempt(ctx)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
