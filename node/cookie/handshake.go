@@ -1,7 +1,6 @@
 package cookie
 
 import (
-	"cmp"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -87,7 +86,9 @@ func (r *Ring) configFor(hello *tls.ClientHelloInfo, protocols []string) *tls.Co
 		if err := verify(state); err != nil {
 			return err
 		}
-		if !r.recordHandshake(matchingCertificate(candidates, state), hello.Conn) && !isRetired {
+		certificate := matchingCertificate(candidates, state)
+		isAccepted := r.recordHandshake(certificate, hello.Conn)
+		if !isAccepted && !isRetired {
 			return ErrCookie // the ring has dropped this cookie since the handshake began
 		}
 		return nil
@@ -147,7 +148,10 @@ func (r *Ring) RefuseRetired(c *tls.Conn) (Identity, error) {
 // ReadRefusal returns the [Retirement] that the other side sends on a connection with the protocol [Retired].
 func (r *Ring) ReadRefusal(c io.Reader) error {
 	why, err := ReadRetirement(c)
-	return cmp.Or[error](err, why)
+	if err != nil {
+		return err
+	}
+	return why
 }
 
 // A Retirement says when, and at which node, a user has replaced a cookie of the cluster. If a node still

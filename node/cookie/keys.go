@@ -44,7 +44,8 @@ func Derive(cookie string) (*Keys, error) {
 	if err := checkCookie(cookie); err != nil {
 		return nil, err
 	}
-	return credential.FromSecret(argon2.IDKey([]byte(cookie), []byte(argonSalt), argonPasses, argonMemory, argonThreads, SecretSize))
+	secret := argon2.IDKey([]byte(cookie), []byte(argonSalt), argonPasses, argonMemory, argonThreads, SecretSize)
+	return credential.FromSecret(secret)
 }
 
 // Same reports whether two texts are the same cookie. It ignores a newline at the end of each.

@@ -47,8 +47,11 @@ func NewRing(keys *Keys, id Identity, random io.Reader) (*Ring, error) {
 		return nil, err
 	}
 	return &Ring{
-		id: id, random: random, accepted: []*Certificate{c}, ahead: make(chan struct{}, 1),
-		conns: make(map[*inboundConn]struct{}),
+		id:       id,
+		random:   random,
+		accepted: []*Certificate{c},
+		ahead:    make(chan struct{}, 1),
+		conns:    make(map[*inboundConn]struct{}),
 	}, nil
 }
 
@@ -108,7 +111,9 @@ func (r *Ring) Stage(keys *Keys) error {
 		return fmt.Errorf("%w: it is the one in use already", ErrInvalid)
 	}
 	r.retired = slices.DeleteFunc(r.retired, func(old retiredCookie) bool { return old.Keys().Fingerprint() == keys.Fingerprint() })
-	r.accepted, r.staged, r.peerUsesStaged = []*Certificate{r.accepted[0], next}, true, false
+	r.accepted = []*Certificate{r.accepted[0], next}
+	r.staged = true
+	r.peerUsesStaged = false
 	return nil
 }
 
@@ -120,7 +125,8 @@ func (r *Ring) Use(fingerprint string) bool {
 	if !r.staged || !r.isSecondary(fingerprint) {
 		return false
 	}
-	r.accepted, r.staged = []*Certificate{r.accepted[1], r.accepted[0]}, false
+	r.accepted = []*Certificate{r.accepted[1], r.accepted[0]}
+	r.staged = false
 	return true
 }
 
@@ -137,7 +143,8 @@ func (r *Ring) Drop(fingerprint string, why Retirement) bool {
 		r.retired = append(r.retired, retiredCookie{r.accepted[1], why})
 		r.retired = slices.Clone(r.retired[max(0, len(r.retired)-maxRetired):])
 	}
-	r.accepted, r.staged = r.accepted[:1], false
+	r.accepted = r.accepted[:1]
+	r.staged = false
 	return true
 }
 
