@@ -121,7 +121,8 @@ func (c *Controller) apply(ctx context.Context, in input) (saveErr, err error) {
 	if ctx.Err() != nil {
 		return nil, lot.Refuse(lot.Unreachable, "the change of the cookie timed out, because the node is busy; try again")
 	}
-	ring, store := c.cfg.Ring, c.cfg.Store
+	ring := c.cfg.Ring
+	store := c.cfg.Store
 	next, eff, err := c.state.Load().step(time.Now(), ring, in)
 	if err != nil {
 		return nil, err
@@ -135,7 +136,8 @@ func (c *Controller) apply(ctx context.Context, in input) (saveErr, err error) {
 		c.cfg.Log.Info("changed cookies", "accepted", ring.Fingerprints(), "by", next.coordinator)
 	}
 	if eff.closeConns {
-		if closed := ring.Sever(); closed > 0 { // these connections came from nodes that still used the former cookie
+		closed := ring.Sever()
+		if closed > 0 { // these connections came from nodes that still used the former cookie
 			c.cfg.Log.Warn("connections by the former cookie were cut", "connections", closed)
 		}
 	}
@@ -169,7 +171,8 @@ func (c *Controller) Cookie(ctx context.Context) (Cookie, error) {
 	}
 	accepted := c.cfg.Ring.Fingerprints()
 	k := Cookie{Fingerprint: accepted[0], Accepted: accepted, Source: c.cfg.Store.Source(), Rotating: c.Rotating()}
-	switch secondary, isStaged := c.cfg.Ring.Beside(); {
+	secondary, isStaged := c.cfg.Ring.Beside()
+	switch {
 	case isStaged:
 		k.Staged = secondary.Fingerprint()
 	case secondary != nil:
@@ -189,7 +192,8 @@ func (c *Controller) AcceptCookie(ctx context.Context, text string) (fingerprint
 		return "", nil, err
 	}
 	if text == "" {
-		if text, err = c.cfg.Store.Load(); err != nil {
+		text, err = c.cfg.Store.Load()
+		if err != nil {
 			return "", nil, lot.Refuse(lot.Usage, "%v; give a file: cookie accept FILE", err)
 		}
 	}
@@ -224,7 +228,9 @@ func (c *Controller) setCookie(in *input, text string) error {
 	if err != nil {
 		return err
 	}
-	in.fingerprint, in.text, in.keys = keys.Fingerprint(), text, keys
+	in.fingerprint = keys.Fingerprint()
+	in.text = text
+	in.keys = keys
 	return nil
 }
 
@@ -246,9 +252,11 @@ func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequ
 		in.kind = use
 		err = s.Rotations.setCookie(&in, string(step.Use))
 	case *wire.CookieRequest_Drop:
-		in.kind, in.fingerprint = drop, step.Drop
+		in.kind = drop
+		in.fingerprint = step.Drop
 	case *wire.CookieRequest_Forget:
-		in.kind, in.fingerprint = drop, step.Forget
+		in.kind = drop
+		in.fingerprint = step.Forget
 	default:
 		err = lot.Refuse(lot.Usage, "%s does not know this step of a rotation; give all nodes the same version of parking",
 			s.Rotations.cfg.Self)

@@ -62,14 +62,19 @@ func (c *Controller) RotateCookie(ctx context.Context, next string) (r Result, e
 	if err != nil {
 		return r, err
 	}
-	if r.From, r.To = c.cfg.Ring.InUse().Fingerprint(), to.Fingerprint(); r.From == r.To {
+	r.From = c.cfg.Ring.InUse().Fingerprint()
+	r.To = to.Fingerprint()
+	if r.From == r.To {
 		return r, errInUse
 	}
 	co := &coordinator{Controller: c, rotation: rand.Uint64(), replies: make(map[string]reply)}
 	start := time.Now()
 	err = co.stage(ctx, next, isGenerated)
-	if err == nil && (ctx.Err() != nil || time.Since(start) > LockLease/2) {
-		err = lot.Refuse(lot.Timeout, "the nodes took too long; nothing was changed; try again")
+	if err == nil {
+		isTooLate := ctx.Err() != nil || time.Since(start) > LockLease/2
+		if isTooLate {
+			err = lot.Refuse(lot.Timeout, "the nodes took too long; nothing was changed; try again")
+		}
 	}
 	ctx = context.WithoutCancel(ctx)
 	if err != nil { // a node that does not get this request forgets the staged cookie after stagedTTL
@@ -153,7 +158,11 @@ func (co *coordinator) call(ctx context.Context, name string, step *wire.CookieR
 		return reply{err: err}
 	}
 	return reply{NodeResult: NodeResult{
-		Node: name, Turned: true, Kept: r.Msg.GetKept(), Source: peer.ClipLine(r.Msg.GetSource()), Why: peer.ClipLine(r.Msg.GetWhy()),
+		Node:   name,
+		Turned: true,
+		Kept:   r.Msg.GetKept(),
+		Source: peer.ClipLine(r.Msg.GetSource()),
+		Why:    peer.ClipLine(r.Msg.GetWhy()),
 	}}
 }
 
@@ -162,11 +171,13 @@ func (co *coordinator) call(ctx context.Context, name string, step *wire.CookieR
 // only one begins.
 func (co *coordinator) stage(ctx context.Context, next string, isGenerated bool) error {
 	names := co.pendingNodes()
-	for names = names[:min(1, len(names))]; len(names) > 0; names = co.pendingNodes() {
+	names = names[:min(1, len(names))]
+	for len(names) > 0 {
 		co.sendStep(ctx, stepTimeout, names, &wire.CookieRequest{Step: &wire.CookieRequest_Stage{Stage: []byte(next)}})
 		if err := co.stageError(names, utf8.ValidString(next)); err != nil {
 			return err
 		}
+		names = co.pendingNodes()
 	}
 	for _, r := range co.replies {
 		if !isGenerated || r.Kept {
@@ -194,7 +205,7 @@ func (co *coordinator) stageError(names []string, isText bool) error {
 			older = append(older, name)
 		case code == connect.CodeInvalidArgument && !isText:
 			textOnly = append(textOnly, name)
-		case !connect.IsWireError(err), code == connect.CodeUnavailable, code == connect.CodeDeadlineExceeded, code == connect.CodeCanceled:
+		case isUnreachable(err):
 			unreachable = append(unreachable, name)
 		default:
 			return lot.Refuse(lot.Refused, "%s cannot take the cookie: %s; nothing was changed", name, peer.ClipLine(err.Error()))
@@ -215,6 +226,15 @@ func (co *coordinator) stageError(names []string, isText bool) error {
 			strings.Join(unreachable, " "))
 	}
 	return nil
+}
+
+// isUnreachable reports whether a failed RPC is down to the connection or a timeout, rather than an error from the peer.
+func isUnreachable(err error) bool {
+	switch connect.CodeOf(err) {
+	case connect.CodeUnavailable, connect.CodeDeadlineExceeded, connect.CodeCanceled:
+		return true
+	}
+	return !connect.IsWireError(err)
 }
 
 // results returns how the rotation went at each node. It includes nodes that had failed before the rotation.

@@ -82,7 +82,8 @@ func (s state) step(now time.Time, ring *cookie.Ring, in input) (next state, eff
 		case secondary != nil:
 			next.drop(now, ring, &eff)
 		default:
-			next.deadline, eff.closeConns = time.Time{}, true
+			next.deadline = time.Time{}
+			eff.closeConns = true
 		}
 	case follow:
 		if isSecondary && isStaged {
@@ -95,7 +96,8 @@ func (s state) step(now time.Time, ring *cookie.Ring, in input) (next state, eff
 		if isPrimary && in.kind != use {
 			return s, eff, errInUse
 		}
-		next.rotation, next.coordinator = in.rotation, in.coordinator
+		next.rotation = in.rotation
+		next.coordinator = in.coordinator
 		if in.kind != adopt {
 			next.lockedUntil = now.Add(LockLease)
 		}
@@ -108,7 +110,8 @@ func (s state) step(now time.Time, ring *cookie.Ring, in input) (next state, eff
 			_ = ring.Stage(in.keys) // fails only if this cookie is in use already
 			eff.ringChanged = true
 		}
-		next.staged, next.deadline = in.text, now.Add(stagedTTL)
+		next.staged = in.text
+		next.deadline = now.Add(stagedTTL)
 		if in.kind != stage {
 			next.use(now, ring, &eff)
 		}
@@ -130,15 +133,19 @@ func (s state) step(now time.Time, ring *cookie.Ring, in input) (next state, eff
 func (s *state) use(now time.Time, ring *cookie.Ring, eff *effects) {
 	next, _ := ring.Beside()
 	ring.Use(next.Fingerprint())
-	eff.ringChanged, eff.primaryChanged, eff.save = true, true, s.staged
-	s.retirement, s.deadline = cookie.Retirement{At: now, By: s.coordinator}, now.Add(formerTTL)
+	eff.ringChanged = true
+	eff.primaryChanged = true
+	eff.save = s.staged
+	s.retirement = cookie.Retirement{At: now, By: s.coordinator}
+	s.deadline = now.Add(formerTTL)
 }
 
 // drop makes the node stop accepting its second cookie, if there is one.
 func (s *state) drop(now time.Time, ring *cookie.Ring, eff *effects) {
 	if secondary, _ := ring.Beside(); secondary != nil {
 		ring.Drop(secondary.Fingerprint(), s.retirement)
-		eff.ringChanged, s.deadline = true, now.Add(closeDelay)
+		eff.ringChanged = true
+		s.deadline = now.Add(closeDelay)
 	}
 }
 
