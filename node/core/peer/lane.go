@@ -49,7 +49,8 @@ func (l *Link) Lane(ctx context.Context, timeout time.Duration) (*Lane, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Lane{conn: c, stop: context.AfterFunc(ctx, func() { _ = c.Close() })}, nil
+	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
+	return &Lane{conn: c, stop: stop}, nil
 }
 
 // Carry sends a message and blocks until the other node has handled it. timeout limits the time to send the message,
@@ -64,11 +65,13 @@ func (l *Lane) Carry(m *wire.PushRequest, timeout time.Duration) error {
 // Send sends a message and does not wait for the answer. The caller must call AwaitAnswer once for each message that
 // the other node acknowledges. Another goroutine may call AwaitAnswer while this one sends more messages.
 func (l *Lane) Send(m *wire.PushRequest, timeout time.Duration) error {
-	frame, err := proto.MarshalOptions{}.MarshalAppend(append(l.buf[:0], 0, 0, 0, 0), m)
+	frame := append(l.buf[:0], 0, 0, 0, 0)
+	frame, err := proto.MarshalOptions{}.MarshalAppend(frame, m)
 	if err != nil {
 		return err
 	}
-	if l.buf = frame; cap(frame) > maxLaneBuffer {
+	l.buf = frame
+	if cap(frame) > maxLaneBuffer {
 		l.buf = nil
 	}
 	n := len(frame) - 4
@@ -147,7 +150,8 @@ func (l *laneReceiver) next() (*wire.PushRequest, error) {
 	if n > maxMessage {
 		return nil, fmt.Errorf("%w: %d bytes, %d at most", errMalformed, n, maxMessage)
 	}
-	if l.body.Reset(); l.body.Cap() > maxLaneBuffer {
+	l.body.Reset()
+	if l.body.Cap() > maxLaneBuffer {
 		l.body = bytes.Buffer{}
 	}
 	// Grow the buffer only as data arrives, because the sender may claim any length.

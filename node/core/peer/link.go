@@ -108,9 +108,11 @@ func NewLink(d Dialer, creds Credentials, name, addr string) *Link {
 			PingTimeout:     2 * time.Second,
 		},
 	}
-	l.HTTP = &http.Client{Transport: &pool{closed: l.ctx.Done(), connect: func() (*http.ClientConn, error) {
-		return transport.NewClientConn(l.ctx, "https", addr)
-	}}}
+	conns := &pool{
+		closed:  l.ctx.Done(),
+		connect: func() (*http.ClientConn, error) { return transport.NewClientConn(l.ctx, "https", addr) },
+	}
+	l.HTTP = &http.Client{Transport: conns}
 	l.URL = "https://" + strings.ReplaceAll(addr, "%", "%25") // escape the zone of a link-local address
 	// Do not ask for compressed answers, because the messages are compact.
 	l.PeerClient = wireconnect.NewPeerClient(l.HTTP, l.URL,
@@ -127,8 +129,10 @@ func (l *Link) dialTLS(ctx context.Context, protocol string, timeout time.Durati
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout+time.Since(start)) // the handshake needs another round trip
 	defer cancel()
-	raw := &conn{dialled, context.AfterFunc(l.ctx, func() { _ = dialled.Close() })}
-	c := tls.Client(raw, closeOnWrongPeer(l.creds.Client(l.name, protocol), raw))
+	stop := context.AfterFunc(l.ctx, func() { _ = dialled.Close() })
+	raw := &conn{Conn: dialled, stop: stop}
+	config := closeOnWrongPeer(l.creds.Client(l.name, protocol), raw)
+	c := tls.Client(raw, config)
 	err = credential.Classify(c.HandshakeContext(ctx))
 	if err == nil && c.ConnectionState().NegotiatedProtocol != protocol {
 		_ = raw.SetDeadline(time.Now().Add(DialTimeout))

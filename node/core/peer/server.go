@@ -87,7 +87,8 @@ func Serve(ctx context.Context, l net.Listener, creds Credentials, h Handlers, l
 			PingTimeout:     5 * time.Second,
 		},
 	}
-	defer context.AfterFunc(ctx, func() { _ = srv.Close() })()
+	stop := context.AfterFunc(ctx, func() { _ = srv.Close() })
+	defer stop()
 	err := srv.Serve(tls.NewListener(l, srv.TLSConfig))
 	_ = srv.Close()
 	running.Wait()

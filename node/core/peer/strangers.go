@@ -9,7 +9,10 @@ import (
 	"parking/node/core/credential"
 )
 
-const minBackoff, maxBackoff = 4 * time.Second, 30 * time.Second
+const (
+	minBackoff = 4 * time.Second
+	maxBackoff = 30 * time.Second
+)
 
 // Strangers has the addresses of former members at which a node with another cookie has answered. That node logs each
 // call as a refused connection, so the pause between two calls doubles up to maxBackoff. The zero value has no address.
