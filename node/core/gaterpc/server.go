@@ -35,7 +35,8 @@ type Server struct {
 
 // Pass sends a vehicle through a gate that runs on this node.
 func (s Server) Pass(ctx context.Context, req *connect.Request[wire.PassRequest]) (*connect.Response[wire.PassReply], error) {
-	g, caller := lot.GateID(req.Msg.GetGate()), peer.Caller(ctx).Name
+	g := lot.GateID(req.Msg.GetGate())
+	caller := peer.Caller(ctx).Name
 	plate, err := lot.ParsePlate(req.Msg.GetPlate())
 	if err != nil {
 		return connect.NewResponse(&wire.PassReply{Verdict: encodeResult(g, err)}), nil
@@ -63,7 +64,8 @@ func (s Server) catchUp(ctx context.Context, caller string, theirs crdt.Version)
 	s.Ledger.RequestPull(caller)
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	if !s.Replica.WaitUntil(ctx, func(d *crdt.Document) bool { return d.Covers(theirs) }) {
+	caughtUp := s.Replica.WaitUntil(ctx, func(d *crdt.Document) bool { return d.Covers(theirs) })
+	if !caughtUp {
 		s.Log.Info("a gate decides without all changes that its caller has", "caller", caller)
 	}
 }
