@@ -35,7 +35,8 @@ func First[T any](
 				errs = append(errs, err)
 				failed <- struct{}{}
 			case !done:
-				first, done = value, true
+				first = value
+				done = true
 				cancel()
 			case discard != nil:
 				discard(value)
