@@ -33,12 +33,15 @@ type State struct {
 
 // Phase returns the current phase of the node.
 func (s State) Phase() Phase {
-	for p := Syncing; p < Ready && s.progress == Ready; p++ {
+	if s.progress != Ready {
+		return s.progress
+	}
+	for p := Syncing; p < Ready; p++ {
 		if s.reasons[p] != "" {
 			return p
 		}
 	}
-	return s.progress
+	return Ready
 }
 
 // Reason says in a few words why the node is not ready. It returns "" if the node is ready.
