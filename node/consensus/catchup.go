@@ -58,8 +58,8 @@ func (l *Ledger) Merge(ms []crdt.Mutation, _ replica.Delivery) error {
 
 // handOverTimeout returns how long HandOver may take. If this node leads the group, the group first elects another
 // leader, which then removes this node. Both together need up to six trips.
-func handOverTimeout(syncedTrip time.Duration) time.Duration {
-	return time.Second + min(6*syncedTrip, 3*time.Second)
+func handOverTimeout(rttWithFsync time.Duration) time.Duration {
+	return time.Second + min(6*rttWithFsync, 3*time.Second)
 }
 
 // HandOver asks the leader to remove this node from the voters, because the node is leaving. It reports whether the
@@ -67,8 +67,8 @@ func handOverTimeout(syncedTrip time.Duration) time.Duration {
 // it only waits until another node leads the group.
 func (l *Ledger) HandOver(ctx context.Context) bool {
 	l.loop.Add(raft.Input{IsLeaving: true})
-	_, roundTrip := l.network.slowestLink()
-	ctx, cancel := context.WithTimeout(ctx, handOverTimeout(l.network.syncedTrip()))
+	_, roundTrip := l.transport.slowestLink()
+	ctx, cancel := context.WithTimeout(ctx, handOverTimeout(l.transport.rttWithFsync()))
 	defer cancel()
 	for {
 		s := l.loop.Status()
@@ -76,7 +76,7 @@ func (l *Ledger) HandOver(ctx context.Context) bool {
 		if !slices.Contains(s.Voters, s.Self.ID) || isFollower && s.Silence() > maxSilence+roundTrip/4 {
 			return true // a leader sends nothing to a member that it has removed, so its silence shows the removal, too
 		}
-		if l.network.areOthersLeaving() || l.Journal != nil && (s.Leader != s.Self.ID || l.Journal.Err() != nil) {
+		if l.transport.areOthersLeaving() || l.Journal != nil && (s.Leader != s.Self.ID || l.Journal.Err() != nil) {
 			return true
 		}
 		if !wait.For(ctx, 5*time.Millisecond) {

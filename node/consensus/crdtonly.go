@@ -10,7 +10,7 @@ import (
 // crdtOnly adapts a Ledger to core.Ledger. It has the methods of that interface which mean nothing to a replicated log.
 type crdtOnly struct{}
 
-// Found has no effect, because the first leader gives the lot its settings: see openLot.
+// Found has no effect, because the first leader gives the lot its settings: see initLot.
 func (crdtOnly) Found([]lot.Setting) {}
 
 // AdoptCluster has no effect, because all nodes get the same settings and claims from the log.

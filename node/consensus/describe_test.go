@@ -14,7 +14,7 @@ func TestLearnersTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const learners, rounds = 4 * learnersPerInterval, 12
 		voters := []raft.ID{1, 2, 3, 4, 5}
-		n := newNetwork(Config{}) // without an ID of its own, it sends nothing
+		n := newTransport(Config{}) // without an ID of its own, it sends nothing
 		for id := range raft.ID(len(voters) + learners) {
 			n.nodes[fmt.Sprint(id)] = &peerNode{peer: raft.Peer{ID: id + 1}}
 		}

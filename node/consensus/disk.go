@@ -16,17 +16,17 @@ const (
 	kindName = 'N' // the ID of a member, followed by the name of its node
 )
 
-// A groupDisk implements raft.Disk with a journal. It also stores the names of the members, so that the next process
+// A journalDisk implements raft.Disk with a journal. It also stores the names of the members, so that the next process
 // can say which voters are missing.
-type groupDisk struct {
-	journal  *disk.Journal
-	network  *network
-	vehicles func() int
+type journalDisk struct {
+	journal   *disk.Journal
+	transport *transport
+	vehicles  func() int
 }
 
 // Append implements raft.Disk.
-func (d groupDisk) Append(record []byte, mustSync bool) error {
-	for _, name := range d.network.takeUnsavedNames() {
+func (d journalDisk) Append(record []byte, mustSync bool) error {
+	for _, name := range d.transport.takeUnsavedNames() {
 		_ = d.journal.Append(name) // after an error, the next call fails, too
 	}
 	err := d.journal.Append(disk.Record{Kind: kindRaft, Data: record})
@@ -37,12 +37,12 @@ func (d groupDisk) Append(record []byte, mustSync bool) error {
 }
 
 // NeedsSnapshot implements raft.Disk.
-func (d groupDisk) NeedsSnapshot() bool { return d.journal.NeedsSnapshot(d.vehicles()) }
+func (d journalDisk) NeedsSnapshot() bool { return d.journal.NeedsSnapshot(d.vehicles()) }
 
 // Compact implements raft.Disk.
-func (d groupDisk) Compact(encode func() []byte) {
+func (d journalDisk) Compact(encode func() []byte) {
 	d.journal.Compact(func(yield func(disk.Record) bool) {
-		slices.Values(append(d.network.allNames(), disk.Record{Kind: kindRaft, Data: encode()}))(yield)
+		slices.Values(append(d.transport.allNames(), disk.Record{Kind: kindRaft, Data: encode()}))(yield)
 	})
 }
 
@@ -58,28 +58,28 @@ func decodeName(r disk.Record) (id raft.ID, name string, ok bool) {
 	return binary.LittleEndian.Uint64(r.Data), string(r.Data[8:]), true
 }
 
-// setName stores the name of a member. The caller must hold n.mu.
-func (n *network) setName(id raft.ID, name string) {
-	if n.memberNames[id] != name && n.Journal != nil {
-		n.unsavedNames = append(n.unsavedNames, nameRecord(id, name))
+// setName stores the name of a member. The caller must hold t.mu.
+func (t *transport) setName(id raft.ID, name string) {
+	if t.memberNames[id] != name && t.Journal != nil {
+		t.unsavedNames = append(t.unsavedNames, nameRecord(id, name))
 	}
-	n.memberNames[id] = name
+	t.memberNames[id] = name
 }
 
 // takeUnsavedNames returns a record for each name that this node has learned since the last call.
-func (n *network) takeUnsavedNames() (records []disk.Record) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	records, n.unsavedNames = n.unsavedNames, nil
+func (t *transport) takeUnsavedNames() (records []disk.Record) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	records, t.unsavedNames = t.unsavedNames, nil
 	return records
 }
 
 // allNames returns a record for each name that this node knows.
-func (n *network) allNames() (records []disk.Record) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(n.memberNames)) {
-		records = append(records, nameRecord(id, n.memberNames[id]))
+func (t *transport) allNames() (records []disk.Record) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(t.memberNames)) {
+		records = append(records, nameRecord(id, t.memberNames[id]))
 	}
 	return records
 }
@@ -93,7 +93,7 @@ func (l *Ledger) Recover(records []disk.Record) error {
 		case r.Kind == kindRaft:
 			log = append(log, r.Data)
 		case isName:
-			l.network.memberNames[id] = name
+			l.transport.memberNames[id] = name
 		default:
 			return disk.ErrUnknownKind
 		}

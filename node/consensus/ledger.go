@@ -52,7 +52,7 @@ type Ledger struct {
 	Config
 	crdtOnly
 	loop          *raft.Loop
-	network       *network
+	transport     *transport
 	leaderChanged wait.Signal
 }
 
@@ -61,15 +61,15 @@ func New(c Config) *Ledger {
 	if c.IsDialling == nil {
 		c.IsDialling, c.AdviseOnSilence = func() bool { return false }, func() string { return "check the network" }
 	}
-	l := &Ledger{Config: c, network: newNetwork(c)}
+	l := &Ledger{Config: c, transport: newTransport(c)}
 	member := raft.Config{
-		Machine: machine{c.Replica}, Rand: c.Rand, Log: c.Log, Background: func(f func()) { go f() },
-		ReadsAnswered: l.reportReads, HasUnheard: func() bool { return c.IsDialling() || len(l.network.unheard()) > 0 },
+		Machine: stateMachine{c.Replica}, Rand: c.Rand, Log: c.Log, Background: func(f func()) { go f() },
+		ReadsAnswered: l.reportReads, HasUnheard: func() bool { return c.IsDialling() || len(l.transport.unheard()) > 0 },
 	}
 	if c.Journal != nil {
-		member.Disk = groupDisk{c.Journal, l.network, func() int { return c.Replica.Spaces().Taken }}
+		member.Disk = journalDisk{c.Journal, l.transport, func() int { return c.Replica.Spaces().Taken }}
 	}
-	l.loop = raft.NewLoop(member, l.network.send)
+	l.loop = raft.NewLoop(member, l.transport.send)
 	l.loop.StatusChanged = l.publishStatus
 	l.loop.TimerChanged = func(t raft.Timer) { event.On[raft.Timer](l.Bus).Emit(t) }
 	return l
@@ -92,19 +92,19 @@ func (l *Ledger) Run(ctx context.Context, _ replicate.Gossip) {
 	// A leaving node waits for the requests of its gates, one after the other.
 	detach := l.Bus.Leaving.Attach(func(event.Leaving) { l.loop.Add(raft.Input{MustHurry: true}) })
 	defer detach()
-	l.network.start(ctx, l.loop.Add, l.loop.Status)
-	l.network.running.Go(func() { l.openLot(ctx) })
-	l.network.running.Go(func() { l.reportLeader(ctx) })
+	l.transport.start(ctx, l.loop.Add, l.loop.Status)
+	l.transport.running.Go(func() { l.initLot(ctx) })
+	l.transport.running.Go(func() { l.reportLeader(ctx) })
 	if err := l.loop.Run(ctx); err != nil { // only a member with a disk can stop
 		l.Journal.Fail(l.explainStop(err))
 	}
-	l.network.running.Wait()
+	l.transport.running.Wait()
 }
 
-// openLot waits until the group accepts requests. Then the first leader sets the number of spaces and gates, and claims
+// initLot waits until the group accepts requests. Then the first leader sets the number of spaces and gates, and claims
 // all gates. So all gates start on the first node, as with the ledger "crdt". If the group dissolves, this replica
-// becomes empty again, so openLot runs until ctx ends.
-func (l *Ledger) openLot(ctx context.Context) {
+// becomes empty again, so initLot runs until ctx ends.
+func (l *Ledger) initLot(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := l.leaderChanged.Next()
 		if l.Replica.Gates() != 0 {
@@ -128,17 +128,19 @@ func (l *Ledger) openLot(ctx context.Context) {
 }
 
 // RequestTimeout returns how long a request may wait for the group now. Slow links and slow disks stretch this time.
-func (l *Ledger) RequestTimeout() time.Duration { return raft.RequestTimeout(l.network.syncedTrip()) }
+func (l *Ledger) RequestTimeout() time.Duration {
+	return raft.RequestTimeout(l.transport.rttWithFsync())
+}
 
 // IsSlow reports whether a link or a disk is so slow that requests get more time than usual.
 func (l *Ledger) IsSlow() bool { return l.RequestTimeout() > raft.RequestTimeout(0) }
 
-// awaitOpening waits until the lot has its first settings.
-func (l *Ledger) awaitOpening() error {
+// awaitInit waits until the lot has its first settings.
+func (l *Ledger) awaitInit() error {
 	if l.loop.Status().Leader == 0 {
 		// Another node may have come back a moment ago. The Raft algorithm must learn this before it gets the request. Then
 		// the request waits for a new leader, and does not fail.
-		l.network.updateNodes(l.View.Others())
+		l.transport.updateNodes(l.View.Others())
 	}
 	if l.Replica.Gates() != 0 {
 		return nil
@@ -146,7 +148,7 @@ func (l *Ledger) awaitOpening() error {
 	if err := l.loop.Read(); err != nil { // blocks until the group takes requests
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), l.RequestTimeout()/2) // openLot needs one request
+	ctx, cancel := context.WithTimeout(context.Background(), l.RequestTimeout()/2) // initLot needs one request
 	defer cancel()
 	for l.Replica.Gates() == 0 {
 		if !wait.For(ctx, 5*time.Millisecond) {
@@ -161,13 +163,13 @@ func (l *Ledger) Record(_ context.Context, r lot.Request) (receipt lot.Receipt, 
 	if err := replica.CheckRequest(r); err != nil {
 		return receipt, err
 	}
-	if isFirst := len(r.Settings) > 0 && r.Settings[0].Initial; !isFirst {
-		if err := l.awaitOpening(); err != nil {
+	if isInitial := len(r.Settings) > 0 && r.Settings[0].Initial; !isInitial {
+		if err := l.awaitInit(); err != nil {
 			return receipt, l.explain(err)
 		}
 	}
 	if r.Gate != 0 {
-		if r.Epoch = l.epochHere(r.Gate); r.Epoch == 0 {
+		if r.Epoch = l.localEpoch(r.Gate); r.Epoch == 0 {
 			return receipt, lot.Refuse(lot.Unreachable, "gate %d does not run on %s any more; try again in a moment", r.Gate, l.Self.Node)
 		}
 	}
@@ -179,8 +181,8 @@ func (l *Ledger) Record(_ context.Context, r lot.Request) (receipt lot.Receipt, 
 	return a.receipt, a.err
 }
 
-// epochHere returns the epoch of this node's claim to a gate, or 0 if the gate belongs to another node.
-func (l *Ledger) epochHere(g lot.GateID) uint64 {
+// localEpoch returns the epoch of this node's claim to a gate, or 0 if the gate belongs to another node.
+func (l *Ledger) localEpoch(g lot.GateID) uint64 {
 	for _, c := range l.Replica.Site().Claims[g] {
 		if c.Host == l.Self {
 			return c.Epoch
@@ -208,7 +210,7 @@ func (l *Ledger) Passed() map[lot.GateID]lot.Passed { return l.Replica.Passed() 
 // CatchUp blocks until this replica has every change that the group had confirmed when CatchUp was called. A read of
 // the replica after that is linearizable.
 func (l *Ledger) CatchUp(context.Context) error {
-	err := l.awaitOpening()
+	err := l.awaitInit()
 	if err == nil {
 		err = l.loop.Read()
 	}

@@ -173,11 +173,11 @@ func TestLoadManyVehicles(t *testing.T) {
 		}
 		since := time.UnixMilli(time.Now().UnixMilli())
 		var vehicles []lot.Vehicle
-		for i := range loadPortion + 2 {
+		for i := range loadBatchSize + 2 {
 			e := lot.Entry{Gate: lot.GateID(i%12 + 1), Node: "moe", Since: since.Add(-time.Duration(i) * time.Second)}
 			vehicles = append(vehicles, lot.Vehicle{Plate: lot.Plate(fmt.Sprint(i)), Entry: e})
 		}
-		for i, c := range []struct{ count, want int }{{0, 0}, {3, 3}, {loadPortion + 1, loadPortion - 2}, {loadPortion + 2, 1}} {
+		for i, c := range []struct{ count, want int }{{0, 0}, {3, 3}, {loadBatchSize + 1, loadBatchSize - 2}, {loadBatchSize + 2, 1}} {
 			if n, err := nodes[i%3].Load(t.Context(), vehicles[:c.count]); n != c.want || err != nil {
 				t.Errorf("load %d of %d vehicles adds %d, %v, want %d", i, c.count, n, err, c.want)
 			}

@@ -38,7 +38,7 @@ func TestLoadRepeatsUnansweredRequests(t *testing.T) {
 				attempt++
 				return requestResult{err: o.refusal}, o.err
 			}
-			if isAdded, err := l.repeatEntry(write, nil); isAdded != c.isAdded || !errors.Is(err, c.want) || attempt != len(c.outcomes) {
+			if isAdded, err := l.enterWithRetry(write, nil); isAdded != c.isAdded || !errors.Is(err, c.want) || attempt != len(c.outcomes) {
 				t.Errorf("the vehicle is added: %v, %v after %d attempts", isAdded, err, attempt)
 			}
 		})

@@ -18,8 +18,8 @@ import (
 	"parking/node/event"
 )
 
-// machine carries out the requests of the group on this node's replica.
-type machine struct{ replica *replica.Store }
+// stateMachine carries out the requests of the group on this node's replica.
+type stateMachine struct{ replica *replica.Store }
 
 // A requestResult is the answer to a request.
 type requestResult struct {
@@ -28,7 +28,7 @@ type requestResult struct {
 }
 
 // Apply implements raft.Machine.
-func (m machine) Apply(_ raft.ID, command []byte) any {
+func (m stateMachine) Apply(_ raft.ID, command []byte) any {
 	by, at, r, err := decodeRequest(command)
 	if err != nil {
 		return requestResult{err: err}
@@ -39,7 +39,7 @@ func (m machine) Apply(_ raft.ID, command []byte) any {
 
 // IsFromUser implements raft.Machine. It returns false for the requests that a node makes by itself: they give the lot
 // its first settings, or claim gates that no node runs.
-func (m machine) IsFromUser(command []byte) bool {
+func (m stateMachine) IsFromUser(command []byte) bool {
 	_, _, r, err := decodeRequest(command)
 	return err != nil || len(r.Movements) > 0 ||
 		slices.ContainsFunc(r.Settings, func(s lot.Setting) bool { return !s.Initial }) ||
@@ -47,7 +47,7 @@ func (m machine) IsFromUser(command []byte) bool {
 }
 
 // Snapshot implements raft.Machine.
-func (m machine) Snapshot() (encode func() []byte) {
+func (m stateMachine) Snapshot() (encode func() []byte) {
 	var state *crdt.State
 	var clock crdt.Stamp
 	m.replica.View(func(d *crdt.Document) { state, clock = d.State(), d.Clock() })
@@ -61,7 +61,7 @@ func (m machine) Snapshot() (encode func() []byte) {
 }
 
 // Restore implements raft.Machine.
-func (m machine) Restore(snapshot []byte) error {
+func (m stateMachine) Restore(snapshot []byte) error {
 	if snapshot == nil {
 		m.replica.Rebuild(func(*crdt.Document) {})
 		return nil

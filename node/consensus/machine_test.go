@@ -19,8 +19,8 @@ var (
 	gary  = lot.Host{Node: "gary", Incarnation: 2}
 )
 
-func newMachine(h lot.Host) machine {
-	return machine{replica.New(h, crdt.DefaultLog, time.Now, new(event.Bus))}
+func newMachine(h lot.Host) stateMachine {
+	return stateMachine{replica.New(h, crdt.DefaultLog, time.Now, new(event.Bus))}
 }
 
 func TestEncodingOfRequest(t *testing.T) {
@@ -82,7 +82,7 @@ func TestIsFromUser(t *testing.T) {
 	} {
 		r := byNode
 		c.change(&r)
-		if got := (machine{}).IsFromUser(encodeRequest(larry, time.Now(), r)); got != c.want {
+		if got := (stateMachine{}).IsFromUser(encodeRequest(larry, time.Now(), r)); got != c.want {
 			t.Errorf("%s comes from a user: %v", name, got)
 		}
 	}
@@ -93,7 +93,7 @@ func TestIsFromUser(t *testing.T) {
 func TestSnapshotsKeepWholeState(t *testing.T) {
 	clock := time.UnixMilli(1_800_000_000_000)
 	a, b := newMachine(larry), newMachine(gary)
-	apply := func(m machine, r lot.Request) {
+	apply := func(m stateMachine, r lot.Request) {
 		t.Helper()
 		if got := m.Apply(0, encodeRequest(larry, clock, r)).(requestResult); got.err != nil {
 			t.Fatal(got.err)
@@ -134,7 +134,7 @@ func TestSnapshotsKeepWholeState(t *testing.T) {
 func BenchmarkApply(b *testing.B) {
 	for _, self := range []lot.Host{larry, gary} {
 		b.Run("request of larry at "+self.Node, func(b *testing.B) {
-			m := machine{replica.New(self, crdt.DefaultLog, time.Now, new(event.Bus))}
+			m := stateMachine{replica.New(self, crdt.DefaultLog, time.Now, new(event.Bus))}
 			apply := func(r lot.Request) {
 				if a := m.Apply(0, encodeRequest(larry, time.Now(), r)).(requestResult); a.err != nil {
 					b.Fatal(a.err)
@@ -152,7 +152,7 @@ func BenchmarkApply(b *testing.B) {
 // BenchmarkSnapshot measures the copy of a large lot. Snapshot and Restore block the group, and encode does not.
 func BenchmarkSnapshot(b *testing.B) {
 	for _, size := range []int{240_000, 1_000_000} {
-		m := machine{replica.New(larry, crdt.DefaultLog, time.Now, new(event.Bus))}
+		m := stateMachine{replica.New(larry, crdt.DefaultLog, time.Now, new(event.Bus))}
 		apply := func(r lot.Request) {
 			if a := m.Apply(0, encodeRequest(larry, time.Now(), r)).(requestResult); a.err != nil {
 				b.Fatal(a.err)
@@ -178,7 +178,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		b.Run(fmt.Sprint(size, " vehicles/Restore"), func(b *testing.B) {
 			for b.Loop() {
 				b.StopTimer()
-				m := machine{replica.New(gary, crdt.DefaultLog, time.Now, new(event.Bus))}
+				m := stateMachine{replica.New(gary, crdt.DefaultLog, time.Now, new(event.Bus))}
 				b.StartTimer()
 				if err := m.Restore(snapshot); err != nil {
 					b.Fatal(err)

@@ -18,11 +18,11 @@ const (
 	// maxRoundTrip is how long a message between two nodes and its answer may take: 400 ms in each direction, and some
 	// time to handle them.
 	maxRoundTrip = 900 * time.Millisecond
-	// slowSync is the time of a sync from which a refusal names the disk.
-	slowSync = 200 * time.Millisecond
-	// hangingSync is the time after which a refusal says that a sync hangs. It is longer than any sync that the group
+	// slowFsync is the time of a sync from which a refusal names the disk.
+	slowFsync = 200 * time.Millisecond
+	// hungFsync is the time after which a refusal says that a sync hangs. It is longer than any sync that the group
 	// is meant to bear, and shorter than the wait of a request.
-	hangingSync = 1500 * time.Millisecond
+	hungFsync = 1500 * time.Millisecond
 )
 
 // ifInMemory follows the advice to restart voters with their --data, at a node that can't tell whether they had any.
@@ -34,7 +34,7 @@ func (l *Ledger) explain(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrUnknown):
 		note := "but some nodes may have it"
-		if slow := l.slowPart(); slow != "" {
+		if slow := l.explainSlowness(); slow != "" {
 			note = "because " + slow
 		}
 		return lot.Refuse(lot.Unknown, "unknown: no majority has confirmed the request in time, %s; read shows whether it was done", note)
@@ -64,7 +64,7 @@ const TwoLots = "there are two lots"
 
 // explainTwoLots explains why this node has yielded to another group.
 func (l *Ledger) explainTwoLots() string {
-	self, keeper, again := l.Self.Node, l.network.findLotKeeper(), "start it again"
+	self, keeper, again := l.Self.Node, l.transport.peerInOtherGroup(), "start it again"
 	if l.Journal != nil { // a restart would read the same lot again
 		again += " with another --data"
 	}
@@ -82,7 +82,7 @@ func (l *Ledger) explainTwoLots() string {
 
 // explainNoGroup explains why this node belongs to no group that accepts requests.
 func (l *Ledger) explainNoGroup() string {
-	self, keeper := l.Self.Node, l.network.findLotKeeper()
+	self, keeper := l.Self.Node, l.transport.peerInOtherGroup()
 	switch silent := l.View.Silent(); {
 	case len(silent) > 0 && keeper == "":
 		return fmt.Sprintf("%s is cut off from the lot, which %s may have; %s", self, strings.Join(silent, " or "), l.AdviseOnSilence())
@@ -104,13 +104,13 @@ func (l *Ledger) explainNoGroup() string {
 }
 
 // countVoters counts the voters or, during a change, the former ones if they are the obstacle.
-func (l *Ledger) countVoters(s raft.Status) headcount {
-	c := l.network.count(s.Voters)
-	if old := l.network.count(s.OldVoters); len(s.OldVoters) > 0 && !c.isHopeless() && old.answering < old.quorum() {
-		c = old
-		c.when = " until a change of the voters is complete"
+func (l *Ledger) countVoters(s raft.Status) voterStatus {
+	vs := l.transport.classifyVoters(s.Voters)
+	if old := l.transport.classifyVoters(s.OldVoters); len(s.OldVoters) > 0 && !vs.quorumLost() && old.reachable < old.quorum() {
+		vs = old
+		vs.qualifier = " until a change of the voters is complete"
 	}
-	return c
+	return vs
 }
 
 // explainLostQuorum returns the refusal that users get once too many voters have lost their logs, and "" until then.
@@ -118,100 +118,100 @@ func (l *Ledger) explainLostQuorum(s raft.Status) string {
 	if s.Leader != 0 || !s.IsFounded || s.IsSuperseded || len(s.Voters) < 2 {
 		return ""
 	}
-	if c := l.countVoters(s); c.isHopeless() {
-		return l.explainEndedVoters(c)
+	if vs := l.countVoters(s); vs.quorumLost() {
+		return l.explainLostLogs(vs)
 	}
 	return ""
 }
 
 // explainNoMajority explains why a group that has accepted requests does not answer now.
 func (l *Ledger) explainNoMajority(s raft.Status) string {
-	self, c := l.Self.Node, l.countVoters(s)
-	isTooFew, slow, advice := c.answering < c.quorum(), l.slowPart(), "try again in a moment"
+	self, vs := l.Self.Node, l.countVoters(s)
+	isTooFew, slow, advice := vs.reachable < vs.quorum(), l.explainSlowness(), "try again in a moment"
 	switch {
-	case c.isHopeless():
-		return l.explainEndedVoters(c)
-	case isTooFew && c.unmet > 0 && c.informant != "":
-		advice = fmt.Sprintf("it has never met %d of them, so type status at %s to see why", c.unmet, c.informant)
-	case isTooFew && l.slowLink() == "":
-		return fmt.Sprintf("%s sees too few nodes, and changes nothing: %s%s", self, c.rule(), l.explainMissing(c))
+	case vs.quorumLost():
+		return l.explainLostLogs(vs)
+	case isTooFew && vs.unknown > 0 && vs.informant != "":
+		advice = fmt.Sprintf("it has never met %d of them, so type status at %s to see why", vs.unknown, vs.informant)
+	case isTooFew && l.explainSlowLink() == "":
+		return fmt.Sprintf("%s sees too few nodes, and changes nothing: %s%s", self, vs.rule(), l.explainMissing(vs))
 	case slow != "":
 		return fmt.Sprintf("%s changes nothing, because %s", self, slow)
-	case len(c.silent) > 0:
-		advice = fmt.Sprintf("it cannot reach %s, so check the network if this lasts", strings.Join(c.silent, " or "))
-	case c.disagrees:
-		advice = fmt.Sprintf("%s lists other voters, so type status there if this lasts", c.informant)
+	case len(vs.silent) > 0:
+		advice = fmt.Sprintf("it cannot reach %s, so check the network if this lasts", strings.Join(vs.silent, " or "))
+	case vs.disagrees:
+		advice = fmt.Sprintf("%s lists other voters, so type status there if this lasts", vs.informant)
 	}
-	return fmt.Sprintf("%s has no answer from a leader, and changes nothing: %s; %s", self, c.rule(), advice)
+	return fmt.Sprintf("%s has no answer from a leader, and changes nothing: %s; %s", self, vs.rule(), advice)
 }
 
-// explainEndedVoters explains that too many voters have lost their logs.
-func (l *Ledger) explainEndedVoters(c headcount) string {
-	self, onDisk := l.Self.Node, strings.Join(without(c.ended, c.inMemory), " and ")
-	text := fmt.Sprintf("this lot cannot go on, because %s ended, and %s; ", strings.Join(c.ended, " and "), c.rule())
+// explainLostLogs explains that too many voters have lost their logs.
+func (l *Ledger) explainLostLogs(vs voterStatus) string {
+	self, onDisk := l.Self.Node, strings.Join(without(vs.ended, vs.inMemory), " and ")
+	text := fmt.Sprintf("this lot cannot go on, because %s ended, and %s; ", strings.Join(vs.ended, " and "), vs.rule())
 	startOver := fmt.Sprintf("read --stale shows the copy of %s, and save FILE keeps it; "+
 		"the others can open a new lot after %[1]s quits", self)
 	switch {
-	case c.voters-len(c.inMemory) < c.quorum():
+	case vs.voters-len(vs.inMemory) < vs.quorum():
 		if l.Journal != nil {
 			startOver += ", and " + self + " can join it with another --data"
 		}
 		return text + startOver + fmt.Sprintf("; restarting %s does not help: without --data, the log was only in memory; "+
-			"start every node with --data to prevent that", strings.Join(c.inMemory, " and "))
+			"start every node with --data to prevent that", strings.Join(vs.inMemory, " and "))
 	case l.Journal == nil:
 		text += fmt.Sprintf("%s; to keep this lot instead, start %s again with the --data of this lot", startOver, onDisk)
 	default: // a wrong --data is more likely than lost disks
 		text += fmt.Sprintf("start %s again with the --data of this lot; "+
 			"if those directories are lost, save FILE keeps the copy of %s, and nodes with another --data can load it", onDisk, self)
 	}
-	if c.isUnsure {
+	if vs.isDiskUnknown {
 		text += ifInMemory
 	}
 	return text
 }
 
 // explainMissing names the missing voters that may come back. A node without a disk names only those that had one.
-func (l *Ledger) explainMissing(c headcount) (text string) {
-	if len(c.silent) > 0 && l.Journal != nil {
-		text += "; it cannot reach " + strings.Join(c.silent, " or ")
+func (l *Ledger) explainMissing(vs voterStatus) (text string) {
+	if len(vs.silent) > 0 && l.Journal != nil {
+		text += "; it cannot reach " + strings.Join(vs.silent, " or ")
 	}
-	if back := without(slices.Concat(c.ended, c.down), slices.Concat(c.restarted, c.inMemory)); len(back) > 0 {
+	if back := without(slices.Concat(vs.ended, vs.down), slices.Concat(vs.restarted, vs.inMemory)); len(back) > 0 {
 		text += fmt.Sprintf("; it waits for %s to come back with the same --data", strings.Join(back, " or "))
 	}
 	if l.Journal != nil {
-		text += explainRestarted(c)
+		text += explainRestarted(vs)
 	}
-	if c.isUnsure {
+	if vs.isDiskUnknown {
 		text += ifInMemory
 	}
 	return text
 }
 
 // explainRestarted names the nodes that run, but cannot cast their votes.
-func explainRestarted(c headcount) (text string) {
-	for _, name := range c.restarted {
+func explainRestarted(vs voterStatus) (text string) {
+	for _, name := range vs.restarted {
 		text += fmt.Sprintf("; %s runs, but its vote belongs to the log of an earlier start", name)
 	}
 	return text
 }
 
-// slowPart describes the disk or the link that delays the group, or returns "".
-func (l *Ledger) slowPart() string {
-	if wait := l.loop.DiskWait(); wait >= hangingSync {
+// explainSlowness describes the disk or the link that delays the group, or returns "".
+func (l *Ledger) explainSlowness() string {
+	if wait := l.loop.DiskWait(); wait >= hungFsync {
 		return fmt.Sprintf("a sync hangs on %s, for %.1f s so far", l.Self.Node, wait.Seconds())
 	}
-	if slow := l.slowLink(); slow != "" {
+	if slow := l.explainSlowLink(); slow != "" {
 		return slow
 	}
-	if name, syncTime := l.network.slowestDisk(); syncTime >= slowSync {
+	if name, syncTime := l.transport.slowestDisk(); syncTime >= slowFsync {
 		return fmt.Sprintf("the disk of %s is slow: a sync takes %.1f s", name, syncTime.Seconds())
 	}
 	return ""
 }
 
-// slowLink describes the slowest link of this node if it is too slow for the group, and otherwise returns "".
-func (l *Ledger) slowLink() string {
-	name, roundTrip := l.network.slowestLink()
+// explainSlowLink describes the slowest link of this node if it is too slow for the group, and otherwise returns "".
+func (l *Ledger) explainSlowLink() string {
+	name, roundTrip := l.transport.slowestLink()
 	if roundTrip <= maxRoundTrip {
 		return ""
 	}
@@ -221,7 +221,7 @@ func (l *Ledger) slowLink() string {
 
 // explainStop explains to the user why the member has stopped.
 func (l *Ledger) explainStop(err error) error {
-	self, dir, keeper := l.Self.Node, l.Journal.FS, l.network.findLotKeeper()
+	self, dir, keeper := l.Self.Node, l.Journal.FS, l.transport.peerInOtherGroup()
 	switch {
 	case errors.Is(err, raft.ErrOtherGroup):
 		return fmt.Errorf("%s has another lot than the one that %s keeps, and users have changed both; "+

@@ -27,36 +27,36 @@ func (l *Ledger) publishStatus(before, now raft.Status) {
 func (l *Ledger) Group() news.GroupChanged { return l.describeGroup(l.loop.Status()) }
 
 func (l *Ledger) describeGroup(s raft.Status) news.GroupChanged {
-	n := l.network
+	t := l.transport
 	return news.GroupChanged{
 		Group: news.Group{
-			Term: s.Term, Leader: n.memberName(s.Leader), Vote: n.memberName(s.Vote), Votes: n.names(s.Votes),
-			Voters: n.currentNames(s.Voters), Learners: n.currentNames(s.Learners), Waiting: s.IsWaiting,
+			Term: s.Term, Leader: t.memberName(s.Leader), Vote: t.memberName(s.Vote), Votes: t.names(s.Votes),
+			Voters: t.currentNames(s.Voters), Learners: t.currentNames(s.Learners), Waiting: s.IsWaiting,
 			Problem: l.explainLostQuorum(s),
 		},
-		Uncommitted: func() []news.LogEntry { return n.describeEntries(s.Uncommitted()) },
-		Replaced:    func() []news.LogEntry { return n.describeEntries(s.Replaced()) },
-		Tail:        func() []news.TailEntry { return n.describeTail(s) },
+		Uncommitted: func() []news.LogEntry { return t.describeEntries(s.Uncommitted()) },
+		Replaced:    func() []news.LogEntry { return t.describeEntries(s.Replaced()) },
+		Tail:        func() []news.TailEntry { return t.describeTail(s) },
 	}
 }
 
-func (n *network) describeEntries(batches []raft.Batch) (all []news.LogEntry) {
+func (t *transport) describeEntries(batches []raft.Batch) (all []news.LogEntry) {
 	for _, b := range batches {
-		all = append(all, n.describeEntry(b, math.MaxInt))
+		all = append(all, t.describeEntry(b, math.MaxInt))
 	}
 	return all
 }
 
-func (n *network) describeTail(s raft.Status) (all []news.TailEntry) {
+func (t *transport) describeTail(s raft.Status) (all []news.TailEntry) {
 	for _, b := range s.Tail() {
-		all = append(all, news.TailEntry{LogEntry: n.describeEntry(b, 2), IsCommitted: b.Index <= s.Applied, IsRoster: b.IsRoster})
+		all = append(all, news.TailEntry{LogEntry: t.describeEntry(b, 2), IsCommitted: b.Index <= s.Applied, IsRoster: b.IsRoster})
 	}
 	return all
 }
 
 // describeEntry describes an entry with its first requests, at most limit.
-func (n *network) describeEntry(b raft.Batch, limit int) news.LogEntry {
-	e := news.LogEntry{Index: b.Index, Term: b.Term, From: n.memberName(b.Proposer)}
+func (t *transport) describeEntry(b raft.Batch, limit int) news.LogEntry {
+	e := news.LogEntry{Index: b.Index, Term: b.Term, From: t.memberName(b.Proposer)}
 	for _, command := range b.Commands {
 		if len(e.Requests) == limit {
 			break

@@ -26,48 +26,48 @@ const (
 // sendSnapshots sends snapshots to a node until none is left, or until the node has gone. Each snapshot has a
 // connection of its own, so it does not delay other messages. If a snapshot gets lost, sendSnapshots reports this to
 // the Raft algorithm, which then sends another one.
-func (n *network) sendSnapshots(o *peerNode) {
+func (t *transport) sendSnapshots(p *peerNode) {
 	for {
-		n.mu.Lock()
-		f, self := o.snapshot, n.self
-		if f == nil || o.ctx.Err() != nil {
-			o.isSendingSnapshot = false
-			n.mu.Unlock()
+		t.mu.Lock()
+		f, self := p.snapshot, t.self
+		if f == nil || p.ctx.Err() != nil {
+			p.isSendingSnapshot = false
+			t.mu.Unlock()
 			return
 		}
-		o.snapshot = nil
-		acceptsParts := n.acceptsParts[f.To]
-		n.mu.Unlock()
-		err := n.sendSnapshot(o, self, *f, acceptsParts)
+		p.snapshot = nil
+		acceptsParts := t.acceptsParts[f.To]
+		t.mu.Unlock()
+		err := t.sendSnapshot(p, self, *f, acceptsParts)
 		if err == nil {
 			continue
 		}
-		n.Log.Debug("a snapshot did not arrive", "peer", o.name, "err", err)
+		t.Log.Debug("a snapshot did not arrive", "peer", p.name, "err", err)
 		delay := retryDelay
 		if errors.Is(err, peer.ErrTooLarge) {
 			delay = upgradeDelay
-			if o.outdated != f.To {
-				o.outdated = f.To
-				n.Log.Warn("a node needs a newer version of parking, because its version cannot receive a lot of this size", "peer", o.name)
+			if p.warnedAbout != f.To {
+				p.warnedAbout = f.To
+				t.Log.Warn("a node needs a newer version of parking, because its version cannot receive a lot of this size", "peer", p.name)
 			}
 		}
-		wait.For(o.ctx, delay)
-		n.addInput(raft.Input{Missed: []raft.ID{f.To}})
+		wait.For(p.ctx, delay)
+		t.addInput(raft.Input{Missed: []raft.ID{f.To}})
 	}
 }
 
 // sendSnapshot sends a snapshot, and waits until the other node has acknowledged all of its parts.
-func (n *network) sendSnapshot(o *peerNode, self raft.Peer, f raft.Frame, acceptsParts bool) error {
-	l, err := n.openLane(o, func(time.Duration) { n.addInput(raft.Input{Receiving: []raft.ID{f.To}}) })
+func (t *transport) sendSnapshot(p *peerNode, self raft.Peer, f raft.Frame, acceptsParts bool) error {
+	s, err := t.openStream(p, func(time.Duration) { t.addInput(raft.Input{Receiving: []raft.ID{f.To}}) })
 	if err != nil {
 		return err
 	}
 	for _, m := range encodeSnapshot(self, f, acceptsParts) {
-		if l.push(m) != nil {
+		if s.push(m) != nil {
 			break // finish returns the error
 		}
 	}
-	return l.finish()
+	return s.finish()
 }
 
 // encodeSnapshot returns the messages that carry a snapshot. Older versions of parking accept a snapshot only in a

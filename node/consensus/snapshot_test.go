@@ -27,14 +27,14 @@ func frameOf(t *testing.T, kind raftpb.MessageType, size int) raft.Frame {
 func TestMessagesHaveLimitedSize(t *testing.T) {
 	self, frames := raft.Peer{ID: 3}, make([]raft.Frame, 20)
 	for i := range frames {
-		frames[i] = frameOf(t, raftpb.MsgApp, fullMessageSize/4)
+		frames[i] = frameOf(t, raftpb.MsgApp, targetMessageSize/4)
 	}
 	count := 0
 	for rest := frames; len(rest) > 0; {
 		var m *wire.PushRequest
 		m, rest = encodeMessage(self, rest)
 		count += len(m.GetGroup().GetFrames())
-		if size := len(marshal(m)); size > 3*fullMessageSize/2 || m.GetGroup().GetSender().GetId() != self.ID {
+		if size := len(marshal(m)); size > 3*targetMessageSize/2 || m.GetGroup().GetSender().GetId() != self.ID {
 			t.Errorf("a message of %d bytes from member %d", size, m.GetGroup().GetSender().GetId())
 		}
 	}

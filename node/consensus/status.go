@@ -62,16 +62,16 @@ func IsMajority(s Status, hosts []lot.Host) bool {
 func (l *Ledger) Describe() Status {
 	s := l.loop.Status()
 	d := Status{
-		Leader: l.network.memberName(s.Leader), Term: s.Term, Applied: s.Applied,
-		Voters: l.network.currentNames(s.Voters), Learners: l.network.currentNames(s.Learners),
+		Leader: l.transport.memberName(s.Leader), Term: s.Term, Applied: s.Applied,
+		Voters: l.transport.currentNames(s.Voters), Learners: l.transport.currentNames(s.Learners),
 		IsVoter: slices.Contains(s.Voters, s.Self.ID),
 	}
 	d.Problem = l.explainProblem(l.checkQuorum())
-	c := l.network.count(s.Voters)
-	d.intact, d.quorum = without(d.Voters, c.ended), c.quorum()
+	vs := l.transport.classifyVoters(s.Voters)
+	d.intact, d.quorum = without(d.Voters, vs.ended), vs.quorum()
 	d.isJoining = l.isJoining(s)
-	if d.Problem == "" && len(c.restarted) > 0 {
-		d.Warning = c.rule() + explainRestarted(c) + "; the leader moves such a vote within a minute, so end no other voter until then"
+	if d.Problem == "" && len(vs.restarted) > 0 {
+		d.Warning = vs.rule() + explainRestarted(vs) + "; the leader moves such a vote within a minute, so end no other voter until then"
 	}
 	return d
 }
@@ -81,9 +81,9 @@ func (l *Ledger) isJoining(s raft.Status) bool {
 	case s.HasJoined, s.IsSuperseded, len(l.View.Live()) < 2:
 		return false
 	case s.IsFounded:
-		c := l.countVoters(s)
-		return s.Leader != 0 || c.answering >= c.quorum()
-	case l.network.findLotKeeper() != "":
+		vs := l.countVoters(s)
+		return s.Leader != 0 || vs.reachable >= vs.quorum()
+	case l.transport.peerInOtherGroup() != "":
 		return s.Leader != 0 // only a leader can admit this node
 	}
 	return len(l.View.Silent()) == 0 // nobody founds a group while a silent member may have one
@@ -122,7 +122,7 @@ func (l *Ledger) reportLeader(ctx context.Context) {
 		switch {
 		case !s.IsFounded || s.Leader == reported:
 		case s.Leader != 0:
-			event.On[news.LeaderChanged](l.Bus).Emit(news.LeaderChanged{Leader: l.network.memberName(s.Leader), Term: s.Term})
+			event.On[news.LeaderChanged](l.Bus).Emit(news.LeaderChanged{Leader: l.transport.memberName(s.Leader), Term: s.Term})
 			reported = s.Leader
 		default:
 			settled = time.After(leaderlessDelay)

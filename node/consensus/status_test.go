@@ -11,10 +11,10 @@ import (
 
 // If a request gets no answer, the error names a link that is too slow.
 func TestErrorNamesSlowLink(t *testing.T) {
-	l := &Ledger{Config: Config{Self: lot.Host{Node: "gary"}}, network: newNetwork(Config{}), loop: new(raft.Loop)}
+	l := &Ledger{Config: Config{Self: lot.Host{Node: "gary"}}, transport: newTransport(Config{}), loop: new(raft.Loop)}
 	const slow = "the link between gary and larry is too slow"
 	for roundTrip, isNamed := range map[time.Duration]bool{maxRoundTrip: false, maxRoundTrip + time.Millisecond: true} {
-		l.network.nodes = map[string]*peerNode{"larry": {name: "larry", roundTrip: roundTrip}, "harry": {name: "harry", roundTrip: time.Millisecond}}
+		l.transport.nodes = map[string]*peerNode{"larry": {name: "larry", roundTrip: roundTrip}, "harry": {name: "harry", roundTrip: time.Millisecond}}
 		if err := l.explain(raft.ErrUnknown); strings.Contains(err.Error(), slow) != isNamed {
 			t.Errorf("if a message and its answer take %v, the error is %q", roundTrip, err)
 		}
@@ -25,12 +25,12 @@ func TestErrorNamesSlowLink(t *testing.T) {
 // answers, it does not say that there are too few.
 func TestRefusalCountsVoters(t *testing.T) {
 	l := &Ledger{Config: Config{Self: lot.Host{Node: "larry"}}, loop: new(raft.Loop)}
-	l.network = newNetwork(l.Config)
-	n := l.network
+	l.transport = newTransport(l.Config)
+	n := l.transport
 	n.self.ID, n.memberNames = 1, map[raft.ID]string{1: "larry", 2: "gary", 3: "harry", 4: "gary", 5: "harry", 6: "moe"}
 	n.endedMembers[2], n.endedMembers[3], n.silentNodes["moe"] = true, true, true
 	for _, id := range []raft.ID{4, 5} {
-		n.nodes[n.memberNames[id]] = &peerNode{peer: raft.Peer{ID: id}, answeredAt: time.Now().Add(time.Hour)}
+		n.nodes[n.memberNames[id]] = &peerNode{peer: raft.Peer{ID: id}, ackedAt: time.Now().Add(time.Hour)}
 	}
 	for _, c := range []struct {
 		voters, oldVoters []raft.ID

@@ -16,7 +16,7 @@ import (
 // descriptions on to the group, and otherwise none. This also holds for a node that does not count as alive yet.
 func TestEachFieldOfDescription(t *testing.T) {
 	for _, isAlive := range []bool{true, false} {
-		n := newNetwork(Config{})
+		n := newTransport(Config{})
 		n.nodes["harry"] = &peerNode{name: "harry", peer: raft.Peer{ID: 1}}
 		if isAlive {
 			n.nodes["gary"] = &peerNode{name: "gary"}
@@ -25,7 +25,7 @@ func TestEachFieldOfDescription(t *testing.T) {
 			if isAlive {
 				return n.nodes["gary"].peer
 			}
-			return n.unseenPeers["gary"]
+			return n.absentPeers["gary"]
 		}
 		gary := raft.Peer{ID: 2}
 		describe := func(what string, wantEnded ...raft.ID) {
@@ -61,7 +61,7 @@ func TestEachFieldOfDescription(t *testing.T) {
 			gary.ID = old + 1
 			describe("another ID", old)
 		}
-		if got := n.count([]raft.ID{2, 3, 4, 5, 1}).ended; !slices.Equal(got, []string{"gary", "gary", "gary"}) {
+		if got := n.classifyVoters([]raft.ID{2, 3, 4, 5, 1}).ended; !slices.Equal(got, []string{"gary", "gary", "gary"}) {
 			t.Errorf("the members of %q have ended", got)
 		}
 		if got := n.names([]raft.ID{5, 9}); !slices.Equal(got, []string{"?", "gary"}) {
@@ -73,11 +73,11 @@ func TestEachFieldOfDescription(t *testing.T) {
 // A description may arrive after the death of its sender. Only a member with a disk can come back.
 func TestDescriptionOfEndedMember(t *testing.T) {
 	for _, hasDisk := range []bool{false, true} {
-		n := newNetwork(Config{})
+		n := newTransport(Config{})
 		n.endedMembers[2] = true
 		m, _ := encodeMessage(raft.Peer{ID: 2, HasDisk: hasDisk}, nil)
 		n.storeDescription("gary", m.GetGroup().GetSender())
-		if c := n.count([]raft.ID{2}); slices.Contains(c.ended, "gary") == hasDisk {
+		if c := n.classifyVoters([]raft.ID{2}); slices.Contains(c.ended, "gary") == hasDisk {
 			t.Errorf("with a disk: %v; the headcount is %+v", hasDisk, c)
 		}
 	}
@@ -101,8 +101,8 @@ func TestEachFieldOfFrame(t *testing.T) {
 
 // If there are two lots, a node without a lot names a node that has the older one.
 func TestKeeperHasOldestLot(t *testing.T) {
-	n := newNetwork(Config{})
-	if got := n.findLotKeeper(); got != "" {
+	n := newTransport(Config{})
+	if got := n.peerInOtherGroup(); got != "" {
 		t.Errorf("without other nodes, %q keeps the lot", got)
 	}
 	for name, p := range map[string]raft.Peer{
@@ -112,7 +112,7 @@ func TestKeeperHasOldestLot(t *testing.T) {
 		n.nodes[name] = &peerNode{name: name, peer: p}
 	}
 	for range 20 { // the order of a map is random
-		if got := n.findLotKeeper(); got != "harry" {
+		if got := n.peerInOtherGroup(); got != "harry" {
 			t.Fatalf("%q keeps the lot, want harry", got)
 		}
 	}
@@ -120,9 +120,9 @@ func TestKeeperHasOldestLot(t *testing.T) {
 
 // The description of the group for the live page has each field of the member's status, with names instead of numbers.
 func TestEachFieldOfGroup(t *testing.T) {
-	l := &Ledger{network: newNetwork(Config{})}
+	l := &Ledger{transport: newTransport(Config{})}
 	for id, name := range []string{"curly", "gary", "harry", "larry", "moe"} {
-		l.network.memberNames[raft.ID(id+1)] = name
+		l.transport.memberNames[raft.ID(id+1)] = name
 	}
 	got := l.describeGroup(raft.Status{Term: 7, Leader: 1, Vote: 2, Votes: []raft.ID{3, 1}, Voters: []raft.ID{4, 2}, Learners: []raft.ID{5, 3}, IsWaiting: true})
 	if len(got.Uncommitted())+len(got.Replaced())+len(got.Tail()) > 0 {

@@ -21,9 +21,9 @@ const (
 	// maxQueueLength limits the messages that wait for one node. Further messages get lost, and the Raft algorithm repeats
 	// them.
 	maxQueueLength = 4096
-	// fullMessageSize is the size in bytes at which a message to another node is full. Further frames go into the next
+	// targetMessageSize is the size in bytes at which a message to another node is full. Further frames go into the next
 	// message.
-	fullMessageSize = 1 << 20
+	targetMessageSize = 1 << 20
 	// describeInterval is how often a node describes itself to the others, even if nothing has changed.
 	describeInterval = 300 * time.Millisecond
 	// learnersPerInterval limits the nodes without a vote that get such a repetition. Otherwise the repetitions of 30 idle
@@ -33,9 +33,9 @@ const (
 	retryDelay = 20 * time.Millisecond
 )
 
-// network sends the messages of the group over the encrypted connections between the nodes (see peer.Lane). So injected
+// transport sends the messages of the group over the encrypted connections between the nodes (see peer.Lane). So injected
 // faults affect these messages, and only nodes with the cookie can send them.
-type network struct {
+type transport struct {
 	Config
 	addInput func(raft.Input)
 	ctx      context.Context
@@ -44,7 +44,7 @@ type network struct {
 	mu           sync.Mutex
 	self         raft.Peer
 	nodes        map[string]*peerNode // the other live nodes, by name
-	unseenPeers  map[string]raft.Peer // the descriptions of nodes that this node does not see as alive
+	absentPeers  map[string]raft.Peer // the descriptions of nodes that this node does not see as alive
 	silentNodes  map[string]bool      // the nodes that this node has lost without a sign that their processes have ended
 	memberNames  map[raft.ID]string   // the names of all present and former members
 	endedMembers map[raft.ID]bool     // the members that have certainly ended, and have lost their log
@@ -61,22 +61,22 @@ type peerNode struct {
 	peer         raft.Peer // the latest description that the node has sent; zero before the first
 	queue        []raft.Frame
 	roundTrip    time.Duration // the latest time between a message to the node and its answer
-	answeredAt   time.Time     // when the latest answer arrived
-	repeatedAt   time.Time     // when scheduleDescriptions last chose the node
+	ackedAt      time.Time     // qualifier the latest answer arrived
+	scheduledAt  time.Time     // qualifier scheduleDescriptions last chose the node
 	mustDescribe bool          // this node must describe itself to the other node, even if queue is empty
 	isSending    bool
-	lane         *groupLane // nil before the first message; only sendQueue uses it
+	stream       *raftStream // nil before the first message; only sendQueue uses it
 	ctx          context.Context
 	stop         context.CancelFunc // ends ctx, which also closes the lane
 
 	snapshot          *raft.Frame // the next snapshot to send, or nil
 	isSendingSnapshot bool
-	outdated          raft.ID // the latest process for which this node has logged that its version is too old
+	warnedAbout       raft.ID // the latest process for which this node has logged that its version is too old
 }
 
-func newNetwork(c Config) *network {
-	return &network{
-		Config: c, nodes: make(map[string]*peerNode), unseenPeers: make(map[string]raft.Peer),
+func newTransport(c Config) *transport {
+	return &transport{
+		Config: c, nodes: make(map[string]*peerNode), absentPeers: make(map[string]raft.Peer),
 		silentNodes: make(map[string]bool), memberNames: make(map[raft.ID]string),
 		endedMembers: make(map[raft.ID]bool), hasDisk: make(map[raft.ID]bool), acceptsParts: make(map[raft.ID]bool),
 	}
@@ -84,90 +84,90 @@ func newNetwork(c Config) *network {
 
 // start begins to watch which nodes are alive. Until ctx ends, it calls add to pass each change on to the Raft
 // algorithm. While nothing changes, this node repeats its description after each describeInterval.
-func (n *network) start(ctx context.Context, add func(raft.Input), status func() raft.Status) {
-	n.mu.Lock()
-	n.ctx, n.addInput = ctx, add
-	n.mu.Unlock()
-	n.running.Go(func() {
+func (t *transport) start(ctx context.Context, add func(raft.Input), status func() raft.Status) {
+	t.mu.Lock()
+	t.ctx, t.addInput = ctx, add
+	t.mu.Unlock()
+	t.running.Go(func() {
 		for {
-			changed := n.View.Changed()
-			n.updateNodes(n.View.Others())
+			changed := t.View.Changed()
+			t.updateNodes(t.View.Others())
 			select {
 			case <-ctx.Done():
 				return
 			case <-changed:
 			case <-time.After(describeInterval):
-				n.scheduleDescriptions(status().Voters)
+				t.scheduleDescriptions(status().Voters)
 			}
 		}
 	})
 }
 
 // updateNodes stores the names of the live nodes, and informs the Raft algorithm which nodes have come or gone.
-func (n *network) updateNodes(names []string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.ctx == nil || n.ctx.Err() != nil {
+func (t *transport) updateNodes(names []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.ctx == nil || t.ctx.Err() != nil {
 		return // Run has not begun yet, or has ended
 	}
 	var lost, ended []raft.ID
-	for name, o := range n.nodes {
+	for name, p := range t.nodes {
 		if !slices.Contains(names, name) {
-			o.stop()
-			delete(n.nodes, name)
-			lost = append(lost, o.peer.ID)
-			m, _ := n.View.Find(name)
-			n.silentNodes[name] = m.Status == member.Failed && m.Reason == ""
-			if (m.Status == member.Left || m.Reason != "") && !o.peer.HasDisk {
-				n.endedMembers[o.peer.ID] = true
-				ended = append(ended, o.peer.ID)
+			p.stop()
+			delete(t.nodes, name)
+			lost = append(lost, p.peer.ID)
+			m, _ := t.View.Find(name)
+			t.silentNodes[name] = m.Status == member.Failed && m.Reason == ""
+			if (m.Status == member.Left || m.Reason != "") && !p.peer.HasDisk {
+				t.endedMembers[p.peer.ID] = true
+				ended = append(ended, p.peer.ID)
 			} else { // the member may come back, because it has a disk, or because only the network has failed
-				n.unseenPeers[name] = o.peer
+				t.absentPeers[name] = p.peer
 			}
 		}
 	}
-	for _, m := range n.View.All() {
-		if _, wasLost := n.silentNodes[m.Name]; !wasLost && m.Status == member.Failed && m.Reason == "" {
-			n.silentNodes[m.Name] = true // it has been behind a cut since this node started
+	for _, m := range t.View.All() {
+		if _, wasLost := t.silentNodes[m.Name]; !wasLost && m.Status == member.Failed && m.Reason == "" {
+			t.silentNodes[m.Name] = true // it has been behind a cut since this node started
 		}
 	}
 	hasStranger := false
 	for _, name := range names {
-		if n.nodes[name] == nil {
-			o := &peerNode{name: name, peer: n.unseenPeers[name], mustDescribe: true}
-			hasStranger = hasStranger || o.peer.ID == 0
-			delete(n.unseenPeers, name)
-			o.ctx, o.stop = context.WithCancel(n.ctx)
-			n.nodes[name] = o
-			n.startSending(o)
+		if t.nodes[name] == nil {
+			p := &peerNode{name: name, peer: t.absentPeers[name], mustDescribe: true}
+			hasStranger = hasStranger || p.peer.ID == 0
+			delete(t.absentPeers, name)
+			p.ctx, p.stop = context.WithCancel(t.ctx)
+			t.nodes[name] = p
+			t.startSending(p)
 		}
 	}
-	n.addInput(raft.Input{Peers: n.peers(), Lost: lost, Ended: ended, HasStranger: hasStranger})
+	t.addInput(raft.Input{Peers: t.peers(), Lost: lost, Ended: ended, HasStranger: hasStranger})
 }
 
 // scheduleDescriptions makes this node describe itself again, because the others may not have received the last
 // description. All voters get it, because their answers show whether a majority is in reach. The learners take turns.
-func (n *network) scheduleDescriptions(voters []raft.ID) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (t *transport) scheduleDescriptions(voters []raft.ID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	learners := 0
-	for _, o := range slices.SortedFunc(maps.Values(n.nodes), func(a, b *peerNode) int { return a.repeatedAt.Compare(b.repeatedAt) }) {
-		if !slices.Contains(voters, o.peer.ID) {
+	for _, p := range slices.SortedFunc(maps.Values(t.nodes), func(a, b *peerNode) int { return a.scheduledAt.Compare(b.scheduledAt) }) {
+		if !slices.Contains(voters, p.peer.ID) {
 			if learners++; learners > learnersPerInterval {
 				continue
 			}
 		}
-		o.mustDescribe, o.repeatedAt = true, time.Now()
-		n.startSending(o)
+		p.mustDescribe, p.scheduledAt = true, time.Now()
+		t.startSending(p)
 	}
 }
 
-// peers returns the nodes that have described themselves. The caller must hold n.mu.
-func (n *network) peers() []raft.Peer {
+// peers returns the nodes that have described themselves. The caller must hold t.mu.
+func (t *transport) peers() []raft.Peer {
 	all := []raft.Peer{}
-	for _, o := range n.nodes {
-		if o.peer.ID != 0 {
-			all = append(all, o.peer)
+	for _, p := range t.nodes {
+		if p.peer.ID != 0 {
+			all = append(all, p.peer)
 		}
 	}
 	slices.SortFunc(all, func(a, b raft.Peer) int { return cmp.Compare(a.ID, b.ID) })
@@ -175,52 +175,52 @@ func (n *network) peers() []raft.Peer {
 }
 
 // setRoundTrip stores the time between a message to a node and its answer.
-func (n *network) setRoundTrip(o *peerNode, d time.Duration) {
-	n.mu.Lock()
-	o.roundTrip, o.answeredAt = d, time.Now()
-	n.mu.Unlock()
-	_, slowest := n.slowestLink()
-	n.addInput(raft.Input{RoundTrip: slowest})
+func (t *transport) setRoundTrip(p *peerNode, d time.Duration) {
+	t.mu.Lock()
+	p.roundTrip, p.ackedAt = d, time.Now()
+	t.mu.Unlock()
+	_, slowest := t.slowestLink()
+	t.addInput(raft.Input{RoundTrip: slowest})
 }
 
 // slowestLink returns the live node whose answers take longest, and how long they take.
-func (n *network) slowestLink() (name string, roundTrip time.Duration) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, o := range n.nodes {
-		if o.roundTrip > roundTrip {
-			name, roundTrip = o.name, o.roundTrip
+func (t *transport) slowestLink() (name string, roundTrip time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range t.nodes {
+		if p.roundTrip > roundTrip {
+			name, roundTrip = p.name, p.roundTrip
 		}
 	}
 	return name, roundTrip
 }
 
 // slowestDisk returns the live node whose syncs take longest, and how long they take. This may be this node.
-func (n *network) slowestDisk() (name string, syncTime time.Duration) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	name, syncTime = n.Self.Node, n.self.SyncTime
-	for _, o := range n.nodes {
-		if o.peer.SyncTime > syncTime {
-			name, syncTime = o.name, o.peer.SyncTime
+func (t *transport) slowestDisk() (name string, syncTime time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	name, syncTime = t.Self.Node, t.self.SyncTime
+	for _, p := range t.nodes {
+		if p.peer.SyncTime > syncTime {
+			name, syncTime = p.name, p.peer.SyncTime
 		}
 	}
 	return name, syncTime
 }
 
-// syncedTrip returns how long a message, a sync and the answer take on the slowest link and the slowest disk.
-func (n *network) syncedTrip() time.Duration {
-	_, roundTrip := n.slowestLink()
-	_, syncTime := n.slowestDisk()
+// rttWithFsync returns how long a message, a sync and the answer take on the slowest link and the slowest disk.
+func (t *transport) rttWithFsync() time.Duration {
+	_, roundTrip := t.slowestLink()
+	_, syncTime := t.slowestDisk()
 	return roundTrip + syncTime
 }
 
 // areOthersLeaving reports whether all other live nodes are about to end.
-func (n *network) areOthersLeaving() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, o := range n.nodes {
-		if !o.peer.IsLeaving {
+func (t *transport) areOthersLeaving() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range t.nodes {
+		if !p.peer.IsLeaving {
 			return false
 		}
 	}
@@ -228,62 +228,62 @@ func (n *network) areOthersLeaving() bool {
 }
 
 // send puts messages of this node into the queues of their receivers. It does not block.
-func (n *network) send(self raft.Peer, frames []raft.Frame) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	isNew := self != n.self
-	n.setName(self.ID, n.Self.Node)
-	n.self = self
-	for _, o := range n.nodes {
-		o.mustDescribe = o.mustDescribe || isNew
+func (t *transport) send(self raft.Peer, frames []raft.Frame) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	isNew := self != t.self
+	t.setName(self.ID, t.Self.Node)
+	t.self = self
+	for _, p := range t.nodes {
+		p.mustDescribe = p.mustDescribe || isNew
 		for _, f := range frames {
 			switch {
-			case f.To != o.peer.ID:
+			case f.To != p.peer.ID:
 			case f.IsSnapshot():
-				o.snapshot = &f
-			case len(o.queue) < maxQueueLength:
-				o.queue = append(o.queue, f)
+				p.snapshot = &f
+			case len(p.queue) < maxQueueLength:
+				p.queue = append(p.queue, f)
 			}
 		}
-		n.startSending(o)
+		t.startSending(p)
 	}
 }
 
 // startSending starts the goroutines that send the queued messages and the snapshot to a node, if there is something to
-// send and they are not running yet. The caller must hold n.mu.
-func (n *network) startSending(o *peerNode) {
-	if !o.isSending && (o.mustDescribe || len(o.queue) > 0) && n.self.ID != 0 {
-		o.isSending = true
-		n.running.Go(func() { n.sendQueue(o) })
+// send and they are not running yet. The caller must hold t.mu.
+func (t *transport) startSending(p *peerNode) {
+	if !p.isSending && (p.mustDescribe || len(p.queue) > 0) && t.self.ID != 0 {
+		p.isSending = true
+		t.running.Go(func() { t.sendQueue(p) })
 	}
-	if !o.isSendingSnapshot && o.snapshot != nil {
-		o.isSendingSnapshot = true
-		n.running.Go(func() { n.sendSnapshots(o) })
+	if !p.isSendingSnapshot && p.snapshot != nil {
+		p.isSendingSnapshot = true
+		t.running.Go(func() { t.sendSnapshots(p) })
 	}
 }
 
 // sendQueue sends the queued messages to a node, and describes this node if o.mustDescribe is set. It returns when
 // nothing is left to send, or when the other node has gone.
-func (n *network) sendQueue(o *peerNode) {
+func (t *transport) sendQueue(p *peerNode) {
 	for {
-		n.mu.Lock()
-		frames, self, isDescription := o.queue, n.self, o.mustDescribe
-		if len(frames) == 0 && !o.mustDescribe || o.ctx.Err() != nil {
-			o.isSending = false
-			n.mu.Unlock()
+		t.mu.Lock()
+		frames, self, isDescription := p.queue, t.self, p.mustDescribe
+		if len(frames) == 0 && !p.mustDescribe || p.ctx.Err() != nil {
+			p.isSending = false
+			t.mu.Unlock()
 			return
 		}
-		o.queue, o.mustDescribe = nil, false
-		n.mu.Unlock()
-		err := n.sendFrames(o, self, isDescription, frames)
+		p.queue, p.mustDescribe = nil, false
+		t.mu.Unlock()
+		err := t.sendFrames(p, self, isDescription, frames)
 		if err == nil {
 			continue
 		}
-		n.Log.Debug("the group's messages did not arrive", "peer", o.name, "err", err)
-		n.mu.Lock()
-		o.mustDescribe = true // the node may lack the latest description
-		n.mu.Unlock()
-		wait.For(o.ctx, retryDelay)
+		t.Log.Debug("the group's messages did not arrive", "peer", p.name, "err", err)
+		t.mu.Lock()
+		p.mustDescribe = true // the node may lack the latest description
+		t.mu.Unlock()
+		wait.For(p.ctx, retryDelay)
 	}
 }
 
@@ -293,7 +293,7 @@ func (l *Ledger) Receive(ctx context.Context, m *wire.PushRequest) error {
 	l.View.KeepAlive(lot.Host{Node: caller.Name, Incarnation: caller.Incarnation})
 	in := raft.Input{}
 	for _, f := range w.GetFrames() {
-		message, err := l.network.incoming.add(f)
+		message, err := l.transport.incoming.add(f)
 		if err != nil {
 			return err
 		}
@@ -307,7 +307,7 @@ func (l *Ledger) Receive(ctx context.Context, m *wire.PushRequest) error {
 		in.Frames = append(in.Frames, frame)
 	}
 	if s := w.GetSender(); s != nil {
-		in.Peers, in.Ended = l.network.storeDescription(caller.Name, s)
+		in.Peers, in.Ended = l.transport.storeDescription(caller.Name, s)
 		if in.Peers != nil && l.Journal != nil && !s.GetHasDisk() {
 			l.Bus.NoticeOnce("no disk "+caller.Name,
 				"%s runs without --data, so it loses its log and its vote when it ends; give --data to all nodes", caller.Name)
@@ -320,39 +320,39 @@ func (l *Ledger) Receive(ctx context.Context, m *wire.PushRequest) error {
 // storeDescription stores how another node describes itself. If this description is new, changed has the descriptions
 // of all peers, and otherwise it is nil. If the node has a new ID, the member with the old ID does not exist any more,
 // and ended has this old ID.
-func (n *network) storeDescription(from string, s *wire.GroupMember) (changed []raft.Peer, ended []raft.ID) {
+func (t *transport) storeDescription(from string, s *wire.GroupMember) (changed []raft.Peer, ended []raft.ID) {
 	peer := raft.Peer{
 		ID: s.GetId(), Group: raft.GroupID(s.GetGroup()), HasServed: s.GetHasServed(), IsLeaving: s.GetIsLeaving(),
 		Former: s.GetFormerId(), Voters: s.GetVoters(), HasDisk: s.GetHasDisk(), IsRecovering: s.GetIsRecovering(),
 		IsUnchanged: s.GetIsUnchanged(), SyncTime: time.Duration(s.GetSyncMs()) * time.Millisecond,
 	}
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.setName(peer.ID, from)
-	n.hasDisk[peer.ID] = peer.HasDisk
-	n.acceptsParts[peer.ID] = s.GetAcceptsParts()
-	o, before := n.nodes[from], n.unseenPeers[from]
-	if o != nil {
-		before = o.peer
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.setName(peer.ID, from)
+	t.hasDisk[peer.ID] = peer.HasDisk
+	t.acceptsParts[peer.ID] = s.GetAcceptsParts()
+	p, before := t.nodes[from], t.absentPeers[from]
+	if p != nil {
+		before = p.peer
 	}
 	if before == peer {
 		return nil, nil
 	}
 	if peer.HasDisk { // an old ID comes back if the node has run without its disk in between
-		delete(n.endedMembers, peer.ID)
+		delete(t.endedMembers, peer.ID)
 	}
-	for id, name := range n.memberNames {
-		if name == from && id != peer.ID && !n.endedMembers[id] {
-			n.endedMembers[id] = true
+	for id, name := range t.memberNames {
+		if name == from && id != peer.ID && !t.endedMembers[id] {
+			t.endedMembers[id] = true
 			ended = append(ended, id)
 		}
 	}
-	if o == nil {
-		n.unseenPeers[from] = peer
+	if p == nil {
+		t.absentPeers[from] = peer
 	} else {
-		o.peer = peer
+		p.peer = peer
 	}
-	return n.peers(), ended
+	return t.peers(), ended
 }
 
 // encodeMessage returns a message that describes this node and has the first frames. It also returns the frames that
@@ -363,7 +363,7 @@ func encodeMessage(self raft.Peer, frames []raft.Frame) (m *wire.PushRequest, re
 		FormerId: self.Former, Voters: self.Voters, AcceptsParts: true, HasDisk: self.HasDisk, IsRecovering: self.IsRecovering,
 		IsUnchanged: self.IsUnchanged, SyncMs: uint32(self.SyncTime.Milliseconds()),
 	}}
-	for size := 0; len(frames) > 0 && size < fullMessageSize; frames = frames[1:] {
+	for size := 0; len(frames) > 0 && size < targetMessageSize; frames = frames[1:] {
 		f := frames[0]
 		w.Frames = append(w.Frames, &wire.GroupFrame{To: f.To, Group: uint64(f.Group), HasServed: f.HasServed, Message: f.Encode()})
 		size += len(w.Frames[len(w.Frames)-1].Message)
@@ -372,34 +372,34 @@ func encodeMessage(self raft.Peer, frames []raft.Frame) (m *wire.PushRequest, re
 }
 
 // memberName returns the name of a member, or "" if this node does not know the ID.
-func (n *network) memberName(id raft.ID) string {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.memberNames[id]
+func (t *transport) memberName(id raft.ID) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.memberNames[id]
 }
 
 // names returns the names of members, sorted.
-func (n *network) names(ids []raft.ID) []string {
+func (t *transport) names(ids []raft.ID) []string {
 	names := []string{} // not nil, which JSON would encode as null and not as a list
 	for _, id := range ids {
-		names = append(names, cmp.Or(n.memberName(id), "?"))
+		names = append(names, cmp.Or(t.memberName(id), "?"))
 	}
 	slices.Sort(names)
 	return names
 }
 
-// findLotKeeper returns the name of a live node whose group has begun to accept commands, and is not the group of this
+// peerInOtherGroup returns the name of a live node whose group has begun to accept commands, and is not the group of this
 // node. It returns "" if there is none. If there are several such groups, it chooses a node of the one that prevails.
-func (n *network) findLotKeeper() (name string) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
+func (t *transport) peerInOtherGroup() (name string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
 	var best raft.Peer
-	for _, o := range n.nodes {
-		if p := o.peer; !p.HasServed && !p.IsRecovering || p.Group == n.self.Group && (n.self.HasServed || n.self.IsRecovering) {
+	for _, p := range t.nodes {
+		if d := p.peer; !d.HasServed && !d.IsRecovering || d.Group == t.self.Group && (t.self.HasServed || t.self.IsRecovering) {
 			continue
 		}
-		if name == "" || o.peer.Outranks(best) || !best.Outranks(o.peer) && o.name < name {
-			name, best = o.name, o.peer
+		if name == "" || p.peer.Outranks(best) || !best.Outranks(p.peer) && p.name < name {
+			name, best = p.name, p.peer
 		}
 	}
 	return name
