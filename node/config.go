@@ -144,7 +144,7 @@ func DefaultConfig() Config {
 // coreConfig returns the configuration of the core. Config repeats the fields of core.Config instead of embedding them,
 // so that other programs can write a Config as one literal.
 func (c *Config) coreConfig() core.Config {
-	inner := core.Config{
+	coreCfg := core.Config{
 		Name:    c.Name,
 		Cluster: c.Cluster,
 		Keys:    c.Keys,
@@ -163,9 +163,9 @@ func (c *Config) coreConfig() core.Config {
 		LogSize: c.sizes.Log,
 	}
 	if c.Directory != nil {
-		inner.Directory = c.Directory
+		coreCfg.Directory = c.Directory
 	}
-	return inner
+	return coreCfg
 }
 
 func (c *Config) validate() error {

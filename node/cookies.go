@@ -39,7 +39,7 @@ func (k keyLogger) Client(name string, protocols ...string) *tls.Config {
 
 // onCookiesChanged passes the cookies that this node accepts to the Serf agent and to the directory of this host. If
 // this node now uses another cookie, onCookiesChanged also renews all connections.
-func (n *Node) onCookiesChanged(usesAnother bool) {
+func (n *Node) onCookiesChanged(switched bool) {
 	var second []byte
 	if keys, _ := n.ring.Beside(); keys != nil {
 		second = keys.Gossip()
@@ -52,7 +52,7 @@ func (n *Node) onCookiesChanged(usesAnother bool) {
 			n.Bus.Notice("this host's other nodes may not find this one by the new cookie: %v", err)
 		}
 	}
-	if usesAnother {
+	if switched {
 		n.InForce() // checking the pauses moves their notes to the new cookie, where this node finds them after a crash
 		n.Life.Solve(lifecycle.Outdated)
 		n.Parts.Links.Renew()

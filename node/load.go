@@ -40,8 +40,8 @@ func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates i
 	if n.raftLedger == nil {
 		ms := saved.Load(n.Replica, missing)
 		err = saved.AwaitAcks(ctx, n.Replica, ms, n.RequiredAcks(ctx))
-		if err == nil && n.onDisk != nil {
-			err = n.onDisk.crdt.CheckStored()
+		if err == nil && n.storage != nil {
+			err = n.storage.crdt.CheckStored()
 		}
 		r.Loaded = len(missing)
 	} else {

@@ -45,7 +45,7 @@ type Node struct {
 	cfg        Config
 	ring       *cookie.Ring      // the cookies that the node accepts
 	raftLedger *consensus.Ledger // nil unless Config.Ledger is "raft"
-	onDisk     *lotOnDisk        // nil without Config.Data
+	storage    *storage          // nil without Config.Data
 	auditor    *audit.Auditor
 	tracer     *watch.Tracer
 	hub        *watch.Hub
@@ -72,7 +72,7 @@ func New(cfg Config) (*Node, error) {
 	var records []disk.Record
 	err := cfg.validate()
 	if err == nil {
-		n.onDisk, records, err = cfg.openJournal()
+		n.storage, records, err = cfg.openJournal()
 	}
 	if err != nil {
 		if cfg.Network != nil {
@@ -81,10 +81,10 @@ func New(cfg Config) (*Node, error) {
 		return nil, err
 	}
 	clock, links, guard := fault.NewClock(cfg.Now), new(fault.Table), new(fault.Guard)
-	inner := cfg.coreConfig()
-	inner.Now, inner.OnOtherCookie, inner.Faults = clock.Now, n.reportOtherCookie, guard
-	inner.Rotating = func() string { return n.Rotating() }
-	inner.Extensions = core.Extensions{
+	coreCfg := cfg.coreConfig()
+	coreCfg.Now, coreCfg.OnOtherCookie, coreCfg.Faults = clock.Now, n.reportOtherCookie, guard
+	coreCfg.Rotating = func() string { return n.Rotating() }
+	coreCfg.Extensions = core.Extensions{
 		WrapNetwork: func(t member.Transport, nameAt func(addr string) string) member.Transport {
 			return guard.Wrap(fault.Wrap(t, cfg.Name, links, nameAt, core.NewRand(cfg.Rand)))
 		},
@@ -94,22 +94,22 @@ func New(cfg Config) (*Node, error) {
 		LosesPush:      func(from string) bool { return links.DropsPushes(from, cfg.Name) },
 		LosesGossip:    func(payload []byte) bool { return links.DropsGossip(payload, cfg.Name) },
 	}
-	inner.NewLedger = func(p *core.Parts) core.Ledger { return n.newLedger(p, inner.Settings(), clock) }
-	if n.Node, err = core.New(inner); err == nil && n.onDisk != nil {
-		if err = n.recoverLot(records); err != nil {
+	coreCfg.NewLedger = func(p *core.Parts) core.Ledger { return n.newLedger(p, coreCfg.Settings(), clock) }
+	if n.Node, err = core.New(coreCfg); err == nil && n.storage != nil {
+		if err = n.replayJournal(records); err != nil {
 			_ = n.Mux.Shutdown()
 		}
 	}
 	if err != nil {
-		if n.onDisk != nil {
-			_ = n.onDisk.journal.Close()
+		if n.storage != nil {
+			_ = n.storage.journal.Close()
 		}
 		return nil, err
 	}
 	if n.raftLedger != nil {
 		n.Controller.RecordTimeout = n.raftLedger.RequestTimeout
 	}
-	n.feed, n.reporter = news.NewFeed(n.Bus), newReporter(n, inner.Settings())
+	n.feed, n.reporter = news.NewFeed(n.Bus), newReporter(n, coreCfg.Settings())
 	n.faults = n.newFaults(links, clock, guard)
 	n.rotations = rotation.New(rotation.Config{
 		Self:    n.Self.Node,
@@ -141,14 +141,14 @@ func New(cfg Config) (*Node, error) {
 		View:        n.View,
 		Direct:      n.direct(),
 		HasMajority: func() bool { return n.raftLedger != nil && n.raftLedger.HasQuorum() },
-		IsHindered:  n.isHindered,
+		IsHindered:  n.isDegraded,
 		Running:     n.Controller.Running,
 		Faults:      n.InForce,
 		Archive:     cfg.History,
 		Log:         cfg.Log,
 	}
-	if n.onDisk != nil {
-		n.auditor.Data = n.onDisk.origin
+	if n.storage != nil {
+		n.auditor.Data = n.storage.origin
 	}
 	n.tracer = n.newTracer()
 	n.hub = &watch.Hub{From: n.Self.Node, Sources: n.watchSources, Changed: n.View.Changed, Past: n.auditor.Past, Log: cfg.Log}
@@ -157,7 +157,7 @@ func New(cfg Config) (*Node, error) {
 		calls = audit.Server{PeerHandler: calls, Auditor: n.auditor}
 		return guard.Calls(inspect.Server{PeerHandler: calls, Inspector: n.inspector})
 	})
-	roster := &join.Roster{Joiner: n.Joiner, Others: func() []cluster.Member { return append(guard.Processes(), n.storedGroup()...) }}
+	roster := &join.Roster{Joiner: n.Joiner, Others: func() []cluster.Member { return append(guard.Processes(), n.durableMembers()...) }}
 	n.Handle(wireconnect.NewRosterHandler(roster, connect.WithReadMaxBytes(1<<13)))
 	n.Handle(n.WatchService())
 	n.HandleProtocol(cookie.Retired, n.refuseRetired)
@@ -170,8 +170,8 @@ func New(cfg Config) (*Node, error) {
 // newLedger returns the ledger that the configuration asks for. initial has the settings of a new lot.
 func (n *Node) newLedger(p *core.Parts, initial []lot.Setting, clock *fault.Clock) core.Ledger {
 	var journal *disk.Journal
-	if n.onDisk != nil {
-		journal = n.onDisk.journal
+	if n.storage != nil {
+		journal = n.storage.journal
 	}
 	switch {
 	case n.cfg.Ledger == RaftLedger:
@@ -192,8 +192,8 @@ func (n *Node) newLedger(p *core.Parts, initial []lot.Setting, clock *fault.Cloc
 		})
 		return n.raftLedger
 	case journal != nil:
-		n.onDisk.crdt = persist.New(p, journal)
-		return n.onDisk.crdt
+		n.storage.crdt = persist.New(p, journal)
+		return n.storage.crdt
 	}
 	return p.Ledger
 }
@@ -207,17 +207,17 @@ func (n *Node) Run(ctx context.Context) error {
 	defer n.auditor.Close()
 	// The pauses that this node has begun end when it begins to leave. Everything else ends when it has left.
 	work, stop := context.WithCancel(context.WithoutCancel(ctx))
-	leaving, heal := context.WithCancel(ctx)
+	leaving, stopFaults := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer stop()
-	defer heal()
+	defer stopFaults()
 	running.Go(func() { n.auditor.Run(work) })
 	running.Go(func() { n.hub.Run(work) })
 	running.Go(func() { n.rotations.Run(work) })
 	running.Go(func() { n.reporter.run(work) })
 	running.Go(func() { n.faults.Run(leaving) })
-	if n.onDisk != nil {
+	if n.storage != nil {
 		return n.runWithJournal(ctx)
 	}
 	return n.Node.Run(ctx)
@@ -225,14 +225,14 @@ func (n *Node) Run(ctx context.Context) error {
 
 // Err returns the error that has ended the node, or nil while the node runs without an error.
 func (n *Node) Err() error {
-	if n.onDisk != nil {
-		return cmp.Or(n.onDisk.journal.Err(), n.Life.Err())
+	if n.storage != nil {
+		return cmp.Or(n.storage.journal.Err(), n.Life.Err())
 	}
 	return n.Life.Err()
 }
 
-// isHindered reports whether this node may need long to claim a gate or to take a change: see history.Hindered.
-func (n *Node) isHindered() bool {
+// isDegraded reports whether this node may need long to claim a gate or to take a change: see history.Hindered.
+func (n *Node) isDegraded() bool {
 	return !n.Life.IsReady() || n.Joiner.IsJoining() || n.raftLedger != nil && (!n.raftLedger.HasQuorum() || n.raftLedger.IsSlow())
 }
 

@@ -57,18 +57,18 @@ func (r *reporter) run(ctx context.Context) {
 // reportSettings reports each ignored setting once. If a user has changed the setting for the whole cluster, all nodes
 // print this change anyway. So reportSettings skips such a setting. But if this node has just joined, it has not
 // printed the change, and reportSettings reports the setting.
-func (r *reporter) reportSettings(hasJoined bool) {
+func (r *reporter) reportSettings(justJoined bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var left []lot.Setting
+	var remaining []lot.Setting
 	for _, s := range r.unreportedSettings {
 		value, isByUser := r.node.Replica.Setting(s.Name)
-		if value == 0 || value == s.Value || isByUser && !hasJoined {
-			left = append(left, s)
+		if value == 0 || value == s.Value || isByUser && !justJoined {
+			remaining = append(remaining, s)
 			continue
 		}
 		r.node.Bus.Notice("this node ignores --%s %d, because the cluster has %d; set %s %d changes it for all nodes",
 			s.Name, s.Value, value, s.Name, s.Value)
 	}
-	r.unreportedSettings = left
+	r.unreportedSettings = remaining
 }

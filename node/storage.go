@@ -17,19 +17,19 @@ import (
 	"parking/node/member"
 )
 
-// syncTimeouts says for each ledger how long a sync may hang before the node ends. Under "raft", the gates of this node
+// fsyncTimeouts says for each ledger how long a sync may hang before the node ends. Under "raft", the gates of this node
 // let nobody in meanwhile. Under "crdt", the node still works.
-var syncTimeouts = map[string]time.Duration{RaftLedger: 8 * time.Second, Ledger: time.Minute}
+var fsyncTimeouts = map[string]time.Duration{RaftLedger: 8 * time.Second, Ledger: time.Minute}
 
-// A lotOnDisk has the parts of a node that keep the lot in Config.Data.
-type lotOnDisk struct {
+// A storage has the parts of a node that keep the lot in Config.Data.
+type storage struct {
 	journal *disk.Journal
 	crdt    *persist.Ledger // nil unless Config.Ledger is "crdt"
 	origin  string          // history.CreatedData, or history.RecoveredData if an earlier process has written to the journal
 }
 
 // openJournal opens the journal in c.Data, and returns its records. Without c.Data, it returns nil.
-func (c *Config) openJournal() (*lotOnDisk, []disk.Record, error) {
+func (c *Config) openJournal() (*storage, []disk.Record, error) {
 	if c.Data == nil {
 		return nil, nil, nil
 	}
@@ -39,7 +39,7 @@ func (c *Config) openJournal() (*lotOnDisk, []disk.Record, error) {
 		Node:         c.Name,
 		Ledger:       c.Ledger,
 		SegmentSize:  c.sizes.Segment,
-		Timeout:      syncTimeouts[c.Ledger],
+		Timeout:      fsyncTimeouts[c.Ledger],
 		AwaitsWrites: c.Ledger == RaftLedger, // each change waits for a sync anyway
 		RefusesShort: c.Ledger == RaftLedger, // the group relies on what a voter has synced; under crdt, the others fill the gap
 		IsUnused:     persist.IsUnused,
@@ -48,32 +48,32 @@ func (c *Config) openJournal() (*lotOnDisk, []disk.Record, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	onDisk := &lotOnDisk{journal: journal, origin: history.CreatedData}
+	s := &storage{journal: journal, origin: history.CreatedData}
 	if len(records) > 0 {
-		onDisk.origin = history.RecoveredData
+		s.origin = history.RecoveredData
 	}
-	return onDisk, records, nil
+	return s, records, nil
 }
 
-// recoverLot gives the records of the journal to the ledger.
-func (n *Node) recoverLot(records []disk.Record) (err error) {
+// replayJournal gives the records of the journal to the ledger.
+func (n *Node) replayJournal(records []disk.Record) (err error) {
 	if n.raftLedger != nil {
 		err = n.raftLedger.Recover(records)
 	} else {
-		err = n.onDisk.crdt.Recover(records)
+		err = n.storage.crdt.Recover(records)
 	}
 	if err != nil {
-		return cmp.Or(n.onDisk.journal.Err(),
+		return cmp.Or(n.storage.journal.Err(),
 			fmt.Errorf("%s has a record that this parking cannot use (%w); upgrade parking, or undo any change to its file format",
 				n.cfg.Data, err))
 	}
 	return nil
 }
 
-// storedGroup returns the members of a Raft group that outlives its processes. They may return with their logs, although
+// durableMembers returns the members of a Raft group that outlives its processes. They may return with their logs, although
 // no running node has met them.
-func (n *Node) storedGroup() (members []cluster.Member) {
-	if n.raftLedger == nil || n.onDisk == nil {
+func (n *Node) durableMembers() (members []cluster.Member) {
+	if n.raftLedger == nil || n.storage == nil {
 		return nil
 	}
 	group := n.raftLedger.Describe()
@@ -85,9 +85,9 @@ func (n *Node) storedGroup() (members []cluster.Member) {
 
 // runWithJournal runs the core until ctx ends, or until the journal fails. Then it closes the journal.
 func (n *Node) runWithJournal(ctx context.Context) error {
-	journal := n.onDisk.journal
-	if n.onDisk.crdt != nil {
-		n.onDisk.crdt.Start()
+	journal := n.storage.journal
+	if n.storage.crdt != nil {
+		n.storage.crdt.Start()
 	}
 	journal.OnStall = func(waited time.Duration) {
 		n.Bus.Notice("a sync of %s has hung for %.0f s; check the disk, because %s ends if this lasts %.0f s",
