@@ -72,12 +72,21 @@ func (l *Ledger) HandOver(ctx context.Context) bool {
 	defer cancel()
 	for {
 		s := l.loop.Status()
-		isFollower := s.Leader != 0 && s.Leader != s.Self.ID
-		if !slices.Contains(s.Voters, s.Self.ID) || isFollower && s.Silence() > maxSilence+roundTrip/4 {
+		if !slices.Contains(s.Voters, s.Self.ID) {
+			return true
+		}
+		isLeader := s.Leader == s.Self.ID
+		isFollower := s.Leader != 0 && !isLeader
+		if isFollower && s.Silence() > maxSilence+roundTrip/4 {
 			return true // a leader sends nothing to a member that it has removed, so its silence shows the removal, too
 		}
-		if l.transport.areOthersLeaving() || l.Journal != nil && (s.Leader != s.Self.ID || l.Journal.Err() != nil) {
+		if l.transport.areOthersLeaving() {
 			return true
+		}
+		if l.Journal != nil {
+			if !isLeader || l.Journal.Err() != nil {
+				return true
+			}
 		}
 		if !wait.For(ctx, 5*time.Millisecond) {
 			return false

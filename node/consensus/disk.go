@@ -42,7 +42,9 @@ func (d journalDisk) NeedsSnapshot() bool { return d.journal.NeedsSnapshot(d.veh
 // Compact implements raft.Disk.
 func (d journalDisk) Compact(encode func() []byte) {
 	d.journal.Compact(func(yield func(disk.Record) bool) {
-		slices.Values(append(d.transport.allNames(), disk.Record{Kind: kindRaft, Data: encode()}))(yield)
+		records := d.transport.allNames()
+		records = append(records, disk.Record{Kind: kindRaft, Data: encode()})
+		slices.Values(records)(yield)
 	})
 }
 
@@ -70,7 +72,8 @@ func (t *transport) setName(id raft.ID, name string) {
 func (t *transport) takeUnsavedNames() (records []disk.Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	records, t.unsavedNames = t.unsavedNames, nil
+	records = t.unsavedNames
+	t.unsavedNames = nil
 	return records
 }
 

@@ -59,12 +59,17 @@ type Ledger struct {
 // New returns a ledger, which does nothing until Run is called.
 func New(c Config) *Ledger {
 	if c.IsDialling == nil {
-		c.IsDialling, c.AdviseOnSilence = func() bool { return false }, func() string { return "check the network" }
+		c.IsDialling = func() bool { return false }
+		c.AdviseOnSilence = func() string { return "check the network" }
 	}
 	l := &Ledger{Config: c, transport: newTransport(c)}
 	member := raft.Config{
-		Machine: stateMachine{c.Replica}, Rand: c.Rand, Log: c.Log, Background: func(f func()) { go f() },
-		ReadsAnswered: l.reportReads, HasUnheard: func() bool { return c.IsDialling() || len(l.transport.unheard()) > 0 },
+		Machine:       stateMachine{c.Replica},
+		Rand:          c.Rand,
+		Log:           c.Log,
+		Background:    func(f func()) { go f() },
+		ReadsAnswered: l.reportReads,
+		HasUnheard:    func() bool { return c.IsDialling() || len(l.transport.unheard()) > 0 },
 	}
 	if c.Journal != nil {
 		member.Disk = journalDisk{c.Journal, l.transport, func() int { return c.Replica.Spaces().Taken }}
@@ -163,13 +168,15 @@ func (l *Ledger) Record(_ context.Context, r lot.Request) (receipt lot.Receipt, 
 	if err := replica.CheckRequest(r); err != nil {
 		return receipt, err
 	}
-	if isInitial := len(r.Settings) > 0 && r.Settings[0].Initial; !isInitial {
+	isInitial := len(r.Settings) > 0 && r.Settings[0].Initial
+	if !isInitial {
 		if err := l.awaitInit(); err != nil {
 			return receipt, l.explain(err)
 		}
 	}
 	if r.Gate != 0 {
-		if r.Epoch = l.localEpoch(r.Gate); r.Epoch == 0 {
+		r.Epoch = l.localEpoch(r.Gate)
+		if r.Epoch == 0 {
 			return receipt, lot.Refuse(lot.Unreachable, "gate %d does not run on %s any more; try again in a moment", r.Gate, l.Self.Node)
 		}
 	}

@@ -43,7 +43,8 @@ func (l *Ledger) Load(ctx context.Context, vehicles []lot.Vehicle) (loaded int, 
 			})
 		}
 		err := requests.Wait()
-		if loaded += int(added.Load()); err != nil {
+		loaded += int(added.Load())
+		if err != nil {
 			return loaded, err
 		}
 		if ctx.Err() != nil {

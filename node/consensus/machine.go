@@ -41,16 +41,22 @@ func (m stateMachine) Apply(_ raft.ID, command []byte) any {
 // its first settings, or claim gates that no node runs.
 func (m stateMachine) IsFromUser(command []byte) bool {
 	_, _, r, err := decodeRequest(command)
-	return err != nil || len(r.Movements) > 0 ||
-		slices.ContainsFunc(r.Settings, func(s lot.Setting) bool { return !s.Initial }) ||
-		slices.ContainsFunc(r.Claims, func(c lot.GateClaim) bool { return strings.HasPrefix(c.Reason, gates.ReasonMoved) })
+	if err != nil || len(r.Movements) > 0 {
+		return true
+	}
+	changesSetting := slices.ContainsFunc(r.Settings, func(s lot.Setting) bool { return !s.Initial })
+	movesGate := slices.ContainsFunc(r.Claims, func(c lot.GateClaim) bool { return strings.HasPrefix(c.Reason, gates.ReasonMoved) })
+	return changesSetting || movesGate
 }
 
 // Snapshot implements raft.Machine.
 func (m stateMachine) Snapshot() (encode func() []byte) {
 	var state *crdt.State
 	var clock crdt.Stamp
-	m.replica.View(func(d *crdt.Document) { state, clock = d.State(), d.Clock() })
+	m.replica.View(func(d *crdt.Document) {
+		state = d.State()
+		clock = d.Clock()
+	})
 	return func() []byte {
 		s := &wire.LogState{Clock: uint64(clock)}
 		for c := range state.Chunks {
@@ -91,15 +97,22 @@ func (m stateMachine) Restore(snapshot []byte) error {
 
 func encodeRequest(by lot.Host, at time.Time, r lot.Request) []byte {
 	w := &wire.LogRequest{
-		Node: by.Node, Incarnation: by.Incarnation, AtMs: at.UnixMilli(),
-		Gate: uint32(r.Gate), Epoch: r.Epoch, For: r.For,
+		Node:        by.Node,
+		Incarnation: by.Incarnation,
+		AtMs:        at.UnixMilli(),
+		Gate:        uint32(r.Gate),
+		Epoch:       r.Epoch,
+		For:         r.For,
 	}
 	for _, m := range r.Movements {
 		w.Movements = append(w.Movements, &wire.LogRequest_Movement{Plate: string(m.Plate), Gate: uint32(m.Gate), Out: m.Out})
 	}
 	for _, c := range r.Claims {
 		w.Claims = append(w.Claims, &wire.LogRequest_GateClaim{Gate: uint32(c.Gate), Claim: &wire.Claim{
-			Node: c.Host.Node, Incarnation: c.Host.Incarnation, Epoch: c.Epoch, Reason: c.Reason,
+			Node:        c.Host.Node,
+			Incarnation: c.Host.Incarnation,
+			Epoch:       c.Epoch,
+			Reason:      c.Reason,
 		}})
 	}
 	for _, s := range r.Settings {
@@ -124,7 +137,9 @@ func decodeRequest(b []byte) (by lot.Host, at time.Time, r lot.Request, err erro
 	for _, c := range w.GetClaims() {
 		claim := c.GetClaim()
 		r.Claims = append(r.Claims, lot.GateClaim{Gate: lot.GateID(c.GetGate()), Claim: lot.Claim{
-			Host: lot.Host{Node: claim.GetNode(), Incarnation: claim.GetIncarnation()}, Epoch: claim.GetEpoch(), Reason: claim.GetReason(),
+			Host:   lot.Host{Node: claim.GetNode(), Incarnation: claim.GetIncarnation()},
+			Epoch:  claim.GetEpoch(),
+			Reason: claim.GetReason(),
 		}})
 	}
 	for _, s := range w.GetSettings() {

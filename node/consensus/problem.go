@@ -64,7 +64,9 @@ const TwoLots = "there are two lots"
 
 // explainTwoLots explains why this node has yielded to another group.
 func (l *Ledger) explainTwoLots() string {
-	self, keeper, again := l.Self.Node, l.transport.peerInOtherGroup(), "start it again"
+	self := l.Self.Node
+	keeper := l.transport.peerInOtherGroup()
+	again := "start it again"
 	if l.Journal != nil { // a restart would read the same lot again
 		again += " with another --data"
 	}
@@ -82,7 +84,8 @@ func (l *Ledger) explainTwoLots() string {
 
 // explainNoGroup explains why this node belongs to no group that accepts requests.
 func (l *Ledger) explainNoGroup() string {
-	self, keeper := l.Self.Node, l.transport.peerInOtherGroup()
+	self := l.Self.Node
+	keeper := l.transport.peerInOtherGroup()
 	switch silent := l.View.Silent(); {
 	case len(silent) > 0 && keeper == "":
 		return fmt.Sprintf("%s is cut off from the lot, which %s may have; %s", self, strings.Join(silent, " or "), l.AdviseOnSilence())
@@ -94,7 +97,9 @@ func (l *Ledger) explainNoGroup() string {
 		var stored, foreign []string
 		if l.Journal != nil {
 			parent := filepath.Dir(l.Journal.FS.String())
-			dataFlag, stored, foreign = " --data "+parent, disk.Lots(parent), disk.ForeignLots(parent, l.Journal.Cluster, Name)
+			dataFlag = " --data " + parent
+			stored = disk.Lots(parent)
+			foreign = disk.ForeignLots(parent, l.Journal.Cluster, Name)
 		}
 		return fmt.Sprintf("this lot takes entries once 2 nodes run; start another: parking --sname %s --ledger %s%s "+
 			"(with the same --cookie, if any)",
@@ -106,7 +111,9 @@ func (l *Ledger) explainNoGroup() string {
 // countVoters counts the voters or, during a change, the former ones if they are the obstacle.
 func (l *Ledger) countVoters(s raft.Status) voterStatus {
 	vs := l.transport.classifyVoters(s.Voters)
-	if old := l.transport.classifyVoters(s.OldVoters); len(s.OldVoters) > 0 && !vs.quorumLost() && old.reachable < old.quorum() {
+	old := l.transport.classifyVoters(s.OldVoters)
+	oldLacksQuorum := len(s.OldVoters) > 0 && old.reachable < old.quorum()
+	if oldLacksQuorum && !vs.quorumLost() {
 		vs = old
 		vs.qualifier = " until a change of the voters is complete"
 	}
@@ -115,7 +122,8 @@ func (l *Ledger) countVoters(s raft.Status) voterStatus {
 
 // explainLostQuorum returns the refusal that users get once too many voters have lost their logs, and "" until then.
 func (l *Ledger) explainLostQuorum(s raft.Status) string {
-	if s.Leader != 0 || !s.IsFounded || s.IsSuperseded || len(s.Voters) < 2 {
+	hasGroup := s.IsFounded && !s.IsSuperseded && len(s.Voters) >= 2
+	if !hasGroup || s.Leader != 0 {
 		return ""
 	}
 	if vs := l.countVoters(s); vs.quorumLost() {
@@ -126,8 +134,11 @@ func (l *Ledger) explainLostQuorum(s raft.Status) string {
 
 // explainNoMajority explains why a group that has accepted requests does not answer now.
 func (l *Ledger) explainNoMajority(s raft.Status) string {
-	self, vs := l.Self.Node, l.countVoters(s)
-	isTooFew, slow, advice := vs.reachable < vs.quorum(), l.explainSlowness(), "try again in a moment"
+	self := l.Self.Node
+	vs := l.countVoters(s)
+	isTooFew := vs.reachable < vs.quorum()
+	slow := l.explainSlowness()
+	advice := "try again in a moment"
 	switch {
 	case vs.quorumLost():
 		return l.explainLostLogs(vs)
@@ -147,7 +158,8 @@ func (l *Ledger) explainNoMajority(s raft.Status) string {
 
 // explainLostLogs explains that too many voters have lost their logs.
 func (l *Ledger) explainLostLogs(vs voterStatus) string {
-	self, onDisk := l.Self.Node, strings.Join(without(vs.ended, vs.inMemory), " and ")
+	self := l.Self.Node
+	onDisk := strings.Join(without(vs.ended, vs.inMemory), " and ")
 	text := fmt.Sprintf("this lot cannot go on, because %s ended, and %s; ", strings.Join(vs.ended, " and "), vs.rule())
 	startOver := fmt.Sprintf("read --stale shows the copy of %s, and save FILE keeps it; "+
 		"the others can open a new lot after %[1]s quits", self)
@@ -175,7 +187,9 @@ func (l *Ledger) explainMissing(vs voterStatus) (text string) {
 	if len(vs.silent) > 0 && l.Journal != nil {
 		text += "; it cannot reach " + strings.Join(vs.silent, " or ")
 	}
-	if back := without(slices.Concat(vs.ended, vs.down), slices.Concat(vs.restarted, vs.inMemory)); len(back) > 0 {
+	missing := slices.Concat(vs.ended, vs.down)
+	cannotReturn := slices.Concat(vs.restarted, vs.inMemory)
+	if back := without(missing, cannotReturn); len(back) > 0 {
 		text += fmt.Sprintf("; it waits for %s to come back with the same --data", strings.Join(back, " or "))
 	}
 	if l.Journal != nil {
@@ -221,7 +235,9 @@ func (l *Ledger) explainSlowLink() string {
 
 // explainStop explains to the user why the member has stopped.
 func (l *Ledger) explainStop(err error) error {
-	self, dir, keeper := l.Self.Node, l.Journal.FS, l.transport.peerInOtherGroup()
+	self := l.Self.Node
+	dir := l.Journal.FS
+	keeper := l.transport.peerInOtherGroup()
 	switch {
 	case errors.Is(err, raft.ErrOtherGroup):
 		return fmt.Errorf("%s has another lot than the one that %s keeps, and users have changed both; "+

@@ -30,9 +30,14 @@ func (l *Ledger) describeGroup(s raft.Status) news.GroupChanged {
 	t := l.transport
 	return news.GroupChanged{
 		Group: news.Group{
-			Term: s.Term, Leader: t.memberName(s.Leader), Vote: t.memberName(s.Vote), Votes: t.names(s.Votes),
-			Voters: t.currentNames(s.Voters), Learners: t.currentNames(s.Learners), Waiting: s.IsWaiting,
-			Problem: l.explainLostQuorum(s),
+			Term:     s.Term,
+			Leader:   t.memberName(s.Leader),
+			Vote:     t.memberName(s.Vote),
+			Votes:    t.names(s.Votes),
+			Voters:   t.currentNames(s.Voters),
+			Learners: t.currentNames(s.Learners),
+			Waiting:  s.IsWaiting,
+			Problem:  l.explainLostQuorum(s),
 		},
 		Uncommitted: func() []news.LogEntry { return t.describeEntries(s.Uncommitted()) },
 		Replaced:    func() []news.LogEntry { return t.describeEntries(s.Replaced()) },

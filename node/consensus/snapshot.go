@@ -29,7 +29,8 @@ const (
 func (t *transport) sendSnapshots(p *peerNode) {
 	for {
 		t.mu.Lock()
-		f, self := p.snapshot, t.self
+		f := p.snapshot
+		self := t.self
 		if f == nil || p.ctx.Err() != nil {
 			p.isSendingSnapshot = false
 			t.mu.Unlock()
@@ -63,7 +64,7 @@ func (t *transport) sendSnapshot(p *peerNode, self raft.Peer, f raft.Frame, acce
 		return err
 	}
 	for _, m := range encodeSnapshot(self, f, acceptsParts) {
-		if s.push(m) != nil {
+		if err := s.push(m); err != nil {
 			break // finish returns the error
 		}
 	}
@@ -77,12 +78,17 @@ func encodeSnapshot(self raft.Peer, f raft.Frame, acceptsParts bool) (all []*wir
 		m, _ := encodeMessage(self, []raft.Frame{f})
 		return append(all, m)
 	}
-	data, transfer := f.Encode(), rand.Uint64()
+	data := f.Encode()
+	transfer := rand.Uint64()
 	for offset := 0; offset < len(data); offset += snapshotPartSize {
 		all = append(all, &wire.PushRequest{Group: &wire.GroupMessage{Frames: []*wire.GroupFrame{{
-			To: f.To, Group: uint64(f.Group), HasServed: f.HasServed,
-			Message:  data[offset:min(offset+snapshotPartSize, len(data))],
-			Transfer: transfer, Offset: uint64(offset), Size: uint64(len(data)),
+			To:        f.To,
+			Group:     uint64(f.Group),
+			HasServed: f.HasServed,
+			Message:   data[offset:min(offset+snapshotPartSize, len(data))],
+			Transfer:  transfer,
+			Offset:    uint64(offset),
+			Size:      uint64(len(data)),
 		}}}})
 	}
 	return all
@@ -108,7 +114,8 @@ func (a *assembler) add(f *wire.GroupFrame) (message []byte, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if f.GetOffset() == 0 {
-		a.transfer, a.data = f.GetTransfer(), nil
+		a.transfer = f.GetTransfer()
+		a.data = nil
 	}
 	if f.GetTransfer() != a.transfer || f.GetOffset() != uint64(len(a.data)) {
 		return nil, errors.New("a part of a snapshot without the parts before it")
@@ -117,6 +124,7 @@ func (a *assembler) add(f *wire.GroupFrame) (message []byte, err error) {
 	if uint64(len(a.data)) < f.GetSize() {
 		return nil, nil
 	}
-	message, a.data = a.data, nil
+	message = a.data
+	a.data = nil
 	return message, nil
 }

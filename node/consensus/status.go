@@ -62,13 +62,17 @@ func IsMajority(s Status, hosts []lot.Host) bool {
 func (l *Ledger) Describe() Status {
 	s := l.loop.Status()
 	d := Status{
-		Leader: l.transport.memberName(s.Leader), Term: s.Term, Applied: s.Applied,
-		Voters: l.transport.currentNames(s.Voters), Learners: l.transport.currentNames(s.Learners),
-		IsVoter: slices.Contains(s.Voters, s.Self.ID),
+		Leader:   l.transport.memberName(s.Leader),
+		Term:     s.Term,
+		Applied:  s.Applied,
+		Voters:   l.transport.currentNames(s.Voters),
+		Learners: l.transport.currentNames(s.Learners),
+		IsVoter:  slices.Contains(s.Voters, s.Self.ID),
 	}
 	d.Problem = l.explainProblem(l.checkQuorum())
 	vs := l.transport.classifyVoters(s.Voters)
-	d.intact, d.quorum = without(d.Voters, vs.ended), vs.quorum()
+	d.intact = without(d.Voters, vs.ended)
+	d.quorum = vs.quorum()
 	d.isJoining = l.isJoining(s)
 	if d.Problem == "" && len(vs.restarted) > 0 {
 		d.Warning = vs.rule() + explainRestarted(vs) + "; the leader moves such a vote within a minute, so end no other voter until then"
@@ -115,7 +119,8 @@ const leaderlessDelay = time.Second
 
 // reportLeader prints a line at the prompt when the group has another leader, or has lost its leader.
 func (l *Ledger) reportLeader(ctx context.Context) {
-	for reported := raft.ID(0); ctx.Err() == nil; {
+	var reported raft.ID
+	for ctx.Err() == nil {
 		changed := l.leaderChanged.Next()
 		s := l.loop.Status()
 		var settled <-chan time.Time

@@ -67,7 +67,8 @@ func (t *transport) openStream(p *peerNode, onAck func(time.Duration)) (*raftStr
 	s := &raftStream{inflight: make(chan time.Time, maxInflight), done: make(chan struct{})}
 	s.ctx, s.close = context.WithCancelCause(p.ctx)
 	var err error
-	if s.Lane, err = link.Lane(s.ctx, dialTimeout); err != nil {
+	s.Lane, err = link.Lane(s.ctx, dialTimeout)
+	if err != nil {
 		s.close(err)
 		return nil, err
 	}

@@ -74,11 +74,19 @@ type peerNode struct {
 	warnedAbout       raft.ID // the latest process for which this node has logged that its version is too old
 }
 
+// hasPending reports whether sendQueue has anything to send. The caller must hold the transport's mutex.
+func (p *peerNode) hasPending() bool { return p.mustDescribe || len(p.queue) > 0 }
+
 func newTransport(c Config) *transport {
 	return &transport{
-		Config: c, nodes: make(map[string]*peerNode), absentPeers: make(map[string]raft.Peer),
-		silentNodes: make(map[string]bool), memberNames: make(map[raft.ID]string),
-		endedMembers: make(map[raft.ID]bool), hasDisk: make(map[raft.ID]bool), acceptsParts: make(map[raft.ID]bool),
+		Config:       c,
+		nodes:        make(map[string]*peerNode),
+		absentPeers:  make(map[string]raft.Peer),
+		silentNodes:  make(map[string]bool),
+		memberNames:  make(map[raft.ID]string),
+		endedMembers: make(map[raft.ID]bool),
+		hasDisk:      make(map[raft.ID]bool),
+		acceptsParts: make(map[raft.ID]bool),
 	}
 }
 
@@ -86,7 +94,8 @@ func newTransport(c Config) *transport {
 // algorithm. While nothing changes, this node repeats its description after each describeInterval.
 func (t *transport) start(ctx context.Context, add func(raft.Input), status func() raft.Status) {
 	t.mu.Lock()
-	t.ctx, t.addInput = ctx, add
+	t.ctx = ctx
+	t.addInput = add
 	t.mu.Unlock()
 	t.running.Go(func() {
 		for {
@@ -118,7 +127,8 @@ func (t *transport) updateNodes(names []string) {
 			lost = append(lost, p.peer.ID)
 			m, _ := t.View.Find(name)
 			t.silentNodes[name] = m.Status == member.Failed && m.Reason == ""
-			if (m.Status == member.Left || m.Reason != "") && !p.peer.HasDisk {
+			hasExited := m.Status == member.Left || m.Reason != ""
+			if hasExited && !p.peer.HasDisk {
 				t.endedMembers[p.peer.ID] = true
 				ended = append(ended, p.peer.ID)
 			} else { // the member may come back, because it has a disk, or because only the network has failed
@@ -127,7 +137,9 @@ func (t *transport) updateNodes(names []string) {
 		}
 	}
 	for _, m := range t.View.All() {
-		if _, wasLost := t.silentNodes[m.Name]; !wasLost && m.Status == member.Failed && m.Reason == "" {
+		_, wasLost := t.silentNodes[m.Name]
+		isSilent := m.Status == member.Failed && m.Reason == ""
+		if isSilent && !wasLost {
 			t.silentNodes[m.Name] = true // it has been behind a cut since this node started
 		}
 	}
@@ -151,13 +163,16 @@ func (t *transport) scheduleDescriptions(voters []raft.ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	learners := 0
-	for _, p := range slices.SortedFunc(maps.Values(t.nodes), func(a, b *peerNode) int { return a.scheduledAt.Compare(b.scheduledAt) }) {
+	oldestFirst := slices.SortedFunc(maps.Values(t.nodes), func(a, b *peerNode) int { return a.scheduledAt.Compare(b.scheduledAt) })
+	for _, p := range oldestFirst {
 		if !slices.Contains(voters, p.peer.ID) {
-			if learners++; learners > learnersPerInterval {
+			learners++
+			if learners > learnersPerInterval {
 				continue
 			}
 		}
-		p.mustDescribe, p.scheduledAt = true, time.Now()
+		p.mustDescribe = true
+		p.scheduledAt = time.Now()
 		t.startSending(p)
 	}
 }
@@ -177,7 +192,8 @@ func (t *transport) peers() []raft.Peer {
 // setRoundTrip stores the time between a message to a node and its answer.
 func (t *transport) setRoundTrip(p *peerNode, d time.Duration) {
 	t.mu.Lock()
-	p.roundTrip, p.ackedAt = d, time.Now()
+	p.roundTrip = d
+	p.ackedAt = time.Now()
 	t.mu.Unlock()
 	_, slowest := t.slowestLink()
 	t.addInput(raft.Input{RoundTrip: slowest})
@@ -252,7 +268,7 @@ func (t *transport) send(self raft.Peer, frames []raft.Frame) {
 // startSending starts the goroutines that send the queued messages and the snapshot to a node, if there is something to
 // send and they are not running yet. The caller must hold t.mu.
 func (t *transport) startSending(p *peerNode) {
-	if !p.isSending && (p.mustDescribe || len(p.queue) > 0) && t.self.ID != 0 {
+	if !p.isSending && p.hasPending() && t.self.ID != 0 {
 		p.isSending = true
 		t.running.Go(func() { t.sendQueue(p) })
 	}
@@ -267,13 +283,16 @@ func (t *transport) startSending(p *peerNode) {
 func (t *transport) sendQueue(p *peerNode) {
 	for {
 		t.mu.Lock()
-		frames, self, isDescription := p.queue, t.self, p.mustDescribe
-		if len(frames) == 0 && !p.mustDescribe || p.ctx.Err() != nil {
+		frames := p.queue
+		self := t.self
+		isDescription := p.mustDescribe
+		if !p.hasPending() || p.ctx.Err() != nil {
 			p.isSending = false
 			t.mu.Unlock()
 			return
 		}
-		p.queue, p.mustDescribe = nil, false
+		p.queue = nil
+		p.mustDescribe = false
 		t.mu.Unlock()
 		err := t.sendFrames(p, self, isDescription, frames)
 		if err == nil {
@@ -289,7 +308,8 @@ func (t *transport) sendQueue(p *peerNode) {
 
 // Receive handles a message from another node.
 func (l *Ledger) Receive(ctx context.Context, m *wire.PushRequest) error {
-	caller, w := peer.Caller(ctx), m.GetGroup()
+	caller := peer.Caller(ctx)
+	w := m.GetGroup()
 	l.View.KeepAlive(lot.Host{Node: caller.Name, Incarnation: caller.Incarnation})
 	in := raft.Input{}
 	for _, f := range w.GetFrames() {
@@ -322,16 +342,24 @@ func (l *Ledger) Receive(ctx context.Context, m *wire.PushRequest) error {
 // and ended has this old ID.
 func (t *transport) storeDescription(from string, s *wire.GroupMember) (changed []raft.Peer, ended []raft.ID) {
 	peer := raft.Peer{
-		ID: s.GetId(), Group: raft.GroupID(s.GetGroup()), HasServed: s.GetHasServed(), IsLeaving: s.GetIsLeaving(),
-		Former: s.GetFormerId(), Voters: s.GetVoters(), HasDisk: s.GetHasDisk(), IsRecovering: s.GetIsRecovering(),
-		IsUnchanged: s.GetIsUnchanged(), SyncTime: time.Duration(s.GetSyncMs()) * time.Millisecond,
+		ID:           s.GetId(),
+		Group:        raft.GroupID(s.GetGroup()),
+		HasServed:    s.GetHasServed(),
+		IsLeaving:    s.GetIsLeaving(),
+		Former:       s.GetFormerId(),
+		Voters:       s.GetVoters(),
+		HasDisk:      s.GetHasDisk(),
+		IsRecovering: s.GetIsRecovering(),
+		IsUnchanged:  s.GetIsUnchanged(),
+		SyncTime:     time.Duration(s.GetSyncMs()) * time.Millisecond,
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.setName(peer.ID, from)
 	t.hasDisk[peer.ID] = peer.HasDisk
 	t.acceptsParts[peer.ID] = s.GetAcceptsParts()
-	p, before := t.nodes[from], t.absentPeers[from]
+	p := t.nodes[from]
+	before := t.absentPeers[from]
 	if p != nil {
 		before = p.peer
 	}
@@ -359,14 +387,25 @@ func (t *transport) storeDescription(from string, s *wire.GroupMember) (changed 
 // did not fit.
 func encodeMessage(self raft.Peer, frames []raft.Frame) (m *wire.PushRequest, rest []raft.Frame) {
 	w := &wire.GroupMessage{Sender: &wire.GroupMember{
-		Id: self.ID, Group: uint64(self.Group), HasServed: self.HasServed, IsLeaving: self.IsLeaving,
-		FormerId: self.Former, Voters: self.Voters, AcceptsParts: true, HasDisk: self.HasDisk, IsRecovering: self.IsRecovering,
-		IsUnchanged: self.IsUnchanged, SyncMs: uint32(self.SyncTime.Milliseconds()),
+		Id:           self.ID,
+		Group:        uint64(self.Group),
+		HasServed:    self.HasServed,
+		IsLeaving:    self.IsLeaving,
+		FormerId:     self.Former,
+		Voters:       self.Voters,
+		AcceptsParts: true,
+		HasDisk:      self.HasDisk,
+		IsRecovering: self.IsRecovering,
+		IsUnchanged:  self.IsUnchanged,
+		SyncMs:       uint32(self.SyncTime.Milliseconds()),
 	}}
-	for size := 0; len(frames) > 0 && size < targetMessageSize; frames = frames[1:] {
+	size := 0
+	for len(frames) > 0 && size < targetMessageSize {
 		f := frames[0]
-		w.Frames = append(w.Frames, &wire.GroupFrame{To: f.To, Group: uint64(f.Group), HasServed: f.HasServed, Message: f.Encode()})
-		size += len(w.Frames[len(w.Frames)-1].Message)
+		frames = frames[1:]
+		message := f.Encode()
+		w.Frames = append(w.Frames, &wire.GroupFrame{To: f.To, Group: uint64(f.Group), HasServed: f.HasServed, Message: message})
+		size += len(message)
 	}
 	return &wire.PushRequest{Group: w}, frames
 }
@@ -393,12 +432,15 @@ func (t *transport) names(ids []raft.ID) []string {
 func (t *transport) peerInOtherGroup() (name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	hasLot := func(p raft.Peer) bool { return p.HasServed || p.IsRecovering }
 	var best raft.Peer
 	for _, p := range t.nodes {
-		if d := p.peer; !d.HasServed && !d.IsRecovering || d.Group == t.self.Group && (t.self.HasServed || t.self.IsRecovering) {
+		sharesOurLot := p.peer.Group == t.self.Group && hasLot(t.self)
+		if !hasLot(p.peer) || sharesOurLot {
 			continue
 		}
-		if name == "" || p.peer.Outranks(best) || !best.Outranks(p.peer) && p.name < name {
+		winsTie := !best.Outranks(p.peer) && p.name < name
+		if name == "" || p.peer.Outranks(best) || winsTie {
 			name, best = p.name, p.peer
 		}
 	}

@@ -55,12 +55,14 @@ func (t *transport) classifyVoters(voters []raft.ID) voterStatus {
 		case p != nil && p.peer.ID == id && time.Since(p.ackedAt) <= maxAckInterval:
 			vs.reachable++
 			if !vs.disagrees {
-				vs.informant, vs.disagrees = name, p.peer.Voters != 0 && p.peer.Voters != t.self.Voters
+				vs.informant = name
+				vs.disagrees = p.peer.Voters != 0 && p.peer.Voters != t.self.Voters
 			}
 		case name == "":
 			vs.unknown++
 		case t.isReplaced(id):
-			vs.ended, vs.restarted = append(vs.ended, name), append(vs.restarted, name)
+			vs.ended = append(vs.ended, name)
+			vs.restarted = append(vs.restarted, name)
 		case t.endedMembers[id]:
 			vs.ended = append(vs.ended, name)
 		case p != nil, t.silentNodes[name]:
@@ -92,7 +94,8 @@ func (t *transport) unheard() []string {
 
 // isReplaced reports whether the node of a member runs with another log now. The caller must hold t.mu.
 func (t *transport) isReplaced(id raft.ID) bool {
-	name, current := t.memberNames[id], t.self.ID
+	name := t.memberNames[id]
+	current := t.self.ID
 	if p := t.nodes[name]; p != nil {
 		current = p.peer.ID
 	} else if name != t.Self.Node {
