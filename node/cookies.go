@@ -74,7 +74,8 @@ func (n *Node) refuseRetired(c *tls.Conn) {
 // what the user can do.
 func (n *Node) reportOtherCookie(m cluster.Member, err error) {
 	if why, isRetired := errors.AsType[*cookie.Retirement](err); isRetired {
-		if n.Life.Enter(lifecycle.Outdated, "a rotation has replaced its cookie") {
+		isNew := n.Life.Enter(lifecycle.Outdated, "a rotation has replaced its cookie")
+		if isNew {
 			n.Bus.Notice("%s: %v", m.Name, why)
 		}
 		return

@@ -15,7 +15,8 @@ import (
 // can restart another one. If it is not ready, the result why names what the node waits for. Readiness does not block,
 // and may be called before Run.
 func (n *Node) Readiness() (ready bool, why string) {
-	s, others := n.Life.State(), n.View.Others()
+	s := n.Life.State()
+	others := n.View.Others()
 	if len(others) > 0 {
 		s = s.Solve(lifecycle.Conflicted) // no name conflict, because live members accept this node
 	}
@@ -24,8 +25,8 @@ func (n *Node) Readiness() (ready bool, why string) {
 	case synced.Phase() == lifecycle.Empty:
 		return false, synced.Reason() + "; " + join.AdviseOnSilence(n.Joiner)
 	case synced.Phase() == lifecycle.Ready && n.raftLedger != nil:
-		if why = n.raftLedger.Awaited(); why != "" {
-			return false, why
+		if awaited := n.raftLedger.Awaited(); awaited != "" {
+			return false, awaited
 		}
 	}
 	if s.Phase() == lifecycle.Ready && n.Joiner.IsJoining() && len(n.Controller.Running()) == 0 {
@@ -64,16 +65,20 @@ func Statuses() []string {
 func (n *Node) Gauges() (g Gauges) {
 	g.Faults = len(n.InForce())
 	g.Ready, _ = n.Readiness()
-	if g.Known = n.Life.IsReady(); !g.Known {
+	g.Known = n.Life.IsReady()
+	if !g.Known {
 		return g
 	}
 	g.Sent = n.Mux.Traffic()
 	digest, version := n.Replica.DigestAndVersion()
-	g.Spaces, g.Gates, g.Lag = n.Replica.Spaces(), n.Replica.Gates(), version.Lag()
+	g.Spaces = n.Replica.Spaces()
+	g.Gates = n.Replica.Gates()
+	g.Lag = version.Lag()
 	g.Digest = binary.BigEndian.Uint64(digest[:]) >> 16
 	g.Here = len(n.Controller.Running())
 	g.CanWrite = n.raftLedger == nil || n.raftLedger.CheckQuorum() == nil
-	g.Waiting, g.Queued = n.Replicator.WaitingMutations(), n.Agent.QueueDepth()
+	g.Waiting = n.Replicator.WaitingMutations()
+	g.Queued = n.Agent.QueueDepth()
 	g.Members = make(map[string]int)
 	for _, m := range n.View.All() {
 		g.Members[string(m.Status)]++

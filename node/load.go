@@ -30,7 +30,8 @@ func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates i
 		_, in := n.Vehicle(v.Plate)
 		return in
 	})
-	if taken := n.Replica.Spaces().Taken + len(missing); n.raftLedger != nil && taken > spaces {
+	taken := n.Replica.Spaces().Taken + len(missing)
+	if n.raftLedger != nil && taken > spaces {
 		return r, lot.Refuse(lot.Full, "the lot would have %d vehicles in %d spaces, which --ledger raft never allows; nothing was loaded",
 			taken, spaces)
 	}
@@ -54,7 +55,8 @@ func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates i
 			r.Dropped += len(v.Conflicts)
 		}
 	}
-	r.Present, r.Spaces = len(vehicles)-r.Loaded, n.Replica.Spaces()
+	r.Present = len(vehicles) - r.Loaded
+	r.Spaces = n.Replica.Spaces()
 	return r, err
 }
 

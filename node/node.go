@@ -80,9 +80,13 @@ func New(cfg Config) (*Node, error) {
 		}
 		return nil, err
 	}
-	clock, links, guard := fault.NewClock(cfg.Now), new(fault.Table), new(fault.Guard)
+	clock := fault.NewClock(cfg.Now)
+	links := new(fault.Table)
+	guard := new(fault.Guard)
 	coreCfg := cfg.coreConfig()
-	coreCfg.Now, coreCfg.OnOtherCookie, coreCfg.Faults = clock.Now, n.reportOtherCookie, guard
+	coreCfg.Now = clock.Now
+	coreCfg.OnOtherCookie = n.reportOtherCookie
+	coreCfg.Faults = guard
 	coreCfg.Rotating = func() string { return n.Rotating() }
 	coreCfg.Extensions = core.Extensions{
 		WrapNetwork: func(t member.Transport, nameAt func(addr string) string) member.Transport {
@@ -109,7 +113,8 @@ func New(cfg Config) (*Node, error) {
 	if n.raftLedger != nil {
 		n.Controller.RecordTimeout = n.raftLedger.RequestTimeout
 	}
-	n.feed, n.reporter = news.NewFeed(n.Bus), newReporter(n, coreCfg.Settings())
+	n.feed = news.NewFeed(n.Bus)
+	n.reporter = newReporter(n, coreCfg.Settings())
 	n.faults = n.newFaults(links, clock, guard)
 	n.rotations = rotation.New(rotation.Config{
 		Self:    n.Self.Node,
@@ -233,7 +238,13 @@ func (n *Node) Err() error {
 
 // isDegraded reports whether this node may need long to claim a gate or to take a change: see history.Hindered.
 func (n *Node) isDegraded() bool {
-	return !n.Life.IsReady() || n.Joiner.IsJoining() || n.raftLedger != nil && (!n.raftLedger.HasQuorum() || n.raftLedger.IsSlow())
+	if !n.Life.IsReady() || n.Joiner.IsJoining() {
+		return true
+	}
+	if n.raftLedger == nil {
+		return false
+	}
+	return !n.raftLedger.HasQuorum() || n.raftLedger.IsSlow()
 }
 
 // direct returns a fault.Direct, whose calls to other nodes ignore injected faults.

@@ -63,7 +63,9 @@ func (r *reporter) reportSettings(justJoined bool) {
 	var remaining []lot.Setting
 	for _, s := range r.unreportedSettings {
 		value, isByUser := r.node.Replica.Setting(s.Name)
-		if value == 0 || value == s.Value || isByUser && !justJoined {
+		isOverridden := value != 0 && value != s.Value
+		isAnnounced := isByUser && !justJoined
+		if !isOverridden || isAnnounced {
 			remaining = append(remaining, s)
 			continue
 		}

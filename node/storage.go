@@ -110,5 +110,6 @@ func (n *Node) runWithJournal(ctx context.Context) error {
 		journal.Hurry()
 	})
 	err := n.Node.Run(ctx)
-	return cmp.Or(journal.Close(), err)
+	closeErr := journal.Close()
+	return cmp.Or(closeErr, err)
 }
