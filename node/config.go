@@ -177,6 +177,12 @@ func (c *Config) validate() error {
 	)
 }
 
+func (c *Config) closeNetwork() {
+	if c.Network != nil {
+		_ = c.Network.Shutdown()
+	}
+}
+
 // A Directory lists the nodes of this host that belong to the same cluster, also while their cookie changes. If it
 // also implements fault.Board and fault.Processes, these nodes share their pauses.
 type Directory interface {

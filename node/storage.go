@@ -28,10 +28,11 @@ type storage struct {
 	origin  string          // history.CreatedData, or history.RecoveredData if an earlier process has written to the journal
 }
 
-// openJournal opens the journal in c.Data, and returns its records. Without c.Data, it returns nil.
-func (c *Config) openJournal() (*storage, []disk.Record, error) {
+// openStorage sets n.storage and returns the journal's records. It does nothing if the node has no data directory.
+func (n *Node) openStorage() ([]disk.Record, error) {
+	c := &n.cfg
 	if c.Data == nil {
-		return nil, nil, nil
+		return nil, nil
 	}
 	journal, records, err := disk.Open(disk.Config{
 		FS:           c.Data,
@@ -46,13 +47,20 @@ func (c *Config) openJournal() (*storage, []disk.Record, error) {
 		Check:        func(records []disk.Record) error { return consensus.CheckOwner(records, c.Data.String(), c.Name) },
 	})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	s := &storage{journal: journal, origin: history.CreatedData}
+	n.storage = &storage{journal: journal, origin: history.CreatedData}
 	if len(records) > 0 {
-		s.origin = history.RecoveredData
+		n.storage.origin = history.RecoveredData
 	}
-	return s, records, nil
+	return records, nil
+}
+
+// closeStorage undoes openStorage when New fails. Otherwise runWithJournal closes the journal.
+func (n *Node) closeStorage() {
+	if n.storage != nil {
+		_ = n.storage.journal.Close()
+	}
 }
 
 // replayJournal gives the records of the journal to the ledger.

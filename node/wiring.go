@@ -1,0 +1,217 @@
+package node
+
+import (
+	"net"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"parking/lot"
+	"parking/lot/wire/wireconnect"
+	"parking/node/consensus"
+	"parking/node/cookie"
+	"parking/node/cookie/rotation"
+	"parking/node/core"
+	"parking/node/core/cluster"
+	"parking/node/core/join"
+	"parking/node/disk"
+	"parking/node/disk/persist"
+	"parking/node/event/news"
+	"parking/node/internal/private"
+	"parking/node/lab/audit"
+	"parking/node/lab/fault"
+	"parking/node/lab/inspect"
+	"parking/node/lab/watch"
+	"parking/node/member"
+)
+
+// This file holds the phases of New that follow openStorage. Order matters throughout: bus listeners run in the order
+// in which they subscribed, and random sources are seeded from Config.Rand in turn.
+//
+// A method value such as n.InForce binds its receiver at once, so that part must already exist. Where a part is created
+// later, the callback is a closure and a comment says so.
+
+// faultHooks are the points at which faults are injected. The core is built around them before the fault controller
+// that drives them exists.
+type faultHooks struct {
+	clock *fault.Clock
+	links *fault.Table
+	guard *fault.Guard
+}
+
+func newFaultHooks(now func() time.Time) faultHooks {
+	return faultHooks{clock: fault.NewClock(now), links: new(fault.Table), guard: new(fault.Guard)}
+}
+
+// buildCore creates the core, replays the journal into it, and subscribes the event feed and the reporter. If it fails,
+// the network has been closed.
+func (n *Node) buildCore(hooks faultHooks, records []disk.Record) error {
+	cfg := n.cfg.coreConfig()
+	cfg.Now = hooks.clock.Now
+	cfg.OnOtherCookie = n.reportOtherCookie
+	cfg.Faults = hooks.guard
+	cfg.Rotating = func() string { return n.Rotating() } // reads n.rotations, which attachLab sets later
+	cfg.Extensions = core.Extensions{
+		WrapNetwork: func(t member.Transport, nameAt func(addr string) string) member.Transport {
+			return hooks.guard.Wrap(fault.Wrap(t, n.cfg.Name, hooks.links, nameAt, core.NewRand(n.cfg.Rand)))
+		},
+		NewCredentials: n.newRing,
+		WrapListener:   func(l net.Listener) net.Listener { return n.ring.Listen(l) }, // newRing sets n.ring later
+		AdmitPush:      hooks.guard.Admit,
+		LosesPush:      func(from string) bool { return hooks.links.DropsPushes(from, n.cfg.Name) },
+		LosesGossip:    func(payload []byte) bool { return hooks.links.DropsGossip(payload, n.cfg.Name) },
+		NewLedger:      func(p *core.Parts) core.Ledger { return n.newLedger(p, cfg.Settings(), hooks.clock) },
+	}
+	var err error
+	n.Node, err = core.New(cfg) // calls newRing and newLedger
+	if err != nil {
+		return err
+	}
+	if n.storage != nil {
+		if err := n.replayJournal(records); err != nil {
+			_ = n.Mux.Shutdown()
+			return err
+		}
+	}
+	if n.raftLedger != nil {
+		n.Controller.RecordTimeout = n.raftLedger.RequestTimeout
+	}
+	n.feed = news.NewFeed(n.Bus)
+	n.reporter = newReporter(n, cfg.Settings())
+	return nil
+}
+
+// newLedger returns the ledger that the configuration asks for. initial has the settings of a new lot.
+func (n *Node) newLedger(p *core.Parts, initial []lot.Setting, clock *fault.Clock) core.Ledger {
+	var journal *disk.Journal
+	if n.storage != nil {
+		journal = n.storage.journal
+	}
+	switch {
+	case n.cfg.Ledger == RaftLedger:
+		n.raftLedger = consensus.New(consensus.Config{
+			Self:          p.Self,
+			Replica:       p.Replica,
+			Journal:       journal,
+			Initial:       initial,
+			View:          p.View,
+			Links:         p.Links,
+			Bus:           p.Bus,
+			Now:           clock.Now,
+			Rand:          core.NewRand(n.cfg.Rand),
+			Log:           n.cfg.Log,
+			QuorumChanged: p.Bus.SiteChanged.Send,
+			// These must be closures, because n.Joiner is not available until core.New returns.
+			IsDialling:      func() bool { return join.IsDialling(n.Joiner) },
+			AdviseOnSilence: func() string { return join.AdviseOnSilence(n.Joiner) },
+		})
+		return n.raftLedger
+	case journal != nil:
+		n.storage.crdt = persist.New(p, journal)
+		return n.storage.crdt
+	}
+	return p.Ledger
+}
+
+// attachLab adds fault injection, cookie rotation, and the parts that observe the node.
+func (n *Node) attachLab(hooks faultHooks) {
+	n.faults = n.newFaults(hooks)
+	n.rotations = rotation.New(rotation.Config{
+		Self:    n.Self.Node,
+		Ring:    n.ring,
+		Store:   n.cfg.Vault,
+		Derive:  private.DeriveKeys,
+		Ready:   n.Life.Await,
+		Members: n.View.All,
+		Client:  n.Parts.Links.Client,
+		Changed: n.onCookiesChanged,
+		Bus:     n.Bus,
+		Log:     n.cfg.Log,
+	})
+	n.inspector = inspect.New(inspect.Config{
+		Self:    n.Self.Node,
+		Replica: n.Replica,
+		Bus:     n.Bus,
+		Ready:   n.Life.Await,
+		Members: n.View.All,
+		Direct:  n.direct(),
+		IsRaft:  n.raftLedger != nil,
+		// This must be a closure, because n.Agent is nil until Run.
+		GossipRoute: func(isWanted func([]byte) bool) (member.Route, bool) { return n.Agent.Route(isWanted) },
+	})
+	n.auditor = &audit.Auditor{
+		Self:        n.Self,
+		Ready:       n.Life.Await,
+		Ledger:      n.Replica,
+		Kind:        n.cfg.Ledger,
+		View:        n.View,
+		Direct:      n.direct(),
+		HasMajority: func() bool { return n.raftLedger != nil && n.raftLedger.HasQuorum() },
+		IsHindered:  n.isDegraded,
+		Running:     n.Controller.Running,
+		Faults:      n.InForce,
+		Archive:     n.cfg.History,
+		Log:         n.cfg.Log,
+	}
+	if n.storage != nil {
+		n.auditor.Data = n.storage.origin
+	}
+	n.tracer = n.newTracer()
+	n.hub = &watch.Hub{
+		From:    n.Self.Node,
+		Sources: n.watchSources,
+		Changed: n.View.Changed,
+		Past:    n.auditor.Past,
+		Log:     n.cfg.Log,
+	}
+}
+
+func (n *Node) newFaults(hooks faultHooks) *faults {
+	cfg := fault.Config{
+		Self:       n.Self.Node,
+		Disabled:   n.cfg.NoFaults,
+		Table:      hooks.links,
+		Clock:      hooks.clock,
+		Guard:      hooks.guard,
+		Bus:        n.Bus,
+		Log:        n.cfg.Log,
+		Ready:      n.Life.Await,
+		Members:    n.View.All,
+		Remember:   n.View.Remember,
+		MarkLeft:   n.View.MarkLeft,
+		KeepAlive:  n.View.KeepAlive,
+		Direct:     n.direct(),
+		Reconnect:  n.Joiner.Reconnect,
+		Neighbours: func() ([]Neighbour, error) { return nil, nil },
+		Signal:     n.cfg.Signal,
+		Die:        n.cfg.Die,
+	}
+	if n.cfg.Directory != nil && n.cfg.Signal != nil {
+		cfg.Neighbours = n.cfg.Directory.Neighbours
+	}
+	cfg.Board, _ = n.cfg.Directory.(fault.Board)
+	if processes, ok := n.cfg.Directory.(fault.Processes); ok {
+		cfg.IsStopped = processes.IsStopped
+	}
+	return fault.New(cfg)
+}
+
+// registerHandlers adds the RPCs and protocols that the core doesn't serve itself.
+func (n *Node) registerHandlers(guard *fault.Guard) {
+	n.WrapCalls(func(calls wireconnect.PeerHandler) wireconnect.PeerHandler {
+		calls = rotation.Server{PeerHandler: calls, Rotations: n.rotations}
+		calls = audit.Server{PeerHandler: calls, Auditor: n.auditor}
+		calls = inspect.Server{PeerHandler: calls, Inspector: n.inspector}
+		return guard.Calls(calls)
+	})
+	roster := &join.Roster{
+		Joiner: n.Joiner,
+		Others: func() []cluster.Member { return append(guard.Processes(), n.durableMembers()...) },
+	}
+	n.Handle(wireconnect.NewRosterHandler(roster, connect.WithReadMaxBytes(1<<13)))
+	n.Handle(n.WatchService())
+	n.HandleProtocol(cookie.Retired, n.refuseRetired)
+	for path, h := range n.faults.Handlers() {
+		n.Handle(path, h)
+	}
+}
