@@ -27,9 +27,9 @@ const (
 
 // An endpoint has the addresses of a node.
 type endpoint struct {
-	name string
-	addr netip.Addr // the address that the node announces
-	seen netip.Addr // the address that this node has seen on a connection to or from that node
+	name       string
+	advertised netip.Addr // the address that the node announces
+	observed   netip.Addr // the address that this node has seen on a connection to or from that node
 }
 
 // A sourceAddrFunc returns the local address from which this host sends packets to another address, as
@@ -39,16 +39,16 @@ type sourceAddrFunc func(to netip.Addr) (netip.Addr, error)
 // isOnThisHost reports whether a node runs on this host. If it does, this host sends packets to the node from the
 // node's own address.
 func (r sourceAddrFunc) isOnThisHost(e endpoint) bool {
-	if e.seen.IsLoopback() || e.seen.IsUnspecified() {
+	if e.observed.IsLoopback() || e.observed.IsUnspecified() {
 		return true
 	}
-	from, err := r(e.seen)
-	return err == nil && from == e.seen
+	from, err := r(e.observed)
+	return err == nil && from == e.observed
 }
 
 // IsLocal reports whether IP:PORT is an address of this computer.
 func IsLocal(addr string) bool {
-	return ipOf(addr).IsValid() && sourceAddrFunc(member.SourceAddr).isOnThisHost(endpoint{seen: ipOf(addr)})
+	return ipOf(addr).IsValid() && sourceAddrFunc(member.SourceAddr).isOnThisHost(endpoint{observed: ipOf(addr)})
 }
 
 // ipOf returns the first part of IP:PORT, or the zero Addr.
@@ -60,30 +60,30 @@ func ipOf(addr string) netip.Addr {
 // mismatch returns "" if a newcomer and a member can exchange gossip at their addresses. Otherwise it says
 // why they cannot, and what the user should do.
 func (r sourceAddrFunc) mismatch(newcomer, member endpoint) string {
-	local := newcomer.addr.IsLoopback() || member.addr.IsLoopback()
+	hasLoopback := newcomer.advertised.IsLoopback() || member.advertised.IsLoopback()
 	switch {
-	case newcomer.addr.Is4() != member.addr.Is4():
+	case newcomer.advertised.Is4() != member.advertised.Is4():
 		return fmt.Sprintf("%s listens on %s and %s on %s, and gossip does not pass between IPv4 and IPv6; start %s with %s",
-			newcomer.name, newcomer.addr, member.name, member.addr, newcomer.name, r.bindFlag(newcomer, member))
-	case !local || r.isOnThisHost(newcomer) == r.isOnThisHost(member):
+			newcomer.name, newcomer.advertised, member.name, member.advertised, newcomer.name, r.bindFlag(newcomer, member))
+	case !hasLoopback || r.isOnThisHost(newcomer) == r.isOnThisHost(member):
 		return ""
-	case !newcomer.addr.IsLoopback():
+	case !newcomer.advertised.IsLoopback():
 		newcomer, member = member, newcomer
 	}
 	return fmt.Sprintf("%s listens on %s, where only its own machine reaches it, and %s is on another one; start %s with %s",
-		newcomer.name, newcomer.addr, member.name, newcomer.name, r.bindFlag(newcomer, member))
+		newcomer.name, newcomer.advertised, member.name, newcomer.name, r.bindFlag(newcomer, member))
 }
 
 // bindFlag returns the flag --bind with which the user should start the node e, so that the other node can reach it.
 func (r sourceAddrFunc) bindFlag(e, other endpoint) string {
-	at := e.seen
+	at := e.observed
 	if r.isOnThisHost(e) {
-		at, _ = r(other.seen)
-		if !other.addr.IsLoopback() && (!at.IsValid() || at.Is4() != other.addr.Is4()) {
-			at, _ = r(other.addr) // other.seen has no route or another IP version, so use the announced address
+		at, _ = r(other.observed)
+		if !other.advertised.IsLoopback() && (!at.IsValid() || at.Is4() != other.advertised.Is4()) {
+			at, _ = r(other.advertised) // other.seen has no route or another IP version, so use the announced address
 		}
 	}
-	if at.IsValid() && at.Is4() == other.addr.Is4() {
+	if at.IsValid() && at.Is4() == other.advertised.Is4() {
 		return "--bind " + at.String()
 	}
 	return "--bind and an address that " + other.name + " can reach"
@@ -93,18 +93,18 @@ func (r sourceAddrFunc) bindFlag(e, other endpoint) string {
 // cannot exchange gossip, addressMismatch says why, and what the user should do. Otherwise it returns "". isNewcomer is
 // true if the other node wants to join this one, and false if this node wants to join the other one.
 func (j *Joiner) addressMismatch(other endpoint, isNewcomer bool) string {
-	ends := []endpoint{{j.Self.Node, j.Addr.Addr(), j.Addr.Addr()}}
+	endpoints := []endpoint{{j.Self.Node, j.Addr.Addr(), j.Addr.Addr()}}
 	for _, m := range j.View.All() {
 		if a, err := netip.ParseAddrPort(m.Addr); err == nil && m.Status == member.Alive && !m.Self && m.Name != other.name {
-			ends = append(ends, endpoint{m.Name, a.Addr(), a.Addr()})
+			endpoints = append(endpoints, endpoint{m.Name, a.Addr(), a.Addr()})
 		}
 	}
-	for _, e := range ends {
-		newcomer, old := e, other
+	for _, e := range endpoints {
+		newcomer, existing := e, other
 		if isNewcomer {
-			newcomer, old = other, e
+			newcomer, existing = other, e
 		}
-		if why := sourceAddrFunc(member.SourceAddr).mismatch(newcomer, old); why != "" {
+		if why := sourceAddrFunc(member.SourceAddr).mismatch(newcomer, existing); why != "" {
 			return why
 		}
 	}
@@ -114,43 +114,43 @@ func (j *Joiner) addressMismatch(other endpoint, isNewcomer bool) string {
 // checkAddress checks whether the members could exchange gossip with a caller. It compares the address that the caller
 // announces with the address from which it calls. It returns a refusal if the announced address cannot be right, and an
 // error if this node cannot connect to that address now.
-func (j *Joiner) checkAddress(ctx context.Context, name, announced, from string) (refusal string, err error) {
-	addr, err := netip.ParseAddrPort(announced)
+func (j *Joiner) checkAddress(ctx context.Context, name, advertised, from string) (refusal string, err error) {
+	addr, err := netip.ParseAddrPort(advertised)
 	if err != nil {
 		return "", nil // a node of an old version does not send its address
 	}
-	seen := addr.Addr()
+	observed := addr.Addr()
 	if a, err := netip.ParseAddrPort(from); err == nil {
-		seen = a.Addr().Unmap().WithZone("")
+		observed = a.Addr().Unmap().WithZone("")
 	}
 	if name == j.Self.Node { // otherwise the message would give both nodes the same name
 		name = "the new node"
 	}
-	if why := j.addressMismatch(endpoint{name, addr.Addr(), seen}, true); why != "" {
+	if why := j.addressMismatch(endpoint{name, addr.Addr(), observed}, true); why != "" {
 		return why, nil
 	}
-	return "", j.dialBack(ctx, name, announced)
+	return "", j.dialBack(ctx, name, advertised)
 }
 
 // dialBack checks that this node can connect to the announced address of another node. The error tells the user what to
 // do.
-func (j *Joiner) dialBack(ctx context.Context, name, announced string) error {
+func (j *Joiner) dialBack(ctx context.Context, name, advertised string) error {
 	timeout := dialTimeout
 	if d, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(d)*3/4)
 	}
-	if err := j.dial(name, announced, timeout); err != nil {
+	if err := j.checkDial(name, advertised, timeout); err != nil {
 		return fmt.Errorf("%s cannot connect to %s at %s (%w); "+
 			"let TCP and UDP through to that port, or start %s with --bind and another address",
-			j.Self.Node, name, announced, peer.Cause(err), name)
+			j.Self.Node, name, advertised, peer.Cause(err), name)
 	}
 	return nil
 }
 
-// dial returns an error if this node cannot connect to another one. It ignores network faults that the user has
+// checkDial returns an error if this node cannot connect to another one. It ignores network faults that the user has
 // injected, because the user knows about them, and because such a fault may have been meant for a former process of
 // that node.
-func (j *Joiner) dial(name, addr string, timeout time.Duration) error {
+func (j *Joiner) checkDial(name, addr string, timeout time.Duration) error {
 	c, err := directDialer{j.Network}.Dial(addr, name, timeout)
 	if err == nil {
 		_ = c.Close()
@@ -187,7 +187,7 @@ func (j *Joiner) checkConnections(ctx context.Context) {
 			if checks[m.Host()] != checksToConnect || hasConnected {
 				continue
 			}
-			err := j.dial(m.Name, m.Addr, dialTimeout)
+			err := j.checkDial(m.Name, m.Addr, dialTimeout)
 			if now, _ := j.View.Find(m.Name); err != nil && now.Host() == m.Host() && now.Status == member.Alive {
 				unreachable = append(unreachable, fmt.Sprintf("%s at %s (%v)", m.Name, m.Addr, peer.Cause(err)))
 			}

@@ -36,8 +36,8 @@ func (j *Joiner) lacksLot() bool {
 		return false
 	}
 	// If this node has started alone, and its members have not started through it, its former cluster has found it.
-	isFound := j.IsJoining() && j.welcomed.IsZero() && !j.hasWelcomed.Load()
-	return isFound || j.awaitsLot.Load() || len(j.View.Silent()) > 0
+	wasRediscovered := j.IsJoining() && j.acceptedAt.IsZero() && !j.hasAcceptedStarter.Load()
+	return wasRediscovered || j.awaitsLot.Load() || len(j.View.Silent()) > 0
 }
 
 // IsCutOff reports whether a node's copy is no substitute for the lot, which other nodes may have. A node that has a disk,
@@ -103,7 +103,7 @@ func AdviseOnSilence(j *Joiner) string {
 
 // findLot takes a census whenever this node lacks the lot, until ctx ends.
 func (j *Joiner) findLot(ctx context.Context) {
-	for interval := minPull; ctx.Err() == nil; {
+	for interval := minPullBackoff; ctx.Err() == nil; {
 		changed := j.View.Changed()
 		var again <-chan time.Time
 		if j.checkNeighbours(ctx); len(j.unreachedNeighbours()) > 0 {
@@ -118,7 +118,7 @@ func (j *Joiner) findLot(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-changed:
-			interval = minPull
+			interval = minPullBackoff
 		case <-again:
 			interval = min(2*interval, maxCensusInterval)
 		}

@@ -24,7 +24,7 @@
 //	                  a replaced process, or its    and on Reconnect
 //	                  successor once Serf gives up
 //
-//	recallDeparted    members that left             every 2s, for an hour          yes
+//	redialDeparted    members that left             every 2s, for an hour          yes
 //	(16 per round)    failed members that Serf has  every 30s, until the           yes
 //	                  forgotten                     connection is refused
 //
@@ -46,7 +46,7 @@
 //	                  has never connected to        becomes alive
 //
 // A range is an exponential backoff. A membership change also wakes mergeClusters and findLot. If a node with a different
-// cookie answers at a member's address, reconnectFailed, recallDeparted and findLot back off from it for up to 30s.
+// cookie answers at a member's address, reconnectFailed, redialDeparted and findLot back off from it for up to 30s.
 //
 // The search's handshake bypasses faults in two places: to learn which faults are in force ([Faults]), and to check that
 // the other node's advertised address is reachable. No call that bypasses them carries changes to the lot, so nothing leaks

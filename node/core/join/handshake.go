@@ -24,19 +24,19 @@ import (
 
 const (
 	helloTimeout  = 3 * peer.MaxRoundTrip  // limits the call Hello on a new connection, which takes three round trips
-	answerTimeout = 500 * time.Millisecond // limits a call to a member
-	greetDelay    = 250 * time.Millisecond // time before greet also tries the next address of a host, as in RFC 8305
+	replyTimeout  = 500 * time.Millisecond // limits a call to a member
+	fallbackDelay = 250 * time.Millisecond // time before greet also tries the next address of a host, as in RFC 8305
 )
 
 // The reasons why a handshake fails.
 var (
-	errSilent   = errors.New("cannot reach a node")
-	errRefused  = errors.New("refused")        // another attempt would fail, too, unless the error is errRotating
-	errStranger = fmt.Errorf("%w", errRefused) // the node has another cookie or cluster, or the name of a member
-	errAddress  = fmt.Errorf("%w", errRefused) // the node cannot exchange gossip with this node or with the members
-	errRotating = fmt.Errorf("%w", errRefused) // the cluster is rotating its cookie
-	errCut      = errors.New("an injected fault cuts the link to that node")
-	errSelf     = errors.New("this node itself has answered")
+	errUnreachable = errors.New("cannot reach a node")
+	errRefused     = errors.New("refused")        // another attempt would fail, too, unless the error is errRotating
+	errStranger    = fmt.Errorf("%w", errRefused) // the node has another cookie or cluster, or the name of a member
+	errAddress     = fmt.Errorf("%w", errRefused) // the node cannot exchange gossip with this node or with the members
+	errRotating    = fmt.Errorf("%w", errRefused) // the cluster is rotating its cookie
+	errPartitioned = errors.New("an injected fault cuts the link to that node")
+	errSelf        = errors.New("this node itself has answered")
 )
 
 // A NameTakenError means that another live node of the cluster has this node's name.
@@ -54,8 +54,8 @@ type UnreachableError struct{ error }
 // Unwrap returns the cause.
 func (e *UnreachableError) Unwrap() error { return e.error }
 
-// A greeting is the answer of a node that accepts this one as a member.
-type greeting struct {
+// A handshake is the answer of a node that accepts this one as a member.
+type handshake struct {
 	*peer.Link
 	host  lot.Host
 	addr  string // the address that the node announces; Link may use another one
@@ -64,23 +64,23 @@ type greeting struct {
 
 // greet asks the node at addr, as HOST:PORT, whether this node may join. If HOST is a name with several addresses,
 // greet tries them one after another, and returns the first answer that accepts this node. The caller must close the
-// greeting.
-func (j *Joiner) greet(ctx context.Context, addr string) (*greeting, error) {
+// handshake.
+func (j *Joiner) greet(ctx context.Context, addr string) (*handshake, error) {
 	addrs, err := resolve(ctx, j.Lookup, addr, j.Addr.Addr())
 	if err != nil {
 		return nil, err
 	}
-	var tries []func(context.Context) (*greeting, error)
+	var tries []func(context.Context) (*handshake, error)
 	for _, at := range addrs {
-		tries = append(tries, func(ctx context.Context) (*greeting, error) {
+		tries = append(tries, func(ctx context.Context) (*handshake, error) {
 			return j.greetAt(ctx, at, labelOf(addr, at))
 		})
 	}
-	g, err := hedge.First(ctx, greetDelay, tries, func(late *greeting) { late.Close() })
+	hs, err := hedge.First(ctx, fallbackDelay, tries, func(late *handshake) { late.Close() })
 	if several, ok := err.(interface{ Unwrap() []error }); ok {
 		err = mostUseful(several.Unwrap())
 	}
-	return g, err
+	return hs, err
 }
 
 // mostUseful returns the error that stands for a host whose addresses have all failed.
@@ -91,7 +91,7 @@ func mostUseful(errs []error) error {
 // usefulness returns a higher number for an error that tells the user more about the problem.
 func usefulness(err error) int {
 	switch {
-	case errors.Is(err, errSilent):
+	case errors.Is(err, errUnreachable):
 		return 0
 	case errors.Is(err, errSelf):
 		return 1
@@ -129,7 +129,7 @@ func resolve(ctx context.Context, lookup Lookup, addr string, own netip.Addr) (a
 		err = errors.New("the name has no address")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w at %s: %w", errSilent, addr, peer.Cause(err))
+		return nil, fmt.Errorf("%w at %s: %w", errUnreachable, addr, peer.Cause(err))
 	}
 	for _, sameFamily := range []bool{true, false} {
 		for _, a := range found {
@@ -142,7 +142,7 @@ func resolve(ctx context.Context, lookup Lookup, addr string, own netip.Addr) (a
 }
 
 // greetAt asks the node at one address whether this node may join. label is the address as error texts show it.
-func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (_ *greeting, err error) {
+func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (_ *handshake, err error) {
 	link := peer.NewLink(j.Dialer, j.Credentials, "", at.String())
 	defer func() {
 		if err != nil {
@@ -153,46 +153,46 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 	switch {
 	case leadsTo(link, j.Self):
 		return nil, errSelf
-	case errors.Is(err, errCut):
+	case errors.Is(err, errPartitioned):
 		return nil, err
 	case reply == nil:
 		return nil, explainHello(err, at, label)
 	}
-	listens := at
+	advertised := at
 	if a, err := netip.ParseAddrPort(reply.GetAddr()); err == nil { // a node of an old version does not send its address
-		listens = a
+		advertised = a
 	}
-	g := &greeting{
+	hs := &handshake{
 		Link:  link,
 		host:  lot.Host{Node: reply.GetNode(), Incarnation: reply.GetIncarnation()},
-		addr:  listens.String(),
+		addr:  advertised.String(),
 		reply: reply,
 	}
-	name := g.host.Node
+	name := hs.host.Node
 	if name == j.Self.Node {
 		name = "the node at " + label
 	}
-	if why := j.addressMismatch(endpoint{name, listens.Addr(), at.Addr().WithZone("")}, false); why != "" {
+	if why := j.addressMismatch(endpoint{name, advertised.Addr(), at.Addr().WithZone("")}, false); why != "" {
 		return nil, fmt.Errorf("%w: %s", errAddress, why)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if listens != at {
-		if err := j.dialBack(ctx, g.host.Node, g.addr); err != nil {
+	if advertised != at {
+		if err := j.dialBack(ctx, hs.host.Node, hs.addr); err != nil {
 			return nil, fmt.Errorf("cannot join the node at %s: %w", label, err)
 		}
 	}
 	// The other node has checked that its cluster has no node with this node's name. Now this node checks the
 	// other node's name in the same way, because the merged cluster must not have two nodes of one name.
-	switch owner, taken, err := j.nameOwner(ctx, g.host, g.addr); {
+	switch owner, taken, err := j.nameOwner(ctx, hs.host, hs.addr); {
 	case err != nil:
 		return nil, fmt.Errorf("cannot join the node at %s: %w", label, err)
 	case taken:
 		return nil, fmt.Errorf("%w: the node at %s is called %s, as is the one at %s; end one of them",
-			errStranger, label, g.host.Node, owner.Addr)
+			errStranger, label, hs.host.Node, owner.Addr)
 	}
-	return g, nil
+	return hs, nil
 }
 
 // leadsTo reports whether the process h has answered on a link. This is how a node recognizes its own address, since
@@ -202,11 +202,11 @@ func leadsTo(link *peer.Link, h lot.Host) bool {
 	return id.Name == h.Node && id.Incarnation == h.Incarnation
 }
 
-// firstHello does the same as hello, but first learns the injected faults, if the other node has any. It returns errCut
+// firstHello does the same as hello, but first learns the injected faults, if the other node has any. It returns errPartitioned
 // if they separate the two nodes.
 func (j *Joiner) firstHello(ctx context.Context, to *peer.Link) (*wire.HelloReply, error) {
 	if j.Faults.IsCut(j.View.NameAt(to.Addr())) {
-		return nil, errCut
+		return nil, errPartitioned
 	}
 	reply, err := j.callHello(ctx, to, helloTimeout, &wire.HelloRequest{WantsFaults: true})
 	name := reply.GetNode()
@@ -216,7 +216,7 @@ func (j *Joiner) firstHello(ctx context.Context, to *peer.Link) (*wire.HelloRepl
 	j.Faults.Ask(ctx, name, to.Addr())
 	j.View.AwaitRefresh(ctx) // the view now lists the nodes that the faults name
 	if j.Faults.IsCut(name) {
-		return nil, errCut
+		return nil, errPartitioned
 	}
 	return j.hello(ctx, to, helloTimeout)
 }
@@ -274,5 +274,5 @@ func explainHello(err error, at netip.AddrPort, label string) error {
 		errors.Is(err, syscall.EHOSTDOWN):
 		hint = fmt.Sprintf("; check the address, and whether a firewall lets TCP and UDP through to port %d there", at.Port())
 	}
-	return fmt.Errorf("%w at %s: %w%s", errSilent, label, peer.Cause(err), hint)
+	return fmt.Errorf("%w at %s: %w%s", errUnreachable, label, peer.Cause(err), hint)
 }

@@ -284,7 +284,7 @@ func TestHostNames(t *testing.T) {
 				g.Close()
 			}
 			for _, bad := range []string{"lot.test", "lot.test:-1"} {
-				if _, err := gary.greet(gary.ctx, bad); !errors.Is(err, errSilent) {
+				if _, err := gary.greet(gary.ctx, bad); !errors.Is(err, errUnreachable) {
 					t.Errorf("%s: %v", bad, err)
 				}
 			}

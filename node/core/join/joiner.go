@@ -115,21 +115,21 @@ type Config struct {
 // A Joiner joins the cluster and keeps this node joined.
 type Joiner struct {
 	Config
-	search       *search
-	reconnect    chan struct{} // Reconnect sends a value here, to check the failed members at once
-	hasJoined    atomic.Bool   // this node has joined another node that was ready
-	hasLot       atomic.Bool   // from the disk, or from a node that offers it
-	hasPulledLot atomic.Bool   // from a ready node that offers it
-	awaitsLot    atomic.Bool   // this node has once known of a member that might have the lot
-	isLotGone    atomic.Bool   // a census has found no such member any more
-	hasWelcomed  atomic.Bool   // this node has accepted one that was starting
-	strangers    peer.Strangers
-	requiresPeer bool // see RequirePeer
+	search             *search
+	reconnect          chan struct{} // Reconnect sends a value here, to check the failed members at once
+	hasJoined          atomic.Bool   // this node has joined another node that was ready
+	hasLot             atomic.Bool   // from the disk, or from a node that offers it
+	hasPulledLot       atomic.Bool   // from a ready node that offers it
+	awaitsLot          atomic.Bool   // this node has once known of a member that might have the lot
+	isLotGone          atomic.Bool   // a census has found no such member any more
+	hasAcceptedStarter atomic.Bool   // this node has accepted one that was starting
+	strangers          peer.Strangers
+	requiresPeer       bool // see RequirePeer
 
-	departed atomic.Value                   // []cluster.Member: those that recallDeparted calls
-	recaller atomic.Pointer[cluster.Member] // the latest ready node that this one has accepted
+	departed        atomic.Value                   // []cluster.Member: those that redialDeparted calls
+	lastReadyCaller atomic.Pointer[cluster.Member] // the latest ready node that this one has accepted
 
-	welcomed     time.Time  // when another node first accepted this one; it does not change after the start
+	acceptedAt   time.Time  // when another node first accepted this one; it does not change after the start
 	hasFullState bool       // Start has pulled the complete state of the cluster from one node
 	unsynced     []lot.Host // live members whose state this node still has to pull
 
@@ -207,28 +207,28 @@ func (j *Joiner) Start(ctx context.Context) error {
 // joinConfigured joins the nodes in the setting Join. It calls Hello on all of them before it joins any. So if one of
 // them refuses this node, none of them lists this node as a member yet.
 func (j *Joiner) joinConfigured(ctx context.Context) error {
-	var accepted []*greeting
+	var accepted []*handshake
 	defer func() {
-		for _, g := range accepted {
-			g.Close()
+		for _, hs := range accepted {
+			hs.Close()
 		}
 	}()
 	deadline := time.Now().Add(rotationTimeout)
 	for _, addr := range j.Join {
-		g, err := j.greet(ctx, addr)
+		hs, err := j.greet(ctx, addr)
 		for errors.Is(err, errRotating) && time.Now().Before(deadline) {
 			j.Life.Enter(lifecycle.Joining, awaitingRotation)
 			wait.For(ctx, searchInterval)
-			g, err = j.greet(ctx, addr)
+			hs, err = j.greet(ctx, addr)
 		}
 		j.Life.Enter(lifecycle.Joining, joining)
-		switch p := j.search.target(addr); {
+		switch t := j.search.target(addr); {
 		case err == nil:
-			accepted = append(accepted, g)
-			p.name = g.host.Node
+			accepted = append(accepted, hs)
+			t.name = hs.host.Node
 		case errors.Is(err, errSelf):
-			p.self = true
-		case errors.Is(err, errCut): // this node starts on its side, and joins that node after the heal
+			t.self = true
+		case errors.Is(err, errPartitioned): // this node starts on its side, and joins that node after the heal
 		case errors.Is(err, errRefused):
 			return err
 		case j.MustJoin:
@@ -240,10 +240,10 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 	}
 	if j.requiresPeer && j.search.areAllSelf(j.Join) {
 		return &UnreachableError{fmt.Errorf("%w at %s: only this process is listening there; "+
-			"start that node first, or pass --bind %s if this is meant to be that node", errSilent, j.Join[0], j.Addr)}
+			"start that node first, or pass --bind %s if this is meant to be that node", errUnreachable, j.Join[0], j.Addr)}
 	}
-	for _, g := range accepted {
-		if err := j.joinNode(ctx, g); err != nil && j.MustJoin {
+	for _, hs := range accepted {
+		if err := j.joinNode(ctx, hs); err != nil && j.MustJoin {
 			return &UnreachableError{err}
 		} else if err != nil && ctx.Err() == nil {
 			j.Bus.Notice("%v; trying again", err)
@@ -273,7 +273,7 @@ func (j *Joiner) Run(ctx context.Context) {
 	loops.Go(func() { j.findLot(ctx) })
 	loops.Go(func() { j.search.run(ctx) })
 	loops.Go(func() { j.reconnectFailed(ctx) })
-	loops.Go(func() { j.recallDeparted(ctx) })
+	loops.Go(func() { j.redialDeparted(ctx) })
 	loops.Go(func() { j.mergeClusters(ctx) })
 	loops.Go(func() { j.pullMissing(ctx) })
 	loops.Go(func() { j.checkConnections(ctx) })
@@ -281,7 +281,7 @@ func (j *Joiner) Run(ctx context.Context) {
 }
 
 // Welcomed returns the time when another node first accepted this one, or zero. Call it only after Start.
-func (j *Joiner) Welcomed() time.Time { return j.welcomed }
+func (j *Joiner) Welcomed() time.Time { return j.acceptedAt }
 
 // Close waits for the goroutines of Start. The caller must end the context of Start first.
 func (j *Joiner) Close() { j.search.close() }

@@ -98,7 +98,7 @@ func TestMissingStates(t *testing.T) {
 			held("a minute later", 0)
 			l.want(c.what, gary.Life.State().Reason(), "catching up from moe")
 			l.set(func() { c.repair(gary) })
-			l.sleep(maxPull)
+			l.sleep(maxPullBackoff)
 			l.want(c.what+" and then does", gary.Life.State().Reason(), "")
 			held("at the end", 0)
 		}

@@ -19,8 +19,8 @@ type nameUse struct {
 	stored  []string // by a lot in this node's --data
 }
 
-func (u *nameUse) add(name string, isLocal, hasEnded bool) {
-	if !hasEnded {
+func (u *nameUse) add(name string, isLocal, hasExited bool) {
+	if !hasExited {
 		u.running = append(u.running, name)
 	}
 	if isLocal {
@@ -71,11 +71,11 @@ func SuggestName(v *cluster.View, stored []string, unusable ...string) string {
 	members := v.All()
 	for _, m := range members {
 		isLocal := slices.ContainsFunc(members, func(o cluster.Member) bool { return o.Self && ipOf(o.Addr) == ipOf(m.Addr) })
-		u.add(m.Name, isLocal || ipOf(m.Addr).IsLoopback(), hasEnded(v, m))
+		u.add(m.Name, isLocal || ipOf(m.Addr).IsLoopback(), hasExited(v, m))
 	}
 	return u.choose()
 }
 
-func hasEnded(v *cluster.View, m cluster.Member) bool {
+func hasExited(v *cluster.View, m cluster.Member) bool {
 	return m.Status == member.Left || m.Status == member.Failed && !slices.Contains(v.Silent(), m.Name)
 }

@@ -36,7 +36,7 @@ func (j *Joiner) joinNeighbours(ctx context.Context, neighbours []cluster.Neighb
 		case errors.Is(err, errRefused):
 			return nil, err
 		case peer.IsGone(err) && n.PID == 0: // the directory does not vouch for a process
-		case err != nil && !errors.Is(err, errCut):
+		case err != nil && !errors.Is(err, errPartitioned):
 			unreached = append(unreached, unreachedNeighbour{n, err})
 		}
 	}
@@ -50,10 +50,10 @@ func (j *Joiner) joinNeighbour(ctx context.Context, n cluster.Neighbour) error {
 		if m.Addr == n.Addr && (m.Status == member.Alive || inSerf.Incarnation == n.Incarnation) || j.Faults.IsCut(n.Name) {
 			break
 		}
-		g, err := j.greet(ctx, n.Addr)
+		hs, err := j.greet(ctx, n.Addr)
 		if err == nil {
-			err = j.joinNode(ctx, g)
-			g.Close()
+			err = j.joinNode(ctx, hs)
+			hs.Close()
 		}
 		if err == nil || errors.Is(err, errRefused) || !time.Now().Before(deadline) {
 			return err
@@ -104,7 +104,7 @@ func (j *Joiner) checkNeighbours(ctx context.Context) {
 
 // isRefusedBy finds out whether a neighbour has another ledger, which nodes before 0.5.0 don't publish.
 func (j *Joiner) isRefusedBy(ctx context.Context, m cluster.Member) bool {
-	_, err := j.recall(ctx, m, answerTimeout)
+	_, err := j.redial(ctx, m, replyTimeout)
 	return errors.Is(err, errRefused) && !errors.Is(err, errRotating)
 }
 

@@ -41,7 +41,7 @@ type Newcomer struct {
 // ChooseName asks the cluster which names are in use, and reserves one. If an address in Join is silent and isn't the
 // node's own, it returns an *UnreachableError, together with the best name that it knows.
 func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
-	q := &inquiry{Newcomer: n, self: lot.Host{Node: "newcomer", Incarnation: rand.Uint64()}, contacts: make(map[string]*contact)}
+	q := &nameQuery{Newcomer: n, self: lot.Host{Node: "newcomer", Incarnation: rand.Uint64()}, contacts: make(map[string]*contact)}
 	if len(n.Join)+len(n.Found) > 0 {
 		if q.credentials, err = n.Certify(q.self); err != nil {
 			return "", err
@@ -60,7 +60,7 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 		err = cmp.Or(err, failure)
 	}
 	// One member is not enough: it knows nothing of a node that was silent when it joined.
-	for q.askAll(ctx, slices.Concat(n.Found, q.mayRunAt())) {
+	for q.askAll(ctx, slices.Concat(n.Found, q.possiblyLiveAddrs())) {
 	}
 	for name = q.choose(); !q.reserve(ctx, name); {
 		name = q.choose()
@@ -68,8 +68,8 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 	return name, cmp.Or(ctx.Err(), err)
 }
 
-// An inquiry is one call of ChooseName.
-type inquiry struct {
+// A nameQuery is one call of ChooseName.
+type nameQuery struct {
 	Newcomer
 	self        lot.Host
 	credentials peer.Credentials
@@ -85,7 +85,7 @@ type contact struct {
 
 // askHost asks the nodes at HOST:PORT. If none answers, it returns the refusal or the *UnreachableError with which a named
 // node would fail. Like such a node, it accepts its own address.
-func (q *inquiry) askHost(ctx context.Context, addr string) error {
+func (q *nameQuery) askHost(ctx context.Context, addr string) error {
 	targets, err := resolve(ctx, q.Lookup, addr, netip.IPv4Unspecified())
 	if err != nil {
 		return &UnreachableError{err}
@@ -107,14 +107,14 @@ func (q *inquiry) askHost(ctx context.Context, addr string) error {
 	if errors.Is(failure, errRefused) {
 		return failure
 	}
-	if isOwn, err := q.isOwn(ctx, addrs); isOwn || err != nil {
+	if isOwnAddress, err := q.isOwnAddress(ctx, addrs); isOwnAddress || err != nil {
 		return err
 	}
 	return &UnreachableError{failure}
 }
 
 // askAll calls the new ones of the addresses at once, and reports whether there were any.
-func (q *inquiry) askAll(ctx context.Context, addrs []string) (hasAsked bool) {
+func (q *nameQuery) askAll(ctx context.Context, addrs []string) (hasAsked bool) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
 	for _, addr := range addrs {
@@ -127,7 +127,7 @@ func (q *inquiry) askAll(ctx context.Context, addrs []string) (hasAsked bool) {
 	return hasAsked
 }
 
-func (q *inquiry) ask(ctx context.Context, c *contact, reserve string) {
+func (q *nameQuery) ask(ctx context.Context, c *contact, reserve string) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
 	req := &wire.NamesRequest{Reserve: reserve, RuntimeDir: peer.ValidText(q.RuntimeDir)}
@@ -135,12 +135,12 @@ func (q *inquiry) ask(ctx context.Context, c *contact, reserve string) {
 	if c.err = err; err == nil {
 		c.reply = reply.Msg
 	} else if connect.CodeOf(err) == connect.CodeUnimplemented {
-		c.reply, c.err = &wire.NamesReply{Reserved: q.askOld(ctx, c)}, nil
+		c.reply, c.err = &wire.NamesReply{Reserved: q.askLegacy(ctx, c)}, nil
 	}
 }
 
-// askOld returns the live members of a node before version 0.4.0, which lists them when it refuses its own name.
-func (q *inquiry) askOld(ctx context.Context, c *contact) (names []string) {
+// askLegacy returns the live members of a node before version 0.4.0, which lists them when it refuses its own name.
+func (q *nameQuery) askLegacy(ctx context.Context, c *contact) (names []string) {
 	if twin, err := q.Certify(lot.Host{Node: c.Peer().Name, Incarnation: rand.Uint64()}); err == nil {
 		link := peer.NewLink(q.Dialer, twin, c.Peer().Name, c.Addr())
 		defer link.Close()
@@ -153,7 +153,7 @@ func (q *inquiry) askOld(ctx context.Context, c *contact) (names []string) {
 
 // reserve asks each member to keep a name, and reports whether it is still the right choice. All newcomers call the
 // members in the same order, so one of them gets the name.
-func (q *inquiry) reserve(ctx context.Context, name string) bool {
+func (q *nameQuery) reserve(ctx context.Context, name string) bool {
 	for _, addr := range slices.Sorted(maps.Keys(q.contacts)) {
 		if c := q.contacts[addr]; c.err == nil {
 			if q.ask(ctx, c, name); q.choose() != name {
@@ -164,8 +164,8 @@ func (q *inquiry) reserve(ctx context.Context, name string) bool {
 	return true
 }
 
-// mayRunAt returns the addresses of the listed processes whose end is not certain.
-func (q *inquiry) mayRunAt() (addrs []string) {
+// possiblyLiveAddrs returns the addresses of the listed processes whose end is not certain.
+func (q *nameQuery) possiblyLiveAddrs() (addrs []string) {
 	for _, c := range q.contacts {
 		for _, p := range c.reply.GetProcesses() {
 			if !p.GetHasEnded() {
@@ -177,21 +177,21 @@ func (q *inquiry) mayRunAt() (addrs []string) {
 }
 
 // choose returns the best name after the answers so far.
-func (q *inquiry) choose() string {
+func (q *nameQuery) choose() string {
 	u := nameUse{running: slices.Clone(q.Taken), stored: q.Stored}
-	addrs, ended := make(map[lot.Host]string), make(map[lot.Host]bool)
+	addrs, exited := make(map[lot.Host]string), make(map[lot.Host]bool)
 	for _, c := range q.contacts {
 		u.running = append(append(u.running, c.Peer().Name), c.reply.GetReserved()...)
 		for _, p := range c.reply.GetProcesses() {
 			h := lot.Host{Node: p.GetNode(), Incarnation: p.GetIncarnation()}
-			addrs[h], ended[h] = p.GetAddr(), ended[h] || p.GetHasEnded()
+			addrs[h], exited[h] = p.GetAddr(), exited[h] || p.GetHasEnded()
 		}
 	}
 	for h, addr := range addrs {
-		c, hasEndedHere := q.contacts[addr], slices.Contains(q.Ended, h)
+		c, hasExitedHere := q.contacts[addr], slices.Contains(q.Ended, h)
 		isGone := c != nil && (peer.IsGone(c.err) || c.err == nil && !leadsTo(c.Link, h))
-		isLocal := hasEndedHere || q.IsLocal(addr) || addr == "" && slices.Contains(q.Stored, h.Node)
-		u.add(h.Node, isLocal, hasEndedHere || isGone || ended[h])
+		isLocal := hasExitedHere || q.IsLocal(addr) || addr == "" && slices.Contains(q.Stored, h.Node)
+		u.add(h.Node, isLocal, hasExitedHere || isGone || exited[h])
 	}
 	return u.choose()
 }

@@ -18,8 +18,8 @@ import (
 // which another node on this host may want.
 const ownDialTimeout = 200 * time.Millisecond
 
-// isOwn listens where the node is going to, and reports whether one of the addresses leads there.
-func (q *inquiry) isOwn(ctx context.Context, addrs []string) (bool, error) {
+// isOwnAddress listens where the node is going to, and reports whether one of the addresses leads there.
+func (q *nameQuery) isOwnAddress(ctx context.Context, addrs []string) (bool, error) {
 	if q.Listen == nil {
 		return false, nil
 	}

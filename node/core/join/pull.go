@@ -25,44 +25,44 @@ const (
 	mergeInterval = 100 * time.Millisecond // between two attempts to merge clusters
 	maxClaimDelay = time.Minute            // how long a missing state keeps this node from claiming gates
 
-	// The interval between attempts to pull a missing state doubles from minPull to maxPull.
-	minPull, maxPull = 100 * time.Millisecond, 2 * time.Second
+	// The interval between attempts to pull a missing state doubles from minPullBackoff to maxPullBackoff.
+	minPullBackoff, maxPullBackoff = 100 * time.Millisecond, 2 * time.Second
 )
 
 // joinNode joins a node that has accepted this one. Before its first join, this node pulls the state of the other node.
 // So the members never list a node that has no state yet. If this node has founded a cluster of its own, it also adopts
 // the settings and gate claims of the other cluster before it joins.
-func (j *Joiner) joinNode(ctx context.Context, g *greeting) error {
-	if !j.Life.IsReady() && j.welcomed.IsZero() {
-		j.welcomed = time.Now()
+func (j *Joiner) joinNode(ctx context.Context, hs *handshake) error {
+	if !j.Life.IsReady() && j.acceptedAt.IsZero() {
+		j.acceptedAt = time.Now()
 	}
 	if !j.hasJoined.Load() {
 		j.Gates.Hold() // a gate must not move before this node sees the members that have claimed gates
 		defer j.Gates.Release()
-		if err := j.Ledger.PullWith(ctx, g, g.host.Node); err != nil {
-			return fmt.Errorf("no state from the node at %s: %w", g.Addr(), peer.Cause(err))
+		if err := j.Ledger.PullWith(ctx, hs, hs.host.Node); err != nil {
+			return fmt.Errorf("no state from the node at %s: %w", hs.Addr(), peer.Cause(err))
 		}
 		j.hasFullState = true
-		j.notePull(g.reply)
+		j.notePull(hs.reply)
 		j.Ledger.Open()
 		j.Ledger.AdoptCluster()
-		j.returnGates(g.reply)
+		j.returnGates(hs.reply)
 	}
-	if err := j.View.Join(g.addr); err != nil {
+	if err := j.View.Join(hs.addr); err != nil {
 		return err
 	}
 	j.Life.Solve(lifecycle.Conflicted)
-	if p := g.reply.GetProfile(); p != "" && p != string(j.Profile) && !j.Addr.Addr().IsLoopback() {
+	if p := hs.reply.GetProfile(); p != "" && p != string(j.Profile) && !j.Addr.Addr().IsLoopback() {
 		j.Bus.NoticeOnce("profile", "%s has --profile %s, and %s has %s; with laptop, a node declares slow nodes failed, "+
-			"so give all nodes on a network --profile lan", j.Self.Node, j.Profile, g.host.Node, p)
+			"so give all nodes on a network --profile lan", j.Self.Node, j.Profile, hs.host.Node, p)
 	}
-	if g.reply.GetReadyMs() > 0 {
+	if hs.reply.GetReadyMs() > 0 {
 		j.setJoined()
 	}
-	if _, err := j.awaitLink(ctx, g.host.Node); err != nil || !j.Life.IsReady() {
+	if _, err := j.awaitLink(ctx, hs.host.Node); err != nil || !j.Life.IsReady() {
 		return err // without an error, this node is still starting, and pulls all states later, in pullAll
 	}
-	if err := j.Ledger.PullFrom(ctx, g.host.Node); err != nil {
+	if err := j.Ledger.PullFrom(ctx, hs.host.Node); err != nil {
 		return err
 	}
 	j.Bus.ClusterJoined.Emit(event.ClusterJoined{})
@@ -129,7 +129,7 @@ func (j *Joiner) pullMissing(ctx context.Context) {
 	release := sync.OnceFunc(j.Gates.Release)
 	defer release()
 	defer time.AfterFunc(maxClaimDelay, release).Stop()
-	for interval := minPull; ; interval = min(2*interval, maxPull) {
+	for interval := minPullBackoff; ; interval = min(2*interval, maxPullBackoff) {
 		j.unsynced = slices.DeleteFunc(j.unsynced, func(h lot.Host) bool { return j.pullStateOf(ctx, h) })
 		if len(j.unsynced) == 0 {
 			j.Life.Solve(lifecycle.Syncing)
@@ -154,7 +154,7 @@ func (j *Joiner) pullStateOf(ctx context.Context, h lot.Host) bool {
 		return true
 	}
 	j.Log.Info("not caught up yet", "peer", h.Node, "err", err)
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
 	defer cancel()
 	ours := j.Replica.Digest() // a hash of this replica; if the other replica has the same hash, no changes are missing
 	reply, err := link.Digest(ctx, connect.NewRequest(&wire.DigestRequest{}))

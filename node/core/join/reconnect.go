@@ -36,7 +36,7 @@ func (j *Joiner) Reconnect() {
 // reconnects of Serf, which would check only one member at a time, and would join a new process at the same address
 // without a handshake.
 func (j *Joiner) reconnectFailed(ctx context.Context) {
-	leaving := make(map[lot.Host]time.Time) // when each member began to leave
+	leavingSince := make(map[lot.Host]time.Time) // when each member began to leave
 	var checks sync.WaitGroup
 	defer checks.Wait()
 	var pending sync.Map // the processes whose check is under way; on a slow link it outlasts several intervals
@@ -62,11 +62,11 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 		failed := j.View.KeptAlive() // Serf does not probe these members, so only a join brings them back there
 		for _, m := range j.View.All() {
 			if m.Status != member.Leaving {
-				delete(leaving, m.Host())
-			} else if leaving[m.Host()].IsZero() {
-				leaving[m.Host()] = time.Now()
+				delete(leavingSince, m.Host())
+			} else if leavingSince[m.Host()].IsZero() {
+				leavingSince[m.Host()] = time.Now()
 			}
-			if !m.Self && (m.Status == member.Failed || m.Status == member.Leaving && time.Since(leaving[m.Host()]) > leaveTimeout) {
+			if !m.Self && (m.Status == member.Failed || m.Status == member.Leaving && time.Since(leavingSince[m.Host()]) > leaveTimeout) {
 				failed = append(failed, m)
 			}
 		}
@@ -89,8 +89,8 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	defer link.Close()
 	reply, err := j.hello(ctx, link, helloTimeout)
 	j.strangers.Record(m.Addr, err)
-	same := link.Peer().Incarnation == m.Incarnation
-	if owner, bad := netip.ParseAddrPort(reply.GetTaken()); bad == nil && same {
+	isSameProcess := link.Peer().Incarnation == m.Incarnation
+	if owner, parseErr := netip.ParseAddrPort(reply.GetTaken()); parseErr == nil && isSameProcess {
 		j.Life.Enter(lifecycle.Conflicted, "another node has its name, at "+owner.String())
 	} else if err == nil {
 		j.Life.Solve(lifecycle.Conflicted)
@@ -108,7 +108,7 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 			j.OnOtherCookie(m, err)
 		}
 	case err != nil:
-	case !same:
+	case !isSameProcess:
 		// A new process has answered. If it lists this node, it has joined the cluster already. But this node's
 		// memberlist may still ignore it: memberlist counts the incarnations of each process from 1, and the former
 		// process may have a higher number. After an exchange of member lists, the new process takes a higher number

@@ -17,8 +17,8 @@ import (
 	"parking/node/member"
 )
 
-// recallTime is how long the former cluster of a restarted node needs to call it.
-const recallTime = recallInterval + time.Second
+// redialWait is how long the former cluster of a restarted node needs to call it.
+const redialWait = redialInterval + time.Second
 
 // A Roster tells each [Newcomer] which names this node knows, and keeps a name for it until it has joined.
 type Roster struct {
@@ -44,16 +44,16 @@ type reservation struct {
 // Raft group. A node that has just started alone delays its answer, so that it doesn't give away its former cluster's names.
 func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error) {
 	j := r.Joiner
-	for j.mayBeRecalled() && wait.For(ctx, yieldInterval) {
+	for j.mayBeRedialled() && wait.For(ctx, yieldInterval) {
 	}
 	// The reservations come first, because each ends when the view lists its node.
 	reply := &wire.NamesReply{Reserved: r.reserve(callerOf(ctx), ipOf(req.Peer().Addr), req.Msg)}
-	add := func(m cluster.Member, hasEnded bool) {
+	add := func(m cluster.Member, hasExited bool) {
 		reply.Processes = append(reply.Processes,
-			&wire.NamesReply_Process{Node: m.Name, Incarnation: m.Incarnation, Addr: m.Addr, HasEnded: hasEnded})
+			&wire.NamesReply_Process{Node: m.Name, Incarnation: m.Incarnation, Addr: m.Addr, HasEnded: hasExited})
 	}
 	for _, m := range j.View.All() {
-		add(m, hasEnded(j.View, m))
+		add(m, hasExited(j.View, m))
 	}
 	departed, _ := j.departed.Load().([]cluster.Member)
 	for _, m := range slices.Concat(departed, r.Others()) {
@@ -61,16 +61,16 @@ func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesReque
 			add(m, m.Status == member.Left)
 		}
 	}
-	if m := j.recaller.Load(); m != nil && !j.hasJoined.Load() {
+	if m := j.lastReadyCaller.Load(); m != nil && !j.hasJoined.Load() {
 		add(*m, false)
 	}
 	return connect.NewResponse(reply), nil
 }
 
-// mayBeRecalled reports whether this node has just started alone, and so cannot know yet whether it has a cluster on
+// mayBeRedialled reports whether this node has just started alone, and so cannot know yet whether it has a cluster on
 // other computers.
-func (j *Joiner) mayBeRecalled() bool {
-	return !j.Addr.Addr().IsLoopback() && !j.hasJoined.Load() && time.Since(j.Life.Since(lifecycle.Joining)) < recallTime
+func (j *Joiner) mayBeRedialled() bool {
+	return !j.Addr.Addr().IsLoopback() && !j.hasJoined.Load() && time.Since(j.Life.Since(lifecycle.Joining)) < redialWait
 }
 
 // reserve replaces the reservation of a newcomer, and returns the names that it cannot have.

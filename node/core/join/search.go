@@ -12,9 +12,9 @@ import (
 
 const (
 	searchInterval = 2 * time.Second  // between two searches for nodes that are not members yet
-	maxGreetings   = 3                // limits the concurrent calls of Hello, which ask nodes whether this one may join
+	maxHandshakes  = 3                // limits the concurrent calls of Hello, which ask nodes whether this one may join
 	joinTimeout    = 30 * time.Second // limits the time for a join, including the transfer of the cluster's state
-	maxRetry       = 30 * time.Second // the longest interval between attempts at one address
+	maxBackoff     = 30 * time.Second // the longest interval between attempts at one address
 	maxTargets     = 1024             // limits the addresses that the search remembers
 )
 
@@ -24,8 +24,8 @@ const (
 type search struct {
 	*Config
 	callers  chan string // addresses of nodes that have called Hello on this node
-	greet    func(ctx context.Context, addr string) (*greeting, error)
-	joinNode func(ctx context.Context, g *greeting) error
+	greet    func(ctx context.Context, addr string) (*handshake, error)
+	joinNode func(ctx context.Context, hs *handshake) error
 	running  sync.WaitGroup
 
 	targets   map[string]*target // the addresses to search, with the latest results
@@ -35,7 +35,7 @@ type search struct {
 
 	seeds      []string  // the latest addresses from Seeds
 	hasSeeds   bool      // a call of Seeds has succeeded
-	trouble    string    // the latest problem with Seeds, or ""
+	seedError  string    // the latest problem with Seeds, or ""
 	lookingUp  bool      // a call of Seeds is running
 	nextLookup time.Time // when to call Seeds again
 
@@ -44,14 +44,14 @@ type search struct {
 
 // A target is an address at which the search calls Hello, with the results so far.
 type target struct {
-	name  string        // the name of the node that answered last; "" if none has answered
-	self  bool          // this node itself answered last, so the address is its own
-	retry time.Duration // the current interval between attempts
-	next  time.Time     // when to try again
+	name    string        // the name of the node that answered last; "" if none has answered
+	self    bool          // this node itself answered last, so the address is its own
+	backoff time.Duration // the current interval between attempts
+	next    time.Time     // when to try again
 }
 
 func newSearch(
-	cfg *Config, greet func(context.Context, string) (*greeting, error), joinNode func(context.Context, *greeting) error,
+	cfg *Config, greet func(context.Context, string) (*handshake, error), joinNode func(context.Context, *handshake) error,
 ) *search {
 	if cfg.Faults == nil {
 		cfg.Faults = noFaults{}
@@ -63,7 +63,7 @@ func newSearch(
 		joinNode: joinNode,
 		targets:  make(map[string]*target),
 		pending:  make(map[string]bool),
-		results:  make(chan func() error, maxGreetings+1),
+		results:  make(chan func() error, maxHandshakes+1),
 	}
 }
 
@@ -71,7 +71,7 @@ func newSearch(
 func (s *search) run(ctx context.Context) {
 	s.nextCheck = time.Now().Add(searchInterval)
 	for ctx.Err() == nil {
-		_ = s.step(ctx, s.nextCheck) // handleAnswer has already reported a refusal
+		_ = s.step(ctx, s.nextCheck) // handleHandshake has already reported a refusal
 	}
 }
 
@@ -103,7 +103,7 @@ func (s *search) step(ctx context.Context, until time.Time) (refusal error) {
 			s.queue = append(s.queue, addr)
 		}
 	}
-	for len(s.queue) > 0 && len(s.pending) < maxGreetings {
+	for len(s.queue) > 0 && len(s.pending) < maxHandshakes {
 		addr := s.queue[0]
 		s.queue = s.queue[1:]
 		if s.View.NameAt(addr) != "" {
@@ -111,8 +111,8 @@ func (s *search) step(ctx context.Context, until time.Time) (refusal error) {
 		}
 		s.pending[addr] = true
 		s.running.Go(func() {
-			g, err := s.greet(ctx, addr)
-			s.results <- func() error { return s.handleAnswer(ctx, addr, g, err) }
+			hs, err := s.greet(ctx, addr)
+			s.results <- func() error { return s.handleHandshake(ctx, addr, hs, err) }
 		})
 	}
 	select {
@@ -128,11 +128,11 @@ func (s *search) step(ctx context.Context, until time.Time) (refusal error) {
 func (s *search) dueAddrs(now time.Time) (addrs []string) {
 	var again []string
 	for _, addr := range s.seeds {
-		switch p := s.targets[addr]; {
-		case !s.isMissing(addr):
-		case p == nil:
+		switch t := s.targets[addr]; {
+		case !s.isCandidate(addr):
+		case t == nil:
 			addrs = append(addrs, addr)
-		case !now.Before(p.next):
+		case !now.Before(t.next):
 			again = append(again, addr)
 		}
 	}
@@ -155,48 +155,48 @@ func (s *search) dueAddrs(now time.Time) (addrs []string) {
 		}
 	}
 	for _, addr := range others {
-		if s.isMissing(addr) && (!s.isSelf(addr) || !now.Before(s.targets[addr].next)) {
+		if s.isCandidate(addr) && (!s.isSelf(addr) || !now.Before(s.targets[addr].next)) {
 			addrs = append(addrs, addr)
 		}
 	}
 	return addrs
 }
 
-// handleAnswer handles the result of a call of Hello. If the other node has accepted this one, this node joins it. If
-// the other node has refused, handleAnswer returns the refusal. It also plans the next attempt at the address.
+// handleHandshake handles the result of a call of Hello. If the other node has accepted this one, this node joins it. If
+// the other node has refused, handleHandshake returns the refusal. It also plans the next attempt at the address.
 //
 // Silent addresses from Seeds back off exponentially. Those from Join and Directory are retried every searchInterval.
-func (s *search) handleAnswer(ctx context.Context, addr string, g *greeting, err error) error {
+func (s *search) handleHandshake(ctx context.Context, addr string, hs *handshake, err error) error {
 	delete(s.pending, addr)
-	p := s.target(addr)
-	if p.self = errors.Is(err, errSelf); err == nil {
-		defer g.Close()
-		p.name = g.host.Node
-		if m, _ := s.View.Find(p.name); m.Host() != g.host || m.Status != member.Alive {
+	t := s.target(addr)
+	if t.self = errors.Is(err, errSelf); err == nil {
+		defer hs.Close()
+		t.name = hs.host.Node
+		if m, _ := s.View.Find(t.name); m.Host() != hs.host || m.Status != member.Alive {
 			within, cancel := context.WithTimeout(ctx, joinTimeout)
 			defer cancel()
-			err = s.joinNode(within, g)
+			err = s.joinNode(within, hs)
 		}
 	}
 	switch {
 	case ctx.Err() != nil:
 		return nil
 	case err == nil:
-		p.retry = searchInterval
-	case p.self: // another node may get this address, so try it again later
-		p.retry = maxRetry
+		t.backoff = searchInterval
+	case t.self: // another node may get this address, so try it again later
+		t.backoff = maxBackoff
 	case errors.Is(err, errRotating):
 		s.Log.Info("not joined yet", "addr", addr, "err", err)
-		p.retry = searchInterval
+		t.backoff = searchInterval
 	case errors.Is(err, errRefused):
 		s.reportRefusal(addr, err)
-		p.retry = maxRetry
+		t.backoff = maxBackoff
 	default:
 		s.Log.Info("not joined", "addr", addr, "err", err)
-		p.retry = min(max(searchInterval, 2*p.retry), maxRetry)
+		t.backoff = min(max(searchInterval, 2*t.backoff), maxBackoff)
 	}
-	p.next = time.Now().Add(p.retry)
-	if p.self && s.seedsAreSelf() {
+	t.next = time.Now().Add(t.backoff)
+	if t.self && s.seedsAreSelf() {
 		s.Bus.NoticeOnce("self", "%s leads back to this node, at %s; "+
 			"if it is a load balancer, give a name that resolves to each node, such as a headless Service", s.Seeds, addr)
 	}
@@ -208,36 +208,36 @@ func (s *search) handleAnswer(ctx context.Context, addr string, g *greeting, err
 
 // target returns the target at an address, and makes one for a new address.
 func (s *search) target(addr string) *target {
-	p := s.targets[addr]
-	if p == nil {
+	t := s.targets[addr]
+	if t == nil {
 		if len(s.targets) > maxTargets { // forget all, because most are not in use any more
 			clear(s.targets)
 		}
-		p = &target{}
-		s.targets[addr] = p
+		t = &target{}
+		s.targets[addr] = t
 	}
-	return p
+	return t
 }
 
-// isMissing reports whether an address may belong to a node that is not a member. A node that has moved to
+// isCandidate reports whether an address may belong to a node that is not a member. A node that has moved to
 // another address, and is a member there, is not missing.
-func (s *search) isMissing(addr string) bool {
+func (s *search) isCandidate(addr string) bool {
 	if addr == s.Addr.String() || s.View.NameAt(addr) != "" {
 		return false
 	}
-	p := s.targets[addr]
-	if p == nil || p.name == "" || p.self {
+	t := s.targets[addr]
+	if t == nil || t.name == "" || t.self {
 		return true
 	}
-	m, _ := s.View.Find(p.name)
+	m, _ := s.View.Find(t.name)
 	return m.Status != member.Alive
 }
 
 // isSelf reports whether an address is this node's own, or led to this node at the last attempt. Another node may get
 // such an address later.
 func (s *search) isSelf(addr string) bool {
-	p := s.targets[addr]
-	return addr == s.Addr.String() || p != nil && p.self
+	t := s.targets[addr]
+	return addr == s.Addr.String() || t != nil && t.self
 }
 
 // areAllSelf reports whether there is at least one address, and all of them lead to this node.

@@ -59,7 +59,7 @@ func (w *world) Seeds(context.Context) ([]string, error) {
 	return slices.Clone(w.seeds), w.trouble
 }
 
-func (w *world) greet(ctx context.Context, addr string) (*greeting, error) {
+func (w *world) greet(ctx context.Context, addr string) (*handshake, error) {
 	w.mu.Lock()
 	w.greeted[addr] = append(w.greeted[addr], time.Since(w.begin))
 	w.inFlight++
@@ -70,14 +70,14 @@ func (w *world) greet(ctx context.Context, addr string) (*greeting, error) {
 	defer w.mu.Unlock()
 	w.inFlight--
 	if err, known := w.answers[addr]; !known {
-		return nil, errSilent
+		return nil, errUnreachable
 	} else if err != nil {
 		return nil, err
 	}
-	return &greeting{Link: peer.NewLink(nil, nil, "", addr), host: lot.Host{Node: "node-" + addr, Incarnation: 1}, addr: addr}, nil
+	return &handshake{Link: peer.NewLink(nil, nil, "", addr), host: lot.Host{Node: "node-" + addr, Incarnation: 1}, addr: addr}, nil
 }
 
-func (w *world) joinNode(_ context.Context, g *greeting) error {
+func (w *world) joinNode(_ context.Context, g *handshake) error {
 	w.mu.Lock()
 	w.members = append(w.members, member.Member{Name: g.host.Node, Addr: g.addr, Incarnation: 1, Status: member.Alive})
 	w.mu.Unlock()
@@ -226,7 +226,7 @@ func TestIntervals(t *testing.T) {
 		})
 		time.Sleep(20 * time.Second)
 		w.set(func() {
-			if w.maxInFlight != maxGreetings || len(w.greeted) != 32 {
+			if w.maxInFlight != maxHandshakes || len(w.greeted) != 32 {
 				t.Errorf("%d addresses were tried, %d at once", len(w.greeted), w.maxInFlight)
 			}
 		})

@@ -49,16 +49,16 @@ func (s *search) start(ctx context.Context, joined func() bool) error {
 	s.Life.Enter(lifecycle.Joining, "looking for others at "+s.Seeds.String())
 	defer s.Life.Enter(lifecycle.Joining, joining)
 	deadline := time.Now().Add(startTimeout)
-	var alone time.Time // when Seeds began to list only this node
+	var aloneSince time.Time // when Seeds began to list only this node
 	for !joined() && (len(s.View.Others()) == 0 || !s.triedAllSeeds()) {
 		until := deadline
 		if !s.triedAllSeeds() || !s.seedsAreSelf() {
-			alone = time.Time{}
+			aloneSince = time.Time{}
 		} else {
-			if alone.IsZero() {
-				alone = time.Now()
+			if aloneSince.IsZero() {
+				aloneSince = time.Now()
 			}
-			until = alone.Add(aloneTimeout)
+			until = aloneSince.Add(aloneTimeout)
 		}
 		refusal := s.step(ctx, until)
 		switch {
@@ -77,8 +77,8 @@ func (s *search) start(ctx context.Context, joined func() bool) error {
 		case s.seedsAreSelf():
 			s.Log.Info("no other node is listed: founding a cluster", "seeds", s.Seeds)
 			return nil
-		case s.MustJoin && s.trouble != "":
-			return fmt.Errorf("nobody to join: %s", s.trouble)
+		case s.MustJoin && s.seedError != "":
+			return fmt.Errorf("nobody to join: %s", s.seedError)
 		case s.MustJoin:
 			return fmt.Errorf("nobody to join: none of those at %s has answered", s.Seeds)
 		case !s.hasSeeds:
@@ -101,7 +101,7 @@ func (s *search) storeSeeds(addrs []string, err error) {
 	}
 	s.nextLookup = time.Now().Add(time.Duration(float64(interval) * (1 + lookupJitter*(2*rand.Float64()-1))))
 	if err != nil {
-		s.reportTrouble(err.Error(), "; asking again every few seconds")
+		s.reportSeedError(err.Error(), "; asking again every few seconds")
 		s.Life.Enter(lifecycle.Joining, "looking for others: "+err.Error())
 		return
 	}
@@ -123,26 +123,26 @@ func (s *search) storeSeeds(addrs []string, err error) {
 		s.Life.Solve(lifecycle.Isolated) // Seeds does not list the silent nodes any more
 	}
 	if len(s.seeds) == 0 && otherFamily {
-		s.reportTrouble(fmt.Sprintf("%s and this node at %s use different versions of IP; give --bind an address of the other version",
+		s.reportSeedError(fmt.Sprintf("%s and this node at %s use different versions of IP; give --bind an address of the other version",
 			s.Seeds, s.Addr.Addr()), "")
 	} else {
-		s.reportTrouble("", "")
+		s.reportSeedError("", "")
 	}
 }
 
-// reportTrouble tells people about a new problem with Seeds, and adds hint. It repeats the same problem once a minute
+// reportSeedError tells people about a new problem with Seeds, and adds hint. It repeats the same problem once a minute
 // at most.
-func (s *search) reportTrouble(trouble, hint string) {
-	if trouble != s.trouble && trouble != "" {
-		s.Bus.NoticeOnce(trouble+time.Now().Format(time.DateTime[:16]), "%s%s", trouble, hint)
+func (s *search) reportSeedError(seedError, hint string) {
+	if seedError != s.seedError && seedError != "" {
+		s.Bus.NoticeOnce(seedError+time.Now().Format(time.DateTime[:16]), "%s%s", seedError, hint)
 	}
-	s.trouble = trouble
+	s.seedError = seedError
 }
 
 // triedAllSeeds reports whether this node has tried each address from Seeds.
 func (s *search) triedAllSeeds() bool {
 	return s.hasSeeds && len(s.pending) == 0 && !slices.ContainsFunc(s.seeds, func(addr string) bool {
-		return s.isMissing(addr) && s.targets[addr] == nil
+		return s.isCandidate(addr) && s.targets[addr] == nil
 	})
 }
 

@@ -71,9 +71,9 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		wait.TrySend(j.search.callers, addr) // if this queue is full, the caller will call Hello again
 	}
 	if req.Msg.GetIsStarting() {
-		j.hasWelcomed.Store(true)
+		j.hasAcceptedStarter.Store(true)
 	} else {
-		j.recaller.Store(&cluster.Member{Member: member.Member{Name: caller.Node, Addr: addr, Incarnation: caller.Incarnation}})
+		j.lastReadyCaller.Store(&cluster.Member{Member: member.Member{Name: caller.Node, Addr: addr, Incarnation: caller.Incarnation}})
 	}
 	return answer("")
 }

@@ -19,17 +19,17 @@ import (
 )
 
 const (
-	recallInterval = 2 * time.Second // between two calls at the address of a member that has left
-	recallTimeout  = time.Hour       // how long this node calls there
-	maxRecalls     = 16              // limits the addresses that this node calls in one interval
+	redialInterval = 2 * time.Second // between two calls at the address of a member that has left
+	redialWindow   = time.Hour       // how long this node calls there
+	maxRedials     = 16              // limits the addresses that this node calls in one interval
 	maxDepartures  = 256             // limits the members that this node calls after the view has forgotten them
 )
 
 // A departure is a member that has left or failed.
 type departure struct {
 	cluster.Member
-	at       time.Time // when this node noticed that
-	calledAt time.Time
+	at        time.Time // when this node noticed that
+	dialledAt time.Time
 }
 
 // isDue reports whether it is time to call a departed member. While the view lists a failed one, reconnectFailed calls it.
@@ -38,25 +38,25 @@ func (j *Joiner) isDue(d *departure) bool {
 		return false
 	}
 	_, isListed := j.View.Find(d.Name)
-	return d.Status == member.Left || !isListed && time.Since(d.calledAt) >= maxRetry
+	return d.Status == member.Left || !isListed && time.Since(d.dialledAt) >= maxBackoff
 }
 
-// Until ctx ends, recallDeparted calls the members that have left. Such a node may start again without knowing any address
+// Until ctx ends, redialDeparted calls the members that have left. Such a node may start again without knowing any address
 // of its cluster: the first node has no --join, and the node in the --join of another one may be gone.
 //
 // It also calls failed members that Serf has forgotten, because a partition can outlast Serf's memory. It does so until
 // their address refuses the connection.
-func (j *Joiner) recallDeparted(ctx context.Context) {
+func (j *Joiner) redialDeparted(ctx context.Context) {
 	departures := make(map[string]*departure) // by name
-	for wait.For(ctx, recallInterval) {
+	for wait.For(ctx, redialInterval) {
 		j.updateDepartures(departures)
 		due := slices.DeleteFunc(slices.Collect(maps.Values(departures)), func(d *departure) bool { return !j.isDue(d) })
 		rand.Shuffle(len(due), func(a, b int) { due[a], due[b] = due[b], due[a] })
 		var calls sync.WaitGroup
-		for _, d := range due[:min(len(due), maxRecalls)] {
+		for _, d := range due[:min(len(due), maxRedials)] {
 			calls.Go(func() {
-				d.calledAt = time.Now()
-				if _, err := j.recall(ctx, d.Member, helloTimeout); errors.Is(err, syscall.ECONNREFUSED) {
+				d.dialledAt = time.Now()
+				if _, err := j.redial(ctx, d.Member, helloTimeout); errors.Is(err, syscall.ECONNREFUSED) {
 					d.Status = member.Left // its process has ended
 				}
 			})
@@ -76,7 +76,7 @@ func (j *Joiner) updateDepartures(departures map[string]*departure) {
 		}
 	}
 	maps.DeleteFunc(departures, func(_ string, d *departure) bool {
-		return (d.Status == member.Left || len(departures) > maxDepartures) && time.Since(d.at) > recallTimeout
+		return (d.Status == member.Left || len(departures) > maxDepartures) && time.Since(d.at) > redialWindow
 	})
 	var departed []cluster.Member
 	for _, d := range departures {
@@ -96,7 +96,7 @@ func (j *Joiner) RecallBeforeLeave(ctx context.Context) {
 	for _, m := range j.View.All() {
 		if m.Status == member.Left {
 			calls.Go(func() {
-				if reply, err := j.recall(ctx, m, answerTimeout); err == nil && reply.GetIncarnation() != m.Incarnation {
+				if reply, err := j.redial(ctx, m, replyTimeout); err == nil && reply.GetIncarnation() != m.Incarnation {
 					hasAnswer.Store(true)
 				}
 			})
@@ -116,9 +116,9 @@ func (j *Joiner) isInUse(addr string) bool {
 	return slices.ContainsFunc(j.View.All(), func(m cluster.Member) bool { return m.Addr == addr && m.Status == member.Alive })
 }
 
-// recall calls Hello at the address of a departed member. The handshake succeeds only if the node there has the
+// redial calls Hello at the address of a departed member. The handshake succeeds only if the node there has the
 // same name, cluster and cookie. Hello tells that node the address of this one, and its search then joins this node.
-func (j *Joiner) recall(ctx context.Context, m cluster.Member, timeout time.Duration) (*wire.HelloReply, error) {
+func (j *Joiner) redial(ctx context.Context, m cluster.Member, timeout time.Duration) (*wire.HelloReply, error) {
 	link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
 	defer link.Close()
 	reply, err := j.hello(ctx, link, timeout)

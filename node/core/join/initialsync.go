@@ -26,8 +26,8 @@ const (
 	yieldTimeout, yieldInterval = 5 * time.Second, 50 * time.Millisecond
 )
 
-// A survey accumulates the replies to one pullAll.
-type survey struct {
+// A syncRound accumulates the replies to one pullAll.
+type syncRound struct {
 	// exchanged limits a cluster merge to one membership exchange, because exchanges queue up while the gates are held.
 	// It is not a sync.Once because goroutines blocked on a mutex stall synctest's clock.
 	exchanged atomic.Bool
@@ -44,7 +44,7 @@ type survey struct {
 // error only if a member rejects this node, typically over a name conflict. Failed pulls are not errors.
 func (j *Joiner) pullAll(ctx context.Context) (refusal error) {
 	j.View.AwaitRefresh(ctx) // Serf adds members one at a time, so the view may be partial right after a join
-	var s survey
+	var s syncRound
 	others := j.View.Others()
 	first := others
 	if j.hasSharedLog() {
@@ -53,9 +53,9 @@ func (j *Joiner) pullAll(ctx context.Context) (refusal error) {
 		// falls back to asking everyone.
 		first = cluster.WatchedBy(j.Self.Node, others)
 	}
-	j.ask(ctx, &s, first)
+	j.syncMembers(ctx, &s, first)
 	if s.unlisted || !s.hasState {
-		j.ask(ctx, &s, slices.DeleteFunc(slices.Clone(others), func(name string) bool { return slices.Contains(first, name) }))
+		j.syncMembers(ctx, &s, slices.DeleteFunc(slices.Clone(others), func(name string) bool { return slices.Contains(first, name) }))
 	}
 	if s.hasOlder && j.Life.IsReady() && j.Ledger.AdoptCluster() {
 		j.Bus.ClusterJoined.Emit(event.ClusterJoined{})
@@ -69,10 +69,10 @@ func (j *Joiner) pullAll(ctx context.Context) (refusal error) {
 // hasSharedLog reports whether the ledger is a replicated log (Raft) rather than a CRDT.
 func (j *Joiner) hasSharedLog() bool { return j.Kind != replica.DefaultLedger }
 
-// ask greets and pulls from the named members concurrently, and records the results in s. During startup, members that
+// syncMembers greets and pulls from the named members concurrently, and records the results in s. During startup, members that
 // reply but can't be fully synced are left in j.unsynced for pullMissing to retry.
-func (j *Joiner) ask(ctx context.Context, s *survey, names []string) {
-	timeout := max(answerTimeout, time.Duration(len(j.View.Others()))*timePerMember)
+func (j *Joiner) syncMembers(ctx context.Context, s *syncRound, names []string) {
+	timeout := max(replyTimeout, time.Duration(len(j.View.Others()))*timePerMember)
 	if j.Life.IsReady() { // startup isn't waiting on us, so allow for the slowest link
 		timeout = max(timeout, peer.MaxRoundTrip)
 	}
@@ -181,6 +181,6 @@ func (j *Joiner) keepsName(ctx context.Context, addr string) bool {
 	}
 	link := peer.NewLink(j.Dialer, j.Credentials, j.Self.Node, addr)
 	defer link.Close()
-	other, _ := j.hello(ctx, link, answerTimeout) // a rejection still carries a reply
+	other, _ := j.hello(ctx, link, replyTimeout) // a rejection still carries a reply
 	return other == nil || other.GetReadyMs() == 0 && other.GetIncarnation() > j.Self.Incarnation
 }

@@ -58,7 +58,7 @@ func TestPullsOnlyFromOtherStates(t *testing.T) {
 func TestSlowMembersOfLargeCluster(t *testing.T) {
 	inLab(t, func(l *lab) {
 		members, newcomer := l.crowd(14, "crdt")
-		l.set(func() { members[5].lag = answerTimeout + 100*time.Millisecond })
+		l.set(func() { members[5].lag = replyTimeout + 100*time.Millisecond })
 		if pulls := l.countPulls(newcomer); pulls != len(members) {
 			t.Errorf("the newcomer is ready after pulls from %d of %d members", pulls, len(members))
 		}

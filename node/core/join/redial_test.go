@@ -15,8 +15,8 @@ func TestRecall(t *testing.T) {
 		after        time.Duration
 		sees, notice string
 	}{
-		"the same name":  {"larry", "crdt", recallTimeout - time.Minute, "gary.2 alive, larry.1 alive", ""},
-		"too late":       {"larry", "crdt", recallTimeout + time.Minute, "gary.2 alive", ""},
+		"the same name":  {"larry", "crdt", redialWindow - time.Minute, "gary.2 alive, larry.1 alive", ""},
+		"too late":       {"larry", "crdt", redialWindow + time.Minute, "gary.2 alive", ""},
 		"another name":   {"moe", "crdt", time.Minute, "gary.2 alive", ""},
 		"another ledger": {"larry", "raft", time.Minute, "gary.2 alive", "larry runs again at " + addr(1) + ", but refuses to join"},
 	} {
@@ -33,7 +33,7 @@ func TestRecall(t *testing.T) {
 				if err := l.start(c.name, 1, func(cfg *Config) { cfg.Kind = c.kind }).join(); err != nil {
 					t.Fatal(err)
 				}
-				l.sleep(recallInterval + searchInterval + time.Second)
+				l.sleep(redialInterval + searchInterval + time.Second)
 				l.want("gary sees", gary.sees(), c.sees)
 				if text := gary.read(); !strings.HasPrefix(text, c.notice) || (text == "") != (c.notice == "") {
 					t.Errorf("gary reports %q, want %q", text, c.notice)
