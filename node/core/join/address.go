@@ -76,14 +76,15 @@ func (r sourceAddrFunc) mismatch(newcomer, member endpoint) string {
 
 // bindFlag returns the flag --bind with which the user should start the node e, so that the other node can reach it.
 func (r sourceAddrFunc) bindFlag(e, other endpoint) string {
+	isUsable := func(a netip.Addr) bool { return a.IsValid() && a.Is4() == other.advertised.Is4() }
 	at := e.observed
 	if r.isOnThisHost(e) {
 		at, _ = r(other.observed)
-		if !other.advertised.IsLoopback() && (!at.IsValid() || at.Is4() != other.advertised.Is4()) {
+		if !isUsable(at) && !other.advertised.IsLoopback() {
 			at, _ = r(other.advertised) // other.seen has no route or another IP version, so use the announced address
 		}
 	}
-	if at.IsValid() && at.Is4() == other.advertised.Is4() {
+	if isUsable(at) {
 		return "--bind " + at.String()
 	}
 	return "--bind and an address that " + other.name + " can reach"
@@ -95,7 +96,10 @@ func (r sourceAddrFunc) bindFlag(e, other endpoint) string {
 func (j *Joiner) addressMismatch(other endpoint, isNewcomer bool) string {
 	endpoints := []endpoint{{j.Self.Node, j.Addr.Addr(), j.Addr.Addr()}}
 	for _, m := range j.View.All() {
-		if a, err := netip.ParseAddrPort(m.Addr); err == nil && m.Status == member.Alive && !m.Self && m.Name != other.name {
+		if m.Self || m.Status != member.Alive || m.Name == other.name {
+			continue
+		}
+		if a, err := netip.ParseAddrPort(m.Addr); err == nil {
 			endpoints = append(endpoints, endpoint{m.Name, a.Addr(), a.Addr()})
 		}
 	}
@@ -188,7 +192,9 @@ func (j *Joiner) checkConnections(ctx context.Context) {
 				continue
 			}
 			err := j.checkDial(m.Name, m.Addr, dialTimeout)
-			if now, _ := j.View.Find(m.Name); err != nil && now.Host() == m.Host() && now.Status == member.Alive {
+			current, _ := j.View.Find(m.Name)
+			isStillAlive := current.Host() == m.Host() && current.Status == member.Alive
+			if err != nil && isStillAlive {
 				unreachable = append(unreachable, fmt.Sprintf("%s at %s (%v)", m.Name, m.Addr, peer.Cause(err)))
 			}
 		}

@@ -44,10 +44,28 @@ func (j *Joiner) lacksLot() bool {
 // or whose --join is silent, may be the last of its cluster, so its copy counts unless it started empty and still is.
 // A ledger with a shared log refuses reads instead.
 func IsCutOff(j *Joiner) bool {
-	isAlone := !j.hasJoined.Load() && (j.Life.State().Phase() == lifecycle.Isolated || len(j.View.Silent()) > 0)
+	isStranded := j.isStranded()
 	isWaiting := len(j.unreachedNeighbours()) > 0 // a node before 0.5.0 doesn't wait, and offers an empty lot meanwhile
 	isEmpty := j.Replica.Spaces().Taken == 0
-	return !j.hasSharedLog() && (j.lacksLot() || isEmpty && (isWaiting || isAlone && !j.hasRecordedExit()))
+	switch {
+	case j.hasSharedLog():
+		return false
+	case j.lacksLot():
+		return true
+	case !isEmpty:
+		return false
+	case isWaiting:
+		return true
+	}
+	return isStranded && !j.hasRecordedExit()
+}
+
+// isStranded reports whether this node has never joined a ready node, but knows of nodes that it can't reach.
+func (j *Joiner) isStranded() bool {
+	if j.hasJoined.Load() {
+		return false
+	}
+	return j.Life.State().Phase() == lifecycle.Isolated || len(j.View.Silent()) > 0
 }
 
 // hasRecordedExit distinguishes a lot that this process has emptied from one that it never had.
@@ -59,7 +77,12 @@ func (j *Joiner) hasRecordedExit() (found bool) {
 }
 
 // offersLot reports whether a node that has pulled this one's state has the lot.
-func (j *Joiner) offersLot() bool { return j.hasLot.Load() || j.Life.IsReady() && !j.lacksLot() }
+func (j *Joiner) offersLot() bool {
+	if j.hasLot.Load() {
+		return true
+	}
+	return j.Life.IsReady() && !j.lacksLot()
+}
 
 // notePull records that this node has pulled the state of the node that has sent the reply.
 func (j *Joiner) notePull(reply *wire.HelloReply) {
@@ -106,10 +129,12 @@ func (j *Joiner) findLot(ctx context.Context) {
 	for interval := minPullBackoff; ctx.Err() == nil; {
 		changed := j.View.Changed()
 		var again <-chan time.Time
-		if j.checkNeighbours(ctx); len(j.unreachedNeighbours()) > 0 {
+		j.checkNeighbours(ctx)
+		if len(j.unreachedNeighbours()) > 0 {
 			again = time.After(interval)
 		}
-		if j.reportLot(j.View.Silent()); j.lacksLot() {
+		j.reportLot(j.View.Silent())
+		if j.lacksLot() {
 			holders := j.takeCensus(ctx)
 			j.isLotGone.Store(len(holders) == 0)
 			j.reportLot(holders)
@@ -132,7 +157,10 @@ func (j *Joiner) takeCensus(ctx context.Context) (holders []string) {
 	var calls sync.WaitGroup
 	for i, m := range members {
 		calls.Go(func() {
-			if !m.Self && m.Status != member.Left && j.askForLot(ctx, m) {
+			if m.Self || m.Status == member.Left {
+				return
+			}
+			if j.askForLot(ctx, m) {
 				holders[i] = m.Name
 			}
 		})
@@ -159,7 +187,7 @@ func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool)
 	case err == nil && reply.GetLacksLot():
 		return false
 	case err == nil || connect.CodeOf(err) == connect.CodeUnimplemented: // a node of an old version cannot tell
-		if j.Ledger.PullFrom(ctx, m.Name) == nil {
+		if err := j.Ledger.PullFrom(ctx, m.Name); err == nil {
 			j.hasLot.Store(true)
 		}
 	}
@@ -169,7 +197,8 @@ func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool)
 // Count answers a census. If the lot is gone, the first node to notice that must not make the others wait for its empty one.
 func (s Server) Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error) {
 	j := s.Joiner
-	if j.Directory != nil && !j.Apart && IsDialling(j) && j.hasLot.Load() { // a silent neighbour would outrank the disk
+	joinsNeighbours := j.Directory != nil && !j.Apart
+	if joinsNeighbours && IsDialling(j) && j.hasLot.Load() { // a silent neighbour would outrank the disk
 		return nil, connect.NewError(connect.CodeUnavailable, errors.New("this node is still starting"))
 	}
 	isEmpty := j.isLotGone.Load() && j.Replica.Spaces().Taken == 0

@@ -39,6 +39,11 @@ var (
 	errSelf        = errors.New("this node itself has answered")
 )
 
+// isFinalRefusal reports whether err is a refusal that retrying won't change.
+func isFinalRefusal(err error) bool {
+	return errors.Is(err, errRefused) && !errors.Is(err, errRotating)
+}
+
 // A NameTakenError means that another live node of the cluster has this node's name.
 type NameTakenError struct {
 	error
@@ -131,9 +136,11 @@ func resolve(ctx context.Context, lookup Lookup, addr string, own netip.Addr) (a
 	if err != nil {
 		return nil, fmt.Errorf("%w at %s: %w", errUnreachable, addr, peer.Cause(err))
 	}
-	for _, sameFamily := range []bool{true, false} {
+	for _, wantSameFamily := range []bool{true, false} {
 		for _, a := range found {
-			if a = a.Unmap(); (a.Is4() == own.Is4()) == sameFamily {
+			a = a.Unmap()
+			isSameFamily := a.Is4() == own.Is4()
+			if isSameFamily == wantSameFamily {
 				addrs = append(addrs, netip.AddrPortFrom(a, uint16(port)))
 			}
 		}
@@ -185,10 +192,11 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 	}
 	// The other node has checked that its cluster has no node with this node's name. Now this node checks the
 	// other node's name in the same way, because the merged cluster must not have two nodes of one name.
-	switch owner, taken, err := j.nameOwner(ctx, hs.host, hs.addr); {
-	case err != nil:
+	owner, taken, err := j.nameOwner(ctx, hs.host, hs.addr)
+	if err != nil {
 		return nil, fmt.Errorf("cannot join the node at %s: %w", label, err)
-	case taken:
+	}
+	if taken {
 		return nil, fmt.Errorf("%w: the node at %s is called %s, as is the one at %s; end one of them",
 			errStranger, label, hs.host.Node, owner.Addr)
 	}
@@ -231,7 +239,10 @@ func (j *Joiner) hello(ctx context.Context, to *peer.Link, timeout time.Duration
 func (j *Joiner) callHello(ctx context.Context, to *peer.Link, timeout time.Duration, req *wire.HelloRequest) (*wire.HelloReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	req.Schema, req.Ledger, req.Addr, req.IsStarting = wire.Schema, j.Kind, j.Addr.String(), !j.Life.IsReady()
+	req.Schema = wire.Schema
+	req.Ledger = j.Kind
+	req.Addr = j.Addr.String()
+	req.IsStarting = !j.Life.IsReady()
 	reply, err := to.Hello(ctx, connect.NewRequest(req))
 	if err != nil {
 		return nil, err

@@ -3,8 +3,6 @@ package join
 import (
 	"bytes"
 	"context"
-	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,10 +53,13 @@ func (j *Joiner) pullAll(ctx context.Context) (refusal error) {
 	}
 	j.syncMembers(ctx, &s, first)
 	if s.unlisted || !s.hasState {
-		j.syncMembers(ctx, &s, slices.DeleteFunc(slices.Clone(others), func(name string) bool { return slices.Contains(first, name) }))
+		j.syncMembers(ctx, &s, without(others, first))
 	}
-	if s.hasOlder && j.Life.IsReady() && j.Ledger.AdoptCluster() {
-		j.Bus.ClusterJoined.Emit(event.ClusterJoined{})
+	if s.hasOlder && j.Life.IsReady() {
+		changed := j.Ledger.AdoptCluster()
+		if changed {
+			j.Bus.ClusterJoined.Emit(event.ClusterJoined{})
+		}
 	}
 	if s.hasReady {
 		j.setJoined()
@@ -107,7 +108,7 @@ func (j *Joiner) syncMembers(ctx context.Context, s *syncRound, names []string) 
 			if reply != nil && (behind || err != nil) && !j.Life.IsReady() {
 				j.unsynced = append(j.unsynced, link.Host)
 			}
-			if errors.Is(err, errRefused) && !errors.Is(err, errRotating) {
+			if isFinalRefusal(err) {
 				s.refusal = err
 			} else if err != nil {
 				j.Log.Debug("first pull failed", "peer", name, "err", err)
@@ -122,11 +123,13 @@ func (j *Joiner) syncMembers(ctx context.Context, s *syncRound, names []string) 
 // catchUp pulls from a member that accepted our Hello. With the CRDT ledger, matching digests skip the pull. behind
 // reports that a full state transfer is still needed. mayJoin lets a starting node exchange membership first.
 func (j *Joiner) catchUp(ctx context.Context, link *cluster.Link, reply *wire.HelloReply, mayJoin bool) (behind bool, err error) {
-	name, ours := link.Host.Node, j.Replica.Digest()
+	name := link.Host.Node
+	ours := j.Replica.Digest()
 	differs := !j.hasSharedLog() && !bytes.Equal(reply.GetDigest(), ours[:])
 	// Membership goes first because the member will pull from us too. If it saw claims by nodes it doesn't know, it
 	// would take over their gates.
-	if mayJoin && !j.Life.IsReady() && (differs || !reply.GetListed()) {
+	needsExchange := differs || !reply.GetListed()
+	if mayJoin && !j.Life.IsReady() && needsExchange {
 		j.exchangeMembers(link)
 	}
 	switch {
@@ -166,7 +169,14 @@ func (j *Joiner) helloMember(ctx context.Context, link *cluster.Link, timeout ti
 	deadline := time.Now().Add(yieldTimeout)
 	for {
 		reply, err := j.hello(ctx, link.Link, timeout)
-		if reply.GetTaken() == "" || time.Now().After(deadline) || !j.keepsName(ctx, reply.GetTaken()) || !wait.For(ctx, yieldInterval) {
+		rival := reply.GetTaken()
+		if rival == "" || time.Now().After(deadline) {
+			return reply, err
+		}
+		if !j.keepsName(ctx, rival) {
+			return reply, err
+		}
+		if !wait.For(ctx, yieldInterval) {
 			return reply, err
 		}
 	}
@@ -182,5 +192,8 @@ func (j *Joiner) keepsName(ctx context.Context, addr string) bool {
 	link := peer.NewLink(j.Dialer, j.Credentials, j.Self.Node, addr)
 	defer link.Close()
 	other, _ := j.hello(ctx, link, replyTimeout) // a rejection still carries a reply
-	return other == nil || other.GetReadyMs() == 0 && other.GetIncarnation() > j.Self.Incarnation
+	if other == nil {
+		return true
+	}
+	return other.GetReadyMs() == 0 && other.GetIncarnation() > j.Self.Incarnation
 }

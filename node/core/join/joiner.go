@@ -1,7 +1,6 @@
 package join
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -192,7 +191,10 @@ func (j *Joiner) Start(ctx context.Context) error {
 	}
 	j.reportNeighbours(ctx, unreached)
 	j.reportLot(j.View.Silent()) // pullAll asks only the members that are alive now
-	if err := cmp.Or(j.pullAll(ctx), ctx.Err()); err != nil {
+	if err := j.pullAll(ctx); err != nil {
+		return err
+	}
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 	j.Ledger.Open()
@@ -222,7 +224,8 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 			hs, err = j.greet(ctx, addr)
 		}
 		j.Life.Enter(lifecycle.Joining, joining)
-		switch t := j.search.target(addr); {
+		t := j.search.target(addr)
+		switch {
 		case err == nil:
 			accepted = append(accepted, hs)
 			t.name = hs.host.Node
@@ -243,9 +246,14 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 			"start that node first, or pass --bind %s if this is meant to be that node", errUnreachable, j.Join[0], j.Addr)}
 	}
 	for _, hs := range accepted {
-		if err := j.joinNode(ctx, hs); err != nil && j.MustJoin {
+		err := j.joinNode(ctx, hs)
+		if err == nil {
+			continue
+		}
+		if j.MustJoin {
 			return &UnreachableError{err}
-		} else if err != nil && ctx.Err() == nil {
+		}
+		if ctx.Err() == nil {
 			j.Bus.Notice("%v; trying again", err)
 		}
 	}

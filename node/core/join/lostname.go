@@ -26,7 +26,10 @@ func (j *Joiner) handOver(ctx context.Context, to *peer.Link, name string) (outc
 	}
 	var ours crdt.Version
 	var entries crdt.Snapshot
-	j.Replica.View(func(d *crdt.Document) { ours, entries = d.Version(), d.Snapshot() })
+	j.Replica.View(func(d *crdt.Document) {
+		ours = d.Version()
+		entries = d.Snapshot()
+	})
 	theirs, err := replicate.VersionOf(ctx, to, name, j.Replica)
 	if err == nil && !theirs.Covers(ours) {
 		_, _ = j.callHello(ctx, to, joinTimeout, &wire.HelloRequest{WantsPull: true}) // a node before version 0.4.0 does not pull
@@ -59,12 +62,16 @@ func (j *Joiner) pullFromCaller(ctx context.Context, name, addr string) {
 // error with which the process ends.
 func Yield(ctx context.Context, j *Joiner, conflict error) error {
 	for round := 0; !j.hasSharedLog(); round++ {
-		outcome, isSafe := unknownOutcome, false
+		outcome := unknownOutcome
 		for _, name := range j.View.Others() {
-			if link, ok := j.Links.Link(name); ok {
-				if outcome, isSafe = j.handOver(ctx, link.Link, name); isSafe {
-					return fmt.Errorf("%w%s", conflict, outcome)
-				}
+			link, ok := j.Links.Link(name)
+			if !ok {
+				continue
+			}
+			var isSafe bool
+			outcome, isSafe = j.handOver(ctx, link.Link, name)
+			if isSafe {
+				return fmt.Errorf("%w%s", conflict, outcome)
 			}
 		}
 		if round > 0 { // after a sleep, the first call often finds a dead connection

@@ -56,10 +56,13 @@ func without(names, others []string) []string {
 
 // firstDefault returns the first of larry, gary and so on that is among the names.
 func firstDefault(names []string) (name string, ok bool) {
-	for tried := []string(nil); len(names) > 0 && len(tried) < maxNames; tried = append(tried, name) {
-		if name = lot.FreeName(tried); slices.Contains(names, name) {
+	var tried []string
+	for len(names) > 0 && len(tried) < maxNames {
+		name = lot.FreeName(tried)
+		if slices.Contains(names, name) {
 			return name, true
 		}
+		tried = append(tried, name)
 	}
 	return "", false
 }
@@ -77,5 +80,8 @@ func SuggestName(v *cluster.View, stored []string, unusable ...string) string {
 }
 
 func hasExited(v *cluster.View, m cluster.Member) bool {
-	return m.Status == member.Left || m.Status == member.Failed && !slices.Contains(v.Silent(), m.Name)
+	if m.Status == member.Failed {
+		return !slices.Contains(v.Silent(), m.Name)
+	}
+	return m.Status == member.Left
 }

@@ -29,7 +29,8 @@ func (n unreachedNeighbour) host() lot.Host {
 // joinNeighbours joins the nodes of this host that this node does not list as members yet.
 func (j *Joiner) joinNeighbours(ctx context.Context, neighbours []cluster.Neighbour) (unreached []unreachedNeighbour, _ error) {
 	for _, n := range neighbours {
-		switch err := j.joinNeighbour(ctx, n); {
+		err := j.joinNeighbour(ctx, n)
+		switch {
 		case errors.Is(err, errStranger), // a node of another cluster may use the port now
 			errors.Is(err, errAddress) && len(j.View.Others()) > 0: // this node has other members, so it need not end
 			j.reportRefusal(n.Addr, err)
@@ -44,10 +45,13 @@ func (j *Joiner) joinNeighbours(ctx context.Context, neighbours []cluster.Neighb
 }
 
 func (j *Joiner) joinNeighbour(ctx context.Context, n cluster.Neighbour) error {
-	for deadline := time.Now().Add(neighbourTimeout); ctx.Err() == nil; wait.For(ctx, 100*time.Millisecond) {
+	deadline := time.Now().Add(neighbourTimeout)
+	for ctx.Err() == nil {
 		m, _ := j.View.Find(n.Name)
 		inSerf, _ := j.View.InSerf(n.Name)
-		if m.Addr == n.Addr && (m.Status == member.Alive || inSerf.Incarnation == n.Incarnation) || j.Faults.IsCut(n.Name) {
+		isKnown := m.Status == member.Alive || inSerf.Incarnation == n.Incarnation
+		isMember := isKnown && m.Addr == n.Addr
+		if isMember || j.Faults.IsCut(n.Name) {
 			break
 		}
 		hs, err := j.greet(ctx, n.Addr)
@@ -58,6 +62,7 @@ func (j *Joiner) joinNeighbour(ctx context.Context, n cluster.Neighbour) error {
 		if err == nil || errors.Is(err, errRefused) || !time.Now().Before(deadline) {
 			return err
 		}
+		wait.For(ctx, 100*time.Millisecond)
 	}
 	return nil
 }
@@ -105,7 +110,7 @@ func (j *Joiner) checkNeighbours(ctx context.Context) {
 // isRefusedBy finds out whether a neighbour has another ledger, which nodes before 0.5.0 don't publish.
 func (j *Joiner) isRefusedBy(ctx context.Context, m cluster.Member) bool {
 	_, err := j.redial(ctx, m, replyTimeout)
-	return errors.Is(err, errRefused) && !errors.Is(err, errRotating)
+	return isFinalRefusal(err)
 }
 
 func (j *Joiner) unreachedNeighbours() []unreachedNeighbour {

@@ -41,9 +41,14 @@ type Newcomer struct {
 // ChooseName asks the cluster which names are in use, and reserves one. If an address in Join is silent and isn't the
 // node's own, it returns an *UnreachableError, together with the best name that it knows.
 func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
-	q := &nameQuery{Newcomer: n, self: lot.Host{Node: "newcomer", Incarnation: rand.Uint64()}, contacts: make(map[string]*contact)}
+	q := &nameQuery{
+		Newcomer: n,
+		self:     lot.Host{Node: "newcomer", Incarnation: rand.Uint64()},
+		contacts: make(map[string]*contact),
+	}
 	if len(n.Join)+len(n.Found) > 0 {
-		if q.credentials, err = n.Certify(q.self); err != nil {
+		q.credentials, err = n.Certify(q.self)
+		if err != nil {
 			return "", err
 		}
 	}
@@ -60,10 +65,12 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 		err = cmp.Or(err, failure)
 	}
 	// One member is not enough: it knows nothing of a node that was silent when it joined.
-	for q.askAll(ctx, slices.Concat(n.Found, q.possiblyLiveAddrs())) {
+	for hasAsked := true; hasAsked; {
+		hasAsked = q.askAll(ctx, slices.Concat(n.Found, q.possiblyLiveAddrs()))
 	}
-	for name = q.choose(); !q.reserve(ctx, name); {
+	for isReserved := false; !isReserved; {
 		name = q.choose()
+		isReserved = q.reserve(ctx, name)
 	}
 	return name, cmp.Or(ctx.Err(), err)
 }
@@ -81,6 +88,14 @@ type contact struct {
 	*peer.Link
 	reply *wire.NamesReply
 	err   error
+}
+
+// provesGone reports whether the latest result shows that h no longer runs at this address.
+func (c *contact) provesGone(h lot.Host) bool {
+	if c.err != nil {
+		return peer.IsGone(c.err)
+	}
+	return !leadsTo(c.Link, h)
 }
 
 // askHost asks the nodes at HOST:PORT. If none answers, it returns the refusal or the *UnreachableError with which a named
@@ -120,7 +135,8 @@ func (q *nameQuery) askAll(ctx context.Context, addrs []string) (hasAsked bool) 
 	for _, addr := range addrs {
 		if q.contacts[addr] == nil {
 			c := &contact{Link: peer.NewLink(q.Dialer, q.credentials, "", addr)}
-			q.contacts[addr], hasAsked = c, true
+			q.contacts[addr] = c
+			hasAsked = true
 			calls.Go(func() { q.ask(ctx, c, "") })
 		}
 	}
@@ -132,33 +148,41 @@ func (q *nameQuery) ask(ctx context.Context, c *contact, reserve string) {
 	defer cancel()
 	req := &wire.NamesRequest{Reserve: reserve, RuntimeDir: peer.ValidText(q.RuntimeDir)}
 	reply, err := wireconnect.NewRosterClient(c.HTTP, c.URL).Names(ctx, connect.NewRequest(req))
-	if c.err = err; err == nil {
+	c.err = err
+	if err == nil {
 		c.reply = reply.Msg
 	} else if connect.CodeOf(err) == connect.CodeUnimplemented {
-		c.reply, c.err = &wire.NamesReply{Reserved: q.askLegacy(ctx, c)}, nil
+		c.reply = &wire.NamesReply{Reserved: q.askLegacy(ctx, c)}
+		c.err = nil
 	}
 }
 
 // askLegacy returns the live members of a node before version 0.4.0, which lists them when it refuses its own name.
 func (q *nameQuery) askLegacy(ctx context.Context, c *contact) (names []string) {
-	if twin, err := q.Certify(lot.Host{Node: c.Peer().Name, Incarnation: rand.Uint64()}); err == nil {
-		link := peer.NewLink(q.Dialer, twin, c.Peer().Name, c.Addr())
-		defer link.Close()
-		if reply, err := link.Hello(ctx, connect.NewRequest(&wire.HelloRequest{Schema: wire.Schema, Ledger: q.Kind})); err == nil {
-			return reply.Msg.GetMembers()
-		}
+	twin, err := q.Certify(lot.Host{Node: c.Peer().Name, Incarnation: rand.Uint64()})
+	if err != nil {
+		return nil
 	}
-	return nil
+	link := peer.NewLink(q.Dialer, twin, c.Peer().Name, c.Addr())
+	defer link.Close()
+	reply, err := link.Hello(ctx, connect.NewRequest(&wire.HelloRequest{Schema: wire.Schema, Ledger: q.Kind}))
+	if err != nil {
+		return nil
+	}
+	return reply.Msg.GetMembers()
 }
 
 // reserve asks each member to keep a name, and reports whether it is still the right choice. All newcomers call the
 // members in the same order, so one of them gets the name.
 func (q *nameQuery) reserve(ctx context.Context, name string) bool {
 	for _, addr := range slices.Sorted(maps.Keys(q.contacts)) {
-		if c := q.contacts[addr]; c.err == nil {
-			if q.ask(ctx, c, name); q.choose() != name {
-				return false
-			}
+		c := q.contacts[addr]
+		if c.err != nil {
+			continue
+		}
+		q.ask(ctx, c, name)
+		if q.choose() != name {
+			return false
 		}
 	}
 	return true
@@ -179,18 +203,23 @@ func (q *nameQuery) possiblyLiveAddrs() (addrs []string) {
 // choose returns the best name after the answers so far.
 func (q *nameQuery) choose() string {
 	u := nameUse{running: slices.Clone(q.Taken), stored: q.Stored}
-	addrs, exited := make(map[lot.Host]string), make(map[lot.Host]bool)
+	addrs := make(map[lot.Host]string)
+	exited := make(map[lot.Host]bool)
 	for _, c := range q.contacts {
-		u.running = append(append(u.running, c.Peer().Name), c.reply.GetReserved()...)
+		u.running = append(u.running, c.Peer().Name)
+		u.running = append(u.running, c.reply.GetReserved()...)
 		for _, p := range c.reply.GetProcesses() {
 			h := lot.Host{Node: p.GetNode(), Incarnation: p.GetIncarnation()}
-			addrs[h], exited[h] = p.GetAddr(), exited[h] || p.GetHasEnded()
+			addrs[h] = p.GetAddr()
+			exited[h] = exited[h] || p.GetHasEnded()
 		}
 	}
 	for h, addr := range addrs {
-		c, hasExitedHere := q.contacts[addr], slices.Contains(q.Ended, h)
-		isGone := c != nil && (peer.IsGone(c.err) || c.err == nil && !leadsTo(c.Link, h))
-		isLocal := hasExitedHere || q.IsLocal(addr) || addr == "" && slices.Contains(q.Stored, h.Node)
+		c := q.contacts[addr]
+		hasExitedHere := slices.Contains(q.Ended, h)
+		isGone := c != nil && c.provesGone(h)
+		isOnlyStored := addr == "" && slices.Contains(q.Stored, h.Node)
+		isLocal := hasExitedHere || q.IsLocal(addr) || isOnlyStored
 		u.add(h.Node, isLocal, hasExitedHere || isGone || exited[h])
 	}
 	return u.choose()

@@ -51,7 +51,9 @@ func (q *nameQuery) isOwnAddress(ctx context.Context, addrs []string) (bool, err
 			link := peer.NewLink(quickDialer{q.Dialer}, q.credentials, "", addr)
 			defer link.Close()
 			_, _ = link.Digest(ctx, connect.NewRequest(&wire.DigestRequest{})) // only the TLS handshake matters
-			found.CompareAndSwap(false, leadsTo(link, q.self))
+			if leadsTo(link, q.self) {
+				found.Store(true)
+			}
 		})
 	}
 	calls.Wait()

@@ -52,15 +52,20 @@ func (j *Joiner) joinNode(ctx context.Context, hs *handshake) error {
 		return err
 	}
 	j.Life.Solve(lifecycle.Conflicted)
-	if p := hs.reply.GetProfile(); p != "" && p != string(j.Profile) && !j.Addr.Addr().IsLoopback() {
+	profile := hs.reply.GetProfile()
+	hasOtherProfile := profile != "" && profile != string(j.Profile)
+	if hasOtherProfile && !j.Addr.Addr().IsLoopback() {
 		j.Bus.NoticeOnce("profile", "%s has --profile %s, and %s has %s; with laptop, a node declares slow nodes failed, "+
-			"so give all nodes on a network --profile lan", j.Self.Node, j.Profile, hs.host.Node, p)
+			"so give all nodes on a network --profile lan", j.Self.Node, j.Profile, hs.host.Node, profile)
 	}
 	if hs.reply.GetReadyMs() > 0 {
 		j.setJoined()
 	}
-	if _, err := j.awaitLink(ctx, hs.host.Node); err != nil || !j.Life.IsReady() {
-		return err // without an error, this node is still starting, and pulls all states later, in pullAll
+	if _, err := j.awaitLink(ctx, hs.host.Node); err != nil {
+		return err
+	}
+	if !j.Life.IsReady() {
+		return nil // Start will pull from every member in pullAll
 	}
 	if err := j.Ledger.PullFrom(ctx, hs.host.Node); err != nil {
 		return err
@@ -128,7 +133,8 @@ func (j *Joiner) pullMissing(ctx context.Context) {
 	}
 	release := sync.OnceFunc(j.Gates.Release)
 	defer release()
-	defer time.AfterFunc(maxClaimDelay, release).Stop()
+	timer := time.AfterFunc(maxClaimDelay, release)
+	defer timer.Stop()
 	for interval := minPullBackoff; ; interval = min(2*interval, maxPullBackoff) {
 		j.unsynced = slices.DeleteFunc(j.unsynced, func(h lot.Host) bool { return j.pullStateOf(ctx, h) })
 		if len(j.unsynced) == 0 {

@@ -41,7 +41,8 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 	defer checks.Wait()
 	var pending sync.Map // the processes whose check is under way; on a slow link it outlasts several intervals
 	check := func(h lot.Host, f func()) {
-		if _, isPending := pending.LoadOrStore(h, true); !isPending {
+		_, isPending := pending.LoadOrStore(h, true)
+		if !isPending {
 			checks.Go(func() {
 				defer pending.Delete(h)
 				f()
@@ -66,7 +67,11 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 			} else if leavingSince[m.Host()].IsZero() {
 				leavingSince[m.Host()] = time.Now()
 			}
-			if !m.Self && (m.Status == member.Failed || m.Status == member.Leaving && time.Since(leavingSince[m.Host()]) > leaveTimeout) {
+			if m.Self {
+				continue
+			}
+			isStuckLeaving := m.Status == member.Leaving && time.Since(leavingSince[m.Host()]) > leaveTimeout
+			if m.Status == member.Failed || isStuckLeaving {
 				failed = append(failed, m)
 			}
 		}
@@ -97,10 +102,11 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	}
 	switch {
 	case reply.GetTaken() != "":
-		if outcome, _ := j.handOver(ctx, link, m.Name); j.Life.State().Phase() < lifecycle.Leaving { // otherwise Yield reports
+		outcome, _ := j.handOver(ctx, link, m.Name)
+		if j.Life.State().Phase() < lifecycle.Leaving { // otherwise Yield reports
 			j.Bus.NoticeOnce(reply.GetTaken()+outcome, "%v%s", err, outcome)
 		}
-	case errors.Is(err, errRefused) && !errors.Is(err, errRotating):
+	case isFinalRefusal(err):
 		// Show this notice once per address, not per name, because the node at that address may have another name now.
 		j.Bus.NoticeOnce(m.Addr, "%v; changes that were recorded here meanwhile exist only here", err)
 	case errors.Is(err, credential.ErrReplaced), errors.Is(err, credential.ErrCookie), errors.Is(err, credential.ErrRejected):
@@ -138,7 +144,9 @@ func (j *Joiner) checkReplacement(ctx context.Context, r cluster.Replacement) {
 		if err := j.View.Join(r.Addr); err != nil {
 			j.Log.Info("replacement not joined", "node", r.Name, "addr", r.Addr, "err", err)
 		}
-	} else if answers, _ := j.isResponding(ctx, r.Former); answers {
+		return
+	}
+	if answers, _ := j.isResponding(ctx, r.Former); answers {
 		j.Log.Warn("two nodes of one name: the one that was silent is back", "node", r.Name, "addr", r.Former.Addr, "not", r.Addr)
 		j.View.DropReplacement(r.Host())
 	}

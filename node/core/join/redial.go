@@ -37,8 +37,11 @@ func (j *Joiner) isDue(d *departure) bool {
 	if j.isInUse(d.Addr) || j.strangers.IsPaused(d.Addr) {
 		return false
 	}
+	if d.Status == member.Left {
+		return true
+	}
 	_, isListed := j.View.Find(d.Name)
-	return d.Status == member.Left || !isListed && time.Since(d.dialledAt) >= maxBackoff
+	return !isListed && time.Since(d.dialledAt) >= maxBackoff
 }
 
 // Until ctx ends, redialDeparted calls the members that have left. Such a node may start again without knowing any address
@@ -50,13 +53,19 @@ func (j *Joiner) redialDeparted(ctx context.Context) {
 	departures := make(map[string]*departure) // by name
 	for wait.For(ctx, redialInterval) {
 		j.updateDepartures(departures)
-		due := slices.DeleteFunc(slices.Collect(maps.Values(departures)), func(d *departure) bool { return !j.isDue(d) })
+		var due []*departure
+		for _, d := range departures {
+			if j.isDue(d) {
+				due = append(due, d)
+			}
+		}
 		rand.Shuffle(len(due), func(a, b int) { due[a], due[b] = due[b], due[a] })
 		var calls sync.WaitGroup
 		for _, d := range due[:min(len(due), maxRedials)] {
 			calls.Go(func() {
 				d.dialledAt = time.Now()
-				if _, err := j.redial(ctx, d.Member, helloTimeout); errors.Is(err, syscall.ECONNREFUSED) {
+				_, err := j.redial(ctx, d.Member, helloTimeout)
+				if errors.Is(err, syscall.ECONNREFUSED) {
 					d.Status = member.Left // its process has ended
 				}
 			})
@@ -68,15 +77,17 @@ func (j *Joiner) redialDeparted(ctx context.Context) {
 // updateDepartures adds the members that have left or failed, and removes those that are back or too long gone.
 func (j *Joiner) updateDepartures(departures map[string]*departure) {
 	for _, m := range j.View.All() {
+		hasDeparted := m.Status == member.Left || m.Status == member.Failed
 		switch d := departures[m.Name]; {
-		case m.Self || m.Status != member.Left && m.Status != member.Failed:
+		case m.Self || !hasDeparted:
 			delete(departures, m.Name)
 		case d == nil || d.Host() != m.Host() || d.Status != m.Status:
 			departures[m.Name] = &departure{Member: m, at: time.Now()}
 		}
 	}
 	maps.DeleteFunc(departures, func(_ string, d *departure) bool {
-		return (d.Status == member.Left || len(departures) > maxDepartures) && time.Since(d.at) > redialWindow
+		canExpire := d.Status == member.Left || len(departures) > maxDepartures
+		return canExpire && time.Since(d.at) > redialWindow
 	})
 	var departed []cluster.Member
 	for _, d := range departures {
@@ -96,7 +107,8 @@ func (j *Joiner) RecallBeforeLeave(ctx context.Context) {
 	for _, m := range j.View.All() {
 		if m.Status == member.Left {
 			calls.Go(func() {
-				if reply, err := j.redial(ctx, m, replyTimeout); err == nil && reply.GetIncarnation() != m.Incarnation {
+				reply, err := j.redial(ctx, m, replyTimeout)
+				if err == nil && reply.GetIncarnation() != m.Incarnation {
 					hasAnswer.Store(true)
 				}
 			})
@@ -123,7 +135,7 @@ func (j *Joiner) redial(ctx context.Context, m cluster.Member, timeout time.Dura
 	defer link.Close()
 	reply, err := j.hello(ctx, link, timeout)
 	j.strangers.Record(m.Addr, err)
-	if errors.Is(err, errRefused) && !errors.Is(err, errRotating) {
+	if isFinalRefusal(err) {
 		j.Bus.NoticeOnce(m.Addr, "%s runs again at %s, but refuses to join: %q", m.Name, m.Addr, reply.GetRefusal())
 	}
 	return reply, err

@@ -44,10 +44,14 @@ type reservation struct {
 // Raft group. A node that has just started alone delays its answer, so that it doesn't give away its former cluster's names.
 func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error) {
 	j := r.Joiner
-	for j.mayBeRedialled() && wait.For(ctx, yieldInterval) {
+	for j.mayBeRedialled() {
+		if !wait.For(ctx, yieldInterval) {
+			break
+		}
 	}
 	// The reservations come first, because each ends when the view lists its node.
-	reply := &wire.NamesReply{Reserved: r.reserve(callerOf(ctx), ipOf(req.Peer().Addr), req.Msg)}
+	reserved := r.reserve(callerOf(ctx), ipOf(req.Peer().Addr), req.Msg)
+	reply := &wire.NamesReply{Reserved: reserved}
 	add := func(m cluster.Member, hasExited bool) {
 		reply.Processes = append(reply.Processes,
 			&wire.NamesReply_Process{Node: m.Name, Incarnation: m.Incarnation, Addr: m.Addr, HasEnded: hasExited})

@@ -79,7 +79,8 @@ func (s *search) run(ctx context.Context) {
 func (s *search) close() {
 	s.running.Wait()
 	for len(s.results) > 0 {
-		_ = (<-s.results)()
+		apply := <-s.results
+		_ = apply()
 	}
 }
 
@@ -92,7 +93,10 @@ func (s *search) step(ctx context.Context, until time.Time) (refusal error) {
 			s.lookingUp = true
 			s.running.Go(func() {
 				addrs, err := s.Seeds.Seeds(ctx)
-				s.results <- func() error { s.storeSeeds(addrs, err); return nil }
+				s.results <- func() error {
+					s.storeSeeds(addrs, err)
+					return nil
+				}
 			})
 		} else if s.nextLookup.Before(until) {
 			until = s.nextLookup
@@ -155,7 +159,11 @@ func (s *search) dueAddrs(now time.Time) (addrs []string) {
 		}
 	}
 	for _, addr := range others {
-		if s.isCandidate(addr) && (!s.isSelf(addr) || !now.Before(s.targets[addr].next)) {
+		if !s.isCandidate(addr) {
+			continue
+		}
+		isBackingOff := s.isSelf(addr) && now.Before(s.targets[addr].next)
+		if !isBackingOff {
 			addrs = append(addrs, addr)
 		}
 	}
@@ -169,7 +177,8 @@ func (s *search) dueAddrs(now time.Time) (addrs []string) {
 func (s *search) handleHandshake(ctx context.Context, addr string, hs *handshake, err error) error {
 	delete(s.pending, addr)
 	t := s.target(addr)
-	if t.self = errors.Is(err, errSelf); err == nil {
+	t.self = errors.Is(err, errSelf)
+	if err == nil {
 		defer hs.Close()
 		t.name = hs.host.Node
 		if m, _ := s.View.Find(t.name); m.Host() != hs.host || m.Status != member.Alive {
@@ -236,8 +245,11 @@ func (s *search) isCandidate(addr string) bool {
 // isSelf reports whether an address is this node's own, or led to this node at the last attempt. Another node may get
 // such an address later.
 func (s *search) isSelf(addr string) bool {
+	if addr == s.Addr.String() {
+		return true
+	}
 	t := s.targets[addr]
-	return addr == s.Addr.String() || t != nil && t.self
+	return t != nil && t.self
 }
 
 // areAllSelf reports whether there is at least one address, and all of them lead to this node.

@@ -50,24 +50,28 @@ func (s *search) start(ctx context.Context, joined func() bool) error {
 	defer s.Life.Enter(lifecycle.Joining, joining)
 	deadline := time.Now().Add(startTimeout)
 	var aloneSince time.Time // when Seeds began to list only this node
-	for !joined() && (len(s.View.Others()) == 0 || !s.triedAllSeeds()) {
+	for !joined() {
+		if len(s.View.Others()) > 0 && s.triedAllSeeds() {
+			break
+		}
 		until := deadline
-		if !s.triedAllSeeds() || !s.seedsAreSelf() {
-			aloneSince = time.Time{}
-		} else {
+		if s.triedAllSeeds() && s.seedsAreSelf() {
 			if aloneSince.IsZero() {
 				aloneSince = time.Now()
 			}
 			until = aloneSince.Add(aloneTimeout)
+		} else {
+			aloneSince = time.Time{}
 		}
 		refusal := s.step(ctx, until)
+		isUnrelated := errors.Is(refusal, errStranger) && !errors.Is(refusal, credential.ErrReplaced)
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(refusal, errRotating):
 			s.Life.Enter(lifecycle.Joining, awaitingRotation)
 			deadline = time.Now().Add(startTimeout)
-		case refusal != nil && (errors.Is(refusal, credential.ErrReplaced) || !errors.Is(refusal, errStranger)):
+		case refusal != nil && !isUnrelated:
 			return refusal
 		case slices.ContainsFunc(s.View.All(), func(m cluster.Member) bool { return s.Faults.IsCut(m.Name) }):
 			return nil // this node has found its cluster, and starts on its side of a cut
@@ -99,13 +103,15 @@ func (s *search) storeSeeds(addrs []string, err error) {
 	if len(s.View.Others()) == 0 {
 		interval = aloneLookupInterval
 	}
-	s.nextLookup = time.Now().Add(time.Duration(float64(interval) * (1 + lookupJitter*(2*rand.Float64()-1))))
+	jitter := lookupJitter * (2*rand.Float64() - 1)
+	s.nextLookup = time.Now().Add(time.Duration(float64(interval) * (1 + jitter)))
 	if err != nil {
 		s.reportSeedError(err.Error(), "; asking again every few seconds")
 		s.Life.Enter(lifecycle.Joining, "looking for others: "+err.Error())
 		return
 	}
-	s.hasSeeds, s.seeds = true, nil
+	s.hasSeeds = true
+	s.seeds = nil
 	otherFamily := false
 	for _, text := range addrs[:min(len(addrs), maxSeeds)] {
 		switch a, err := netip.ParseAddrPort(text); {

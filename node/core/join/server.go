@@ -24,7 +24,9 @@ type Server struct{ Joiner *Joiner }
 // Hello checks whether the caller may join. The caller needs the same kind of ledger as this node, a name that no
 // other member has, and an address that all members can reach.
 func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
-	j, caller, addr := s.Joiner, callerOf(ctx), req.Msg.GetAddr()
+	j := s.Joiner
+	caller := callerOf(ctx)
+	addr := req.Msg.GetAddr()
 	digest := j.Replica.Digest()
 	reply := &wire.HelloReply{
 		Node:        j.Self.Node,
@@ -53,7 +55,8 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		why, err := j.checkAddress(ctx, caller.Node, addr, req.Peer().Addr)
 		if err != nil {
 			return nil, connect.NewError(connect.CodeUnavailable, err)
-		} else if why != "" {
+		}
+		if why != "" {
 			return answer(why)
 		}
 	}
@@ -63,8 +66,10 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 	owner, taken, err := j.nameOwner(ctx, caller, addr)
 	if err != nil {
 		return nil, connect.NewError(connect.CodeUnavailable, err)
-	} else if taken {
-		reply.Taken, reply.Members = owner.Addr, append(j.View.Others(), j.Self.Node)
+	}
+	if taken {
+		reply.Taken = owner.Addr
+		reply.Members = append(j.View.Others(), j.Self.Node)
 		return answer("the cluster has a node called " + owner.Name + " already, at " + owner.Addr + "; give another --sname")
 	}
 	if _, err := netip.ParseAddrPort(addr); err == nil {
@@ -90,12 +95,17 @@ func (s Server) AwaitNameOwner(ctx context.Context, h lot.Host) (owner cluster.M
 		var again <-chan time.Time
 		m, _ := j.View.Find(h.Node)
 		_, isReplaced := j.View.NameOwner(h)
-		losesTie := checks >= tieChecks && m.Incarnation < h.Incarnation || checks >= 2*tieChecks
-		if m.Status != member.Alive || m.Host() == h {
+		maxChecks := 2 * tieChecks
+		if m.Incarnation < h.Incarnation {
+			maxChecks = tieChecks
+		}
+		mustYield := isReplaced || checks >= maxChecks
+		switch {
+		case m.Status != member.Alive || m.Host() == h:
 			checks = 0
-		} else if (isReplaced || losesTie) && j.isMemberReady(ctx, m) {
+		case mustYield && j.isMemberReady(ctx, m):
 			return m, true
-		} else {
+		default:
 			again = time.After(time.Second)
 		}
 		select {

@@ -36,8 +36,11 @@ func Survivors(j *Joiner) []lot.Host {
 	defer cancel()
 	return j.askMembers(func(link *peer.Link, m cluster.Member) bool {
 		reply, err := askCensus(ctx, link)
-		isOther := link.Peer().Name != "" && !leadsTo(link, m.Host()) || errors.Is(err, credential.ErrCookie)
-		return !peer.IsGone(err) && !isOther && !reply.GetLacksLot() && !reply.GetLeaving()
+		isOtherProcess := link.Peer().Name != "" && !leadsTo(link, m.Host())
+		if isOtherProcess || peer.IsGone(err) || errors.Is(err, credential.ErrCookie) {
+			return false
+		}
+		return !reply.GetLacksLot() && !reply.GetLeaving()
 	})
 }
 
@@ -106,23 +109,26 @@ func IsCopied(j *Joiner, survivors []lot.Host) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), failedMemberTimeout)
 	defer cancel()
 	ours := j.Replica.Version()
-	return len(j.askMembers(func(link *peer.Link, m cluster.Member) bool {
+	holders := j.askMembers(func(link *peer.Link, m cluster.Member) bool {
 		if !slices.Contains(survivors, m.Host()) {
 			return false
 		}
 		theirs, err := replicate.VersionOf(ctx, link, m.Name, j.Replica)
 		return err == nil && theirs.Covers(ours)
-	})) > 0
+	})
+	return len(holders) > 0
 }
 
 // askMembers calls ask for all live and silent members at once, and returns those for which it is true. The links bypass
 // injected faults.
 func (j *Joiner) askMembers(ask func(*peer.Link, cluster.Member) bool) []lot.Host {
-	members, silent := j.View.All(), j.View.Silent()
+	members := j.View.All()
+	silent := j.View.Silent()
 	hosts := make([]lot.Host, len(members))
 	var calls sync.WaitGroup
 	for i, m := range members {
-		if m.Self || m.Status != member.Alive && !slices.Contains(silent, m.Name) {
+		mayBeRunning := m.Status == member.Alive || slices.Contains(silent, m.Name)
+		if m.Self || !mayBeRunning {
 			continue
 		}
 		calls.Go(func() {
