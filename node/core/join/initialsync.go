@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"parking/lot"
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
@@ -70,8 +71,7 @@ func (j *Joiner) pullAll(ctx context.Context) (refusal error) {
 // hasSharedLog reports whether the ledger is a replicated log (Raft) rather than a CRDT.
 func (j *Joiner) hasSharedLog() bool { return j.Kind != replica.DefaultLedger }
 
-// syncMembers greets and pulls from the named members concurrently, and records the results in s. During startup, members that
-// reply but can't be fully synced are left in j.unsynced for pullMissing to retry.
+// syncMembers greets and pulls from the named members concurrently, and records the results in s.
 func (j *Joiner) syncMembers(ctx context.Context, s *syncRound, names []string) {
 	timeout := max(replyTimeout, time.Duration(len(j.View.Others()))*timePerMember)
 	if j.Life.IsReady() { // startup isn't waiting on us, so allow for the slowest link
@@ -84,40 +84,74 @@ func (j *Joiner) syncMembers(ctx context.Context, s *syncRound, names []string) 
 			if err != nil {
 				return
 			}
-			reply, err := j.helloMember(ctx, link, timeout)
-			behind := false
-			if err == nil {
-				behind, err = j.catchUp(ctx, link, reply, i < directJoins)
-			}
-			if err == nil {
-				j.returnGates(reply) // first, so that hasUnlistedClaimant sees their owners
-			}
-			if err == nil && j.Life.IsReady() && reply.GetMet() && j.hasUnlistedClaimant() && !s.exchanged.Swap(true) {
-				j.exchangeMembers(link)
-				j.View.AwaitRefresh(ctx)
-			}
-			if err != nil && !j.Life.IsReady() {
-				j.awaitsLot.Store(true)
-			} else if err == nil && !behind {
-				j.notePull(reply)
-			}
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.hasState = s.hasState || err == nil
-			s.unlisted = s.unlisted || reply != nil && !reply.GetListed()
-			if reply != nil && (behind || err != nil) && !j.Life.IsReady() {
-				j.unsynced = append(j.unsynced, link.Host)
-			}
-			if isFinalRefusal(err) {
-				s.refusal = err
-			} else if err != nil {
-				j.Log.Debug("first pull failed", "peer", name, "err", err)
-			} else if age := reply.GetReadyMs(); age > 0 {
-				s.hasReady, s.hasOlder = true, s.hasOlder || reply.GetMet() || age > j.readyMillis()
-			}
+			result := j.syncMember(ctx, s, link, timeout, i < directJoins)
+			j.recordResult(s, link.Host, result)
 		})
 	}
 	calls.Wait()
+}
+
+// A syncResult is the outcome of syncing with one member.
+type syncResult struct {
+	reply  *wire.HelloReply // nil if the member didn't reply to Hello
+	behind bool             // a full state transfer is still needed
+	err    error
+}
+
+// syncMember sends Hello to a member and, if it accepts this node, pulls from it. timeout applies to each Hello, and
+// mayJoin is passed on to catchUp.
+func (j *Joiner) syncMember(ctx context.Context, s *syncRound, link *cluster.Link, timeout time.Duration, mayJoin bool) syncResult {
+	var r syncResult
+	r.reply, r.err = j.helloMember(ctx, link, timeout)
+	if r.err == nil {
+		r.behind, r.err = j.catchUp(ctx, link, r.reply, mayJoin)
+	}
+	if r.err != nil {
+		if !j.Life.IsReady() {
+			j.awaitsLot.Store(true)
+		}
+		return r
+	}
+	j.returnGates(r.reply) // first, so that hasUnlistedClaimant sees their owners
+	if j.Life.IsReady() && r.reply.GetMet() && j.hasUnlistedClaimant() {
+		alreadyExchanged := s.exchanged.Swap(true)
+		if !alreadyExchanged {
+			j.exchangeMembers(link)
+			j.View.AwaitRefresh(ctx)
+		}
+	}
+	if !r.behind {
+		j.notePull(r.reply)
+	}
+	return r
+}
+
+// recordResult adds the result of syncing with h to s. During startup, a member that replied but couldn't be fully
+// synced is left for pullMissing to retry.
+func (j *Joiner) recordResult(s *syncRound, h lot.Host, r syncResult) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r.err == nil {
+		s.hasState = true
+	}
+	if r.reply != nil {
+		if !r.reply.GetListed() {
+			s.unlisted = true
+		}
+		isIncomplete := r.behind || r.err != nil
+		if isIncomplete && !j.Life.IsReady() {
+			j.unsynced = append(j.unsynced, h)
+		}
+	}
+	switch age := r.reply.GetReadyMs(); {
+	case isFinalRefusal(r.err):
+		s.refusal = r.err
+	case r.err != nil:
+		j.Log.Debug("first pull failed", "peer", h.Node, "err", r.err)
+	case age > 0:
+		s.hasReady = true
+		s.hasOlder = s.hasOlder || r.reply.GetMet() || age > j.readyMillis()
+	}
 }
 
 // catchUp pulls from a member that accepted our Hello. With the CRDT ledger, matching digests skip the pull. behind
