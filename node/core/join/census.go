@@ -32,12 +32,12 @@ func (j *Joiner) lacksLot() bool {
 	if j.hasSharedLog() {
 		return j.Replica.Gates() == 0 && len(j.View.Silent()) > 0
 	}
-	if j.hasLot.Load() || j.isLotGone.Load() {
+	if j.lotState.isHeld() || j.lotState.isGone() {
 		return false
 	}
 	// If this node has started alone, and its members have not started through it, its former cluster has found it.
-	wasRediscovered := j.IsJoining() && j.acceptedAt.IsZero() && !j.hasAcceptedStarter.Load()
-	return wasRediscovered || j.awaitsLot.Load() || len(j.View.Silent()) > 0
+	wasRediscovered := j.IsJoining() && j.joinState.startedAlone()
+	return wasRediscovered || j.lotState.isAwaited() || len(j.View.Silent()) > 0
 }
 
 // IsCutOff reports whether a node's copy is no substitute for the lot, which other nodes may have. A node that has a disk,
@@ -62,7 +62,7 @@ func IsCutOff(j *Joiner) bool {
 
 // isStranded reports whether this node has never joined a ready node, but knows of nodes that it can't reach.
 func (j *Joiner) isStranded() bool {
-	if j.hasJoined.Load() {
+	if j.joinState.hasJoined() {
 		return false
 	}
 	return j.Life.State().Phase() == lifecycle.Isolated || len(j.View.Silent()) > 0
@@ -78,7 +78,7 @@ func (j *Joiner) hasRecordedExit() (found bool) {
 
 // offersLot reports whether a node that has pulled this one's state has the lot.
 func (j *Joiner) offersLot() bool {
-	if j.hasLot.Load() {
+	if j.lotState.isHeld() {
 		return true
 	}
 	return j.Life.IsReady() && !j.lacksLot()
@@ -88,13 +88,12 @@ func (j *Joiner) offersLot() bool {
 func (j *Joiner) notePull(reply *wire.HelloReply) {
 	switch isReady := reply.GetReadyMs() > 0; {
 	case reply.GetLacksLot() && isReady:
-		j.awaitsLot.Store(true)
+		j.lotState.markAwaited()
 	case reply.GetLacksLot():
 	case isReady:
-		j.hasLot.Store(true)
-		j.hasPulledLot.Store(true)
+		j.lotState.markPulled()
 	case len(j.unreachedNeighbours()) == 0: // otherwise that node is about to withdraw its offer: see reportNeighbours
-		j.hasLot.Store(true)
+		j.lotState.markHeld()
 	}
 }
 
@@ -105,7 +104,7 @@ func (j *Joiner) reportLot(holders []string) {
 		j.Life.Solve(lifecycle.Empty)
 		return
 	}
-	j.awaitsLot.Store(true)
+	j.lotState.markAwaited()
 	who := cmp.Or(strings.Join(holders, " or "), "another node")
 	j.Life.Enter(lifecycle.Empty, "cut off from the lot, which "+who+" may have")
 }
@@ -136,7 +135,7 @@ func (j *Joiner) findLot(ctx context.Context) {
 		j.reportLot(j.View.Silent())
 		if j.lacksLot() {
 			holders := j.takeCensus(ctx)
-			j.isLotGone.Store(len(holders) == 0)
+			j.lotState.noteCensus(holders)
 			j.reportLot(holders)
 			again = time.After(interval)
 		}
@@ -188,7 +187,7 @@ func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool)
 		return false
 	case err == nil || connect.CodeOf(err) == connect.CodeUnimplemented: // a node of an old version cannot tell
 		if err := j.Ledger.PullFrom(ctx, m.Name); err == nil {
-			j.hasLot.Store(true)
+			j.lotState.markHeld()
 		}
 	}
 	return true
@@ -198,10 +197,10 @@ func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool)
 func (s Server) Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error) {
 	j := s.Joiner
 	joinsNeighbours := j.Directory != nil && !j.Apart
-	if joinsNeighbours && IsDialling(j) && j.hasLot.Load() { // a silent neighbour would outrank the disk
+	if joinsNeighbours && IsDialling(j) && j.lotState.isHeld() { // a silent neighbour would outrank the disk
 		return nil, connect.NewError(connect.CodeUnavailable, errors.New("this node is still starting"))
 	}
-	isEmpty := j.isLotGone.Load() && j.Replica.Spaces().Taken == 0
+	isEmpty := j.lotState.isGone() && j.Replica.Spaces().Taken == 0
 	return connect.NewResponse(&wire.CountReply{
 		LacksLot: isEmpty || !j.offersLot(),
 		Leaving:  j.Life.State().Phase() >= lifecycle.Leaving,

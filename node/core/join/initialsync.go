@@ -108,7 +108,7 @@ func (j *Joiner) syncMember(ctx context.Context, s *syncRound, link *cluster.Lin
 	}
 	if r.err != nil {
 		if !j.Life.IsReady() {
-			j.awaitsLot.Store(true)
+			j.lotState.markAwaited()
 		}
 		return r
 	}
@@ -140,7 +140,7 @@ func (j *Joiner) recordResult(s *syncRound, h lot.Host, r syncResult) {
 		}
 		isIncomplete := r.behind || r.err != nil
 		if isIncomplete && !j.Life.IsReady() {
-			j.unsynced = append(j.unsynced, h)
+			j.syncState.unsynced = append(j.syncState.unsynced, h)
 		}
 	}
 	switch age := r.reply.GetReadyMs(); {
@@ -169,7 +169,7 @@ func (j *Joiner) catchUp(ctx context.Context, link *cluster.Link, reply *wire.He
 	switch {
 	case !differs && !j.hasSharedLog(): // equal digests prove nothing under Raft: both replicas may trail the log
 		return false, nil
-	case !j.Life.IsReady() && j.hasFullState: // order matters: once ready, another goroutine owns hasFullState
+	case !j.Life.IsReady() && j.syncState.hasFullState: // order matters: once ready, another goroutine owns hasFullState
 		// One full state transfer is enough; take only deltas from the other members.
 		return j.Ledger.PullChanges(ctx, name)
 	}

@@ -114,24 +114,16 @@ type Config struct {
 // A Joiner joins the cluster and keeps this node joined.
 type Joiner struct {
 	Config
-	search             *search
-	reconnect          chan struct{} // Reconnect sends a value here, to check the failed members at once
-	hasJoined          atomic.Bool   // this node has joined another node that was ready
-	hasLot             atomic.Bool   // from the disk, or from a node that offers it
-	hasPulledLot       atomic.Bool   // from a ready node that offers it
-	awaitsLot          atomic.Bool   // this node has once known of a member that might have the lot
-	isLotGone          atomic.Bool   // a census has found no such member any more
-	hasAcceptedStarter atomic.Bool   // this node has accepted one that was starting
-	strangers          peer.Strangers
-	requiresPeer       bool // see RequirePeer
+	search       *search
+	reconnect    chan struct{} // wakes reconnectFailed
+	strangers    peer.Strangers
+	requiresPeer bool // see RequirePeer
 
-	departed        atomic.Value                   // []cluster.Member: those that redialDeparted calls
-	lastReadyCaller atomic.Pointer[cluster.Member] // the latest ready node that this one has accepted
+	joinState joinState
+	lotState  lotState
+	syncState syncState
 
-	acceptedAt   time.Time  // when another node first accepted this one; it does not change after the start
-	hasFullState bool       // Start has pulled the complete state of the cluster from one node
-	unsynced     []lot.Host // live members whose state this node still has to pull
-
+	departed  atomic.Value // []cluster.Member: those that redialDeparted calls
 	unreached atomic.Value // []unreachedNeighbour: those that may have the lot; nil until Start has dialled all neighbours
 }
 
@@ -164,7 +156,7 @@ const (
 // Start joins the nodes that it finds and pulls their state. If this node cannot start, or must not, Start
 // returns an error of one line that tells the user what to do.
 func (j *Joiner) Start(ctx context.Context) error {
-	j.hasLot.Store(j.Replica.Gates() != 0)
+	j.lotState.noteDisk(j.Replica.Gates() != 0)
 	var neighbours []cluster.Neighbour
 	if j.Directory != nil {
 		err := j.Directory.Publish(j.Addr.String(), j.Self.Incarnation)
@@ -183,7 +175,7 @@ func (j *Joiner) Start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := j.search.start(ctx, j.hasJoined.Load); err != nil {
+	if err := j.search.start(ctx, j.joinState.hasJoined); err != nil {
 		return err
 	}
 	if err := j.joinOwnSide(ctx); err != nil {
@@ -199,7 +191,7 @@ func (j *Joiner) Start(ctx context.Context) error {
 	}
 	j.Ledger.Open()
 	j.reportLot(j.View.Silent())
-	if len(j.unsynced) > 0 {
+	if len(j.syncState.unsynced) > 0 {
 		j.Gates.Hold()
 		j.reportSyncing()
 	}
@@ -289,7 +281,7 @@ func (j *Joiner) Run(ctx context.Context) {
 }
 
 // Welcomed returns the time when another node first accepted this one, or zero. Call it only after Start.
-func (j *Joiner) Welcomed() time.Time { return j.acceptedAt }
+func (j *Joiner) Welcomed() time.Time { return j.joinState.acceptedAt }
 
 // Close waits for the goroutines of Start. The caller must end the context of Start first.
 func (j *Joiner) Close() { j.search.close() }

@@ -72,13 +72,13 @@ func (j *Joiner) joinNeighbour(ctx context.Context, n cluster.Neighbour) error {
 func (j *Joiner) reportNeighbours(ctx context.Context, unreached []unreachedNeighbour) {
 	var awaited []unreachedNeighbour
 	for _, n := range unreached {
-		if j.hasPulledLot.Load() || !j.isRunning(n.Neighbour) {
+		if j.lotState.isPulled() || !j.isRunning(n.Neighbour) {
 			continue
 		}
 		j.Bus.Notice("%s is running on this host at %s, but %s cannot reach it (%v); "+
 			"check whether it is stopped or a firewall blocks it; trying again", n.Name, n.Addr, j.Self.Node, peer.Cause(n.err))
 		if n.Ledger == "" || n.Ledger == j.Kind {
-			j.hasLot.Store(false) // a running node's lot is newer than the one on this node's disk
+			j.lotState.markStale() // a running node's lot is newer than the one on this node's disk
 			awaited = append(awaited, n)
 			j.View.Remember(n.host(), n.Addr)
 			j.View.AwaitRefresh(ctx)

@@ -33,16 +33,16 @@ const (
 // So the members never list a node that has no state yet. If this node has founded a cluster of its own, it also adopts
 // the settings and gate claims of the other cluster before it joins.
 func (j *Joiner) joinNode(ctx context.Context, hs *handshake) error {
-	if !j.Life.IsReady() && j.acceptedAt.IsZero() {
-		j.acceptedAt = time.Now()
+	if !j.Life.IsReady() {
+		j.joinState.markAccepted()
 	}
-	if !j.hasJoined.Load() {
+	if !j.joinState.hasJoined() {
 		j.Gates.Hold() // a gate must not move before this node sees the members that have claimed gates
 		defer j.Gates.Release()
 		if err := j.Ledger.PullWith(ctx, hs, hs.host.Node); err != nil {
 			return fmt.Errorf("no state from the node at %s: %w", hs.Addr(), peer.Cause(err))
 		}
-		j.hasFullState = true
+		j.syncState.hasFullState = true
 		j.notePull(hs.reply)
 		j.Ledger.Open()
 		j.Ledger.AdoptCluster()
@@ -83,7 +83,7 @@ func (j *Joiner) returnGates(reply *wire.HelloReply) {
 }
 
 func (j *Joiner) setJoined() {
-	j.hasJoined.Store(true)
+	j.joinState.markJoined()
 	j.Life.Solve(lifecycle.Isolated)
 }
 
@@ -101,7 +101,7 @@ func (j *Joiner) awaitLink(ctx context.Context, name string) (*cluster.Link, err
 // IsJoining reports whether this node has founded a cluster and now sees other members, but has not joined a ready node
 // yet. Until it has joined one, it must not claim gates, because it may not know all claims.
 func (j *Joiner) IsJoining() bool {
-	return j.Life.IsReady() && !j.hasJoined.Load() && len(j.View.Others()) > 0
+	return j.Life.IsReady() && !j.joinState.hasJoined() && len(j.View.Others()) > 0
 }
 
 // mergeClusters runs until ctx ends. If this node has founded a cluster and then sees other members, mergeClusters
@@ -128,7 +128,7 @@ func (j *Joiner) mergeClusters(ctx context.Context) {
 // pullMissing pulls the states of the members from which Start could not get them. Until it has all these states, this
 // node is in the phase Syncing. For up to maxClaimDelay it also claims no gates.
 func (j *Joiner) pullMissing(ctx context.Context) {
-	if len(j.unsynced) == 0 {
+	if len(j.syncState.unsynced) == 0 {
 		return
 	}
 	release := sync.OnceFunc(j.Gates.Release)
@@ -136,8 +136,8 @@ func (j *Joiner) pullMissing(ctx context.Context) {
 	timer := time.AfterFunc(maxClaimDelay, release)
 	defer timer.Stop()
 	for interval := minPullBackoff; ; interval = min(2*interval, maxPullBackoff) {
-		j.unsynced = slices.DeleteFunc(j.unsynced, func(h lot.Host) bool { return j.pullStateOf(ctx, h) })
-		if len(j.unsynced) == 0 {
+		j.syncState.unsynced = slices.DeleteFunc(j.syncState.unsynced, func(h lot.Host) bool { return j.pullStateOf(ctx, h) })
+		if len(j.syncState.unsynced) == 0 {
 			j.Life.Solve(lifecycle.Syncing)
 			return
 		}
@@ -169,7 +169,7 @@ func (j *Joiner) pullStateOf(ctx context.Context, h lot.Host) bool {
 
 func (j *Joiner) reportSyncing() {
 	var names []string
-	for _, h := range j.unsynced {
+	for _, h := range j.syncState.unsynced {
 		names = append(names, h.Node)
 	}
 	j.Life.Enter(lifecycle.Syncing, "catching up from "+strings.Join(names, " "))

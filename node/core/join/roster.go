@@ -65,7 +65,7 @@ func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesReque
 			add(m, m.Status == member.Left)
 		}
 	}
-	if m := j.lastReadyCaller.Load(); m != nil && !j.hasJoined.Load() {
+	if m := j.joinState.lastReadyCaller.Load(); m != nil && !j.joinState.hasJoined() {
 		add(*m, false)
 	}
 	return connect.NewResponse(reply), nil
@@ -74,7 +74,7 @@ func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesReque
 // mayBeRedialled reports whether this node has just started alone, and so cannot know yet whether it has a cluster on
 // other computers.
 func (j *Joiner) mayBeRedialled() bool {
-	return !j.Addr.Addr().IsLoopback() && !j.hasJoined.Load() && time.Since(j.Life.Since(lifecycle.Joining)) < redialWait
+	return !j.Addr.Addr().IsLoopback() && !j.joinState.hasJoined() && time.Since(j.Life.Since(lifecycle.Joining)) < redialWait
 }
 
 // reserve replaces the reservation of a newcomer, and returns the names that it cannot have.

@@ -33,7 +33,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		Incarnation: j.Self.Incarnation,
 		Addr:        j.Addr.String(),
 		ReadyMs:     j.readyMillis(),
-		Met:         j.hasJoined.Load(),
+		Met:         j.joinState.hasJoined(),
 		Profile:     string(j.Profile),
 		Listed:      slices.Contains(j.View.Live(), caller),
 		Digest:      digest[:],
@@ -76,9 +76,9 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		wait.TrySend(j.search.callers, addr) // if this queue is full, the caller will call Hello again
 	}
 	if req.Msg.GetIsStarting() {
-		j.hasAcceptedStarter.Store(true)
+		j.joinState.noteStartingCaller()
 	} else {
-		j.lastReadyCaller.Store(&cluster.Member{Member: member.Member{Name: caller.Node, Addr: addr, Incarnation: caller.Incarnation}})
+		j.joinState.noteReadyCaller(cluster.Member{Member: member.Member{Name: caller.Node, Addr: addr, Incarnation: caller.Incarnation}})
 	}
 	return answer("")
 }
