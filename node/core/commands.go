@@ -13,13 +13,13 @@ import (
 
 type ackKey struct{}
 
-// WithAck returns a context for writes that wait until the given number of other nodes has confirmed them. It
-// overrides Config.Ack.
+// WithAck returns a context that overrides [Config.Ack]: writes made with it wait for that many peers to acknowledge
+// them.
 func WithAck(ctx context.Context, others int) context.Context {
 	return context.WithValue(ctx, ackKey{}, others)
 }
 
-// RequiredAcks returns the number of other nodes that must confirm a write with this context.
+// RequiredAcks returns how many peers must acknowledge a write made with ctx. See [WithAck].
 func (n *Node) RequiredAcks(ctx context.Context) int {
 	if others, set := ctx.Value(ackKey{}).(int); set {
 		return others
@@ -27,18 +27,18 @@ func (n *Node) RequiredAcks(ctx context.Context) int {
 	return n.cfg.Ack
 }
 
-// TrackEntry records an entry at this replica, even if the lot is full, because the vehicle is already inside. The
-// returned spaces show by how many vehicles the lot is overbooked.
+// TrackEntry records that a vehicle has already entered, without involving the gate. The CRDT ledger accepts the entry
+// even if the lot is full, in which case the result shows how far it is over capacity. Raft refuses it.
 func (n *Node) TrackEntry(ctx context.Context, p lot.Plate, g lot.GateID) (after lot.Spaces, err error) {
 	return n.Track(ctx, lot.Movement{Plate: p, Gate: g})
 }
 
-// TrackExit records an exit at this replica.
+// TrackExit records that a vehicle has already left. g may be 0 if the gate is unknown.
 func (n *Node) TrackExit(ctx context.Context, p lot.Plate, g lot.GateID) (after lot.Spaces, err error) {
 	return n.Track(ctx, lot.Movement{Plate: p, Gate: g, Out: true})
 }
 
-// Track records movements at this replica. If one of them is not allowed, Track records none.
+// Track records several entries and exits in order. If any of them is refused, none is recorded.
 func (n *Node) Track(ctx context.Context, moves ...lot.Movement) (after lot.Spaces, err error) {
 	var first lot.Movement
 	if len(moves) > 0 {
@@ -59,13 +59,13 @@ func (n *Node) Track(ctx context.Context, moves ...lot.Movement) (after lot.Spac
 	return receipt.Spaces, err
 }
 
-// Enter sends a vehicle into the lot through a gate, which may run on any node. It returns once this replica has the
-// new entry. After an error nothing has changed, unless the error's code is lot.Unknown.
+// Enter asks gate g, on whichever node runs it, to admit a vehicle. It returns once the entry is in the local replica.
+// An error means that nothing changed, unless its code is [lot.Unknown].
 func (n *Node) Enter(ctx context.Context, g lot.GateID, p lot.Plate) error {
 	return n.sendThroughGate(ctx, lot.Movement{Plate: p, Gate: g})
 }
 
-// Exit sends a vehicle out of the lot through a gate. Apart from that it behaves like Enter.
+// Exit is like [Node.Enter] but lets a vehicle out.
 func (n *Node) Exit(ctx context.Context, g lot.GateID, p lot.Plate) error {
 	return n.sendThroughGate(ctx, lot.Movement{Plate: p, Gate: g, Out: true})
 }
@@ -81,19 +81,19 @@ func (n *Node) sendThroughGate(ctx context.Context, m lot.Movement) error {
 	c.GateTook = time.Since(c.Start)
 	if err == nil {
 		err = n.Ledger.Confirm(ctx, receipt, r.Acks)
-	} else if lot.CodeOf(err) == lot.Unreachable { // if the majority is missing, report this instead
+	} else if lot.CodeOf(err) == lot.Unreachable { // a lost quorum is the more useful error
 		err = cmp.Or(n.Ledger.CheckQuorum(), err)
 	}
 	n.endCommand(c, receipt, err)
 	return err
 }
 
-// SetSpaces sets the number of spaces for all nodes.
+// SetSpaces sets the lot's capacity for the whole cluster.
 func (n *Node) SetSpaces(ctx context.Context, v int) error {
 	return n.changeSetting(ctx, lot.Setting{Name: "spaces", Value: v}, lot.CheckSpaces(v))
 }
 
-// SetGates sets the number of gates for all nodes.
+// SetGates sets the number of gates for the whole cluster.
 func (n *Node) SetGates(ctx context.Context, v int) error {
 	return n.changeSetting(ctx, lot.Setting{Name: "gates", Value: v}, lot.CheckGates(v))
 }
@@ -113,8 +113,8 @@ func (n *Node) changeSetting(ctx context.Context, s lot.Setting, invalid error) 
 	return err
 }
 
-// beginCommand checks a request of this node's user, and waits until the node is ready and the other nodes have kept
-// pace. Unless it fails, the caller must pass the command to endCommand.
+// beginCommand validates a user's request, then blocks until the node is ready and any lagging peers have caught up
+// enough. On success, the caller must pass the result to endCommand.
 func (n *Node) beginCommand(ctx context.Context, r lot.Request, m lot.Movement) (event.Command, error) {
 	if err := n.Ledger.Check(r); err != nil {
 		return event.Command{}, err
@@ -138,7 +138,7 @@ func (n *Node) beginCommand(ctx context.Context, r lot.Request, m lot.Movement) 
 	return c, nil
 }
 
-// endCommand announces the result of a command on the bus.
+// endCommand emits c, with its outcome, on the bus.
 func (n *Node) endCommand(c event.Command, receipt lot.Receipt, err error) {
 	c.Host = receipt.Host
 	c.First, c.Last = receipt.First, receipt.Last

@@ -18,24 +18,24 @@ import (
 	"parking/node/member"
 )
 
-// A Config configures a Node. Start with DefaultConfig.
+// A Config configures a [Node]. Start from [DefaultConfig].
 type Config struct {
-	Name    string           // unique in the cluster
-	Cluster string           // the cluster's name; a node refuses nodes of other clusters
-	Keys    *credential.Keys // computed from the cookie; equal on all nodes of the cluster
+	Name    string           // must be unique within the cluster
+	Cluster string           // nodes with a different cluster name are rejected
+	Keys    *credential.Keys // derived from the cookie, which all members share
 
 	Network member.Transport // New takes ownership of it
 	join.Options
 
-	Gates  Setting // the number of gates, if this node is the cluster's first
-	Spaces Setting // the number of spaces, if this node is the cluster's first
+	Gates  Setting // initial number of gates, used only by a new lot
+	Spaces Setting // initial number of spaces, used only by a new lot
 
-	LogSize int            // the number of recent changes that the node keeps for others; 0: crdt.DefaultLog
-	Push    Push           // how this node sends its changes to the other nodes
-	Profile member.Profile // the kind of network between the nodes
-	Ack     int            // the number of other nodes that must confirm a write, at most replica.MaxAcks
-	Gossip  time.Duration  // the interval between rounds of gossip; 0: the default of Profile
-	Pull    time.Duration  // the mean interval between pulls
+	LogSize int // recent mutations kept to serve deltas; 0 means crdt.DefaultLog
+	Push    Push
+	Profile member.Profile // tunes gossip and failure detection for the network
+	Ack     int            // peers that must acknowledge each write, up to replica.MaxAcks
+	Gossip  time.Duration  // gossip interval; 0 means the Profile's default
+	Pull    time.Duration  // mean anti-entropy interval when idle
 	Now     func() time.Time
 	Rand    *rand.Rand // New takes ownership of it
 	Log     *slog.Logger
@@ -43,44 +43,42 @@ type Config struct {
 	Extensions
 }
 
-// Extensions let other packages change a node from outside. The zero value changes nothing. node.New fills
-// all fields; its NewLedger calls node.Node.newLedger.
+// Extensions holds optional hooks for features outside the core, such as Raft, persistence and fault injection. Any of
+// them may be nil. See node.New for how they are wired up.
 type Extensions struct {
-	// WrapNetwork returns the network that the node uses instead of Config.Network. nameAt returns the name of the
-	// member at an address, or "".
+	// WrapNetwork wraps [Config.Network]. nameAt maps an address to a member's name, or to "" if it is unknown.
 	WrapNetwork func(t member.Transport, nameAt func(addr string) string) member.Transport
-	// NewCredentials returns the credentials that the node uses instead of a certificate that Config.Keys have signed.
+	// NewCredentials replaces the default credentials, a certificate signed with [Config.Keys].
 	NewCredentials func(credential.Identity) (peer.Credentials, error)
-	// WrapListener returns the listener that the node uses instead of l. Other nodes connect to this listener.
+	// WrapListener wraps the listener that accepts connections from peers.
 	WrapListener func(l net.Listener) net.Listener
-	// NewLedger returns the ledger that the node uses instead of its own one. All nodes of a cluster need the same kind
-	// of ledger.
+	// NewLedger replaces the default CRDT ledger. It is called before the Controller, Joiner and Agent exist. All
+	// members must use the same kind of ledger.
 	NewLedger func(*Parts) Ledger
-	// AdmitPush gets the context of each message that another node has pushed, before the ledger does. It may block. After
-	// an error, the lane of that message ends.
+	// AdmitPush is called before the ledger receives a direct push, and may block. If it returns an error, the push is
+	// rejected and its connection is closed.
 	AdmitPush func(context.Context) error
-	// LosesPush reports whether the node ignores a change that another node has pushed. The node then gets this change
-	// when it pulls.
+	// LosesPush reports whether to drop a gossiped or direct push from the named node. Pulls are unaffected.
 	LosesPush func(from string) bool
-	// LosesGossip reports whether the node ignores an event of gossip even before Serf can pass it on.
+	// LosesGossip reports whether to drop an incoming gossip event before Serf can deliver or forward it.
 	LosesGossip func(payload []byte) bool
 }
 
-// Push is how a node sends its changes to the other nodes. They pull the changes that get lost.
+// Push selects how a node sends new mutations to its peers. Either way, anti-entropy repairs any losses.
 type Push string
 
 const (
 	Gossip Push = "gossip" // as Serf user events
-	Fanout Push = "fanout" // directly to each node; the same as Gossip if the cluster has more than 33 nodes
+	Fanout Push = "fanout" // directly to each peer; falls back to Gossip above 33 nodes
 )
 
 // A Setting is the initial number of gates or spaces.
 type Setting struct {
 	Value int
-	Given bool // a user has chosen the value, so it is not a default
+	Given bool // Value was chosen explicitly rather than defaulted
 }
 
-// DefaultConfig returns a configuration that still needs Name, Keys, Network and Rand.
+// DefaultConfig returns the default configuration. The caller must still set Name, Keys, Network and Rand.
 func DefaultConfig() Config {
 	return Config{
 		Cluster: "parking",
@@ -110,7 +108,7 @@ func (c *Config) validate() error {
 	return errors.Join(replica.CheckAcks(c.Ack), lot.CheckGates(c.Gates.Value), lot.CheckSpaces(c.Spaces.Value))
 }
 
-// Settings returns the initial settings of the lot.
+// Settings returns the settings to bootstrap a new lot with.
 func (c *Config) Settings() []lot.Setting {
 	return []lot.Setting{{Name: "gates", Value: c.Gates.Value, Initial: true}, {Name: "spaces", Value: c.Spaces.Value, Initial: true}}
 }

@@ -28,34 +28,34 @@ import (
 	"parking/node/member"
 )
 
-// A Node is one member of a cluster. Its methods are safe for concurrent use. If a method changes something, or needs
-// other nodes, it waits until the node is ready.
+// A Node is a member of a cluster. Its methods are safe for concurrent use. Those that write to the lot or contact
+// other nodes block until the node is ready.
 type Node struct {
 	cfg Config
 	Parts
-	handlers    peer.Handlers // answer other nodes; no longer change once Run has begun
-	hasLostName atomic.Bool   // this node is about to end, and a later change would end with it
+	handlers    peer.Handlers // serve requests from peers; read-only once Run starts
+	hasLostName atomic.Bool   // lost a name conflict and is exiting, so new writes would be lost
 }
 
-// Parts are the parts of a node. Other packages use them to observe the node, to call other nodes, or to change what
-// the node does. Invariant: New sets each field but Agent once, and none changes afterwards.
+// Parts holds a node's components, so that other packages can observe the node, call its peers or extend it. [New] sets
+// every field except Agent, and none is reassigned afterwards.
 type Parts struct {
 	Self        lot.Host
-	Bus         *event.Bus // announces everything that happens on the node
+	Bus         *event.Bus // carries all of the node's events
 	Life        *lifecycle.Lifecycle
-	Credentials peer.Credentials      // prove that the node belongs to the cluster
-	Mux         *member.Mux           // the network, which gossip and calls share
-	View        *cluster.View         // knows which nodes are alive
-	Links       *cluster.Links        // has a connection to each of them
+	Credentials peer.Credentials      // authenticate the node to its peers
+	Mux         *member.Mux           // shares one transport between gossip and RPCs
+	View        *cluster.View         // tracks membership
+	Links       *cluster.Links        // connections to the live peers
 	Replica     *replica.Store        // this node's copy of the lot
-	Replicator  *replicate.Replicator // exchanges changes with other copies; never runs under raft
-	Ledger      Ledger                // records what this node changes: in Replica alone, or together with other nodes
-	Controller  *gates.Controller     // decides which gates this node runs, and runs them
-	Joiner      *join.Joiner          // finds the cluster, joins it, and keeps this node in it
+	Replicator  *replicate.Replicator // push and anti-entropy; never runs under Raft
+	Ledger      Ledger                // the write path, either CRDT or Raft
+	Controller  *gates.Controller     // claims and runs this node's gates
+	Joiner      *join.Joiner          // discovers, joins and rejoins the cluster
 	Agent       *member.Agent         // Serf; nil until Run starts it
 }
 
-// New returns a node that has not started. New takes ownership of cfg.Network, even if it returns an error.
+// New builds a node without starting it; see [Node.Run]. It takes ownership of cfg.Network even if it fails.
 func New(cfg Config) (*Node, error) {
 	if err := cfg.validate(); err != nil {
 		if cfg.Network != nil {
@@ -89,7 +89,6 @@ func New(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// newCredentials returns the credentials with which this node proves its identity to other nodes.
 func (c *Config) newCredentials(id credential.Identity) (peer.Credentials, error) {
 	if c.NewCredentials != nil {
 		return c.NewCredentials(id)
@@ -97,13 +96,13 @@ func (c *Config) newCredentials(id credential.Identity) (peer.Credentials, error
 	return c.Keys.Certify(id, rand.Reader)
 }
 
-// NewRand returns a new random source, and takes its seed from another one. Each goroutine needs its own source,
-// because sources are not safe for concurrent use.
+// NewRand returns a new generator seeded from an existing one. Generators aren't safe for concurrent use, so each
+// goroutine needs its own.
 func NewRand(from *mathrand.Rand) *mathrand.Rand {
 	return mathrand.New(mathrand.NewPCG(from.Uint64(), 0))
 }
 
-// initLedger makes the parts that keep the list of vehicles.
+// initLedger builds the replica and the ledger on top of it. n.Joiner doesn't exist yet, so Survivors reads it lazily.
 func (n *Node) initLedger() {
 	n.Replica = replica.New(n.Self, cmp.Or(n.cfg.LogSize, crdt.DefaultLog), n.cfg.Now, n.Bus)
 	n.Replicator = replicate.New(replicate.Config{
@@ -122,7 +121,6 @@ func (n *Node) initLedger() {
 	}
 }
 
-// initJoiner makes the part that joins the cluster.
 func (n *Node) initJoiner() {
 	n.Joiner = join.New(join.Config{
 		Options:     n.cfg.Options,
@@ -137,7 +135,7 @@ func (n *Node) initJoiner() {
 		Ledger:      n.Ledger,
 		Kind:        n.Ledger.Kind(),
 		Profile:     cmp.Or(n.cfg.Profile, member.Laptop),
-		HasPackets:  func() bool { return n.Agent.HasPackets() }, // Run makes the agent
+		HasPackets:  func() bool { return n.Agent.HasPackets() }, // n.Agent is nil until Run
 		Gates:       n.Controller,
 		Life:        n.Life,
 		Bus:         n.Bus,
@@ -145,7 +143,6 @@ func (n *Node) initJoiner() {
 	})
 }
 
-// initHandlers connects the parts to the calls and pushes of other nodes.
 func (n *Node) initHandlers() {
 	n.handlers = peer.Handlers{
 		Calls: server{
@@ -165,7 +162,7 @@ func (n *Node) initHandlers() {
 	}
 }
 
-// An admittingReceiver passes on only the messages that Extensions.AdmitPush accepts.
+// An admittingReceiver runs [Extensions.AdmitPush] before handing each push to the ledger.
 type admittingReceiver struct {
 	peer.Receiver
 	admit func(context.Context) error

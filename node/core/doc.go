@@ -1,23 +1,26 @@
-// Package core implements one member of a parking cluster. [Parts] lists its parts, [New] connects them, and [Node.Run]
-// starts their goroutines. Two flows run through them. An arrow is a call, and each line begins in another goroutine.
+// Package core implements a member of a parking cluster. Start with core.go, where [Parts] lists a node's components
+// and [New] wires them together. [Node.Run] then starts their goroutines.
 //
-// An entry at larry reaches gary:
+// The two paths below show how the components cooperate. Each line runs in a different goroutine, and arrows are calls.
 //
-//	larry  Node.Track -> Store.Record: changes the document, announces it on the bus, and fills the outbox
-//	       Replicator.sendGossip: empties the outbox -> Agent.Broadcast -> Serf's queue
-//	       gossiper.run: sends the event from that queue at once
-//	gary   Agent.receive: takes the event from Serf, and never blocks
-//	       Replicator.receiveGossip -> Store.Merge: changes the document, and announces it on the bus
-//	       Replicator.pullFrom -> Store.Merge: fetches whatever gossip has lost
+// An entry recorded on larry reaches gary:
 //
-// A gate of larry survives its death at gary:
+//	larry  Node.Track -> Store.Record: updates the replica, emits an event and queues the mutation
+//	       Replicator.sendGossip -> Agent.Broadcast: moves it from the outbox to Serf's queue
+//	       gossiper.run: transmits it without waiting for Serf's next round
+//	gary   Agent.receive: takes it from Serf without blocking
+//	       Replicator.receiveGossip -> Store.Merge: updates the replica and emits an event
+//	       Replicator.pullFrom -> Store.Merge: fetches anything that gossip lost
 //
-//	gary   Links.watch: the stream to larry breaks, and its address refuses connections -> View.MarkFailed
-//	       View.Run -> View.refresh: announces the death on the bus, also if only Serf has noticed larry's silence
-//	       Controller.Run -> Controller.Reconcile -> gates.Decide, then Store.Record with a claim, then Keeper.Start
+// When larry dies, one of its gates fails over to gary:
 //
-// The claim travels like an entry, and excludes nobody: both sides of a partition run the gate. Other packages listen on
-// the bus, for example to print a line, or plug into [Extensions].
+//	gary   Links.watch -> View.MarkFailed: the stream to larry breaks and its port refuses connections
+//	       View.Run -> View.refresh: emits the failure, whether Links or Serf detected it
+//	       Controller.Run -> Controller.Reconcile: plans (gates.Decide), claims (Store.Record), starts (Keeper.Start)
 //
-// docs/development/architecture.md follows both flows call by call.
+// A claim replicates like an entry. It is not a lock: with the CRDT ledger, both sides of a partition can run the same
+// gate.
+//
+// Other packages observe a node through its event bus and customize it through [Extensions]. For a call-by-call tour,
+// see docs/development/architecture.md.
 package core

@@ -9,7 +9,7 @@ import (
 	"parking/node/member"
 )
 
-// initGates makes the part that runs gates. Package gates imports nothing of a node, so it gets functions.
+// initGates wires up the gate controller. Package gates can't import the node's packages, so it is given callbacks.
 func (n *Node) initGates() {
 	n.Controller = gates.NewController(gates.Config{
 		Self:      n.Self,
@@ -28,7 +28,6 @@ func (n *Node) initGates() {
 	})
 }
 
-// gateMembers returns the members in the form that package gates needs to distribute the gates.
 func (n *Node) gateMembers() (members []gates.Member) {
 	for _, m := range n.View.All() {
 		members = append(members, gates.Member{

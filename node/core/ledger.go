@@ -13,44 +13,44 @@ import (
 	"parking/node/core/replicate"
 )
 
-// A Ledger records changes to the lot, and exchanges them with the other nodes. The kinds of ledger differ in what they
-// guarantee when they confirm a change. There are three implementations:
+// A Ledger is a replication strategy: it records changes to the lot and exchanges them with other nodes. The
+// implementations differ in what a successful write guarantees:
 //
-//   - crdtLedger, below, is the default,
-//   - persist.Ledger adds a journal to it, with --data,
-//   - consensus.Ledger replaces it, with --ledger raft.
+//   - crdtLedger is the default.
+//   - persist.Ledger adds a journal to it (--data).
+//   - consensus.Ledger uses Raft instead (--ledger raft).
 type Ledger interface {
-	lot.Ledger     // for the commands of users, and for gates
-	join.Puller    // for a node that joins the cluster
-	gaterpc.Merger // for requests to gates of other nodes
+	lot.Ledger     // used by commands and gates
+	join.Puller    // used while joining
+	gaterpc.Merger // used when calling remote gates
 
-	// Kind returns the name of this kind of ledger. All nodes of a cluster have the same kind.
+	// Kind returns the implementation's name, "crdt" or "raft". All members must agree on it.
 	Kind() string
-	// Check refuses a request that this kind of ledger can never carry out.
+	// Check returns an error if this ledger could never accept r, whatever the state of the lot.
 	Check(r lot.Request) error
-	// Found gives a new lot its settings, from the configuration of its first node. It changes nothing in an older lot.
+	// Found bootstraps a new lot with the given settings. It has no effect on a lot that already has settings.
 	Found(settings []lot.Setting)
-	// Run exchanges changes with the other nodes until ctx ends.
+	// Run replicates until ctx is done.
 	Run(ctx context.Context, agent replicate.Gossip)
-	// Receive handles a message that another node has pushed.
+	// Receive handles a direct push from a peer.
 	Receive(ctx context.Context, m *wire.PushRequest) error
-	// HasQuorum returns false while another node may have claimed this node's gates, and this node cannot learn of it.
+	// HasQuorum reports whether this node may run gates. Under Raft it is false while the node is cut off from the
+	// majority, which may have reassigned them.
 	HasQuorum() bool
-	// CheckQuorum returns an error while the cluster cannot record changes from this node. The error says what is missing.
+	// CheckQuorum returns a user-facing error if writes from this node currently can't be committed.
 	CheckQuorum() error
-	// Confirm blocks until the given number of other nodes has confirmed that they have the changes in a receipt.
+	// Confirm waits for the given number of peers to acknowledge the changes in r. Under Raft it returns immediately.
 	Confirm(ctx context.Context, r lot.Receipt, nodes int) error
-	// HandOver makes sure that the other nodes have all changes and can go on without this node, which is leaving. It
-	// reports whether it has succeeded within a few seconds.
+	// HandOver prepares the cluster to carry on without this node, which is leaving. It reports whether that succeeded
+	// with no changes lost, and gives up after a few seconds.
 	HandOver(ctx context.Context) bool
 }
 
-// pushTimeout limits the time to merge one pushed message.
+// pushTimeout bounds the pulls that an incoming push may trigger.
 const pushTimeout = 1500 * time.Millisecond
 
-// A crdtLedger answers as soon as this node has recorded a change, and sends the change to the other nodes afterwards.
-// So it works on every node at any time, and the nodes agree later. The Store has the methods that change this
-// replica, such as Record, and the Replicator has those that need other nodes.
+// A crdtLedger applies writes locally and replicates them asynchronously, so it is always available and eventually
+// consistent. The Store provides the local operations, such as Record, and the Replicator those that involve peers.
 type crdtLedger struct {
 	*replica.Store
 	*replicate.Replicator
@@ -62,7 +62,7 @@ func (crdtLedger) HasQuorum() bool           { return true }
 func (crdtLedger) CheckQuorum() error        { return nil }
 
 func (l crdtLedger) Found(settings []lot.Setting) {
-	_, _ = l.Record(context.Background(), lot.Request{Settings: settings}) // succeeds, because it needs no other node
+	_, _ = l.Record(context.Background(), lot.Request{Settings: settings}) // can't fail: no peer is involved
 }
 
 func (l crdtLedger) Receive(ctx context.Context, m *wire.PushRequest) error {

@@ -8,16 +8,17 @@ import (
 	"parking/node/core/cluster"
 )
 
-// pullsAfterLoss limits the nodes from which a node pulls when it loses a member.
+// pullsAfterLoss is the maximum number of peers to pull from when a member fails or leaves.
 const pullsAfterLoss = 3
 
-// followMembers keeps the view up to date until ctx ends. After each change, it opens and closes links, and pulls.
+// followMembers keeps the view current until ctx is done. On every membership change it updates the links and requests
+// pulls.
 func (n *Node) followMembers(ctx context.Context) {
 	var before []cluster.Member
 	n.View.Run(ctx, func() {
 		n.Links.Sync()
 		now := n.View.All()
-		if n.Life.IsReady() { // until then, the joiner pulls from all members
+		if n.Life.IsReady() { // during startup, the Joiner does the pulling
 			for _, name := range pullSources(before, now, cluster.WatchedBy(n.Self.Node, n.View.Others())) {
 				n.Ledger.RequestPull(name)
 			}
@@ -26,13 +27,13 @@ func (n *Node) followMembers(ctx context.Context) {
 	})
 }
 
-// pullSources returns the nodes to pull from after a change of the members. Each node does this at each change, so in a
-// large cluster it must ask only a few. It prefers the nodes that it watches, because it has connections to them.
+// pullSources returns the peers to pull from after a membership change. Every node does this on every change, so the
+// list must stay short in a large cluster. It favours watched peers, which this node is already connected to.
 //
-//   - A member that returns may have changes that no other node has, so all nodes pull from it.
-//   - A new member usually pulls from all nodes by itself, and they then pull in turn. But if two clusters merge, the
-//     new members have started long ago.
-//   - The last changes of a lost member may have reached only some of the others.
+//   - A returning member may have mutations that nobody else has, so every node pulls from it.
+//   - A new member is pulled from only by its watchers. It normally pulls from everyone at startup, which makes them
+//     pull back, but that doesn't happen when two running clusters merge.
+//   - When a member is lost, its last mutations may have reached only some peers, so a few of them are asked.
 func pullSources(before, now []cluster.Member, watched []string) (names []string) {
 	wasLive, isLive := cluster.LiveHosts(before), cluster.LiveHosts(now)
 	for _, h := range isLive {

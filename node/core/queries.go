@@ -12,27 +12,26 @@ import (
 	"parking/node/event"
 )
 
-// Changed returns a channel that closes after the next change to the lot, the gates or the members. Select on Done,
-// too, because nothing changes after the node has ended.
+// Changed returns a channel that is closed on the next change to the lot, the gates or the membership. Callers should
+// also select on [Node.Done], since a stopped node never changes.
 func (n *Node) Changed() <-chan struct{} { return n.Bus.Changed.Next() }
 
-// Events returns the bus on which this node announces everything that happens. Functions that are attached to the
-// bus after the start of Run may miss events.
+// Events returns the node's event bus. Attach listeners before calling [Node.Run], or they may miss events.
 func (n *Node) Events() *event.Bus { return n.Bus }
 
-// Gates returns the number of gates of the lot.
+// Gates returns the lot's number of gates, or the configured number if the lot has no settings yet.
 func (n *Node) Gates() int { return cmp.Or(n.Replica.Gates(), n.cfg.Gates.Value) }
 
-// Spaces returns the number of taken and of free spaces in this replica's lot.
+// Spaces returns the lot's capacity and occupancy according to the local replica.
 func (n *Node) Spaces() lot.Spaces { return n.withDefaultTotal(n.Replica.Spaces()) }
 
-// withDefaultTotal adds the number of spaces from this node's configuration if the lot has none yet.
+// withDefaultTotal fills in the configured capacity if the lot has no settings yet.
 func (n *Node) withDefaultTotal(s lot.Spaces) lot.Spaces {
 	s.Total = cmp.Or(s.Total, n.cfg.Spaces.Value)
 	return s
 }
 
-// Read returns this replica's lot.
+// Read returns a snapshot of the local replica, which may be stale.
 func (n *Node) Read() replica.Reading {
 	r := n.Replica.Read()
 	r.Ledger = n.Ledger.Kind()
@@ -40,7 +39,7 @@ func (n *Node) Read() replica.Reading {
 	return r
 }
 
-// Vehicle returns the vehicle with a plate, and reports whether it is in this replica's lot.
+// Vehicle looks up a plate in the local replica and reports whether the vehicle is in the lot.
 func (n *Node) Vehicle(p lot.Plate) (lot.Vehicle, bool) { return n.Replica.Vehicle(p) }
 
 // GateStates returns the states of all gates, sorted by gate, or nil before the node is ready.
@@ -51,22 +50,21 @@ func (n *Node) GateStates() []gates.State {
 	return n.Controller.States()
 }
 
-// Crash makes a gate panic on the node that runs it. The supervisor of that gate restarts it.
+// Crash makes gate g panic, on whichever node runs it. Its supervisor then restarts it.
 func (n *Node) Crash(ctx context.Context, g lot.GateID) error { return n.Controller.Crash(ctx, g) }
 
-// Move moves a gate to the node with the given name.
+// Move hands gate g over to the named node.
 func (n *Node) Move(ctx context.Context, g lot.GateID, to string) error {
 	return n.Controller.Move(ctx, g, to)
 }
 
-// Rebalance moves as few gates as possible until no node runs two gates more than another node. It returns the number
-// of moves.
+// Rebalance evens out the gates with as few moves as possible, until the nodes' gate counts differ by at most one.
 func (n *Node) Rebalance(ctx context.Context) (moved int, err error) {
 	return n.Controller.Rebalance(ctx)
 }
 
-// Members returns all members in this node's view, sorted by name. It returns nil before the node is ready. Nodes that
-// have failed or left stay in the view for a while.
+// Members returns the known members sorted by name, including those that recently failed or left. It returns nil until
+// the node is ready.
 func (n *Node) Members() []cluster.Member {
 	if !n.Life.IsReady() {
 		return nil
@@ -74,20 +72,20 @@ func (n *Node) Members() []cluster.Member {
 	return slices.Clone(n.View.All())
 }
 
-// Ready returns a channel that closes once the node has joined the nodes that it found and has their state, or has
-// found no other node. If the node cannot start, only Done closes.
+// Ready returns a channel that is closed once the node has joined the cluster and fetched its state, or has found
+// nobody to join. It is never closed if startup fails, so select on [Node.Done] too.
 func (n *Node) Ready() <-chan struct{} { return n.Life.Ready() }
 
-// Done returns a channel that closes when Run has returned.
+// Done returns a channel that is closed when [Node.Run] returns.
 func (n *Node) Done() <-chan struct{} { return n.Life.Done() }
 
-// Name returns the node's name.
+// Name returns the node's name, which is unique within the cluster.
 func (n *Node) Name() string { return n.Self.Node }
 
 // Cluster returns the cluster's name.
 func (n *Node) Cluster() string { return n.cfg.Cluster }
 
-// Addr returns the HOST:PORT by which other nodes can join this one, or "" before the node is ready.
+// Addr returns the HOST:PORT address at which other nodes can join this one, or "" until the node is ready.
 func (n *Node) Addr() string {
 	if !n.Life.IsReady() {
 		return ""

@@ -21,7 +21,7 @@ import (
 	"parking/node/member"
 )
 
-// A server answers the calls of other nodes. It consists of one server for each package that makes such calls.
+// A server implements the peer RPC service by combining the handlers of several packages.
 type server struct {
 	replicate.Server
 	gateServer
@@ -31,32 +31,33 @@ type server struct {
 }
 
 type (
-	// In their packages, these types are all called Server. With the aliases, one struct can embed them.
+	// These types are all named Server, so they need aliases to be embedded in one struct.
 	gateServer  = gaterpc.Server
 	joinServer  = join.Server
 	watchServer = cluster.Server
-	// unimplementedServer refuses the calls that this package does not know.
+	// unimplementedServer rejects the remaining RPCs. The extra level of embedding lets the real handlers take
+	// precedence.
 	unimplementedServer struct {
 		wireconnect.UnimplementedPeerHandler
 	}
 )
 
-// WrapCalls lets w wrap the server that answers the calls of other nodes, for example to answer more calls. Call it
-// before Run.
+// WrapCalls wraps the peer RPC handler with w, for example to implement more RPCs. It must be called before [Node.Run].
 func (n *Node) WrapCalls(w func(wireconnect.PeerHandler) wireconnect.PeerHandler) {
 	n.handlers.Calls = w(n.handlers.Calls)
 }
 
-// Handle makes h answer the requests of other nodes to a path. Call it before Run.
+// Handle registers h to serve peers' HTTP requests for path. It must be called before [Node.Run].
 func (n *Node) Handle(path string, h http.Handler) { n.handlers.Services[path] = h }
 
-// HandleProtocol makes f handle the connections that other nodes open for the protocol with this ALPN name. Call it
-// before Run.
+// HandleProtocol registers f to serve peer connections that negotiate the named ALPN protocol. It must be called before
+// [Node.Run].
 func (n *Node) HandleProtocol(name string, f func(*tls.Conn)) { n.handlers.Protocols[name] = f }
 
-// Run joins the cluster and stays in it until ctx ends. Then it hands the gates over and leaves, which takes a few
-// seconds at most. Run returns when everything that it started has stopped. If the node cannot start, the error says
-// in one line why, and what the user can do.
+// Run joins the cluster and serves until ctx is done. It then hands over its gates and leaves, which takes at most a
+// few seconds, and returns once all its goroutines have exited.
+//
+// If the node can't start, or later loses its name to another node, Run returns a one-line error meant for the user.
 func (n *Node) Run(ctx context.Context) (err error) {
 	defer func() { n.Life.End(err) }()
 	n.Life.Enter(lifecycle.Joining, "joining")
@@ -79,7 +80,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	}
 	n.View.Open(n.Agent)
 
-	// workCtx ends when this node has left the cluster. It then ends the goroutines that Run starts.
+	// workCtx outlives ctx because the background goroutines are still needed while the node leaves.
 	workCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	defer func() {
@@ -103,7 +104,6 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	running.Go(func() { n.Ledger.Run(workCtx, n.Agent) })
 	running.Go(func() { n.Links.CheckDeaths(workCtx) })
 
-	// Joining ends when ctx ends, or when Run returns.
 	joinCtx, cancelJoin := context.WithCancel(ctx)
 	defer cancelJoin()
 	if err := n.Joiner.Start(joinCtx); err != nil {
@@ -111,7 +111,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 			n.leave()
 			return nil
 		}
-		if len(n.View.Others()) > 0 { // without a leave, the other nodes would list this node as failed
+		if len(n.View.Others()) > 0 { // otherwise our peers would mark us as failed
 			_ = n.Agent.Leave()
 		}
 		return err
@@ -131,7 +131,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		}
 		n.leave()
 		return nil
-	case err := <-n.Links.Conflict(): // do not leave, because a leave would remove the other node of this name
+	case err := <-n.Links.Conflict(): // exit without leaving, which would evict the node that kept the name
 		n.hasLostName.Store(true)
 		n.Life.Enter(lifecycle.Leaving, "another node has its name")
 		n.Controller.Hold()
@@ -141,7 +141,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	}
 }
 
-// leave hands the gates over, makes sure that another node has all changes, and leaves the cluster.
+// leave departs gracefully: it hands over the gates, then any unreplicated changes, and finally notifies the cluster.
 func (n *Node) leave() {
 	n.Life.Enter(lifecycle.Leaving, "leaving")
 	n.Bus.Leaving.Emit(event.Leaving{})
@@ -157,7 +157,7 @@ func (n *Node) leave() {
 	if !handedOver {
 		if n.Ledger.Kind() == replica.DefaultLedger {
 			n.cfg.Log.Warn("left before another node had everything that was recorded here")
-		} else { // a majority has every confirmed change
+		} else { // nothing is at risk: a majority has every committed change
 			n.cfg.Log.Warn("left before the Raft group had released this node")
 		}
 	}
