@@ -8,9 +8,9 @@ import (
 	"parking/node/event"
 )
 
-// Apply carries out a request by the rules of the ledger "raft". Every replica applies the requests of the replicated log
-// in the same order, so all of them make the same changes, and none pushes them. by is the process that added the
-// request to the log, and at is the time on the clock of that process.
+// Apply executes a committed request from the Raft log. by is the process that proposed it and at is the time on that
+// process's clock. Every replica applies the same requests in the same order and derives identical mutations, so
+// nothing is pushed.
 func (s *Store) Apply(by lot.Host, at time.Time, r lot.Request) (receipt lot.Receipt, err error) {
 	e := event.Applied{Way: event.Log, From: by.Node}
 	if by == s.self {
@@ -19,12 +19,12 @@ func (s *Store) Apply(by lot.Host, at time.Time, r lot.Request) (receipt lot.Rec
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if refused, err := s.checkLogged(r, at); err != nil {
-		if by == s.self { // the other replicas refuse the request too, but only one announces that
+		if by == s.self { // every replica refuses the request, but only the proposer reports it
 			s.announceRefusal(r, err)
 		}
 		return lot.Receipt{Refused: refused, Spaces: s.occupancy()}, err
 	}
-	if s.doc.Author().Host() != by { // mostly false within a batch, and cheaper than ReplicaOf
+	if s.doc.Author().Host() != by { // the author rarely changes within a batch, and ReplicaOf costs more than this check
 		s.doc.SetAuthor(crdt.ReplicaOf(by))
 	}
 	ms := s.makeChanges(r, at)
@@ -32,9 +32,9 @@ func (s *Store) Apply(by lot.Host, at time.Time, r lot.Request) (receipt lot.Rec
 	return s.receipt(r, ms, e.Way), nil
 }
 
-// checkLogged has the two rules that only a replicated log can keep. The lot never exceeds its spaces, even for an entry
-// that a user only reports. And the epoch of a claim is a fencing token: a gate admits nothing after another node has
-// claimed it, even if its own node was frozen and does not know that claim yet. The caller must hold s.mu.
+// checkLogged enforces the two rules that require consensus. First, a claim's epoch is a fencing token: once another
+// node has claimed a gate, the old owner's requests are refused, even if it was frozen and hasn't seen the new claim.
+// Second, the lot never exceeds its capacity, even for entries reported after the fact. The caller must hold s.mu.
 func (s *Store) checkLogged(r lot.Request, at time.Time) (refused int, err error) {
 	if r.Gate != 0 && lot.HighestEpoch(claims(s.doc, r.Gate)) != r.Epoch {
 		return 0, lot.Refuse(lot.Unreachable, "gate %d has moved to another node; try again in a moment", r.Gate)
@@ -42,8 +42,8 @@ func (s *Store) checkLogged(r lot.Request, at time.Time) (refused int, err error
 	return s.checkAdmissions(r.Movements, at)
 }
 
-// Rebuild gives this replica an empty document, and calls fill, which may change the document in any way. A node needs
-// this when it reads the lot from its disk, and when its Raft group has ended.
+// Rebuild replaces the document with an empty one and lets fill populate it. It is used to restore the lot from disk,
+// and to discard it when the node's Raft group ceases to exist.
 func (s *Store) Rebuild(fill func(*crdt.Document)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -5,7 +5,7 @@ import (
 	"parking/lot/crdt"
 )
 
-// rememberDisplaced keeps the highest of the other nodes' claims that a new claim is about to supersede, for [RestoreClaims].
+// rememberDisplaced saves the highest claim by another node among those about to be superseded, for [RestoreClaims].
 // The caller must hold s.mu.
 func (s *Store) rememberDisplaced(g lot.GateID, superseded []lot.Claim) {
 	for _, c := range superseded {

@@ -6,7 +6,8 @@ import (
 	"parking/lot/crdt"
 )
 
-// Replicate is Connect for programs: push and confirm do the work of the two methods of a Pusher. A node does not call it.
+// Replicate is like [Connect] but takes the two methods of a [Pusher] as functions. It exists for users of the Go API;
+// parking itself doesn't call it.
 func (s *Store) Replicate(push func([]crdt.Mutation, int), confirm func(context.Context, []crdt.Mutation, int) int) {
 	Connect(s, funcPusher{push, confirm})
 }

@@ -10,20 +10,20 @@ import (
 	"parking/node/event"
 )
 
-// maxStep is the maximum number of changes that a Store announces together, as one step. Between two steps, Merge
-// releases the lock, so that readers do not wait long.
+// maxStep is the maximum number of changes in one Applied event. Merge releases the lock after each such batch, so that
+// a large delta doesn't stall readers.
 const maxStep = 1024
 
-// A Delivery says how mutations have reached this node.
+// A Delivery describes how mutations reached this node. It is passed on in the events that merging emits.
 type Delivery struct {
 	Way   event.Way
-	From  string    // the node that sent them; for gossip, the node that made them
-	Asked time.Time // when this node began to pull them; zero if it did not ask for them
-	Bytes int       // the size of the encoded mutations
+	From  string    // the sender or, for gossip, the author
+	Asked time.Time // when the pull started; zero for a push
+	Bytes int       // encoded size
 }
 
-// Merge merges mutations that another node has sent. If some mutations are forged, Merge returns an error but
-// still merges the rest, so that one forgery cannot keep two replicas from converging.
+// Merge merges a delta from another node. Duplicates and reordering are harmless. Forged mutations are skipped and
+// reported in the error, but the rest are still merged, so that one forgery can't prevent convergence.
 func (s *Store) Merge(ms []crdt.Mutation, d Delivery) (forged error) {
 	if len(ms) == 0 {
 		return nil
@@ -61,13 +61,13 @@ func (s *Store) merge(ms []crdt.Mutation, d Delivery, merged *event.Merged) (for
 	return forged
 }
 
-// MergeState merges a whole state from another node. If parts of the state are forged, MergeState returns an
-// error but still merges the rest.
+// MergeState atomically merges a full state from another node. Like [Store.Merge], it reports forgeries but merges the
+// rest.
 func (s *Store) MergeState(state *crdt.State, d Delivery) (forged error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	merged := event.Merged{Way: event.State, Bytes: d.Bytes}
-	if d.Way != event.Log { // a Raft snapshot may have this node's own changes, which CheckState would call forged
+	if d.Way != event.Log { // a Raft snapshot can hold our own changes before we apply them, which would look forged
 		forged = s.doc.CheckState(state)
 		if forged != nil {
 			merged.Forged = 1
@@ -80,7 +80,7 @@ func (s *Store) MergeState(state *crdt.State, d Delivery) (forged error) {
 	} else {
 		merged.Known = 1
 	}
-	if s.doc.Digest() != before { // unlike m.Changed, also true if all new changes were superseded already
+	if s.doc.Digest() != before { // m.Changed misses new mutations that were already superseded
 		s.announceStep(event.Applied{
 			Way:     event.State,
 			From:    d.From,
@@ -95,7 +95,7 @@ func (s *Store) MergeState(state *crdt.State, d Delivery) (forged error) {
 	return forged
 }
 
-// seenDots yields all changes that this replica has. The caller must hold s.mu.
+// seenDots iterates over the causal context. The caller must hold s.mu.
 func (s *Store) seenDots(yield func(lot.Host, spans.Span) bool) {
 	for replica, set := range s.doc.Version().Seen() {
 		for _, span := range set {

@@ -7,32 +7,33 @@ import (
 	"parking/lot/crdt"
 )
 
-// View calls f with the document. f must not change the document or keep a reference to it.
+// View calls f with the document under the read lock. f must not modify or retain the document.
 func (s *Store) View(f func(*crdt.Document)) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	f(s.doc)
 }
 
-// Self returns the name and the incarnation under which this replica makes its changes.
+// Self returns the replica ID in the dots of this process's mutations.
 func (s *Store) Self() crdt.Replica { return s.id }
 
-// OwnChanges returns the number of changes that this replica has made.
+// OwnChanges returns the sequence number of this replica's latest mutation, without locking. Mutations made by
+// [Store.Apply] don't count.
 func (s *Store) OwnChanges() uint64 { return s.ownChanges.Load() }
 
-// Digest returns a hash of everything in this replica.
+// Digest returns a hash of the whole replica. Replicas that have converged have equal digests.
 func (s *Store) Digest() (d crdt.Digest) {
 	s.View(func(doc *crdt.Document) { d = doc.Digest() })
 	return d
 }
 
-// Version returns the set of changes that this replica has.
+// Version returns a copy of the replica's version vector.
 func (s *Store) Version() (v crdt.Version) {
 	s.View(func(doc *crdt.Document) { v = doc.Version() })
 	return v
 }
 
-// DigestAndVersion returns the digest and the version of this replica at the same moment.
+// DigestAndVersion reads the digest and the version vector atomically.
 func (s *Store) DigestAndVersion() (d crdt.Digest, v crdt.Version) {
 	s.View(func(doc *crdt.Document) {
 		d = doc.Digest()
@@ -41,44 +42,44 @@ func (s *Store) DigestAndVersion() (d crdt.Digest, v crdt.Version) {
 	return d, v
 }
 
-// Covers reports whether this replica has every change in the version theirs. It ignores forged changes,
-// which name this replica as their author although it never made them.
+// Covers reports whether this replica has seen every dot in theirs. It ignores forged dots, which bear this replica's
+// ID but were never issued by it.
 func (s *Store) Covers(theirs crdt.Version) (all bool) {
 	s.View(func(doc *crdt.Document) { all = doc.Covers(theirs) })
 	return all
 }
 
-// occupancy returns the numbers of spaces and vehicles. The caller must hold s.mu.
+// occupancy is Spaces for callers that already hold s.mu.
 func (s *Store) occupancy() lot.Spaces {
 	return lot.Spaces{Total: s.Site().Spaces, Taken: s.doc.Taken()}
 }
 
-// Spaces returns the numbers of spaces and vehicles in this replica's lot.
+// Spaces returns the lot's capacity and occupancy.
 func (s *Store) Spaces() (spaces lot.Spaces) {
 	s.View(func(*crdt.Document) { spaces = s.occupancy() })
 	return spaces
 }
 
-// Gates returns the number of gates that the lot has.
+// Gates returns the lot's number of gates, or 0 if it has no settings yet.
 func (s *Store) Gates() int { return s.Site().Gates }
 
-// A Reading is a copy of the lot at one moment. Callers can use it without a lock.
+// A Reading is a snapshot of the lot. It remains valid as the replica changes.
 type Reading struct {
-	Ledger string // the kind of ledger: "crdt" or "raft"
+	Ledger string // "crdt" or "raft"
 	Digest crdt.Digest
 	Spaces lot.Spaces
-	Age    time.Duration // with a replicated log, how long ago this node last heard from the leader
+	Age    time.Duration // under Raft, time since this node last heard from the leader
 	crdt.Snapshot
 }
 
-// Read returns the lot as this replica has it now.
+// Read takes a consistent snapshot of the replica.
 func (s *Store) Read() Reading {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return Reading{Ledger: DefaultLedger, Digest: s.doc.Digest(), Spaces: s.occupancy(), Snapshot: s.doc.Snapshot()}
 }
 
-// Vehicle returns the vehicle with plate p, and whether it is in the lot.
+// Vehicle looks up a plate and reports whether the vehicle is in the lot.
 func (s *Store) Vehicle(p lot.Plate) (v lot.Vehicle, in bool) {
 	s.View(func(d *crdt.Document) { v, in = d.Vehicle(p) })
 	return v, in

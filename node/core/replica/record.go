@@ -9,28 +9,29 @@ import (
 	"parking/node/event"
 )
 
-// DefaultLedger names the ledger that records with Store.Record in flags, histories and messages.
+// DefaultLedger is the CRDT ledger's name in flags, histories and messages.
 const DefaultLedger = "crdt"
 
-// ackTimeout limits how long a request waits for other nodes to confirm that they have its changes.
+// ackTimeout bounds a write's wait for acknowledgements.
 const ackTimeout = 2 * time.Second
 
-// A Pusher sends the changes that this node makes to the other nodes. replicate.pusher implements it.
+// A Pusher sends local mutations to peers. Package replicate provides the implementation.
 type Pusher interface {
-	// Push gets all changes in the order in which they were made, under the lock of the Store. It must not block. If
-	// acks is above 0, a call of Confirm with the same changes follows.
+	// Push is called with every new batch of mutations, in order. It runs with the Store's lock held and must not
+	// block. If acks is positive, Confirm will be called with the same mutations.
 	Push(ms []crdt.Mutation, acks int)
-	// Confirm sends the changes, and blocks until the given number of nodes has confirmed them or ctx ends. It returns
-	// how many nodes have confirmed.
+	// Confirm sends ms and waits until the given number of peers have acknowledged it or ctx is done. It returns how
+	// many did.
 	Confirm(ctx context.Context, ms []crdt.Mutation, nodes int) (confirmed int)
 }
 
-// Connect makes s hand its changes to p. Call it before Record. It is no method, because programs can reach those.
+// Connect makes s hand its mutations to p. It must be called before [Store.Record]. It is a function rather than a
+// method to keep it out of the public API.
 func Connect(s *Store, p Pusher) { s.pusher = p }
 
-// Record implements lot.Ledger by the rules of the ledger "crdt": this replica decides alone, and waits for other nodes
-// only if the request asks for acks. A full lot refuses vehicles at its gates, but not entries that a user reports,
-// because those have already happened.
+// Record implements [lot.Ledger] for the CRDT ledger. It decides from local state alone, and waits for peers only if
+// r.Acks is set. A full lot turns vehicles away at the gates but accepts entries that a user reports, since those have
+// already happened.
 func (s *Store) Record(ctx context.Context, r lot.Request) (receipt lot.Receipt, err error) {
 	if err := CheckRequest(r); err != nil {
 		return receipt, err
@@ -42,7 +43,6 @@ func (s *Store) Record(ctx context.Context, r lot.Request) (receipt lot.Receipt,
 	return receipt, err
 }
 
-// record is the part of Record that holds the lock.
 func (s *Store) record(r lot.Request) (ms []crdt.Mutation, receipt lot.Receipt, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,8 +64,8 @@ func (s *Store) record(r lot.Request) (ms []crdt.Mutation, receipt lot.Receipt, 
 	return ms, s.receipt(r, ms, e.Way), nil
 }
 
-// Update calls f, which may change the document, and returns these changes. Update does not check the changes. It
-// announces them on the event bus, and sends them to the other nodes.
+// Update calls f under the write lock. f may modify the document and must return the mutations that it made. Update
+// emits and pushes them without validation, and returns them.
 func (s *Store) Update(f func(*crdt.Document) []crdt.Mutation) []crdt.Mutation {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,7 +75,7 @@ func (s *Store) Update(f func(*crdt.Document) []crdt.Mutation) []crdt.Mutation {
 	return ms
 }
 
-// push hands new changes to the Pusher. acks is the number of nodes that must confirm them. The caller must hold s.mu.
+// push hands new mutations to the Pusher. The caller must hold s.mu, which keeps pushes in order.
 func (s *Store) push(ms []crdt.Mutation, acks int) {
 	if len(ms) == 0 {
 		return
@@ -88,9 +88,7 @@ func (s *Store) push(ms []crdt.Mutation, acks int) {
 	}
 }
 
-// Confirm blocks until enough other nodes have confirmed that they have the changes in r.Delta. If too few
-// confirm in time, the error has the code Unknown, because this replica keeps the changes and the other
-// nodes may still get them.
+// Confirm is like [Store.AwaitAcks] for the mutations encoded in r.Delta.
 func (s *Store) Confirm(ctx context.Context, r lot.Receipt, nodes int) error {
 	if nodes == 0 {
 		return nil
@@ -102,8 +100,8 @@ func (s *Store) Confirm(ctx context.Context, r lot.Receipt, nodes int) error {
 	return s.AwaitAcks(ctx, ms, nodes)
 }
 
-// AwaitAcks blocks until the given number of other nodes has confirmed the changes. If too few confirm in time, the
-// error has the code Unknown.
+// AwaitAcks sends ms to peers and waits for the given number of them to acknowledge it. If too few do so in time, the
+// error has the code [lot.Unknown]: the write isn't rolled back and may still reach them.
 func (s *Store) AwaitAcks(ctx context.Context, ms []crdt.Mutation, nodes int) error {
 	if nodes == 0 || len(ms) == 0 {
 		return nil

@@ -9,10 +9,10 @@ import (
 	"parking/node/event"
 )
 
-// MaxAcks is the maximum number of other nodes whose confirmation a request can wait for.
+// MaxAcks is the most acknowledgements that a write can ask for.
 const MaxAcks = 31
 
-// CheckAcks refuses a request that waits for fewer than 0 or more than MaxAcks other nodes.
+// CheckAcks returns a user-facing error unless n is between 0 and [MaxAcks].
 func CheckAcks(n int) error {
 	if n < 0 || n > MaxAcks {
 		return lot.Refuse(lot.Range, "ack %d: a write waits for 0 to %d other nodes", n, MaxAcks)
@@ -20,7 +20,7 @@ func CheckAcks(n int) error {
 	return nil
 }
 
-// CheckRequest refuses a request with an invalid plate or number of acks.
+// CheckRequest validates the plates and the acknowledgement count in r. It doesn't consult the lot.
 func CheckRequest(r lot.Request) error {
 	for _, m := range r.Movements {
 		if err := lot.CheckPlate(m.Plate); err != nil {
@@ -30,10 +30,10 @@ func CheckRequest(r lot.Request) error {
 	return CheckAcks(r.Acks)
 }
 
-// checkMovements checks whether the movements can happen one after the other, however full the lot is. It returns the
-// number of possible movements, and why the next one is impossible. The caller must hold s.mu.
+// checkMovements checks that moves can be applied in order, ignoring the lot's capacity. It returns the length of the
+// valid prefix and the reason for refusing the next movement, if any. The caller must hold s.mu.
 func (s *Store) checkMovements(moves []lot.Movement, now time.Time) (valid int, err error) {
-	var moved map[lot.Plate]bool // whether a plate is in the lot after the earlier movements
+	var moved map[lot.Plate]bool // whether each plate is inside after the movements so far
 	if len(moves) > 1 {
 		moved = make(map[lot.Plate]bool, len(moves))
 	}
@@ -51,7 +51,7 @@ func (s *Store) checkMovements(moves []lot.Movement, now time.Time) (valid int, 
 		switch {
 		case in && !m.Out:
 			v, ok := s.doc.Vehicle(m.Plate)
-			if !ok { // an earlier movement of this request brought the vehicle in
+			if !ok { // it entered earlier in this request
 				v = lot.Vehicle{Plate: m.Plate, Entry: lot.Entry{Gate: m.Gate, Node: s.self.Node, Since: now}}
 			}
 			return i, lot.AlreadyIn(v, now)
@@ -65,7 +65,7 @@ func (s *Store) checkMovements(moves []lot.Movement, now time.Time) (valid int, 
 	return len(moves), nil
 }
 
-// checkAdmissions is checkMovements for vehicles that still wait outside: each entry also needs a free space.
+// checkAdmissions is like checkMovements but also requires a free space for each entry.
 func (s *Store) checkAdmissions(moves []lot.Movement, now time.Time) (valid int, err error) {
 	valid, err = s.checkMovements(moves, now)
 	spaces := s.occupancy()
@@ -82,7 +82,8 @@ func (s *Store) checkAdmissions(moves []lot.Movement, now time.Time) (valid int,
 	return valid, err
 }
 
-// makeChanges makes the changes of a checked request in the document. The caller must hold s.mu, and announce them.
+// makeChanges applies a validated request to the document and returns the resulting mutations. The caller must hold
+// s.mu and pass them to announceAll.
 func (s *Store) makeChanges(r lot.Request, now time.Time) []crdt.Mutation {
 	ms := make([]crdt.Mutation, 0, len(r.Movements))
 	for _, m := range r.Movements {
@@ -100,8 +101,8 @@ func (s *Store) makeChanges(r lot.Request, now time.Time) []crdt.Mutation {
 			ms = append(ms, setSetting(s.doc, now, key, v.Value, v.Initial))
 		}
 	}
-	// Leave out a claim if the gate already has one with the same or a higher epoch. The gates.Controller then plans
-	// again, and takes the existing claim into account.
+	// Skip any claim that doesn't raise the gate's epoch. The gates.Controller will see the existing claim when it
+	// replans.
 	for _, c := range r.Claims {
 		if current := claims(s.doc, c.Gate); lot.HighestEpoch(current) < c.Epoch {
 			s.rememberDisplaced(c.Gate, current)
@@ -111,7 +112,7 @@ func (s *Store) makeChanges(r lot.Request, now time.Time) []crdt.Mutation {
 	return ms
 }
 
-// wayOf returns Own if this node changes the lot for its own user, and Served if it does so for a user of another node.
+// wayOf distinguishes requests from this node's user (Own) from those made on behalf of another node (Served).
 func (s *Store) wayOf(r lot.Request) event.Way {
 	if r.For != "" && r.For != s.self.Node {
 		return event.Served
@@ -119,7 +120,8 @@ func (s *Store) wayOf(r lot.Request) event.Way {
 	return event.Own
 }
 
-// receipt returns the receipt for the changes of a request. The caller must hold s.mu.
+// receipt builds the receipt for r. It includes the encoded mutations only if r came from another node or through a
+// local gate. The caller must hold s.mu.
 func (s *Store) receipt(r lot.Request, ms []crdt.Mutation, way event.Way) lot.Receipt {
 	receipt := Receipt(ms)
 	receipt.Spaces = s.occupancy()
@@ -130,7 +132,8 @@ func (s *Store) receipt(r lot.Request, ms []crdt.Mutation, way event.Way) lot.Re
 	return receipt
 }
 
-// Receipt returns the receipt for changes that one replica has made in a row.
+// Receipt returns a receipt with just the author and sequence range of ms, which must be consecutive mutations from one
+// replica.
 func Receipt(ms []crdt.Mutation) (r lot.Receipt) {
 	if len(ms) > 0 {
 		r.Host = ms[0].Dot.Replica.Host()
@@ -139,8 +142,8 @@ func Receipt(ms []crdt.Mutation) (r lot.Receipt) {
 	return r
 }
 
-// announceRefusal announces that this node has refused a request. It announces nothing for a request with several
-// movements, because an earlier movement of the same request may have caused the refusal. The caller must hold s.mu.
+// announceRefusal emits a Refusal event if r has exactly one movement. With several, the cause may be an earlier
+// movement in the same request rather than the state of the lot. The caller must hold s.mu.
 func (s *Store) announceRefusal(r lot.Request, err error) {
 	if len(r.Movements) != 1 {
 		return
@@ -156,8 +159,8 @@ func (s *Store) announceRefusal(r lot.Request, err error) {
 	})
 }
 
-// CommandName returns the command that a user types for the settings in r or, if there are
-// none, for the movement m.
+// CommandName returns the prompt command that corresponds to r, such as "set" or "gate enter". m is the movement in
+// question, and is ignored if r has settings.
 func CommandName(r lot.Request, m lot.Movement) string {
 	switch {
 	case len(r.Settings) > 0:

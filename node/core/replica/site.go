@@ -14,8 +14,9 @@ import (
 	"parking/lot/wire"
 )
 
-// The keys of the document's registers. Each gate has a register for its claims. Each setting has a
-// register. Each replica has a register for each gate, in which it counts the vehicles that it lets through.
+// Settings, claims and counters are stored in the document's multi-value registers, under these keys. There is one
+// register per setting and one per gate for its claims. Counters have one per gate and replica, so that concurrent
+// increments never conflict.
 const (
 	claimPrefix   = "claim/"
 	countPrefix   = "tally/"
@@ -26,14 +27,14 @@ const (
 
 func claimKey(g lot.GateID) string { return claimPrefix + strconv.Itoa(int(g)) }
 
-// claimedGate returns the gate whose claims are in the register with this key.
+// claimedGate is the inverse of claimKey.
 func claimedGate(key string) lot.GateID {
-	g, _ := strconv.Atoi(strings.TrimPrefix(key, claimPrefix)) // 0 if a newer version of parking wrote the key
+	g, _ := strconv.Atoi(strings.TrimPrefix(key, claimPrefix)) // 0 for an unknown key from a newer release
 	return lot.GateID(g)
 }
 
-// ClaimsAfter returns the sequence numbers above seq with which a replica has claimed gates. It returns none if the log of
-// s no longer reaches back to seq.
+// ClaimsAfter returns the sequence numbers of r's gate claims after seq. The result is empty if the mutation log no
+// longer reaches back that far.
 func ClaimsAfter(s *Store, r crdt.Replica, seq uint64) (claims spans.Set) {
 	s.View(func(d *crdt.Document) {
 		for _, m := range d.After(r, seq) {
@@ -53,15 +54,14 @@ func countKey(g lot.GateID, r crdt.Replica) string {
 func marshal(m proto.Message) []byte {
 	b, err := proto.Marshal(m)
 	if err != nil {
-		panic(err) // impossible: all messages of this package can be encoded
+		panic(err) // unreachable: our messages always encode
 	}
 	return b
 }
 
-// Site implements lot.Ledger.
+// Site returns the lot's settings and gate claims without locking. The caller must not modify the result.
 func (s *Store) Site() lot.Site { return *s.site.Load() }
 
-// readSite reads the settings and the gate claims from the document's registers.
 func readSite(d *crdt.Document) lot.Site {
 	s := lot.Site{Gates: setting(d, keyGates), Spaces: setting(d, keySpaces), Claims: make(map[lot.GateID][]lot.Claim)}
 	for g := lot.GateID(1); int(g) <= lot.MaxGates; g++ {
@@ -72,7 +72,8 @@ func readSite(d *crdt.Document) lot.Site {
 	return s
 }
 
-// claims returns the claims to a gate. After a partition, there may be several.
+// claims returns g's current claims, skipping malformed ones. There are several if nodes claimed it concurrently, as in
+// a partition.
 func claims(d *crdt.Document, g lot.GateID) (all []lot.Claim) {
 	for _, s := range d.Siblings(claimKey(g)) {
 		var w wire.Claim
@@ -98,8 +99,8 @@ func setClaim(d *crdt.Document, now time.Time, g lot.GateID, c lot.Claim) crdt.M
 	}))
 }
 
-// decodeSetting returns the value in a setting's register, and whether the value comes from a node's configuration and
-// not from a user. ok is false if the value is out of bounds.
+// decodeSetting decodes a setting's register value. isInitial means that it came from a node's configuration rather
+// than from a user. ok is false if it is malformed or out of range.
 func decodeSetting(key string, b []byte) (value int, isInitial, ok bool) {
 	highest := int64(lot.MaxSpaces)
 	if key == keyGates {
@@ -115,17 +116,16 @@ func decodeSetting(key string, b []byte) (value int, isInitial, ok bool) {
 	return int(w.GetValue()), w.GetFounding(), true
 }
 
-// setting returns the value of a setting, or 0 if no node has written the setting yet.
+// setting returns a setting's effective value, or 0 if it is unset.
 func setting(d *crdt.Document, key string) int {
 	value, _ := settingAndSource(d, key)
 	return value
 }
 
-// settingAndSource returns the value of a setting, and whether a user has set it. A user's value wins over a value from
-// a node's configuration. If all values come from configurations, the earliest wins. So a node that starts alone
-// changes nothing in the cluster that it joins later.
+// settingAndSource resolves concurrent writes to a setting. The newest value set by a user wins. Failing that, the
+// oldest initial value wins, so that a node that starts alone doesn't reconfigure the cluster that it later joins.
 func settingAndSource(d *crdt.Document, key string) (value int, byUser bool) {
-	for _, s := range d.Siblings(key) { // the latest value comes first, and wins among those of users
+	for _, s := range d.Siblings(key) { // newest first
 		v, isInitial, ok := decodeSetting(key, s.Value)
 		if !ok {
 			continue
@@ -142,7 +142,7 @@ func setSetting(d *crdt.Document, now time.Time, key string, value int, isInitia
 	return d.Set(now, key, marshal(&wire.Setting{Value: int64(value), Founding: isInitial}))
 }
 
-// countPassage counts a vehicle that passed a gate, in the counter that the document's author has for this gate.
+// countPassage increments the current author's entry or exit counter for gate g.
 func countPassage(d *crdt.Document, now time.Time, g lot.GateID, out bool) crdt.Mutation {
 	key := countKey(g, d.Author())
 	var w wire.Tally
@@ -157,14 +157,14 @@ func countPassage(d *crdt.Document, now time.Time, g lot.GateID, out bool) crdt.
 	return d.Set(now, key, marshal(&w))
 }
 
-// Passed implements lot.Ledger. It adds up the counters that the replicas keep for each gate.
+// Passed returns the total number of entries and exits at each gate, summed over all replicas' counters.
 func (s *Store) Passed() map[lot.GateID]lot.Passed {
 	sums := make(map[lot.GateID]lot.Passed)
 	s.View(func(d *crdt.Document) {
 		for _, key := range d.Keys() {
 			var g lot.GateID
 			if _, err := fmt.Sscanf(key, countPrefix+"%d/", &g); err != nil {
-				continue // the register is not a counter
+				continue // not a counter
 			}
 			sum := sums[g]
 			for _, s := range d.Siblings(key) {
@@ -180,10 +180,11 @@ func (s *Store) Passed() map[lot.GateID]lot.Passed {
 	return sums
 }
 
-// AdoptCluster gives this node the settings and gate claims of the cluster whose state it has just merged. The node
-// needs this if it started alone, with initial settings and claims of its own. Nothing changes for the cluster: if its
-// nodes change a setting or a claim at the same time, their change wins, even if this node's clock is ahead.
-// AdoptCluster reports whether anything changed for this node.
+// AdoptCluster drops the initial settings and gate claims that this node made while it was alone, in favour of those of
+// the cluster whose state it has just merged. It reports whether there were any to drop.
+//
+// It rewrites the cluster's own values, with the same epochs and still marked as initial. A concurrent change in the
+// cluster therefore wins even if this node's clock is ahead.
 func (s *Store) AdoptCluster() bool {
 	adopted := s.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 		for _, key := range []string{keyGates, keySpaces} {
@@ -210,8 +211,8 @@ func (s *Store) AdoptCluster() bool {
 	return len(adopted) > 0
 }
 
-// foreignInitialValue returns the initial value that another node wrote for a setting. ok is false unless
-// both this replica and another one wrote an initial value, and no user has set one, which a write would supersede.
+// foreignInitialValue returns another node's initial value for a setting, if it conflicts with one of ours. ok is false
+// if a user has set a value, because rewriting the register would supersede that too.
 func foreignInitialValue(d *crdt.Document, key string) (value int, ok bool) {
 	var ours bool
 	for _, s := range d.Siblings(key) {
@@ -229,8 +230,8 @@ func foreignInitialValue(d *crdt.Document, key string) (value int, ok bool) {
 	return value, ours && value > 0
 }
 
-// Setting returns the value of a setting, and whether a user has set it. If not, the value comes from the
-// configuration of the cluster's first node.
+// Setting returns the named setting's value, or 0 if it is unset, and reports whether a user set it. Otherwise it comes
+// from the configuration of the cluster's first node.
 func (s *Store) Setting(name string) (value int, byUser bool) {
 	s.View(func(d *crdt.Document) { value, byUser = settingAndSource(d, settingKey(name)) })
 	return value, byUser

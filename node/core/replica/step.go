@@ -9,7 +9,8 @@ import (
 	"parking/node/event"
 )
 
-// announceAll announces changes on the event bus after the document has joined them. The caller must hold s.mu.
+// announceAll emits Applied events, based on e, for mutations that are already in the document. The caller must hold
+// s.mu.
 func (s *Store) announceAll(ms []crdt.Mutation, e event.Applied) {
 	for part := range slices.Chunk(ms, maxStep) {
 		for i := range part {
@@ -20,8 +21,7 @@ func (s *Store) announceAll(ms []crdt.Mutation, e event.Applied) {
 	}
 }
 
-// addChange adds a change to those that announceStep will announce together (the current step). The caller must hold
-// s.mu, and must call announceStep afterwards.
+// addChange buffers m for the next Applied event. The caller must hold s.mu, and call announceStep before releasing it.
 func (s *Store) addChange(m *crdt.Mutation, outcome crdt.Outcome) {
 	s.changes = append(s.changes, Describe(m))
 	c := &s.changes[len(s.changes)-1]
@@ -31,13 +31,14 @@ func (s *Store) addChange(m *crdt.Mutation, outcome crdt.Outcome) {
 		s.superseded = append(s.superseded, lot.ChangeID{Host: d.Replica.Host(), Seq: d.Seq})
 	}
 	c.Supersedes = s.superseded[first:]
-	// deprecated, but programs read them
+	// These fields are deprecated, but users of the Go API may still read them.
 	c.Dot = c.ChangeID
 	c.Value = c.Setting.Value
 	c.Replaces = c.Supersedes
 }
 
-// announceStep announces the current step on the event bus, and begins the next one. The caller must hold s.mu.
+// announceStep refreshes the Store's lock-free copies of the site and the clock, then emits the buffered changes as one
+// Applied event. The caller must hold s.mu, so listeners run with the lock held.
 func (s *Store) announceStep(e event.Applied) {
 	changesSite := func(c lot.Change) bool { return c.Kind == lot.SettingChanged || c.Kind == lot.Claimed }
 	if e.Whole || slices.ContainsFunc(s.changes, changesSite) {
@@ -54,12 +55,12 @@ func (s *Store) announceStep(e event.Applied) {
 	s.overbooked = e.Spaces.Over()
 	s.changed.Send()
 	s.bus.Applied.Emit(e)
-	// the next step uses the same memory
+	// Listeners may not retain the changes, so the buffers can be reused.
 	s.changes = s.changes[:0]
 	s.superseded = s.superseded[:0]
 }
 
-// Describe converts a mutation to the change that it makes to the lot. The result lacks the field Supersedes.
+// Describe translates a CRDT mutation into the change that it makes to the lot. It leaves Supersedes unset.
 func Describe(m *crdt.Mutation) lot.Change {
 	c := lot.Change{
 		ChangeID: lot.ChangeID{Host: m.Dot.Replica.Host(), Seq: m.Dot.Seq},

@@ -1,13 +1,14 @@
-// Package replica keeps this node's copy of the lot: a crdt.Document behind a lock. One document holds the vehicles, the
-// settings, the gate claims and the gates' counters, so that one digest covers all of them.
+// Package replica holds a node's copy of the lot: a [crdt.Document] behind a lock. Vehicles, settings, gate claims and
+// gate counters all live in that one document, so a single digest covers them.
 //
-// Each change comes in by one of three methods, and is announced on the bus before the lock is released:
+// There are three main ways to change it. Each emits its changes on the event bus before releasing the lock.
 //
-//   - [Store.Record] carries out a request by the rules of the ledger "crdt",
-//   - [Store.Apply] carries out a request by the rules of the ledger "raft",
-//   - [Store.Merge] merges what another node has recorded.
+//   - [Store.Record] executes a local request for the CRDT ledger.
+//   - [Store.Merge] and [Store.MergeState] merge in what other nodes have recorded.
+//   - [Store.Apply] executes a committed request for the Raft ledger.
 //
-// The package has no goroutine and uses no network: package replicate brings changes from node to node.
+// The package starts no goroutines and does no I/O. Moving mutations between nodes is left to package replicate. Start
+// with store.go, then read record.go and merge.go.
 package replica
 
 import (
@@ -26,30 +27,30 @@ import (
 type Store struct {
 	self    lot.Host
 	id      crdt.Replica     // crdt.ReplicaOf(self)
-	logSize int              // the number of recent changes that doc keeps
-	now     func() time.Time // the node's wall clock: core.Config.Now
+	logSize int              // capacity of doc's mutation log
+	now     func() time.Time // wall clock
 	bus     *event.Bus
-	pusher  Pusher // nil until Connect; does not change after the first Record
+	pusher  Pusher // set by Connect, before the first Record
 
-	// mu orders the changes of this replica: the bus announces them in the order in which doc has joined them, and pusher
-	// gets a change only after the bus. So the journal, which listens on the bus, has a change before any other node.
+	// mu guards the fields below. Changes are emitted on the bus while it is held, in the order in which doc applied
+	// them, and pushed only afterwards. The journal, a bus listener, therefore sees a change before any peer can.
 	mu         sync.RWMutex
 	doc        *crdt.Document
-	overbooked int            // the vehicles without a space after the latest step
-	changes    []lot.Change   // the current step. Invariant: empty while mu is free
-	superseded []lot.ChangeID // the memory of the Supersedes slices in changes
+	overbooked int            // vehicles over capacity as of the last Applied event
+	changes    []lot.Change   // pending for the next Applied event; empty whenever mu is unlocked
+	superseded []lot.ChangeID // backing array for the Supersedes slices in changes
 
-	displaced map[lot.GateID]lot.Claim // see RestoreClaims; guarded by mu
+	displaced map[lot.GateID]lot.Claim // see RestoreClaims
 
-	// These fields copy parts of doc for readers that must not wait for mu. Invariant: while mu is free, they agree with doc.
-	site       atomic.Pointer[lot.Site] // the settings and the gate claims
-	ownChanges atomic.Uint64            // the sequence number of the latest change that pusher got from id
-	stamp      atomic.Uint64            // the highest stamp so far; it never falls, not even in Rebuild
-	changed    wait.Signal              // sent after each step
+	// These fields mirror parts of doc for readers that must not wait for mu. They are updated before mu is released.
+	site       atomic.Pointer[lot.Site] // settings and gate claims
+	ownChanges atomic.Uint64            // see OwnChanges
+	stamp      atomic.Uint64            // highest timestamp seen; never decreases, even across Rebuild
+	changed    wait.Signal              // signalled with every Applied event
 }
 
-// New returns an empty replica. It keeps up to logSize recent changes, so that nodes which are slightly
-// behind can pull just the changes that they lack.
+// New returns an empty replica. It logs up to logSize recent mutations, so that peers that are only slightly behind can
+// pull a delta instead of the full state.
 func New(self lot.Host, logSize int, now func() time.Time, bus *event.Bus) *Store {
 	s := &Store{self: self, id: crdt.ReplicaOf(self), logSize: logSize, now: now, bus: bus}
 	s.doc = crdt.New(s.id, logSize)
@@ -58,7 +59,8 @@ func New(self lot.Host, logSize int, now func() time.Time, bus *event.Bus) *Stor
 	return s
 }
 
-// WaitUntil blocks until hasArrived returns true for the document. It returns false if ctx ends first.
+// WaitUntil blocks until hasArrived returns true, calling it under the read lock after every change. It returns false
+// if ctx is done first.
 func (s *Store) WaitUntil(ctx context.Context, hasArrived func(*crdt.Document) bool) (ok bool) {
 	for {
 		changed := s.changed.Next()
@@ -72,7 +74,8 @@ func (s *Store) WaitUntil(ctx context.Context, hasArrived func(*crdt.Document) b
 	}
 }
 
-// Clock returns a reading of the hybrid logical clock: the latest stamp, or the wall time if that is later.
+// Clock reads the hybrid logical clock without advancing it. The result is the later of the wall time and the highest
+// timestamp seen.
 func (s *Store) Clock() uint64 {
 	return max(s.stamp.Load(), uint64(max(0, s.now().UnixMilli()))<<16)
 }
