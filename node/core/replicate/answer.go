@@ -17,16 +17,16 @@ import (
 	"parking/node/event"
 )
 
-// chunkSize is the largest size, in bytes, of one encoded batch of mutations in the answer to a pull.
+// chunkSize is the maximum size in bytes of one delta in a pull response.
 const chunkSize = 256 << 10
 
-// handOverTimeout limits the wait until another node has everything that a leaving node has.
+// handOverTimeout bounds how long a leaving node waits for a peer to catch up with it.
 const handOverTimeout = time.Second
 
-// A Server answers the calls that the replicators of other nodes make.
+// A Server serves the Digest and Pull RPCs.
 type Server struct{ Replicator *Replicator }
 
-// Digest returns the digest of this replica. A caller with the same digest need not pull.
+// Digest returns this replica's digest, so that a caller with the same one can skip the pull.
 func (s Server) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*connect.Response[wire.DigestReply], error) {
 	var digest, vehicles crdt.Digest
 	s.Replicator.store.View(func(d *crdt.Document) {
@@ -36,10 +36,10 @@ func (s Server) Digest(context.Context, *connect.Request[wire.DigestRequest]) (*
 	return connect.NewResponse(&wire.DigestReply{Digest: digest[:], Vehicles: vehicles[:]}), nil
 }
 
-// Pull streams the mutations that the caller lacks.
+// Pull streams what the caller is missing. See [Replicator.Answer].
 func (s Server) Pull(ctx context.Context, req *connect.Request[wire.PullRequest], stream *connect.ServerStream[wire.PullChunk]) error {
 	caller := peer.Caller(ctx)
-	// Only a request with a digest has the caller's whole version. Answer refuses a malformed one.
+	// Requests without a digest carry only part of the caller's version vector. Decoding errors are left to Answer.
 	if v, err := crdt.DecodeVersion(req.Msg.GetVersion()); err == nil && len(req.Msg.GetDigest()) > 0 {
 		RecordVersion(s.Replicator, lot.Host{Node: caller.Name, Incarnation: caller.Incarnation}, v)
 	}
@@ -49,8 +49,9 @@ func (s Server) Pull(ctx context.Context, req *connect.Request[wire.PullRequest]
 	return nil
 }
 
-// Answer answers a pull request of a peer, and calls send with each chunk of the answer. If the peer has mutations
-// that this replica lacks, this node then pulls from the peer.
+// Answer serves a pull, calling send for each chunk of the response. It sends deltas if it can and a full state
+// otherwise. If the request shows that the peer has mutations that this replica is missing, Answer also schedules a
+// pull in the opposite direction.
 func (r *Replicator) Answer(peer string, req *wire.PullRequest, send func(*wire.PullChunk) error) error {
 	theirs, err := crdt.DecodeVersion(req.GetVersion())
 	if err != nil {
@@ -61,8 +62,8 @@ func (r *Replicator) Answer(peer string, req *wire.PullRequest, send func(*wire.
 		return r.answerOwn(peer, theirs, send)
 	}
 	var (
-		same    bool // the two replicas are equal
-		covered bool // this replica has everything that the peer has
+		same    bool // the digests match
+		covered bool // we have seen every dot that the peer has
 		ours    crdt.Version
 		delta   []crdt.Mutation
 		state   *crdt.State
@@ -77,8 +78,8 @@ func (r *Replicator) Answer(peer string, req *wire.PullRequest, send func(*wire.
 		covered = d.Covers(theirs)
 		delta, state = d.Since(theirs)
 		if len(delta) == 0 && state == nil && covered {
-			// The versions are equal but the digests differ, so some node has forged a mutation. Once each replica has
-			// merged the state of the other, the two are equal again.
+			// Equal version vectors with different digests mean that a mutation was forged. Deltas can't repair that,
+			// but the replicas converge once each has merged the other's full state.
 			state = d.State().For(theirs)
 		}
 	})
@@ -106,7 +107,8 @@ func (r *Replicator) Answer(peer string, req *wire.PullRequest, send func(*wire.
 	return r.sendDelta(delta, send)
 }
 
-// answerOwn sends only those mutations that this replica has made and the peer lacks.
+// answerOwn serves an ownOnly pull. If the log no longer has all the mutations needed, it just tells the peer that it
+// is behind.
 func (r *Replicator) answerOwn(peer string, theirs crdt.Version, send func(*wire.PullChunk) error) error {
 	var delta []crdt.Mutation
 	var complete bool
@@ -135,21 +137,22 @@ func (r *Replicator) sendDelta(delta []crdt.Mutation, send func(*wire.PullChunk)
 	return nil
 }
 
-// sizeOf returns the number of bytes in a chunk of a state, without its version vector.
+// sizeOf returns the size of c in bytes, not counting its version vector.
 func sizeOf(c *wire.StateChunk) int {
 	return len(c.GetLive()) + len(c.GetHeld()) + len(c.GetEarly())
 }
 
-// HandOver makes the other nodes pull everything that this replica has, because this node is about to leave. It
-// reports whether a node that stays has everything in time, or else whether earlier confirmations show that nothing is
-// lost. From now on, this node's answers to pulls say that it is leaving.
+// HandOver gets this replica's mutations to a peer before the node leaves. It reports whether they are safe: either a
+// peer that is staying caught up in time, or earlier acknowledgements cover them (see [IsCopied]).
+//
+// From this call on, pull responses are marked as leaving, so that nodes that leave together don't rely on each other.
 func (r *Replicator) HandOver(ctx context.Context) bool {
 	r.leaving.Store(true)
 	ctx, cancel := context.WithTimeout(ctx, handOverTimeout)
 	defer cancel()
 	ours := r.store.Version()
 	var replicated atomic.Bool
-	var leavers sync.Map // by name
+	var leavers sync.Map // names of peers that are also leaving
 	var peers sync.WaitGroup
 	for _, name := range r.peers.Names() {
 		peers.Go(func() {
@@ -158,7 +161,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 				if !known {
 					return
 				}
-				got, err := r.pullAll(ctx, client, name) // our request makes the peer pull from us
+				got, err := r.pullAll(ctx, client, name) // the peer sees our version vector and pulls back
 				switch {
 				case err != nil:
 				case got.leaving:
@@ -183,7 +186,7 @@ func (r *Replicator) HandOver(ctx context.Context) bool {
 		_, ok := leavers.Load(h.Node)
 		return ok
 	}
-	hasTimedOut := ctx.Err() != nil // otherwise the others leave, too
+	hasTimedOut := ctx.Err() != nil // if not, every peer is leaving or gone
 	staying := slices.DeleteFunc(r.cfg.Survivors(), isLeaving)
 	if IsCopied(r, staying) {
 		return true

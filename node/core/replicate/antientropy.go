@@ -73,11 +73,11 @@ func (r *Replicator) jitter(d time.Duration) time.Duration {
 	return d*2/3 + time.Duration(r.cfg.Rand.Int64N(int64(d)*2/3+1))
 }
 
-// A pullScheduler limits the pulls that runAntiEntropy has in flight, to one per peer and a few in total (see maxPulls).
-// Only that goroutine may call its methods.
+// A pullScheduler runs pulls concurrently, with at most one in flight per peer and a cap on the total (see maxPulls).
+// It is owned by the runAntiEntropy goroutine.
 type pullScheduler struct {
 	r        *Replicator
-	inFlight map[string]bool  // keyed by peer name
+	inFlight map[string]bool
 	waiting  map[string]scope // requests waiting for a slot or for a busy peer
 	done     chan string      // receives the peer's name when a pull returns
 }

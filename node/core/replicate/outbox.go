@@ -7,16 +7,17 @@ import (
 	"parking/node/core/wait"
 )
 
-// maxOutbox is the largest number of mutations that one round of gossip carries.
+// maxOutbox is the most mutations that one round of gossip carries. Beyond that, the outbox discards them and
+// sendGossip announces the version vector instead.
 const maxOutbox = 8192
 
-// An outbox has the mutations that this node has made since its last round of gossip.
+// An outbox buffers local mutations until the next round of gossip.
 type outbox struct {
-	filled chan struct{} // has a value after add
+	filled chan struct{} // signalled by add
 
 	mu     sync.Mutex
 	count  int
-	groups [][]crdt.Mutation // Invariant: they have count mutations, or are nil if count > maxOutbox
+	groups [][]crdt.Mutation // count mutations in all, or nil once count exceeds maxOutbox
 }
 
 func (o *outbox) add(ms []crdt.Mutation) {
@@ -30,7 +31,7 @@ func (o *outbox) add(ms []crdt.Mutation) {
 	wait.TrySend(o.filled, struct{}{})
 }
 
-// take empties the outbox.
+// take empties the outbox. If it overflowed, groups is nil and count exceeds maxOutbox.
 func (o *outbox) take() (groups [][]crdt.Mutation, count int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -40,7 +41,6 @@ func (o *outbox) take() (groups [][]crdt.Mutation, count int) {
 	return groups, count
 }
 
-// waiting returns the number of mutations that the outbox keeps.
 func (o *outbox) waiting() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()

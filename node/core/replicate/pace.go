@@ -8,26 +8,26 @@ import (
 )
 
 const (
-	// paceWindow is how many mutations a writer may be ahead of another node before it waits for that node. A log
-	// holds 16 times as many, so even with many writers no node has to fetch a whole state.
+	// paceWindow is how many mutations a writer may get ahead of a peer before it blocks. It is a small fraction of the
+	// mutation log, so that even with many writers, peers can catch up without a full state transfer.
 	paceWindow = crdt.DefaultLog / 16
-	// pullThreshold is how many mutations a node may be behind before the writer makes it pull. Usually the node then
-	// catches up before the writer has to wait.
+	// pullThreshold is the lag at which a writer asks a peer to pull. The peer then usually catches up before the
+	// writer has to block.
 	pullThreshold = paceWindow / 4
-	// maxReportAge is how long a node's latest progress report counts. Writers do not wait for a node with an older
-	// report, because it may be frozen.
+	// maxReportAge is how long a progress report stays valid. A peer that has been silent for longer may be frozen, so
+	// writers don't wait for it.
 	maxReportAge = 500 * time.Millisecond
 )
 
-// A progressReport says how many of this replica's mutations a node has. Nodes report their progress when they pull,
-// and when they acknowledge a push.
+// A progressReport tracks how far a peer has got with this replica's own mutations, for flow control. It is refreshed
+// whenever the peer pulls or acknowledges a push.
 type progressReport struct {
-	seen    uint64    // the node has this replica's mutations up to this sequence number
-	at      time.Time // when the report came; zero if there is none
-	pulling bool      // the node is receiving a large answer, and will then pull again by itself
+	seen    uint64    // highest sequence number that the peer has confirmed
+	at      time.Time // time of the latest report, or zero
+	pulling bool      // the peer is fetching a largeDelta and will pull again unprompted
 }
 
-// recordProgress records that a node has this replica's mutations up to the sequence number seen.
+// recordProgress notes that a peer has confirmed our mutations up to seen, and wakes any writers blocked in Pace.
 func (s *senders) recordProgress(name string, seen uint64) {
 	s.mu.Lock()
 	if to := s.sender(name); to != nil {
@@ -37,7 +37,7 @@ func (s *senders) recordProgress(name string, seen uint64) {
 	s.reported.Send()
 }
 
-// setPulling records that a node is receiving a large answer, and will then pull again by itself.
+// setPulling stops Pace from asking a peer to pull until its next progress report.
 func (s *senders) setPulling(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,8 +46,8 @@ func (s *senders) setPulling(name string) {
 	}
 }
 
-// slowNodes returns the nodes that should pull soon. mustWait reports whether any node is more than paceWindow
-// mutations behind. lastSeq is the sequence number of this replica's latest mutation.
+// slowNodes returns the peers that should be asked to pull, and reports whether any responsive peer trails lastSeq, our
+// latest sequence number, by more than paceWindow.
 func (s *senders) slowNodes(names []string, lastSeq uint64) (slow []string, mustWait bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -69,10 +69,10 @@ func (s *senders) slowNodes(names []string, lastSeq uint64) (slow []string, must
 	return slow, mustWait
 }
 
-// Pace blocks a writer while another node is more than paceWindow mutations behind. It does not wait for nodes that
-// have stopped reporting their progress, and it returns early if ctx ends.
+// Pace applies backpressure to a writer. It blocks while a responsive peer is too far behind this replica's mutations,
+// or until ctx is done.
 //
-// Pace itself makes slow nodes pull, because under load the gossip about new mutations is late.
+// It asks lagging peers to pull over a direct connection, because gossip is likely to be late under such load.
 func (r *Replicator) Pace(ctx context.Context) {
 	for {
 		reported := r.senders.reported.Next()

@@ -8,29 +8,32 @@ import (
 )
 
 const (
-	// Gossip is a stream while the average node writes more than once per streamGap, which is faster than people type.
+	// streamGap is the threshold for steady gossip: the average node writes at least this often, which is faster than
+	// people type.
 	streamGap = 400 * time.Millisecond
-	// maxPostponement limits the time between two pulls, because a writer's last change leaves no gap if it is lost.
+	// maxPostponement bounds the time between pulls during steady gossip. They can't stop altogether, because losing a
+	// writer's last mutation leaves no gap to detect.
 	maxPostponement = 2 * time.Second
-	// lossMemory is long because frequent pulls repair most losses before a gap can reveal them.
+	// lossMemory is how long pulls stay frequent after a suspected loss. It is long because those pulls repair most
+	// further losses before a gap can reveal them.
 	lossMemory = 10 * time.Second
 )
 
-// A gossipStream decides whether the pull that follows gossip can wait. In a steady stream, a lost change soon shows up
-// as a gap, so comparing digests five times per second would find little and cost more than the gossip itself.
+// A gossipStream detects steady gossip, during which anti-entropy can be postponed. A lost mutation then soon shows up
+// as a gap, so comparing digests five times a second would find little and cost more than the gossip itself.
 type gossipStream struct {
-	latest   time.Time     // of the latest gossip
-	maxGap   time.Duration // between two events of a stream
-	deadline time.Time     // for the next pull
+	latest   time.Time     // when gossip was last sent or received
+	maxGap   time.Duration // longest silence that still counts as steady
+	deadline time.Time     // no postponing after this
 }
 
-// pulled records a regular pull. interval is the mean time between the pulls of an idle node.
+// pulled resets the deadline after a periodic pull and rescales maxGap to the cluster's size.
 func (s *gossipStream) pulled(peers int, interval time.Duration) {
 	s.maxGap = streamGap / time.Duration(peers+1)
 	s.deadline = time.Now().Add(min(interval, maxPostponement) - minPullInterval)
 }
 
-// postponesPull records new gossip, and reports whether the wait for the next pull should start over.
+// postponesPull notes that gossip was just sent or received, and reports whether to restart the anti-entropy timer.
 func (s *gossipStream) postponesPull(lastLoss time.Time) bool {
 	now := time.Now()
 	isSteady := now.Sub(s.latest) < s.maxGap
@@ -38,7 +41,7 @@ func (s *gossipStream) postponesPull(lastLoss time.Time) bool {
 	return isSteady && now.Sub(lastLoss) > lossMemory && now.Before(s.deadline)
 }
 
-// lastHeard records when each writer's latest push arrived.
+// lastHeard records when a push, gossiped or direct, last arrived from each node.
 type lastHeard struct {
 	mu sync.Mutex
 	at map[string]time.Time
@@ -56,16 +59,17 @@ func (h *lastHeard) since(writer string) time.Duration {
 	return time.Since(h.at[writer])
 }
 
-// recordLoss keeps gossip from postponing pulls for a while.
+// recordLoss notes a suspected loss, which stops gossip from postponing pulls for lossMemory.
 func (r *Replicator) recordLoss() { r.lastLoss.Store(time.Now().UnixNano()) }
 
-// detectLostPushes is called when a pull has brought a writer's change. The pull may just have overtaken the push. But if
-// nothing arrives from that writer, its pushes are getting lost, and no gap will ever show it.
+// detectLostPushes is called when a pull delivers a mutation from writer. The pull may simply have overtaken the push,
+// so it waits a moment. If writer is still silent by then, its pushes are probably all being lost, which no gap would
+// ever reveal.
 func (r *Replicator) detectLostPushes(writer string) {
 	time.AfterFunc(streamGap, func() {
 		if r.heard.since(writer) > 2*streamGap {
 			r.recordLoss()
-			wait.TrySend(r.gossiped, struct{}{}) // pull as often as if the gossip had arrived
+			wait.TrySend(r.gossiped, struct{}{}) // speed up anti-entropy as the lost gossip would have
 		}
 	})
 }

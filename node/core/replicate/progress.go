@@ -13,24 +13,26 @@ import (
 	"parking/node/event"
 )
 
-// maxTrackedHosts limits the processes in peerProgress. Forgetting one costs at most a needless warning.
+// maxTrackedHosts bounds peerProgress, which is cleared when it grows larger. At worst, that causes a spurious warning
+// about data loss.
 const maxTrackedHosts = 256
 
-// A PeerVersion is the event that another process has reported its whole version vector.
+// A PeerVersion is emitted on the bus when this node learns another process's full version vector.
 type PeerVersion struct {
 	Host    lot.Host
 	Version crdt.Version
 }
 
-// peerProgress records which mutations other processes have confirmed. Unlike a sender, it outlasts a partition.
+// peerProgress records which mutations other processes are known to have, so that [IsCopied] can tell whether exiting
+// would lose data. Unlike a sender's progressReport, it is kept when a peer becomes unreachable.
 type peerProgress struct {
 	mu     sync.Mutex
 	byHost map[lot.Host]hostProgress
 }
 
 type hostProgress struct {
-	version crdt.Version // the latest one that the process has reported
-	pushed  spans.Set    // this replica's own mutations that the process has acknowledged
+	version crdt.Version // as last reported
+	pushed  spans.Set    // our own mutations that it acknowledged in direct pushes
 }
 
 func (p *peerProgress) update(h lot.Host, change func(*hostProgress)) {
@@ -44,7 +46,7 @@ func (p *peerProgress) update(h lot.Host, change func(*hostProgress)) {
 	p.byHost[h] = known
 }
 
-// remoteHost returns the process that last answered a client, or the zero Host.
+// remoteHost returns the process that client last connected to, or the zero Host if that is unknown.
 func remoteHost(client wireconnect.PeerClient) lot.Host {
 	link, ok := client.(*peer.Link)
 	if !ok {
@@ -54,14 +56,14 @@ func remoteHost(client wireconnect.PeerClient) lot.Host {
 	return lot.Host{Node: id.Name, Incarnation: id.Incarnation}
 }
 
-// RecordVersion tells r that the process h has all mutations in v. It is a function so that it stays out of the API of
-// package core, as does IsCopied.
+// RecordVersion notes that process h has every mutation in v, and emits a [PeerVersion]. Like [IsCopied], it is a
+// function rather than a method to keep it out of the public API.
 func RecordVersion(r *Replicator, h lot.Host, v crdt.Version) {
 	r.peerProgress.update(h, func(p *hostProgress) { p.version = v })
 	event.On[PeerVersion](r.bus).Emit(PeerVersion{h, v})
 }
 
-// recordAck records that the process h has acknowledged a batch.
+// recordAck notes that h has acknowledged b. For a pull batch, that covers all our mutations up to b.lastOwnSeq.
 func (r *Replicator) recordAck(h lot.Host, b *batch) {
 	self := r.store.Self()
 	r.peerProgress.update(h, func(p *hostProgress) {
@@ -78,8 +80,8 @@ func (r *Replicator) recordAck(h lot.Host, b *batch) {
 	})
 }
 
-// IsCopied reports whether the given processes together have everything in r's replica: one of them has made or
-// confirmed each mutation. Gate claims don't count, because a node that is cut off claims all gates on its own.
+// IsCopied reports whether every mutation in r's replica was made or confirmed by at least one of holders. It is false
+// if there are no holders. Gate claims are exempt, because an isolated node claims every gate for itself.
 func IsCopied(r *Replicator, holders []lot.Host) bool {
 	held := make(map[crdt.Replica]spans.Set)
 	self := r.store.Self()

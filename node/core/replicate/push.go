@@ -6,14 +6,13 @@ import (
 	"parking/lot/crdt"
 )
 
-// maxFanout is the largest number of other nodes to which a node pushes directly. Larger clusters gossip.
+// maxFanout is the most peers that a node pushes to directly. Larger clusters use gossip.
 const maxFanout = 32
 
-// A pusher is the replica.Pusher of a node. It chooses between gossip (gossip.go) and direct pushes (sender.go).
+// A pusher implements [replica.Pusher] by choosing between gossip (gossip.go) and direct pushes (sender.go).
 type pusher struct{ *Replicator }
 
-// Push queues new mutations for gossip or, with Config.Direct, for each node. It queues nothing if Confirm is about to
-// send the mutations to all nodes.
+// Push queues new mutations for gossip or, if [Config.Direct] is set and the cluster is small, for each peer.
 func (p pusher) Push(ms []crdt.Mutation, acks int) {
 	names := p.peers.Names()
 	switch {
@@ -30,14 +29,15 @@ func (p pusher) Push(ms []crdt.Mutation, acks int) {
 	}
 }
 
-// isInitialSettings reports whether ms starts with a process's first mutation and that mutation writes a register.
+// isInitialSettings recognizes the settings that bootstrap a lot: a process's very first mutation, if it writes a
+// register.
 func isInitialSettings(ms []crdt.Mutation) bool { return ms[0].Dot.Seq == 1 && ms[0].Key != "" }
 
-// Confirm pushes mutations directly. It blocks until n nodes have acknowledged them or ctx ends, and returns the number
-// of acknowledgements.
+// Confirm pushes ms directly and waits until n peers have acknowledged it, every push has finished, or ctx is done. It
+// returns the number of acknowledgements.
 //
-// Gossip has no acknowledgements, so this applies to large clusters too. There, Confirm sends to maxFanout nodes and Push
-// gossips to the rest. If fewer than n peers are alive, Confirm returns as soon as they have all answered.
+// Gossip isn't acknowledged, so even large clusters need direct pushes for this. There, Confirm sends to maxFanout
+// peers and relies on Push's gossip to reach the rest.
 func (p pusher) Confirm(ctx context.Context, ms []crdt.Mutation, n int) (have int) {
 	names := p.peers.Names()
 	if len(names) > maxFanout {

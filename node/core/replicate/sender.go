@@ -17,57 +17,57 @@ import (
 )
 
 const (
-	// batchSize is the largest number of mutations in one message, and maxBatches the largest number of messages
-	// that wait for one node. If more mutations come, one further message makes the node pull them.
+	// A peer's queue holds up to maxBatches batches of up to batchSize mutations each. Anything more is replaced by one
+	// final batch that tells the peer to pull.
 	batchSize  = 8192
 	maxBatches = 4
-	// pushBackoff is the pause after a failed push.
+
 	pushBackoff = 100 * time.Millisecond
 )
 
-// senders push mutations directly to other nodes, over connections that stay open. While one batch is on its way, new
-// mutations gather in the next batch. So a busy writer sends large batches, and a quiet writer sends each mutation at once.
+// senders manages direct pushes over persistent connections. Each peer has one batch in flight at a time, and mutations
+// made meanwhile accumulate in the next, so batches grow with the load without delaying isolated writes.
 //
-// A node receives the mutations without gaps: after a failed push, the next message makes the node pull.
+// A failed push isn't requeued. Instead, the next message tells the peer to pull, which closes the gap.
 type senders struct {
 	r   *Replicator
 	mu  sync.Mutex
-	ctx context.Context    // the context of the method run, or nil if run is not active
-	all map[string]*sender // by the name of the receiving node
+	ctx context.Context // non-nil only while run is active
+	all map[string]*sender
 	wg  sync.WaitGroup
 
-	reported wait.Signal // sent after each progressReport
+	reported wait.Signal // signalled by recordProgress
 }
 
-// A sender pushes mutations to one node. Each has its own queue, so a slow node doesn't delay messages to the others.
+// A sender holds the queue for one peer, so that a slow peer doesn't delay the others. senders.mu guards queue, busy,
+// lost and progress.
 type sender struct {
-	queue []*batch // Invariant: len(queue) <= maxBatches+1
-	busy  bool     // a goroutine is sending the queue. Invariant: true if queue is not empty
-	lost  bool     // a batch failed, so the next batch must make the node pull
+	queue []*batch // at most maxBatches+1 long
+	busy  bool     // sendQueue is running; always true if queue is non-empty
+	lost  bool     // a push failed, so the next batch must be a pull
 
-	progress progressReport // the latest report of the node
+	progress progressReport
 
 	ctx    context.Context
 	cancel context.CancelFunc
-	stream PushStream // nil if none is open; only the sending goroutine uses it
+	stream PushStream // nil until dialled; used only by sendQueue's goroutine
 	host   lot.Host   // the process at the other end of stream
 }
 
-// A batch is one message. Once a node has acknowledged a batch, it has the mutations of this and of all earlier
-// batches.
+// A batch is the content of one direct push. Its acknowledgement also covers all earlier batches to that peer.
 type batch struct {
 	groups     [][]crdt.Mutation
-	size       int           // the number of mutations in all groups
-	lastOwnSeq uint64        // the latest sequence number among this replica's own mutations in the batch, or 0
-	pull       bool          // the message carries no mutations but makes the node pull
-	ownOnly    bool          // the node need only pull mutations that this replica has made
-	acks       []chan<- bool // each gets true if the node has acknowledged the batch, and false if the push has failed
+	size       int           // total mutations in groups
+	lastOwnSeq uint64        // highest sequence number of our own mutations in the batch, or 0
+	pull       bool          // tell the peer to pull instead of sending mutations
+	ownOnly    bool          // the peer need only pull our own mutations
+	acks       []chan<- bool // each receives true on success, false on failure
 }
 
-// hasRoomFor reports whether ms can join b. A pull batch carries no mutations, so it never fills up.
+// hasRoomFor is always true for a pull batch, which carries no mutations.
 func (b *batch) hasRoomFor(ms []crdt.Mutation) bool { return b.pull || b.size+len(ms) <= batchSize }
 
-// run lets the senders work until ctx ends, and returns when their goroutines have stopped.
+// run enables direct pushes until ctx is done, then waits for the sending goroutines to exit.
 func (s *senders) run(ctx context.Context) {
 	s.mu.Lock()
 	s.ctx = ctx
@@ -79,9 +79,8 @@ func (s *senders) run(ctx context.Context) {
 	s.wg.Wait()
 }
 
-// send queues mutations for each named node, and returns the number of these nodes. It does not block. The channel acks
-// may be nil. Otherwise it needs room for one value for each node: true if the node has acknowledged the mutations, and
-// false if the push has failed.
+// send queues ms for the named peers without blocking. It returns the number of peers, or 0 if run isn't active. If
+// acks is non-nil, it receives one result per peer and must have room to buffer them all.
 func (s *senders) send(names []string, ms []crdt.Mutation, acks chan<- bool) (queued int) {
 	s.eachSender(names, func(to *sender) {
 		b := to.add(ms, s.r.store.Self())
@@ -93,8 +92,7 @@ func (s *senders) send(names []string, ms []crdt.Mutation, acks chan<- bool) (qu
 	return queued
 }
 
-// requestPull makes the named nodes pull the mutations that this replica has made. It does not block, and skips
-// nodes that are still handling an earlier message.
+// requestPull tells the named peers to pull our own mutations. It doesn't block, and skips peers with a push in flight.
 func (s *senders) requestPull(names []string) {
 	s.eachSender(names, func(to *sender) {
 		if !to.busy {
@@ -103,8 +101,8 @@ func (s *senders) requestPull(names []string) {
 	})
 }
 
-// sender returns the sender to a node. It returns nil if the node has none and the method run is not active. The caller
-// must hold s.mu.
+// sender returns the named peer's sender, creating it if necessary. It returns nil if there is none and run isn't
+// active. The caller must hold s.mu.
 func (s *senders) sender(name string) *sender {
 	to := s.all[name]
 	if to == nil && s.ctx != nil {
@@ -115,7 +113,8 @@ func (s *senders) sender(name string) *sender {
 	return to
 }
 
-// eachSender calls f with the sender of each named node, and then starts that sender if it is idle.
+// eachSender calls f on each named peer's sender with s.mu held, then makes sure that its queue is being sent. It does
+// nothing unless run is active.
 func (s *senders) eachSender(names []string, f func(*sender)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -132,8 +131,7 @@ func (s *senders) eachSender(names []string, f func(*sender)) {
 	}
 }
 
-// add puts mutations into the last queued batch, or into a new one if that batch is full. It returns the batch that it
-// has used.
+// add appends ms to the last queued batch, starting a new one if necessary, and returns that batch.
 func (to *sender) add(ms []crdt.Mutation, self crdt.Replica) *batch {
 	n := len(to.queue)
 	if n == 0 || !to.queue[n-1].hasRoomFor(ms) {
@@ -142,7 +140,7 @@ func (to *sender) add(ms []crdt.Mutation, self crdt.Replica) *batch {
 	}
 	b := to.queue[len(to.queue)-1]
 	if b.pull {
-		b.ownOnly = false // other replicas may have made these mutations
+		b.ownOnly = false // ms may include other replicas' mutations
 		return b
 	}
 	b.groups = append(b.groups, ms)
@@ -160,7 +158,7 @@ func (to *sender) enqueue(b *batch) {
 	to.lost = false
 }
 
-// sendQueue sends batches to one node until its queue is empty.
+// sendQueue delivers a peer's batches in order until none are left.
 func (s *senders) sendQueue(name string, to *sender) {
 	for {
 		s.mu.Lock()
@@ -194,7 +192,7 @@ func (s *senders) sendQueue(name string, to *sender) {
 	}
 }
 
-// keepOnly stops the senders to all nodes except those in names.
+// keepOnly cancels and forgets the senders of all peers not in names.
 func (s *senders) keepOnly(names []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -207,8 +205,8 @@ func (s *senders) keepOnly(names []string) {
 	})
 }
 
-// deliver sends a batch and waits for the acknowledgement. If an open connection fails, deliver tries a new one,
-// because the old one may have ended since the last batch.
+// deliver sends b and waits for the acknowledgement. If a reused stream fails, it retries once on a new one, since the
+// old connection may have died while idle.
 func (r *Replicator) deliver(name string, to *sender, b *batch) error {
 	req := &wire.PushRequest{}
 	if b.pull {
@@ -250,10 +248,11 @@ func (r *Replicator) deliver(name string, to *sender, b *batch) error {
 	return nil
 }
 
-// errPushLost is the error for a push that an injected fault loses. The sender gets no acknowledgement.
+// errPushLost withholds the acknowledgement for a push that fault injection has dropped.
 var errPushLost = errors.New("an injected fault has lost the push")
 
-// Receive merges the mutations that another node pushes, and returns once this replica has them all.
+// Receive handles a direct push, which carries either mutations to merge or a version vector to catch up with by
+// pulling. A nil result acknowledges the push.
 func (r *Replicator) Receive(ctx context.Context, from string, req *wire.PushRequest) error {
 	if r.isPushLost(from) {
 		return errPushLost
@@ -269,7 +268,7 @@ func (r *Replicator) Receive(ctx context.Context, from string, req *wire.PushReq
 	if decodeErr != nil {
 		_ = r.refuse("push", from, decodeErr)
 	}
-	if errors.Is(decodeErr, crdt.ErrNewer) { // do not acknowledge mutations that this replica cannot store
+	if errors.Is(decodeErr, crdt.ErrNewer) { // don't acknowledge mutations that we couldn't store
 		return decodeErr
 	}
 	if req.GetVersion() == nil {
@@ -286,7 +285,7 @@ func (r *Replicator) Receive(ctx context.Context, from string, req *wire.PushReq
 	if !ok {
 		return NotConnected(from)
 	}
-	// Usually this replica lacks only mutations that the sender has made.
+	// Try the cheaper pull first: usually only the sender's own mutations are missing.
 	_, err = r.pullOnce(ctx, client, from, ownOnly)
 	if err == nil && r.store.Covers(theirs) {
 		return nil
