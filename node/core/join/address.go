@@ -14,30 +14,28 @@ import (
 	"parking/node/member"
 )
 
-// All members must reach each other at the addresses that they announce. Serf does not check that, and reports an
-// unreachable member as failed again and again. So both nodes of a handshake check their addresses before the newcomer
-// joins. Later, each node checks whether it can connect to all other members.
+// Every member must be reachable from every other at its advertised address. Serf doesn't check this; it just keeps
+// declaring the member failed. Both sides of a handshake therefore check addresses before the join, and
+// checkConnections later covers the remaining members.
 
 const (
-	checkInterval   = time.Second             // between two checks of the members
-	checksToConnect = 3                       // if a new member has no connection after so many checks, this node dials it
-	checksToReceive = 10                      // a member's probes must have arrived after so many checks
-	dialTimeout     = 1500 * time.Millisecond // limits a dial; TCP repeats a lost packet only after 1 s
+	checkInterval   = time.Second             // how often checkConnections runs
+	checksToConnect = 3                       // rounds before dialling a new member that has never connected
+	checksToReceive = 10                      // rounds before warning that no UDP packets have arrived
+	dialTimeout     = 1500 * time.Millisecond // long enough for TCP to retransmit a lost SYN, which takes 1s
 )
 
-// An endpoint has the addresses of a node.
 type endpoint struct {
 	name       string
-	advertised netip.Addr // the address that the node announces
-	observed   netip.Addr // the address that this node has seen on a connection to or from that node
+	advertised netip.Addr
+	observed   netip.Addr // the remote address of a connection to or from the node
 }
 
-// A sourceAddrFunc returns the local address from which this host sends packets to another address, as
-// [member.SourceAddr] does.
+// A sourceAddrFunc returns the local address that this host would use for a destination. See [member.SourceAddr].
 type sourceAddrFunc func(to netip.Addr) (netip.Addr, error)
 
-// isOnThisHost reports whether a node runs on this host. If it does, this host sends packets to the node from the
-// node's own address.
+// isOnThisHost reports whether e is local. It relies on the source and destination addresses being equal when a host
+// sends to itself.
 func (r sourceAddrFunc) isOnThisHost(e endpoint) bool {
 	if e.observed.IsLoopback() || e.observed.IsUnspecified() {
 		return true
@@ -46,19 +44,19 @@ func (r sourceAddrFunc) isOnThisHost(e endpoint) bool {
 	return err == nil && from == e.observed
 }
 
-// IsLocal reports whether IP:PORT is an address of this computer.
+// IsLocal reports whether addr, given as IP:PORT, belongs to this host.
 func IsLocal(addr string) bool {
 	return ipOf(addr).IsValid() && sourceAddrFunc(member.SourceAddr).isOnThisHost(endpoint{observed: ipOf(addr)})
 }
 
-// ipOf returns the first part of IP:PORT, or the zero Addr.
+// ipOf returns the IP of an IP:PORT, or the zero Addr if addr is malformed.
 func ipOf(addr string) netip.Addr {
 	at, _ := netip.ParseAddrPort(addr)
 	return at.Addr()
 }
 
-// mismatch returns "" if a newcomer and a member can exchange gossip at their addresses. Otherwise it says
-// why they cannot, and what the user should do.
+// mismatch explains why newcomer and member can't gossip at their advertised addresses, and how to fix it. It returns
+// "" unless their IP versions differ, or they are on different hosts and one listens on loopback.
 func (r sourceAddrFunc) mismatch(newcomer, member endpoint) string {
 	hasLoopback := newcomer.advertised.IsLoopback() || member.advertised.IsLoopback()
 	switch {
@@ -74,14 +72,14 @@ func (r sourceAddrFunc) mismatch(newcomer, member endpoint) string {
 		newcomer.name, newcomer.advertised, member.name, newcomer.name, r.bindFlag(newcomer, member))
 }
 
-// bindFlag returns the flag --bind with which the user should start the node e, so that the other node can reach it.
+// bindFlag suggests a --bind flag that would make e reachable from other.
 func (r sourceAddrFunc) bindFlag(e, other endpoint) string {
 	isUsable := func(a netip.Addr) bool { return a.IsValid() && a.Is4() == other.advertised.Is4() }
 	at := e.observed
 	if r.isOnThisHost(e) {
 		at, _ = r(other.observed)
 		if !isUsable(at) && !other.advertised.IsLoopback() {
-			at, _ = r(other.advertised) // other.seen has no route or another IP version, so use the announced address
+			at, _ = r(other.advertised) // no suitable route to the observed address, so try the advertised one
 		}
 	}
 	if isUsable(at) {
@@ -90,9 +88,8 @@ func (r sourceAddrFunc) bindFlag(e, other endpoint) string {
 	return "--bind and an address that " + other.name + " can reach"
 }
 
-// addressMismatch compares the addresses of another node with those of the live members. If that node and a member
-// cannot exchange gossip, addressMismatch says why, and what the user should do. Otherwise it returns "". isNewcomer is
-// true if the other node wants to join this one, and false if this node wants to join the other one.
+// addressMismatch checks other against this node and every live member, and returns the first mismatch, or "".
+// isNewcomer is true if other is joining this node and false for the reverse, which affects who is told to restart.
 func (j *Joiner) addressMismatch(other endpoint, isNewcomer bool) string {
 	endpoints := []endpoint{{j.Self.Node, j.Addr.Addr(), j.Addr.Addr()}}
 	for _, m := range j.View.All() {
@@ -115,19 +112,18 @@ func (j *Joiner) addressMismatch(other endpoint, isNewcomer bool) string {
 	return ""
 }
 
-// checkAddress checks whether the members could exchange gossip with a caller. It compares the address that the caller
-// announces with the address from which it calls. It returns a refusal if the announced address cannot be right, and an
-// error if this node cannot connect to that address now.
+// checkAddress validates the address that a Hello caller advertises. from is the remote address of its connection. The
+// result is a refusal if the advertised address can never work, or an error if it is unreachable right now.
 func (j *Joiner) checkAddress(ctx context.Context, name, advertised, from string) (refusal string, err error) {
 	addr, err := netip.ParseAddrPort(advertised)
 	if err != nil {
-		return "", nil // a node of an old version does not send its address
+		return "", nil // older versions don't send their address
 	}
 	observed := addr.Addr()
 	if a, err := netip.ParseAddrPort(from); err == nil {
 		observed = a.Addr().Unmap().WithZone("")
 	}
-	if name == j.Self.Node { // otherwise the message would give both nodes the same name
+	if name == j.Self.Node { // keep the two nodes apart in the message
 		name = "the new node"
 	}
 	if why := j.addressMismatch(endpoint{name, addr.Addr(), observed}, true); why != "" {
@@ -136,8 +132,7 @@ func (j *Joiner) checkAddress(ctx context.Context, name, advertised, from string
 	return "", j.dialBack(ctx, name, advertised)
 }
 
-// dialBack checks that this node can connect to the announced address of another node. The error tells the user what to
-// do.
+// dialBack verifies that another node accepts connections at its advertised address. The error is user-facing.
 func (j *Joiner) dialBack(ctx context.Context, name, advertised string) error {
 	timeout := dialTimeout
 	if d, ok := ctx.Deadline(); ok {
@@ -151,9 +146,8 @@ func (j *Joiner) dialBack(ctx context.Context, name, advertised string) error {
 	return nil
 }
 
-// checkDial returns an error if this node cannot connect to another one. It ignores network faults that the user has
-// injected, because the user knows about them, and because such a fault may have been meant for a former process of
-// that node.
+// checkDial opens and closes a connection to addr. It bypasses injected faults, which the user already knows about and
+// which may have been aimed at an earlier process with the same name.
 func (j *Joiner) checkDial(name, addr string, timeout time.Duration) error {
 	c, err := directDialer{j.Network}.Dial(addr, name, timeout)
 	if err == nil {
@@ -162,18 +156,17 @@ func (j *Joiner) checkDial(name, addr string, timeout time.Duration) error {
 	return err
 }
 
-// A directDialer makes Config.Network a peer.Dialer.
+// A directDialer dials through Config.Network, bypassing injected faults.
 type directDialer struct{ member.Transport }
 
 func (d directDialer) Dial(addr, name string, timeout time.Duration) (net.Conn, error) {
 	return d.DialAddressTimeout(member.Address{Addr: addr, Name: name}, timeout)
 }
 
-// Until ctx ends, checkConnections warns the user of each new member to which this node cannot connect. The handshake
-// has checked only the connection between the newcomer and one member. Serf does not notice such a fault either,
-// because it also probes a member through other members.
+// checkConnections warns about new members that this node can't connect to, and about blocked UDP, until ctx is done. A
+// handshake tests only one pair of nodes, and Serf's indirect probes hide a broken path between any other pair.
 func (j *Joiner) checkConnections(ctx context.Context) {
-	checks := make(map[lot.Host]int) // the number of checks in a row in which each member was alive
+	checks := make(map[lot.Host]int) // consecutive rounds seen alive
 	for wait.For(ctx, checkInterval) {
 		last := checks
 		checks = make(map[lot.Host]int)

@@ -20,14 +20,15 @@ import (
 	"parking/node/member"
 )
 
-// A node that finds nobody takes its empty replica for the lot. It must not do so while it knows of a silent member,
-// as after a restart behind a cut: a rolling restart would go on, and end the last node that has the lot. Such a node
-// takes a census, until it has the lot or no member can have it. These calls carry no changes, and ignore injected faults.
+// A node that starts alone normally treats its empty replica as the lot. That is unsafe while it knows of a silent
+// member, for example after restarting inside a partition: if it reported ready, a rolling restart would move on and
+// could stop the last node that has the data. Such a node instead polls the members (a census) until it has pulled the
+// lot or no member can have it. Census calls carry no mutations and bypass injected faults.
 
-// The interval between two censuses doubles up to maxCensusInterval, because each call costs a TLS handshake.
+// maxCensusInterval caps the backoff between censuses. They back off because every call costs a TLS handshake.
 const maxCensusInterval = 5 * time.Second
 
-// lacksLot reports whether another member may have the lot, and this node has not got it.
+// lacksLot reports whether this node is missing a lot that another member may have.
 func (j *Joiner) lacksLot() bool {
 	if j.hasSharedLog() {
 		return j.Replica.Gates() == 0 && len(j.View.Silent()) > 0
@@ -35,17 +36,19 @@ func (j *Joiner) lacksLot() bool {
 	if j.lotState.isHeld() || j.lotState.isGone() {
 		return false
 	}
-	// If this node has started alone, and its members have not started through it, its former cluster has found it.
+	// If a node that started alone now has members that didn't start by joining it, its old cluster has found it.
 	wasRediscovered := j.IsJoining() && j.joinState.startedAlone()
 	return wasRediscovered || j.lotState.isAwaited() || len(j.View.Silent()) > 0
 }
 
-// IsCutOff reports whether a node's copy is no substitute for the lot, which other nodes may have. A node that has a disk,
-// or whose --join is silent, may be the last of its cluster, so its copy counts unless it started empty and still is.
-// A ledger with a shared log refuses reads instead.
+// IsCutOff reports whether the real lot may be on an unreachable node rather than in this node's replica. It is always
+// false under Raft, which refuses reads instead.
+//
+// A node that started from disk, or whose --join target is down, may be its cluster's last survivor. Its replica is
+// therefore trusted unless it started empty and still is.
 func IsCutOff(j *Joiner) bool {
 	isStranded := j.isStranded()
-	isWaiting := len(j.unreachedNeighbours()) > 0 // a node before 0.5.0 doesn't wait, and offers an empty lot meanwhile
+	isWaiting := len(j.unreachedNeighbours()) > 0 // before 0.5.0, a node offers an empty lot instead of waiting
 	isEmpty := j.Replica.Spaces().Taken == 0
 	switch {
 	case j.hasSharedLog():
@@ -68,7 +71,8 @@ func (j *Joiner) isStranded() bool {
 	return j.Life.State().Phase() == lifecycle.Isolated || len(j.View.Silent()) > 0
 }
 
-// hasRecordedExit distinguishes a lot that this process has emptied from one that it never had.
+// hasRecordedExit reports whether this process has recorded a vehicle leaving. That distinguishes a lot that was
+// emptied from one that never arrived.
 func (j *Joiner) hasRecordedExit() (found bool) {
 	j.Replica.View(func(d *crdt.Document) {
 		found = slices.ContainsFunc(d.After(d.Self(), 0), func(m crdt.Mutation) bool { return m.Kind == crdt.Exit })
@@ -76,7 +80,7 @@ func (j *Joiner) hasRecordedExit() (found bool) {
 	return found
 }
 
-// offersLot reports whether a node that has pulled this one's state has the lot.
+// offersLot reports whether pulling this node's state gives a peer the lot.
 func (j *Joiner) offersLot() bool {
 	if j.lotState.isHeld() {
 		return true
@@ -84,7 +88,7 @@ func (j *Joiner) offersLot() bool {
 	return j.Life.IsReady() && !j.lacksLot()
 }
 
-// notePull records that this node has pulled the state of the node that has sent the reply.
+// notePull updates j.lotState after a successful pull from the node that sent reply.
 func (j *Joiner) notePull(reply *wire.HelloReply) {
 	switch isReady := reply.GetReadyMs() > 0; {
 	case reply.GetLacksLot() && isReady:
@@ -92,13 +96,13 @@ func (j *Joiner) notePull(reply *wire.HelloReply) {
 	case reply.GetLacksLot():
 	case isReady:
 		j.lotState.markPulled()
-	case len(j.unreachedNeighbours()) == 0: // otherwise that node is about to withdraw its offer: see reportNeighbours
+	case len(j.unreachedNeighbours()) == 0: // otherwise the peer is about to withdraw its offer; see reportNeighbours
 		j.lotState.markHeld()
 	}
 }
 
-// reportLot makes the node unready while it lacks the lot, which the named members may have. A ledger with a shared log
-// reports that itself.
+// reportLot marks the node as not ready while it lacks the lot, and clears the mark otherwise. holders names the
+// members that may have it. The Raft ledger does its own reporting.
 func (j *Joiner) reportLot(holders []string) {
 	if j.hasSharedLog() || !j.lacksLot() {
 		j.Life.Solve(lifecycle.Empty)
@@ -109,8 +113,8 @@ func (j *Joiner) reportLot(holders []string) {
 	j.Life.Enter(lifecycle.Empty, "cut off from the lot, which "+who+" may have")
 }
 
-// AdviseOnSilence says what the user can do about a silent member that may have the lot. A restarted node forgets that
-// member, unless a fault names it or it is a neighbour.
+// AdviseOnSilence tells the user what to do about a silent member that may have the lot. It suggests a restart only if
+// the node would then forget that member, which it won't if an injected fault or the [Directory] lists it.
 func AdviseOnSilence(j *Joiner) string {
 	if faults, ok := j.Faults.(interface{ HasFaults() bool }); ok && faults.HasFaults() {
 		return "type heal, or check the network"
@@ -123,7 +127,7 @@ func AdviseOnSilence(j *Joiner) string {
 	return "check the network, or give up that lot by restarting all nodes that are waiting for it, each with its --sname"
 }
 
-// findLot takes a census whenever this node lacks the lot, until ctx ends.
+// findLot takes a census whenever this node lacks the lot, and rechecks unreached neighbours, until ctx is done.
 func (j *Joiner) findLot(ctx context.Context) {
 	for interval := minPullBackoff; ctx.Err() == nil; {
 		changed := j.View.Changed()
@@ -149,7 +153,7 @@ func (j *Joiner) findLot(ctx context.Context) {
 	}
 }
 
-// takeCensus asks all members at once, and returns those that may have the lot.
+// takeCensus polls the members concurrently and returns the names of those that may have the lot.
 func (j *Joiner) takeCensus(ctx context.Context) (holders []string) {
 	members := j.View.All()
 	holders = make([]string, len(members))
@@ -168,7 +172,8 @@ func (j *Joiner) takeCensus(ctx context.Context) (holders []string) {
 	return slices.DeleteFunc(holders, func(name string) bool { return name == "" })
 }
 
-// askForLot reports whether a member may have the lot, and pulls it if the link allows that.
+// askForLot reports whether m may have the lot, assuming that it may if it doesn't reply. If m offers the lot,
+// askForLot also tries to pull it. Unlike the census call, the pull is subject to injected faults.
 func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool) {
 	if j.strangers.IsPaused(m.Addr) {
 		return true
@@ -185,7 +190,7 @@ func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool)
 		return false
 	case err == nil && reply.GetLacksLot():
 		return false
-	case err == nil || connect.CodeOf(err) == connect.CodeUnimplemented: // a node of an old version cannot tell
+	case err == nil || connect.CodeOf(err) == connect.CodeUnimplemented: // versions before 0.4.0 have no census
 		if err := j.Ledger.PullFrom(ctx, m.Name); err == nil {
 			j.lotState.markHeld()
 		}
@@ -193,11 +198,12 @@ func (j *Joiner) askForLot(ctx context.Context, m cluster.Member) (mayHave bool)
 	return true
 }
 
-// Count answers a census. If the lot is gone, the first node to notice that must not make the others wait for its empty one.
+// Count serves the census RPC, which asks whether this node has the lot. A node that has given the lot up for lost says
+// no for as long as it stays empty, so that the others don't wait for its empty replica.
 func (s Server) Count(context.Context, *connect.Request[wire.CountRequest]) (*connect.Response[wire.CountReply], error) {
 	j := s.Joiner
 	joinsNeighbours := j.Directory != nil && !j.Apart
-	if joinsNeighbours && IsDialling(j) && j.lotState.isHeld() { // a silent neighbour would outrank the disk
+	if joinsNeighbours && IsDialling(j) && j.lotState.isHeld() { // a silent neighbour may yet make our copy stale
 		return nil, connect.NewError(connect.CodeUnavailable, errors.New("this node is still starting"))
 	}
 	isEmpty := j.lotState.isGone() && j.Replica.Spaces().Taken == 0

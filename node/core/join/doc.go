@@ -1,11 +1,18 @@
 // Package join finds the other nodes of a cluster, joins them, and reconnects to those that drop out.
 //
-// Joining takes three steps. In a handshake (the Hello call), two nodes compare their cookies, clusters, names and
-// addresses. Serf then exchanges their member lists. Finally, the new node pulls the members' state, so that it won't claim
-// a gate that already has an owner. On its first join it also pulls right after the handshake, so that no member ever lists
-// a node without state.
+// Joining takes three steps:
 //
-// A node that has no name chooses one first; see [Newcomer].
+//  1. In a handshake (the Hello RPC), two nodes check each other's cookie, cluster, ledger, name and address.
+//  2. Serf exchanges their member lists.
+//  3. The new node pulls the members' state, so that it won't claim a gate that already has an owner.
+//
+// With the CRDT ledger, a node's first join also pulls between steps 1 and 2, so that no member ever lists a node
+// without state. A node that has no name chooses one first; see [Newcomer].
+//
+// A member is called silent if it has failed but its process may still be running. Decisions that can't be undone, such
+// as reusing a name or giving the lot up for lost, must not treat a silent member as gone.
+//
+// Start reading at [Joiner.Start] in joiner.go. The two sides of the handshake are in handshake.go and server.go.
 //
 // # Loops
 //

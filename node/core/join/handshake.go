@@ -23,18 +23,18 @@ import (
 )
 
 const (
-	helloTimeout  = 3 * peer.MaxRoundTrip  // limits the call Hello on a new connection, which takes three round trips
-	replyTimeout  = 500 * time.Millisecond // limits a call to a member
-	fallbackDelay = 250 * time.Millisecond // time before greet also tries the next address of a host, as in RFC 8305
+	helloTimeout  = 3 * peer.MaxRoundTrip  // Hello on a new connection takes three round trips
+	replyTimeout  = 500 * time.Millisecond // for an RPC to a member
+	fallbackDelay = 250 * time.Millisecond // before greet races a host's next address (RFC 8305)
 )
 
-// The reasons why a handshake fails.
+// Handshake errors. Those that wrap errRefused share its text and are told apart with errors.Is.
 var (
 	errUnreachable = errors.New("cannot reach a node")
-	errRefused     = errors.New("refused")        // another attempt would fail, too, unless the error is errRotating
-	errStranger    = fmt.Errorf("%w", errRefused) // the node has another cookie or cluster, or the name of a member
-	errAddress     = fmt.Errorf("%w", errRefused) // the node cannot exchange gossip with this node or with the members
-	errRotating    = fmt.Errorf("%w", errRefused) // the cluster is rotating its cookie
+	errRefused     = errors.New("refused")        // permanent, except for errRotating
+	errStranger    = fmt.Errorf("%w", errRefused) // wrong cookie or cluster, or the peer has a member's name
+	errAddress     = fmt.Errorf("%w", errRefused) // gossip can't pass between the advertised addresses
+	errRotating    = fmt.Errorf("%w", errRefused) // a cookie rotation is in progress
 	errPartitioned = errors.New("an injected fault cuts the link to that node")
 	errSelf        = errors.New("this node itself has answered")
 )
@@ -44,32 +44,31 @@ func isFinalRefusal(err error) bool {
 	return errors.Is(err, errRefused) && !errors.Is(err, errRotating)
 }
 
-// A NameTakenError means that another live node of the cluster has this node's name.
+// A NameTakenError reports that a live member of the cluster already has this node's name.
 type NameTakenError struct {
 	error
-	Members []string // names of live members; empty if a node of an old version has refused this one
+	Members []string // names of the live members; older versions don't send them
 }
 
 // Unwrap returns the refusal.
 func (e *NameTakenError) Unwrap() error { return e.error }
 
-// An UnreachableError means that this node could not join a node in Config.Join. Another attempt may succeed.
+// An UnreachableError reports a failure to join a node in [Options.Join]. Retrying may succeed.
 type UnreachableError struct{ error }
 
 // Unwrap returns the cause.
 func (e *UnreachableError) Unwrap() error { return e.error }
 
-// A handshake is the answer of a node that accepts this one as a member.
+// A handshake is an open link to a node that has agreed to let this one join.
 type handshake struct {
 	*peer.Link
 	host  lot.Host
-	addr  string // the address that the node announces; Link may use another one
+	addr  string // advertised address, which may differ from the one that was dialled
 	reply *wire.HelloReply
 }
 
-// greet asks the node at addr, as HOST:PORT, whether this node may join. If HOST is a name with several addresses,
-// greet tries them one after another, and returns the first answer that accepts this node. The caller must close the
-// handshake.
+// greet performs the handshake with the node at addr, given as HOST:PORT. If HOST resolves to several addresses, it
+// makes staggered attempts and returns the first that succeeds. The caller must close the result.
 func (j *Joiner) greet(ctx context.Context, addr string) (*handshake, error) {
 	addrs, err := resolve(ctx, j.Lookup, addr, j.Addr.Addr())
 	if err != nil {
@@ -88,12 +87,12 @@ func (j *Joiner) greet(ctx context.Context, addr string) (*handshake, error) {
 	return hs, err
 }
 
-// mostUseful returns the error that stands for a host whose addresses have all failed.
+// mostUseful picks the error to show when all of a host's addresses have failed.
 func mostUseful(errs []error) error {
 	return slices.MaxFunc(errs, func(a, b error) int { return cmp.Compare(usefulness(a), usefulness(b)) })
 }
 
-// usefulness returns a higher number for an error that tells the user more about the problem.
+// usefulness ranks errors by how much they tell the user. Higher is better.
 func usefulness(err error) int {
 	switch {
 	case errors.Is(err, errUnreachable):
@@ -108,7 +107,7 @@ func usefulness(err error) int {
 	return 2
 }
 
-// labelOf names one address of HOST:PORT in an error.
+// labelOf formats addr for error messages. If addr has a host name, it appends the IP that was tried.
 func labelOf(addr string, at netip.AddrPort) string {
 	if ipOf(addr).IsValid() {
 		return addr
@@ -116,7 +115,7 @@ func labelOf(addr string, at netip.AddrPort) string {
 	return fmt.Sprintf("%s (%s)", addr, at.Addr())
 }
 
-// resolve returns the addresses of HOST:PORT. Those with the IP version of own come first.
+// resolve looks up a HOST:PORT. Addresses in the same family as own come first.
 func resolve(ctx context.Context, lookup Lookup, addr string, own netip.Addr) (addrs []netip.AddrPort, err error) {
 	if at, err := netip.ParseAddrPort(addr); err == nil { // a lookup would drop a zone, and reject 0.0.0.0
 		return []netip.AddrPort{at}, nil
@@ -148,7 +147,7 @@ func resolve(ctx context.Context, lookup Lookup, addr string, own netip.Addr) (a
 	return addrs, nil
 }
 
-// greetAt asks the node at one address whether this node may join. label is the address as error texts show it.
+// greetAt performs the handshake with a single address, which error messages refer to as label.
 func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (_ *handshake, err error) {
 	link := peer.NewLink(j.Dialer, j.Credentials, "", at.String())
 	defer func() {
@@ -166,7 +165,7 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 		return nil, explainHello(err, at, label)
 	}
 	advertised := at
-	if a, err := netip.ParseAddrPort(reply.GetAddr()); err == nil { // a node of an old version does not send its address
+	if a, err := netip.ParseAddrPort(reply.GetAddr()); err == nil { // older versions don't send their address
 		advertised = a
 	}
 	hs := &handshake{
@@ -190,8 +189,8 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 			return nil, fmt.Errorf("cannot join the node at %s: %w", label, err)
 		}
 	}
-	// The other node has checked that its cluster has no node with this node's name. Now this node checks the
-	// other node's name in the same way, because the merged cluster must not have two nodes of one name.
+	// The peer has checked our name against its members. Check its name against ours, since names must still be unique
+	// once the two clusters merge.
 	owner, taken, err := j.nameOwner(ctx, hs.host, hs.addr)
 	if err != nil {
 		return nil, fmt.Errorf("cannot join the node at %s: %w", label, err)
@@ -203,15 +202,15 @@ func (j *Joiner) greetAt(ctx context.Context, at netip.AddrPort, label string) (
 	return hs, nil
 }
 
-// leadsTo reports whether the process h has answered on a link. This is how a node recognizes its own address, since
+// leadsTo reports whether the process at the other end of link is h. A node recognises its own address this way because
 // comparing addresses would miss wildcards and forwarded ports.
 func leadsTo(link *peer.Link, h lot.Host) bool {
 	id := link.Peer()
 	return id.Name == h.Node && id.Incarnation == h.Incarnation
 }
 
-// firstHello does the same as hello, but first learns the injected faults, if the other node has any. It returns errPartitioned
-// if they separate the two nodes.
+// firstHello is like hello, but first fetches any injected faults that the peer knows of. It returns errPartitioned if
+// they separate the two nodes.
 func (j *Joiner) firstHello(ctx context.Context, to *peer.Link) (*wire.HelloReply, error) {
 	if j.Faults.IsCut(j.View.NameAt(to.Addr())) {
 		return nil, errPartitioned
@@ -222,20 +221,20 @@ func (j *Joiner) firstHello(ctx context.Context, to *peer.Link) (*wire.HelloRepl
 		return reply, err
 	}
 	j.Faults.Ask(ctx, name, to.Addr())
-	j.View.AwaitRefresh(ctx) // the view now lists the nodes that the faults name
+	j.View.AwaitRefresh(ctx) // pick up the nodes that the faults mention
 	if j.Faults.IsCut(name) {
 		return nil, errPartitioned
 	}
 	return j.hello(ctx, to, helloTimeout)
 }
 
-// hello asks another node, by the call Hello, whether this node may join. After a refusal it returns the reply and an
-// error that wraps errRefused.
+// hello sends the Hello RPC, which asks whether this node may join. If the peer refuses, hello returns both the reply
+// and an error that wraps errRefused.
 func (j *Joiner) hello(ctx context.Context, to *peer.Link, timeout time.Duration) (*wire.HelloReply, error) {
 	return j.callHello(ctx, to, timeout, &wire.HelloRequest{})
 }
 
-// callHello completes the request with the description of this node, and does the work of hello.
+// callHello is like hello, but lets the caller set options in req. It fills in the fields that describe this node.
 func (j *Joiner) callHello(ctx context.Context, to *peer.Link, timeout time.Duration, req *wire.HelloRequest) (*wire.HelloReply, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -261,7 +260,7 @@ func (j *Joiner) callHello(ctx context.Context, to *peer.Link, timeout time.Dura
 	return reply.Msg, nil
 }
 
-// explainHello returns an error that tells the user why the call Hello has failed.
+// explainHello turns the error of a failed call into a user-facing one, with a hint at the likely cause.
 func explainHello(err error, at netip.AddrPort, label string) error {
 	switch {
 	case errors.Is(err, credential.ErrReplaced):
@@ -270,13 +269,13 @@ func explainHello(err error, at netip.AddrPort, label string) error {
 		return fmt.Errorf("%w: the node at %s is in another cluster; give this node the same --cluster", errStranger, label)
 	case errors.Is(err, credential.ErrCookie), errors.Is(err, credential.ErrRejected):
 		return fmt.Errorf("%w: the node at %s has another cookie; give this node the same --cookie", errStranger, label)
-	case connect.IsWireError(err): // the node has answered with an error
+	case connect.IsWireError(err): // the peer was reached and returned an error
 		return fmt.Errorf("cannot join the node at %s: %w", label, peer.Cause(err))
 	}
 	hint := ""
 	switch {
 	case !at.Addr().IsGlobalUnicast():
-	case errors.Is(err, syscall.ECONNREFUSED): // a node at this address probably listens only on its loopback address
+	case errors.Is(err, syscall.ECONNREFUSED): // the node is probably listening on loopback only
 		hint = fmt.Sprintf("; a node that was started without --bind is reached from its own machine only: "+
 			"start it there with --bind %s", at)
 	case errors.Is(err, syscall.EHOSTUNREACH) && runtime.GOOS == "darwin":

@@ -91,15 +91,14 @@ func (j *Joiner) syncMembers(ctx context.Context, s *syncRound, names []string) 
 	calls.Wait()
 }
 
-// A syncResult is the outcome of syncing with one member.
 type syncResult struct {
 	reply  *wire.HelloReply // nil if the member didn't reply to Hello
 	behind bool             // a full state transfer is still needed
 	err    error
 }
 
-// syncMember sends Hello to a member and, if it accepts this node, pulls from it. timeout applies to each Hello, and
-// mayJoin is passed on to catchUp.
+// syncMember sends Hello to a member and, if it accepts this node, pulls from it. timeout applies to each Hello. See
+// catchUp for mayJoin.
 func (j *Joiner) syncMember(ctx context.Context, s *syncRound, link *cluster.Link, timeout time.Duration, mayJoin bool) syncResult {
 	var r syncResult
 	r.reply, r.err = j.helloMember(ctx, link, timeout)

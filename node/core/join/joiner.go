@@ -21,97 +21,98 @@ import (
 	"parking/node/member"
 )
 
-// A Directory lists the nodes of this host that belong to this node's cluster.
+// A Directory is a registry of the cluster's nodes on this host, which are called neighbours.
 type Directory interface {
-	// Publish adds this node to the list, with the address at which it listens.
+	// Publish registers this node and its listening address.
 	Publish(addr string, incarnation uint64) error
-	// Neighbours returns the other nodes. If two nodes both call Publish before Neighbours, at least one sees the
-	// other.
+	// Neighbours returns the other registered nodes. If two nodes each call Publish and then Neighbours, at least one
+	// of them sees the other.
 	Neighbours() ([]cluster.Neighbour, error)
 }
 
-// A Lookup returns the addresses of a host, the preferred ones first. It takes a few seconds at most.
+// A Lookup resolves a host name to addresses in order of preference. It must return within a few seconds.
 type Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 
-// A Puller is the part of core.Ledger that brings the state of the cluster to a node that joins.
+// A Puller is the part of core.Ledger that a joining node uses to fetch the cluster's state.
 type Puller interface {
-	// PullWith asks the named node for the changes that this replica lacks, and adds them. The node need not be a
-	// member yet. PullFrom does the same with a member.
+	// PullWith fetches and merges missing changes through client, so the named node need not be a member yet. It does
+	// nothing under Raft, where only members receive the log.
 	PullWith(ctx context.Context, client wireconnect.PeerClient, name string) error
+	// PullFrom catches up with the named member.
 	PullFrom(ctx context.Context, name string) error
-	// PullChanges does the same as PullFrom, but never fetches a whole state. behind reports whether this replica needs
-	// a whole state.
+	// PullChanges is like PullFrom but fetches only deltas. behind reports that a full state transfer is needed
+	// instead.
 	PullChanges(ctx context.Context, name string) (behind bool, err error)
-	// Open lets the ledger merge gossip and pull changes by itself. Before Open, it ignores gossip, and pulls only
-	// when one of the methods above is called.
+	// Open enables background replication. Until then, the ledger ignores gossip and pulls only on request.
 	Open()
-	// AdoptCluster gives this node the settings and gate claims of the cluster that it has joined.
+	// AdoptCluster replaces the initial settings and gate claims that this node made on its own with those of the
+	// cluster it has joined.
 	AdoptCluster() (changed bool)
 }
 
-// Gates controls the gates of this node. Between Hold and Release no gate starts or stops.
+// Gates lets the Joiner suspend gate placement. No local gate starts or stops between Hold and the matching Release.
 type Gates interface {
 	Hold()
 	Release()
 }
 
-// Faults are the faults that users have injected. A node learns them before it joins, so that it carries no change across
-// a cut. fault.Guard implements the interface.
+// Faults gives access to injected faults. A node learns of them before it joins, so that it doesn't carry changes
+// across an injected partition. It is implemented by fault.Guard.
 type Faults interface {
-	// AskNeighbours learns the faults from those nodes of this host that keep any. Without faults, it makes no call.
+	// AskNeighbours fetches faults from the neighbours that have any. If none has, it makes no calls.
 	AskNeighbours(ctx context.Context, neighbours []cluster.Neighbour)
-	// Ask learns the faults from the node at an address.
+	// Ask fetches faults from the node at addr.
 	Ask(ctx context.Context, name, addr string)
-	// IsCut reports whether a fault stops the streams between this node and the named one.
+	// IsCut reports whether a fault blocks streams between this node and the named one.
 	IsCut(name string) bool
 }
 
-// noFaults are the Faults of a node without a lab.
+// noFaults stands in for a nil Options.Faults.
 type noFaults struct{}
 
 func (noFaults) AskNeighbours(context.Context, []cluster.Neighbour) {}
 func (noFaults) Ask(context.Context, string, string)                {}
 func (noFaults) IsCut(string) bool                                  { return false }
 
-// Options say which other nodes a node joins.
+// Options controls how a node discovers and joins its cluster.
 type Options struct {
-	Directory Directory // lists the nodes of this host; nil: this node does not use such a list
-	Apart     bool      // publish this node in Directory, but do not join the nodes there
+	Directory Directory // may be nil
+	Apart     bool      // register in Directory, but don't join the nodes in it
 	Join      []string  // HOST:PORT of nodes to join
-	MustJoin  bool      // fail if a node in Join, or every other node in Seeds, cannot be reached
+	MustJoin  bool      // make Start fail if any node in Join, or every other seed, is unreachable
 	Lookup    Lookup    // resolves the host names in Join
-	Seeds     Seeds     // lists more nodes to join; nil: none
-	Faults    Faults    // nil: users cannot inject any
+	Seeds     Seeds     // may be nil
+	Faults    Faults    // nil without fault injection
 
-	// Rotating returns the name of the node that is replacing the cluster's cookie (its shared secret) now, or "".
-	// Newcomers must wait until the replacement ends. Nil means that the cookie never changes.
+	// Rotating, if non-nil, returns the name of the node that is rotating the cluster's cookie (its shared secret), or
+	// "" if none is. New nodes are turned away until the rotation is over.
 	Rotating func() string
-	// OnOtherCookie is called if a failed member answers again, but has another cookie than this node. It may be nil.
+	// OnOtherCookie, if non-nil, is called when a failed member is reachable again but has a different cookie.
 	OnOtherCookie func(m cluster.Member, err error)
 }
 
-// Config has the options of a Joiner, and the parts of the node that it uses.
+// Config holds a Joiner's options and dependencies. See core.Node.initJoiner for how a node wires them up.
 type Config struct {
 	Options
 	Self        lot.Host
-	Addr        netip.AddrPort   // the address at which this node listens
-	Network     member.Transport // dials without the network faults that users inject
+	Addr        netip.AddrPort   // this node's advertised address
+	Network     member.Transport // bypasses injected faults, unlike Dialer
 	Dialer      peer.Dialer
 	Credentials peer.Credentials
 	View        *cluster.View
 	Links       *cluster.Links
 	Replica     *replica.Store
 	Ledger      Puller
-	Kind        string // the kind of ledger, which is the same on all nodes of a cluster
+	Kind        string // ledger type; must match across the cluster
 	Profile     member.Profile
-	HasPackets  func() bool // member.Agent.HasPackets; nil: the joiner does not check that UDP arrives
+	HasPackets  func() bool // reports whether any UDP has arrived; nil skips the check
 	Gates       Gates
 	Life        *lifecycle.Lifecycle
 	Bus         *event.Bus
 	Log         *slog.Logger
 }
 
-// A Joiner joins the cluster and keeps this node joined.
+// A Joiner joins a node to its cluster, and reconnects it to members that drop out.
 type Joiner struct {
 	Config
 	search       *search
@@ -123,11 +124,11 @@ type Joiner struct {
 	lotState  lotState
 	syncState syncState
 
-	departed  atomic.Value // []cluster.Member: those that redialDeparted calls
-	unreached atomic.Value // []unreachedNeighbour: those that may have the lot; nil until Start has dialled all neighbours
+	departed  atomic.Value // []cluster.Member; redialDeparted's targets, published for Roster
+	unreached atomic.Value // []unreachedNeighbour that may have the lot; nil until Start has dialled them all
 }
 
-// New returns a Joiner that does nothing before Start.
+// New returns a Joiner. It starts no goroutines; see [Joiner.Start].
 func New(cfg Config) *Joiner {
 	if cfg.Rotating == nil {
 		cfg.Rotating = func() string { return "" }
@@ -142,19 +143,19 @@ func New(cfg Config) *Joiner {
 func RequirePeer(j *Joiner) { j.requiresPeer = true }
 
 const (
-	maxCallers      = 64          // limits the callers of Hello that this node has not called back yet
-	rotationTimeout = time.Minute // how long Start waits until the nodes in Join have rotated the cookie
+	maxCallers      = 64          // Hello callers queued for the search to dial back
+	rotationTimeout = time.Minute // how long Start waits out a cookie rotation among the nodes in Join
 )
 
-// These texts tell people why a node is not ready.
+// User-facing reasons why a node is not ready.
 const (
 	joining          = "joining"
 	awaitingRotation = "waiting for the cookie to be rotated"
 	nobodyAnswers    = "no answer from the nodes that it should join"
 )
 
-// Start joins the nodes that it finds and pulls their state. If this node cannot start, or must not, Start
-// returns an error of one line that tells the user what to do.
+// Start joins the nodes in Join, Directory and Seeds, in that order, and pulls their state. Finding no other node is
+// not an error unless MustJoin or [RequirePeer] says so. Errors are one line and tell the user what to do.
 func (j *Joiner) Start(ctx context.Context) error {
 	j.lotState.noteDisk(j.Replica.Gates() != 0)
 	var neighbours []cluster.Neighbour
@@ -182,7 +183,7 @@ func (j *Joiner) Start(ctx context.Context) error {
 		return err
 	}
 	j.reportNeighbours(ctx, unreached)
-	j.reportLot(j.View.Silent()) // pullAll asks only the members that are alive now
+	j.reportLot(j.View.Silent()) // note the silent members first: pullAll skips them even if they come back meanwhile
 	if err := j.pullAll(ctx); err != nil {
 		return err
 	}
@@ -198,8 +199,8 @@ func (j *Joiner) Start(ctx context.Context) error {
 	return nil
 }
 
-// joinConfigured joins the nodes in the setting Join. It calls Hello on all of them before it joins any. So if one of
-// them refuses this node, none of them lists this node as a member yet.
+// joinConfigured joins the nodes in j.Join. It completes every handshake before the first join, so that if one node
+// refuses, none has listed this node as a member yet.
 func (j *Joiner) joinConfigured(ctx context.Context) error {
 	var accepted []*handshake
 	defer func() {
@@ -223,7 +224,7 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 			t.name = hs.host.Node
 		case errors.Is(err, errSelf):
 			t.self = true
-		case errors.Is(err, errPartitioned): // this node starts on its side, and joins that node after the heal
+		case errors.Is(err, errPartitioned): // start on this side of the partition, and join once it heals
 		case errors.Is(err, errRefused):
 			return err
 		case j.MustJoin:
@@ -252,8 +253,8 @@ func (j *Joiner) joinConfigured(ctx context.Context) error {
 	return nil
 }
 
-// joinOwnSide joins the nodes of which this node has learned with the faults, if it has found no others. The nodes that
-// it was told to join may all be behind a cut.
+// joinOwnSide is a fallback for when every node that this one was told to join is across an injected partition. If
+// there are no live peers, it tries the nodes that it learned of along with the faults.
 func (j *Joiner) joinOwnSide(ctx context.Context) error {
 	if len(j.View.Others()) > 0 {
 		return nil
@@ -267,7 +268,8 @@ func (j *Joiner) joinOwnSide(ctx context.Context) error {
 	return err
 }
 
-// Run joins nodes that are not members yet, and looks for members that have failed or left. It returns when ctx ends.
+// Run keeps discovering new nodes and reconnecting to lost ones until ctx is done. Call it after [Joiner.Start] has
+// succeeded. The package comment lists its loops.
 func (j *Joiner) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { j.findLot(ctx) })
@@ -280,13 +282,14 @@ func (j *Joiner) Run(ctx context.Context) {
 	loops.Wait()
 }
 
-// Welcomed returns the time when another node first accepted this one, or zero. Call it only after Start.
+// Welcomed returns when another node first accepted this one, or the zero time if it started alone. It must not be
+// called until Start has returned.
 func (j *Joiner) Welcomed() time.Time { return j.joinState.acceptedAt }
 
-// Close waits for the goroutines of Start. The caller must end the context of Start first.
+// Close waits for the goroutines that Start and Run left behind. The caller must cancel their contexts first.
 func (j *Joiner) Close() { j.search.close() }
 
-// reportRefusal tells people once why this node does not join the node at an address.
+// reportRefusal shows the user a refusal, once per address.
 func (c *Config) reportRefusal(addr string, err error) {
 	ending := ""
 	if errors.Is(err, errStranger) {

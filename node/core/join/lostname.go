@@ -12,16 +12,17 @@ import (
 	"parking/node/core/wait"
 )
 
-// Members pull by name, so they never ask a process that has lost its name. It asks them to pull from its address.
-// The pull includes its claims, so gates may move once as a result.
+// A process that loses a name conflict may hold changes that nobody else has. Anti-entropy won't fetch them, because
+// members look peers up by name, so the loser asks a member to pull from its address. That pull includes its claims,
+// which may cause gates to move once.
 
-// unknownOutcome ends the message of a process to which no member has said what it has.
+// unknownOutcome is appended to the conflict message when no member has confirmed what it holds.
 const unknownOutcome = "; some vehicles may exist only here, so first type save FILE"
 
-// handOver makes a member pull what only this process has. It returns the end of a message that says what has become of
-// the vehicles, and whether the member has them all.
+// handOver asks a member to pull the changes that only this process has. outcome is a suffix for the conflict message,
+// and isSafe reports whether the member now has every vehicle.
 func (j *Joiner) handOver(ctx context.Context, to *peer.Link, name string) (outcome string, isSafe bool) {
-	if j.hasSharedLog() { // a majority has each acknowledged change
+	if j.hasSharedLog() { // every acknowledged change is already on a quorum
 		return "", true
 	}
 	var ours crdt.Version
@@ -32,7 +33,7 @@ func (j *Joiner) handOver(ctx context.Context, to *peer.Link, name string) (outc
 	})
 	theirs, err := replicate.VersionOf(ctx, to, name, j.Replica)
 	if err == nil && !theirs.Covers(ours) {
-		_, _ = j.callHello(ctx, to, joinTimeout, &wire.HelloRequest{WantsPull: true}) // a node before version 0.4.0 does not pull
+		_, _ = j.callHello(ctx, to, joinTimeout, &wire.HelloRequest{WantsPull: true}) // versions before 0.4.0 ignore WantsPull
 		theirs, err = replicate.VersionOf(ctx, to, name, j.Replica)
 	}
 	if err != nil {
@@ -51,15 +52,15 @@ func (j *Joiner) handOver(ctx context.Context, to *peer.Link, name string) (outc
 	return "; the cluster has all vehicles that were recorded here", true
 }
 
-// pullFromCaller is the member's part of handOver.
+// pullFromCaller is the receiving side of handOver.
 func (j *Joiner) pullFromCaller(ctx context.Context, name, addr string) {
 	link := peer.NewLink(j.Dialer, j.Credentials, name, addr)
 	defer link.Close()
-	_ = j.Ledger.PullWith(ctx, link, name) // the caller checks the result
+	_ = j.Ledger.PullWith(ctx, link, name) // handOver checks the result by comparing version vectors
 }
 
-// Yield blocks until a process that has lost its name can end without losing a vehicle, or until ctx ends. It returns the
-// error with which the process ends.
+// Yield is called by a process that has lost a name conflict. It blocks until the process can exit without losing
+// vehicles or ctx is done, then returns the error to exit with, which is or wraps conflict.
 func Yield(ctx context.Context, j *Joiner, conflict error) error {
 	for round := 0; !j.hasSharedLog(); round++ {
 		outcome := unknownOutcome
@@ -74,7 +75,7 @@ func Yield(ctx context.Context, j *Joiner, conflict error) error {
 				return fmt.Errorf("%w%s", conflict, outcome)
 			}
 		}
-		if round > 0 { // after a sleep, the first call often finds a dead connection
+		if round > 0 { // after the host has slept, the first attempt often hits a dead connection
 			j.Bus.NoticeOnce(outcome, "%v%s", conflict, outcome)
 		}
 		if !wait.For(ctx, reconnectInterval) {

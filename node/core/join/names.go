@@ -8,15 +8,15 @@ import (
 	"parking/node/member"
 )
 
-// maxNames limits the default names among which a node looks for its former one.
+// maxNames bounds firstDefault's walk through the endless sequence of default names.
 const maxNames = 200
 
-// A nameUse says who has which name. A name can be in several lists.
+// A nameUse classifies the names that are or have been in use. A name can appear in several lists.
 type nameUse struct {
-	running []string // by a process that runs, or is silent
-	local   []string // by a member on this computer, in any state
-	remote  []string // by a member on another computer, in any state
-	stored  []string // by a lot in this node's --data
+	running []string // processes that may still be running
+	local   []string // members on this host, in any state
+	remote  []string // members on other hosts, in any state
+	stored  []string // lots saved in this node's --data
 }
 
 func (u *nameUse) add(name string, isLocal, hasExited bool) {
@@ -30,15 +30,15 @@ func (u *nameUse) add(name string, isLocal, hasExited bool) {
 	}
 }
 
-// choose picks one of the default names for a new node, never one whose process may still be running. In order, it prefers:
+// choose picks a default name for a new node, never one whose process may still be running. In order, it prefers:
 //
-//  1. a name with a stored lot, so that a restart finds its data. This computer's names come first, and other computers' last;
-//  2. the name of a member that has exited on this computer, if the cluster spans several;
-//  3. the first name that no other computer has used, so that a node there can restart under its old one.
+//  1. a name with a stored lot, so that a restart finds its data (this host's names first, other hosts' last);
+//  2. the name of a member that exited on this host, if the cluster spans several;
+//  3. the first name that no other host has used, so that a node there can restart under its old one.
 func (u *nameUse) choose() string {
 	elsewhere := without(u.remote, u.local)
 	own := u.local
-	if len(elsewhere) == 0 { // on one computer, no ended member is more this node's than another
+	if len(elsewhere) == 0 { // in a single-host cluster, being local says nothing about whose name it was
 		own = nil
 	}
 	ownStored := without(own, without(own, u.stored))
@@ -54,7 +54,7 @@ func without(names, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(others, name) })
 }
 
-// firstDefault returns the first of larry, gary and so on that is among the names.
+// firstDefault returns the earliest default name (larry, gary and so on) that is in names.
 func firstDefault(names []string) (name string, ok bool) {
 	var tried []string
 	for len(names) > 0 && len(tried) < maxNames {
@@ -67,8 +67,8 @@ func firstDefault(names []string) (name string, ok bool) {
 	return "", false
 }
 
-// SuggestName returns the name that a new node on this computer would choose if it asked only this node. stored has the
-// names of the lots in its --data, and unusable has those of them that it would refuse to open.
+// SuggestName predicts the name that a new node on this host would choose, using only v. stored names the lots in that
+// node's --data, and unusable those of them that it would refuse to open.
 func SuggestName(v *cluster.View, stored []string, unusable ...string) string {
 	u := nameUse{stored: stored, running: slices.Clone(unusable)}
 	members := v.All()
@@ -79,6 +79,7 @@ func SuggestName(v *cluster.View, stored []string, unusable ...string) string {
 	return u.choose()
 }
 
+// hasExited reports whether m's process is known to be gone, as opposed to merely silent.
 func hasExited(v *cluster.View, m cluster.Member) bool {
 	if m.Status == member.Failed {
 		return !slices.Contains(v.Silent(), m.Name)

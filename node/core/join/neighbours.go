@@ -16,7 +16,7 @@ import (
 // neighbourTimeout is how long Start keeps redialling a node of this host.
 const neighbourTimeout = 300 * time.Millisecond
 
-// An unreachedNeighbour is a node of this host that Start could not join, although it did not refuse.
+// An unreachedNeighbour is a node on this host that Start failed to join for a reason other than a refusal.
 type unreachedNeighbour struct {
 	cluster.Neighbour
 	err error
@@ -26,17 +26,18 @@ func (n unreachedNeighbour) host() lot.Host {
 	return lot.Host{Node: n.Name, Incarnation: n.Incarnation}
 }
 
-// joinNeighbours joins the nodes of this host that this node does not list as members yet.
+// joinNeighbours joins the neighbours that aren't members yet, and returns those that it couldn't reach. An error is a
+// refusal that must abort startup.
 func (j *Joiner) joinNeighbours(ctx context.Context, neighbours []cluster.Neighbour) (unreached []unreachedNeighbour, _ error) {
 	for _, n := range neighbours {
 		err := j.joinNeighbour(ctx, n)
 		switch {
-		case errors.Is(err, errStranger), // a node of another cluster may use the port now
-			errors.Is(err, errAddress) && len(j.View.Others()) > 0: // this node has other members, so it need not end
+		case errors.Is(err, errStranger), // another cluster's node may have taken over the port
+			errors.Is(err, errAddress) && len(j.View.Others()) > 0: // not fatal once we have joined someone else
 			j.reportRefusal(n.Addr, err)
 		case errors.Is(err, errRefused):
 			return nil, err
-		case peer.IsGone(err) && n.PID == 0: // the directory does not vouch for a process
+		case peer.IsGone(err) && n.PID == 0: // there is no PID to suggest that it is still running
 		case err != nil && !errors.Is(err, errPartitioned):
 			unreached = append(unreached, unreachedNeighbour{n, err})
 		}
@@ -67,8 +68,9 @@ func (j *Joiner) joinNeighbour(ctx context.Context, n cluster.Neighbour) error {
 	return nil
 }
 
-// reportNeighbours tells the user about the neighbours that are still running, unless this node has got the lot from
-// another member. It lists those that may have the lot as silent members, so that the census waits for them.
+// reportNeighbours warns about unreached neighbours that are still running. Those that may have the lot are added to
+// the view as silent members, so that the census waits for them. Both steps are skipped if the lot has already been
+// pulled from a ready node.
 func (j *Joiner) reportNeighbours(ctx context.Context, unreached []unreachedNeighbour) {
 	var awaited []unreachedNeighbour
 	for _, n := range unreached {
@@ -87,16 +89,16 @@ func (j *Joiner) reportNeighbours(ctx context.Context, unreached []unreachedNeig
 	j.unreached.Store(awaited)
 }
 
-// IsDialling reports whether a starting node may still come across a silent neighbour.
+// IsDialling reports whether Start is still dialling other nodes, and so may yet find a neighbour that doesn't respond.
 func IsDialling(j *Joiner) bool { return j.unreached.Load() == nil }
 
-// checkNeighbours keeps each unreached neighbour among the silent members until it answers or exits. Its port cannot
-// show that it has exited, because a firewall may drop or reject connections either way.
+// checkNeighbours keeps each unreached neighbour listed as silent until it joins, refuses or exits. Exits are detected
+// through the Directory rather than by dialling, since a firewall can drop or reject connections to a live process.
 func (j *Joiner) checkNeighbours(ctx context.Context) {
 	var awaited []unreachedNeighbour
 	for _, n := range j.unreachedNeighbours() {
 		switch m, _ := j.View.Find(n.Name); {
-		case m.Host() != n.host() || m.Status != member.Failed: // Serf lists it now, or its successor
+		case m.Host() != n.host() || m.Status != member.Failed: // Serf now lists it or its successor
 		case !j.isRunning(n.Neighbour) || j.isRefusedBy(ctx, m):
 			cluster.Forget(j.View, n.host())
 		default:
@@ -107,7 +109,8 @@ func (j *Joiner) checkNeighbours(ctx context.Context) {
 	j.unreached.Store(awaited)
 }
 
-// isRefusedBy finds out whether a neighbour has another ledger, which nodes before 0.5.0 don't publish.
+// isRefusedBy reports whether a neighbour permanently refuses Hello. That is how we detect a different ledger on nodes
+// before 0.5.0, which don't publish theirs in the Directory.
 func (j *Joiner) isRefusedBy(ctx context.Context, m cluster.Member) bool {
 	_, err := j.redial(ctx, m, replyTimeout)
 	return isFinalRefusal(err)
@@ -118,12 +121,14 @@ func (j *Joiner) unreachedNeighbours() []unreachedNeighbour {
 	return unreached
 }
 
-// isUnreached reports whether checkNeighbours decides when the process h is gone.
+// isUnreached reports whether h is an unreached neighbour with a known PID. Only checkNeighbours may declare such a
+// process gone.
 func (j *Joiner) isUnreached(h lot.Host) bool {
 	return slices.ContainsFunc(j.unreachedNeighbours(), func(n unreachedNeighbour) bool { return n.host() == h && n.PID != 0 })
 }
 
-// isRunning reports whether a neighbour's process may still exist. A stopped one cannot restore files that were deleted.
+// isRunning reports whether a neighbour's process may still exist. A missing Directory entry is not proof of an exit,
+// because a suspended process can't restore an entry that was deleted.
 func (j *Joiner) isRunning(n cluster.Neighbour) bool {
 	listed, err := j.Directory.Neighbours()
 	if err != nil || slices.Contains(listed, n) {

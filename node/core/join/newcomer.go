@@ -19,27 +19,27 @@ import (
 	"parking/node/member"
 )
 
-// A Newcomer is a node that has no name yet, and so no files and no port.
+// A Newcomer chooses a name for a node that was started without one. Such a node has no files or listening port yet.
 type Newcomer struct {
-	Join   []string // HOST:PORT of the nodes that the user has named
-	Found  []string // IP:PORT of the nodes in the runtime directory or the DNS
+	Join   []string // HOST:PORT of the nodes given by the user
+	Found  []string // IP:PORT of the nodes discovered in the runtime directory or DNS
 	Lookup Lookup
 	Dialer peer.Dialer
-	// Listen opens the port that the node is going to use. If it is nil, no address counts as the node's own.
+	// Listen opens the port that the node will use, so that it can recognise its own address in Join. It may be nil.
 	Listen func() (member.Transport, error)
-	// Certify returns credentials for any name.
+	// Certify issues credentials for an arbitrary identity.
 	Certify func(h lot.Host) (peer.Credentials, error)
-	Kind    string // of the ledger
+	Kind    string // ledger type
 
 	RuntimeDir string
 	IsLocal    func(addr string) bool
-	Ended      []lot.Host // processes that have ended on this computer, even if it had another address then
-	Stored     []string   // the names of the lots in --data
-	Taken      []string   // names that are locked in the runtime directory, or that a member has refused
+	Ended      []lot.Host // processes known to have exited on this host, whatever its address was then
+	Stored     []string   // names of the lots in --data
+	Taken      []string   // names locked in the runtime directory or refused by a member
 }
 
-// ChooseName asks the cluster which names are in use, and reserves one. If an address in Join is silent and isn't the
-// node's own, it returns an *UnreachableError, together with the best name that it knows.
+// ChooseName asks the cluster which names are in use and reserves a free one. If an address in Join is unreachable and
+// isn't the node's own, it returns an [*UnreachableError] along with the best name it could find.
 func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 	q := &nameQuery{
 		Newcomer: n,
@@ -64,7 +64,8 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 		}
 		err = cmp.Or(err, failure)
 	}
-	// One member is not enough: it knows nothing of a node that was silent when it joined.
+	// Follow every address that the replies mention. A single member wouldn't know of a node that was already silent
+	// when that member joined.
 	for hasAsked := true; hasAsked; {
 		hasAsked = q.askAll(ctx, slices.Concat(n.Found, q.possiblyLiveAddrs()))
 	}
@@ -75,15 +76,15 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 	return name, cmp.Or(ctx.Err(), err)
 }
 
-// A nameQuery is one call of ChooseName.
+// A nameQuery holds the state of one ChooseName call.
 type nameQuery struct {
 	Newcomer
 	self        lot.Host
 	credentials peer.Credentials
-	contacts    map[string]*contact // by address
+	contacts    map[string]*contact // keyed by address
 }
 
-// A contact is an address that a newcomer has called, with the latest result.
+// A contact is a link to a queried node, with its latest reply and error.
 type contact struct {
 	*peer.Link
 	reply *wire.NamesReply
@@ -98,8 +99,8 @@ func (c *contact) provesGone(h lot.Host) bool {
 	return !leadsTo(c.Link, h)
 }
 
-// askHost asks the nodes at HOST:PORT. If none answers, it returns the refusal or the *UnreachableError with which a named
-// node would fail. Like such a node, it accepts its own address.
+// askHost queries every address of a HOST:PORT. If none replies, it fails the way a named node's Start would, with a
+// refusal or an *UnreachableError. As in Start, the node's own address is not an error.
 func (q *nameQuery) askHost(ctx context.Context, addr string) error {
 	targets, err := resolve(ctx, q.Lookup, addr, netip.IPv4Unspecified())
 	if err != nil {
@@ -128,7 +129,7 @@ func (q *nameQuery) askHost(ctx context.Context, addr string) error {
 	return &UnreachableError{failure}
 }
 
-// askAll calls the new ones of the addresses at once, and reports whether there were any.
+// askAll concurrently queries the addresses that haven't been contacted yet, and reports whether there were any.
 func (q *nameQuery) askAll(ctx context.Context, addrs []string) (hasAsked bool) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
@@ -157,7 +158,8 @@ func (q *nameQuery) ask(ctx context.Context, c *contact, reserve string) {
 	}
 }
 
-// askLegacy returns the live members of a node before version 0.4.0, which lists them when it refuses its own name.
+// askLegacy gets the live members from a node older than 0.4.0, which has no Names RPC. It sends Hello under that
+// node's own name, because the refusal includes the member list.
 func (q *nameQuery) askLegacy(ctx context.Context, c *contact) (names []string) {
 	twin, err := q.Certify(lot.Host{Node: c.Peer().Name, Incarnation: rand.Uint64()})
 	if err != nil {
@@ -172,8 +174,8 @@ func (q *nameQuery) askLegacy(ctx context.Context, c *contact) (names []string) 
 	return reply.Msg.GetMembers()
 }
 
-// reserve asks each member to keep a name, and reports whether it is still the right choice. All newcomers call the
-// members in the same order, so one of them gets the name.
+// reserve asks each member to hold name, and reports whether it is still the best choice afterwards. Every newcomer
+// visits the members in the same order, so one of several competitors gets the name.
 func (q *nameQuery) reserve(ctx context.Context, name string) bool {
 	for _, addr := range slices.Sorted(maps.Keys(q.contacts)) {
 		c := q.contacts[addr]
@@ -188,7 +190,6 @@ func (q *nameQuery) reserve(ctx context.Context, name string) bool {
 	return true
 }
 
-// possiblyLiveAddrs returns the addresses of the listed processes whose end is not certain.
 func (q *nameQuery) possiblyLiveAddrs() (addrs []string) {
 	for _, c := range q.contacts {
 		for _, p := range c.reply.GetProcesses() {
@@ -200,7 +201,6 @@ func (q *nameQuery) possiblyLiveAddrs() (addrs []string) {
 	return addrs
 }
 
-// choose returns the best name after the answers so far.
 func (q *nameQuery) choose() string {
 	u := nameUse{running: slices.Clone(q.Taken), stored: q.Stored}
 	addrs := make(map[lot.Host]string)

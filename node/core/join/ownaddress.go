@@ -14,11 +14,12 @@ import (
 	"parking/node/core/peer"
 )
 
-// ownDialTimeout limits a newcomer's attempt to connect to itself. It is short because the newcomer holds a port meanwhile,
-// which another node on this host may want.
+// ownDialTimeout limits a newcomer's attempt to dial itself. It is short because the newcomer is holding a port that
+// another node on this host may want.
 const ownDialTimeout = 200 * time.Millisecond
 
-// isOwnAddress listens where the node is going to, and reports whether one of the addresses leads there.
+// isOwnAddress reports whether any of addrs leads to the port that this node will use. It finds out by listening on
+// that port briefly and dialling each address.
 func (q *nameQuery) isOwnAddress(ctx context.Context, addrs []string) (bool, error) {
 	if q.Listen == nil {
 		return false, nil

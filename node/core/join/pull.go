@@ -21,23 +21,23 @@ import (
 )
 
 const (
-	viewTimeout   = 3 * time.Second        // how long to wait after a join until the other node is a member
-	mergeInterval = 100 * time.Millisecond // between two attempts to merge clusters
-	maxClaimDelay = time.Minute            // how long a missing state keeps this node from claiming gates
+	viewTimeout   = 3 * time.Second // how long a joined node may take to appear in the view
+	mergeInterval = 100 * time.Millisecond
+	maxClaimDelay = time.Minute // longest that an unsynced member can delay gate claims
 
-	// The interval between attempts to pull a missing state doubles from minPullBackoff to maxPullBackoff.
+	// Bounds of the exponential backoff for retrying a pull.
 	minPullBackoff, maxPullBackoff = 100 * time.Millisecond, 2 * time.Second
 )
 
-// joinNode joins a node that has accepted this one. Before its first join, this node pulls the state of the other node.
-// So the members never list a node that has no state yet. If this node has founded a cluster of its own, it also adopts
-// the settings and gate claims of the other cluster before it joins.
+// joinNode joins the peer of a completed handshake. If this node has yet to join a ready node, it pulls the peer's
+// state first, so that members never list a CRDT node that has none. If it had bootstrapped a cluster of its own, it
+// also adopts the peer's settings and gate claims at that point.
 func (j *Joiner) joinNode(ctx context.Context, hs *handshake) error {
 	if !j.Life.IsReady() {
 		j.joinState.markAccepted()
 	}
 	if !j.joinState.hasJoined() {
-		j.Gates.Hold() // a gate must not move before this node sees the members that have claimed gates
+		j.Gates.Hold() // claims arrive before their owners are in the view, and would look orphaned
 		defer j.Gates.Release()
 		if err := j.Ledger.PullWith(ctx, hs, hs.host.Node); err != nil {
 			return fmt.Errorf("no state from the node at %s: %w", hs.Addr(), peer.Cause(err))
@@ -87,7 +87,6 @@ func (j *Joiner) setJoined() {
 	j.Life.Solve(lifecycle.Isolated)
 }
 
-// awaitLink waits until the node called name is a member and this node has a link to it, and returns the link.
 func (j *Joiner) awaitLink(ctx context.Context, name string) (*cluster.Link, error) {
 	ctx, cancel := context.WithTimeout(ctx, viewTimeout)
 	defer cancel()
@@ -98,21 +97,21 @@ func (j *Joiner) awaitLink(ctx context.Context, name string) (*cluster.Link, err
 	return link, nil
 }
 
-// IsJoining reports whether this node has founded a cluster and now sees other members, but has not joined a ready node
-// yet. Until it has joined one, it must not claim gates, because it may not know all claims.
+// IsJoining reports whether this node, having bootstrapped its own cluster, sees other members but has yet to sync with
+// a ready one. It must not claim gates in that state, since it may be missing their claims.
 func (j *Joiner) IsJoining() bool {
 	return j.Life.IsReady() && !j.joinState.hasJoined() && len(j.View.Others()) > 0
 }
 
-// mergeClusters runs until ctx ends. If this node has founded a cluster and then sees other members, mergeClusters
-// pulls their states. If their cluster is older, this node adopts the settings and gate claims of the older cluster.
+// mergeClusters pulls from the members whenever [Joiner.IsJoining] is true, until ctx is done. If their cluster is the
+// older one, this node adopts its settings and gate claims.
 func (j *Joiner) mergeClusters(ctx context.Context) {
 	for {
 		changed := j.View.Changed()
 		var again <-chan time.Time
 		if j.IsJoining() {
 			j.Gates.Hold()
-			_ = j.pullAll(ctx) // ignore a refusal: only a starting node must end after one
+			_ = j.pullAll(ctx) // a refusal is fatal only during startup
 			j.Gates.Release()
 			again = time.After(mergeInterval)
 		}
@@ -125,8 +124,8 @@ func (j *Joiner) mergeClusters(ctx context.Context) {
 	}
 }
 
-// pullMissing pulls the states of the members from which Start could not get them. Until it has all these states, this
-// node is in the phase Syncing. For up to maxClaimDelay it also claims no gates.
+// pullMissing retries the members that Start couldn't sync with, keeping the node in the Syncing phase meanwhile. It
+// releases Start's hold on the gates when it is done, or after maxClaimDelay.
 func (j *Joiner) pullMissing(ctx context.Context) {
 	if len(j.syncState.unsynced) == 0 {
 		return
@@ -148,8 +147,8 @@ func (j *Joiner) pullMissing(ctx context.Context) {
 	}
 }
 
-// pullStateOf pulls the state of another node. It returns true if this replica now has all changes in that state, or if
-// that node has ended.
+// pullStateOf pulls from h and reports whether there is no need to retry, either because this replica has caught up or
+// because h is no longer a live member.
 func (j *Joiner) pullStateOf(ctx context.Context, h lot.Host) bool {
 	link, ok := j.Links.Link(h.Node)
 	if !ok || link.Host != h {
@@ -162,7 +161,7 @@ func (j *Joiner) pullStateOf(ctx context.Context, h lot.Host) bool {
 	j.Log.Info("not caught up yet", "peer", h.Node, "err", err)
 	ctx, cancel := context.WithTimeout(ctx, replyTimeout)
 	defer cancel()
-	ours := j.Replica.Digest() // a hash of this replica; if the other replica has the same hash, no changes are missing
+	ours := j.Replica.Digest() // despite the error, matching digests mean that nothing is missing
 	reply, err := link.Digest(ctx, connect.NewRequest(&wire.DigestRequest{}))
 	return err == nil && string(reply.Msg.GetDigest()) == string(ours[:])
 }

@@ -19,27 +19,27 @@ import (
 )
 
 const (
-	reconnectInterval = 500 * time.Millisecond // between two checks of the failed members
-	outdatedInterval  = 10 * time.Second       // between two checks if the failed members refuse this node's cookie
-	leaveTimeout      = 3 * time.Second        // if a leaving member still answers after this time, it stays a member
-	maxReconnects     = 4                      // limits the failed members that one check calls
+	reconnectInterval = 500 * time.Millisecond // how often failed members are checked
+	outdatedInterval  = 10 * time.Second       // replaces reconnectInterval while our cookie is outdated
+	leaveTimeout      = 3 * time.Second        // a leaving member that still replies after this long stays a member
+	maxReconnects     = 4                      // failed members dialled per round
 )
 
-// Reconnect makes this node check the failed members at once. Call it after a partition has healed or the cookie has
-// changed.
+// Reconnect triggers an immediate check of the failed members, without blocking. Call it when a partition heals or the
+// cookie changes.
 func (j *Joiner) Reconnect() {
 	j.strangers.Forget()
 	wait.TrySend(j.reconnect, struct{}{})
 }
 
-// Until ctx ends, reconnectFailed checks whether failed, leaving and replaced members answer again. It replaces the
-// reconnects of Serf, which would check only one member at a time, and would join a new process at the same address
-// without a handshake.
+// reconnectFailed periodically checks whether failed, leaving or replaced members are reachable, until ctx is done. It
+// takes the place of Serf's reconnect loop, which tries only one member at a time and would join a new process at the
+// same address without a handshake.
 func (j *Joiner) reconnectFailed(ctx context.Context) {
-	leavingSince := make(map[lot.Host]time.Time) // when each member began to leave
+	leavingSince := make(map[lot.Host]time.Time)
 	var checks sync.WaitGroup
 	defer checks.Wait()
-	var pending sync.Map // the processes whose check is under way; on a slow link it outlasts several intervals
+	var pending sync.Map // checks in flight, by process; on a slow link one can span several rounds
 	check := func(h lot.Host, f func()) {
 		_, isPending := pending.LoadOrStore(h, true)
 		if !isPending {
@@ -60,7 +60,7 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 		case <-j.reconnect:
 		case <-time.After(interval):
 		}
-		failed := j.View.KeptAlive() // Serf does not probe these members, so only a join brings them back there
+		failed := j.View.KeptAlive() // Serf considers these failed and no longer probes them, so they need a join
 		for _, m := range j.View.All() {
 			if m.Status != member.Leaving {
 				delete(leavingSince, m.Host())
@@ -86,9 +86,8 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 	}
 }
 
-// tryReconnect calls Hello at the address of a failed member. If the process of the member answers, it
-// becomes a live member again. If a new process answers, it joins this node later, because Hello has told it
-// the address of this node.
+// tryReconnect sends Hello to a failed member's address, and revives the member if the same process replies. A new
+// process at that address learns our address from the Hello and joins us later.
 func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
 	defer link.Close()
@@ -103,11 +102,11 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	switch {
 	case reply.GetTaken() != "":
 		outcome, _ := j.handOver(ctx, link, m.Name)
-		if j.Life.State().Phase() < lifecycle.Leaving { // otherwise Yield reports
+		if j.Life.State().Phase() < lifecycle.Leaving { // once the node is leaving, Yield reports the outcome
 			j.Bus.NoticeOnce(reply.GetTaken()+outcome, "%v%s", err, outcome)
 		}
 	case isFinalRefusal(err):
-		// Show this notice once per address, not per name, because the node at that address may have another name now.
+		// Deduplicate by address rather than name, since the node there may have a different name by now.
 		j.Bus.NoticeOnce(m.Addr, "%v; changes that were recorded here meanwhile exist only here", err)
 	case errors.Is(err, credential.ErrReplaced), errors.Is(err, credential.ErrCookie), errors.Is(err, credential.ErrRejected):
 		if j.OnOtherCookie != nil {
@@ -115,19 +114,18 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 		}
 	case err != nil:
 	case !isSameProcess:
-		// A new process has answered. If it lists this node, it has joined the cluster already. But this node's
-		// memberlist may still ignore it: memberlist counts the incarnations of each process from 1, and the former
-		// process may have a higher number. After an exchange of member lists, the new process takes a higher number
-		// than the former one.
+		// A new process replied. If it lists us, it has already joined the cluster, but our memberlist may be ignoring
+		// it: memberlist's incarnation numbers restart at 1, so the old process's may be higher. Exchanging membership
+		// makes the new process raise its number past the old one.
 		if reply.GetListed() {
 			err = j.View.Join(m.Addr)
 		}
-	case m.Reason != "": // this node has marked the member as failed, and Serf has not
+	case m.Reason != "": // only our view considers it failed, not Serf
 		j.View.MarkAlive(m.Host())
 	case m.Status == member.Leaving:
 		j.View.RefuteLeave(m.Name)
 	default:
-		if now, _ := j.View.Find(m.Name); now == m { // after a restart behind a cut, Serf may still list the former process
+		if now, _ := j.View.Find(m.Name); now == m { // if it restarted during a partition, Serf may still list the old process
 			j.View.Replace(m.Host(), m.Addr)
 		}
 		err = j.View.Join(m.Addr)
@@ -137,8 +135,8 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	}
 }
 
-// checkReplacement checks a new process that has taken over the name of a silent process. If the former process answers
-// again, it gets its name back. If Serf lists the former process as failed, this node joins the new one.
+// checkReplacement follows up on a new process that took the name of an unresponsive one. Once Serf gives up on the old
+// process, it joins the new one. If the old process responds before that, it gets its name back.
 func (j *Joiner) checkReplacement(ctx context.Context, r cluster.Replacement) {
 	if r.Former.Status != member.Alive {
 		if err := j.View.Join(r.Addr); err != nil {

@@ -19,20 +19,21 @@ import (
 )
 
 const (
-	redialInterval = 2 * time.Second // between two calls at the address of a member that has left
-	redialWindow   = time.Hour       // how long this node calls there
-	maxRedials     = 16              // limits the addresses that this node calls in one interval
-	maxDepartures  = 256             // limits the members that this node calls after the view has forgotten them
+	redialInterval = 2 * time.Second
+	redialWindow   = time.Hour // how long to keep dialling a member that left
+	maxRedials     = 16        // addresses dialled per round
+	maxDepartures  = 256       // beyond this many, failed members also expire after redialWindow
 )
 
 // A departure is a member that has left or failed.
 type departure struct {
 	cluster.Member
-	at        time.Time // when this node noticed that
+	at        time.Time // when this node noticed the departure
 	dialledAt time.Time
 }
 
-// isDue reports whether it is time to call a departed member. While the view lists a failed one, reconnectFailed calls it.
+// isDue reports whether d should be dialled in this round. Failed members are left to reconnectFailed for as long as
+// they are in the view.
 func (j *Joiner) isDue(d *departure) bool {
 	if j.isInUse(d.Addr) || j.strangers.IsPaused(d.Addr) {
 		return false
@@ -44,13 +45,13 @@ func (j *Joiner) isDue(d *departure) bool {
 	return !isListed && time.Since(d.dialledAt) >= maxBackoff
 }
 
-// Until ctx ends, redialDeparted calls the members that have left. Such a node may start again without knowing any address
-// of its cluster: the first node has no --join, and the node in the --join of another one may be gone.
+// redialDeparted dials members that have left, until ctx is done. Such a node may restart with no way to find its
+// cluster: the first node has no --join, and any other's --join target may be gone.
 //
-// It also calls failed members that Serf has forgotten, because a partition can outlast Serf's memory. It does so until
-// their address refuses the connection.
+// A partition can outlast Serf's memory, so it also dials failed members that Serf has forgotten, until their address
+// refuses the connection.
 func (j *Joiner) redialDeparted(ctx context.Context) {
-	departures := make(map[string]*departure) // by name
+	departures := make(map[string]*departure) // keyed by name
 	for wait.For(ctx, redialInterval) {
 		j.updateDepartures(departures)
 		var due []*departure
@@ -66,7 +67,7 @@ func (j *Joiner) redialDeparted(ctx context.Context) {
 				d.dialledAt = time.Now()
 				_, err := j.redial(ctx, d.Member, helloTimeout)
 				if errors.Is(err, syscall.ECONNREFUSED) {
-					d.Status = member.Left // its process has ended
+					d.Status = member.Left // the process has exited
 				}
 			})
 		}
@@ -74,7 +75,8 @@ func (j *Joiner) redialDeparted(ctx context.Context) {
 	}
 }
 
-// updateDepartures adds the members that have left or failed, and removes those that are back or too long gone.
+// updateDepartures adds members that have left or failed, drops those that have returned or expired, and publishes the
+// result in j.departed.
 func (j *Joiner) updateDepartures(departures map[string]*departure) {
 	for _, m := range j.View.All() {
 		hasDeparted := m.Status == member.Left || m.Status == member.Failed
@@ -96,8 +98,9 @@ func (j *Joiner) updateDepartures(departures map[string]*departure) {
 	j.departed.Store(departed)
 }
 
-// RecallBeforeLeave calls the members that have left once more, if this node is alone. During a rolling restart, one of
-// them may run again, but without the lot. If one answers, RecallBeforeLeave waits until it has joined this node.
+// RecallBeforeLeave redials the members that have left, if this node is about to leave as the last live one. During a
+// rolling restart, one of them may be back up without the lot. If a new process replies, RecallBeforeLeave waits a few
+// seconds for it to join.
 func (j *Joiner) RecallBeforeLeave(ctx context.Context) {
 	if len(j.View.Others()) > 0 {
 		return
@@ -120,16 +123,15 @@ func (j *Joiner) RecallBeforeLeave(ctx context.Context) {
 	for hasAnswer.Load() && len(j.View.Others()) == 0 && ctx.Err() == nil {
 		wait.For(ctx, 10*time.Millisecond)
 	}
-	j.View.AwaitRefresh(ctx) // the link to the new member exists now
+	j.View.AwaitRefresh(ctx) // make sure that the link to the new member exists
 }
 
-// isInUse reports whether a live member has the address.
 func (j *Joiner) isInUse(addr string) bool {
 	return slices.ContainsFunc(j.View.All(), func(m cluster.Member) bool { return m.Addr == addr && m.Status == member.Alive })
 }
 
-// redial calls Hello at the address of a departed member. The handshake succeeds only if the node there has the
-// same name, cluster and cookie. Hello tells that node the address of this one, and its search then joins this node.
+// redial sends Hello to a departed member's address. It succeeds only if the node there has the same name, cluster and
+// cookie. That node learns our address from the call, and its search then joins us.
 func (j *Joiner) redial(ctx context.Context, m cluster.Member, timeout time.Duration) (*wire.HelloReply, error) {
 	link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
 	defer link.Close()

@@ -17,31 +17,31 @@ import (
 	"parking/node/member"
 )
 
-// redialWait is how long the former cluster of a restarted node needs to call it.
+// redialWait is how long a restarted node's old cluster may take to redial it.
 const redialWait = redialInterval + time.Second
 
-// A Roster tells each [Newcomer] which names this node knows, and keeps a name for it until it has joined.
+// A Roster serves the Names RPC, which tells a [Newcomer] the names in use and reserves one for it until it joins.
 type Roster struct {
 	Joiner *Joiner
-	Others func() []cluster.Member // the nodes that other parts of this node know; Addr may be empty
+	Others func() []cluster.Member // nodes known from injected faults or a stored Raft group; Addr may be empty
 
 	mu           sync.Mutex
 	reservations []reservation
 }
 
-// A reservation keeps two newcomers that start at once from choosing one name. It expires after joinTimeout in case its
+// A reservation stops two concurrent newcomers from choosing the same name. It expires after joinTimeout in case the
 // newcomer never joins.
 type reservation struct {
-	former lot.Host // the name, and the incarnation that the view listed for it then
+	former lot.Host // the reserved name, with the incarnation that the view had for it at the time
 	by     lot.Host
-	dir    string // the newcomer's IP address and runtime directory, in which a locked file decides
+	dir    string // IP and runtime directory; newcomers that share both use a lock file instead
 	at     time.Time
 }
 
-// Names answers a newcomer. Injected faults do not affect the call.
+// Names lists the members, the departed nodes that are still being redialled, and r.Others. It also makes the requested
+// reservation, if that name is free. Injected faults don't affect the call.
 //
-// Besides the members, it lists the departed nodes that this one still dials, and r.Others: the nodes in a fault or a stored
-// Raft group. A node that has just started alone delays its answer, so that it doesn't give away its former cluster's names.
+// A node that has just started alone delays its reply, so that it doesn't give away names from its old cluster.
 func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error) {
 	j := r.Joiner
 	for j.mayBeRedialled() {
@@ -49,7 +49,8 @@ func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesReque
 			break
 		}
 	}
-	// The reservations come first, because each ends when the view lists its node.
+	// Read the reservations before the view. A reservation ends when its node enters the view, so the opposite order
+	// could miss the name in both.
 	reserved := r.reserve(callerOf(ctx), ipOf(req.Peer().Addr), req.Msg)
 	reply := &wire.NamesReply{Reserved: reserved}
 	add := func(m cluster.Member, hasExited bool) {
@@ -71,13 +72,13 @@ func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesReque
 	return connect.NewResponse(reply), nil
 }
 
-// mayBeRedialled reports whether this node has just started alone, and so cannot know yet whether it has a cluster on
-// other computers.
+// mayBeRedialled reports whether this node started alone so recently that an old cluster on other hosts may still be
+// about to dial it.
 func (j *Joiner) mayBeRedialled() bool {
 	return !j.Addr.Addr().IsLoopback() && !j.joinState.hasJoined() && time.Since(j.Life.Since(lifecycle.Joining)) < redialWait
 }
 
-// reserve replaces the reservation of a newcomer, and returns the names that it cannot have.
+// reserve replaces by's reservation with the one in req, and returns the names that are reserved for others.
 func (r *Roster) reserve(by lot.Host, from netip.Addr, req *wire.NamesRequest) (reserved []string) {
 	listed := func(name string) lot.Host {
 		m, _ := r.Joiner.View.Find(name)

@@ -11,43 +11,43 @@ import (
 )
 
 const (
-	searchInterval = 2 * time.Second  // between two searches for nodes that are not members yet
-	maxHandshakes  = 3                // limits the concurrent calls of Hello, which ask nodes whether this one may join
-	joinTimeout    = 30 * time.Second // limits the time for a join, including the transfer of the cluster's state
-	maxBackoff     = 30 * time.Second // the longest interval between attempts at one address
-	maxTargets     = 1024             // limits the addresses that the search remembers
+	searchInterval = 2 * time.Second  // how often Join, Directory and Hello callers are tried
+	maxHandshakes  = 3                // concurrent handshakes
+	joinTimeout    = 30 * time.Second // for one join, including the state transfer
+	maxBackoff     = 30 * time.Second // longest delay between attempts at one address
+	maxTargets     = 1024             // addresses whose results are remembered
 )
 
-// A search looks for nodes that are not members of the cluster yet, and joins them. It gets their addresses from the
-// settings Join, Directory and Seeds, and from nodes that have called Hello on this node. It calls Hello at several
-// addresses at once, but joins one node at a time. Only one goroutine uses a search at a time.
+// A search discovers nodes that aren't members yet and joins them. Candidates come from Join, Directory, Seeds and
+// incoming Hello calls. Seed lookups and handshakes run concurrently, but step applies their results one by one, so
+// joins never overlap. Apart from its channels, a search is not safe for concurrent use.
 type search struct {
 	*Config
-	callers  chan string // addresses of nodes that have called Hello on this node
+	callers  chan string // advertised addresses from incoming Hello calls
 	greet    func(ctx context.Context, addr string) (*handshake, error)
 	joinNode func(ctx context.Context, hs *handshake) error
 	running  sync.WaitGroup
 
-	targets   map[string]*target // the addresses to search, with the latest results
-	queue     []string           // addresses at which to call Hello
-	pending   map[string]bool    // addresses at which a call of Hello is running
-	nextCheck time.Time          // when to search again at the addresses that are not from Seeds
+	targets   map[string]*target // keyed by address
+	queue     []string           // addresses waiting for a handshake
+	pending   map[string]bool    // handshakes in flight
+	nextCheck time.Time          // when to retry the addresses that aren't seeds
 
-	seeds      []string  // the latest addresses from Seeds
-	hasSeeds   bool      // a call of Seeds has succeeded
-	seedError  string    // the latest problem with Seeds, or ""
-	lookingUp  bool      // a call of Seeds is running
-	nextLookup time.Time // when to call Seeds again
+	seeds      []string // result of the latest successful lookup
+	hasSeeds   bool     // some lookup has succeeded
+	seedError  string   // problem with the latest lookup, or ""
+	lookingUp  bool     // a lookup is in flight
+	nextLookup time.Time
 
-	results chan func() error // each function handles the result of one call of Seeds or Hello
+	results chan func() error // callbacks from finished lookups and handshakes, for step to run
 }
 
-// A target is an address at which the search calls Hello, with the results so far.
+// A target holds what the search has learned about one address.
 type target struct {
-	name    string        // the name of the node that answered last; "" if none has answered
-	self    bool          // this node itself answered last, so the address is its own
-	backoff time.Duration // the current interval between attempts
-	next    time.Time     // when to try again
+	name    string // the node that last accepted a handshake here, if any
+	self    bool   // the last attempt reached this node itself
+	backoff time.Duration
+	next    time.Time // earliest retry, for seeds and this node's own addresses
 }
 
 func newSearch(
@@ -67,7 +67,6 @@ func newSearch(
 	}
 }
 
-// run searches until ctx ends.
 func (s *search) run(ctx context.Context) {
 	s.nextCheck = time.Now().Add(searchInterval)
 	for ctx.Err() == nil {
@@ -75,7 +74,8 @@ func (s *search) run(ctx context.Context) {
 	}
 }
 
-// close waits for the goroutines of the search. The caller must end their context first.
+// close waits for lookups and handshakes in flight, then runs their callbacks so that their links are closed. The
+// caller must cancel their context first.
 func (s *search) close() {
 	s.running.Wait()
 	for len(s.results) > 0 {
@@ -84,8 +84,8 @@ func (s *search) close() {
 	}
 }
 
-// step starts the calls of Seeds and Hello that are due. Then it waits for the result of one call and handles it, but
-// it waits at most until the given time. If another node has refused to let this node join, step returns the refusal.
+// step starts any lookup and handshakes that are due, then applies one result. It waits for that result no later than
+// until, and for at most searchInterval. It returns an error only if a peer refused this node.
 func (s *search) step(ctx context.Context, until time.Time) (refusal error) {
 	now := time.Now()
 	if s.Seeds != nil && !s.lookingUp {
@@ -111,7 +111,7 @@ func (s *search) step(ctx context.Context, until time.Time) (refusal error) {
 		addr := s.queue[0]
 		s.queue = s.queue[1:]
 		if s.View.NameAt(addr) != "" {
-			continue // the node is a member now
+			continue // it joined while the address was queued
 		}
 		s.pending[addr] = true
 		s.running.Go(func() {
@@ -128,7 +128,8 @@ func (s *search) step(ctx context.Context, until time.Time) (refusal error) {
 	return nil
 }
 
-// dueAddrs returns the addresses at which to call Hello now. New addresses from Seeds come first.
+// dueAddrs returns the addresses that are due for a handshake, untried seeds first. Until the node is ready, it returns
+// only seeds.
 func (s *search) dueAddrs(now time.Time) (addrs []string) {
 	var again []string
 	for _, addr := range s.seeds {
@@ -170,10 +171,11 @@ func (s *search) dueAddrs(now time.Time) (addrs []string) {
 	return addrs
 }
 
-// handleHandshake handles the result of a call of Hello. If the other node has accepted this one, this node joins it. If
-// the other node has refused, handleHandshake returns the refusal. It also plans the next attempt at the address.
+// handleHandshake joins the peer if the handshake succeeded, and schedules the next attempt at addr. It returns an
+// error only for a refusal.
 //
-// Silent addresses from Seeds back off exponentially. Those from Join and Directory are retried every searchInterval.
+// Unreachable seeds back off exponentially. Addresses from Join and Directory are retried every searchInterval
+// regardless.
 func (s *search) handleHandshake(ctx context.Context, addr string, hs *handshake, err error) error {
 	delete(s.pending, addr)
 	t := s.target(addr)
@@ -192,7 +194,7 @@ func (s *search) handleHandshake(ctx context.Context, addr string, hs *handshake
 		return nil
 	case err == nil:
 		t.backoff = searchInterval
-	case t.self: // another node may get this address, so try it again later
+	case t.self: // the address may be reassigned to another node, so keep trying
 		t.backoff = maxBackoff
 	case errors.Is(err, errRotating):
 		s.Log.Info("not joined yet", "addr", addr, "err", err)
@@ -215,11 +217,10 @@ func (s *search) handleHandshake(ctx context.Context, addr string, hs *handshake
 	return nil
 }
 
-// target returns the target at an address, and makes one for a new address.
 func (s *search) target(addr string) *target {
 	t := s.targets[addr]
 	if t == nil {
-		if len(s.targets) > maxTargets { // forget all, because most are not in use any more
+		if len(s.targets) > maxTargets { // most entries are stale by now, so start over
 			clear(s.targets)
 		}
 		t = &target{}
@@ -228,8 +229,8 @@ func (s *search) target(addr string) *target {
 	return t
 }
 
-// isCandidate reports whether an address may belong to a node that is not a member. A node that has moved to
-// another address, and is a member there, is not missing.
+// isCandidate reports whether addr may lead to a node that isn't a member. It is false if the node last seen there is
+// alive at another address.
 func (s *search) isCandidate(addr string) bool {
 	if addr == s.Addr.String() || s.View.NameAt(addr) != "" {
 		return false
@@ -242,8 +243,8 @@ func (s *search) isCandidate(addr string) bool {
 	return m.Status != member.Alive
 }
 
-// isSelf reports whether an address is this node's own, or led to this node at the last attempt. Another node may get
-// such an address later.
+// isSelf reports whether addr is this node's advertised address or led back to this node on the last attempt. The
+// latter can change if the address is reassigned.
 func (s *search) isSelf(addr string) bool {
 	if addr == s.Addr.String() {
 		return true
@@ -252,7 +253,7 @@ func (s *search) isSelf(addr string) bool {
 	return t != nil && t.self
 }
 
-// areAllSelf reports whether there is at least one address, and all of them lead to this node.
+// areAllSelf reports whether addrs is non-empty and every address in it leads to this node.
 func (s *search) areAllSelf(addrs []string) bool {
 	return len(addrs) > 0 && !slices.ContainsFunc(addrs, func(addr string) bool { return !s.isSelf(addr) })
 }

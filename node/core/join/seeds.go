@@ -15,33 +15,38 @@ import (
 	"parking/node/core/peer"
 )
 
-// Seeds lists addresses at which other nodes may listen, such as the addresses of a name in the DNS.
+// Seeds is a source of candidate peer addresses, such as the DNS records for a name.
 type Seeds interface {
 	// Seeds returns the current addresses as IP:PORT, in any order. They may include this node and nodes of other
-	// clusters. The caller owns the slice. Seeds blocks for a few seconds at most, and returns when ctx ends. The text
-	// of an error has one line. After an error the node calls Seeds again.
+	// clusters. The caller owns the slice.
+	//
+	// Seeds must return within a few seconds, and promptly once ctx is done. An error's text should be one line. The
+	// node retries after an error.
 	Seeds(ctx context.Context) ([]string, error)
-	// String returns a name for messages to people.
+	// String describes the source in user-facing messages.
 	String() string
 }
 
 const (
-	lookupInterval      = 5 * time.Second  // the mean time between two calls of Seeds
-	aloneLookupInterval = time.Second      // the mean time between two calls of Seeds while this node sees no other member
-	lookupJitter        = 0.2              // intervals vary by this share, so that the nodes do not all ask at once
-	maxSeeds            = 256              // limits the addresses from one call of Seeds
-	startTimeout        = 10 * time.Second // how long a starting node waits until a node at an address from Seeds answers
-	aloneTimeout        = 3 * time.Second  // how long a starting node waits while Seeds lists only its own address
+	lookupInterval      = 5 * time.Second  // mean time between lookups
+	aloneLookupInterval = time.Second      // replaces lookupInterval while there are no live peers
+	lookupJitter        = 0.2              // fraction by which intervals vary, to keep nodes out of lockstep
+	maxSeeds            = 256              // addresses used from one lookup
+	startTimeout        = 10 * time.Second // how long a starting node waits for a seed to respond
+	aloneTimeout        = 3 * time.Second  // how long it waits if the only seed is itself
 )
 
-// start searches until this node has joined its cluster, or should create a new one. A node should create a cluster if
-// Seeds lists only this node, or if no listed node answers in time. In the second case the listed nodes may be a
-// cluster that this node cannot reach, so the phase of this node is Isolated. Until a call of Seeds succeeds, start
-// waits, unless MustJoin is set. If this node creates a cluster too early, the search finds the other cluster later,
-// and the states of both merge. Raft logs can't merge: see lot/raft/twogroups.go.
+// start tries the seeds until this node has joined a cluster or should bootstrap one. It should bootstrap if it is the
+// only seed, or if no seed responds in time. In the second case the seeds may form a cluster that is out of reach, so
+// the node enters the Isolated phase. If it bootstraps too early, the search finds the other cluster later and their
+// states merge. Raft logs can't merge; see lot/raft/splitbrain.go.
 //
-// start fails if a retry can't help: this node's name is taken, its address is unusable, its ledger differs or its cookie
-// has been replaced. It skips nodes with an unrelated cookie or cluster, because a stale record can point to anyone.
+// start waits indefinitely for the first successful lookup. With MustJoin, it fails on a timeout instead of waiting
+// longer or starting isolated.
+//
+// It also fails if retrying can't help: this node's name is taken, its address is unusable, its ledger differs or its
+// cookie has been replaced. Nodes with an unrelated cookie or cluster are skipped, because a stale record can point to
+// anyone.
 func (s *search) start(ctx context.Context, joined func() bool) error {
 	if s.Seeds == nil {
 		return nil
@@ -74,7 +79,7 @@ func (s *search) start(ctx context.Context, joined func() bool) error {
 		case refusal != nil && !isUnrelated:
 			return refusal
 		case slices.ContainsFunc(s.View.All(), func(m cluster.Member) bool { return s.Faults.IsCut(m.Name) }):
-			return nil // this node has found its cluster, and starts on its side of a cut
+			return nil // the cluster exists, so start on this side of the injected partition
 		case time.Now().Before(until):
 		case len(s.View.Others()) > 0:
 			return nil
@@ -96,7 +101,7 @@ func (s *search) start(ctx context.Context, joined func() bool) error {
 	return nil
 }
 
-// storeSeeds stores the result of a call of Seeds. After an error the search keeps the former addresses.
+// storeSeeds records the result of a lookup and schedules the next one. A failed lookup keeps the previous seeds.
 func (s *search) storeSeeds(addrs []string, err error) {
 	s.lookingUp = false
 	interval := lookupInterval
@@ -126,7 +131,7 @@ func (s *search) storeSeeds(addrs []string, err error) {
 	slices.Sort(s.seeds)
 	s.seeds = slices.Compact(s.seeds)
 	if s.seedsAreSelf() {
-		s.Life.Solve(lifecycle.Isolated) // Seeds does not list the silent nodes any more
+		s.Life.Solve(lifecycle.Isolated) // the unreachable seeds are no longer listed
 	}
 	if len(s.seeds) == 0 && otherFamily {
 		s.reportSeedError(fmt.Sprintf("%s and this node at %s use different versions of IP; give --bind an address of the other version",
@@ -136,8 +141,8 @@ func (s *search) storeSeeds(addrs []string, err error) {
 	}
 }
 
-// reportSeedError tells people about a new problem with Seeds, and adds hint. It repeats the same problem once a minute
-// at most.
+// reportSeedError records the current problem with Seeds, or "" for none. The user is notified when the problem
+// changes, but at most once a minute for the same text.
 func (s *search) reportSeedError(seedError, hint string) {
 	if seedError != s.seedError && seedError != "" {
 		s.Bus.NoticeOnce(seedError+time.Now().Format(time.DateTime[:16]), "%s%s", seedError, hint)
@@ -145,12 +150,12 @@ func (s *search) reportSeedError(seedError, hint string) {
 	s.seedError = seedError
 }
 
-// triedAllSeeds reports whether this node has tried each address from Seeds.
+// triedAllSeeds reports whether a lookup has succeeded, every candidate seed has been tried, and no handshake is in
+// flight.
 func (s *search) triedAllSeeds() bool {
 	return s.hasSeeds && len(s.pending) == 0 && !slices.ContainsFunc(s.seeds, func(addr string) bool {
 		return s.isCandidate(addr) && s.targets[addr] == nil
 	})
 }
 
-// seedsAreSelf reports whether all addresses from Seeds lead to this node.
 func (s *search) seedsAreSelf() bool { return s.areAllSelf(s.seeds) }

@@ -18,11 +18,12 @@ import (
 	"parking/node/member"
 )
 
-// A Server decides whether another node may join, and which process owns a name.
+// A Server is the receiving side of the handshake and the census. It also arbitrates name conflicts.
 type Server struct{ Joiner *Joiner }
 
-// Hello checks whether the caller may join. The caller needs the same kind of ledger as this node, a name that no
-// other member has, and an address that all members can reach.
+// Hello decides whether the caller may join. The caller must use the same type of ledger, have a name that no other
+// live member has, and advertise an address that the members can reach. A refusal is part of the reply; an error means
+// that this node can't decide yet.
 func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
 	j := s.Joiner
 	caller := callerOf(ctx)
@@ -43,7 +44,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		reply.Refusal = refusal
 		return connect.NewResponse(reply), nil
 	}
-	if by := j.Rotating(); by != "" && !reply.GetListed() { // a newcomer may have the cookie that is being replaced
+	if by := j.Rotating(); by != "" && !reply.GetListed() { // a newcomer might hold the outgoing cookie
 		reply.Passing = true
 		return answer("the cluster's cookie is being rotated by " + by + "; start this node again in a moment, with the new one")
 	}
@@ -73,7 +74,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		return answer("the cluster has a node called " + owner.Name + " already, at " + owner.Addr + "; give another --sname")
 	}
 	if _, err := netip.ParseAddrPort(addr); err == nil {
-		wait.TrySend(j.search.callers, addr) // if this queue is full, the caller will call Hello again
+		wait.TrySend(j.search.callers, addr) // best effort: the caller will send Hello again
 	}
 	if req.Msg.GetIsStarting() {
 		j.joinState.noteStartingCaller()
@@ -83,11 +84,15 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 	return answer("")
 }
 
-// AwaitNameOwner implements cluster.Names. A process loses its name if it does not answer for a while, and another one
-// joins with this name. The new process counts only once it is ready, because a starting node may still give up the name:
-// see keepsName. If both have joined on different sides of a cut, neither has replaced the other. Then h loses the name after
-// tieChecks seconds. With the lower incarnation it gets twice as long, so that another member can end its rival first.
-// Each member decides on its own, so on rare occasions both processes lose.
+// AwaitNameOwner blocks until h has lost its name to another process, and returns that process. ok is false if ctx is
+// done first. It implements [cluster.Names].
+//
+// A process loses its name if another joins under that name while it is unresponsive. The rival must be ready, because
+// a starting node may still back off (see keepsName).
+//
+// If the two joined on opposite sides of a partition, neither has replaced the other. h then loses after tieChecks
+// seconds, or twice that if it has the lower incarnation, which gives another member time to evict its rival first.
+// Members decide independently, so on rare occasions both processes lose.
 func (s Server) AwaitNameOwner(ctx context.Context, h lot.Host) (owner cluster.Member, ok bool) {
 	j := s.Joiner
 	for checks := 0; ; {
@@ -118,21 +123,20 @@ func (s Server) AwaitNameOwner(ctx context.Context, h lot.Host) (owner cluster.M
 	}
 }
 
-// isMemberReady asks a member whether it is ready. It returns false if that process does not answer.
+// isMemberReady reports whether m's process replies to Hello and has finished starting.
 func (j *Joiner) isMemberReady(ctx context.Context, m cluster.Member) bool {
 	link := peer.NewLink(j.Dialer, j.Credentials, m.Name, m.Addr)
 	defer link.Close()
-	reply, _ := j.hello(ctx, link, ownerTimeout) // returns the reply even if the member refuses this node
+	reply, _ := j.hello(ctx, link, ownerTimeout) // a refusal still carries a reply
 	return reply.GetIncarnation() == m.Incarnation && reply.GetReadyMs() > 0
 }
 
-// callerOf returns the node that has made the call with the context ctx.
 func callerOf(ctx context.Context) lot.Host {
 	id := peer.Caller(ctx)
 	return lot.Host{Node: id.Name, Incarnation: id.Incarnation}
 }
 
-// readyMillis returns for how many milliseconds this node has been ready, or 0 if it is not ready.
+// readyMillis returns how long this node has been ready. It rounds up, so that 0 always means not ready.
 func (j *Joiner) readyMillis() uint64 {
 	if !j.Life.IsReady() {
 		return 0
@@ -140,13 +144,13 @@ func (j *Joiner) readyMillis() uint64 {
 	return uint64(time.Since(j.Life.Since(lifecycle.Ready)).Milliseconds()) + 1
 }
 
-// nameOwner returns the member with the name of a newcomer. taken reports whether that member is another live
-// node. If the member does not answer, the newcomer gets the name and replaces the member in the view. If
-// this node cannot find out in time whether the member is alive, nameOwner returns an error.
+// nameOwner looks up the member that has newcomer's name. taken reports whether that is a different process that still
+// responds. An unresponsive one loses the name, and as a side effect newcomer replaces it in the view. nameOwner
+// returns an error if ctx leaves too little time to tell.
 func (j *Joiner) nameOwner(ctx context.Context, newcomer lot.Host, addr string) (owner cluster.Member, taken bool, err error) {
 	m, ok := j.View.Find(newcomer.Node)
 	switch {
-	case !ok, m.Host() == newcomer, m.Addr == addr && !m.Self: // a member at the newcomer's address is its former process
+	case !ok, m.Host() == newcomer, m.Addr == addr && !m.Self: // same address: the newcomer is that member, restarted
 		return m, false, nil
 	case m.Self:
 		return m, true, nil
@@ -165,13 +169,13 @@ func (j *Joiner) nameOwner(ctx context.Context, newcomer lot.Host, addr string) 
 }
 
 const (
-	ownerTimeout = time.Second      // how long the owner of a name may be silent before it loses the name
-	minSilence   = ownerTimeout / 5 // a shorter silence does not prove that a node is dead
+	ownerTimeout = time.Second      // how long a name's owner has to respond before losing it
+	minSilence   = ownerTimeout / 5 // a shorter timeout is no evidence that a node is down
 	tieChecks    = 10               // see AwaitNameOwner
 )
 
-// isResponding reports whether the process of a member answers. It waits for ownerTimeout, but for at most three
-// quarters of the time until the deadline of ctx. It returns an error if this time is too short to be sure.
+// isResponding reports whether m's process replies within ownerTimeout, or three quarters of the time left on ctx if
+// that is shorter. It returns an error if that is less than minSilence, or if ctx is done before a reply arrives.
 func (j *Joiner) isResponding(ctx context.Context, m cluster.Member) (bool, error) {
 	timeout := ownerTimeout
 	if d, ok := ctx.Deadline(); ok {

@@ -8,8 +8,7 @@ import (
 	"parking/node/core/cluster"
 )
 
-// joinState records the contact that this node has had with others, in either direction. The facts are independent, and
-// none is ever cleared.
+// joinState records this node's handshakes in both directions. Its fields are independent and never cleared.
 type joinState struct {
 	joined     atomic.Bool // this node has joined a ready node
 	acceptedAt time.Time   // when another node first accepted this one; written only during Start
@@ -36,8 +35,8 @@ func (s *joinState) noteReadyCaller(m cluster.Member) { s.lastReadyCaller.Store(
 // startedAlone reports whether no node accepted this one during its startup, and none has started by joining it.
 func (s *joinState) startedAlone() bool { return s.acceptedAt.IsZero() && !s.acceptedStarter.Load() }
 
-// lotState records what this node knows about whether its replica holds the cluster's lot. The flags are independent.
-// [Joiner.lacksLot] and [Joiner.offersLot] draw the conclusions.
+// lotState records what this node knows about whether its replica holds the cluster's lot. The flags are independent;
+// lacksLot and offersLot combine them.
 type lotState struct {
 	held    atomic.Bool // the lot was loaded from disk, or pulled from a node that offered it
 	pulled  atomic.Bool // it was pulled from a node that was also ready; never cleared
@@ -50,10 +49,8 @@ func (s *lotState) isPulled() bool  { return s.pulled.Load() }
 func (s *lotState) isAwaited() bool { return s.awaited.Load() }
 func (s *lotState) isGone() bool    { return s.gone.Load() }
 
-// noteDisk records whether the node started with a lot from disk.
 func (s *lotState) noteDisk(hasLot bool) { s.held.Store(hasLot) }
 
-// noteCensus records the result of a census, given the members that may have the lot.
 func (s *lotState) noteCensus(holders []string) { s.gone.Store(len(holders) == 0) }
 
 func (s *lotState) markHeld() { s.held.Store(true) }

@@ -20,17 +20,17 @@ import (
 	"parking/node/member"
 )
 
-// These limit how long a leaving node waits for a member. They are short because a user is waiting to quit.
+// How long a leaving node waits for a member. These are short because a user is waiting to quit.
 const (
-	survivorTimeout = 300 * time.Millisecond // where silence counts as a yes
-	// Where silence causes a warning, there must be time for a TLS handshake on a slow link or a busy machine.
+	survivorTimeout = 300 * time.Millisecond // for Survivors, where a timeout counts as still running
+	// Timing out on these causes a warning, so they allow for a TLS handshake on a slow link or a busy host.
 	failedMemberTimeout = time.Second
 	liveMemberTimeout   = 2 * time.Second
 )
 
-// Survivors returns the other processes that may still be running with the lot. An injected cut hides a death or a
-// restart from the view, so Survivors also asks each process directly. One that stays silent counts as running.
-// One that is leaving doesn't, or nodes that leave together would each rely on the other's copy.
+// Survivors returns the other processes that may still be running with the lot. It asks each one directly, because an
+// injected partition can hide a crash or restart from the view. A process that doesn't reply counts as a survivor. One
+// that is leaving doesn't, or nodes that leave together would each rely on the other's copy.
 func Survivors(j *Joiner) []lot.Host {
 	ctx, cancel := context.WithTimeout(context.Background(), survivorTimeout)
 	defer cancel()
@@ -44,11 +44,11 @@ func Survivors(j *Joiner) []lot.Host {
 	})
 }
 
-// FindCopies finds out who would keep the lot if this node exited now. Unlike [Survivors], it counts only the members that
-// answer, whatever the view says: a closed laptop is listed as alive for several seconds.
+// FindCopies determines who would still have the lot if this node exited now. Unlike [Survivors], it counts only
+// members that reply, since the view lists even a suspended laptop as alive for several seconds.
 //
-// It returns with hasSuccessor as soon as it finds a live member that can take the lot over. Otherwise it returns the
-// members that are listed as failed but answer with a lot, as they do behind an injected cut.
+// It returns with hasSuccessor set as soon as it finds a live member that can take over. Otherwise cutOff lists the
+// members that are marked as failed but reply that they have a lot, as happens across an injected partition.
 func FindCopies(j *Joiner) (cutOff []lot.Host, hasSuccessor bool) {
 	search, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -78,8 +78,9 @@ func FindCopies(j *Joiner) (cutOff []lot.Host, hasSuccessor bool) {
 	return cutOff, found.Load()
 }
 
-// canTakeOver reports whether a live member would have the lot after this node has left. Any CRDT replica can merge it.
-// A Raft node may lag, but must already follow this lot's log: one that restarted empty gets nothing without a quorum.
+// canTakeOver reports whether a live member would end up with the lot after this node leaves. Any CRDT replica can
+// merge it. A Raft node may lag, but must already be following the same log: one that restarted empty receives nothing
+// without a quorum.
 func (j *Joiner) canTakeOver(ctx context.Context, link *peer.Link, name string) bool {
 	if !j.hasSharedLog() {
 		return true
@@ -104,7 +105,8 @@ func askCensus(ctx context.Context, link *peer.Link) (*wire.CountReply, error) {
 	return reply.Msg, nil
 }
 
-// IsCopied asks the survivors directly, and reports whether one of them has everything in this node's replica.
+// IsCopied reports whether any of survivors has every change in this node's replica. It fetches their version vectors
+// directly, bypassing injected faults.
 func IsCopied(j *Joiner, survivors []lot.Host) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), failedMemberTimeout)
 	defer cancel()
@@ -119,8 +121,8 @@ func IsCopied(j *Joiner, survivors []lot.Host) bool {
 	return len(holders) > 0
 }
 
-// askMembers calls ask for all live and silent members at once, and returns those for which it is true. The links bypass
-// injected faults.
+// askMembers calls ask concurrently for every other live or silent member, and returns those for which it returned
+// true. The links bypass injected faults.
 func (j *Joiner) askMembers(ask func(*peer.Link, cluster.Member) bool) []lot.Host {
 	members := j.View.All()
 	silent := j.View.Silent()
