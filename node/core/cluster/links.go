@@ -16,54 +16,54 @@ import (
 	"parking/node/member"
 )
 
-// drainTimeout is how long the calls on a link may go on after Renew has replaced it, or its member has left.
+// drainTimeout is how long in-flight calls get to finish after a link is renewed or its peer leaves.
 const drainTimeout = 5 * time.Second
 
-// Links holds a link to each live member except this node.
+// Links maintains a [Link] to each live peer in a [View].
 type Links struct {
 	dialer   peer.Dialer
 	creds    peer.Credentials
 	view     *View
 	log      *slog.Logger
 	conflict chan error
-	opened   wait.Signal // sent after each new link
+	opened   wait.Signal // signalled when a link is added
 
-	ctx    context.Context // ends when Close begins
+	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
 	mu sync.Mutex
-	// Invariant: after Sync, byName has a link for each other member that is alive in view, to its present incarnation and
-	// address. Between a change of view and the next Sync, a link may be missing or old.
+	// After Sync, byName has a link to the current process and address of every live peer. Between a change to the view
+	// and the next Sync, links may be missing or stale.
 	byName map[string]*Link
 }
 
-// A Link is the connection to another node. A node that restarts gets a new Link.
+// A Link is a connection to one process. A peer that restarts gets a new Link.
 type Link struct {
 	*peer.Link
 	Host    lot.Host
-	unwatch context.CancelFunc // stops the method watch; nil if it is not running
+	unwatch context.CancelFunc // stops Links.watch; nil if the peer isn't watched
 }
 
-// NewLinks returns an empty set of links. Sync opens the links.
+// NewLinks returns an empty Links. Call [Links.Sync] whenever v changes.
 func NewLinks(d peer.Dialer, creds peer.Credentials, v *View, log *slog.Logger) *Links {
 	l := &Links{dialer: d, creds: creds, view: v, log: log, conflict: make(chan error, 1), byName: make(map[string]*Link)}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	return l
 }
 
-// Conflict returns a channel that receives an error if another process owns this node's name.
+// Conflict returns a channel that receives an error if another process has taken this node's name. The node should then exit.
 func (l *Links) Conflict() <-chan error { return l.conflict }
 
-// Sync opens a link to each new live member, and closes the links to members that have gone. A member that is
-// leaving keeps its link, because it still answers, and because only the link shows if it dies meanwhile.
+// Sync opens, closes and watches links to match the View. A peer that is leaving keeps its link, since it still serves
+// requests and only the link would reveal a crash during the leave.
 func (l *Links) Sync() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.syncLocked()
 }
 
-// syncLocked does the work of Sync. The caller must hold l.mu.
+// syncLocked implements Sync. The caller must hold l.mu.
 func (l *Links) syncLocked() {
 	members := l.view.All()
 	live := make(map[string]Member)
@@ -78,7 +78,7 @@ func (l *Links) syncLocked() {
 		switch {
 		case isStale || m.Status == member.Failed:
 			l.closeLocked(link)
-		case m.Status == member.Left: // its last answers may be on their way
+		case m.Status == member.Left: // its last responses may still be in flight
 			delete(l.byName, name)
 			l.drain(link)
 		}
@@ -107,8 +107,7 @@ func (l *Links) syncLocked() {
 	}
 }
 
-// Renew replaces all links after the credentials have changed. Running calls can continue on the old links for some
-// seconds.
+// Renew replaces every link after a change of credentials. In-flight calls get a few seconds to finish on the old links.
 func (l *Links) Renew() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -120,7 +119,7 @@ func (l *Links) Renew() {
 	}
 }
 
-// drain closes a link that gets no new calls, after the running ones have had their time. The caller must hold l.mu.
+// drain stops watching link and closes it after drainTimeout. The caller must hold l.mu.
 func (l *Links) drain(link *Link) {
 	if link.unwatch != nil {
 		link.unwatch()
@@ -142,16 +141,16 @@ func (l *Links) Close() {
 	l.wg.Wait()
 }
 
-// closeLocked closes one link. The caller must hold l.mu.
+// closeLocked closes link without draining it. The caller must hold l.mu.
 func (l *Links) closeLocked(link *Link) {
 	link.Close()
 	delete(l.byName, link.Host.Node)
 }
 
-// Names returns the names of the other live nodes. Some of these nodes may not have a link yet.
+// Names returns the names of the live peers, some of which may not have a link yet.
 func (l *Links) Names() []string { return l.view.Others() }
 
-// Link returns the link to the node with the given name, and reports whether there is one.
+// Link returns the link to the named peer and reports whether there is one.
 func (l *Links) Link(name string) (*Link, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -159,7 +158,7 @@ func (l *Links) Link(name string) (*Link, bool) {
 	return link, ok
 }
 
-// AwaitLink does the same as Link, but waits for the link until ctx ends.
+// AwaitLink is like [Links.Link], but waits until the link exists or ctx is done.
 func (l *Links) AwaitLink(ctx context.Context, name string) (*Link, bool) {
 	for {
 		opened := l.opened.Next()
@@ -172,7 +171,7 @@ func (l *Links) AwaitLink(ctx context.Context, name string) (*Link, bool) {
 	}
 }
 
-// Client returns a client for calls to a node, or false if there is no link to it.
+// Client returns an RPC client for the named peer, or false if there is no link to it.
 func (l *Links) Client(name string) (wireconnect.PeerClient, bool) {
 	link, ok := l.Link(name)
 	if !ok {
@@ -181,7 +180,7 @@ func (l *Links) Client(name string) (wireconnect.PeerClient, bool) {
 	return link.Link, true
 }
 
-// Lane opens a connection that carries pushed changes to a node.
+// Lane dials a dedicated stream for pushing mutations to the named peer.
 func (l *Links) Lane(ctx context.Context, name string) (replicate.PushStream, error) {
 	link, ok := l.Link(name)
 	if !ok {

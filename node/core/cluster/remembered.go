@@ -9,8 +9,7 @@ import (
 	"parking/node/member"
 )
 
-// rememberTimeout is how long the view lists a process after the latest call of Remember: as long as Serf lists a
-// failed member.
+// rememberTimeout matches how long Serf keeps a failed member.
 const rememberTimeout = time.Hour
 
 // A remembered process is known to exist, although Serf may not list it.
@@ -19,8 +18,8 @@ type remembered struct {
 	expiry *time.Timer
 }
 
-// Remember makes the view list the process h at addr as failed, until Serf lists its node as alive, or for an hour. So
-// commands can name a node that is out of reach, and this node joins it as soon as it answers.
+// Remember lists process h as a failed member at addr, so that commands can refer to an unreachable node and this node
+// keeps trying to join it. The entry is dropped an hour after the last call, or once Serf reports that the node is back.
 func (v *View) Remember(h lot.Host, addr string) {
 	m := member.Member{Name: h.Node, Addr: addr, Incarnation: h.Incarnation, Status: member.Failed}
 	v.mu.Lock()
@@ -44,7 +43,7 @@ func (v *View) Remember(h lot.Host, addr string) {
 	v.Refresh()
 }
 
-// Forget undoes Remember.
+// Forget undoes [View.Remember]. It does nothing if v remembers a different process of that node.
 func Forget(v *View, h lot.Host) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -55,8 +54,8 @@ func Forget(v *View, h lot.Host) {
 	}
 }
 
-// addRemembered adds the remembered processes to Serf's sorted list. Each replaces an earlier process of its node. The
-// caller must hold v.mu.
+// addRemembered merges the remembered processes into Serf's sorted list, and forgets those that Serf has newer
+// information about. The caller must hold v.mu.
 func (v *View) addRemembered(listed []member.Member) []member.Member {
 	for name, r := range v.remembered {
 		i, isListed := slices.BinarySearchFunc(listed, name, func(m member.Member, name string) int {
@@ -65,7 +64,7 @@ func (v *View) addRemembered(listed []member.Member) []member.Member {
 		switch {
 		case !isListed:
 			listed = slices.Insert(slices.Clip(listed), i, r.Member)
-		case v.replacements[name].Incarnation == r.Incarnation: // it has answered, and applyReplacement lists it
+		case v.replacements[name].Incarnation == r.Incarnation: // it has responded, so applyReplacement will list it
 		case v.supersedes(r, listed[i]):
 			listed = slices.Concat(listed[:i], []member.Member{r.Member}, listed[i+1:])
 		default:
@@ -85,7 +84,7 @@ func (v *View) supersedes(r remembered, m member.Member) bool {
 	return v.hasExited(m) && m.Incarnation != r.Incarnation
 }
 
-// hasExited reports whether a process that Serf lists has left or died for certain. The caller must hold v.mu.
+// hasExited reports whether m is known to have exited, rather than just being unreachable. The caller must hold v.mu.
 func (v *View) hasExited(m member.Member) bool {
 	return m.Status == member.Left || v.exited[Member{Member: m}.Host()] != ""
 }

@@ -9,27 +9,25 @@ import (
 	"parking/node/member"
 )
 
-// replacementTimeout limits how long the view shows the new process of a restarted node (a [Replacement]) while Serf
-// refuses it. Usually Serf accepts it sooner, because SWIM notices the death of the former process.
+// replacementTimeout bounds how long a [Replacement] waits for Serf to accept it. SWIM normally declares the old
+// process dead well before then.
 const replacementTimeout = 30 * time.Second
 
-// acceptedTimeout is how long the view still shows the new process of a restarted node after Serf has accepted it. Late
-// gossip about the death of the former process can make memberlist list the new process as failed for a moment.
+// acceptedTimeout is how long a [Replacement] stays in effect once Serf has accepted it. Late gossip about the old
+// process's death can briefly make memberlist mark the new one failed.
 const acceptedTimeout = time.Second
 
-// A Replacement is the new process of a node that has restarted at another address. memberlist refuses this process
-// until SWIM has noticed the death of the former one, which can take seconds. Meanwhile the view shows the
-// Replacement.
+// A Replacement is the new process of a node that restarted at a different address. memberlist rejects it until SWIM
+// declares the old process dead, which can take seconds. In the meantime the View lists it in place of the old one.
 type Replacement struct {
 	Member
-	Former   Member    // the former process, as Serf lists it now
-	until    time.Time // when the view removes the replacement
-	accepted bool      // Serf lists the new process
+	Former   Member    // Serf's current entry for the node
+	until    time.Time // when the Replacement expires
+	accepted bool      // Serf has listed the new process
 }
 
-// Replace makes the view show next, the new process of a node, although Serf still lists the former process. addr is
-// the address of next. ok is false if Replace has changed nothing, because Serf would accept next or the view shows it
-// already.
+// Replace lists process next, at addr, in place of the live process that Serf has under the same name, and returns
+// Serf's entry. It does nothing and returns false if Serf would accept next anyway or the View already lists it.
 func (v *View) Replace(next lot.Host, addr string) (former Member, ok bool) {
 	former, listed := v.InSerf(next.Node)
 	v.mu.Lock()
@@ -46,7 +44,7 @@ func (v *View) Replace(next lot.Host, addr string) (former Member, ok bool) {
 	return former, true
 }
 
-// InSerf returns the member with the given name as Serf lists it, without the corrections of this view.
+// InSerf returns Serf's entry for the named member, without the View's overrides.
 func (v *View) InSerf(name string) (Member, bool) {
 	for _, m := range v.agent.Members() {
 		if m.Name == name {
@@ -56,8 +54,8 @@ func (v *View) InSerf(name string) (Member, bool) {
 	return Member{}, false
 }
 
-// applyReplacement returns the new process that replaces a member in this view, or the member itself if no process
-// replaces it. The caller must hold v.mu.
+// applyReplacement returns m's replacement, or m if it has none. It discards a replacement that has expired or been
+// superseded. The caller must hold v.mu.
 func (v *View) applyReplacement(m Member) Member {
 	r, ok := v.replacements[m.Name]
 	if !ok {
@@ -78,14 +76,14 @@ func (v *View) applyReplacement(m Member) Member {
 	return r.Member
 }
 
-// Replacements returns the new processes that this view shows, but that Serf has not accepted yet.
+// Replacements returns the replacements that Serf has yet to accept.
 func (v *View) Replacements() []Replacement {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return slices.DeleteFunc(slices.Collect(maps.Values(v.replacements)), func(r Replacement) bool { return r.accepted })
 }
 
-// DropReplacement removes the new process h from this view. Then the view shows the process that Serf lists.
+// DropReplacement undoes [View.Replace] for process h, reverting to Serf's entry.
 func (v *View) DropReplacement(h lot.Host) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -95,10 +93,9 @@ func (v *View) DropReplacement(h lot.Host) {
 	}
 }
 
-// NameOwner returns the live member that has taken over the name of the process h. ok is true only if this view listed
-// h just before that member. Without this condition, both processes could end, because each could learn from a
-// different node that it has lost the name. A [Replacement] does not own the name yet, because the former process may
-// answer again.
+// NameOwner returns the live member that has taken over process h's name, provided that the View listed h immediately
+// before it. Without that condition, two rival processes could each hear from a different peer that they had lost the
+// name, and both would exit. A [Replacement] doesn't own the name until Serf accepts it, since the old process may come back.
 func (v *View) NameOwner(h lot.Host) (owner Member, ok bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -13,24 +13,21 @@ import (
 )
 
 const (
-	// MaxWatchAll is the size of the largest cluster in which all nodes watch each other. To watch a node means to
-	// keep a stream to it open. When the process dies, the stream breaks and the address refuses connections within
-	// milliseconds, while SWIM needs seconds to notice the death. But each stream costs a TLS handshake.
+	// MaxWatchAll is the largest cluster size at which every node watches every other. Watching a peer means holding a
+	// stream open to it, which reveals a crash in milliseconds rather than SWIM's seconds, but costs a TLS handshake.
 	MaxWatchAll = 10
-	// watchersPerNode is the number of nodes that watch each node of a large cluster, and report its death to all
-	// others.
+	// In a larger cluster each node has watchersPerNode watchers, which report its death to everyone else.
 	watchersPerNode = 3
-	// reportInterval is the time between the two reports of a death.
+	// reportInterval separates the two transmissions of a death report.
 	reportInterval = 100 * time.Millisecond
-	// maxDeathChecks is the largest number of reported deaths that a node checks at the same time.
+	// maxDeathChecks limits how many death reports are verified concurrently.
 	maxDeathChecks = 4
-	// connectionRefused is the reason that commands show for a failed node if its address refuses connections.
+	// connectionRefused is a Member.Reason, which is shown to users.
 	connectionRefused = "connection refused"
 )
 
-// WatchedBy returns the nodes that the node self watches, which means that it notices their death at once. others holds
-// the sorted names of the other nodes. In a large cluster, the names form a ring, and each node watches only the next
-// few nodes in it.
+// WatchedBy returns the peers that self should watch for crashes, given their sorted names. In a small cluster that is
+// all of them. In a large one it is self's next few successors on the ring of names.
 func WatchedBy(self string, others []string) []string {
 	if len(others) < MaxWatchAll {
 		return others
@@ -39,9 +36,9 @@ func WatchedBy(self string, others []string) []string {
 	return slices.Concat(others[next:], others[:next])[:watchersPerNode]
 }
 
-// reportDeath reports the death of a process to the other nodes. In a small cluster it does nothing, because all nodes
-// watch each other. It sends the report twice, because a gossip event fails to reach about one node in 2,000. The other
-// watchers send the same event with the same Lamport time, so Serf drops their reports as duplicates.
+// reportDeath gossips that h has exited, unless the cluster is so small that every node is watching h. It sends the
+// report twice because a gossip event misses about one node in 2,000. The other watchers add no redundancy: their
+// reports have the same payload and Lamport time, so Serf drops them as duplicates.
 func (l *Links) reportDeath(h lot.Host) {
 	if len(l.view.Others()) < MaxWatchAll {
 		return
@@ -56,8 +53,8 @@ func (l *Links) reportDeath(h lot.Host) {
 	})
 }
 
-// CheckDeaths runs until ctx ends, and checks each death that another node reports. It marks a node as failed only if
-// the address refuses a connection from this node too, because the fault may lie in the reporter's network.
+// CheckDeaths verifies gossiped death reports until ctx is done. The fault could be in the reporter's network, so it
+// marks a peer failed only if the peer refuses a connection from this node too.
 func (l *Links) CheckDeaths(ctx context.Context) {
 	var checks errgroup.Group
 	checks.SetLimit(maxDeathChecks)

@@ -16,17 +16,18 @@ import (
 	"parking/node/core/wait"
 )
 
-// watch waits minBackoff before it reopens a broken stream, and doubles this delay up to maxBackoff. The first delay
-// is short, because a process that dies stops listening a few milliseconds after its streams break.
+// Bounds on the exponential backoff for reopening a watch stream. It starts short because a dying process stops
+// listening a few milliseconds after its streams break.
 const minBackoff, maxBackoff = 2 * time.Millisecond, 200 * time.Millisecond
 
-// watch keeps a stream to a node open until ctx ends. After the stream breaks, watch marks the node as failed if its
-// address refuses connections or another process answers. This takes milliseconds. But if a whole computer dies,
-// nothing is left that could refuse connections. Then only Serf's failure detector (SWIM) notices the death, after some
-// seconds without an answer. In both cases the view changes, and the gates.Controller plans again.
+// watch is the fast path of failure detection. It holds an idle stream open to a peer until ctx is done. If the stream
+// breaks and the peer's port then refuses connections, or a different process answers, watch marks the peer failed
+// within milliseconds.
 //
-// In a small cluster, each node watches all others. In a large cluster, it watches only a few nodes, and reports their
-// deaths to all others.
+// If the peer's whole machine dies, nothing is left to refuse connections. That case falls to SWIM, which takes
+// seconds. Either way, the change to the View triggers gate failover.
+//
+// In a large cluster only a few nodes watch each peer (see WatchedBy), and they report its death to the rest.
 func (l *Links) watch(ctx context.Context, link *Link) {
 	report := sync.OnceFunc(func() { l.reportDeath(link.Host) })
 	for backoff := minBackoff; ctx.Err() == nil; backoff = min(2*backoff, maxBackoff) {
@@ -56,7 +57,7 @@ func (l *Links) watch(ctx context.Context, link *Link) {
 
 var errRestarted = errors.New("another process answers")
 
-// holdStream is the watcher's end of the stream. It blocks until the stream ends, and reports whether the node answered.
+// holdStream is the client side of [Server.Hold]. It blocks until the stream ends, and reports whether the peer replied.
 func holdStream(ctx context.Context, link *Link) (answered bool, err error) {
 	stream, err := link.Hold(ctx, connect.NewRequest(&wire.HoldRequest{}))
 	if err != nil {
@@ -72,18 +73,18 @@ func holdStream(ctx context.Context, link *Link) (answered bool, err error) {
 	return answered, stream.Err()
 }
 
-// A Server answers the nodes that watch this one.
+// A Server serves the streams that peers hold open to watch this node.
 type Server struct{ Names Names }
 
-// Names finds out whether a process has lost its name. join.Server implements it.
+// Names detects when a process has lost its node name to another. It is implemented by join.Server.
 type Names interface {
-	// AwaitNameOwner blocks until another process owns the name of h, and returns it. ok is false if ctx ends first.
+	// AwaitNameOwner blocks until another process owns h's name, and returns it. ok is false if ctx is done first.
 	AwaitNameOwner(ctx context.Context, h lot.Host) (owner Member, ok bool)
 }
 
-// Hold is the watched node's end of the stream. It answers once, and then keeps the stream open until either process
-// ends. If the watcher loses its name to another process, Hold returns the address of that process, which ends the
-// watcher: see reportConflict.
+// Hold sends one reply and then keeps the stream open, so that the watcher notices when this process exits. If the
+// watcher loses its name to another process, Hold fails with AlreadyExists and that process's address, which makes the
+// watcher shut down.
 func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], stream *connect.ServerStream[wire.HoldReply]) error {
 	if err := stream.Send(&wire.HoldReply{}); err != nil {
 		return err
@@ -95,7 +96,7 @@ func (s Server) Hold(ctx context.Context, _ *connect.Request[wire.HoldRequest], 
 	return nil
 }
 
-// reportConflict makes this node end, because the node reporter lists another process with its name, at addr.
+// reportConflict signals [Links.Conflict] after reporter has told us that the process at addr owns our name.
 func (l *Links) reportConflict(reporter, addr string) {
 	if _, err := netip.ParseAddrPort(addr); err != nil {
 		addr = "an unknown address"
