@@ -6,16 +6,16 @@ import (
 	"net/netip"
 )
 
-// These addresses are reserved for documentation, so no host has them. They stand for any host of another network.
+// These addresses are reserved for documentation and never assigned, so looking one up finds the default route.
 var (
 	documentationIPv4 = netip.MustParseAddr("198.51.100.1")
 	documentationIPv6 = netip.MustParseAddr("2001:db8::1")
 )
 
-// AdvertisedAddr returns the address that a node announces to the others if it listens at ip. If ip stands for all
-// addresses of this host, as 0.0.0.0 does, AdvertisedAddr chooses the address of the same IP version that other hosts
-// can most probably reach, or else the loopback address. isGuess is true if other hosts can probably not reach the
-// returned address.
+// AdvertisedAddr returns the address that a node listening on ip should advertise. That is ip itself unless it is a
+// wildcard such as 0.0.0.0, in which case AdvertisedAddr picks the local address of the same family that other hosts
+// are most likely to reach, falling back to loopback. isGuess reports that the result is probably unreachable from
+// other hosts.
 func AdvertisedAddr(ip netip.Addr) (_ netip.Addr, isGuess bool) {
 	if !ip.IsUnspecified() {
 		return ip, false
@@ -26,20 +26,18 @@ func AdvertisedAddr(ip netip.Addr) (_ netip.Addr, isGuess bool) {
 		outside = documentationIPv4
 		loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
-	source, _ := SourceAddr(outside) // invalid if there is no route to other networks
+	source, _ := SourceAddr(outside) // invalid if there is no default route
 	if a, isGuess := chooseAddr(hostAddrs(), source, ip.Is4()); a.IsValid() {
 		return a, isGuess
 	}
 	return loopback, true
 }
 
-// An interfaceAddr is an address of this host, with its subnet and the flags of its network interface.
 type interfaceAddr struct {
 	netip.Prefix
 	flags net.Flags
 }
 
-// hostAddrs returns all addresses of this host.
 func hostAddrs() (all []interfaceAddr) {
 	interfaces, _ := net.Interfaces()
 	for _, i := range interfaces {
@@ -53,18 +51,17 @@ func hostAddrs() (all []interfaceAddr) {
 	return all
 }
 
-// chooseAddr returns the address that other hosts can most probably reach, or the zero Addr if there is none. source is
-// the address from which this host sends to other networks. The best address is the first of these:
+// chooseAddr returns the address that other hosts are most likely to reach, or the zero Addr if none qualifies. source
+// is the source address of the default route. In order of preference, it picks:
 //
-//  1. source, unless it belongs to a tunnel, such as that of a VPN. Only hosts in the same VPN can reach a tunnel.
-//  2. an address of a usual network, such as a wireless network without a router to the internet.
-//  3. source, although it belongs to a tunnel.
-//  4. an address that is the first one of its subnet. Such an address usually belongs to a bridge of containers or
-//     virtual machines, such as docker0, which other hosts cannot reach. But a laptop also has such an address if it
-//     provides a hotspot.
-//  5. an address of another tunnel.
+//  1. source, unless it is on a tunnel, which only hosts in the same VPN could reach.
+//  2. An address on an ordinary network, such as Wi-Fi without internet access.
+//  3. source, even though it is on a tunnel.
+//  4. The first address of a subnet. This is usually an unreachable container or VM bridge such as docker0, but could
+//     be a laptop acting as a hotspot.
+//  5. An address on any other tunnel.
 //
-// The last two are guesses.
+// The last two count as guesses.
 func chooseAddr(all []interfaceAddr, source netip.Addr, isIPv4 bool) (best netip.Addr, isGuess bool) {
 	bestRank := 6
 	for _, a := range all {
@@ -78,7 +75,7 @@ func chooseAddr(all []interfaceAddr, source netip.Addr, isIPv4 bool) (best netip
 			rank = 1
 		case ip == source:
 			rank = 3
-		case a.flags&net.FlagRunning == 0: // for example, no cable is plugged in, or no container uses the bridge
+		case a.flags&net.FlagRunning == 0: // such as an unplugged cable or an unused bridge
 			continue
 		case isTunnel:
 			rank = 5
@@ -92,9 +89,8 @@ func chooseAddr(all []interfaceAddr, source netip.Addr, isIPv4 bool) (best netip
 	return best, bestRank > 3
 }
 
-// SourceAddr returns the local address from which this host sends to another address. If that address belongs to this
-// host, SourceAddr returns it unchanged, with one exception: for all loopback addresses, such as 127.0.0.2, it returns
-// 127.0.0.1. SourceAddr asks the kernel and sends nothing.
+// SourceAddr returns the source address that the kernel would use to reach to, without sending anything. A local
+// address is its own source, except that all of 127.0.0.0/8 maps to 127.0.0.1.
 func SourceAddr(to netip.Addr) (netip.Addr, error) {
 	// Connecting a UDP socket only looks up the route. The port does not matter.
 	c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(to, 9)))

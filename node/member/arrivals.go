@@ -8,7 +8,8 @@ import (
 	"github.com/hashicorp/serf/serf"
 )
 
-// arrivals records when this node first saw each member's current process.
+// arrivals records when this node first saw each member's current process. pushPullFilter uses it to recognize leaves
+// that predate a restart.
 type arrivals struct {
 	window time.Duration // how long memberlist remembers a dead node
 

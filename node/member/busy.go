@@ -8,32 +8,35 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 )
 
-// Plain gossip costs every node about seven packets per event, which a large, busy cluster cannot afford. So there a
-// steady writer sends a direct event: one packet to every member. The gossiper skips such an event, although it still uses up
-// six of its eight transmissions. Serf's next round spends the other two, with many events in each packet.
+// Plain gossip costs each node about seven packets per event, which is too much for a large, busy cluster. There, a
+// node that writes steadily sends direct events instead: one packet straight to each member. The gossiper doesn't relay
+// a direct event, but still uses up six of its eight transmissions by dequeuing it. The remaining two go out in Serf's
+// next gossip round, batched with other events.
 //
-// Those two relays are best effort. memberlist restarts its queue's IDs whenever the queue is briefly empty, so a new event
-// can replace a waiting one of the same length. A steady stream loses up to a third of its relays that way, and relies on
-// anti-entropy to fill the gaps.
+// Those two relays are best effort. memberlist resets its queue's IDs whenever the queue is briefly empty, so a new
+// event can replace a waiting one of the same length. A steady stream loses up to a third of its relays that way, and
+// relies on anti-entropy to fill the gaps.
 //
-// The price: a member that misses the author's packet waits for a round or a pull, not for the next hop.
-// One that is cut off from half the cluster can lag by a second or two. Unlike fan-out, though, direct events need no
-// connections or acknowledgements, and still get around a broken link.
+// The trade-off is latency after a loss. A member that misses the direct packet has to wait for a gossip round or a
+// pull, and one that is cut off from half the cluster can lag by a second or two. Unlike fan-out pushes, though, direct
+// events need no connections or acknowledgements, and still route around a broken link.
 
 const (
-	// Below minDirectMembers members, Serf allows only four transmissions, so none would be left for the rounds. Above maxDirectMembers,
-	// a single writer would need too much bandwidth.
+	// Direct events are used only in clusters within this size range. In a smaller one Serf allows only four
+	// transmissions, leaving none for the gossip round. In a larger one the writer would need too much bandwidth.
 	minDirectMembers, maxDirectMembers = 10, 99
-	// A cluster is busy while it is more than busyBurst events ahead of busyRate events per second. People don't type that
-	// fast, not even a class that presses Enter at the same moment.
+	// A cluster is busy once it has exceeded busyRate events per second by more than busyBurst events. People typing
+	// can't trigger this, even if a whole class presses Enter at once.
 	busyRate, busyBurst = 20, 32
-	// busyReserve keeps a cluster busy through a lull of 0.4 s.
+	// busyReserve adds hysteresis: a busy cluster stays busy through a lull of up to 0.4 s.
 	busyReserve = 8
-	// A writer that has been silent for longer than maxWriteGap uses plain gossip, because no next event would reveal a loss.
+	// maxWriteGap is the longest a steady writer may pause between events. Occasional writers use plain gossip, since
+	// no later event would reveal that one was lost.
 	maxWriteGap = time.Second
 )
 
-// chooseDirect reports whether this node is a steady writer in a large, busy cluster. Call it once for each own event.
+// chooseDirect reports whether this node is a steady writer in a large, busy cluster. It also records the write, so
+// call it exactly once per broadcast.
 func (a *Agent) chooseDirect() bool {
 	now := time.Now().UnixNano()
 	size := a.gossip.list.NumMembers()
@@ -46,8 +49,8 @@ func (a *Agent) chooseDirect() bool {
 	return a.load.Tokens() < busyReserve
 }
 
-// sendDirect sends a direct event. Serf's UserEvent does not return the message that it queues, so sendDirect encodes
-// its own and hands it to Serf as if it had arrived.
+// sendDirect sends payload straight to every peer. Serf's UserEvent doesn't expose the encoded message, so we encode it
+// ourselves and feed it to Serf as if it had come from the network.
 func (a *Agent) sendDirect(payload []byte) {
 	now, _ := strconv.ParseUint(a.serf.Stats()["event_time"], 10, 64)
 	event := bytes.NewBuffer([]byte{userEvent})
@@ -62,10 +65,10 @@ func (a *Agent) sendDirect(payload []byte) {
 	a.routes.Delegate.NotifyMsg(event.Bytes())
 	a.gossip.queueMu.Unlock()
 	for _, m := range a.peers() {
-		_ = a.gossip.list.SendBestEffort(&m, stamped) // after an error, a gossip round may succeed later
+		_ = a.gossip.list.SendBestEffort(&m, stamped) // the next gossip round may make up for a failure
 	}
 }
 
-// isDirect reports whether a message is a user event whose first field, CC, is true. That is Serf's coalesce flag, which
-// has no effect while coalescing is off. Nodes up to 0.4.0 keep the flag, and relay the event like any other.
+// isDirect reports whether m is a direct event: a user event whose first field, CC, is true. CC is Serf's coalesce
+// flag, which is free for our use because coalescing is off. Nodes up to 0.4.0 preserve the flag but relay the event normally.
 func isDirect(m []byte) bool { return bytes.HasPrefix(m, []byte("\x03\x84\xa2CC\xc3")) }

@@ -12,28 +12,25 @@ import (
 )
 
 const (
-	// pushPullDelay is how long the member lists of two nodes must have differed before the nodes exchange them. Gossip
-	// about a change usually makes the lists equal sooner.
+	// pushPullDelay is how long to put off a push/pull after a peer's member list first differs from ours. Gossip
+	// usually resolves the difference in that time.
 	pushPullDelay = 3 * time.Second
-	// maxPushPullInterval limits the interval between exchanges of member lists. The interval doubles after each
-	// exchange that changes nothing.
+	// maxPushPullInterval caps the exponential backoff between push/pulls that leave our member list unchanged.
 	maxPushPullInterval = time.Minute
 )
 
-// A comparer finds out whether this node has missed gossip about a member. When a node answers a ping, it adds a hash
-// of its member list. If this hash differs from the hash of this node's list, the comparer makes the two nodes exchange
-// their lists. It implements memberlist.PingDelegate.
+// A comparer detects missed membership gossip. It piggybacks a hash of the member list on each probe ack, and starts a
+// push/pull with any peer whose hash differs from ours. It implements [memberlist.PingDelegate].
 type comparer struct {
 	agent        *Agent
-	pushPullWith chan string // the address of a node with which run should exchange lists
+	pushPullWith chan string // passes a peer's address to run
 
-	// Only memberlist's probe goroutine uses these fields.
-	lastHash uint32    // the hash of this node's list when another node last had a different hash
-	next     time.Time // the earliest time of the next exchange
+	// Backoff state, owned by memberlist's probe goroutine.
+	lastHash uint32    // our own hash at the last mismatch
+	next     time.Time // earliest time for the next push/pull
 	interval time.Duration
 }
 
-// hash returns a hash of the live members that this node lists.
 func (c *comparer) hash() uint32 {
 	h := fnv.New32a()
 	for _, m := range c.agent.Members() {
@@ -44,15 +41,14 @@ func (c *comparer) hash() uint32 {
 	return h.Sum32()
 }
 
-// AckPayload returns the hash that this node adds to its answer to a ping.
+// AckPayload returns the hash to piggyback on a probe ack.
 func (c *comparer) AckPayload() []byte { return binary.BigEndian.AppendUint32(nil, c.hash()) }
 
-// NotifyPingComplete compares the hash in another node's answer to a ping with the hash of this node's list. It
-// must not block, because memberlist calls it between two probes.
+// NotifyPingComplete compares the hash in a peer's ack with ours. It must not block, or memberlist would stop probing.
 func (c *comparer) NotifyPingComplete(other *memberlist.Node, _ time.Duration, payload []byte) {
 	own := c.hash()
 	if len(payload) != 4 {
-		return // a node of an older version sends no hash
+		return // older versions send no hash
 	}
 	if binary.BigEndian.Uint32(payload) == own {
 		return
@@ -62,7 +58,8 @@ func (c *comparer) NotifyPingComplete(other *memberlist.Node, _ time.Duration, p
 	}
 }
 
-// run exchanges member lists until done is closed. If an exchange fails or is left out, a later ping causes another one.
+// run performs the requested push/pulls until done is closed. It doesn't retry, since a later probe will find the
+// mismatch again.
 func (c *comparer) run(done <-chan struct{}) {
 	for {
 		select {
@@ -74,8 +71,8 @@ func (c *comparer) run(done <-chan struct{}) {
 	}
 }
 
-// shouldPushPull reports whether this node should now exchange member lists with a node whose list differs. own is the
-// hash of this node's list.
+// shouldPushPull reports whether a mismatch should trigger a push/pull now, and advances the backoff if so. The backoff
+// restarts whenever own, our hash, has changed.
 func (c *comparer) shouldPushPull(own uint32, now time.Time) bool {
 	if own != c.lastHash {
 		c.lastHash = own

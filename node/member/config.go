@@ -15,39 +15,41 @@ import (
 // Config configures an [Agent].
 type Config struct {
 	Name        string
-	Incarnation uint64        // a random number, new at each start
-	Cluster     string        // the name of the cluster; members ignore messages of other clusters
-	Key         []byte        // encrypts gossip; 32 bytes
-	Profile     Profile       // the kind of network between the nodes, Laptop by default
-	Gossip      time.Duration // the time between two gossip rounds, or 0 for the interval of Profile
-	Transport   Transport     // the agent owns it and shuts it down
+	Incarnation uint64        // random ID of this process; not SWIM's incarnation number
+	Cluster     string        // messages labelled with another cluster name are ignored
+	Key         []byte        // 32-byte gossip encryption key
+	Profile     Profile       // defaults to Laptop
+	Gossip      time.Duration // gossip interval; 0 means the Profile's default
+	Transport   Transport     // owned and shut down by the Agent
 	Log         *slog.Logger
 
-	// IsLost reports whether the agent ignores a copy of an event, and so does not pass it on. OnCopy gets each other copy,
-	// and must leave Copy.From to another goroutine. Both must not block, and may be nil.
+	// IsLost, if non-nil, simulates loss. It is called for each incoming copy of a broadcast, and reports whether to
+	// drop the copy before Serf can deliver or relay it. It must not block.
 	IsLost func(payload []byte) bool
+	// OnCopy, if non-nil, is called for each copy that isn't dropped. It must not block, and may call Copy.From only
+	// from another goroutine.
 	OnCopy func(Copy)
 }
 
-// A Profile is a kind of network that the agent is tuned for.
+// A Profile selects timeouts and packet sizes to suit a kind of network.
 type Profile string
 
 const (
-	// Laptop is for nodes on one host. It detects silent members within 1 to 3 seconds, and sends large packets.
+	// Laptop is for nodes on one host. It uses large packets and detects an unresponsive member in 1 to 3 seconds.
 	Laptop Profile = "laptop"
-	// LAN is for nodes on several hosts or in several pods. Its packets fit an Ethernet frame. Members do not count as
-	// failed after a short interruption of the network.
+	// LAN is for nodes on separate hosts or pods. Its packets fit in an Ethernet frame, and its failure detector
+	// tolerates brief network outages.
 	LAN Profile = "lan"
 )
 
 const (
-	// lanPacket is the maximum packet size of the LAN profile. It leaves room for a tunnel over IPv6. A larger packet
-	// could be fragmented, and losing any fragment loses all of it.
+	// lanPacket is the LAN profile's maximum packet size, which leaves room in an Ethernet frame for a tunnel over
+	// IPv6. Larger packets risk fragmentation, where losing one fragment loses the whole packet.
 	lanPacket = 1400
-	// laptopPacket is the maximum packet size of the Laptop profile. Larger packets could hold more than 255
-	// events, and memberlist counts the messages of a packet in one byte.
+	// laptopPacket is the Laptop profile's maximum packet size. A larger packet could hold more than 255 events and
+	// overflow memberlist's one-byte message count.
 	laptopPacket = 8000
-	// checksumSize is the size of the checksum that memberlist adds to a full packet.
+	// checksumSize is the number of bytes that memberlist adds to a packet after filling it.
 	checksumSize = 5
 )
 
@@ -57,19 +59,18 @@ type pushPullTuner interface {
 	PushPullInterval() time.Duration
 }
 
-// serf returns the configuration of Serf and memberlist.
 func (c Config) serf() *serf.Config {
 	ml := memberlist.DefaultLANConfig()
 	conf := serf.DefaultConfig()
 	conf.MemberlistConfig = ml
 	if c.Profile == LAN {
 		conf.LeavePropagateDelay = 300 * time.Millisecond // three gossip rounds
-		ml.GossipInterval = 100 * time.Millisecond        // new messages do not wait for this interval; see gossiper
+		ml.GossipInterval = 100 * time.Millisecond        // the gossiper sends new messages sooner
 		ml.UDPBufferSize = lanPacket - checksumSize
 		ml.HandoffQueueDepth = 4096
 		ml.TCPTimeout = 5 * time.Second
-		// An exchange of member lists is expensive, because it repeats the latest events. It can be rare, because a
-		// comparer finds lists that differ. A real network loses more gossip than loopback, so it gets more exchanges.
+		// A push/pull is expensive because it carries all recent events, and the comparer triggers one on demand, so
+		// periodic ones can be rare. A real network loses more gossip than loopback and gets them more often.
 		ml.PushPullInterval = 15 * time.Second
 	} else {
 		conf.LeavePropagateDelay = 100 * time.Millisecond // two gossip rounds
@@ -91,32 +92,31 @@ func (c Config) serf() *serf.Config {
 		}
 	}
 	ml.SuspicionMaxTimeoutMult = 2
-	// A restarted pod has another address. It may reuse its name at once, because a handshake has checked the name.
+	// Let a restarted pod reclaim its name from a new address right away. The join handshake has already checked the name.
 	ml.DeadNodeReclaimTime = time.Millisecond
 	ml.Label = c.Cluster
 	ml.EnableCompression = false
 
 	conf.NodeName = c.Name
-	// The incarnation distinguishes a restarted node from its former process with the same name and address.
+	// The tag lets peers detect a restart even if the name and address stay the same.
 	conf.Tags = map[string]string{"inc": strconv.FormatUint(c.Incarnation, 16)}
-	conf.EventBuffer = 128 // how many recent events Serf keeps; each join transmits them all
+	conf.EventBuffer = 128 // keep it small: every join transfers the whole buffer
 	conf.UserEventSizeLimit = MaxEvent + 64
-	conf.ReconnectInterval = 24 * time.Hour // package join reconnects to failed members much earlier
+	conf.ReconnectInterval = 24 * time.Hour // effectively off; package join does the reconnecting
 	conf.ReconnectTimeout = time.Hour
 	conf.TombstoneTimeout = 10 * time.Minute
 	conf.BroadcastTimeout = time.Second
 	conf.QueueCheckInterval = 5 * time.Second
 	conf.DisableCoordinates = true
-	// Nodes refuse a newcomer whose name is taken. Serf would let the newcomer join, and then shut down one of the two
-	// nodes.
+	// We reject a duplicate name before the node joins. Serf would admit it and then shut down one of the two.
 	conf.EnableNameConflictResolution = false
 	conf.Logger = newLogger(c.Log)
 	ml.Logger = conf.Logger
 	return conf
 }
 
-// newLogger returns a logger for Serf and memberlist. Their lines begin with a level, such as "[WARN] serf: ...". The
-// logger lowers the levels, because most of their errors only concern failed members.
+// newLogger adapts a slog.Logger for Serf and memberlist. It demotes their messages, because most of what they log as
+// errors is just a member being down.
 func newLogger(to *slog.Logger) *log.Logger { return log.New(logWriter{to}, "", 0) }
 
 type logWriter struct{ to *slog.Logger }
@@ -138,7 +138,7 @@ func (w logWriter) Write(line []byte) (int, error) {
 			text = rest
 		}
 	}
-	// Memberlist logs ten of these lines per second while the host has no network.
+	// memberlist logs this ten times a second while the host is offline.
 	if bytes.HasPrefix(text, []byte("memberlist: Failed to send ")) {
 		level = min(level, slog.LevelDebug)
 	}

@@ -15,10 +15,10 @@ import (
 	"github.com/hashicorp/serf/serf"
 )
 
-// Status is the state of a member in this node's view.
+// Status is a member's state as seen by this node. A member that SWIM merely suspects is still Alive.
 type Status string
 
-// The states of a member. A member leaves if it announces its end to the others. Otherwise it fails.
+// A member that shuts down gracefully goes from Leaving to Left. One that disappears unannounced is Failed.
 const (
 	Alive   Status = "alive"
 	Leaving Status = "leaving"
@@ -26,22 +26,22 @@ const (
 	Failed  Status = "failed"
 )
 
-// A Member is a node of the cluster, as this node's agent lists it.
+// A Member is an entry in Serf's member list.
 type Member struct {
 	Name        string
 	Addr        string // HOST:PORT
-	Incarnation uint64 // a new random number at each start of the node
+	Incarnation uint64 // random ID of the process; see Config.Incarnation
 	Status      Status
 }
 
-// Members returns all members that the agent knows, including itself, sorted by name.
+// Members returns all known members sorted by name, including this node and those that have failed or left.
 func (a *Agent) Members() []Member {
 	all := a.serf.Members()
 	out := make([]Member, 0, len(all))
 	for _, m := range all {
 		incarnation, err := strconv.ParseUint(m.Tags["inc"], 16, 64)
 		if err != nil {
-			continue // the member is not a node of this program
+			continue // not a parking node
 		}
 		addr := net.JoinHostPort(m.Addr.String(), strconv.Itoa(int(m.Port)))
 		out = append(out, Member{m.Name, addr, incarnation, Status(m.Status.String())})
@@ -50,7 +50,7 @@ func (a *Agent) Members() []Member {
 	return out
 }
 
-// peers returns the other members that can receive messages.
+// peers returns the other members that are worth sending to.
 func (a *Agent) peers() (out []memberlist.Node) {
 	self := a.serf.LocalMember().Name
 	for _, m := range a.serf.Members() {
@@ -66,29 +66,28 @@ func nodeOf(m serf.Member) memberlist.Node {
 	return memberlist.Node{Name: m.Name, Addr: m.Addr, Port: m.Port, PMax: m.ProtocolMax}
 }
 
-// Join joins the cluster of the node at addr. It blocks until that node has answered, for a few seconds at
-// most. Concurrent joins run one after another.
+// Join joins the cluster of the node at addr by doing a push/pull with it, which times out after a few seconds.
+// Concurrent calls are serialized.
 func (a *Agent) Join(addr string) error {
-	// Joins wait for each other at this channel, and not at Serf's mutex. While a goroutine waits for a mutex, the
-	// virtual time in tests stops.
+	// Wait here rather than on Serf's join mutex, because a goroutine blocked on a mutex stalls synctest's clock.
 	a.joinLock <- struct{}{}
 	defer func() { <-a.joinLock }()
 	if _, err := a.serf.Join([]string{addr}, true); err != nil {
 		return fmt.Errorf("joining %s: %w", addr, err)
 	}
 	a.gossip.peersCached.Store(false) // receive may not have seen the new members yet
-	a.gossip.sendSoon(maxIntentSize)  // the join message should overtake a late leave message of the former process
+	a.gossip.sendSoon(maxIntentSize)  // try to overtake any late leave from our previous process
 	return nil
 }
 
-// Serf sends these messages to tell all members that a member leaves or joins.
+// An intent is the message by which Serf announces a join or a leave. Its first byte is its type.
 const (
-	leaveIntent   byte = 0   // the type of a message about a leave
-	joinIntent    byte = 1   // the type of a message about a join
-	maxIntentSize      = 256 // limits the size of each message, in bytes
+	leaveIntent   byte = 0
+	joinIntent    byte = 1
+	maxIntentSize      = 256 // in bytes
 )
 
-// encodeIntent encodes Serf's message that a member leaves or joins. at is the Lamport time of this event.
+// encodeIntent returns an intent for the named member at Lamport time at, in Serf's wire format.
 func encodeIntent(kind byte, at uint64, name string) []byte {
 	b := bytes.NewBuffer([]byte{kind})
 	_ = codec.NewEncoder(b, &msgpack).Encode(struct { // writes to a buffer never fail
@@ -98,14 +97,14 @@ func encodeIntent(kind byte, at uint64, name string) []byte {
 	return b.Bytes()
 }
 
-// memberTime returns the Lamport time that Serf uses for joins and leaves.
+// memberTime reads the Lamport clock that orders intents.
 func (a *Agent) memberTime() uint64 {
 	t, _ := strconv.ParseUint(a.serf.Stats()["member_time"], 10, 64)
 	return t
 }
 
-// RefuteLeave tells all nodes that a member is not leaving. Serf keeps only the latest join or leave message for each
-// name. So a late leave message of a node's former process may replace the join message of its new process.
+// RefuteLeave gossips a join intent on behalf of a member that is wrongly listed as leaving. Serf keeps only the latest
+// intent per name, so a late leave from a node's previous process can override the new process's join.
 func (a *Agent) RefuteLeave(name string) {
 	a.gossip.NotifyMsg(encodeIntent(joinIntent, a.memberTime(), name))
 	a.gossip.sendSoon(maxIntentSize)
@@ -116,22 +115,23 @@ func (a *Agent) RefuteLeave(name string) {
 // Deprecated: use [Agent.RefuteLeave].
 func (a *Agent) Stays(name string) { a.RefuteLeave(name) }
 
-// leaveTimeOffset dates a leave ahead of this node's Lamport clock. Shortly after a restart, members may have later times for its
-// name, because Serf raises the time of the former leave in each exchange of lists. They would ignore this leave.
+// leaveTimeOffset is added to the Lamport time of our leave so that peers don't discard it as stale. Soon after a
+// restart they may hold a later time for our name, because each push/pull advances the time of the previous process's leave.
 const leaveTimeOffset = 64
 
-// Leave informs the other members that this node leaves the cluster. It blocks for about a second at most.
+// Leave announces that this node is leaving the cluster, and waits for the news to spread. That normally takes well
+// under a second, but can take over two if Serf's broadcasts time out.
 func (a *Agent) Leave() error {
 	leave := encodeIntent(leaveIntent, a.memberTime()+leaveTimeOffset, a.serf.LocalMember().Name)
-	// Serf's own message would wait for a gossip round at each hop, and Serf sends none to members that are leaving, too.
-	// So tell each member directly, but only after Serf has begun to leave. Until then it would refute an echo.
+	// Tell each peer directly. Serf's own intent would wait for a gossip round at every hop, and would skip peers that
+	// are also leaving. The delay lets serf.Leave start first, or Serf would refute the intent when a peer echoes it.
 	time.AfterFunc(burstInterval, func() {
 		for _, m := range a.peers() {
-			_ = a.gossip.list.SendBestEffort(&m, leave) // after an error, gossip may succeed
+			_ = a.gossip.list.SendBestEffort(&m, leave) // gossip may make up for a failure
 		}
 	})
-	// Once Serf has used up the transmissions of its message, memberlist gossips that this node is dead. A member that
-	// heard this first, over faster links, would list it as failed. So the direct messages get a head start.
+	// Mute gossip to give the direct messages a head start. As soon as Serf's intent reaches its retransmit limit,
+	// memberlist gossips that this node is dead, and a peer that heard that first over a faster path would mark us failed.
 	a.gossip.isMuted.Store(true)
 	time.AfterFunc(a.headStart, func() {
 		a.gossip.isMuted.Store(false)
@@ -144,7 +144,7 @@ func (a *Agent) Leave() error {
 	return nil
 }
 
-// sendLeaveByTCP sends the given leave message to some members over TCP, because firewalls may drop all UDP packets.
+// sendLeaveByTCP repeats the leave intent to a few peers over TCP, in case a firewall is dropping UDP.
 func (a *Agent) sendLeaveByTCP(leave []byte) {
 	peers := a.peers()
 	peers = peers[:min(len(peers), fanout)]
@@ -165,14 +165,14 @@ func (a *Agent) sendLeaveByTCP(leave []byte) {
 	}
 }
 
-// A Death reports that the process of a member has ended.
+// A Death is a report that a member's process has exited.
 type Death struct {
 	Name        string
 	Incarnation uint64
 }
 
-// encode returns a zero byte, the incarnation and the name. Nodes of older versions decode each user event as
-// a change of the shared state, and ignore events that begin with a zero.
+// encode returns the event payload for d. The leading zero byte makes older nodes ignore the event, which they would
+// otherwise decode as a mutation.
 func (d Death) encode() []byte {
 	return append(binary.BigEndian.AppendUint64([]byte{0}, d.Incarnation), d.Name...)
 }
@@ -184,9 +184,9 @@ func decodeDeath(b []byte) (d Death, ok bool) {
 	return Death{Name: string(b[9:]), Incarnation: binary.BigEndian.Uint64(b[1:])}, true
 }
 
-// ReportDeath reports to all nodes that a process has ended. It does not change the member list.
+// ReportDeath gossips d to all members. It doesn't affect Serf's member list.
 func (a *Agent) ReportDeath(d Death) error { return a.send(deathEvent, d.encode()) }
 
-// Deaths returns a channel with the reports that all nodes, including this one, send by ReportDeath. A report may be
-// wrong.
+// Deaths returns the channel that delivers reports from [Agent.ReportDeath], including this node's. Reports are
+// unverified and may be wrong.
 func (a *Agent) Deaths() <-chan Death { return a.deaths }

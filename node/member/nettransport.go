@@ -13,29 +13,28 @@ import (
 	"time"
 )
 
-// ErrPortTaken means that another process uses the port. The error of [Listen] wraps it.
+// ErrPortTaken is wrapped by the error from [Listen] when the requested port is already in use.
 var ErrPortTaken = errors.New("member: port in use")
 
-// A netTransport is a Transport for real networks, with UDP and TCP on one port. It allocates only the memory that a
-// packet needs. Memberlist's NetTransport allocates 64 KiB per packet, and so would make most of the garbage in this
-// program.
+// A netTransport is a Transport over UDP and TCP sockets that share a port number. It replaces memberlist's
+// NetTransport, whose 64 KiB allocation per packet would account for most of the program's garbage.
 type netTransport struct {
-	advertised net.IP // the address at which other nodes reach this one
+	advertised net.IP
 	port       int
 	udp        *net.UDPConn
 	tcp        *net.TCPListener
 	log        *slog.Logger
 	packets    chan *Packet
 	streams    chan net.Conn
-	ctx        context.Context // ends with Shutdown
+	ctx        context.Context // cancelled by Shutdown
 	cancel     context.CancelFunc
 	running    sync.WaitGroup
 }
 
-// Listen listens for packets and streams at ip and port. For port 0 it chooses a free port.
+// Listen returns a [Transport] bound to the given UDP and TCP port. If port is 0, it picks one that is free for both.
 func Listen(ip net.IP, port int, log *slog.Logger) (Transport, error) {
 	udp, tcp, err := bind(ip, port)
-	// For port 0 the kernel chooses a free TCP port. If the UDP port with that number is in use, try again.
+	// The kernel picks a free TCP port, but the same UDP port may be taken.
 	for try := 0; err != nil && port == 0 && try < 10; try++ {
 		udp, tcp, err = bind(ip, port)
 	}
@@ -72,7 +71,7 @@ func bind(ip net.IP, port int) (*net.UDPConn, *net.TCPListener, error) {
 		_ = tcp.Close()
 		return nil, nil, err
 	}
-	// The kernel should buffer up to 2 MiB of unread packets. If it refuses this size, try smaller ones.
+	// Ask for a 2 MiB receive buffer, and settle for less if the kernel refuses.
 	for size := 2 << 20; size > 0; size /= 2 {
 		if err := udp.SetReadBuffer(size); err == nil {
 			break
@@ -81,7 +80,6 @@ func bind(ip net.IP, port int) (*net.UDPConn, *net.TCPListener, error) {
 	return udp, tcp, nil
 }
 
-// receive passes packets to PacketCh until Shutdown.
 func (t *netTransport) receive() {
 	buf := make([]byte, 1<<16) // larger than any UDP packet
 	for {
@@ -89,7 +87,7 @@ func (t *netTransport) receive() {
 		switch {
 		case t.ctx.Err() != nil:
 			return
-		case err != nil: // for example, another host has refused a packet of this node
+		case err != nil: // for example, a peer refused an earlier packet
 			t.log.Debug("packet not received", "err", err)
 			continue
 		case n == 0:
@@ -104,7 +102,6 @@ func (t *netTransport) receive() {
 	}
 }
 
-// accept passes connections to StreamCh until Shutdown.
 func (t *netTransport) accept() {
 	for t.ctx.Err() == nil {
 		c, err := t.tcp.Accept()
@@ -159,8 +156,7 @@ func (t *netTransport) Shutdown() error {
 	return err
 }
 
-// FinalAdvertiseAddr returns the address at which other nodes reach this one. It stays the same for the life of the
-// node.
+// FinalAdvertiseAddr ignores its arguments and always returns the address that Listen chose.
 func (t *netTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
 	return t.advertised, t.port, nil
 }

@@ -14,7 +14,7 @@ import (
 type pushPullFilter struct {
 	memberlist.Delegate
 	self     string
-	members  func() []Member // Agent.Members
+	members  func() []Member
 	arrivals *arrivals
 }
 
@@ -27,9 +27,11 @@ func (f pushPullFilter) LocalState(join bool) []byte {
 	})
 }
 
-// MergeRemoteState ignores the leave of a member that has arrived recently and is still alive. If that process had left,
-// memberlist would have just merged its death, so the leave belongs to a previous one. For an older process, the leave may
-// be the only news left, as it is for a laptop that slept through it. This node's own leave goes through for Serf to refute.
+// MergeRemoteState ignores a remote leave for a live peer whose process we first saw recently. Had that process left,
+// memberlist would have just merged its death, so the leave must belong to a previous process.
+//
+// Leaves of older processes are kept, since they may be the only remaining evidence, for example after a laptop wakes
+// from sleep. A leave for this node is kept so that Serf can refute it.
 func (f pushPullFilter) MergeRemoteState(state []byte, join bool) {
 	state = f.omit(state, func(m Member, listedAsLeft bool) bool {
 		isLivePeer := m.Status == Alive && m.Name != f.self
@@ -49,7 +51,7 @@ type pushPullState struct {
 	}
 }
 
-// omit returns an encoded state without the members that match. It leaves a malformed state for Serf to reject.
+// omit removes the matching members from an encoded push/pull state. Malformed input is returned as is, for Serf to reject.
 func (f pushPullFilter) omit(encoded []byte, matches func(m Member, listedAsLeft bool) bool) []byte {
 	if len(encoded) == 0 {
 		return encoded

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// A Transport sends and receives packets and streams. [Listen] returns a Transport for real networks.
+// A Transport carries an Agent's packets and streams. [Listen] returns one for a real network.
 type Transport = memberlist.NodeAwareTransport
 
 // These types appear in the methods of Transport.
@@ -23,36 +23,36 @@ type (
 )
 
 const (
-	tlsHandshake = 0x16            // the first byte of a TLS connection, but never of a memberlist stream
-	peekTimeout  = 5 * time.Second // how long a new connection may stay silent
-	maxPeeks     = 256             // limits the connections whose first byte has not arrived yet
+	tlsHandshake = 0x16            // first byte of a TLS connection; never starts a memberlist stream
+	peekTimeout  = 5 * time.Second // how long to wait for a connection's first byte
+	maxPeeks     = 256             // limit on connections waiting to be routed
 )
 
-// A Mux shares one port between the agent and the TLS connections of other packages. It is a Transport for
-// the agent, and a net.Listener for the other packages.
+// A Mux multiplexes memberlist's streams and the node's TLS connections on one port, telling them apart by their first
+// byte. It is both the Agent's [Transport] and a [net.Listener] for the TLS connections.
 type Mux struct {
 	Transport
 	gossip, peer chan net.Conn
 	addr         net.Addr
-	start        func() // starts the goroutine accept at the first call
+	start        func() // starts accept, once
 	running      sync.WaitGroup
 
-	closing      context.Context // ends when Shutdown begins
+	closing      context.Context // done when Shutdown begins
 	beginClosing context.CancelFunc
-	closed       context.Context // ends after the Shutdown of the wrapped transport
+	closed       context.Context // done once the underlying Transport has shut down
 	setClosed    context.CancelFunc
 
 	packetBytes, gossipBytes, streamBytes atomic.Uint64 // see Traffic
 }
 
-// Traffic has the numbers of bytes that a node has sent so far.
+// Traffic counts the bytes that a node has sent.
 type Traffic struct {
-	Packets uint64 // bytes in UDP packets
-	Gossip  uint64 // bytes on TCP streams of the agent
-	Streams uint64 // bytes on TLS connections of other packages
+	Packets uint64 // in UDP packets
+	Gossip  uint64 // on memberlist's TCP streams
+	Streams uint64 // on TLS connections
 }
 
-// NewMux returns a mux that uses t. It starts no goroutine before the first Accept or StreamCh.
+// NewMux returns a Mux that wraps t. It starts no goroutines until the first call to Accept or StreamCh.
 func NewMux(t Transport) (*Mux, error) {
 	ip, port, err := t.FinalAdvertiseAddr("", 0)
 	if err != nil {
@@ -65,23 +65,23 @@ func NewMux(t Transport) (*Mux, error) {
 	return m, nil
 }
 
-// Traffic returns the traffic of all users of the mux.
+// Traffic returns the totals since the Mux was created.
 func (m *Mux) Traffic() Traffic {
 	return Traffic{m.packetBytes.Load(), m.gossipBytes.Load(), m.streamBytes.Load()}
 }
 
-// WriteToAddress sends a packet from this node's agent to the agent at addr.
+// WriteToAddress sends a memberlist packet, counting it in Traffic.Packets.
 func (m *Mux) WriteToAddress(b []byte, addr Address) (time.Time, error) {
 	m.packetBytes.Add(uint64(len(b)))
 	return m.Transport.WriteToAddress(b, addr)
 }
 
-// DialAddressTimeout opens a stream from this node's agent to the agent at addr.
+// DialAddressTimeout opens a memberlist stream, whose writes count in Traffic.Gossip.
 func (m *Mux) DialAddressTimeout(addr Address, timeout time.Duration) (net.Conn, error) {
 	return m.dial(addr, timeout, &m.gossipBytes)
 }
 
-// Dial opens a stream to the node called name at addr. It serves other packages, and not the agent.
+// Dial opens a connection to the named node for the caller to run TLS over. Its writes count in Traffic.Streams.
 func (m *Mux) Dial(addr, name string, timeout time.Duration) (net.Conn, error) {
 	return m.dial(Address{Addr: addr, Name: name}, timeout, &m.streamBytes)
 }
@@ -94,8 +94,8 @@ func (m *Mux) dial(addr Address, timeout time.Duration, sent *atomic.Uint64) (ne
 	return &muxConn{c, c, sent}, nil
 }
 
-// accept receives the connections of the wrapped transport. It ends only after the transport's Shutdown has returned,
-// because Shutdown may block until accept has received the last connections.
+// accept routes incoming connections. It has to outlive the underlying Transport's Shutdown, which may block until its
+// pending connections have been received.
 func (m *Mux) accept() {
 	var peeks errgroup.Group
 	peeks.SetLimit(maxPeeks)
@@ -116,7 +116,7 @@ func (m *Mux) accept() {
 	}
 }
 
-// route reads the first byte of a connection. It passes TLS connections to Accept, and all others to StreamCh.
+// route peeks at c's first byte and hands c to Accept if it is TLS, or to StreamCh otherwise.
 func (m *Mux) route(c net.Conn) {
 	stop := context.AfterFunc(m.closing, func() { c.Close() })
 	defer stop()
@@ -141,13 +141,13 @@ func (m *Mux) route(c net.Conn) {
 	}
 }
 
-// StreamCh returns a channel with the streams that other agents have opened to this node's agent.
+// StreamCh returns the channel of incoming memberlist streams.
 func (m *Mux) StreamCh() <-chan net.Conn {
 	m.start()
 	return m.gossip
 }
 
-// Accept returns the next TLS connection from another node. The agent does not use these connections.
+// Accept waits for the next incoming TLS connection. The handshake is left to the caller.
 func (m *Mux) Accept() (net.Conn, error) {
 	m.start()
 	select {
@@ -158,7 +158,7 @@ func (m *Mux) Accept() (net.Conn, error) {
 	}
 }
 
-// Shutdown ends the transport and the mux's goroutines.
+// Shutdown shuts down the underlying Transport and waits for the Mux's goroutines to exit.
 func (m *Mux) Shutdown() error {
 	m.beginClosing()
 	err := m.Transport.Shutdown()
@@ -167,16 +167,16 @@ func (m *Mux) Shutdown() error {
 	return err
 }
 
-// Close does nothing: the mux ends with Shutdown.
+// Close is a no-op that satisfies [net.Listener]. Use [Mux.Shutdown] to stop the Mux.
 func (m *Mux) Close() error { return nil }
 
-// Addr returns the address at which other nodes reach this one.
+// Addr returns the advertised address, which may differ from the bind address.
 func (m *Mux) Addr() net.Addr { return m.addr }
 
-// A muxConn counts the bytes that this node sends on a connection.
+// A muxConn counts the bytes written to a connection.
 type muxConn struct {
 	net.Conn
-	r    io.Reader // the connection, or a buffer with bytes that route has read from it
+	r    io.Reader // reads Conn, starting with any bytes that route peeked at
 	sent *atomic.Uint64
 }
 
@@ -188,21 +188,21 @@ func (c *muxConn) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// A startupTransport delivers packets and streams only after the first call of open.
+// A startupTransport holds back incoming packets and streams until open is called.
 //
-// memberlist.Create receives packets before it adds the node to its own member list. If another member reports the
-// death of the node's former process at this moment, the node lists itself as dead. It never refutes the report, so all
-// members list it as failed until its next start.
+// It works around a race in memberlist.Create, which starts listening before it adds the local node to the member list.
+// If gossip about the death of this node's previous process arrives in between, the node marks itself dead and never
+// refutes it. The whole cluster then considers it failed until it restarts.
 type startupTransport struct {
 	Transport
 	opened        chan struct{}
 	open          func()
 	configure     func()
-	packetChCalls atomic.Uint64 // the number of calls of PacketCh
+	packetChCalls atomic.Uint64 // see Agent.HasPackets
 }
 
-// newStartupTransport returns a transport that delivers nothing before open. It calls configure once, after Serf has
-// set the delegate of memberlist and before memberlist starts its goroutines. So configure can replace the delegate.
+// newStartupTransport wraps t. configure is called once, after Serf has installed its delegate and before memberlist
+// starts any goroutines, so it can safely replace the delegate.
 func newStartupTransport(t Transport, configure func()) *startupTransport {
 	opened := make(chan struct{})
 	return &startupTransport{
@@ -213,14 +213,13 @@ func newStartupTransport(t Transport, configure func()) *startupTransport {
 	}
 }
 
-// FinalAdvertiseAddr returns the address of this node. Its first call runs configure, because memberlist calls this
-// method before all others.
+// FinalAdvertiseAddr is the first method that memberlist calls, which makes it the hook for configure.
 func (t *startupTransport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	t.configure()
 	return t.Transport.FinalAdvertiseAddr(ip, port)
 }
 
-// PacketCh blocks until open is called. Memberlist calls PacketCh before it receives each packet.
+// PacketCh blocks until open is called. memberlist calls it before receiving each packet.
 func (t *startupTransport) PacketCh() <-chan *Packet {
 	<-t.opened
 	t.packetChCalls.Add(1)
@@ -233,7 +232,7 @@ func (t *startupTransport) StreamCh() <-chan net.Conn {
 	return t.Transport.StreamCh()
 }
 
-// Shutdown calls open, so that no call of PacketCh or StreamCh blocks after a failed start.
+// Shutdown also unblocks PacketCh and StreamCh, in case startup failed before open was called.
 func (t *startupTransport) Shutdown() error {
 	t.open()
 	return t.Transport.Shutdown()
