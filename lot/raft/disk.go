@@ -10,30 +10,28 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A Disk stores the ID, the vote and the log of a member as records. After a restart, the member reads them: see
-// [GroupMember.Recover]. Only one goroutine uses a Disk at a time.
+// A Disk is stable storage for a member's ID, hard state and log, in the form of opaque records. After a restart, pass
+// the records to [GroupMember.Recover]. A Disk is used by one goroutine at a time.
 type Disk interface {
-	// Append stores a record. If mustSync is true, Append blocks until this record and all earlier ones would survive a
-	// power cut.
+	// Append adds a record. If mustSync is true, it blocks until this record and all earlier ones are durable.
 	Append(record []byte, mustSync bool) error
-	// NeedsSnapshot reports whether the member should call Compact.
+	// NeedsSnapshot reports whether the records have grown enough to be worth compacting.
 	NeedsSnapshot() bool
-	// Compact replaces all records so far by the record that encode returns. Another goroutine may call encode later.
+	// Compact replaces all existing records with the one that encode returns. It may call encode later, from another
+	// goroutine.
 	Compact(encode func() []byte)
 }
 
-// A member with a Disk stops after these errors, and after any error of the Disk.
+// A member stops with one of these errors if the log that it recovered is unusable. Any error from the Disk also stops it.
 var (
 	ErrOtherGroup  = errors.New("the disk has the log of another group than the one that runs")
 	ErrLostEntries = errors.New("the disk lacks entries that this member has confirmed")
 )
 
-// errBadRecord is the error for a record that no member has written.
 var errBadRecord = errors.New("malformed record")
 
-// A recordHeader is the first part of each record. The head names the member that has written the record. The second part
-// is a message of the type MsgStorageAppend, with the term, the vote, the commit index, and any new snapshot and
-// entries.
+// A recordHeader starts every record and identifies the member that wrote it. It is followed by a MsgStorageAppend that
+// holds the hard state and any new snapshot and entries.
 type recordHeader struct {
 	ID, Former ID
 	Group      GroupID
@@ -41,16 +39,16 @@ type recordHeader struct {
 	HasServed  bool
 }
 
-// restartShift is the number of low bits in the number of a batch or a question. The bits above them count the restarts
-// of the member, so each process uses higher numbers than the one before it. Otherwise the group would skip new batches
-// as duplicates, and a late answer to a question of the former process could permit a stale read.
+// restartShift is the position of the restart count in the sequence numbers of batches and ReadIndex requests. It keeps
+// the numbers increasing across restarts. If they were reused, new batches would be skipped as duplicates, and a late
+// ReadIndex response meant for the previous process could allow a stale read.
 const restartShift = 40
 
 func (m *GroupMember) recordHeader() recordHeader {
 	return recordHeader{m.id, m.formerID, m.group, m.restarts, m.milestones.isEstablished}
 }
 
-// WriterOf returns the ID of the member that has written a record, or 0 if the record is malformed.
+// WriterOf returns the ID of the member that wrote record, or 0 if record is malformed.
 func WriterOf(record []byte) ID {
 	var header recordHeader
 	_, _ = binary.Decode(record, binary.LittleEndian, &header)
@@ -68,12 +66,12 @@ func encodeRecord(header recordHeader, state *raftpb.HardState, snapshot *raftpb
 		Commit:   new(state.GetCommit()),
 	})
 	if err != nil {
-		panic(err) // impossible: the algorithm has made all parts of the message
+		panic(err) // impossible: etcd built every part of the message
 	}
 	return b
 }
 
-// hardState returns the term, the vote and the commit index that this member has stored.
+// hardState returns the stored term, vote and commit index, or nil if the member has no group.
 func (m *GroupMember) hardState() (state *raftpb.HardState) {
 	if m.storage != nil {
 		state, _, _ = m.storage.InitialState() // never fails
@@ -81,9 +79,9 @@ func (m *GroupMember) hardState() (state *raftpb.HardState) {
 	return state
 }
 
-// Recover reads the records that an earlier process has written to the Disk. This process takes over the ID, the vote
-// and the log in them, and carries out the committed entries. The caller must call Recover before Step. Without
-// records, Recover changes nothing.
+// Recover restores the ID, hard state and log from the records that an earlier process wrote to the Disk, and applies
+// the committed entries. It must be called before the first Step. Unlike Step, it writes to the Disk directly and waits
+// for the fsync. It does nothing if records is empty.
 func (m *GroupMember) Recover(records [][]byte) error {
 	if len(records) == 0 {
 		return nil
@@ -99,7 +97,7 @@ func (m *GroupMember) Recover(records [][]byte) error {
 		if err := proto.Unmarshal(record[size:], &message); err != nil {
 			return errBadRecord
 		}
-		if header.ID != m.id || m.storage == nil { // each ID begins with an empty log
+		if header.ID != m.id || m.storage == nil { // a new ID starts with an empty log
 			m.id = header.ID
 			m.storage = newStorage(m)
 			snapshot = nil
@@ -132,7 +130,7 @@ func (m *GroupMember) Recover(records [][]byte) error {
 	state := m.hardState()
 	m.term, m.vote = state.GetTerm(), state.GetVote()
 	m.startRawNode(header.Group)
-	m.save(etcd.Ready{}) // stores the new number of restarts
+	m.save(etcd.Ready{}) // persist the new restart count
 	for m.err == nil && (m.node.HasReady() || m.saves.isSyncing()) {
 		m.handleReady(m.node.Ready())
 		result := WriteSaves(m.Disk, m.TakeSaves(), func() time.Time { return m.now })
@@ -140,20 +138,20 @@ func (m *GroupMember) Recover(records [][]byte) error {
 	}
 	for _, id := range m.conf.voters {
 		if id != m.id {
-			m.missingSince[id] = m.now // until setPeers finds the voter
+			m.missingSince[id] = m.now // until setPeers sees it
 		}
 	}
 	return m.err
 }
 
-// lacksConfirmedEntries reports whether a heartbeat commits entries that this member does not have. The leader commits
-// only entries that this member has confirmed, so this happens only if somebody has replaced the disk by an older copy.
+// lacksConfirmedEntries reports whether message is a heartbeat that commits past the end of the recovered log. A
+// heartbeat's commit index never exceeds what the follower has acknowledged, so the disk must have been replaced with
+// an older copy.
 func (m *GroupMember) lacksConfirmedEntries(message *raftpb.Message) bool {
 	last, _ := m.storage.LastIndex()
 	isCurrentHeartbeat := message.GetType() == raftpb.MsgHeartbeat && message.GetTerm() >= m.term
 	return m.startup.isRecovering && isCurrentHeartbeat && message.GetCommit() > last
 }
 
-// Err returns why this member has stopped, or nil if it has not. A stopped member sends nothing, and answers no
-// request.
+// Err returns the error that stopped the member, or nil. A stopped member sends no messages and answers no requests.
 func (m *GroupMember) Err() error { return m.err }

@@ -9,32 +9,31 @@ import (
 )
 
 const (
-	// electionStartDelay is the pause between the loss of the leader and the first election. During this time, the other
-	// members notice the loss, too. Until they do, they refuse to vote.
+	// electionStartDelay is the wait between losing the leader and campaigning. It gives the other voters time to
+	// notice the loss, since they won't vote while they believe that they have a leader.
 	electionStartDelay = 10 * time.Millisecond
-	// electionStagger separates the elections of members that notice the death of the leader at the same time. If two
-	// members called an election at the same moment, each would vote for itself, and neither would win.
+	// electionStagger spaces out the campaigns of voters that lose the leader at the same moment, to avoid a split vote.
 	electionStagger = 40 * time.Millisecond
-	// minBackoff and maxBackoff limit the time between two attempts of a member to become the leader.
+	// Bounds for the exponential backoff between campaigns.
 	minBackoff = 2 * electionStagger
 	maxBackoff = electionTimeout
 )
 
-// An election is this member's attempt to become the leader. First, it asks the other members for pre-votes, which they
-// refuse while they have a leader. If a majority gives pre-votes, this member becomes a candidate, and asks for votes.
+// An election holds a member's campaign state while there is no leader. Each campaign starts with a PreVote round, and
+// the member becomes a candidate only if it wins that.
 type election struct {
-	nextAttempt time.Time     // when the member asks for pre-votes again; zero if it has a leader
-	backoff     time.Duration // the pause after the latest attempt; each attempt doubles it, up to maxBackoff
-	attempts    int           // how often the member has asked for pre-votes
-	isVoting    bool          // the member has voted, and waits for the result until nextAttempt
-	turn        int64         // the number of the present turn: see claimPriority
-	favourite   ID            // the member with priority among those that want to lead in this turn; 0 if there is none
+	nextAttempt time.Time     // when to campaign next; zero while there is a leader
+	backoff     time.Duration // doubles with each attempt, up to maxBackoff
+	attempts    int
+	isVoting    bool  // this member has voted and awaits the outcome until nextAttempt
+	turn        int64 // see claimPriority
+	favourite   ID    // highest-priority contender in this turn, or 0
 }
 
 // A Timer is the state of a voter's election timer. It is zero for the leader and for learners.
 type Timer struct {
-	Deadline time.Time // when the voter gives up on a silent leader or, if it has none, next asks for pre-votes
-	Attempts int       // how often it has asked in this election
+	Deadline time.Time // when the voter gives up on a silent leader or, if it has none, campaigns next
+	Attempts int       // PreVote rounds that it has started in this election
 }
 
 func (m *GroupMember) timer() Timer {
@@ -47,14 +46,14 @@ func (m *GroupMember) timer() Timer {
 	return Timer{Deadline: m.lastTick.Add(time.Duration(maxSilence+1-m.silentTicks) * tick)}
 }
 
-// scheduleElection makes this member call an election soon. This is necessary when it has lost the leader, and when a
-// majority of the voters is alive again.
+// scheduleElection schedules a campaign shortly and resets the backoff. It is called when the leader is lost, and when
+// a quorum becomes reachable again.
 func (m *GroupMember) scheduleElection() {
 	m.election = election{nextAttempt: m.now.Add(electionStartDelay + m.electionRank()*electionStagger)}
 }
 
-// electionRank returns the number of living voters with a lower ID than this member. A member with a higher rank waits
-// longer, so the voter with the lowest ID calls the first election.
+// electionRank returns the number of live voters with a lower ID. Campaigns are delayed by one electionStagger per
+// rank, so the lowest ID goes first.
 func (m *GroupMember) electionRank() (rank time.Duration) {
 	for _, p := range m.liveProcesses() {
 		if p.id < m.id && slices.Contains(m.conf.voters, p.id) {
@@ -64,7 +63,7 @@ func (m *GroupMember) electionRank() (rank time.Duration) {
 	return rank
 }
 
-// maybeCampaign makes this member ask for pre-votes if there is no leader, and the time of its next attempt has come.
+// maybeCampaign starts a PreVote round if this member is a leaderless voter and its next attempt is due.
 func (m *GroupMember) maybeCampaign() {
 	e := &m.election
 	switch {
@@ -74,7 +73,7 @@ func (m *GroupMember) maybeCampaign() {
 	case e.nextAttempt.IsZero():
 		m.scheduleElection()
 	}
-	if m.now.Before(e.nextAttempt) || m.saves.isSyncing() { // the sync may be that of a vote, which has not left yet
+	if m.now.Before(e.nextAttempt) || m.saves.isSyncing() { // a vote may still be waiting for the fsync
 		return
 	}
 	_ = m.node.Campaign() // never fails
@@ -85,18 +84,18 @@ func (m *GroupMember) maybeCampaign() {
 	e.nextAttempt = m.now.Add(e.backoff + m.electionRank()*electionStagger)
 }
 
-// awaitVotes postpones the next attempt of this member, because it has just voted for itself or for another candidate.
-// If a candidate asked for pre-votes again before the votes arrive, it would give up its candidacy.
+// awaitVotes postpones the next campaign after this member has voted, whether for itself or another. A candidate that
+// started a new PreVote round before its votes arrived would abandon its candidacy.
 func (m *GroupMember) awaitVotes() {
 	wait := max(minBackoff, m.election.backoff, 2*m.rttWithFsync())
 	m.election.nextAttempt = m.now.Add(wait + m.electionRank()*electionStagger)
 	m.election.isVoting = true
 }
 
-// claimPriority records that the member id wants to lead. It reports whether id has priority over all other members
-// that want to lead in the present turn. The time without a leader is divided into turns, and each turn has another
-// order of priority. In the first turn, the lowest ID comes first. If that member does not win, for example because it
-// has died, another member can win in the next turn.
+// claimPriority registers id as a contender for leadership and reports whether it has the highest priority so far.
+//
+// The time without a leader is divided into turns, each of which orders the IDs differently. The first turn favours the
+// lowest ID. If that member can't win, perhaps because it has died, a later turn favours another.
 func (m *GroupMember) claimPriority(id ID) bool {
 	e := &m.election
 	turnLength := max(electionTimeout, 3*m.rttWithFsync())
@@ -105,16 +104,16 @@ func (m *GroupMember) claimPriority(id ID) bool {
 		e.turn = turn
 		e.favourite = 0
 	}
-	mask := uint64(e.turn) * 0x9e3779b97f4a7c15 // a new mask in each turn, so id^order sorts the IDs in a new way
+	mask := uint64(e.turn) * 0x9e3779b97f4a7c15 // XOR with this reorders the IDs in each turn
 	if e.favourite == 0 || id^mask < e.favourite^mask {
 		e.favourite = id
 	}
 	return e.favourite == id
 }
 
-// shouldDropPreVote reports whether this member refuses a pre-vote to the sender of a message, although it has no leader.
-// On slow links, several members would otherwise become candidates before they hear of each other, and none would get
-// enough votes.
+// shouldDropPreVote reports whether to ignore a MsgPreVote in favour of another contender. Otherwise, on slow links,
+// several members would become candidates before hearing of each other, and split the vote. A sender with a newer log
+// is never ignored.
 func (m *GroupMember) shouldDropPreVote(message *raftpb.Message) bool {
 	if m.leader != etcd.None || m.hasNewerLog(message) {
 		return false
@@ -127,7 +126,7 @@ func (m *GroupMember) shouldDropPreVote(message *raftpb.Message) bool {
 	return !hasPriority
 }
 
-// hasNewerLog reports whether the sender of a MsgPreVote has a newer log than this member.
+// hasNewerLog reports whether the sender of a MsgPreVote has a more up-to-date log than ours (Raft paper, 5.4.1).
 func (m *GroupMember) hasNewerLog(message *raftpb.Message) bool {
 	last, _ := m.storage.LastIndex()
 	term, _ := m.storage.Term(last)

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A Frame is a message from one member to another.
+// A Frame is a Raft message together with its recipient and the sender's group.
 type Frame struct {
 	To        ID
 	Group     GroupID
@@ -17,62 +17,60 @@ type Frame struct {
 	message   *raftpb.Message
 }
 
-// Encode returns the message in the encoding of go.etcd.io/raft.
+// Encode returns the Raft message as a protobuf. The caller must transmit the Frame's exported fields separately.
 func (f Frame) Encode() []byte {
 	b, err := proto.Marshal(f.message)
 	if err != nil {
-		panic(err) // impossible: the algorithm has made the message
+		panic(err) // impossible: etcd built the message
 	}
 	return b
 }
 
-// IsSnapshot reports whether the message has a copy of the whole state, which can be large.
+// IsSnapshot reports whether the message carries a snapshot, and so may be large.
 func (f Frame) IsSnapshot() bool { return f.message.GetType() == raftpb.MsgSnap }
 
-// A Summary has the fields of a message that a picture needs, with their names in go.etcd.io/raft.
+// A Summary holds the parts of a Raft message that are worth displaying. The fields are named as in [raftpb.Message].
 type Summary struct {
 	Type    string // such as "MsgVote"
 	LogTerm uint64
 	Index   uint64
-	Entries int // only their number
+	Entries int // number of entries
 	Reject  bool
 }
 
-// Summary describes the message.
+// Summary describes the message for display.
 func (f Frame) Summary() Summary {
 	m := f.message
 	return Summary{m.GetType().String(), m.GetLogTerm(), m.GetIndex(), len(m.GetEntries()), m.GetReject()}
 }
 
-// Decode reads a message that Encode has returned.
+// Decode sets the Raft message from the output of [Frame.Encode]. It leaves the exported fields unchanged.
 func (f *Frame) Decode(b []byte) error {
 	f.message = new(raftpb.Message)
 	return proto.Unmarshal(b, f.message)
 }
 
 const (
-	// When a process has come or gone, a founder waits for groupDelay before it lets other members vote. Until then, the
-	// members of its group can still change to another group that was founded at the same time.
+	// groupDelay is how long the set of peers must be stable before a new group promotes its first learners. Until
+	// then, its members can still switch to another group that was bootstrapped at the same time.
 	groupDelay = 150 * time.Millisecond
-	// pairDelay is how long two processes wait for a third one before they found a group. A group with only two voters
-	// cannot continue after the death of one.
+	// pairDelay is how long two processes wait for a third before forming a group, since two voters can't tolerate a failure.
 	pairDelay = 500 * time.Millisecond
-	// orphanDelay is how long a member without a leader stays in a group that has never accepted a command. It is longer
-	// than most pauses of a process. The founder may have been paused just after it made this member its second voter, and
-	// before this member learned of it. If this member left the group during the pause, the founder would wait for its
-	// vote for ever.
+	// orphanDelay is how long a leaderless member stays in a group that, as far as it knows, never had two voters. It
+	// is meant to outlast a process pause: the leader may have been paused after promoting this member but before
+	// telling it. If the member left, the leader would wait for its vote forever.
 	orphanDelay = 10 * electionTimeout
 )
 
-// shouldBootstrap reports whether this process has to found the group. The process with the lowest ID does so, because it
-// has started first. It waits until it sees two other processes, or until it has seen a single other one for pairDelay.
-// So processes that start at the same time find each other before one of them founds a group.
+// shouldBootstrap reports whether this process should start a new group. That falls to the oldest process, which has
+// the lowest ID. It waits until it sees two peers, or one peer for pairDelay, so that processes that start together
+// find each other first.
 func (m *GroupMember) shouldBootstrap() bool {
 	count := 1
 	for _, p := range m.peers {
 		switch {
 		case p.Group != 0:
-			return false // the peer's group will accept this process as a member
+			return false // that group will add us
 		case p.IsLeaving:
 			continue
 		case p.ID < m.id:
@@ -90,28 +88,27 @@ func (m *GroupMember) shouldBootstrap() bool {
 	return m.HasUnheard == nil || !m.HasUnheard()
 }
 
-// bootstrap starts a group whose only voter is this process. Another process joins the group when it receives a
-// message of the leader.
+// bootstrap starts a group with this process as its only voter. Other processes join when they first hear from it.
 func (m *GroupMember) bootstrap() {
-	m.joinGroup(GroupID(m.id)) // so an older group has a lower ID
+	m.joinGroup(GroupID(m.id))
 	if err := m.node.Bootstrap([]etcd.Peer{{ID: m.id}}); err != nil {
 		panic(err) // impossible: the log is empty
 	}
 	for m.err == nil && m.node.HasReady() {
 		m.handleReady(m.node.Ready())
 	}
-	if m.isVoter { // otherwise the roster waits for a sync, and maybeCampaign follows
-		_ = m.node.Campaign() // succeeds, because no other member votes
+	if m.isVoter { // if not, the configuration is waiting for an fsync, and maybeCampaign takes over
+		_ = m.node.Campaign() // can't lose: there are no other voters
 	}
 }
 
-// joinGroup makes this process a member of a group, with an empty log.
+// joinGroup enters group g with an empty log.
 func (m *GroupMember) joinGroup(g GroupID) {
 	m.storage = newStorage(m)
 	m.startRawNode(g)
 }
 
-// startRawNode starts the algorithm of go.etcd.io/raft with the log in m.storage.
+// startRawNode starts etcd's state machine for group g on the log in m.storage.
 func (m *GroupMember) startRawNode(g GroupID) {
 	m.group = g
 	m.leaderlessSince = m.now
@@ -139,10 +136,10 @@ func (m *GroupMember) startRawNode(g GroupID) {
 	m.node = node
 }
 
-// receive handles a message from another member. A process without a group joins the group whose message arrives first.
+// receive handles a message from another member. A process without a group joins that of the first sender.
 func (m *GroupMember) receive(f Frame) {
 	if f.To != m.id || m.ended[f.message.GetFrom()] {
-		return // a message for an earlier ID of this process, or a late message from a dead member
+		return // addressed to one of our former IDs, or delayed from a dead member
 	}
 	if m.group == 0 {
 		m.joinGroup(f.Group)
@@ -165,36 +162,36 @@ func (m *GroupMember) receive(f Frame) {
 		}
 	case raftpb.MsgPreVote:
 		if from == m.leader {
-			m.forgetLeader() // a leader that asks for pre-votes has resigned, because no majority answered it
+			m.forgetLeader() // the leader has lost its quorum and stepped down
 		}
 		if m.shouldDropPreVote(f.message) {
 			return
 		}
 	case raftpb.MsgVoteResp:
 		if f.message.GetTerm() == m.term && !f.message.GetReject() {
-			m.votes = append(slices.Clip(m.votes), from) // a copy: a Status may use the old slice
+			m.votes = append(slices.Clip(m.votes), from) // copy, since a Status may share the old slice
 		}
 	}
-	_ = m.node.Step(f.message) // ignores errors: the sender repeats its commands, unless the group has removed it
+	_ = m.node.Step(f.message) // errors are harmless: the sender either retries or has been removed
 }
 
-// shouldLeaveGroup reports whether this member should look for another group. If the group may have accepted a command,
-// the member must stay until the group has dissolved or is abandoned, because the leader relies on the entries that
-// this member has stored.
+// shouldLeaveGroup reports whether to give up this ID and look for another group. Once a group may have accepted
+// commands, the leader relies on the entries stored here, so the member stays unless the group is dissolved or
+// abandoned.
 func (m *GroupMember) shouldLeaveGroup() bool {
 	switch {
 	case !m.hasEntries() && slices.ContainsFunc(m.peers, func(p Peer) bool { return p.ID == m.id }):
-		return true // a peer has drawn the same ID, and leaveGroup draws a new one
+		return true // ID collision; leaveGroup picks a new one
 	case m.group == 0:
 		return false
 	case m.splitBrain.isSuperseded && !m.hasEntries():
-		return true // this member knows no voters, so isAbandoned could never notice that they have left
+		return true // without a configuration, isAbandoned could never fire
 	case m.splitBrain.isDissolved || m.isAbandoned():
 		return true
 	case m.milestones.isEstablished:
 		return false
 	case m.leader == etcd.None && m.now.Sub(m.leaderlessSince) > orphanDelay:
-		return true // the founder died before it had a second voter
+		return true // the first leader died before it had a second voter
 	}
 	return slices.ContainsFunc(m.peers, func(p Peer) bool {
 		if p.Group == 0 || p.Group == m.group {
@@ -204,12 +201,12 @@ func (m *GroupMember) shouldLeaveGroup() bool {
 	})
 }
 
-// hasEntries reports whether this member has stored any entry of the log. Only such a member can become a voter.
+// hasEntries reports whether this member has stored any log entries, which it must do before it can become a voter.
 func (m *GroupMember) hasEntries() bool { return m.applied > 0 || len(m.unapplied) > 0 }
 
-// isAbandoned reports whether so many voters have left this group that the remaining ones are not a majority. A voter
-// leaves only if the group has dissolved, or if the voter has never stored a command. So an abandoned group has never
-// confirmed a user's change.
+// isAbandoned reports whether so many voters have left that the rest can't form a quorum. A voter leaves only after the
+// group has dissolved or while its own log holds no command from a user, so an abandoned group can't have acknowledged
+// a user's change.
 func (m *GroupMember) isAbandoned() bool {
 	left := 0
 	for _, id := range m.conf.voters {
@@ -221,25 +218,25 @@ func (m *GroupMember) isAbandoned() bool {
 	return left > 0 && !m.conf.isQuorum(remaining)
 }
 
-// leaveGroup makes this process forget its group and the group's state, and look for another group.
+// leaveGroup discards the log and the Machine's state, and starts over with a new ID and no group.
 func (m *GroupMember) leaveGroup() {
 	m.writes.failBatches(m.writes.lastSeq, ErrTooFew)
 	if m.milestones.hasAppliedBatch {
 		if err := m.Machine.Restore(nil); err != nil {
-			panic(err) // impossible: every Machine can become empty
+			panic(err) // impossible: a Machine can always be cleared
 		}
 	}
-	if m.hasEntries() { // a member without entries was never a voter, so it keeps reporting its earlier ID
+	if m.hasEntries() { // otherwise this ID never voted, so keep reporting the previous one
 		m.formerID = m.id
 	}
 	m.reset()
-	m.save(etcd.Ready{}) // stores the new ID, so that a restart does not return to the group
+	m.save(etcd.Ready{}) // persist the new ID, so that a restart doesn't rejoin the group
 }
 
-// reset gives this process a new ID, and makes it forget its group.
+// reset picks a new ID and clears the membership.
 func (m *GroupMember) reset() {
-	// The ID begins with the present time, so the process that has started first has the lowest ID, and founds the
-	// group. The random low bits distinguish processes that start in the same millisecond.
+	// The high bits are a timestamp, so that the oldest process has the lowest ID and bootstraps the group. The random
+	// low bits separate processes that start in the same millisecond.
 	m.id = ID(m.now.UnixMilli())<<20 | m.Rand.Uint64N(1<<20)
 	m.membership = membership{
 		lastAppliedBatch: make(map[ID]uint64),

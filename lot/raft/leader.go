@@ -6,14 +6,14 @@ import (
 	etcd "go.etcd.io/raft/v3"
 )
 
-// maxSilence is how many ticks a member waits for a message of the leader before it regards the leader as lost. If
-// messages suddenly take 400 ms longer, the next heartbeat arrives only after half a second. maxSilence is longer, so
-// the member keeps its leader.
+// maxSilence is the number of ticks that a follower tolerates without hearing from the leader. If latency suddenly
+// rises by 400 ms, the gap between two heartbeats grows to 500 ms, and that must not trigger an election.
 const maxSilence = electionTicks + 1
 
-// countTicks counts the ticks since the last call. Only the leader passes these ticks on to the algorithm of
-// go.etcd.io/raft. If the other members did so, too, their algorithm would begin a new election each second, even if
-// the votes need longer. Instead, countTicks notices when the leader is silent, and maybeCampaign calls the elections.
+// countTicks processes the ticks that have elapsed since the last call.
+//
+// Only the leader ticks etcd. A ticking follower would start a new election at least once a second, even on links where
+// votes take longer than that. Followers instead detect a silent leader here and campaign in maybeCampaign.
 func (m *GroupMember) countTicks() {
 	if m.lastTick.IsZero() {
 		m.lastTick = m.now
@@ -37,8 +37,8 @@ func (m *GroupMember) countTicks() {
 	}
 }
 
-// tickInterval returns the time between two ticks. A leader resigns if no majority answers within electionTicks. So the
-// ticks of a leader are longer on slow links. Otherwise each new leader would resign before the first answers arrive.
+// tickInterval returns the duration of a tick. A leader steps down unless it hears from a quorum within electionTicks,
+// so it ticks more slowly on slow links. Otherwise every new leader would step down before the first replies arrived.
 func (m *GroupMember) tickInterval() time.Duration {
 	if m.leader != m.id {
 		return tick
@@ -46,7 +46,7 @@ func (m *GroupMember) tickInterval() time.Duration {
 	return max(tick, 5*m.roundTrip/4/electionTicks)
 }
 
-// forgetLeader makes this member regard its leader as lost, so that it can vote for another one.
+// forgetLeader makes a follower give up on its leader, which frees it to vote for another.
 func (m *GroupMember) forgetLeader() {
 	if m.leader != etcd.None && m.leader != m.id {
 		_ = m.node.ForgetLeader() // never fails
@@ -54,9 +54,8 @@ func (m *GroupMember) forgetLeader() {
 	}
 }
 
-// reportFailures informs the algorithm about broken connections and lost snapshots. If the connection to the leader has
-// broken, this member soon calls an election. reportFailures also stores which members have received a part of a
-// snapshot, because expireSnapshots needs this.
+// reportFailures tells etcd about broken connections and failed snapshots, and records snapshot progress for
+// expireSnapshots. A broken connection to the leader triggers an election without waiting for maxSilence.
 func (m *GroupMember) reportFailures(in Input) {
 	for _, id := range in.Lost {
 		m.node.ReportUnreachable(id)
@@ -74,7 +73,6 @@ func (m *GroupMember) reportFailures(in Input) {
 	}
 }
 
-// setLeader stores who leads the group now.
 func (m *GroupMember) setLeader(id ID) {
 	if m.leader == id {
 		return
@@ -91,7 +89,7 @@ func (m *GroupMember) setLeader(id ID) {
 	}
 	m.leaderHeardAt = m.now
 	m.silentTicks = 0
-	// The former leader may have lost the batches and the questions.
+	// The previous leader may have dropped the requests in flight.
 	m.writes.mustResend = true
 	m.reads.mustResend = true
 }

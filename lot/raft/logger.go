@@ -6,8 +6,8 @@ import (
 	"log/slog"
 )
 
-// logger writes the messages of the algorithm to the node's log. The algorithm describes nearly every step. To save
-// time, logger formats a message only if the log shows messages of this level.
+// logger adapts slog to etcd.Logger. etcd logs nearly every step, so its info messages are demoted to debug level, and
+// a message is formatted only if its level is enabled.
 type logger struct{ log *slog.Logger }
 
 func (l logger) write(level slog.Level, text func() string) {

@@ -9,29 +9,32 @@ import (
 	"time"
 )
 
-// ErrClosed is the error for requests to a process that is ending. These requests have changed nothing.
+// ErrClosed is returned for requests that a stopping or stopped [Loop] rejects. Such requests have had no effect.
 var ErrClosed = errors.New("this process is ending")
 
-// A Loop runs a GroupMember in the goroutine that calls Run, and its Disk in another one. All other methods are safe
-// for concurrent use.
+// A Loop drives a [GroupMember] in real time. The member runs in the goroutine that calls [Loop.Run], and its disk
+// writes in a second one. The other methods are safe for concurrent use.
 type Loop struct {
 	member *GroupMember
 	writer diskWriter
 	send   func(self Peer, out []Frame)
-	// Run calls StatusChanged when any field of the status except Heard has changed. StatusChanged must not block.
+	// StatusChanged is called from Run when any status field other than Heard changes. It must not block.
 	StatusChanged func(before, now Status)
-	TimerChanged  func(Timer)   // likewise for the election timer, which every heartbeat resets
-	wake          chan struct{} // has an element if there is new input
+	// TimerChanged is called from Run when the election timer changes, as it does on every heartbeat. It must not block.
+	TimerChanged func(Timer)
+	wake         chan struct{} // signals new input
 
 	mu           sync.Mutex
 	pendingInput Input
-	pendingRead  *sharedRead // Invariant: nil, or in pendingInput. So no caller shares a Read that the member has begun
+	pendingRead  *sharedRead // nil or part of pendingInput, so that no caller joins a read that has already begun
 	status       Status
 	closed       bool
 }
 
-// NewLoop returns a loop that does nothing before Run. The loop calls send when this member has messages for others
-// (out), and when its description of itself (self) has changed. send must not block.
+// NewLoop returns a Loop for a new member. It starts no goroutines.
+//
+// Run calls send once at the start, and then whenever there are outgoing messages or the member's description of itself
+// changes. send must not block.
 func NewLoop(c Config, send func(self Peer, out []Frame)) *Loop {
 	l := &Loop{
 		send:          send,
@@ -44,7 +47,7 @@ func NewLoop(c Config, send func(self Peer, out []Frame)) *Loop {
 	c.Background = func(f func()) {
 		background(func() {
 			f()
-			l.Add(Input{}) // wakes the member, which may be waiting for the result
+			l.Add(Input{}) // wake the member, which may be waiting for the result
 		})
 	}
 	l.member = New(c, time.Now())
@@ -52,7 +55,7 @@ func NewLoop(c Config, send func(self Peer, out []Frame)) *Loop {
 	return l
 }
 
-// Recover calls [GroupMember.Recover]. The caller must call it before Run.
+// Recover calls [GroupMember.Recover]. It must be called before Run.
 func (l *Loop) Recover(records [][]byte) error {
 	err := l.member.Recover(records)
 	l.mu.Lock()
@@ -61,7 +64,8 @@ func (l *Loop) Recover(records [][]byte) error {
 	return err
 }
 
-// Run runs the member until ctx ends, or until the member stops. In the second case, it returns [GroupMember.Err].
+// Run drives the member until ctx is done or the member fails, in which case it returns [GroupMember.Err]. Outstanding
+// requests fail with [ErrUnknown] if they are writes in flight, and with [ErrClosed] otherwise.
 func (l *Loop) Run(ctx context.Context) error {
 	var writing sync.WaitGroup
 	writing.Go(func() { l.writer.run(l.Add) })
@@ -109,8 +113,8 @@ func (l *Loop) Run(ctx context.Context) error {
 	}
 }
 
-// gatherRequests waits while other goroutines add requests, so that the member can put more of them into one batch. It
-// returns when no more requests come.
+// gatherRequests yields the processor for as long as other goroutines keep adding requests, so that more of them
+// share a batch.
 func (l *Loop) gatherRequests() {
 	last := 0
 	for {
@@ -128,7 +132,8 @@ func (l *Loop) gatherRequests() {
 	}
 }
 
-// Add passes an input to the member. It does not block.
+// Add queues input for the next Step without blocking. If the Loop has stopped, any reads and writes in the input fail
+// with [ErrClosed].
 func (l *Loop) Add(in Input) {
 	l.mu.Lock()
 	if l.closed {
@@ -162,7 +167,7 @@ func (l *Loop) close() {
 	Input{Writes: m.writes.waiting, Reads: m.reads.waiting}.refuse()
 }
 
-// add appends a later input to this one, so that one call of Step handles both.
+// add merges a later input into in, so that a single Step can handle both.
 func (in *Input) add(more Input) {
 	in.Frames = append(in.Frames, more.Frames...)
 	in.Writes = append(in.Writes, more.Writes...)
@@ -190,10 +195,10 @@ func (in Input) refuse() {
 	}
 }
 
-// A blockedWrite is the Write of a goroutine that waits in Loop.Write.
+// A blockedWrite hands the outcome of a Write to the goroutine waiting in Loop.Write.
 type blockedWrite struct {
 	Write
-	result any // set before done closes, like err
+	result any // result and err are set before done is closed
 	err    error
 	done   chan struct{}
 }
@@ -203,7 +208,8 @@ func (w *blockedWrite) answer(result any, err error) {
 	close(w.done)
 }
 
-// Write blocks until the group has carried out a command, and returns the answer of this member's Machine.
+// Write proposes command, blocks until this member has applied it, and returns the result of [Machine.Apply]. If the
+// error is [ErrUnknown], the command may still take effect.
 func (l *Loop) Write(command []byte) (answer any, err error) {
 	w := &blockedWrite{done: make(chan struct{})}
 	w.Write = Write{Command: command, Answer: w.answer}
@@ -212,10 +218,10 @@ func (l *Loop) Write(command []byte) (answer any, err error) {
 	return w.result, w.err
 }
 
-// A sharedRead is the one Read of all goroutines that have called Loop.Read since the last step.
+// A sharedRead coalesces all calls to Loop.Read between two steps into a single Read.
 type sharedRead struct {
 	callers int
-	err     error // set before done closes
+	err     error // set before done is closed
 	done    chan struct{}
 }
 
@@ -224,7 +230,8 @@ func (r *sharedRead) answer(err error) {
 	close(r.done)
 }
 
-// Read blocks until this member has everything that the group had committed when Read was called.
+// Read blocks until this member has applied everything that was committed before the call. If it returns nil, a
+// subsequent read of the Machine is linearizable.
 func (l *Loop) Read() error {
 	l.mu.Lock()
 	if l.closed {
@@ -243,7 +250,7 @@ func (l *Loop) Read() error {
 	return r.err
 }
 
-// Status returns the member's status.
+// Status returns the member's status as of the latest Step.
 func (l *Loop) Status() Status {
 	l.mu.Lock()
 	defer l.mu.Unlock()

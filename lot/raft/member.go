@@ -1,14 +1,19 @@
-// Package raft keeps one log of commands on several processes. All of them carry out the same commands in the same
-// order, so their states stay equal.
+// Package raft replicates a state machine across a changing set of processes. It builds on go.etcd.io/raft, imported
+// here as etcd, and adds what that library leaves to the application.
 //
-// A [GroupMember] is one process of the group. It wraps the Raft algorithm of go.etcd.io/raft and adds what that
-// library leaves to its users: who founds the group, who votes, how a command survives the death of the leader, and
-// what a caller learns if the group cannot answer. See group.go, voters.go, writes.go and timeouts.go respectively, or
-// "Consensus" in docs/patterns.md for an overview.
+// A [GroupMember] is one process's view of the group. It starts no goroutines and reads no clock: time, messages and
+// requests come in through [GroupMember.Step], and disk writes go out through [GroupMember.TakeSaves]. Tests can
+// therefore simulate a whole group deterministically. In a real program, a [Loop] drives the member.
 //
-// A GroupMember is pure. It has no goroutine, lock, clock or file: time, messages and requests come in through
-// [GroupMember.Step], and the tasks for a [Disk] go out through [GroupMember.TakeSaves]. A [Loop] runs a GroupMember in
-// a program.
+// Start with Step in member.go, then read:
+//
+//   - writes.go and reads.go for deduplicated proposals and linearizable reads
+//   - group.go and voters.go for bootstrapping and configuration changes
+//   - leader.go and election.go for failure detection and elections
+//   - saves.go, disk.go and storage.go for persistence and snapshots
+//   - splitbrain.go for what happens when two groups meet
+//
+// "Consensus" in docs/patterns.md gives an overview.
 package raft
 
 import (
@@ -22,120 +27,118 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// An ID identifies a member. A process that has lost its log needs a new ID, because the other members rely on the
-// entries that the member with the old ID has stored.
+// An ID identifies a member. A process that loses its log must take a new ID, because the others rely on the entries
+// that it acknowledged under the old one.
 type ID = uint64
 
-// A GroupID identifies a group of processes that keep the same log.
+// A GroupID identifies a Raft group. It is the ID of the member that bootstrapped the group, so older groups have lower IDs.
 type GroupID uint64
 
-// The algorithm of go.etcd.io/raft has no clock, and measures time in ticks.
+// etcd measures time in logical ticks.
 const (
 	tick           = 50 * time.Millisecond
 	electionTicks  = 10
 	heartbeatTicks = 2
-	// electionTimeout is the time after which a leader resigns if no majority answers it. On slow links, it resigns later:
-	// see tickInterval.
+	// electionTimeout is how long a leader can go without hearing from a quorum before it steps down. On slow links,
+	// tickInterval stretches it.
 	electionTimeout = electionTicks * tick
-	// maxTicks is the largest number of ticks that a member counts in one call of Step. A process that was frozen has
-	// missed many ticks. If it counted all of them, it would call an election before it had read the messages of the
-	// leader.
+	// maxTicks limits the ticks counted in one Step. Without it, a process that resumes from a pause would count every
+	// missed tick and campaign before reading the leader's queued messages.
 	maxTicks = 2
 )
 
-// A Machine is the state that the commands change.
+// A Machine is the replicated state machine.
 type Machine interface {
-	// Apply carries out a command, and returns the answer for the process that sent the command. Two machines that
-	// carry out the same commands in the same order must have the same state.
+	// Apply executes a committed command and returns the result for its proposer. It must be deterministic.
 	Apply(proposer ID, command []byte) (answer any)
-	// Snapshot returns a function that encodes the state at the time of the call to Snapshot. Another goroutine may
-	// call this function later, while Apply changes the state.
+	// Snapshot captures the current state and returns a function that encodes it. The function may run later in another
+	// goroutine, concurrently with Apply.
 	Snapshot() (encode func() []byte)
-	// Restore replaces the state by a snapshot. If snapshot is nil, it makes the state empty.
+	// Restore replaces the state with a snapshot, or clears it if snapshot is nil.
 	Restore(snapshot []byte) error
-	// IsFromUser reports whether a user may have requested the command.
+	// IsFromUser reports whether command may have come from a user. A log without such commands can be discarded when
+	// two groups meet.
 	IsFromUser(command []byte) bool
 }
 
-// Config has what a GroupMember needs from its user.
+// Config holds a GroupMember's dependencies. See consensus.New for how a node wires them up.
 type Config struct {
 	Machine Machine
-	Disk    Disk // nil if the member keeps its log only in memory
+	Disk    Disk // nil to keep the log in memory only
 	Rand    *rand.Rand
 	Log     *slog.Logger
-	// Background runs slow functions, if possible in another goroutine.
+	// Background runs slow work such as encoding a snapshot, preferably in another goroutine.
 	Background func(func())
-	// The member calls ReadsAnswered just before it answers reads. asked is the time at which the member asked the leader
-	// how far the log is committed. So the answers include every command that the group had confirmed before that time.
-	// ReadsAnswered can be nil.
+	// ReadsAnswered, if non-nil, is called just before reads are answered. asked is when their read index was first
+	// requested, so the state includes every write acknowledged before then.
 	ReadsAnswered func(asked time.Time)
-	// HasUnheard reports whether a process may run that is missing in Input.Peers. It may have a group, so the member founds
-	// none meanwhile. HasUnheard can be nil.
+	// HasUnheard, if non-nil, reports whether there may be live processes that are missing from Input.Peers. They could
+	// already have a group, so the member won't bootstrap one while it returns true.
 	HasUnheard func() bool
 }
 
-// A GroupMember is one process of a group.
+// A GroupMember is one process in a Raft group. It is not safe for concurrent use; see [Loop].
 type GroupMember struct {
 	Config
 	id             ID
-	formerID       ID        // the latest ID with which this process stored entries and then left a group, or 0
-	now            time.Time // the time of the current call of Step
+	formerID       ID        // last ID under which this process stored entries and then left a group, or 0
+	now            time.Time // time of the current Step
 	peers          []Peer
-	formerIDs      []ID          // all former IDs that peers have reported
-	roundTrip      time.Duration // how long a message and its answer take on the slowest link to a peer
-	lastPeerChange time.Time     // when a peer last came or went
-	lastStranger   time.Time     // when Input.HasStranger was last true
+	formerIDs      []ID          // every Peer.Former seen so far
+	roundTrip      time.Duration // RTT of the slowest link
+	lastPeerChange time.Time     // when a peer last appeared or disappeared
+	lastStranger   time.Time     // when Input.HasStranger was last set
 	isLeaving      bool
 	mustHurry      bool
-	restarts       uint32 // the number of processes that have used the Disk before this one
+	restarts       uint32 // number of earlier processes that used the Disk
 	saves          pendingSaves
-	err            error // why this member has stopped
+	err            error // fatal error; see Err
 
 	membership
-	maxEntries int       // how many entries the log may have; tests lower it
-	lastTick   time.Time // when the member last counted a tick
+	maxEntries int // log length that triggers compaction; lowered by tests
+	lastTick   time.Time
 	writes     pendingWrites
 	reads      pendingReads
 	out        []Frame
 }
 
-// A Peer describes another living process.
+// A Peer is a live process's description of itself, as returned by its [GroupMember.Self].
 type Peer struct {
 	ID           ID
-	Group        GroupID // 0 if the peer belongs to no group yet
-	HasServed    bool    // the peer has carried out a batch of its group; false while IsRecovering is true
-	HasDisk      bool    // the peer keeps its ID and its log after a restart
-	IsRecovering bool    // the peer has read its log from its disk, and has not caught up with a leader yet
-	IsUnchanged  bool    // the peer's log has no command of a user; false if the peer runs an older version of parking
+	Group        GroupID // 0 if it has no group yet
+	HasServed    bool    // it has applied a batch in its group; false while IsRecovering
+	HasDisk      bool    // its ID and log survive a restart
+	IsRecovering bool    // it has loaded its log from disk but not yet caught up with a leader
+	IsUnchanged  bool    // it knows of no user's command in its log; always false for older releases
 	IsLeaving    bool
-	Former       ID     // the latest ID with which the peer stored entries and then left a group, or 0
-	Voters       uint64 // a hash of the voters that the peer knows; 0 if the peer runs an older version of parking
-	// SyncTime is how long the latest syncs of the peer's disk took. It is rounded, and 0 on a fast disk.
+	Former       ID     // last ID under which it stored entries and then left a group, or 0
+	Voters       uint64 // hash of the voters in its configuration; 0 for older releases
+	// SyncTime is the peer's recent fsync latency. It is rounded, so a fast disk reports 0.
 	SyncTime time.Duration
 }
 
-// An Input is what has happened since the last call of Step.
+// An Input holds everything that has happened since the previous Step.
 type Input struct {
 	Frames    []Frame
 	Writes    []*Write
 	Reads     []*Read
-	Peers     []Peer // all living peers; nil if nothing has changed
-	Lost      []ID   // the peers whose connection has broken
-	Ended     []ID   // the members that have certainly ended, and have lost their log
-	IsLeaving bool   // this process is about to end
-	MustHurry bool   // this process will leave soon, so slow links and disks no longer stretch the wait of its requests
+	Peers     []Peer // all live peers, or nil if unchanged
+	Lost      []ID   // peers whose connection has broken
+	Ended     []ID   // members known to have exited and lost their log
+	IsLeaving bool   // this process is about to exit
+	MustHurry bool   // this process will leave soon, so don't extend timeouts for slow links or disks
 	Saved     []SaveResult
-	// RoundTrip is how long a message and its answer take on the slowest link to a peer; 0 if nothing has changed.
+	// RoundTrip is the RTT of the slowest link to a peer, or 0 if unchanged.
 	RoundTrip time.Duration
-	// HasStranger says that a process has appeared which has not described itself yet. It may be a missing voter.
+	// HasStranger is set when a process has appeared but not yet described itself. It may be a missing voter.
 	HasStranger bool
 
-	// The next two fields say what has happened to the snapshots that this member has sent.
-	Receiving []ID // the members that have received another part
-	Missed    []ID // the members whose snapshot got lost
+	// Receiving and Missed report on the snapshots that this member is sending.
+	Receiving []ID // members that received another chunk
+	Missed    []ID // members whose transfer failed
 }
 
-// Self describes this member to its peers.
+// Self returns the description that the other members should receive in Input.Peers.
 func (m *GroupMember) Self() Peer {
 	self := Peer{
 		ID:           m.id,
@@ -148,21 +151,21 @@ func (m *GroupMember) Self() Peer {
 		Voters:       m.hashVoters(),
 		SyncTime:     m.saves.syncTime.Round(tick / 2),
 	}
-	if m.saves.voteSync <= m.saves.finished { // before this sync, a restart could return to the former ID
+	if m.saves.voteSync <= m.saves.finished { // until the new ID is synced, a restart could bring back the old one
 		self.Former = m.formerID
 	}
 	return self
 }
 
-// New returns a member that belongs to no group. now is the present time.
+// New returns a member with a fresh ID and no group. It joins or bootstraps one during [GroupMember.Step].
 func New(c Config, now time.Time) *GroupMember {
 	m := &GroupMember{Config: c, now: now, maxEntries: defaultMaxEntries}
 	m.reset()
 	return m
 }
 
-// Step processes what has happened until now. It returns the messages to send, and the time at which the caller must
-// call Step again, even without new input.
+// Step advances the member to now and processes in. It returns the messages to send, and the time by which it must be
+// called again even if there is no new input.
 func (m *GroupMember) Step(now time.Time, in Input) (out []Frame, wake time.Time) {
 	m.now = now
 	m.out = nil
@@ -229,13 +232,13 @@ func (m *GroupMember) setPeers(peers []Peer) {
 	hadQuorum := m.seesQuorum()
 	for _, p := range m.peers {
 		if p.HasDisk {
-			m.missingSince[p.ID] = m.now // the next loop deletes the peers that are still there
+			m.missingSince[p.ID] = m.now // undone below for peers that are still present
 		}
 	}
 	m.peers = peers
 	for _, p := range peers {
 		delete(m.missingSince, p.ID)
-		delete(m.ended, p.ID) // this process lives, so an earlier report of its end was wrong
+		delete(m.ended, p.ID) // it is alive, so any report of its exit was wrong
 		if p.Former != 0 && !slices.Contains(m.formerIDs, p.Former) {
 			m.formerIDs = append(m.formerIDs, p.Former)
 		}
@@ -245,9 +248,8 @@ func (m *GroupMember) setPeers(peers []Peer) {
 	}
 }
 
-// makeProgress sends the commands of this process to the leader, and carries out what the group has committed. If reads
-// are waiting, it also asks the leader how far the log is committed. It repeats this until nothing is left to do. If
-// there are many commands, it returns earlier, so that heartbeats and answers do not have to wait.
+// makeProgress submits pending proposals and reads to etcd and handles each resulting Ready until there are none left.
+// It stops early after about maxBatchBytes of committed entries, so that a backlog doesn't delay heartbeats and replies.
 func (m *GroupMember) makeProgress() {
 	for size := 0; size < maxBatchBytes; {
 		m.maybeProposeConfChange()
@@ -262,8 +264,8 @@ func (m *GroupMember) makeProgress() {
 	}
 }
 
-// handleReady stores what the algorithm has prepared, and delivers its messages. It returns the size of the committed
-// entries in bytes.
+// handleReady stores the state and entries in ready and delivers its messages, some only after an fsync. It returns the
+// size of the committed entries in bytes.
 func (m *GroupMember) handleReady(ready etcd.Ready) (size int) {
 	m.save(ready)
 	if ready.SoftState != nil {
@@ -297,10 +299,11 @@ func (m *GroupMember) handleReady(ready etcd.Ready) (size int) {
 	return size
 }
 
-// deliver sends a message of the algorithm to another member, or handles it if it is meant for this one.
+// deliver routes a message from etcd, followed by any responses attached to it. With AsyncStorageWrites, appending and
+// applying entries are also requested by messages.
 func (m *GroupMember) deliver(message *raftpb.Message) {
 	switch message.GetTo() {
-	case etcd.LocalAppendThread: // handleReady has stored the entries, so only the responses are left
+	case etcd.LocalAppendThread: // handleReady has already stored the entries
 	case etcd.LocalApplyThread:
 		for _, e := range message.GetEntries() {
 			m.apply(e)
@@ -308,7 +311,7 @@ func (m *GroupMember) deliver(message *raftpb.Message) {
 		m.reads.answer(m.applied, m.ReadsAnswered)
 		m.storage.maybeCompact(m.applied, len(m.snapshotProgress) > 0)
 	case m.id:
-		_ = m.node.Step(message) // fails only if the group has removed this member
+		_ = m.node.Step(message) // fails only if this member has been removed
 	default:
 		m.out = append(m.out, Frame{message.GetTo(), m.group, m.milestones.isEstablished, message})
 	}
@@ -322,14 +325,14 @@ func (m *GroupMember) canSendRequests() bool {
 	return m.leader != etcd.None && m.milestones.isEstablished && !m.splitBrain.isSuperseded
 }
 
-// seesQuorum reports whether a majority of the voters is alive, so that they can elect a leader.
+// seesQuorum reports whether enough voters are alive to elect a leader.
 func (m *GroupMember) seesQuorum() bool {
 	return m.node != nil && m.conf.isQuorum(m.conf.countLive(m.liveProcesses(), m.conf.voters))
 }
 
 func (m *GroupMember) apply(e *raftpb.Entry) {
 	if e.GetIndex() <= m.applied {
-		return // a snapshot has arrived while the entry waited for a sync
+		return // a snapshot overtook the entry while it waited for an fsync
 	}
 	m.applied = e.GetIndex()
 	m.unapplied = m.unapplied[1:]
@@ -337,12 +340,11 @@ func (m *GroupMember) apply(e *raftpb.Entry) {
 	switch {
 	case e.GetType() != raftpb.EntryNormal:
 		m.applyConfChange(e)
-	case len(e.GetData()) > 0: // a new leader appends an empty entry to commit those of earlier terms (Raft paper, 5.4.2)
+	case len(e.GetData()) > 0: // skip the no-op with which a new leader commits earlier terms (Raft paper, 5.4.2)
 		m.applyBatch(e.GetData())
 	}
 }
 
-// nextStepAt returns the time at which Step must run again even without new input.
 func (m *GroupMember) nextStepAt() time.Time {
 	next := m.now.Add(tick)
 	switch {

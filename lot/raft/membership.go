@@ -7,41 +7,41 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// A membership is what a member knows about its group. It is empty if the member belongs to no group yet.
+// A membership holds all the state that is tied to the current group. Leaving the group resets it.
 type membership struct {
-	group      GroupID
+	group      GroupID // 0 if there is none
 	milestones milestones
 	splitBrain splitBrain
 	startup    startup
 
 	node             *etcd.RawNode
 	storage          *storage
-	held             []heldMessage    // the messages of node that wait for a sync
-	snapshotProgress map[ID]time.Time // when each member that is receiving a snapshot last received a part
-	applied          uint64           // the index of the last entry that this member has carried out
-	// lastAppliedBatch maps each proposer to the number of its last batch that the group has carried out. The group keeps
-	// the numbers of dead processes, too. Otherwise it would carry out a batch twice if a late copy of it arrived. A
-	// number and its ID take 16 bytes, so even 100,000 restarts need little memory.
+	held             []heldMessage    // messages waiting for an fsync
+	snapshotProgress map[ID]time.Time // when each outgoing snapshot last made progress, by recipient
+	applied          uint64           // index of the last applied entry
+	// lastAppliedBatch is the deduplication table. It maps each proposer to the sequence number of its last applied
+	// batch. Dead proposers are never removed, because a delayed copy of one of their batches would then be applied
+	// again. At 16 bytes each, even 100,000 restarts cost little.
 	lastAppliedBatch map[ID]uint64
-	hasMoreReady     bool // makeProgress has stopped early, so there may be more committed entries
+	hasMoreReady     bool // makeProgress stopped early and should run again at once
 
 	conf         configuration
-	isVoter      bool             // this member may become the leader
-	ended        map[ID]bool      // the members that have certainly ended, and have lost their log
-	missingSince map[ID]time.Time // since when each member with a Disk has been missing among the peers
-	lastRemoval  time.Time        // when the group last took the vote from a member
-	lastProposal time.Time        // when this member last proposed a change of the roster, or the end of the group
+	isVoter      bool             // this member is in conf.voters or conf.outgoing
+	ended        map[ID]bool      // members known to have exited and lost their log
+	missingSince map[ID]time.Time // when each absent member with a Disk was last seen
+	lastRemoval  time.Time        // when a voter was last removed or demoted
+	lastProposal time.Time        // rate-limits configuration changes, leadership transfers and proposals to dissolve
 
 	leader          ID
 	term            uint64
-	vote            ID              // the candidate that this member has voted for in this term
-	votes           []ID            // the other members whose votes this member has received in this term
-	unapplied       []*raftpb.Entry // the entries in the log that this member has not carried out yet
-	replaced        []*raftpb.Entry // the latest entries that a new leader has replaced
-	recentlyApplied entryRing       // the latest entries that this member has carried out
-	leaderlessSince time.Time       // when this member lost its latest leader
-	leaderHeardAt   time.Time       // when the leader last sent a message, or this process began to look for a group
-	silentTicks     int             // the number of ticks since leaderHeardAt
+	vote            ID              // who this member voted for in this term
+	votes           []ID            // other members that voted for this one in this term
+	unapplied       []*raftpb.Entry // log entries that have not been applied yet
+	replaced        []*raftpb.Entry // the entries most recently overwritten by a new leader
+	recentlyApplied entryRing       // kept for Status.Tail
+	leaderlessSince time.Time       // when the last leader was lost, or the group was joined
+	leaderHeardAt   time.Time       // last contact with a leader, or when the search for a group began
+	silentTicks     int             // ticks since leaderHeardAt
 	election        election
 }
 
@@ -56,7 +56,7 @@ func (s *milestones) noteEstablished() { s.isEstablished = true }
 func (s *milestones) noteBatch()       { s.hasAppliedBatch = true }
 func (s *milestones) noteUserChange()  { s.hasUserChange = true }
 
-// noteSnapshot assumes that a restored snapshot contains users' changes, since there is no way to tell.
+// noteSnapshot is called when a snapshot is restored. It assumes that the snapshot contains users' changes.
 func (s *milestones) noteSnapshot() {
 	s.noteBatch()
 	s.noteUserChange()
@@ -69,13 +69,13 @@ type splitBrain struct {
 	isDissolved  bool // a log entry has disbanded the group
 }
 
-// supersede is called while a group that outranks this one is in sight.
+// supersede is called while a group that outranks this one is visible.
 func (s *splitBrain) supersede(hasUserChange bool) {
 	s.isSuperseded = true
 	s.hasConflict = hasUserChange
 }
 
-// resume is called while no such group is in sight. It must not be called after a conflict.
+// resume is called while no visible group outranks this one. It must not be called once hasConflict is set.
 func (s *splitBrain) resume() { s.isSuperseded = false }
 
 // dissolve applies the entry that disbands the group. The entry has no effect if a user's change precedes it.

@@ -7,44 +7,42 @@ import (
 	etcd "go.etcd.io/raft/v3"
 )
 
-// A Read waits until this process has carried out everything that the group had committed when the Read began. Then the
-// member calls Answer(nil), and the caller may read the state. Such a read is linearizable.
+// A Read is a request for a linearizable read. The member calls Answer(nil) once it has applied everything that was
+// committed when the Read began, and the caller can then read the Machine.
 type Read struct {
-	Answer func(error) // must return at once
+	Answer func(error) // must not block
 	since  time.Time
 }
 
-// readIndexInterval is how long a member waits for the leader's answer to its latest question before it asks another
-// one. On a fast network, the answer comes earlier, and the member can ask the next question at once. This question
-// serves all reads that have begun in the meantime.
+// readIndexInterval is how long an outstanding ReadIndex request holds back the next one, which then covers all the
+// reads that arrived in the meantime. On a fast network the response comes sooner and ends the wait.
 const readIndexInterval = 50 * time.Millisecond
 
-// pendingReads has the reads of this process that have no answer yet. To answer them, the member asks the leader how
-// far the log is committed. One question serves many reads. Reads that begin later wait for the next question.
+// pendingReads tracks this process's unanswered reads. Many reads share one ReadIndex request, but a read never joins
+// one that has already been sent.
 type pendingReads struct {
 	waiting    []*Read
-	inflight   []*readIndexRequest // the questions whose reads have no answer yet, in the order of their numbers
-	lastSeq    uint64              // the number of the latest question
-	mustResend bool                // the leader may have lost the questions
+	inflight   []*readIndexRequest // ordered by seq
+	lastSeq    uint64
+	mustResend bool // the leader has changed and may not have the requests in flight
 
-	isCurrent     bool // this member has a leader, and everything that was committed when it got this leader
-	isChecking    bool // checkCurrent has started a read, which will set isCurrent
-	leaderChanges int  // counts the changes of the leader
+	isCurrent     bool // this member has a leader and has caught up since the last change of leader
+	isChecking    bool // checkCurrent has a read outstanding
+	leaderChanges int
 }
 
-// A question asks the leader how far the log is committed.
+// A readIndexRequest asks the leader for its commit index on behalf of a set of reads.
 type readIndexRequest struct {
 	seq       uint64
 	reads     []*Read
-	firstSent time.Time // when the member first asked
-	lastSent  time.Time // when the member last asked
-	// index is the index of the last committed entry, as the leader has answered. It is 0 before this answer. When the
-	// member has applied this entry, it answers the reads.
+	firstSent time.Time
+	lastSent  time.Time
+	// index is the leader's response, or 0 until it arrives. The reads are answered once this entry has been applied.
 	index uint64
 }
 
-// checkCurrent starts a read after each change of the leader, to find out when this member is up to date again. Until
-// the read has its answer, this member may lack entries that the others committed while it had no leader.
+// checkCurrent issues an internal read after each change of leader, and sets isCurrent when it succeeds. Until then,
+// this member may be missing entries that were committed while it had no leader.
 func (m *GroupMember) checkCurrent() {
 	r := &m.reads
 	if !m.canSendRequests() || r.isCurrent || r.isChecking {
@@ -58,8 +56,8 @@ func (m *GroupMember) checkCurrent() {
 	}})
 }
 
-// requestReadIndex asks the leader how far the log is committed, if a read is waiting. It repeats the questions that may be
-// lost. A repeated question keeps its number, so that a late answer to the first one still counts.
+// requestReadIndex sends a ReadIndex request for the waiting reads, and resends any that may have been lost. A resent
+// request keeps its sequence number, so that a late response to the original still counts.
 func (m *GroupMember) requestReadIndex() {
 	r := &m.reads
 	if !m.canSendRequests() {
@@ -92,7 +90,8 @@ func (m *GroupMember) sendReadIndex(req *readIndexRequest) {
 	m.node.ReadIndex(binary.BigEndian.AppendUint64(nil, req.seq))
 }
 
-// recordReadStates stores the leader's answers. An answer also holds for earlier questions, because the log only grows.
+// recordReadStates records the leader's responses. Each one also satisfies all earlier requests, because the commit
+// index never decreases.
 func (r *pendingReads) recordReadStates(states []etcd.ReadState) {
 	for _, s := range states {
 		seq := binary.BigEndian.Uint64(s.RequestCtx)
@@ -104,9 +103,8 @@ func (r *pendingReads) recordReadStates(states []etcd.ReadState) {
 	}
 }
 
-// answer answers the reads for which this member has applied enough entries. applied is the index of the last applied
-// entry. Just before it answers the reads of a question, it calls report with the time at which this member first asked
-// this question.
+// answer completes the reads whose read index has been applied. If report is non-nil, it is called before each
+// request's reads are answered, with the time when that request was first sent.
 func (r *pendingReads) answer(applied uint64, report func(asked time.Time)) {
 	for len(r.inflight) > 0 {
 		req := r.inflight[0]
@@ -123,7 +121,7 @@ func (r *pendingReads) answer(applied uint64, report func(asked time.Time)) {
 	}
 }
 
-// expire ends the reads that have waited for at least the time limit. Their callers get reason as the error.
+// expire fails the reads that have waited for limit or longer with the error reason.
 func (r *pendingReads) expire(now time.Time, limit time.Duration, reason error) {
 	isExpired := func(read *Read) bool {
 		if now.Sub(read.since) < limit {
@@ -139,7 +137,7 @@ func (r *pendingReads) expire(now time.Time, limit time.Duration, reason error) 
 	r.waiting = dropWhile(r.waiting, isExpired)
 }
 
-// dropWhile removes elements from the front as long as f returns true for them.
+// dropWhile removes the leading elements for which f returns true.
 func dropWhile[T any](all []T, f func(T) bool) []T {
 	for len(all) > 0 && f(all[0]) {
 		all = all[1:]

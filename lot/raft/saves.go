@@ -8,45 +8,46 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// A member never waits for its Disk. It asks its caller to save records, and holds back only those messages that depend
-// on a sync. So it sends heartbeats, answers reads and keeps its time limits even while a sync hangs.
+// Step never blocks on the Disk. It queues writes for its caller and holds back only the messages that depend on an
+// fsync, so heartbeats, reads and timeouts keep working even if the disk hangs.
 //
-// The leader sends new entries while it is still syncing them, so all voters sync in parallel. Like any other copy, its own
-// counts towards the majority only once it is synced.
+// The leader replicates new entries while it is still syncing them, so that all voters sync in parallel. Its own copy,
+// like any other, counts towards the quorum only once it is durable.
 
-// A Save is a task for the Disk: a record to append, or a snapshot that replaces all records so far.
+// A Save is a pending write to the Disk: either a record to append or a snapshot that replaces all earlier records.
 type Save struct {
 	record   []byte
 	mustSync bool
-	snapshot func() []byte // nil if this is a record
+	snapshot func() []byte // nil for a record
 }
 
-// A SaveResult says what the Disk has done with some saves.
+// A SaveResult is the outcome of [WriteSaves]. Pass it back to the member in Input.Saved.
 type SaveResult struct {
-	syncs         uint64        // how many of the saves needed a sync; they have shared one
-	syncTime      time.Duration // how long this sync took
+	syncs         uint64        // number of saves that required an fsync; they shared a single one
+	syncTime      time.Duration // duration of that fsync
 	needsSnapshot bool
 	err           error
 }
 
-// pendingSaves connects the messages of a member with the syncs on which they depend. Syncs have numbers from 1, and
-// finish in this order. Invariant: finished, voteSync and confSync are at most requested.
+// pendingSaves tracks the fsyncs that outgoing messages depend on. Fsyncs are numbered from 1 and finish in order.
+//
+// Invariant: finished, voteSync and confSync are at most requested.
 type pendingSaves struct {
 	queue     []Save
-	header    recordHeader // the head of the latest record
-	requested uint64       // the number of the latest sync that this member has asked for
+	header    recordHeader // header of the latest record
+	requested uint64       // latest fsync requested
 	finished  uint64
-	// No message leaves before voteSync, the latest sync of a new ID, term or vote. A candidate that led without this
-	// sync could lose power, win the same term again, and write other entries in it.
+	// voteSync is the latest fsync of a new ID, term or vote. No message is sent before it finishes. Otherwise a
+	// candidate could become leader, lose power, win the same term again and write different entries in it.
 	voteSync uint64
-	// No entry is applied before confSync, the latest sync of a commit index that changes the roster. Otherwise this
-	// member could return to a roster whose voters have ended long ago.
+	// confSync is the latest fsync of a commit index that covers a configuration change. No entry is applied before it
+	// finishes. Otherwise a restart could revert to a configuration whose voters are long gone.
 	confSync      uint64
-	syncTime      time.Duration // how long the latest syncs took
+	syncTime      time.Duration // decaying maximum of recent fsync latencies
 	needsSnapshot bool
 }
 
-// A heldMessage waits for the sync with the given number.
+// A heldMessage is delivered when the fsync numbered sync has finished.
 type heldMessage struct {
 	sync    uint64
 	message *raftpb.Message
@@ -54,15 +55,16 @@ type heldMessage struct {
 
 func (s *pendingSaves) isSyncing() bool { return s.finished < s.requested }
 
-// TakeSaves returns what the Disk has to do since the last call. The caller passes the saves to [WriteSaves] in this
-// order, and the results to Step.
+// TakeSaves returns the disk writes queued since the last call. The caller must pass them to [WriteSaves] in order, and
+// feed the results back to Step.
 func (m *GroupMember) TakeSaves() (all []Save) {
 	all = m.saves.queue
 	m.saves.queue = nil
 	return all
 }
 
-// WriteSaves carries out saves with at most one sync. It blocks as long as the disk does.
+// WriteSaves writes saves to d, using a single fsync for all the records that need one. It blocks on the disk, and
+// stops at the first error.
 func WriteSaves(d Disk, saves []Save, now func() time.Time) (r SaveResult) {
 	lastSync := -1
 	for i, s := range saves {
@@ -74,7 +76,7 @@ func WriteSaves(d Disk, saves []Save, now func() time.Time) (r SaveResult) {
 	for i, s := range saves {
 		switch {
 		case s.snapshot != nil:
-			if d.NeedsSnapshot() { // an earlier save may have brought a snapshot since the member asked
+			if d.NeedsSnapshot() { // an earlier save may have compacted the disk in the meantime
 				d.Compact(s.snapshot)
 			}
 		case i == lastSync:
@@ -92,8 +94,8 @@ func WriteSaves(d Disk, saves []Save, now func() time.Time) (r SaveResult) {
 	return r
 }
 
-// save asks the disk to store what the algorithm has prepared. A new commit index alone needs no sync, because the
-// leader repeats it.
+// save queues a record with the persistent parts of ready. A new commit index normally needs no fsync, because the
+// leader will send it again.
 func (m *GroupMember) save(ready etcd.Ready) {
 	if m.Disk == nil {
 		return
@@ -124,9 +126,8 @@ func (m *GroupMember) save(ready etcd.Ready) {
 	s.header = header
 }
 
-// maybeCompactDisk replaces the records on the disk by a snapshot and the entries after it, if the records have grown large.
-// It does nothing before a user has changed the state, because restoreState assumes that each snapshot contains such a
-// change.
+// maybeCompactDisk replaces the records on disk with a snapshot and the entries after it, if the Disk has asked for
+// that. It waits for the first change by a user, because restoreState assumes that every snapshot contains one.
 func (m *GroupMember) maybeCompactDisk() {
 	if !m.saves.needsSnapshot || !m.milestones.hasUserChange {
 		return
@@ -140,11 +141,11 @@ func (m *GroupMember) maybeCompactDisk() {
 	m.saves.needsSnapshot = false
 }
 
-// deliverAfterSync delivers a message of the algorithm as soon as the sync on which it depends has finished.
+// deliverAfterSync delivers message now, or holds it until the fsync that it depends on has finished.
 func (m *GroupMember) deliverAfterSync(message *raftpb.Message) {
 	sync := m.saves.voteSync
 	switch message.GetType() {
-	case raftpb.MsgStorageAppend: // it carries the votes and the confirmations of entries, also those for this member
+	case raftpb.MsgStorageAppend: // its responses are votes and acknowledgements, including our own
 		sync = m.saves.requested
 	case raftpb.MsgStorageApply:
 		sync = m.saves.confSync
@@ -156,7 +157,7 @@ func (m *GroupMember) deliverAfterSync(message *raftpb.Message) {
 	}
 }
 
-// finishSaves delivers the messages that have waited for these saves. After an error of the disk, the member stops.
+// finishSaves releases the messages that were waiting for the fsyncs in r. A disk error stops the member.
 func (m *GroupMember) finishSaves(r SaveResult) {
 	if r.err != nil && m.err == nil {
 		m.err = r.err
@@ -167,9 +168,9 @@ func (m *GroupMember) finishSaves(r SaveResult) {
 		return
 	}
 	s.finished += r.syncs
-	s.syncTime = min(max(r.syncTime, s.syncTime/2), maxRequestTimeout) // a pause of the process looks like a very slow sync
+	s.syncTime = min(max(r.syncTime, s.syncTime/2), maxRequestTimeout) // capped, since a process pause looks like a slow fsync
 	if m.election.isVoting {
-		m.awaitVotes() // the vote leaves only now
+		m.awaitVotes() // restart the wait, since the vote is only sent now
 	}
 	m.held = slices.DeleteFunc(m.held, func(h heldMessage) bool {
 		if h.sync <= s.finished {

@@ -6,11 +6,11 @@ import (
 	etcd "go.etcd.io/raft/v3"
 )
 
-// There can be two groups if some processes found each other late, or started without their disks. Their logs
-// contradict each other, so only one may go on when they meet. No rule here drops a command of a user.
+// Two groups can form if processes discover each other late or restart without their disks. Their logs can't be merged,
+// so only one group may keep serving once they meet. None of the rules in this file discards a user's command.
 
-// Outranks reports whether the group of p goes on when it meets the group of other. A group that users have changed
-// outranks one that they have not. Otherwise the older group does.
+// Outranks reports whether p's group prevails when it meets other's. A group that users have changed beats one that
+// they haven't. Otherwise the older group wins.
 func (p Peer) Outranks(other Peer) bool {
 	if p.IsUnchanged != other.IsUnchanged {
 		return other.IsUnchanged
@@ -18,8 +18,8 @@ func (p Peer) Outranks(other Peer) bool {
 	return p.Group < other.Group
 }
 
-// isUnchanged reports whether no user has changed the group, as far as this member knows. After a restart, the entries
-// that it has not carried out count, too, because a power cut may have lost the news that they are committed.
+// isUnchanged reports whether, as far as this member knows, no user has changed the group. During recovery it also
+// checks the unapplied entries, because a power cut may have lost the commit index that covered them.
 func (m *GroupMember) isUnchanged() bool {
 	if m.milestones.hasUserChange {
 		return false
@@ -30,7 +30,7 @@ func (m *GroupMember) isUnchanged() bool {
 	return !slices.ContainsFunc(batches(m.unapplied), m.hasUserCommand)
 }
 
-// hasChangedPeer reports whether another member of this group knows that a user has changed it.
+// hasChangedPeer reports whether another member of this group knows of a change by a user.
 func (m *GroupMember) hasChangedPeer() bool {
 	return slices.ContainsFunc(m.peers, func(p Peer) bool { return p.Group == m.group && !p.IsUnchanged })
 }
@@ -44,19 +44,19 @@ func (m *GroupMember) hasUserCommand(b Batch) bool {
 	return false
 }
 
-// yieldToOtherGroup makes this member refuse all requests while it sees a group that outranks its own.
+// yieldToOtherGroup makes this member reject all requests while it sees a group that outranks its own.
 //
-// If no user has changed this group, the member proposes an entry that ends the group. The entry has no effect if a
-// user's change comes before it in the log. Such a group even yields to a changed one that waits for its majority.
+// If no user has changed this group, the member proposes to dissolve it. The proposal has no effect if a user's change
+// is committed first. An unchanged group yields even to a changed one that is still recovering and has no quorum yet.
 //
-// If users have changed both groups, the member goes on refusing when it no longer sees the other one, because its users
-// may already have read the log of that group.
+// If users have changed both groups, the member keeps rejecting requests after the other group disappears, because its
+// users may already have read from that group's log.
 func (m *GroupMember) yieldToOtherGroup() {
 	if !m.milestones.isEstablished || m.splitBrain.hasConflict {
 		return
 	}
 	own := Peer{Group: m.group, IsUnchanged: m.isUnchanged()}
-	if !m.hasEntries() { // an empty log says nothing about the group
+	if !m.hasEntries() { // our empty log proves nothing, so rely on our peers
 		own.IsUnchanged = !m.hasChangedPeer()
 	}
 	isOutranked := slices.ContainsFunc(m.peers, func(p Peer) bool {
@@ -71,19 +71,20 @@ func (m *GroupMember) yieldToOtherGroup() {
 	m.splitBrain.supersede(m.milestones.hasUserChange)
 	m.reads.isCurrent = false
 	if own.IsUnchanged && m.leader != etcd.None && m.now.Sub(m.lastProposal) >= electionTimeout {
-		end, _ := encodeBatch(etcd.None, 1, nil) // older versions of parking read this entry as an empty batch
+		end, _ := encodeBatch(etcd.None, 1, nil) // older releases treat this as an empty batch
 		if err := m.node.Propose(end); err == nil {
 			m.lastProposal = m.now
 		}
 	}
 }
 
-// checkRecovery decides what this member does if it has just recovered a log, and meets another group that accepts
-// commands. Then the user has probably started it with an old disk, whose log must not replace that of the running group.
+// checkRecovery handles a recovering member that finds another group serving instead of its own. It was probably
+// started from an old disk, whose log must not displace the running group's. The outcome depends on which groups users
+// have changed:
 //
-// If users have changed neither its log nor that of a peer in its group, it leaves its group, and so joins the other one:
-// no confirmed change rests on its log. If users have changed only its own group, it stays, and the other group
-// dissolves. If they have changed both, it stops.
+//   - Not ours, as far as we and our peers know: leave and join the other. No acknowledged change is lost.
+//   - Only ours: stay, and the other group will dissolve.
+//   - Both: stop with ErrOtherGroup.
 func (m *GroupMember) checkRecovery() {
 	if !m.startup.isRecovering || !m.milestones.isEstablished {
 		return

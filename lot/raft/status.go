@@ -8,40 +8,40 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// A Status describes a member, and its group as this member sees it.
+// A Status is a point-in-time view of a member and what it knows about its group.
 type Status struct {
 	Self   Peer
 	Leader ID // 0 if there is none
-	// IsFounded means that the group has had two voters, so it can accept commands.
+	// IsFounded is true once the group has had two voters, which it needs before it accepts commands.
 	IsFounded bool
-	// HasJoined means that this member has the group's log, and is a voter if the group needs its vote.
+	// HasJoined is true once this member has caught up with the log and, if the group needs its vote, become a voter.
 	HasJoined bool
-	// IsCurrent means that this member knows a leader, and has received all entries that were committed when it first
-	// heard from this leader.
+	// IsCurrent is true if this member has a leader and has applied everything that was committed when it first heard
+	// from that leader.
 	IsCurrent bool
-	// IsSuperseded means that another group outranks this one, so this member refuses all requests.
+	// IsSuperseded is true if another group outranks this one, in which case the member rejects all requests.
 	IsSuperseded bool
 	Term         uint64
-	Vote         ID     // the candidate that this member has voted for in this term; 0 if there is none
-	Votes        []ID   // the other members whose votes this member has received in this term
-	Applied      uint64 // the index of the last entry that this member has carried out
+	Vote         ID     // who this member voted for in this term, or 0
+	Votes        []ID   // other members that voted for this one in this term
+	Applied      uint64 // index of the last applied entry
 	Voters       []ID
-	OldVoters    []ID // during a change of the voters: the former ones, whose majority must still agree
+	OldVoters    []ID // outgoing voters during joint consensus, a majority of whom must still agree
 	Learners     []ID
-	Heard        time.Time // when the leader sent the last message to this member
+	Heard        time.Time // last contact with the leader
 
-	// IsWaiting means that this member has sent commands to the leader, and has no answer yet.
+	// IsWaiting is true while this member has proposals in flight.
 	IsWaiting bool
 
 	unapplied, replaced []*raftpb.Entry
 	recentlyApplied     entryRing
-	ended               int // how many members have lost their logs; one more can doom a group that is already leaderless
+	ended               int // members that lost their log; one more can doom a leaderless group, so it counts as a change
 }
 
-// tailLength is the number of entries that Status.Tail returns.
+// tailLength is the maximum number of entries that Status.Tail returns.
 const tailLength = 8
 
-// entryRing is a ring buffer in which an entry stands at its index modulo tailLength.
+// An entryRing holds recent entries, each at its index modulo tailLength.
 type entryRing [tailLength]*raftpb.Entry
 
 func (m *GroupMember) status() Status {
@@ -68,20 +68,19 @@ func (m *GroupMember) status() Status {
 	}
 }
 
-// appendUnapplied adds new entries of the log to m.uncommitted. A new entry replaces the old one with the same index,
-// and all that follow it.
+// appendUnapplied mirrors a log append in m.unapplied. Entries that conflict with the new ones move to m.replaced.
 func (m *GroupMember) appendUnapplied(entries []*raftpb.Entry) {
 	if len(entries) == 0 {
 		return
 	}
 	if kept := int(entries[0].GetIndex() - m.applied - 1); kept < len(m.unapplied) {
 		m.replaced = m.unapplied[kept:]
-		m.unapplied = m.unapplied[:kept:kept] // so that append does not overwrite m.replaced
+		m.unapplied = m.unapplied[:kept:kept] // force append to copy rather than overwrite m.replaced
 	}
 	m.unapplied = append(m.unapplied, entries...)
 }
 
-// Silence returns how long the member has heard nothing from the leader. It is 0 for the leader itself.
+// Silence returns the time since the member last heard from a leader, or 0 if it is the leader.
 func (s Status) Silence() time.Duration {
 	if s.Leader == s.Self.ID {
 		return 0
@@ -89,7 +88,6 @@ func (s Status) Silence() time.Duration {
 	return time.Since(s.Heard)
 }
 
-// equalsExceptHeard reports whether two statuses are equal, apart from the time of the last message.
 func (s Status) equalsExceptHeard(o Status) bool {
 	return s.Self == o.Self && s.Leader == o.Leader && s.IsFounded == o.IsFounded && s.HasJoined == o.HasJoined &&
 		s.IsCurrent == o.IsCurrent && s.IsSuperseded == o.IsSuperseded && s.IsWaiting == o.IsWaiting &&
@@ -98,23 +96,24 @@ func (s Status) equalsExceptHeard(o Status) bool {
 		slices.Equal(s.Learners, o.Learners) && slices.Equal(s.unapplied, o.unapplied) && slices.Equal(s.replaced, o.replaced)
 }
 
-// A Batch is an entry of the log with the commands of one process. Only Status.Tail also returns entries without commands.
+// A Batch is a log entry that holds commands from one proposer. [Status.Tail] also uses it for no-ops and
+// configuration changes.
 type Batch struct {
 	Index, Term uint64
 	Proposer    ID
 	Commands    iter.Seq2[int, []byte]
-	IsRoster    bool // the entry changes the voters or learners
+	IsRoster    bool // the entry is a configuration change
 }
 
-// Uncommitted returns the batches that this member has stored, but has not carried out, because it does not know yet
-// that they are committed.
+// Uncommitted returns the batches that this member has stored but not yet applied, usually because it doesn't know
+// whether they are committed.
 func (s Status) Uncommitted() []Batch { return batches(s.unapplied) }
 
-// Replaced returns the batches that this member had stored, but then had to replace by the entries of a new leader. It
-// returns only the batches of the latest replacement.
+// Replaced returns the batches that were dropped the last time a new leader overwrote the end of this member's log.
 func (s Status) Replaced() []Batch { return batches(s.replaced) }
 
-// Tail returns the last entries of the log, including those without commands. It lacks entries that a snapshot has replaced.
+// Tail returns the last few log entries, including those without commands. It omits entries that the member has only as
+// part of a snapshot.
 func (s Status) Tail() (all []Batch) {
 	last := s.Applied + uint64(len(s.unapplied))
 	for index := max(last, tailLength) - tailLength + 1; index <= last; index++ {

@@ -14,21 +14,21 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A member removes old entries when its log has more than defaultMaxEntries entries, or more than maxLogSize bytes. It
-// keeps the latest quarter for members that are slightly behind. Members that are further behind get a snapshot.
+// The in-memory log is compacted when it exceeds either of these limits. A quarter is kept for followers that are
+// slightly behind, and the others get a snapshot.
 const (
 	defaultMaxEntries = 20_000
 	maxLogSize        = 64 << 20
 )
 
-// storage keeps the log in memory, and makes a snapshot when the algorithm needs one.
+// storage implements etcd.Storage. It keeps the log in memory and builds snapshots on demand.
 type storage struct {
 	*etcd.MemoryStorage
 	member               *GroupMember
-	logSize              int // the size of all entries in the log, in bytes
+	logSize              int // bytes of entry data in the log
 	confState            *raftpb.ConfState
-	confIndex            uint64 // the index of the latest change of the roster
-	isApplyingConfChange bool   // the algorithm is applying a change that is not in roster yet
+	confIndex            uint64 // index at which confState took effect
+	isApplyingConfChange bool   // etcd is switching configurations, so confState is out of date
 	isEncoding           atomic.Bool
 	snapshot             atomic.Pointer[raftpb.Snapshot]
 }
@@ -37,8 +37,9 @@ func newStorage(m *GroupMember) *storage {
 	return &storage{MemoryStorage: etcd.NewMemoryStorage(), member: m}
 }
 
-// Snapshot implements etcd.Storage. A member ignores a snapshot whose roster does not list that member. So Snapshot
-// returns only a snapshot that has the latest change of the roster.
+// Snapshot returns the cached snapshot, or starts building a new one if that is too old. A usable snapshot must reach
+// the start of the log. It must also include the latest configuration change, because a member ignores a snapshot that
+// doesn't list it.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	first, _ := s.FirstIndex()
 	minIndex := max(s.confIndex, first-1)
@@ -48,7 +49,7 @@ func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	if !s.isApplyingConfChange {
 		s.maybeStartSnapshot()
 	}
-	return nil, etcd.ErrSnapshotTemporarilyUnavailable // the algorithm will ask again
+	return nil, etcd.ErrSnapshotTemporarilyUnavailable // etcd will retry
 }
 
 func (s *storage) maybeStartSnapshot() {
@@ -63,19 +64,20 @@ func (s *storage) maybeStartSnapshot() {
 	})
 }
 
-// prepareSnapshot returns a function that makes a snapshot of the present state. Another goroutine may call it later.
+// prepareSnapshot captures the applied state and returns a function that builds a snapshot of it. The function may run
+// later in another goroutine.
 func (s *storage) prepareSnapshot() func() *raftpb.Snapshot {
 	index := s.member.applied
 	term, err := s.Term(index)
 	if err != nil {
-		panic(err) // impossible: truncate keeps the last entry that was applied
+		panic(err) // impossible: maybeCompact keeps the last applied entry
 	}
 	meta := &raftpb.SnapshotMetadata{ConfState: proto.Clone(s.confState).(*raftpb.ConfState), Index: &index, Term: &term}
 	encode := s.member.snapshot()
 	return func() *raftpb.Snapshot { return &raftpb.Snapshot{Data: encode(), Metadata: meta} }
 }
 
-// load adds the content of a record from the disk.
+// load replays one record from the disk.
 func (s *storage) load(record *raftpb.Message) error {
 	if snapshot := record.GetSnapshot(); !etcd.IsEmptySnap(snapshot) {
 		if err := s.ApplySnapshot(&raftpb.Snapshot{Metadata: snapshot.GetMetadata()}); err != nil {
@@ -91,7 +93,6 @@ func (s *storage) load(record *raftpb.Message) error {
 	return s.SetHardState(&raftpb.HardState{Term: record.Term, Vote: record.Vote, Commit: record.Commit})
 }
 
-// allEntries returns all entries in the log.
 func (s *storage) allEntries() []*raftpb.Entry {
 	first, _ := s.FirstIndex()
 	last, _ := s.LastIndex()
@@ -99,7 +100,7 @@ func (s *storage) allEntries() []*raftpb.Entry {
 	return slices.Clone(entries)
 }
 
-// add appends entries to the log. A new entry replaces an old one with the same index, and all that follow it.
+// add appends entries to the log, overwriting any conflicting suffix.
 func (s *storage) add(entries []*raftpb.Entry) {
 	if err := s.Append(entries); err != nil {
 		panic(err) // impossible: the log is in memory
@@ -109,8 +110,8 @@ func (s *storage) add(entries []*raftpb.Entry) {
 	}
 }
 
-// truncate removes old entries that the member has applied. isSending means that a snapshot travels to another member.
-// Then the log may be four times as long, because that member will need the entries after the snapshot.
+// maybeCompact discards old applied entries if the log has outgrown its limits. While a snapshot is being sent, the
+// limits are four times as high, because the recipient will need the entries that follow it.
 func (s *storage) maybeCompact(applied uint64, isSending bool) {
 	maxCount, maxSize := s.member.maxEntries, maxLogSize
 	if isSending {
@@ -141,12 +142,11 @@ func (s *storage) maybeCompact(applied uint64, isSending bool) {
 	}
 }
 
-// snapshotTimeout is how long a member may take to receive the next part of a snapshot, or to confirm the snapshot.
+// snapshotTimeout is how long a follower may take to receive the next chunk of a snapshot, or to acknowledge the whole.
 const snapshotTimeout = 5 * time.Second
 
-// expireSnapshots reports a snapshot as lost if the other member has neither received a part nor confirmed the snapshot
-// for snapshotTimeout. Then the algorithm sends another one. Without this report, it would wait for the confirmation
-// for ever, and send no entries to that member.
+// expireSnapshots reports transfers that have stalled for snapshotTimeout as failed, which makes etcd retry them.
+// Otherwise etcd would wait forever for a lost acknowledgement and send that follower no more entries.
 func (m *GroupMember) expireSnapshots() {
 	var late []ID
 	m.node.WithProgress(func(id ID, _ etcd.ProgressType, p tracker.Progress) {
@@ -166,7 +166,7 @@ func (m *GroupMember) expireSnapshots() {
 	}
 }
 
-// snapshot returns a function that encodes the present state, and the numbers of the finished batches.
+// snapshot captures the deduplication table and the Machine's state, and returns a function that encodes them.
 func (m *GroupMember) snapshot() (encode func() []byte) {
 	lastApplied := maps.Clone(m.lastAppliedBatch)
 	encodeState := m.Machine.Snapshot()
@@ -180,21 +180,21 @@ func (m *GroupMember) snapshot() (encode func() []byte) {
 	}
 }
 
-// restore replaces the state by a snapshot of the leader.
+// restore installs a snapshot received from the leader.
 func (m *GroupMember) restore(s *raftpb.Snapshot) {
 	if err := m.storage.ApplySnapshot(s); err != nil {
-		panic(err) // impossible: the algorithm drops old snapshots
+		panic(err) // impossible: etcd drops outdated snapshots
 	}
 	if err := m.restoreState(s); err != nil {
-		panic(err) // impossible: the leader's Machine has encoded the snapshot
+		panic(err) // impossible: the leader's Machine encoded the snapshot
 	}
 	m.unapplied = nil
 	m.recentlyApplied = entryRing{}
 	m.storage.logSize = 0
-	m.writes.failBatches(m.lastAppliedBatch[m.id], ErrUnknown) // the snapshot may have their effects, but not the answers
+	m.writes.failBatches(m.lastAppliedBatch[m.id], ErrUnknown) // the snapshot may include their effects, but not their results
 }
 
-// restoreState takes the state, the roster and the numbers of the finished batches from a snapshot.
+// restoreState loads the deduplication table, the configuration and the Machine's state from s.
 func (m *GroupMember) restoreState(s *raftpb.Snapshot) error {
 	b := s.GetData()
 	count, n := binary.Uvarint(b)

@@ -7,8 +7,8 @@ import (
 	etcd "go.etcd.io/raft/v3"
 )
 
-// These errors say why the group has not answered a command. After ErrUnknown, the group may still carry out the
-// command. After any other of these errors, it never will.
+// These errors explain why a request failed. After ErrUnknown the command may still be applied. After the others it
+// never will be.
 var (
 	ErrTooFew   = errors.New("fewer than two processes vote")
 	ErrNoLeader = errors.New("the processes that see each other are no majority")
@@ -17,17 +17,16 @@ var (
 )
 
 const (
-	// A caller waits minRequestTimeout for an answer. If a link or a disk is slow, it waits longer, but at most
-	// maxRequestTimeout.
+	// Bounds for [RequestTimeout], which grows with network and disk latency.
 	minRequestTimeout = 1800 * time.Millisecond
 	maxRequestTimeout = 5 * time.Second
-	// newLeaderTimeout is how long a member that sees no majority waits for a new leader before it refuses requests. If
-	// only the leader has died, the others elect a new one much earlier.
+	// newLeaderTimeout is how long a leaderless member that sees no quorum waits before it starts rejecting requests
+	// immediately. If only the leader has died, the others elect a new one well within this time.
 	newLeaderTimeout = 3 * electionTimeout / 2
 )
 
-// rttWithFsync returns how long a message and its answer take if the answer waits for a sync, as a vote and the
-// confirmation of an entry do. It assumes the slowest link and the slowest disk.
+// rttWithFsync estimates the round-trip time of a message whose reply needs an fsync, such as a vote request or an
+// append. It assumes the slowest link and the slowest disk.
 func (m *GroupMember) rttWithFsync() time.Duration {
 	syncTime := m.saves.syncTime
 	for _, p := range m.peers {
@@ -36,9 +35,9 @@ func (m *GroupMember) rttWithFsync() time.Duration {
 	return m.roundTrip + syncTime
 }
 
-// RequestTimeout returns how long a caller may wait for an answer of the group, if a message, a sync and the answer to
-// the message together take rttWithFsync. An answer needs up to two such trips: from this member to the leader, and from
-// the leader to the other voters. An election needs two more, and so does a new connection.
+// RequestTimeout returns how long a request may take, given the time for one round trip plus an fsync. It allows for
+// six such trips, within fixed bounds: two for the request (to the leader, and from there to the voters), two for an
+// election and two for a new connection.
 func RequestTimeout(rttWithFsync time.Duration) time.Duration {
 	return min(max(minRequestTimeout, 6*rttWithFsync), maxRequestTimeout)
 }
@@ -50,11 +49,11 @@ func (m *GroupMember) requestTimeout() time.Duration {
 	return RequestTimeout(m.rttWithFsync())
 }
 
-// resendDelay returns how long this member waits for an answer of the leader before it sends a message again.
+// resendDelay returns how long to wait before resending a batch or a ReadIndex request to the same leader.
 func (m *GroupMember) resendDelay() time.Duration { return max(electionTimeout, 3*m.rttWithFsync()) }
 
-// waitLimit returns how long a request may wait in the present state of the group, and the error that it gets after
-// this time. Writes that this member has already sent to the leader have another limit: see pendingWrites.expire.
+// waitLimit returns how long a request may wait in the group's current state, and the error that it then fails with.
+// Writes that are already in flight have a separate limit; see pendingWrites.expire.
 func (m *GroupMember) waitLimit() (limit time.Duration, reason error) {
 	canServe := m.milestones.isEstablished && len(m.conf.voters) > 1
 	mayGetLeader := m.now.Sub(m.leaderlessSince) <= newLeaderTimeout || m.now.Sub(m.lastStranger) <= minRequestTimeout
@@ -66,7 +65,7 @@ func (m *GroupMember) waitLimit() (limit time.Duration, reason error) {
 	case !canServe && len(m.peers) == 0:
 		return 0, ErrTooFew
 	case !canServe:
-		return m.requestTimeout(), ErrTooFew // the group is about to begin
+		return m.requestTimeout(), ErrTooFew // a group is about to form
 	case m.leader == etcd.None && !mayGetLeader && !m.seesQuorum():
 		return 0, ErrNoLeader
 	}

@@ -10,24 +10,22 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A group has five voters if at least five processes live, and otherwise three. Three voters survive the death of one,
-// and five the death of two. With five processes and only three voters, a broken network could leave two voters on the
-// smaller side, and the larger side could not go on. All other members copy the log as learners, and replace a voter
-// that dies.
+// A group has five voters if there are at least five live processes, and three otherwise. If only three of five
+// processes voted, a partition could leave two voters on the smaller side and make the larger side unavailable. All
+// other members are learners, ready to replace a voter that dies.
 const (
 	fewVoters  = 3
 	manyVoters = 5
 )
 
-// maxPromotionLag is the largest number of log entries that a learner may lack when it becomes a voter.
+// maxPromotionLag is the number of entries by which a learner may trail the leader and still be promoted.
 const maxPromotionLag = 1000
 
-// restartTimeout is how long a missing voter with a Disk keeps its vote. The voter will probably come back with its
-// log, so the leader does not replace it at once.
+// restartTimeout is how long the leader waits before replacing a missing voter that has a Disk, and so will probably
+// return with its log.
 const restartTimeout = time.Minute
 
-// A roster lists the members of a group. The voters elect the leader and confirm entries, and the learners only copy
-// the log.
+// A configuration lists a group's members by role. It is a simplified raftpb.ConfState.
 type configuration struct {
 	voters, learners []ID
 	outgoing         []ID // the previous voters, during joint consensus
@@ -35,23 +33,22 @@ type configuration struct {
 
 func (c configuration) isJoint() bool { return len(c.outgoing) > 0 }
 
-// A process is a living process that belongs to the group, or could join it.
+// A process is an actual or potential member, as seen when planning a configuration.
 type process struct {
 	id         ID
-	isUpToDate bool // the process has nearly the whole log
+	isUpToDate bool // close enough to the leader's log to be promoted
 	isLeaving  bool
 	hasDisk    bool
 }
 
-// target returns the roster that the group should have now. hasLostVoter means that the process of a voter has
-// certainly ended. calm is the time since a process last came or went.
+// target returns the configuration that the group should move to. hasLostVoter means that some voter won't return, and
+// stableFor is the time since a peer last appeared or disappeared.
 //
-// A dead voter stays in the roster until a learner can replace it. It would not help to remove the voter earlier,
-// because two voters must agree in a group of two as well as in a group of three. And if the voter is not dead but only
-// cut off, it can vote again later. But target removes a dead voter at once if the living voters would otherwise
-// not be a majority of all voters.
+// A dead voter is kept until a learner can replace it. Removing it sooner wouldn't help, because the quorum is two for
+// both two and three voters, and a voter that is merely partitioned may return. It is dropped at once only if keeping
+// it would leave the live voters without a majority.
 func (c configuration) target(live []process, hasLostVoter bool, stableFor time.Duration) (next configuration) {
-	var eligible, learners []ID // the processes that can vote, and all other living ones
+	var eligible, learners []ID // eligible processes can vote, and current voters come first
 	for _, p := range live {
 		if !p.isLeaving && slices.Contains(c.voters, p.id) {
 			eligible = append(eligible, p.id)
@@ -91,9 +88,9 @@ func (c configuration) target(live []process, hasLostVoter bool, stableFor time.
 	return next
 }
 
-// votersWanted returns how many voters the group should have. able is the number of processes that can vote now, and
-// count is the number of all living processes. A group with five voters goes back to three only if the process of a
-// voter has certainly ended, or is about to end. A voter that is only cut off will return.
+// votersWanted returns the desired number of voters, given how many processes are live and how many of those are
+// eligible to vote. A group shrinks from five to three only if a voter is gone for good or about to leave, because one
+// that is merely partitioned will return.
 func (c configuration) votersWanted(eligible, live int, hasLostVoter bool) int {
 	isLarge := len(c.voters) > fewVoters
 	switch {
@@ -119,7 +116,7 @@ func (c configuration) countLive(live []process, ids []ID) (n int) {
 	return n
 }
 
-// changesTo returns the configuration changes that lead from the roster r to next.
+// changesTo returns the changes that turn c into next.
 func (c configuration) changesTo(next configuration) (all []*raftpb.ConfChangeSingle) {
 	add := func(kind raftpb.ConfChangeType, ids, except []ID) {
 		for _, id := range ids {
@@ -134,10 +131,11 @@ func (c configuration) changesTo(next configuration) (all []*raftpb.ConfChangeSi
 	return all
 }
 
-// maybeProposeConfChange proposes the next change of the roster, if this member leads the group.
+// maybeProposeConfChange lets the leader move the group towards the target configuration. A leader that is leaving
+// transfers leadership instead, if another voter is up to date.
 //
-// Replacing a voter takes two log entries (joint consensus). Between them, the roster already lists the new voter, but
-// commits and elections need a majority of the old voters as well.
+// Replacing a voter uses joint consensus and takes two log entries. Between them, m.conf.voters already lists the new
+// voter, but commits and elections also need a majority of m.conf.outgoing.
 func (m *GroupMember) maybeProposeConfChange() {
 	if m.leader != m.id || m.splitBrain.isSuperseded {
 		return
@@ -147,7 +145,7 @@ func (m *GroupMember) maybeProposeConfChange() {
 		return
 	}
 	if !m.seesQuorum() {
-		return // no majority could agree to a change
+		return // the change couldn't be committed
 	}
 	live := m.liveProcesses()
 	if m.isLeaving {
@@ -162,7 +160,7 @@ func (m *GroupMember) maybeProposeConfChange() {
 	expected, hasLostVoter := m.expectedProcesses(live)
 	next := m.conf.target(expected, hasLostVoter, m.now.Sub(m.lastPeerChange))
 	if len(next.voters) == 0 {
-		return // this is the last process, and it leaves
+		return // the last process is leaving
 	}
 	changes := m.conf.changesTo(next)
 	if len(changes) == 0 {
@@ -173,8 +171,8 @@ func (m *GroupMember) maybeProposeConfChange() {
 	}
 }
 
-// isConfSettled reports whether exactly the living processes vote, and none of them leaves. This is the usual case, in
-// which the leader need not plan a roster for each message.
+// isConfSettled reports whether the voters are exactly the live processes and none of them is leaving. This is the
+// common case, and it saves the leader from planning a configuration for every message.
 func (m *GroupMember) isConfSettled() bool {
 	c := m.conf
 	if m.isLeaving || len(c.learners) > 0 || len(c.voters) != len(m.peers)+1 {
@@ -189,13 +187,12 @@ func (m *GroupMember) isConfSettled() bool {
 	return true
 }
 
-// expectedProcesses returns the processes for which the leader plans the roster. A voter with a Disk will probably come
-// back. So the leader treats such a voter as a living process until the voter has been missing for restartTimeout.
-// hasLostVoter reports whether any voter will not come back.
+// expectedProcesses returns the processes to plan the configuration for, and whether any voter is gone for good. A
+// voter with a Disk is expected to return, so it is included even if it is leaving, until it has been missing for
+// restartTimeout.
 //
-// If the node of such a voter runs again without the disk, the leader does not wait, but it takes only one vote in this
-// way per restartTimeout. So if a user restarts one node after the other with a wrong --data, the right directories are
-// still a majority of the voters.
+// If its node comes back without the disk, the leader stops waiting, but for at most one voter per restartTimeout. That
+// way, the original directories still hold a quorum during a rolling restart with the wrong --data.
 func (m *GroupMember) expectedProcesses(live []process) (expected []process, hasLostVoter bool) {
 	for _, p := range live {
 		if p.hasDisk && slices.Contains(m.conf.voters, p.id) {
@@ -216,7 +213,7 @@ func (m *GroupMember) expectedProcesses(live []process) (expected []process, has
 	return expected, hasLostVoter
 }
 
-// liveProcesses returns this process and all its peers that have another ID and do not belong to another group.
+// liveProcesses returns this process and its peers, except those that belong to another group or have the same ID.
 func (m *GroupMember) liveProcesses() []process {
 	isUpToDate := make(map[ID]bool)
 	m.node.WithProgress(func(id ID, _ etcd.ProgressType, p tracker.Progress) {
@@ -232,10 +229,9 @@ func (m *GroupMember) liveProcesses() []process {
 	return all
 }
 
-// applyConfChange applies a committed change of the roster.
 func (m *GroupMember) applyConfChange(e *raftpb.Entry) {
 	var change raftpb.ConfChangeI
-	if e.GetType() == raftpb.EntryConfChange { // bootstrap has made this entry
+	if e.GetType() == raftpb.EntryConfChange { // only bootstrap writes the older format
 		change = unmarshal(e.GetData(), new(raftpb.ConfChange))
 	} else {
 		change = unmarshal(e.GetData(), new(raftpb.ConfChangeV2))
@@ -267,7 +263,7 @@ func (m *GroupMember) setConfState(s *raftpb.ConfState, index uint64) {
 	m.lastProposal = m.now.Add(-electionTimeout)
 }
 
-// hashVoters returns a number that is equal for two members if both know the same voters.
+// hashVoters returns a fingerprint of the voters for comparison with peers. All joint configurations hash to 1.
 func (m *GroupMember) hashVoters() (hash uint64) {
 	if m.conf.isJoint() {
 		return 1
@@ -278,9 +274,9 @@ func (m *GroupMember) hashVoters() (hash uint64) {
 	return hash
 }
 
-// canTolerateFailure reports whether another member may end now without danger to the group. For this, this member must
-// have the group's log, and be a voter if the group needs its vote. All living voters must also know the same list of
-// voters. Otherwise the group could wait for the vote of a dead process.
+// canTolerateFailure reports whether this member has joined fully enough for another to exit safely. It must be caught
+// up, and must be a voter if the quorum would otherwise be lost. All live voters must also agree on the configuration,
+// or the group could end up waiting for a dead process's vote.
 func (m *GroupMember) canTolerateFailure() bool {
 	if m.conf.isJoint() || !m.reads.isCurrent {
 		return false
@@ -297,7 +293,7 @@ func (m *GroupMember) canTolerateFailure() bool {
 
 func unmarshal[M proto.Message](data []byte, m M) M {
 	if err := proto.Unmarshal(data, m); err != nil {
-		panic(err) // impossible: a leader has encoded data
+		panic(err) // impossible: a leader encoded the data
 	}
 	return m
 }

@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// A diskWriter carries out the saves of a member in a goroutine of its own. The saves that arrive during one sync share
-// the next one.
+// A diskWriter writes a member's saves in its own goroutine. It does group commit: saves that arrive during one fsync
+// share the next.
 type diskWriter struct {
 	disk Disk
-	wake chan struct{} // has an element if there are new saves; closes when no more will come
+	wake chan struct{} // signals new saves; closed on shutdown
 
 	mu        sync.Mutex
 	saves     []Save
-	busySince time.Time // zero while the writer waits for saves
+	busySince time.Time // zero while idle
 }
 
-// add does not block.
+// add queues saves without blocking.
 func (w *diskWriter) add(saves []Save) {
 	if len(saves) == 0 {
 		return
@@ -30,7 +30,7 @@ func (w *diskWriter) add(saves []Save) {
 	}
 }
 
-// run writes the saves until w.wake closes or the disk fails, and reports each result that matters to the member.
+// run writes saves until w.wake is closed or the disk fails. It reports every result that the member needs to act on.
 func (w *diskWriter) run(report func(Input)) {
 	for range w.wake {
 		w.mu.Lock()
@@ -51,7 +51,7 @@ func (w *diskWriter) run(report func(Input)) {
 	}
 }
 
-// DiskWait returns how long the Disk has been working on its present task, or 0 if it has none.
+// DiskWait returns how long the current disk write has been running, or 0 if the disk is idle.
 func (l *Loop) DiskWait() time.Duration {
 	l.writer.mu.Lock()
 	defer l.writer.mu.Unlock()

@@ -10,41 +10,39 @@ import (
 )
 
 const (
-	// maxBatchBytes is the size in bytes at which a batch is full. A larger batch would delay the heartbeats behind it.
+	// maxBatchBytes is the size at which a batch is full. Larger batches would delay the heartbeats queued behind them.
 	maxBatchBytes = 256 << 10
-	// batchInterval is how long a member waits for the answer to its latest batch before it sends another one. On a fast
-	// network, the answer comes earlier, and the member can send the next batch at once. This batch gets all commands that
-	// have come in the meantime.
+	// batchInterval is how long a batch in flight holds back the next one, which then takes the commands that arrived
+	// in the meantime. On a fast network the batch is applied sooner, which ends the wait.
 	batchInterval = 50 * time.Millisecond
 )
 
-// A Write asks the group to carry out a command.
+// A Write is a request to replicate and apply a command. Answer receives the result of [Machine.Apply] or an error.
 type Write struct {
 	Command []byte
-	Answer  func(answer any, err error) // must return at once
+	Answer  func(answer any, err error) // must not block
 	since   time.Time
 }
 
-// pendingWrites has the commands of this process that have no answer yet. The member sends them to the leader in
-// numbered batches. So the group can recognize a batch that it gets twice: it carries out a batch only if the number is
-// higher than that of the last batch from the same process.
+// pendingWrites tracks this process's unanswered writes. They are proposed in batches with increasing sequence numbers.
+// Resending is safe because a batch is applied only if its number is higher than that of its proposer's last applied batch.
 type pendingWrites struct {
 	waiting    []*Write
-	inflight   []*batch // the batches without an answer, in the order of their numbers
-	lastSeq    uint64   // the number of the latest batch
-	mustResend bool     // the leader may have lost the batches
+	inflight   []*batch // ordered by seq
+	lastSeq    uint64
+	mustResend bool // the leader has changed and may not have the batches in flight
 }
 
-// A batch contains commands that a member sends to the leader in one message.
+// A batch is a set of writes proposed as a single log entry.
 type batch struct {
 	seq       uint64
 	data      []byte
-	writes    []*Write  // an element is nil if its write has waited for too long, and already got an error
-	firstSent time.Time // when the member first sent the batch
-	lastSent  time.Time // when the member last sent the batch
+	writes    []*Write // an element becomes nil when its write times out
+	firstSent time.Time
+	lastSent  time.Time
 }
 
-// proposeBatches sends the next batch to the leader. It also sends those batches again that the leader may have lost.
+// proposeBatches resends the batches that the leader may have lost, then proposes a new one if it is due.
 func (m *GroupMember) proposeBatches() {
 	w := &m.writes
 	if !m.canSendRequests() || len(m.conf.voters) < 2 {
@@ -60,7 +58,7 @@ func (m *GroupMember) proposeBatches() {
 		b.lastSent = m.now
 	}
 	w.mustResend = false
-	// The first leader begins with an empty batch, so that other groups learn that this group accepts commands.
+	// The first leader proposes a batch even if it is empty, so that other groups can tell that this one is serving.
 	isFirst := !m.milestones.hasAppliedBatch && m.leader == m.id && len(w.inflight) == 0
 	if len(w.waiting) == 0 && !isFirst {
 		return
@@ -70,7 +68,7 @@ func (m *GroupMember) proposeBatches() {
 	}
 	data, count := encodeBatch(m.id, w.lastSeq+1, w.waiting)
 	if err := m.node.Propose(data); err != nil {
-		return // no leader accepts commands now, so the commands stay in w.waiting
+		return // the writes stay queued until a leader accepts them
 	}
 	w.lastSeq++
 	w.inflight = append(w.inflight, &batch{
@@ -82,11 +80,12 @@ func (m *GroupMember) proposeBatches() {
 	})
 	w.waiting = w.waiting[count:]
 	if len(w.waiting) == 0 {
-		w.waiting = make([]*Write, 0, count) // the next batch will probably be as large
+		w.waiting = make([]*Write, 0, count) // the next batch will probably be of similar size
 	}
 }
 
-// applyBatch carries out a batch of commands. It skips a batch that the group has carried out before.
+// applyBatch applies a committed batch unless it is a duplicate, and answers any writes that came from this member. A
+// batch without a proposer is a request to dissolve the group.
 func (m *GroupMember) applyBatch(data []byte) {
 	proposer, seq, commands := decodeBatch(data)
 	if proposer == etcd.None {
@@ -113,9 +112,8 @@ func (m *GroupMember) applyBatch(data []byte) {
 	}
 }
 
-// takeBatch removes and returns the batch of this member that the group carries out now. It returns nil if the commands
-// have an answer already. From now on, the group skips all earlier batches of this member. So takeBatch puts the
-// commands of those batches back into the queue.
+// takeBatch removes and returns the batch in flight numbered seq, or nil if its writes have already been answered.
+// Earlier batches have been overtaken and will now be skipped as duplicates, so it requeues their writes.
 func (m *GroupMember) takeBatch(seq uint64) (taken *batch) {
 	w := &m.writes
 	var requeued []*Write
@@ -130,13 +128,13 @@ func (m *GroupMember) takeBatch(seq uint64) (taken *batch) {
 	}
 	if len(requeued) > 0 {
 		w.waiting = append(requeued, w.waiting...)
-		slices.SortStableFunc(w.waiting, func(a, b *Write) int { return a.since.Compare(b.since) }) // expire needs this order
+		slices.SortStableFunc(w.waiting, func(a, b *Write) int { return a.since.Compare(b.since) }) // expire relies on this order
 	}
 	return taken
 }
 
-// failBatches removes the batches up to the number upTo, and answers their commands with err. This member can no
-// longer learn how the group answers them.
+// failBatches fails the batches in flight, up to and including number upTo, with err. It is called when this member can
+// no longer learn their results.
 func (w *pendingWrites) failBatches(upTo uint64, err error) {
 	for len(w.inflight) > 0 && w.inflight[0].seq <= upTo {
 		for _, write := range w.inflight[0].writes {
@@ -148,13 +146,12 @@ func (w *pendingWrites) failBatches(upTo uint64, err error) {
 	}
 }
 
-// expire answers the writes that have waited for too long. limit applies to writes that are in no batch yet: they get
-// the error reason. patience applies to writes that this member has sent to the leader: they get ErrUnknown, because
-// the group may still carry them out.
+// expire fails the writes that have timed out. A queued write fails with reason after limit. A write in flight fails
+// after inflightLimit with ErrUnknown, because it may still be applied.
 func (w *pendingWrites) expire(now time.Time, inflightLimit, limit time.Duration, reason error) {
 	w.inflight = slices.DeleteFunc(w.inflight, func(b *batch) bool {
 		if len(b.writes) == 0 {
-			return false // keeps the group's first batch, which has no writes
+			return false // keep the group's empty first batch
 		}
 		for i, write := range b.writes {
 			if write == nil {
@@ -177,7 +174,7 @@ func (w *pendingWrites) expire(now time.Time, inflightLimit, limit time.Duration
 	})
 }
 
-// encodeBatch puts the first writes into a batch, and returns how many of them it contains.
+// encodeBatch encodes writes from the front of all until the batch is full, and returns how many it took.
 func encodeBatch(proposer ID, seq uint64, all []*Write) (b []byte, count int) {
 	size := 2 * binary.MaxVarintLen64
 	for count < len(all) && size < maxBatchBytes {
