@@ -1,5 +1,5 @@
-// Package spans stores sets of sequence numbers as ranges. Such a set needs little memory if most of
-// its numbers are consecutive.
+// Package spans implements sets of sequence numbers as sorted ranges, which is compact when most numbers are
+// consecutive.
 package spans
 
 import (
@@ -8,14 +8,13 @@ import (
 	"sort"
 )
 
-// A Set is a set of numbers below 2^64-1. The spans are in ascending order, with a gap between any two.
-// The zero value is an empty set.
+// A Set holds numbers below 2^64-1. Its spans are sorted, and never overlap or touch. The zero value is empty.
 type Set []Span
 
-// A Span is the range of numbers from First to Last, both included.
+// A Span is the inclusive range from First to Last.
 type Span struct{ First, Last uint64 }
 
-// search returns the index of the first span that ends at n or later.
+// search returns the index of the first span with Last >= n, or len(s).
 func (s Set) search(n uint64) int {
 	return sort.Search(len(s), func(i int) bool { return s[i].Last >= n })
 }
@@ -23,7 +22,7 @@ func (s Set) search(n uint64) int {
 // Has reports whether n is in the set.
 func (s Set) Has(n uint64) bool { return s.Covers(Span{n, n}) }
 
-// Covers reports whether the set has every number of x.
+// Covers reports whether the set contains all of x.
 func (s Set) Covers(x Span) bool {
 	i := s.search(x.Last)
 	return i < len(s) && s[i].First <= x.First
@@ -37,7 +36,7 @@ func (s Set) Beyond(n uint64) uint64 {
 	return n
 }
 
-// Max returns the highest n for which the set has all numbers from 1 to n, or 0 if the set lacks 1.
+// Max returns the end of the span that starts at 1, or 0 if there is none. This is the set's entry in a version vector.
 func (s Set) Max() uint64 {
 	if len(s) > 0 && s[0].First == 1 {
 		return s[0].Last
@@ -45,7 +44,7 @@ func (s Set) Max() uint64 {
 	return 0
 }
 
-// Cloud returns the numbers in the set that are above Max. Each of them comes after a gap.
+// Cloud returns the dot cloud: the numbers beyond the first gap, above [Set.Max]. The result aliases s.
 func (s Set) Cloud() Set {
 	if s.Max() > 0 {
 		return s[1:]
@@ -80,9 +79,9 @@ func (s Set) Each(yield func(uint64) bool) {
 	}
 }
 
-// Insert adds n and reports whether n was new. If the number of spans stays the same, Insert changes them in place.
+// Insert adds n and reports whether it was new. Unless the number of spans changes, it updates them in place.
 func (s *Set) Insert(n uint64) bool {
-	if last := len(*s) - 1; last >= 0 && n > 0 && (*s)[last].Last == n-1 { // most numbers come in order
+	if last := len(*s) - 1; last >= 0 && n > 0 && (*s)[last].Last == n-1 { // fast path: numbers usually arrive in order
 		(*s)[last].Last = n
 		return true
 	}
@@ -93,14 +92,14 @@ func (s *Set) Insert(n uint64) bool {
 	return true
 }
 
-// Add adds the numbers in x. It returns the numbers that were new, as spans.
+// Add inserts all of x and returns the parts that were new.
 func (s *Set) Add(x Span) (fresh []Span) {
 	fresh = Set{x}.Without(*s)
 	s.merge(x)
 	return fresh
 }
 
-// merge adds the numbers in x. It combines x with the spans that overlap or touch it.
+// merge inserts x, coalescing it with any spans that it overlaps or touches.
 func (s *Set) merge(x Span) {
 	all := *s
 	from := all.search(x.First - min(x.First, 1))
@@ -111,7 +110,7 @@ func (s *Set) merge(x Span) {
 	*s = slices.Replace(all, from, to, x)
 }
 
-// Union returns a new set with all numbers of s and o.
+// Union returns the union of s and o as a new set.
 func (s Set) Union(o Set) Set {
 	all := slices.Clone(s)
 	for _, x := range o {
@@ -120,10 +119,10 @@ func (s Set) Union(o Set) Set {
 	return all
 }
 
-// Without returns a new set with the numbers of s that are not in o.
+// Without returns the difference s - o as a new set.
 func (s Set) Without(o Set) Set {
 	gaps := make(Set, 0, len(o)+1)
-	next := uint64(0) // next is the lowest number above the visited spans of o
+	next := uint64(0) // start of the next gap in o
 	for _, x := range o {
 		if x.First > next {
 			gaps = append(gaps, Span{next, x.First - 1})
@@ -133,7 +132,7 @@ func (s Set) Without(o Set) Set {
 	return s.Meet(append(gaps, Span{next, math.MaxUint64}))
 }
 
-// Meet returns a new set with the numbers that are in both s and o.
+// Meet returns the intersection of s and o as a new set.
 func (s Set) Meet(o Set) (both Set) {
 	for len(s) > 0 && len(o) > 0 {
 		overlap := Span{max(s[0].First, o[0].First), min(s[0].Last, o[0].Last)}
