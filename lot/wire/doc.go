@@ -1,8 +1,8 @@
-// Package wire has the messages that nodes send each other: parking.proto and the code generated from it. It
-// does not check messages. lot/crdt and the packages of node check each message before they use it.
+// Package wire holds the messages that nodes exchange, generated from parking.proto. Start with that file. Messages are
+// not validated here, so lot/crdt and the node packages must check what they receive.
 package wire
 
 //go:generate sh ../../scripts/tools/generate
 
-// Schema is the version of the messages that this program writes.
+// Schema is the protocol version sent in handshakes and pulls.
 const Schema = 1
