@@ -11,24 +11,24 @@ import (
 )
 
 var (
-	// ErrMalformed is the error for a message that no correct node sends.
+	// ErrMalformed indicates a message that no correct node would send.
 	ErrMalformed = errors.New("crdt: malformed message")
 
-	// ErrNewer is the error for a message with mutations of a kind that only newer programs know.
+	// ErrNewer indicates that a message contains a kind of mutation introduced by a newer version of parking.
 	ErrNewer = errors.New("crdt: changes of a kind that this version of parking does not know; upgrade this node")
 
-	// ErrForged is the error for a message with a mutation that names the receiving replica as its author,
-	// although that replica never made it. ErrForged wraps ErrMalformed.
+	// ErrForged indicates a dot that is attributed to the receiving replica but was never issued by it. It wraps
+	// [ErrMalformed].
 	ErrForged = fmt.Errorf("%w: forged", ErrMalformed)
 
-	// ErrInvalid is the error for a message with an invalid value, such as a plate with a line break. Decode counts
-	// such a value as removed. So a later version of the program that allows more values must not write them while the
-	// cluster still has nodes with an earlier version.
+	// ErrInvalid indicates a well-formed message with an invalid value, such as a plate containing a newline. [Decode]
+	// treats such a value as removed, so a future version that allows more values must not write them until every node
+	// has been upgraded.
 	ErrInvalid = errors.New("crdt: a value that no lot may hold was left out")
 )
 
-// Joinable reports whether the caller should join the mutations that Decode returned together with err. The result is
-// true if err is nil, and also if Decode has only left out some values.
+// Joinable reports whether the mutations that [Decode] returned along with err should be joined. They should if err is
+// nil or only means that some values were skipped.
 func Joinable(err error) bool {
 	return err == nil || errors.Is(err, ErrNewer) || errors.Is(err, ErrInvalid)
 }
@@ -39,15 +39,13 @@ const (
 	MaxValue = 256
 )
 
-// maxReplicas limits the number of replicas in one message.
 const maxReplicas = 1 << 16
 
-// malformed returns an error that wraps ErrMalformed and has a formatted text.
 func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrMalformed, fmt.Sprintf(format, args...))
 }
 
-// DecodeReplica returns the replica with this name and incarnation, or an error if the name is invalid.
+// DecodeReplica is like [NewReplica] for untrusted input. It returns [ErrMalformed] if the name is invalid.
 func DecodeReplica(node string, incarnation uint64) (Replica, error) {
 	if !lot.ValidName(node) {
 		return Replica{}, malformed("node name %.40q", node)
@@ -55,7 +53,7 @@ func DecodeReplica(node string, incarnation uint64) (Replica, error) {
 	return NewReplica(node, incarnation), nil
 }
 
-// EncodeVersion converts a version, which says what a replica has seen, to a message for other nodes.
+// EncodeVersion converts v to its wire form, a version vector and a dot cloud.
 func EncodeVersion(v Version) *wire.Version {
 	w := &wire.Version{}
 	for rep, s := range v.Seen() {
@@ -68,7 +66,7 @@ func EncodeVersion(v Version) *wire.Version {
 	return w
 }
 
-// DecodeVersion checks a message from another node and converts it to a version.
+// DecodeVersion is the inverse of [EncodeVersion]. It validates w, and all its errors wrap [ErrMalformed].
 func DecodeVersion(w *wire.Version) (Version, error) {
 	if len(w.GetRows()) > maxReplicas {
 		return Version{}, malformed("%d replicas", len(w.GetRows()))
@@ -91,7 +89,7 @@ func DecodeVersion(w *wire.Version) (Version, error) {
 		if last > 0 {
 			s = spans.Set{{First: 1, Last: last}}
 		}
-		last++ // the cloud must begin after a gap, so it cannot contain max+1
+		last++ // the cloud starts after a gap, so it can't contain max+1
 		for _, seq := range wr.GetCloud() {
 			if seq <= last || seq > MaxSeq {
 				return Version{}, malformed("%d after %d in the cloud of %v", seq, last, rep)

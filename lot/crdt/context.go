@@ -8,25 +8,25 @@ import (
 	"parking/lot/spans"
 )
 
-// A Version is a causal context: the set of dots (IDs of mutations) that a replica has seen. The zero value is empty.
-// Versions that this package returns never change.
+// A Version is a causal context: the set of dots that a replica has seen. It is equivalent to a version vector plus a
+// dot cloud for the dots that arrived out of order. The zero value is empty, and versions returned by this package are
+// immutable.
 type Version struct{ seqs map[Replica]spans.Set }
 
-// Contains reports whether the replica has seen d.
+// Contains reports whether d is in v.
 func (v Version) Contains(d Dot) bool { return v.seqs[d.Replica].Has(d.Seq) }
 
-// Max returns the highest n for which v contains all mutations of replica r from 1 to n.
+// Max returns r's entry in the version vector: the highest n such that v contains r's dots 1 to n.
 func (v Version) Max(r Replica) uint64 { return v.seqs[r].Max() }
 
-// Of returns the part of v with the mutations of one node. A node becomes a new replica each time it restarts, so this
-// part can have several replicas.
+// Of restricts v to one node's dots. The result can span several replicas, because every restart creates a new one.
 func (v Version) Of(node string) Version {
 	of := Version{maps.Clone(v.seqs)}
 	maps.DeleteFunc(of.seqs, func(rep Replica, _ spans.Set) bool { return rep.Node() != node })
 	return of
 }
 
-// Lag returns how many dots v lacks although it contains later dots of the same replicas.
+// Lag counts the dots in v's gaps: those that are missing although a later dot from the same replica is present.
 func (v Version) Lag() (n uint64) {
 	for _, s := range v.seqs {
 		n += s.Last() - s.Size()
@@ -44,7 +44,7 @@ func (v Version) Covers(o Version) bool {
 	return true
 }
 
-// Meet returns the dots that are in both v and o.
+// Meet returns the intersection of v and o.
 func (v Version) Meet(o Version) Version {
 	both := Version{make(map[Replica]spans.Set, len(v.seqs))}
 	for rep, ours := range v.seqs {
@@ -53,7 +53,7 @@ func (v Version) Meet(o Version) Version {
 	return both
 }
 
-// Seen yields each replica with the sequence numbers of its dots in v. The replicas are sorted.
+// Seen yields each replica in sorted order, with its sequence numbers. The caller must not modify the sets.
 func (v Version) Seen() iter.Seq2[Replica, spans.Set] {
 	return func(yield func(Replica, spans.Set) bool) {
 		for _, rep := range slices.SortedFunc(maps.Keys(v.seqs), Replica.Compare) {
@@ -64,7 +64,7 @@ func (v Version) Seen() iter.Seq2[Replica, spans.Set] {
 	}
 }
 
-// Replicas yields each replica r in v, together with v.Max(r). The replicas are sorted.
+// Replicas yields the version vector: each replica in sorted order, with its [Version.Max].
 func (v Version) Replicas() iter.Seq2[Replica, uint64] {
 	return func(yield func(Replica, uint64) bool) {
 		for rep, s := range v.Seen() {
@@ -75,7 +75,7 @@ func (v Version) Replicas() iter.Seq2[Replica, uint64] {
 	}
 }
 
-// set replaces the sequence numbers of a replica in v.
+// set replaces rep's sequence numbers, dropping rep from v if s is empty.
 func (v Version) set(rep Replica, s spans.Set) {
 	v.seqs[rep] = s
 	if len(s) == 0 {
@@ -83,7 +83,7 @@ func (v Version) set(rep Replica, s spans.Set) {
 	}
 }
 
-// add adds d to v, and updates h, which is the hash of v. It reports whether d was new.
+// add inserts d and reports whether it was new. It updates h incrementally so that h stays equal to v.hash().
 func (v *Version) add(d Dot, h *hashSum) (isNew bool) {
 	before := v.seqs[d.Replica]
 	oldMax := before.Max()
@@ -94,7 +94,7 @@ func (v *Version) add(d Dot, h *hashSum) (isNew bool) {
 	if v.seqs == nil {
 		v.seqs = make(map[Replica]spans.Set)
 	}
-	if len(s) != len(before) { // otherwise Insert has changed the set of v in place
+	if len(s) != len(before) { // otherwise Insert updated the stored set in place
 		v.seqs[d.Replica] = s
 	}
 	newMax := s.Max()
@@ -105,19 +105,18 @@ func (v *Version) add(d Dot, h *hashSum) (isNew bool) {
 	if oldMax > 0 {
 		h.remove(factHash(tagVector, Dot{d.Replica, oldMax}))
 	}
-	for seq := d.Seq + 1; seq <= newMax; seq++ { // d has closed the gap before these dots
+	for seq := d.Seq + 1; seq <= newMax; seq++ { // d filled a gap, so these dots move from the cloud to the vector
 		h.remove(factHash(tagCloud, Dot{d.Replica, seq}))
 	}
 	h.add(factHash(tagVector, Dot{d.Replica, newMax}))
 	return true
 }
 
-// remove removes d from v.
 func (v Version) remove(d Dot) {
 	v.set(d.Replica, v.seqs[d.Replica].Without(spans.Set{{First: d.Seq, Last: d.Seq}}))
 }
 
-// hash computes the hash of v from all its dots. This is slow, so the method add updates the old hash instead.
+// hash computes v's hash from scratch. It visits every dot in the cloud, so single insertions rely on add instead.
 func (v Version) hash() (h hashSum) {
 	for rep, s := range v.seqs {
 		if top := s.Max(); top > 0 {
@@ -130,7 +129,6 @@ func (v Version) hash() (h hashSum) {
 	return h
 }
 
-// union adds every dot of o to v.
 func (v *Version) union(o Version) {
 	if v.seqs == nil {
 		v.seqs = make(map[Replica]spans.Set, len(o.seqs))
@@ -140,8 +138,7 @@ func (v *Version) union(o Version) {
 	}
 }
 
-// clone returns a copy that shares no memory with v. It copies all sequence numbers into one slice, to save
-// allocations.
+// clone returns a deep copy of v. The copied sets share one backing array to save allocations.
 func (v Version) clone() Version {
 	n := 0
 	for _, s := range v.seqs {

@@ -1,30 +1,31 @@
-// Package crdt keeps a parking lot as a delta-state CRDT. Every node changes its own Document. All
-// documents converge, even if mutations arrive late, twice, out of order or as part of a whole state.
+// Package crdt implements a parking lot as a delta-state CRDT. Each node updates its own [Document] independently, and
+// all documents converge even if mutations arrive late, twice, out of order or as part of a full state.
 //
-// A Mutation is one change. Its ID is called a dot: the replica that made the mutation, and a sequence number.
-// A mutation can add a value, and can supersede the values of other mutations, which removes them. Values that
-// are not removed are called live. An entry of a plate adds a value. An exit supersedes the entries that its
-// replica has seen. A write to a register adds a value and supersedes the old ones. No mutation supersedes a
-// value that its replica has not seen. So an entry wins over a concurrent exit, and concurrent entries of a
-// plate all stay until a later mutation supersedes them.
+// A [Mutation] is identified by its [Dot]: the replica that made it and a sequence number. It can add a value, and it
+// can remove earlier values by listing their dots, which is called superseding them. A value is live until it is
+// superseded. An entry adds a value for a plate, an exit supersedes that plate's entries, and a register write replaces
+// the register's values. A mutation only supersedes values that its replica has seen. The vehicles therefore form an
+// add-wins map: an entry survives a concurrent exit, and concurrent entries remain as siblings until a later mutation
+// supersedes them.
 //
-// The causal context is the set of dots that the replica has seen. There are no tombstones: if a dot is in the context
-// but has no live value, the value has been removed. If a mutation arrives before another one that it supersedes, the
-// document stores the dot of the missing mutation as an early removal, and not in the context. With the dot in the
-// context, the document would ignore the missing mutation when it arrives, and so would keep the values that the
-// missing mutation supersedes.
+// The causal context, a [Version], is the set of dots that a replica has seen. It makes tombstones unnecessary, because
+// a dot that is in the context but has no live value must have been removed.
 //
-// [Decode] and [Document.Check] say what happens to malformed, invalid and forged mutations. The size limits are in
-// codec.go and stream.go.
+// Delivery need not be causal, so a mutation can arrive before one that it supersedes. The missing mutation's dot is
+// then remembered as an early removal, outside the context. If it went into the context, that mutation would be dropped
+// as a duplicate when it arrived, and the values that it supersedes in turn would stay live.
 //
-// The ideas come from Almeida, Shoker and Baquero, "Delta State Replicated Data Types" (2018),
-// section 7 (causal delta-CRDTs and the add-wins map), from Bieniusa et al., "An Optimized
-// Conflict-free Replicated Set" (2012), for removal without tombstones, and from Kulkarni et al.,
-// "Logical Physical Clocks" (2014), for the stamps that rank concurrent values. Stamps never
-// override causality.
+// Start with document.go. state.go merges full states and works out what a peer is missing, and pack.go defines the
+// encoding. [Decode] and [Document.Check] explain how malformed, invalid and forged mutations are handled, and the size
+// limits are in codec.go and stream.go.
 //
-// The package has no goroutine, lock, clock or random source. Callers pass in the time, and make sure that
-// nobody else uses a Document while they change it.
+// The ideas come from Almeida, Shoker and Baquero, "Delta State Replicated Data Types" (2018), section 7 (causal
+// delta-CRDTs and the add-wins map), from Bieniusa et al., "An Optimized Conflict-free Replicated Set" (2012), for
+// removal without tombstones, and from Kulkarni et al., "Logical Physical Clocks" (2014), for the stamps that rank
+// siblings. Stamps never override causality.
+//
+// The package starts no goroutines, takes no locks and never reads a clock. Callers pass in the time and provide their
+// own synchronisation.
 package crdt
 
 import (
@@ -40,32 +41,32 @@ import (
 // DefaultLog is the default number of recent mutations that a document keeps for peers.
 const DefaultLog = 1 << 17
 
-// A Document is one replica's copy of the lot: its vehicles, its registers (for example the settings), and the causal
-// context. It is not safe for concurrent use, except that methods which only read may run at the same time.
+// A Document is one replica's copy of the lot: its vehicles, its multi-value registers (for settings, claims and
+// counters) and its causal context. Methods that only read may run concurrently, but all others need exclusive access.
 type Document struct {
 	self   Replica
-	author Replica // the replica in whose name Enter, Exit and Set make mutations
-	clock  clock   // Invariant: not behind the stamp of any mutation that Join has merged
+	author Replica // usually self; see SetAuthor
+	clock  clock   // Invariant: never behind the stamp of a mutation that Join has merged
 
-	// The causal context. Invariant: seen has the dot of each live value, and no dot in early.
+	// The causal context. Invariant: seen contains every live value's dot and is disjoint from early.
 	seen     Version
 	seenHash hashSum          // Invariant: seenHash == seen.hash()
-	early    map[Dot]struct{} // the superseded dots whose mutations have not arrived yet
+	early    map[Dot]struct{} // early removals: superseded dots whose mutations haven't arrived
 
-	// The live values. Invariant: a dot is in entries, or in keys, or in neither.
+	// The live values. Invariant: no dot is in both entries and keys.
 	entries      *entries
 	registers    map[string][]Sibling // Invariant: no slice is empty
-	keys         map[Dot]string       // Invariant: keys[dot] == key exactly if registers[key] has a value with this dot
-	registerHash hashSum              // the hash of the register values and the early removals
+	keys         map[Dot]string       // Invariant: keys[dot] == key if and only if registers[key] has a sibling with that dot
+	registerHash hashSum              // covers the early removals as well as the register values
 
-	log log // Invariant: seen has the dot of each mutation in log
+	log log // Invariant: seen contains every logged mutation's dot
 }
 
 // A Sibling is one live value of a register.
 type Sibling struct {
 	Dot   Dot
 	Stamp Stamp
-	Value []byte // callers must not write to it, because it belongs to the document
+	Value []byte // shared with the document; must not be modified
 }
 
 // New returns an empty document for replica self. It keeps up to logSize recent mutations for peers.
@@ -81,38 +82,41 @@ func New(self Replica, logSize int) *Document {
 	}
 }
 
-// Self returns the replica to which this document belongs.
+// Self returns the replica that was passed to [New].
 func (d *Document) Self() Replica { return d.self }
 
-// SetAuthor makes Enter, Exit and Set create mutations in the name of replica r. Nodes with a replicated log use it:
-// all of them carry out the same commands in the same order, and have to create identical mutations.
+// SetAuthor makes Enter, Exit and Set issue their dots on behalf of r. Under Raft, every node applies the same commands
+// in the same order, and uses this to produce identical mutations.
 func (d *Document) SetAuthor(r Replica) { d.author = r }
 
-// Author returns the replica in whose name the document makes mutations: see SetAuthor.
+// Author returns the replica that new mutations are attributed to. See [Document.SetAuthor].
 func (d *Document) Author() Replica { return d.author }
 
 // Clock returns the highest stamp that the document has seen.
 func (d *Document) Clock() Stamp { return d.clock.last }
 
-// SetClock makes the stamps of later mutations higher than s.
+// SetClock advances the hybrid logical clock to s. It never turns the clock back.
 func (d *Document) SetClock(s Stamp) { d.clock.observe(s) }
 
-// Enter records that plate p came in by gate g, and supersedes the entries of p in this document. The
-// caller must check p and g with lot.CheckPlate and lot.CheckGate. Other replicas count an invalid entry as removed
-// (see Decode). When this replica merges their state, it removes the entry, too.
+// Enter records that plate p came in by gate g, superseding any entries of p in this document.
+//
+// The caller must validate p and g with [lot.CheckPlate] and [lot.CheckGate]. Peers treat an invalid entry as removed
+// (see [Decode]), so it also disappears here once their state is merged.
 func (d *Document) Enter(now time.Time, p lot.Plate, g lot.GateID) Mutation {
 	return d.issue(now, Mutation{Kind: Entry, Plate: p, Gate: g, Supersedes: d.entries.dots(p)})
 }
 
-// Exit records that plate p left by gate g, or by an unknown gate if g is 0. It supersedes the entries of p
-// in this document. Concurrent entries on other replicas stay.
+// Exit records that plate p left by gate g, or by an unknown gate if g is 0. It supersedes only the entries of p in
+// this document, so concurrent entries on other replicas survive.
 func (d *Document) Exit(now time.Time, p lot.Plate, g lot.GateID) Mutation {
 	return d.issue(now, Mutation{Kind: Exit, Plate: p, Gate: g, Supersedes: d.entries.dots(p)})
 }
 
-// Set writes a register, and supersedes its values in this document. The caller must not change value
-// afterwards. The key may have at most MaxKey bytes, and the value at most MaxValue. If one of them is longer, other
-// replicas count the value as removed. When this replica merges their state, it removes the value, too.
+// Set writes value to a register, superseding all of its siblings in this document. The document retains value, so the
+// caller must not modify it afterwards.
+//
+// The key must be 1 to [MaxKey] bytes long, and the value at most [MaxValue]. Otherwise peers treat the value as
+// removed, and it also disappears here once their state is merged.
 func (d *Document) Set(now time.Time, key string, value []byte) Mutation {
 	var dots []Dot
 	for _, s := range d.registers[key] {
@@ -133,8 +137,8 @@ func (d *Document) issue(now time.Time, m Mutation) Mutation {
 	return m
 }
 
-// Join merges a mutation. Join is commutative, associative and idempotent. The document keeps the slices in m, so
-// callers must not change them afterwards.
+// Join merges a mutation into the document. It is commutative, associative and idempotent. The document retains m's
+// slices, so the caller must not modify them afterwards. Mutations from peers must first pass [Document.Check].
 func (d *Document) Join(m Mutation) Outcome {
 	if !d.seen.add(m.Dot, &d.seenHash) {
 		return Known
@@ -155,7 +159,7 @@ func (d *Document) Join(m Mutation) Outcome {
 	return Joined
 }
 
-// addEarly records an early removal: a superseded dot whose mutation has not arrived yet.
+// addEarly records that dot was superseded before its mutation arrived. It is idempotent.
 func (d *Document) addEarly(dot Dot) {
 	if _, ok := d.early[dot]; !ok {
 		d.early[dot] = struct{}{}
@@ -163,7 +167,7 @@ func (d *Document) addEarly(dot Dot) {
 	}
 }
 
-// removeEarly deletes the early removal of a dot, and reports whether there was one.
+// removeEarly forgets the early removal of dot, and reports whether there was one.
 func (d *Document) removeEarly(dot Dot) bool {
 	_, ok := d.early[dot]
 	if ok {
@@ -173,7 +177,7 @@ func (d *Document) removeEarly(dot Dot) bool {
 	return ok
 }
 
-// addValue adds the value of m: an entry to the lot, and any other value to the register that m names.
+// addValue makes m's value live. Exits have no value, so it ignores them.
 func (d *Document) addValue(m *Mutation) {
 	switch m.Kind {
 	case Entry:
@@ -185,12 +189,12 @@ func (d *Document) addValue(m *Mutation) {
 	}
 }
 
-// removeValue removes the value that the mutation with this dot added, if the document still has it.
+// removeValue removes the entry or register value with the given dot, if it is still live.
 func (d *Document) removeValue(dot Dot) {
 	if n := d.entries.find(dot); n != 0 {
 		d.entries.remove(n)
 	} else if key, ok := d.keys[dot]; ok {
-		all := slices.Clone(d.registers[key]) // callers of Siblings may still use the old slice
+		all := slices.Clone(d.registers[key]) // callers of Siblings may still hold the old slice
 		d.registers[key] = slices.DeleteFunc(all, func(s Sibling) bool { return s.Dot == dot })
 		if len(d.registers[key]) == 0 {
 			delete(d.registers, key)
@@ -208,14 +212,14 @@ func (d *Document) Digest() Digest {
 	return s.digest()
 }
 
-// VehicleDigest returns a hash of the entries in the lot. Unlike Digest, it depends on nothing else.
+// VehicleDigest is like [Document.Digest], but covers only the live entries.
 func (d *Document) VehicleDigest() Digest { return d.entries.liveHash.digest() }
 
 // Version returns a copy of the causal context.
 func (d *Document) Version() Version { return d.seen.clone() }
 
-// Covers reports whether the document has seen every dot in another replica's version. It ignores forged
-// dots, which name this replica although it never made such mutations.
+// Covers reports whether the document has seen every dot in a peer's version. It ignores forged dots, which are
+// attributed to this replica but were never issued by it.
 func (d *Document) Covers(theirs Version) bool { return d.seen.Covers(d.withoutForged(theirs)) }
 
 // Has reports whether the document has seen the mutation with this dot.
@@ -235,30 +239,28 @@ func (d *Document) Vehicle(p lot.Plate) (v lot.Vehicle, in bool) {
 	return v, false
 }
 
-// Plates yields the plates in the lot, in random order.
+// Plates yields each plate in the lot once, in no particular order.
 func (d *Document) Plates() iter.Seq[lot.Plate] {
 	return func(yield func(lot.Plate) bool) {
 		for n := range d.entries.all {
 			p := d.entries.plate(n)
-			if d.entries.firstRecord(p) == n && !yield(p) {
+			if d.entries.firstRecord(p) == n && !yield(p) { // yield a plate with siblings only once
 				return
 			}
 		}
 	}
 }
 
-// Snapshot returns a copy of the vehicles that are in the lot now. It is fast, because the copy shares most memory with
-// the document.
+// Snapshot captures the vehicles that are in the lot now. It is cheap because the entries are copied on write.
 func (d *Document) Snapshot() Snapshot { return Snapshot{d.entries.freeze()} }
 
-// A Snapshot has the lot's vehicles at one moment. Callers can read it without a lock while the document
-// changes.
+// A Snapshot is an immutable view of the lot's vehicles. It can be read without a lock while the document changes.
 type Snapshot struct{ entries *entries }
 
 // Vehicles yields the vehicles whose plates begin with prefix, sorted by plate.
 func (s Snapshot) Vehicles(prefix string) iter.Seq[lot.Vehicle] { return s.entries.vehicles(prefix) }
 
-// Dots yields the dot and the plate of each entry, in random order.
+// Dots yields the dot and plate of each live entry, in no particular order.
 func (s Snapshot) Dots(yield func(Dot, lot.Plate) bool) {
 	for n, r := range s.entries.all {
 		if !yield(s.entries.dot(r), s.entries.plate(n)) {
@@ -267,7 +269,7 @@ func (s Snapshot) Dots(yield func(Dot, lot.Plate) bool) {
 	}
 }
 
-// Entries yields the mutation of each live entry, in random order and without the dots that the entry superseded.
+// Entries yields each live entry as a mutation, in no particular order. Supersedes is left empty.
 func (s Snapshot) Entries(yield func(Mutation) bool) {
 	for n := range s.entries.all {
 		if !yield(s.entries.mutation(n)) {
@@ -276,8 +278,8 @@ func (s Snapshot) Entries(yield func(Mutation) bool) {
 	}
 }
 
-// Siblings returns the values of a register, the winner first. There are several only after concurrent
-// writes. Callers must not write to the slice, because it belongs to the document.
+// Siblings returns a register's live values, winner first. There are several only after concurrent writes. The caller
+// must not modify the slice.
 func (d *Document) Siblings(key string) []Sibling {
 	all := d.registers[key]
 	if len(all) > 1 {
@@ -291,8 +293,8 @@ func (d *Document) Siblings(key string) []Sibling {
 // Keys returns the names of the registers that have a value, sorted.
 func (d *Document) Keys() []string { return slices.Sorted(maps.Keys(d.registers)) }
 
-// compareRank orders concurrent values by stamp, then by replica, then by sequence number. Sequence numbers
-// matter only if the clock of a replica has reached maxStamp, so that its later stamps are all equal.
+// compareRank is the total order that picks the winner among siblings: by stamp, then replica, then sequence number.
+// The sequence number only matters once a replica's clock has saturated at maxStamp.
 func compareRank(a Stamp, ad Dot, b Stamp, bd Dot) int {
 	return cmp.Or(cmp.Compare(a, b), ad.compare(bd))
 }

@@ -11,11 +11,11 @@ import (
 	"parking/lot"
 )
 
-// MaxSeq is the highest valid sequence number. No replica ever makes so many mutations.
+// MaxSeq is the highest valid sequence number, far more than any replica will reach.
 const MaxSeq = 1<<48 - 1
 
-// A Replica identifies one process of a node. It has the node's name, and an incarnation, which is a random
-// number from the start of the process. Replicas are small and comparable.
+// A Replica identifies one process of a node by the node's name and an incarnation, chosen at random on startup.
+// Replicas are interned, so they are cheap to copy and to compare with ==.
 type Replica struct{ id unique.Handle[identity] }
 
 type identity struct {
@@ -33,7 +33,7 @@ func NewReplica(node string, incarnation uint64) Replica {
 	return Replica{unique.Make(identity{node, incarnation, h})}
 }
 
-// ReplicaOf returns the replica of a process.
+// ReplicaOf is the inverse of [Replica.Host].
 func ReplicaOf(h lot.Host) Replica { return NewReplica(h.Node, h.Incarnation) }
 
 // Host returns the process that r identifies.
@@ -45,7 +45,7 @@ func (r Replica) Node() string { return r.id.Value().node }
 // Incarnation returns the random number that distinguishes the processes of a node.
 func (r Replica) Incarnation() uint64 { return r.id.Value().incarnation }
 
-// String returns the form name/incarnation.
+// String formats r as name/incarnation, or "-" for the zero Replica.
 func (r Replica) String() string {
 	if r == (Replica{}) {
 		return "-"
@@ -68,29 +68,28 @@ type Dot struct {
 	Seq     uint64
 }
 
-// String returns the form name/incarnation:sequence.
+// String formats d as name/incarnation:sequence.
 func (d Dot) String() string { return fmt.Sprintf("%v:%d", d.Replica, d.Seq) }
 
-// Hash returns a 64-bit hash of the dot.
+// Hash returns a hash of d that is the same on every node.
 func (d Dot) Hash() uint64 { return mix(d.Replica.id.Value().hash + mix(d.Seq)) }
 
-// compare orders dots by replica, then by sequence number.
 func (d Dot) compare(o Dot) int {
 	return cmp.Or(d.Replica.Compare(o.Replica), cmp.Compare(d.Seq, o.Seq))
 }
 
-// A dotIndex maps dots to numbers above 0, such as the places of their mutations in a log. To save memory, it keeps the
-// numbers of 64 consecutive dots together: most dots of a replica are consecutive. The zero value is empty.
+// A dotIndex maps dots to non-zero integers, such as record numbers. A replica's dots are mostly consecutive, so it
+// saves memory by storing their values in blocks of 64. The zero value is an empty index.
 type dotIndex struct {
 	blocks  map[Dot]*[64]uint32
-	lastKey Dot         // the key that add used last
-	last    *[64]uint32 // blocks[lastKey]; it saves most look-ups, because dots mostly come in order
+	lastKey Dot         // key of the block that add used most recently
+	last    *[64]uint32 // caches blocks[lastKey], since dots usually arrive in order
 }
 
-// blockKey returns the key under which dotIndex.blocks has the number of d. 64 consecutive dots have the same key.
+// blockKey returns the key of d's block in a dotIndex.
 func (d Dot) blockKey() Dot { return Dot{d.Replica, d.Seq >> 6} }
 
-// find returns the number of a dot, or 0 if the index lacks the dot.
+// find returns the value stored for d, or 0 if there is none.
 func (x *dotIndex) find(d Dot) uint32 {
 	key := d.blockKey()
 	if x.last != nil && key == x.lastKey {
@@ -117,7 +116,7 @@ func (x *dotIndex) add(d Dot, n uint32) {
 	x.last[d.Seq&63] = n
 }
 
-// remove removes a dot that is in the index.
+// remove deletes d, which must be present, and frees its block if that leaves it empty.
 func (x *dotIndex) remove(d Dot) {
 	key := d.blockKey()
 	block := x.blocks[key]
@@ -130,13 +129,11 @@ func (x *dotIndex) remove(d Dot) {
 	}
 }
 
-// A dotSet is a set of dots. The zero value is empty.
 type dotSet struct{ index dotIndex }
 
 func (s *dotSet) add(d Dot)      { s.index.add(d, 1) }
 func (s *dotSet) has(d Dot) bool { return s.index.find(d) != 0 }
 
-// all yields the dots in random order.
 func (s *dotSet) all(yield func(Dot) bool) {
 	for key, block := range s.index.blocks {
 		for i, n := range block {
@@ -147,29 +144,28 @@ func (s *dotSet) all(yield func(Dot) bool) {
 	}
 }
 
-// A Digest is a 128-bit hash of a document: its causal context, live values and early removals. It does not depend on
-// the order in which mutations came. Different documents have equal digests with a probability of at most 2^-64. A
-// Digest does not protect against forgery: only nodes with the cluster's cookie can send one, and those nodes may
-// change the lot anyway.
+// A Digest is a 128-bit hash of a document's causal context and of the dots of its live values and early removals. It
+// is independent of the order in which mutations arrived. The probability of an accidental collision is at most 2^-64.
+//
+// The hash is not cryptographic. Only nodes with the cluster's cookie can send a digest, and they can change the lot
+// anyway.
 type Digest [16]byte
 
-// String returns the first 32 bits for people: "3f9a c201".
+// String abbreviates d to its first 32 bits, as in "3f9a c201".
 func (d Digest) String() string { return hex.EncodeToString(d[:2]) + " " + hex.EncodeToString(d[2:4]) }
 
-// A hashSum is the hash of a set of facts about dots, for example that the value of a dot is live. It adds up the
-// hashes of the facts, modulo 2^64 in each half. So it is cheap to add or remove a fact, and the order of the facts
-// does not matter.
+// A hashSum is an incremental hash of a set of facts, such as "this dot is live". It is the sum of the facts' hashes,
+// modulo 2^64 in each half, so facts can be added and removed cheaply and in any order.
 type hashSum struct{ hi, lo uint64 }
 
-// The tags distinguish the facts about a dot, so that each fact has a hash of its own.
+// Each kind of fact has its own tag, so that different facts about one dot hash differently.
 const (
-	tagVector uint64 = iota + 1 // the replica's dots from 1 to this one have been seen
-	tagCloud                    // the dot has been seen, but an earlier one is missing
+	tagVector uint64 = iota + 1 // the dot is its replica's entry in the version vector
+	tagCloud                    // the dot is in the dot cloud
 	tagLive                     // the dot's value is live
 	tagEarly                    // the dot was superseded before its mutation arrived
 )
 
-// factHash returns the hash of one fact about a dot.
 func factHash(tag uint64, d Dot) hashSum {
 	h := d.Replica.id.Value().hash ^ mix(tag)
 	return hashSum{mix(h + mix(d.Seq)), mix(mix(h^0x6a09e667f3bcc909) + d.Seq)}

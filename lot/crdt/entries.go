@@ -14,30 +14,30 @@ import (
 	"parking/lot"
 )
 
-// entries has the live entries of a document, with an index by plate and an index by dot. An entry takes
-// about 75 bytes, so a million entries fit into 75 MB. Records refer to each other by number and contain no
-// pointers, so that the garbage collector does not have to scan them.
+// entries stores a document's live entries, indexed by plate and by dot, in about 75 bytes each. Records contain no
+// pointers, so the garbage collector doesn't have to scan them. They refer to one another by number instead, with 0
+// meaning none.
 //
-// Readers use a frozen copy, which shares the pages of records with the original. The first change to a page
-// after a freeze copies that page.
+// Records are kept in copy-on-write pages. freeze shares the pages with a read-only copy, and the next write to a
+// shared page clones it.
 type entries struct {
 	pages      []*page       // record n is in page n>>pageBits
-	pageGen    []uint64      // for each page, the value of generation when it was made; later frozen copies share the page
-	generation atomic.Uint64 // the number of frozen copies so far
-	firstFree  uint32        // the first record in the list of free records, or 0
-	highWater  uint32        // the highest number of a record that ever had an entry; record 0 never has an entry
+	pageGen    []uint64      // generation in which each page was allocated; pages from earlier ones may be shared
+	generation atomic.Uint64 // counts calls to freeze, which concurrent readers may make
+	firstFree  uint32        // head of the free list
+	highWater  uint32        // highest record number ever allocated
 
 	seed       maphash.Seed
-	byHash     map[uint32]uint32    // the first record whose plate has this hash; record.next leads to the others
-	byDot      dotIndex             // the record of each dot
-	longPlates map[uint32]lot.Plate // the plates that are too long for their records, by the number of the record
+	byHash     map[uint32]uint32    // head of the record chain for each plate hash; see record.next
+	byDot      dotIndex             // record number of each live dot
+	longPlates map[uint32]lot.Plate // plates that don't fit in record.plate, by record number
 
-	replicas     []Replica // records refer to a replica by its index
+	replicas     []Replica // append-only, so that frozen copies can share it
 	replicaIndex map[Replica]uint32
 
-	plateCount int     // the number of different plates
-	count      int     // the number of live entries
-	liveHash   hashSum // the sum of the hashes of all dots with a live entry
+	plateCount int     // distinct plates
+	count      int     // live entries, including siblings
+	liveHash   hashSum // hash of the live entries' dots
 }
 
 const (
@@ -49,12 +49,12 @@ type page [pageSize]record
 
 // A record stores a live entry in 48 bytes.
 type record struct {
-	plate   [16]byte // padded with zeros; only zeros if the plate is in entries.longPlates
+	plate   [16]byte // zero-padded; all zeros if the plate is in entries.longPlates
 	stamp   Stamp
 	wall    int64
 	seqGate uint64 // sequence number << 16 | gate; 0 if the record is free
-	replica uint32 // the index in entries.replicas
-	next    uint32 // the next record with the same hash, or the next free one; 0 at the end of the list
+	replica uint32 // index into entries.replicas
+	next    uint32 // next record in the hash chain or the free list
 }
 
 func newEntries() *entries {
@@ -67,11 +67,10 @@ func newEntries() *entries {
 
 func (r *record) gate() lot.GateID { return lot.GateID(r.seqGate & 0xffff) }
 
-// at returns record n. Callers must not change the record.
+// at returns record n for reading. Its page may be shared with a frozen copy, so writes must use mutableRecord.
 func (e *entries) at(n uint32) *record { return &e.pages[n>>pageBits][n&(pageSize-1)] }
 
-// mutableRecord returns record n so that the caller can change it. If a frozen copy shares the page of the record,
-// mutableRecord first makes a copy of the page.
+// mutableRecord returns record n for writing, first cloning its page if a frozen copy might share it.
 func (e *entries) mutableRecord(n uint32) *record {
 	i := n >> pageBits
 	if e.pageGen[i] != e.generation.Load() {
@@ -82,8 +81,8 @@ func (e *entries) mutableRecord(n uint32) *record {
 	return e.at(n)
 }
 
-// freeze returns a copy that callers can read while e changes. The copy shares the pages of records with
-// e, and lacks the indexes, so methods that need an index do not work on it.
+// freeze returns a read-only copy that stays valid while e changes. The copy has no indexes, so it supports iteration
+// but not lookups by plate or dot.
 func (e *entries) freeze() *entries {
 	e.generation.Add(1)
 	return &entries{
@@ -102,10 +101,9 @@ func (e *entries) dot(r *record) Dot { return Dot{e.replicas[r.replica], r.seqGa
 
 func (e *entries) hash(p lot.Plate) uint32 { return uint32(maphash.String(e.seed, string(p))) }
 
-// inlinePlate returns the plate in the record, which is empty if the plate is too long for the record.
+// inlinePlate returns r.plate without its padding. The result is empty for a long plate.
 func (r *record) inlinePlate() []byte { return bytes.TrimRight(r.plate[:], "\x00") }
 
-// plate returns the plate of record n.
 func (e *entries) plate(n uint32) lot.Plate {
 	if r := e.at(n); r.plate[0] != 0 {
 		return lot.Plate(r.inlinePlate())
@@ -122,7 +120,6 @@ func (e *entries) compare(a, b uint32) int {
 	return cmp.Compare(e.plate(a), e.plate(b))
 }
 
-// hasPlate reports whether p is the plate of record n.
 func (e *entries) hasPlate(n uint32, p lot.Plate) bool {
 	r := e.at(n)
 	if len(p) > len(r.plate) {
@@ -134,10 +131,10 @@ func (e *entries) hasPlate(n uint32, p lot.Plate) bool {
 	return len(p) == len(r.plate) || r.plate[len(p)] == 0
 }
 
-// firstRecord returns the number of the first record of a plate, or 0 if there is none.
+// firstRecord returns the first of p's records in its hash chain, or 0 if p is not in the lot.
 func (e *entries) firstRecord(p lot.Plate) uint32 { return e.search(e.byHash[e.hash(p)], p) }
 
-// search returns the first record with plate p in the list that begins with record n, or 0 if there is none.
+// search walks the hash chain from record n and returns the first record with plate p, or 0.
 func (e *entries) search(n uint32, p lot.Plate) uint32 {
 	for n != 0 && !e.hasPlate(n, p) {
 		n = e.at(n).next
@@ -145,7 +142,6 @@ func (e *entries) search(n uint32, p lot.Plate) uint32 {
 	return n
 }
 
-// withPlate yields the records of plate p.
 func (e *entries) withPlate(p lot.Plate) iter.Seq[uint32] {
 	return func(yield func(uint32) bool) {
 		for n := e.firstRecord(p); n != 0; n = e.search(e.at(n).next, p) {
@@ -156,7 +152,6 @@ func (e *entries) withPlate(p lot.Plate) iter.Seq[uint32] {
 	}
 }
 
-// dots returns the dots of the entries of a plate.
 func (e *entries) dots(p lot.Plate) (dots []Dot) {
 	for n := range e.withPlate(p) {
 		dots = append(dots, e.dot(e.at(n)))
@@ -164,10 +159,10 @@ func (e *entries) dots(p lot.Plate) (dots []Dot) {
 	return dots
 }
 
-// find returns the number of the record with this dot, or 0 if there is none.
+// find returns the number of dot's record, or 0 if dot has no live entry.
 func (e *entries) find(dot Dot) uint32 { return e.byDot.find(dot) }
 
-// add adds an entry. The dot must be new.
+// add stores an entry, reusing a free record if there is one. The dot must not already be present.
 func (e *entries) add(dot Dot, stamp Stamp, wall int64, p lot.Plate, gate lot.GateID) {
 	h := e.hash(p)
 	first := e.byHash[h]
@@ -207,13 +202,13 @@ func (e *entries) add(dot Dot, stamp Stamp, wall int64, p lot.Plate, gate lot.Ga
 	e.liveHash.add(factHash(tagLive, dot))
 }
 
-// remove removes record n.
+// remove unlinks record n from both indexes and puts it on the free list.
 func (e *entries) remove(n uint32) {
 	r := e.mutableRecord(n)
 	dot := e.dot(r)
 	p := e.longPlates[n]
 	if r.plate[0] != 0 {
-		p = lot.Plate(r.inlinePlate()) // saves an allocation: unlike the result of e.plate, p stays on the stack
+		p = lot.Plate(r.inlinePlate()) // calling e.plate would allocate, whereas this copy stays on the stack
 	}
 	h := e.hash(p)
 	if prev := e.byHash[h]; prev != n {
@@ -237,8 +232,7 @@ func (e *entries) remove(n uint32) {
 	e.liveHash.remove(factHash(tagLive, dot))
 }
 
-// all yields the live records in the order of their numbers. The caller may remove a
-// record in the body of the loop.
+// all yields the live records in numerical order. It is safe to remove records during the iteration.
 func (e *entries) all(yield func(uint32, *record) bool) {
 	for n := uint32(1); n <= e.highWater; n++ {
 		if r := e.at(n); r.seqGate != 0 && !yield(n, r) {
@@ -247,14 +241,14 @@ func (e *entries) all(yield func(uint32, *record) bool) {
 	}
 }
 
-// mutation returns the mutation that added record n, without the dots that the mutation superseded.
+// mutation reconstructs the mutation that added record n, except for Supersedes, which isn't stored.
 func (e *entries) mutation(n uint32) Mutation {
 	r := e.at(n)
 	return Mutation{Dot: e.dot(r), Stamp: r.stamp, Kind: Entry, Plate: e.plate(n), Gate: r.gate(), Wall: r.wall}
 }
 
-// vehicle makes a lot.Vehicle from records, which must be all records of one plate. The record with the highest rank
-// wins; the others are conflicts.
+// vehicle builds a lot.Vehicle from all the records of one plate, which it sorts in place. The highest-ranked record
+// wins, and the rest become conflicts.
 func (e *entries) vehicle(records []uint32) lot.Vehicle {
 	if len(records) > 1 {
 		slices.SortFunc(records, func(a, b uint32) int {

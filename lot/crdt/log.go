@@ -6,24 +6,24 @@ import (
 	"parking/lot/spans"
 )
 
-// A log keeps the latest mutations that the document has joined. So a peer that is slightly behind can get just the
-// mutations that it lacks, instead of a whole state.
+// A log is a ring buffer of the most recently joined mutations. It lets a peer that is only slightly behind catch up
+// with a delta instead of a full state. Mutations learned through a full state are not logged.
 type log struct {
-	cap   int        // the maximum number of mutations in the log
-	size  int        // the number of mutations in the log
-	next  int        // the slot of the next mutation; once the log is full, the next mutation replaces the oldest
+	cap   int
+	size  int
+	next  int        // slot to write next, which holds the oldest mutation once the log is full
 	pages []*logPage // slot n is in page n/logPageSize
-	index dotIndex   // for each dot in the log, the slot of its mutation, plus 1
+	index dotIndex   // maps each logged dot to its slot + 1
 }
 
 const logPageSize = 64
 
-// The log grows by pages, so that it never has to copy its mutations.
+// The log grows a page at a time, so that it never has to copy mutations.
 type logPage [logPageSize]Mutation
 
 func (l *log) at(slot int) *Mutation { return &l.pages[slot/logPageSize][slot%logPageSize] }
 
-// add adds m to the log. Callers must add each mutation only once.
+// add appends m, evicting the oldest mutation if the log is full. m must not already be in the log.
 func (l *log) add(m *Mutation) {
 	if l.next/logPageSize == len(l.pages) {
 		l.pages = append(l.pages, new(logPage))
@@ -39,7 +39,7 @@ func (l *log) add(m *Mutation) {
 	l.next = (l.next + 1) % l.cap
 }
 
-// all yields the mutations in the log. The caller must not change them.
+// all yields the logged mutations in slot order. The caller must not modify them.
 func (l *log) all(yield func(*Mutation) bool) {
 	for slot := range l.size {
 		if !yield(l.at(slot)) {
@@ -48,8 +48,8 @@ func (l *log) all(yield func(*Mutation) bool) {
 	}
 }
 
-// appendTo appends to out the mutations of a replica with the given sequence numbers. It returns false if the log lacks
-// one of these mutations, or if out would have more than limit mutations.
+// appendTo appends rep's mutations with the given sequence numbers to out. It returns false if any of them is not in
+// the log, or if out would grow beyond limit.
 func (l *log) appendTo(out []Mutation, rep Replica, seqs spans.Set, limit int) ([]Mutation, bool) {
 	if uint64(len(out))+seqs.Size() > uint64(limit) {
 		return out, false
@@ -57,7 +57,7 @@ func (l *log) appendTo(out []Mutation, rep Replica, seqs spans.Set, limit int) (
 	out = slices.Grow(out, int(seqs.Size()))
 	slot := 0
 	for seq := range seqs.Each {
-		// Consecutive mutations usually have consecutive slots, so look at the next slot before searching the index.
+		// A replica's consecutive mutations are usually adjacent, so try the next slot before consulting the index.
 		slot++
 		if slot >= l.size || l.at(slot).Dot != (Dot{rep, seq}) {
 			n := l.index.find(Dot{rep, seq})

@@ -10,75 +10,73 @@ import (
 // A Kind says what a mutation does.
 type Kind uint8
 
-// The kinds of mutations.
+// The kinds of mutation. Their values are part of the encoding.
 const (
-	Entry    Kind = iota + 1 // records that a plate came in
-	Exit                     // records that a plate left: supersedes its entries, and adds no value
-	Register                 // writes a value to a register
+	Entry    Kind = iota + 1 // a vehicle came in
+	Exit                     // a vehicle left; supersedes its entries and adds no value
+	Register                 // a register was written
 )
 
-// A Mutation is one change to a document. It has a dot of its own, the dots of the values that it replaces, and, unless
-// it is an exit, a new value. Mutations are immutable: copies of a mutation share its slices, so callers must not write
-// to the slices.
+// A Mutation is a single change to a document. It removes the values whose dots are in Supersedes and, unless it is an
+// exit, adds a new value under its own Dot. Copies of a Mutation share its slices, which must not be modified.
 type Mutation struct {
 	Dot        Dot
 	Supersedes []Dot
 	Stamp      Stamp
 	Kind       Kind
 
-	// Plate, Gate and Wall belong to entries and exits. The gate of an exit is 0 if it is unknown.
+	// Plate, Gate and Wall are set for entries and exits. An exit's Gate is 0 if it is unknown.
 	Plate lot.Plate
 	Gate  lot.GateID
-	Wall  int64 // the time when the replica made the mutation, by its own clock, in milliseconds since 1970
+	Wall  int64 // the author's wall clock, in Unix milliseconds
 
-	// Key and Value belong to registers.
+	// Key and Value are set for register writes.
 	Key   string
 	Value []byte
 }
 
-// Since returns the time of an entry or an exit, by the clock of the replica that made the mutation.
+// Since returns the time of an entry or exit, according to its author's wall clock.
 func (m *Mutation) Since() time.Time { return time.UnixMilli(m.Wall) }
 
-// An Outcome is the result of joining a mutation.
+// An Outcome says what [Document.Join] did with a mutation.
 type Outcome uint8
 
 // The outcomes of a join.
 const (
-	Known     Outcome = iota // the document had the mutation already, and did not change
-	Joined                   // the document has added the mutation's value and removed the values that it supersedes
-	Overtaken                // the mutation was new, but the document already had a later mutation that supersedes it
+	Known     Outcome = iota // it was a duplicate, and nothing changed
+	Joined                   // it was new and took full effect
+	Overtaken                // it was new but already superseded, so only its removals took effect
 )
 
-// A Stamp is a reading of a hybrid logical clock: milliseconds since 1970 in the upper 48 bits,
-// and a counter in the lower 16. Stamps only rank concurrent values.
+// A Stamp is a hybrid logical clock timestamp, with Unix milliseconds in the upper 48 bits and a counter in the lower
+// 16. Stamps are used to rank concurrent values, never to decide causality.
 type Stamp uint64
 
-// Time returns the milliseconds of the stamp as a time.
+// Time returns the stamp's physical component.
 func (s Stamp) Time() time.Time { return time.UnixMilli(int64(s >> 16)) }
 
-// Counter returns the counter, which distinguishes stamps of the same millisecond.
+// Counter returns the stamp's logical component, which orders stamps within a millisecond.
 func (s Stamp) Counter() int { return int(s & 0xffff) }
 
-// The highest valid stamp and the highest valid wall time. Both are in the year 6429.
+// The highest valid stamp and wall time, both in the year 6429.
 const (
 	maxStamp  Stamp = math.MaxInt64
 	maxMillis       = int64(maxStamp >> 16)
 )
 
-// millis returns t in milliseconds since 1970. It limits the result to valid stamps, so that other replicas
-// accept the mutations of this node even if its clock is completely wrong.
+// millis converts t to Unix milliseconds, clamped to the valid range so that peers accept this node's mutations even if
+// its clock is wildly wrong.
 func millis(t time.Time) int64 { return min(max(t.UnixMilli(), 0), maxMillis) }
 
 // A clock is a hybrid logical clock (Kulkarni et al. 2014). It never runs backwards, and is never behind a
 // stamp that it has observed.
 type clock struct{ last Stamp }
 
-// tick returns a stamp that is higher than all earlier ones, and not before now (in milliseconds since 1970). After
-// maxStamp, it can only return maxStamp again.
+// tick returns a stamp that is higher than any issued or observed so far, and no earlier than now, in Unix
+// milliseconds. It saturates at maxStamp.
 func (c *clock) tick(now int64) Stamp {
 	c.last = min(max(c.last+1, Stamp(now)<<16), maxStamp)
 	return c.last
 }
 
-// observe records a stamp from another replica. All later stamps of this clock are higher.
 func (c *clock) observe(s Stamp) { c.last = max(c.last, s) }

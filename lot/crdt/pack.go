@@ -12,38 +12,37 @@ import (
 	"parking/lot"
 )
 
-// Nodes send mutations in groups. An encoded group is called a delta. The encoder predicts most fields of a mutation
-// from the previous one, and writes only the fields that differ from the prediction. The first byte of each mutation,
-// its head, says which fields follow. Numbers are varints of Protocol Buffers. A group has this form:
+// A delta is an encoded group of mutations. The packer predicts most of a mutation's fields from the previous mutation
+// and writes only those that differ. Integers are Protobuf varints unless noted. Signed offsets are zigzag-encoded.
 //
 //	number of replicas << 2 | format
-//	for each replica: length of the node's name, name, incarnation (8 bytes)
+//	for each replica: name length, name, incarnation (8 bytes, big-endian)
 //	for each mutation:
-//	  head: kind (2 bits; 0 for future kinds); superseded dots (2 bits: none, one earlier dot of
-//	    the same replica, or a list); and one bit for each field that differs from its prediction.
-//	    The predictions are: for the dot, the next one of the same replica; for the stamp, the same
-//	    millisecond; for its counter, the next one, or 0 in a new millisecond; for the wall time,
-//	    the millisecond of the stamp
-//	  dot: distance from the next dot of its replica << 1 | 1 if the previous mutation is of another
-//	    replica; in that case, also the index of the replica in the table
-//	  stamp: distance from the previous stamp in milliseconds, counter
-//	  wall time: distance from the millisecond of the stamp
-//	  superseded dots: distance to the earlier dot; or their number, and for each the index of the
-//	    replica and the sequence number
-//	  entry: gate, length of the plate, plate
-//	  exit: gate; if the exit supersedes nothing, also the plate, or "?" if the plate is unknown
-//	  register: length of the key, key, length of the value, value
-//	  future kinds: length, content
-//
-// Distances may be negative, and so use the zigzag encoding. Only the distance to a superseded dot is always positive,
-// and does without it.
+//	  head byte, which says what follows:
+//	    bits 0-1  kind, or 0 for a future kind
+//	    bits 2-3  superseded dots: none, one earlier dot of the same replica, or a list
+//	    bit 4     the dot is not the next one of the previous mutation's replica
+//	    bit 5     the stamp's millisecond differs from the previous stamp's
+//	    bit 6     the stamp's counter is not the next one (or 0 in a new millisecond)
+//	    bit 7     the wall time differs from the stamp's millisecond
+//	  if bit 4: offset << 1 | switched, where offset is the signed distance from the replica's next dot;
+//	    if switched is 1, the replica differs from the previous mutation's and its index follows
+//	  if bit 5: signed offset from the previous stamp, in milliseconds
+//	  if bit 6: counter
+//	  if bit 7: signed offset from the stamp's millisecond
+//	  one superseded dot: unsigned distance back to it
+//	  list of superseded dots: count, then a replica index and sequence number for each
+//	  entry: gate, plate length, plate
+//	  exit: gate, then plate length and plate ("?" if unknown) only if it supersedes nothing
+//	  register: key length, key, value length, value
+//	  future kind: length, content
 //
 // An entry with an eight-character plate takes about 34 bytes on its own, and a third of that in a large group.
 // TestSizeOfDeltas guards these sizes, and BenchmarkPack measures them.
 const (
-	packFormat = 1 // the number of this format; two bits leave room for three others
+	packFormat = 1 // format number; its two bits leave room for three others
 
-	noPlate = "?" // the encoding of an exit's unknown plate
+	noPlate = "?" // stands in for an exit's unknown plate
 
 	headKind       = 3
 	headOne        = 1 << 2
@@ -54,29 +53,30 @@ const (
 	headCounter    = 1 << 6
 	headWall       = 1 << 7
 
-	// packEpoch is the predicted time of the first stamp in a group: 1 January 2027, in milliseconds since
-	// 1970. Real stamps are close to it, so their distance takes few bytes.
+	// packEpoch is the prediction for a group's first stamp: 1 January 2027, in Unix milliseconds. Real stamps are
+	// close to it, so their offsets are short.
 	packEpoch = 1_798_761_600_000
 )
 
-// A packer encodes mutations as a group.
+// A packer builds one delta at a time. It must be reset before use.
 type packer struct {
 	table     []Replica
-	index     map[Replica]int // the index of each replica in table
-	tableSize int             // the size of the encoded table, in bytes
-	body      []byte          // the encoded mutations
+	index     map[Replica]int // inverse of table
+	tableSize int             // encoded size of table, in bytes
+	body      []byte          // mutations encoded so far
 	last      predictor
 }
 
-// predictor has the values from which encoder and decoder predict the fields of the next mutation.
+// A predictor holds what is needed to predict the next mutation's fields. The packer and unpacker must update theirs in
+// exactly the same way.
 type predictor struct {
-	replica int      // the index of the last mutation's replica in the table
-	seqs    []uint64 // the last sequence number of each replica in the table
-	millis  int64    // the millisecond of the last stamp
-	counter uint64   // the expected counter of the next stamp, if the millisecond stays the same
+	replica int      // table index of the previous mutation's replica
+	seqs    []uint64 // previous sequence number of each replica, by table index
+	millis  int64    // millisecond of the previous stamp
+	counter uint64   // predicted counter if the millisecond doesn't change
 }
 
-// seq returns a pointer to the last sequence number of a replica.
+// seq returns a pointer to p.seqs[replica], growing the slice if necessary.
 func (p *predictor) seq(replica int) *uint64 {
 	for len(p.seqs) <= replica {
 		p.seqs = append(p.seqs, 0)
@@ -92,7 +92,7 @@ func (p *packer) reset() {
 	p.last = predictor{millis: packEpoch}
 }
 
-// replica returns the index of r in the table. If the table lacks r, replica first adds r.
+// replica returns r's index in the table, adding r if necessary.
 func (p *packer) replica(r Replica) int {
 	if len(p.table) > 0 && p.table[p.last.replica] == r {
 		return p.last.replica
@@ -110,16 +110,16 @@ func (p *packer) replica(r Replica) int {
 	return i
 }
 
-// size returns an upper limit for the size of the encoded group.
+// size returns an upper bound on len(p.group()).
 func (p *packer) size() int {
 	n := p.tableSize + len(p.body)
 	if len(p.table) >= 32 {
-		n += 2 // the number of replicas takes more than one byte
+		n += 2 // the replica count no longer fits in a one-byte varint
 	}
 	return n
 }
 
-// group returns the encoded group: the table of replicas, and all mutations that add has encoded.
+// group returns the finished delta in a new slice.
 func (p *packer) group() []byte {
 	b := make([]byte, 0, p.size())
 	b = binary.AppendUvarint(b, uint64(len(p.table))<<2|packFormat)
@@ -131,7 +131,7 @@ func (p *packer) group() []byte {
 	return append(b, p.body...)
 }
 
-// dot encodes d. If d is not the predicted dot, it appends d to b, and sets the bit headDot in head.
+// dot appends d to b and sets headDot in head, unless d is the predicted dot.
 func (p *packer) dot(b []byte, head *byte, d Dot) []byte {
 	i := p.replica(d.Replica)
 	last := p.last.seq(i)
@@ -150,9 +150,8 @@ func (p *packer) dot(b []byte, head *byte, d Dot) []byte {
 	return b
 }
 
-// add encodes a mutation.
 func (p *packer) add(m *Mutation) {
-	b := append(p.body, 0)
+	b := append(p.body, 0) // placeholder for the head byte
 	i := len(p.body)
 	head := byte(m.Kind)
 	b = p.dot(b, &head, m.Dot)
@@ -203,12 +202,11 @@ func (p *packer) add(m *Mutation) {
 	p.body = b
 }
 
-// appendString appends the length of s to b, and then s.
 func appendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// Encode encodes the mutations of all parts as one delta, which Decode can read.
+// Encode concatenates parts into a single delta for [Decode].
 func Encode(parts ...[]Mutation) []byte {
 	var p packer
 	p.reset()
@@ -220,8 +218,8 @@ func Encode(parts ...[]Mutation) []byte {
 	return p.group()
 }
 
-// Pack encodes mutations like Encode, but splits them into deltas of at most limit bytes. Only a delta with
-// a single mutation may be larger.
+// Pack is like [Encode], but splits the mutations into deltas of at most limit bytes. A mutation that exceeds the limit
+// by itself gets a delta of its own.
 func Pack(limit int, parts ...[]Mutation) (out [][]byte) {
 	var p packer
 	p.reset()
@@ -236,6 +234,7 @@ func Pack(limit int, parts ...[]Mutation) (out [][]byte) {
 			bodyLen := len(p.body)
 			p.add(&ms[i])
 			if p.size() > limit && bodyLen > 0 {
+				// The mutation doesn't fit. Take it back and start the next delta with it.
 				p.table = p.table[:tableLen]
 				p.tableSize = tableSize
 				p.body = p.body[:bodyLen]
@@ -250,23 +249,23 @@ func Pack(limit int, parts ...[]Mutation) (out [][]byte) {
 	return out
 }
 
-// An unpacker decodes a group. Its methods keep the first error in err and still return a value, which may then be
-// wrong. So callers may read several fields before they check err, but must check err before they use the values.
+// An unpacker decodes a delta. Errors are sticky: its methods record the first one in err and return arbitrary values
+// from then on, so callers can read several fields and check err once before using them.
 type unpacker struct {
-	rest    string // the rest of the group; plates and keys are parts of this string
+	rest    string // unread input; decoded plates and keys are substrings of it
 	table   []Replica
 	last    predictor
-	err     error // says why the group is malformed
-	invalid error // describes the last invalid value
+	err     error // first framing or range error; wraps ErrMalformed
+	invalid error // most recent invalid value, which doesn't stop decoding
 }
 
-// newUnpacker reads the table of replicas at the beginning of a group, and returns an unpacker for the mutations after it.
+// newUnpacker reads a delta's replica table and returns an unpacker positioned at the first mutation.
 func newUnpacker(data []byte) (*unpacker, error) {
 	u := &unpacker{rest: string(data), last: predictor{millis: packEpoch}}
 	head := u.uvarint()
 	n := head >> 2
 	u.check(head&3 == packFormat, "format")
-	u.check(n <= min(maxReplicas, uint64(len(u.rest))/10), "number of replicas")
+	u.check(n <= min(maxReplicas, uint64(len(u.rest))/10), "number of replicas") // each takes at least 10 bytes
 	for i := uint64(0); i < n && u.err == nil; i++ {
 		name := u.readBytes(u.uvarint())
 		incarnation := u.readBytes(8)
@@ -280,16 +279,15 @@ func newUnpacker(data []byte) (*unpacker, error) {
 	return u, u.err
 }
 
-// check records an error if isValid is false. The error names the field.
+// check marks the named field as malformed unless isValid is true or there already is an error.
 func (u *unpacker) check(isValid bool, field string) {
 	if !isValid && u.err == nil {
 		u.err = malformed("invalid %s", field)
 	}
 }
 
-// uvarint reads a number.
 func (u *unpacker) uvarint() uint64 {
-	x, n := binary.Uvarint([]byte(u.rest)) // the compiler avoids the copy
+	x, n := binary.Uvarint([]byte(u.rest)) // the compiler elides this copy
 	u.check(n > 0, "number")
 	if n <= 0 {
 		return 0
@@ -298,10 +296,8 @@ func (u *unpacker) uvarint() uint64 {
 	return x
 }
 
-// varint reads a number that may be negative.
 func (u *unpacker) varint() int64 { return protowire.DecodeZigZag(u.uvarint()) }
 
-// readBytes reads n bytes.
 func (u *unpacker) readBytes(n uint64) string {
 	if n > uint64(len(u.rest)) {
 		u.check(false, "length")
@@ -312,14 +308,14 @@ func (u *unpacker) readBytes(n uint64) string {
 	return s
 }
 
-// head reads the first byte of a mutation.
+// head reads a mutation's head byte. u.rest must not be empty.
 func (u *unpacker) head() byte {
 	h := u.rest[0]
 	u.rest = u.rest[1:]
 	return h
 }
 
-// replica reads the index of a replica in the table.
+// replica reads an index into u.table. It returns 0 on error, so the result is always safe to use.
 func (u *unpacker) replica() int {
 	i := u.uvarint()
 	if i >= uint64(len(u.table)) {
@@ -329,8 +325,7 @@ func (u *unpacker) replica() int {
 	return int(i)
 }
 
-// dot returns the next dot. If isPredicted is true, the dot is not encoded, because it is one higher than the
-// previous dot of the same replica.
+// dot decodes the next dot. A predicted dot, the successor of the previous one, consumes no input.
 func (u *unpacker) dot(isPredicted bool) Dot {
 	i := u.last.replica
 	var distance int64
@@ -348,11 +343,11 @@ func (u *unpacker) dot(isPredicted bool) Dot {
 	return Dot{u.table[i], *last}
 }
 
-// readMutation reads a mutation into m. It appends the superseded dots to dots, and m.Supersedes becomes this part of
-// dots. If the value is invalid, m becomes an exit without a plate: see Decode.
+// readMutation decodes the next mutation into m. It appends the superseded dots to *dots, which m.Supersedes then
+// aliases. A mutation with an invalid value becomes an exit without a plate; see Decode.
 //
-// m.Kind is 0 if only newer programs know the kind of the mutation. Callers must not join such a mutation. So its dot
-// stays unseen, and the mutation can come again after an upgrade.
+// m.Kind is 0 for a future kind. The caller must not join such a mutation, so that its dot stays unseen and it can be
+// fetched again after an upgrade.
 func (u *unpacker) readMutation(m *Mutation, dots *[]Dot) error {
 	head := u.head()
 	*m = Mutation{Kind: Kind(head & headKind), Dot: u.dot(head&headDot == 0)}
@@ -382,7 +377,7 @@ func (u *unpacker) readMutation(m *Mutation, dots *[]Dot) error {
 	return u.err
 }
 
-// value reads the value of m. If a part of the value is invalid, it returns a description of this part.
+// value decodes the fields that depend on m.Kind. If one is invalid, it returns a description of it.
 func (u *unpacker) value(m *Mutation) (invalid string) {
 	switch m.Kind {
 	case Entry, Exit:
@@ -418,8 +413,8 @@ func (u *unpacker) value(m *Mutation) (invalid string) {
 	return ""
 }
 
-// superseded reads the dots that the mutation with this dot supersedes. It appends them to dots, and returns this part
-// of dots. form says how the dots are encoded: headOne, headList, or 0 if there are none.
+// superseded decodes the dots superseded by the mutation with the given dot, appends them to *dots and returns the
+// appended part. form is headOne, headList or 0 for none.
 func (u *unpacker) superseded(form byte, dot Dot, dots *[]Dot) []Dot {
 	from := len(*dots)
 	switch form {
@@ -442,14 +437,14 @@ func (u *unpacker) superseded(form byte, dot Dot, dots *[]Dot) []Dot {
 	return slices.Clip((*dots)[from:])
 }
 
-// Decode checks a delta and returns its mutations. An exit that supersedes an entry has no plate
-// yet; Document.Check adds the plate. If some mutations are of a kind that only newer programs know,
-// Decode returns the others and ErrNewer.
+// Decode validates a delta and returns its mutations. An exit that supersedes an entry comes back without a plate,
+// which [Document.Check] fills in. There are three kinds of error, and [Joinable] reports whether the mutations are
+// usable:
 //
-// If a value is invalid, Decode returns ErrInvalid, and replaces the mutation by an exit without a
-// plate. A document that joins this exit counts the value as seen and removed, so it does not ask for
-// the value again. If Decode cannot read the delta at all, it returns only ErrMalformed. Joinable
-// distinguishes the two cases.
+//   - [ErrMalformed]: the delta can't be parsed, and no mutations are returned.
+//   - [ErrNewer]: mutations of an unknown kind were skipped.
+//   - [ErrInvalid]: mutations with invalid values were replaced by exits without a plate. Joining such an exit marks
+//     the value as seen and removed, so the document doesn't ask for it again.
 func Decode(delta []byte) ([]Mutation, error) {
 	if len(delta) == 0 {
 		return nil, nil

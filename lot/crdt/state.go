@@ -5,28 +5,28 @@ import (
 	"parking/lot/spans"
 )
 
-// A State is a copy of a whole document. A node sends it to a peer if the log no longer has all mutations that the peer
-// lacks: see [Document.Since].
+// A State is a full copy of a document. It is sent in place of a delta when a peer is too far behind; see
+// [Document.Since].
 type State struct {
 	Version   Version
-	entries   *entries   // the live entries, except those in held
-	registers []Mutation // the live values of registers, without the dots that they superseded
-	early     []Dot      // the superseded dots whose mutations the sender has not seen
-	held      dotSet     // the dots of live values that the state leaves out, because the receiver has them
-	peer      Version    // the version of the receiver, set by For
+	entries   *entries   // live entries, except those in held
+	registers []Mutation // live register values, without Supersedes
+	early     []Dot      // the sender's early removals
+	held      dotSet     // in a received state, live entries sent as bare dots because the receiver has seen them
+	peer      Version    // in an outgoing state, the receiver's version; set by For
 }
 
-// A Merge counts the changes that JoinState has made to a document.
+// A Merge summarises the effect of [Document.JoinState].
 type Merge struct {
-	Added     int // the number of new entries
-	Removed   int // the number of removed entries
-	Registers int // the number of new and removed register values
+	Added     int // entries added
+	Removed   int // entries removed
+	Registers int // register values added or removed
 }
 
-// Changed reports whether JoinState has changed any entry or register.
+// Changed reports whether any entry or register changed. The causal context may have grown even if none did.
 func (m Merge) Changed() bool { return m != Merge{} }
 
-// State returns a copy of the whole document. Callers can read it while the document changes.
+// State returns a snapshot of the whole document, which can be read while the document changes.
 func (d *Document) State() *State {
 	s := &State{
 		Version:   d.Version(),
@@ -45,8 +45,8 @@ func (d *Document) State() *State {
 	return s
 }
 
-// For prepares the state for a peer with version v, and returns it. From then on, Chunks leaves out values
-// that this peer has, and encodes only their dots. Other peers cannot use the result.
+// For tailors s to a peer with version v, and returns s. [State.Chunks] then encodes only the dots of the entries that
+// the peer has already seen, which makes the chunks unsuitable for any other peer.
 func (s *State) For(v Version) *State {
 	s.peer = v
 	return s
@@ -55,7 +55,7 @@ func (s *State) For(v Version) *State {
 // Len returns the number of live values in the state.
 func (s *State) Len() int { return s.entries.count + len(s.registers) }
 
-// values yields the live values in the state, without the dots that they superseded.
+// values yields the live entries and register values as mutations without Supersedes.
 func (s *State) values(yield func(Mutation) bool) {
 	for n := range s.entries.all {
 		if !yield(s.entries.mutation(n)) {
@@ -69,8 +69,9 @@ func (s *State) values(yield func(Mutation) bool) {
 	}
 }
 
-// JoinState merges a state into the document. Together with Join it is commutative, associative and
-// idempotent. The document may keep the memory of the state, so the caller must not use the state again.
+// JoinState merges a full state into the document. Like [Document.Join], and in any combination with it, it is
+// commutative, associative and idempotent. It may take over s's memory, so the caller must not use s again. States from
+// peers must first pass through [Document.CheckState].
 func (d *Document) JoinState(s *State) Merge {
 	var m Merge
 	d.applyRemovals(s, &m)
@@ -105,8 +106,8 @@ func (d *Document) JoinState(s *State) Merge {
 	return m
 }
 
-// isNew reports whether the document has to add the live value with this dot from state s. It must not add a
-// value that it has seen or removed before.
+// isNew reports whether the document should add s's live value with the given dot. It rejects dots that the document
+// has already seen or removed early, and forged ones, which CheckState has dropped from s.Version.
 func (d *Document) isNew(s *State, dot Dot) bool {
 	if len(d.early) > 0 {
 		if _, removed := d.early[dot]; removed {
@@ -116,7 +117,8 @@ func (d *Document) isNew(s *State, dot Dot) bool {
 	return !d.seen.Contains(dot) && s.Version.Contains(dot)
 }
 
-// applyRemovals removes the values that the state's sender has seen but no longer holds.
+// applyRemovals removes the values that s's sender has superseded: its early removals, and the dots that are in its
+// causal context but no longer live.
 func (d *Document) applyRemovals(s *State, m *Merge) {
 	isLive := s.liveFunc()
 	var early dotSet
@@ -143,7 +145,7 @@ func (d *Document) applyRemovals(s *State, m *Merge) {
 	}
 }
 
-// liveFunc returns a function that reports whether the sender of the state has a live value with a given dot.
+// liveFunc returns a predicate that reports whether a dot is live at s's sender.
 func (s *State) liveFunc() func(Dot) bool {
 	var others dotSet
 	for i := range s.registers {
@@ -158,9 +160,8 @@ func (s *State) liveFunc() func(Dot) bool {
 	return func(dot Dot) bool { return others.has(dot) || s.held.has(dot) }
 }
 
-// adoptEntries merges the document's entries into those of the state, which then become the document's entries. If the
-// state has more entries than the document, this is faster than the other direction. adoptEntries returns how many entries
-// are new to the document.
+// adoptEntries merges the document's entries into s's and takes over the result, which is faster than the opposite
+// direction when s has more entries. It returns the number that are new to the document.
 func (d *Document) adoptEntries(s *State) (added int) {
 	ours, theirs := d.entries, s.entries
 	for n, r := range theirs.all {
@@ -182,14 +183,13 @@ func (d *Document) adoptEntries(s *State) (added int) {
 	return added
 }
 
-// Own returns those mutations of this replica that a peer with version v lacks. isComplete is false if the
-// log no longer has all of them.
+// Own returns this replica's own mutations that a peer with version v is missing. isComplete is false if the log
+// doesn't have them all.
 func (d *Document) Own(v Version) (delta []Mutation, isComplete bool) {
 	return d.log.appendTo(nil, d.self, d.seen.seqs[d.self].Without(v.seqs[d.self]), d.log.cap)
 }
 
-// After returns the mutations of replica r with sequence numbers above seq. It returns nil if the log no longer has all
-// of them.
+// After returns r's mutations with sequence numbers above seq, or nil if the log doesn't have them all.
 func (d *Document) After(r Replica, seq uint64) []Mutation {
 	delta, isComplete := d.log.appendTo(nil, r, d.seen.seqs[r].Without(spans.Set{{First: 0, Last: seq}}), d.log.cap)
 	if !isComplete {
@@ -198,9 +198,9 @@ func (d *Document) After(r Replica, seq uint64) []Mutation {
 	return delta
 }
 
-// Since returns what a peer with version v lacks: the missing mutations, or a whole state. It returns a state if
-// the log no longer has all of these mutations, or if the state is much smaller. If the peer lacks nothing, both
-// results are nil.
+// Since returns what a peer with version v is missing. That is normally a delta, but it is a full state if the log
+// doesn't have all the missing mutations or if the state would be much smaller. Both results are nil if the peer is up
+// to date.
 func (d *Document) Since(v Version) (delta []Mutation, state *State) {
 	limit := 2*(d.entries.count+len(d.keys)) + 1024
 	for rep, seen := range d.seen.Seen() {
@@ -213,22 +213,21 @@ func (d *Document) Since(v Version) (delta []Mutation, state *State) {
 	return delta, nil
 }
 
-// A Side is one of the two replicas that Compare compares.
+// A Side identifies one of the two replicas in [State.Compare].
 type Side bool
 
 // The sides of a comparison.
 const (
-	Here  Side = true  // the replica of the State on which Compare is called
+	Here  Side = true  // the State that Compare is called on
 	There Side = false // the peer
 )
 
-// Compare finds the differences between s and theirs, the state of a peer. It calls the function each for every
-// change that only one side has. The first argument says which side. The second is either a live value that the
-// other side has never seen, or the removal of an entry that the other side still has. A removal is an Exit with
-// the dot of the removed entry, and with its plate if Compare knows the plate.
+// Compare calls each for every difference between s and a peer's state, passing the side that has the change. A change
+// is either a live value that the other side has never seen, or the removal of an entry that is still live there. A
+// removal is reported as an Exit that supersedes the entry's dot and has its plate, if known.
 //
-// The peer must have prepared theirs for the version of s, as Since does. If theirs has only a Version, Compare
-// finds only the values that the peer has never seen.
+// The peer must have tailored theirs to s.Version, as [Document.Since] does. If theirs has nothing but a Version,
+// Compare reports only the values that the peer has never seen.
 func (s *State) Compare(theirs *State, each func(Side, Mutation)) {
 	removal := func(dot Dot, p lot.Plate) Mutation { return Mutation{Kind: Exit, Plate: p, Supersedes: []Dot{dot}} }
 	hasValues := theirs.entries != nil

@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// chunkItems limits the number of entries and dots in a chunk of a state.
+	// chunkItems is the maximum number of entries and bare dots in one chunk of a state.
 	chunkItems = 4096
-	// maxStaged limits a received state: the number of live values, and of values that were removed before they
-	// arrived (early removals).
+	// maxStaged is the maximum number of live values and early removals that a Stager accepts.
 	maxStaged = 1 << 24
 )
 
-// Chunks yields the state in messages of bounded size. The first message has the version of the state.
+// Chunks encodes the state as a sequence of messages for a [Stager]. The first carries the version and all register
+// values, and the rest are of bounded size.
 func (s *State) Chunks(yield func(*wire.StateChunk) bool) {
 	first := &wire.StateChunk{Version: EncodeVersion(s.Version)}
 	if len(s.registers) > 0 {
@@ -51,8 +51,8 @@ func (s *State) Chunks(yield func(*wire.StateChunk) bool) {
 	}
 }
 
-// chunk returns a message with a part of the state: the entries of the records in live, and the dots in held, whose
-// entries the receiver already has. It sorts the entries by dot first, because the encoding is shorter then.
+// chunk encodes the records numbered in live, and the bare dots in held. It sorts both in place, because consecutive
+// dots encode more compactly.
 func (s *State) chunk(live []uint32, held []Dot) *wire.StateChunk {
 	c := &wire.StateChunk{}
 	if len(live) > 0 {
@@ -74,15 +74,15 @@ func (s *State) chunk(live []uint32, held []Dot) *wire.StateChunk {
 	return c
 }
 
-// A Stager collects the chunks of a state, so that a document changes only after all of them have arrived. If the
-// transfer breaks off, the caller must drop the Stager.
+// A Stager reassembles a state from its chunks, so that the document changes only once the whole state has arrived. The
+// zero value is ready to use. If the transfer fails, the caller must discard the Stager.
 type Stager struct {
 	state   State
-	dots    dotSet // the dots of register values and early removals, to find duplicates
-	partial error  // describes the last value that the Stager left out
+	dots    dotSet // dots of register values and early removals, for detecting duplicates
+	partial error  // why the most recently skipped value was skipped
 }
 
-// Add checks the next chunk, and adds its content to the state that the Stager collects.
+// Add validates the next chunk and adds its contents to the staged state.
 func (st *Stager) Add(c *wire.StateChunk) (err error) {
 	s := &st.state
 	if !st.Started() {
@@ -125,9 +125,8 @@ func (st *Stager) Add(c *wire.StateChunk) (err error) {
 	return nil
 }
 
-// checkDot checks the dot of a live value or, if isLive is false, of an early removal: a value that was removed before it
-// arrived. The version of the state must contain the dots of live values, but not those of early removals. No dot may
-// come twice.
+// checkDot validates the dot of a live value or, if isLive is false, of an early removal. Live dots must be in the
+// state's version, early removals must not be, and no dot may appear twice.
 func (st *Stager) checkDot(dot Dot, isLive bool) error {
 	s := &st.state
 	if s.Version.Contains(dot) != isLive {
@@ -139,9 +138,9 @@ func (st *Stager) checkDot(dot Dot, isLive bool) error {
 	return nil
 }
 
-// addLive adds encoded live values. It leaves out invalid values. They count as removed, because the version of the
-// state still contains their dots. It also leaves out values of an unknown kind, but removes their dots from the
-// version, so that these values can still come after an upgrade of this node.
+// addLive stages a group of encoded live values. It skips invalid values but leaves their dots in the version, so they
+// count as removed. It also skips values of an unknown kind, but drops their dots from the version so that they can be
+// fetched after an upgrade.
 func (st *Stager) addLive(data []byte) error {
 	if len(data) == 0 {
 		return nil
@@ -182,16 +181,17 @@ func (st *Stager) addLive(data []byte) error {
 	return nil
 }
 
-// Started reports whether the Stager has accepted the version of the state, which is in the first chunk.
+// Started reports whether the Stager has received the state's version, which comes in the first chunk.
 func (st *Stager) Started() bool { return st.state.entries != nil }
 
-// Partial returns an ErrInvalid or an ErrNewer if the Stager has left out a value.
+// Partial returns [ErrInvalid] or [ErrNewer] if the Stager had to skip a value, and nil otherwise.
 func (st *Stager) Partial() error { return st.partial }
 
-// State returns the state from all chunks so far.
+// State returns the staged state. It must not be joined until every chunk has been added, because missing values would
+// count as removed.
 func (st *Stager) State() *State { return &st.state }
 
-// encodeDots sorts dots, and encodes them like mutations that have only a dot.
+// encodeDots sorts dots in place and encodes them as a group whose mutations have no other fields.
 func encodeDots(dots []Dot) []byte {
 	slices.SortFunc(dots, Dot.compare)
 	var p packer
@@ -205,7 +205,6 @@ func encodeDots(dots []Dot) []byte {
 	return p.group()
 }
 
-// decodeDots decodes the result of encodeDots, and checks the dots.
 func decodeDots(data []byte) ([]Dot, error) {
 	if len(data) == 0 {
 		return nil, nil
@@ -226,9 +225,9 @@ func decodeDots(data []byte) ([]Dot, error) {
 	return dots, nil
 }
 
-// Check prepares a mutation from another node for Join. It returns an error if m is forged: the dot of m names this
-// replica, which never made such a mutation. If only dots in m.Supersedes are forged, Check removes these dots, and the
-// caller can still join m. If m is an exit without a plate, Check adds the plate of the entry that m supersedes.
+// Check prepares a peer's mutation for [Document.Join]. It returns [ErrForged] if m's dot is attributed to this replica
+// but was never issued by it. Forged dots in m.Supersedes are dropped without an error. If m is an exit without a
+// plate, Check copies the plate from a live entry that m supersedes, if there is one.
 func (d *Document) Check(m *Mutation) error {
 	if err := d.checkIssued(m.Dot); err != nil {
 		return err
@@ -248,9 +247,10 @@ func (d *Document) Check(m *Mutation) error {
 	return nil
 }
 
-// CheckState prepares a state from another node for JoinState. It removes forged dots, which name this replica although
-// it never made such mutations, and returns an error if there were any. The caller can still join the rest. If the
-// sender made the state for another document, CheckState empties the state and returns an error.
+// CheckState prepares a peer's state for [Document.JoinState], which is safe to call even after an error. It drops dots
+// that are attributed to this replica but were never issued by it, and returns [ErrForged] if there were any. If s
+// omits an entry that this document hasn't seen, it was tailored to another one, so CheckState empties it and returns
+// [ErrMalformed].
 func (d *Document) CheckState(s *State) (forged error) {
 	for dot := range s.held.all {
 		if !d.seen.Contains(dot) {
@@ -269,8 +269,7 @@ func (d *Document) CheckState(s *State) (forged error) {
 	return forged
 }
 
-// withoutForged returns v without forged dots, which name this replica although it
-// never made such mutations.
+// withoutForged returns v minus any of this replica's dots that it never issued. It doesn't modify v.
 func (d *Document) withoutForged(v Version) Version {
 	claimed, issued := v.seqs[d.self], d.seen.seqs[d.self]
 	if claimed.Last() <= issued.Max() {
@@ -281,7 +280,7 @@ func (d *Document) withoutForged(v Version) Version {
 	return v
 }
 
-// checkIssued returns an error if dot names this replica, which never made such a mutation.
+// checkIssued returns ErrForged if dot is attributed to this replica but was never issued by it.
 func (d *Document) checkIssued(dot Dot) error {
 	if dot.Replica == d.self && dot.Seq > d.seen.Max(d.self) {
 		return fmt.Errorf("%w: %v was never issued", ErrForged, dot)

@@ -6,21 +6,21 @@ import (
 	"parking/lot"
 )
 
-// A Trace has everything that a document knows about one entry or exit.
+// A Trace is everything that a document knows about one entry or exit.
 type Trace struct {
 	Mutation // if Told is false, only Dot, Plate and Kind are set
 
-	Told bool  // the document has the whole mutation; if false, it knows only that another mutation superseded this dot
-	Seen bool  // the mutation has arrived, alone or as a part of a whole state
+	Told bool  // the full mutation is known, rather than just a dot that another mutation superseded
+	Seen bool  // the dot is in the causal context
 	Live bool  // the entry is still in the lot
-	By   []Dot // the dots of the mutations that superseded this one
+	By   []Dot // the mutations that superseded this one
 }
 
-// Traces returns the known entries and exits of plate p, from the lowest to the highest rank. If several entries are
-// live, the last one says where the vehicle is. whole is false if the log lacks some mutations, so that traces may be
-// missing. Traces is slow, because it searches the whole log.
+// Traces returns the known entries and exits of plate p in ascending order of rank, so the last live entry is the
+// winner. whole is false if traces may be missing because the log doesn't hold every mutation seen. Traces scans the
+// entire log, so it is slow.
 func (d *Document) Traces(p lot.Plate) (all []Trace, whole bool) {
-	index := make(map[Dot]int) // the index of each dot in all
+	index := make(map[Dot]int) // position in all
 	add := func(t Trace) {
 		if _, ok := index[t.Dot]; !ok {
 			index[t.Dot] = len(all)
@@ -31,7 +31,7 @@ func (d *Document) Traces(p lot.Plate) (all []Trace, whole bool) {
 		_, ok := index[dot]
 		return ok
 	}
-	var plateless []*Mutation // exits without a plate, because they arrived before their entries
+	var plateless []*Mutation // exits that arrived before their entries, and so have no plate
 	for m := range d.log.all {
 		switch {
 		case m.Kind == Register:
@@ -51,6 +51,7 @@ func (d *Document) Traces(p lot.Plate) (all []Trace, whole bool) {
 		if i < len(all)-1 {
 			continue
 		}
+		// At the end of the list, add the plateless exits that supersede any dot traced so far.
 		plateless = slices.DeleteFunc(plateless, func(m *Mutation) bool {
 			isOfPlate := slices.ContainsFunc(m.Supersedes, isTraced)
 			if isOfPlate {
@@ -75,8 +76,8 @@ func (d *Document) Traces(p lot.Plate) (all []Trace, whole bool) {
 	return all, uint64(d.log.size) == seen
 }
 
-// sortTraces sorts traces by rank. If the document lacks the mutation of a trace, the trace has no stamp. It then comes
-// directly before the first mutation that superseded it.
+// sortTraces sorts traces by rank. A trace whose mutation is unknown has no stamp, so it is placed just before the
+// earliest mutation that superseded it.
 func sortTraces(all []Trace, index map[Dot]int) {
 	stamps := make(map[Dot]Stamp, len(all))
 	for _, t := range all {
@@ -97,8 +98,7 @@ func sortTraces(all []Trace, index map[Dot]int) {
 	}
 }
 
-// PlatesOf returns the plates of the entries with these dots. A plate is empty if the document no longer
-// knows it. PlatesOf reads the whole log.
+// PlatesOf maps the dots of entries to their plates, or to "" if the plate is no longer known. It scans the entire log.
 func (d *Document) PlatesOf(dots []Dot) map[Dot]lot.Plate {
 	plates := make(map[Dot]lot.Plate, len(dots))
 	if len(dots) == 0 {
@@ -127,8 +127,8 @@ func (d *Document) PlatesOf(dots []Dot) map[Dot]lot.Plate {
 	return plates
 }
 
-// Supersession maps each of the dots to a mutation that superseded it. The result lacks mutations that the log no
-// longer has. Supersession reads the whole log.
+// Supersession maps each of the given dots to a mutation that superseded it. Dots are omitted if the log has no such
+// mutation. It scans the entire log.
 func (d *Document) Supersession(dots []Dot) map[Dot]Mutation {
 	by := make(map[Dot]Mutation, len(dots))
 	if len(dots) == 0 {
@@ -148,8 +148,8 @@ func (d *Document) Supersession(dots []Dot) map[Dot]Mutation {
 	return by
 }
 
-// Exits calls f with each logged exit that a peer with version v lacks, and that supersedes an entry which the peer has
-// seen. It reads the whole log.
+// Exits calls f for each logged exit that a peer with version v is missing and that supersedes an entry the peer has
+// seen. It scans the entire log.
 func (d *Document) Exits(v Version, f func(Mutation)) {
 	for m := range d.log.all {
 		if m.Kind == Exit && !v.Contains(m.Dot) && slices.ContainsFunc(m.Supersedes, v.Contains) {
