@@ -2,36 +2,35 @@ package lot
 
 import "time"
 
-// A ChangeID identifies a change by the process that made it, and by the number of the change among all changes of this
-// process. The first change has number 1.
+// A ChangeID is a change's dot: the process that made it and a sequence number. Each process counts from 1.
 type ChangeID struct {
 	Host Host
 	Seq  uint64
 }
 
-// A ChangeKind says what a change did to the lot.
+// A ChangeKind says what a [Change] did, and so which of its fields are meaningful.
 type ChangeKind uint8
 
-// The kinds of changes, and which of the fields Plate, Gate and Setting each kind sets.
+// The kinds of change.
 const (
-	Entered        ChangeKind = iota + 1 // a vehicle entered: sets Plate and Gate
-	Exited                               // a vehicle left: sets Plate and Gate, if the replica knows them
+	Entered        ChangeKind = iota + 1 // sets Plate and Gate
+	Exited                               // sets Plate and Gate, if they are known
 	SettingChanged                       // sets Setting
-	Claimed                              // a process has claimed a gate: sets Gate
-	Counted                              // a gate has counted one more vehicle: sets none of them
+	Claimed                              // a process claimed a gate; sets Gate
+	Counted                              // a gate's passage counter advanced
 )
 
-// A Change is one change of the lot. Nodes exchange changes in a shorter form: see the type Mutation of package crdt.
+// A Change describes one mutation of the lot in domain terms. The form that nodes replicate is crdt.Mutation.
 type Change struct {
 	ChangeID
 	Kind       ChangeKind
-	Stamp      uint64    // when the process made the change, by its hybrid logical clock
-	At         time.Time // when the process made the change, by its wall clock
+	Stamp      uint64    // the author's hybrid logical clock
+	At         time.Time // the author's wall clock for entries and exits, otherwise the time in Stamp
 	Plate      Plate
 	Gate       GateID
 	Setting    Setting
-	Supersedes []ChangeID // the changes that this change replaces
-	Overtaken  bool       // a later change that supersedes this one reached this replica first
+	Supersedes []ChangeID // the changes whose values this one removes
+	Overtaken  bool       // a change that supersedes this one arrived first
 
 	// Deprecated: use ChangeID. Only the changes on a node's bus have Dot, Value and Replaces.
 	Dot ChangeID

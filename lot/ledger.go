@@ -1,8 +1,8 @@
-// Package lot is the domain: a parking lot with numbered gates and a limited number of spaces. It
-// defines plates, gates and vehicles, and when the lot refuses an entry or an exit. Packages that
-// replicate the lot on several nodes implement its Ledger interface.
+// Package lot defines the domain model: a parking lot with numbered gates and a limited number of spaces, the vehicles
+// in it, and the reasons for refusing an entry or an exit.
 //
-// The package is pure: it uses no network, disk, log, goroutine or clock.
+// Start with ledger.go, whose [Ledger] interface separates this model from the ways of replicating it. The package is
+// pure: it does no I/O, starts no goroutines and never reads a clock.
 package lot
 
 import (
@@ -11,56 +11,52 @@ import (
 	"strings"
 )
 
-// A Ledger keeps the vehicles, the settings and the gate claims of one lot on several nodes. Each
-// implementation makes its own promise of consistency. Gates and commands use only this interface, so
-// they work in the same way with every implementation.
+// A Ledger replicates a lot's vehicles, settings and gate claims across nodes. Each implementation has its own
+// consistency guarantee. Gates and commands rely only on this interface, so they work with any of them.
 //
-// Some commands give answers whose meaning depends on the implementation:
+// The meaning of a few commands does depend on the implementation:
 //
-//   - converged: all live nodes have equal digests. A digest is a hash of the changes that a replica has,
-//     and of the resulting lot. With a CRDT, nodes may have received the changes in different orders;
-//     with a replicated log, every node has applied the same entries.
-//   - diff: the changes that one replica has and another lacks. With a log, these are always the
-//     last entries of the longer log.
-//   - why: the entries and exits of one plate, and how each reached this replica. With a log, they
-//     all came through the log.
-//   - verdict: whether the recorded history shows that the ledger has kept its promise. A CRDT
-//     promises that no change is lost and that replicas converge; a log promises linearizability.
+//   - converged checks that all live nodes have the same digest, a hash of a replica's changes and the resulting lot.
+//     CRDT replicas may have received those changes in different orders, whereas replicas of a log have applied the
+//     same sequence.
+//   - diff lists the changes that only one of two replicas has. With a log, they are always a suffix of the longer one.
+//   - why lists a plate's entries and exits, and how each reached this replica. With a log, they all came through it.
+//   - verdict checks the recorded history against the guarantee: convergence without lost changes for a CRDT, and
+//     linearizability for a log.
 type Ledger interface {
-	// Record makes all changes of a request, or none. It returns without an error as soon as the ledger's promise of
-	// consistency holds for these changes. If it returns a *Refusal, it has changed nothing, unless the code is Unknown:
-	// then the changes may have happened.
+	// Record applies r atomically, and returns nil once the ledger's consistency guarantee covers the changes. A
+	// [Refusal] means that nothing changed, unless its code is [Unknown].
 	Record(ctx context.Context, r Request) (Receipt, error)
-	// Site returns the lot's settings and gate claims in this replica. It never waits for other nodes.
+	// Site returns the settings and gate claims from the local replica, without waiting for other nodes.
 	Site() Site
 	// Passed returns how many vehicles have ever passed each gate.
 	Passed() map[GateID]Passed
 }
 
-// A Request lists changes that a ledger records in one step.
+// A Request is a batch of changes that a [Ledger] records atomically.
 type Request struct {
 	Movements []Movement
-	Claims    []GateClaim // the ledger ignores a claim if an earlier claim to this gate has the same or a higher epoch
+	Claims    []GateClaim // each is ignored unless its epoch is higher than that of every existing claim to the gate
 	Settings  []Setting
 
-	Gate GateID // the gate that the vehicles pass; 0 if a user only reports movements from the past
-	// Epoch is the epoch of the claim with which the gate runs (a fencing token). If another node has claimed the gate
-	// since then, with a higher epoch, a ledger with a replicated log refuses the request.
+	Gate GateID // the gate that is admitting the vehicles, or 0 if a user is reporting movements after the fact
+	// Epoch is a fencing token: the epoch of the claim under which Gate is running. The Raft ledger refuses the request
+	// if the gate has since been claimed with a higher epoch.
 	Epoch uint64
-	For   string // the node whose user sent the request; empty for this node
-	Acks  int    // how many other nodes must confirm that they have the changes
+	For   string // the node where the request originated, or "" for this node
+	Acks  int    // number of peers that must acknowledge the changes; must be 0 under Raft
 }
 
-// A Movement is the entry of a vehicle or, if Out is true, its exit. The gates of an entry and of the later
-// exit may differ. The gate of an exit may be 0, which means that it is unknown.
+// A Movement is a vehicle's entry or, if Out is set, its exit. A vehicle may leave by any gate, and an exit's Gate is 0
+// if it is unknown.
 type Movement struct {
 	Plate Plate
 	Gate  GateID
 	Out   bool
 }
 
-// A Host is one process of a node. A node that restarts keeps its name and draws a new random incarnation, so its gate
-// claims from before the restart no longer count.
+// A Host identifies one process of a node. A restarted node keeps its name but picks a new random incarnation, so it
+// doesn't inherit its predecessor's gate claims.
 type Host struct {
 	Node        string
 	Incarnation uint64
@@ -71,12 +67,11 @@ func (h Host) Compare(o Host) int {
 	return cmp.Or(strings.Compare(h.Node, o.Node), cmp.Compare(h.Incarnation, o.Incarnation))
 }
 
-// A Claim says that a host runs a gate. Each time the gate moves to another host, the new claim has an epoch that is
-// one higher.
+// A Claim records that a host runs a gate. The epoch goes up by one each time the gate changes owner.
 type Claim struct {
 	Host   Host
 	Epoch  uint64
-	Reason string // why the gate moved, in words for people: "larry failed"
+	Reason string // why the gate moved, for display: "larry failed"
 }
 
 // Compare orders the claims to one gate by epoch, then by host. The highest claim wins.
@@ -84,7 +79,7 @@ func (c Claim) Compare(o Claim) int {
 	return cmp.Or(cmp.Compare(c.Epoch, o.Epoch), c.Host.Compare(o.Host))
 }
 
-// HighestEpoch returns the highest epoch in the claims to a gate, or 0 if there are none.
+// HighestEpoch returns the highest epoch in claims, or 0 if claims is empty.
 func HighestEpoch(claims []Claim) (epoch uint64) {
 	for _, c := range claims {
 		epoch = max(epoch, c.Epoch)
@@ -92,7 +87,7 @@ func HighestEpoch(claims []Claim) (epoch uint64) {
 	return epoch
 }
 
-// A GateClaim is a Claim together with the gate that the host runs.
+// A GateClaim is a [Claim] to a particular gate.
 type GateClaim struct {
 	Gate GateID
 	Claim
@@ -102,23 +97,23 @@ type GateClaim struct {
 type Setting struct {
 	Name    string // "gates" or "spaces"
 	Value   int
-	Initial bool // the value comes from a node's configuration, and counts only if the setting has no value yet
+	Initial bool // Value comes from a node's configuration, and applies only if the setting is still unset
 }
 
-// A Receipt describes the changes that a request has made.
+// A Receipt describes the changes made by a [Request].
 type Receipt struct {
-	Host        Host   // the host whose replica made the changes
-	First, Last uint64 // the sequence numbers of the first and the last change; 0 if there are none
-	Spaces      Spaces // how full the lot is after the changes
-	Refused     int    // the index of the refused movement, if Record returned an error
+	Host        Host   // author of the changes
+	First, Last uint64 // inclusive range of their sequence numbers, or 0 if nothing changed
+	Spaces      Spaces // occupancy after the changes
+	Refused     int    // index of the refused movement, if there is one
 	Delta       []byte // the encoded changes; nil unless the request came through a gate or from another node
 }
 
-// A Site has the settings and the gate claims of a lot at one moment. Callers must not change it.
+// A Site is a snapshot of a lot's settings and gate claims. Callers must not modify it.
 type Site struct {
 	Gates  int
 	Spaces int
-	Claims map[GateID][]Claim // each gate has one claim, or several concurrent ones after a partition
+	Claims map[GateID][]Claim // a gate has several claims only if they were concurrent, as in a partition
 }
 
 // Passed counts the vehicles that have ever passed a gate.

@@ -1,16 +1,16 @@
 package lot
 
-// The limits for settings and names.
+// Upper bounds on a lot's settings and on names.
 const (
-	MaxGates  = 256         // the maximum number of gates in a lot
-	MaxSpaces = 100_000_000 // the maximum number of spaces in a lot
-	MaxName   = 32          // the maximum length of the name of a node or a cluster
+	MaxGates  = 256
+	MaxSpaces = 100_000_000
+	MaxName   = 32 // bytes in a node or cluster name
 )
 
-// A GateID is the number of a gate. The first gate has number 1.
+// A GateID identifies a gate. Gates are numbered from 1.
 type GateID int
 
-// CheckGate returns a refusal with code Range if the lot has no gate g. gates is the number of gates in the lot.
+// CheckGate returns a [Range] refusal unless 1 <= g <= gates.
 func CheckGate(g GateID, gates int) error {
 	if g < 1 || int(g) > gates {
 		if gates == 1 {
@@ -21,10 +21,10 @@ func CheckGate(g GateID, gates int) error {
 	return nil
 }
 
-// CheckGates returns a refusal with code Range unless n is from 1 to MaxGates.
+// CheckGates returns a [Range] refusal unless 1 <= n <= [MaxGates].
 func CheckGates(n int) error { return checkSetting("gates", n, MaxGates) }
 
-// CheckSpaces returns a refusal with code Range unless n is from 1 to MaxSpaces.
+// CheckSpaces returns a [Range] refusal unless 1 <= n <= [MaxSpaces].
 func CheckSpaces(n int) error { return checkSetting("spaces", n, MaxSpaces) }
 
 func checkSetting(name string, value, highest int) error {
@@ -34,8 +34,8 @@ func checkSetting(name string, value, highest int) error {
 	return nil
 }
 
-// ValidName reports whether s can name a node or a cluster: 1 to MaxName of the characters a-z, 0-9
-// and the hyphen.
+// ValidName reports whether s is a valid node or cluster name: 1 to [MaxName] lowercase ASCII letters, digits or
+// hyphens.
 func ValidName(s string) bool {
 	for _, c := range []byte(s) {
 		isLetter := 'a' <= c && c <= 'z'
@@ -47,8 +47,8 @@ func ValidName(s string) bool {
 	return s != "" && len(s) <= MaxName
 }
 
-// CheckName returns a refusal with code Usage if s cannot name a node or a cluster. The error text begins with kind,
-// which is "name" or "cluster".
+// CheckName returns a [Usage] refusal unless s satisfies [ValidName]. The message refers to s as kind, either "name" or
+// "cluster".
 func CheckName(kind, s string) error {
 	if ValidName(s) {
 		return nil

@@ -5,11 +5,10 @@ import (
 	"slices"
 )
 
-// defaultNames are the default names. If the user chooses no name for a node, the node takes the first one that is free.
 var defaultNames = []string{"larry", "gary", "harry", "moe", "curly", "shemp", "barry", "jerry", "perry", "terry"}
 
-// FreeName returns the default name for a new node: the first of defaultNames that is not in taken. If all of them are
-// taken, it returns a name with a number.
+// FreeName picks a name for a node that wasn't given one. It returns the first of larry, gary, harry and so on that
+// isn't taken, and falls back to numbered names such as node-11.
 func FreeName(taken []string) string {
 	for i := 0; ; i++ {
 		name := fmt.Sprintf("node-%d", i+1)

@@ -9,32 +9,32 @@ import (
 
 // An Entry records when and where a vehicle came in.
 type Entry struct {
-	Gate  GateID    `json:"gate"`  // the gate that the vehicle passed
-	Node  string    `json:"node"`  // the node whose replica recorded the entry
-	Since time.Time `json:"since"` // the time of the entry by the clock of Node, to the millisecond
+	Gate  GateID    `json:"gate"`
+	Node  string    `json:"node"`  // the node that recorded the entry
+	Since time.Time `json:"since"` // according to Node's clock, with millisecond precision
 }
 
-// A Vehicle is a vehicle in the lot. If several nodes record an entry of the same plate at once, the lot keeps all
-// these entries until the vehicle leaves. The latest one is the embedded Entry; the others are Conflicts.
+// A Vehicle is a plate that is currently in the lot. If several nodes record its entry concurrently, all of those
+// entries are kept until it leaves. The latest is the embedded Entry, and the rest are Conflicts.
 type Vehicle struct {
 	Plate Plate `json:"plate"`
 	Entry
-	Conflicts []Entry `json:"conflicts"` // the other concurrent entries; almost always empty
+	Conflicts []Entry `json:"conflicts"` // almost always empty
 }
 
-// Spaces has the number of spaces in a lot, and how many of them are taken.
+// Spaces describes a lot's occupancy. Taken can exceed Total.
 type Spaces struct {
-	Total int // the number of spaces in the lot
-	Taken int // the number of vehicles in the lot
+	Total int // capacity
+	Taken int // vehicles in the lot
 }
 
 // Free returns the number of free spaces, or 0 if the lot is overbooked.
 func (s Spaces) Free() int { return max(0, s.Total-s.Taken) }
 
-// Over returns the number of vehicles for which the lot has no space, or 0.
+// Over returns the number of vehicles in excess of capacity, or 0 if they all fit.
 func (s Spaces) Over() int { return max(0, s.Taken-s.Total) }
 
-// CheckAdmit returns a refusal with code Full if the lot has no free space.
+// CheckAdmit returns a [Full] refusal if there is no room for another vehicle.
 func (s Spaces) CheckAdmit() error {
 	if s.Free() > 0 {
 		return nil
@@ -42,8 +42,8 @@ func (s Spaces) CheckAdmit() error {
 	return Refuse(Full, "the lot is full: %d of %d spaces are taken; try again after an exit, or set spaces to more", s.Taken, s.Total)
 }
 
-// AlreadyIn returns the refusal (code Present) for an entry of v, which is already in the lot. The text includes the
-// date of the earlier entry, unless that entry was on the same day as now.
+// AlreadyIn returns the [Present] refusal for a second entry of v. The message says when v came in, and omits the date
+// if that was on the same local day as now.
 func AlreadyIn(v Vehicle, now time.Time) error {
 	since := v.Since.Local()
 	layout := time.TimeOnly
@@ -54,20 +54,19 @@ func AlreadyIn(v Vehicle, now time.Time) error {
 		v.Plate, v.Gate, v.Node, since.Format(layout))
 }
 
-// NotInLot returns the refusal (code Absent) for an exit of p, which is not in the lot.
+// NotInLot returns the [Absent] refusal for an attempted exit of p.
 func NotInLot(p Plate) error {
 	return Refuse(Absent, "%s is not in the lot; read lists the vehicles", p)
 }
 
-// MaxPlate is the maximum number of characters in a plate.
+// MaxPlate is the maximum length of a plate, in runes.
 const MaxPlate = 16
 
-// A Plate identifies a vehicle. It has 1 to 16 printable characters, without blanks at either end. Plates
-// that differ only in upper and lower case are different.
+// A Plate identifies a vehicle. It is case-sensitive, and consists of 1 to [MaxPlate] printable characters with no
+// leading or trailing spaces.
 type Plate string
 
-// ParsePlate trims blanks from both ends of s and returns it as a plate. The
-// error is a refusal with code Usage.
+// ParsePlate trims surrounding white space from s and validates the result with [CheckPlate].
 func ParsePlate(s string) (Plate, error) {
 	p := Plate(strings.TrimSpace(s))
 	if err := CheckPlate(p); err != nil {
@@ -76,10 +75,10 @@ func ParsePlate(s string) (Plate, error) {
 	return p, nil
 }
 
-// Valid reports whether p is a valid plate.
+// Valid reports whether [CheckPlate] accepts p.
 func (p Plate) Valid() bool { return CheckPlate(p) == nil }
 
-// CheckPlate returns a refusal with code Usage if p is not a valid plate.
+// CheckPlate returns a [Usage] refusal that explains why p is invalid, or nil if it is valid.
 func CheckPlate(p Plate) error {
 	if p.isValidASCII() {
 		return nil
@@ -104,8 +103,7 @@ func CheckPlate(p Plate) error {
 	return nil
 }
 
-// isValidASCII reports whether p is a valid plate in ASCII. This check is fast and succeeds for almost all
-// plates, so CheckPlate begins with it.
+// isValidASCII is CheckPlate's fast path, which covers almost all plates. A plate that fails it may still be valid.
 func (p Plate) isValidASCII() bool {
 	if p == "" || len(p) > MaxPlate {
 		return false
