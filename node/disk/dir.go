@@ -17,23 +17,23 @@ import (
 	"parking/node/disk/mapped"
 )
 
-// mappedSize is the size of the part of a segment that is mapped into memory. A write beyond this part needs a system
-// call.
+// mappedSize is how much of each segment is memory-mapped. Writes beyond it fall back to system calls.
 const mappedSize = 1 << 30
 
-// lockFile is an empty file that a Dir locks in addition to its directory. Earlier releases lock only the directory, but
-// NFS does not send such a lock to the server. No file with content would do, because locks on CIFS forbid reads.
+// lockFile is flocked in addition to the directory itself. Older releases lock only the directory, but NFS doesn't
+// forward directory locks to the server. It has to be a separate, empty file because a lock on CIFS also blocks reads.
 const lockFile = "lock"
 
-// A Dir is an FS in a directory of this computer. Only one process at a time can have it open.
+// A Dir is an [FS] backed by a real directory. It uses flock to keep other processes out.
 type Dir struct {
 	path string
-	dir  *os.File                // locked
-	lock atomic.Pointer[os.File] // lockFile, locked; nil until the first change if the directory lacks this file
-	info fs.FileInfo             // identifies the directory
+	dir  *os.File                // holds the flock on the directory
+	lock atomic.Pointer[os.File] // holds the flock on lockFile; if that was missing, nil until the first modification
+	info fs.FileInfo             // used to detect that path now names a different directory
 }
 
-// OpenDir creates a directory if necessary, and locks it until the caller calls Close, or until the process ends.
+// OpenDir opens and locks the directory at path, creating it if necessary. It fails at once if another process holds
+// the lock. The lock lasts until [Dir.Close] or until the process exits, so it can't go stale.
 func OpenDir(path string) (*Dir, error) {
 	if err := makeDir(path); err != nil {
 		return nil, explain("create", path, err)
@@ -60,7 +60,8 @@ func OpenDir(path string) (*Dir, error) {
 	return nil, explain("lock", path, err)
 }
 
-// CheckCreatable returns the error with which OpenDir would fail to create a directory. It creates nothing.
+// CheckCreatable predicts whether [OpenDir] could create the directory, without creating anything. It returns nil if
+// path exists or its nearest existing ancestor is a writable directory.
 func CheckCreatable(path string) error {
 	if _, err := os.Lstat(path); err == nil {
 		return nil
@@ -69,15 +70,15 @@ func CheckCreatable(path string) error {
 		if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) {
 			continue
 		}
-		if err := mapped.Access(dir+"/", unix.W_OK); err != nil { // the slash demands a directory
+		if err := mapped.Access(dir+"/", unix.W_OK); err != nil { // the trailing slash makes this fail for a regular file
 			return explain("create", path, err)
 		}
 		return nil
 	}
 }
 
-// lock locks a file or directory without waiting. NFS without a lock service answers ENOLCK, Lustre without the option flock
-// ENOSYS, and other file systems EOPNOTSUPP.
+// lock takes an exclusive flock on f without blocking. It returns errNoLocks if the file system doesn't support flock:
+// NFS without a lock daemon reports ENOLCK, Lustre without the flock option ENOSYS, and others EOPNOTSUPP.
 func lock(f *os.File) error {
 	err := mapped.Flock(f, syscall.LOCK_EX|syscall.LOCK_NB)
 	if errors.Is(err, syscall.ENOLCK) || errors.Is(err, errors.ErrUnsupported) {
@@ -86,13 +87,12 @@ func lock(f *os.File) error {
 	return os.NewSyscallError("flock", err)
 }
 
-// takeLockFile opens lockFile with additional flags, and locks it.
 func (d *Dir) takeLockFile(flags int) error {
-	f, err := os.OpenFile(filepath.Join(d.path, lockFile), os.O_RDWR|flags, 0o600) // NFS locks only a file that is open for writing
+	f, err := os.OpenFile(filepath.Join(d.path, lockFile), os.O_RDWR|flags, 0o600) // NFS requires write access for an exclusive lock
 	if err != nil {
 		return err
 	}
-	// If the file system cannot lock files, the lock on the directory must do.
+	// If the file system can't lock files, rely on the directory lock alone.
 	if err := lock(f); err != nil && !errors.Is(err, errNoLocks) {
 		_ = f.Close()
 		return err
@@ -101,7 +101,8 @@ func (d *Dir) takeLockFile(flags int) error {
 	return nil
 }
 
-// ensureLockFile creates lockFile unless d holds it. OpenDir does not, because a refused directory must stay unchanged.
+// ensureLockFile creates and locks lockFile unless d already holds it. This is put off until the first modification so
+// that a directory that the journal refuses is left untouched.
 func (d *Dir) ensureLockFile() error {
 	if d.lock.Load() != nil {
 		return nil
@@ -113,7 +114,7 @@ func (d *Dir) ensureLockFile() error {
 	return err
 }
 
-// makeDir creates a directory and its missing parents, so that their names survive a power cut.
+// makeDir is like [os.MkdirAll], but fsyncs the parent of each new directory so that the path survives a power failure.
 func makeDir(path string) error {
 	switch info, err := os.Stat(path); {
 	case err == nil && !info.IsDir():
@@ -124,7 +125,7 @@ func makeDir(path string) error {
 	if err := makeDir(filepath.Dir(path)); err != nil {
 		return err
 	}
-	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) { // several nodes may create the same parent
+	if err := os.Mkdir(path, 0o700); err != nil && !errors.Is(err, fs.ErrExist) { // nodes may race to create a shared parent
 		return err
 	}
 	parent, err := os.Open(filepath.Dir(path))
@@ -135,20 +136,20 @@ func makeDir(path string) error {
 	return parent.Sync()
 }
 
-// Close releases the locks.
+// Close releases the directory's locks. It doesn't close files returned by Open.
 func (d *Dir) Close() error {
 	if f := d.lock.Load(); f != nil {
-		_ = f.Close() // it has no content to lose
+		_ = f.Close() // the file is empty, so nothing can be lost
 	}
 	return d.dir.Close()
 }
 
-// String implements FS.
+// String returns the path that was passed to [OpenDir].
 func (d *Dir) String() string { return d.path }
 
 func (*Dir) blockSize() int { return mapped.GrowthSize }
 
-// Names implements FS.
+// Names implements [FS].
 func (d *Dir) Names() (names []string, err error) {
 	entries, err := os.ReadDir(d.path)
 	for _, e := range entries {
@@ -157,10 +158,10 @@ func (d *Dir) Names() (names []string, err error) {
 	return names, err
 }
 
-// Read implements FS.
+// Read implements [FS].
 func (d *Dir) Read(name string) ([]byte, error) { return os.ReadFile(filepath.Join(d.path, name)) }
 
-// Remove implements FS.
+// Remove implements [FS].
 func (d *Dir) Remove(name string) error {
 	if err := d.ensureLockFile(); err != nil {
 		return err
@@ -168,7 +169,7 @@ func (d *Dir) Remove(name string) error {
 	return os.Remove(filepath.Join(d.path, name))
 }
 
-// Open implements FS. It maps segments into memory, because they get many small writes.
+// Open implements [FS]. Segments are memory-mapped, because they receive many small writes.
 func (d *Dir) Open(name string) (File, error) {
 	if err := d.ensureLockFile(); err != nil {
 		return nil, err
@@ -192,14 +193,13 @@ func (d *Dir) Open(name string) (File, error) {
 	return mappedFile{file, memory}, nil
 }
 
-// A plainFile is a File whose writes are system calls.
 type plainFile struct {
 	*os.File
 	dir *Dir
 }
 
-// Check implements File. It does not call Stat for the file, because Linux would then update the file's modification
-// time at the next write, which makes the next sync slower.
+// Check implements [File]. It uses access(2) rather than stat(2) on the file, because after a stat Linux updates the
+// mtime on the next write, which slows down the next fsync.
 func (f plainFile) Check() error {
 	now, err := os.Stat(f.dir.path)
 	if err == nil {
@@ -212,7 +212,6 @@ func (f plainFile) Check() error {
 	return err
 }
 
-// A mappedFile is a File whose writes are copies to memory.
 type mappedFile struct {
 	plainFile
 	memory *mapped.File

@@ -11,36 +11,36 @@ import (
 	"strings"
 )
 
-// formatVersion is the version of the files that this program writes. Each later release must still read all earlier
-// versions. docs/disk.md lists the files.
+// formatVersion is the version of the on-disk format that this release writes. Every future release must be able to
+// read all earlier versions. docs/disk.md lists the files in a data directory.
 //
-// In format 1, segments and snapshots are sequences of records, and numbers are little-endian. A record consists of the
-// CRC-32C of its other fields (4 bytes), the length of its data (4 bytes), its kind (1 byte), and the data:
+// In format 1, a segment or snapshot is a sequence of records, which in a segment may be followed by zero padding.
+// Integers are little-endian. Each record consists of a CRC-32C checksum of the remaining fields (4 bytes), the length
+// of the data (4 bytes), the kind (1 byte) and the data:
 //
 //	kind  ledger  data
-//	s     both    how many bytes of this segment are synced (8 bytes). This record follows each sync.
-//	e     both    none. This record ends each complete snapshot, and each segment but the latest.
-//	D     crdt    changes, encoded as between nodes: see lot/crdt/pack.go.
-//	C     crdt    a StateChunk of lot/wire/parking.proto. The chunks of a snapshot make up the whole lot.
-//	R     raft    the node's ID, former ID and group ID (8 bytes each), its restarts (4 bytes), and whether the group
-//	              may have accepted requests (1 byte). Then a Message of go.etcd.io/raft with the term, the vote, the
-//	              commit index, and any new snapshot and entries. A new ID begins an empty log.
-//	N     raft    the ID of a member (8 bytes), and the name of its node.
+//	s     both    Sync marker: the length of the segment's durable prefix (8 bytes). Written after each sync.
+//	e     both    End record, with no data. Seals every complete snapshot, and every segment but the last.
+//	D     crdt    Mutations in their wire encoding (see lot/crdt/pack.go).
+//	C     crdt    A StateChunk (see lot/wire/parking.proto). A snapshot's chunks add up to the full state.
+//	R     raft    The member's ID, former ID and group ID (8 bytes each), its restart count (4 bytes), and whether
+//	              the group may have accepted requests (1 byte). A raftpb.Message follows, with the term, the vote,
+//	              the commit index, and any new snapshot and entries. A new ID starts an empty log.
+//	N     raft    A member's ID (8 bytes), followed by its node's name.
 const formatVersion = 1
 
-// The file formatFile says which version the other files have, and whose they are. It is plain text. All versions must
-// begin with the first line of formatText.
+// The format file is plain text and identifies the directory's format version and owner. Its first line must keep this
+// form, so that older releases can recognise newer formats.
 const (
 	formatFile = "format"
 	formatText = "parking data %d\ncluster %s\nnode %s\nledger %s\n"
 )
 
-// encodeFormat returns the content of formatFile for a new directory.
 func (j *Journal) encodeFormat() []byte {
 	return fmt.Appendf(nil, formatText, formatVersion, j.Cluster, j.Node, j.Ledger)
 }
 
-// checkVersion returns an error if the text of formatFile comes from a newer version of this program.
+// checkVersion rejects a formatFile that declares a newer format than this release can read.
 func (j *Journal) checkVersion(text []byte) error {
 	words := append(strings.Fields(string(text)), "", "", "")
 	version, _ := strconv.Atoi(words[2])
@@ -52,7 +52,6 @@ func (j *Journal) checkVersion(text []byte) error {
 	return nil
 }
 
-// checkOwner returns an error unless the text of formatFile names the cluster, the node and the ledger of this journal.
 func (j *Journal) checkOwner(text []byte) error {
 	var version int
 	var cluster, node, ledger string
@@ -74,22 +73,21 @@ func (j *Journal) checkOwner(text []byte) error {
 	return nil
 }
 
-// damageError returns the error for a directory whose files are damaged.
 func (j *Journal) damageError(format string, args ...any) error {
 	return fmt.Errorf("%s is damaged: %s; keep it, and start %s with an empty directory, "+
 		"so that it copies the lot from other nodes if they have it",
 		j.FS, fmt.Sprintf(format, args...), j.Node)
 }
 
-// HasJournal reports whether a node keeps its journal in the directory with this path.
+// HasJournal reports whether path is a node's data directory. It looks only at the start of the format file.
 func HasJournal(path string) bool {
 	text, _ := os.ReadFile(filepath.Join(path, formatFile))
 	return bytes.HasPrefix(text, []byte("parking data "))
 }
 
-// Lots returns the names of the directories in parent whose journals have ever held a record. A damaged journal counts.
+// Lots returns the names of the data directories in parent whose journals have ever held a record, including corrupt ones.
 func Lots(parent string) (names []string) {
-	entries, _ := os.ReadDir(parent) // Open reports errors
+	entries, _ := os.ReadDir(parent) // best effort, since Open reports an unreadable directory
 	for _, e := range entries {
 		path := filepath.Join(parent, e.Name())
 		firstSegment := filepath.Join(path, fileName(1, segmentExt))
@@ -100,7 +98,8 @@ func Lots(parent string) (names []string) {
 	return names
 }
 
-// ForeignLots returns those of Lots whose formatFile doesn't fit a node with this cluster and ledger.
+// ForeignLots returns the subset of [Lots] that a node with the given cluster and ledger couldn't open under the
+// directory's name, judging by the format file.
 func ForeignLots(parent, cluster, ledger string) []string {
 	return slices.DeleteFunc(Lots(parent), func(name string) bool {
 		text, _ := os.ReadFile(filepath.Join(parent, name, formatFile))
@@ -108,7 +107,7 @@ func ForeignLots(parent, cluster, ledger string) []string {
 	})
 }
 
-// isBlank reports whether a segment exists, and has only the records that follow syncs.
+// isBlank reports whether the segment at path exists and contains no records other than sync markers.
 func isBlank(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
@@ -117,15 +116,15 @@ func isBlank(path string) bool {
 	defer f.Close()
 	for {
 		var next, zeros [dataOffset + 8]byte
-		_, _ = io.ReadFull(f, next[:]) // the end of the file counts as zeros
+		_, _ = io.ReadFull(f, next[:]) // a short read leaves zeros, which count as padding
 		if r, _ := decodeRecord(next[:]); r.Kind != kindSynced {
 			return next == zeros
 		}
 	}
 }
 
-// The name of a segment or a snapshot consists of its number and one of these extensions. Snapshot N has the effect of
-// all segments before segment N.
+// Segments and snapshots are named by an eight-digit number and one of these extensions. Snapshot N supersedes all
+// files with lower numbers.
 const (
 	segmentExt  = ".segment"
 	snapshotExt = ".snapshot"
@@ -133,7 +132,7 @@ const (
 
 func fileName(number int, ext string) string { return fmt.Sprintf("%08d%s", number, ext) }
 
-// parseFileName returns the number and the extension of a segment or a snapshot. For other files, the number is 0.
+// parseFileName is the inverse of fileName. It returns 0 and "" for anything other than a segment or a snapshot.
 func parseFileName(name string) (number int, ext string) {
 	for _, ext := range []string{segmentExt, snapshotExt} {
 		if n, _ := strconv.Atoi(strings.TrimSuffix(name, ext)); n > 0 && name == fileName(n, ext) {

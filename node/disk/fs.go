@@ -10,43 +10,41 @@ import (
 	"parking/node/disk/mapped"
 )
 
-// An FS has the files of one journal. It is a directory of this computer ([Dir]) or a simulated disk ([Memory]). It is
-// safe for concurrent use.
+// An FS is the flat file system that holds one journal: either a real directory ([Dir]) or a simulated disk ([Memory]).
+// Implementations must be safe for concurrent use.
 type FS interface {
-	// Names returns the names of all files.
+	// Names lists all files, including those that aren't the journal's.
 	Names() ([]string, error)
-	// Read returns the content of a file.
+	// Read returns a file's contents. If the file doesn't exist, the error matches [fs.ErrNotExist].
 	Read(name string) ([]byte, error)
-	// Open opens a file for writing, and creates it if necessary. From then on, the name survives a power cut.
+	// Open opens a file for writing, creating it if necessary. The directory entry is durable once Open returns.
 	Open(name string) (File, error)
-	// Remove removes a file. After a power cut, the file may be there again.
+	// Remove deletes a file. The deletion isn't synced, so a power failure may undo it.
 	Remove(name string) error
-	// String returns the path of the directory, for messages.
+	// String returns the directory's path, for use in messages.
 	String() string
 }
 
-// A File is a file that is open for writing. Its methods Sync and Check may run at the same time as WriteAt.
+// A File is a file in an [FS] that is open for writing. Sync and Check may be called concurrently with WriteAt.
 type File interface {
-	// WriteAt writes bytes, which then survive the death of the process. It may add zeros to the end of the file.
+	// A write survives a process crash, but not necessarily a power failure. It may pad the file with zeros.
 	io.WriterAt
-	// Sync blocks until the bytes of all earlier writes would also survive a power cut.
+	// Sync blocks until all earlier writes are durable.
 	Sync() error
-	// Check returns an error if the file is no longer in its directory. Writes to such a file still succeed, but the
-	// written data is lost when the process ends.
+	// Check returns an error if the file has disappeared from its directory. Writes to an unlinked file still succeed,
+	// so the loss would otherwise go unnoticed until the next restart.
 	Check() error
 	io.Closer
 }
 
-// errGone is the error for a file that is no longer in its directory.
 var errGone = errors.New("it was removed, or its disk was taken away")
 
-// errInUse is the error for a directory that a process on another computer has locked since this one has opened it.
+// errInUse means that a process on another machine has taken the lock file since OpenDir.
 var errInUse = errors.New("another process uses its directory")
 
-// errNoLocks means that flock does not work for a file or directory.
 var errNoLocks = errors.New("its file system has no locks")
 
-// explain returns an error of one line, which says what has failed, and what the user can do. action is a verb.
+// explain wraps err in a one-line message that tells the user what failed and how to fix it. action is a verb.
 func explain(action, path string, err error) error {
 	advice := "check the disk, and start the node again"
 	switch {
@@ -64,7 +62,7 @@ func explain(action, path string, err error) error {
 		advice = "bring the directory back if you can, and start the node again"
 	}
 	if e, ok := errors.AsType[*fs.PathError](err); ok {
-		err = e.Err // without the path, which the line already has
+		err = e.Err // avoid printing the path twice
 	}
 	return fmt.Errorf("cannot %s %s: %w; %s", action, path, err, advice)
 }

@@ -1,30 +1,30 @@
-// Package disk keeps a journal: a sequence of records that survives the end of the process. Both ledgers store the lot
-// in a journal, and read it again at their next start.
+// Package disk implements the journal, a write-ahead log in which both ledgers store the lot and from which they
+// recover it on restart. It is used instead of a database such as bbolt, which would fsync twice per commit.
 //
-// The journal appends records to files that are called segments. From time to time, its user replaces all records by a
-// snapshot, which needs less space. docs/disk.md lists the files. Package persist connects the journal to the ledger
-// crdt, and lot/raft/saves.go decides what raft writes. A database such as bbolt would sync twice for each commit.
+// A [Journal] appends checksummed records to segment files, and its user periodically compacts them into a snapshot.
+// The records are opaque to this package: package persist supplies them for the CRDT ledger, and lot/raft/saves.go for
+// Raft. Start with this file, then read open.go for recovery and format.go for the file format.
 //
-// After its first error, a journal writes nothing more. In particular it never repeats a failed sync: the operating
-// system may have dropped the data, and would then report success. A sync that hangs for too long is an error, too.
+// The first error stops the journal for good. In particular, a failed fsync is never retried, because the kernel may
+// have dropped the dirty pages and would then report success. An fsync that hangs for too long is also an error.
 //
 // # Compaction
 //
-// A snapshot rewrites the whole lot, so the larger the last one was, the more the journal must grow before the next: see
-// [Journal.NeedsSnapshot]. [Journal.Compact] seals the current segment with an end record, syncs it and starts segment N.
-// Appends continue there while a goroutine writes snapshot N, which also closes with an end record. The older files are
-// deleted only once that snapshot is synced, so a crash at any point leaves a complete set.
+// A snapshot rewrites the whole lot, so the larger the last one was, the more the journal must grow before the next
+// (see [Journal.NeedsSnapshot]). [Journal.Compact] seals the current segment with an end record, syncs it and starts
+// segment N. Appends continue there while a goroutine writes snapshot N, which also closes with an end record. The
+// older files are deleted only once that snapshot is synced, so a crash at any point leaves a complete set.
 //
 // # Crash recovery
 //
 // [Open] reads the newest snapshot that has its end record, then every segment from that number on. A record that fails
-// its checksum is either a torn write or corruption. To tell them apart, the journal follows each sync with a marker that
-// says how much of the segment is durable:
+// its checksum is either a torn write or corruption. To tell them apart, the journal follows each fsync with a sync
+// marker that says how much of the segment is durable:
 //
-//   - A bad record in the durable part, or in any segment but the last, can't be the result of a crash. Open refuses the
-//     directory and leaves it untouched, as it does if a segment is missing.
-//   - Any other bad record counts as a torn write. Open zeroes it and everything after it, even records that look valid,
-//     because unsynced pages can reach the disk in any order.
+//   - A bad record in the durable part, or in any segment but the last, can't be the result of a crash. Open refuses
+//     the directory and leaves it untouched, as it does if a segment is missing.
+//   - Any other bad record counts as a torn write. Open zeroes it and everything after it, even records that look
+//     valid, because unsynced pages can reach the disk in any order.
 //
 // Truncation removes the markers along with the records, so truncation.go checks the last segment's length as well.
 package disk
@@ -41,62 +41,63 @@ import (
 
 const (
 	defaultSegmentSize = 8 << 20
-	// bytesPerVehicle estimates the space that a vehicle needs in a snapshot.
+	// bytesPerVehicle is used to estimate the size of a snapshot without writing it.
 	bytesPerVehicle = 20
 )
 
-// Config describes a journal.
+// Config holds the parameters for [Open]. See node/storage.go for how a node sets them.
 type Config struct {
 	FS FS
-	// Cluster, Node and Ledger say whose journal this is. Open refuses the files of another node.
+	// Cluster, Node and Ledger identify the journal's owner. Open refuses a directory that belongs to a different one.
 	Cluster, Node, Ledger string
-	// SegmentSize is the minimum number of bytes that the journal appends between two snapshots; 0: 8 MiB.
+	// SegmentSize is the minimum number of bytes to append before a snapshot is due. The default is 8 MiB.
 	SegmentSize int
-	// Timeout is how long a sync may hang before the journal fails; 0: a minute.
+	// Timeout is how long an fsync or similar disk operation may block before the journal fails. The default is one minute.
 	Timeout time.Duration
-	// AwaitsWrites applies Timeout to the writes of Append, too. Each then costs system calls instead of a copy to mapped
-	// memory, because a page fault that hangs stops the whole process.
+	// AwaitsWrites extends Timeout to the writes made by Append. They then use slower system calls instead of mapped
+	// memory, where a hung page fault would freeze the whole process.
 	AwaitsWrites bool
-	// RefusesShort makes Open refuse a segment that has certainly lost its end, instead of setting Journal.ShortFile.
+	// RefusesShort makes Open fail, instead of setting [Journal.ShortFile], if the last segment is truncated in a way
+	// that no crash could explain.
 	RefusesShort bool
-	// IsUnused reports whether records hold nothing that a user has done. If the files of another cluster, node or
-	// ledger have only such records, Open replaces them. It may be nil.
+	// IsUnused, if non-nil, reports whether the records contain no user data. Open reinitialises such a directory
+	// instead of refusing it when it belongs to a different cluster, node or ledger.
 	IsUnused func([]Record) bool
-	// Check may refuse the records before Open changes any file. It may be nil.
+	// Check, if non-nil, validates the records before Open repairs or extends the log. An error from Check aborts Open.
 	Check func([]Record) error
 }
 
-// A Journal stores records in a directory. Only one goroutine may call Sync, Compact and Close. The other methods are
-// safe for concurrent use.
+// A Journal is an open write-ahead log. Sync, Compact and Close must be called from one goroutine at a time. The other
+// methods are safe for concurrent use.
 type Journal struct {
 	Config
-	TornFile string // the path of the segment from which Open has removed an unfinished write, or ""
-	// ShortFile is the path of the latest segment if it may have lost records at its end, and otherwise "".
+	TornFile string // path of the segment in which Open discarded a torn write, if any
+	// ShortFile is the path of the last segment if Open suspects that it was truncated and is missing records.
 	ShortFile string
-	// The journal calls OnStall, unless it is nil, if a sync has hung for some seconds. Set it before any other call.
+	// OnStall, if non-nil, is called when a disk operation has blocked for three seconds. Set it before calling any method.
 	OnStall func(waited time.Duration)
 
 	failure      atomic.Pointer[error] // the first error
-	failed       chan struct{}         // closes after the first error
+	failed       chan struct{}         // closed once failure is set
 	compaction   sync.WaitGroup
 	isCompacting atomic.Bool
 	isInHurry    atomic.Bool
-	// rotated is not nil between the end of a segment and the beginning of the next one, and closes then. It changes
-	// only while mu is locked.
+	// rotated is non-nil while Compact rotates segments, and is closed when the rotation is done. In the meantime,
+	// Append writes to backlog, so Compact can switch files without holding mu. Stores to rotated must hold mu.
 	rotated atomic.Pointer[chan struct{}]
 
 	mu           sync.Mutex
-	file         File // the latest segment
-	number       int  // the number of the latest segment
-	end          int  // where the last record in the latest segment ends
-	isDirty      bool // Append was called after the last sync began
-	appended     int  // the size of all segments after the latest snapshot
+	file         File // the active segment, which receives appends
+	number       int  // the active segment's number
+	end          int  // offset of the next record in the active segment
+	isDirty      bool // Append has been called since the last fsync began
+	appended     int  // bytes appended since the last snapshot
 	snapshotSize int
 	buffer       []byte
-	backlog      []byte // the records that wait for the next segment
+	backlog      []byte // encoded records appended during a rotation
 }
 
-// Err returns the first error of the journal, or nil. The error is one line that says what the user can do.
+// Err returns the error that stopped the journal, or nil. Its text is a single line that tells the user what to do.
 func (j *Journal) Err() error {
 	if err := j.failure.Load(); err != nil {
 		return *err
@@ -104,10 +105,10 @@ func (j *Journal) Err() error {
 	return nil
 }
 
-// Failed returns a channel that closes when Err begins to return an error.
+// Failed returns a channel that is closed when the journal fails. [Journal.Err] then returns the cause.
 func (j *Journal) Failed() <-chan struct{} { return j.failed }
 
-// Fail stops the journal, unless it has failed already. From then on, Err returns err.
+// Fail stops the journal with err. It has no effect if the journal has already failed.
 func (j *Journal) Fail(err error) {
 	if j.failure.CompareAndSwap(nil, &err) {
 		close(j.failed)
@@ -116,15 +117,14 @@ func (j *Journal) Fail(err error) {
 
 func (j *Journal) path(name string) string { return filepath.Join(j.FS.String(), name) }
 
-// failIf stops the journal if err is not nil. err comes from an action on the latest segment.
 func (j *Journal) failIf(action string, err error) {
 	if err != nil {
 		j.Fail(explain(action, j.path(fileName(j.number, segmentExt)), err))
 	}
 }
 
-// Append adds a record, and never waits for a sync. After AwaitWritten, the record survives the death of the process.
-// After Sync, it also survives a power cut.
+// Append adds r to the log without waiting for an fsync. Unless the journal fails, the record survives a process crash
+// once [Journal.AwaitWritten] returns true, and a power failure once [Journal.Sync] returns.
 func (j *Journal) Append(r Record) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -137,8 +137,8 @@ func (j *Journal) Append(r Record) error {
 	return j.Err()
 }
 
-// AwaitWritten blocks until the files have all records so far, and returns false if this takes longer than limit. It
-// blocks only while Compact begins a new segment, which takes two syncs.
+// AwaitWritten waits up to limit for all appended records to be handed to the operating system, and returns false on
+// timeout. It blocks only while Compact is rotating segments, which takes two fsyncs.
 func (j *Journal) AwaitWritten(limit time.Duration) bool {
 	rotated := j.rotated.Load()
 	if rotated == nil {
@@ -152,17 +152,17 @@ func (j *Journal) AwaitWritten(limit time.Duration) bool {
 	}
 }
 
-// append writes a record to the latest segment. The caller must hold j.mu.
+// append encodes r and writes it to the active segment. The caller must hold j.mu.
 func (j *Journal) append(r Record) {
 	j.buffer = r.appendTo(j.buffer[:0])
 	j.write(j.buffer)
 	j.appended += len(j.buffer)
 	if cap(j.buffer) > j.SegmentSize {
-		j.buffer = nil // frees the memory of a rare large record
+		j.buffer = nil // don't let one huge record pin its memory
 	}
 }
 
-// write writes bytes after the last record, unless the journal has failed.
+// write appends b to the active segment. It does nothing once the journal has failed.
 func (j *Journal) write(b []byte) {
 	if j.Err() == nil && len(b) > 0 {
 		j.failIf("write", j.writeSegment(b, int64(j.end)))
@@ -170,7 +170,8 @@ func (j *Journal) write(b []byte) {
 	}
 }
 
-// Sync blocks until all records so far are on the disk. Meanwhile, other goroutines can append more records.
+// Sync makes all records appended so far durable with a single fsync, which doesn't block concurrent appends. Even if
+// there is nothing to sync, it checks that the active segment hasn't been deleted.
 func (j *Journal) Sync() error {
 	j.mu.Lock()
 	end := j.end
@@ -187,23 +188,23 @@ func (j *Journal) Sync() error {
 	return j.Err()
 }
 
-// NeedsSnapshot reports whether a snapshot would be worth its cost, for a lot with this number of vehicles. For this,
-// the journal must have grown enough since the last snapshot, and must be larger than a new snapshot would be.
+// NeedsSnapshot reports whether compaction is worthwhile for a lot with the given number of vehicles: the log has grown
+// enough since the last snapshot, and a new one would save space. It returns false during a compaction.
 func (j *Journal) NeedsSnapshot(vehicles int) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return !j.IsCompacting() && j.appended > j.SegmentSize+j.snapshotSize/4 && j.snapshotSize+j.appended > vehicles*bytesPerVehicle
 }
 
-// IsCompacting reports whether the journal still writes the snapshot of the last call of Compact.
+// IsCompacting reports whether [Journal.Compact] is still working in the background.
 func (j *Journal) IsCompacting() bool { return j.isCompacting.Load() }
 
-// Compact replaces all records so far by the records of a snapshot. It begins a new segment, and returns. Another
-// goroutine then reads the snapshot, writes it to the disk, and removes the older files. If an earlier snapshot is not
-// complete yet, Compact waits for it first.
+// Compact replaces all records appended so far with those that snapshot yields. It waits for any previous compaction,
+// rotates to a new segment and returns. A background goroutine then iterates over snapshot, writes it out and deletes
+// the older files. Errors are reported through [Journal.Err].
 func (j *Journal) Compact(snapshot iter.Seq[Record]) {
 	j.compaction.Wait()
-	_ = j.Sync() // shortens the sync in rotateSegment, for which AwaitWritten waits
+	_ = j.Sync() // shortens the fsync in rotateSegment, during which AwaitWritten blocks
 	rotated := make(chan struct{})
 	j.mu.Lock()
 	j.append(Record{Kind: kindEnd})
@@ -228,8 +229,8 @@ func (j *Journal) Compact(snapshot iter.Seq[Record]) {
 	})
 }
 
-// rotateSegment syncs the latest segment, and then creates the next one. The caller must have appended a record of the
-// kind kindEnd, and no other goroutine may write to the segment meanwhile.
+// rotateSegment syncs the active segment and replaces it with a new one. The segment must already be sealed with a
+// kindEnd record, and nothing else may write to it during the call.
 func (j *Journal) rotateSegment() {
 	if j.Err() == nil {
 		j.failIf("sync", j.await(j.file.Sync))
@@ -243,12 +244,11 @@ func (j *Journal) rotateSegment() {
 		j.failIf("create", err)
 		return
 	}
-	_ = j.file.Close() // its records are on the disk
+	_ = j.file.Close() // already synced
 	j.file = next
 	j.end = 0
 }
 
-// writeSnapshot writes a snapshot, and then removes the files that it replaces.
 func (j *Journal) writeSnapshot(number int, snapshot iter.Seq[Record]) {
 	name := fileName(number, snapshotExt)
 	size, err := j.writeFile(name, func(yield func([]byte) bool) {
@@ -261,7 +261,7 @@ func (j *Journal) writeSnapshot(number int, snapshot iter.Seq[Record]) {
 	})
 	if err != nil {
 		j.Fail(err)
-		_ = j.await(func() error { return j.FS.Remove(name) }) // frees the space; the older files still have everything
+		_ = j.await(func() error { return j.FS.Remove(name) }) // reclaim the space, since the older files are intact
 		return
 	}
 	j.mu.Lock()
@@ -270,12 +270,11 @@ func (j *Journal) writeSnapshot(number int, snapshot iter.Seq[Record]) {
 	names, _ := j.FS.Names()
 	for _, name := range names {
 		if n, _ := parseFileName(name); n > 0 && n < number {
-			_ = j.await(func() error { return j.FS.Remove(name) }) // Open ignores a file that remains; the next snapshot tries again
+			_ = j.await(func() error { return j.FS.Remove(name) }) // Open ignores leftovers, and the next compaction retries
 		}
 	}
 }
 
-// writeFile writes the parts to a file, syncs the file, and returns its size.
 func (j *Journal) writeFile(name string, parts iter.Seq[[]byte]) (size int, err error) {
 	f, err := j.openFile(name)
 	if err != nil {
@@ -294,19 +293,19 @@ func (j *Journal) writeFile(name string, parts iter.Seq[[]byte]) (size int, err 
 	return size, nil
 }
 
-// Close waits for a snapshot that is not complete yet, syncs all records, and closes the journal. It returns the first
-// error that the journal has had.
+// Close waits for any compaction to finish, then syncs and closes the active segment. It returns the journal's first
+// error, even if that happened before the call.
 func (j *Journal) Close() error {
 	j.compaction.Wait()
 	err := j.Sync()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	_ = j.await(j.file.Close) // its records are on the disk, or err says why they are not
+	_ = j.await(j.file.Close) // already synced, unless err says otherwise
 	j.file = closedFile{j.file}
 	return err
 }
 
-// A closedFile refuses writes, because its memory is no longer mapped.
+// A closedFile rejects writes after Close, when the segment's memory is no longer mapped.
 type closedFile struct{ File }
 
 func (closedFile) WriteAt([]byte, int64) (int, error) { return 0, fs.ErrClosed }

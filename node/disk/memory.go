@@ -8,40 +8,40 @@ import (
 	"sync"
 )
 
-// sectorSize is the number of bytes that a disk writes either completely or not at all.
+// sectorSize is the largest write that a disk is assumed to perform atomically.
 const sectorSize = 512
 
-// Memory is a simulated disk, for tests and for nodes in a browser tab. Like a real disk, it forgets in a power cut what
-// was not synced. The zero Memory is empty.
+// Memory is an in-memory [FS] for tests and for nodes that run in a browser tab. It models the page cache, so it can
+// simulate losing unsynced writes in a power failure. The zero value is an empty disk.
 type Memory struct {
-	// BeforeSync, if it is not nil, runs at the beginning of each sync. It may sleep, or make the sync fail.
+	// BeforeSync, if non-nil, is called at the start of each sync. It can sleep to simulate a slow disk, or return an
+	// error to fail the sync.
 	BeforeSync func() error
 
 	mu      sync.Mutex
 	files   map[string]*memoryFile
-	removed map[string]*memoryFile // the files that a power cut may bring back
+	removed map[string]*memoryFile // unsynced deletions, which a power failure may undo
 }
 
-// A memoryFile is a File of a Memory.
 type memoryFile struct {
 	disk    *Memory
 	name    string
-	cached  []byte       // what a process reads
-	durable []byte       // what is on the disk for certain
-	dirty   map[int]bool // the numbers of the sectors that the next sync will store
+	cached  []byte       // contents as seen through the page cache
+	durable []byte       // contents guaranteed to survive a power failure
+	dirty   map[int]bool // sectors written since the last sync
 }
 
-// String implements FS.
+// String returns a description to use in messages in place of a path.
 func (*Memory) String() string { return "the simulated disk" }
 
-// Names implements FS.
+// Names implements [FS].
 func (m *Memory) Names() ([]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Sorted(maps.Keys(m.files)), nil
 }
 
-// Read implements FS.
+// Read implements [FS]. It returns a copy that includes unsynced writes.
 func (m *Memory) Read(name string) ([]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -51,7 +51,7 @@ func (m *Memory) Read(name string) ([]byte, error) {
 	return slices.Clone(m.files[name].cached), nil
 }
 
-// Open implements FS.
+// Open implements [FS].
 func (m *Memory) Open(name string) (File, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -61,11 +61,11 @@ func (m *Memory) Open(name string) (File, error) {
 	if m.files[name] == nil {
 		m.files[name] = &memoryFile{disk: m, name: name, dirty: make(map[int]bool)}
 	}
-	m.removed = make(map[string]*memoryFile) // a real Open syncs the directory
+	m.removed = make(map[string]*memoryFile) // Dir.Open syncs the directory, which makes deletions durable
 	return m.files[name], nil
 }
 
-// Remove implements FS.
+// Remove implements [FS]. Until the next Open, [Memory.AfterPowerCut] may bring the file back.
 func (m *Memory) Remove(name string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -77,8 +77,8 @@ func (m *Memory) Remove(name string) error {
 	return nil
 }
 
-// AfterKill returns the disk as the next process finds it if the present process dies now. Later writes to m do not
-// change the result.
+// AfterKill returns an independent copy of the disk as it would be if the process were killed now. Unsynced writes are
+// still visible, but are not yet durable.
 func (m *Memory) AfterKill() *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -95,12 +95,11 @@ func (m *Memory) AfterKill() *Memory {
 	return next
 }
 
-// AfterPowerCut returns the disk as the next process finds it if the power fails now. The operating system writes in
-// any order, so AfterPowerCut decides at random whether each unsynced sector survives, and whether each removed file
-// comes back.
+// AfterPowerCut returns a copy of the disk as it might be if the power failed now. A kernel can write dirty pages back
+// in any order, so r decides separately whether each unsynced sector or deletion survives.
 func (m *Memory) AfterPowerCut(r *rand.Rand) *Memory {
 	next := m.AfterKill()
-	survivalRate := max(0, 2*r.Float64()-1) // half of the power cuts keep nothing
+	survivalRate := max(0, 2*r.Float64()-1) // half of all power failures lose every unsynced change
 	for _, name := range slices.Sorted(maps.Keys(next.removed)) {
 		if r.Float64() >= survivalRate {
 			next.files[name] = next.removed[name]
@@ -120,14 +119,13 @@ func (m *Memory) AfterPowerCut(r *rand.Rand) *Memory {
 	return next
 }
 
-// overwrite copies b into a file's content at an offset, and returns the content, which may have grown.
+// overwrite copies b into content at offset, growing content if necessary.
 func overwrite(content, b []byte, offset int) []byte {
 	content = append(content, make([]byte, max(0, offset+len(b)-len(content)))...)
 	copy(content[offset:], b)
 	return content
 }
 
-// writeBack writes a sector from the cache to the disk.
 func (f *memoryFile) writeBack(sector int) {
 	start := sector * sectorSize
 	f.durable = overwrite(f.durable, f.cached[start:min(start+sectorSize, len(f.cached))], start)
@@ -143,8 +141,7 @@ func (f *memoryFile) WriteAt(b []byte, offset int64) (int, error) {
 	return len(b), nil
 }
 
-// Sync implements File. If it fails, it forgets which sectors have changed, as Linux does. So a second sync succeeds,
-// although these sectors are not on the disk.
+// Sync marks dirty sectors clean even if it fails, as Linux does. A retry then succeeds without making them durable.
 func (f *memoryFile) Sync() (err error) {
 	if f.disk.BeforeSync != nil {
 		err = f.disk.BeforeSync()

@@ -7,9 +7,10 @@ import (
 	"slices"
 )
 
-// Open opens the journal in c.FS, or begins a new one there. It returns the records of the latest snapshot, followed by
-// all later records. If the files are damaged or belong to another node, Open changes nothing, and returns an error of
-// one line. The caller must close the journal.
+// Open recovers the journal in c.FS, or creates one if there is none. It returns the records to replay: those of the
+// newest complete snapshot, followed by everything appended since. The caller must close the journal.
+//
+// If the directory is corrupt or holds another node's data, Open leaves it untouched and returns a user-facing error.
 func Open(c Config) (*Journal, []Record, error) {
 	c.SegmentSize = cmp.Or(c.SegmentSize, defaultSegmentSize)
 	c.Timeout = cmp.Or(c.Timeout, defaultTimeout)
@@ -67,7 +68,6 @@ func (j *Journal) listFiles() (segments, snapshots []int, err error) {
 	return segments, snapshots, nil
 }
 
-// read returns the content of a file. A missing file is no error.
 func (j *Journal) read(name string) (content []byte, exists bool, err error) {
 	content, err = j.FS.Read(name)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -76,9 +76,11 @@ func (j *Journal) read(name string) (content []byte, exists bool, err error) {
 	return content, err == nil, nil
 }
 
-// openFormat checks the file formatFile. In a new directory, it creates an empty first segment, and then this file. So
-// if formatFile exists, a segment must exist, too. A directory that no user has changed counts as new if formatFile does
-// not fit, so a start with wrong flags does not tie the directory to them.
+// openFormat verifies that the directory has a supported format and belongs to this node, or initialises it if it is
+// new. It creates the first segment before formatFile, so a formatFile without any segment indicates corruption.
+//
+// A directory with the wrong owner but no user data is treated as new. Otherwise, starting a node once with the wrong
+// flags would tie the directory to them.
 func (j *Journal) openFormat(segments []int) error {
 	text, _, err := j.read(formatFile)
 	if err != nil {
@@ -94,13 +96,13 @@ func (j *Journal) openFormat(segments []int) error {
 	case err != nil:
 		return err
 	case len(text) == 0 && len(segments) == 0: // a new directory
-	case isAlone && len(content) == 0: // a process may have died before it synced formatFile
-		if mismatch == nil { // then it has died in the moment before its first record, or the file has lost all records
+	case isAlone && len(content) == 0: // initialisation may have crashed before syncing formatFile
+		if mismatch == nil { // either it crashed just before the first record, or the segment was truncated
 			j.ShortFile = j.path(first)
 		}
 	case isAlone && mismatch != nil && j.isUnused(decodeFile(content)):
 	default:
-		return mismatch // if there is no segment, Open reports that later
+		return mismatch // readSegment reports missing segments
 	}
 	for _, name := range []string{formatFile, first} {
 		if err := j.FS.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -114,7 +116,6 @@ func (j *Journal) openFormat(segments []int) error {
 	return err
 }
 
-// isUnused reports whether a segment is undamaged, and holds nothing that a user has done.
 func (j *Journal) isUnused(c fileContent) bool {
 	if len(c.rest) > 0 || c.synced > len(c.valid) {
 		return false
@@ -125,9 +126,10 @@ func (j *Journal) isUnused(c fileContent) bool {
 	return j.IsUnused != nil && j.IsUnused(c.records)
 }
 
-// readSnapshot returns the records of the latest complete snapshot, and the number of the first segment after it. A
-// snapshot is incomplete if its process has died while writing it. In this case, the process has not removed the
-// earlier files, so Open reads those.
+// readSnapshot returns the records of the newest complete snapshot, if any, and the number of the next segment.
+//
+// A crash during compaction leaves an unsealed snapshot along with the files that it was meant to replace, so
+// readSnapshot falls back to those. If they are gone, the snapshot must be corrupt.
 func (j *Journal) readSnapshot(snapshots, segments []int) (records []Record, firstSegment int, err error) {
 	for _, number := range slices.Backward(snapshots) {
 		name := fileName(number, snapshotExt)
@@ -147,7 +149,7 @@ func (j *Journal) readSnapshot(snapshots, segments []int) (records []Record, fir
 	return nil, 1, nil
 }
 
-// readSegment reads the segment j.number. Only the latest segment may end with an unfinished write.
+// readSegment reads and validates segment j.number. It tolerates a torn write only in the unsynced part of the last segment.
 func (j *Journal) readSegment(isLatest bool) (content fileContent, err error) {
 	name := fileName(j.number, segmentExt)
 	b, exists, err := j.read(name)
@@ -165,11 +167,10 @@ func (j *Journal) readSegment(isLatest bool) (content fileContent, err error) {
 	return content, j.checkTruncation(name, b, content)
 }
 
-// recoverSegment prepares the latest segment for more records, and removes an unfinished write from its end.
+// recoverSegment reopens the last segment for appending, and zeroes any torn write at its end.
 //
-// The last process may have died before it synced its last records, or its sync may have failed. Then these records
-// are perhaps only in the cache of the operating system. The node will rely on them, so recoverSegment writes them
-// again, and syncs them.
+// It also rewrites and syncs the valid records that no sync marker covers. If the previous process crashed before its
+// fsync, or the fsync failed, they may exist only in the page cache, and the node is about to rely on them.
 func (j *Journal) recoverSegment(c fileContent) (err error) {
 	name := fileName(j.number, segmentExt)
 	j.file, err = j.openFile(name)
@@ -180,7 +181,7 @@ func (j *Journal) recoverSegment(c fileContent) (err error) {
 	j.write(slices.Concat(c.valid[c.synced:], make([]byte, len(c.rest))))
 	j.end = len(c.valid)
 	j.isDirty = true
-	if c.isSealed { // the last process has died just before it began the next segment
+	if c.isSealed { // the previous process crashed during a rotation
 		j.rotateSegment()
 	}
 	if err := j.Sync(); err != nil {

@@ -7,26 +7,25 @@ import (
 	"hash/crc32"
 )
 
-// A Record is the unit in which a journal stores data. After a crash, the journal has the whole record or nothing of it.
+// A Record is one entry in a journal. Records are atomic: after a crash, each is recovered either whole or not at all.
 type Record struct {
-	Kind byte // a capital letter, which the user of the journal chooses
+	Kind byte // an uppercase letter chosen by the caller
 	Data []byte
 }
 
-// ErrUnknownKind is the error for a record whose kind the user of the journal does not know.
+// ErrUnknownKind is returned by code that replays a journal when it doesn't recognise a record's Kind.
 var ErrUnknownKind = errors.New("unknown kind of record")
 
-// The journal writes these kinds of records for itself.
+// These kinds are internal to the journal, and Open doesn't return them.
 const (
-	// kindSynced follows each sync. Its data is a number of bytes: so many bytes of the file were on the disk when the
-	// journal wrote this record. So a bad record within these bytes was damaged later, and is not an unfinished write.
+	// kindSynced is the sync marker, which is appended after an fsync and holds the length of the prefix that the fsync
+	// covered. A bad record within that prefix is corruption rather than a torn write.
 	kindSynced = 's'
-	// kindEnd is the last record of a snapshot, and of each segment except the latest one.
+	// kindEnd seals a complete snapshot, or a segment that will receive no more records.
 	kindEnd = 'e'
 )
 
-// On the disk, a record has a checksum, the length of its data, its kind, and its data. The checksum covers all that
-// follows it.
+// These are the offsets of the fields in an encoded record. The checksum comes first and covers everything after it.
 const (
 	lengthOffset = 4
 	kindOffset   = 8
@@ -35,7 +34,6 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// appendTo appends the encoded record to b.
 func (r Record) appendTo(b []byte) []byte {
 	start := len(b)
 	b = append(b, 0, 0, 0, 0) // room for the checksum
@@ -46,7 +44,8 @@ func (r Record) appendTo(b []byte) []byte {
 	return b
 }
 
-// decodeRecord returns the record at the beginning of b, and its size. The size is 0 if there is no valid record.
+// decodeRecord decodes the record at the start of b and returns its encoded size, or 0 if it is incomplete or fails its
+// checksum. r.Data aliases b.
 func decodeRecord(b []byte) (r Record, size int) {
 	if len(b) < dataOffset {
 		return r, 0
@@ -58,16 +57,16 @@ func decodeRecord(b []byte) (r Record, size int) {
 	return Record{b[kindOffset], b[dataOffset:size:size]}, size
 }
 
-// A fileContent is the decoded content of a segment or a snapshot.
+// A fileContent is the result of scanning a segment or a snapshot.
 type fileContent struct {
-	records  []Record // the valid records, without those of the journal itself
-	valid    []byte   // the file up to the end of its last valid record
-	rest     []byte   // the bytes after that, without the zeros at the end of the file
-	synced   int      // the number of bytes that are known to have reached the disk
-	isSealed bool     // the last valid record has the kind kindEnd
+	records  []Record // valid records, excluding sync markers and the end record
+	valid    []byte   // the prefix of the file that consists of valid records
+	rest     []byte   // whatever follows valid, without trailing zeros
+	synced   int      // length of the durable prefix, according to the last sync marker
+	isSealed bool     // valid ends with a kindEnd record
 }
 
-// decodeFile reads the records of a file up to the first bad one.
+// decodeFile scans b until it reaches the end record or the first bad record.
 func decodeFile(b []byte) (c fileContent) {
 	end := 0
 	for !c.isSealed {
@@ -87,8 +86,8 @@ func decodeFile(b []byte) (c fileContent) {
 	return c
 }
 
-// findSynced returns the number in the last record of the kind kindSynced, or 0. It searches from the end of the file,
-// so it also finds this record if an earlier one is bad.
+// findSynced returns the length stored in the last valid sync marker in b, or 0 if there is none. It searches backwards
+// for the marker's header, because a forward scan couldn't get past a corrupt record.
 func findSynced(b []byte) int {
 	lengthAndKind := []byte{8, 0, 0, 0, kindSynced}
 	for end := len(b); ; {

@@ -8,23 +8,22 @@ import (
 
 const (
 	defaultTimeout = time.Minute
-	// closingTimeout replaces Config.Timeout after Hurry. A slow disk still finishes a sync in this time.
+	// closingTimeout caps Config.Timeout after Hurry. It is still long enough for an fsync on a slow disk.
 	closingTimeout = 2 * time.Second
-	// stallDelay is how long the journal waits for the disk before it calls OnStall.
+	// stallDelay is how long a disk operation may block before OnStall is called.
 	stallDelay = 3 * time.Second
-	// waitStep is the unit in which the journal counts the time. A pause or a sleep of the process counts as one step,
-	// however long it lasts.
+	// waitStep is the tick with which await measures time. Counting ticks instead of reading the clock keeps a paused
+	// or suspended process from mistaking the pause for a hung disk.
 	waitStep = 100 * time.Millisecond
 )
 
-// errTimedOut is the error for a disk that has not finished a call in time.
 var errTimedOut = errors.New("the disk has not answered")
 
-// Hurry shortens Config.Timeout to two seconds, because the process wants to end.
+// Hurry caps [Config.Timeout] at two seconds, even for operations in flight, so that a hung disk doesn't hold up shutdown.
 func (j *Journal) Hurry() { j.isInHurry.Store(true) }
 
-// await makes a call to the disk, and gives up if the call hangs. Nothing can interrupt such a call, so its goroutine
-// stays behind, and the journal makes no further call.
+// await runs a blocking disk operation with a timeout. The operation can't be cancelled, so a timeout leaks its
+// goroutine. Once the journal has failed with a timeout, await returns immediately without starting any more.
 func (j *Journal) await(call func() error) error {
 	if errors.Is(j.Err(), errTimedOut) {
 		return errTimedOut
@@ -49,7 +48,7 @@ func (j *Journal) await(call func() error) error {
 	}
 }
 
-// openFile opens a file for writing, which syncs its directory.
+// openFile calls FS.Open with a timeout, because opening a file involves an fsync of the directory.
 func (j *Journal) openFile(name string) (File, error) {
 	var f File
 	err := j.await(func() (err error) {
@@ -57,12 +56,11 @@ func (j *Journal) openFile(name string) (File, error) {
 		return err
 	})
 	if err != nil {
-		return nil, err // a call that hangs may still set f
+		return nil, err // don't read f, which a timed-out call may still set
 	}
 	return f, nil
 }
 
-// awaitWrite is await for a write.
 func (j *Journal) awaitWrite(write func([]byte, int64) (int, error), b []byte, offset int64) error {
 	return j.await(func() error {
 		_, err := write(b, offset)
@@ -70,18 +68,18 @@ func (j *Journal) awaitWrite(write func([]byte, int64) (int, error), b []byte, o
 	})
 }
 
-// A directWriter is a File that can also write without its mapped memory. The segments of a [Dir] implement it.
+// A directWriter is a memory-mapped File that can also write with system calls, as the segments of a [Dir] can.
 type directWriter interface {
 	writeDirectly(b []byte, offset int64) (int, error)
 }
 
-// writeSegment writes to the latest segment.
+// writeSegment writes to the active segment. With AwaitsWrites, it bypasses the mapping so that the write can time out.
 func (j *Journal) writeSegment(b []byte, offset int64) (err error) {
 	if j.AwaitsWrites {
 		if f, ok := j.file.(directWriter); ok {
 			err = j.awaitWrite(f.writeDirectly, b, offset)
 			if err != nil {
-				j.buffer = nil // a call that hangs may still read it
+				j.buffer = nil // a timed-out write may still be reading the buffer
 			}
 			return err
 		}

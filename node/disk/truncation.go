@@ -5,17 +5,16 @@ import (
 	"slices"
 )
 
-// A paddedFS extends each segment by whole blocks of zeros before it writes into them. So the records of a segment
-// normally end before its file does. [Dir] implements it.
+// A paddedFS, such as [Dir], preallocates segments in whole blocks of zeros, so any other length suggests truncation.
 type paddedFS interface{ blockSize() int }
 
-// checkTruncation looks for signs that the latest segment, whose bytes are b, has lost its end, as in an interrupted copy.
-// Then it sets j.ShortFile. With j.RefusesShort, it returns an error if no crash could have left such a file.
+// checkTruncation sets j.ShortFile if the last segment, with contents b, appears to have been truncated, for example by
+// an interrupted copy. If j.RefusesShort is set and no crash could explain the length, it returns an error instead.
 //
-// A power cut while the file grows leaves whole sectors, and at least one block if any record was synced. A file that
-// ends between two records may have lost only its zeros.
+// A power failure during preallocation also leaves a short file, but always with whole sectors, and with at least one
+// block if anything was synced. A file that ends on a record boundary may have lost only padding.
 //
-// Truncation at a block boundary goes unnoticed, unless it empties the first segment: see openFormat.
+// Truncation at a block boundary goes undetected unless it empties the first segment (see openFormat).
 func (j *Journal) checkTruncation(name string, b []byte, c fileContent) error {
 	padded, ok := j.FS.(paddedFS)
 	if !ok || c.isSealed || len(b)%padded.blockSize() == 0 {
@@ -23,9 +22,9 @@ func (j *Journal) checkTruncation(name string, b []byte, c fileContent) error {
 	}
 	tail := b[len(c.valid):]
 	if len(tail) >= dataOffset && dataOffset+int(binary.LittleEndian.Uint32(tail[lengthOffset:])) <= len(tail) {
-		return nil // the writes have ended before the file does
+		return nil // the file extends past the last write
 	}
-	_, size := decodeRecord(slices.Concat(tail, make([]byte, 8))) // a record of the kind kindSynced ends with zeros
+	_, size := decodeRecord(slices.Concat(tail, make([]byte, 8))) // a sync marker may be missing only its trailing zeros
 	endsInRecord := len(c.rest) > 0 && size == 0
 	endsInSector := len(b)%sectorSize != 0
 	lostSyncedBlock := len(b) < padded.blockSize() && c.synced > 0
