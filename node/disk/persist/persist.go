@@ -1,12 +1,11 @@
-// Package persist keeps the replica of the ledger "crdt" in a journal.
+// Package persist makes the CRDT ledger durable by logging its mutations to a [disk.Journal]. Start with persist.go.
 //
-// The node copies each change into the journal before it answers, so the change survives the death of the process. Once
-// a second it syncs the journal, so a power cut loses only the changes of the last second. Other nodes may have a
-// change that this node has lost. The next process of this node has a new incarnation, so it never reuses the dot of
-// that change.
+// Each local mutation is written to the journal before it is acknowledged, so it survives a process crash. The journal
+// is synced in the background, so a power failure can lose the last second of mutations, including some that peers have
+// already received. That is safe because a restarted node has a new incarnation and never reuses their dots.
 //
-// Changes from other nodes go into the journal too. A whole state is the exception: it triggers a snapshot after the next
-// sync, and a crash before that snapshot is complete means pulling the state again.
+// Deltas from peers are logged too, but a full state is not. It triggers a snapshot after the next fsync instead, and a
+// node that crashes before the snapshot is complete has to pull the state again.
 package persist
 
 import (
@@ -28,38 +27,36 @@ import (
 	"parking/node/event"
 )
 
-// The kinds of records in the journal.
 const (
-	kindDelta = 'D' // mutations, as crdt.Encode encodes them
-	kindChunk = 'C' // a wire.StateChunk; all chunks of a snapshot together are a state
+	kindDelta = 'D' // record of mutations, encoded by crdt.Encode
+	kindChunk = 'C' // record with one wire.StateChunk of a snapshot
 )
 
-// syncInterval is the time from the beginning of one sync to the beginning of the next. It leaves a tenth of a second
-// for the sync itself.
+// syncInterval is the time between the starts of consecutive fsyncs. It allows 100 ms for the fsync itself, so that a
+// mutation is durable within a second.
 const syncInterval = 900 * time.Millisecond
 
-// writeTimeout is how long an answer waits until the journal has written its change. This is long enough for the two
-// syncs of a slow disk with which the journal begins a segment.
+// writeTimeout limits how long a request waits for its mutations to be written. It allows for the two fsyncs of a
+// segment rotation on a slow disk.
 const writeTimeout = 3 * time.Second
 
-// A Ledger is a ledger "crdt" whose changes survive the end of the process.
+// A Ledger wraps the in-memory CRDT ledger and logs its mutations, so that the replica survives a restart.
 type Ledger struct {
-	core.Ledger // the ledger in memory
-	replica     *replica.Store
-	bus         *event.Bus
-	journal     *disk.Journal
-	// hasUnsavedState means that the journal lacks a whole state that the replica has merged from another node. Only a new
-	// snapshot brings the changes in this state to the disk.
+	core.Ledger
+	replica *replica.Store
+	bus     *event.Bus
+	journal *disk.Journal
+	// hasUnsavedState is set when the replica merges a full state, which only a new snapshot can get onto the disk.
 	hasUnsavedState      atomic.Bool
-	hasRecoveredVehicles bool // Recover has found vehicles in the journal
+	hasRecoveredVehicles bool // the lot was non-empty after Recover
 }
 
-// New returns a ledger that wraps p.Ledger. The caller must call Recover and then Start, before the node runs.
+// New returns a Ledger that wraps p.Ledger. Call [Ledger.Recover] and then [Ledger.Start] before running the node.
 func New(p *core.Parts, journal *disk.Journal) *Ledger {
 	return &Ledger{Ledger: p.Ledger, replica: p.Replica, bus: p.Bus, journal: journal}
 }
 
-// Recover fills the replica with the changes in the records of the journal.
+// Recover rebuilds the replica from scratch by replaying the records returned by [disk.Open].
 func (l *Ledger) Recover(records []disk.Record) (err error) {
 	l.replica.Rebuild(func(d *crdt.Document) {
 		records, err = joinSnapshot(d, records)
@@ -71,7 +68,7 @@ func (l *Ledger) Recover(records []disk.Record) (err error) {
 	return err
 }
 
-// joinSnapshot adds the state in the first records to a document, and returns the other records.
+// joinSnapshot merges the snapshot at the start of records, if there is one, into d and returns the remaining records.
 func joinSnapshot(d *crdt.Document, records []disk.Record) (rest []disk.Record, err error) {
 	var stager crdt.Stager
 	for ; len(records) > 0 && records[0].Kind == kindChunk; records = records[1:] {
@@ -89,7 +86,6 @@ func joinSnapshot(d *crdt.Document, records []disk.Record) (rest []disk.Record, 
 	return records, stager.Partial()
 }
 
-// joinDeltas adds the mutations in the records to a document.
 func joinDeltas(d *crdt.Document, records []disk.Record) error {
 	for _, r := range records {
 		if r.Kind != kindDelta {
@@ -100,7 +96,7 @@ func joinDeltas(d *crdt.Document, records []disk.Record) error {
 			return err
 		}
 		for i := range mutations {
-			if d.Check(&mutations[i]) == nil { // Check adds the plate to an exit
+			if d.Check(&mutations[i]) == nil { // Check also fills in an exit's plate
 				d.Join(mutations[i])
 			}
 		}
@@ -108,8 +104,8 @@ func joinDeltas(d *crdt.Document, records []disk.Record) error {
 	return nil
 }
 
-// IsUnused reports whether the records have only what nodes do by themselves: they give the lot its first settings, and
-// claim gates.
+// IsUnused reports whether records contain nothing but the initial settings and gate claims, which nodes write without
+// any action by the user. It is meant for [disk.Config.IsUnused].
 func IsUnused(records []disk.Record) bool {
 	for _, r := range records {
 		mutations, err := crdt.Decode(r.Data)
@@ -125,8 +121,8 @@ func IsUnused(records []disk.Record) bool {
 	return true
 }
 
-// Start makes the ledger append each later change of the replica to the journal. The replica waits for this before it
-// answers a request, and before it sends the change to other nodes.
+// Start begins logging the replica's mutations. The listener runs synchronously, so a mutation is appended to the
+// journal before it is acknowledged or pushed to peers.
 func (l *Ledger) Start() {
 	l.bus.Applied.Attach(func(e event.Applied) {
 		if e.Whole {
@@ -137,8 +133,8 @@ func (l *Ledger) Start() {
 	})
 }
 
-// Record implements lot.Ledger. It confirms a change only if the journal has it. After an error of the disk, the node
-// still records claims, so that it can hand its gates over before it ends.
+// Record implements [lot.Ledger]. It succeeds only once the mutations are in the journal, though not necessarily
+// synced. Claims are exempt, so that a node with a failed disk can still hand over its gates before it exits.
 func (l *Ledger) Record(ctx context.Context, r lot.Request) (lot.Receipt, error) {
 	if len(r.Claims) > 0 {
 		return l.Ledger.Record(ctx, r)
@@ -153,7 +149,8 @@ func (l *Ledger) Record(ctx context.Context, r lot.Request) (lot.Receipt, error)
 	return receipt, err
 }
 
-// CheckStored returns an error with the code Unknown if the journal may lack a change that the replica has.
+// CheckStored waits until the mutations logged so far have been written. If that times out or the journal has failed,
+// it returns an error with the code [lot.Unknown], because the mutations may still reach other nodes.
 func (l *Ledger) CheckStored() error {
 	if !l.journal.AwaitWritten(writeTimeout) {
 		return lot.Refuse(lot.Unknown, "unknown: other nodes may get the change, but %s lacks it so far, because a sync hangs",
@@ -165,14 +162,14 @@ func (l *Ledger) CheckStored() error {
 	return nil
 }
 
-// Run implements core.Ledger. While the ledger in memory runs, Run syncs the journal and writes snapshots.
+// Run implements [core.Ledger]. It runs the wrapped ledger and periodically syncs and compacts the journal.
 func (l *Ledger) Run(ctx context.Context, agent replicate.Gossip) {
 	var syncing sync.WaitGroup
 	defer syncing.Wait()
 	syncing.Go(func() {
 		for next := time.Now(); wait.For(ctx, time.Until(next)); {
 			next = time.Now().Add(syncInterval)
-			_ = l.journal.Sync() // after an error, the journal makes the node end
+			_ = l.journal.Sync() // the node watches Journal.Failed and shuts down
 			if l.journal.IsCompacting() {
 				continue
 			}
@@ -188,15 +185,15 @@ func (l *Ledger) Run(ctx context.Context, agent replicate.Gossip) {
 	l.Ledger.Run(ctx, agent)
 }
 
-// snapshot yields the present state of the replica. The next segment may already have some changes in this state. This
-// does no harm, because a document ignores a mutation that it already has.
+// snapshot yields the replica's full state. It runs after the segment rotation, so the state may overlap with the new
+// segment. That is harmless because merging is idempotent.
 func (l *Ledger) snapshot(yield func(disk.Record) bool) {
 	var state *crdt.State
 	l.replica.View(func(d *crdt.Document) { state = d.State() })
 	for chunk := range state.Chunks {
 		data, err := proto.Marshal(chunk)
 		if err != nil {
-			panic(err) // impossible: the replica has checked all texts in the state
+			panic(err) // unreachable: the replica has validated every string in the state
 		}
 		if !yield(disk.Record{Kind: kindChunk, Data: data}) {
 			return
