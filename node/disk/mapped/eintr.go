@@ -8,8 +8,9 @@ import (
 	"syscall"
 )
 
-// Retry repeats a system call while a signal interrupts it. CIFS and FUSE return EINTR in spite of SA_RESTART, and the
-// Go runtime sends signals all the time. Package os repeats its own calls except close, but package syscall repeats none.
+// Retry invokes call until it returns something other than EINTR. CIFS and FUSE return EINTR despite SA_RESTART, and
+// the Go runtime sends signals all the time. Package os retries its own calls, except for close, but package syscall
+// doesn't.
 func Retry(call func() error) error {
 	for {
 		if err := call(); !errors.Is(err, syscall.EINTR) {
@@ -18,12 +19,12 @@ func Retry(call func() error) error {
 	}
 }
 
-// Flock is flock(2), but never returns EINTR.
+// Flock calls flock(2), retrying on EINTR.
 func Flock(f *os.File, how int) error {
 	return Retry(func() error { return syscall.Flock(int(f.Fd()), how) })
 }
 
-// Access is access(2), but never returns EINTR.
+// Access calls access(2), retrying on EINTR.
 func Access(path string, mode uint32) error {
 	return Retry(func() error { return syscall.Access(path, mode) })
 }

@@ -1,8 +1,9 @@
 //go:build unix
 
-// Package mapped maps files into memory. A write to this memory needs no system call, and the operating system keeps
-// the written bytes even if the process dies. The package also has the other system calls on files that package os
-// lacks.
+// Package mapped writes to files through shared memory mappings. Such a write needs no system call, yet survives a
+// process crash because it goes straight to the page cache. Start with [File], in file.go.
+//
+// The package also wraps a few system calls that package os doesn't provide.
 package mapped
 
 import (
@@ -14,27 +15,26 @@ import (
 	"syscall"
 )
 
-// GrowthSize is the number of bytes by which a file grows. After [File.Room], the size of a file is a multiple of it.
+// GrowthSize is the unit of preallocation in bytes. After a successful [File.Room], the file's size is a multiple of it.
 const GrowthSize = 1 << 20
 
-// ErrAlmostFull says that a file cannot grow, because the disk would have less than File.Spare bytes free.
+// ErrAlmostFull is returned when growing a file would leave less than [File.Spare] bytes free on the disk.
 var ErrAlmostFull = errors.New("the disk is almost full")
 
-// zeros is one page of memory. After a large write, Linux caches the file in large blocks, and a sync stores each
-// changed block as a whole. So Room writes one page at a time, which keeps later syncs fast.
+// zeros is deliberately only one page long. Linux caches a large write in large blocks and writes each dirty block back
+// whole, so preallocating one page at a time keeps later fsyncs fast.
 var zeros [4096]byte
 
-// A File is a file that is mapped into memory. It is not safe for concurrent use.
+// A File is a memory-mapped file that grows on demand. Except for [File.Sync], its methods are not safe for concurrent use.
 type File struct {
-	Spare uint64 // the number of bytes that Room leaves free on the disk
+	Spare uint64 // bytes of disk space that Room must leave free
 
 	file  *os.File
-	size  int // the size of the file
+	size  int // length of the file, which may differ from that of the mapping
 	bytes []byte
 }
 
-// Map maps the first capacity bytes of f. The file may be shorter than that. Map takes ownership of f, even if it
-// returns an error.
+// Map maps the first capacity bytes of f, which may be shorter than that. It takes ownership of f even if it fails.
 func Map(f *os.File, capacity int) (*File, error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -53,8 +53,8 @@ func Map(f *os.File, capacity int) (*File, error) {
 	return &File{file: f, size: int(info.Size()), bytes: bytes}, nil
 }
 
-// mapCause explains an error of mmap, whose own text misleads: "no such device", or "permission denied" for a file that
-// is open for writing.
+// mapCause adds an explanation to mmap errors whose own text is misleading, such as "no such device", or "permission
+// denied" for a writable file.
 func mapCause(err error) error {
 	refusals := []error{syscall.ENODEV, syscall.EINVAL, syscall.EACCES, syscall.EPERM, errors.ErrUnsupported}
 	switch {
@@ -66,10 +66,10 @@ func mapCause(err error) error {
 	return err
 }
 
-// Room makes the first n bytes writable. It reserves space on the disk by writing zeros to the file, and returns an
-// error if the disk is full. Without the reserved space, a write to the memory would fault on a full disk.
+// Room preallocates the file so that its first n bytes can be written through the mapping. It writes zeros rather than
+// leaving a hole, so that a full disk causes an error here instead of a fault later.
 func (m *File) Room(n int) error {
-	for m.size < n || m.size%GrowthSize != 0 { // an earlier process may have died while the file grew
+	for m.size < n || m.size%GrowthSize != 0 { // a previous process may have crashed while growing the file
 		if m.Spare > 0 && m.isAlmostFull() {
 			return ErrAlmostFull
 		}
@@ -85,16 +85,16 @@ func (m *File) Room(n int) error {
 	return nil
 }
 
-// isAlmostFull reports whether growing would leave less than Spare bytes free. Some file systems report no size, for
-// example with FUSE. There, only a write can tell.
+// isAlmostFull reports whether growing the file would leave less than Spare bytes free. It returns false if the file
+// system doesn't report its size, as can happen with FUSE.
 func (m *File) isAlmostFull() bool {
 	var disk syscall.Statfs_t
 	err := Retry(func() error { return syscall.Fstatfs(int(m.file.Fd()), &disk) })
 	return err == nil && disk.Blocks > 0 && disk.Bavail*uint64(disk.Bsize) < m.Spare+GrowthSize
 }
 
-// WriteAt implements io.WriterAt. It needs a system call only if the file must grow, if b ends beyond the mapped part, or
-// after a fault.
+// WriteAt implements [io.WriterAt] by copying b into the mapping. It makes system calls only if the file has to grow,
+// the write extends past the mapping, or the copy faults.
 func (m *File) WriteAt(b []byte, offset int64) (int, error) {
 	end := int(offset) + len(b)
 	if err := m.Room(end); err != nil {
@@ -106,15 +106,16 @@ func (m *File) WriteAt(b []byte, offset int64) (int, error) {
 			return len(b), nil
 		}
 	}
-	return m.WriteDirectly(b, offset) // a fault does not tell its cause, but a system call does
+	return m.WriteDirectly(b, offset) // unlike a fault, a failed system call reports the cause
 }
 
-// WriteDirectly is like WriteAt, but always uses system calls.
+// WriteDirectly is like [File.WriteAt], but bypasses the mapping and always uses system calls.
 func (m *File) WriteDirectly(b []byte, offset int64) (int, error) {
 	if err := m.Room(int(offset) + len(b)); err != nil {
 		return 0, err
 	}
-	// In a shortened file, the write would hide a loss. Stat would tell the size, too, but would slow the next sync.
+	// If the file was truncated, writing would extend it again and hide the loss. Use Seek to get the size, because
+	// Stat would slow down the next fsync.
 	switch size, err := m.file.Seek(0, io.SeekEnd); {
 	case err != nil:
 		return 0, err
@@ -124,8 +125,8 @@ func (m *File) WriteDirectly(b []byte, offset int64) (int, error) {
 	return m.file.WriteAt(b, offset)
 }
 
-// Bytes returns the memory of the file, which is valid until Close. Use it only within [Guard].
+// Bytes returns the mapping, which is valid until Close. Access it only inside [Guard].
 func (m *File) Bytes() []byte { return m.bytes }
 
-// Close frees the memory, and closes the file.
+// Close unmaps and closes the file without syncing it.
 func (m *File) Close() error { return errors.Join(syscall.Munmap(m.bytes), m.file.Close()) }

@@ -2,9 +2,11 @@ package mapped
 
 import "runtime/debug"
 
-// Guard calls access, which reads or writes mapped memory, and reports whether it has completed. Without Guard, a fault
-// ends the process with SIGBUS. [File.Room] cannot rule out faults: a copy-on-write file system needs new space for each
-// page that changes, a disk may fail, and another program may shorten the file.
+// Guard calls access and reports whether it finished without a memory fault, which would otherwise kill the process
+// with SIGBUS. Other panics propagate.
+//
+// Mapped memory can fault even after [File.Room]: a copy-on-write file system needs new space for every modified page,
+// the disk can fail, and another program can truncate the file.
 func Guard(access func()) (ok bool) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {

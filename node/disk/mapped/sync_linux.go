@@ -2,9 +2,8 @@ package mapped
 
 import "syscall"
 
-// Sync blocks until all earlier writes are on the disk. It may run at the same time as Room and as writes to the
-// memory. It does not store the file's modification time, because that would be a second write to the disk.
-// It repeats only an interrupted sync, and never one that has failed.
+// Sync makes all earlier writes durable. It may be called concurrently with Room and with writes to the mapping. It
+// uses fdatasync to save the extra disk write for the mtime, and retries only on EINTR, never after a real failure.
 func (m *File) Sync() error {
 	return Retry(func() error { return syscall.Fdatasync(int(m.file.Fd())) })
 }
