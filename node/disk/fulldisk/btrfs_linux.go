@@ -16,13 +16,13 @@ import (
 // btrfsSize is a little more than the smallest size that mkfs.btrfs accepts.
 const btrfsSize = 128 << 20
 
-// RunOnBtrfs is like [Run], but the disk has a copy-on-write file system: when it is full, a program cannot even
-// overwrite its files. The test skips itself without root, mkfs.btrfs or loop devices.
+// RunOnBtrfs is like [Run], but uses btrfs, where copy-on-write makes even overwrites fail on a full disk. It skips the
+// test unless root privileges, mkfs.btrfs and loop devices are available.
 func RunOnBtrfs(t *testing.T, test func(*Disk)) {
 	t.Helper()
 	if os.Getenv(testEnv) != t.Name() {
 		cmd := testCommand(t)
-		cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS} // the mount ends with the process
+		cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS} // the mount disappears when the child exits
 		runTest(t, cmd)
 		return
 	}
@@ -37,5 +37,5 @@ func RunOnBtrfs(t *testing.T, test func(*Disk)) {
 	test(&Disk{dir, t})
 }
 
-// syncDisk syncs all files on the disk of f.
+// syncDisk syncs the whole file system that contains f.
 func syncDisk(f *os.File) { _ = unix.Syncfs(int(f.Fd())) }

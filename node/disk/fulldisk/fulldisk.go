@@ -1,7 +1,8 @@
-// Package fulldisk tests what a program does when the disk is full. The disk is a small file system in memory that only
-// the process of the test sees. The test needs Linux, but not root. On other systems it skips itself.
+// Package fulldisk helps test how code handles a full or failing disk. [Run] re-executes the test in a private mount
+// namespace with a small tmpfs. That requires Linux but not root, and the test is skipped on other systems. Start with
+// [TestWriter], in fulldisk.go.
 //
-// [RunOnBtrfs] has a copy-on-write file system instead. [Inject] lets system calls return the errors of yet others.
+// [RunOnBtrfs] provides a copy-on-write file system instead, and [Inject] simulates the errors of other file systems.
 package fulldisk
 
 import (
@@ -15,16 +16,15 @@ import (
 	"testing"
 )
 
-// A Disk is a small disk for one test.
+// A Disk is a small file system that is private to one test.
 type Disk struct {
-	Dir string // the directory of the disk
+	Dir string // mount point
 	t   *testing.T
 }
 
-// fillerName is the name of the file that fills the disk.
 const fillerName = "filler"
 
-// Fill fills the disk completely.
+// Fill uses up all free space by writing a filler file.
 func (d *Disk) Fill() {
 	d.t.Helper()
 	f, err := os.OpenFile(filepath.Join(d.Dir, fillerName), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
@@ -32,7 +32,7 @@ func (d *Disk) Fill() {
 		d.t.Fatal(err)
 	}
 	defer f.Close()
-	// A copy-on-write file system reserves more than it needs, and frees the rest at a sync. So fill it until it stays full.
+	// A copy-on-write file system over-reserves space and releases the excess on sync, so repeat until nothing more fits.
 	for written := -1; written != 0; {
 		written = 0
 		err = nil
@@ -46,7 +46,7 @@ func (d *Disk) Fill() {
 	}
 }
 
-// Free removes the file with which Fill has filled the disk.
+// Free undoes [Disk.Fill].
 func (d *Disk) Free() {
 	d.t.Helper()
 	if err := os.Remove(filepath.Join(d.Dir, fillerName)); err != nil {
@@ -54,13 +54,13 @@ func (d *Disk) Free() {
 	}
 }
 
-// Fail makes a system call fail from now on, with the error of a full disk.
+// Fail makes s return ENOSPC for the rest of the process's life, on every file system.
 func (d *Disk) Fail(s Syscall) {
 	d.t.Helper()
 	failSyscall(d.t, s)
 }
 
-// files returns the content of all files on the disk, by path. It omits the file that Fill has written.
+// files returns the contents of every regular file on the disk except the filler, keyed by path.
 func (d *Disk) files() map[string]string {
 	d.t.Helper()
 	all := make(map[string]string)
@@ -78,8 +78,7 @@ func (d *Disk) files() map[string]string {
 	return all
 }
 
-// mustFail calls write, which must return an error that names the file and the cause in one line. The call must not
-// change any file on the disk.
+// mustFail checks that write returns a one-line error that mentions path and ENOSPC, and leaves all files unchanged.
 func (d *Disk) mustFail(path, when string, write func(path string) error) {
 	d.t.Helper()
 	before := d.files()
@@ -95,7 +94,7 @@ func (d *Disk) mustFail(path, when string, write func(path string) error) {
 	}
 }
 
-// mustWrite calls write, which must succeed and leave a file with content at path.
+// mustWrite checks that write succeeds and leaves a non-empty file at path.
 func (d *Disk) mustWrite(path, when string, write func(path string) error) {
 	d.t.Helper()
 	if err := write(path); err != nil || d.files()[path] == "" {
@@ -103,28 +102,28 @@ func (d *Disk) mustWrite(path, when string, write func(path string) error) {
 	}
 }
 
-// A Syscall is a system call that [Disk.Fail] can make fail.
+// A Syscall identifies a system call for [Disk.Fail].
 type Syscall string
 
-// The system calls with which a writer replaces a file safely.
+// These are the system calls involved in replacing a file by atomic rename.
 const (
 	Sync     Syscall = "sync"
-	SyncData Syscall = "sync data" // like Sync, but without the time of the last change
+	SyncData Syscall = "sync data" // fdatasync
 	Close    Syscall = "close"
 	Rename   Syscall = "rename"
 )
 
-// A Fault says which system calls [Inject] lets fail.
+// A Fault describes the system call failures that [Inject] causes.
 type Fault struct {
-	Calls []string // the names of the system calls
-	Error string   // for example EINTR
-	When  string   // which calls of each name fail, as strace counts them: "1" is the first, and "1+2" every other one
-	Files []string // only calls on these files fail; the names are relative to the test's directory, which is ""
+	Calls []string // system call names, such as "flock"
+	Error string   // errno name, such as "EINTR"
+	When  string   // which invocations fail, in strace's syntax: "1" is the first, "1+2" every other one
+	Files []string // files to affect, relative to the test's directory; "" is the directory itself
 }
 
-// TestWriter tests a function that writes a file: first on a full disk, and then on disks where one of the system calls
-// in steps fails. Each time, write must return an error, and leave the older file as it was. When the disk has space
-// again, write must succeed.
+// TestWriter checks that write replaces a file atomically. It calls write on a full disk, and then once for each of
+// steps with that system call failing. Every time, write must return an error and leave any previous file intact. It
+// must succeed again once space has been freed.
 func TestWriter(t *testing.T, file string, write func(path string) error, steps ...Syscall) {
 	t.Run("write", func(t *testing.T) {
 		Run(t, 1<<20, func(d *Disk) {

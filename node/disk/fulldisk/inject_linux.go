@@ -12,15 +12,15 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// dirEnv is the environment variable with the directory that Inject has made for a test.
+// dirEnv is the environment variable that passes Inject's directory to the child process.
 const dirEnv = "TEST_DIRECTORY"
 
-// Inject calls test with an empty directory, in a process in which strace injects a fault. The test fails unless each
-// of the fault's system calls has failed at least once. Without strace, the test skips itself.
+// Inject re-executes the test under strace, which injects f, and calls test there with an empty directory. The test
+// fails unless each call in f.Calls was made to fail at least once. It is skipped if strace is unavailable.
 func Inject(t *testing.T, f Fault, test func(dir string)) {
 	t.Helper()
 	if os.Getenv(testEnv) == t.Name() {
-		runtime.LockOSThread() // strace counts the calls of each thread
+		runtime.LockOSThread() // strace counts calls per thread
 		defer runtime.UnlockOSThread()
 		test(os.Getenv(dirEnv))
 		return
@@ -31,9 +31,10 @@ func Inject(t *testing.T, f Fault, test func(dir string)) {
 	inject := "inject=" + calls + ":error=" + f.Error + ":when=" + f.When
 	strace := []string{"strace", "-f", "-o", trace, "-e", "trace=" + calls, "-e", inject}
 	for _, name := range f.Files {
-		strace = append(strace, "-P", strings.TrimSuffix(dir+"/"+name, "/")) // not cleaned, because strace compares the text
+		strace = append(strace, "-P", strings.TrimSuffix(dir+"/"+name, "/")) // not cleaned: strace compares paths literally
 	}
-	// strace may be too old to inject, the kernel may forbid tracing, and the processor may lack one of the calls.
+	// Do a dry run first: strace may be too old to inject faults, the kernel may forbid tracing, or the architecture
+	// may lack one of the calls.
 	testkit.NeedsProgram(t, "strace", append(slices.Clone(strace[1:]), "true")...)
 	cmd := testCommand(t, strace...)
 	cmd.Env = append(cmd.Env, dirEnv+"="+dir)

@@ -16,19 +16,18 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// testEnv is the environment variable by which a process knows that this package has started it for one test.
-// Its value is the name of the test.
+// testEnv is the environment variable that marks a re-executed child process. It holds the name of the test to run.
 const testEnv = "TEST_ON_FULL_DISK"
 
-// Run calls test with a disk of the given size in bytes. For this it starts the test binary again, as a process with a
-// user namespace, in which every user may mount a disk. If the system does not allow that, the test skips itself.
+// Run calls test with a tmpfs of the given size in bytes. To mount it without root, Run re-executes the test binary in
+// a new user namespace, so code before the call runs in both processes. It skips the test if the system forbids this.
 func Run(t *testing.T, size int, test func(*Disk)) {
 	t.Helper()
 	if os.Getenv(testEnv) == t.Name() {
 		dir := testkit.ShortDir(t)
 		testkit.Needs(t, "the right to mount a disk", unix.Mount("parking", dir, "tmpfs", 0, fmt.Sprint("size=", size)))
 		t.Cleanup(func() { _ = unix.Unmount(dir, unix.MNT_DETACH) })
-		t.Setenv("TMPDIR", dir) // so that the test also finds files that the program leaves there
+		t.Setenv("TMPDIR", dir) // put temporary files on the disk too, so that leftovers are noticed
 		test(&Disk{dir, t})
 		return
 	}
@@ -41,8 +40,8 @@ func Run(t *testing.T, size int, test func(*Disk)) {
 	runTest(t, cmd)
 }
 
-// testCommand returns a command that runs only the test t, in a new process. wrapper is a program that starts this
-// process, with its arguments.
+// testCommand returns a command that re-executes the test binary to run only t. wrapper is an optional prefix for the
+// command line, such as strace and its flags.
 func testCommand(t *testing.T, wrapper ...string) *exec.Cmd {
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
 	args := append(wrapper, os.Args[0], "-test.run="+pattern, "-test.v", "-test.timeout=60s")
@@ -51,7 +50,7 @@ func testCommand(t *testing.T, wrapper ...string) *exec.Cmd {
 	return cmd
 }
 
-// runTest runs a command from testCommand, and passes its result on to t.
+// runTest runs a command from testCommand, and skips or fails t if the child's test did.
 func runTest(t *testing.T, cmd *exec.Cmd) {
 	t.Helper()
 	out, err := cmd.CombinedOutput()
@@ -65,18 +64,18 @@ func runTest(t *testing.T, cmd *exec.Cmd) {
 	}
 }
 
-// failSyscall makes a system call return the error of a full disk from now on, in all threads of this process.
+// failSyscall installs a seccomp filter that makes s return ENOSPC in all threads. The filter can't be removed.
 func failSyscall(t *testing.T, s Syscall) {
 	t.Helper()
 	call := map[Syscall]uint32{Sync: unix.SYS_FSYNC, SyncData: unix.SYS_FDATASYNC, Close: unix.SYS_CLOSE, Rename: unix.SYS_RENAMEAT}[s]
-	program := []unix.SockFilter{ // the kernel runs this filter before each system call
-		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: 0}, // load the number of the call
+	program := []unix.SockFilter{
+		{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: 0}, // load the system call number
 		{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: call, Jf: 1},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSPC)},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
 	}
 	filter := unix.SockFprog{Len: uint16(len(program)), Filter: &program[0]}
-	runtime.LockOSThread() // the next two calls must come from one thread
+	runtime.LockOSThread() // no_new_privs must be set on the thread that installs the filter
 	defer runtime.UnlockOSThread()
 	err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
 	_, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_TSYNC,
