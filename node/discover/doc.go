@@ -1,40 +1,39 @@
-// Package discover lets the nodes of one host find each other through files in a shared directory.
+// Package discover lets nodes on the same host find each other through files in a shared runtime directory.
 //
-// A node reserves its name with [ReserveName], publishes its address with [Reservation.Publish] once other nodes can
-// connect to it, and finds the other nodes with [List]. Names are unique per cluster and cookie. The list
-// also has nodes of other clusters and cookies, which the caller ignores.
+// A node reserves its name with [ReserveName], announces its address with [Reservation.Publish] once it accepts
+// connections, and finds its neighbours with [List]. Names are unique per cluster and cookie. List also returns nodes
+// with other clusters or cookies, so callers must filter the result. Start with reservation.go.
 //
 // # Liveness
 //
-// A node locks its lock file with flock(2) for as long as its process runs. The kernel releases the lock
-// however the process ends, so the lock shows whether the node is alive. A process ID would not show this,
-// because another process may get the same ID later. The next List removes the files of a dead node. Only the file
-// with its port stays for a day, so that the node can return under the same address.
+// A node holds an flock(2) on its lock file for as long as it runs. The kernel releases the lock however the process
+// exits, so an unlocked file is stale. A PID couldn't show that, because PIDs are reused. List removes the files of
+// dead nodes, but keeps the port file for a day so that a restarted node can get its old address back.
 //
-// # Order
+// # Ordering
 //
-// Each operation locks the directory while it reads and changes files. A node publishes before it lists. So
-// if two nodes start at the same moment, the one that lists last sees the other one.
+// Publish and List both lock the directory, and a node publishes before it lists. If two nodes start at the same time,
+// the one that lists last therefore sees the other.
 //
 // # Files
 //
-// These are the files of the node larry. 1a2b3c4d is a hash of its cluster, cookie fingerprint and name.
+// A node named larry has these files, where 1a2b3c4d is a hash of its cluster, cookie fingerprint and name:
 //
-//	larry-1a2b3c4d.lock  locked while the node lives; holds its process ID
-//	larry-1a2b3c4d.json  the entry in the list, once the node has published it
-//	larry-1a2b3c4d.sock  the unix socket that terminals connect to
-//	larry-1a2b3c4d.port  the port that the node had before it ended
-//	larry-1a2b3c4d.tmp   one of these files while it is being written
+//	larry-1a2b3c4d.lock  contains the PID, and is locked while the node runs
+//	larry-1a2b3c4d.json  the node's published entry
+//	larry-1a2b3c4d.sock  the Unix socket that terminals attach to
+//	larry-1a2b3c4d.port  the port that the node last used
+//	larry-1a2b3c4d.tmp   staging file for atomic renames
 //
-// The directory notes has what nodes tell each other about a process, such as why it is stopped: see [PostNote].
+// In the notes subdirectory, nodes share information about a process, such as why it is paused. See [PostNote].
 //
-// Programs that clean temporary directories may remove these files while the node lives. [Reservation.Refresh]
-// updates their times, which prevents most removals, and restores missing files. Until then, [Unregistered] can tell that
-// the node is running.
+// Programs that clean temporary directories may delete these files while the node is running. [Reservation.Refresh]
+// touches the files, which usually prevents that, and recreates any that are missing. In the meantime, [Unregistered]
+// can still detect the node.
 //
-// Other programs may write to the directory, too. The package never changes their files. It accepts only
-// well-formed entries in files of the right name, and reads a limited size without blocking.
+// The directory may be shared with other programs, whose files the package leaves alone. It accepts only well-formed
+// entries with matching file names, and its reads are non-blocking and limited in size.
 //
-// The package does not support network file systems, and does not prove that an entry is true. Only a connection to the
-// node proves that the node has the cookie.
+// Network file systems are not supported. Entries are not authenticated either: only connecting to a node proves that
+// it has the cookie.
 package discover

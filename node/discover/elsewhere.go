@@ -11,9 +11,10 @@ import (
 	"time"
 )
 
-// The functions of this file find nodes that List misses, so that a message can mention them. They change no file.
+// This file finds nodes that List misses, so that messages can point the user to them. Nothing here modifies any files.
 
-// UsualDirs returns the directories that [RuntimeDir] may have chosen for other processes of this user.
+// UsualDirs returns the directories that [RuntimeDir] may have chosen for the user's other processes, whose
+// environments can differ.
 func UsualDirs(xdg string) []string {
 	dirs := []string{defaultDir(), "/run/user/" + strconv.Itoa(os.Getuid()) + "/parking"}
 	if filepath.IsAbs(xdg) {
@@ -22,7 +23,8 @@ func UsualDirs(xdg string) []string {
 	return dirs
 }
 
-// Peek returns the live nodes of a directory that belongs to this user. It takes no lock, so it never delays those nodes.
+// Peek is a read-only variant of [List] that returns nil unless the current user owns dir. It tests liveness by
+// dialling each node's socket and takes no locks, so it never delays those nodes.
 func Peek(dir string) (live []LiveNode) {
 	link, errLink := os.Lstat(dir)
 	info, err := os.Stat(dir)
@@ -53,19 +55,20 @@ func isListening(socket string) bool {
 	return err == nil
 }
 
-// Matches reports whether a node has this ID. An empty field matches any value.
+// Matches reports whether e has this ID, treating empty fields of id as wildcards.
 func (id ID) Matches(e LiveNode) bool {
 	return ID{cmp.Or(id.Name, e.Name), cmp.Or(id.Cluster, e.Cluster), cmp.Or(id.Fingerprint, e.Fingerprint)} == e.ID
 }
 
-// Unregistered returns the names of running nodes whose files are missing from dir, as after a logout. Linux still lists
-// their sockets; on other systems, the result is empty. A socket's name reveals the cluster only together with the cookie,
-// so want.Cluster counts only if want has a fingerprint.
+// Unregistered returns the names of running nodes that match want but whose files have been deleted from dir, as
+// happens after a logout. It finds their sockets in /proc/net/unix, so it returns nothing on systems other than Linux.
+//
+// Socket names hash the cluster together with the cookie, so want.Cluster is ignored unless want.Fingerprint is also set.
 func Unregistered(dir string, want ID) (names []string) {
 	if info, err := os.Lstat(dir); err == nil && isForeign(info) {
 		return nil
 	}
-	missing := make(map[string]int) // counted by name, because a rotation renames the file but not the listed socket
+	missing := make(map[string]int) // keyed by node name, because a cookie rotation renames the file but not the /proc entry
 	count := func(file string, n int) {
 		match := fileNamePattern.FindStringSubmatch(file)
 		if match == nil || match[2] != "sock" {
@@ -84,7 +87,7 @@ func Unregistered(dir string, want ID) (names []string) {
 	}
 	sockets, _ := os.ReadFile("/proc/net/unix")
 	for line := range strings.Lines(string(sockets)) {
-		const listening = " 00010000 " // in the column Flags
+		const listening = " 00010000 " // value of the Flags column
 		if columns, file, ok := strings.Cut(line, " "+dir+"/"); ok && strings.Contains(columns, listening) {
 			count(strings.TrimSpace(file), 1)
 		}

@@ -20,35 +20,35 @@ import (
 	"parking/node/disk/mapped"
 )
 
-// An ID identifies a node in a runtime directory, through which the nodes of one host find each other.
+// An ID identifies a node within a runtime directory. Two nodes may share a name if their clusters or cookies differ.
 type ID struct {
-	Name        string `json:"name"`        // 1 to 32 of a-z, 0-9 and -
-	Cluster     string `json:"cluster"`     // 1 to 32 of a-z, 0-9 and -
-	Fingerprint string `json:"fingerprint"` // identifies the cookie, the cluster's secret: 16 hexadecimal digits
+	Name        string `json:"name"`        // 1 to 32 lowercase letters, digits or hyphens
+	Cluster     string `json:"cluster"`     // 1 to 32 lowercase letters, digits or hyphens
+	Fingerprint string `json:"fingerprint"` // 16 hex digits that identify the cookie, the cluster's secret
 }
 
-// A LiveNode describes a node that has published its address.
+// A LiveNode is the entry that a running node publishes in the runtime directory.
 type LiveNode struct {
 	ID
-	Addr        string    `json:"addr"` // HOST:PORT for other nodes
-	Socket      string    `json:"-"`    // path of the unix socket for terminals
+	Addr        string    `json:"addr"` // HOST:PORT that peers dial
+	Socket      string    `json:"-"`    // path of the Unix socket that terminals attach to
 	PID         int       `json:"pid"`
-	Incarnation uint64    `json:"incarnation,string"` // a new random number at each start
+	Incarnation uint64    `json:"incarnation,string"` // chosen at random on each start
 	Started     time.Time `json:"started"`
 	Ledger      string    `json:"ledger,omitempty"`  // empty before version 0.5.0
-	Retired     []string  `json:"retired,omitempty"` // fingerprints of the node's latest former cookies
-	Second      string    `json:"second,omitempty"`  // fingerprint of the other cookie that it accepts during a rotation
-	IsApart     bool      `json:"apart,omitempty"`   // it does not join the nodes of this directory by itself
+	Retired     []string  `json:"retired,omitempty"` // fingerprints of the most recently retired cookies
+	Second      string    `json:"second,omitempty"`  // fingerprint of the other cookie accepted during a rotation
+	IsApart     bool      `json:"apart,omitempty"`   // the node doesn't join others in this directory automatically
 }
 
 const (
-	maxRetired    = 4    // limits the fingerprints of former cookies in an entry
-	maxFileSize   = 4096 // limits the size of each file in bytes; an entry has about 300
-	maxSocketPath = 103  // limits the path of a unix socket in bytes, as macOS does; Linux allows 107
+	maxRetired    = 4    // maximum length of LiveNode.Retired
+	maxFileSize   = 4096 // in bytes; a typical entry needs about 300
+	maxSocketPath = 103  // macOS's limit in bytes; Linux allows 107
 )
 
-// MaxDirPath is the length in bytes up to which the path of a runtime directory leaves room for the socket of any node.
-const MaxDirPath = maxSocketPath - len("/") - 32 - len("-1a2b3c4d.sock") // a name has up to 32 bytes
+// MaxDirPath is the length in bytes of the longest runtime directory path that leaves room for any node's socket.
+const MaxDirPath = maxSocketPath - len("/") - 32 - len("-1a2b3c4d.sock") // 32 is the maximum length of a name
 
 var (
 	namePattern        = regexp.MustCompile(`^[a-z0-9-]{1,32}$`)
@@ -57,7 +57,6 @@ var (
 	fileNamePattern    = regexp.MustCompile(`^([a-z0-9-]{1,32}-[0-9a-f]{8})\.(lock|json|sock|port|tmp)$`)
 )
 
-// validate returns an error if a part of the ID is malformed.
 func (id ID) validate() error {
 	switch {
 	case !namePattern.MatchString(id.Name):
@@ -70,14 +69,14 @@ func (id ID) validate() error {
 	return nil
 }
 
-// fileStem returns the common part of the names of a node's files. It is short, because the path of a socket is
-// limited. It starts with the name of the node, so that people find the files.
+// fileStem returns the base name shared by a node's files. It starts with the node's name so that people can find them,
+// and hashes the rest of the ID to keep the socket path short.
 func (id ID) fileStem() string {
 	sum := sha256.Sum256([]byte(id.Cluster + "/" + id.Fingerprint + "/" + id.Name))
 	return id.Name + "-" + hex.EncodeToString(sum[:4])
 }
 
-// parsePort returns the port of an address HOST:PORT. It returns an error if HOST could garble a terminal.
+// parsePort validates a HOST:PORT address and returns its port. It rejects hosts that could garble a terminal.
 func parsePort(addr string) (port int, err error) {
 	host, digits, err := net.SplitHostPort(addr)
 	if err != nil || !hostPattern.MatchString(host) {
@@ -86,7 +85,7 @@ func parsePort(addr string) (port int, err error) {
 	return parseNumber(digits, 16)
 }
 
-// parseNumber parses a positive number that fits into the given number of bits.
+// parseNumber parses a positive decimal integer that fits in the given number of bits.
 func parseNumber(digits string, bits int) (int, error) {
 	n, err := strconv.ParseUint(digits, 10, bits)
 	if err != nil || n == 0 {
@@ -95,7 +94,7 @@ func parseNumber(digits string, bits int) (int, error) {
 	return int(n), nil
 }
 
-// decodeEntry parses the entry in the file with the given stem. It accepts only entries that Publish could write.
+// decodeEntry parses an entry file. It rejects entries that are malformed or whose ID doesn't match the file's stem.
 func decodeEntry(stem string, data []byte) (LiveNode, error) {
 	var e LiveNode
 	if err := json.Unmarshal(data, &e); err != nil {
@@ -118,7 +117,7 @@ func (e LiveNode) isWellFormed() bool {
 	return len(e.Retired) <= maxRetired && !slices.ContainsFunc(e.Retired, malformed)
 }
 
-// paths has the paths of a node's files.
+// paths holds the locations of one node's files, which the package comment describes.
 type paths struct{ stem, lock, entry, socket, port, temp string }
 
 func pathsOf(dir, stem string) paths {
@@ -126,7 +125,7 @@ func pathsOf(dir, stem string) paths {
 	return paths{stem, base + ".lock", base + ".json", base + ".sock", base + ".port", base + ".tmp"}
 }
 
-// readEntry returns the node's entry, even if the node is dead.
+// readEntry reads and validates the node's entry. It doesn't check that the node is alive.
 func (p paths) readEntry() (LiveNode, error) {
 	data, err := readFile(p.entry)
 	if err != nil {
@@ -140,7 +139,7 @@ func (p paths) readEntry() (LiveNode, error) {
 	return e, err
 }
 
-// readNumber reads a process ID of 31 bits from a lock file, or a port of 16 bits from a port file.
+// readNumber reads the PID in a lock file (31 bits) or the port in a port file (16 bits).
 func readNumber(path string, bits int) (int, error) {
 	data, err := readFile(path)
 	if err != nil {
@@ -149,7 +148,8 @@ func readNumber(path string, bits int) (int, error) {
 	return parseNumber(strings.TrimSuffix(string(data), "\n"), bits)
 }
 
-// readFile reads a small regular file of this user. It does not follow a symbolic link, and does not block.
+// readFile reads a file that anyone may have planted. It never follows a symlink or blocks on a FIFO, and accepts only
+// small regular files that pass checkOwner.
 func readFile(path string) ([]byte, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
@@ -169,14 +169,14 @@ func readFile(path string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, maxFileSize))
 }
 
-// ReplaceFile writes data to the file temp, and then moves it to path, so that readers always find a complete file. The
-// caller must lock the directory first. ReplaceFile does not wait for the disk, because the file is of little use after
-// a crash of the system.
+// ReplaceFile writes data to temp and atomically renames it to path, so that readers never see a partial file. The
+// caller must lock the directory. ReplaceFile doesn't fsync, because these files are of little use after a system
+// crash.
 func ReplaceFile(path, temp string, data []byte) error {
-	// An interrupted close may have lost the data, so the whole write is repeated.
+	// Retry the whole write on EINTR, because an interrupted close may have lost data.
 	err := mapped.Retry(func() error {
 		_ = os.Remove(temp) // a killed process may have left this file
-		// With O_EXCL, the data goes to no file or link that another user has put there.
+		// O_EXCL avoids writing to a file or symlink planted by another user.
 		f, err := os.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {
 			return err

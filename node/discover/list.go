@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	portLifetime = 24 * time.Hour // how long the directory keeps the port of a dead node
-	maxPorts     = 256            // limits the dead nodes whose ports the directory keeps
-	maxPruned    = 250            // limits the dead nodes that one call of List removes, so that it soon releases the lock
+	portLifetime = 24 * time.Hour // how long a dead node's port file is kept
+	maxPorts     = 256            // maximum number of port files kept for dead nodes
+	maxPruned    = 250            // maximum number of dead nodes pruned per scan, so that the lock is held only briefly
 )
 
-// List returns the entries of the live nodes in dir that have published their address, including this node.
-// It sorts them by name, cluster and fingerprint. It also removes the files of dead nodes. If dir does not
-// exist, List returns no entries and no error. Like [ReserveName], it waits while another process has locked dir.
+// List returns the published entries of all live nodes in dir, including the caller's own, sorted by name, cluster and
+// fingerprint. As a side effect, it removes the files of dead nodes. A missing dir counts as empty. List may wait for
+// the directory lock, as described at [WithLock].
 func List(dir string) (live []LiveNode, err error) {
 	err = WithLock(dir, func() error {
 		files, err := os.ReadDir(dir)
@@ -35,10 +35,10 @@ func List(dir string) (live []LiveNode, err error) {
 	return live, err
 }
 
-// scanDir returns the sorted entries of the live nodes in dir, and removes the files of dead nodes. files lists all
-// files in dir. The caller must lock the directory first.
+// scanDir does the work of [List], given the result of os.ReadDir(dir). It tells live nodes from dead ones by trying
+// their locks. The caller must hold the directory lock.
 func scanDir(dir string, files []fs.DirEntry) (live []LiveNode) {
-	var ports []fs.FileInfo // the files with the ports of dead nodes
+	var ports []fs.FileInfo // dead nodes' port files
 	pruned := 0
 	last := ""
 	for _, file := range files {
@@ -46,11 +46,11 @@ func scanDir(dir string, files []fs.DirEntry) (live []LiveNode) {
 		if match == nil || match[1] == last {
 			continue
 		}
-		last = match[1] // ReadDir sorts, so the files of a node follow each other
+		last = match[1] // ReadDir sorts by name, so a node's files are adjacent
 		p := pathsOf(dir, last)
 		lock, err := tryLock(p.lock, os.O_RDONLY, 0)
 		if errors.Is(err, errLocked) {
-			if e, err := p.readEntry(); err == nil { // fails before the node has published its address
+			if e, err := p.readEntry(); err == nil { // fails if the node hasn't published yet
 				live = append(live, e)
 			}
 			continue
@@ -59,7 +59,7 @@ func scanDir(dir string, files []fs.DirEntry) (live []LiveNode) {
 			if pruned < maxPruned && p.isNodeLock() {
 				pruned++
 				p.removeStale()
-				os.Remove(p.lock) // last, because List removes the other files of a node only if this one exists
+				os.Remove(p.lock) // remove it last, since only a stale lock file triggers this cleanup
 			}
 			unlock(lock)
 		}
@@ -75,12 +75,12 @@ func scanDir(dir string, files []fs.DirEntry) (live []LiveNode) {
 	return live
 }
 
-// removeStale removes the entry and the socket of a dead node, and saves its port. The caller must lock the directory
-// and the node's lock file first. removeStale ignores errors, because the next List tries again. It does not remove
-// files that another program may have written.
+// removeStale removes the entry, socket and temporary file of a node that is gone, and saves its port. It is best
+// effort, and skips files of an unexpected type or content, which may belong to another program. The caller must hold
+// the directory lock and the node's lock file.
 func (p paths) removeStale() {
 	if e, err := p.readEntry(); err == nil {
-		port, _ := parsePort(e.Addr) // readEntry has checked the address
+		port, _ := parsePort(e.Addr) // validated by readEntry
 		_ = ReplaceFile(p.port, p.temp, []byte(strconv.Itoa(port)+"\n"))
 		os.Remove(p.entry)
 	}
@@ -91,16 +91,16 @@ func (p paths) removeStale() {
 	}
 }
 
-// isNodeLock reports whether a node, and not another program, has created the lock file.
+// isNodeLock reports whether the lock file appears to have been created by a node rather than by another program.
 func (p paths) isNodeLock() bool {
 	if _, err := readNumber(p.lock, 31); err == nil {
 		return true
 	}
 	info, err := os.Lstat(p.lock)
-	return err == nil && info.Size() == 0 // the node was killed before it wrote its process ID
+	return err == nil && info.Size() == 0 // a node may have been killed before writing its PID
 }
 
-// prunePorts removes the port files that are too old. If too many remain, it also removes the oldest.
+// prunePorts removes expired port files, and keeps only the newest maxPorts of the rest.
 func prunePorts(dir string, ports []fs.FileInfo) {
 	slices.SortStableFunc(ports, func(a, b fs.FileInfo) int { return b.ModTime().Compare(a.ModTime()) })
 	for i, p := range ports {

@@ -12,14 +12,14 @@ import (
 	"syscall"
 )
 
-// notesDir is the directory of the notes, within the runtime directory. It may be missing before the first note.
+// notesDir is the subdirectory of the runtime directory that holds notes. It may not exist until the first one is posted.
 const notesDir = "notes"
 
-// notePattern matches the name of a note, which begins with the incarnation of the process that the note is about.
+// notePattern matches a note's name, which starts with the incarnation of the process that the note describes.
 var notePattern = regexp.MustCompile(`^([0-9a-f]{16})-[a-z0-9-]{1,64}$`)
 
-// PostNote adds a note for the other nodes of dir, or removes it if text is nil. It also removes the notes about
-// processes that have ended.
+// PostNote publishes a small file for the other nodes in dir, or deletes it if text is nil. name must start with a
+// process's incarnation, as 16 hex digits, and a hyphen. PostNote also prunes notes about processes that have exited.
 func PostNote(dir, name string, text []byte) error {
 	if !notePattern.MatchString(name) || len(text) > maxFileSize {
 		return fmt.Errorf("the note %.40q is malformed", name)
@@ -50,8 +50,8 @@ func PostNote(dir, name string, text []byte) error {
 	})
 }
 
-// processMayExist reports whether a note names a process ID that is in use. A stopped process can't restore its deleted entry, so
-// the note of its pause may be the only trace of it.
+// processMayExist reports whether note contains a PID that is still in use. A paused process can't restore its entry if
+// that gets deleted, so the note about the pause may be the only trace of it.
 func processMayExist(note []byte) bool {
 	var about struct{ Process struct{ PID int } }
 	if json.Unmarshal(note, &about) != nil || about.Process.PID <= 0 {
@@ -61,7 +61,7 @@ func processMayExist(note []byte) bool {
 	return !errors.Is(err, syscall.ESRCH)
 }
 
-// ReadNotes returns the notes of dir by their names. It needs no lock, and ignores what it cannot read.
+// ReadNotes returns the notes in dir, keyed by name, skipping any that it can't read. It takes no lock.
 func ReadNotes(dir string) map[string][]byte {
 	notes := make(map[string][]byte)
 	files, _ := os.ReadDir(filepath.Join(dir, notesDir))

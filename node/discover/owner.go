@@ -8,16 +8,17 @@ import (
 	"syscall"
 )
 
-// HistoryDir is the directory of the nodes' histories, within the runtime directory.
+// HistoryDir is the subdirectory of the runtime directory where nodes record their histories.
 const HistoryDir = "history"
 
 var subdirs = []string{HistoryDir, notesDir}
 
-// othersWrite has the permissions with which other users can change a directory.
+// othersWrite is the mask of the group and world write permissions.
 const othersWrite = 0o022
 
-// Protect takes the right to write to dir from other users, if this user owns dir and they could replace its files. It
-// returns the permissions that it has removed. The caller must tell the user, because others may work in dir.
+// Protect removes group and world write permission from dir so that other users can't replace its files. It does
+// nothing if dir is sticky or belongs to someone else. It returns the permissions that it removed, which the caller
+// must report to the user, because other people may be working in dir.
 func Protect(dir string) (removed fs.FileMode) {
 	info, err := os.Stat(dir)
 	if err != nil || !info.IsDir() {
@@ -32,13 +33,14 @@ func Protect(dir string) (removed fs.FileMode) {
 		return 0
 	}
 	if err := os.Chmod(dir, info.Mode()&^removed); err != nil {
-		return 0 // after a failure, IsExposed is true
+		return 0 // IsExposed will report the problem
 	}
 	return removed
 }
 
-// reserveSubdirs creates the subdirectories before another user does, in a directory that stays open, such as /tmp or an
-// emptyDir of Kubernetes. The files themselves are private, and they stay where nodes of earlier versions look for them.
+// reserveSubdirs creates the subdirectories before another user can, if dir is writable by others, like /tmp or a
+// Kubernetes emptyDir. It returns an error if one of them looks planted. The nodes' own files are private, and stay
+// directly in dir, where older releases look for them.
 func reserveSubdirs(dir string) error {
 	info, err := os.Stat(dir)
 	if err != nil {
@@ -48,13 +50,13 @@ func reserveSubdirs(dir string) error {
 	for _, name := range subdirs {
 		path := filepath.Join(dir, name)
 		if isShared {
-			_ = os.Mkdir(path, 0o700) // it may exist
+			_ = os.Mkdir(path, 0o700) // it may already exist
 		}
 		sub, err := os.Lstat(path)
 		if err != nil || !isForeign(sub) {
 			continue
 		}
-		// The nodes of another user may share dir, but they create no links and no open directories.
+		// Another user's nodes may share dir, but they never create symlinks or directories that others can write to.
 		if !sub.IsDir() || sub.Mode()&othersWrite != 0 {
 			return fmt.Errorf("%s belongs to another user", path)
 		}
@@ -62,8 +64,8 @@ func reserveSubdirs(dir string) error {
 	return nil
 }
 
-// IsExposed reports whether a user other than root can remove or replace files in dir. [Protect] prevents that in a
-// directory of this user, but cannot change the directory of another one.
+// IsExposed reports whether another user, apart from root, could delete or replace files in dir. [Protect] can prevent
+// that only if the current user owns dir.
 func IsExposed(dir string) bool {
 	for _, name := range subdirs {
 		if sub, err := os.Lstat(filepath.Join(dir, name)); err == nil && isForeign(sub) {
@@ -78,8 +80,8 @@ func IsExposed(dir string) bool {
 	return isForeign(info) || othersCanReplace
 }
 
-// checkOwner refuses a file that another user has put into the runtime directory. Only root uses such files, because it may
-// attach to the nodes of all users.
+// checkOwner rejects files that belong to another non-root user. Root accepts all files, since it may attach to
+// anyone's nodes.
 func checkOwner(path string, info fs.FileInfo) error {
 	if os.Getuid() != 0 && isForeign(info) {
 		return fmt.Errorf("%s belongs to another user", path)
@@ -87,15 +89,14 @@ func checkOwner(path string, info fs.FileInfo) error {
 	return nil
 }
 
-// hasSameOwner reports whether two files belong to one user. It is true if one of them is missing.
+// hasSameOwner reports whether a and b belong to the same user. It returns true if either is missing.
 func hasSameOwner(a, b string) bool {
 	first, errFirst := os.Lstat(a)
 	second, errSecond := os.Lstat(b)
 	return errFirst != nil || errSecond != nil || ownerID(first) == ownerID(second)
 }
 
-// isForeign reports whether a file belongs neither to this user nor to root.
+// isForeign reports whether a file belongs to someone other than the current user or root.
 func isForeign(info fs.FileInfo) bool { return ownerID(info) != os.Getuid() && ownerID(info) != 0 }
 
-// ownerID returns the user ID of a file's owner.
 func ownerID(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }

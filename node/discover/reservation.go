@@ -10,28 +10,28 @@ import (
 	"time"
 )
 
-// ErrNameTaken means that another live process already uses the name. The error of [ReserveName] wraps it.
+// ErrNameTaken is wrapped by errors that report that another live process holds the name.
 var ErrNameTaken = errors.New("discover: name taken")
 
-// A Reservation keeps the name of a node for this process, in a runtime directory, until [Reservation.Release] or the
-// end of the process. Keep a reference to the Reservation: if the garbage collector removes it, the lock file is
-// closed, and the name is free. All methods are safe for concurrent use.
+// A Reservation holds a node's name in a runtime directory until [Reservation.Release] is called or the process exits.
+// It is safe for concurrent use.
+//
+// The caller must keep the Reservation reachable. If it is garbage collected, its lock file is closed and the name is freed.
 type Reservation struct {
 	dir  string
-	port int // the port of the previous process with this name, or 0
+	port int
 
 	mu    sync.Mutex
 	paths paths
 	lock  *os.File // nil after Release
-	entry LiveNode // its address is empty before the first Publish
+	entry LiveNode // Addr is empty until the first Publish
 }
 
-// ReserveName reserves a name in dir, and creates dir if it is missing. It removes the files that an earlier
-// process with that name has left. [List] returns the node only after [Reservation.Publish]. If another live
-// process uses the name, the error wraps [ErrNameTaken] and says which process it is. Errors about dir wrap
-// [ErrRuntimeDir].
+// ReserveName reserves id's name in dir, creating dir if necessary, and removes stale files left by the name's previous
+// holder. The node doesn't appear in [List] until it calls [Reservation.Publish].
 //
-// ReserveName waits while another process has locked the directory; see [WithLock].
+// If a live process holds the name, the error wraps [ErrNameTaken] and identifies that process. Problems with dir wrap
+// [ErrRuntimeDir]. ReserveName may wait for the directory lock, as described at [WithLock].
 func ReserveName(dir string, id ID) (*Reservation, error) {
 	if err := id.validate(); err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func ReserveName(dir string, id ID) (*Reservation, error) {
 	return r, nil
 }
 
-// lockName locks the lock file of a name and writes the ID of this process into it.
+// lockName acquires the node's lock file and writes this process's PID to it.
 func lockName(id ID, p paths) (*os.File, error) {
 	lock, err := tryLock(p.lock, os.O_RDWR|os.O_CREATE, 0)
 	if errors.Is(err, errLocked) {
@@ -80,7 +80,6 @@ func lockName(id ID, p paths) (*os.File, error) {
 	return lock, nil
 }
 
-// nameTakenError returns an error that says which process uses the name.
 func nameTakenError(id ID, p paths) error {
 	process := "another process"
 	if pid, err := readNumber(p.lock, 31); err == nil {
@@ -93,35 +92,35 @@ func nameTakenError(id ID, p paths) error {
 	return fmt.Errorf("%w: %s: %s %s; choose another --sname or end that node", ErrNameTaken, id.Name, process, state)
 }
 
-// Port returns the port that the previous process with this name had, or 0 if it is unknown.
+// Port returns the port used by the name's previous holder, or 0 if it is unknown.
 func (r *Reservation) Port() int { return r.port }
 
-// Socket returns the path at which the node should listen for terminals. ReserveName has removed any old file there.
-// The caller must set the permissions of the socket, and close the listener before it calls Release. ChangeCookie moves
-// the socket to another path.
+// Socket returns the path where the node should listen for terminals. ReserveName has already removed any stale socket
+// there. The caller must set the socket's permissions, and close the listener before calling Release. The path changes
+// after [Reservation.ChangeCookie].
 func (r *Reservation) Socket() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.paths.socket
 }
 
-// Describe sets optional fields of the entry. The next Publish or ChangeCookie writes them.
+// Describe calls set to fill in the entry's optional fields. They are written by the next Publish or ChangeCookie.
 func (r *Reservation) Describe(set func(*LiveNode)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	set(&r.entry)
 }
 
-// Entry returns the node's own entry, without its socket.
+// Entry returns a copy of the node's own entry, in which Socket is not set.
 func (r *Reservation) Entry() LiveNode {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.entry
 }
 
-// Publish adds the node to the result of [List], or updates its address and incarnation there. addr is
-// HOST:PORT, and the node must accept connections there already. Call Publish before List. Then, if two nodes
-// start at the same time, at least one of them sees the other.
+// Publish makes the node visible to [List], or updates its address and incarnation. The node must already be accepting
+// connections at addr, which has the form HOST:PORT. Call Publish before List, so that of two nodes that start
+// together, at least one sees the other.
 func (r *Reservation) Publish(addr string, incarnation uint64) error {
 	if _, err := parsePort(addr); err != nil {
 		return err
@@ -135,8 +134,8 @@ func (r *Reservation) Publish(addr string, incarnation uint64) error {
 	})
 }
 
-// withLocks runs change while this process holds the locks of the directory and of the name. It creates the lock file
-// again if somebody has removed it. The caller must hold r.mu.
+// withLocks calls change while holding the directory lock and the node's lock file, which it recreates if it was
+// deleted. The caller must hold r.mu.
 func (r *Reservation) withLocks(change func() error) error {
 	return WithLock(r.dir, func() error {
 		if r.lock == nil {
@@ -154,7 +153,7 @@ func (r *Reservation) withLocks(change func() error) error {
 	})
 }
 
-// writeEntry writes the entry if the node has published its address.
+// writeEntry atomically replaces the entry file. It does nothing before the first Publish.
 func (r *Reservation) writeEntry() error {
 	if r.entry.Addr == "" {
 		return nil
@@ -166,9 +165,9 @@ func (r *Reservation) writeEntry() error {
 	return runtimeDirError(ReplaceFile(r.paths.entry, r.paths.temp, data))
 }
 
-// ChangeCookie changes the reservation after the node has changed its cookie. The entry and the socket get new
-// paths, and terminals stay connected. retired has the fingerprints of the former cookies, the oldest first.
-// If another process with the new cookie already uses the name, the error wraps [ErrNameTaken].
+// ChangeCookie moves the reservation to a new cookie fingerprint after a rotation. This renames the entry and the
+// socket, but attached terminals stay connected. retired lists the fingerprints of previous cookies, oldest first. If
+// another process holds the name under the new cookie, the error wraps [ErrNameTaken].
 func (r *Reservation) ChangeCookie(fingerprint string, retired []string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -189,7 +188,7 @@ func (r *Reservation) ChangeCookie(fingerprint string, retired []string) error {
 			return err
 		}
 		p.removeStale()
-		// The listener still works after the file of the socket has moved.
+		// Renaming a Unix socket doesn't affect its listener.
 		if err := os.Rename(r.paths.socket, p.socket); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			os.Remove(p.lock)
 			unlock(lock)
@@ -209,10 +208,11 @@ func (r *Reservation) ChangeCookie(fingerprint string, retired []string) error {
 	})
 }
 
-// Refresh protects the files of the node from programs that clean temporary directories. Call it every few seconds. It
-// updates the times of the files, and restores the lock file and the entry if they are missing. It also calls renew
-// with the path of the socket. If the socket is missing, renew must create it again and report true. Refresh reports
-// whether any file was restored. If another process uses the name now, the error wraps [ErrNameTaken].
+// Refresh protects the node's files from programs that clean temporary directories, and should be called every few
+// seconds. It touches the files, recreates the lock file and the entry if they are missing, and reports whether
+// anything was restored. If another process has taken the name in the meantime, the error wraps [ErrNameTaken].
+//
+// Refresh calls renew with the socket's path. If the socket is missing, renew must recreate it and return true.
 func (r *Reservation) Refresh(renew func(socket string) (renewed bool, err error)) (restored bool, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -237,13 +237,13 @@ func (r *Reservation) Refresh(renew func(socket string) (renewed bool, err error
 	}
 	now := time.Now()
 	for _, path := range []string{r.dir, r.paths.lock, r.paths.entry, r.paths.socket} {
-		_ = os.Chtimes(path, now, now) // fails if the directory belongs to another user
+		_ = os.Chtimes(path, now, now) // best effort, since another user may own the directory
 	}
 	return restored || renewed, nil
 }
 
-// Release removes the entry of the node and frees its name. The name is free even if Release returns an error. The
-// directory keeps the port of the node. Further calls do nothing.
+// Release removes the node's entry and frees its name, leaving only the port file for the next holder. The name is
+// freed even if Release returns an error. Later calls do nothing.
 func (r *Reservation) Release() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -256,7 +256,7 @@ func (r *Reservation) Release() error {
 	}()
 	return WithLock(r.dir, func() error {
 		if !isFileAt(r.lock, r.paths.lock) {
-			return nil // somebody has removed the files, and the present ones belong to another node
+			return nil // our files were deleted, so any that exist now belong to another node
 		}
 		r.paths.removeStale()
 		return os.Remove(r.paths.lock)

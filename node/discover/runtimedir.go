@@ -15,18 +15,17 @@ import (
 	"parking/node/disk/mapped"
 )
 
-// ErrRuntimeDir means that this node cannot use the directory through which the nodes of one host find each other. Such
-// errors say what to do.
+// ErrRuntimeDir is wrapped by errors that mean the runtime directory is unusable. Their text tells the user what to do.
 var ErrRuntimeDir = errors.New("discover: unusable runtime directory")
 
-// RuntimeDir returns the absolute path of the directory in which the nodes of this host find each other:
-//   - override, if it is not empty;
-//   - otherwise the directory "parking" in xdg, the value of XDG_RUNTIME_DIR, if this user owns xdg and
-//     can write to it. After su and in WSL the variable may name a directory that is missing or not this user's;
-//   - otherwise a directory of this user in /tmp.
+// RuntimeDir returns the absolute path of the directory where this host's nodes register. It uses the first that applies:
+//   - override, if it is not empty.
+//   - The subdirectory "parking" of xdg, the value of XDG_RUNTIME_DIR, if the current user owns xdg and can write to
+//     it. After su, or under WSL, the variable may point to a directory that is missing or belongs to someone else.
+//   - A per-user directory in /tmp.
 //
-// The directory need not exist yet, because [ReserveName] creates it. If the directory exists but cannot be used,
-// RuntimeDir returns an error. The directory in /tmp must be private. For any other, see [Protect].
+// The directory need not exist, since [ReserveName] creates it, but it is an error if it exists and is unusable. The
+// one in /tmp must also be private. For the others, see [Protect].
 func RuntimeDir(override, xdg string) (string, error) {
 	dir := defaultDir()
 	switch {
@@ -45,7 +44,6 @@ func RuntimeDir(override, xdg string) (string, error) {
 	return dir, nil
 }
 
-// makeDir creates the runtime directory if it is missing, and checks that it can be used.
 func makeDir(dir string) error {
 	err := os.MkdirAll(dir, 0o700)
 	if err == nil {
@@ -57,26 +55,25 @@ func makeDir(dir string) error {
 	return runtimeDirError(err)
 }
 
-// checkDir returns an error if dir cannot be used as a runtime directory.
+// checkDir verifies that dir is a directory with full access for this user, and that it is private if it is the default.
 func checkDir(dir string) error {
 	if dir == defaultDir() {
 		if err := checkPrivate(dir); err != nil {
 			return err
 		}
 	}
-	err := mapped.Access(dir+"/.", unix.R_OK|unix.W_OK|unix.X_OK) // with the suffix, the call fails if dir is a file
+	err := mapped.Access(dir+"/.", unix.R_OK|unix.W_OK|unix.X_OK) // "/." makes this fail for a regular file
 	if err != nil {
 		return fmt.Errorf("%s cannot be used: %w", dir, err)
 	}
 	return nil
 }
 
-// defaultDir returns the default runtime directory. It is in /tmp because $TMPDIR may differ between the
-// terminals of a user, and is too long for the path of a socket on macOS.
+// defaultDir ignores $TMPDIR, which can differ between a user's terminals and is too long for a socket path on macOS.
 func defaultDir() string { return "/tmp/parking-" + strconv.Itoa(os.Getuid()) }
 
-// checkPrivate returns an error if dir does not belong to this user, or if another user can read it. In /tmp
-// another user may have created a directory with the same name.
+// checkPrivate verifies that dir belongs to the current user and is inaccessible to others. Anyone can create a
+// directory in /tmp, so the name alone proves nothing.
 func checkPrivate(dir string) error {
 	info, err := os.Lstat(dir)
 	switch {
@@ -92,7 +89,6 @@ func checkPrivate(dir string) error {
 	return nil
 }
 
-// isUsableXDG reports whether this user owns the directory xdg and can use it.
 func isUsableXDG(xdg string) bool {
 	info, err := os.Stat(xdg)
 	if err != nil || !filepath.IsAbs(xdg) {
@@ -101,7 +97,7 @@ func isUsableXDG(xdg string) bool {
 	return ownerID(info) == os.Getuid() && checkDir(xdg) == nil
 }
 
-// runtimeDirError wraps err in [ErrRuntimeDir], with advice for the user. It returns nil for nil.
+// runtimeDirError wraps err with [ErrRuntimeDir] and advice for the user. It returns nil if err is nil.
 func runtimeDirError(err error) error {
 	if err == nil {
 		return nil
@@ -115,16 +111,17 @@ var (
 )
 
 const (
-	// lockTimeout limits the wait for the lock of the directory. Nodes hold the lock only for an instant. So if the
-	// lock is not free after this time, a debugger, "docker pause" or Ctrl-Z has stopped the process that holds it.
+	// lockTimeout limits the wait for the directory lock. Nodes hold it only briefly, so a longer wait suggests that
+	// the holder has been suspended by a debugger, "docker pause" or Ctrl-Z.
 	lockTimeout  = time.Second
-	lockInterval = 200 * time.Microsecond // between two attempts to lock
+	lockInterval = 200 * time.Microsecond // polling interval
 )
 
-// WithLock runs f while it holds the lock of dir. If it does not get the lock within a second, it runs f without the
-// lock, because one stopped process must not stop all others. This is safe for the files of nodes: a process changes
-// them only while it also holds the lock of the node's name. One error is possible without the lock of dir: if [List]
-// and [ReserveName] check a free name at the same instant, ReserveName may report that it is taken.
+// WithLock calls f while holding an flock on dir. If dir can't be locked, or stays locked for a second, it calls f
+// anyway, so that one suspended process doesn't block all the others.
+//
+// A node's files are still safe in that case, because changing them also requires the node's own lock file. The only
+// risk is that [ReserveName] reports a free name as taken while [List] is probing its lock.
 func WithLock(dir string, f func() error) error {
 	lock, err := tryLock(dir, os.O_RDONLY, fs.ModeDir)
 	for deadline := time.Now().Add(lockTimeout); errors.Is(err, errLocked) && time.Now().Before(deadline); {
@@ -137,10 +134,10 @@ func WithLock(dir string, f func() error) error {
 	return f()
 }
 
-// tryLock opens the file at path, which must have the type kind, and locks it without waiting. The error is
-// errLocked if another process has the lock. It wraps fs.ErrNotExist if the file is missing.
+// tryLock opens path, checks that its file type is kind (0 for a regular file), and takes an exclusive flock without
+// blocking. It returns errLocked if the lock is held, or an error matching fs.ErrNotExist if the file is missing.
 func tryLock(path string, flag int, kind fs.FileMode) (*os.File, error) {
-	flag |= syscall.O_NONBLOCK // opening a pipe would otherwise block
+	flag |= syscall.O_NONBLOCK // opening a FIFO would otherwise block
 	if kind != fs.ModeDir {
 		flag |= syscall.O_NOFOLLOW
 	}
@@ -166,8 +163,8 @@ func tryLock(path string, flag int, kind fs.FileMode) (*os.File, error) {
 	}
 }
 
-// lockOpenFile locks f, which was opened at path, without waiting. The error is errReplaced if another file is at path
-// now. Other processes would lock that file, so a lock of f would not keep them out.
+// lockOpenFile flocks f without blocking. It returns errReplaced if path no longer refers to f, because other processes
+// would then lock a different file and the lock would exclude nobody.
 func lockOpenFile(f *os.File, path string) error {
 	err := mapped.Flock(f, syscall.LOCK_EX|syscall.LOCK_NB)
 	switch {
@@ -181,7 +178,7 @@ func lockOpenFile(f *os.File, path string) error {
 	return nil
 }
 
-// isFileAt reports whether f is the file that is at path now.
+// isFileAt reports whether path still refers to the open file f.
 func isFileAt(f *os.File, path string) bool {
 	opened, err := f.Stat()
 	if err != nil {
@@ -191,8 +188,8 @@ func isFileAt(f *os.File, path string) bool {
 	return err == nil && os.SameFile(opened, found)
 }
 
-// unlock releases a lock and closes its file. Closing the file is not enough: if another goroutine starts a process at
-// this moment, the process has a copy of the file descriptor, which would keep the lock.
+// unlock releases the flock on f and closes it. Closing alone isn't enough, because a child process that another
+// goroutine has just forked shares the descriptor and would keep the lock alive.
 func unlock(f *os.File) {
 	_ = mapped.Flock(f, syscall.LOCK_UN)
 	f.Close()
