@@ -1,11 +1,11 @@
-// Package dns finds nodes by a name in the Domain Name System: by the A and AAAA records of a host, or by the
-// SRV records of a service.
+// Package dns discovers seed nodes through DNS, using either a host's A and AAAA records or a service's SRV records.
+// Queries are hedged across name servers, so a dead server causes only a short delay.
 //
-// The package caches nothing: to follow the changes of a name, call [Resolver.Seeds] again. It does not trust
-// name servers. It limits their answers and skips malformed parts of them, and does not check whether a node
-// listens at an address. The caller finds out when it connects to the address.
+// Nothing is cached and TTLs are ignored, so call [Resolver.Seeds] again to pick up changes. Responses are untrusted:
+// the package caps their size and skips malformed records. It doesn't check that a node is listening at an address,
+// which the caller finds out by dialling it.
 //
-// The package supports neither DNSSEC nor multicast DNS, and ignores the records' time to live.
+// DNSSEC and multicast DNS are not supported.
 package dns
 
 import (
@@ -29,24 +29,24 @@ import (
 )
 
 const (
-	defaultPort = 7946 // the port of the nodes if the user gives only a name
+	defaultPort = 7946 // used when a host name has no port
 
-	// MaxAddrs limits the addresses that [Resolver.Seeds] returns. If the name has more, Seeds chooses at random.
+	// MaxAddrs is the most addresses that [Resolver.Seeds] returns. If a name has more, Seeds returns a random sample.
 	MaxAddrs = 256
 
-	maxTargets = 256 // limits the hosts from the SRV records of one name
-	maxLookups = 8   // limits the concurrent look-ups of hosts
+	maxTargets = 256 // maximum number of SRV targets to resolve
+	maxLookups = 8   // maximum number of SRV targets resolved concurrently
 
-	// hedgeDelay is how long a name server may be silent before the resolver also asks the next one. Go's
-	// resolver and the C library's wait five seconds for each server.
+	// hedgeDelay is how long to wait for a name server before also querying the next. Go's resolver and libc's would
+	// wait five seconds per server.
 	hedgeDelay = 500 * time.Millisecond
-	// serverTimeout limits a look-up at one server. It is short, because callers look up again soon.
+	// serverTimeout limits a lookup against one server. It can be short because callers soon try again.
 	serverTimeout = 3 * time.Second
-	// maxServers limits the name servers that the resolver uses from resolv.conf, as in the C library.
+	// maxServers is the number of name servers used from resolv.conf. It matches libc's limit.
 	maxServers = 3
 )
 
-// These errors say why a look-up has found no address. The errors of [Resolver.Seeds] and [Lookup] wrap them.
+// [Resolver.Seeds] and [Lookup] wrap one of these errors when they find no addresses.
 var (
 	ErrNoName   = errors.New("no such name")
 	ErrNoAnswer = errors.New("no answer in time")
@@ -55,20 +55,20 @@ var (
 
 var validHost = regexp.MustCompile(`^([A-Za-z0-9_-]{1,63}\.)*[A-Za-z0-9_-]{1,63}\.?$`)
 
-// A Resolver looks up the name of a host or a service at which nodes listen. It is safe for concurrent use.
+// A Resolver resolves one host or service name to the addresses of nodes. It is safe for concurrent use.
 type Resolver struct {
-	name    string // as the user has typed it
+	name    string // as passed to New
 	host    string
-	port    uint16   // 0 for a service, because its SRV records have the ports
-	servers []string // as HOST:PORT; if empty, the resolver asks the system's name servers
+	port    uint16   // 0 for a service, whose SRV records supply the ports
+	servers []string // HOST:PORT; empty means the system's name servers
 }
 
-// New returns a resolver for NAME or NAME:PORT. A name that begins with an underscore, such as
-// _gossip._tcp.parking.lot, names a service and cannot have a port.
+// New returns a Resolver for a name of the form NAME or NAME:PORT. A name that starts with an underscore, such as
+// _gossip._tcp.parking.lot, denotes a service and must not have a port.
 //
-// The resolver asks the given name servers, which have the form HOST:PORT. Without them it asks the system's name
-// servers. If a server does not answer within half a second, the resolver also asks the next one. Go's own resolver
-// does each look-up: it applies the system's search list and reads /etc/hosts.
+// The Resolver queries the given servers (HOST:PORT), or the system's if there are none. When a server hasn't responded
+// within half a second, it also tries the next. Lookups use the pure Go resolver, which honours the system's search
+// list and /etc/hosts.
 func New(name string, servers ...string) (*Resolver, error) {
 	host, port, hasPort := strings.Cut(name, ":")
 	isService := strings.HasPrefix(host, "_")
@@ -92,11 +92,12 @@ func New(name string, servers ...string) (*Resolver, error) {
 	return &Resolver{name, host, uint16(n), servers}, nil
 }
 
-// String returns the name that the resolver looks up.
+// String returns the name as it was passed to [New].
 func (r *Resolver) String() string { return r.name }
 
-// Seeds looks up the name and returns up to MaxAddrs different addresses as HOST:PORT, sorted. It blocks for
-// a few seconds at most. It returns an error only if it has found no address. The error has one line.
+// Seeds resolves the name to at most [MaxAddrs] distinct HOST:PORT addresses, in sorted order. It blocks for no more
+// than a few seconds. Partial results count as success, so it returns an error only if it finds no addresses. The error
+// is a single line.
 func (r *Resolver) Seeds(ctx context.Context) ([]string, error) {
 	found, err := queryServers(ctx, r.servers, true, func(ctx context.Context, dns *net.Resolver) ([]netip.AddrPort, error) {
 		if r.port == 0 {
@@ -121,9 +122,9 @@ func (r *Resolver) Seeds(ctx context.Context) ([]string, error) {
 	return addrs, nil
 }
 
-// Lookup returns the different addresses of a host, IPv4 first. It first uses the system's own resolver,
-// which may know more names, for example from the hosts file or multicast DNS. If there is no answer within
-// half a second, it also asks the system's second and third name server.
+// Lookup returns a host's distinct addresses, IPv4 first. It starts with the system resolver, which may know additional
+// names from sources such as the hosts file or multicast DNS. After half a second without a response, it also tries the
+// system's second and then third name server.
 func Lookup(ctx context.Context, name string) (addrs []netip.Addr, err error) {
 	found, err := queryServers(ctx, nil, false, func(ctx context.Context, dns *net.Resolver) ([]netip.AddrPort, error) {
 		return lookupHost(ctx, dns, name, 0)
@@ -139,12 +140,11 @@ func Lookup(ctx context.Context, name string) (addrs []netip.Addr, err error) {
 	return addrs, nil
 }
 
-// A lookupFunc finds addresses. Its errors wrap ErrNoName, ErrNoAnswer or ErrServer.
+// A lookupFunc performs a lookup against one server. Its errors wrap ErrNoName, ErrNoAnswer or ErrServer.
 type lookupFunc = func(context.Context) ([]netip.AddrPort, error)
 
-// queryServers calls query with a resolver for each server, until one call has found addresses. If servers is
-// empty, it asks the system's name servers. If preferGo is false, the first call may use the C library's
-// resolver.
+// queryServers runs query against each server, hedging as firstAnswer does. If servers is empty, it uses the system's
+// name servers. Unless preferGo is set, the first attempt may go through libc's resolver.
 func queryServers(
 	ctx context.Context, servers []string, preferGo bool, query func(context.Context, *net.Resolver) ([]netip.AddrPort, error),
 ) ([]netip.AddrPort, error) {
@@ -162,8 +162,8 @@ func queryServers(
 	return firstAnswer(ctx, lookups)
 }
 
-// dialServer returns a function that connects Go's resolver to server, or to the system's servers if server is empty.
-// The function closes the connection at the end of ctx, because the resolver does not stop waiting by itself.
+// dialServer returns a [net.Resolver.Dial] function that redirects queries to server, unless server is empty. It closes
+// each connection when ctx is done, because the resolver would otherwise keep waiting for a response.
 func dialServer(ctx context.Context, server string) func(context.Context, string, string) (net.Conn, error) {
 	return func(_ context.Context, network, addr string) (net.Conn, error) {
 		if server != "" {
@@ -178,7 +178,7 @@ func dialServer(ctx context.Context, server string) func(context.Context, string
 	}
 }
 
-// fallbackServers returns the second and the third name server in the resolv.conf at path, as HOST:PORT.
+// fallbackServers returns the second and third name servers in the given resolv.conf, as HOST:PORT.
 func fallbackServers(path string) (servers []string) {
 	config, err := miekg.ClientConfigFromFile(path)
 	if err != nil {
@@ -192,9 +192,9 @@ func fallbackServers(path string) (servers []string) {
 	return servers[min(1, len(servers)):min(maxServers, len(servers))]
 }
 
-// firstAnswer returns the result of the first look-up that finds addresses. It starts the next look-up after
-// hedgeDelay, or when one fails. If the first server answers "no such name", the search ends at once. The same answer
-// from a later server does not end the search, because that server may not know the names of a private network.
+// firstAnswer returns the addresses from the first lookup that finds any. It starts each lookup when an earlier one
+// fails or after hedgeDelay. "No such name" is final only if it comes from the first server, because the fallbacks may
+// not know the names on a private network.
 func firstAnswer(ctx context.Context, lookups []lookupFunc) ([]netip.AddrPort, error) {
 	for i, look := range lookups {
 		lookups[i] = func(ctx context.Context) ([]netip.AddrPort, error) {
@@ -217,7 +217,7 @@ func firstAnswer(ctx context.Context, lookups []lookupFunc) ([]netip.AddrPort, e
 	return nil, pickReason(err, ErrNoName, ErrNoAnswer, ErrServer)
 }
 
-// pickReason returns the first of the reasons that err wraps. If err wraps none, it returns the last reason.
+// pickReason returns the first of reasons that matches err, defaulting to the last.
 func pickReason(err error, reasons ...error) error {
 	for _, reason := range reasons {
 		if errors.Is(err, reason) {
@@ -227,8 +227,8 @@ func pickReason(err error, reasons ...error) error {
 	return reasons[len(reasons)-1]
 }
 
-// lookupHost returns the addresses of a host. It asks for IPv4 and IPv6 addresses separately, so that it can return
-// those of one kind if the look-up of the other kind fails.
+// lookupHost resolves name's IPv4 and IPv6 addresses separately, so that a failure for one family doesn't lose the
+// other. It may return both addresses and an error.
 func lookupHost(ctx context.Context, dns *net.Resolver, name string, port uint16) (found []netip.AddrPort, err error) {
 	networks := [...]string{"ip4", "ip6"}
 	var addrs [len(networks)][]netip.Addr
@@ -250,7 +250,7 @@ func lookupHost(ctx context.Context, dns *net.Resolver, name string, port uint16
 	return found, errors.Join(errs[:]...)
 }
 
-// lookupService returns the addresses of the hosts in the SRV records of name.
+// lookupService resolves the targets of name's SRV records. It may return both addresses and an error.
 func lookupService(ctx context.Context, dns *net.Resolver, name string) ([]netip.AddrPort, error) {
 	_, records, err := dns.LookupSRV(ctx, "", "", name)
 	if err != nil && len(records) == 0 {
@@ -272,7 +272,7 @@ func lookupService(ctx context.Context, dns *net.Resolver, name string) ([]netip
 	return slices.Concat(found...), errors.Join(errs...)
 }
 
-// classifyError turns an error of Go's resolver into ErrNoName, ErrNoAnswer or ErrServer. It returns nil for nil.
+// classifyError maps a non-nil error from package net to ErrNoName, ErrNoAnswer or ErrServer.
 func classifyError(err error) error {
 	var d *net.DNSError
 	isDNS := errors.As(err, &d)
