@@ -1,4 +1,4 @@
-// Package dnstest is a name server for tests, whose records and behaviour can change while it runs.
+// Package dnstest provides a DNS server for tests. Its records and failure mode can be changed while it runs.
 package dnstest
 
 import (
@@ -10,33 +10,33 @@ import (
 	"github.com/miekg/dns"
 )
 
-// A Mode says how the server answers queries.
+// A Mode selects how a [Server] responds to queries.
 type Mode int
 
 const (
-	Answer  Mode = iota // correct answers; a name without records does not exist
-	Silent              // no answers
-	Fail                // SERVFAIL
-	NoTCP               // answers over UDP, which are truncated if they are long, and none over TCP
-	Nothing             // each name exists and has no records
-	Garbage             // answers that are not DNS messages
+	Answer  Mode = iota // respond normally, with NXDOMAIN for unknown names
+	Silent              // never respond
+	Fail                // respond with SERVFAIL
+	NoTCP               // respond only over UDP, truncating long responses
+	Nothing             // respond with NOERROR and no records
+	Garbage             // respond with invalid bytes
 )
 
-// A Server answers queries over UDP and TCP.
+// A Server serves DNS over UDP and TCP. It is safe for concurrent use.
 type Server struct {
 	Addr string // HOST:PORT
 
 	mu         sync.Mutex
 	records    []dns.RR
 	mode       Mode
-	modeByType map[uint16]Mode // for some types of records; all other queries use mode
-	queries    map[string]int  // the number of queries over "udp" and "tcp"
+	modeByType map[uint16]Mode // overrides mode for some query types
+	queries    map[string]int  // keyed by network
 }
 
-// Start starts a server on a loopback address. The server ends with the test.
+// Start starts a server on a loopback address, and stops it when the test ends.
 func Start(t testing.TB) *Server {
 	t.Helper()
-	for range 20 { // the TCP port may be in use
+	for range 20 { // the matching TCP port may be taken
 		udp, err := net.ListenPacket("udp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -50,7 +50,7 @@ func Start(t testing.TB) *Server {
 	return nil
 }
 
-// Serve starts a server on the given sockets, which it closes at the end of the test.
+// Serve is like [Start], but takes ownership of the given sockets.
 func Serve(t testing.TB, udp net.PacketConn, tcp net.Listener) *Server {
 	t.Helper()
 	s := &Server{Addr: udp.LocalAddr().String(), modeByType: make(map[uint16]Mode), queries: make(map[string]int)}
@@ -65,7 +65,7 @@ func Serve(t testing.TB, udp net.PacketConn, tcp net.Listener) *Server {
 	return s
 }
 
-// Set replaces all records. Each is a line of a zone file, such as "lot.test. A 127.0.0.2".
+// Set replaces all records. Each is a zone file line, such as "lot.test. A 127.0.0.2".
 func (s *Server) Set(records ...string) {
 	var parsed []dns.RR
 	for _, text := range records {
@@ -81,7 +81,7 @@ func (s *Server) Set(records ...string) {
 	s.records = parsed
 }
 
-// SetMode changes the server's behaviour, for all queries or only for some types, such as "SRV".
+// SetMode sets the mode for the given query types, such as "SRV", or for all queries if none are given.
 func (s *Server) SetMode(m Mode, types ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,7 +94,7 @@ func (s *Server) SetMode(m Mode, types ...string) {
 	}
 }
 
-// Queries returns the number of queries so far over "udp" or "tcp".
+// Queries returns the number of queries received over "udp" or "tcp".
 func (s *Server) Queries(network string) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,7 +111,7 @@ func (s *Server) answer(network string, w dns.ResponseWriter, q *dns.Msg) {
 		mode = s.mode
 	}
 	m := new(dns.Msg).SetReply(q)
-	m.RecursionAvailable = true // otherwise clients ask another server after an empty answer
+	m.RecursionAvailable = true // otherwise clients try another server after an empty response
 	ignoresNetwork := mode == NoTCP && network == "tcp"
 	switch {
 	case mode == Silent || ignoresNetwork:
