@@ -6,17 +6,17 @@ import (
 	"parking/node/core/credential"
 )
 
-// Programs that use parking as a library find the keys and certificates under these names.
+// These aliases let programs that embed parking use keys and certificates without importing package credential.
 type (
 	Keys        = credential.Keys
 	Certificate = credential.Certificate
 	Identity    = credential.Identity
 )
 
-// SecretSize is the length of the secret that [FromSecret] needs, in bytes.
+// SecretSize is the length in bytes of the secret passed to [FromSecret].
 const SecretSize = credential.SecretSize
 
-// These errors say why a handshake has failed. The package credential describes them.
+// These handshake errors are documented in package credential.
 var (
 	ErrCookie   = credential.ErrCookie
 	ErrCluster  = credential.ErrCluster
@@ -25,14 +25,14 @@ var (
 	ErrIdentity = credential.ErrIdentity
 )
 
-// FromSecret does the same as [credential.FromSecret].
+// FromSecret calls [credential.FromSecret].
 func FromSecret(secret []byte) (*Keys, error) { return credential.FromSecret(secret) }
 
-// ParseIdentity does the same as [credential.ParseIdentity].
+// ParseIdentity calls [credential.ParseIdentity].
 func ParseIdentity(uri string) (Identity, error) { return credential.ParseIdentity(uri) }
 
-// Peer does the same as [credential.Peer].
+// Peer calls [credential.Peer].
 func Peer(state tls.ConnectionState) (Identity, error) { return credential.Peer(state) }
 
-// Classify does the same as [credential.Classify].
+// Classify calls [credential.Classify].
 func Classify(err error) error { return credential.Classify(err) }

@@ -11,20 +11,20 @@ import (
 	"parking/node/core/credential"
 )
 
-// fingerprintPrefix begins some names in the list of protocols that a dialler offers (ALPN, RFC 7301). These names do
-// not stand for protocols, but show the fingerprints of the cookies that the dialler has. An eavesdropper can use a
-// fingerprint to test guesses of the cookie, but encrypted gossip allows the same test.
+// fingerprintPrefix marks the ALPN entries in which a client advertises the fingerprints of its cookies, so that the
+// server can pick a matching certificate. They are never negotiated. An eavesdropper can use a fingerprint to guess the
+// cookie offline, but captured gossip already allows that.
 const fingerprintPrefix = "parking-cookie/"
 
-// Retired is the protocol (ALPN) of a connection whose dialler uses a cookie that the cluster has replaced.
-// The other side sends one [Retirement] and closes the connection.
+// Retired is the ALPN protocol negotiated when the server recognises the client's cookie as one that it has retired.
+// The server sends one [Retirement] and closes the connection.
 const Retired = "parking-retired/1"
 
-// retirementTimeout limits the time for telling a node, by a [Retirement], that its cookie was replaced.
 const retirementTimeout = 2 * time.Second
 
-// Client returns the TLS configuration for dialling one node; see [Certificate.Client]. The node must accept one of
-// the cookies in this ring. If the node has replaced them all, the connection uses the protocol [Retired].
+// Client is like [Certificate.Client], but offers every cookie in the ring and authenticates with the one that the
+// server picks. If the server has retired the cookie it picks, the connection negotiates [Retired]. The configuration
+// is stateful and must be used for only one connection.
 func (r *Ring) Client(peer string, protocols ...string) *tls.Config {
 	r.mu.Lock()
 	accepted := r.accepted
@@ -51,7 +51,7 @@ func (r *Ring) Client(peer string, protocols ...string) *tls.Config {
 	return config
 }
 
-// matchingCertificate returns the certificate whose authority has also signed the certificate of the other side.
+// matchingCertificate returns the certificate issued by the same CA as the peer's, or the first if there is none.
 func matchingCertificate(certificates []*Certificate, state tls.ConnectionState) *Certificate {
 	for _, c := range certificates {
 		if c.Keys().HasSigned(state) {
@@ -61,8 +61,8 @@ func matchingCertificate(certificates []*Certificate, state tls.ConnectionState)
 	return certificates[0]
 }
 
-// Server returns the TLS configuration of a listener; see [Certificate.Server]. A node can connect with any cookie
-// that this ring accepts. If a dialler has a replaced cookie, the connection uses the protocol [Retired].
+// Server is like [Certificate.Server], but admits any cookie that the ring accepts at the time of the handshake. A
+// client with a retired cookie can negotiate only [Retired].
 func (r *Ring) Server(protocols ...string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
@@ -73,7 +73,7 @@ func (r *Ring) Server(protocols ...string) *tls.Config {
 	}
 }
 
-// configFor returns the TLS configuration for the connection with the dialler that has sent hello.
+// configFor builds the server's configuration for a single handshake, from the current state of the ring.
 func (r *Ring) configFor(hello *tls.ClientHelloInfo, protocols []string) *tls.Config {
 	candidates, isRetired := r.candidates(hello.SupportedProtos)
 	if isRetired {
@@ -89,17 +89,15 @@ func (r *Ring) configFor(hello *tls.ClientHelloInfo, protocols []string) *tls.Co
 		certificate := matchingCertificate(candidates, state)
 		isAccepted := r.recordHandshake(certificate, hello.Conn)
 		if !isAccepted && !isRetired {
-			return ErrCookie // the ring has dropped this cookie since the handshake began
+			return ErrCookie // the cookie was dropped during the handshake
 		}
 		return nil
 	}
 	return config
 }
 
-// candidates returns the certificates whose authority may have signed the dialler's certificate. The dialler offers
-// protocol names (ALPN), which contain the fingerprints of its cookies. candidates looks for these fingerprints among
-// the accepted cookies, and then among the retired ones. If it finds none, it returns the certificates of all accepted
-// cookies.
+// candidates selects the server's certificate from the fingerprints in the client's ALPN offers. It prefers accepted
+// cookies, in the client's order, to retired ones. If nothing matches, it returns all the accepted certificates.
 func (r *Ring) candidates(offers []string) (certificates []*Certificate, isRetired bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -118,8 +116,7 @@ func (r *Ring) candidates(offers []string) (certificates []*Certificate, isRetir
 	return r.accepted, false
 }
 
-// Why returns the [Retirement] to send to the other side of a connection, if that node still uses a replaced cookie.
-// Otherwise ok is false.
+// Why reports whether the peer authenticated with a retired cookie and, if so, returns that cookie's [Retirement].
 func (r *Ring) Why(state tls.ConnectionState) (why Retirement, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -131,8 +128,8 @@ func (r *Ring) Why(state tls.ConnectionState) (why Retirement, ok bool) {
 	return why, false
 }
 
-// RefuseRetired tells a dialler, by a [Retirement], that its cookie was replaced. The connection must have the protocol
-// [Retired]. RefuseRetired returns the identity of the dialler.
+// RefuseRetired serves a connection that negotiated [Retired]. It sends the client a [Retirement], best effort, and
+// returns the client's identity. The caller must close c.
 func (r *Ring) RefuseRetired(c *tls.Conn) (Identity, error) {
 	id, err := Peer(c.ConnectionState())
 	if err != nil {
@@ -145,7 +142,8 @@ func (r *Ring) RefuseRetired(c *tls.Conn) (Identity, error) {
 	return id, nil
 }
 
-// ReadRefusal returns the [Retirement] that the other side sends on a connection with the protocol [Retired].
+// ReadRefusal is the client side of [Ring.RefuseRetired]. It returns the server's *[Retirement], or the error that
+// prevented reading it.
 func (r *Ring) ReadRefusal(c io.Reader) error {
 	why, err := ReadRetirement(c)
 	if err != nil {
@@ -154,24 +152,24 @@ func (r *Ring) ReadRefusal(c io.Reader) error {
 	return why
 }
 
-// A Retirement says when, and at which node, a user has replaced a cookie of the cluster. If a node still
-// dials with the replaced cookie, it gets a *Retirement as the error; errors.As finds it.
+// A Retirement records when and where a cookie was rotated out. A node that still dials with that cookie gets an error
+// that wraps a *Retirement.
 type Retirement struct {
-	At time.Time // by the clock of the node that sends the message
-	By string    // name of the node at which the user gave the command
+	At time.Time // on the refusing node's clock
+	By string    // the node that started the rotation
 }
 
-// Error returns one line that tells the user what to do.
+// Error tells the user how to give this node the new cookie.
 func (r *Retirement) Error() string {
 	return fmt.Sprintf("the cluster's cookie was rotated at %s, at %s; "+
 		"give this node the new one: in its cookie file, by --cookie, or by cookie accept FILE at its prompt",
 		r.At.UTC().Format(time.RFC3339), r.By)
 }
 
-// Is makes errors.Is find [credential.ErrReplaced] in a retirement.
+// Is reports whether target is [credential.ErrReplaced].
 func (r *Retirement) Is(target error) bool { return target == credential.ErrReplaced }
 
-// WriteRetirement writes a retirement to w as one line. It sets no time limit for the write.
+// WriteRetirement writes r to w as a single line. The caller is responsible for any deadline.
 func WriteRetirement(w io.Writer, r Retirement) error {
 	_, err := fmt.Fprintf(w, "%s %s\n", r.At.UTC().Format(time.RFC3339), r.By)
 	return err
@@ -179,7 +177,7 @@ func WriteRetirement(w io.Writer, r Retirement) error {
 
 var retirementPattern = regexp.MustCompile(`^([0-9TZ:-]{20}) ([a-z0-9-]{1,32})\n$`)
 
-// ReadRetirement reads a retirement that WriteRetirement has written. It blocks until the end of r.
+// ReadRetirement parses the output of [WriteRetirement]. It reads until EOF, up to 128 bytes.
 func ReadRetirement(r io.Reader) (*Retirement, error) {
 	text, err := io.ReadAll(io.LimitReader(r, 128))
 	if err != nil && len(text) == 0 {

@@ -1,10 +1,10 @@
-// Package cookie derives the keys of a cluster from its cookie, a text that all its nodes share. It also reads and
-// writes cookie files.
+// Package cookie manages the cookie, the shared secret that admits a node to a cluster.
 //
-// A cookie that a person has chosen may be easy to guess. To make guessing slow, each start stretches the cookie with
-// Argon2id (RFC 9106). The package credential derives the keys from the result.
+// A cookie chosen by a person may be weak, so [Derive] stretches it with Argon2id (RFC 9106) to slow down guessing.
+// Package credential then derives the cluster's keys from the result. [Load] and [Replace] manage the cookie file, and
+// a [Ring] lets a node accept two cookies while the cluster rotates from one to the other.
 //
-// A [Ring] accepts two cookies while the cluster changes its cookie.
+// Start with keys.go, then read ring.go and handshake.go.
 package cookie
 
 import (
@@ -25,11 +25,11 @@ import (
 // MaxLen is the maximum length of a cookie, in bytes.
 const MaxLen = 1024
 
-// ErrInvalid means that a text cannot be a cookie.
+// ErrInvalid is returned for a cookie that is blank or too long, or that [Ring.Stage] rejects.
 var ErrInvalid = errors.New("cookie: invalid cookie")
 
-// These are the minimum parameters for Argon2id in OWASP's Password Storage Cheat Sheet. They delay the start
-// of a node by some hundredths of a second. All nodes need the same parameters, so the salt cannot be random.
+// These are the minimum Argon2id parameters in OWASP's Password Storage Cheat Sheet, and add tens of milliseconds to
+// startup. The salt is fixed because every node must derive the same keys.
 const (
 	argonSalt    = "parking cookie v1"
 	argonPasses  = 2
@@ -37,8 +37,8 @@ const (
 	argonThreads = 1
 )
 
-// Derive returns the keys of a cookie of 1 to [MaxLen] bytes. It ignores a newline at the end. It is slow on
-// purpose and needs 19 MiB of memory. The error wraps [ErrInvalid].
+// Derive derives the cluster's keys from cookie, ignoring one trailing newline. It is deliberately slow and uses 19 MiB
+// of memory. The error wraps [ErrInvalid] if cookie is blank or longer than [MaxLen].
 func Derive(cookie string) (*Keys, error) {
 	cookie = trimNewline(cookie)
 	if err := checkCookie(cookie); err != nil {
@@ -48,15 +48,15 @@ func Derive(cookie string) (*Keys, error) {
 	return credential.FromSecret(secret)
 }
 
-// Same reports whether two texts are the same cookie. It ignores a newline at the end of each.
+// Same reports whether a and b are the same cookie, ignoring one trailing newline in each.
 func Same(a, b string) bool { return trimNewline(a) == trimNewline(b) }
 
-// trimNewline removes one newline, with or without a carriage return, from the end of s.
+// trimNewline removes one trailing "\n", "\r\n" or "\r".
 func trimNewline(s string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(s, "\n"), "\r")
 }
 
-// checkCookie returns an error that wraps ErrInvalid if cookie is not valid. The caller must trim the newline first.
+// checkCookie validates a cookie whose trailing newline has already been trimmed.
 func checkCookie(cookie string) error {
 	if problem := findProblem(cookie); problem != "" {
 		return fmt.Errorf("%w: it %s; give 1 to %d bytes", ErrInvalid, problem, MaxLen)
@@ -64,7 +64,7 @@ func checkCookie(cookie string) error {
 	return nil
 }
 
-// findProblem says why a text cannot be a cookie, or returns "" if it can.
+// findProblem describes why cookie is invalid, or returns "" if it is valid.
 func findProblem(cookie string) string {
 	switch {
 	case strings.TrimSpace(cookie) == "":
@@ -75,9 +75,9 @@ func findProblem(cookie string) string {
 	return ""
 }
 
-// Caution returns a warning if a cookie has a part that people overlook, such as a byte-order mark. The
-// warning completes a line that begins with "the cookie in FILE ". It is empty if nothing is wrong. Nodes
-// still accept such a cookie, because a running cluster may use it.
+// Caution returns a warning if cookie contains something easily overlooked, such as a byte-order mark, and ""
+// otherwise. The warning is phrased to follow "the cookie in FILE ". Such cookies remain valid because a running
+// cluster may already be using one.
 func Caution(cookie string) string {
 	cookie = trimNewline(cookie)
 	trimmed := strings.TrimSpace(cookie)
@@ -89,7 +89,7 @@ func Caution(cookie string) string {
 		problem, remedy = "begins with a byte-order mark", "save it as UTF-8 without one"
 	case !utf8.ValidString(cookie):
 		if strings.ContainsFunc(cookie, func(r rune) bool { return r < ' ' }) {
-			return "" // random bytes, which are not meant to be a text
+			return "" // binary data, not mis-encoded text
 		}
 		problem, remedy = "is not saved as UTF-8", "save it as UTF-8"
 	case !strings.HasPrefix(cookie, trimmed):
@@ -115,8 +115,8 @@ func Caution(cookie string) string {
 	return fmt.Sprintf("%s, which is part of the secret; if that is a mistake, %s", problem, remedy)
 }
 
-// isQuoted reports whether a cookie begins and ends with a quotation mark. A shell removes the marks, but
-// docker run --env-file, for example, does not. The marks repeat those of repl/internal/spelling, which is in a higher layer.
+// isQuoted reports whether cookie is wrapped in quotation marks, which a shell would strip but docker run --env-file,
+// for example, does not. The list of marks is duplicated from repl/internal/spelling, which is in a higher layer.
 func isQuoted(cookie string) bool {
 	const marks = "\"'\u201c\u201d\u201e\u2018\u2019\u00ab\u00bb"
 	first, size := utf8.DecodeRuneInString(cookie)
@@ -124,12 +124,12 @@ func isQuoted(cookie string) bool {
 	return len(cookie) > size && strings.ContainsRune(marks, first) && strings.ContainsRune(marks, last)
 }
 
-// Random returns a new cookie of 32 characters, which encode 160 random bits.
+// Random generates a 32-character cookie with 160 bits of entropy.
 func Random() string {
 	var bits [20]byte
 	rand.Read(bits[:]) // never fails
 	return base32.StdEncoding.EncodeToString(bits[:])
 }
 
-// ErrFile means that this node cannot use the file with the cluster's cookie (its shared secret).
+// ErrFile is returned when a cookie file can't be read or written, has unsafe permissions or holds the wrong contents.
 var ErrFile = errors.New("cookie: unusable cookie file")

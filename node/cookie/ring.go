@@ -10,37 +10,36 @@ import (
 	"parking/node/core/wait"
 )
 
-// maxRetired limits the replaced cookies that a Ring remembers. If a node still uses one of them, the Ring can say why
-// the node is refused.
+// maxRetired is how many retired cookies a Ring remembers in order to tell outdated nodes why they are refused.
 const maxRetired = 4
 
-// A Ring has the cookies (shared secrets of the cluster) that one node accepts, and a certificate for each. The node
-// itself uses one of them. While the cluster changes its cookie, the node also accepts a second one, either the next or
-// the former cookie. The ring remembers the cookie of each accepted connection.
+// A Ring is a node's keyring: the cookies that it accepts, each with its own certificate. There is always a primary
+// cookie, which the node prefers. During a rotation there is also a secondary, either the staged cookie that will
+// become primary or the former primary. [Ring.Stage], [Ring.Use] and [Ring.Drop] are the steps of a rotation.
 //
-// A Ring is safe for concurrent use. It never blocks a handshake.
+// A Ring is safe for concurrent use and never blocks a handshake.
 type Ring struct {
 	id     Identity
 	random io.Reader
 	ahead  chan struct{}
 
 	mu             sync.Mutex
-	accepted       []*Certificate            // one or two certificates, the one in use first; the slice is immutable
-	staged         bool                      // true if the second cookie is the next one, false if it is the former one
-	peerUsesStaged bool                      // another node uses the next cookie already
-	retired        []retiredCookie           // replaced cookies, the oldest first
-	conns          map[*inboundConn]struct{} // open connections that other nodes have dialled
+	accepted       []*Certificate  // the primary, then the secondary if any; never modified in place
+	staged         bool            // the secondary is the next cookie rather than the former one
+	peerUsesStaged bool            // a peer has presented a certificate for the staged cookie
+	retired        []retiredCookie // oldest first
+	conns          map[*inboundConn]struct{}
 }
 
-// A retiredCookie is a former cookie that this node has dropped. With its certificate the node can still prove itself
-// to nodes that have only this cookie, and tell them why it refuses them.
+// A retiredCookie is a former primary that is no longer accepted. Its certificate is kept so that this node can still
+// authenticate itself to outdated nodes and tell them why they are refused.
 type retiredCookie struct {
 	*Certificate
 	retirement Retirement
 }
 
-// NewRing returns the ring of the node id. keys are the keys of the cookie that the node uses. The ring makes its
-// certificates with random bytes from random; see [Keys.Certify].
+// NewRing returns a Ring for the node id with keys as its primary. It passes random to [Keys.Certify] whenever it
+// issues a certificate.
 func NewRing(keys *Keys, id Identity, random io.Reader) (*Ring, error) {
 	c, err := keys.Certify(id, random)
 	if err != nil {
@@ -55,15 +54,15 @@ func NewRing(keys *Keys, id Identity, random io.Reader) (*Ring, error) {
 	}, nil
 }
 
-// InUse returns the keys of the cookie that this node uses.
+// InUse returns the keys of the primary cookie.
 func (r *Ring) InUse() *Keys {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.accepted[0].Keys()
 }
 
-// Beside returns the keys of the second accepted cookie, or nil. staged is true if the node will use this
-// cookie next, and false if the node used it before.
+// Beside returns the keys of the secondary cookie, or nil if there is none. staged reports whether it is the next
+// cookie rather than the former one.
 func (r *Ring) Beside() (keys *Keys, staged bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,12 +72,12 @@ func (r *Ring) Beside() (keys *Keys, staged bool) {
 	return r.accepted[1].Keys(), r.staged
 }
 
-// isSecondary reports whether the second accepted cookie has the given fingerprint. The caller must hold r.mu.
+// isSecondary reports whether fingerprint identifies the secondary cookie. The caller must hold r.mu.
 func (r *Ring) isSecondary(fingerprint string) bool {
 	return len(r.accepted) == 2 && r.accepted[1].Keys().Fingerprint() == fingerprint
 }
 
-// Fingerprints returns the fingerprints of the accepted cookies, with the cookie in use first.
+// Fingerprints returns the fingerprints of the accepted cookies, primary first.
 func (r *Ring) Fingerprints() (all []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -88,7 +87,7 @@ func (r *Ring) Fingerprints() (all []string) {
 	return all
 }
 
-// Retired returns the fingerprints of the latest retired cookies, the oldest first.
+// Retired returns the fingerprints of the most recently retired cookies, oldest first.
 func (r *Ring) Retired() (all []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -98,8 +97,8 @@ func (r *Ring) Retired() (all []string) {
 	return all
 }
 
-// Stage makes the ring also accept the cookie with the given keys, which the node will use next. The ring drops any
-// earlier second cookie. If the node already uses the cookie with these keys, the error wraps [ErrInvalid].
+// Stage installs keys as the secondary cookie, ready for [Ring.Use]. Any previous secondary is discarded without being
+// retired. If keys is already the primary, the error wraps [ErrInvalid].
 func (r *Ring) Stage(keys *Keys) error {
 	next, err := keys.Certify(r.id, r.random)
 	if err != nil {
@@ -117,8 +116,8 @@ func (r *Ring) Stage(keys *Keys) error {
 	return nil
 }
 
-// Use switches to the next cookie, and accepts the former one until [Ring.Drop]. If the next cookie does not have the
-// given fingerprint, Use does nothing and reports false.
+// Use promotes the staged cookie to primary. The former primary remains accepted until [Ring.Drop]. If no cookie with
+// the given fingerprint is staged, Use does nothing and returns false.
 func (r *Ring) Use(fingerprint string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -130,9 +129,9 @@ func (r *Ring) Use(fingerprint string) bool {
 	return true
 }
 
-// Drop stops accepting the second cookie, which is the next one or, after [Ring.Use], the former one. If the second
-// cookie does not have the given fingerprint, Drop does nothing and reports false. If the ring drops the former cookie,
-// nodes that still use it receive the given [Retirement] from now on. Drop closes no connections; [Ring.Sever] does.
+// Drop removes the secondary cookie if it has the given fingerprint, and reports whether it did. A staged cookie is
+// simply forgotten. A former primary is retired, so that nodes that still dial with it receive the given [Retirement].
+// Existing connections stay open until [Ring.Sever].
 func (r *Ring) Drop(fingerprint string, why Retirement) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -148,10 +147,11 @@ func (r *Ring) Drop(fingerprint string, why Retirement) bool {
 	return true
 }
 
-// Ahead returns a channel that gets a value when another node begins to use the next cookie.
+// Ahead returns a channel that is signalled when a peer turns out to be using the staged cookie. Signals are coalesced
+// and may be stale, so confirm with [Ring.Seen].
 func (r *Ring) Ahead() <-chan struct{} { return r.ahead }
 
-// Seen returns the keys of the next cookie, if another node uses this cookie already. Otherwise ok is false.
+// Seen returns the keys of the staged cookie if a peer has been seen using it.
 func (r *Ring) Seen() (keys *Keys, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -161,8 +161,8 @@ func (r *Ring) Seen() (keys *Keys, ok bool) {
 	return r.accepted[1].Keys(), true
 }
 
-// recordHandshake records that the other side of a connection has proved that it has the cookie of c. It reports
-// whether the ring still accepts this cookie.
+// recordHandshake notes that a peer has presented a certificate for c's cookie, and reports whether the ring still
+// accepts that cookie. conn is nil for an outbound connection.
 func (r *Ring) recordHandshake(c *Certificate, conn net.Conn) (accepted bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -176,7 +176,7 @@ func (r *Ring) recordHandshake(c *Certificate, conn net.Conn) (accepted bool) {
 	return slices.Contains(r.accepted, c)
 }
 
-// Listen returns a listener that accepts connections from l and remembers them, so that [Ring.Sever] can close them.
+// Listen wraps l so that the ring tracks each inbound connection and its cookie, for [Ring.Sever].
 func (r *Ring) Listen(l net.Listener) net.Listener { return listener{l, r} }
 
 type listener struct {
@@ -196,11 +196,10 @@ func (l listener) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-// An inboundConn is a connection that another node has dialled.
 type inboundConn struct {
 	net.Conn
 	ring        *Ring
-	fingerprint string // of the other node's cookie, or "" before the handshake; guarded by ring.mu
+	fingerprint string // of the peer's cookie, or "" before the handshake; guarded by ring.mu
 }
 
 func (c *inboundConn) Close() error {
@@ -210,8 +209,7 @@ func (c *inboundConn) Close() error {
 	return c.Conn.Close()
 }
 
-// Sever closes the connections that other nodes have opened with a cookie that the ring no longer accepts. It returns
-// the number of these connections.
+// Sever closes the inbound connections whose cookie is no longer accepted, and returns how many it closed.
 func (r *Ring) Sever() (closed int) {
 	accepted := r.Fingerprints()
 	r.mu.Lock()
