@@ -1,14 +1,17 @@
-// Package rotation changes the cluster's cookie, the secret that all nodes share, while the
-// cluster runs.
+// Package rotation replaces the cookie, the cluster's shared secret, without downtime.
 //
-// One node coordinates a rotation. All nodes take each step before any node takes the next one:
+// The node where the user starts a rotation is its coordinator, and takes every live node's keyring through three
+// steps:
 //
-//  1. stage: accept the next cookie beside the current one;
-//  2. use: use the next cookie, and still accept the former one;
-//  3. drop: refuse the former cookie.
+//  1. stage: accept the new cookie as a secondary;
+//  2. use: make it the primary, and keep accepting the old one;
+//  3. drop: stop accepting the old one.
 //
-// So any two nodes have a cookie in common at any moment. If the coordinator dies, the other nodes finish the rotation
-// without it: a node starts to use the staged cookie when it meets a node that already uses this cookie.
+// No node switches until all have staged, so any two participants always share a cookie. Steps are idempotent, and a
+// rotation survives its coordinator: a node that has staged the cookie switches as soon as it meets a peer that uses
+// it, and secondary cookies expire on their own.
+//
+// Start with the per-node state machine in state.go, then read coordinator.go.
 package rotation
 
 import (
@@ -31,16 +34,16 @@ import (
 	"parking/node/event"
 )
 
-// A CookieStore keeps the cookie for the next start of this node. Its methods may wait for a disk.
-// Only one goroutine at a time calls Keep. An error's text must be one line.
+// A CookieStore persists the cookie across restarts. Its methods may block on disk I/O, and their error messages must
+// fit on one line. Calls to Keep are serialised.
 type CookieStore interface {
-	Source() string            // returns the store's name for users, such as "--cookie" or "the file NAME"
-	Check(cookie string) error // returns why Keep would fail, and changes nothing
-	Keep(cookie string) error  // replaces the cookie in the store
-	Load() (string, error)     // returns the cookie that is in the store now
+	Source() string            // describes the store to users, such as "--cookie" or "the file NAME"
+	Check(cookie string) error // a dry run of Keep
+	Keep(cookie string) error  // replaces the stored cookie
+	Load() (string, error)     // returns the stored cookie
 }
 
-// noStore stands for a missing CookieStore. Its methods Check and Keep always fail.
+// noStore stands in for a nil Config.Store, and can't save anything.
 type noStore struct{}
 
 func (noStore) Source() string        { return "its configuration" }
@@ -48,42 +51,40 @@ func (noStore) Check(string) error    { return errors.New("its next start needs 
 func (s noStore) Keep(c string) error { return s.Check(c) }
 func (noStore) Load() (string, error) { return "", nil }
 
-// A Config has the dependencies of a Controller. They all belong to the same node.
+// Config holds a Controller's dependencies. See package node for how they are wired up.
 type Config struct {
 	Self   string
-	Ring   *cookie.Ring                       // the cookies that the node accepts and uses
-	Store  CookieStore                        // nil if no store can keep a new cookie
+	Ring   *cookie.Ring
+	Store  CookieStore                        // nil if the cookie can't be persisted
 	Derive func(string) (*cookie.Keys, error) // cookie.Derive, except in tests
 
-	Ready   func(context.Context) error // blocks until the node has joined
+	Ready   func(context.Context) error // blocks until the node has finished starting
 	Members func() []cluster.Member     // sorted by name
 	Client  func(name string) (wireconnect.PeerClient, bool)
 
-	// The controller calls Changed after each change of the accepted cookies. use is true if the
-	// cookie in use has changed, too.
+	// Changed is called, with the Controller's lock held, after the ring changes. use reports whether the primary
+	// cookie changed.
 	Changed func(use bool)
 
 	Bus *event.Bus
 	Log *slog.Logger
 }
 
-// A Controller takes part in all rotations of the cluster's cookie. It coordinates the rotations that its node's user
-// starts.
+// A Controller runs one node's part in every rotation, and coordinates the rotations started on that node.
 type Controller struct {
 	cfg      Config
-	mu       sync.Mutex // held while an input changes the state
+	mu       sync.Mutex // serialises apply; state can be read without it
 	state    atomic.Pointer[state]
-	deadline *time.Timer // fires at the state's deadline
+	deadline *time.Timer // fires at state.deadline
 	derived  atomic.Pointer[derivation]
 }
 
-// A derivation is a cookie with its keys.
 type derivation struct {
 	text string
 	keys *cookie.Keys
 }
 
-// New returns the controller of a node that has not taken part in a rotation since its start.
+// New returns an idle Controller. It starts no goroutines; see [Controller.Run].
 func New(cfg Config) *Controller {
 	if cfg.Store == nil {
 		cfg.Store = noStore{}
@@ -94,12 +95,12 @@ func New(cfg Config) *Controller {
 	return c
 }
 
-// Run does the parts of a rotation that need no order from the coordinator. It drops a second cookie when the lease of
-// this cookie ends. Some seconds after each drop, it closes the connections that were made with the dropped cookie. It
-// also switches to the next cookie when another node already uses it. Run returns when ctx ends.
+// Run makes the transitions that don't depend on the coordinator, until ctx is done. It switches to the staged cookie
+// when a peer is seen using it, drops an expired secondary cookie, and closes a dropped cookie's connections after a
+// short delay.
 func (c *Controller) Run(ctx context.Context) {
 	for {
-		var in input // of kind tick, unless another node uses the staged cookie
+		var in input // the zero input is a tick
 		select {
 		case <-ctx.Done():
 			return
@@ -113,8 +114,8 @@ func (c *Controller) Run(ctx context.Context) {
 	}
 }
 
-// apply passes an input to the state machine and carries out the resulting actions. The error saveErr
-// says why the store could not keep the new cookie.
+// apply feeds an input to the state machine and carries out the effects. A failure to persist the new cookie doesn't
+// undo the step, so it is returned separately as saveErr.
 func (c *Controller) apply(ctx context.Context, in input) (saveErr, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -137,7 +138,7 @@ func (c *Controller) apply(ctx context.Context, in input) (saveErr, err error) {
 	}
 	if eff.closeConns {
 		closed := ring.Sever()
-		if closed > 0 { // these connections came from nodes that still used the former cookie
+		if closed > 0 {
 			c.cfg.Log.Warn("connections by the former cookie were cut", "connections", closed)
 		}
 	}
@@ -154,17 +155,17 @@ func (c *Controller) apply(ctx context.Context, in input) (saveErr, err error) {
 	return saveErr, nil
 }
 
-// A Cookie describes a node's cookie without revealing it.
+// A Cookie describes a node's keyring by fingerprint, without revealing any secret.
 type Cookie struct {
-	Fingerprint string   // fingerprint of the cookie in use
-	Accepted    []string // fingerprints of all accepted cookies, the one in use first
-	Staged      string   // fingerprint of the next cookie, if the node accepts it already
-	Former      string   // fingerprint of the previous cookie, while the node still accepts it
-	Source      string   // the store from which the next start reads its cookie
-	Rotating    string   // the node that coordinates a rotation now, if there is one
+	Fingerprint string   // the primary cookie
+	Accepted    []string // all accepted cookies, primary first
+	Staged      string   // the next cookie, if one is staged
+	Former      string   // the previous primary, if it is still accepted
+	Source      string   // where the node will read its cookie on restart
+	Rotating    string   // the coordinator of the rotation in progress, if any
 }
 
-// Cookie describes this node's cookie.
+// Cookie waits until the node is ready, then describes its keyring.
 func (c *Controller) Cookie(ctx context.Context) (Cookie, error) {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return Cookie{}, err
@@ -181,12 +182,12 @@ func (c *Controller) Cookie(ctx context.Context) (Cookie, error) {
 	return k, nil
 }
 
-// Rotating returns the name of the node that coordinates a rotation now, or "" without a rotation.
+// Rotating returns the name of the coordinator of the rotation in progress, or "" if there is none.
 func (c *Controller) Rotating() string { return c.state.Load().activeCoordinator(time.Now()) }
 
-// AcceptCookie changes the cookie of this node alone, so that a node that missed a rotation can rejoin the
-// cluster. If text is empty, the new cookie comes from the node's store. The error saveErr says why the
-// store could not keep the new cookie.
+// AcceptCookie switches this node, and no other, to the given cookie so that it can rejoin after missing a rotation. If
+// text is empty, the cookie is reloaded from the store. A non-nil saveErr means that the node has switched but couldn't
+// persist the cookie.
 func (c *Controller) AcceptCookie(ctx context.Context, text string) (fingerprint string, saveErr, err error) {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return "", nil, err
@@ -208,8 +209,8 @@ func (c *Controller) AcceptCookie(ctx context.Context, text string) (fingerprint
 	return in.fingerprint, saveErr, err
 }
 
-// derive returns the keys of a cookie. It remembers its last result: the steps of a rotation name the same cookie and
-// have a time limit, and deriving is slow on purpose.
+// derive wraps Config.Derive with a one-entry cache. Key derivation is deliberately slow, and the stage and use steps
+// both carry the same cookie and run under a timeout.
 func (c *Controller) derive(text string) (*cookie.Keys, error) {
 	if last := c.derived.Load(); last != nil && last.text == text {
 		return last.keys, nil
@@ -222,7 +223,6 @@ func (c *Controller) derive(text string) (*cookie.Keys, error) {
 	return keys, nil
 }
 
-// setCookie derives the keys of a cookie, and stores the cookie and the keys in an input.
 func (c *Controller) setCookie(in *input, text string) error {
 	keys, err := c.derive(text)
 	if err != nil {
@@ -234,13 +234,14 @@ func (c *Controller) setCookie(in *input, text string) error {
 	return nil
 }
 
-// A Server handles the steps of rotations that other nodes coordinate.
+// A Server adds the Cookie RPC, through which a coordinator drives this node, to an existing handler.
 type Server struct {
-	wireconnect.PeerHandler // answers all other calls
+	wireconnect.PeerHandler // serves all other RPCs
 	Rotations               *Controller
 }
 
-// Cookie carries out one step of a rotation. If the request has no caller, this node itself coordinates the rotation.
+// Cookie applies one step of a rotation. The coordinator is the caller, or this node if ctx carries no caller. Refusals
+// are reported in the reply, so the error is always nil.
 func (s Server) Cookie(ctx context.Context, req *connect.Request[wire.CookieRequest]) (*connect.Response[wire.CookieReply], error) {
 	in := input{rotation: req.Msg.GetRotation(), coordinator: cmp.Or(peer.Caller(ctx).Name, s.Rotations.cfg.Self)}
 	var err error

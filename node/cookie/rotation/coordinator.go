@@ -22,34 +22,33 @@ import (
 )
 
 const (
-	stepTimeout    = 5 * time.Second        // limits the time in which all nodes take one step
-	forgetTimeout  = time.Second            // limits the time in which all nodes forget a cancelled cookie
-	useAttempts    = 3                      // how often the coordinator sends the step "use" to a silent node
-	packetLifetime = 200 * time.Millisecond // how long a gossip packet with the former encryption may take to arrive
+	stepTimeout    = 5 * time.Second        // for one round of requests
+	forgetTimeout  = time.Second            // for the round that aborts a rotation
+	useAttempts    = 3                      // maximum rounds of the use step
+	packetLifetime = 200 * time.Millisecond // how long gossip encrypted with the old key may still be in flight
 )
 
-// A Result says which cookie a rotation has replaced, and how the rotation went at each node.
+// A Result is the outcome of a rotation.
 type Result struct {
-	From, To string // fingerprints of the former and the new cookie
+	From, To string // fingerprints of the old and new cookies
 	Nodes    []NodeResult
 }
 
-// A NodeResult describes how a rotation went at one node.
+// A NodeResult is the outcome of a rotation on one node.
 type NodeResult struct {
 	Node   string
-	Turned bool   // the node uses the new cookie
-	Kept   bool   // the node's next start will also use the new cookie
-	Source string // the store from which the next start reads its cookie
-	Why    string // the reason if Turned or Kept is false
-	Away   bool   // the node had failed before the rotation
+	Turned bool   // the node has switched to the new cookie
+	Kept   bool   // the node has persisted it
+	Source string // where the node will read its cookie on restart
+	Why    string // why Turned or Kept is false
+	Away   bool   // the node was already down and took no part
 }
 
-// RotateCookie makes all live nodes use a new cookie, without breaking their connections. If next is empty, the new
-// cookie is random, and at least one node must be able to keep it for its next start.
+// RotateCookie switches all live nodes to a new cookie without disconnecting them. If next is empty, it generates a
+// random cookie, which at least one node must be able to persist.
 //
-// An error means that no node has changed its cookie. Once a node has changed its cookie, the rotation goes
-// on even if ctx ends, and the result names the nodes that missed it. RotateCookie waits at most five seconds for the
-// replies to each request.
+// An error means that no node has switched. Once staging succeeds, the rotation runs to completion even if ctx is done,
+// and the result shows which nodes missed it. Each round of requests takes at most five seconds.
 func (c *Controller) RotateCookie(ctx context.Context, next string) (r Result, err error) {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return r, err
@@ -77,7 +76,7 @@ func (c *Controller) RotateCookie(ctx context.Context, next string) (r Result, e
 		}
 	}
 	ctx = context.WithoutCancel(ctx)
-	if err != nil { // a node that does not get this request forgets the staged cookie after stagedTTL
+	if err != nil { // abort; a node that misses this forgets the cookie after stagedTTL
 		co.sendStep(ctx, forgetTimeout, co.nodes(), &wire.CookieRequest{Step: &wire.CookieRequest_Forget{Forget: r.To}})
 		return r, err
 	}
@@ -94,25 +93,24 @@ func (c *Controller) RotateCookie(ctx context.Context, next string) (r Result, e
 	return r, nil
 }
 
-// A coordinator sends the steps of one rotation to all nodes.
+// A coordinator drives a single rotation.
 type coordinator struct {
 	*Controller
 	rotation uint64
-	mu       sync.Mutex       // guards replies during a step
-	replies  map[string]reply // the latest reply of each node, by name
+	mu       sync.Mutex       // guards replies while sendStep is running
+	replies  map[string]reply // each participant's latest reply, by name
 }
 
-// A reply is the answer of a node to the current step. Turned is true if the node has taken the step.
+// A reply is a node's response to the current step. Here Turned means that the step succeeded, whichever step it was.
 type reply struct {
 	NodeResult
-	err error // the reason if Turned is false
+	err error
 }
 
-// nodes returns the names of all nodes that take part in the rotation, sorted.
 func (co *coordinator) nodes() []string { return slices.Sorted(maps.Keys(co.replies)) }
 
-// pendingNodes returns the sorted names of the nodes that have not taken the current step. It includes nodes
-// that have joined the cluster since the last step.
+// pendingNodes returns the sorted names of the participants that haven't completed the current step. It first enrols
+// any new live members, so that nodes that join during the rotation are included.
 func (co *coordinator) pendingNodes() []string {
 	for _, m := range co.cfg.Members() {
 		if _, known := co.replies[m.Name]; !known && m.Status == member.Alive {
@@ -122,7 +120,7 @@ func (co *coordinator) pendingNodes() []string {
 	return slices.DeleteFunc(co.nodes(), func(name string) bool { return co.replies[name].Turned })
 }
 
-// sendStep sends a step to the named nodes at the same time and waits for their replies.
+// sendStep sends step to the named nodes concurrently, and returns once all their results are in co.replies.
 func (co *coordinator) sendStep(ctx context.Context, timeout time.Duration, names []string, step *wire.CookieRequest) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -139,7 +137,7 @@ func (co *coordinator) sendStep(ctx context.Context, timeout time.Duration, name
 	calls.Wait()
 }
 
-// call sends a step to one node, which may be this node itself.
+// call sends step to one node, bypassing the network if that is the local node.
 func (co *coordinator) call(ctx context.Context, name string, step *wire.CookieRequest) reply {
 	rpc := Server{Rotations: co.Controller}.Cookie
 	if name != co.cfg.Self {
@@ -166,9 +164,10 @@ func (co *coordinator) call(ctx context.Context, name string, step *wire.CookieR
 	}}
 }
 
-// stage makes all live nodes accept the next cookie. An error says why a node refuses. The first node by name gets the
-// order before the others. That node accepts only one rotation at a time. So if several users start rotations at once,
-// only one begins.
+// stage installs the new cookie on every live node, and fails if any of them refuses or is unreachable.
+//
+// The first node in name order is asked before the rest. Its rotation lock acts as a tiebreaker, so that only one of
+// several concurrent rotations gets any further.
 func (co *coordinator) stage(ctx context.Context, next string, isGenerated bool) error {
 	names := co.pendingNodes()
 	names = names[:min(1, len(names))]
@@ -188,8 +187,8 @@ func (co *coordinator) stage(ctx context.Context, next string, isGenerated bool)
 		"no node can write a new cookie to its cookie file; put one into a file yourself and give that: cookie rotate FILE")
 }
 
-// stageError returns an error that says in one line why some of the named nodes have not staged the cookie. isText is
-// false if the cookie is not UTF-8. Older versions of parking refuse such a cookie.
+// stageError summarises the named nodes' failures to stage in a one-line error, or returns nil if there were none.
+// isText reports whether the cookie is valid UTF-8, which older versions of parking require.
 func (co *coordinator) stageError(names []string, isText bool) error {
 	var older, textOnly, unreachable []string
 	for _, name := range names {
@@ -228,7 +227,7 @@ func (co *coordinator) stageError(names []string, isText bool) error {
 	return nil
 }
 
-// isUnreachable reports whether a failed RPC is down to the connection or a timeout, rather than an error from the peer.
+// isUnreachable reports whether an RPC failed because of the connection, a timeout or cancellation.
 func isUnreachable(err error) bool {
 	switch connect.CodeOf(err) {
 	case connect.CodeUnavailable, connect.CodeDeadlineExceeded, connect.CodeCanceled:
@@ -237,7 +236,7 @@ func isUnreachable(err error) bool {
 	return !connect.IsWireError(err)
 }
 
-// results returns how the rotation went at each node. It includes nodes that had failed before the rotation.
+// results returns the outcome for each participant, and for each member that was down and missed the rotation.
 func (co *coordinator) results(isGenerated bool) (all []NodeResult) {
 	for _, m := range co.cfg.Members() {
 		r, tookPart := co.replies[m.Name]
@@ -253,7 +252,7 @@ func (co *coordinator) results(isGenerated bool) (all []NodeResult) {
 	if !isGenerated || slices.ContainsFunc(all, func(n NodeResult) bool { return n.Kept }) {
 		return all
 	}
-	for i := range all { // no store has kept the cookie, for example because the disks are full
+	for i := range all { // the generated cookie exists only in memory, perhaps because the disks are full
 		if all[i].Turned {
 			all[i].Why = "no node could write the new cookie to its cookie file; " +
 				"put one into a file yourself, and give that before a node ends: cookie rotate FILE"

@@ -8,68 +8,65 @@ import (
 )
 
 const (
-	// LockLease is how long a node refuses other rotations after it has taken a step of one. If this lock did not
-	// expire, a coordinator that dies would prevent all later rotations.
+	// LockLease is how long a node rejects other rotations after a stage or use step. The lock expires so that a dead
+	// coordinator can't block rotations forever.
 	LockLease = 30 * time.Second
-	// stagedTTL is how long a node accepts the next cookie while no other node uses it. It is much longer than a
-	// rotation takes. After this time the node forgets the cookie. If it used the cookie later, it could not connect to
-	// nodes that have already forgotten it.
+	// stagedTTL is how long a staged cookie is kept if no peer is seen using it. It is far longer than a rotation
+	// takes. On expiry the node forgets the cookie rather than switching to it, since its peers may have forgotten it
+	// too.
 	stagedTTL = 10 * time.Minute
-	// formerTTL is how long a node accepts the former cookie if the coordinator does not order it to drop the cookie.
+	// formerTTL is how long the former primary remains accepted if the drop step never arrives.
 	formerTTL = time.Minute
-	// closeDelay is the time between dropping a cookie and closing the connections made with it. Calls
-	// on these connections can end in that time.
+	// closeDelay gives in-flight RPCs time to finish before a dropped cookie's connections are closed.
 	closeDelay = 5 * time.Second
 )
 
 var errInUse = lot.Refuse(lot.Refused, "that is the cookie in use already; give another one")
 
-// A state says how far a rotation is on one node. The keys of the cookies are in the node's cookie.Ring. A state never
-// changes: the method step returns the next state as a new value. step uses no clock, network or disk.
+// A state is one node's progress through a rotation. The keys themselves are in the node's cookie.Ring. States are
+// immutable, and step returns a new one.
 type state struct {
-	staged     string            // the next cookie, if the ring accepts it already
-	deadline   time.Time         // when to drop the second cookie; without a second cookie, when to close old connections
-	retirement cookie.Retirement // when the former cookie was replaced, and by which node
+	staged     string            // the most recently staged cookie, kept so that it can be saved
+	deadline   time.Time         // when to drop the secondary or, if there is none, to close old connections
+	retirement cookie.Retirement // recorded in the ring when the former primary is dropped
 
-	rotation    uint64    // random number of the latest rotation
-	coordinator string    // node that coordinates the latest rotation
-	lockedUntil time.Time // when another rotation may begin
+	rotation    uint64    // random ID of the latest rotation
+	coordinator string    // its coordinator
+	lockedUntil time.Time // other rotations are rejected until then
 }
 
-// An inputKind says what has happened.
 type inputKind int
 
 const (
-	tick   inputKind = iota // time has passed
-	follow                  // another node has proved that it uses the staged cookie
-	adopt                   // the user changes the cookie of this node alone
+	tick   inputKind = iota // the deadline may have passed
+	follow                  // a peer was seen using the staged cookie
+	adopt                   // the user changed the cookie on this node only
 
-	// The coordinator of a rotation orders these steps:
-	stage // accept the next cookie beside the current one
-	use   // use the next cookie, and still accept the former one
-	drop  // refuse the former cookie or, if the rotation was cancelled, the staged one
+	// These steps come from the coordinator.
+	stage // install the cookie as the secondary
+	use   // make it the primary, staging it first if necessary
+	drop  // remove the former primary, or the staged cookie if the rotation was aborted
 )
 
-// An input is an event that may change the state.
 type input struct {
 	kind        inputKind
-	rotation    uint64 // the random number of the rotation; 0 if the input does not come from a rotation
+	rotation    uint64 // the rotation's ID, or 0 for a local input
 	coordinator string
-	fingerprint string       // the fingerprint of the cookie
-	text        string       // the cookie; empty for follow and drop
-	keys        *cookie.Keys // the keys of the cookie; nil for follow and drop
+	fingerprint string       // identifies the cookie that the input applies to
+	text        string       // the cookie itself; set only for stage, use and adopt
+	keys        *cookie.Keys // derived from text
 }
 
-// effects lists what the node must do after an input.
+// effects lists the side effects that step leaves to its caller.
 type effects struct {
-	ringChanged    bool   // announce that the node now accepts other cookies than before
-	primaryChanged bool   // announce that the node now uses the next cookie
-	closeConns     bool   // close the connections that were made with dropped cookies
-	save           string // write this cookie to the store for the next start
+	ringChanged    bool
+	primaryChanged bool
+	closeConns     bool   // close connections authenticated with a dropped cookie
+	save           string // a cookie to persist, if non-empty
 }
 
-// step changes the cookies in the ring after an input. It returns the next state, and what else the node must do. An
-// error means that the node refuses the input and keeps its state.
+// step is the state machine's transition function. It updates ring, but does no I/O and reads no clock. If it rejects
+// the input, it returns an error and changes nothing.
 func (s state) step(now time.Time, ring *cookie.Ring, in input) (next state, eff effects, err error) {
 	secondary, isStaged := ring.Beside()
 	isPrimary := ring.InUse().Fingerprint() == in.fingerprint
@@ -101,13 +98,13 @@ func (s state) step(now time.Time, ring *cookie.Ring, in input) (next state, eff
 		if in.kind != adopt {
 			next.lockedUntil = now.Add(LockLease)
 		}
-		if isPrimary { // the node has switched already: another node used the cookie, or the order comes again
+		if isPrimary { // a duplicate step, or this node has already followed a peer
 			eff.save = in.text
 			break
 		}
 		if !isSecondary || !isStaged {
 			next.drop(now, ring, &eff)
-			_ = ring.Stage(in.keys) // fails only if this cookie is in use already
+			_ = ring.Stage(in.keys) // Stage rejects only the primary, which was ruled out above
 			eff.ringChanged = true
 		}
 		next.staged = in.text
@@ -116,8 +113,8 @@ func (s state) step(now time.Time, ring *cookie.Ring, in input) (next state, eff
 			next.use(now, ring, &eff)
 		}
 	case drop:
-		// Ignore an order of an old rotation. Also ignore an order to drop the cookie in use. The node receives such an
-		// order if it has missed the step "use".
+		// Ignore a drop from another rotation. Also ignore a drop of the primary, which happens if this node missed the
+		// use step.
 		if s.rotation != in.rotation || isPrimary {
 			break
 		}
@@ -129,7 +126,7 @@ func (s state) step(now time.Time, ring *cookie.Ring, in input) (next state, eff
 	return next, eff, nil
 }
 
-// use makes the staged cookie the current one.
+// use promotes the staged cookie, which must exist, to primary.
 func (s *state) use(now time.Time, ring *cookie.Ring, eff *effects) {
 	next, _ := ring.Beside()
 	ring.Use(next.Fingerprint())
@@ -140,7 +137,7 @@ func (s *state) use(now time.Time, ring *cookie.Ring, eff *effects) {
 	s.deadline = now.Add(formerTTL)
 }
 
-// drop makes the node stop accepting its second cookie, if there is one.
+// drop removes the secondary cookie, if any, and schedules the closing of its connections.
 func (s *state) drop(now time.Time, ring *cookie.Ring, eff *effects) {
 	if secondary, _ := ring.Beside(); secondary != nil {
 		ring.Drop(secondary.Fingerprint(), s.retirement)
@@ -149,7 +146,7 @@ func (s *state) drop(now time.Time, ring *cookie.Ring, eff *effects) {
 	}
 }
 
-// activeCoordinator returns the coordinator of the rotation that has locked this node, or "" without a lock.
+// activeCoordinator returns the coordinator that holds this node's rotation lock, or "" if the lock is free.
 func (s state) activeCoordinator(now time.Time) (coordinator string) {
 	if now.Before(s.lockedUntil) {
 		return s.coordinator
