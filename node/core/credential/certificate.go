@@ -16,37 +16,37 @@ import (
 	"time"
 )
 
-// These errors say why a handshake has failed. [Classify] returns them.
+// These errors explain a failed handshake. See [Classify].
 var (
-	// ErrCookie means that the other side has another cookie (shared secret of the cluster) than this node.
+	// ErrCookie means that the peer has a different cookie.
 	ErrCookie = errors.New("cookie: the other side has another cookie; give every node the same --cookie or --cookie-file")
-	// ErrCluster means that the other side has the same cookie, but belongs to another cluster.
+	// ErrCluster means that the peer has the same cookie but a different cluster name.
 	ErrCluster = errors.New("cookie: the other side is in another cluster")
-	// ErrName means that the node at the dialled address has another name than the caller expected.
+	// ErrName means that a different node answered at the dialled address.
 	ErrName = errors.New("cookie: the other side is another node")
-	// ErrRejected means that the other side refused this node's certificate.
+	// ErrRejected means that the peer rejected this node's side of the handshake.
 	ErrRejected = errors.New("cookie: the other side rejected this node")
-	// ErrIdentity means that a certificate does not say which node it belongs to, or has the wrong format.
+	// ErrIdentity means that a node identity is missing or malformed.
 	ErrIdentity = errors.New("cookie: no valid node identity")
-	// ErrReplaced means that the cluster has replaced the cookie that this node uses.
+	// ErrReplaced means that this node's cookie was retired by a rotation.
 	ErrReplaced = errors.New("cookie: the cluster has replaced this node's cookie")
 )
 
-// An Identity names the process that a certificate belongs to.
+// An Identity identifies one run of a node. Certificates carry it as a URI subject alternative name.
 type Identity struct {
-	Cluster     string // name of the cluster: 1 to 32 of the characters a-z, 0-9 and -
-	Name        string // name of the node, in the same format as Cluster
-	Incarnation uint64 // a random number, new at each start of the node
+	Cluster     string // 1 to 32 lowercase letters, digits or hyphens
+	Name        string // the node's name, in the same format
+	Incarnation uint64 // chosen at random each time the node starts
 }
 
 var identityURI = regexp.MustCompile(`^parking://([a-z0-9-]{1,32})/([a-z0-9-]{1,32})/([0-9a-f]{16})$`)
 
-// String returns the URI parking://CLUSTER/NAME/INCARNATION, with 16 hexadecimal digits at the end.
+// String returns the URI parking://CLUSTER/NAME/INCARNATION, where INCARNATION is 16 hexadecimal digits.
 func (id Identity) String() string {
 	return fmt.Sprintf("parking://%s/%s/%016x", id.Cluster, id.Name, id.Incarnation)
 }
 
-// ParseIdentity parses the result of [Identity.String], and accepts no other format. The error wraps [ErrIdentity].
+// ParseIdentity parses exactly the format produced by [Identity.String]. Errors wrap [ErrIdentity].
 func ParseIdentity(uri string) (Identity, error) {
 	m := identityURI.FindStringSubmatch(uri)
 	if m == nil {
@@ -56,8 +56,8 @@ func ParseIdentity(uri string) (Identity, error) {
 	return Identity{Cluster: m[1], Name: m[2], Incarnation: incarnation}, nil
 }
 
-// Peer returns the identity of the other side of a connection. The error wraps [ErrIdentity] if the other
-// side has not shown a verified certificate with exactly one identity.
+// Peer returns the identity in the peer's certificate. The error wraps [ErrIdentity] unless the certificate was
+// verified and contains exactly one well-formed identity.
 func Peer(state tls.ConnectionState) (Identity, error) {
 	if len(state.VerifiedChains) == 0 || len(state.PeerCertificates) == 0 {
 		return Identity{}, fmt.Errorf("%w: the other side showed no verified certificate", ErrIdentity)
@@ -69,7 +69,7 @@ func Peer(state tls.ConnectionState) (Identity, error) {
 	return ParseIdentity(uris[0].String())
 }
 
-// serverName is the DNS name in every certificate. crypto/tls requires a name, but no node looks it up.
+// serverName is a placeholder DNS name shared by all certificates. crypto/tls requires one, but it is never resolved.
 const serverName = "parking"
 
 // A Certificate proves the [Identity] of a node to all nodes with the same cookie. It is immutable.
@@ -79,8 +79,8 @@ type Certificate struct {
 	pair tls.Certificate
 }
 
-// Certify makes a certificate with a new key for the identity id. random is the source of the key, and should
-// be [crypto/rand.Reader]. The error wraps [ErrIdentity] if id is malformed.
+// Certify generates a key pair and issues a certificate for id. random should be [crypto/rand.Reader]. The error wraps
+// [ErrIdentity] if id is malformed.
 func (k *Keys) Certify(id Identity, random io.Reader) (*Certificate, error) {
 	if _, err := ParseIdentity(id.String()); err != nil {
 		return nil, err
@@ -106,24 +106,23 @@ func (k *Keys) Certify(id Identity, random io.Reader) (*Certificate, error) {
 	return &Certificate{id, k, tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}}, nil
 }
 
-// Keys returns the keys with which the certificate was signed.
+// Keys returns the keys whose CA issued c.
 func (c *Certificate) Keys() *Keys { return c.keys }
 
-// TLS returns the certificate with its private key. The caller must not change it.
+// TLS returns the certificate and its private key. The caller must not modify the result.
 func (c *Certificate) TLS() *tls.Certificate { return &c.pair }
 
-// Server returns the TLS configuration of a listener. It accepts nodes with the same cookie and cluster that
-// speak one of the protocols (ALPN, RFC 7301). The caller may change the configuration.
+// Server returns a new mutual TLS configuration that admits clients with the same cookie and cluster name, and supports
+// the given ALPN protocols.
 func (c *Certificate) Server(protocols ...string) *tls.Config { return c.Client("", protocols...) }
 
-// Client returns the TLS configuration of a dialler. It accepts nodes with the same cookie and cluster that
-// speak one of the protocols. If peer is not empty, it accepts only the node with this name. The caller may
-// change the configuration.
+// Client returns a new mutual TLS configuration that offers the given ALPN protocols. The server must have the same
+// cookie and cluster name and, unless peer is empty, be the node called peer.
 //
-// In TLS 1.3 the handshake of the dialler ends before the other side has checked the dialler's certificate.
-// So if the other side refuses the certificate, the dialler gets the error at its first read.
+// In TLS 1.3, the client finishes its handshake before the server has checked the client's certificate, so a rejection
+// surfaces only on the first read.
 func (c *Certificate) Client(peer string, protocols ...string) *tls.Config {
-	// The method Server uses this configuration, too. Each side ignores the fields that only the other side needs.
+	// Server shares this configuration. Each side ignores the fields meant for the other.
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
 		Certificates:           []tls.Certificate{c.pair},
@@ -133,16 +132,15 @@ func (c *Certificate) Client(peer string, protocols ...string) *tls.Config {
 		RootCAs:                Pool(c),
 		ClientCAs:              Pool(c),
 		ClientAuth:             tls.RequireAndVerifyClientCert,
-		SessionTicketsDisabled: true, // every connection must prove the cookie again
+		SessionTicketsDisabled: true, // every connection must authenticate afresh
 		VerifyConnection:       func(state tls.ConnectionState) error { return c.verify(peer, state) },
 	}
 }
 
-// ReadRefusal always returns [ErrRejected]. The same method of a cookie.Ring reads from the connection why the other
-// side has refused this node.
+// ReadRefusal implements peer.Credentials. Unlike cookie.Ring, it reads nothing and always returns [ErrRejected].
 func (c *Certificate) ReadRefusal(io.Reader) error { return ErrRejected }
 
-// Pool returns the authorities that have signed the given certificates.
+// Pool returns a pool of the CAs that issued the given certificates.
 func Pool(certificates ...*Certificate) *x509.CertPool {
 	p := x509.NewCertPool()
 	for _, c := range certificates {
@@ -151,7 +149,7 @@ func Pool(certificates ...*Certificate) *x509.CertPool {
 	return p
 }
 
-// verify checks the identity of the other side after crypto/tls has verified its certificate.
+// verify checks the peer's cluster and name once crypto/tls has verified its certificate chain.
 func (c *Certificate) verify(peer string, state tls.ConnectionState) error {
 	id, err := Peer(state)
 	switch {
@@ -166,13 +164,13 @@ func (c *Certificate) verify(peer string, state tls.ConnectionState) error {
 	return nil
 }
 
-// Classify finds the reason for the error of a handshake, or of the first read after it. The result wraps
-// [ErrCookie], [ErrCluster], [ErrName], [ErrIdentity] or [ErrRejected], or is err itself for other reasons.
+// Classify maps an error from a handshake, or from the first read after it, to one that matches [ErrCookie],
+// [ErrCluster], [ErrName], [ErrIdentity] or [ErrRejected]. Unrelated errors are returned unchanged.
 func Classify(err error) error {
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return ErrCookie
 	}
-	// crypto/tls exports no type for an alert from the other side. It returns a net.OpError with this Op.
+	// crypto/tls has no exported type for a received alert, so match on the Op that it uses.
 	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
 		return fmt.Errorf("%w: %w", ErrRejected, err)
 	}

@@ -1,12 +1,12 @@
-// Package credential proves to other nodes that a node belongs to the cluster.
+// Package credential derives a cluster's keys and mutual TLS certificates from its shared secret, the cookie.
 //
-// All nodes of a cluster have the same cookie, a text like a password, and derive the same secret from it. HKDF (RFC
-// 5869) splits the secret into independent parts: a key that encrypts gossip, the key of a certificate authority, and a
-// fingerprint that is not secret. So all nodes with the same cookie have the same authority, and each node signs a
-// certificate for its own [Identity]. With these certificates, both sides of a TLS connection prove that they have the
-// cookie.
+// HKDF (RFC 5869) expands the stretched cookie into three independent values: the gossip encryption key, the private
+// key of a certificate authority (CA), and a public fingerprint. Every node therefore holds the same CA and issues its
+// own certificate, which states its [Identity]. A successful handshake proves that both sides know the cookie.
 //
-// Limits: every holder of the cookie can sign any identity, and nobody can revoke a single certificate.
+// It follows that anyone with the cookie can impersonate any node, and that individual certificates can't be revoked.
+//
+// Start with keys.go.
 package credential
 
 import (
@@ -25,25 +25,27 @@ import (
 	"time"
 )
 
-// SecretSize is the length of the secret that [FromSecret] needs, in bytes.
+// SecretSize is the length in bytes of the secret passed to [FromSecret].
 const SecretSize = 32
 
-// Certificates never expire, because clocks may be wrong. Nodes verify them as if the time were verifyTime.
+// Certificates never expire and are always verified as of verifyTime, so that a node with a wrong clock can still
+// connect.
 var (
 	notBefore  = time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC)
-	notAfter   = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) // the latest time in X.509 (RFC 5280, 4.1.2.5)
+	notAfter   = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC) // "no expiration date" in RFC 5280, 4.1.2.5
 	verifyTime = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 )
 
-// Keys has the keys that are derived from one cookie. They never change and are safe for concurrent use.
+// Keys holds the key material derived from one cookie. It is immutable and safe for concurrent use.
 type Keys struct {
 	gossip      []byte
-	caKey       ed25519.PrivateKey // the private key of the certificate authority
+	caKey       ed25519.PrivateKey
 	caCert      *x509.Certificate
 	fingerprint string
 }
 
-// FromSecret derives the keys from a secret of [SecretSize] bytes. The secret must be too random to be guessed.
+// FromSecret derives Keys from a secret of [SecretSize] bytes. It does no key stretching, so the secret must already be
+// infeasible to guess.
 func FromSecret(secret []byte) (*Keys, error) {
 	if len(secret) != SecretSize {
 		return nil, fmt.Errorf("a secret has %d bytes, not %d", SecretSize, len(secret))
@@ -65,7 +67,7 @@ func FromSecret(secret []byte) (*Keys, error) {
 		IsCA:                  true,
 		MaxPathLenZero:        true,
 	}
-	// Ed25519 signatures are deterministic (RFC 8032), so every node makes the same certificate.
+	// Ed25519 signatures are deterministic (RFC 8032), so every node creates an identical CA certificate.
 	der, err := x509.CreateCertificate(nil, template, template, k.caKey.Public(), k.caKey)
 	if err == nil {
 		k.caCert, err = x509.ParseCertificate(der)
@@ -76,16 +78,16 @@ func FromSecret(secret []byte) (*Keys, error) {
 	return k, nil
 }
 
-// Gossip returns a copy of the 32-byte key for gossip.
+// Gossip returns a copy of the 32-byte key that encrypts gossip.
 func (k *Keys) Gossip() []byte { return bytes.Clone(k.gossip) }
 
-// Fingerprint returns 16 hexadecimal digits that identify the cookie and do not reveal it.
+// Fingerprint returns 16 hexadecimal digits that identify the cookie without revealing it.
 func (k *Keys) Fingerprint() string { return k.fingerprint }
 
-// Format prints only the fingerprint, whatever the verb is, so that no log can contain the keys.
+// Format prints only the fingerprint, whatever the verb, to keep the keys out of logs.
 func (k *Keys) Format(w fmt.State, _ rune) { fmt.Fprintf(w, "cookie.Keys(%s)", k.fingerprint) }
 
-// HasSigned reports whether the certificate authority of k has signed the certificate of the other side.
+// HasSigned reports whether the peer's verified certificate was issued by k's CA.
 func (k *Keys) HasSigned(state tls.ConnectionState) bool {
 	return slices.ContainsFunc(state.VerifiedChains, func(chain []*x509.Certificate) bool {
 		return len(chain) > 0 && chain[len(chain)-1].Equal(k.caCert)
