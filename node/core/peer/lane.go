@@ -17,33 +17,34 @@ import (
 )
 
 const (
-	// laneProtocol is the ALPN name of connections that carry pushed changes.
+	// laneProtocol is the ALPN name that selects a lane.
 	laneProtocol = "parking-lane/1"
-	// laneTimeout limits the time to receive a message after its first byte, and the time to write the answer.
+	// laneTimeout bounds reading a message once it has begun to arrive, and writing its ack. Idle lanes don't time out.
 	laneTimeout = 5 * time.Second
-	// maxLaneBuffer is the largest buffer, in bytes, that a lane reuses for the next message.
+	// maxLaneBuffer is the capacity, in bytes, of the largest buffer that a lane keeps for reuse.
 	maxLaneBuffer = 1 << 18
-	// laneAck is the byte that acknowledges a message. A node that refuses a message closes the lane instead.
+	// laneAck is the byte that acknowledges a message. To reject a message, the receiver closes the lane.
 	laneAck = 1
 )
 
-// ErrTooLarge means that a message is too large to be sent.
+// ErrTooLarge is returned by [Lane.Send] for a message that exceeds 4 MiB when encoded.
 var ErrTooLarge = errors.New("peer: a message is too large")
 
-// A Lane sends new changes to one node, without waiting until that node asks for them. The node acknowledges each
-// message, unless the message says that it needs no acknowledgement. Each message is a wire.PushRequest, preceded by
-// its length in four big-endian bytes.
+// A Lane is a dedicated connection for pushing changes to one peer. Each frame is a four-byte big-endian length
+// followed by a [wire.PushRequest]. The peer acknowledges messages in order, except those marked Unconfirmed.
 //
-// A lane has its own connection and does not use HTTP/2, because an HTTP/2 call wakes about six goroutines. That takes
-// longer than all other work for a single change. Only one goroutine at a time may call Carry or Send.
+// Lanes bypass HTTP/2 because an RPC wakes about six goroutines, which takes longer than all the other work for a
+// single change.
+//
+// Carry and Send must not be called concurrently.
 type Lane struct {
 	conn net.Conn
 	buf  []byte
-	stop func() bool // after this call, the end of the context no longer closes conn
+	stop func() bool // unregisters the close on context cancellation
 }
 
-// Lane opens a connection to the other node for pushed changes. It fails if connecting takes longer than timeout. The
-// lane closes when ctx ends or the link closes.
+// Lane dials a new [Lane] to the peer. timeout is the dial timeout, which is extended on slow links. The lane is closed
+// when ctx is done or the Link is closed.
 func (l *Link) Lane(ctx context.Context, timeout time.Duration) (*Lane, error) {
 	c, err := l.dialTLS(ctx, laneProtocol, timeout)
 	if err != nil {
@@ -53,8 +54,7 @@ func (l *Link) Lane(ctx context.Context, timeout time.Duration) (*Lane, error) {
 	return &Lane{conn: c, stop: stop}, nil
 }
 
-// Carry sends a message and blocks until the other node has handled it. timeout limits the time to send the message,
-// and then the time until the answer. After an error the caller must close the lane.
+// Carry sends m and waits for its ack, allowing timeout for each. After an error, the caller must close the lane.
 func (l *Lane) Carry(m *wire.PushRequest, timeout time.Duration) error {
 	if err := l.Send(m, timeout); err != nil {
 		return err
@@ -62,10 +62,10 @@ func (l *Lane) Carry(m *wire.PushRequest, timeout time.Duration) error {
 	return l.AwaitAnswer(timeout)
 }
 
-// Send sends a message and does not wait for the answer. The caller must call AwaitAnswer once for each message that
-// the other node acknowledges. Another goroutine may call AwaitAnswer while this one sends more messages.
+// Send sends m without waiting for an ack. Unless m is marked Unconfirmed, the caller must match it with a call to
+// [Lane.AwaitAnswer], which may run in another goroutine while more messages are sent.
 func (l *Lane) Send(m *wire.PushRequest, timeout time.Duration) error {
-	frame := append(l.buf[:0], 0, 0, 0, 0)
+	frame := append(l.buf[:0], 0, 0, 0, 0) // leave room for the length
 	frame, err := proto.MarshalOptions{}.MarshalAppend(frame, m)
 	if err != nil {
 		return err
@@ -86,7 +86,8 @@ func (l *Lane) Send(m *wire.PushRequest, timeout time.Duration) error {
 	return err
 }
 
-// AwaitAnswer blocks until the other node has handled the oldest unanswered message, or timeout has passed.
+// AwaitAnswer waits up to timeout for the next ack, which means that the peer has handled the oldest outstanding
+// message.
 func (l *Lane) AwaitAnswer(timeout time.Duration) error {
 	if err := l.conn.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return err
@@ -101,23 +102,23 @@ func (l *Lane) AwaitAnswer(timeout time.Duration) error {
 	return nil
 }
 
-// Close ends the lane.
+// Close closes the connection, interrupting any blocked calls.
 func (l *Lane) Close() {
 	l.stop()
 	_ = l.conn.Close()
 }
 
-// errMalformed is the error for a received message that violates the protocol.
+// errMalformed distinguishes a protocol violation from a broken connection.
 var errMalformed = errors.New("a malformed message on a lane")
 
-// A laneReceiver is the receiving end of a lane.
 type laneReceiver struct {
 	conn net.Conn
 	r    *bufio.Reader
 	body bytes.Buffer
 }
 
-// serve passes each message to a Receiver until the lane ends. After an error the caller must close the connection.
+// serve delivers and acknowledges messages until the sender closes the lane or an error occurs. The caller must close
+// the connection.
 func (l *laneReceiver) serve(ctx context.Context, to Receiver) error {
 	for {
 		_ = l.conn.SetReadDeadline(time.Time{})
@@ -139,8 +140,6 @@ func (l *laneReceiver) serve(ctx context.Context, to Receiver) error {
 	}
 }
 
-// next reads one message. It returns errMalformed if the message violates the protocol, and another error if the
-// connection breaks.
 func (l *laneReceiver) next() (*wire.PushRequest, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(l.r, head[:]); err != nil {
@@ -154,7 +153,7 @@ func (l *laneReceiver) next() (*wire.PushRequest, error) {
 	if l.body.Cap() > maxLaneBuffer {
 		l.body = bytes.Buffer{}
 	}
-	// Grow the buffer only as data arrives, because the sender may claim any length.
+	// The length is untrusted, so grow the buffer only as data arrives.
 	if _, err := io.CopyN(&l.body, l.r, int64(n)); err != nil {
 		return nil, fmt.Errorf("a message that breaks off: %w", err)
 	}

@@ -1,6 +1,8 @@
-// Package peer connects nodes through TLS 1.3 on the port that also carries the gossip. Both sides prove with
-// certificates that they have the cookie, the shared secret of the cluster. Calls use HTTP/2. Pushed changes have
-// connections of their own, called lanes.
+// Package peer is the transport between nodes for everything except gossip, whose port it shares.
+//
+// All connections use mutual TLS 1.3, which proves that both sides know the cluster's cookie. ALPN then selects either
+// HTTP/2, for RPCs, or a lighter framed protocol for pushing changes (see [Lane]). A [Link] is the client for one peer,
+// and [Serve] is the server. Start with link.go.
 package peer
 
 import (
@@ -23,48 +25,48 @@ import (
 )
 
 const (
-	// rpcProtocol is the ALPN name of connections that carry calls.
-	rpcProtocol = "h2"
-	// maxMessage is the largest size of a message, in bytes.
-	maxMessage = 4 << 20
-	// MaxRoundTrip is the round trip of the slowest link on which members work, because their calls wait that long.
+	rpcProtocol = "h2"    // the ALPN name of HTTP/2
+	maxMessage  = 4 << 20 // bytes per RPC or lane message
+	// MaxRoundTrip is the longest round-trip time that a cluster tolerates. RPCs between members time out on slower
+	// links.
 	MaxRoundTrip = 2 * time.Second
-	// DialTimeout limits the TLS handshake on a fast link. A paused process accepts connections, but does not answer.
+	// DialTimeout bounds the TLS handshake on a fast link. Without it, dialling a paused process would hang, because
+	// its port still accepts connections.
 	DialTimeout = 1500 * time.Millisecond
 )
 
-// ErrDial means that a call was never sent, and therefore had no effect.
+// ErrDial means that a request was never sent, so it had no effect and is safe to retry.
 var ErrDial = errors.New("peer: cannot reach the node")
 
-// IsGone reports whether the error of a call proves that the called process has ended: its address refuses
-// connections, or belongs to another node.
+// IsGone reports whether err proves that the peer's process has exited: its address either refuses connections or now
+// belongs to a different node.
 func IsGone(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, credential.ErrName) || errors.Is(err, credential.ErrCluster)
 }
 
-// A Dialer opens unencrypted streams to other nodes. A member.Mux implements it.
+// A Dialer opens plaintext connections to other nodes. It is implemented by member.Mux.
 type Dialer interface {
-	// Dial connects to the named node within timeout. It uses addr, unless it knows a newer address of the node.
+	// Dial connects to addr within timeout. name identifies the node expected there, and may be empty.
 	Dial(addr, name string, timeout time.Duration) (net.Conn, error)
 }
 
-// Credentials prove this node's identity and verify the identity of other nodes. A [credential.Certificate] implements
-// it.
+// Credentials supplies the mutual TLS configuration for both ends of a connection. It is implemented by
+// [credential.Certificate] and cookie.Ring.
 type Credentials interface {
 	// Client returns the TLS configuration for one connection to the named node.
 	Client(peer string, protocols ...string) *tls.Config
 	// Server returns the TLS configuration for accepting connections.
 	Server(protocols ...string) *tls.Config
-	// ReadRefusal reads from the connection c why the other side refuses this node, and returns this reason. A Link
-	// calls ReadRefusal if the other side has chosen another protocol than the Link needs.
+	// ReadRefusal is called when the server negotiates a protocol other than the one requested. It returns a non-nil
+	// error explaining the refusal, which it may read from c.
 	ReadRefusal(c io.Reader) error
 }
 
-// A Link carries the calls to one other node on one connection. It connects at the first call, and reconnects if the
-// connection breaks. A Link is safe for concurrent use.
+// A Link is an RPC client for one peer. It dials on first use and redials when needed, and normally multiplexes all
+// RPCs over one connection. It is safe for concurrent use.
 type Link struct {
 	wireconnect.PeerClient
-	HTTP *http.Client // for the other services of the node, at URL
+	HTTP *http.Client // reaches the peer's other services at URL
 	URL  string
 
 	dialer Dialer
@@ -72,17 +74,17 @@ type Link struct {
 	name   string
 	creds  Credentials
 
-	ctx    context.Context // ends when the link closes
+	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
 
 	mu   sync.Mutex
-	peer credential.Identity // the identity of the other node in the latest handshake
+	peer credential.Identity // from the latest handshake
 }
 
-// A conn is an open connection of a link. When the link closes, it also closes the connection.
+// A conn is a connection that is closed automatically when its Link is.
 type conn struct {
 	net.Conn
-	stop func() bool // tells the link that it need not close the connection any more
+	stop func() bool // unregisters the automatic close
 }
 
 func (c *conn) Close() error {
@@ -90,8 +92,8 @@ func (c *conn) Close() error {
 	return c.Conn.Close()
 }
 
-// NewLink returns a link to the node at addr. The link connects at the first call. If name is empty, any node may
-// answer at addr.
+// NewLink returns a Link to the named node at addr, without dialling it. If name is empty, any node of the cluster may
+// answer.
 func NewLink(d Dialer, creds Credentials, name, addr string) *Link {
 	l := &Link{dialer: d, addr: addr, name: name, creds: creds}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
@@ -104,7 +106,7 @@ func NewLink(d Dialer, creds Credentials, name, addr string) *Link {
 		},
 		DisableCompression: true,
 		HTTP2: &http.HTTP2Config{
-			SendPingTimeout: 5 * time.Second, // send a ping after this much silence
+			SendPingTimeout: 5 * time.Second,
 			PingTimeout:     2 * time.Second,
 		},
 	}
@@ -113,21 +115,22 @@ func NewLink(d Dialer, creds Credentials, name, addr string) *Link {
 		connect: func() (*http.ClientConn, error) { return transport.NewClientConn(l.ctx, "https", addr) },
 	}
 	l.HTTP = &http.Client{Transport: conns}
-	l.URL = "https://" + strings.ReplaceAll(addr, "%", "%25") // escape the zone of a link-local address
-	// Do not ask for compressed answers, because the messages are compact.
+	l.URL = "https://" + strings.ReplaceAll(addr, "%", "%25") // escape an IPv6 zone
+	// The messages are already compact, so don't advertise gzip.
 	l.PeerClient = wireconnect.NewPeerClient(l.HTTP, l.URL,
 		connect.WithReadMaxBytes(maxMessage), connect.WithAcceptCompression("gzip", nil, nil))
 	return l
 }
 
-// dialTLS opens an authenticated connection for an ALPN protocol. The connection closes when the link closes.
+// dialTLS opens a mutually authenticated connection for the given ALPN protocol. Errors wrap ErrDial. The handshake
+// gets timeout plus the time that connecting took, since it needs one more round trip.
 func (l *Link) dialTLS(ctx context.Context, protocol string, timeout time.Duration) (net.Conn, error) {
 	start := time.Now()
 	dialled, err := l.dialer.Dial(l.addr, l.name, max(timeout, MaxRoundTrip))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrDial, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout+time.Since(start)) // the handshake needs another round trip
+	ctx, cancel := context.WithTimeout(ctx, timeout+time.Since(start))
 	defer cancel()
 	stop := context.AfterFunc(l.ctx, func() { _ = dialled.Close() })
 	raw := &conn{Conn: dialled, stop: stop}
@@ -152,8 +155,9 @@ func (l *Link) dialTLS(ctx context.Context, protocol string, timeout time.Durati
 	return c, nil
 }
 
-// closeOnWrongPeer returns a configuration that closes the connection if the other side has the cookie, but another name or
-// cluster. crypto/tls would send the same alert as for a wrong cookie, and the other side would count a stranger.
+// closeOnWrongPeer returns a copy of cfg that closes c if the server has the right cookie but the wrong name or
+// cluster. Otherwise crypto/tls would send the same alert as for a wrong cookie, and the server would count an
+// authentication failure.
 func closeOnWrongPeer(cfg *tls.Config, c net.Conn) *tls.Config {
 	verify := cfg.VerifyConnection
 	cfg = cfg.Clone()
@@ -167,18 +171,18 @@ func closeOnWrongPeer(cfg *tls.Config, c net.Conn) *tls.Config {
 	return cfg
 }
 
-// Peer returns the identity of the other node in the latest handshake, or an empty one before the first handshake.
+// Peer returns the identity from the latest successful handshake, or the zero Identity if there hasn't been one.
 func (l *Link) Peer() credential.Identity {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.peer
 }
 
-// Addr returns the address of the other node.
+// Addr returns the address that the Link dials.
 func (l *Link) Addr() string { return l.addr }
 
-// RefusesConnections reports whether the other node's address refuses connections, which means that the process has
-// ended. A node that does not answer at all may still be alive. The method blocks for at most DialTimeout.
+// RefusesConnections probes the peer's address for up to [DialTimeout] and reports whether the connection was refused.
+// A refusal means that the process has exited, whereas a timeout proves nothing.
 func (l *Link) RefusesConnections() bool {
 	c, err := l.dialer.Dial(l.addr, l.name, DialTimeout)
 	if err == nil {
@@ -187,8 +191,8 @@ func (l *Link) RefusesConnections() bool {
 	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
-// Context returns a context that ends when the link closes.
+// Context returns a context that is cancelled when the Link is closed.
 func (l *Link) Context() context.Context { return l.ctx }
 
-// Close closes the link for good. Later calls on it fail.
+// Close closes all of the Link's connections, including its lanes. Later RPCs fail.
 func (l *Link) Close() { l.cancel() }

@@ -9,22 +9,23 @@ import (
 	"sync"
 )
 
-// A pool carries the calls of a Link. It has one connection, unless more calls run at once than HTTP/2 allows on one.
+// A pool is a Link's connection pool. It opens an additional connection only when the existing ones have reached their
+// HTTP/2 stream limit.
 //
-// The pool of an http.Transport dials once for each request that finds no connection. A new link gets several calls at
-// once, so it would pay for several handshakes, and keep the result of only one.
+// The pool in http.Transport dials once for every request that finds no connection. A new Link gets several requests at
+// once, so it would pay for several TLS handshakes and keep only one connection.
 type pool struct {
-	closed  <-chan struct{}                  // closes with the link, which then closes the connections
+	closed  <-chan struct{}                  // closed with the Link, which closes the connections itself
 	connect func() (*http.ClientConn, error) // returns within a few seconds
 
 	mu      sync.Mutex
 	conns   []*http.ClientConn
-	pending *dial // nil unless connect is running
+	pending *dial // the dial in progress, if any
 }
 
-// A dial is one call of pool.connect. All requests that find no connection wait for the same dial.
+// A dial is one call to pool.connect, shared by all the requests that are waiting for a connection.
 type dial struct {
-	done chan struct{} // closes after conn and err are set
+	done chan struct{} // closed once conn and err are set
 	conn *http.ClientConn
 	err  error
 }
@@ -41,7 +42,8 @@ func (p *pool) RoundTrip(req *http.Request) (*http.Response, error) {
 	return c.RoundTrip(req)
 }
 
-// get returns a connection for one request. If ctx ends during a dial, the dial goes on for later requests.
+// get returns a connection for one request. Cancelling ctx abandons the wait but not the dial, which later requests can
+// still use.
 func (p *pool) get(ctx context.Context) (*http.ClientConn, error) {
 	select {
 	case <-p.closed:
@@ -58,13 +60,13 @@ func (p *pool) get(ctx context.Context) (*http.ClientConn, error) {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("%w: %w", ErrDial, context.Cause(ctx))
 		}
-		if d.err != nil || d.conn.Err() != nil { // if the other node has hung up at once, the request gets that error
+		if d.err != nil || d.conn.Err() != nil { //| | if the peer hung up at once, fail the request instead of redialling
 			return d.conn, d.err
 		}
 	}
 }
 
-// reserveOrDial returns a connection that has room for a request, or else the dial to wait for.
+// reserveOrDial reserves a stream on an existing connection or, failing that, returns a dial to wait for.
 func (p *pool) reserveOrDial() (*http.ClientConn, *dial) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -10,7 +10,8 @@ import (
 	"parking/lot/wire"
 )
 
-// EncodeResult encodes the result of a call: success, or the reason why this node refused it.
+// EncodeResult converts a handler's error to its wire form, preserving its [lot.Code] and message. A nil error encodes
+// success.
 func EncodeResult(err error) *wire.Result {
 	if err == nil {
 		return &wire.Result{}
@@ -18,8 +19,7 @@ func EncodeResult(err error) *wire.Result {
 	return &wire.Result{Code: string(lot.CodeOf(err)), Text: err.Error()}
 }
 
-// DecodeResult decodes the result that another node has encoded with EncodeResult. It returns a *lot.Refusal, or nil if the call
-// succeeded.
+// DecodeResult reverses [EncodeResult]. It returns nil for success, and a *[lot.Refusal] otherwise.
 func DecodeResult(v *wire.Result) error {
 	if v.GetCode() == "" {
 		return nil
@@ -27,7 +27,8 @@ func DecodeResult(v *wire.Result) error {
 	return lot.Refuse(lot.Code(v.GetCode()), "%s", v.GetText())
 }
 
-// Cause returns the innermost error of a failed call. Users understand its text, for example "connection refused".
+// Cause reduces an RPC error to something fit for users: "no answer" for a timeout or cancellation, and otherwise the
+// innermost error, such as "connection refused".
 func Cause(err error) error {
 	for _, timeout := range []error{context.DeadlineExceeded, context.Canceled, os.ErrDeadlineExceeded} {
 		if errors.Is(err, timeout) {
@@ -47,13 +48,12 @@ func Cause(err error) error {
 	}
 }
 
-// maxText is the number of bytes that Clip keeps.
 const maxText = 80
 
-// Clip shortens a text from another node, so that it does not fill the user's screen.
+// Clip truncates text received from a peer to 80 bytes, so that it can't flood the user's screen.
 func Clip(s string) string { return clip(s, maxText) }
 
-// ClipLine does the same as Clip, but keeps up to 300 bytes, enough for a path or an error.
+// ClipLine is like [Clip] but keeps 300 bytes, enough for a path or an error message.
 func ClipLine(s string) string { return clip(s, 300) }
 
 func clip(s string, size int) string {
@@ -63,5 +63,5 @@ func clip(s string, size int) string {
 	return s
 }
 
-// ValidText replaces invalid UTF-8, for example in a file name, because Protobuf cannot encode it.
+// ValidText replaces invalid UTF-8, which file names may contain but Protobuf strings may not.
 func ValidText(s string) string { return strings.ToValidUTF8(s, "\uFFFD") }

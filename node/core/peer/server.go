@@ -20,31 +20,32 @@ import (
 	"parking/node/core/credential"
 )
 
-// Handlers handle what other nodes send to Serve.
+// Handlers tells [Serve] where to dispatch incoming traffic.
 type Handlers struct {
 	Calls    wireconnect.PeerHandler
-	Services map[string]http.Handler // the HTTP handlers of other services, by path
+	Services map[string]http.Handler // additional HTTP services, by path
 	Pushes   Receiver
-	// Serve calls Refuse("connection", ADDRESS, err) after a failed TLS handshake, and Refuse("lane", NAME, err) after
-	// a malformed message on a lane. ADDRESS and NAME are those of the other node.
+	// Refusals is called with "connection" and the remote address when a TLS handshake is rejected, and with "lane" and
+	// the peer's name when a lane message is malformed.
 	Refusals Refuser
-	// Protocols has the functions that handle connections of other protocols, by the ALPN name of the protocol.
+	// Protocols holds the handlers for additional ALPN protocols. Serve doesn't advertise them, so the [Credentials]
+	// must negotiate them.
 	Protocols map[string]func(*tls.Conn)
 }
 
-// A Receiver handles the messages of lanes. core.Ledger implements it.
+// A Receiver handles the messages that arrive on lanes. It is implemented by core.Ledger.
 type Receiver interface {
-	// Receive handles one message. After an error the lane ends.
+	// Receive is called for each of a lane's messages in order. Returning an error closes the lane.
 	Receive(context.Context, *wire.PushRequest) error
 }
 
-// A Refuser counts and logs the messages that this node refuses. replicate.Replicator implements it.
+// A Refuser counts and logs rejected input. It is implemented by replicate.Replicator.
 type Refuser interface {
 	Refuse(what, from string, err error)
 }
 
-// Serve accepts calls and lanes from other nodes on l until ctx ends, and then waits until all handlers have
-// returned. A handler gets the identity of the other node from the function Caller.
+// Serve serves RPCs and lanes on l until ctx is done, then waits for all handlers to return. Handlers can get the
+// authenticated peer from [Caller].
 func Serve(ctx context.Context, l net.Listener, creds Credentials, h Handlers, logger *slog.Logger) error {
 	mux := http.NewServeMux()
 	mux.Handle(wireconnect.NewPeerHandler(h.Calls, connect.WithReadMaxBytes(maxMessage)))
@@ -83,7 +84,7 @@ func Serve(ctx context.Context, l net.Listener, creds Credentials, h Handlers, l
 		ErrorLog:          log.New(errorLog{logger, h.Refusals}, "", 0),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		HTTP2: &http.HTTP2Config{
-			SendPingTimeout: 15 * time.Second, // send a ping after this much silence
+			SendPingTimeout: 15 * time.Second,
 			PingTimeout:     5 * time.Second,
 		},
 	}
@@ -100,7 +101,7 @@ func Serve(ctx context.Context, l net.Listener, creds Credentials, h Handlers, l
 
 type callerKey struct{}
 
-// withCaller puts the verified identity of the caller into the request's context.
+// withCaller rejects unauthenticated requests, and stores the peer's identity in the context of the rest.
 func withCaller(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS == nil {
@@ -116,14 +117,14 @@ func withCaller(next http.Handler) http.Handler {
 	})
 }
 
-// Caller returns the identity of the calling node from the context of a request.
+// Caller returns the authenticated peer behind a handler's context, or the zero Identity if there is none.
 func Caller(ctx context.Context) credential.Identity {
 	id, _ := ctx.Value(callerKey{}).(credential.Identity)
 	return id
 }
 
-// An errorLog receives the error log of the HTTP server, and reports each failed handshake. The HTTP server
-// reports such handshakes nowhere else.
+// An errorLog picks rejected TLS handshakes out of the HTTP server's error log, the only place where net/http reports
+// them.
 type errorLog struct {
 	logger   *slog.Logger
 	refusals Refuser
@@ -132,7 +133,7 @@ type errorLog struct {
 func (l errorLog) Write(p []byte) (int, error) {
 	text := strings.TrimSpace(string(p))
 	if rest, ok := strings.CutPrefix(text, "http: TLS handshake error from "); ok {
-		// If the reason lacks "tls: ", the connection only broke, and the caller may be a member.
+		// A reason without "tls: " is merely a broken connection, which may well be from a member.
 		if from, reason, ok := strings.Cut(rest, ": "); ok && strings.Contains(reason, "tls: ") {
 			l.refusals.Refuse("connection", from, errors.New(reason))
 			return len(p), nil
@@ -142,15 +143,15 @@ func (l errorLog) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// A Drain counts the running requests of a server, so that the owner can wait for them at the end. net/http does not
-// wait for requests whose connections it closes. The zero Drain is ready to use.
+// A Drain tracks a server's in-flight handlers so that shutdown can wait for them, which [http.Server.Close] doesn't
+// do. The zero value is ready to use.
 type Drain struct {
 	mu       sync.Mutex
 	draining bool
 	running  sync.WaitGroup
 }
 
-// Wrap returns a handler that counts the requests to h. After Wait has started, the handler ignores new requests.
+// Wrap returns a handler that tracks each call to h. Once [Drain.Wait] has been called, it no longer calls h.
 func (d *Drain) Wrap(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		d.track(func() { h.ServeHTTP(w, r) })
@@ -169,7 +170,7 @@ func (d *Drain) track(f func()) {
 	f()
 }
 
-// Wait blocks until all requests have ended.
+// Wait stops admitting requests and blocks until those in flight have finished.
 func (d *Drain) Wait() {
 	d.mu.Lock()
 	d.draining = true

@@ -14,8 +14,8 @@ const (
 	maxBackoff = 30 * time.Second
 )
 
-// Strangers has the addresses of former members at which a node with another cookie has answered. That node logs each
-// call as a refused connection, so the pause between two calls doubles up to maxBackoff. The zero value has no address.
+// Strangers backs off exponentially from addresses where a former member has been replaced by a node with a different
+// cookie, because that node logs every attempt as a refused connection. The zero value is ready to use.
 type Strangers struct {
 	mu       sync.Mutex
 	backoffs map[string]backoff
@@ -26,14 +26,15 @@ type backoff struct {
 	until time.Time
 }
 
-// IsPaused reports whether it is too early to call an address again.
+// IsPaused reports whether it is too soon to dial addr again.
 func (s *Strangers) IsPaused(addr string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Now().Before(s.backoffs[addr].until)
 }
 
-// Record stores the result of a call.
+// Record notes the outcome of an RPC to addr. A cookie mismatch starts or doubles the backoff, and any other outcome
+// clears it.
 func (s *Strangers) Record(addr string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -49,7 +50,7 @@ func (s *Strangers) Record(addr string, err error) {
 	s.backoffs[addr] = backoff{delay, time.Now().Add(delay)}
 }
 
-// Forget ends all pauses.
+// Forget clears all backoffs.
 func (s *Strangers) Forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
