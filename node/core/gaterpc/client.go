@@ -1,9 +1,9 @@
-// Package gaterpc carries requests to gates from node to node. A Client sends the requests of a gates.Controller,
-// and a Server answers the requests of other nodes.
+// Package gaterpc forwards gate requests between nodes. A [Client] sends them on behalf of a gates.Controller, and a
+// [Server] handles them. Start with client.go.
 //
-// A request contains the version vector of its sender's replica. With it, the gate can first wait for changes that only
-// the sender has, so that it does not contradict what the sender's user has seen. An answer contains the changes that
-// the gate made, so that the sender's replica gets them at once.
+// Pass and Take requests carry the caller's version vector, so that the gate's node can catch up first and not
+// contradict what the caller has already seen. Replies carry the resulting mutations as a delta, so that the caller can
+// read its own writes.
 package gaterpc
 
 import (
@@ -26,27 +26,26 @@ import (
 	"parking/node/event"
 )
 
-// pingTimeout is how long Ping waits for an answer.
 const pingTimeout = 500 * time.Millisecond
 
-// A Merger is the part of core.Ledger that brings the changes around a request to a gate into this replica.
+// A Merger is the part of core.Ledger that syncs the local replica before and after a gate request.
 type Merger interface {
-	Pace(ctx context.Context)                                 // slows down a writer that is faster than the other nodes
-	RequestPull(node string)                                  // gets missing changes from a node soon; does not block
-	PullFrom(ctx context.Context, node string) error          // gets missing changes from a node
-	Merge(ms []crdt.Mutation, d replica.Delivery) (err error) // adds the changes that a gate has sent with its answer
+	Pace(ctx context.Context)                                 // applies backpressure while peers are lagging
+	RequestPull(node string)                                  // schedules a pull without blocking
+	PullFrom(ctx context.Context, node string) error          // blocks until caught up with node
+	Merge(ms []crdt.Mutation, d replica.Delivery) (err error) // merges a reply's mutations or, under Raft, waits for them
 }
 
-// A Client sends requests to the gates of other nodes. It implements gates.Peers.
+// A Client implements gates.Peers by making RPCs to other nodes.
 type Client struct {
 	Links    *cluster.Links
 	Replica  *replica.Store
 	Ledger   Merger
-	Refusals peer.Refuser // hears of changes in an answer that this node cannot read
+	Refusals peer.Refuser // notified of undecodable mutations in replies
 	Log      *slog.Logger
 }
 
-// Ping returns an error if the node with the given name does not answer.
+// Ping returns an error unless node responds within half a second.
 func (c *Client) Ping(ctx context.Context, node string) error {
 	link, ok := c.Links.Link(node)
 	if !ok {
@@ -60,7 +59,8 @@ func (c *Client) Ping(ctx context.Context, node string) error {
 	return nil
 }
 
-// Pass sends a vehicle through a gate on another node.
+// Pass sends a vehicle through gate g on node, and merges the resulting mutations into the local replica before
+// returning.
 func (c *Client) Pass(ctx context.Context, node string, g lot.GateID, p gates.Passage) (r lot.Receipt, err error) {
 	link, ok := c.Links.Link(node)
 	if !ok {
@@ -86,7 +86,7 @@ func (c *Client) Pass(ctx context.Context, node string, g lot.GateID, p gates.Pa
 	r.Delta = reply.Msg.GetDelta()
 	switch {
 	case err == nil || slices.ContainsFunc(ms, func(m crdt.Mutation) bool { return m.Plate == p.Plate }):
-		return r, nil // this node could read the change of this plate
+		return r, nil // any skipped mutations weren't needed for this plate
 	case errors.Is(err, crdt.ErrNewer):
 		return r, lot.Refuse(lot.Unknown,
 			"unknown: gate %d has done it, and has recorded it in a way that %s does not know; upgrade this node",
@@ -95,17 +95,16 @@ func (c *Client) Pass(ctx context.Context, node string, g lot.GateID, p gates.Pa
 	return r, err
 }
 
-// Crash makes a gate on another node panic.
+// Crash asks node to make gate g panic.
 func (c *Client) Crash(ctx context.Context, node string, g lot.GateID) error {
 	return c.sendOrder(ctx, node, &wire.OrderRequest{Gate: uint32(g), Order: &wire.OrderRequest_Crash{Crash: true}})
 }
 
-// HandOver asks the node that runs a gate to hand it over to another node.
+// HandOver asks node, the current owner of gate g, to transfer the gate to another node.
 func (c *Client) HandOver(ctx context.Context, node string, g lot.GateID, to, reason string) error {
 	return c.sendOrder(ctx, node, &wire.OrderRequest{Gate: uint32(g), Order: &wire.OrderRequest_MoveTo{MoveTo: to}, Reason: reason})
 }
 
-// sendOrder sends a request to crash a gate or to hand it over.
 func (c *Client) sendOrder(ctx context.Context, node string, req *wire.OrderRequest) error {
 	link, ok := c.Links.Link(node)
 	if !ok {
@@ -121,7 +120,7 @@ func (c *Client) sendOrder(ctx context.Context, node string, req *wire.OrderRequ
 	return decodeResult(reply.Msg.GetVerdict())
 }
 
-// Take asks another node to run a gate that this node has stopped.
+// Take asks node to claim and start gate g, which this node has already stopped.
 func (c *Client) Take(ctx context.Context, node string, g lot.GateID, reason string) (r lot.Receipt, err error) {
 	link, ok := c.Links.Link(node)
 	if !ok {
@@ -146,8 +145,8 @@ func (c *Client) Take(ctx context.Context, node string, g lot.GateID, reason str
 	return lot.Receipt{Delta: reply.Msg.GetDelta()}, decodeResult(reply.Msg.GetVerdict())
 }
 
-// merge adds the changes in a node's answer to the ledger. If it returns an error for which crdt.Joinable is
-// true, it has skipped unreadable changes and added the others.
+// merge decodes a reply's delta and merges it into the ledger. An error that satisfies crdt.Joinable means that
+// undecodable mutations were skipped and the rest were merged.
 func (c *Client) merge(node string, delta []byte) ([]crdt.Mutation, error) {
 	ms, err := crdt.Decode(delta)
 	if !crdt.Joinable(err) {
@@ -162,8 +161,8 @@ func (c *Client) merge(node string, delta []byte) ([]crdt.Mutation, error) {
 	return ms, err
 }
 
-// callError translates the error of a call. If the request was not sent, the result is ErrUnreached, and the caller
-// may send the request again. Otherwise the result is a refusal that says that the outcome is unknown.
+// callError classifies a failed RPC. A request that was never sent is safe to retry, and yields gates.ErrUnreached. Any
+// other may have taken effect, so its outcome is reported as unknown.
 func (c *Client) callError(err error, format string, args ...any) error {
 	if errors.Is(err, peer.ErrDial) {
 		return fmt.Errorf("%w: %w", gates.ErrUnreached, err)
@@ -172,7 +171,6 @@ func (c *Client) callError(err error, format string, args ...any) error {
 	return lot.Refuse(lot.Unknown, "unknown: %s and has not answered; read shows whether it was done", fmt.Sprintf(format, args...))
 }
 
-// decodeResult decodes the result that another node has encoded with encodeResult.
 func decodeResult(v *wire.Result) error {
 	if v.GetElsewhere() {
 		return gates.ErrElsewhere

@@ -17,14 +17,13 @@ import (
 )
 
 const (
-	// serveTimeout limits the time for one request on this node. It is shorter than the caller's timeout, so that the
-	// caller always gets an answer.
-	serveTimeout = gates.CallTimeout * 3 / 4
-	// catchUpTimeout limits how long a gate waits for changes that the caller has and this replica lacks.
+	// serveTimeout bounds the handling of a request. It is shorter than the caller's timeout, to leave time for the
+	// reply.
+	serveTimeout   = gates.CallTimeout * 3 / 4
 	catchUpTimeout = gates.CallTimeout / 4
 )
 
-// A Server handles requests from other nodes to the gates of this node.
+// A Server handles other nodes' requests for the local gates.
 type Server struct {
 	Gates   *gates.Controller
 	Replica *replica.Store
@@ -33,7 +32,7 @@ type Server struct {
 	Log     *slog.Logger
 }
 
-// Pass sends a vehicle through a gate that runs on this node.
+// Pass sends a vehicle through a local gate, after briefly trying to catch up with the caller.
 func (s Server) Pass(ctx context.Context, req *connect.Request[wire.PassRequest]) (*connect.Response[wire.PassReply], error) {
 	g := lot.GateID(req.Msg.GetGate())
 	caller := peer.Caller(ctx).Name
@@ -54,9 +53,8 @@ func (s Server) Pass(ctx context.Context, req *connect.Request[wire.PassRequest]
 	return connect.NewResponse(&wire.PassReply{Verdict: encodeResult(g, err), Delta: receipt.Delta}), nil
 }
 
-// catchUp waits until this replica has all changes of the caller's replica, because the gate must not
-// deny what the caller's user has just seen. After catchUpTimeout the gate decides without the missing
-// changes, so that it stays available.
+// catchUp waits until the local replica covers the caller's version vector, so that the gate doesn't contradict what
+// the caller has just seen. It gives up after catchUpTimeout, favouring availability over consistency.
 func (s Server) catchUp(ctx context.Context, caller string, theirs crdt.Version) {
 	if s.Replica.Covers(theirs) {
 		return
@@ -70,14 +68,14 @@ func (s Server) catchUp(ctx context.Context, caller string, theirs crdt.Version)
 	}
 }
 
-// emitSent announces on the event bus how many changes an answer carries to the caller, unless it carries none.
+// emitSent reports a reply's delta, if any, on the event bus.
 func (s Server) emitSent(r lot.Receipt) {
 	if len(r.Delta) > 0 {
 		s.Bus.Sent.Emit(event.Sent{Way: event.Answer, Deltas: 1, Changes: int(r.Last - r.First + 1), Bytes: len(r.Delta)})
 	}
 }
 
-// Take starts a gate on this node after the caller has stopped it.
+// Take completes a handover by claiming and starting a gate that the caller has stopped.
 func (s Server) Take(ctx context.Context, req *connect.Request[wire.TakeRequest]) (*connect.Response[wire.TakeReply], error) {
 	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 	defer cancel()
@@ -87,8 +85,8 @@ func (s Server) Take(ctx context.Context, req *connect.Request[wire.TakeRequest]
 	return connect.NewResponse(&wire.TakeReply{Verdict: encodeResult(g, err), Delta: claim.Delta}), nil
 }
 
-// take starts a gate after this replica has received everything that the gate recorded on the caller's
-// node.
+// take refuses the gate unless it can first catch up with the caller, so that the new owner knows everything the gate
+// has recorded.
 func (s Server) take(ctx context.Context, caller string, g lot.GateID, req *wire.TakeRequest) (claim lot.Receipt, err error) {
 	theirs, err := crdt.DecodeVersion(req.GetVersion())
 	if err != nil {
@@ -112,7 +110,7 @@ func (s Server) take(ctx context.Context, caller string, g lot.GateID, req *wire
 	return s.Gates.Take(ctx, caller, g, peer.Clip(req.GetReason()))
 }
 
-// Order crashes a gate that runs on this node, or hands the gate over to another node.
+// Order crashes a local gate or hands it over to another node.
 func (s Server) Order(ctx context.Context, req *connect.Request[wire.OrderRequest]) (*connect.Response[wire.OrderReply], error) {
 	ctx, cancel := context.WithTimeout(ctx, serveTimeout)
 	defer cancel()
@@ -130,7 +128,6 @@ func (s Server) Order(ctx context.Context, req *connect.Request[wire.OrderReques
 	return connect.NewResponse(&wire.OrderReply{Verdict: encodeResult(g, err), Delta: claim.Delta}), nil
 }
 
-// encodeResult encodes the result of a request to a gate.
 func encodeResult(g lot.GateID, err error) *wire.Result {
 	if errors.Is(err, gates.ErrElsewhere) {
 		return &wire.Result{Elsewhere: true}
