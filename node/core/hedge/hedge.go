@@ -1,5 +1,4 @@
-// Package hedge asks several sources for the same value and returns the first answer, so that a silent source costs
-// only a short delay.
+// Package hedge implements hedged requests, so that an unresponsive server costs a short delay instead of a timeout.
 package hedge
 
 import (
@@ -9,12 +8,11 @@ import (
 	"time"
 )
 
-// First calls the functions in attempts, one after another. It calls the next function when an earlier one fails, or
-// after delay without a result. Earlier calls continue meanwhile. First returns the first successful result, or the
-// joined errors if all functions fail.
+// First starts the attempts in order and returns the first successful result, or the joined errors if none succeeds. It
+// starts the next attempt after delay, or as soon as one fails, and leaves earlier ones running.
 //
-// After the first result, First cancels the context of the other attempts and waits until they have returned. If discard
-// is not nil, First calls it with each further result.
+// Once an attempt succeeds or ctx is done, First starts no more, cancels the rest and waits for them to return. Surplus
+// results are passed to discard, if it is non-nil.
 func First[T any](
 	ctx context.Context, delay time.Duration, attempts []func(context.Context) (T, error), discard func(T),
 ) (first T, err error) {
