@@ -1,4 +1,4 @@
-// Package wait lets goroutines wait for a time, or for a change that another goroutine has made.
+// Package wait provides cancellable waits and non-blocking ways to wake goroutines.
 package wait
 
 import (
@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// For blocks for the duration d. It returns false if ctx ends first.
+// For sleeps for d. It returns false if ctx is done first.
 func For(ctx context.Context, d time.Duration) bool {
 	return Until(ctx, time.After(d))
 }
 
-// Until blocks until a channel closes or has a value. It returns false if ctx ends first.
+// Until blocks until it receives from c or c is closed. It returns false if ctx is done first.
 func Until[T any](ctx context.Context, c <-chan T) bool {
 	select {
 	case <-ctx.Done():
@@ -22,7 +22,7 @@ func Until[T any](ctx context.Context, c <-chan T) bool {
 	}
 }
 
-// TrySend sends v to a channel, unless the channel is full.
+// TrySend sends v if it can do so without blocking, and otherwise drops it.
 func TrySend[T any](to chan<- T, v T) {
 	select {
 	case to <- v:
@@ -30,13 +30,14 @@ func TrySend[T any](to chan<- T, v T) {
 	}
 }
 
-// A Signal wakes all goroutines that wait for the next change of a value. The zero Signal is ready to use.
+// A Signal broadcasts changes, like a [sync.Cond] that works with select. The zero value is ready to use.
 type Signal struct {
 	mu   sync.Mutex
-	next chan struct{} // nil while no goroutine waits
+	next chan struct{} // created on demand by Next
 }
 
-// Next returns a channel that closes at the next Send. Call it before you read the value, or you may miss a change.
+// Next returns a channel that is closed by the next [Signal.Send]. Call it before reading the state you are watching,
+// or you may miss a change.
 func (s *Signal) Next() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,7 +47,7 @@ func (s *Signal) Next() <-chan struct{} {
 	return s.next
 }
 
-// Send wakes all waiting goroutines. It does not block.
+// Send wakes all current waiters without blocking.
 func (s *Signal) Send() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
