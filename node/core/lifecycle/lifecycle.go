@@ -1,4 +1,5 @@
-// Package lifecycle knows whether a node is starting, joining, ready or ending, and why it is not ready.
+// Package lifecycle tracks a node from startup to shutdown, and records why it isn't ready. [State], in state.go, holds
+// the rules. [Lifecycle] adds locking and lets goroutines wait for the node.
 package lifecycle
 
 import (
@@ -8,7 +9,7 @@ import (
 	"time"
 )
 
-// A Lifecycle keeps the [State] of one node from its start to its end. It is safe for concurrent use.
+// A Lifecycle holds a node's current [State]. It is safe for concurrent use.
 type Lifecycle struct {
 	node  string
 	ready chan struct{}
@@ -17,30 +18,29 @@ type Lifecycle struct {
 
 	mu    sync.Mutex
 	state State
-	since [numPhases]time.Time // when the node first entered each phase
+	since [numPhases]time.Time
 }
 
-// New returns the lifecycle of a node in the phase Starting.
+// New returns a Lifecycle in the [Starting] phase. The node's name is used in errors.
 func New(node string) *Lifecycle {
 	return &Lifecycle{node: node, ready: make(chan struct{}), ended: make(chan struct{})}
 }
 
-// State returns the current phase of the node, and the reason for it.
+// State returns a snapshot of the current state.
 func (l *Lifecycle) State() State {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.state
 }
 
-// Since returns when the node first entered a phase, or the zero time if it never did.
+// Since returns when p was first passed to [Lifecycle.Enter], or the zero time if it never was.
 func (l *Lifecycle) Since(p Phase) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.since[p]
 }
 
-// Enter records that the node has entered a phase or got a problem; see [State.Enter]. It reports whether this has
-// changed the state.
+// Enter applies [State.Enter] and reports whether the state changed. It panics if [Ready] is entered twice.
 func (l *Lifecycle) Enter(p Phase, reason string) (changed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -55,27 +55,26 @@ func (l *Lifecycle) Enter(p Phase, reason string) (changed bool) {
 	return l.state != before
 }
 
-// Solve records that a problem of the node is over.
+// Solve clears a problem, if the node has it.
 func (l *Lifecycle) Solve(problem Phase) { l.Enter(problem, "") }
 
-// End records that the node has ended. err is the error that the node's Run returns.
+// End records that the node's Run is returning err. It must be called at most once.
 func (l *Lifecycle) End(err error) {
 	l.Enter(Ended, "")
 	l.err = err
 	close(l.ended)
 }
 
-// Ready returns a channel that closes when the node is Ready for the first time.
+// Ready returns a channel that is closed when the node finishes starting.
 func (l *Lifecycle) Ready() <-chan struct{} { return l.ready }
 
-// IsReady reports whether the node has entered the phase Ready. It returns true even if the node has a problem or
-// leaves.
+// IsReady reports whether the node has finished starting. It stays true if the node has a problem, leaves or stops.
 func (l *Lifecycle) IsReady() bool { return !l.Since(Ready).IsZero() }
 
-// Done returns a channel that closes when the node has ended.
+// Done returns a channel that is closed when the node has stopped.
 func (l *Lifecycle) Done() <-chan struct{} { return l.ended }
 
-// Err returns the error that ended the node, or nil.
+// Err returns the error passed to [Lifecycle.End], or nil if the node hasn't stopped.
 func (l *Lifecycle) Err() error {
 	select {
 	case <-l.ended:
@@ -85,7 +84,7 @@ func (l *Lifecycle) Err() error {
 	}
 }
 
-// Await blocks until the node is Ready for the first time. It returns an error if the node or ctx ends first.
+// Await blocks until the node has finished starting. It returns an error if the node stops or ctx is done first.
 func (l *Lifecycle) Await(ctx context.Context) error {
 	if l.IsReady() {
 		return nil

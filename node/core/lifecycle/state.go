@@ -2,22 +2,21 @@ package lifecycle
 
 import "cmp"
 
-// A Phase is a stage in the life of a node. Each node goes through Starting, Joining, Ready, Leaving and Ended in this
-// order, and may skip some of them. The phases declared between Joining and Ready are problems: a node with a problem
-// has started, but is not fully ready.
+// A Phase is a stage in a node's life. A node moves through Starting, Joining, Ready, Leaving and Ended in that order,
+// possibly skipping some. The remaining phases are problems, which can come and go, and keep a started node from being
+// fully ready.
 type Phase int
 
 const (
 	Starting Phase = iota
-	Joining        // the node is searching for its cluster, or joining it
-	// The phases from here to Displaced are problems. If a node has several problems, its phase is the first of them in
-	// this list.
-	Syncing    // the node lacks a part of the cluster's state
-	Outdated   // the cluster has replaced its cookie (shared secret) without this node
-	Conflicted // the other nodes list another process under this node's name
-	Isolated   // the node started alone because no other node answered
-	Empty      // the node started without the lot, which a member out of its reach may have
-	Displaced  // the host has lost the address by which the other nodes know this one
+	Joining        // discovering or joining the cluster
+	// Syncing to Displaced are the problems, in order of precedence.
+	Syncing    // part of the cluster's state is still missing
+	Outdated   // the node missed a cookie rotation
+	Conflicted // peers know a different process by this node's name
+	Isolated   // the node started alone because no peer answered
+	Empty      // the node started without the lot, which an unreachable member may have
+	Displaced  // the host has lost the node's advertised IP address
 	Ready
 	Leaving
 	Ended
@@ -25,13 +24,13 @@ const (
 	numPhases
 )
 
-// A State is the phase of a node and the reasons for it. The zero State is Starting.
+// A State is a node's phase together with its outstanding problems. The zero value is [Starting].
 type State struct {
-	progress Phase             // the latest phase that is not a problem
-	reasons  [numPhases]string // the reason for each phase; "" for a problem that the node does not have
+	progress Phase             // the furthest phase reached, ignoring problems
+	reasons  [numPhases]string // a problem is outstanding if its reason is non-empty
 }
 
-// Phase returns the current phase of the node.
+// Phase returns the current phase. A problem is reported only if the node would otherwise be [Ready].
 func (s State) Phase() Phase {
 	if s.progress != Ready {
 		return s.progress
@@ -44,7 +43,7 @@ func (s State) Phase() Phase {
 	return Ready
 }
 
-// Reason says in a few words why the node is not ready. It returns "" if the node is ready.
+// Reason briefly explains why the node isn't ready, or returns "" if it is.
 func (s State) Reason() string {
 	if s.progress == Starting {
 		return "starting"
@@ -52,8 +51,9 @@ func (s State) Reason() string {
 	return s.reasons[s.Phase()]
 }
 
-// Enter returns the state after the node has entered a phase or got a problem. A node never returns to an earlier
-// phase. A node that ends keeps its last reason, so that readiness probes still see "leaving" and not "ended".
+// Enter returns s advanced to phase p or, if p is a problem, with that problem recorded. Attempts to move backwards are
+// ignored. Entering [Ended] keeps the previous reason, so that readiness probes still report "leaving" rather than
+// "ended".
 func (s State) Enter(p Phase, reason string) State {
 	if p == Ended {
 		reason = cmp.Or(s.Reason(), "ended")
@@ -68,5 +68,5 @@ func (s State) Enter(p Phase, reason string) State {
 	return s
 }
 
-// Solve returns the state after a problem of the node is over.
+// Solve returns s with the problem cleared.
 func (s State) Solve(problem Phase) State { return s.Enter(problem, "") }
