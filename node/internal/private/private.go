@@ -1,17 +1,18 @@
-// Package private hands the tests in node/clustertest some things that package node must not offer to programs.
+// Package private gives node/clustertest hooks into package node without adding them to the public API.
 package private
 
 import "parking/node/cookie"
 
-// DeriveKeys computes the keys of a rotated cookie. The tests cache its results, because cookie.Derive is slow on purpose.
+// DeriveKeys derives keys during a cookie rotation. Tests substitute a caching version because [cookie.Derive] is
+// deliberately slow.
 var DeriveKeys = cookie.Derive
 
-// Sizes are limits that the tests lower in order to reach them soon. Zero means the default.
+// Sizes holds limits that tests lower to reach them quickly. Zero means the default.
 type Sizes struct {
 	Log     int // see core.Config.LogSize
 	Segment int // see disk.Config.SegmentSize
 }
 
-// SizesOf returns the sizes in a *node.Config. An exported field there would become a part of the Go API. Package node sets
-// SizesOf, and its parameter has no type, because that package imports this one.
+// SizesOf returns the unexported Sizes in a *node.Config. Package node sets it during initialisation. The parameter has
+// type any to avoid an import cycle.
 var SizesOf func(config any) *Sizes
