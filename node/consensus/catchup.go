@@ -12,24 +12,24 @@ import (
 	"parking/node/core/wait"
 )
 
-// With the ledger "crdt", a node asks other nodes for the changes that it lacks. Here all changes come from the log, so the
-// methods with the same names wait for the log.
+// The CRDT ledger fetches missing changes from peers. Under Raft every change comes from the log, so the corresponding
+// methods in this file wait for the log instead.
 
-// PullChanges does the same as PullFrom, and always returns false for behind.
+// PullChanges is equivalent to [Ledger.PullFrom]. It never reports that the replica is behind.
 func (l *Ledger) PullChanges(ctx context.Context, node string) (behind bool, err error) {
 	return false, l.PullFrom(ctx, node)
 }
 
-// If a leader is silent for longer than maxSilence, HandOver concludes that the leader has removed this node. Usually,
-// the pauses between the messages of a leader are shorter. On a slow link, these pauses are up to a quarter of a round
-// trip longer.
+// maxSilence is how long HandOver must hear nothing from the leader to conclude that this node has been removed. It
+// exceeds the usual gap between the leader's messages. HandOver adds a quarter of a round trip, by which a slow link
+// can widen that gap.
 const maxSilence = 250 * time.Millisecond
 
-// groupTimeout is how long PullFrom waits until the group exists, and how long Merge waits for changes.
+// groupTimeout bounds the wait for the group to bootstrap in PullFrom, and for the log to catch up in Merge.
 const groupTimeout = 3 * time.Second
 
-// PullFrom waits until this replica has every change that the group has confirmed. If there is no group yet, because
-// the nodes have just started, PullFrom first waits until they have founded it.
+// PullFrom waits for the group to bootstrap, if the nodes have only just started, and then calls [Ledger.CatchUp]. The
+// node's name is used only in the error message.
 func (l *Ledger) PullFrom(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
 	defer cancel()
@@ -41,8 +41,8 @@ func (l *Ledger) PullFrom(ctx context.Context, node string) error {
 	return l.CatchUp(ctx)
 }
 
-// Merge does not merge the changes that a gate has sent with its answer. It waits until the log has brought them to
-// this replica.
+// Merge waits until the log has delivered ms, the mutations in a remote gate's reply. It doesn't merge them itself,
+// since only the log may change the replica.
 func (l *Ledger) Merge(ms []crdt.Mutation, _ replica.Delivery) error {
 	ctx, cancel := context.WithTimeout(context.Background(), groupTimeout)
 	defer cancel()
@@ -56,15 +56,15 @@ func (l *Ledger) Merge(ms []crdt.Mutation, _ replica.Delivery) error {
 	return nil
 }
 
-// handOverTimeout returns how long HandOver may take. If this node leads the group, the group first elects another
-// leader, which then removes this node. Both together need up to six trips.
+// handOverTimeout allows for the worst case, in which this node is the leader. Electing a successor and having it
+// remove this node take up to six round trips.
 func handOverTimeout(rttWithFsync time.Duration) time.Duration {
 	return time.Second + min(6*rttWithFsync, 3*time.Second)
 }
 
-// HandOver asks the leader to remove this node from the voters, because the node is leaving. It reports whether the
-// leader has done so in time. It does not wait if all other nodes leave, too. A node with a disk remains a voter, so
-// it only waits until another node leads the group.
+// HandOver asks the leader to remove this node from the voters before it exits, and reports whether that happened in
+// time. A node with a disk keeps its vote, so it waits only until it is not the leader. If all the other nodes are
+// leaving too, HandOver succeeds at once.
 func (l *Ledger) HandOver(ctx context.Context) bool {
 	l.loop.Add(raft.Input{IsLeaving: true})
 	_, roundTrip := l.transport.slowestLink()
@@ -78,7 +78,7 @@ func (l *Ledger) HandOver(ctx context.Context) bool {
 		isLeader := s.Leader == s.Self.ID
 		isFollower := s.Leader != 0 && !isLeader
 		if isFollower && s.Silence() > maxSilence+roundTrip/4 {
-			return true // a leader sends nothing to a member that it has removed, so its silence shows the removal, too
+			return true // a leader stops sending to a member that it has removed
 		}
 		if l.transport.areOthersLeaving() {
 			return true

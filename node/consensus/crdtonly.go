@@ -7,26 +7,26 @@ import (
 	"parking/lot/wire/wireconnect"
 )
 
-// crdtOnly adapts a Ledger to core.Ledger. It has the methods of that interface which mean nothing to a replicated log.
+// crdtOnly stubs out the methods of core.Ledger that only the CRDT ledger needs.
 type crdtOnly struct{}
 
-// Found has no effect, because the first leader gives the lot its settings: see initLot.
+// Found does nothing. The first leader bootstraps the lot instead, in initLot.
 func (crdtOnly) Found([]lot.Setting) {}
 
-// AdoptCluster has no effect, because all nodes get the same settings and claims from the log.
+// AdoptCluster does nothing, since all nodes get the same settings and claims from the log.
 func (crdtOnly) AdoptCluster() (changed bool) { return false }
 
-// Confirm returns at once, because a majority has confirmed the changes already.
+// Confirm returns at once, since a quorum has already stored the changes.
 func (crdtOnly) Confirm(context.Context, lot.Receipt, int) error { return nil }
 
-// Pace has no effect, because each writer already waits for a majority.
+// Pace does nothing. Waiting for a quorum already gives writers backpressure.
 func (crdtOnly) Pace(context.Context) {}
 
-// Open has no effect, because only the log changes this replica.
+// Open does nothing, since only the log changes the replica.
 func (crdtOnly) Open() {}
 
-// RequestPull has no effect, because the leader sends missing changes without a request.
+// RequestPull does nothing, since the leader sends missing entries unprompted.
 func (crdtOnly) RequestPull(string) {}
 
-// PullWith has no effect, because it runs before this node is a member of the group, and only members get the log.
+// PullWith does nothing. It is called before this node has joined the group, and only members receive the log.
 func (crdtOnly) PullWith(context.Context, wireconnect.PeerClient, string) error { return nil }

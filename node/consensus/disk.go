@@ -10,14 +10,14 @@ import (
 	"parking/node/disk"
 )
 
-// The kinds of records in the journal.
+// Kinds of journal record.
 const (
-	kindRaft = 'R' // a record of package raft
-	kindName = 'N' // the ID of a member, followed by the name of its node
+	kindRaft = 'R' // an opaque record from package raft
+	kindName = 'N' // a member's ID, then its node's name
 )
 
-// A journalDisk implements raft.Disk with a journal. It also stores the names of the members, so that the next process
-// can say which voters are missing.
+// A journalDisk implements raft.Disk on top of a journal. It also stores the members' names, so that after a restart
+// the node can tell the user which voters are missing.
 type journalDisk struct {
 	journal   *disk.Journal
 	transport *transport
@@ -27,7 +27,7 @@ type journalDisk struct {
 // Append implements raft.Disk.
 func (d journalDisk) Append(record []byte, mustSync bool) error {
 	for _, name := range d.transport.takeUnsavedNames() {
-		_ = d.journal.Append(name) // after an error, the next call fails, too
+		_ = d.journal.Append(name) // errors are sticky, so the Append below reports them
 	}
 	err := d.journal.Append(disk.Record{Kind: kindRaft, Data: record})
 	if err == nil && mustSync {
@@ -52,7 +52,7 @@ func nameRecord(id raft.ID, name string) disk.Record {
 	return disk.Record{Kind: kindName, Data: append(binary.LittleEndian.AppendUint64(nil, id), name...)}
 }
 
-// decodeName reads the result of nameRecord. ok is false for other records.
+// decodeName is the inverse of nameRecord. ok is false for any other record.
 func decodeName(r disk.Record) (id raft.ID, name string, ok bool) {
 	if r.Kind != kindName || len(r.Data) <= 8 {
 		return 0, "", false
@@ -60,7 +60,7 @@ func decodeName(r disk.Record) (id raft.ID, name string, ok bool) {
 	return binary.LittleEndian.Uint64(r.Data), string(r.Data[8:]), true
 }
 
-// setName stores the name of a member. The caller must hold t.mu.
+// setName records a member's name and, if it is new, queues it for the journal. The caller must hold t.mu.
 func (t *transport) setName(id raft.ID, name string) {
 	if t.memberNames[id] != name && t.Journal != nil {
 		t.unsavedNames = append(t.unsavedNames, nameRecord(id, name))
@@ -68,7 +68,6 @@ func (t *transport) setName(id raft.ID, name string) {
 	t.memberNames[id] = name
 }
 
-// takeUnsavedNames returns a record for each name that this node has learned since the last call.
 func (t *transport) takeUnsavedNames() (records []disk.Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -77,7 +76,6 @@ func (t *transport) takeUnsavedNames() (records []disk.Record) {
 	return records
 }
 
-// allNames returns a record for each name that this node knows.
 func (t *transport) allNames() (records []disk.Record) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -87,8 +85,8 @@ func (t *transport) allNames() (records []disk.Record) {
 	return records
 }
 
-// Recover reads the records of the journal. This node takes over the ID and the log of its last process, and fills the
-// replica with the confirmed changes. The caller must call Recover before Run.
+// Recover restores the Raft ID and log of this node's previous process from the journal's records, and applies the
+// committed entries to the replica. It must be called before [Ledger.Run].
 func (l *Ledger) Recover(records []disk.Record) error {
 	var log [][]byte
 	for _, r := range records {
@@ -104,8 +102,9 @@ func (l *Ledger) Recover(records []disk.Record) error {
 	return l.loop.Recover(log)
 }
 
-// CheckOwner returns an error if the records in the directory dir are those of another node than self. With a copy of
-// such records, two nodes would vote and write under one ID, and each would take the answers to the other for its own.
+// CheckOwner returns an error if the records, read from dir, belong to a node other than self. This guards against
+// copied data directories: two nodes with one Raft ID would both vote and write under it, and mistake each other's
+// replies for their own.
 func CheckOwner(records []disk.Record, dir, self string) error {
 	isOwn := make(map[raft.ID]bool)
 	for _, r := range records {

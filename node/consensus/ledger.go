@@ -1,8 +1,12 @@
-// Package consensus keeps the lot with a stronger guarantee than a CRDT: a node answers a request only after a majority
-// of the voters has stored it, and all nodes carry out the same requests in the same order.
+// Package consensus implements the Raft ledger. Unlike the CRDT ledger, it acknowledges a write only once a quorum of
+// voters has stored it, and every node applies the same writes in the same order.
 //
-// Package lot/raft brings the requests into one order. The replica is the same as with the CRDT, so all code that reads
-// the replica works in the same way. "Consensus" in docs/patterns.md gives an overview.
+// The algorithm is in package [raft]. This package connects it to a node by supplying a transport, a disk and a state
+// machine, and turns its errors into advice for the user. The state machine is the same replica that the CRDT ledger
+// uses, so code that reads the lot works with either.
+//
+// Start with [Ledger.Record] in ledger.go, then read machine.go and transport.go. "Consensus" in docs/patterns.md gives
+// an overview.
 package consensus
 
 import (
@@ -27,20 +31,20 @@ import (
 // Name identifies this kind of ledger in flags, histories and messages.
 const Name = "raft"
 
-// Config has what a Ledger needs from the other parts of the node.
+// Config holds a Ledger's dependencies. See node.Node.newLedger for how a node wires them up.
 type Config struct {
 	Self    lot.Host
-	Replica *replica.Store // this node's copy of the lot; only the Ledger may change it
-	Journal *disk.Journal  // keeps the log on the disk; nil: the log is only in memory
-	Initial []lot.Setting  // the first settings of the lot, from this node's configuration
+	Replica *replica.Store // must not be modified except by the Ledger
+	Journal *disk.Journal  // if nil, the log is kept only in memory
+	Initial []lot.Setting  // the lot's settings, if this node turns out to be the first leader
 	View    *cluster.View
 	Links   *cluster.Links
 	Bus     *event.Bus
 	Now     func() time.Time
-	// The Ledger calls QuorumChanged when the result of HasQuorum may have changed. It must not block. node.Node.newLedger
-	// fills it with Bus.SiteChanged.Send, which makes the gates.Controller plan again.
+	// QuorumChanged is called when the result of [Ledger.HasQuorum] may have changed. It must not block.
 	QuorumChanged func()
-	// node.Node.newLedger fills these with join.IsDialling and join.AdviseOnSilence. Both may be nil.
+	// IsDialling reports whether startup may still discover unresponsive nodes, and AdviseOnSilence tells the user what
+	// to do about them. Set both or neither.
 	IsDialling      func() bool
 	AdviseOnSilence func() string
 	Rand            *rand.Rand
@@ -56,7 +60,7 @@ type Ledger struct {
 	leaderChanged wait.Signal
 }
 
-// New returns a ledger, which does nothing until Run is called.
+// New returns a Ledger. It starts no goroutines; see [Ledger.Run].
 func New(c Config) *Ledger {
 	if c.IsDialling == nil {
 		c.IsDialling = func() bool { return false }
@@ -80,11 +84,11 @@ func New(c Config) *Ledger {
 	return l
 }
 
-// Kind returns Name.
+// Kind returns [Name].
 func (*Ledger) Kind() string { return Name }
 
-// Check refuses an invalid request. It also refuses a request that asks for a number of confirmations, because a
-// majority confirms each change anyway.
+// Check rejects invalid requests. That includes those that ask for acknowledgements, since every write already waits
+// for a quorum.
 func (*Ledger) Check(r lot.Request) error {
 	if r.Acks > 0 {
 		return lot.Refuse(lot.Usage, "a majority of the nodes confirms each write with --ledger raft; set ack 0")
@@ -92,23 +96,25 @@ func (*Ledger) Check(r lot.Request) error {
 	return replica.CheckRequest(r)
 }
 
-// Run keeps this node in the Raft group until ctx ends.
+// Run takes part in the Raft group until ctx is done. If the member has to stop earlier, Run reports why by failing the
+// journal.
 func (l *Ledger) Run(ctx context.Context, _ replicate.Gossip) {
-	// A leaving node waits for the requests of its gates, one after the other.
+	// A leaving node waits for its gates' requests one at a time, so stop extending their timeouts for slow links and
+	// disks.
 	detach := l.Bus.Leaving.Attach(func(event.Leaving) { l.loop.Add(raft.Input{MustHurry: true}) })
 	defer detach()
 	l.transport.start(ctx, l.loop.Add, l.loop.Status)
 	l.transport.running.Go(func() { l.initLot(ctx) })
 	l.transport.running.Go(func() { l.reportLeader(ctx) })
-	if err := l.loop.Run(ctx); err != nil { // only a member with a disk can stop
+	if err := l.loop.Run(ctx); err != nil { // only a member with a disk can fail
 		l.Journal.Fail(l.explainStop(err))
 	}
 	l.transport.running.Wait()
 }
 
-// initLot waits until the group accepts requests. Then the first leader sets the number of spaces and gates, and claims
-// all gates. So all gates start on the first node, as with the ledger "crdt". If the group dissolves, this replica
-// becomes empty again, so initLot runs until ctx ends.
+// initLot proposes the initial settings if this node is the leader of an empty lot. It also claims every gate, so that
+// they all start on one node, as with the CRDT ledger. It keeps running until ctx is done, because the replica is
+// emptied again if the group dissolves.
 func (l *Ledger) initLot(ctx context.Context) {
 	for ctx.Err() == nil {
 		changed := l.leaderChanged.Next()
@@ -132,28 +138,29 @@ func (l *Ledger) initLot(ctx context.Context) {
 	}
 }
 
-// RequestTimeout returns how long a request may wait for the group now. Slow links and slow disks stretch this time.
+// RequestTimeout returns the current timeout for reads and writes, which grows with the latency of the slowest link and
+// disk.
 func (l *Ledger) RequestTimeout() time.Duration {
 	return raft.RequestTimeout(l.transport.rttWithFsync())
 }
 
-// IsSlow reports whether a link or a disk is so slow that requests get more time than usual.
+// IsSlow reports whether a slow link or disk has raised [Ledger.RequestTimeout] above its minimum.
 func (l *Ledger) IsSlow() bool { return l.RequestTimeout() > raft.RequestTimeout(0) }
 
-// awaitInit waits until the lot has its first settings.
+// awaitInit waits until the replica has the lot's initial settings, which initLot proposes.
 func (l *Ledger) awaitInit() error {
 	if l.loop.Status().Leader == 0 {
-		// Another node may have come back a moment ago. The Raft algorithm must learn this before it gets the request. Then
-		// the request waits for a new leader, and does not fail.
+		// A peer may have just come back. Tell Raft before submitting the request, so that the request waits for an
+		// election instead of failing.
 		l.transport.updateNodes(l.View.Others())
 	}
 	if l.Replica.Gates() != 0 {
 		return nil
 	}
-	if err := l.loop.Read(); err != nil { // blocks until the group takes requests
+	if err := l.loop.Read(); err != nil { // blocks until the group is serving
 		return err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), l.RequestTimeout()/2) // initLot needs one request
+	ctx, cancel := context.WithTimeout(context.Background(), l.RequestTimeout()/2) // initLot needs only one write
 	defer cancel()
 	for l.Replica.Gates() == 0 {
 		if !wait.For(ctx, 5*time.Millisecond) {
@@ -163,7 +170,8 @@ func (l *Ledger) awaitInit() error {
 	return nil
 }
 
-// Record implements lot.Ledger. It blocks until the leader has committed the request and this replica has carried it out.
+// Record proposes r and blocks until it has been committed and applied to the local replica. It ignores the context and
+// relies on [Ledger.RequestTimeout] instead. If the error's code is [lot.Unknown], r may still commit.
 func (l *Ledger) Record(_ context.Context, r lot.Request) (receipt lot.Receipt, err error) {
 	if err := replica.CheckRequest(r); err != nil {
 		return receipt, err
@@ -188,7 +196,7 @@ func (l *Ledger) Record(_ context.Context, r lot.Request) (receipt lot.Receipt, 
 	return a.receipt, a.err
 }
 
-// localEpoch returns the epoch of this node's claim to a gate, or 0 if the gate belongs to another node.
+// localEpoch returns the epoch of this node's claim to g, or 0 if it has none. The epoch serves as a fencing token.
 func (l *Ledger) localEpoch(g lot.GateID) uint64 {
 	for _, c := range l.Replica.Site().Claims[g] {
 		if c.Host == l.Self {
@@ -198,7 +206,8 @@ func (l *Ledger) localEpoch(g lot.GateID) uint64 {
 	return 0
 }
 
-// Site implements lot.Ledger. Until the lot has settings, the number of gates comes from this node's configuration.
+// Site returns the lot's claims and settings. Until the lot is initialised, the number of gates comes from
+// [Config.Initial].
 func (l *Ledger) Site() lot.Site {
 	s := l.Replica.Site()
 	if s.Gates == 0 {
@@ -211,11 +220,11 @@ func (l *Ledger) Site() lot.Site {
 	return s
 }
 
-// Passed implements lot.Ledger.
+// Passed returns the local replica's counters for each gate.
 func (l *Ledger) Passed() map[lot.GateID]lot.Passed { return l.Replica.Passed() }
 
-// CatchUp blocks until this replica has every change that the group had confirmed when CatchUp was called. A read of
-// the replica after that is linearizable.
+// CatchUp blocks until the replica has applied everything that was committed before the call, which makes a subsequent
+// read linearizable. Like [Ledger.Record], it ignores the context.
 func (l *Ledger) CatchUp(context.Context) error {
 	err := l.awaitInit()
 	if err == nil {
@@ -227,14 +236,14 @@ func (l *Ledger) CatchUp(context.Context) error {
 	return nil
 }
 
-// reportReads emits an event when this node answers reads from its present state. asked is when the node asked the
-// leader how far the log is committed.
+// reportReads emits an event for the linearizable reads that are about to be served. asked is when their ReadIndex
+// request was made.
 func (l *Ledger) reportReads(asked time.Time) {
 	read := news.Read{Start: asked}
 	l.Replica.View(func(d *crdt.Document) { read.Stamp = uint64(d.Clock()) })
 	event.On[news.Read](l.Bus).Emit(read)
 }
 
-// HasQuorum reports whether the lot has its first settings and this node belongs to the majority. Otherwise other nodes
-// may have claimed the gates of this node, so it must not run them any more.
+// HasQuorum reports whether the lot is initialised and this node has caught up with a leader. If not, it must stop its
+// gates, since other nodes may have claimed them.
 func (l *Ledger) HasQuorum() bool { return l.Replica.Gates() != 0 && l.loop.Status().IsCurrent }

@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// loadBatchSize is how many vehicles Load adds at once. Requests of other users wait until the group has carried out the
-	// whole portion, so it must not be too large.
+	// loadBatchSize is how many vehicles Load proposes concurrently. Other users' requests queue behind the whole
+	// batch, so it must not be too large.
 	loadBatchSize = 4000
-	// maxLoadAttempts limits how often Load sends the same request if the group does not answer.
+	// maxLoadAttempts limits how often Load proposes a request whose outcome is unknown.
 	maxLoadAttempts = 3
 )
 
-// Load adds saved vehicles with the gate, the node and the time of their entries. It skips vehicles that are in the lot
-// already. If Load returns an error, a part of the vehicles may be in the lot.
+// Load adds saved vehicles, each with its original gate, node and time of entry, and skips those already in the lot. It
+// is not atomic: after an error, some of them may have been added.
 func (l *Ledger) Load(ctx context.Context, vehicles []lot.Vehicle) (loaded int, err error) {
 	if err := l.awaitInit(); err != nil {
 		return 0, l.explain(err)
@@ -33,7 +33,7 @@ func (l *Ledger) Load(ctx context.Context, vehicles []lot.Vehicle) (loaded int, 
 		var added atomic.Int64
 		var requests errgroup.Group
 		for _, v := range batch {
-			requests.Go(func() error { // a single request would give all vehicles the same time
+			requests.Go(func() error { // one request per vehicle, since a request has only one timestamp
 				r := lot.Request{Movements: []lot.Movement{{Plate: v.Plate, Gate: v.Gate}}}
 				isAdded, err := l.enterWithRetry(l.loop.Write, encodeRequest(saved.Author(v.Node, seed), v.Since, r))
 				if isAdded {
@@ -54,8 +54,8 @@ func (l *Ledger) Load(ctx context.Context, vehicles []lot.Vehicle) (loaded int, 
 	return loaded, nil
 }
 
-// enterWithRetry sends the request for an entry, and repeats it if the group does not answer, up to maxLoadAttempts times
-// in all. It reports whether the request has added the vehicle.
+// enterWithRetry proposes a vehicle's entry, retrying while the outcome is unknown, and reports whether the vehicle was
+// added.
 func (l *Ledger) enterWithRetry(write func([]byte) (answer any, err error), command []byte) (isAdded bool, err error) {
 	for attempt := 1; ; attempt++ {
 		answer, err := write(command)
@@ -67,7 +67,7 @@ func (l *Ledger) enterWithRetry(write func([]byte) (answer any, err error), comm
 		}
 		refusal := answer.(requestResult).err
 		if errors.Is(refusal, lot.Present) {
-			return attempt > 1, nil // an earlier attempt, whose result was unknown, has probably added the vehicle
+			return attempt > 1, nil // on a retry, assume that an earlier attempt committed
 		}
 		return refusal == nil, refusal
 	}

@@ -18,10 +18,10 @@ import (
 	"parking/node/event"
 )
 
-// stateMachine carries out the requests of the group on this node's replica.
+// stateMachine applies committed commands to the local replica. Each command is an encoded lot.Request.
 type stateMachine struct{ replica *replica.Store }
 
-// A requestResult is the answer to a request.
+// A requestResult is what Apply returns to the proposer.
 type requestResult struct {
 	receipt lot.Receipt
 	err     error
@@ -37,8 +37,8 @@ func (m stateMachine) Apply(_ raft.ID, command []byte) any {
 	return requestResult{receipt, err}
 }
 
-// IsFromUser implements raft.Machine. It returns false for the requests that a node makes by itself: they give the lot
-// its first settings, or claim gates that no node runs.
+// IsFromUser implements raft.Machine. It is false for requests that a node makes on its own, to initialise the lot or
+// to claim gates that aren't running.
 func (m stateMachine) IsFromUser(command []byte) bool {
 	_, _, r, err := decodeRequest(command)
 	if err != nil || len(r.Movements) > 0 {
@@ -85,8 +85,8 @@ func (m stateMachine) Restore(snapshot []byte) error {
 	if err := stager.Partial(); err != nil {
 		return err
 	}
-	// The snapshot has everything that this replica has, so a merge replaces the state. MergeState does not check a state
-	// from the log, so it returns no error.
+	// The snapshot is a superset of the replica, so merging it amounts to replacing the state. MergeState can't fail,
+	// because it doesn't validate states from the log.
 	_ = m.replica.MergeState(stager.State(), replica.Delivery{Way: event.Log})
 	m.replica.Update(func(d *crdt.Document) []crdt.Mutation {
 		d.SetClock(crdt.Stamp(s.GetClock()))
@@ -121,7 +121,8 @@ func encodeRequest(by lot.Host, at time.Time, r lot.Request) []byte {
 	return marshal(w)
 }
 
-// decodeRequest reads a request of another node. It checks the values, because all replicas store them.
+// decodeRequest is the inverse of encodeRequest. It also validates the values, which come from another node and would
+// be stored by every replica.
 func decodeRequest(b []byte) (by lot.Host, at time.Time, r lot.Request, err error) {
 	var w wire.LogRequest
 	if err := proto.Unmarshal(b, &w); err != nil {
@@ -160,7 +161,7 @@ func decodeRequest(b []byte) (by lot.Host, at time.Time, r lot.Request, err erro
 func marshal(m proto.Message) []byte {
 	b, err := proto.Marshal(m)
 	if err != nil {
-		panic(err) // impossible: all messages of this package can be encoded
+		panic(err) // every message in this package can be encoded
 	}
 	return b
 }

@@ -15,21 +15,21 @@ import (
 )
 
 const (
-	// maxRoundTrip is how long a message between two nodes and its answer may take: 400 ms in each direction, and some
-	// time to handle them.
+	// maxRoundTrip is the slowest round trip that the group supports: 400 ms each way, plus processing time.
 	maxRoundTrip = 900 * time.Millisecond
-	// slowFsync is the time of a sync from which a refusal names the disk.
+	// slowFsync is the fsync latency at which errors start to blame the disk.
 	slowFsync = 200 * time.Millisecond
-	// hungFsync is the time after which a refusal says that a sync hangs. It is longer than any sync that the group
-	// is meant to bear, and shorter than the wait of a request.
+	// hungFsync is how long an fsync must be in progress for errors to call it hung. It is longer than any fsync that
+	// the group is designed to tolerate, but shorter than the request timeout.
 	hungFsync = 1500 * time.Millisecond
 )
 
-// ifInMemory follows the advice to restart voters with their --data, at a node that can't tell whether they had any.
+// ifInMemory is a caveat to the advice to restart voters with their --data, for when this node doesn't know whether
+// they had a disk.
 const ifInMemory = "; a voter that ran without --data had its log only in memory, so a restart does not bring its vote back; " +
 	"start every node with --data to prevent that"
 
-// explain returns a refusal that explains an error of the group to the user.
+// explain converts an error from package raft into a user-facing one.
 func (l *Ledger) explain(err error) error {
 	switch {
 	case errors.Is(err, raft.ErrUnknown):
@@ -46,7 +46,7 @@ func (l *Ledger) explain(err error) error {
 	return lot.Refuse(lot.Unreachable, "%s", l.explainProblem(err))
 }
 
-// explainProblem explains to the user why the group accepts no requests. It returns "" if err is nil.
+// explainProblem says why the group is unavailable, or returns "" if err is nil.
 func (l *Ledger) explainProblem(err error) string {
 	switch {
 	case err == nil:
@@ -59,15 +59,15 @@ func (l *Ledger) explainProblem(err error) string {
 	return l.explainNoMajority(l.loop.Status())
 }
 
-// TwoLots begins the refusals of a node whose group has yielded to another one.
+// TwoLots is the prefix of the errors that report a split brain, on a node whose group has been superseded by another.
 const TwoLots = "there are two lots"
 
-// explainTwoLots explains why this node has yielded to another group.
+// explainTwoLots tells the user of a superseded group how to join the other one.
 func (l *Ledger) explainTwoLots() string {
 	self := l.Self.Node
 	keeper := l.transport.peerInOtherGroup()
 	again := "start it again"
-	if l.Journal != nil { // a restart would read the same lot again
+	if l.Journal != nil { // a plain restart would recover the same lot
 		again += " with another --data"
 	}
 	if l.loop.Status().Self.IsUnchanged {
@@ -82,7 +82,7 @@ func (l *Ledger) explainTwoLots() string {
 	return text
 }
 
-// explainNoGroup explains why this node belongs to no group that accepts requests.
+// explainNoGroup says why this node hasn't been able to bootstrap or join a group.
 func (l *Ledger) explainNoGroup() string {
 	self := l.Self.Node
 	keeper := l.transport.peerInOtherGroup()
@@ -108,7 +108,8 @@ func (l *Ledger) explainNoGroup() string {
 	return "the nodes are still founding their group; try again in a moment, and type status at the others if this lasts"
 }
 
-// countVoters counts the voters or, during a change, the former ones if they are the obstacle.
+// countVoters classifies the current voters. A joint configuration also needs a quorum of the outgoing voters, so if
+// they are what blocks progress, it classifies them instead.
 func (l *Ledger) countVoters(s raft.Status) voterStatus {
 	vs := l.transport.classifyVoters(s.Voters)
 	old := l.transport.classifyVoters(s.OldVoters)
@@ -120,7 +121,8 @@ func (l *Ledger) countVoters(s raft.Status) voterStatus {
 	return vs
 }
 
-// explainLostQuorum returns the refusal that users get once too many voters have lost their logs, and "" until then.
+// explainLostQuorum returns the message for a permanent loss of quorum, or "" if enough voters may still have their
+// logs.
 func (l *Ledger) explainLostQuorum(s raft.Status) string {
 	hasGroup := s.IsFounded && !s.IsSuperseded && len(s.Voters) >= 2
 	if !hasGroup || s.Leader != 0 {
@@ -132,7 +134,7 @@ func (l *Ledger) explainLostQuorum(s raft.Status) string {
 	return ""
 }
 
-// explainNoMajority explains why a group that has accepted requests does not answer now.
+// explainNoMajority diagnoses a group that was serving but is now unavailable.
 func (l *Ledger) explainNoMajority(s raft.Status) string {
 	self := l.Self.Node
 	vs := l.countVoters(s)
@@ -156,7 +158,7 @@ func (l *Ledger) explainNoMajority(s raft.Status) string {
 	return fmt.Sprintf("%s has no answer from a leader, and changes nothing: %s; %s", self, vs.rule(), advice)
 }
 
-// explainLostLogs explains that too many voters have lost their logs.
+// explainLostLogs lists the user's options after too many voters have lost their logs.
 func (l *Ledger) explainLostLogs(vs voterStatus) string {
 	self := l.Self.Node
 	onDisk := strings.Join(without(vs.ended, vs.inMemory), " and ")
@@ -182,7 +184,8 @@ func (l *Ledger) explainLostLogs(vs voterStatus) string {
 	return text
 }
 
-// explainMissing names the missing voters that may come back. A node without a disk names only those that had one.
+// explainMissing lists the missing voters that may come back. A node without a disk leaves out those that are
+// unreachable or have restarted.
 func (l *Ledger) explainMissing(vs voterStatus) (text string) {
 	if len(vs.silent) > 0 && l.Journal != nil {
 		text += "; it cannot reach " + strings.Join(vs.silent, " or ")
@@ -201,7 +204,6 @@ func (l *Ledger) explainMissing(vs voterStatus) (text string) {
 	return text
 }
 
-// explainRestarted names the nodes that run, but cannot cast their votes.
 func explainRestarted(vs voterStatus) (text string) {
 	for _, name := range vs.restarted {
 		text += fmt.Sprintf("; %s runs, but its vote belongs to the log of an earlier start", name)
@@ -209,7 +211,7 @@ func explainRestarted(vs voterStatus) (text string) {
 	return text
 }
 
-// explainSlowness describes the disk or the link that delays the group, or returns "".
+// explainSlowness describes the disk or link that is holding the group up, or returns "" if there is none.
 func (l *Ledger) explainSlowness() string {
 	if wait := l.loop.DiskWait(); wait >= hungFsync {
 		return fmt.Sprintf("a sync hangs on %s, for %.1f s so far", l.Self.Node, wait.Seconds())
@@ -223,7 +225,7 @@ func (l *Ledger) explainSlowness() string {
 	return ""
 }
 
-// explainSlowLink describes the slowest link of this node if it is too slow for the group, and otherwise returns "".
+// explainSlowLink describes this node's slowest link, or returns "" if it is within maxRoundTrip.
 func (l *Ledger) explainSlowLink() string {
 	name, roundTrip := l.transport.slowestLink()
 	if roundTrip <= maxRoundTrip {
@@ -233,7 +235,7 @@ func (l *Ledger) explainSlowLink() string {
 		l.Self.Node, name, roundTrip.Seconds(), maxRoundTrip.Seconds())
 }
 
-// explainStop explains to the user why the member has stopped.
+// explainStop adds advice to a fatal error from the Raft loop. l.Journal must not be nil.
 func (l *Ledger) explainStop(err error) error {
 	self := l.Self.Node
 	dir := l.Journal.FS

@@ -8,7 +8,7 @@ import (
 	"parking/node/event/news"
 )
 
-// publishStatus informs the other parts of this node that the status of the Raft group has changed.
+// publishStatus is called from the Raft loop when the status changes, so it must not block.
 func (l *Ledger) publishStatus(before, now raft.Status) {
 	if before.Leader != now.Leader || before.IsCurrent != now.IsCurrent || before.IsSuperseded != now.IsSuperseded {
 		l.leaderChanged.Send()
@@ -23,7 +23,7 @@ func (l *Ledger) publishStatus(before, now raft.Status) {
 	}
 }
 
-// Group describes the Raft group as this node sees it now.
+// Group returns this node's current view of the Raft group, in the form of the event that announces changes to it.
 func (l *Ledger) Group() news.GroupChanged { return l.describeGroup(l.loop.Status()) }
 
 func (l *Ledger) describeGroup(s raft.Status) news.GroupChanged {
@@ -59,7 +59,7 @@ func (t *transport) describeTail(s raft.Status) (all []news.TailEntry) {
 	return all
 }
 
-// describeEntry describes an entry with its first requests, at most limit.
+// describeEntry decodes a log entry for display, keeping at most limit requests.
 func (t *transport) describeEntry(b raft.Batch, limit int) news.LogEntry {
 	e := news.LogEntry{Index: b.Index, Term: b.Term, From: t.memberName(b.Proposer)}
 	for _, command := range b.Commands {

@@ -14,18 +14,16 @@ import (
 )
 
 const (
-	// snapshotPartSize is the size of the parts into which a node divides a snapshot, in bytes.
+	// snapshotPartSize is the size in bytes of the parts in which a snapshot is sent.
 	snapshotPartSize = 256 << 10
-	// maxSnapshot is the size of the largest snapshot that a node accepts, in bytes. A million vehicles need about 20 MB.
+	// maxSnapshot is the largest snapshot that a node accepts, in bytes. A million vehicles take about 20 MB.
 	maxSnapshot = 1 << 30
-	// upgradeDelay is the pause between two attempts to send a snapshot if it is too large for the other node's version of
-	// parking.
+	// upgradeDelay is the backoff after a snapshot proves too large for a peer that runs an older version.
 	upgradeDelay = 3 * time.Second
 )
 
-// sendSnapshots sends snapshots to a node until none is left, or until the node has gone. Each snapshot has a
-// connection of its own, so it does not delay other messages. If a snapshot gets lost, sendSnapshots reports this to
-// the Raft algorithm, which then sends another one.
+// sendSnapshots sends p its pending snapshots until there are none or p is gone. Each gets its own connection, so that
+// it doesn't hold up other messages. Failures are reported to Raft, which retries.
 func (t *transport) sendSnapshots(p *peerNode) {
 	for {
 		t.mu.Lock()
@@ -57,7 +55,7 @@ func (t *transport) sendSnapshots(p *peerNode) {
 	}
 }
 
-// sendSnapshot sends a snapshot, and waits until the other node has acknowledged all of its parts.
+// sendSnapshot blocks until p has acknowledged every part. Each acknowledgement is reported to Raft as progress.
 func (t *transport) sendSnapshot(p *peerNode, self raft.Peer, f raft.Frame, acceptsParts bool) error {
 	s, err := t.openStream(p, func(time.Duration) { t.addInput(raft.Input{Receiving: []raft.ID{f.To}}) })
 	if err != nil {
@@ -71,8 +69,7 @@ func (t *transport) sendSnapshot(p *peerNode, self raft.Peer, f raft.Frame, acce
 	return s.finish()
 }
 
-// encodeSnapshot returns the messages that carry a snapshot. Older versions of parking accept a snapshot only in a
-// single message.
+// encodeSnapshot splits a snapshot into messages. Older versions can't reassemble parts, so they get a single message.
 func encodeSnapshot(self raft.Peer, f raft.Frame, acceptsParts bool) (all []*wire.PushRequest) {
 	if !acceptsParts {
 		m, _ := encodeMessage(self, []raft.Frame{f})
@@ -94,16 +91,16 @@ func encodeSnapshot(self raft.Peer, f raft.Frame, acceptsParts bool) (all []*wir
 	return all
 }
 
-// An assembler puts the parts of a snapshot together. It needs to keep only one snapshot, because only the leader sends
-// snapshots, one after the other.
+// An assembler reassembles a snapshot from its parts. One buffer is enough, because only the leader sends snapshots,
+// and it sends them one at a time.
 type assembler struct {
 	mu       sync.Mutex
 	transfer uint64
-	data     []byte // the parts that have arrived
+	data     []byte // the parts received so far
 }
 
-// add returns the message of a frame. If the frame has only a part of the message, add stores this part, and returns
-// nil until the last part arrives. After an error, the sender has to begin again.
+// add returns the Raft message in f. If f is only a part of one, add buffers it and returns nil until the last part
+// arrives. After an error, the sender must start over.
 func (a *assembler) add(f *wire.GroupFrame) (message []byte, err error) {
 	if f.GetSize() == 0 {
 		return f.GetMessage(), nil
@@ -120,7 +117,7 @@ func (a *assembler) add(f *wire.GroupFrame) (message []byte, err error) {
 	if f.GetTransfer() != a.transfer || f.GetOffset() != uint64(len(a.data)) {
 		return nil, errors.New("a part of a snapshot without the parts before it")
 	}
-	a.data = append(a.data, f.GetMessage()...) // grows only as data arrives, because the sender may claim any size
+	a.data = append(a.data, f.GetMessage()...) // don't preallocate, since the sender could claim any size
 	if uint64(len(a.data)) < f.GetSize() {
 		return nil, nil
 	}

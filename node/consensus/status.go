@@ -12,8 +12,8 @@ import (
 	"parking/node/event/news"
 )
 
-// Age returns the time since this node last heard from the leader. This node's copy of the lot may lack later changes.
-// If the node has just read its copy from the disk, Age returns the time since the last change in this copy.
+// Age estimates how stale the replica may be. It is the time since this node last heard from the leader, or 0 on the
+// leader. While the node is recovering from disk, it is at least the age of the replica's latest change.
 func (l *Ledger) Age() time.Duration {
 	s := l.loop.Status()
 	age := s.Silence()
@@ -27,27 +27,27 @@ func (l *Ledger) Age() time.Duration {
 
 // A Status describes the Raft group as this node sees it.
 type Status struct {
-	Leader  string // empty if there is none
+	Leader  string // "" if none is known
 	Term    uint64
-	Applied uint64 // the index of the last entry that this replica has carried out
-	// Voters leaves out a voter whose node runs again with another log, and so cannot cast its vote. It has "?" for a voter
-	// that this node has never met.
+	Applied uint64 // index of the last entry applied to the replica
+	// Voters omits any voter whose node has restarted with a different log, and so can no longer cast that vote. A
+	// voter that this node has never met appears as "?".
 	Voters   []string
-	Learners []string // these nodes copy the log, but do not vote
-	IsVoter  bool     // this process votes
-	Problem  string   // why the group accepts no requests now; empty if it accepts requests
-	Warning  string   // names the voters that Voters leaves out, unless Problem does
+	Learners []string // members that replicate the log but don't vote
+	IsVoter  bool     // whether this process is a voter
+	Problem  string   // why the group is unavailable, or "" if it is available
+	Warning  string   // lists the voters omitted from Voters; set only if Problem is empty
 
-	intact []string // the voters that may still have their logs
+	intact []string // voters that may still have their logs
 	quorum int
 
 	isJoining bool
 }
 
-// IsJoining reports whether the node doesn't take part in the group yet, but can get there without a user's help.
+// IsJoining reports whether the node has yet to join the group, but can do so without the user's help.
 func IsJoining(s Status) bool { return s.isJoining }
 
-// IsMajority reports whether the given processes include a majority of the voters, with their logs.
+// IsMajority reports whether hosts include a quorum of the voters in s, counting only those that still have their logs.
 func IsMajority(s Status, hosts []lot.Host) bool {
 	count := 0
 	for _, h := range hosts {
@@ -58,7 +58,7 @@ func IsMajority(s Status, hosts []lot.Host) bool {
 	return count >= s.quorum
 }
 
-// Describe returns the state of the group.
+// Describe returns this node's view of the group. It doesn't contact other nodes.
 func (l *Ledger) Describe() Status {
 	s := l.loop.Status()
 	d := Status{
@@ -90,11 +90,11 @@ func (l *Ledger) isJoining(s raft.Status) bool {
 	case l.transport.peerInOtherGroup() != "":
 		return s.Leader != 0 // only a leader can admit this node
 	}
-	return len(l.View.Silent()) == 0 // nobody founds a group while a silent member may have one
+	return len(l.View.Silent()) == 0 // no group is bootstrapped while an unreachable member may already have one
 }
 
-// Awaited says what this node is waiting for before it takes part in the group. It returns "" as soon as it takes part.
-// Then an operator can stop another node without danger to the lot. Later, it returns "" even if other nodes die.
+// Awaited says what this node is waiting for in order to join the group. It returns "" once the node has joined, at
+// which point an operator can safely stop another node. It keeps returning "" even if other nodes fail later.
 func (l *Ledger) Awaited() string {
 	switch s := l.loop.Status(); {
 	case s.HasJoined:
@@ -113,11 +113,10 @@ func (l *Ledger) Awaited() string {
 	return "waiting until all voters know each other"
 }
 
-// leaderlessDelay is how long a group may be without a leader before the node reports this. Most elections are much
-// shorter.
+// leaderlessDelay is how long the group must be leaderless before the user is told. Most elections finish much sooner.
 const leaderlessDelay = time.Second
 
-// reportLeader prints a line at the prompt when the group has another leader, or has lost its leader.
+// reportLeader announces each new leader, and any loss of the leader that outlasts leaderlessDelay, until ctx is done.
 func (l *Ledger) reportLeader(ctx context.Context) {
 	var reported raft.ID
 	for ctx.Err() == nil {
@@ -144,7 +143,7 @@ func (l *Ledger) reportLeader(ctx context.Context) {
 	}
 }
 
-// CheckQuorum returns a refusal if this node has no majority now. The refusal says what is missing.
+// CheckQuorum returns a user-facing error if this node currently has no quorum. The error says what is missing.
 func (l *Ledger) CheckQuorum() error {
 	if err := l.checkQuorum(); err != nil {
 		return l.explain(err)
@@ -152,7 +151,6 @@ func (l *Ledger) CheckQuorum() error {
 	return nil
 }
 
-// checkQuorum returns an error if this node has no majority now.
 func (l *Ledger) checkQuorum() error {
 	switch s := l.loop.Status(); {
 	case s.IsSuperseded:

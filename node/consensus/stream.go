@@ -11,32 +11,30 @@ import (
 )
 
 const (
-	// dialTimeout is how long a node may take to accept the connection of a lane. This takes two round trips, which can be
-	// more than a second on a slow link.
+	// dialTimeout allows for the two round trips of opening a stream, which can take over a second on a slow link.
 	dialTimeout = 3 * time.Second
-	// ackTimeout is how long a node may take to acknowledge a message.
+	// ackTimeout bounds both writing a message and waiting for its acknowledgement.
 	ackTimeout = 2 * time.Second
-	// maxInflight limits how many messages on a lane may wait for an acknowledgement.
+	// maxInflight limits the messages on a stream that are awaiting acknowledgement.
 	maxInflight = 16
 )
 
-// A raftStream carries messages to one node. It sends the next message without waiting for an answer to the last one.
-// Otherwise a request on a slow link would first wait for the answers to several heartbeats.
+// A raftStream is a connection for sending Raft messages to one peer. Messages are pipelined, or a request on a slow
+// link would have to wait for the round trips of several heartbeats.
 //
-// The other node acknowledges only the parts of a snapshot, and the messages that this node sends to describe itself.
-// This node repeats its description regularly (see scheduleDescriptions), so it soon notices a broken lane. For all other
-// messages, the algorithm in lot/raft has acknowledgements of its own.
+// The peer acknowledges only snapshot parts and the messages sent to describe this node, since Raft has its own
+// acknowledgements for everything else. Descriptions are repeated regularly (see scheduleDescriptions), so a broken
+// stream is soon noticed.
 type raftStream struct {
 	*peer.Lane
-	ctx      context.Context // ends when the lane closes; context.Cause returns the error that closed it
+	ctx      context.Context // done once the stream is closed; its cause says why
 	close    context.CancelCauseFunc
-	inflight chan time.Time // qualifier this node sent each message that still needs an acknowledgement
-	done     chan struct{}  // closes when readAcks has returned
+	inflight chan time.Time // send times of the messages awaiting acknowledgement
+	done     chan struct{}  // closed when readAcks returns
 }
 
-// sendFrames sends frames in one or more messages, and opens a lane if there is none. It does not wait for the answer,
-// so it cannot report that a message was lost on its way. isDescription means that the other node has to acknowledge
-// the description of this node.
+// sendFrames sends frames to p in one or more messages, opening a stream if necessary. If isDescription is set, p is
+// asked to acknowledge them. sendFrames doesn't wait for that, so a nil error doesn't imply delivery.
 func (t *transport) sendFrames(p *peerNode, self raft.Peer, isDescription bool, frames []raft.Frame) error {
 	if p.stream == nil || p.stream.ctx.Err() != nil {
 		s, err := t.openStream(p, func(d time.Duration) { t.setRoundTrip(p, d) })
@@ -58,7 +56,7 @@ func (t *transport) sendFrames(p *peerNode, self raft.Peer, isDescription bool, 
 	}
 }
 
-// openStream opens a lane to a node. After each answer, the lane calls report with the time since it sent the message.
+// openStream dials p. The stream calls onAck with the round-trip time of each acknowledged message.
 func (t *transport) openStream(p *peerNode, onAck func(time.Duration)) (*raftStream, error) {
 	link, ok := t.Links.Link(p.name)
 	if !ok {
@@ -79,7 +77,7 @@ func (t *transport) openStream(p *peerNode, onAck func(time.Duration)) (*raftStr
 	return s, nil
 }
 
-// push sends a message. If too many messages have no answer yet, it waits until the next answer arrives.
+// push sends m. If m needs an acknowledgement, push then blocks until there is room for it in s.inflight.
 func (s *raftStream) push(m *wire.PushRequest) error {
 	if err := s.Send(m, ackTimeout); err != nil {
 		s.close(err)
@@ -96,8 +94,8 @@ func (s *raftStream) push(m *wire.PushRequest) error {
 	}
 }
 
-// readAcks reads the answers until the lane closes. After a call of finish, it returns as soon as all messages have
-// an answer. If an answer does not come in time, readAcks closes the lane.
+// readAcks reads acknowledgements until the stream is closed, or until finish has been called and none are outstanding.
+// It closes the stream if one times out.
 func (s *raftStream) readAcks(onAck func(time.Duration)) {
 	for {
 		select {
@@ -116,7 +114,7 @@ func (s *raftStream) readAcks(onAck func(time.Duration)) {
 	}
 }
 
-// finish waits for the answers to all messages, and closes the lane. It returns an error if an answer is missing.
+// finish waits for the outstanding acknowledgements and closes the stream. It returns an error if any is missing.
 func (s *raftStream) finish() error {
 	close(s.inflight)
 	<-s.done

@@ -18,23 +18,24 @@ import (
 )
 
 const (
-	// maxQueueLength limits the messages that wait for one node. Further messages get lost, and the Raft algorithm repeats
-	// them.
+	// maxQueueLength limits the frames queued for one peer. Further frames are dropped, and Raft retransmits them.
 	maxQueueLength = 4096
-	// targetMessageSize is the size in bytes at which a message to another node is full. Further frames go into the next
-	// message.
+	// targetMessageSize is the size in bytes at which encodeMessage stops adding frames to a message.
 	targetMessageSize = 1 << 20
-	// describeInterval is how often a node describes itself to the others, even if nothing has changed.
+	// describeInterval is how often a node repeats its description when nothing has changed.
 	describeInterval = 300 * time.Millisecond
-	// learnersPerInterval limits the nodes without a vote that get such a repetition. Otherwise the repetitions of 30 idle
-	// nodes would be 3,000 messages per second.
+	// learnersPerInterval limits how many non-voters get each repeated description. Without it, 30 idle nodes would
+	// exchange 3,000 messages per second.
 	learnersPerInterval = 5
-	// retryDelay is the pause after a failed attempt to send a message.
+	// retryDelay is the backoff after a failed send.
 	retryDelay = 20 * time.Millisecond
 )
 
-// transport sends the messages of the group over the encrypted connections between the nodes (see peer.Lane). So injected
-// faults affect these messages, and only nodes with the cookie can send them.
+// transport carries Raft messages over the nodes' TLS connections (see peer.Lane), so they are subject to injected
+// faults and only nodes with the cookie can send them.
+//
+// Raft addresses members by ID, but the cluster knows nodes by name. To link the two, each node sends its peers a
+// description of itself, a raft.Peer, along with its messages.
 type transport struct {
 	Config
 	addInput func(raft.Input)
@@ -43,35 +44,35 @@ type transport struct {
 
 	mu           sync.Mutex
 	self         raft.Peer
-	nodes        map[string]*peerNode // the other live nodes, by name
-	absentPeers  map[string]raft.Peer // the descriptions of nodes that this node does not see as alive
-	silentNodes  map[string]bool      // the nodes that this node has lost without a sign that their processes have ended
-	memberNames  map[raft.ID]string   // the names of all present and former members
-	endedMembers map[raft.ID]bool     // the members that have certainly ended, and have lost their log
-	hasDisk      map[raft.ID]bool     // whether a member stores its log; no entry until it has described itself
-	unsavedNames []disk.Record        // the entries of memberNames that the journal lacks
+	nodes        map[string]*peerNode // live peers, by name
+	absentPeers  map[string]raft.Peer // descriptions of peers that aren't currently considered alive
+	silentNodes  map[string]bool      // true for peers that failed with no sign that their process exited
+	memberNames  map[raft.ID]string   // includes former members
+	endedMembers map[raft.ID]bool     // members known to be gone for good, along with their logs
+	hasDisk      map[raft.ID]bool     // no entry until the member has described itself
+	unsavedNames []disk.Record        // changes to memberNames not yet in the journal
 
-	acceptsParts map[raft.ID]bool // the members that can put a snapshot together from its parts
+	acceptsParts map[raft.ID]bool // members that can reassemble a snapshot from parts
 	incoming     assembler
 }
 
-// A peerNode is what the network knows about another live node.
+// A peerNode holds the transport's state for one live peer.
 type peerNode struct {
 	name         string
-	peer         raft.Peer // the latest description that the node has sent; zero before the first
+	peer         raft.Peer // latest description; zero until the first arrives
 	queue        []raft.Frame
-	roundTrip    time.Duration // the latest time between a message to the node and its answer
-	ackedAt      time.Time     // qualifier the latest answer arrived
-	scheduledAt  time.Time     // qualifier scheduleDescriptions last chose the node
-	mustDescribe bool          // this node must describe itself to the other node, even if queue is empty
+	roundTrip    time.Duration // measured at the latest acknowledgement
+	ackedAt      time.Time
+	scheduledAt  time.Time // when scheduleDescriptions last picked this peer
+	mustDescribe bool      // send our description even if queue is empty
 	isSending    bool
-	stream       *raftStream // nil before the first message; only sendQueue uses it
+	stream       *raftStream // opened lazily; owned by sendQueue
 	ctx          context.Context
-	stop         context.CancelFunc // ends ctx, which also closes the lane
+	stop         context.CancelFunc // cancels ctx, which closes the stream
 
-	snapshot          *raft.Frame // the next snapshot to send, or nil
+	snapshot          *raft.Frame // next snapshot to send, or nil
 	isSendingSnapshot bool
-	warnedAbout       raft.ID // the latest process for which this node has logged that its version is too old
+	warnedAbout       raft.ID // last member logged as too old to receive a snapshot
 }
 
 // hasPending reports whether sendQueue has anything to send. The caller must hold the transport's mutex.
@@ -90,8 +91,8 @@ func newTransport(c Config) *transport {
 	}
 }
 
-// start begins to watch which nodes are alive. Until ctx ends, it calls add to pass each change on to the Raft
-// algorithm. While nothing changes, this node repeats its description after each describeInterval.
+// start launches a goroutine that reports membership changes to Raft through add until ctx is done. While nothing
+// changes, it repeats this node's description every describeInterval.
 func (t *transport) start(ctx context.Context, add func(raft.Input), status func() raft.Status) {
 	t.mu.Lock()
 	t.ctx = ctx
@@ -112,12 +113,12 @@ func (t *transport) start(ctx context.Context, add func(raft.Input), status func
 	})
 }
 
-// updateNodes stores the names of the live nodes, and informs the Raft algorithm which nodes have come or gone.
+// updateNodes reconciles t.nodes with names, the live peers, and tells Raft which have come and gone.
 func (t *transport) updateNodes(names []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ctx == nil || t.ctx.Err() != nil {
-		return // Run has not begun yet, or has ended
+		return // not started yet, or already stopped
 	}
 	var lost, ended []raft.ID
 	for name, p := range t.nodes {
@@ -131,7 +132,7 @@ func (t *transport) updateNodes(names []string) {
 			if hasExited && !p.peer.HasDisk {
 				t.endedMembers[p.peer.ID] = true
 				ended = append(ended, p.peer.ID)
-			} else { // the member may come back, because it has a disk, or because only the network has failed
+			} else { // it has a disk or may only be partitioned, so it may come back
 				t.absentPeers[name] = p.peer
 			}
 		}
@@ -140,7 +141,7 @@ func (t *transport) updateNodes(names []string) {
 		_, wasLost := t.silentNodes[m.Name]
 		isSilent := m.Status == member.Failed && m.Reason == ""
 		if isSilent && !wasLost {
-			t.silentNodes[m.Name] = true // it has been behind a cut since this node started
+			t.silentNodes[m.Name] = true // unreachable ever since this node started
 		}
 	}
 	hasStranger := false
@@ -157,8 +158,8 @@ func (t *transport) updateNodes(names []string) {
 	t.addInput(raft.Input{Peers: t.peers(), Lost: lost, Ended: ended, HasStranger: hasStranger})
 }
 
-// scheduleDescriptions makes this node describe itself again, because the others may not have received the last
-// description. All voters get it, because their answers show whether a majority is in reach. The learners take turns.
+// scheduleDescriptions resends this node's description, in case it was lost. Every voter gets it, because their
+// acknowledgements show whether a quorum is reachable. Non-voters take turns.
 func (t *transport) scheduleDescriptions(voters []raft.ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -177,7 +178,8 @@ func (t *transport) scheduleDescriptions(voters []raft.ID) {
 	}
 }
 
-// peers returns the nodes that have described themselves. The caller must hold t.mu.
+// peers returns the known descriptions of the live peers, sorted by ID. The result is never nil, which raft.Input would
+// take to mean "unchanged". The caller must hold t.mu.
 func (t *transport) peers() []raft.Peer {
 	all := []raft.Peer{}
 	for _, p := range t.nodes {
@@ -189,7 +191,7 @@ func (t *transport) peers() []raft.Peer {
 	return all
 }
 
-// setRoundTrip stores the time between a message to a node and its answer.
+// setRoundTrip records an acknowledgement from p that took d, and tells Raft the slowest round trip among all peers.
 func (t *transport) setRoundTrip(p *peerNode, d time.Duration) {
 	t.mu.Lock()
 	p.roundTrip = d
@@ -199,7 +201,6 @@ func (t *transport) setRoundTrip(p *peerNode, d time.Duration) {
 	t.addInput(raft.Input{RoundTrip: slowest})
 }
 
-// slowestLink returns the live node whose answers take longest, and how long they take.
 func (t *transport) slowestLink() (name string, roundTrip time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -211,7 +212,7 @@ func (t *transport) slowestLink() (name string, roundTrip time.Duration) {
 	return name, roundTrip
 }
 
-// slowestDisk returns the live node whose syncs take longest, and how long they take. This may be this node.
+// slowestDisk returns the live node with the highest fsync latency, which may be this one.
 func (t *transport) slowestDisk() (name string, syncTime time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -224,14 +225,14 @@ func (t *transport) slowestDisk() (name string, syncTime time.Duration) {
 	return name, syncTime
 }
 
-// rttWithFsync returns how long a message, a sync and the answer take on the slowest link and the slowest disk.
+// rttWithFsync estimates the worst-case time to replicate an entry: the slowest round trip plus the slowest fsync.
 func (t *transport) rttWithFsync() time.Duration {
 	_, roundTrip := t.slowestLink()
 	_, syncTime := t.slowestDisk()
 	return roundTrip + syncTime
 }
 
-// areOthersLeaving reports whether all other live nodes are about to end.
+// areOthersLeaving reports whether every live peer is leaving. It is true if there are none.
 func (t *transport) areOthersLeaving() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -243,7 +244,8 @@ func (t *transport) areOthersLeaving() bool {
 	return true
 }
 
-// send puts messages of this node into the queues of their receivers. It does not block.
+// send queues frames for their recipients without blocking, and drops those whose recipient isn't a live peer. If self
+// has changed, every peer is sent the new description.
 func (t *transport) send(self raft.Peer, frames []raft.Frame) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -265,8 +267,8 @@ func (t *transport) send(self raft.Peer, frames []raft.Frame) {
 	}
 }
 
-// startSending starts the goroutines that send the queued messages and the snapshot to a node, if there is something to
-// send and they are not running yet. The caller must hold t.mu.
+// startSending starts sendQueue and sendSnapshots for p if they have work and aren't already running. The caller must
+// hold t.mu.
 func (t *transport) startSending(p *peerNode) {
 	if !p.isSending && p.hasPending() && t.self.ID != 0 {
 		p.isSending = true
@@ -278,8 +280,7 @@ func (t *transport) startSending(p *peerNode) {
 	}
 }
 
-// sendQueue sends the queued messages to a node, and describes this node if o.mustDescribe is set. It returns when
-// nothing is left to send, or when the other node has gone.
+// sendQueue drains p's queue, and returns when nothing is pending or p is gone. Frames that fail to send are dropped.
 func (t *transport) sendQueue(p *peerNode) {
 	for {
 		t.mu.Lock()
@@ -300,13 +301,14 @@ func (t *transport) sendQueue(p *peerNode) {
 		}
 		t.Log.Debug("the group's messages did not arrive", "peer", p.name, "err", err)
 		t.mu.Lock()
-		p.mustDescribe = true // the node may lack the latest description
+		p.mustDescribe = true // the description may have been lost too
 		t.mu.Unlock()
 		wait.For(p.ctx, retryDelay)
 	}
 }
 
-// Receive handles a message from another node.
+// Receive passes a peer's Raft messages and description to the Raft loop, without waiting for them to be processed. Any
+// message also counts as evidence that the peer is alive.
 func (l *Ledger) Receive(ctx context.Context, m *wire.PushRequest) error {
 	caller := peer.Caller(ctx)
 	w := m.GetGroup()
@@ -318,7 +320,7 @@ func (l *Ledger) Receive(ctx context.Context, m *wire.PushRequest) error {
 			return err
 		}
 		if message == nil {
-			continue // the other parts of the snapshot will follow
+			continue // the snapshot is still incomplete
 		}
 		frame := raft.Frame{To: f.GetTo(), Group: raft.GroupID(f.GetGroup()), HasServed: f.GetHasServed()}
 		if err := frame.Decode(message); err != nil {
@@ -337,9 +339,9 @@ func (l *Ledger) Receive(ctx context.Context, m *wire.PushRequest) error {
 	return nil
 }
 
-// storeDescription stores how another node describes itself. If this description is new, changed has the descriptions
-// of all peers, and otherwise it is nil. If the node has a new ID, the member with the old ID does not exist any more,
-// and ended has this old ID.
+// storeDescription records a peer's description. If it differs from the previous one, changed holds the descriptions of
+// all live peers, and otherwise it is nil. A node that reports a new ID has given up its earlier ones, which are
+// returned in ended.
 func (t *transport) storeDescription(from string, s *wire.GroupMember) (changed []raft.Peer, ended []raft.ID) {
 	peer := raft.Peer{
 		ID:           s.GetId(),
@@ -366,7 +368,7 @@ func (t *transport) storeDescription(from string, s *wire.GroupMember) (changed 
 	if before == peer {
 		return nil, nil
 	}
-	if peer.HasDisk { // an old ID comes back if the node has run without its disk in between
+	if peer.HasDisk { // an old ID comes back if the node ran without its disk in between
 		delete(t.endedMembers, peer.ID)
 	}
 	for id, name := range t.memberNames {
@@ -383,8 +385,8 @@ func (t *transport) storeDescription(from string, s *wire.GroupMember) (changed 
 	return t.peers(), ended
 }
 
-// encodeMessage returns a message that describes this node and has the first frames. It also returns the frames that
-// did not fit.
+// encodeMessage packs this node's description and a prefix of frames into one message, and returns the frames that
+// didn't fit.
 func encodeMessage(self raft.Peer, frames []raft.Frame) (m *wire.PushRequest, rest []raft.Frame) {
 	w := &wire.GroupMessage{Sender: &wire.GroupMember{
 		Id:           self.ID,
@@ -410,16 +412,16 @@ func encodeMessage(self raft.Peer, frames []raft.Frame) (m *wire.PushRequest, re
 	return &wire.PushRequest{Group: w}, frames
 }
 
-// memberName returns the name of a member, or "" if this node does not know the ID.
+// memberName returns "" if id is unknown.
 func (t *transport) memberName(id raft.ID) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.memberNames[id]
 }
 
-// names returns the names of members, sorted.
+// names returns the members' names in sorted order, with "?" for each unknown ID.
 func (t *transport) names(ids []raft.ID) []string {
-	names := []string{} // not nil, which JSON would encode as null and not as a list
+	names := []string{} // non-nil, so that JSON encodes it as [] rather than null
 	for _, id := range ids {
 		names = append(names, cmp.Or(t.memberName(id), "?"))
 	}
@@ -427,8 +429,8 @@ func (t *transport) names(ids []raft.ID) []string {
 	return names
 }
 
-// peerInOtherGroup returns the name of a live node whose group has begun to accept commands, and is not the group of this
-// node. It returns "" if there is none. If there are several such groups, it chooses a node of the one that prevails.
+// peerInOtherGroup returns the name of a live peer that holds a lot which this node doesn't share, or "" if there is
+// none. If there are several, it picks one from the highest-ranking group, breaking ties by name.
 func (t *transport) peerInOtherGroup() (name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -8,32 +8,32 @@ import (
 	"parking/lot/raft"
 )
 
-// maxAckInterval is the longest time between two answers of a voter that this node reaches. Each description gets an
-// answer, so this node notices a partition before it loses its leader, and seconds before Serf does.
+// maxAckInterval is how recently a voter must have acknowledged a message to count as reachable. Descriptions are
+// acknowledged regularly, so this detects a partition before the node loses its leader, and seconds before Serf does.
 const maxAckInterval = describeInterval + 200*time.Millisecond
 
-// A voterStatus says what has become of some voters, as far as this node knows. The lists have sorted names.
+// A voterStatus classifies a set of voters by what this node knows about them, in order to explain why there is no
+// quorum. The lists hold sorted node names.
 type voterStatus struct {
 	voters        int
-	reachable     int      // this node counts, too
-	ended         []string // these have lost their logs, or their nodes run with other logs now
-	restarted     []string // those of ended whose nodes run with other logs now
-	down          []string // this node has seen their processes end, or has not met them since it started
-	inMemory      []string // those of ended and down that ran without a disk
-	isDiskUnknown bool     // this node can't tell whether all of ended and down had a disk
-	silent        []string // these may run behind a partition
-	unknown       int      // this node knows not even the names of these, because it has joined after their end
-	informant     string   // a voter that answers, and may know more; if possible, one that lists other voters
-	disagrees     bool     // informant lists other voters than this node
-	qualifier     string   // completes the rule, if these voters count only for a while
+	reachable     int      // includes this node, if it is a voter
+	ended         []string // lost their logs, or restarted with different ones
+	restarted     []string // subset of ended that is running with a different log
+	down          []string // seen to exit, or not seen since this node started
+	inMemory      []string // subset of ended and down that had no disk
+	isDiskUnknown bool     // for some of ended and down, we can't tell whether they had a disk
+	silent        []string // not responding, but possibly just partitioned
+	unknown       int      // voters whose names we never learned, because they were gone before we joined
+	informant     string   // a reachable voter that may know more, preferably one that disagrees
+	disagrees     bool     // informant has a different set of voters
+	qualifier     string   // appended to the rule if these are the outgoing voters
 }
 
 func (vs voterStatus) quorum() int { return vs.voters/2 + 1 }
 
-// quorumLost reports whether the voters that still have their logs are no majority.
+// quorumLost reports whether too few voters still have their logs to form a quorum.
 func (vs voterStatus) quorumLost() bool { return vs.voters-len(vs.ended) < vs.quorum() }
 
-// without returns the names that are not in except.
 func without(names, except []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(except, name) })
 }
@@ -42,7 +42,6 @@ func (vs voterStatus) rule() string {
 	return fmt.Sprintf("%d of %d voters must agree%s", vs.quorum(), vs.voters, vs.qualifier)
 }
 
-// classifyVoters returns what has become of the voters.
 func (t *transport) classifyVoters(voters []raft.ID) voterStatus {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -84,7 +83,8 @@ func (t *transport) classifyVoters(voters []raft.ID) voterStatus {
 	return vs
 }
 
-// unheard returns the members that may run, but have not told this node whether they have a group.
+// unheard returns the members that may be running but haven't described themselves, and so may belong to a group that
+// this node doesn't know about.
 func (t *transport) unheard() []string {
 	names := append(t.View.Silent(), t.View.Others()...)
 	t.mu.Lock()
@@ -92,7 +92,8 @@ func (t *transport) unheard() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return t.nodes[name] != nil && t.nodes[name].peer.ID != 0 })
 }
 
-// isReplaced reports whether the node of a member runs with another log now. The caller must hold t.mu.
+// isReplaced reports whether the node that was member id is now running with a different ID and log. The caller must
+// hold t.mu.
 func (t *transport) isReplaced(id raft.ID) bool {
 	name := t.memberNames[id]
 	current := t.self.ID
@@ -104,7 +105,7 @@ func (t *transport) isReplaced(id raft.ID) bool {
 	return current != 0 && current != id
 }
 
-// currentNames is like names, but leaves out the members that are replaced. So a name stands for the node that runs now.
+// currentNames is like names but omits replaced members, so that each name refers to the node's current process.
 func (t *transport) currentNames(ids []raft.ID) []string {
 	t.mu.Lock()
 	ids = slices.DeleteFunc(slices.Clone(ids), t.isReplaced)
