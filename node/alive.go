@@ -11,9 +11,9 @@ import (
 	"parking/lot/crdt"
 )
 
-// Alive returns nil if the parts of this node respond before ctx ends: its replica, its gates and, once it is ready,
-// its view of the members. Otherwise the error names the part that is stuck. The network does not matter: a node
-// that is cut off from all others is alive. Alive may be called before Run.
+// Alive is a liveness probe. It returns nil if the replica, the gates and, once the node is ready, the membership view
+// all respond before ctx is done. Otherwise the error says which is stuck, or that the node has stopped. A node that is
+// partitioned from all its peers is still alive. Alive may be called before [Node.Run].
 func (n *Node) Alive(ctx context.Context) error {
 	select {
 	case <-n.Done():
@@ -32,14 +32,14 @@ func (n *Node) Alive(ctx context.Context) error {
 	})
 }
 
-// A livenessCheck calls the parts of a node to see whether they respond. Concurrent callers of run share these calls,
-// so a stuck part blocks only one goroutine.
+// A livenessCheck coalesces concurrent probes, so that a deadlock ties up one goroutine rather than one per probe.
 type livenessCheck struct {
 	running singleflight.Group
-	pending atomic.Value // the name of the part for which run waits
+	pending atomic.Value // name of the component being probed
 }
 
-// run returns when callParts returns, or when ctx ends. callParts calls begin before it calls a part.
+// run waits until callParts returns or ctx is done. callParts must call begin with each component's name before probing
+// it, so that a timeout can say which is stuck.
 func (c *livenessCheck) run(ctx context.Context, callParts func(begin func(part string))) error {
 	answered := c.running.DoChan("", func() (any, error) {
 		callParts(func(part string) { c.pending.Store(part) })

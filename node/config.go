@@ -23,64 +23,63 @@ import (
 	"parking/node/member"
 )
 
-// The kinds of ledger. Ledger is the default.
+// Values for [Config.Ledger]. Ledger, the CRDT ledger, is the default.
 const (
 	Ledger     = replica.DefaultLedger
 	RaftLedger = consensus.Name
 )
 
-// If Run returns one of these errors, the caller can try again: after a NameTakenError with another name, and after an
-// UnreachableError with the same configuration.
+// [Node.Run] returns these errors when a new attempt may succeed: under another name after a NameTakenError, or with
+// the same configuration after an UnreachableError.
 type (
 	NameTakenError   = join.NameTakenError
 	UnreachableError = join.UnreachableError
 )
 
-// A Config configures a node. Start with DefaultConfig.
+// A Config configures a node. Start from [DefaultConfig].
 type Config struct {
 	Name    string       // unique in the cluster
-	Cluster string       // the cluster's name; this node refuses nodes of other clusters
-	Keys    *cookie.Keys // computed from the cookie; equal on all nodes of the cluster
+	Cluster string       // nodes of other clusters are rejected
+	Keys    *cookie.Keys // derived from the cookie, the cluster's shared secret
 
-	Network   member.Transport // New takes ownership of it
-	Directory Directory        // lists the nodes of this host; nil: this node does not use such a list
-	Apart     bool             // this node does not join the nodes that Directory lists
-	Vault     CookieStore      // saves a rotated cookie for the next start; nil: the caller must save it
-	History   history.Archive  // stores the histories of this host's nodes; nil: this node has no history
-	Data      disk.FS          // keeps the lot for the next start, for example a disk.Dir; nil: the lot is only in memory
-	Join      []string         // HOST:PORT of nodes to join
-	MustJoin  bool             // Run fails if a node in Join cannot be reached
-	Lookup    join.Lookup      // resolves the host names in Join; nil: the system's resolver
-	Seeds     Seeds            // lists more nodes to join; nil: none
+	Network   member.Transport // [New] takes ownership of it
+	Directory Directory        // if non-nil, discovers other nodes on this host
+	Apart     bool             // don't join the nodes in Directory
+	Vault     CookieStore      // saves a rotated cookie for the next start; if nil, the caller must save it
+	History   history.Archive  // stores the histories of this host's nodes; if nil, none is recorded
+	Data      disk.FS          // persists the lot, usually in a [disk.Dir]; if nil, it is kept only in memory
+	Join      []string         // HOST:PORT addresses of nodes to join
+	MustJoin  bool             // make Run fail if a node in Join is unreachable
+	Lookup    join.Lookup      // resolves host names in Join; if nil, the system's resolver is used
+	Seeds     Seeds            // if non-nil, supplies more nodes to join
 
-	Gates  Setting // the number of gates, if this node is the cluster's first
-	Spaces Setting // the number of spaces, if this node is the cluster's first
+	Gates  Setting // number of gates, if this node bootstraps the lot
+	Spaces Setting // number of spaces, if this node bootstraps the lot
 
-	Ledger   string        // "crdt", which is the default, or "raft"; equal on all nodes of the cluster
-	Push     Push          // how this node sends its changes to the other nodes
-	Profile  Profile       // the kind of network between the nodes
-	Ack      int           // the number of other nodes that must confirm a write, at most MaxAck
-	Gossip   time.Duration // the interval between rounds of gossip; 0: the default of Profile
-	Pull     time.Duration // the mean interval between pulls
-	NoFaults bool          // refuse kill-node and injected faults
-	Signal   Signal        // stops and continues processes; nil: this node cannot pause other nodes of its host
-	Exec     Exec          // runs the commands that users type at live pages; nil: this node refuses them
-	Page     func() string // returns the address of this node's live page, or ""; nil: this node has no page
-	Die      func()        // ends the process without leaving the cluster; must not return
-	KeyLog   io.Writer     // gets the TLS secrets of the connections that faults can affect, as tls.Config.KeyLogWriter does; may be nil
+	Ledger   string        // "crdt" (the default) or "raft"; must be the same on all nodes
+	Push     Push          // how mutations are sent to peers
+	Profile  Profile       // the kind of network to tune for
+	Ack      int           // number of peers that must acknowledge a write, at most [MaxAck]
+	Gossip   time.Duration // gossip interval; if zero, Profile decides
+	Pull     time.Duration // mean interval between anti-entropy pulls
+	NoFaults bool          // refuse kill-node and fault injection
+	Signal   Signal        // if nil, this node can't pause other nodes on its host
+	Exec     Exec          // runs commands typed on a live page; if nil, they are refused
+	Page     func() string // if non-nil, returns the live page's address, or "" if there is none
+	Die      func()        // exits the process without leaving the cluster; must not return
+	KeyLog   io.Writer     // optional [crypto/tls.Config.KeyLogWriter] for outgoing connections that are subject to faults
 	Now      func() time.Time
-	Rand     *rand.Rand // New takes ownership of it
+	Rand     *rand.Rand // [New] takes ownership of it
 	Log      *slog.Logger
 
 	sizes private.Sizes
 }
 
-// CheckLedger returns an error unless name is a kind of ledger.
+// CheckLedger returns an error unless name is a valid [Config.Ledger].
 func CheckLedger(name string) error {
 	return checkName("ledger", name, replica.DefaultLedger, consensus.Name)
 }
 
-// checkName returns an error unless name is one of the two valid names.
 func checkName[S ~string](what string, name, valid, other S) error {
 	if name == valid || name == other {
 		return nil
@@ -88,7 +87,7 @@ func checkName[S ~string](what string, name, valid, other S) error {
 	return lot.Refuse(lot.Usage, "the %s %.40q is not %s or %s", what, name, valid, other)
 }
 
-// The configuration uses these types. The packages core, join and member declare them.
+// These aliases let callers fill in a [Config] without importing core, join or member.
 type (
 	Seeds   = join.Seeds
 	Push    = core.Push
@@ -98,10 +97,10 @@ type (
 
 // The values of Push and Profile.
 const (
-	Gossip = core.Gossip   // as Serf user events
-	Fanout = core.Fanout   // directly to each node; the same as Gossip if the cluster has more than 33 nodes
-	Laptop = member.Laptop // nodes of one host
-	LAN    = member.LAN    // nodes of several hosts or pods
+	Gossip = core.Gossip   // broadcast as Serf user events
+	Fanout = core.Fanout   // send directly to each peer; falls back to Gossip above 33 nodes
+	Laptop = member.Laptop // all nodes on one host
+	LAN    = member.LAN    // nodes on several hosts or pods
 )
 
 // ParsePush returns the Push with that name, or an error that lists the valid names.
@@ -114,17 +113,18 @@ func ParseProfile(s string) (Profile, error) {
 	return Profile(s), checkName("profile", Profile(s), Laptop, LAN)
 }
 
-// MaxAck is the largest number of other nodes that a write can wait for.
+// MaxAck is the maximum number of acknowledgements that a write can wait for.
 const MaxAck = replica.MaxAcks
 
-// CheckAck returns an error unless n is from 0 to MaxAck.
+// CheckAck returns an error unless 0 <= n <= [MaxAck].
 func CheckAck(n int) error { return replica.CheckAcks(n) }
 
-// WithAck returns a context for writes that wait until the given number of other nodes has confirmed them. It
-// overrides Config.Ack.
+// WithAck returns a context that makes writes wait for acknowledgements from the given number of peers, overriding
+// [Config.Ack].
 func WithAck(ctx context.Context, others int) context.Context { return core.WithAck(ctx, others) }
 
-// DefaultConfig returns the default configuration. The caller must still set Name, Keys, Network and Rand.
+// DefaultConfig returns the default configuration. The caller must still set Name, Keys, Network and Rand. The default
+// Die panics.
 func DefaultConfig() Config {
 	c := core.DefaultConfig()
 	return Config{
@@ -141,8 +141,8 @@ func DefaultConfig() Config {
 	}
 }
 
-// coreConfig returns the configuration of the core. Config repeats the fields of core.Config instead of embedding them,
-// so that other programs can write a Config as one literal.
+// coreConfig converts c to a core.Config. Config repeats those fields instead of embedding them so that callers can
+// write it as one flat literal.
 func (c *Config) coreConfig() core.Config {
 	coreCfg := core.Config{
 		Name:    c.Name,
@@ -183,23 +183,22 @@ func (c *Config) closeNetwork() {
 	}
 }
 
-// A Directory lists the nodes of this host that belong to the same cluster, also while their cookie changes. If it
-// also implements fault.Board and fault.Processes, these nodes share their pauses.
+// A Directory discovers the cluster's nodes on this host, even during a cookie rotation. If it also implements
+// [fault.Board] and [fault.Processes], those nodes share their records of paused processes.
 type Directory interface {
 	join.Directory
-	// Accept sets the fingerprints of the cookies that this node accepts. The directory lists this node under the first
-	// fingerprint. A node with any of these cookies is a neighbour. The directory also warns each node that starts with a
-	// cookie from the list retired.
+	// Accept sets the fingerprints of the cookies that this node accepts. The node is listed under the first, and nodes
+	// with any of them are its neighbours. A node that starts with one of the retired cookies gets a warning.
 	Accept(fingerprints, retired []string) error
 }
 
-// Signal stops or continues the process of another node on this host.
+// Signal suspends another node's process on this host if stop is true, and otherwise resumes it.
 type Signal func(pid int, stop bool) error
 
 // A Neighbour is another node on this host.
 type Neighbour = cluster.Neighbour
 
-// The methods that change the cookie use these types. Package rotation declares them.
+// Types for cookie rotation. See package [rotation].
 type (
 	Cookie   = rotation.Cookie
 	Rotation = rotation.Result
@@ -209,15 +208,15 @@ type (
 	Vault       = CookieStore // Deprecated: use CookieStore.
 )
 
-// The methods that inject and heal faults use these types. Package fault declares them.
+// Types for fault injection. See package [fault].
 type (
 	Selection  = fault.Selection
 	FaultState = fault.ActiveFault
 )
 
-// WithKeep returns a context in which Inject and Partition make a fault that outlives the kills, leaves and restarts of
-// its nodes, as the option --keep does.
+// WithKeep is the equivalent of --keep. Faults that Inject and Partition create with the returned context stay in force
+// when their nodes are killed, leave or restart.
 func WithKeep(ctx context.Context) context.Context { return fault.WithKeep(ctx) }
 
-// MaxPause is the longest duration of a pause.
+// MaxPause limits how long a node can be paused.
 const MaxPause = fault.MaxPause

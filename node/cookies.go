@@ -12,10 +12,8 @@ import (
 	"parking/node/core/peer"
 )
 
-// On its own, the core uses one certificate as long as it runs. The code in this file gives it a cookie.Ring instead,
-// so that the node can change its cookie while it runs.
-
-// newRing returns the certificates with which this node encrypts its connections.
+// newRing creates n.ring and returns it as the node's TLS credentials. Unlike the core's single certificate, a ring
+// lets the cookie be rotated while the node is running.
 func (n *Node) newRing(id cookie.Identity) (peer.Credentials, error) {
 	var err error
 	n.ring, err = cookie.NewRing(n.cfg.Keys, id, rand.Reader)
@@ -25,7 +23,7 @@ func (n *Node) newRing(id cookie.Identity) (peer.Credentials, error) {
 	return n.ring, err
 }
 
-// A keyLogger writes the secrets of the connections that this node dials to a log.
+// A keyLogger logs the TLS secrets of outgoing connections.
 type keyLogger struct {
 	peer.Credentials
 	log io.Writer
@@ -37,8 +35,8 @@ func (k keyLogger) Client(name string, protocols ...string) *tls.Config {
 	return config
 }
 
-// onCookiesChanged passes the cookies that this node accepts to the Serf agent and to the directory of this host. If
-// this node now uses another cookie, onCookiesChanged also renews all connections.
+// onCookiesChanged passes the accepted cookies on to Serf and the host's directory. If the node has switched to a
+// different cookie, it also reconnects to its peers.
 func (n *Node) onCookiesChanged(switched bool) {
 	var second []byte
 	if keys, _ := n.ring.Beside(); keys != nil {
@@ -53,7 +51,9 @@ func (n *Node) onCookiesChanged(switched bool) {
 		}
 	}
 	if switched {
-		n.InForce() // checking the pauses moves their notes to the new cookie, where this node finds them after a crash
+		// InForce has the side effect of filing the pause records under the new cookie, where this node will look for
+		// them after a crash.
+		n.InForce()
 		n.Life.Solve(lifecycle.Outdated)
 		n.Parts.Links.Renew()
 		n.Joiner.Reconnect()
@@ -62,16 +62,14 @@ func (n *Node) onCookiesChanged(switched bool) {
 
 var errRetired = errors.New("a rotation has replaced its cookie")
 
-// refuseRetired handles a connection from a node whose cookie the cluster has replaced. It sends the reason for the
-// refusal, and counts the refusal.
+// refuseRetired tells a peer that connects with a retired cookie why it is rejected, and counts the rejection.
 func (n *Node) refuseRetired(c *tls.Conn) {
 	if id, err := n.ring.RefuseRetired(c); err == nil {
 		n.Replicator.Refuse("connection", id.Name, errRetired)
 	}
 }
 
-// reportOtherCookie prints a notice if a failed member answers, but has another cookie than this node. The notice says
-// what the user can do.
+// reportOtherCookie tells the user what to do when a failed member is reachable again but has a different cookie.
 func (n *Node) reportOtherCookie(m cluster.Member, err error) {
 	if why, isRetired := errors.AsType[*cookie.Retirement](err); isRetired {
 		isNew := n.Life.Enter(lifecycle.Outdated, "a rotation has replaced its cookie")
@@ -80,7 +78,7 @@ func (n *Node) reportOtherCookie(m cluster.Member, err error) {
 		}
 		return
 	}
-	// One message for each member and each cookie of this node is enough.
+	// Warn once per member, and again if our own cookie changes.
 	n.Bus.NoticeOnce(m.Name+" "+n.ring.InUse().Fingerprint(), "the node at %s's address, %s, has another cookie; "+
 		"if it is %s, one side has missed a rotation: type cookie accept FILE to give one node the right cookie, "+
 		"or cookie rotate FILE for a whole side", m.Name, m.Addr, m.Name)

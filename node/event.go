@@ -8,10 +8,10 @@ import (
 // An Event is something that happened in the cluster, as this node saw it.
 type Event = news.Event
 
-// A Kind is the kind of an Event.
+// A Kind says what an [Event] is about, and so which of its fields are set.
 type Kind = news.Kind
 
-// The kinds of events. Package news documents the fields that each kind uses.
+// The kinds of event. Package [news] documents the fields that each uses.
 const (
 	NodeJoined    = news.NodeJoined
 	NodeLeft      = news.NodeLeft
@@ -31,15 +31,15 @@ const (
 	LeaderElected = news.LeaderElected
 )
 
-// A Subscription receives a node's events that happen after the call to Subscribe.
+// A Subscription is a queue of a node's events. See [Node.Subscribe].
 type Subscription = news.Follower
 
-// Subscribe returns the events that happen from now on, except those that this node's own user causes. It may be called
-// before Run.
+// Subscribe subscribes to future events, except those caused by this node's own user. It may be called before
+// [Node.Run].
 func (n *Node) Subscribe() *Subscription { return n.Follow(false) }
 
-// Follow returns the events that happen from now on. It omits those that this node's own user causes, unless own is
-// true.
+// Follow is like [Node.Subscribe], but if own is true it includes the events caused by this node's user and buffers
+// more events.
 func (n *Node) Follow(own bool) *Subscription { return n.feed.Follow(own) }
 
 // Probe returns the same bus as Events.

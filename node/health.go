@@ -10,17 +10,18 @@ import (
 	"parking/node/member"
 )
 
-// Readiness answers readiness probes. A node is ready if it has joined the nodes that it found, has their state, and is
-// not leaving. With the ledger "raft", it must also take part in the Raft group. While this node is ready, an operator
-// can restart another one. If it is not ready, the result why names what the node waits for. Readiness does not block,
-// and may be called before Run.
+// Readiness is a readiness probe. A node is ready if it has joined and synced with the peers it found and is not
+// leaving. Under Raft it must also have joined the group. While this node is ready, an operator can restart another. If
+// it isn't, why says what it is waiting for.
+//
+// Readiness does not block, and may be called before [Node.Run].
 func (n *Node) Readiness() (ready bool, why string) {
 	s := n.Life.State()
 	others := n.View.Others()
 	if len(others) > 0 {
-		s = s.Solve(lifecycle.Conflicted) // no name conflict, because live members accept this node
+		s = s.Solve(lifecycle.Conflicted) // live peers accept this node, so its name is not in conflict
 	}
-	// A node cannot finish meeting its members or catching up while it lacks the lot or its group, so those causes come first.
+	// Report a missing lot or Raft group first, since the node can't finish joining or syncing without them.
 	switch synced := s.Solve(lifecycle.Syncing); {
 	case synced.Phase() == lifecycle.Empty:
 		return false, synced.Reason() + "; " + join.AdviseOnSilence(n.Joiner)
@@ -35,33 +36,33 @@ func (n *Node) Readiness() (ready bool, why string) {
 	return s.Phase() == lifecycle.Ready, s.Reason()
 }
 
-// Gauges are the current values of one node, for its metrics.
+// Gauges is a snapshot of a node's metrics.
 type Gauges struct {
-	Ready bool // the node should get work
-	Known bool // all fields have values; while Known is false, only Ready and Faults have them
+	Ready bool // see [Node.Readiness]
+	Known bool // false during startup, when only Ready and Faults are set
 
-	// These values are equal on all nodes once the nodes have converged.
+	// These are the same on all nodes once the replicas have converged.
 	Spaces lot.Spaces
-	Gates  int    // the lot's number of gates
-	Digest uint64 // the first 48 bits of the replica's digest
+	Gates  int
+	Digest uint64 // first 48 bits of the replica's digest
 
-	// These values differ between nodes.
-	Here     int            // the number of gates that run on this node
-	Members  map[string]int // the number of members, including this node, by status
-	Lag      uint64         // how many changes this node lacks, although it has later changes of the same processes
-	Waiting  int            // the number of changes that this node still has to push to other nodes
-	Queued   int            // the number of Serf events that wait to be gossiped
-	Faults   int            // the number of active faults that this node stores
-	CanWrite bool           // the ledger takes writes at this node; false only without the majority that "raft" needs
+	// These vary from node to node.
+	Here     int            // gates running on this node
+	Members  map[string]int // number of members by status, including this node
+	Lag      uint64         // mutations missing from gaps in the version vector
+	Waiting  int            // mutations waiting to be pushed
+	Queued   int            // Serf events waiting to be gossiped
+	Faults   int            // injected faults in force on this node
+	CanWrite bool           // false only under Raft without a quorum
 	Sent     member.Traffic
 }
 
-// Statuses returns the keys of Gauges.Members: all statuses that a member can have.
+// Statuses returns every possible key of [Gauges.Members].
 func Statuses() []string {
 	return []string{string(member.Alive), string(member.Leaving), string(member.Left), string(member.Failed)}
 }
 
-// Gauges returns the current values. It may be called at any time, and locks the replica only for a moment.
+// Gauges samples the node's metrics. It may be called at any time, and holds the replica's lock only briefly.
 func (n *Node) Gauges() (g Gauges) {
 	g.Faults = len(n.InForce())
 	g.Ready, _ = n.Readiness()

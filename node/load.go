@@ -8,17 +8,19 @@ import (
 	"parking/node/lab/saved"
 )
 
-// A LoadResult says what Load has changed.
+// A LoadResult summarises a call to [Node.Load].
 type LoadResult struct {
-	Loaded  int // the number of vehicles that Load has added
-	Present int // the number of vehicles that were in the lot already; Load has not changed them
-	Dropped int // the number of conflicting entries that Load has left out, because the ledger raft cannot store them
+	Loaded  int // vehicles added
+	Present int // vehicles not added; unless Load failed, they were already in the lot
+	Dropped int // conflicting entries left out because the Raft ledger can't store them
 	Spaces  lot.Spaces
 }
 
-// Load adds saved vehicles to the lot, with the gate, the node and the time of each entry, and gives the lot its saved
-// numbers of spaces and gates. With the ledger crdt, the lot also gets conflicting entries back, and may have more
-// vehicles than spaces. With raft, Load refuses if the spaces do not suffice.
+// Load restores saved vehicles, each with its original gate, node and time of entry, and sets the number of spaces and
+// gates. Vehicles that are already in the lot are left alone.
+//
+// The CRDT ledger also restores conflicting entries, and may end up over capacity. Under Raft, Load fails if the
+// vehicles don't fit.
 func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates int) (r LoadResult, err error) {
 	if err := n.Life.Await(ctx); err != nil {
 		return r, err
@@ -60,7 +62,7 @@ func (n *Node) Load(ctx context.Context, vehicles []lot.Vehicle, spaces, gates i
 	return r, err
 }
 
-// loadSettings sets the numbers of spaces and gates, unless the lot has these numbers already.
+// loadSettings records whichever of the two settings differ from the lot's.
 func (n *Node) loadSettings(ctx context.Context, spaces, gates int) error {
 	var settings []lot.Setting
 	site := n.Ledger.Site()

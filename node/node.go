@@ -1,10 +1,12 @@
-// Package node puts the parts of a node together: the core, which is one member of a cluster, and the parts with which
-// people study and operate the cluster. These parts inject faults, record histories and check them, explain how changes
-// travelled, serve the live page, replace the cookie, run the Raft group, and keep the lot on disk.
+// Package node assembles a complete parking node. It takes a cluster member from package [core] and adds what is needed
+// to operate and study a cluster: Raft, persistence, cookie rotation, fault injection, histories and their verdicts,
+// tracing, and the live page's event stream.
 //
-// New starts nothing. Run works until its context ends, and returns when everything that it started has stopped. The
-// caller provides the network, the directory and the random source, so that the same code runs on a real network and,
-// in tests, on a network in memory with virtual time.
+// [New] starts nothing, and [Node.Run] runs the node until its context is done. The caller supplies the network, the
+// directory and the random source, so the same code runs on a real network and, in tests, on a simulated one in virtual
+// time.
+//
+// Start with node.go, then read wiring.go to see how the parts are connected.
 package node
 
 import (
@@ -24,15 +26,15 @@ import (
 	"parking/node/lab/watch"
 )
 
-// A Node is one member of a cluster. Its methods are safe for concurrent use. Methods that change something or call
-// other nodes first block until the node is ready.
+// A Node is one member of a cluster. Its methods are safe for concurrent use. Those that change state or contact other
+// nodes block until the node is ready.
 type Node struct {
 	*core.Node
 	*faults
 	*rotations
 	*inspector
 	cfg        Config
-	ring       *cookie.Ring      // the cookies that the node accepts
+	ring       *cookie.Ring      // the accepted cookies
 	raftLedger *consensus.Ledger // nil unless Config.Ledger is "raft"
 	storage    *storage          // nil without Config.Data
 	auditor    *audit.Auditor
@@ -43,15 +45,15 @@ type Node struct {
 	reporter   *reporter
 }
 
-// Node embeds these controllers, so that their methods are methods of Node.
+// These aliases let Node embed the types, and so gain their methods, without exporting the fields.
 type (
 	faults    = fault.Controller
 	rotations = rotation.Controller
 	inspector = inspect.Inspector
 )
 
-// New returns a node that has not started. It reads the lot from cfg.Data, if there is one. New takes ownership of
-// cfg.Network, even if it returns an error.
+// New returns a node that is ready to [Node.Run], having recovered the lot from cfg.Data if that is set. It takes
+// ownership of cfg.Network even if it returns an error.
 func New(cfg Config) (*Node, error) {
 	cfg.Ledger = cmp.Or(cfg.Ledger, Ledger)
 	if cfg.Lookup == nil {
@@ -77,14 +79,15 @@ func New(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// Run joins the cluster and stays in it until ctx ends. Then it hands the gates over and leaves, which takes a few
-// seconds at most. Run returns when everything that it started has stopped, except for a sync that hangs. If the node
-// cannot start, the error says in one line why, and what the user can do.
+// Run joins the cluster and serves until ctx is done. It then hands over its gates and leaves, which takes a few
+// seconds at most. Run waits for all its goroutines, except one that is stuck in an fsync. If the node can't start, the
+// error is one line that tells the user why and what to do.
 func (n *Node) Run(ctx context.Context) error {
 	defer n.feed.Close()
 	n.auditor.OpenHistory(n.Bus)
 	defer n.auditor.Close()
-	// The pauses that this node has begun end when it begins to leave. Everything else ends when it has left.
+	// The fault controller stops, resuming any processes it has paused, as soon as the node starts to leave. Everything
+	// else keeps running until the node has left.
 	work, stop := context.WithCancel(context.WithoutCancel(ctx))
 	leaving, stopFaults := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -102,7 +105,7 @@ func (n *Node) Run(ctx context.Context) error {
 	return n.Node.Run(ctx)
 }
 
-// Err returns the error that has ended the node, or nil while the node runs without an error.
+// Err returns the error that stopped the node or is stopping it, or nil if there is none.
 func (n *Node) Err() error {
 	if n.storage != nil {
 		return cmp.Or(n.storage.journal.Err(), n.Life.Err())
@@ -110,7 +113,7 @@ func (n *Node) Err() error {
 	return n.Life.Err()
 }
 
-// isDegraded reports whether this node may need long to claim a gate or to take a change: see history.Hindered.
+// isDegraded reports whether this node may be slow to claim a gate or accept a write. See [history.Hindered].
 func (n *Node) isDegraded() bool {
 	if !n.Life.IsReady() || n.Joiner.IsJoining() {
 		return true
@@ -121,7 +124,7 @@ func (n *Node) isDegraded() bool {
 	return !n.raftLedger.HasQuorum() || n.raftLedger.IsSlow()
 }
 
-// direct returns a fault.Direct, whose calls to other nodes ignore injected faults.
+// direct returns a dialler that bypasses injected faults.
 func (n *Node) direct() fault.Direct {
 	return fault.Direct{Network: n.cfg.Network, Credentials: n.ring}
 }

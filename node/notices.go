@@ -10,14 +10,14 @@ import (
 	"parking/node/event"
 )
 
-// A reporter tells people what their node has found in the cluster: settings that override those from the command line,
-// and gates that move after the node has joined.
+// A reporter tells the user when gates change owners, and when the cluster's settings override those from the command
+// line.
 type reporter struct {
 	node           *Node
-	holdingsAtJoin gates.Holdings // does not change once the node is ready
+	holdingsAtJoin gates.Holdings // read-only once the node is ready
 
 	mu                 sync.Mutex
-	unreportedSettings []lot.Setting // settings from the command line that are not reported yet
+	unreportedSettings []lot.Setting // given on the command line, and not yet reported as overridden
 }
 
 func newReporter(n *Node, settings []lot.Setting) *reporter {
@@ -36,7 +36,6 @@ func newReporter(n *Node, settings []lot.Setting) *reporter {
 	return r
 }
 
-// run reports ignored settings and moved gates until ctx ends.
 func (r *reporter) run(ctx context.Context) {
 	n := r.node
 	if n.Life.Await(ctx) != nil {
@@ -54,9 +53,8 @@ func (r *reporter) run(ctx context.Context) {
 	}
 }
 
-// reportSettings reports each ignored setting once. If a user has changed the setting for the whole cluster, all nodes
-// print this change anyway. So reportSettings skips such a setting. But if this node has just joined, it has not
-// printed the change, and reportSettings reports the setting.
+// reportSettings reports each overridden setting once. It skips those that a user has changed, since every node
+// announces such a change, unless this node has just joined and so missed the announcement.
 func (r *reporter) reportSettings(justJoined bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

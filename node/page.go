@@ -15,8 +15,8 @@ import (
 	"parking/node/member"
 )
 
-// Exec runs a command on a node, as the prompt of that node does. If the command fails, answer is the text of the
-// error, and code is its reason.
+// Exec runs a command line as if it had been typed at the node's prompt. If the command fails, answer is the error
+// message and code classifies it.
 type Exec func(ctx context.Context, line string) (answer string, code lot.Code)
 
 // Page returns the address of this node's live page, or "" if it has none.
@@ -27,7 +27,7 @@ func (n *Node) Page() string {
 	return n.cfg.Page()
 }
 
-// exec runs a command that a user has typed at the live page of any node.
+// exec runs a command that was typed on any node's live page.
 func (n *Node) exec(ctx context.Context, line string) (answer string, code lot.Code) {
 	if n.cfg.Exec == nil {
 		return n.Self.Node + " runs no commands of live pages", lot.Refused
@@ -35,10 +35,10 @@ func (n *Node) exec(ctx context.Context, line string) (answer string, code lot.C
 	return n.cfg.Exec(ctx, line)
 }
 
-// Hub returns the hub that merges the events of all nodes.
+// Hub returns the hub, which merges the event streams of all nodes for the live page.
 func (n *Node) Hub() *watch.Hub { return n.hub }
 
-// Tracer returns the tracer that streams the events of this node.
+// Tracer returns the source of this node's event stream.
 func (n *Node) Tracer() *watch.Tracer { return n.tracer }
 
 func (n *Node) newTracer() *watch.Tracer {
@@ -60,13 +60,14 @@ func (n *Node) newTracer() *watch.Tracer {
 	return t
 }
 
-// WatchService returns the path and the handler of the service that streams this node's events.
+// WatchService returns the path and handler of the RPC service that streams this node's events and runs commands from
+// live pages.
 func (n *Node) WatchService() (path string, h http.Handler) {
 	return watch.Server{Exec: n.exec, Tracer: n.tracer}.Handler()
 }
 
-// watchSources returns the processes that the hub can follow. The hub reaches them even if an injected fault cuts the
-// network.
+// watchSources returns an event source for each member that hasn't left. The sources bypass injected faults, so the hub
+// can watch both sides of a partition.
 func (n *Node) watchSources() (all []watch.Source) {
 	for _, m := range n.View.All() {
 		switch {
@@ -92,7 +93,7 @@ func (n *Node) watchSources() (all []watch.Source) {
 	return all
 }
 
-// ExecOn runs a command on any node of the cluster, even if an injected fault cuts the network between the nodes.
+// ExecOn runs a command line on the named node, bypassing injected faults. The results are as for [Exec].
 func (n *Node) ExecOn(ctx context.Context, name, line string) (answer string, code lot.Code) {
 	if name == n.Self.Node {
 		return n.exec(ctx, line)

@@ -17,15 +17,15 @@ import (
 	"parking/node/member"
 )
 
-// fsyncTimeouts says for each ledger how long a sync may hang before the node ends. Under "raft", the gates of this node
-// let nobody in meanwhile. Under "crdt", the node still works.
+// fsyncTimeouts is how long an fsync may hang before the node exits. The limit is shorter under Raft, where the node's
+// gates admit nobody in the meantime. A CRDT node keeps working.
 var fsyncTimeouts = map[string]time.Duration{RaftLedger: 8 * time.Second, Ledger: time.Minute}
 
-// A storage has the parts of a node that keep the lot in Config.Data.
+// storage persists the lot in Config.Data.
 type storage struct {
 	journal *disk.Journal
 	crdt    *persist.Ledger // nil unless Config.Ledger is "crdt"
-	origin  string          // history.CreatedData, or history.RecoveredData if an earlier process has written to the journal
+	origin  string          // history.RecoveredData if the journal had records at startup, otherwise history.CreatedData
 }
 
 // openStorage sets n.storage and returns the journal's records. It does nothing if the node has no data directory.
@@ -41,8 +41,8 @@ func (n *Node) openStorage() ([]disk.Record, error) {
 		Ledger:       c.Ledger,
 		SegmentSize:  c.sizes.Segment,
 		Timeout:      fsyncTimeouts[c.Ledger],
-		AwaitsWrites: c.Ledger == RaftLedger, // each change waits for a sync anyway
-		RefusesShort: c.Ledger == RaftLedger, // the group relies on what a voter has synced; under crdt, the others fill the gap
+		AwaitsWrites: c.Ledger == RaftLedger, // every write waits for an fsync anyway
+		RefusesShort: c.Ledger == RaftLedger, // Raft relies on what a voter has fsynced; CRDT peers can fill the gap
 		IsUnused:     persist.IsUnused,
 		Check:        func(records []disk.Record) error { return consensus.CheckOwner(records, c.Data.String(), c.Name) },
 	})
@@ -63,7 +63,6 @@ func (n *Node) closeStorage() {
 	}
 }
 
-// replayJournal gives the records of the journal to the ledger.
 func (n *Node) replayJournal(records []disk.Record) (err error) {
 	if n.raftLedger != nil {
 		err = n.raftLedger.Recover(records)
@@ -78,8 +77,8 @@ func (n *Node) replayJournal(records []disk.Record) (err error) {
 	return nil
 }
 
-// durableMembers returns the members of a Raft group that outlives its processes. They may return with their logs, although
-// no running node has met them.
+// durableMembers returns the members of a Raft group that is stored on disk. They may come back with their logs even if
+// no running node has met them, so their names aren't free for new nodes.
 func (n *Node) durableMembers() (members []cluster.Member) {
 	if n.raftLedger == nil || n.storage == nil {
 		return nil
@@ -91,7 +90,7 @@ func (n *Node) durableMembers() (members []cluster.Member) {
 	return members
 }
 
-// runWithJournal runs the core until ctx ends, or until the journal fails. Then it closes the journal.
+// runWithJournal runs the core until ctx is done or the journal fails, and then closes the journal.
 func (n *Node) runWithJournal(ctx context.Context) error {
 	journal := n.storage.journal
 	if n.storage.crdt != nil {

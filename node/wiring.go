@@ -81,7 +81,8 @@ func (n *Node) buildCore(hooks faultHooks, records []disk.Record) error {
 	return nil
 }
 
-// newLedger returns the ledger that the configuration asks for. initial has the settings of a new lot.
+// newLedger returns the ledger that the configuration selects, and sets n.raftLedger or n.storage.crdt where they
+// apply. It is called from core.New, so it must use p: n.Node is still nil.
 func (n *Node) newLedger(p *core.Parts, initial []lot.Setting, clock *fault.Clock) core.Ledger {
 	var journal *disk.Journal
 	if n.storage != nil {
