@@ -212,7 +212,7 @@ func (n *Node) registerHandlers(guard *fault.Guard) {
 	n.Handle(wireconnect.NewRosterHandler(roster, connect.WithReadMaxBytes(1<<13)))
 	n.Handle(n.WatchService())
 	n.HandleProtocol(cookie.Retired, n.refuseRetired)
-	for path, h := range n.faults.Handlers() {
+	for path, h := range n.Handlers() {
 		n.Handle(path, h)
 	}
 }
