@@ -13,10 +13,10 @@ import (
 const (
 	// CallTimeout limits the time for one request to a gate.
 	CallTimeout = 2 * time.Second
-	// findTimeout is how long a request searches for a reachable node that runs the gate.
-	findTimeout = 2 * time.Second
-	// findInterval is the time between two searches for the node that runs a gate.
-	findInterval = 20 * time.Millisecond
+	// retryTimeout is how long a request searches for a reachable node that runs the gate.
+	retryTimeout = 2 * time.Second
+	// retryInterval is the time between two searches for the node that runs a gate.
+	retryInterval = 20 * time.Millisecond
 )
 
 // ErrUnreached says that a request did not reach the gate's node. Nothing was changed.
@@ -126,11 +126,11 @@ func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx 
 	if c.RecordTimeout != nil {
 		callTimeout = max(callTimeout, c.RecordTimeout())
 	}
-	ctx, cancel := context.WithTimeout(ctx, findTimeout+callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, retryTimeout+callTimeout)
 	defer cancel()
-	retry := time.NewTicker(findInterval)
+	retry := time.NewTicker(retryInterval)
 	defer retry.Stop()
-	for giveUp := time.Now().Add(findTimeout); ; {
+	for giveUp := time.Now().Add(retryTimeout); ; {
 		if err := lot.CheckGate(g, c.Ledger.Site().Gates); err != nil {
 			return err
 		}
