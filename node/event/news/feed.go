@@ -54,16 +54,16 @@ type Event struct {
 type Feed struct {
 	bus       *event.Bus
 	followers event.Topic[[]Event] // Follow attaches Follower.add
-	ended     chan struct{}        // closed by Close
+	done      chan struct{}        // closed by Close
 
-	mu      sync.Mutex
-	awaited map[lot.Plate]int // for each plate, the number of unanswered calls to gates
-	step    []Event           // the memory that publishApplied reuses
+	mu       sync.Mutex
+	inFlight map[lot.Plate]int // for each plate, the number of unanswered calls to gates
+	scratch  []Event           // the memory that publishApplied reuses
 }
 
 // NewFeed returns the feed of the node with this bus.
 func NewFeed(bus *event.Bus) *Feed {
-	f := &Feed{bus: bus, ended: make(chan struct{}), awaited: make(map[lot.Plate]int)}
+	f := &Feed{bus: bus, done: make(chan struct{}), inFlight: make(map[lot.Plate]int)}
 	bus.Member.Attach(f.publishMember)
 	bus.Applied.Attach(f.publishApplied)
 	bus.Gate.Attach(f.publishGate)
@@ -77,7 +77,7 @@ func NewFeed(bus *event.Bus) *Feed {
 }
 
 // Close ends the feed. Followers can still read the events that were published before.
-func (f *Feed) Close() { close(f.ended) }
+func (f *Feed) Close() { close(f.done) }
 
 // Publish passes an event to the followers. If the event has no time, Publish gives it the present time.
 func (f *Feed) Publish(e Event) {
@@ -134,7 +134,7 @@ func (f *Feed) publishApplied(a event.Applied) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	now, events := time.Now(), f.step[:0]
+	now, events := time.Now(), f.scratch[:0]
 	if a.Added+a.Removed > 0 {
 		events = append(events, Event{At: now, Kind: StateJoined, Count: a.Added, Gone: a.Removed})
 	}
@@ -144,7 +144,7 @@ func (f *Feed) publishApplied(a event.Applied) {
 	if a.Over > 0 {
 		events = append(events, Event{At: now, Kind: LotOver, Count: a.Over, Own: a.Way == event.Own})
 	}
-	f.step = events
+	f.scratch = events
 	f.followers.Emit(events)
 }
 
@@ -163,7 +163,7 @@ func (f *Feed) appendChange(events []Event, c *lot.Change, way event.Way, at tim
 	default:
 		return events
 	}
-	e.Own = way == event.Own || way == event.Answer || way != event.Served && c.Plate != "" && f.awaited[c.Plate] > 0
+	e.Own = way == event.Own || way == event.Answer || way != event.Served && c.Plate != "" && f.inFlight[c.Plate] > 0
 	return append(events, e)
 }
 
@@ -174,8 +174,8 @@ func (f *Feed) AwaitAnswer(p lot.Plate) (answered func()) {
 	add := func(n int) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if f.awaited[p] += n; f.awaited[p] == 0 {
-			delete(f.awaited, p)
+		if f.inFlight[p] += n; f.inFlight[p] == 0 {
+			delete(f.inFlight, p)
 		}
 	}
 	add(1)

@@ -20,15 +20,15 @@ const (
 // A Follower receives the events that are published on a Feed, and keeps them in a queue of its own until the reader
 // takes them. Only one goroutine may call Next.
 type Follower struct {
-	// ended is Feed.ended. A pointer to the Feed would lead to the bus, whose topics each user of a Follower would then compile.
-	ended      <-chan struct{}
-	detach     func()
-	wantsOwn   bool
-	maxWaiting int
+	// done is Feed.done. A pointer to the Feed would lead to the bus, whose topics each user of a Follower would then compile.
+	done     <-chan struct{}
+	detach   func()
+	wantsOwn bool
+	capacity int
 
 	mu           sync.Mutex
-	waiting      []Event // Invariant: len(waiting) <= maxWaiting
-	taken        []Event // the latest result of Next; the following call reuses its memory
+	queue        []Event // Invariant: len(waiting) <= maxWaiting
+	lastBatch    []Event // the latest result of Next; the following call reuses its memory
 	droppedCount int     // the number of events that came while the queue was full
 	changed      wait.Signal
 }
@@ -36,9 +36,9 @@ type Follower struct {
 // Follow returns a Follower for all events from now on. If own is false, the Follower is for people: it omits the
 // events that this node's own user has caused, and keeps fewer events.
 func (f *Feed) Follow(own bool) *Follower {
-	follower := &Follower{ended: f.ended, wantsOwn: own, maxWaiting: maxForPeople}
+	follower := &Follower{done: f.done, wantsOwn: own, capacity: maxForPeople}
 	if own {
-		follower.maxWaiting = maxForPrograms
+		follower.capacity = maxForPrograms
 	}
 	reader := weak.Make(follower) // the feed must not keep a Follower in memory after its reader has dropped it
 	follower.detach = f.followers.Attach(func(events []Event) {
@@ -58,17 +58,17 @@ func (f *Follower) Stop() { f.detach() }
 func (f *Follower) add(events []Event) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	wasEmpty := len(f.waiting) == 0
+	wasEmpty := len(f.queue) == 0
 	for i := range events {
 		switch {
 		case events[i].Own && !f.wantsOwn:
-		case len(f.waiting) == f.maxWaiting:
+		case len(f.queue) == f.capacity:
 			f.droppedCount++
 		default:
-			f.waiting = append(f.waiting, events[i])
+			f.queue = append(f.queue, events[i])
 		}
 	}
-	if wasEmpty && len(f.waiting) > 0 {
+	if wasEmpty && len(f.queue) > 0 {
 		f.changed.Send()
 	}
 }
@@ -80,9 +80,9 @@ func (f *Follower) Next(ctx context.Context) (events []Event, missed int) {
 	for isOver := false; ; {
 		changed := f.changed.Next()
 		f.mu.Lock()
-		if len(f.waiting) > 0 {
-			events, missed = f.waiting, f.droppedCount
-			f.waiting, f.taken, f.droppedCount = f.taken[:0], events, 0
+		if len(f.queue) > 0 {
+			events, missed = f.queue, f.droppedCount
+			f.queue, f.lastBatch, f.droppedCount = f.lastBatch[:0], events, 0
 		}
 		f.mu.Unlock()
 		if events != nil || isOver {
@@ -92,7 +92,7 @@ func (f *Follower) Next(ctx context.Context) (events []Event, missed int) {
 		case <-changed:
 		case <-ctx.Done():
 			isOver = true
-		case <-f.ended:
+		case <-f.done:
 			isOver = true
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"parking/node/core/wait"
 )
 
-// transferPause is the shortest time between two events about moved gates. One event reports all gates that have moved in
+// transferInterval is the shortest time between two events about moved gates. One event reports all gates that have moved in
 // this time.
-const transferPause = 15 * time.Millisecond
+const transferInterval = 15 * time.Millisecond
 
 // PublishTransfers publishes which gates have moved or closed since the holdings reported, until ctx ends.
 //
@@ -30,7 +30,7 @@ func (f *Feed) PublishTransfers(ctx context.Context, c *gates.Controller, report
 			f.Publish(e)
 		}
 		reported = holdings
-		if !wait.Until(ctx, changed) || !wait.For(ctx, transferPause) {
+		if !wait.Until(ctx, changed) || !wait.For(ctx, transferInterval) {
 			return
 		}
 	}
