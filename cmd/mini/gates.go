@@ -45,8 +45,8 @@ func (n *Node) callGate(c Change) error {
 // runGate is the other end of callGate. It returns "" if the vehicle has passed. A gate decides by the replica of its own
 // node, which may be behind. So gates on two nodes can both give away the last space: only consensus prevents that.
 func (n *Node) runGate(c Change) (refusal string) {
-	n.admitting.Lock()
-	defer n.admitting.Unlock()
+	n.gateMu.Lock()
+	defer n.gateMu.Unlock()
 	vehicles := n.vehicles()
 	switch _, isInside := vehicles[c.Plate]; {
 	case n.owner(c.Gate) != n.id:

@@ -103,7 +103,7 @@ func submit(plate, gate string, isExit bool, do func(Change) error) error {
 func serfConfig(id, cookie string, port int, events chan<- serf.Event) *serf.Config {
 	c := serf.DefaultConfig()
 	c.NodeName, c.EventCh, c.LogOutput = id, events, io.Discard
-	c.QuerySizeLimit, c.QueryResponseSizeLimit = maxPayload+headers, maxPayload+headers
+	c.QuerySizeLimit, c.QueryResponseSizeLimit = maxPayload+headerRoom, maxPayload+headerRoom
 	c.ReconnectInterval = time.Second              // looks for failed members, which may only have been frozen
 	c.BroadcastTimeout = 40 * time.Millisecond     // quit does not wait for all copies of its goodbye
 	c.LeavePropagateDelay = 200 * time.Millisecond // time for the last gossip
@@ -111,7 +111,7 @@ func serfConfig(id, cookie string, port int, events chan<- serf.Event) *serf.Con
 	m, key := c.MemberlistConfig, sha256.Sum256([]byte("mini "+cookie))
 	m.BindAddr, m.BindPort = "127.0.0.1", port
 	m.SecretKey, m.LogOutput = key[:], io.Discard
-	m.UDPBufferSize = maxPayload + 2*headers
+	m.UDPBufferSize = maxPayload + 2*headerRoom
 	m.TCPTimeout = time.Second
 
 	// A query is gossip, too. By default, Serf sends four copies to random members, also to dead ones, so all four may miss

@@ -14,7 +14,7 @@ import (
 const (
 	maxNodes   = 16
 	maxPayload = 7000 // bytes in a query or its answer, which must fit into one UDP packet
-	headers    = 500  // room for the headers of Serf, and again for those of memberlist below it
+	headerRoom = 500  // room for the headers of Serf, and again for those of memberlist below it
 )
 
 // Minis listen on the ports from firstPort on, so they find each other without a directory. Tests change it.
@@ -25,11 +25,11 @@ var firstPort = 7600
 type Node struct {
 	// The ID, such as larry.3fa2c1, is also the node's name in Serf. It is new at each start, because a restarted node
 	// numbers its changes from 1 again. So after a quick restart, two IDs with one name seem to be alive for a moment.
-	id        string
-	serf      *serf.Serf
-	admitting sync.Mutex // the gates of this node decide one after the other
-	querying  sync.Mutex // Serf would give two queries that start together the same number, and lose one
-	warning   sync.Once  // that pulls have become too large
+	id       string
+	serf     *serf.Serf
+	gateMu   sync.Mutex // the gates of this node decide one after the other
+	queryMu  sync.Mutex // Serf would give two queries that start together the same number, and lose one
+	warnOnce sync.Once  // that pulls have become too large
 
 	mu  sync.Mutex // guards lot
 	lot Lot
@@ -151,11 +151,11 @@ func (n *Node) pull(id string) error {
 
 // ask sends a query to the node with this ID, which may be this node, and waits a second for the answer.
 func (n *Node) ask(id, query string, request, answer any) error {
-	n.querying.Lock()
+	n.queryMu.Lock()
 	pending, err := n.serf.Query(query, encode(request), &serf.QueryParam{FilterNodes: []string{id}, Timeout: time.Second})
-	n.querying.Unlock()
+	n.queryMu.Unlock()
 	if err != nil { // the query is too large: a version vector grows with each start of a mini that records a change
-		n.warning.Do(func() {
+		n.warnOnce.Do(func() {
 			say("pulls fail, so this node may lack vehicles: the version vector is too large for a packet; end all minis to begin anew")
 		})
 		return err
