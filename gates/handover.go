@@ -20,7 +20,8 @@ func (c *Controller) Retire(ctx context.Context) {
 	for _, g := range c.Running() {
 		moves.Go(func() {
 			tried := []Host{c.Self}
-			for to, ok := successors[g]; ok && ctx.Err() == nil; to, ok = c.placeWithout(tried...)[g] {
+			to, ok := successors[g]
+			for ok && ctx.Err() == nil {
 				err := c.Peers.Ping(ctx, to.Node)
 				if err == nil {
 					c.Stop(g)
@@ -31,6 +32,7 @@ func (c *Controller) Retire(ctx context.Context) {
 				}
 				c.Log.Info("gate not handed over", "gate", g, "to", to.Node, "err", err)
 				tried = append(tried, to)
+				to, ok = c.placeWithout(tried...)[g]
 			}
 			c.Stop(g)
 		})
@@ -132,27 +134,34 @@ func (h Holdings) TransfersSince(last Holdings, self Host) (transfers []Transfer
 	for g := lot.GateID(1); int(g) <= max(last.total, h.total); g++ {
 		was, had := last.claims[g]
 		claim, held := h.claims[g]
+		hasNewOwner := !had || was.Host != claim.Host
+		settlesSplit := claim.Epoch > was.Epoch && claim.Reason == ReasonSplit
+		isTransfer := hasNewOwner || settlesSplit
 		switch {
 		case int(g) > h.total:
 			closed.Gates = append(closed.Gates, g)
 		case !held && had:
 			h.claims[g] = was
-		case held && (!had || was.Host != claim.Host || claim.Epoch > was.Epoch && claim.Reason == ReasonSplit):
+		case held && isTransfer:
 			t := Transfer{To: claim.Host, Reason: claim.Reason}
+			oldOwnerIsAlive := had && slices.Contains(h.live, was.Host)
 			switch {
-			case had && claim.Host != self && claim.Reason == was.Host.Node+" failed" && slices.Contains(h.live, was.Host):
-				t.Reason, t.From = "", was.Host // the previous host had not failed
-			case had && claim.Reason == was.Host.Node+" is gone" && slices.Contains(h.live, was.Host): // a restart without --join
+			case oldOwnerIsAlive && claim.Host != self && claim.Reason == was.Host.Node+" failed":
+				t.Reason = ""
+				t.From = was.Host // the previous host had not failed
+			case oldOwnerIsAlive && claim.Reason == was.Host.Node+" is gone": // a restart without --join
 				t.Reason = "started without " + was.Host.Node
 			case claim.Reason == ReasonMoved+self.Node:
 				t.Reason = "as ordered here"
 			}
-			if int(g) > last.total && last.total > 0 && claim.Reason != ReasonNew {
+			wasClosed := int(g) > last.total && last.total > 0
+			if wasClosed && claim.Reason != ReasonNew {
 				t.Reason = "open again" // a claim from before the gate was closed is still valid
 			}
 			i := slices.IndexFunc(transfers, func(o Transfer) bool { return o.To == t.To && o.Reason == t.Reason && o.From == t.From })
 			if i < 0 {
-				i, transfers = len(transfers), append(transfers, t)
+				i = len(transfers)
+				transfers = append(transfers, t)
 			}
 			transfers[i].Gates = append(transfers[i].Gates, g)
 		}

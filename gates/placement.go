@@ -21,7 +21,10 @@ func Winner(claims []Claim, alive []Host) (Claim, bool) {
 	var best Claim
 	found := false
 	for _, c := range claims {
-		if slices.Contains(alive, c.Host) && (!found || c.Compare(best) > 0) {
+		if !slices.Contains(alive, c.Host) {
+			continue
+		}
+		if !found || c.Compare(best) > 0 {
 			best, found = c, true
 		}
 	}
@@ -75,7 +78,8 @@ func Spread(n int, alive []Host, holders map[lot.GateID]Host) []Move {
 		return cmp.Or(cmp.Compare(len(load[a]), len(load[b])), a.Compare(b))
 	}
 	for len(alive) > 1 {
-		least, most := slices.MinFunc(alive, byLoad), slices.MaxFunc(alive, byLoad)
+		least := slices.MinFunc(alive, byLoad)
+		most := slices.MaxFunc(alive, byLoad)
 		if len(load[most])-len(load[least]) < 2 {
 			break
 		}

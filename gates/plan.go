@@ -129,7 +129,8 @@ func isFromStart(c Claim) bool { return c.Epoch == 1 || c.Reason == ReasonTogeth
 // If this host still runs such a gate, another host has claimed the gate because this host seemed dead. Until now, both
 // hosts ran the gate.
 func claimedByOthers(claims []Claim, self Host) bool {
-	return len(claims) > 0 && !slices.ContainsFunc(claims, func(c Claim) bool { return c.Host == self || isFromStart(c) })
+	isOwnOrInitial := func(c Claim) bool { return c.Host == self || isFromStart(c) }
+	return len(claims) > 0 && !slices.ContainsFunc(claims, isOwnOrInitial)
 }
 
 // orphanReason returns the reason for claiming a gate that no live host holds.

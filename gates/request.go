@@ -82,19 +82,28 @@ func (c *Controller) Rebalance(ctx context.Context) (moved int, err error) {
 	if err := c.Ready(ctx); err != nil {
 		return 0, err
 	}
-	live, site := Live(c.Members()), c.Ledger.Site()
+	live := Live(c.Members())
+	site := c.Ledger.Site()
 	for _, m := range Spread(site.Gates, live, Holders(site, live)) {
 		err := c.Move(ctx, m.Gate, m.To.Node)
 		// An error does not matter if another node has made the same move.
-		if owner, ok := c.owner(m.Gate); err != nil && (!ok || owner != m.To) {
+		owner, ok := c.owner(m.Gate)
+		hasArrived := ok && owner == m.To
+		if err != nil && !hasArrived {
 			return moved, err
 		}
 		moved++
 	}
-	for g := lot.GateID(1); int(g) <= site.Gates && moved == 0 && err == nil; g++ {
-		err = c.awaitOwner(ctx, g) // Spread counts an orphan for the node that should take it
+	if moved > 0 {
+		return moved, nil
 	}
-	return moved, err
+	// Spread counts an orphan for the node that should take it
+	for g := lot.GateID(1); int(g) <= site.Gates; g++ {
+		if err := c.awaitOwner(ctx, g); err != nil {
+			return 0, err
+		}
+	}
+	return 0, nil
 }
 
 // awaitOwner waits until a node runs a gate, for as long as a request to the gate would.
@@ -130,7 +139,8 @@ func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx 
 	defer cancel()
 	retry := time.NewTicker(retryInterval)
 	defer retry.Stop()
-	for giveUp := time.Now().Add(retryTimeout); ; {
+	giveUp := time.Now().Add(retryTimeout)
+	for {
 		if err := lot.CheckGate(g, c.Ledger.Site().Gates); err != nil {
 			return err
 		}
@@ -193,7 +203,9 @@ func (s State) State() string {
 
 // States returns the state of every gate of the lot, sorted.
 func (c *Controller) States() (states []State) {
-	live, site, passed := Live(c.Members()), c.Ledger.Site(), c.Ledger.Passed()
+	live := Live(c.Members())
+	site := c.Ledger.Site()
+	passed := c.Ledger.Passed()
 	for g := lot.GateID(1); int(g) <= site.Gates; g++ {
 		claims := site.Claims[g]
 		s := State{Gate: g, Epoch: lot.HighestEpoch(claims), In: passed[g].In, Out: passed[g].Out}
