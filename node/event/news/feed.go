@@ -95,7 +95,8 @@ func (f *Feed) publishMember(m event.MemberChanged) {
 	case event.Left:
 		e.Kind = NodeLeft
 	case event.Lost:
-		e.Kind, e.Reason = NodeFailed, cmp.Or(m.Reason, "no answer")
+		e.Kind = NodeFailed
+		e.Reason = cmp.Or(m.Reason, "no answer")
 	default:
 		return
 	}
@@ -134,7 +135,8 @@ func (f *Feed) publishApplied(a event.Applied) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	now, events := time.Now(), f.scratch[:0]
+	now := time.Now()
+	events := f.scratch[:0]
 	if a.Added+a.Removed > 0 {
 		events = append(events, Event{At: now, Kind: StateJoined, Count: a.Added, Gone: a.Removed})
 	}
@@ -159,12 +161,25 @@ func (f *Feed) appendChange(events []Event, c *lot.Change, way event.Way, at tim
 	case c.Kind == lot.Exited && c.Plate != "":
 		e.Kind = VehicleLeft
 	case c.Kind == lot.SettingChanged && !c.Setting.Initial:
-		e.Kind, e.Reason, e.Count = SettingSet, c.Setting.Name, c.Setting.Value
+		e.Kind = SettingSet
+		e.Reason = c.Setting.Name
+		e.Count = c.Setting.Value
 	default:
 		return events
 	}
-	e.Own = way == event.Own || way == event.Answer || way != event.Served && c.Plate != "" && f.inFlight[c.Plate] > 0
+	e.Own = f.isOwn(c.Plate, way)
 	return append(events, e)
+}
+
+// isOwn reports whether this node's user caused a change to plate. The caller must hold f.mu.
+func (f *Feed) isOwn(plate lot.Plate, way event.Way) bool {
+	switch way {
+	case event.Own, event.Answer:
+		return true
+	case event.Served:
+		return false
+	}
+	return plate != "" && f.inFlight[plate] > 0
 }
 
 // AwaitAnswer records that a user of this node waits until a gate on another node lets plate p pass. The caller must
@@ -174,7 +189,8 @@ func (f *Feed) AwaitAnswer(p lot.Plate) (answered func()) {
 	add := func(n int) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if f.inFlight[p] += n; f.inFlight[p] == 0 {
+		f.inFlight[p] += n
+		if f.inFlight[p] == 0 {
 			delete(f.inFlight, p)
 		}
 	}

@@ -77,12 +77,16 @@ func (f *Follower) add(events []Event) {
 // Follower has dropped, because its queue was full. Next returns nil if there are no new events and ctx or the feed has
 // ended. The slice is valid until the next call.
 func (f *Follower) Next(ctx context.Context) (events []Event, missed int) {
-	for isOver := false; ; {
+	isOver := false
+	for {
 		changed := f.changed.Next()
 		f.mu.Lock()
 		if len(f.queue) > 0 {
-			events, missed = f.queue, f.droppedCount
-			f.queue, f.lastBatch, f.droppedCount = f.lastBatch[:0], events, 0
+			events = f.queue
+			missed = f.droppedCount
+			f.queue = f.lastBatch[:0]
+			f.lastBatch = events
+			f.droppedCount = 0
 		}
 		f.mu.Unlock()
 		if events != nil || isOver {

@@ -24,8 +24,11 @@ func (f *Feed) PublishTransfers(ctx context.Context, c *gates.Controller, report
 		for _, t := range holdings.TransfersSince(reported, self) {
 			e := Event{Kind: GatesClosed, Gates: t.Gates, Reason: t.Reason}
 			if !t.Closed {
-				e.Kind, e.Node, e.Here = GatesRun, t.To.Node, t.To == self
-				e.From, e.Yours = t.From.Node, t.From == self
+				e.Kind = GatesRun
+				e.Node = t.To.Node
+				e.Here = t.To == self
+				e.From = t.From.Node
+				e.Yours = t.From == self
 			}
 			f.Publish(e)
 		}
