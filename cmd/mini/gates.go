@@ -31,7 +31,8 @@ func (n *Node) placement() string {
 
 // callGate asks the owner of a gate to let a vehicle in or out.
 func (n *Node) callGate(c Change) error {
-	owner, refusal := n.owner(c.Gate), ""
+	owner := n.owner(c.Gate)
+	var refusal string
 	if err := n.ask(owner, "gate", c, &refusal); err != nil {
 		return fmt.Errorf("%w, so %s may or may not have passed; read shows it later", err, c.Plate)
 	}
@@ -48,7 +49,8 @@ func (n *Node) runGate(c Change) (refusal string) {
 	n.gateMu.Lock()
 	defer n.gateMu.Unlock()
 	vehicles := n.vehicles()
-	switch _, isInside := vehicles[c.Plate]; {
+	_, isInside := vehicles[c.Plate]
+	switch {
 	case n.owner(c.Gate) != n.id:
 		return fmt.Sprintf("gate %d is moving to another node; try again", c.Gate)
 	case !c.IsExit && isInside:

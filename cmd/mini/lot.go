@@ -65,7 +65,8 @@ func (l Lot) Vehicles() map[string]Change {
 
 // entries returns the entries of vehicles that no change supersedes.
 func (l Lot) entries() []Change {
-	counted, isSuperseded := l.Since(Version{}), map[Dot]bool{}
+	counted := l.Since(Version{})
+	isSuperseded := map[Dot]bool{}
 	for _, c := range counted {
 		for _, dot := range c.Supersedes {
 			isSuperseded[dot] = true

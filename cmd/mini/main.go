@@ -59,11 +59,16 @@ func (n *Node) exec(line string) error {
 	} else if len(words) == 0 {
 		return nil
 	}
-	switch command, args := strings.ToLower(words[0]), words[1:]; {
-	case (command == "track_entry" || command == "track_exit") && len(args) == 2:
-		return submit(args[0], args[1], command == "track_exit", n.track)
-	case command == "gate" && len(args) == 3 && (args[1] == "enter" || args[1] == "exit"):
-		return submit(args[2], args[0], args[1] == "exit", n.callGate)
+	command, args := strings.ToLower(words[0]), words[1:]
+	switch {
+	case command == "track_entry" && len(args) == 2:
+		return submit(args[0], args[1], false, n.track)
+	case command == "track_exit" && len(args) == 2:
+		return submit(args[0], args[1], true, n.track)
+	case command == "gate" && len(args) == 3 && args[1] == "enter":
+		return submit(args[2], args[0], false, n.callGate)
+	case command == "gate" && len(args) == 3 && args[1] == "exit":
+		return submit(args[2], args[0], true, n.callGate)
 	case command == "read" && len(args) == 0:
 		vehicles := n.vehicles()
 		for _, plate := range slices.Sorted(maps.Keys(vehicles)) {
@@ -89,7 +94,8 @@ func submit(plate, gate string, isExit bool, do func(Change) error) error {
 	if !regexp.MustCompile(`^[^\pC\x{FFFD}]{1,16}$`).MatchString(c.Plate) {
 		return fmt.Errorf("the plate %.40q does not have 1 to 16 printable characters", plate)
 	}
-	if c.Gate, _ = strconv.Atoi(gate); c.Gate < 1 || c.Gate > gates {
+	c.Gate, _ = strconv.Atoi(gate)
+	if c.Gate < 1 || c.Gate > gates {
 		return fmt.Errorf("there is no gate %.40q; the gates are 1 to %d", gate, gates)
 	}
 	if err := do(c); err != nil {
@@ -102,15 +108,19 @@ func submit(plate, gate string, isExit bool, do func(Change) error) error {
 // serfConfig configures an agent that stays on loopback, and encrypts everything with the cookie.
 func serfConfig(id, cookie string, port int, events chan<- serf.Event) *serf.Config {
 	c := serf.DefaultConfig()
-	c.NodeName, c.EventCh, c.LogOutput = id, events, io.Discard
+	c.NodeName = id
+	c.EventCh = events
+	c.LogOutput = io.Discard
 	c.QuerySizeLimit, c.QueryResponseSizeLimit = maxPayload+headerRoom, maxPayload+headerRoom
 	c.ReconnectInterval = time.Second              // looks for failed members, which may only have been frozen
 	c.BroadcastTimeout = 40 * time.Millisecond     // quit does not wait for all copies of its goodbye
 	c.LeavePropagateDelay = 200 * time.Millisecond // time for the last gossip
 
-	m, key := c.MemberlistConfig, sha256.Sum256([]byte("mini "+cookie))
+	key := sha256.Sum256([]byte("mini " + cookie))
+	m := c.MemberlistConfig
 	m.BindAddr, m.BindPort = "127.0.0.1", port
-	m.SecretKey, m.LogOutput = key[:], io.Discard
+	m.SecretKey = key[:]
+	m.LogOutput = io.Discard
 	m.UDPBufferSize = maxPayload + 2*headerRoom
 	m.TCPTimeout = time.Second
 

@@ -41,7 +41,8 @@ func nameOf(id string) string { return strings.Split(id, ".")[0] }
 // start starts a node, joins the minis that have the same cookie, and copies their lot.
 func start(name, cookie string) (n *Node, err error) {
 	n = &Node{id: fmt.Sprintf("%s.%06x", name, rand.N(1<<24)), lot: Lot{}}
-	events, lastPort := make(chan serf.Event, 256), firstPort+maxNodes-1
+	events := make(chan serf.Event, 256)
+	lastPort := firstPort + maxNodes - 1
 	for port := firstPort; port <= lastPort && n.serf == nil; port++ {
 		n.serf, err = serf.Create(serfConfig(n.id, cookie, port, events))
 	}
@@ -79,7 +80,8 @@ func (n *Node) others() (ids []string) {
 // run handles everything that Serf delivers, and pulls from a random node each second.
 func (n *Node) run(events <-chan serf.Event) {
 	verbs := map[serf.EventType]string{serf.EventMemberJoin: "joined", serf.EventMemberLeave: "left", serf.EventMemberFailed: "failed"}
-	for tick := time.Tick(time.Second); ; {
+	tick := time.Tick(time.Second)
+	for {
 		select {
 		case <-tick:
 			if others := n.others(); len(others) > 0 {

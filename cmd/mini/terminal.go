@@ -120,7 +120,8 @@ func (k *keyboard) Read() ([]byte, error) {
 	switch {
 	case k.last == "\r" || k.last == "\n": // go-prompt would lose a key that comes before the next prompt
 	case key != nil:
-		k.unread, k.last = k.unread[len(key):], string(key)
+		k.unread = k.unread[len(key):]
+		k.last = string(key)
 		return key, nil
 	case isPromptErased.Swap(false):
 		return nil, nil // an empty key makes go-prompt draw the line again
