@@ -1,9 +1,11 @@
-// Package gates decides which node runs which gate, and runs the gates of one node.
+// Package gates places each gate on a node, and runs the gates that belong to this one.
 //
-// A node that runs a gate records a claim to it. Decide is a pure function of the members and these claims. So nodes
-// that know the same members and claims reach the same decision without asking each other. A Controller carries out the
-// decision. A gate is an actor with a mailbox, and a supervisor restarts the gate after a crash (Hewitt, Bishop and
+// There is no coordinator. A node records a claim in the ledger before it runs a gate, and [Decide] is a pure function
+// of the membership and those claims, so nodes with the same view agree without talking to each other. A [Controller]
+// carries out the decision. Each gate is an actor under a supervisor that restarts it after a crash (Hewitt, Bishop and
 // Steiger 1973; Armstrong 2003).
+//
+// Start with placement.go, then read plan.go and controller.go.
 package gates
 
 import (
@@ -14,42 +16,42 @@ import (
 	"parking/lot"
 )
 
-// ErrElsewhere says that a gate does not run on this node, or stopped before it handled the request.
-// Nothing was changed.
+// ErrElsewhere is returned when the gate isn't running on this node, or stops before accepting the request. The request
+// had no effect.
 var ErrElsewhere = errors.New("gates: the gate does not run here")
 
-// ErrBusy says that a gate did not handle a request in time. Nothing was changed.
+// ErrBusy is returned when a request times out waiting for its turn at the gate. The request had no effect.
 var ErrBusy = errors.New("gates: the gate is busy")
 
-// ErrCrashed says that a gate crashed during a request. The outcome of the request is unknown.
+// ErrCrashed is returned when the gate panics while handling a request, which may or may not have taken effect.
 var ErrCrashed = errors.New("gates: the gate crashed")
 
 // A Passage is the entry or exit of a vehicle through a gate.
 type Passage struct {
 	Plate lot.Plate
-	Out   bool   // the vehicle leaves the parking lot; otherwise it enters
-	For   string // the node whose user sent the vehicle
+	Out   bool   // true for an exit
+	For   string // the node where the request originated
 }
 
-// A Book records a passage and returns a receipt, or refuses the passage with a *lot.Refusal. Several gates may
-// call the function at the same time.
+// A Book is the callback that records a passage in the ledger. It returns a receipt, or a [*lot.Refusal] if the vehicle
+// may not pass. Different gates may call it concurrently.
 type Book[R any] func(lot.GateID, Passage) (receipt R, err error)
 
-// A gate is an actor: it takes the requests from its mailbox one after the other. The mailbox has no buffer, so a
-// request stays with its sender until the gate takes it. If the sender gives up before that, the gate never handles the
-// request. If the gate crashes, the waiting senders reach it after its restart.
+// A gate is an actor that handles one request at a time. Its mailbox is unbuffered, so no request is ever left in a
+// queue: one whose sender gives up is never handled, and senders that are waiting when the gate crashes are served
+// after it restarts.
 type gate[R any] struct {
 	id      lot.GateID
-	book    Book[R] // Keeper.Start copies it from the Keeper
+	book    Book[R]
 	mailbox chan request[R]
 	cancel  context.CancelFunc // stops the gate after its current request
-	stopped chan struct{}      // closes when the gate has stopped for good
+	stopped chan struct{}      // closed when the supervisor exits
 }
 
 type request[R any] struct {
 	passage Passage
-	crash   bool            // make the gate panic instead of recording a passage
-	reply   chan<- reply[R] // has room for one reply, so that the gate does not wait for the sender
+	crash   bool            // panic instead of recording the passage
+	reply   chan<- reply[R] // buffered, so that replying never blocks
 }
 
 type reply[R any] struct {
@@ -57,9 +59,9 @@ type reply[R any] struct {
 	err     error
 }
 
-// Serve handles requests until ctx ends. After a panic the supervisor calls Serve again.
+// Serve handles requests until ctx is done. The supervisor calls it again after a panic.
 func (g *gate[R]) Serve(ctx context.Context) error {
-	for ctx.Err() == nil { // select alone could choose a request after ctx has ended
+	for ctx.Err() == nil { // select alone might pick a request even though ctx is done
 		select {
 		case <-ctx.Done():
 		case r := <-g.mailbox:
@@ -79,5 +81,5 @@ func (g *gate[R]) handle(r request[R]) {
 	out.receipt, out.err = g.book(g.id, r.passage)
 }
 
-// String returns the gate's name for messages of its supervisor.
+// String identifies the gate to its supervisor.
 func (g *gate[R]) String() string { return fmt.Sprintf("gate %d", g.id) }

@@ -9,8 +9,9 @@ import (
 	"parking/lot"
 )
 
-// Retire hands every gate of this node over to other nodes, because this node is leaving. If no other
-// node takes a gate before ctx ends, the gate stops. A successor that refuses or misses a ping is skipped for the next best.
+// Retire drains a node that is leaving: it stops taking gates, and hands over the ones it runs. If a successor refuses
+// or doesn't answer a ping, Retire tries the next best. Gates that no one has taken when ctx is done are stopped
+// anyway.
 func (c *Controller) Retire(ctx context.Context) {
 	c.mu.Lock()
 	c.retired = true
@@ -40,20 +41,20 @@ func (c *Controller) Retire(ctx context.Context) {
 	moves.Wait()
 }
 
-// placeWithout returns the host on which each gate would run if the excluded hosts were dead.
+// placeWithout returns the placement that would result if the excluded hosts were down.
 func (c *Controller) placeWithout(excluded ...Host) map[lot.GateID]Host {
 	live := slices.DeleteFunc(Live(c.Members()), func(h Host) bool { return slices.Contains(excluded, h) })
 	site := c.Ledger.Site()
 	return Place(site.Gates, live, Holders(site, live))
 }
 
-// HandOver stops a gate that runs on this node and asks another node to run it. If the other node
-// refuses, the gate starts here again. The receipt describes the other node's claim.
+// HandOver stops a local gate, asks the node named to to take it, and returns the receipt for that node's claim. If the
+// handover fails, the gate restarts here.
 func (c *Controller) HandOver(ctx context.Context, g lot.GateID, to, reason string) (claim lot.Receipt, err error) {
 	if to == c.Self.Node {
 		return claim, errAlreadyOn(g, to)
 	}
-	if err := c.Peers.Ping(ctx, to); err != nil { // a gate must not stop for a node that does not answer
+	if err := c.Peers.Ping(ctx, to); err != nil { // don't interrupt the gate for a node that is down
 		return claim, err
 	}
 	c.mu.Lock()
@@ -72,15 +73,15 @@ func (c *Controller) HandOver(ctx context.Context, g lot.GateID, to, reason stri
 	return claim, err
 }
 
-// Take claims a gate that another node has stopped, and starts it on this node. Before the call, this
-// replica must have everything that the gate recorded on the other node.
+// Take is the receiving side of a handover: it claims and starts a gate that the node named from has stopped. The
+// caller must first bring this replica up to date with everything that the gate recorded there.
 func (c *Controller) Take(ctx context.Context, from string, g lot.GateID, reason string) (claim lot.Receipt, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
 	case c.retired:
 		return claim, lot.Refuse(lot.Refused, "%s is leaving, and takes no gate", c.Self.Node)
-	case ctx.Err() != nil: // the other node has given up waiting, and runs the gate again
+	case ctx.Err() != nil: // the old owner has timed out and restarted the gate
 		return claim, lot.Refuse(lot.Refused, "%s was too slow to take gate %d", c.Self.Node, g)
 	}
 	next := Claim{Host: c.Self, Epoch: lot.HighestEpoch(c.Ledger.Site().Claims[g]) + 1, Reason: reason}
@@ -95,23 +96,23 @@ func errAlreadyOn(g lot.GateID, name string) error {
 	return lot.Refuse(lot.Refused, "gate %d runs on %s already", g, name)
 }
 
-// A Transfer tells users that a host has taken over gates, or that a user has closed gates.
+// A Transfer reports, for display, that some gates have a new owner or have been closed.
 type Transfer struct {
 	To     Host
 	Gates  []lot.GateID
 	Reason string
-	From   Host // the previous host, if To wrongly believed that it had failed; otherwise zero
-	Closed bool // a user has reduced the number of gates; To is zero then
+	From   Host // the previous owner, set only if To mistook it for failed
+	Closed bool // the gate count was lowered; To is zero
 }
 
-// Holdings records which live host held each gate at one moment.
+// Holdings is a snapshot of gate ownership.
 type Holdings struct {
-	total  int                  // the number of gates
-	claims map[lot.GateID]Claim // the winning claim to each gate
+	total  int                  // number of gates
+	claims map[lot.GateID]Claim // winning claim for each gate
 	live   []Host
 }
 
-// Holdings returns the current holders of the gates.
+// Holdings takes a snapshot of gate ownership as this node sees it.
 func (c *Controller) Holdings() Holdings {
 	site := c.Ledger.Site()
 	h := Holdings{total: site.Gates, claims: make(map[lot.GateID]Claim), live: Live(c.Members())}
@@ -123,12 +124,11 @@ func (c *Controller) Holdings() Holdings {
 	return h
 }
 
-// TransfersSince returns the gates that have moved to other hosts or closed between the earlier holdings last and h.
-// self is the node whose users read the reasons.
+// TransfersSince returns the gates that have changed owner or closed since the earlier snapshot last, grouped by owner
+// and reason. Reasons are worded for a user of self.
 //
-// If no live host holds a gate in h, TransfersSince copies the holder from last into h, so that the next call still
-// knows this holder. A gate can lack a holder after a partition, because a claim may arrive before its host is a member
-// again.
+// It modifies h: a gate with no live owner inherits its owner from last, so that the next comparison still knows where
+// the gate came from. This happens after a partition, when a claim can arrive before its host is marked alive.
 func (h Holdings) TransfersSince(last Holdings, self Host) (transfers []Transfer) {
 	closed := Transfer{Closed: true, Reason: fmt.Sprintf("set gates %d", h.total)}
 	for g := lot.GateID(1); int(g) <= max(last.total, h.total); g++ {
@@ -148,15 +148,15 @@ func (h Holdings) TransfersSince(last Holdings, self Host) (transfers []Transfer
 			switch {
 			case oldOwnerIsAlive && claim.Host != self && claim.Reason == was.Host.Node+" failed":
 				t.Reason = ""
-				t.From = was.Host // the previous host had not failed
-			case oldOwnerIsAlive && claim.Reason == was.Host.Node+" is gone": // a restart without --join
+				t.From = was.Host // it was alive after all
+			case oldOwnerIsAlive && claim.Reason == was.Host.Node+" is gone": // restarted without --join
 				t.Reason = "started without " + was.Host.Node
 			case claim.Reason == ReasonMoved+self.Node:
 				t.Reason = "as ordered here"
 			}
 			wasClosed := int(g) > last.total && last.total > 0
 			if wasClosed && claim.Reason != ReasonNew {
-				t.Reason = "open again" // a claim from before the gate was closed is still valid
+				t.Reason = "open again" // claims outlive the closing of a gate
 			}
 			i := slices.IndexFunc(transfers, func(o Transfer) bool { return o.To == t.To && o.Reason == t.Reason && o.From == t.From })
 			if i < 0 {

@@ -13,27 +13,27 @@ import (
 	"parking/lot"
 )
 
-// A Keeper runs the gates of one node. Each gate has its own supervisor, which restarts the gate after a crash.
-// After several crashes the supervisor waits before each restart. A panic in a gate stops neither the other gates
-// nor the node. A Keeper is safe for concurrent use.
+// A Keeper supervises the gates that run on one node. Each gate has its own supervisor, which restarts it after a panic
+// and backs off if it keeps crashing, so one gate can't take down the others or the node. A Keeper is safe for
+// concurrent use.
 type Keeper[R any] struct {
-	// NewController fills these functions.
-	book    Book[R]                  // Controller.recordPassage
-	onCrash func(lot.GateID, string) // Config.OnCrash
-	onRun   func(lot.GateID, bool)   // Config.OnRun
+	// See NewController for how these are wired up.
+	book    Book[R]
+	onCrash func(lot.GateID, string)
+	onRun   func(lot.GateID, bool)
 
 	mu     sync.Mutex
-	gates  map[lot.GateID]*gate[R] // the gates that run on this node. Invariant: each has one supervisor
-	closed bool                    // Start does nothing any more
+	gates  map[lot.GateID]*gate[R] // running gates, each with its own supervisor
+	closed bool                    // no more gates may start
 }
 
-// NewKeeper returns a keeper without gates. The keeper calls onRun when a gate starts or has stopped, and onCrash after
-// a gate has crashed. Neither function may block.
+// NewKeeper returns a Keeper with no gates. It calls onRun when a gate starts or stops, and onCrash when one panics.
+// Neither callback may block.
 func NewKeeper[R any](book Book[R], onCrash func(g lot.GateID, why string), onRun func(g lot.GateID, on bool)) *Keeper[R] {
 	return &Keeper[R]{book: book, onCrash: onCrash, onRun: onRun, gates: make(map[lot.GateID]*gate[R])}
 }
 
-// Start starts a gate. It returns false if the gate already runs, or if the keeper is closed.
+// Start starts a gate under a new supervisor. It returns false if the gate is already running or the Keeper is closed.
 func (k *Keeper[R]) Start(id lot.GateID) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -63,8 +63,7 @@ func (k *Keeper[R]) Start(id lot.GateID) bool {
 	return true
 }
 
-// Stop stops a gate after its current request. It blocks until the gate has stopped, and returns false if the gate
-// was not running.
+// Stop lets a gate finish its current request, and waits for it to exit. It reports whether the gate was running.
 func (k *Keeper[R]) Stop(id lot.GateID) bool {
 	k.mu.Lock()
 	g := k.gates[id]
@@ -79,7 +78,7 @@ func (k *Keeper[R]) Stop(id lot.GateID) bool {
 	return true
 }
 
-// Close stops all gates for good.
+// Close stops every gate and prevents new ones from starting.
 func (k *Keeper[R]) Close() {
 	k.mu.Lock()
 	k.closed = true
@@ -89,7 +88,7 @@ func (k *Keeper[R]) Close() {
 	}
 }
 
-// Running returns the gates that run on this node, sorted.
+// Running returns the IDs of the local gates in ascending order.
 func (k *Keeper[R]) Running() []lot.GateID {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -103,10 +102,11 @@ func (k *Keeper[R]) Runs(id lot.GateID) bool {
 	return k.gates[id] != nil
 }
 
-// Pass sends a vehicle through a gate and returns the receipt of the keeper's Book. The error is ErrElsewhere if the
-// gate does not run here, or stops before it handles the vehicle. It is ErrBusy if ctx ends before the gate begins to
-// handle the vehicle. In both cases the gate will never handle the vehicle. The error is ErrCrashed if the gate crashes
-// while it handles the vehicle.
+// Pass sends a vehicle through a local gate and returns the result of the [Book] function. Once the gate has accepted
+// the request, Pass waits for it regardless of ctx.
+//
+// [ErrElsewhere] means that the gate wasn't running or stopped first, and [ErrBusy] that ctx was done first. In both
+// cases the request will never be handled. After [ErrCrashed], the outcome is unknown.
 func (k *Keeper[R]) Pass(ctx context.Context, id lot.GateID, p Passage) (R, error) {
 	return k.send(ctx, id, request[R]{passage: p})
 }
@@ -117,7 +117,6 @@ func (k *Keeper[R]) Crash(ctx context.Context, id lot.GateID) error {
 	return err
 }
 
-// send sends a request to a gate and waits for the reply.
 func (k *Keeper[R]) send(ctx context.Context, id lot.GateID, r request[R]) (none R, err error) {
 	k.mu.Lock()
 	g := k.gates[id]

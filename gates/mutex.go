@@ -1,8 +1,7 @@
 package gates
 
-// A chanMutex is a mutex that a goroutine may hold while it waits for other nodes, for example until they have agreed to a
-// claim. A sync.Mutex would stop the virtual time of tests (testing/synctest) while another goroutine waits for it. A
-// channel does not stop this time.
+// A chanMutex is a mutex that may be held while waiting on the network, for example while Raft commits a claim. A
+// goroutine blocked on a sync.Mutex stalls the virtual clock of testing/synctest, but one blocked on a channel doesn't.
 type chanMutex chan struct{}
 
 func newChanMutex() chanMutex { return make(chanMutex, 1) }

@@ -8,15 +8,15 @@ import (
 	"parking/lot"
 )
 
-// A Host is one process of a node. A node that restarts is a new Host.
+// A Host is one incarnation of a node. Restarting a node creates a new Host.
 type Host = lot.Host
 
 // A Claim is a host's record that it runs a gate.
 type Claim = lot.Claim
 
-// Winner returns the claim that decides which live host runs a gate: the claim with the highest epoch. Hosts that claim
-// a gate at the same time use the same epoch. Then Claim.Compare decides by their names. Winner returns false if no
-// live host claims the gate, which makes the gate an orphan.
+// Winner returns the highest of a gate's claims whose host is alive. That host owns the gate. Concurrent claims can
+// have the same epoch, in which case the hosts' names break the tie. Winner returns false if the gate is orphaned,
+// meaning that no live host claims it.
 func Winner(claims []Claim, alive []Host) (Claim, bool) {
 	var best Claim
 	found := false
@@ -59,14 +59,13 @@ func Place(n int, alive []Host, holders map[lot.GateID]Host) map[lot.GateID]Host
 	return out
 }
 
-// A Move is a planned hand-over of a gate from one host to another.
+// A Move is a planned handover of a gate from one host to another.
 type Move struct {
 	Gate     lot.GateID
 	From, To Host
 }
 
-// Spread returns the fewest moves that spread the gates evenly. After these moves, the numbers of gates on any two
-// hosts differ by one at most.
+// Spread returns the fewest moves that rebalance the gates, so that the hosts' gate counts differ by at most one.
 func Spread(n int, alive []Host, holders map[lot.GateID]Host) []Move {
 	at := Place(n, alive, holders)
 	load := make(map[Host][]lot.GateID, len(alive))
@@ -92,9 +91,8 @@ func Spread(n int, alive []Host, holders map[lot.GateID]Host) []Move {
 	return moves
 }
 
-// weight returns a hash of a gate and a host. If several hosts have equally few gates, the next gate goes to the host
-// with the highest weight. Every node computes the same weight. It does not depend on the incarnation, so it stays the
-// same when a node restarts.
+// weight returns the rendezvous hash of a gate and a host. Among equally loaded hosts, the highest weight wins. It must
+// be the same on every node, and it ignores the incarnation so that a restart doesn't change it.
 func weight(g lot.GateID, h Host) uint64 {
 	f := fnv.New64a()
 	_, _ = f.Write([]byte(h.Node))

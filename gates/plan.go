@@ -6,21 +6,21 @@ import (
 	"parking/lot"
 )
 
-// The reasons for claims, as users read them. After a failure the reason names the failed node instead.
+// Reasons for a claim, as shown to users. After a failover, the reason names the previous owner instead.
 const (
 	ReasonFirst    = "first node"
 	ReasonTogether = "started together"
 	ReasonSplit    = "both sides ran it"
 	ReasonNew      = "new gate"
-	ReasonMoved    = "moved by " // followed by the name of the node whose user ordered the move
+	ReasonMoved    = "moved by " // followed by the node that requested the move
 )
 
-// A Member is a node of the cluster with the facts that Decide needs.
+// A Member is what placement needs to know about a cluster member.
 type Member struct {
 	Host   Host
 	Alive  bool
-	Left   bool // the node has left the cluster on purpose, or is leaving
-	Silent bool // the node counts as failed only because it does not answer
+	Left   bool // has left gracefully, or is leaving
+	Silent bool // presumed failed only because it stopped responding
 }
 
 // Live returns the hosts of the members that are alive.
@@ -33,31 +33,31 @@ func Live(members []Member) (hosts []Host) {
 	return hosts
 }
 
-// A Situation is the input of Decide: everything that a node knows about the members and the gates.
+// A Situation is the input to [Decide]: one node's view of the members and gates. See [Controller.Reconcile] for how it
+// is filled in.
 type Situation struct {
 	Self    Host
-	Site    lot.Site // the number of gates and the claims to them
+	Site    lot.Site // gate count and claims
 	Members []Member
-	Running func(lot.GateID) bool // whether the gate runs on this node now; Controller.Reconcile passes Keeper.Runs
-	Moving  func(lot.GateID) bool // whether this node is handing the gate over; Controller.Reconcile reads Controller.moving
-	Waiting map[lot.GateID]bool   // gates that are not orphans yet, because the host that claims them may be alive
+	Running func(lot.GateID) bool // whether the gate is running on this node
+	Moving  func(lot.GateID) bool // whether this node is handing the gate over
+	Waiting map[lot.GateID]bool   // gates in a grace period, whose owner may be alive after all
 }
 
 // A Plan says which gates a node should run.
 type Plan struct {
 	Run    map[lot.GateID]bool
-	Claims []lot.GateClaim // the claims that the node must record before it starts the gates
-	Split  []lot.GateID    // gates that several nodes run after a partition; this plan leaves each on one node
+	Claims []lot.GateClaim // claims to record before starting the gates
+	Split  []lot.GateID    // gates that ran on several nodes; the plan leaves each with one owner
 }
 
-// Decide returns the plan for one node. Every node decides alone. If all nodes know the same
-// members and claims, their plans together run each gate exactly once.
+// Decide returns the plan for s.Self. Each node decides independently, but if they all see the same members and claims,
+// their plans run every gate exactly once:
 //
-//   - A gate stays on the live host with the highest claim.
-//   - An orphan, which is a gate that no live host claims, goes to the host that Place chooses. That host claims it
-//     with an epoch that is one higher than the highest known epoch.
-//   - After a partition, several live hosts may claim a gate, because each side has run it. The host with the highest
-//     claim claims the gate again, which replaces all these claims, and the other hosts stop the gate.
+//   - A gate stays with the live host that has the highest claim.
+//   - An orphaned gate goes to the host that [Place] picks, which claims it with the next epoch.
+//   - After a partition, several live hosts may have claims on a gate. The winner claims it again, superseding them
+//     all, and the others stop it.
 func Decide(s Situation) Plan {
 	p := Plan{Run: make(map[lot.GateID]bool)}
 	live := Live(s.Members)
@@ -73,7 +73,7 @@ func Decide(s Situation) Plan {
 		winner, held := Winner(claims, live)
 		switch {
 		case s.Moving(g):
-		case !held && s.Waiting[g]: // neither start nor stop the gate
+		case !held && s.Waiting[g]: // leave the gate as it is
 			if s.Running(g) {
 				p.Run[g] = true
 			}
@@ -99,8 +99,7 @@ func Decide(s Situation) Plan {
 	return p
 }
 
-// Holders returns the holder of each gate, which is the live host with the highest claim. A gate without a holder is an
-// orphan.
+// Holders returns each gate's owner, as chosen by [Winner]. Orphaned gates are omitted.
 func Holders(site lot.Site, live []Host) map[lot.GateID]Host {
 	holders := make(map[lot.GateID]Host, site.Gates)
 	for g := lot.GateID(1); int(g) <= site.Gates; g++ {
@@ -121,19 +120,17 @@ func Claimants(claims []Claim, live []Host) (hosts []Host) {
 	return hosts
 }
 
-// isFromStart reports whether a claim dates from the start of the cluster. Nodes that start at the same time may
-// claim the same gate without a partition.
+// isFromStart reports whether a claim dates from cluster startup. Nodes that start together can race for a gate, so a
+// conflict with such a claim doesn't imply a partition.
 func isFromStart(c Claim) bool { return c.Epoch == 1 || c.Reason == ReasonTogether }
 
-// claimedByOthers reports whether all claims to a gate come from other hosts, and none dates from the cluster's start.
-// If this host still runs such a gate, another host has claimed the gate because this host seemed dead. Until now, both
-// hosts ran the gate.
+// claimedByOthers reports whether self's claim has been superseded, other than in a race at startup. If self is still
+// running the gate, another host took it for dead, and the gate has been running on both.
 func claimedByOthers(claims []Claim, self Host) bool {
 	isOwnOrInitial := func(c Claim) bool { return c.Host == self || isFromStart(c) }
 	return len(claims) > 0 && !slices.ContainsFunc(claims, isOwnOrInitial)
 }
 
-// orphanReason returns the reason for claiming a gate that no live host holds.
 func orphanReason(s Situation, g lot.GateID) string {
 	if claims := s.Site.Claims[g]; len(claims) > 0 {
 		last := claims[0].Host

@@ -11,21 +11,20 @@ import (
 )
 
 const (
-	// CallTimeout limits the time for one request to a gate.
+	// CallTimeout bounds each attempt at a gate request, unless [Config.RecordTimeout] is longer.
 	CallTimeout = 2 * time.Second
-	// retryTimeout is how long a request searches for a reachable node that runs the gate.
-	retryTimeout = 2 * time.Second
-	// retryInterval is the time between two searches for the node that runs a gate.
+	// While a gate has no reachable owner, a request is retried every retryInterval for up to retryTimeout.
+	retryTimeout  = 2 * time.Second
 	retryInterval = 20 * time.Millisecond
 )
 
-// ErrUnreached says that a request did not reach the gate's node. Nothing was changed.
+// ErrUnreached is returned when a request couldn't be delivered to the gate's node. The request had no effect.
 var ErrUnreached = errors.New("gates: the gate's node cannot be reached")
 
-// Peers sends requests to the gates of other nodes. The errors of its methods are ErrUnreached, a *lot.Refusal, or
-// one of the errors that Keeper.Pass returns.
+// Peers makes RPCs to other nodes' Controllers. Its methods fail with [ErrUnreached], a [*lot.Refusal], or any error
+// from [Keeper.Pass].
 type Peers interface {
-	Ping(ctx context.Context, node string) error // nil if the node answers
+	Ping(ctx context.Context, node string) error
 	Pass(ctx context.Context, node string, g lot.GateID, p Passage) (lot.Receipt, error)
 	Crash(ctx context.Context, node string, g lot.GateID) error
 	HandOver(ctx context.Context, node string, g lot.GateID, to, reason string) error
@@ -55,7 +54,7 @@ func (c *Controller) Crash(ctx context.Context, g lot.GateID) error {
 	})
 }
 
-// Move moves a gate to the named node, wherever the gate runs now.
+// Move asks a gate's current owner to hand it over to the named node.
 func (c *Controller) Move(ctx context.Context, g lot.GateID, to string) error {
 	if err := c.Ready(ctx); err != nil {
 		return err
@@ -76,8 +75,8 @@ func (c *Controller) Move(ctx context.Context, g lot.GateID, to string) error {
 	})
 }
 
-// Rebalance spreads the gates evenly over the nodes, with as few moves as possible. It returns
-// the number of moves. If nothing has to move, it returns an error unless every gate has a node that runs it.
+// Rebalance spreads the gates evenly over the live nodes with as few moves as possible, and returns how many it moved.
+// If there is nothing to move, it waits briefly for every gate to have an owner, and fails if one doesn't.
 func (c *Controller) Rebalance(ctx context.Context) (moved int, err error) {
 	if err := c.Ready(ctx); err != nil {
 		return 0, err
@@ -86,7 +85,7 @@ func (c *Controller) Rebalance(ctx context.Context) (moved int, err error) {
 	site := c.Ledger.Site()
 	for _, m := range Spread(site.Gates, live, Holders(site, live)) {
 		err := c.Move(ctx, m.Gate, m.To.Node)
-		// An error does not matter if another node has made the same move.
+		// A failed move is harmless if another node has just made the same one.
 		owner, ok := c.owner(m.Gate)
 		hasArrived := ok && owner == m.To
 		if err != nil && !hasArrived {
@@ -97,7 +96,7 @@ func (c *Controller) Rebalance(ctx context.Context) (moved int, err error) {
 	if moved > 0 {
 		return moved, nil
 	}
-	// Spread counts an orphan for the node that should take it
+	// Spread treats orphans as already placed, so a balanced plan doesn't prove that every gate is running.
 	for g := lot.GateID(1); int(g) <= site.Gates; g++ {
 		if err := c.awaitOwner(ctx, g); err != nil {
 			return 0, err
@@ -106,7 +105,8 @@ func (c *Controller) Rebalance(ctx context.Context) (moved int, err error) {
 	return 0, nil
 }
 
-// awaitOwner waits until a node runs a gate, for as long as a request to the gate would.
+// awaitOwner waits up to retryTimeout for a gate to have a live owner. If that is this node, the gate must also be
+// running.
 func (c *Controller) awaitOwner(ctx context.Context, g lot.GateID) error {
 	return c.callOwner(ctx, g, func(_ context.Context, node string) error {
 		if node == c.Self.Node && !c.Runs(g) {
@@ -116,17 +116,16 @@ func (c *Controller) awaitOwner(ctx context.Context, g lot.GateID) error {
 	})
 }
 
-// owner returns the live host that holds a gate.
 func (c *Controller) owner(g lot.GateID) (Host, bool) {
 	claim, ok := Winner(c.Ledger.Site().Claims[g], Live(c.Members()))
 	return claim.Host, ok
 }
 
-// callOwner calls send with the name of the node that runs a gate. If no node runs the gate, or if that node cannot be
-// reached, callOwner tries again until findTimeout ends. The failed attempts have changed nothing.
+// callOwner calls send with the name of the gate's owner. It retries for up to retryTimeout while the gate is orphaned,
+// moving or unreachable, since those attempts have no effect.
 //
-// It never resends a request that the gate may have handled. The retry of a successful entry would be refused as a
-// duplicate, and the user would think that it had failed.
+// Delivery is at most once: a request that the gate may have handled is never resent. Retrying a successful entry would
+// get it refused as a duplicate, and the user would think that it had failed.
 func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx context.Context, node string) error) error {
 	if err := c.Ready(ctx); err != nil {
 		return err
@@ -171,7 +170,7 @@ func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx 
 	}
 }
 
-// Refusal turns ErrBusy and ErrCrashed into a message for users, and returns other errors unchanged.
+// Refusal converts [ErrBusy] and [ErrCrashed] to user-facing errors, and returns any other error unchanged.
 func Refusal(g lot.GateID, err error) error {
 	switch {
 	case errors.Is(err, ErrBusy):
@@ -182,12 +181,12 @@ func Refusal(g lot.GateID, err error) error {
 	return err
 }
 
-// A State describes one gate, as this node knows it.
+// A State is this node's view of one gate.
 type State struct {
 	Gate    lot.GateID
-	Owners  []string // the live nodes that run the gate, sorted; after a partition there may be several
-	Epoch   uint64   // the highest epoch in the claims to the gate
-	In, Out uint64   // how many vehicles have ever entered and left through the gate
+	Owners  []string // live nodes running the gate, sorted; a partition can leave several
+	Epoch   uint64   // highest epoch claimed
+	In, Out uint64   // total entries and exits
 }
 
 // State returns "running" if one node runs the gate, "orphaned" if no node does, and "split" if several do.
@@ -201,7 +200,7 @@ func (s State) State() string {
 	return "split"
 }
 
-// States returns the state of every gate of the lot, sorted.
+// States returns the state of every open gate, in order.
 func (c *Controller) States() (states []State) {
 	live := Live(c.Members())
 	site := c.Ledger.Site()
@@ -210,7 +209,7 @@ func (c *Controller) States() (states []State) {
 		claims := site.Claims[g]
 		s := State{Gate: g, Epoch: lot.HighestEpoch(claims), In: passed[g].In, Out: passed[g].Out}
 		for _, h := range Claimants(claims, live) {
-			if h != c.Self || c.Runs(g) { // this node is not an owner while it starts the gate or hands it over
+			if h != c.Self || c.Runs(g) { // a local gate that is starting or being handed over doesn't count
 				s.Owners = append(s.Owners, h.Node)
 			}
 		}
