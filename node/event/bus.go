@@ -1,9 +1,10 @@
-// Package event is the one place where a node announces what happens on it.
+// Package event is a node's in-process publish/subscribe bus.
 //
-// The code that causes an event emits it on a [Bus] and does not know the listeners. The history, the metrics and
-// the prompts listen, and do not know which code emits.
+// The core emits each event once on the [Bus], without knowing who listens. The history, the metrics and the prompts
+// subscribe. Delivery is synchronous: a listener runs in the goroutine that emits the event, so see [Topic.Attach]
+// before writing one.
 //
-// A function that is attached to a [Topic] runs at once, in the goroutine that emits the event.
+// Start with bus.go. The core's event types are in facts.go.
 package event
 
 import (
@@ -17,9 +18,9 @@ import (
 	"parking/node/core/wait"
 )
 
-// A Bus has a topic for each type of event. Other packages can add types of their own: see [On].
+// A Bus has one topic per event type. Other packages can add their own with [On].
 type Bus struct {
-	Member        Topic[MemberChanged] // from cluster.View.refresh; signalMember passes it on to the gates
+	Member        Topic[MemberChanged] // emitted by cluster.View.refresh
 	Gate          Topic[Gate]
 	Command       Topic[Command]
 	Refusal       Topic[Refusal]
@@ -33,24 +34,24 @@ type Bus struct {
 
 	Sent      Topic[Sent]
 	Merged    Topic[Merged]
-	Applied   Topic[Applied] // from replica.Store.announceStep; news.Feed.publishApplied passes it on to the prompts
+	Applied   Topic[Applied] // emitted by replica.Store.announceStep
 	Announced Topic[Announced]
 	Pulled    Topic[Pulled]
 	Rejected  Topic[Rejected]
 
-	Changed     wait.Signal // wakes its waiters after each change to the lot, the gates or the members
-	SiteChanged wait.Signal // wakes gates.Controller.Run and others after each change to settings, gate claims or members
+	Changed     wait.Signal // fires when the lot, the gates or the members change
+	SiteChanged wait.Signal // fires when settings, claims or members change, and drives gate placement
 
-	Self  lot.Host // the node that announces the events
+	Self  lot.Host
 	ready atomic.Bool
 
-	// A sync.Map would do, but each package that can reach a Bus would compile its generic code again.
+	// These maps use a mutex because sync.Map's generic code would be recompiled in every package that can reach a Bus.
 	mu          sync.Mutex
-	otherTopics map[reflect.Type]any // the topics that On has made, by the type of their events
-	noticeKeys  map[string]bool      // the keys with which NoticeOnce was called
+	otherTopics map[reflect.Type]any // topics created by On, keyed by event type
+	noticeKeys  map[string]bool      // keys already passed to NoticeOnce
 }
 
-// NewBus returns the bus of a node.
+// NewBus returns a Bus whose Member and Applied topics already drive the Changed and SiteChanged signals.
 func NewBus(self lot.Host) *Bus {
 	b := &Bus{Self: self}
 	b.Member.Attach(b.signalMember)
@@ -74,15 +75,15 @@ func (b *Bus) signalApplied(a Applied) {
 // SetReady records that the node has joined its cluster.
 func (b *Bus) SetReady() { b.ready.Store(true) }
 
-// IsReady reports whether SetReady was called.
+// IsReady reports whether the node has joined its cluster.
 func (b *Bus) IsReady() bool { return b.ready.Load() }
 
-// Notice announces a line of text for people.
+// Notice emits a formatted message for the user.
 func (b *Bus) Notice(format string, args ...any) {
 	b.Notices.Emit(Notice{fmt.Sprintf(format, args...)})
 }
 
-// NoticeOnce does the same as Notice, unless it was called with the same key before.
+// NoticeOnce is like [Bus.Notice], but emits at most one message per key.
 func (b *Bus) NoticeOnce(key, format string, args ...any) {
 	b.mu.Lock()
 	if b.noticeKeys == nil {
@@ -96,14 +97,13 @@ func (b *Bus) NoticeOnce(key, format string, args ...any) {
 	}
 }
 
-// A Topic passes events of one type to the functions that are attached to it. The zero value
-// is ready to use, and all methods are safe for concurrent use.
+// A Topic delivers events of one type to its listeners. The zero value is ready to use, and is safe for concurrent use.
 type Topic[E any] struct {
 	attached listeners // each is a func(E)
 }
 
-// On returns the topic for events of type E, which another package has defined. The first call makes the topic.
-// For Fault and Typed, On returns the field of the bus.
+// On returns the topic for an event type defined by another package, creating it on first use. For [Fault] and [Typed]
+// it returns the Bus's own field. Use the other fields directly.
 func On[E any](b *Bus) *Topic[E] {
 	for _, field := range []any{&b.Fault, &b.Typed} {
 		if topic, ok := field.(*Topic[E]); ok {
@@ -124,7 +124,7 @@ func On[E any](b *Bus) *Topic[E] {
 	return topic
 }
 
-// Emit calls the attached functions in the order in which they were attached.
+// Emit calls each listener in the order in which they were attached.
 func (t *Topic[E]) Emit(e E) {
 	fillDeprecated(&e)
 	for _, f := range t.attached.all() {
@@ -132,19 +132,19 @@ func (t *Topic[E]) Emit(e E) {
 	}
 }
 
-// HasListeners reports whether any function is attached. If not, callers need not prepare an event.
+// HasListeners reports whether anyone is listening, so that callers can skip building an event.
 func (t *Topic[E]) HasListeners() bool { return len(t.attached.all()) > 0 }
 
-// Attach makes Emit call f with each event, until the caller calls detach. Several goroutines may call f at
-// once, often while they hold a lock of the node. So f must return quickly and must not call the node. A call of f
-// may still be running when detach returns.
+// Attach subscribes f until detach is called. Emitters may call f concurrently, often while holding one of the node's
+// locks, so f must be quick and must not call back into the node. A call to f may still be in progress when detach
+// returns.
 func (t *Topic[E]) Attach(f func(E)) (detach func()) { return t.attached.add(f) }
 
-// listeners holds the functions of a Topic. It has no type parameter, because each package that can reach a Bus
-// compiles the generic code of all its topics again.
+// listeners is a copy-on-write list of a Topic's subscribers. It isn't generic because every package that can reach a
+// Bus would recompile it for each topic.
 type listeners struct {
-	mu   sync.Mutex             // held while add or remove replaces the slice
-	list atomic.Pointer[[]*any] // never changes in place, because Emit reads the slice without the lock
+	mu   sync.Mutex             // serializes writers
+	list atomic.Pointer[[]*any] // immutable once stored, so Emit needs no lock
 }
 
 func (l *listeners) all() []*any {

@@ -6,9 +6,10 @@ import (
 	"parking/lot"
 )
 
-// This file serves programs for the release 1d11378. Nothing in parking uses its names: see docs/upgrades.md.
+// This file keeps programs written for release 1d11378 compiling. parking itself uses none of these names; see
+// docs/upgrades.md.
 
-// Other names for types.
+// Former names of types.
 //
 // Deprecated: use the name on the right.
 type (
@@ -19,7 +20,7 @@ type (
 	Dot           = lot.ChangeID
 )
 
-// Other names for the kinds of changes.
+// Former names of the kinds of change.
 //
 // Deprecated: use the name on the right.
 const (
@@ -30,7 +31,7 @@ const (
 	Count   = lot.Counted
 )
 
-// fillDeprecated derives the deprecated fields of an event from its Way, so that no emitter has to know them.
+// fillDeprecated derives an event's deprecated fields from its Way, so that emitters can ignore them.
 func fillDeprecated(event any) {
 	switch e := event.(type) {
 	case *Sent:

@@ -9,173 +9,173 @@ import (
 	"parking/lot/spans"
 )
 
-// A Transition says how a member or a gate has changed. Metrics use its text as a label.
+// A Transition is a state change of a member or a gate. Its values appear as metric labels.
 type Transition string
 
 const (
-	Joined  Transition = "joined"  // a member is alive now
-	Left    Transition = "left"    // a member has left
-	Lost    Transition = "failed"  // a member counts as failed now
-	Started Transition = "started" // a gate runs here now
-	Stopped Transition = "stopped" // a gate no longer runs here
-	Crashed Transition = "crashed" // a gate has crashed here, and its supervisor starts it again
+	Joined  Transition = "joined"  // a member became alive
+	Left    Transition = "left"    // a member left gracefully
+	Lost    Transition = "failed"  // a member was marked failed
+	Started Transition = "started" // a local gate started
+	Stopped Transition = "stopped" // a local gate stopped
+	Crashed Transition = "crashed" // a local gate panicked and will be restarted
 )
 
-// MemberChanged describes another node after this node's view of it has changed.
+// MemberChanged is emitted when this node's view of a peer changes.
 type MemberChanged struct {
 	Host       lot.Host
-	Transition Transition // empty if the other node has not joined, left or failed, or while this node is still joining
-	Status     string     // the member's status, as the members command prints it
-	Reason     string     // why the member counts as failed; empty if the only reason is that it does not answer
-	Alive      int        // the number of live nodes in this node's view
+	Transition Transition // empty for other changes, and while this node is still joining
+	Status     string     // as printed by the "members" command
+	Reason     string     // why it was marked failed; empty if it just stopped responding
+	Alive      int        // number of live nodes in this node's view
 }
 
-// Gate says that a gate has started, stopped or crashed on this node.
+// Gate is emitted when a local gate starts, stops or crashes.
 type Gate struct {
 	Gate       lot.GateID
 	Transition Transition
-	Reason     string // the reason for a crash
+	Reason     string // the panic message, after a crash
 }
 
-// Command describes a command that a user of this node has given, after the command has ended.
+// Command is emitted when a write by this node's user finishes, whether or not it succeeded.
 type Command struct {
 	Name              string // "track_entry", "track_exit", "gate enter", "gate exit" or "set"
 	Plate             lot.Plate
 	Gate              lot.GateID
 	Start             time.Time
-	StartStamp, Stamp uint64        // the hybrid logical clock when the command began and when it ended
-	AtGate            bool          // a gate executed the command, on this node or on another one
-	GateTook          time.Duration // the time until the gate's answer arrived
+	StartStamp, Stamp uint64        // hybrid logical clock at the start and the end
+	AtGate            bool          // the command went through a gate, local or remote
+	GateTook          time.Duration // how long the gate took to reply
 	Code              lot.Code      // why the command failed; empty if it succeeded
 
-	Host        lot.Host // the process that made the changes for the command
-	First, Last uint64   // the sequence numbers of the first and the last of these changes
-	Acks        int      // the number of other nodes that had to confirm the changes
+	Host        lot.Host // the process that made the command's changes
+	First, Last uint64   // range of those changes' sequence numbers, inclusive
+	Acks        int      // number of acknowledgements required from peers
 }
 
-// Refusal describes an entry or exit that this node has refused.
+// Refusal is emitted when this node refuses an entry or an exit.
 type Refusal struct {
 	Command string
-	For     string // the node whose user sent the command
+	For     string // the node where the command originated
 	Plate   lot.Plate
 	Gate    lot.GateID
 	Code    lot.Code
-	Spaces  lot.Spaces // the spaces in this node's replica at that moment
+	Spaces  lot.Spaces // occupancy of the local replica at the time
 }
 
-// Split lists gates that several nodes ran during a partition.
+// Split lists gates that ran on more than one node during a partition.
 type Split struct{ Gates []lot.GateID }
 
-// A Notice is a line of text for people.
+// A Notice is a one-line message for the user.
 type Notice struct{ Text string }
 
-// ClusterJoined says that this node has joined other nodes, at its start or later. The node now has their settings and
-// their gate claims.
+// ClusterJoined is emitted once this node has its cluster's settings and claims, at startup or after merging into
+// another cluster.
 type ClusterJoined struct{}
 
-// Leaving says that this node has begun to leave the cluster.
+// Leaving is emitted when this node starts to leave the cluster.
 type Leaving struct{}
 
-// End says why the process of this node is about to end.
+// End is emitted just before the node exits, with the reason.
 type End struct{ Why string }
 
-// A Way says how changes came into this node's replica. Metrics, answers of commands and messages between nodes contain
-// its text.
+// A Way is the route by which changes reached this replica. Its values appear in metrics, in command output and on the
+// wire.
 type Way string
 
 const (
-	Own    Way = "own"    // this node made the changes for its own user
-	Served Way = "served" // this node made the changes for a user of another node
-	Gossip Way = "gossip" // another node sent the changes to all nodes, in events of Serf
-	Fanout Way = "fanout" // another node sent the changes directly to every other node
-	Pull   Way = "pull"   // this node requested missing changes
-	State  Way = "state"  // this node requested the whole state of another node
-	Log    Way = "log"    // another node added the changes to the replicated log
-	Answer Way = "answer" // a gate on another node made the changes for this node's user, and sent them in its answer
+	Own    Way = "own"    // made here, for a local user
+	Served Way = "served" // made here, for a user of another node
+	Gossip Way = "gossip" // broadcast in Serf user events
+	Fanout Way = "fanout" // pushed directly to every peer
+	Pull   Way = "pull"   // pulled as a delta
+	State  Way = "state"  // pulled as part of a peer's full state
+	Log    Way = "log"    // proposed by another node through the Raft log
+	Answer Way = "answer" // returned in a remote gate's reply to a local user
 )
 
 // IsLocal reports whether this node made the changes.
 func (w Way) IsLocal() bool { return w == Own || w == Served }
 
-// Sent counts deltas that this node has sent. A delta is a group of changes that travel together. A delta that Serf
-// gossips counts once. Any other delta counts once for each receiver.
+// Sent is emitted when this node sends deltas, which are batches of changes. A gossiped delta counts once; any other
+// counts once per recipient.
 type Sent struct {
 	Way     Way
 	Deltas  int
-	Changes int // 0 if the delta is a whole state
+	Changes int // 0 for a full state
 	Bytes   int // the encoded size before encryption
 
 	// Deprecated: use Way.
 	Lane Way
 }
 
-// Merged describes a delta from another node that this replica has merged, in one step or in several. The fields New,
-// Known and Forged count a whole state as one change.
+// Merged is emitted once for each delta or full state received from a peer, even if it was applied in several steps.
+// New, Known and Forged count a full state as one change.
 type Merged struct {
 	Way                Way
-	From               string          // the node that sent the delta; for gossip, the node that made the changes
-	Changes            []crdt.Mutation // nil if the delta is a whole state; listeners must not change or keep the slice
+	From               string          // the sender; for gossip, the author
+	Changes            []crdt.Mutation // nil for a full state; listeners must not modify or retain it
 	Bytes              int
-	New, Known, Forged int // the numbers of changes that were new, known already, and forged
+	New, Known, Forged int // how many changes were new, duplicate and forged
 
 	// Deprecated: use Way.
 	Lane Way
 }
 
-// Applied describes what a replica has applied in one step: the changes that this node made for one command, the new
-// changes in one message, or the whole state of another replica. Listeners run while the replica is locked.
+// Applied is emitted for each atomic update of the replica: the changes made by one local command, a batch of new
+// remote changes, or a full state. Listeners run with the replica locked.
 type Applied struct {
 	Way       Way
-	From      string          // the node that sent the changes; for gossip, the node that made them
-	Asked     time.Time       // when this node began to pull the changes; zero if it did not ask for them
+	From      string          // the sender; for gossip, the author
+	Asked     time.Time       // when the pull began; zero if the changes weren't pulled
 	Changes   []lot.Change    // valid only until the listener returns
-	Mutations []crdt.Mutation // the mutations that made Changes, and perhaps some that the replica had before
-	Digest    crdt.Digest     // the replica's digest after the step
-	Vehicles  crdt.Digest     // a hash of the vehicles alone
-	Spaces    lot.Spaces      // the spaces after the step
-	Over      int             // the number of vehicles without a space; 0 if this step has not raised the number
+	Mutations []crdt.Mutation // the mutations behind Changes, possibly mixed with duplicates
+	Digest    crdt.Digest     // the replica's digest after the update
+	Vehicles  crdt.Digest     // digest of the vehicles only
+	Spaces    lot.Spaces      // occupancy after the update
+	Over      int             // vehicles over capacity; 0 unless this update raised the number
 
-	Whole          bool                            // this step merged a whole state or emptied the replica; Changes is empty
-	Emptied        bool                            // this replica has dropped all its changes, for example because its Raft group has ended
-	Added, Removed int                             // the numbers of vehicles that a whole state has added and removed
-	Seen           iter.Seq2[lot.Host, spans.Span] // all changes that the replica has after it merged a whole state
+	Whole          bool                            // a full state was merged or the replica was reset; Changes is empty
+	Emptied        bool                            // the replica was reset, as when its Raft group is abandoned
+	Added, Removed int                             // vehicles added and removed by a full state
+	Seen           iter.Seq2[lot.Host, spans.Span] // every change the replica has seen, after a full state
 
-	// Deprecated: use Way, which Lane equals unless this node made the changes. Then Lane is empty.
+	// Deprecated: use Way. Lane equals Way for remote changes, and is empty for local ones.
 	Lane Way
 	// Deprecated: compare Way with the constant Served.
 	Served bool
 }
 
-// Announced says that this node had too many changes to push. It gossiped only its version,
-// so that the other nodes pull the changes.
+// Announced is emitted when this node has too many changes to push, and gossips only its version so that peers will
+// pull them.
 type Announced struct{}
 
-// An Outcome is the result of a pull. Metrics use its text as a label.
+// An Outcome is the result of a pull. Its values appear as metric labels.
 type Outcome string
 
 const (
-	Same     Outcome = "same"     // both replicas were equal
-	News     Outcome = "news"     // single changes arrived
-	Whole    Outcome = "state"    // a whole state arrived
-	Deferred Outcome = "deferred" // this node needs a whole state, and requests it in another pull
-	Failed   Outcome = "failed"   // the other node did not answer, or the connection broke
+	Same     Outcome = "same"     // the replicas were already in sync
+	News     Outcome = "news"     // received a delta
+	Whole    Outcome = "state"    // received a full state
+	Deferred Outcome = "deferred" // a full state is needed, and is left to a later pull
+	Failed   Outcome = "failed"   // the peer didn't answer, or the connection broke
 )
 
-// Pulled describes a pull that this node has finished.
+// Pulled is emitted when a pull by this node finishes.
 type Pulled struct {
 	Outcome Outcome
 	Took    time.Duration
 }
 
-// A Reason says why this node rejected a message. Metrics use its text as a label.
+// A Reason says why this node rejected a message. Its values appear as metric labels.
 type Reason string
 
 const (
-	Malformed Reason = "malformed" // the message cannot be decoded
-	Forged    Reason = "forged"    // the message has changes in the name of this node that this node never made
-	Newer     Reason = "newer"     // the message has changes of a kind that only a newer version of parking knows
-	Stranger  Reason = "stranger"  // the sender does not have the cookie, or belongs to another cluster
+	Malformed Reason = "malformed" // it couldn't be decoded
+	Forged    Reason = "forged"    // it attributes changes to this node that it never made
+	Newer     Reason = "newer"     // it contains a kind of change from a newer version
+	Stranger  Reason = "stranger"  // the sender has the wrong cookie or cluster name
 )
 
-// Rejected says that this node rejected a message, or a part of it.
+// Rejected is emitted when this node rejects all or part of a message.
 type Rejected struct{ Why Reason }

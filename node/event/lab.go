@@ -2,33 +2,34 @@ package event
 
 import "time"
 
-// The core neither emits nor reads the events in this file. They are here because programs find them in a Bus.
+// The events in this file belong to the lab, and the core never uses them. They are declared here because Bus has
+// exported fields of these types.
 
-// The ways in which a fault can change.
+// Transitions of an injected fault.
 const (
-	Injected Transition = "imposed" // a fault is in force here now
-	Healed   Transition = "lifted"  // a fault, or a part of it, has ended here
+	Injected Transition = "imposed" // the fault took effect on this node
+	Healed   Transition = "lifted"  // all or part of the fault ended on this node
 )
 
-// Fault describes an injected fault that has come into force or ended on this node.
+// Fault is emitted when an injected fault takes effect or ends on this node.
 type Fault struct {
 	Transition Transition
 	ID         uint64
 	What       string   // the command that injected the fault
-	Part       string   // a description of the part that has ended; empty if the whole fault has ended
-	Reason     string   // why the fault ended without the heal command, for people to read
-	Hint       string   // how the user could have avoided that
-	By         string   // the node whose user typed the command; empty if no user did
-	Hinders    bool     // the fault keeps replicas from converging
-	Cut        []string // the links that this fault still cuts after the event, as in "larry>gary"
-	Pauses     string   // the node whose process the fault has stopped; empty if it has stopped none
-	Replaced   bool     // another fault of the same kind replaces this one at once, so the feed omits this event
+	Part       string   // the part that ended; empty if the whole fault did
+	Reason     string   // why the fault ended without "heal", for display
+	Hint       string   // how to keep the fault from ending that way
+	By         string   // the node where the command was typed, if any
+	Hinders    bool     // the fault can stop a node, or delay or drop messages
+	Cut        []string // links that the fault still cuts, such as "larry>gary"
+	Pauses     string   // the node that the fault has paused, if any
+	Replaced   bool     // a fault of the same kind takes over at once, so users aren't told
 }
 
-// Typed describes a line that a user has typed at a prompt of this node, after the command has ended.
+// Typed is emitted when a line typed at one of this node's prompts has finished running.
 type Typed struct {
 	Line   string
 	Began  time.Time
-	Answer string // the beginning of the answer, or the error
+	Answer string // the start of the output, or the error
 	Failed bool
 }

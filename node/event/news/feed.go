@@ -32,14 +32,14 @@ const (
 	LeaderElected                 // sets Node, and Count to the term
 )
 
-// An Event describes for people what happened in the cluster.
+// An Event is something that happened in the cluster, in a form that is ready to show to users.
 type Event struct {
 	At     time.Time
 	Kind   Kind
 	Node   string
 	Here   bool   // whether Node is this node
-	Own    bool   // whether this node's own user has caused the event, so that the prompt has already shown the result
-	From   string // the node that ran the gates before, if Node has wrongly taken that node for failed
+	Own    bool   // whether a local user caused it, and so has already seen the result
+	From   string // the gates' previous owner, if Node mistook it for failed
 	Yours  bool   // whether From is this node
 	Plate  lot.Plate
 	Gate   lot.GateID
@@ -50,18 +50,18 @@ type Event struct {
 	Gone   int
 }
 
-// A Feed turns the events on a node's bus into messages for people, and passes these to its followers.
+// A Feed converts the events on a node's bus to [Event] values and fans them out to its followers.
 type Feed struct {
 	bus       *event.Bus
-	followers event.Topic[[]Event] // Follow attaches Follower.add
-	done      chan struct{}        // closed by Close
+	followers event.Topic[[]Event]
+	done      chan struct{} // closed by Close
 
 	mu       sync.Mutex
-	inFlight map[lot.Plate]int // for each plate, the number of unanswered calls to gates
-	scratch  []Event           // the memory that publishApplied reuses
+	inFlight map[lot.Plate]int // outstanding gate requests per plate
+	scratch  []Event           // reused by publishApplied
 }
 
-// NewFeed returns the feed of the node with this bus.
+// NewFeed returns a Feed that is subscribed to bus.
 func NewFeed(bus *event.Bus) *Feed {
 	f := &Feed{bus: bus, done: make(chan struct{}), inFlight: make(map[lot.Plate]int)}
 	bus.Member.Attach(f.publishMember)
@@ -76,10 +76,10 @@ func NewFeed(bus *event.Bus) *Feed {
 	return f
 }
 
-// Close ends the feed. Followers can still read the events that were published before.
+// Close ends the feed. Followers can still read the events already in their queues.
 func (f *Feed) Close() { close(f.done) }
 
-// Publish passes an event to the followers. If the event has no time, Publish gives it the present time.
+// Publish sends e to every follower. A zero e.At defaults to the current time.
 func (f *Feed) Publish(e Event) {
 	if e.At.IsZero() {
 		e.At = time.Now()
@@ -109,7 +109,6 @@ func (f *Feed) publishGate(g event.Gate) {
 	}
 }
 
-// publishFault publishes that a fault was injected or healed. It sets Own if this node's own user has done so.
 func (f *Feed) publishFault(c FaultChanged) {
 	if !f.bus.IsReady() || c.Replaced {
 		return
@@ -127,8 +126,7 @@ func (f *Feed) publishFault(c FaultChanged) {
 	f.Publish(e)
 }
 
-// publishApplied publishes the changes that this replica has applied in one step. It sets Own if this node's own user
-// has made the changes. The prompt omits such events, because it has already shown the result of the command.
+// publishApplied runs with the replica locked, so it reuses its buffer and does nothing if no one is following.
 func (f *Feed) publishApplied(a event.Applied) {
 	if !f.bus.IsReady() || !f.followers.HasListeners() {
 		return
@@ -150,7 +148,7 @@ func (f *Feed) publishApplied(a event.Applied) {
 	f.followers.Emit(events)
 }
 
-// appendChange appends the event for a change, unless people need not hear of it. The caller must hold f.mu.
+// appendChange appends the event for c, unless it is of no interest to users. The caller must hold f.mu.
 func (f *Feed) appendChange(events []Event, c *lot.Change, way event.Way, at time.Time) []Event {
 	e := Event{At: at, Node: c.Host.Node, Here: c.Host == f.bus.Self, Plate: c.Plate, Gate: c.Gate}
 	switch {
@@ -182,9 +180,8 @@ func (f *Feed) isOwn(plate lot.Plate, way event.Way) bool {
 	return plate != "" && f.inFlight[plate] > 0
 }
 
-// AwaitAnswer records that a user of this node waits until a gate on another node lets plate p pass. The caller must
-// call answered when the gate has answered. So if gossip brings the change before the answer arrives, the feed knows
-// that this node's own user has caused the change.
+// AwaitAnswer registers a local user's gate request for plate p. The caller must call answered once the gate replies.
+// Gossip can deliver the change before the reply does, and this lets the feed still recognize it as the user's own.
 func (f *Feed) AwaitAnswer(p lot.Plate) (answered func()) {
 	add := func(n int) {
 		f.mu.Lock()

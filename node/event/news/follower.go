@@ -9,38 +9,38 @@ import (
 	"parking/node/core/wait"
 )
 
-// These constants limit the events that a Follower keeps until its reader takes them. When a long partition heals,
-// thousands of changes can arrive within milliseconds. A program wants them all, but people can only read the first
-// ones.
+// Limits on a Follower's queue. When a long partition heals, thousands of changes can arrive within milliseconds. A
+// program wants them all, but a person will read only the first few.
 const (
 	maxForPeople   = 1 << 12
 	maxForPrograms = 1 << 16
 )
 
-// A Follower receives the events that are published on a Feed, and keeps them in a queue of its own until the reader
-// takes them. Only one goroutine may call Next.
+// A Follower is a subscription to a [Feed], with a bounded queue of its own. Only one goroutine may call
+// [Follower.Next].
 type Follower struct {
-	// done is Feed.done. A pointer to the Feed would lead to the bus, whose topics each user of a Follower would then compile.
+	// done is Feed.done. Holding the Feed itself would make the bus reachable, and every package that uses a Follower
+	// would have to compile its generic topics.
 	done     <-chan struct{}
 	detach   func()
 	wantsOwn bool
 	capacity int
 
 	mu           sync.Mutex
-	queue        []Event // Invariant: len(waiting) <= maxWaiting
-	lastBatch    []Event // the latest result of Next; the following call reuses its memory
-	droppedCount int     // the number of events that came while the queue was full
+	queue        []Event // at most capacity events
+	lastBatch    []Event // the last result of Next, recycled as a later queue
+	droppedCount int     // events lost to a full queue since the last Next
 	changed      wait.Signal
 }
 
-// Follow returns a Follower for all events from now on. If own is false, the Follower is for people: it omits the
-// events that this node's own user has caused, and keeps fewer events.
+// Follow subscribes to future events. Programs pass true for own and get everything. With false, the Follower is meant
+// for a person: it skips events that local users caused, and has a shorter queue.
 func (f *Feed) Follow(own bool) *Follower {
 	follower := &Follower{done: f.done, wantsOwn: own, capacity: maxForPeople}
 	if own {
 		follower.capacity = maxForPrograms
 	}
-	reader := weak.Make(follower) // the feed must not keep a Follower in memory after its reader has dropped it
+	reader := weak.Make(follower) // don't keep an abandoned Follower alive
 	follower.detach = f.followers.Attach(func(events []Event) {
 		if f := reader.Value(); f != nil {
 			f.add(events)
@@ -50,11 +50,9 @@ func (f *Feed) Follow(own bool) *Follower {
 	return follower
 }
 
-// Stop ends the delivery of events. If a reader does not call Stop, the delivery ends when the garbage collector frees
-// the Follower.
+// Stop unsubscribes. A Follower that is never stopped is unsubscribed when it is garbage collected.
 func (f *Follower) Stop() { f.detach() }
 
-// add copies events into the queue, and wakes the reader.
 func (f *Follower) add(events []Event) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -73,9 +71,9 @@ func (f *Follower) add(events []Event) {
 	}
 }
 
-// Next blocks until there are new events, and returns all of them. missed is the number of later events that the
-// Follower has dropped, because its queue was full. Next returns nil if there are no new events and ctx or the feed has
-// ended. The slice is valid until the next call.
+// Next waits for events and returns all that are queued, with the number of later ones that were dropped because the
+// queue was full. It returns nil once the queue is empty and ctx is done or the feed is closed. The slice is valid
+// until the next call.
 func (f *Follower) Next(ctx context.Context) (events []Event, missed int) {
 	isOver := false
 	for {

@@ -8,14 +8,13 @@ import (
 	"parking/node/core/wait"
 )
 
-// transferInterval is the shortest time between two events about moved gates. One event reports all gates that have moved in
-// this time.
+// transferInterval is the minimum time between reports. Gates that move within it are coalesced.
 const transferInterval = 15 * time.Millisecond
 
-// PublishTransfers publishes which gates have moved or closed since the holdings reported, until ctx ends.
+// PublishTransfers publishes changes of gate ownership until ctx is done, starting from the snapshot reported.
 //
-// It compares claims, and does not listen to event.Gate, because every node reports a move, and only one starts the
-// gate. A whole state or a returning member can also change who holds a gate, without any new claim.
+// It compares snapshots because every node must report a move, whereas only the new owner sees the gate start.
+// Ownership can also change without a new claim, when a full state arrives or a member comes back.
 func (f *Feed) PublishTransfers(ctx context.Context, c *gates.Controller, reported gates.Holdings) {
 	self := f.bus.Self
 	for {

@@ -1,5 +1,7 @@
-// Package news turns the events of a node into messages for people. It also names the events that the core of a node
-// does not emit: those about faults, typed lines and the Raft group.
+// Package news turns a node's bus events into the messages that appear above the prompt. A [Feed] listens on the bus
+// and queues an [Event] for each [Follower], so a slow reader never blocks the node. Start with feed.go.
+//
+// The package also declares the bus events that come from outside the core: faults, typed lines and Raft's state.
 package news
 
 import (
@@ -9,72 +11,72 @@ import (
 	"parking/node/event"
 )
 
-// The ways in which a fault can change.
+// Transitions of an injected fault.
 const (
-	Injected = event.Injected // a fault is in force here now
-	Healed   = event.Healed   // a fault, or a part of it, has ended here
+	Injected = event.Injected // the fault took effect on this node
+	Healed   = event.Healed   // all or part of the fault ended on this node
 )
 
-// FaultChanged describes an injected fault that has come into force or ended on this node.
+// FaultChanged is emitted when an injected fault takes effect or ends on this node.
 type FaultChanged = event.Fault
 
-// FaultTyped says that a user of this node injects a fault of links, or heals links. FaultChanged cannot say that: only the
-// ends of a link report it.
+// FaultTyped is emitted on the node where a user injects or heals a link fault. That node may never see a
+// [FaultChanged], which only the link's two ends emit.
 type FaultTyped struct {
-	ID      uint64 // of the new fault; 0 for a heal
+	ID      uint64 // the new fault's ID; 0 for a heal
 	Command string
 }
 
-// LeaderChanged says that the Raft group has another leader.
+// LeaderChanged is emitted when this node learns of a new Raft leader.
 type LeaderChanged struct {
-	Leader string // the name of the new leader
+	Leader string
 	Term   uint64
 }
 
-// Typed describes a line that a user has typed at a prompt of this node, after the command has ended.
+// Typed is emitted when a line typed at one of this node's prompts has finished running.
 type Typed = event.Typed
 
-// Read says that this node answers linearizable reads. After these reads had begun, the node asked the leader how far
-// the replicated log is committed. Now the node has all changes up to that point.
+// Read is emitted when this node serves a batch of linearizable reads. By then it has applied the log up to the commit
+// index that it requested from the leader after the reads began.
 type Read struct {
-	Start time.Time // when the node asked the leader
-	Stamp uint64    // the highest stamp that this node's replica has seen
+	Start time.Time // when the commit index was requested
+	Stamp uint64    // the replica's hybrid logical clock
 }
 
-// GroupChanged reports a change of this node's state in the Raft group.
+// GroupChanged is emitted when this node's Raft state changes.
 type GroupChanged struct {
 	Group
-	// Uncommitted returns the entries that this node has stored, but does not know to be committed.
+	// Uncommitted returns the entries that this node has stored but not yet applied.
 	Uncommitted func() []LogEntry
-	// Replaced returns the entries that this node dropped when a new leader last sent it other entries in their place.
+	// Replaced returns the entries that were dropped the last time a new leader overwrote this node's log.
 	Replaced func() []LogEntry
 	// Tail returns the last few entries of the log, each with at most two of its requests.
 	Tail func() []TailEntry
 }
 
-// A Group is the state of one node in the Raft group, which keeps the replicated log. It identifies nodes by name.
+// A Group is one node's view of its Raft group. Nodes are identified by name.
 type Group struct {
 	Term     uint64   `json:"term"`
-	Leader   string   `json:"leader"` // "" if the node follows none
-	Vote     string   `json:"vote"`   // the candidate that the node has voted for in this term; "" if there is none
-	Votes    []string `json:"votes"`  // the other nodes whose votes the node has received in this term
+	Leader   string   `json:"leader"` // "" if unknown
+	Vote     string   `json:"vote"`   // the candidate voted for in this term, or ""
+	Votes    []string `json:"votes"`  // peers that have voted for this node in this term
 	Voters   []string `json:"voters"`
-	Learners []string `json:"learners"`          // these nodes copy the log, but do not vote
-	Waiting  bool     `json:"waiting,omitempty"` // the node has handed requests to the leader, and has no answer yet
-	Problem  string   `json:"problem,omitempty"` // the node's refusal, once too many voters have lost their logs
+	Learners []string `json:"learners"`          // non-voting members
+	Waiting  bool     `json:"waiting,omitempty"` // requests sent to the leader are still in flight
+	Problem  string   `json:"problem,omitempty"` // the error that users get once the quorum is lost for good
 }
 
-// A LogEntry is an entry of the replicated log. It contains requests that one node has sent together.
+// A LogEntry is a Raft log entry, which holds a batch of requests from one node.
 type LogEntry struct {
 	Index    uint64        `json:"index"`
 	Term     uint64        `json:"term"`
-	From     string        `json:"from"` // the node that sent the requests
+	From     string        `json:"from"` // the node that proposed it
 	Requests []lot.Request `json:"-"`
 }
 
-// A TailEntry is one of the last entries of the replicated log. The first entry of each leader has no requests.
+// A TailEntry is an entry near the end of the log. A new leader's first entry is a no-op, with no requests.
 type TailEntry struct {
 	LogEntry
-	IsCommitted bool `json:"committed"`        // as far as the node knows
-	IsRoster    bool `json:"roster,omitempty"` // the entry changes the voters or learners
+	IsCommitted bool `json:"committed"`        // as far as this node knows
+	IsRoster    bool `json:"roster,omitempty"` // the entry is a configuration change
 }
