@@ -10,9 +10,9 @@ import (
 
 const gates, spaces = 4, 100
 
-// owner returns the ID of the node that runs a gate: the live node with the highest hash of gate and name. This is
-// rendezvous hashing. Nodes that see the same members compute the same owner, so a failover needs no message. And when a
-// node dies, only its own gates move.
+// owner returns the ID of the node that runs a gate: the live node whose name gives the highest hash with the gate
+// number. This is rendezvous hashing. Nodes that see the same members pick the same owner, so failover needs no extra
+// messages, and only a dead node's gates move.
 func (n *Node) owner(gate int) string {
 	weight := func(id string) string {
 		return fmt.Sprintf("%x %s", sha256.Sum256(fmt.Append(nil, gate, nameOf(id))), id)
@@ -20,7 +20,7 @@ func (n *Node) owner(gate int) string {
 	return slices.MaxFunc(append(n.others(), n.id), func(a, b string) int { return strings.Compare(weight(a), weight(b)) })
 }
 
-// placement says where all gates run, as this node sees it.
+// placement describes where each gate runs, as this node sees it.
 func (n *Node) placement() string {
 	var places []string
 	for gate := 1; gate <= gates; gate++ {
@@ -43,8 +43,8 @@ func (n *Node) callGate(c Change) error {
 	return nil
 }
 
-// runGate is the other end of callGate. It returns "" if the vehicle has passed. A gate decides by the replica of its own
-// node, which may be behind. So gates on two nodes can both give away the last space: only consensus prevents that.
+// runGate serves callGate on the owner, and returns "" if the vehicle passed. It decides from the local replica, which
+// may be out of date, so gates on two nodes can both give away the last space. Preventing that takes consensus.
 func (n *Node) runGate(c Change) (refusal string) {
 	n.gateMu.Lock()
 	defer n.gateMu.Unlock()

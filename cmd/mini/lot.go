@@ -8,12 +8,12 @@ import (
 
 // A Dot is the unique ID of a change.
 type Dot struct {
-	Node string // the ID of the node that made the change
+	Node string // ID of the node that made the change
 	Seq  int    // each node numbers its changes 1, 2, 3, ...
 }
 
-// A Change is the entry or the exit of a vehicle. It supersedes the entries of that plate which its node has seen, and
-// no others. So an entry survives a concurrent exit, one that has not seen it: add wins.
+// A Change is a vehicle's entry or exit. It supersedes only the entries for that plate that its node had already seen.
+// An exit therefore can't remove a concurrent entry, one that it didn't know about: the add wins.
 type Change struct {
 	Dot
 	Plate      string
@@ -29,12 +29,12 @@ func (c Change) String() string {
 	return fmt.Sprintf("%s entered at gate %d", c.Plate, c.Gate)
 }
 
-// A Lot is one node's replica of the parking lot: an add-wins set, a conflict-free replicated data type (CRDT).
-// It only collects changes, by Node and Seq, and computes the vehicles from them. So replicas with the same changes show
-// the same vehicles, in whatever order and however often the changes have arrived.
+// A Lot is one node's copy, or replica, of the parking lot. It is an add-wins set, a conflict-free replicated data type
+// (CRDT). It just collects changes, indexed by Node and Seq, and derives the vehicles from them. Replicas with the same
+// changes always agree, even if the changes arrived twice or out of order.
 type Lot map[string]map[int]Change
 
-// Record completes a change that the given node makes, adds it, and returns it for the other replicas.
+// Record gives a local change its dot and the entries it supersedes, adds it, and returns it for sending to peers.
 func (l Lot) Record(node string, c Change) Change {
 	c.Dot = Dot{node, len(l[node]) + 1}
 	for _, entry := range l.entries() {
@@ -46,7 +46,7 @@ func (l Lot) Record(node string, c Change) Change {
 	return c
 }
 
-// Merge adds a change. It counts as soon as the replica also has all earlier changes of the same node.
+// Merge adds a change, which takes effect once all earlier changes from the same node have arrived.
 func (l Lot) Merge(c Change) {
 	if l[c.Node] == nil {
 		l[c.Node] = map[int]Change{}
@@ -54,7 +54,7 @@ func (l Lot) Merge(c Change) {
 	l[c.Node][c.Seq] = c
 }
 
-// Vehicles returns the entry of each plate in the lot. Of concurrent entries, all replicas choose the same one.
+// Vehicles returns the parked vehicles by plate. If a plate has concurrent entries, every replica picks the same one.
 func (l Lot) Vehicles() map[string]Change {
 	vehicles := map[string]Change{}
 	for _, entry := range l.entries() {
@@ -63,7 +63,7 @@ func (l Lot) Vehicles() map[string]Change {
 	return vehicles
 }
 
-// entries returns the entries of vehicles that no change supersedes.
+// entries returns the entries that have not been superseded, sorted by dot.
 func (l Lot) entries() []Change {
 	counted := l.Since(Version{})
 	isSuperseded := map[Dot]bool{}
@@ -75,10 +75,10 @@ func (l Lot) entries() []Change {
 	return slices.DeleteFunc(counted, func(c Change) bool { return c.IsExit || isSuperseded[c.Dot] })
 }
 
-// A Version is a version vector. It maps the ID of each node to the Seq of its last change that counts.
+// A Version is a version vector: for each node ID, how many of that node's changes have taken effect.
 type Version map[string]int
 
-// Version returns the version vector of this replica.
+// Version summarizes which changes this replica has.
 func (l Lot) Version() Version {
 	v := Version{}
 	for _, c := range l.Since(Version{}) {
@@ -87,7 +87,7 @@ func (l Lot) Version() Version {
 	return v
 }
 
-// Since returns the changes that count and that v lacks, sorted by their dots.
+// Since returns the changes that a replica at version v is missing, sorted by dot.
 func (l Lot) Since(v Version) (delta []Change) {
 	for _, node := range slices.Sorted(maps.Keys(l)) {
 		for c, ok := l[node][v[node]+1]; ok; c, ok = l[node][c.Seq+1] { // stops at the first gap

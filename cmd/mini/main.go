@@ -1,5 +1,5 @@
-// Mini is the idea of parking in four short files: nodes that share a list of vehicles, and gates that move when their
-// node dies. A fifth file handles the terminal. README.md says how to run mini, and in which order to read it.
+// Mini is parking boiled down to four short files: nodes share a list of vehicles, and gates move when their node dies.
+// A fifth file handles the terminal. Start with lot.go, or see README.md for how to run it.
 package main
 
 import (
@@ -46,12 +46,11 @@ func main() {
 	}
 }
 
-// commands has the forms that exec understands, for completion and for errors.
+// commands lists the syntax that exec accepts, for completion and error messages.
 var commands = []string{
 	"track_entry PLATE GATE", "track_exit PLATE GATE", "read", "gates", "gate GATE enter|exit PLATE", "kill-node", "quit",
 }
 
-// exec runs one line that the user has typed.
 func (n *Node) exec(line string) error {
 	words, err := shellquote.Split(strings.NewReplacer("“", `"`, "”", `"`, "\ufeff", "").Replace(line))
 	if err != nil {
@@ -78,9 +77,9 @@ func (n *Node) exec(line string) error {
 	case command == "gates" && len(args) == 0:
 		fmt.Println(n.placement())
 	case command == "kill-node" && len(args) == 0:
-		exit(137) // as after kill -9: the other nodes must notice it for themselves
+		exit(137) // like kill -9: peers have to detect the failure themselves
 	case command == "quit" && len(args) == 0:
-		_ = n.serf.Leave() // tells the other nodes, which then take over the gates at once
+		_ = n.serf.Leave() // say goodbye, so that peers take over the gates at once
 		exit(0)
 	default:
 		return fmt.Errorf("cannot run %.40q; type %s", line, strings.Join(commands, ", "))
@@ -88,7 +87,7 @@ func (n *Node) exec(line string) error {
 	return nil
 }
 
-// submit checks the plate and the gate that the user has typed, and hands the change to do.
+// submit validates the plate and gate that the user typed, and passes the resulting change to do.
 func submit(plate, gate string, isExit bool, do func(Change) error) error {
 	c := Change{Plate: strings.TrimSpace(plate), IsExit: isExit}
 	if !regexp.MustCompile(`^[^\pC\x{FFFD}]{1,16}$`).MatchString(c.Plate) {
@@ -105,16 +104,16 @@ func submit(plate, gate string, isExit bool, do func(Change) error) error {
 	return nil
 }
 
-// serfConfig configures an agent that stays on loopback, and encrypts everything with the cookie.
+// serfConfig sets up Serf to stay on loopback, and to encrypt its traffic with a key derived from the cookie.
 func serfConfig(id, cookie string, port int, events chan<- serf.Event) *serf.Config {
 	c := serf.DefaultConfig()
 	c.NodeName = id
 	c.EventCh = events
 	c.LogOutput = io.Discard
 	c.QuerySizeLimit, c.QueryResponseSizeLimit = maxPayload+headerRoom, maxPayload+headerRoom
-	c.ReconnectInterval = time.Second              // looks for failed members, which may only have been frozen
-	c.BroadcastTimeout = 40 * time.Millisecond     // quit does not wait for all copies of its goodbye
-	c.LeavePropagateDelay = 200 * time.Millisecond // time for the last gossip
+	c.ReconnectInterval = time.Second              // retry failed members, which may only have been frozen
+	c.BroadcastTimeout = 40 * time.Millisecond     // don't make quit wait for every retransmission
+	c.LeavePropagateDelay = 200 * time.Millisecond // give the last gossip time to go out
 
 	key := sha256.Sum256([]byte("mini " + cookie))
 	m := c.MemberlistConfig
@@ -124,15 +123,15 @@ func serfConfig(id, cookie string, port int, events chan<- serf.Event) *serf.Con
 	m.UDPBufferSize = maxPayload + 2*headerRoom
 	m.TCPTimeout = time.Second
 
-	// A query is gossip, too. By default, Serf sends four copies to random members, also to dead ones, so all four may miss
-	// the node that is asked. Here each member gets a copy. A node handles a query only once, however many copies arrive.
+	// Queries travel by gossip too. By default Serf sends four copies to random members, including dead ones, so all
+	// four can miss the target. Send one to every member instead; Serf ignores duplicates.
 	m.GossipInterval = 20 * time.Millisecond
 	m.GossipNodes = maxNodes
-	m.RetransmitMult = maxNodes         // copies for two rounds, because a query may begin in the middle of one
-	m.GossipToTheDeadTime = time.Second // so that IDs from before a restart do not use up the copies
-	m.EnableCompression = false         // it would cost more than the copies
+	m.RetransmitMult = maxNodes         // enough for two rounds, since a query may start mid-round
+	m.GossipToTheDeadTime = time.Second // don't waste copies on IDs from before a restart
+	m.EnableCompression = false         // compressing costs more than sending the copies
 
-	// The failure detector, SWIM, pings one member after the other. With these times it notices a death in 1 to 2 s.
+	// The failure detector, SWIM, pings members in turn. With these settings it notices a crash in 1 to 2 seconds.
 	m.ProbeInterval = 200 * time.Millisecond
 	m.ProbeTimeout = 100 * time.Millisecond
 	m.SuspicionMaxTimeoutMult = 1

@@ -13,32 +13,32 @@ import (
 
 const (
 	maxNodes   = 16
-	maxPayload = 7000 // bytes in a query or its answer, which must fit into one UDP packet
-	headerRoom = 500  // room for the headers of Serf, and again for those of memberlist below it
+	maxPayload = 7000 // limit in bytes, since a query or its response must fit in one UDP packet
+	headerRoom = 500  // bytes reserved for Serf's headers, and again for memberlist's
 )
 
-// Minis listen on the ports from firstPort on, so they find each other without a directory. Tests change it.
+// Nodes listen on consecutive ports from firstPort, so they can find each other by trying them all. Tests override it.
 var firstPort = 7600
 
-// A Node is one member of the cluster. Serf tells it which members are alive, and spreads its messages by gossip: a
-// user event is for all members, and a query asks one of them. Both may get lost.
+// A Node is one member of the cluster. Serf tells it which members are alive, and gossips its messages: user events go
+// to everyone, and queries ask one member for a response. Either can be lost.
 type Node struct {
-	// The ID, such as larry.3fa2c1, is also the node's name in Serf. It is new at each start, because a restarted node
-	// numbers its changes from 1 again. So after a quick restart, two IDs with one name seem to be alive for a moment.
+	// id, such as larry.3fa2c1, is the node's name in Serf. Each start gets a new one, because a restarted node numbers
+	// its changes from 1 again. After a quick restart, the old and new IDs briefly both look alive.
 	id       string
 	serf     *serf.Serf
-	gateMu   sync.Mutex // the gates of this node decide one after the other
-	queryMu  sync.Mutex // Serf would give two queries that start together the same number, and lose one
-	warnOnce sync.Once  // that pulls have become too large
+	gateMu   sync.Mutex // makes this node's gates decide one at a time
+	queryMu  sync.Mutex // concurrent queries can get the same number from Serf, which then loses one
+	warnOnce sync.Once  // for the warning that pulls have outgrown a packet
 
 	mu  sync.Mutex // guards lot
 	lot Lot
 }
 
-// nameOf returns the name in the ID of a node.
+// nameOf turns an ID such as larry.3fa2c1 into larry.
 func nameOf(id string) string { return strings.Split(id, ".")[0] }
 
-// start starts a node, joins the minis that have the same cookie, and copies their lot.
+// start creates a node, joins the others that have the same cookie, and copies their lot.
 func start(name, cookie string) (n *Node, err error) {
 	n = &Node{id: fmt.Sprintf("%s.%06x", name, rand.N(1<<24)), lot: Lot{}}
 	events := make(chan serf.Event, 256)
@@ -52,13 +52,13 @@ func start(name, cookie string) (n *Node, err error) {
 	for port := firstPort; port <= lastPort; port++ {
 		const ignoreOldEvents = true // the pull below fetches their changes
 		_, err := n.serf.Join([]string{fmt.Sprint("127.0.0.1:", port)}, ignoreOldEvents)
-		if err != nil && strings.Contains(err.Error(), "no installed keys") { // otherwise no mini listens there
+		if err != nil && strings.Contains(err.Error(), "no installed keys") { // other errors just mean that no mini is there
 			say("the mini on port %d has another cookie, so this one does not join it", port)
 		}
 	}
 	go n.run(events)
 	for _, other := range n.others() {
-		hasAnswered := n.pull(other) == nil // an ID from before a restart does not answer
+		hasAnswered := n.pull(other) == nil // an ID left over from before a restart won't answer
 		if hasAnswered && nameOf(other) == name {
 			_ = n.serf.Leave()
 			return nil, fmt.Errorf("another mini is called %s; choose another --sname", name)
@@ -67,7 +67,7 @@ func start(name, cookie string) (n *Node, err error) {
 	return n, nil
 }
 
-// others returns the IDs of the other nodes that this node takes to be alive.
+// others returns the IDs of the peers that Serf believes are alive.
 func (n *Node) others() (ids []string) {
 	for _, m := range n.serf.Members() {
 		if m.Status == serf.StatusAlive && m.Name != n.id {
@@ -77,7 +77,7 @@ func (n *Node) others() (ids []string) {
 	return ids
 }
 
-// run handles everything that Serf delivers, and pulls from a random node each second.
+// run handles Serf's events, and pulls from a random peer every second.
 func (n *Node) run(events <-chan serf.Event) {
 	verbs := map[serf.EventType]string{serf.EventMemberJoin: "joined", serf.EventMemberLeave: "left", serf.EventMemberFailed: "failed"}
 	tick := time.Tick(time.Second)
@@ -85,7 +85,7 @@ func (n *Node) run(events <-chan serf.Event) {
 		select {
 		case <-tick:
 			if others := n.others(); len(others) > 0 {
-				go func() { _ = n.pull(others[rand.N(len(others))]) }() // if this pull fails, a later one succeeds
+				go func() { _ = n.pull(others[rand.N(len(others))]) }() // the next pull makes up for a failure
 			}
 		case event := <-events:
 			switch e := event.(type) {
@@ -95,9 +95,9 @@ func (n *Node) run(events <-chan serf.Event) {
 					n.merge(c, "gossip")
 				}
 			case *serf.Query:
-				go n.answer(e) // here it could deadlock: a gate sends a user event, which this loop must take
+				go n.answer(e) // inline, it could deadlock: a gate sends a user event that this loop must receive
 			case serf.MemberEvent:
-				if verb, ok := verbs[e.Type]; ok && e.Members[0].Name != n.id { // by default, Serf reports members one by one
+				if verb, ok := verbs[e.Type]; ok && e.Members[0].Name != n.id { // by default, Serf reports one member per event
 					say("%s %s: %s", nameOf(e.Members[0].Name), verb, n.placement())
 				}
 			}
@@ -105,14 +105,13 @@ func (n *Node) run(events <-chan serf.Event) {
 	}
 }
 
-// vehicles returns the vehicles in this node's replica, by plate.
 func (n *Node) vehicles() map[string]Change {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.lot.Vehicles()
 }
 
-// track records an entry or an exit in this node's replica, and gossips it. That is fast, but may miss a node.
+// track records an entry or exit locally, and gossips it. Gossip is fast, but it can miss a node.
 func (n *Node) track(c Change) error {
 	if _, isInside := n.vehicles()[c.Plate]; c.IsExit && !isInside {
 		return fmt.Errorf("%s is not in the lot; read lists the vehicles", c.Plate)
@@ -120,11 +119,11 @@ func (n *Node) track(c Change) error {
 	n.mu.Lock()
 	c = n.lot.Record(n.id, c)
 	n.mu.Unlock()
-	_ = n.serf.UserEvent("change", encode(c), false) // if this fails, the others pull the change
+	_ = n.serf.UserEvent("change", encode(c), false) // if this fails, peers will pull the change
 	return nil
 }
 
-// merge adds a change of another node, and tells the user about the changes that begin to count.
+// merge adds a peer's change, and prints every change that takes effect as a result.
 func (n *Node) merge(c Change, way string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -135,7 +134,7 @@ func (n *Node) merge(c Change, way string) {
 	}
 }
 
-// pull fetches all changes that another node has and this one lacks. This anti-entropy repairs what gossip has missed.
+// pull fetches the changes that a peer has and this node doesn't. This is anti-entropy: it repairs what gossip missed.
 func (n *Node) pull(id string) error {
 	for {
 		n.mu.Lock()
@@ -151,12 +150,12 @@ func (n *Node) pull(id string) error {
 	}
 }
 
-// ask sends a query to the node with this ID, which may be this node, and waits a second for the answer.
+// ask sends a query to the node with the given ID, possibly this one, and waits up to a second for its answer.
 func (n *Node) ask(id, query string, request, answer any) error {
 	n.queryMu.Lock()
 	pending, err := n.serf.Query(query, encode(request), &serf.QueryParam{FilterNodes: []string{id}, Timeout: time.Second})
 	n.queryMu.Unlock()
-	if err != nil { // the query is too large: a version vector grows with each start of a mini that records a change
+	if err != nil { // the query is too large: the version vector gains an entry for every ID that makes a change
 		n.warnOnce.Do(func() {
 			say("pulls fail, so this node may lack vehicles: the version vector is too large for a packet; end all minis to begin anew")
 		})
@@ -169,7 +168,7 @@ func (n *Node) ask(id, query string, request, answer any) error {
 	return json.Unmarshal(response.Payload, answer)
 }
 
-// answer is the other end of ask. If the query is unknown, or the answer gets lost, ask times out.
+// answer responds to a query from ask. If the query is unknown or the response is lost, ask times out.
 func (n *Node) answer(q *serf.Query) {
 	var version Version
 	var c Change
@@ -179,7 +178,7 @@ func (n *Node) answer(q *serf.Query) {
 		delta := n.lot.Since(version)
 		n.mu.Unlock()
 		for len(encode(delta)) > maxPayload {
-			delta = delta[:len(delta)/2] // the other node asks again for the rest
+			delta = delta[:len(delta)/2] // the peer will ask again for the rest
 		}
 		_ = q.Respond(encode(delta))
 	case q.Name == "gate" && json.Unmarshal(q.Payload, &c) == nil:
@@ -187,7 +186,7 @@ func (n *Node) answer(q *serf.Query) {
 	}
 }
 
-// encode returns a message as JSON, which cannot fail for the types of this program.
+// encode marshals a message as JSON, which can't fail for this program's types.
 func encode(message any) []byte {
 	b, _ := json.Marshal(message)
 	return b

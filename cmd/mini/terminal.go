@@ -20,12 +20,12 @@ import (
 )
 
 var (
-	terminal, _    = term.GetState(0)     // nil if the input is no terminal
-	isPromptErased atomic.Bool            // tells go-prompt to draw its line again
-	plainPrompt    atomic.Pointer[string] // the prompt that readPlainLine shows now, or nil
+	terminal, _    = term.GetState(0)     // nil if stdin isn't a terminal
+	isPromptErased atomic.Bool            // go-prompt needs to redraw its line
+	plainPrompt    atomic.Pointer[string] // the prompt that readPlainLine is showing, or nil
 )
 
-// exit ends the process. It first undoes the raw mode, which go-prompt never does.
+// exit takes the terminal out of raw mode, which go-prompt never does, and exits.
 func exit(code int) {
 	if terminal != nil {
 		_ = term.Restore(0, terminal)
@@ -33,7 +33,7 @@ func exit(code int) {
 	os.Exit(code)
 }
 
-// say tells the user what has happened, above the line that the user is typing.
+// say prints an event above the line that the user is typing.
 func say(format string, args ...any) {
 	text := color.CyanString(format, args...) + "\n"
 	if term.IsTerminal(2) {
@@ -46,7 +46,7 @@ func say(format string, args ...any) {
 	isPromptErased.Store(true)
 }
 
-// newLineReader returns a function that reads a line, at a terminal with a prompt. The end of the input reads as quit.
+// newLineReader returns a function that reads one line, with a prompt if there is a terminal. EOF reads as "quit".
 func newLineReader(prefix string) func() string {
 	input := bufio.NewReader(os.Stdin)
 	if terminal == nil || !term.IsTerminal(1) {
@@ -66,7 +66,7 @@ func newLineReader(prefix string) func() string {
 	}
 }
 
-// readPlainLine reads a line without completion and history.
+// readPlainLine reads a line without completion or history.
 func readPlainLine(input *bufio.Reader, prefix string) string {
 	fmt.Print(prefix)
 	plainPrompt.Store(&prefix)
@@ -75,7 +75,7 @@ func readPlainLine(input *bufio.Reader, prefix string) string {
 	return cmp.Or(line, "quit")
 }
 
-// isControllingTerminal reports whether the input is /dev/tty, which go-prompt reads. Under su -c, it is not.
+// isControllingTerminal reports whether stdin is /dev/tty, which is what go-prompt reads. Under su -c, it isn't.
 func isControllingTerminal() bool {
 	tty, err := os.Open("/dev/tty")
 	if err != nil {
@@ -95,15 +95,15 @@ func complete(d prompt.Document) (all []prompt.Suggest) {
 	return all
 }
 
-// A keyboard hands go-prompt one key at a time. By itself, go-prompt takes several pasted lines for one key.
+// A keyboard feeds go-prompt one key at a time. Otherwise it would treat several pasted lines as a single key.
 type keyboard struct {
 	prompt.ConsoleParser
 	unread []byte
-	last   string // the last key of this line so far
+	last   string // the most recent key on this line
 }
 
-// GetWinSize returns a size with which go-prompt works. It divides by the width, which a terminal may give as 0, and
-// it refuses a window that has fewer than seven rows or five columns.
+// GetWinSize reports a size that go-prompt can cope with. It divides by the width, which some terminals give as 0, and
+// it rejects windows with fewer than seven rows or five columns.
 func (k *keyboard) GetWinSize() *prompt.WinSize {
 	width, _, _ := term.GetSize(0)
 	return &prompt.WinSize{Row: math.MaxUint16, Col: uint16(max(cmp.Or(width, 80), 5))}
@@ -118,13 +118,13 @@ func (k *keyboard) Read() ([]byte, error) {
 	}
 	key := nextKey.Find(k.unread)
 	switch {
-	case k.last == "\r" || k.last == "\n": // go-prompt would lose a key that comes before the next prompt
+	case k.last == "\r" || k.last == "\n": // hold keys until the next prompt, or go-prompt would lose them
 	case key != nil:
 		k.unread = k.unread[len(key):]
 		k.last = string(key)
 		return key, nil
 	case isPromptErased.Swap(false):
-		return nil, nil // an empty key makes go-prompt draw the line again
+		return nil, nil // an empty key triggers a redraw
 	}
 	return nil, io.ErrNoProgress
 }
