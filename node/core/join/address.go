@@ -15,7 +15,7 @@ import (
 )
 
 // Every member must be reachable from every other at its advertised address. Serf doesn't check this; it just keeps
-// declaring the member failed. Both sides of a handshake therefore check addresses before the join, and
+// declaring an unreachable one failed. Both sides of a handshake therefore check addresses before the join, and
 // checkConnections later covers the remaining members.
 
 const (
@@ -123,7 +123,7 @@ func (j *Joiner) checkAddress(ctx context.Context, name, advertised, from string
 	if a, err := netip.ParseAddrPort(from); err == nil {
 		observed = a.Addr().Unmap().WithZone("")
 	}
-	if name == j.Self.Node { // keep the two nodes apart in the message
+	if name == j.Self.Node { // avoid using one name for both nodes in the message
 		name = "the new node"
 	}
 	if why := j.addressMismatch(endpoint{name, addr.Addr(), observed}, true); why != "" {

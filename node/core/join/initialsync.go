@@ -111,7 +111,7 @@ func (j *Joiner) syncMember(ctx context.Context, s *syncRound, link *cluster.Lin
 		}
 		return r
 	}
-	j.returnGates(r.reply) // first, so that hasUnlistedClaimant sees their owners
+	j.returnGates(r.reply) // first, so that hasUnlistedClaimant sees the restored claims
 	if j.Life.IsReady() && r.reply.GetMet() && j.hasUnlistedClaimant() {
 		alreadyExchanged := s.exchanged.Swap(true)
 		if !alreadyExchanged {

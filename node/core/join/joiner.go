@@ -74,12 +74,12 @@ func (noFaults) AskNeighbours(context.Context, []cluster.Neighbour) {}
 func (noFaults) Ask(context.Context, string, string)                {}
 func (noFaults) IsCut(string) bool                                  { return false }
 
-// Options controls how a node discovers and joins its cluster.
+// Options controls how a node discovers and joins its cluster. node.Node.buildCore wires up the callbacks.
 type Options struct {
 	Directory Directory // may be nil
 	Apart     bool      // register in Directory, but don't join the nodes in it
 	Join      []string  // HOST:PORT of nodes to join
-	MustJoin  bool      // make Start fail if any node in Join, or every other seed, is unreachable
+	MustJoin  bool      // make Start fail if a node in Join is unreachable, or no seed responds
 	Lookup    Lookup    // resolves the host names in Join
 	Seeds     Seeds     // may be nil
 	Faults    Faults    // nil without fault injection
@@ -125,7 +125,7 @@ type Joiner struct {
 	syncState syncState
 
 	departed  atomic.Value // []cluster.Member; redialDeparted's targets, published for Roster
-	unreached atomic.Value // []unreachedNeighbour that may have the lot; nil until Start has dialled them all
+	unreached atomic.Value // []unreachedNeighbour that may have the lot; nil until Start has dialled every neighbour
 }
 
 // New returns a Joiner. It starts no goroutines; see [Joiner.Start].
@@ -282,7 +282,7 @@ func (j *Joiner) Run(ctx context.Context) {
 	loops.Wait()
 }
 
-// Welcomed returns when another node first accepted this one, or the zero time if it started alone. It must not be
+// Welcomed returns the time at which another node first accepted this one, or zero if it started alone. It must not be
 // called until Start has returned.
 func (j *Joiner) Welcomed() time.Time { return j.joinState.acceptedAt }
 

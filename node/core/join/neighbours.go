@@ -13,7 +13,7 @@ import (
 	"parking/node/member"
 )
 
-// neighbourTimeout is how long Start keeps redialling a node of this host.
+// neighbourTimeout is how long Start keeps redialling a neighbour.
 const neighbourTimeout = 300 * time.Millisecond
 
 // An unreachedNeighbour is a node on this host that Start failed to join for a reason other than a refusal.

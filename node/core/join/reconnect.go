@@ -125,7 +125,7 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 	case m.Status == member.Leaving:
 		j.View.RefuteLeave(m.Name)
 	default:
-		if now, _ := j.View.Find(m.Name); now == m { // if it restarted during a partition, Serf may still list the old process
+		if now, _ := j.View.Find(m.Name); now == m { // if m restarted during a partition, Serf may still list the old process
 			j.View.Replace(m.Host(), m.Addr)
 		}
 		err = j.View.Join(m.Addr)
@@ -136,7 +136,7 @@ func (j *Joiner) tryReconnect(ctx context.Context, m cluster.Member) {
 }
 
 // checkReplacement follows up on a new process that took the name of an unresponsive one. Once Serf gives up on the old
-// process, it joins the new one. If the old process responds before that, it gets its name back.
+// process, this node joins the new one. If the old process responds before that, it gets its name back.
 func (j *Joiner) checkReplacement(ctx context.Context, r cluster.Replacement) {
 	if r.Former.Status != member.Alive {
 		if err := j.View.Join(r.Addr); err != nil {

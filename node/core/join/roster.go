@@ -21,6 +21,7 @@ import (
 const redialWait = redialInterval + time.Second
 
 // A Roster serves the Names RPC, which tells a [Newcomer] the names in use and reserves one for it until it joins.
+// node.Node.registerHandlers wires it up.
 type Roster struct {
 	Joiner *Joiner
 	Others func() []cluster.Member // nodes known from injected faults or a stored Raft group; Addr may be empty
@@ -39,7 +40,7 @@ type reservation struct {
 }
 
 // Names lists the members, the departed nodes that are still being redialled, and r.Others. It also makes the requested
-// reservation, if that name is free. Injected faults don't affect the call.
+// reservation, unless another newcomer holds that name. Injected faults don't affect the call.
 //
 // A node that has just started alone delays its reply, so that it doesn't give away names from its old cluster.
 func (r *Roster) Names(ctx context.Context, req *connect.Request[wire.NamesRequest]) (*connect.Response[wire.NamesReply], error) {
@@ -78,7 +79,7 @@ func (j *Joiner) mayBeRedialled() bool {
 	return !j.Addr.Addr().IsLoopback() && !j.joinState.hasJoined() && time.Since(j.Life.Since(lifecycle.Joining)) < redialWait
 }
 
-// reserve replaces by's reservation with the one in req, and returns the names that are reserved for others.
+// reserve replaces a newcomer's reservation with the one in req, and returns the names that are reserved for others.
 func (r *Roster) reserve(by lot.Host, from netip.Addr, req *wire.NamesRequest) (reserved []string) {
 	listed := func(name string) lot.Host {
 		m, _ := r.Joiner.View.Find(name)

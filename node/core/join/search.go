@@ -50,6 +50,7 @@ type target struct {
 	next    time.Time // earliest retry, for seeds and this node's own addresses
 }
 
+// newSearch takes the Joiner's greet and joinNode methods.
 func newSearch(
 	cfg *Config, greet func(context.Context, string) (*handshake, error), joinNode func(context.Context, *handshake) error,
 ) *search {
@@ -84,8 +85,8 @@ func (s *search) close() {
 	}
 }
 
-// step starts any lookup and handshakes that are due, then applies one result. It waits for that result no later than
-// until, and for at most searchInterval. It returns an error only if a peer refused this node.
+// step starts any lookup and handshakes that are due, then applies one result. It stops waiting at the given time, or
+// after searchInterval if that is sooner. It returns an error only if either side refused a handshake.
 func (s *search) step(ctx context.Context, until time.Time) (refusal error) {
 	now := time.Now()
 	if s.Seeds != nil && !s.lookingUp {

@@ -36,7 +36,7 @@ const (
 	aloneTimeout        = 3 * time.Second  // how long it waits if the only seed is itself
 )
 
-// start tries the seeds until this node has joined a cluster or should bootstrap one. It should bootstrap if it is the
+// start tries the seeds until this node has joined a cluster or should bootstrap one. A node bootstraps if it is the
 // only seed, or if no seed responds in time. In the second case the seeds may form a cluster that is out of reach, so
 // the node enters the Isolated phase. If it bootstraps too early, the search finds the other cluster later and their
 // states merge. Raft logs can't merge; see lot/raft/splitbrain.go.

@@ -21,7 +21,6 @@ func (s *joinState) hasJoined() bool { return s.joined.Load() }
 
 func (s *joinState) markJoined() { s.joined.Store(true) }
 
-// markAccepted records that another node has accepted this one. Only the first call has an effect.
 func (s *joinState) markAccepted() {
 	if s.acceptedAt.IsZero() {
 		s.acceptedAt = time.Now()
@@ -55,13 +54,12 @@ func (s *lotState) noteCensus(holders []string) { s.gone.Store(len(holders) == 0
 
 func (s *lotState) markHeld() { s.held.Store(true) }
 
-// markPulled records a pull from a ready node that offered the lot.
 func (s *lotState) markPulled() {
 	s.held.Store(true)
 	s.pulled.Store(true)
 }
 
-// markStale withdraws this node's copy, because a running node may have a newer one.
+// markStale stops this node from offering its copy, because a running node may have a newer one.
 func (s *lotState) markStale() { s.held.Store(false) }
 
 func (s *lotState) markAwaited() { s.awaited.Store(true) }
