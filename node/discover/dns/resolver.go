@@ -2,8 +2,8 @@
 // Queries are hedged across name servers, so a dead server causes only a short delay.
 //
 // Nothing is cached and TTLs are ignored, so call [Resolver.Seeds] again to pick up changes. Responses are untrusted:
-// the package caps their size and skips malformed records. It doesn't check that a node is listening at an address,
-// which the caller finds out by dialling it.
+// the package limits the number of SRV targets and seeds, and skips malformed records. It doesn't check that a node is
+// listening at an address, which the caller finds out by dialling it.
 //
 // DNSSEC and multicast DNS are not supported.
 package dns
