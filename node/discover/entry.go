@@ -170,8 +170,8 @@ func readFile(path string) ([]byte, error) {
 }
 
 // ReplaceFile writes data to temp and atomically renames it to path, so that readers never see a partial file. The
-// caller must lock the directory. ReplaceFile doesn't fsync, because these files are of little use after a system
-// crash.
+// caller must ensure that nobody else is using temp, typically by locking the directory. ReplaceFile doesn't fsync,
+// because these files are of little use after a system crash.
 func ReplaceFile(path, temp string, data []byte) error {
 	// Retry the whole write on EINTR, because an interrupted close may have lost data.
 	err := mapped.Retry(func() error {

@@ -120,8 +120,9 @@ const (
 // WithLock calls f while holding an flock on dir. If dir can't be locked, or stays locked for a second, it calls f
 // anyway, so that one suspended process doesn't block all the others.
 //
-// A node's files are still safe in that case, because changing them also requires the node's own lock file. The only
-// risk is that [ReserveName] reports a free name as taken while [List] is probing its lock.
+// A node's files are still safe in that case, because changing them also requires the node's own lock file. But
+// while [List] is probing a stale lock file, it looks held to other processes: [ReserveName] may report a free name as
+// taken, and another List may report a dead node as live.
 func WithLock(dir string, f func() error) error {
 	lock, err := tryLock(dir, os.O_RDONLY, fs.ModeDir)
 	for deadline := time.Now().Add(lockTimeout); errors.Is(err, errLocked) && time.Now().Before(deadline); {
