@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/serf/serf"
 )
 
-// Config configures an [Agent].
+// Config configures an [Agent]. See core.Node.Run for how a node fills it in.
 type Config struct {
 	Name        string
 	Incarnation uint64        // random ID of this process; not SWIM's incarnation number
@@ -23,8 +23,8 @@ type Config struct {
 	Transport   Transport     // owned and shut down by the Agent
 	Log         *slog.Logger
 
-	// IsLost, if non-nil, simulates loss. It is called for each incoming copy of a broadcast, and reports whether to
-	// drop the copy before Serf can deliver or relay it. It must not block.
+	// IsLost, if non-nil, simulates loss. It is called for each incoming [Copy], and reports whether to drop it before
+	// Serf can deliver or relay it. Events that arrive in a push/pull bypass IsLost. It must not block.
 	IsLost func(payload []byte) bool
 	// OnCopy, if non-nil, is called for each copy that isn't dropped. It must not block, and may call Copy.From only
 	// from another goroutine.

@@ -14,7 +14,7 @@ import (
 type pushPullFilter struct {
 	memberlist.Delegate
 	self     string
-	members  func() []Member
+	members  func() []Member // Agent.Members
 	arrivals *arrivals
 }
 
@@ -30,8 +30,9 @@ func (f pushPullFilter) LocalState(join bool) []byte {
 // MergeRemoteState ignores a remote leave for a live peer whose process we first saw recently. Had that process left,
 // memberlist would have just merged its death, so the leave must belong to a previous process.
 //
-// Leaves of older processes are kept, since they may be the only remaining evidence, for example after a laptop wakes
-// from sleep. A leave for this node is kept so that Serf can refute it.
+// If we have known the peer's process for longer, the leave is kept. It may be the only remaining sign that the peer is
+// gone, for example if this node is a laptop that was asleep when the peer left. A leave for this node is kept so that
+// Serf can refute it.
 func (f pushPullFilter) MergeRemoteState(state []byte, join bool) {
 	state = f.omit(state, func(m Member, listedAsLeft bool) bool {
 		isLivePeer := m.Status == Alive && m.Name != f.self
