@@ -49,8 +49,8 @@ func (s Server) Pull(ctx context.Context, req *connect.Request[wire.PullRequest]
 	return nil
 }
 
-// Answer serves a pull, calling send for each chunk of the response. It sends deltas if it can and a full state
-// otherwise. If the request shows that the peer has mutations that this replica is missing, Answer also schedules a
+// Answer serves a pull, calling send for each chunk of the response. [crdt.Document.Since] chooses between deltas and
+// a full state. If the request shows that the peer has mutations that this replica is missing, Answer also schedules a
 // pull in the opposite direction.
 func (r *Replicator) Answer(peer string, req *wire.PullRequest, send func(*wire.PullChunk) error) error {
 	theirs, err := crdt.DecodeVersion(req.GetVersion())

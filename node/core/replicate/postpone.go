@@ -14,8 +14,8 @@ const (
 	// maxPostponement bounds the time between pulls during steady gossip. They can't stop altogether, because losing a
 	// writer's last mutation leaves no gap to detect.
 	maxPostponement = 2 * time.Second
-	// lossMemory is how long pulls stay frequent after a suspected loss. It is long because those pulls repair most
-	// further losses before a gap can reveal them.
+	// lossMemory is how long pulls aren't postponed after a suspected loss. It is long because frequent pulls repair
+	// most further losses before a gap can reveal them.
 	lossMemory = 10 * time.Second
 )
 
@@ -59,7 +59,7 @@ func (h *lastHeard) since(writer string) time.Duration {
 	return time.Since(h.at[writer])
 }
 
-// recordLoss notes a suspected loss, which stops gossip from postponing pulls for lossMemory.
+// recordLoss stops gossip from postponing pulls for lossMemory.
 func (r *Replicator) recordLoss() { r.lastLoss.Store(time.Now().UnixNano()) }
 
 // detectLostPushes is called when a pull delivers a mutation from writer. The pull may simply have overtaken the push,

@@ -36,8 +36,8 @@ func isInitialSettings(ms []crdt.Mutation) bool { return ms[0].Dot.Seq == 1 && m
 // Confirm pushes ms directly and waits until n peers have acknowledged it, every push has finished, or ctx is done. It
 // returns the number of acknowledgements.
 //
-// Gossip isn't acknowledged, so even large clusters need direct pushes for this. There, Confirm sends to maxFanout
-// peers and relies on Push's gossip to reach the rest.
+// Gossip isn't acknowledged, so even large clusters need direct pushes for this. There, Confirm sends to
+// max(maxFanout, n) peers and relies on Push's gossip to reach the rest.
 func (p pusher) Confirm(ctx context.Context, ms []crdt.Mutation, n int) (have int) {
 	names := p.peers.Names()
 	if len(names) > maxFanout {

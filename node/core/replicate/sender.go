@@ -251,8 +251,8 @@ func (r *Replicator) deliver(name string, to *sender, b *batch) error {
 // errPushLost withholds the acknowledgement for a push that fault injection has dropped.
 var errPushLost = errors.New("an injected fault has lost the push")
 
-// Receive handles a direct push, which carries either mutations to merge or a version vector to catch up with by
-// pulling. A nil result acknowledges the push.
+// Receive merges the mutations in a direct push. If the push carries a version vector instead, Receive pulls
+// whatever is missing. A nil result acknowledges the push.
 func (r *Replicator) Receive(ctx context.Context, from string, req *wire.PushRequest) error {
 	if r.isPushLost(from) {
 		return errPushLost
