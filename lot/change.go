@@ -2,7 +2,8 @@ package lot
 
 import "time"
 
-// A ChangeID is a change's dot: the process that made it and a sequence number. Each process counts from 1.
+// A ChangeID identifies a change by the process that made it and a sequence number, like a crdt.Dot. Each process
+// counts from 1.
 type ChangeID struct {
 	Host Host
 	Seq  uint64

@@ -12,17 +12,18 @@ import (
 )
 
 // A Ledger replicates a lot's vehicles, settings and gate claims across nodes. Each implementation has its own
-// consistency guarantee. Gates and commands rely only on this interface, so they work with any of them.
+// consistency guarantee. Gates and commands make their changes through this interface, so they work with every
+// implementation. core.Ledger extends it with the rest of what a node needs.
 //
 // The meaning of a few commands does depend on the implementation:
 //
 //   - converged checks that all live nodes have the same digest, a hash of a replica's changes and the resulting lot.
-//     CRDT replicas may have received those changes in different orders, whereas replicas of a log have applied the
-//     same sequence.
-//   - diff lists the changes that only one of two replicas has. With a log, they are always a suffix of the longer one.
-//   - why lists a plate's entries and exits, and how each reached this replica. With a log, they all came through it.
+//     CRDT replicas may have received those changes in different orders, whereas Raft replicas have applied the same
+//     sequence.
+//   - diff lists the changes that only one of two replicas has. Under Raft, they are a suffix of the longer log.
+//   - why lists a plate's entries and exits, and how each reached this replica. Under Raft, all came through the log.
 //   - verdict checks the recorded history against the guarantee: convergence without lost changes for a CRDT, and
-//     linearizability for a log.
+//     linearizability for Raft.
 type Ledger interface {
 	// Record applies r atomically, and returns nil once the ledger's consistency guarantee covers the changes. A
 	// [Refusal] means that nothing changed, unless its code is [Unknown].
