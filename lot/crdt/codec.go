@@ -39,6 +39,7 @@ const (
 	MaxValue = 256
 )
 
+// maxReplicas is the most replicas that a received version or delta may list.
 const maxReplicas = 1 << 16
 
 func malformed(format string, args ...any) error {

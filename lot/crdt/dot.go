@@ -187,7 +187,7 @@ func (s hashSum) digest() (d Digest) {
 	return d
 }
 
-// mix is the finalizer of SplitMix64 (Steele, Lea and Flood 2014): a bijection in which each output
+// mix is the finaliser of SplitMix64 (Steele, Lea and Flood 2014): a bijection in which each output
 // bit depends on every input bit.
 func mix(x uint64) uint64 {
 	x += 0x9e3779b97f4a7c15

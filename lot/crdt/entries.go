@@ -23,7 +23,7 @@ import (
 type entries struct {
 	pages      []*page       // record n is in page n>>pageBits
 	pageGen    []uint64      // generation in which each page was allocated; pages from earlier ones may be shared
-	generation atomic.Uint64 // counts calls to freeze, which concurrent readers may make
+	generation atomic.Uint64 // incremented by freeze; atomic because readers call freeze concurrently
 	firstFree  uint32        // head of the free list
 	highWater  uint32        // highest record number ever allocated
 

@@ -206,7 +206,7 @@ func appendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// Encode concatenates parts into a single delta for [Decode].
+// Encode serialises the mutations in all parts as a single delta, which [Decode] can read.
 func Encode(parts ...[]Mutation) []byte {
 	var p packer
 	p.reset()

@@ -79,7 +79,7 @@ func (s *State) chunk(live []uint32, held []Dot) *wire.StateChunk {
 type Stager struct {
 	state   State
 	dots    dotSet // dots of register values and early removals, for detecting duplicates
-	partial error  // why the most recently skipped value was skipped
+	partial error  // see Partial
 }
 
 // Add validates the next chunk and adds its contents to the staged state.
@@ -247,10 +247,12 @@ func (d *Document) Check(m *Mutation) error {
 	return nil
 }
 
-// CheckState prepares a peer's state for [Document.JoinState], which is safe to call even after an error. It drops dots
-// that are attributed to this replica but were never issued by it, and returns [ErrForged] if there were any. If s
-// omits an entry that this document hasn't seen, it was tailored to another one, so CheckState empties it and returns
-// [ErrMalformed].
+// CheckState prepares a peer's state for [Document.JoinState]. It drops dots that are attributed to this replica but
+// were never issued by it, and returns [ErrForged] if there were any.
+//
+// A state with only the bare dot of an entry that this document hasn't seen must have been tailored to another peer
+// (see [State.For]). CheckState empties such a state and returns [ErrMalformed]. After either error, s is still safe
+// to join.
 func (d *Document) CheckState(s *State) (forged error) {
 	for dot := range s.held.all {
 		if !d.seen.Contains(dot) {
