@@ -477,7 +477,7 @@ type HelloRequest struct {
 	Addr          string                 `protobuf:"bytes,3,opt,name=addr,proto3" json:"addr,omitempty"`                                   // the caller's listen address
 	WantsFaults   bool                   `protobuf:"varint,4,opt,name=wants_faults,json=wantsFaults,proto3" json:"wants_faults,omitempty"` // the caller understands `has_faults`
 	IsStarting    bool                   `protobuf:"varint,5,opt,name=is_starting,json=isStarting,proto3" json:"is_starting,omitempty"`    // the caller is not ready yet
-	WantsPull     bool                   `protobuf:"varint,6,opt,name=wants_pull,json=wantsPull,proto3" json:"wants_pull,omitempty"`       // the caller lost its name, but has changes that the callee should pull
+	WantsPull     bool                   `protobuf:"varint,6,opt,name=wants_pull,json=wantsPull,proto3" json:"wants_pull,omitempty"`       // the caller lost a name conflict, and has changes that the callee should pull
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1403,11 +1403,11 @@ func (x *PushRequest) GetUnconfirmed() bool {
 	return false
 }
 
-// Result reports whether the callee carried out a request. Fields of this type are still called "verdict" because Go
+// Result reports whether the callee carried out a request. Most fields of this type are called "verdict" because Go
 // programs depend on that name. They are unrelated to the verdict command.
 type Result struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"` // a lot.Code, or empty on success
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"` // a lot.Code; empty on success, or if `elsewhere` is set
 	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
 	Elsewhere     bool                   `protobuf:"varint,3,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"` // the callee doesn't run the gate, so the caller must find its owner
 	unknownFields protoimpl.UnknownFields
@@ -2986,7 +2986,7 @@ type CookieReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Verdict       *Result                `protobuf:"bytes,1,opt,name=verdict,proto3" json:"verdict,omitempty"`
 	Source        string                 `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"` // for display: where the callee will read its cookie on its next start
-	Kept          bool                   `protobuf:"varint,3,opt,name=kept,proto3" json:"kept,omitempty"`    // the cookie was saved there or, after `stage`, can be
+	Kept          bool                   `protobuf:"varint,3,opt,name=kept,proto3" json:"kept,omitempty"`    // the callee has saved the cookie to `source` or, for `stage`, is able to
 	Why           string                 `protobuf:"bytes,4,opt,name=why,proto3" json:"why,omitempty"`       // the reason if `kept` is false
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3232,8 +3232,8 @@ type GroupFrame struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	To        uint64                 `protobuf:"fixed64,1,opt,name=to,proto3" json:"to,omitempty"`
 	Group     uint64                 `protobuf:"fixed64,2,opt,name=group,proto3" json:"group,omitempty"`
-	HasServed bool                   `protobuf:"varint,3,opt,name=has_served,json=hasServed,proto3" json:"has_served,omitempty"`
-	Message   []byte                 `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"` // an encoded raftpb.Message from go.etcd.io/raft, or a fragment of one
+	HasServed bool                   `protobuf:"varint,3,opt,name=has_served,json=hasServed,proto3" json:"has_served,omitempty"` // the group has had two voters, so it may have accepted commands
+	Message   []byte                 `protobuf:"bytes,4,opt,name=message,proto3" json:"message,omitempty"`                       // an encoded raftpb.Message from go.etcd.io/raft, or a fragment of one
 	// The remaining fields are set only for fragments.
 	Transfer      uint64 `protobuf:"varint,5,opt,name=transfer,proto3" json:"transfer,omitempty"` // identifies the fragmented message, per sender
 	Offset        uint64 `protobuf:"varint,6,opt,name=offset,proto3" json:"offset,omitempty"`     // byte offset of this fragment
