@@ -43,7 +43,7 @@ func (s *Store) checkLogged(r lot.Request, at time.Time) (refused int, err error
 }
 
 // Rebuild replaces the document with an empty one and lets fill populate it. It is used to restore the lot from disk,
-// and to discard it when the node's Raft group ceases to exist.
+// and to discard it when the node abandons its Raft group.
 func (s *Store) Rebuild(fill func(*crdt.Document)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

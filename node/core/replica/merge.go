@@ -18,7 +18,7 @@ const maxStep = 1024
 type Delivery struct {
 	Way   event.Way
 	From  string    // the sender or, for gossip, the author
-	Asked time.Time // when the pull started; zero for a push
+	Asked time.Time // when the pull started; zero if the mutations weren't pulled
 	Bytes int       // encoded size
 }
 

@@ -14,7 +14,7 @@ func (s *Store) View(f func(*crdt.Document)) {
 	f(s.doc)
 }
 
-// Self returns the replica ID in the dots of this process's mutations.
+// Self returns this process's replica ID, which appears in the dots of its mutations.
 func (s *Store) Self() crdt.Replica { return s.id }
 
 // OwnChanges returns the sequence number of this replica's latest mutation, without locking. Mutations made by
@@ -27,13 +27,13 @@ func (s *Store) Digest() (d crdt.Digest) {
 	return d
 }
 
-// Version returns a copy of the replica's version vector.
+// Version returns a copy of the replica's causal context: the set of dots that it has seen.
 func (s *Store) Version() (v crdt.Version) {
 	s.View(func(doc *crdt.Document) { v = doc.Version() })
 	return v
 }
 
-// DigestAndVersion reads the digest and the version vector atomically.
+// DigestAndVersion reads the digest and the version atomically.
 func (s *Store) DigestAndVersion() (d crdt.Digest, v crdt.Version) {
 	s.View(func(doc *crdt.Document) {
 		d = doc.Digest()

@@ -183,8 +183,8 @@ func (s *Store) Passed() map[lot.GateID]lot.Passed {
 // AdoptCluster drops the initial settings and gate claims that this node made while it was alone, in favour of those of
 // the cluster whose state it has just merged. It reports whether there were any to drop.
 //
-// It rewrites the cluster's own values, with the same epochs and still marked as initial. A concurrent change in the
-// cluster therefore wins even if this node's clock is ahead.
+// It does so by writing the cluster's values back unchanged: claims keep their epochs, and settings stay marked as
+// initial. A concurrent change in the cluster therefore wins even if this node's clock is ahead.
 func (s *Store) AdoptCluster() bool {
 	adopted := s.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 		for _, key := range []string{keyGates, keySpaces} {

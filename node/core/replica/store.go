@@ -28,7 +28,7 @@ type Store struct {
 	self    lot.Host
 	id      crdt.Replica     // crdt.ReplicaOf(self)
 	logSize int              // capacity of doc's mutation log
-	now     func() time.Time // wall clock
+	now     func() time.Time // the node's wall clock, core.Config.Now
 	bus     *event.Bus
 	pusher  Pusher // set by Connect, before the first Record
 
