@@ -48,8 +48,8 @@ func (c *Controller) placeWithout(excluded ...Host) map[lot.GateID]Host {
 	return Place(site.Gates, live, Holders(site, live))
 }
 
-// HandOver stops a local gate, asks the node named to to take it, and returns the receipt for that node's claim. If the
-// handover fails, the gate restarts here.
+// HandOver stops a local gate, asks another node to take it, and returns the receipt for that node's claim. If the
+// handover fails, the gate restarts here, provided that this node still owns it.
 func (c *Controller) HandOver(ctx context.Context, g lot.GateID, to, reason string) (claim lot.Receipt, err error) {
 	if to == c.Self.Node {
 		return claim, errAlreadyOn(g, to)
@@ -73,7 +73,7 @@ func (c *Controller) HandOver(ctx context.Context, g lot.GateID, to, reason stri
 	return claim, err
 }
 
-// Take is the receiving side of a handover: it claims and starts a gate that the node named from has stopped. The
+// Take is the receiving side of a handover: it claims and starts a gate that its old owner, from, has stopped. The
 // caller must first bring this replica up to date with everything that the gate recorded there.
 func (c *Controller) Take(ctx context.Context, from string, g lot.GateID, reason string) (claim lot.Receipt, err error) {
 	c.mu.Lock()
@@ -81,7 +81,7 @@ func (c *Controller) Take(ctx context.Context, from string, g lot.GateID, reason
 	switch {
 	case c.retired:
 		return claim, lot.Refuse(lot.Refused, "%s is leaving, and takes no gate", c.Self.Node)
-	case ctx.Err() != nil: // the old owner has timed out and restarted the gate
+	case ctx.Err() != nil: // the old owner may have given up and restarted the gate
 		return claim, lot.Refuse(lot.Refused, "%s was too slow to take gate %d", c.Self.Node, g)
 	}
 	next := Claim{Host: c.Self, Epoch: lot.HighestEpoch(c.Ledger.Site().Claims[g]) + 1, Reason: reason}
@@ -101,7 +101,7 @@ type Transfer struct {
 	To     Host
 	Gates  []lot.GateID
 	Reason string
-	From   Host // the previous owner, set only if To mistook it for failed
+	From   Host // the previous owner, set only if To wrongly believed that it had failed
 	Closed bool // the gate count was lowered; To is zero
 }
 
@@ -124,8 +124,8 @@ func (c *Controller) Holdings() Holdings {
 	return h
 }
 
-// TransfersSince returns the gates that have changed owner or closed since the earlier snapshot last, grouped by owner
-// and reason. Reasons are worded for a user of self.
+// TransfersSince returns the gates that have changed owner or closed since last, an earlier snapshot, grouped by owner
+// and reason. Reasons are worded from self's point of view.
 //
 // It modifies h: a gate with no live owner inherits its owner from last, so that the next comparison still knows where
 // the gate came from. This happens after a partition, when a claim can arrive before its host is marked alive.
@@ -156,7 +156,7 @@ func (h Holdings) TransfersSince(last Holdings, self Host) (transfers []Transfer
 			}
 			wasClosed := int(g) > last.total && last.total > 0
 			if wasClosed && claim.Reason != ReasonNew {
-				t.Reason = "open again" // claims outlive the closing of a gate
+				t.Reason = "open again" // closing a gate doesn't remove its claims
 			}
 			i := slices.IndexFunc(transfers, func(o Transfer) bool { return o.To == t.To && o.Reason == t.Reason && o.From == t.From })
 			if i < 0 {
