@@ -12,7 +12,7 @@ const gates, spaces = 4, 100
 
 // owner returns the ID of the node that runs a gate: the live node whose name gives the highest hash with the gate
 // number. This is rendezvous hashing. Nodes that see the same members pick the same owner, so failover needs no extra
-// messages, and only a dead node's gates move.
+// messages. When a node dies, only its own gates move.
 func (n *Node) owner(gate int) string {
 	weight := func(id string) string {
 		return fmt.Sprintf("%x %s", sha256.Sum256(fmt.Append(nil, gate, nameOf(id))), id)

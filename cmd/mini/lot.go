@@ -78,7 +78,7 @@ func (l Lot) entries() []Change {
 // A Version is a version vector: for each node ID, how many of that node's changes have taken effect.
 type Version map[string]int
 
-// Version summarizes which changes this replica has.
+// Version summarises which changes this replica has.
 func (l Lot) Version() Version {
 	v := Version{}
 	for _, c := range l.Since(Version{}) {

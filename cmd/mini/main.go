@@ -127,7 +127,7 @@ func serfConfig(id, cookie string, port int, events chan<- serf.Event) *serf.Con
 	// four can miss the target. Send one to every member instead; Serf ignores duplicates.
 	m.GossipInterval = 20 * time.Millisecond
 	m.GossipNodes = maxNodes
-	m.RetransmitMult = maxNodes         // enough for two rounds, since a query may start mid-round
+	m.RetransmitMult = maxNodes         // enough copies for two rounds, since a query may start mid-round
 	m.GossipToTheDeadTime = time.Second // don't waste copies on IDs from before a restart
 	m.EnableCompression = false         // compressing costs more than sending the copies
 

@@ -95,7 +95,7 @@ func (n *Node) run(events <-chan serf.Event) {
 					n.merge(c, "gossip")
 				}
 			case *serf.Query:
-				go n.answer(e) // inline, it could deadlock: a gate sends a user event that this loop must receive
+				go n.answer(e) // answering here could deadlock: a gate sends a user event that this loop must receive
 			case serf.MemberEvent:
 				if verb, ok := verbs[e.Type]; ok && e.Members[0].Name != n.id { // by default, Serf reports one member per event
 					say("%s %s: %s", nameOf(e.Members[0].Name), verb, n.placement())
