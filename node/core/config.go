@@ -44,7 +44,7 @@ type Config struct {
 }
 
 // Extensions holds optional hooks for features outside the core, such as Raft, persistence and fault injection. Any of
-// them may be nil. See node.New for how they are wired up.
+// them may be nil. See node.Node.buildCore for how they are wired up.
 type Extensions struct {
 	// WrapNetwork wraps [Config.Network]. nameAt maps an address to a member's name, or to "" if it is unknown.
 	WrapNetwork func(t member.Transport, nameAt func(addr string) string) member.Transport

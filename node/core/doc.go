@@ -21,6 +21,6 @@
 // A claim replicates like an entry. It is not a lock: with the CRDT ledger, both sides of a partition can run the same
 // gate.
 //
-// Other packages observe a node through its event bus and customize it through [Extensions]. For a call-by-call tour,
+// Other packages observe a node through its event bus and customise it through [Extensions]. For a call-by-call tour,
 // see docs/development/architecture.md.
 package core

@@ -13,8 +13,8 @@ import (
 	"parking/node/core/replicate"
 )
 
-// A Ledger is a replication strategy: it records changes to the lot and exchanges them with other nodes. The
-// implementations differ in what a successful write guarantees:
+// A Ledger is a replication strategy: it records changes to the lot and exchanges them with other nodes. There
+// are three implementations, which differ in what a successful write guarantees:
 //
 //   - crdtLedger is the default.
 //   - persist.Ledger adds a journal to it (--data).
@@ -28,7 +28,8 @@ type Ledger interface {
 	Kind() string
 	// Check returns an error if this ledger could never accept r, whatever the state of the lot.
 	Check(r lot.Request) error
-	// Found bootstraps a new lot with the given settings. It has no effect on a lot that already has settings.
+	// Found bootstraps a new lot with the given settings. It has no effect on a lot that already has settings, or under
+	// Raft, where the first leader bootstraps the lot.
 	Found(settings []lot.Setting)
 	// Run replicates until ctx is done.
 	Run(ctx context.Context, agent replicate.Gossip)
@@ -46,7 +47,7 @@ type Ledger interface {
 	HandOver(ctx context.Context) bool
 }
 
-// pushTimeout bounds the pulls that an incoming push may trigger.
+// pushTimeout limits the time spent on any pulls that an incoming push triggers.
 const pushTimeout = 1500 * time.Millisecond
 
 // A crdtLedger applies writes locally and replicates them asynchronously, so it is always available and eventually

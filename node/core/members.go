@@ -31,8 +31,8 @@ func (n *Node) followMembers(ctx context.Context) {
 // list must stay short in a large cluster. It favours watched peers, which this node is already connected to.
 //
 //   - A returning member may have mutations that nobody else has, so every node pulls from it.
-//   - A new member is pulled from only by its watchers. It normally pulls from everyone at startup, which makes them
-//     pull back, but that doesn't happen when two running clusters merge.
+//   - A new member normally pulls from everyone at startup, which makes them pull back. That doesn't happen when two
+//     running clusters merge, so the nodes that watch it pull from it anyway.
 //   - When a member is lost, its last mutations may have reached only some peers, so a few of them are asked.
 func pullSources(before, now []cluster.Member, watched []string) (names []string) {
 	wasLive, isLive := cluster.LiveHosts(before), cluster.LiveHosts(now)

@@ -72,8 +72,8 @@ func (n *Node) Members() []cluster.Member {
 	return slices.Clone(n.View.All())
 }
 
-// Ready returns a channel that is closed once the node has joined the cluster and fetched its state, or has found
-// nobody to join. It is never closed if startup fails, so select on [Node.Done] too.
+// Ready returns a channel that is closed once the node has joined any peers that it found and tried to fetch their
+// state. It is never closed if startup fails, so select on [Node.Done] too.
 func (n *Node) Ready() <-chan struct{} { return n.Life.Ready() }
 
 // Done returns a channel that is closed when [Node.Run] returns.

@@ -131,7 +131,7 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		}
 		n.leave()
 		return nil
-	case err := <-n.Links.Conflict(): // exit without leaving, which would evict the node that kept the name
+	case err := <-n.Links.Conflict(): // don't announce a leave: it would evict the node that kept the name
 		n.hasLostName.Store(true)
 		n.Life.Enter(lifecycle.Leaving, "another node has its name")
 		n.Controller.Hold()
