@@ -36,7 +36,7 @@ type (
 	UnreachableError = join.UnreachableError
 )
 
-// A Config configures a node. Start from [DefaultConfig].
+// A Config configures a node. Start from [DefaultConfig]. See repl/host/host.go for how parking fills it in.
 type Config struct {
 	Name    string       // unique in the cluster
 	Cluster string       // nodes of other clusters are rejected
@@ -87,7 +87,7 @@ func checkName[S ~string](what string, name, valid, other S) error {
 	return lot.Refuse(lot.Usage, "the %s %.40q is not %s or %s", what, name, valid, other)
 }
 
-// These aliases let callers fill in a [Config] without importing core, join or member.
+// Aliases for types that appear in [Config].
 type (
 	Seeds   = join.Seeds
 	Push    = core.Push

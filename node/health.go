@@ -11,8 +11,8 @@ import (
 )
 
 // Readiness is a readiness probe. A node is ready if it has joined and synced with the peers it found and is not
-// leaving. Under Raft it must also have joined the group. While this node is ready, an operator can restart another. If
-// it isn't, why says what it is waiting for.
+// leaving. Under Raft it must also have joined the group. Once this node is ready, an operator can restart another.
+// Until then, the second result says what the node is waiting for.
 //
 // Readiness does not block, and may be called before [Node.Run].
 func (n *Node) Readiness() (ready bool, why string) {
@@ -49,7 +49,7 @@ type Gauges struct {
 	// These vary from node to node.
 	Here     int            // gates running on this node
 	Members  map[string]int // number of members by status, including this node
-	Lag      uint64         // mutations missing from gaps in the version vector
+	Lag      uint64         // mutations still missing although later ones from the same author have arrived
 	Waiting  int            // mutations waiting to be pushed
 	Queued   int            // Serf events waiting to be gossiped
 	Faults   int            // injected faults in force on this node

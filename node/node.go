@@ -52,7 +52,7 @@ type (
 	inspector = inspect.Inspector
 )
 
-// New returns a node that is ready to [Node.Run], having recovered the lot from cfg.Data if that is set. It takes
+// New builds a node without starting it; see [Node.Run]. If cfg.Data is set, New recovers the lot from it. It takes
 // ownership of cfg.Network even if it returns an error.
 func New(cfg Config) (*Node, error) {
 	cfg.Ledger = cmp.Or(cfg.Ledger, Ledger)
