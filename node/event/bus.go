@@ -40,7 +40,7 @@ type Bus struct {
 	Rejected  Topic[Rejected]
 
 	Changed     wait.Signal // fires when the lot, the gates or the members change
-	SiteChanged wait.Signal // fires when settings, claims or members change, and drives gate placement
+	SiteChanged wait.Signal // fires when settings, claims, members or the quorum change; drives gate placement
 
 	Self  lot.Host
 	ready atomic.Bool
@@ -103,7 +103,7 @@ type Topic[E any] struct {
 }
 
 // On returns the topic for an event type defined by another package, creating it on first use. For [Fault] and [Typed]
-// it returns the Bus's own field. Use the other fields directly.
+// it returns the Bus's own field. For this package's other types it would create an unrelated topic, so use their fields.
 func On[E any](b *Bus) *Topic[E] {
 	for _, field := range []any{&b.Fault, &b.Typed} {
 		if topic, ok := field.(*Topic[E]); ok {
@@ -143,7 +143,7 @@ func (t *Topic[E]) Attach(f func(E)) (detach func()) { return t.attached.add(f) 
 // listeners is a copy-on-write list of a Topic's subscribers. It isn't generic because every package that can reach a
 // Bus would recompile it for each topic.
 type listeners struct {
-	mu   sync.Mutex             // serializes writers
+	mu   sync.Mutex             // serialises writers
 	list atomic.Pointer[[]*any] // immutable once stored, so Emit needs no lock
 }
 

@@ -53,7 +53,7 @@ type Command struct {
 	Acks        int      // number of acknowledgements required from peers
 }
 
-// Refusal is emitted when this node refuses an entry or an exit.
+// Refusal is emitted when this node refuses an entry or an exit, unless the request contained several.
 type Refusal struct {
 	Command string
 	For     string // the node where the command originated
@@ -69,14 +69,15 @@ type Split struct{ Gates []lot.GateID }
 // A Notice is a one-line message for the user.
 type Notice struct{ Text string }
 
-// ClusterJoined is emitted once this node has its cluster's settings and claims, at startup or after merging into
-// another cluster.
+// ClusterJoined is emitted when this node has joined a cluster, at startup or in a later merge. By then it normally has
+// the cluster's settings and claims.
 type ClusterJoined struct{}
 
 // Leaving is emitted when this node starts to leave the cluster.
 type Leaving struct{}
 
-// End is emitted just before the node exits, with the reason.
+// End is emitted when the node has left the cluster or is about to be killed. It isn't emitted on every exit:
+// a failed start or a lost name conflict produces none.
 type End struct{ Why string }
 
 // A Way is the route by which changes reached this replica. Its values appear in metrics, in command output and on the
@@ -89,7 +90,7 @@ const (
 	Gossip Way = "gossip" // broadcast in Serf user events
 	Fanout Way = "fanout" // pushed directly to every peer
 	Pull   Way = "pull"   // pulled as a delta
-	State  Way = "state"  // pulled as part of a peer's full state
+	State  Way = "state"  // part of a full state, from a peer or from disk
 	Log    Way = "log"    // proposed by another node through the Raft log
 	Answer Way = "answer" // returned in a remote gate's reply to a local user
 )
@@ -113,7 +114,7 @@ type Sent struct {
 // New, Known and Forged count a full state as one change.
 type Merged struct {
 	Way                Way
-	From               string          // the sender; for gossip, the author
+	From               string          // the sender; for gossip, the author; empty for a full state
 	Changes            []crdt.Mutation // nil for a full state; listeners must not modify or retain it
 	Bytes              int
 	New, Known, Forged int // how many changes were new, duplicate and forged
@@ -122,8 +123,8 @@ type Merged struct {
 	Lane Way
 }
 
-// Applied is emitted for each atomic update of the replica: the changes made by one local command, a batch of new
-// remote changes, or a full state. Listeners run with the replica locked.
+// Applied is emitted after each update of the replica: a batch of local or remote changes, or a full state. A large
+// command or delta is split into several batches. Listeners run with the replica locked.
 type Applied struct {
 	Way       Way
 	From      string          // the sender; for gossip, the author
@@ -154,7 +155,7 @@ type Announced struct{}
 type Outcome string
 
 const (
-	Same     Outcome = "same"     // the replicas were already in sync
+	Same     Outcome = "same"     // the peer had nothing new
 	News     Outcome = "news"     // received a delta
 	Whole    Outcome = "state"    // received a full state
 	Deferred Outcome = "deferred" // a full state is needed, and is left to a later pull
