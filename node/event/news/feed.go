@@ -39,7 +39,7 @@ type Event struct {
 	Node   string
 	Here   bool   // whether Node is this node
 	Own    bool   // whether a local user caused it, and so has already seen the result
-	From   string // the gates' previous owner, if Node mistook it for failed
+	From   string // the gates' previous owner, if Node wrongly believed that it had failed
 	Yours  bool   // whether From is this node
 	Plate  lot.Plate
 	Gate   lot.GateID
@@ -126,7 +126,7 @@ func (f *Feed) publishFault(c FaultChanged) {
 	f.Publish(e)
 }
 
-// publishApplied runs with the replica locked, so it reuses its buffer and does nothing if no one is following.
+// publishApplied runs with the replica locked, so it must be cheap.
 func (f *Feed) publishApplied(a event.Applied) {
 	if !f.bus.IsReady() || !f.followers.HasListeners() {
 		return
@@ -181,7 +181,7 @@ func (f *Feed) isOwn(plate lot.Plate, way event.Way) bool {
 }
 
 // AwaitAnswer registers a local user's gate request for plate p. The caller must call answered once the gate replies.
-// Gossip can deliver the change before the reply does, and this lets the feed still recognize it as the user's own.
+// Gossip can deliver the change before the reply does, and this lets the feed still recognise it as the user's own.
 func (f *Feed) AwaitAnswer(p lot.Plate) (answered func()) {
 	add := func(n int) {
 		f.mu.Lock()

@@ -19,8 +19,8 @@ const (
 // A Follower is a subscription to a [Feed], with a bounded queue of its own. Only one goroutine may call
 // [Follower.Next].
 type Follower struct {
-	// done is Feed.done. Holding the Feed itself would make the bus reachable, and every package that uses a Follower
-	// would have to compile its generic topics.
+	// done is Feed.done. A *Feed field would bring in the Bus type, and every package that uses a Follower would then
+	// have to compile the Bus's generic topics.
 	done     <-chan struct{}
 	detach   func()
 	wantsOwn bool
@@ -33,8 +33,8 @@ type Follower struct {
 	changed      wait.Signal
 }
 
-// Follow subscribes to future events. Programs pass true for own and get everything. With false, the Follower is meant
-// for a person: it skips events that local users caused, and has a shorter queue.
+// Follow subscribes to future events. If own is false, the Follower is meant for a person: it skips events that local
+// users caused, and has a shorter queue.
 func (f *Feed) Follow(own bool) *Follower {
 	follower := &Follower{done: f.done, wantsOwn: own, capacity: maxForPeople}
 	if own {

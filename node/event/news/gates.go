@@ -11,7 +11,8 @@ import (
 // transferInterval is the minimum time between reports. Gates that move within it are coalesced.
 const transferInterval = 15 * time.Millisecond
 
-// PublishTransfers publishes changes of gate ownership until ctx is done, starting from the snapshot reported.
+// PublishTransfers publishes changes of gate ownership until ctx is done. reported is the ownership that users
+// already know about.
 //
 // It compares snapshots because every node must report a move, whereas only the new owner sees the gate start.
 // Ownership can also change without a new claim, when a full state arrives or a member comes back.

@@ -43,7 +43,7 @@ type Read struct {
 	Stamp uint64    // the replica's hybrid logical clock
 }
 
-// GroupChanged is emitted when this node's Raft state changes.
+// GroupChanged is emitted when this node's Raft state changes. See consensus.Ledger.describeGroup for how it is built.
 type GroupChanged struct {
 	Group
 	// Uncommitted returns the entries that this node has stored but not yet applied.
