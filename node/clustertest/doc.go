@@ -8,8 +8,9 @@
 //
 //	go test -tags long ./node/clustertest -sim.full
 //
-// TestSimulation tests features in combination. Each seed generates a world and its steps, which a failure prints, and
-// takes about a second. A new feature needs a choice in world_test.go or a step in sim.drawStep, and perhaps a rule.
+// TestSimulation tests features in combination. Each seed generates a cluster setup (a "world") and random steps, and
+// takes about a second. A failure prints both. A new feature needs a choice in world_test.go or a step in sim.drawStep,
+// and perhaps a check in rules_test.go.
 //
 //	go test ./node/clustertest -run '^TestSimulation$' -timeout 1h -sim.seed=1 -sim.rounds=1500
 //	go test -tags long ./node/clustertest -run '^TestWorldsCoverAllPairs$' -v
