@@ -111,9 +111,9 @@ func (m *GroupMember) claimPriority(id ID) bool {
 	return e.favourite == id
 }
 
-// shouldDropPreVote reports whether to ignore a MsgPreVote in favour of another contender. Otherwise, on slow links,
-// several members would become candidates before hearing of each other, and split the vote. A sender with a newer log
-// is never ignored.
+// shouldDropPreVote reports whether to ignore a MsgPreVote in favour of another contender. If every pre-vote were
+// granted, several members on slow links would become candidates before hearing of each other, and split the vote. A
+// sender with a newer log is never ignored.
 func (m *GroupMember) shouldDropPreVote(message *raftpb.Message) bool {
 	if m.leader != etcd.None || m.hasNewerLog(message) {
 		return false

@@ -108,7 +108,7 @@ func (m *GroupMember) joinGroup(g GroupID) {
 	m.startRawNode(g)
 }
 
-// startRawNode starts etcd's state machine for group g on the log in m.storage.
+// startRawNode creates the etcd.RawNode for group g from the log in m.storage.
 func (m *GroupMember) startRawNode(g GroupID) {
 	m.group = g
 	m.leaderlessSince = m.now
@@ -136,7 +136,7 @@ func (m *GroupMember) startRawNode(g GroupID) {
 	m.node = node
 }
 
-// receive handles a message from another member. A process without a group joins that of the first sender.
+// receive handles a message from another member. A process without a group joins the first sender's group.
 func (m *GroupMember) receive(f Frame) {
 	if f.To != m.id || m.ended[f.message.GetFrom()] {
 		return // addressed to one of our former IDs, or delayed from a dead member
@@ -162,7 +162,7 @@ func (m *GroupMember) receive(f Frame) {
 		}
 	case raftpb.MsgPreVote:
 		if from == m.leader {
-			m.forgetLeader() // the leader has lost its quorum and stepped down
+			m.forgetLeader() // it is campaigning, so it must have stepped down or restarted
 		}
 		if m.shouldDropPreVote(f.message) {
 			return
@@ -226,7 +226,7 @@ func (m *GroupMember) leaveGroup() {
 			panic(err) // impossible: a Machine can always be cleared
 		}
 	}
-	if m.hasEntries() { // otherwise this ID never voted, so keep reporting the previous one
+	if m.hasEntries() { // otherwise this ID was never a voter, so keep reporting the previous one
 		m.formerID = m.id
 	}
 	m.reset()

@@ -12,8 +12,8 @@ const maxSilence = electionTicks + 1
 
 // countTicks processes the ticks that have elapsed since the last call.
 //
-// Only the leader ticks etcd. A ticking follower would start a new election at least once a second, even on links where
-// votes take longer than that. Followers instead detect a silent leader here and campaign in maybeCampaign.
+// Only the leader ticks etcd. If the others did, etcd would restart an undecided election at least once a second, even
+// on links where votes take longer than that. Followers instead detect a silent leader here and campaign in maybeCampaign.
 func (m *GroupMember) countTicks() {
 	if m.lastTick.IsZero() {
 		m.lastTick = m.now

@@ -13,7 +13,8 @@ import (
 var ErrClosed = errors.New("this process is ending")
 
 // A Loop drives a [GroupMember] in real time. The member runs in the goroutine that calls [Loop.Run], and its disk
-// writes in a second one. The other methods are safe for concurrent use.
+// writes in a second one. The other methods are safe for concurrent use. See consensus.New for how a node sets the
+// callbacks.
 type Loop struct {
 	member *GroupMember
 	writer diskWriter

@@ -8,6 +8,7 @@
 // Start with Step in member.go, then read:
 //
 //   - writes.go and reads.go for deduplicated proposals and linearizable reads
+//   - timeouts.go for how long a request waits and why it fails
 //   - group.go and voters.go for bootstrapping and configuration changes
 //   - leader.go and election.go for failure detection and elections
 //   - saves.go, disk.go and storage.go for persistence and snapshots
@@ -109,7 +110,7 @@ type Peer struct {
 	HasServed    bool    // it has applied a batch in its group; false while IsRecovering
 	HasDisk      bool    // its ID and log survive a restart
 	IsRecovering bool    // it has loaded its log from disk but not yet caught up with a leader
-	IsUnchanged  bool    // it knows of no user's command in its log; always false for older releases
+	IsUnchanged  bool    // as far as it knows, no user has changed its group; always false for older releases
 	IsLeaving    bool
 	Former       ID     // last ID under which it stored entries and then left a group, or 0
 	Voters       uint64 // hash of the voters in its configuration; 0 for older releases

@@ -121,7 +121,7 @@ func (r *pendingReads) answer(applied uint64, report func(asked time.Time)) {
 	}
 }
 
-// expire fails the reads that have waited for limit or longer with the error reason.
+// expire fails the reads that have waited for at least limit. reason is the error that they receive.
 func (r *pendingReads) expire(now time.Time, limit time.Duration, reason error) {
 	isExpired := func(read *Read) bool {
 		if now.Sub(read.since) < limit {

@@ -49,8 +49,8 @@ func (m *GroupMember) hasUserCommand(b Batch) bool {
 // If no user has changed this group, the member proposes to dissolve it. The proposal has no effect if a user's change
 // is committed first. An unchanged group yields even to a changed one that is still recovering and has no quorum yet.
 //
-// If users have changed both groups, the member keeps rejecting requests after the other group disappears, because its
-// users may already have read from that group's log.
+// If users have changed both groups, the member keeps rejecting requests after the other group disappears, because
+// users may already have read from the other group's log.
 func (m *GroupMember) yieldToOtherGroup() {
 	if !m.milestones.isEstablished || m.splitBrain.hasConflict {
 		return

@@ -15,6 +15,7 @@ type Status struct {
 	// IsFounded is true once the group has had two voters, which it needs before it accepts commands.
 	IsFounded bool
 	// HasJoined is true once this member has caught up with the log and, if the group needs its vote, become a voter.
+	// It is false while IsSuperseded is true.
 	HasJoined bool
 	// IsCurrent is true if this member has a leader and has applied everything that was committed when it first heard
 	// from that leader.
@@ -35,7 +36,9 @@ type Status struct {
 
 	unapplied, replaced []*raftpb.Entry
 	recentlyApplied     entryRing
-	ended               int // members that lost their log; one more can doom a leaderless group, so it counts as a change
+	// ended counts the members that have lost their log. It is here to trigger Loop.StatusChanged, because one more can
+	// leave a leaderless group without a quorum while no other field changes.
+	ended int
 }
 
 // tailLength is the maximum number of entries that Status.Tail returns.

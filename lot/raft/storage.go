@@ -14,8 +14,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The in-memory log is compacted when it exceeds either of these limits. A quarter is kept for followers that are
-// slightly behind, and the others get a snapshot.
+// The in-memory log is compacted when it exceeds either of these limits. The newest quarter is kept for followers that
+// are slightly behind. Those that are further behind get a snapshot.
 const (
 	defaultMaxEntries = 20_000
 	maxLogSize        = 64 << 20
@@ -37,9 +37,9 @@ func newStorage(m *GroupMember) *storage {
 	return &storage{MemoryStorage: etcd.NewMemoryStorage(), member: m}
 }
 
-// Snapshot returns the cached snapshot, or starts building a new one if that is too old. A usable snapshot must reach
-// the start of the log. It must also include the latest configuration change, because a member ignores a snapshot that
-// doesn't list it.
+// Snapshot returns the cached snapshot, or starts building a new one if that is too old. A usable snapshot must cover
+// all the entries that compaction has discarded. It must also include the latest configuration change, because a member
+// ignores a snapshot that doesn't list it.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 	first, _ := s.FirstIndex()
 	minIndex := max(s.confIndex, first-1)

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A group has five voters if there are at least five live processes, and three otherwise. If only three of five
+// A group aims for five voters if there are at least five live processes, and three otherwise. If only three of five
 // processes voted, a partition could leave two voters on the smaller side and make the larger side unavailable. All
 // other members are learners, ready to replace a voter that dies.
 const (
@@ -41,14 +41,14 @@ type process struct {
 	hasDisk    bool
 }
 
-// target returns the configuration that the group should move to. hasLostVoter means that some voter won't return, and
-// stableFor is the time since a peer last appeared or disappeared.
+// target returns the configuration that the group should move to. hasLostVoter means that some voter isn't expected
+// back, and stableFor is the time since a peer last appeared or disappeared.
 //
 // A dead voter is kept until a learner can replace it. Removing it sooner wouldn't help, because the quorum is two for
-// both two and three voters, and a voter that is merely partitioned may return. It is dropped at once only if keeping
-// it would leave the live voters without a majority.
+// both two and three voters, and a voter that is merely partitioned may return. It is dropped without a replacement
+// only if the group shrinks to three voters, or if keeping it would leave the live voters without a majority.
 func (c configuration) target(live []process, hasLostVoter bool, stableFor time.Duration) (next configuration) {
-	var eligible, learners []ID // eligible processes can vote, and current voters come first
+	var eligible, learners []ID // eligible lists the possible voters, current ones first
 	for _, p := range live {
 		if !p.isLeaving && slices.Contains(c.voters, p.id) {
 			eligible = append(eligible, p.id)
@@ -89,8 +89,8 @@ func (c configuration) target(live []process, hasLostVoter bool, stableFor time.
 }
 
 // votersWanted returns the desired number of voters, given how many processes are live and how many of those are
-// eligible to vote. A group shrinks from five to three only if a voter is gone for good or about to leave, because one
-// that is merely partitioned will return.
+// eligible to vote. A group shrinks from five to three only if a voter is leaving or isn't expected back, because
+// one that is merely partitioned will return.
 func (c configuration) votersWanted(eligible, live int, hasLostVoter bool) int {
 	isLarge := len(c.voters) > fewVoters
 	switch {
@@ -187,12 +187,13 @@ func (m *GroupMember) isConfSettled() bool {
 	return true
 }
 
-// expectedProcesses returns the processes to plan the configuration for, and whether any voter is gone for good. A
+// expectedProcesses returns the processes to plan the configuration for, and whether any voter is presumed lost. A
 // voter with a Disk is expected to return, so it is included even if it is leaving, until it has been missing for
 // restartTimeout.
 //
-// If its node comes back without the disk, the leader stops waiting, but for at most one voter per restartTimeout. That
-// way, the original directories still hold a quorum during a rolling restart with the wrong --data.
+// If its node comes back without the disk, the leader gives up on the voter early, unless it has removed another within
+// the last restartTimeout. That way, the original directories still hold a quorum during a rolling restart with the
+// wrong --data.
 func (m *GroupMember) expectedProcesses(live []process) (expected []process, hasLostVoter bool) {
 	for _, p := range live {
 		if p.hasDisk && slices.Contains(m.conf.voters, p.id) {

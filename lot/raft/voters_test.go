@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A roster is written as "a b | c": the voters a and b, and the learner c. Living processes are written as "a b- c*": b
-// leaves, and c has nearly the whole log. The process of the voter "d!" has certainly ended.
+// A configuration is written as "a b | c": the voters a and b, and the learner c. Living processes are written as
+// "a b- c*": b leaves, and c has nearly the whole log. The process of the voter "d!" has certainly ended.
 func TestPlan(t *testing.T) {
 	for _, tc := range []struct {
 		name, now, living, want string
