@@ -21,7 +21,7 @@ const (
 type journalDisk struct {
 	journal   *disk.Journal
 	transport *transport
-	vehicles  func() int
+	vehicles  func() int // number of vehicles in the lot; set in New
 }
 
 // Append implements raft.Disk.

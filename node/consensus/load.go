@@ -54,8 +54,8 @@ func (l *Ledger) Load(ctx context.Context, vehicles []lot.Vehicle) (loaded int, 
 	return loaded, nil
 }
 
-// enterWithRetry proposes a vehicle's entry, retrying while the outcome is unknown, and reports whether the vehicle was
-// added.
+// enterWithRetry proposes a command that admits a vehicle, and reports whether the vehicle was added. It makes up to
+// maxLoadAttempts attempts while the outcome is unknown.
 func (l *Ledger) enterWithRetry(write func([]byte) (answer any, err error), command []byte) (isAdded bool, err error) {
 	for attempt := 1; ; attempt++ {
 		answer, err := write(command)

@@ -37,8 +37,8 @@ func (m stateMachine) Apply(_ raft.ID, command []byte) any {
 	return requestResult{receipt, err}
 }
 
-// IsFromUser implements raft.Machine. It is false for requests that a node makes on its own, to initialise the lot or
-// to claim gates that aren't running.
+// IsFromUser implements raft.Machine. It is false for requests that a node makes on its own: the lot's initial
+// settings, and gate claims other than a move that a user ordered.
 func (m stateMachine) IsFromUser(command []byte) bool {
 	_, _, r, err := decodeRequest(command)
 	if err != nil || len(r.Movements) > 0 {

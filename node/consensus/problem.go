@@ -62,7 +62,7 @@ func (l *Ledger) explainProblem(err error) string {
 // TwoLots is the prefix of the errors that report a split brain, on a node whose group has been superseded by another.
 const TwoLots = "there are two lots"
 
-// explainTwoLots tells the user of a superseded group how to join the other one.
+// explainTwoLots says how this node can leave its superseded group and join the other one.
 func (l *Ledger) explainTwoLots() string {
 	self := l.Self.Node
 	keeper := l.transport.peerInOtherGroup()
@@ -121,8 +121,8 @@ func (l *Ledger) countVoters(s raft.Status) voterStatus {
 	return vs
 }
 
-// explainLostQuorum returns the message for a permanent loss of quorum, or "" if enough voters may still have their
-// logs.
+// explainLostQuorum returns advice for the user if the group is leaderless and too many voters have lost their logs to
+// form a quorum. Otherwise it returns "".
 func (l *Ledger) explainLostQuorum(s raft.Status) string {
 	hasGroup := s.IsFounded && !s.IsSuperseded && len(s.Voters) >= 2
 	if !hasGroup || s.Leader != 0 {

@@ -19,8 +19,8 @@ const (
 	maxInflight = 16
 )
 
-// A raftStream is a connection for sending Raft messages to one peer. Messages are pipelined, or a request on a slow
-// link would have to wait for the round trips of several heartbeats.
+// A raftStream is a connection for sending Raft messages to one peer. Messages are pipelined. Otherwise a request on a
+// slow link would have to wait for the round trips of several heartbeats.
 //
 // The peer acknowledges only snapshot parts and the messages sent to describe this node, since Raft has its own
 // acknowledgements for everything else. Descriptions are repeated regularly (see scheduleDescriptions), so a broken

@@ -22,7 +22,7 @@ const (
 	maxQueueLength = 4096
 	// targetMessageSize is the size in bytes at which encodeMessage stops adding frames to a message.
 	targetMessageSize = 1 << 20
-	// describeInterval is how often a node repeats its description when nothing has changed.
+	// describeInterval is how often a node repeats its description (a raft.Peer) when nothing has changed.
 	describeInterval = 300 * time.Millisecond
 	// learnersPerInterval limits how many non-voters get each repeated description. Without it, 30 idle nodes would
 	// exchange 3,000 messages per second.
@@ -48,7 +48,7 @@ type transport struct {
 	absentPeers  map[string]raft.Peer // descriptions of peers that aren't currently considered alive
 	silentNodes  map[string]bool      // true for peers that failed with no sign that their process exited
 	memberNames  map[raft.ID]string   // includes former members
-	endedMembers map[raft.ID]bool     // members known to be gone for good, along with their logs
+	endedMembers map[raft.ID]bool     // members that exited without a disk, or whose node now has another ID
 	hasDisk      map[raft.ID]bool     // no entry until the member has described itself
 	unsavedNames []disk.Record        // changes to memberNames not yet in the journal
 
@@ -72,7 +72,7 @@ type peerNode struct {
 
 	snapshot          *raft.Frame // next snapshot to send, or nil
 	isSendingSnapshot bool
-	warnedAbout       raft.ID // last member logged as too old to receive a snapshot
+	warnedAbout       raft.ID // last member logged as needing an upgrade to receive a snapshot
 }
 
 // hasPending reports whether sendQueue has anything to send. The caller must hold the transport's mutex.
