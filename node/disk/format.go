@@ -85,7 +85,7 @@ func HasJournal(path string) bool {
 	return bytes.HasPrefix(text, []byte("parking data "))
 }
 
-// Lots returns the names of the data directories in parent whose journals have ever held a record, including corrupt ones.
+// Lots returns the names of the data directories in parent whose journals are corrupt or have ever held a record.
 func Lots(parent string) (names []string) {
 	entries, _ := os.ReadDir(parent) // best effort, since Open reports an unreadable directory
 	for _, e := range entries {

@@ -57,8 +57,8 @@ type Config struct {
 	// AwaitsWrites extends Timeout to the writes made by Append. They then use slower system calls instead of mapped
 	// memory, where a hung page fault would freeze the whole process.
 	AwaitsWrites bool
-	// RefusesShort makes Open fail, instead of setting [Journal.ShortFile], if the last segment is truncated in a way
-	// that no crash could explain.
+	// RefusesShort makes Open fail, instead of setting [Journal.ShortFile], if the last segment is truncated mid-record
+	// in a way that no crash could explain.
 	RefusesShort bool
 	// IsUnused, if non-nil, reports whether the records contain no user data. Open reinitialises such a directory
 	// instead of refusing it when it belongs to a different cluster, node or ledger.

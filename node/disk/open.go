@@ -97,7 +97,7 @@ func (j *Journal) openFormat(segments []int) error {
 		return err
 	case len(text) == 0 && len(segments) == 0: // a new directory
 	case isAlone && len(content) == 0: // initialisation may have crashed before syncing formatFile
-		if mismatch == nil { // either it crashed just before the first record, or the segment was truncated
+		if mismatch == nil { // either the process crashed just before its first record, or the segment was truncated
 			j.ShortFile = j.path(first)
 		}
 	case isAlone && mismatch != nil && j.isUnused(decodeFile(content)):
@@ -126,7 +126,7 @@ func (j *Journal) isUnused(c fileContent) bool {
 	return j.IsUnused != nil && j.IsUnused(c.records)
 }
 
-// readSnapshot returns the records of the newest complete snapshot, if any, and the number of the next segment.
+// readSnapshot returns the records of the newest complete snapshot, if any, and the first segment to replay after it.
 //
 // A crash during compaction leaves an unsealed snapshot along with the files that it was meant to replace, so
 // readSnapshot falls back to those. If they are gone, the snapshot must be corrupt.

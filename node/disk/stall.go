@@ -23,7 +23,7 @@ var errTimedOut = errors.New("the disk has not answered")
 func (j *Journal) Hurry() { j.isInHurry.Store(true) }
 
 // await runs a blocking disk operation with a timeout. The operation can't be cancelled, so a timeout leaks its
-// goroutine. Once the journal has failed with a timeout, await returns immediately without starting any more.
+// goroutine. Once the journal has failed with a timeout, await returns immediately without running call.
 func (j *Journal) await(call func() error) error {
 	if errors.Is(j.Err(), errTimedOut) {
 		return errTimedOut

@@ -9,7 +9,8 @@ import (
 type paddedFS interface{ blockSize() int }
 
 // checkTruncation sets j.ShortFile if the last segment, with contents b, appears to have been truncated, for example by
-// an interrupted copy. If j.RefusesShort is set and no crash could explain the length, it returns an error instead.
+// an interrupted copy. If j.RefusesShort is set, a record is cut off and no crash could explain the length, it returns
+// an error instead.
 //
 // A power failure during preallocation also leaves a short file, but always with whole sectors, and with at least one
 // block if anything was synced. A file that ends on a record boundary may have lost only padding.
