@@ -117,7 +117,7 @@ const (
 type Fault struct {
 	Calls []string // system call names, such as "flock"
 	Error string   // errno name, such as "EINTR"
-	When  string   // which invocations fail, in strace's syntax: "1" is the first, "1+2" every other one
+	When  string   // which invocations of each call fail, in strace's syntax: "1" is the first, "1+2" every other one
 	Files []string // files to affect, relative to the test's directory; "" is the directory itself
 }
 
