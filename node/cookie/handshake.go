@@ -23,8 +23,8 @@ const Retired = "parking-retired/1"
 const retirementTimeout = 2 * time.Second
 
 // Client is like [Certificate.Client], but offers every cookie in the ring and authenticates with the one that the
-// server picks. If the server has retired the cookie it picks, the connection negotiates [Retired]. The configuration
-// is stateful and must be used for only one connection.
+// server picks. If the server accepts none of them but has retired one, the connection negotiates [Retired]. The
+// configuration is stateful and must be used for only one connection.
 func (r *Ring) Client(peer string, protocols ...string) *tls.Config {
 	r.mu.Lock()
 	accepted := r.accepted
@@ -62,7 +62,7 @@ func matchingCertificate(certificates []*Certificate, state tls.ConnectionState)
 }
 
 // Server is like [Certificate.Server], but admits any cookie that the ring accepts at the time of the handshake. A
-// client with a retired cookie can negotiate only [Retired].
+// client that offers a retired cookie and no accepted one can negotiate only [Retired].
 func (r *Ring) Server(protocols ...string) *tls.Config {
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13,
