@@ -7,9 +7,9 @@
 //  2. use: make it the primary, and keep accepting the old one;
 //  3. drop: stop accepting the old one.
 //
-// No node switches until all have staged, so any two participants always share a cookie. Steps are idempotent, and a
-// rotation survives its coordinator: a node that has staged the cookie switches as soon as it meets a peer that uses
-// it, and secondary cookies expire on their own.
+// No node switches until all have staged, so any two participants always share a cookie. Steps are idempotent. If the
+// coordinator dies after any of the other nodes has switched, the rest follow as they meet a peer that uses the new
+// cookie, and the old one expires. If none has switched, the staged cookie expires instead.
 //
 // Start with the per-node state machine in state.go, then read coordinator.go.
 package rotation
@@ -51,7 +51,7 @@ func (noStore) Check(string) error    { return errors.New("its next start needs 
 func (s noStore) Keep(c string) error { return s.Check(c) }
 func (noStore) Load() (string, error) { return "", nil }
 
-// Config holds a Controller's dependencies. See package node for how they are wired up.
+// Config holds a Controller's dependencies. See node.Node.attachLab for how a node wires them up.
 type Config struct {
 	Self   string
 	Ring   *cookie.Ring

@@ -47,8 +47,8 @@ type NodeResult struct {
 // RotateCookie switches all live nodes to a new cookie without disconnecting them. If next is empty, it generates a
 // random cookie, which at least one node must be able to persist.
 //
-// An error means that no node has switched. Once staging succeeds, the rotation runs to completion even if ctx is done,
-// and the result shows which nodes missed it. Each round of requests takes at most five seconds.
+// An error means that no node has switched. Once the use step begins, the rotation runs to completion even if ctx is
+// done, and the result shows which nodes missed it. Each round of requests takes at most five seconds.
 func (c *Controller) RotateCookie(ctx context.Context, next string) (r Result, err error) {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return r, err

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// LockLease is how long a node rejects other rotations after a stage or use step. The lock expires so that a dead
-	// coordinator can't block rotations forever.
+	// LockLease is how long a node rejects other rotations after a stage or use step, unless the drop step comes
+	// first. The lock expires so that a dead coordinator can't block rotations forever.
 	LockLease = 30 * time.Second
 	// stagedTTL is how long a staged cookie is kept if no peer is seen using it. It is far longer than a rotation
 	// takes. On expiry the node forgets the cookie rather than switching to it, since its peers may have forgotten it
@@ -50,7 +50,7 @@ const (
 
 type input struct {
 	kind        inputKind
-	rotation    uint64 // the rotation's ID, or 0 for a local input
+	rotation    uint64 // the rotation's ID, or 0 for tick, follow and adopt
 	coordinator string
 	fingerprint string       // identifies the cookie that the input applies to
 	text        string       // the cookie itself; set only for stage, use and adopt
