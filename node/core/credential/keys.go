@@ -1,8 +1,9 @@
 // Package credential derives a cluster's keys and mutual TLS certificates from its shared secret, the cookie.
 //
-// HKDF (RFC 5869) expands the stretched cookie into three independent values: the gossip encryption key, the private
-// key of a certificate authority (CA), and a public fingerprint. Every node therefore holds the same CA and issues its
-// own certificate, which states its [Identity]. A successful handshake proves that both sides know the cookie.
+// Package cookie stretches the cookie with Argon2id, and this package expands the result with HKDF (RFC 5869) into
+// three independent values: the gossip encryption key, the private key of a certificate authority (CA), and a public
+// fingerprint. Every node therefore holds the same CA and issues its own certificate, which states its [Identity]. A
+// successful handshake proves that both sides know the cookie.
 //
 // It follows that anyone with the cookie can impersonate any node, and that individual certificates can't be revoked.
 //
