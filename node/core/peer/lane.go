@@ -30,8 +30,9 @@ const (
 // ErrTooLarge is returned by [Lane.Send] for a message that exceeds 4 MiB when encoded.
 var ErrTooLarge = errors.New("peer: a message is too large")
 
-// A Lane is a dedicated connection for pushing changes to one peer. Each frame is a four-byte big-endian length
-// followed by a [wire.PushRequest]. The peer acknowledges messages in order, except those marked Unconfirmed.
+// A Lane is a dedicated connection for pushing changes or Raft messages to one peer. Each frame is a four-byte
+// big-endian length followed by a [wire.PushRequest]. The peer acknowledges messages in order, except those marked
+// Unconfirmed.
 //
 // Lanes bypass HTTP/2 because an RPC wakes about six goroutines, which takes longer than all the other work for a
 // single change.

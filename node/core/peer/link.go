@@ -1,8 +1,8 @@
-// Package peer is the transport between nodes for everything except gossip, whose port it shares.
+// Package peer carries RPCs, pushed changes and Raft messages between nodes, on the same port as gossip.
 //
 // All connections use mutual TLS 1.3, which proves that both sides know the cluster's cookie. ALPN then selects either
-// HTTP/2, for RPCs, or a lighter framed protocol for pushing changes (see [Lane]). A [Link] is the client for one peer,
-// and [Serve] is the server. Start with link.go.
+// HTTP/2, for RPCs, or a lighter framed protocol for the rest (see [Lane]). A [Link] is the client for one peer, and
+// [Serve] is the server. Start with link.go.
 package peer
 
 import (

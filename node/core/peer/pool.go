@@ -60,7 +60,7 @@ func (p *pool) get(ctx context.Context) (*http.ClientConn, error) {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("%w: %w", ErrDial, context.Cause(ctx))
 		}
-		if d.err != nil || d.conn.Err() != nil { //| | if the peer hung up at once, fail the request instead of redialling
+		if d.err != nil || d.conn.Err() != nil { // if the peer hung up at once, fail the request instead of redialling
 			return d.conn, d.err
 		}
 	}

@@ -20,7 +20,7 @@ import (
 	"parking/node/core/credential"
 )
 
-// Handlers tells [Serve] where to dispatch incoming traffic.
+// Handlers tells [Serve] where to dispatch incoming traffic. See core.Node.initHandlers for how a node wires it up.
 type Handlers struct {
 	Calls    wireconnect.PeerHandler
 	Services map[string]http.Handler // additional HTTP services, by path
