@@ -1,5 +1,5 @@
-// Package lifecycle tracks a node from startup to shutdown, and records why it isn't ready. [State], in state.go, holds
-// the rules. [Lifecycle] adds locking and lets goroutines wait for the node.
+// Package lifecycle tracks a node from startup to shutdown, and records why it isn't ready. Start with [State], in
+// state.go, which holds the rules. [Lifecycle] adds locking and lets goroutines wait for the node.
 package lifecycle
 
 import (
