@@ -23,7 +23,7 @@ func (j *Journal) checkTruncation(name string, b []byte, c fileContent) error {
 	}
 	tail := b[len(c.valid):]
 	if len(tail) >= dataOffset && dataOffset+int(binary.LittleEndian.Uint32(tail[lengthOffset:])) <= len(tail) {
-		return nil // the file extends past the last write
+		return nil // the valid records are followed by padding or a full-length record, so nothing was cut off
 	}
 	_, size := decodeRecord(slices.Concat(tail, make([]byte, 8))) // a sync marker may be missing only its trailing zeros
 	endsInRecord := len(c.rest) > 0 && size == 0

@@ -113,8 +113,9 @@ func (j *Joiner) reportLot(holders []string) {
 	j.Life.Enter(lifecycle.Empty, "cut off from the lot, which "+who+" may have")
 }
 
-// AdviseOnSilence tells the user what to do about a silent member that may have the lot. It suggests a restart only if
-// the node would then forget that member, which it won't if an injected fault or the [Directory] lists it.
+// AdviseOnSilence tells the user what to do about a silent member that may have the lot. Restarting makes a node forget
+// the member and stop waiting for it. That doesn't help if the node would learn of it again from an injected fault or
+// the [Directory], so those cases get other advice.
 func AdviseOnSilence(j *Joiner) string {
 	if faults, ok := j.Faults.(interface{ HasFaults() bool }); ok && faults.HasFaults() {
 		return "type heal, or check the network"
