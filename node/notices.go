@@ -62,8 +62,8 @@ func (r *reporter) reportSettings(justJoined bool) {
 	for _, s := range r.unreportedSettings {
 		value, isByUser := r.node.Replica.Setting(s.Name)
 		isOverridden := value != 0 && value != s.Value
-		isAnnounced := isByUser && !justJoined
-		if !isOverridden || isAnnounced {
+		userSawChange := isByUser && !justJoined
+		if !isOverridden || userSawChange {
 			remaining = append(remaining, s)
 			continue
 		}

@@ -53,8 +53,7 @@ func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
 }
 
 func (s *storage) maybeStartSnapshot() {
-	wasEncoding := s.isEncoding.Swap(true)
-	if wasEncoding {
+	if !s.isEncoding.CompareAndSwap(false, true) {
 		return
 	}
 	snapshot := s.prepareSnapshot()

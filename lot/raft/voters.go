@@ -93,12 +93,12 @@ func (c configuration) target(live []process, hasLostVoter bool, stableFor time.
 // one that is merely partitioned will return.
 func (c configuration) votersWanted(eligible, live int, hasLostVoter bool) int {
 	isLarge := len(c.voters) > fewVoters
-	switch {
-	case isLarge && !hasLostVoter:
+	shouldShrink := hasLostVoter && live < manyVoters
+	canGrow := live >= manyVoters && eligible >= manyVoters
+	if isLarge && !shouldShrink {
 		return manyVoters
-	case live < manyVoters:
-		return fewVoters
-	case isLarge || eligible >= manyVoters:
+	}
+	if canGrow {
 		return manyVoters
 	}
 	return fewVoters
@@ -223,9 +223,10 @@ func (m *GroupMember) liveProcesses() []process {
 	all := []process{{m.id, true, m.isLeaving, m.Disk != nil}}
 	for _, p := range m.peers {
 		isInOtherGroup := p.Group != 0 && p.Group != m.group
-		if p.ID != m.id && !isInOtherGroup {
-			all = append(all, process{p.ID, isUpToDate[p.ID], p.IsLeaving, p.HasDisk})
+		if p.ID == m.id || isInOtherGroup {
+			continue
 		}
+		all = append(all, process{p.ID, isUpToDate[p.ID], p.IsLeaving, p.HasDisk})
 	}
 	return all
 }

@@ -83,10 +83,11 @@ func (l *Ledger) HandOver(ctx context.Context) bool {
 		if l.transport.areOthersLeaving() {
 			return true
 		}
-		if l.Journal != nil {
-			if !isLeader || l.Journal.Err() != nil {
-				return true
-			}
+		if l.Journal != nil && !isLeader {
+			return true
+		}
+		if l.Journal != nil && l.Journal.Err() != nil {
+			return true
 		}
 		if !wait.For(ctx, 5*time.Millisecond) {
 			return false

@@ -192,8 +192,8 @@ func (l *Ledger) explainMissing(vs voterStatus) (text string) {
 	}
 	missing := slices.Concat(vs.ended, vs.down)
 	cannotReturn := slices.Concat(vs.restarted, vs.inMemory)
-	if back := without(missing, cannotReturn); len(back) > 0 {
-		text += fmt.Sprintf("; it waits for %s to come back with the same --data", strings.Join(back, " or "))
+	if awaited := without(missing, cannotReturn); len(awaited) > 0 {
+		text += fmt.Sprintf("; it waits for %s to come back with the same --data", strings.Join(awaited, " or "))
 	}
 	if l.Journal != nil {
 		text += explainRestarted(vs)

@@ -441,8 +441,10 @@ func (t *transport) peerInOtherGroup() (name string) {
 		if !hasLot(p.peer) || sharesOurLot {
 			continue
 		}
-		winsTie := !best.Outranks(p.peer) && p.name < name
-		if name == "" || p.peer.Outranks(best) || winsTie {
+		switch {
+		case name == "" || p.peer.Outranks(best):
+			name, best = p.name, p.peer
+		case !best.Outranks(p.peer) && p.name < name: // a tie
 			name, best = p.name, p.peer
 		}
 	}

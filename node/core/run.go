@@ -150,14 +150,13 @@ func (n *Node) leave() {
 	retireCtx, cancelRetire := context.WithTimeout(ctx, 3*time.Second)
 	defer cancelRetire()
 	n.Controller.Retire(retireCtx)
-	handedOver := true
 	if len(n.View.Others()) > 0 {
-		handedOver = n.Ledger.HandOver(ctx)
-	}
-	if !handedOver {
-		if n.Ledger.Kind() == replica.DefaultLedger {
+		handedOver := n.Ledger.HandOver(ctx)
+		switch {
+		case handedOver:
+		case n.Ledger.Kind() == replica.DefaultLedger:
 			n.cfg.Log.Warn("left before another node had everything that was recorded here")
-		} else { // nothing is at risk: a majority has every committed change
+		default: // nothing is at risk: a majority has every committed change
 			n.cfg.Log.Warn("left before the Raft group had released this node")
 		}
 	}

@@ -140,7 +140,7 @@ func (j *Joiner) findLot(ctx context.Context) {
 		j.reportLot(j.View.Silent())
 		if j.lacksLot() {
 			holders := j.takeCensus(ctx)
-			j.lotState.noteCensus(holders)
+			j.lotState.setGone(len(holders) == 0)
 			j.reportLot(holders)
 			again = time.After(interval)
 		}

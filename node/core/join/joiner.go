@@ -157,7 +157,7 @@ const (
 // Start joins the nodes in Join, Directory and Seeds, in that order, and pulls their state. Finding no other node is
 // not an error unless MustJoin or [RequirePeer] says so. Errors are one line and tell the user what to do.
 func (j *Joiner) Start(ctx context.Context) error {
-	j.lotState.noteDisk(j.Replica.Gates() != 0)
+	j.lotState.setHeld(j.Replica.Gates() != 0)
 	var neighbours []cluster.Neighbour
 	if j.Directory != nil {
 		err := j.Directory.Publish(j.Addr.String(), j.Self.Incarnation)

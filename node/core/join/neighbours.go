@@ -50,8 +50,8 @@ func (j *Joiner) joinNeighbour(ctx context.Context, n cluster.Neighbour) error {
 	for ctx.Err() == nil {
 		m, _ := j.View.Find(n.Name)
 		inSerf, _ := j.View.InSerf(n.Name)
-		isKnown := m.Status == member.Alive || inSerf.Incarnation == n.Incarnation
-		isMember := isKnown && m.Addr == n.Addr
+		isListed := m.Status == member.Alive || inSerf.Incarnation == n.Incarnation
+		isMember := isListed && m.Addr == n.Addr
 		if isMember || j.Faults.IsCut(n.Name) {
 			break
 		}

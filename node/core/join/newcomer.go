@@ -67,14 +67,20 @@ func (n Newcomer) ChooseName(ctx context.Context) (name string, err error) {
 	}
 	// Follow every address that the replies mention. A single member wouldn't know of a node that was already silent
 	// when that member joined.
-	for hasAsked := true; hasAsked; {
-		hasAsked = q.askAll(ctx, slices.Concat(n.Found, q.possiblyLiveAddrs()))
+	for {
+		addrs := slices.Concat(n.Found, q.possiblyLiveAddrs())
+		askedAny := q.askAll(ctx, addrs)
+		if !askedAny {
+			break
+		}
 	}
-	for isReserved := false; !isReserved; {
+	for {
 		name = q.choose()
-		isReserved = q.reserve(ctx, name)
+		isReserved := q.reserve(ctx, name)
+		if isReserved {
+			return name, cmp.Or(ctx.Err(), err)
+		}
 	}
-	return name, cmp.Or(ctx.Err(), err)
 }
 
 // A nameQuery holds the state of one ChooseName call.

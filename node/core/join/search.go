@@ -164,10 +164,10 @@ func (s *search) dueAddrs(now time.Time) (addrs []string) {
 		if !s.isCandidate(addr) {
 			continue
 		}
-		isBackingOff := s.isSelf(addr) && now.Before(s.targets[addr].next)
-		if !isBackingOff {
-			addrs = append(addrs, addr)
+		if s.isSelf(addr) && now.Before(s.targets[addr].next) {
+			continue
 		}
+		addrs = append(addrs, addr)
 	}
 	return addrs
 }

@@ -48,9 +48,9 @@ func (s *lotState) isPulled() bool  { return s.pulled.Load() }
 func (s *lotState) isAwaited() bool { return s.awaited.Load() }
 func (s *lotState) isGone() bool    { return s.gone.Load() }
 
-func (s *lotState) noteDisk(hasLot bool) { s.held.Store(hasLot) }
+func (s *lotState) setHeld(hasLot bool) { s.held.Store(hasLot) }
 
-func (s *lotState) noteCensus(holders []string) { s.gone.Store(len(holders) == 0) }
+func (s *lotState) setGone(isGone bool) { s.gone.Store(isGone) }
 
 func (s *lotState) markHeld() { s.held.Store(true) }
 

@@ -112,9 +112,9 @@ func (s *Server) answer(network string, w dns.ResponseWriter, q *dns.Msg) {
 	}
 	m := new(dns.Msg).SetReply(q)
 	m.RecursionAvailable = true // otherwise clients try another server after an empty response
-	ignoresNetwork := mode == NoTCP && network == "tcp"
+	dropsTCP := mode == NoTCP && network == "tcp"
 	switch {
-	case mode == Silent || ignoresNetwork:
+	case mode == Silent || dropsTCP:
 		return
 	case mode == Garbage:
 		_, _ = w.Write([]byte("\x00nonsense"))
