@@ -64,7 +64,7 @@ func TestExercises(t *testing.T) {
 				if isChosen || exercise.Of(l.Number).Bug == "" {
 					wantSolved(t, l)
 				} else {
-					wantPass(t, sessionFile(t, l.Answer))
+					wantSolvedWithoutBug(t, l)
 				}
 			})
 			if isChosen {
@@ -80,6 +80,31 @@ func wantSolved(t *testing.T, l session.Lesson) {
 	if out, err := learn.CombinedOutput(); err != nil || !strings.Contains(string(out), "solves the exercise of") {
 		t.Errorf("%v\n%s", err, out)
 	}
+}
+
+// wantSolvedWithoutBug goes through the judge instead of parking demo, because a paused node sometimes hears the news
+// before it runs its waiting command, and only the judge replays the session then.
+func wantSolvedWithoutBug(t *testing.T, l session.Lesson) {
+	t.Helper()
+	script, err := parse(sessionFile(t, l.Answer))
+	if err != nil {
+		t.Fatal(err)
+	}
+	task := exercise.Of(l.Number)
+	task.Bug = ""
+	err = task.Judge(t.Context(), judgeConfig(t), script, "")
+	if refusal, isRefused := errors.AsType[*exercise.Unsolved](err); isRefused {
+		t.Errorf("the lesson's answer is refused: %v\n%v", refusal, refusal.Failure)
+	} else if err != nil {
+		t.Error(err)
+	}
+}
+
+func judgeConfig(t *testing.T) session.Config {
+	t.Helper()
+	cfg := session.DefaultConfig()
+	cfg.Exe, cfg.Env, cfg.Temp, cfg.Show = parking, testkit.Env(t), os.TempDir(), session.ShowNothing
+	return cfg
 }
 
 // judgeAnswers judges the files with answers to one exercise. Their names say whether they are right or wrong. The last
@@ -105,9 +130,7 @@ func judgeAnswers(t *testing.T, lesson int) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			cfg := session.DefaultConfig()
-			cfg.Exe, cfg.Env, cfg.Temp, cfg.Show = parking, testkit.Env(t), os.TempDir(), session.ShowNothing
-			err = task.Judge(t.Context(), cfg, script, buggyExe)
+			err = task.Judge(t.Context(), judgeConfig(t), script, buggyExe)
 			_, missing, _ := strings.Cut(readRepoFile(t, file), "\n# missing: ")
 			switch refusal, isRefused := errors.AsType[*exercise.Unsolved](err); {
 			case strings.Contains(file, "-right-") && isRefused:
