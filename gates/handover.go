@@ -26,7 +26,7 @@ func (c *Controller) Retire(ctx context.Context) {
 				err := c.Peers.Ping(ctx, to.Node)
 				if err == nil {
 					c.Stop(g)
-					_, err = c.Peers.Take(ctx, to.Node, g, c.Self.Node+" left")
+					_, err = c.Peers.Take(ctx, to.Node, g, c.Self.Node+ownerLeft)
 				}
 				if err == nil {
 					return
@@ -146,10 +146,10 @@ func (h Holdings) TransfersSince(last Holdings, self Host) (transfers []Transfer
 			t := Transfer{To: claim.Host, Reason: claim.Reason}
 			oldOwnerIsAlive := had && slices.Contains(h.live, was.Host)
 			switch {
-			case oldOwnerIsAlive && claim.Host != self && claim.Reason == was.Host.Node+" failed":
+			case oldOwnerIsAlive && claim.Host != self && claim.Reason == was.Host.Node+ownerFailed:
 				t.Reason = ""
 				t.From = was.Host // it was alive after all
-			case oldOwnerIsAlive && claim.Reason == was.Host.Node+" is gone": // restarted without --join
+			case oldOwnerIsAlive && claim.Reason == was.Host.Node+ownerGone: // restarted without --join
 				t.Reason = "started without " + was.Host.Node
 			case claim.Reason == ReasonMoved+self.Node:
 				t.Reason = "as ordered here"

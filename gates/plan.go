@@ -7,12 +7,22 @@ import (
 )
 
 // Reasons for a claim, as shown to users. After a failover, the reason names the previous owner instead.
+//
+// Claims replicate their reasons, and both the live page and nodes of other versions act on them, so they must never change.
 const (
 	ReasonFirst    = "first node"
 	ReasonTogether = "started together"
 	ReasonSplit    = "both sides ran it"
 	ReasonNew      = "new gate"
 	ReasonMoved    = "moved by " // followed by the node that requested the move
+)
+
+// These suffixes follow the previous owner's name in the reason for a failover. They must never change either.
+const (
+	ownerLeft      = " left"
+	ownerFailed    = " failed"
+	ownerRestarted = " restarted"
+	ownerGone      = " is gone"
 )
 
 // A Member is what placement needs to know about a cluster member.
@@ -137,13 +147,13 @@ func orphanReason(s Situation, g lot.GateID) string {
 		i := slices.IndexFunc(s.Members, func(m Member) bool { return m.Host == last })
 		switch {
 		case i < 0 && slices.ContainsFunc(s.Members, func(m Member) bool { return m.Host.Node == last.Node }):
-			return last.Node + " restarted"
+			return last.Node + ownerRestarted
 		case i < 0:
-			return last.Node + " is gone"
+			return last.Node + ownerGone
 		case s.Members[i].Left:
-			return last.Node + " left"
+			return last.Node + ownerLeft
 		}
-		return last.Node + " failed"
+		return last.Node + ownerFailed
 	}
 	switch {
 	case len(s.Site.Claims[1]) > 0:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/phrase"
 )
 
 const (
@@ -162,11 +163,11 @@ func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx 
 		}
 		switch {
 		case !found:
-			return lot.Refuse(lot.Unreachable, "gate %d runs nowhere just now; try again in a moment", g)
+			return lot.Refuse(lot.Unreachable, "gate %d runs nowhere just now; "+phrase.TryAgain, g)
 		case errors.Is(err, ErrElsewhere):
-			return lot.Refuse(lot.Unreachable, "gate %d is on its way to %s, or just starting there; try again in a moment", g, owner.Node)
+			return lot.Refuse(lot.Unreachable, "gate %d is on its way to %s, or just starting there; "+phrase.TryAgain, g, owner.Node)
 		}
-		return lot.Refuse(lot.Unreachable, "gate %d is unreachable: %s does not answer; try again in a moment", g, owner.Node)
+		return lot.Refuse(lot.Unreachable, "gate %d is unreachable: %s does not answer; "+phrase.TryAgain, g, owner.Node)
 	}
 }
 
@@ -174,7 +175,7 @@ func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx 
 func Refusal(g lot.GateID, err error) error {
 	switch {
 	case errors.Is(err, ErrBusy):
-		return lot.Refuse(lot.Unreachable, "gate %d is busy, and the request timed out; try again in a moment", g)
+		return lot.Refuse(lot.Unreachable, "gate %d is busy, and the request timed out; "+phrase.TryAgain, g)
 	case errors.Is(err, ErrCrashed):
 		return lot.Refuse(lot.Unknown, "unknown: gate %d crashed during the request; read shows whether it was done", g)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/repl/internal/spelling"
 )
 
@@ -110,14 +111,14 @@ func findCommand(name string) (*Command, error) {
 		}
 	}
 	if strings.HasSuffix(name, ">") {
-		return nil, lot.Refuse(lot.Usage, "unknown command %.40s; if it is the prompt of another program, leave it out",
+		return nil, lot.Refuse(lot.Usage, phrase.UnknownCommand+" %.40s; if it is the prompt of another program, leave it out",
 			spelling.Printable(name))
 	}
 	hint := spelling.DidYouMean(name, names, "help lists the commands")
 	if command := commandSynonyms[strings.TrimPrefix(canonical, "parking.")]; command != "" {
 		hint = "did you mean " + command + "?"
 	}
-	return nil, lot.Refuse(lot.Usage, "unknown command %.40s; %s", spelling.Printable(name), hint)
+	return nil, lot.Refuse(lot.Usage, phrase.UnknownCommand+" %.40s; %s", spelling.Printable(name), hint)
 }
 
 // commandSynonyms maps unknown commands that users often try, such as ls, to the command that they probably want.

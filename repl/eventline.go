@@ -77,9 +77,12 @@ func appendTime(b []byte, t time.Time, opt Options) []byte {
 	return append(b, clock...)
 }
 
+// whileCutOff ends an event line that addresses the user. [EventText] replaces it, because nobody is at a log's prompt.
+const whileCutOff = "while you were cut off"
+
 // EventText describes an event for the node's log, without the time and the right column.
 func EventText(e node.Event) string {
-	return strings.Replace(describeEvent(e, Options{}).text, "while you were cut off", "while this node was cut off", 1)
+	return strings.Replace(describeEvent(e, Options{}).text, whileCutOff, "while this node was cut off", 1)
 }
 
 // An eventDescription describes an event for people, as a line, and for programs, as JSON.
@@ -125,7 +128,7 @@ func describeEvent(e node.Event, opt Options) eventDescription {
 		}
 		switch {
 		case e.Yours:
-			run = fmt.Sprintf("%s took %s while you were cut off", name, gates)
+			run = fmt.Sprintf("%s took %s %s", name, gates, whileCutOff)
 		case e.From != "":
 			run = fmt.Sprintf("%s took %s because it could not reach %s", name, gates, opt.paintNode(e.From))
 		case reason != "":

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/node"
 	"parking/repl/internal/spelling"
 )
@@ -67,7 +68,7 @@ func checkGateVerb(g lot.GateID, verb string, rest []string) error {
 
 // withCause replaces the advice to retry at a gate with the Raft group's problem, since no gate runs without a majority.
 func (c *call) withCause(err error) error {
-	if lot.CodeOf(err) != lot.Unreachable || !strings.HasSuffix(err.Error(), "try again in a moment") {
+	if lot.CodeOf(err) != lot.Unreachable || !strings.HasSuffix(err.Error(), phrase.TryAgain) {
 		return err
 	}
 	return cmp.Or(c.node.CatchUp(c.ctx), err)

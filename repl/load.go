@@ -19,10 +19,11 @@ const MaxSavedLotSize = lotfile.MaxSize
 
 // When a user types "load FILE", the terminal sends the content of the file to the node, because the node cannot open
 // files of the user. In the line that the node receives, fileContentMark and the compressed content in base64 replace
-// the name of the file.
+// the name of the file. The two may be of different versions, so it must never change.
 const fileContentMark = "gzip:"
 
 // sentFileName names the file in the errors of the node. The terminal replaces it by the name that the user has typed.
+// Terminals of all versions expect it in quotes at the start of the error.
 const sentFileName = "the file"
 
 // sendSavedLot sends the file of a saved lot to the node, which decodes and checks it.

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/repl/internal/spelling"
 )
 
@@ -76,7 +77,7 @@ func parse(line string) (l CommandLine, err error) {
 		return CommandLine{name: "load", Args: []string{line[len("load "):]}, Text: line, offsets: []int{len("load ")}}, nil
 	}
 	if len(line) > maxLine {
-		return l, lot.Refuse(lot.Usage, "the line has %d bytes; %d is the most", len(line), maxLine)
+		return l, lot.Refuse(lot.Usage, phrase.LineTooLong+"%d bytes; %d is the most", len(line), maxLine)
 	}
 	if strings.ContainsAny(strings.TrimRight(line, lineEnds), lineEnds) {
 		return l, lot.Refuse(lot.Usage, "there is a line end in the command; write each command on a line of its own")
@@ -101,7 +102,7 @@ func parse(line string) (l CommandLine, err error) {
 		case l.name != "":
 			l.Args, l.offsets, l.quoted = append(l.Args, text), append(l.offsets, at), quoted
 		case text == "":
-			return l, lot.Refuse(lot.Usage, "unknown command %s; help lists the commands", line[at:at+n])
+			return l, lot.Refuse(lot.Usage, phrase.UnknownCommand+" %s; help lists the commands", line[at:at+n])
 		default:
 			l.name = text
 		}

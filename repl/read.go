@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/node"
 	"parking/node/member"
 	"parking/repl/internal/lotfile"
@@ -136,9 +137,9 @@ func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, selected selecti
 	case total > 0:
 		fmt.Fprint(out, c.renderRow(widths, mapSlice(header, c.paintDim)))
 	case selected.isWholePlate:
-		fmt.Fprintln(out, spelling.Printable(selected.plate)+" is not in the lot")
+		fmt.Fprintln(out, spelling.Printable(selected.plate)+phrase.NotInLot)
 	case selected.plate != "":
-		fmt.Fprintln(out, "no plate in the lot begins with "+spelling.Printable(selected.plate))
+		fmt.Fprintln(out, phrase.NoPlateBegins+spelling.Printable(selected.plate))
 	}
 	now := time.Now()
 	for i, v := range selected.vehicles(r) {
@@ -177,11 +178,11 @@ func (c *call) describeComparison(others node.Comparison) (parts []string) {
 			parts = append(parts, lead+" "+strings.Join(mapSlice(names, c.paintNode), " "))
 		}
 	}
-	add("same on", others.Same)
+	add(phrase.SameOn, others.Same)
 	hasSameVehicles := func(name string) bool { return slices.Contains(others.SameVehicles, name) }
 	add(c.paintWarning("differs on"), slices.DeleteFunc(slices.Clone(others.Differ), hasSameVehicles))
 	add("same vehicles on", others.SameVehicles)
-	add(c.paintWarning("no answer from"), others.NoAnswer)
+	add(c.paintWarning(phrase.NoAnswerFrom), others.NoAnswer)
 	return parts
 }
 

@@ -18,6 +18,7 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/lot/phrase"
 	"parking/lot/raft"
 	"parking/node/core/cluster"
 	"parking/node/core/replica"
@@ -185,7 +186,7 @@ func (l *Ledger) Record(_ context.Context, r lot.Request) (receipt lot.Receipt, 
 	if r.Gate != 0 {
 		r.Epoch = l.localEpoch(r.Gate)
 		if r.Epoch == 0 {
-			return receipt, lot.Refuse(lot.Unreachable, "gate %d does not run on %s any more; try again in a moment", r.Gate, l.Self.Node)
+			return receipt, lot.Refuse(lot.Unreachable, "gate %d does not run on %s any more; "+phrase.TryAgain, r.Gate, l.Self.Node)
 		}
 	}
 	answer, err := l.loop.Write(encodeRequest(l.Self, l.Now(), r))

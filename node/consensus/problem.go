@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/lot/raft"
 	"parking/node/core/join"
 	"parking/node/disk"
@@ -60,6 +61,7 @@ func (l *Ledger) explainProblem(err error) string {
 }
 
 // TwoLots is the prefix of the errors that report a split brain, on a node whose group has been superseded by another.
+// A terminal that saves the lot looks for it, whatever its version, so it must never change.
 const TwoLots = "there are two lots"
 
 // explainTwoLots says how this node can leave its superseded group and join the other one.
@@ -101,7 +103,7 @@ func (l *Ledger) explainNoGroup() string {
 			stored = disk.Lots(parent)
 			foreign = disk.ForeignLots(parent, l.Journal.Cluster, Name)
 		}
-		return fmt.Sprintf("this lot takes entries once 2 nodes run; start another: parking --sname %s --ledger %s%s "+
+		return fmt.Sprintf("this lot takes entries once 2 nodes run; "+phrase.StartAnother+"parking --sname %s --ledger %s%s "+
 			"(with the same --cookie, if any)",
 			join.SuggestName(l.View, stored, foreign...), Name, dataFlag)
 	}
@@ -140,7 +142,7 @@ func (l *Ledger) explainNoMajority(s raft.Status) string {
 	vs := l.countVoters(s)
 	isTooFew := vs.reachable < vs.quorum()
 	slow := l.explainSlowness()
-	advice := "try again in a moment"
+	advice := phrase.TryAgain
 	switch {
 	case vs.quorumLost():
 		return l.explainLostLogs(vs)
@@ -158,7 +160,8 @@ func (l *Ledger) explainNoMajority(s raft.Status) string {
 	return fmt.Sprintf("%s has no answer from a leader, and changes nothing: %s; %s", self, vs.rule(), advice)
 }
 
-// explainLostLogs lists the user's options after too many voters have lost their logs.
+// explainLostLogs lists the user's options after too many voters have lost their logs. Live pages of all versions split
+// the text at the first "; ", and look for "read --stale" and "save FILE".
 func (l *Ledger) explainLostLogs(vs voterStatus) string {
 	self := l.Self.Node
 	onDisk := strings.Join(without(vs.ended, vs.inMemory), " and ")

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"parking/lot/phrase"
 	"parking/lot/wire/wireconnect"
 	"parking/node/core/cluster"
 	"parking/node/core/gaterpc"
@@ -163,5 +164,5 @@ func (n *Node) leave() {
 	if err := n.Agent.Leave(); err != nil {
 		n.cfg.Log.Info("left without telling everyone", "err", err)
 	}
-	n.Bus.End.Emit(event.End{Why: "left"})
+	n.Bus.End.Emit(event.End{Why: phrase.Left})
 }

@@ -19,6 +19,7 @@ import (
 type Status string
 
 // A member that shuts down gracefully goes from Leaving to Left. One that disappears unannounced is Failed.
+// Histories store these words, so they must never change.
 const (
 	Alive   Status = "alive"
 	Leaving Status = "leaving"

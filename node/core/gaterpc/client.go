@@ -19,6 +19,7 @@ import (
 	"parking/gates"
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/lot/phrase"
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
@@ -54,7 +55,7 @@ func (c *Client) Ping(ctx context.Context, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	if _, err := link.Digest(ctx, connect.NewRequest(&wire.DigestRequest{})); err != nil {
-		return lot.Refuse(lot.Unreachable, "%s does not answer (%v); try again in a moment", node, peer.Cause(err))
+		return lot.Refuse(lot.Unreachable, "%s does not answer (%v); "+phrase.TryAgain, node, peer.Cause(err))
 	}
 	return nil
 }
@@ -135,7 +136,7 @@ func (c *Client) Take(ctx context.Context, node string, g lot.GateID, reason str
 	}))
 	switch {
 	case errors.Is(err, peer.ErrDial):
-		return r, lot.Refuse(lot.Unreachable, "%s does not answer and did not take gate %d; try again in a moment", node, g)
+		return r, lot.Refuse(lot.Unreachable, "%s does not answer and did not take gate %d; "+phrase.TryAgain, node, g)
 	case err != nil:
 		return r, c.callError(err, "gate %d was being handed to %s", g, node)
 	}

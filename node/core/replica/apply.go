@@ -5,6 +5,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/lot/phrase"
 	"parking/node/event"
 )
 
@@ -37,7 +38,7 @@ func (s *Store) Apply(by lot.Host, at time.Time, r lot.Request) (receipt lot.Rec
 // Second, the lot never exceeds its capacity, even for entries reported after the fact. The caller must hold s.mu.
 func (s *Store) checkLogged(r lot.Request, at time.Time) (refused int, err error) {
 	if r.Gate != 0 && lot.HighestEpoch(claims(s.doc, r.Gate)) != r.Epoch {
-		return 0, lot.Refuse(lot.Unreachable, "gate %d has moved to another node; try again in a moment", r.Gate)
+		return 0, lot.Refuse(lot.Unreachable, "gate %d has moved to another node; "+phrase.TryAgain, r.Gate)
 	}
 	return s.checkAdmissions(r.Movements, at)
 }

@@ -117,7 +117,8 @@ func (c *Controller) CheckFaults() error {
 	return nil
 }
 
-// restarted follows the name of a node in the reason why its links were healed.
+// restarted follows the name of a node in the reason why its links were healed. Reasons pass between nodes of
+// different versions, so it must never change.
 const restarted = " restarted"
 
 // publish completes the event e with a description of the fault f. Then it logs the event, and emits it on the bus.

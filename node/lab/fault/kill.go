@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/lot/wire"
 	"parking/node/core/peer"
 	"parking/node/core/wait"
@@ -69,6 +70,6 @@ func (c *Controller) answerKill(by lot.Host, _ *wire.KillRequest) *wire.KillRepl
 
 // endProcess ends this process. by is the node at which a user gave the command.
 func (c *Controller) endProcess(by string) {
-	c.cfg.Bus.End.Emit(event.End{Why: "killed by " + by})
+	c.cfg.Bus.End.Emit(event.End{Why: phrase.KilledBy + by})
 	c.cfg.Die()
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/lot/wire"
 	"parking/node/core/cluster"
 	"parking/node/event"
@@ -152,7 +153,7 @@ func (c *Controller) noteExit(h lot.Host, how wire.KnownFaults_End_Life) {
 // announceLeave tells the other nodes that this one has left, because Serf's message does not cross a cut. It is the
 // last call of a node, and also hands over whatever only this node knows.
 func (c *Controller) announceLeave(e event.End) {
-	if e.Why != "left" {
+	if e.Why != phrase.Left {
 		return
 	}
 	c.hasLeft.Store(true)

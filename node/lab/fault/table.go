@@ -109,6 +109,9 @@ func (e Effect) String() string {
 }
 
 // A Fault is the damage that one command of a user has done, either to links or to one node.
+//
+// The wording of What is a format. It is replicated and stored in histories, and this package, [parking/node/lab/history],
+// stories and the live page all parse it.
 type Fault struct {
 	ID    uint64 // a random number, the same on all nodes
 	What  string // the command, such as "partition larry | gary harry"

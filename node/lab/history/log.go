@@ -48,7 +48,7 @@ type Stored struct {
 
 const (
 	// Stalled is the end of the description of a fault that no user has injected. For example, "larry stood still" says
-	// that the process of larry did not run for a while.
+	// that the process of larry did not run for a while. Histories store it, so it must never change.
 	Stalled = " stood still"
 	// stallTime is the time without a heartbeat after which a process counts as stalled.
 	stallTime = time.Second

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/node/core/replica"
 	"parking/node/lab/history"
 )
@@ -89,7 +90,7 @@ func (p *process) needsMajority() bool { return p.ledgerKind != replica.DefaultL
 // leavesAfter reports whether the process may have been leaving at the time of a record. It then hands its gates over, and
 // the faults of its links end.
 func (p *process) leavesAfter(r *record) bool {
-	return p.isUp && p.end != nil && p.end.Text == "left" && p.end.Real.Sub(r.Real) < leaveTime
+	return p.isUp && p.end != nil && p.end.Text == phrase.Left && p.end.Real.Sub(r.Real) < leaveTime
 }
 
 // at returns the step that types a command at the prompt of the process.

@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/node/lab/history"
 )
 
@@ -53,7 +54,7 @@ func Write(histories []history.History, running map[lot.Host]bool) (string, erro
 		return "", err
 	}
 	t := newTeller(processes)
-	t.WriteString("# A session of " + timeline[0].Real.UTC().Format("2 January 2006, 15:04 UTC") + "\n\n")
+	t.WriteString(phrase.StoryTitle + timeline[0].Real.UTC().Format("2 January 2006, 15:04 UTC") + "\n\n")
 	for _, r := range timeline {
 		if err := t.tell(r); err != nil {
 			return "", err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/node/lab/history"
 )
 
@@ -120,7 +121,7 @@ func (t *teller) flagsOf(p *process, isRestart bool) (flags string) {
 
 // end writes the command that ends a node.
 func (t *teller) end(p *process) {
-	hasLeft := p.end.Text == "left"
+	hasLeft := p.end.Text == phrase.Left
 	if p.end.Text != "" {
 		t.resume(p, p.pauser) // it has recorded its end, so it ran
 	}
@@ -131,7 +132,7 @@ func (t *teller) end(p *process) {
 	}
 	t.settle()
 	t.beginParagraph("")
-	killer := t.find(strings.TrimPrefix(p.end.Text, "killed by "))
+	killer := t.find(strings.TrimPrefix(p.end.Text, phrase.KilledBy))
 	switch {
 	case hasLeft:
 		t.writeStep("stop " + p.Node)

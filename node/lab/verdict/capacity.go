@@ -21,7 +21,7 @@ type excess struct {
 // checkCapacity checks that no vehicle entered a full lot. It counts the vehicles of all nodes together, even if no
 // node knew of all of them. It also reports when users set fewer spaces than there were vehicles.
 func (s *session) checkCapacity() Check {
-	c := Check{Name: "capacity", Word: "kept"}
+	c := Check{Name: "capacity", Word: wordKept}
 	if s.completeSince > 0 { // without all entries and exits, a count can be too high or too low
 		s.reportPresentVehicles(&c)
 		s.noteIncomplete(&c, 0)

@@ -12,7 +12,7 @@ import (
 // checkLost checks that no acknowledged change was lost. At least one live node must have seen the change. If a node
 // has seen the change, the node's state must show its effect, unless a later change has undone it.
 func (s *session) checkLost() Check {
-	c := Check{Name: "lost", Word: "none"}
+	c := Check{Name: "lost", Word: wordNone}
 	acknowledged, unchecked := 0, 0
 	for at, r := range s.answers() {
 		if r.Code != "" || r.First == 0 && r.Plate == "" {
@@ -221,7 +221,7 @@ func (s *session) countPossibleHolders(answer *history.Record, seq uint64) (coun
 
 // checkResurrected checks that no entry came back after an exit had removed it.
 func (s *session) checkResurrected() Check {
-	c := Check{Name: "resurrected", Word: "none"}
+	c := Check{Name: "resurrected", Word: wordNone}
 	for _, v := range s.distinctStates {
 		for _, e := range v.Entries.All() {
 			entry := s.byHost[e.Host].change(e.First)

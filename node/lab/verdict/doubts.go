@@ -3,11 +3,11 @@ package verdict
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"parking/lot"
 	"parking/node/lab/history"
+	"parking/node/member"
 )
 
 const (
@@ -95,7 +95,7 @@ func (s *session) readWrongViews(p *process) {
 		if check(last, r.Real); last.of != r.Host {
 			check(view{of: r.Host, since: p.history.From}, r.Real)
 		}
-		views[r.Host.Node] = view{r.Host, r.Real, strings.HasPrefix(r.Text, "alive") || strings.HasPrefix(r.Text, "leaving")}
+		views[r.Host.Node] = view{r.Host, r.Real, hasStatus(r, member.Alive) || hasStatus(r, member.Leaving)}
 	}
 	for _, v := range views {
 		check(v, s.endOf(p))

@@ -45,7 +45,7 @@ type anomaly struct {
 
 // checkGates checks that each gate had exactly one owner at any time.
 func (s *session) checkGates() Check {
-	c := Check{Name: "gates", Word: "one each"}
+	c := Check{Name: "gates", Word: wordOneEach}
 	transitions := s.transitions()
 	split, orphaned := findAnomalies(transitions)
 	doubt := "" // why the first inconclusive finding is not broken
@@ -320,7 +320,7 @@ func (s *session) checkPresentOwners(c *Check) (doubt string) {
 		case len(owners) > 1:
 			c.Word = "split"
 			text = fmt.Sprintf("gate %d runs on %s at the same time", g+1, strings.Join(owners, " "))
-		case c.Word == "one each":
+		case c.Word == wordOneEach:
 			c.Word = "gap"
 		}
 		level := Inconclusive

@@ -75,7 +75,7 @@ func (s *session) countAnswers() {
 
 // checkConverged checks that all nodes have the same state.
 func (s *session) checkConverged() Check {
-	c := Check{Name: "converged", Word: "yes"}
+	c := Check{Name: "converged", Word: wordYes}
 	nodes := make(map[string][]string) // the names of the nodes with each digest
 	for _, st := range s.States {
 		nodes[st.Digest] = append(nodes[st.Digest], st.Host.Node)
@@ -111,7 +111,7 @@ func (s *session) checkConverged() Check {
 	}
 	if len(s.unreached) > 0 {
 		names := strings.Join(nodeNames(s.unreached), " ")
-		if c.Word == "yes" {
+		if c.Word == wordYes {
 			c.Word = "open"
 		}
 		c.Text += "; cannot reach " + names

@@ -45,7 +45,7 @@ var plateModel = porcupine.Model{
 // requests explains all answers, and each request takes effect between its beginning and its answer. Only a ledger
 // that asks a majority before each answer promises this.
 func (s *session) checkOrder() Check {
-	c := Check{Name: "order", Word: "one"}
+	c := Check{Name: "order", Word: wordOne}
 	if s.missing != "" {
 		s.noteIncomplete(&c, 0)
 		return c
@@ -65,7 +65,7 @@ func (s *session) checkOrder() Check {
 	s.checkReads(&c)
 	switch c.Worst() {
 	case Broken:
-		c.Word, c.Text = "none", c.summary()
+		c.Word, c.Text = wordNone, c.summary()
 	case Inconclusive:
 		c.Word, c.Text = "open", c.summary()
 	default:

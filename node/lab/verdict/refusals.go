@@ -11,7 +11,7 @@ import (
 // checkRefusals checks each refusal, and each decision of a gate to let a vehicle in. A decision was right if it
 // follows from the changes that the node had seen.
 func (s *session) checkRefusals() Check {
-	c := Check{Name: "refusals", Word: "fair"}
+	c := Check{Name: "refusals", Word: wordFair}
 	if s.completeSince > 0 {
 		s.noteIncomplete(&c, 0)
 		return c
@@ -57,9 +57,9 @@ func (s *session) checkRefusals() Check {
 	case decisions > 0:
 		c.Text = s.qualify("nodes refused or admitted " + pluralize(decisions, "vehicle") + ", correctly by what each node knew")
 	case s.hasGateRequests():
-		c.Word, c.Text = "none", s.ifComplete("no vehicle was refused as present, absent or full, and no gate let one in")
+		c.Word, c.Text = wordNone, s.ifComplete("no vehicle was refused as present, absent or full, and no gate let one in")
 	default:
-		c.Word, c.Text = "none", s.ifComplete("no vehicle was refused as present, absent or full, and no gate was used")
+		c.Word, c.Text = wordNone, s.ifComplete("no vehicle was refused as present, absent or full, and no gate was used")
 	}
 	s.noteIncomplete(&c, 0)
 	return c

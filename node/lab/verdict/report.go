@@ -21,6 +21,17 @@ const (
 // severity returns a number that is higher for more serious levels.
 func (l Level) severity() int { return slices.Index([]Level{Kept, Allowed, Inconclusive, Broken}, l) }
 
+// These are the values of [Check.Word] for a check without findings. They appear in JSON, and "parking demo --update"
+// compares them, so they must never change.
+const (
+	wordYes     = "yes"
+	wordNone    = "none"
+	wordKept    = "kept"
+	wordFair    = "fair"
+	wordOne     = "one"
+	wordOneEach = "one each"
+)
+
 // A Report is the result of Judge: whether the ledger has kept its promises, and why.
 type Report struct {
 	Ledger    string
@@ -49,7 +60,7 @@ type Figures struct {
 type Check struct {
 	Name     string // converged, lost, resurrected, capacity, gates, refusals or order
 	Word     string // the result in one word
-	Text     string // the result in one line
+	Text     string // the result in one line; the live page shows the part before the first ";"
 	Findings []Finding
 
 	count int // the number of findings, including those that the method add left out

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/lot/spans"
 	"parking/node/lab/history"
 )
@@ -191,7 +192,7 @@ func (s *session) readHistory(p *process) bool {
 		case history.GateStarted:
 			p.hasRunGates = true
 		case history.Ended:
-			p.hasLeft = r.Text == "left"
+			p.hasLeft = r.Text == phrase.Left
 		case history.Member:
 			p.boot = cmp.Or(history.BootIn(r), p.boot)
 			if p.data = cmp.Or(r.Data(), p.data); len(s.processes) < maxProcesses {

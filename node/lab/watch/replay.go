@@ -12,6 +12,7 @@ import (
 
 	"parking/lot"
 	"parking/lot/crdt"
+	"parking/lot/phrase"
 	"parking/node/core/replica"
 	"parking/node/event"
 	"parking/node/lab/fault"
@@ -195,7 +196,7 @@ func (r *replay) step(p *replayed) {
 			_, _ = p.Ledger.Record(context.Background(), lot.Request{Settings: []lot.Setting{record.Setting}})
 		}
 	case history.Ended:
-		if first.Text == "left" {
+		if first.Text == phrase.Left {
 			p.end = TurnLeft
 		}
 	default:

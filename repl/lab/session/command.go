@@ -14,6 +14,7 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/node"
 	"parking/node/core/wait"
 	"parking/repl"
@@ -179,10 +180,10 @@ const maxReads = 20
 // lacksDigest reports whether the command read has printed "no answer from" where the session expects "same on". That
 // happens on a busy computer, because the command waits only a moment for the digests of other nodes.
 func (c *command) lacksDigest(got answer, want []expectation) bool {
-	if line := repl.Parse(c.line); line.Command == nil || line.Command.Name != "read" || !strings.Contains(got.text, "no answer from") {
+	if repl.Parse(c.line).Name() != "read" || !strings.Contains(got.text, phrase.NoAnswerFrom) {
 		return false
 	}
 	_, err := got.check(want)
 	d, differs := errors.AsType[*difference](err)
-	return differs && strings.Contains(d.expected, "same on") && !got.meetsInOldWords(want)
+	return differs && strings.Contains(d.expected, phrase.SameOn) && !got.meetsInOldWords(want)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"parking/lot"
+	"parking/lot/phrase"
 	"parking/node"
 	"parking/repl"
 )
@@ -53,7 +54,7 @@ func (c *command) checkPlayable() error {
 var errSleep = errors.New("a session never sleeps; write what it waits for: NAME> await CONDITION")
 
 // startAdvice matches a refusal's advice to start a node from a shell, where it wouldn't find the session's cluster.
-var startAdvice = regexp.MustCompile(`start another: parking --sname (\S+)`)
+var startAdvice = regexp.MustCompile(phrase.StartAnother + `parking --sname (\S+)`)
 
 // adviseOnRefusal translates a node's advice into a step, or returns "" if there's no need to.
 func adviseOnRefusal(refusal error) string {
@@ -79,7 +80,7 @@ func (c *command) noteTypingMistake(p *player, got answer, want []expectation) {
 	if _, err := anyRefusal.check(want); err != nil || got.refusal == nil {
 		return
 	}
-	if why := repl.Plain(got.refusal); lot.CodeOf(got.refusal) == lot.Usage || strings.HasPrefix(why, "no node is called ") {
+	if why := repl.Plain(got.refusal); lot.CodeOf(got.refusal) == lot.Usage || strings.HasPrefix(why, phrase.UnknownNode) {
 		p.note(c.number, "this line may pass only because of a typing mistake (%s); correct it, or expect this text below it", why)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"parking/lot/phrase"
 	"parking/repl"
 )
 
@@ -123,7 +124,7 @@ var varyingWord = regexp.MustCompile(`^(?:\d\d:\d\d:\d\d(?:\.\d+)?|\d{4}-\d\d-\d
 
 // A story waits for what its nodes happened to know, and comments on their timing. Only these of its lines repeat.
 var (
-	storyTitle   = regexp.MustCompile(`^# A session of `)
+	storyTitle   = regexp.MustCompile("^" + phrase.StoryTitle)
 	storyCommand = regexp.MustCompile(`^(?:! )?\S+> (?:track_e|gate \d+ e|set )`)
 )
 

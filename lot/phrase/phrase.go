@@ -1,0 +1,47 @@
+// Package phrase defines the wording that one package writes and another parses. A phrase that stays within one package
+// is defined there instead.
+package phrase
+
+// These phrases pass between versions, so they must never change.
+const (
+	// TryAgain ends the refusal of a gate that is only briefly unavailable. The prompt replaces such a refusal with the
+	// real cause if the Raft group has no quorum, and the gate may be on a node of another version.
+	TryAgain = "try again in a moment"
+
+	// UnknownCommand and LineTooLong start the errors for a line that a node can't parse. If an attached terminal can
+	// parse the line itself, it concludes that the node is older.
+	UnknownCommand = "unknown command"
+	LineTooLong    = "the line has "
+)
+
+// These phrases are stored, so they must never change.
+const (
+	// Left and KilledBy say in a history why a process exited. The verdict, stories and the live page read them.
+	// KilledBy is followed by the node at which the user typed the command.
+	Left     = "left"
+	KilledBy = "killed by "
+
+	// StoryTitle starts the first line of a story. "parking story" overwrites only files that start with it, and
+	// "parking demo --update" masks the lines that follow it.
+	StoryTitle = "# A session of "
+)
+
+// The session player looks for these phrases in answers. It always runs nodes of its own version, so they can be
+// reworded like any other answer.
+const (
+	// UnknownNode starts the error for a misspelled node, which the player points out even if the step expects an error.
+	UnknownNode = "no node is called "
+
+	// StartAnother precedes the shell command for a second Raft node, which the player translates into a step.
+	StartAnother = "start another: "
+
+	// SameOn and NoAnswerFrom precede node names in the first line of "read". The player reads again if a busy node
+	// was too slow to report its digest.
+	SameOn       = "same on"
+	NoAnswerFrom = "no answer from"
+
+	// NotInLot follows a plate that "read" didn't find, and NoPlateBegins precedes a prefix. Neither line may satisfy an
+	// expectation that consists of just the plate.
+	NotInLot      = " is not in the lot"
+	NoPlateBegins = "no plate in the lot begins with "
+)
