@@ -148,7 +148,7 @@ func TestSessions(t *testing.T) {
 const releases = "scripts/e2e/testdata/releases"
 
 // Users keep sessions that expect the answers of earlier releases. These sessions still succeed. If one fails because
-// an answer has new words, add a row to repl/lab/session/rewordings.go. Only a false answer gets none.
+// an answer has new words, add a row to repl/lab/session/rewordings.txt. Only a false answer gets none.
 func TestOldSessions(t *testing.T) {
 	testkit.NeedsLong(t, "plays the sessions of all releases")
 	t.Parallel()

@@ -237,14 +237,13 @@ func TestSeveralLinesOfAnEarlierRelease(t *testing.T) {
 
 // A row only counts for releases in which the old phrase was used, so the releases must be in order.
 func TestRewordingsAreInOrder(t *testing.T) {
-	releases := []string{"813d7b5c", "379ca7ea", "0d3585b9", "b7a98d17", "314b13b6", "1d11378", "e425a28"}
-	at := 0
-	for _, r := range rewordings {
-		i := slices.Index(releases, r.release)
-		if i < at {
-			t.Errorf("the row of %q for %s has no known release, or stands below an earlier release", r.oldPhrase, r.release)
-		}
-		at = max(at, i)
+	var versions []string
+	for _, r := range releases() {
+		versions = append(versions, r.version)
+	}
+	want := []string{"0.5.0", "0.4.0", "0.3.0", "0.2.0", "0.1.0, third build", "0.1.0, second build", "0.1.0, first build"}
+	if !slices.Equal(versions, want) {
+		t.Errorf("the sections are %q, want %q", versions, want)
 	}
 }
 
