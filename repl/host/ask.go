@@ -41,7 +41,7 @@ func Ask(ctx context.Context, env settings.Env, name, cluster, command string) (
 	if command == "ui" {
 		choose = "ui NAME"
 	}
-	return "", fmt.Errorf("the nodes that run here belong to more than one lot; type %s at a prompt of the lot you mean, "+
+	return "", fmt.Errorf(`several lots are running on this machine; type "%s" at a prompt in the one you want, `+
 		"or choose a node: %s %s", command, env.ProgramName(), choose)
 }
 
@@ -59,13 +59,13 @@ func askAny(ctx context.Context, nodes []discover.LiveNode, command string) (rep
 		tries = append(tries, func(ctx context.Context) (reply, error) {
 			client, err := attach.Dial(ctx, e.Socket)
 			if err != nil {
-				return reply{}, fmt.Errorf("%s does not answer: %w", e.Name, err)
+				return reply{}, fmt.Errorf("cannot connect to %s: %w", e.Name, err)
 			}
 			defer client.Close()
 			var answer bytes.Buffer
 			err = client.Exec(ctx, repl.Parse(command), repl.Options{Format: repl.Table}, &answer, os.Stderr)
 			if ctx.Err() != nil {
-				return reply{}, fmt.Errorf("%s has not answered after %v", e.Name, askTimeout)
+				return reply{}, fmt.Errorf("%s did not respond within %v", e.Name, askTimeout)
 			}
 			return reply{e, answer.String()}, err
 		})

@@ -30,7 +30,7 @@ func OpenPage(ctx context.Context, env settings.Env, address string) {
 	defer cancel()
 	withTicket, err := page.RequestTicket(ctx, address)
 	if err != nil {
-		fmt.Fprintf(os.Stderr, "note: no browser opens, because %v; open the address yourself\n", err)
+		fmt.Fprintf(os.Stderr, "note: cannot open a browser: %v; open the address yourself\n", err)
 		return
 	}
 	OpenBrowser(env, withTicket)

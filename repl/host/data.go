@@ -34,7 +34,7 @@ func checkData(s *settings.Settings) error {
 		return err
 	}
 	if parent := filepath.Dir(path); disk.HasJournal(parent) { // status shows this path, so users copy it
-		return fmt.Errorf("%s is the directory of one node, and --data needs the one above it; give --data %s",
+		return fmt.Errorf("%s is a single node's directory, but --data expects its parent; pass --data %s",
 			parent, filepath.Dir(parent))
 	}
 	return disk.CheckCreatable(path)

@@ -126,7 +126,7 @@ func openCookie(s *settings.Settings, note func(text string)) (*cookieStore, *co
 	}
 	path, err := s.Expand(s.CookieFile)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%w; give --cookie-file", err)
+		return nil, nil, fmt.Errorf("%w; pass --cookie-file", err)
 	}
 	secret, created, err := cookie.Load(path)
 	if err != nil {

@@ -52,7 +52,7 @@ const (
 // returns this reason, or "" if the node is ready. A timeout of 0 means no limit.
 func awaitReady(ctx context.Context, waitsFor func(context.Context) (string, error), name string,
 	timeout time.Duration, remarks io.Writer) error {
-	waiting := "waiting; Ctrl-C gives up"
+	waiting := "waiting (press Ctrl-C to cancel)"
 	call, begin := ctx, time.Now()
 	if timeout > 0 {
 		waiting = fmt.Sprintf("waiting for up to %v", timeout)
@@ -96,25 +96,26 @@ func FindNodes(env settings.Env, name, cluster string) (found []discover.LiveNod
 	}
 	wanted, start := "node", env.ProgramName()+" --sname "+cmp.Or(name, "larry")
 	if name != "" {
-		wanted += " called " + name
+		wanted += " named " + name
 	}
 	if cluster != "" {
-		wanted += " in the cluster " + cluster
+		wanted += " in cluster " + cluster
 		start += " --cluster " + cluster
 	}
 	inSeveralClusters := slices.ContainsFunc(found, func(e discover.LiveNode) bool { return e.Cluster != found[0].Cluster })
 	switch {
 	case len(all) == 0:
-		return nil, fmt.Errorf("no %s runs here; %s starts one%s", wanted, start, whereLooked(env))
+		return nil, fmt.Errorf("no %s is running on this machine%s; to start one, run: %s", wanted, whereLooked(env), start)
 	case len(found) == 0:
-		return nil, fmt.Errorf("no %s runs here; there is %s%s", wanted, formatNodeNames(all), whereLooked(env))
+		return nil, fmt.Errorf("no %s is running on this machine%s; found %s", wanted, whereLooked(env), formatNodeNames(all))
 	case inSeveralClusters && name == "":
-		return found, fmt.Errorf("nodes of several clusters run here; say which with --cluster: %s", formatNodeNames(found))
+		return found, fmt.Errorf("several clusters are running on this machine: %s; choose one with --cluster", formatNodeNames(found))
 	case inSeveralClusters:
-		return found, fmt.Errorf("several nodes are called %s; say which with --cluster: %s", name, formatNodeNames(found))
+		return found, fmt.Errorf("several nodes are named %s: %s; choose one with --cluster", name, formatNodeNames(found))
 	case name != "" && len(found) > 1:
-		return found, fmt.Errorf("several nodes are called %s in the cluster %s, with different cookies; end one (such as process %d, "+
-			"the newest), or type %[1]s> at another prompt of the lot you mean", name, found[0].Cluster, slices.MaxFunc(found, byStart).PID)
+		return found, fmt.Errorf("several nodes in cluster %s are named %s but have different cookies; "+
+			`stop one (the newest is process %d), or type "%[2]s>" at another node's prompt in the lot you want`,
+			found[0].Cluster, name, slices.MaxFunc(found, byStart).PID)
 	}
 	return found, nil
 }
@@ -123,7 +124,7 @@ func FindNodes(env settings.Env, name, cluster string) (found []discover.LiveNod
 func FindNode(env settings.Env, name, cluster string) (discover.LiveNode, error) {
 	found, err := FindNodes(env, name, cluster)
 	if name == "" && len(found) > 1 {
-		err = fmt.Errorf("several nodes run here; say which: %s", formatNodeNames(found))
+		err = fmt.Errorf("several nodes are running on this machine: %s; specify one by name", formatNodeNames(found))
 	}
 	if err != nil {
 		return discover.LiveNode{}, err

@@ -36,11 +36,11 @@ func GreetingText(h *Node, s *settings.Settings) string {
 	switch {
 	case h.pageAddress == "":
 	case s.Interactive() && !s.IsSet("ui"): // an audience may see the first screen, and the address contains the key
-		lines = append(lines, "ui gives the address of the live page")
+		lines = append(lines, `Type "ui" to get the live page's address.`)
 	default:
 		lines = append(lines, "live page "+h.pageAddress)
 		if s.Interactive() {
-			lines = append(lines, "  its key controls all nodes: do not project it")
+			lines = append(lines, "  This link controls every node, so keep it off shared screens.")
 		}
 	}
 	if at, err := netip.ParseAddrPort(n.Addr()); err == nil && !at.Addr().IsLoopback() {
@@ -57,7 +57,7 @@ func GreetingText(h *Node, s *settings.Settings) string {
 		if !s.JoinLocal {
 			addr = n.Addr()
 		}
-		addCommand("help lists commands; another node:", s.StartCommand(name, s.Cookie, addr))
+		addCommand(`Type "help" for commands. To add a node, run:`, s.StartCommand(name, s.Cookie, addr))
 		if tmux.IsFirstPane(s.Env, s.Cluster) {
 			lines = append(lines, repl.Wrap(tmux.MouseHint, 2, width))
 		}

@@ -123,7 +123,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 	cfg.Spaces = node.Setting{Value: s.Spaces, Given: s.IsSet("spaces")}
 	cfg.Ledger, cfg.Push, cfg.Profile, cfg.Ack = s.Ledger, node.Push(s.Push), node.Profile(s.Profile), s.Ack
 	cfg.NoFaults, cfg.Signal, cfg.Log = s.NoFaults, pauseOrResume(dir), log
-	cfg.Die = func() { p.Die(fmt.Sprintf("%s was killed: a user typed kill-node %[1]s at another node", h.Name())) }
+	cfg.Die = func() { p.Die(fmt.Sprintf(`%s was killed: someone typed "kill-node %[1]s" at another node`, h.Name())) }
 	cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	histories := filepath.Join(dir, discover.HistoryDir)
 	cfg.History = history.NewDir(histories, s.Cluster)
@@ -152,7 +152,7 @@ func New(ctx context.Context, s *settings.Settings, p Program, log *slog.Logger,
 		return nil, err
 	}
 	if h.socket, err = attach.Listen(reservation.Socket()); err != nil {
-		return nil, fmt.Errorf("no socket for terminals: %w", err)
+		return nil, fmt.Errorf(`cannot create the socket for "parking attach": %w`, err)
 	}
 	*h.Engine = repl.Engine{Node: h.Node, Restart: h.restart, HasSkippedLot: s.HasSkippedLot, Typed: event.On[news.Typed](h.Events())}
 	return h, nil
@@ -184,9 +184,10 @@ func listenForNodes(s *settings.Settings, lastPort int, log *slog.Logger) (t mem
 	}
 	switch {
 	case errors.Is(err, member.ErrPortTaken):
-		return nil, fmt.Errorf("port %d on %s is in use; give --bind another port, or no port to get a free one", s.Port, s.Addr)
+		return nil, fmt.Errorf("%s is already in use; choose another port for --bind, or omit the port to get a free one",
+			netip.AddrPortFrom(s.Addr, uint16(s.Port)))
 	case err != nil:
-		return nil, fmt.Errorf("cannot listen on %s: %w; give --bind an address of this host", s.Addr, err)
+		return nil, fmt.Errorf("cannot listen on %s: %w; pass one of this machine's addresses to --bind", s.Addr, err)
 	}
 	return t, nil
 }

@@ -24,7 +24,8 @@ import (
 func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, onExit *atomic.Pointer[func()]) error {
 	path, err := exec.LookPath("tmux")
 	if err != nil {
-		return printStartCommands(s, "lab needs tmux, which is not installed: apt-get install tmux, or brew install tmux", names, flags)
+		const why = `lab needs tmux, which is not installed (try "apt-get install tmux" or "brew install tmux")`
+		return printStartCommands(s, why, names, flags)
 	}
 	if !term.IsTerminal(int(os.Stdin.Fd())) || !term.IsTerminal(int(os.Stdout.Fd())) {
 		for i, f := range flags { // hide the cookie, because the output may go to a log
@@ -37,7 +38,7 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 	l := &tmux.Lab{Tmux: path, Name: tmux.LabName(s.Cluster), Env: s.Env, Flags: flags, InsideTmux: tmux.IsInside(path, s.Env)}
 	toAttach, toEnd := "tmux -L "+l.Name+" attach", "tmux -L "+l.Name+" kill-server"
 	if !l.InsideTmux && l.IsOpen() {
-		return fmt.Errorf("a lab of the cluster %s is open already; %s returns to it, %s ends it", s.Cluster, toAttach, toEnd)
+		return fmt.Errorf(`a lab is already open for cluster %s; run "%s" to return to it, or "%s" to stop it`, s.Cluster, toAttach, toEnd)
 	}
 	_, keys, err := openCookie(s, func(text string) { fmt.Fprintln(os.Stderr, text) })
 	if err != nil {
@@ -53,7 +54,7 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 		if _, err := FindNode(s.Env, names[i], ""); err != nil { // another cluster also has a node with this name
 			attach += " --cluster " + s.Cluster
 		}
-		return fmt.Errorf("%s runs already in the cluster %s; %s opens a prompt on it", names[i], s.Cluster, attach)
+		return fmt.Errorf("%s is already running in cluster %s; to open a prompt on it, run: %s", names[i], s.Cluster, attach)
 	}
 	if l.Exe, err = os.Executable(); err != nil {
 		return err
@@ -62,9 +63,10 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 		return err
 	}
 	if l.InsideTmux {
-		fmt.Fprintf(os.Stderr, "%s: in the window %s\n", strings.Join(names, " "), l.Name)
+		fmt.Fprintf(os.Stderr, "started %s in tmux window %s\n", strings.Join(names, ", "), l.Name)
 		if option := l.EndingOption(); option != "" {
-			fmt.Fprintf(os.Stderr, "the nodes end when you detach, because your tmux has %s on; outside tmux, a lab goes on\n", option)
+			fmt.Fprintf(os.Stderr, "detaching will stop the nodes because tmux has %s on; "+
+				"start the lab outside tmux to keep them running\n", option)
 		}
 		return nil
 	}
@@ -72,14 +74,14 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 		return err
 	}
 	if l.IsOpen() {
-		fmt.Fprintf(os.Stderr, "the nodes go on; %s returns to them, %s ends them\n", toAttach, toEnd)
+		fmt.Fprintf(os.Stderr, "the nodes are still running; use %q to return to them, or %q to stop them\n", toAttach, toEnd)
 	}
 	return nil
 }
 
 // printStartCommands prints why the lab cannot start, and shell commands that start the same nodes without tmux.
 func printStartCommands(s *settings.Settings, why string, names, flags []string) error {
-	fmt.Fprintf(os.Stderr, "parking: %s; without it, type these in terminals of their own:\n", why)
+	fmt.Fprintf(os.Stderr, "parking: %s; to start the nodes by hand, run each command in its own terminal:\n", why)
 	for _, name := range names {
 		fmt.Fprintf(os.Stderr, "  %s %s\n", s.ProgramName(), shellquote.Join(append([]string{"--sname", name}, flags...)...))
 	}

@@ -160,7 +160,7 @@ func StreamEvents(ctx context.Context, t settings.TerminalFlags, name, cluster s
 	}
 	defer client.Close()
 	if isTerminal {
-		fmt.Fprintf(os.Stderr, "events of %s; Ctrl-C ends\n", e.Name)
+		fmt.Fprintf(os.Stderr, "showing %s's events; press Ctrl-C to stop\n", e.Name)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -68,7 +68,7 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 		case ctx.Err() != nil:
 			return err
 		case isLotRefused:
-			skipped = "note: skipping the name " + s.Name + ", because " + repl.Plain(err)
+			skipped = "note: skipping the name " + s.Name + ": " + repl.Plain(err)
 			if ifNoLot != nil || !mayStartOver(s) {
 				ifNoLot = err
 			}
@@ -78,7 +78,7 @@ func RunUnderFreeName(ctx context.Context, s *settings.Settings, note func(strin
 		case errors.Is(err, discover.ErrNameTaken): // a node of this host has the name
 			taken = append(taken, s.Name)
 		case isUnreachable && !s.Scripted():
-			noteOnce("note: " + repl.Plain(unreachable) + "; trying again, Ctrl-C gives up")
+			noteOnce("note: " + repl.Plain(unreachable) + "; trying again (press Ctrl-C to cancel)")
 			if !wait.For(ctx, joinInterval) {
 				return err
 			}

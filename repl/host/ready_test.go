@@ -52,7 +52,7 @@ func TestAttachWaitsForNode(t *testing.T) {
 			"larry is not ready: joining; waiting for up to 30s\n", ""},
 		"never ready": {time.Hour, AttachTimeout, joining, AttachTimeout,
 			"larry is not ready: joining; waiting for up to 30s\n", "larry is not ready after 30s: joining"},
-		"at a terminal": {time.Hour, 0, joining, time.Hour, "larry is not ready: joining; waiting; Ctrl-C gives up\n", ""},
+		"at a terminal": {time.Hour, 0, joining, time.Hour, "larry is not ready: joining; waiting (press Ctrl-C to cancel)\n", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -37,7 +37,8 @@ func (h *Node) restart(ctx context.Context, name string) error {
 			name, program)
 	}
 	if name == h.Name() {
-		return lot.Refuse(lot.Refused, "%s does not restart itself; type restart %[1]s at another node, or kill-node and Enter here", name)
+		return lot.Refuse(lot.Refused,
+			`%s does not restart itself; type "restart %[1]s" at another node, or "kill-node" and Enter here`, name)
 	}
 	if err := h.stopNeighbour(ctx, name); err != nil {
 		return err
@@ -101,14 +102,14 @@ func (h *Node) stopNeighbour(ctx context.Context, name string) error {
 			}
 		}
 	}
-	return fmt.Errorf("%s was told to leave and still runs; kill-node %s ends it at once", name, name)
+	return fmt.Errorf(`%s was told to leave and still runs; "kill-node %s" ends it at once`, name, name)
 }
 
 // startError returns the error of the command restart for a node that is not in the same lab. The error contains the
 // shell command that starts the node.
 func (h *Node) startError(ctx context.Context, name string) error {
 	if name == h.Name() {
-		return lot.Refuse(lot.Refused, "%s does not restart itself; type quit, and start it again as before", name)
+		return lot.Refuse(lot.Refused, `%s does not restart itself; type "quit", and start it again as before`, name)
 	}
 	e := &repl.StartError{Why: fmt.Sprintf("%s was not started by the lab of %s", name, h.Name())}
 	if slices.Contains(OtherMembers(h.Node), name) {

@@ -125,7 +125,7 @@ func dialMate(ctx context.Context, env settings.Env, own discover.LiveNode, name
 	}
 	why := name + " does not run on this computer; type the command at its own prompt"
 	if slices.ContainsFunc(all, isNamed) {
-		why = stranger + " (if it missed a cookie rotation, type cookie accept FILE there first)"
+		why = stranger + ` (if it missed a cookie rotation, type "cookie accept FILE" there first)`
 	}
 	return nil, lot.Refuse(lot.Unreachable, "%s, or if it is down, start it here with the same flags as the others: %s --sname %s",
 		why, env.ProgramName(), name)

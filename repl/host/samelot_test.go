@@ -74,7 +74,7 @@ func TestNodeInDefaultDirectory(t *testing.T) {
 		t.Errorf("after following the advice: %v", err)
 	}
 	if _, err := FindNode(append(env, "PARKING_RUNTIME_DIR="+testkit.ShortDir(t)), id.Name, ""); err == nil ||
-		!strings.HasPrefix(err.Error(), "no node called") {
+		!strings.HasPrefix(err.Error(), "no node named") {
 		t.Errorf("with a directory of the user's choice: %v", err)
 	}
 }

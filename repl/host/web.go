@@ -54,16 +54,16 @@ func (h *Node) listenWeb(note func(string)) error {
 }
 
 // errInUse is a part of the error of listenAt if another listener has the port.
-var errInUse = errors.New("in use")
+var errInUse = errors.New("already in use")
 
 // listenAt listens at an address that the user can set by a flag.
 func listenAt(flag string, at netip.AddrPort) (net.Listener, error) {
 	l, err := listenTCP(at)
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("port %d on %s is %w; give --%s another, or off", at.Port(), at.Addr(), errInUse, flag)
+		return nil, fmt.Errorf("%s is %w; choose another port, or pass --%s off", at, errInUse, flag)
 	case err != nil:
-		return nil, fmt.Errorf("cannot listen on %s: %w; give --%s an address of this host, or off", at, err, flag)
+		return nil, fmt.Errorf("cannot listen on %s: %w; use one of this machine's addresses, or pass --%s off", at, err, flag)
 	}
 	return l, nil
 }
@@ -123,8 +123,8 @@ func (h *Node) webPages(metrics http.Handler) http.Handler {
 			writeText(w, http.StatusOK, "ok")
 		})
 	}
-	page("/metrics", "what the node does, for Prometheus", metrics)
-	page("/livez", "is the process alive", probe(func(r *http.Request) string {
+	page("/metrics", "the node's metrics, for Prometheus", metrics)
+	page("/livez", "succeeds if the process is alive", probe(func(r *http.Request) string {
 		// Answer before most monitoring programs give up, so that they receive the reason why the node is not alive.
 		ctx, cancel := context.WithTimeout(r.Context(), 1500*time.Millisecond)
 		defer cancel()
@@ -133,12 +133,12 @@ func (h *Node) webPages(metrics http.Handler) http.Handler {
 		}
 		return ""
 	}))
-	page("/readyz", "has the node joined and caught up, and does it not leave", probe(func(*http.Request) string {
+	page("/readyz", "succeeds if the node has joined, is caught up and isn't leaving", probe(func(*http.Request) string {
 		_, why := h.Readiness()
 		return why
 	}))
 	if h.settings.Pprof {
-		page("/debug/pprof/", "profiles of the process", http.HandlerFunc(pprof.Index))
+		page("/debug/pprof/", "Go runtime profiles", http.HandlerFunc(pprof.Index))
 		mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 		mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
