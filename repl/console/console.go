@@ -152,7 +152,7 @@ func (c *Console) readStdin(ctx context.Context) error {
 	if !term.IsTerminal(int(os.Stdin.Fd())) {
 		in, _ := os.Stdin.Stat()
 		if null, _ := os.Stat(os.DevNull); c.Die != nil && os.SameFile(in, null) {
-			fmt.Fprintln(c.Remarks, "note: standard input is /dev/null, so this node exits; use parking serve to run it in the background")
+			fmt.Fprintln(c.Remarks, `note: exiting because standard input is /dev/null; use "parking serve" to run in the background`)
 		}
 		return c.Shell.Run(ctx, "stdin", os.Stdin)
 	}

@@ -53,26 +53,26 @@ func (c *Console) history() (past *prompt.TypedLines, k *historyKeeper) {
 		k.file.path = filepath.Join(dir, c.Cluster+".history")
 		lines, err = k.file.read()
 	}
-	k.setError(err, "")
+	k.setError(err, "will not")
 	return prompt.NewTypedLines(lines...), k
 }
 
 func (k *historyKeeper) remember(line string) {
 	if k.err == nil {
-		k.setError(k.file.add(line), " any more")
+		k.setError(k.file.add(line), "will no longer")
 	}
 }
 
-// setError tells the user why the history is not kept, unless err is nil. when follows the word "kept".
-func (k *historyKeeper) setError(err error, when string) {
+// setError tells the user why the history is not kept, unless err is nil. willNot precedes "be saved".
+func (k *historyKeeper) setError(err error, willNot string) {
 	k.err = err
 	switch {
 	case err == nil, errors.Is(err, settings.ErrNoHome) && k.console.Die == nil: // attach in a container may have no home
 		return
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, unix.EROFS):
-		err = fmt.Errorf("%w; set XDG_STATE_HOME to a directory that you can write to", err)
+		err = fmt.Errorf("%w; set XDG_STATE_HOME to a writable directory", err)
 	}
-	fmt.Fprintf(k.console.Remarks, "note: the history is not kept%s: %v\n", when, err)
+	fmt.Fprintf(k.console.Remarks, "note: command history %s be saved: %v\n", willNot, err)
 }
 
 // read returns the lines of the file. It accepts CRLF, a byte-order mark and UTF-16, which some editors write. If it
@@ -86,7 +86,7 @@ func (h *historyFile) read() (lines []string, err error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is not a regular file; move it away", h.path)
+		return nil, fmt.Errorf("%s is not a regular file; move or remove it", h.path)
 	}
 	f, err := os.Open(h.path)
 	if err != nil {
@@ -97,10 +97,10 @@ func (h *historyFile) read() (lines []string, err error) {
 	text, err := io.ReadAll(io.NewSectionReader(f, start, maxHistoryBytes))
 	if start > 0 {
 		_, text, _ = bytes.Cut(text, []byte("\n")) // the first line is incomplete
-		err = cmp.Or(err, fmt.Errorf("%s is longer than %d MiB; remove its oldest lines", h.path, maxHistoryBytes>>20))
+		err = cmp.Or(err, fmt.Errorf("%s is larger than %d MiB; remove its oldest lines", h.path, maxHistoryBytes>>20))
 	}
 	if info.Mode().Perm()&0o200 == 0 {
-		err = cmp.Or(err, fmt.Errorf("%s is read-only; run chmod 600 %s", h.path, shellquote.Join(h.path)))
+		err = cmp.Or(err, fmt.Errorf("%s is read-only; to fix that, run: chmod 600 %s", h.path, shellquote.Join(h.path)))
 	}
 	if decoded, decodeErr := io.ReadAll(spelling.DecodeText(bytes.NewReader(text))); decodeErr == nil {
 		text = decoded
@@ -156,5 +156,5 @@ func lockDir(dir *os.File) error {
 		}
 		time.Sleep(5 * time.Millisecond)
 	}
-	return fmt.Errorf("another prompt holds %s", dir.Name())
+	return fmt.Errorf("%s is locked by another prompt", dir.Name())
 }

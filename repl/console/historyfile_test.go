@@ -106,7 +106,7 @@ func TestUnusableHistories(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range map[string]string{
-		"long": "remove its oldest lines", "read-only": "chmod 600", "directory": "move it away", "pipe": "move it away",
+		"long": "remove its oldest lines", "read-only": "chmod 600", "directory": "move or remove it", "pipe": "move or remove it",
 	} {
 		h := &historyFile{path: at(name), createMissing: true}
 		if err := h.add("read"); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {

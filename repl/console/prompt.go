@@ -119,7 +119,8 @@ func (c *Console) offerToKeepLot(ctx context.Context) (accepted bool) {
 		return false
 	}
 	c.warnedDigest = digest
-	fmt.Printf("%s is the last node, so the lot with %s ends with it in %v.\nTo keep the lot, press Ctrl-C, and type save lot.json.\n",
+	fmt.Printf("%s is the last node. The lot (%s) will be lost when it exits in %v.\n"+
+		"To keep the lot, press Ctrl-C and type \"save lot.json\".\n",
 		c.Shell.Name, repl.Count(vehicles, "vehicle"), QuitDelay)
 	select {
 	case <-time.After(QuitDelay):
@@ -196,7 +197,7 @@ func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = r, os.Stdout, os.Stderr
 	cmd.Env = env
 	if _, isSet := env.Lookup("LESS"); !isSet { // without this text, less shows only a colon in the last row
-		cmd.Env = append(slices.Clone(cmd.Env), "LESS=-Psq returns to the prompt, the space bar shows more$")
+		cmd.Env = append(slices.Clone(cmd.Env), "LESS=-PsPress Space for more, or q to return to the prompt$")
 	}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // SIGTERM lets the pager restore the terminal
 	cmd.WaitDelay = time.Second

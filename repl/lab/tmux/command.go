@@ -82,7 +82,7 @@ func tmuxError(err error, output string) error {
 	case strings.Contains(line, "no space"):
 		hint = "; enlarge the terminal, or start fewer nodes"
 	case strings.Contains(line, "unsuitable terminal"), strings.Contains(line, "terminfo database"):
-		hint = "; set TERM to a terminal that this host knows"
+		hint = "; set TERM to a terminal type that this machine supports"
 	case strings.Contains(line, "usage"), strings.Contains(line, "unknown"), strings.Contains(line, "invalid"),
 		strings.HasPrefix(line, "-: "): // an old tmux looks for a file with the name -
 		hint = "; " + tmuxNeeded

@@ -109,7 +109,8 @@ func unreachableMembers(n Node) (names []string) {
 }
 
 // MouseHint is a line of the greeting in the first pane of a lab.
-const MouseHint = "mouse: click a pane; the wheel scrolls back, q returns; Shift+drag selects text (Terminal.app: Fn, iTerm2: Option)"
+const MouseHint = "Click a pane to switch to it. Scroll up for earlier output, and press q to return. " +
+	"To select text, hold Shift and drag (Fn in Terminal.app, Option in iTerm2)."
 
 // IsFirstPane reports whether this process runs in the first pane of a lab that has its own tmux server. Only this
 // server has the settings of the mouse that MouseHint describes.

@@ -38,9 +38,9 @@ shift
 until printf '\033]2;%s\a' "$0"; "$@"; do
 	code=$?
 	stty sane 2>/dev/null
-	printf '\033]2;%s  has ended\a' "$0"
-	[ -x "$1" ] || printf '\n%s is gone, as after go run; use go build, quit this lab and start a new one' "$1"
-	printf '\n%s ended with code %s; Enter starts it again, Ctrl-C closes this pane ' "$0" "$code"
+	printf '\033]2;%s  has exited\a' "$0"
+	[ -x "$1" ] || printf '\n%s no longer exists ("go run" deletes it). Run "go build", quit this lab and start a new one.' "$1"
+	printf '\n%s exited with code %s. Press Enter to restart or Ctrl-C to close the pane. ' "$0" "$code"
 	read -r _ || exit
 done`
 

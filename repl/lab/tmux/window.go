@@ -35,7 +35,7 @@ func (l *Lab) createWindow() (window, pane string, err error) {
 	}
 	ids := regexp.MustCompile(`(?m)^(@\d+) (%\d+)$`).FindStringSubmatch(answer) // hooks may print other lines
 	if ids == nil {
-		return "", "", fmt.Errorf("tmux answered %.40q; %s", answer, tmuxNeeded)
+		return "", "", fmt.Errorf("unexpected output from tmux: %.40q; %s", answer, tmuxNeeded)
 	}
 	return ids[1], ids[2], nil
 }
