@@ -84,7 +84,7 @@ func checkName[S ~string](what string, name, valid, other S) error {
 	if name == valid || name == other {
 		return nil
 	}
-	return lot.Refuse(lot.Usage, "the %s %.40q is not %s or %s", what, name, valid, other)
+	return lot.Refuse(lot.Usage, "unknown %s %.40q: expected %s or %s", what, name, valid, other)
 }
 
 // Aliases for types that appear in [Config].

@@ -71,8 +71,8 @@ func (n *Node) replayJournal(records []disk.Record) (err error) {
 	}
 	if err != nil {
 		return cmp.Or(n.storage.journal.Err(),
-			fmt.Errorf("%s has a record that this parking cannot use (%w); upgrade parking, or undo any change to its file format",
-				n.cfg.Data, err))
+			fmt.Errorf("%s contains a record that this version of parking cannot read (%w); "+
+				`upgrade parking, or undo any edits to the directory's "format" file`, n.cfg.Data, err))
 	}
 	return nil
 }

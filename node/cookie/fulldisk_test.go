@@ -26,7 +26,7 @@ func TestNewCookieWithoutSync(t *testing.T) {
 	fulldisk.Run(t, 1<<20, func(d *fulldisk.Disk) {
 		d.Fail(fulldisk.Sync)
 		path := d.Dir + "/cookie"
-		if _, _, err := Load(path); err == nil || !strings.Contains(err.Error(), path+" does not exist and cannot be made: no space left on device") {
+		if _, _, err := Load(path); err == nil || !strings.Contains(err.Error(), path+" does not exist and cannot be created: no space left on device") {
 			t.Error(err)
 		}
 		if left, err := os.ReadDir(d.Dir); len(left) > 0 || err != nil {

@@ -41,7 +41,7 @@ func ReserveName(dir string, id ID) (*Reservation, error) {
 	}
 	p := pathsOf(dir, id.fileStem())
 	if len(p.socket) > maxSocketPath {
-		return nil, runtimeDirError(fmt.Errorf("%s is too long for a socket: %d bytes of %d", p.socket, len(p.socket), maxSocketPath))
+		return nil, runtimeDirError(fmt.Errorf("socket path %s is too long (%d bytes, limit %d)", p.socket, len(p.socket), maxSocketPath))
 	}
 	r := &Reservation{dir: dir, paths: p, entry: LiveNode{ID: id, PID: os.Getpid(), Started: time.Now().UTC()}}
 	err := WithLock(dir, func() (err error) {
@@ -85,11 +85,11 @@ func nameTakenError(id ID, p paths) error {
 	if pid, err := readNumber(p.lock, 31); err == nil {
 		process = fmt.Sprint("process ", pid)
 	}
-	state := "is starting it"
+	state := "starting"
 	if e, err := p.readEntry(); err == nil {
-		state = "runs it at " + e.Addr
+		state = "running at " + e.Addr
 	}
-	return fmt.Errorf("%w: %s: %s %s; choose another --sname or end that node", ErrNameTaken, id.Name, process, state)
+	return fmt.Errorf("%w: %s is already %s (%s); stop it, or choose a different --sname", ErrNameTaken, id.Name, state, process)
 }
 
 // Port returns the port used by the name's previous holder, or 0 if it is unknown.

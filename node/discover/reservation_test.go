@@ -83,11 +83,11 @@ func TestNameTaken(t *testing.T) {
 		}
 	}
 	c := reserve(t, dir, id("larry"))
-	refused("process " + strconv.Itoa(os.Getpid()) + " is starting it")
+	refused("larry is already starting (process " + strconv.Itoa(os.Getpid()) + ")")
 	if err := c.Publish("127.0.0.1:7946", 1); err != nil {
 		t.Fatal(err)
 	}
-	refused("process " + strconv.Itoa(os.Getpid()) + " runs it at 127.0.0.1:7946")
+	refused("larry is already running at 127.0.0.1:7946 (process " + strconv.Itoa(os.Getpid()) + ")")
 
 	// A node of another cluster or with another cookie may have the same name.
 	publish(t, dir, ID{"larry", "garage", home}, "127.0.0.1:2")

@@ -55,7 +55,7 @@ func OpenDir(path string) (*Dir, error) {
 	}
 	_ = dir.Close()
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil, fmt.Errorf("another process uses %s; end that process, or give --data another directory", path)
+		return nil, fmt.Errorf("%s is already in use by another process; stop that process, or use a different --data directory", path)
 	}
 	return nil, explain("lock", path, err)
 }

@@ -50,11 +50,11 @@ func TestBadDirectories(t *testing.T) {
 		change func([]byte) []byte // nil: the test removes the file
 		want   string
 	}{
-		"newer version":  {formatFile, func([]byte) []byte { return []byte("parking data 2\nanything else\n") }, "in format 2, and this one reads only format 1; upgrade parking"},
-		"other cluster":  {formatFile, replace("cluster parking", "cluster garage"), `belongs to the cluster "garage", and not to "parking"`},
-		"other node":     {formatFile, replace("larry", "gary"), `belongs to the node "gary"`},
-		"other ledger":   {formatFile, replace("crdt", "raft"), `has a lot of the ledger "raft"`},
-		"no format":      {formatFile, nil, "its file format is missing"},
+		"newer version":  {formatFile, func([]byte) []byte { return []byte("parking data 2\nanything else\n") }, "(format 2, but this version reads only format 1); upgrade parking"},
+		"other cluster":  {formatFile, replace("cluster parking", "cluster garage"), `belongs to cluster "garage", not "parking"`},
+		"other node":     {formatFile, replace("larry", "gary"), `belongs to node "gary"`},
+		"other ledger":   {formatFile, replace("crdt", "raft"), `was created with ledger "raft"`},
+		"no format":      {formatFile, nil, `its "format" file is missing`},
 		"no segment":     {segment, nil, segment + " is missing"},
 		"no snapshot":    {snapshot, nil, " is missing"},
 		"bad segment":    {segment, replace("4 x", "5 x"), segment + " has a bad record"},
@@ -140,7 +140,7 @@ func TestShortSegment(t *testing.T) {
 			config.RefusesShort = true
 			j, _, err := Open(config)
 			if c.want == refused {
-				if wantLine(t, err, dir.path+" is damaged", "is cut off after byte"); !maps.Equal(files(dir), before) {
+				if wantLine(t, err, dir.path+" is damaged", "is truncated after byte"); !maps.Equal(files(dir), before) {
 					t.Error("the files have changed")
 				}
 				config.RefusesShort = false
@@ -160,7 +160,7 @@ func TestShortSegment(t *testing.T) {
 func TestTwoUsersOfOneDirectory(t *testing.T) {
 	dir, _ := openDir(t, t.TempDir())
 	_, err := OpenDir(dir.path)
-	wantLine(t, err, "another process uses "+dir.path)
+	wantLine(t, err, dir.path+" is already in use by another process")
 	_ = dir.Close()
 	openDir(t, dir.path)
 }
@@ -182,7 +182,7 @@ func TestEachLockExcludes(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = OpenDir(dir.path)
-		wantLine(t, err, "another process uses "+dir.path)
+		wantLine(t, err, dir.path+" is already in use by another process")
 	}
 }
 
@@ -207,7 +207,7 @@ func TestDirectoryWithoutLockFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, _, err = open(dir)
-	wantLine(t, err, dir.path, "another process uses its directory; end that process")
+	wantLine(t, err, dir.path, "its directory is in use by another process; stop that process")
 }
 
 func TestFileInsteadOfDirectory(t *testing.T) {

@@ -94,7 +94,7 @@ func TestFileSystemWithoutLocks(t *testing.T) {
 				for range 2 { // the first start creates the lock file, and the second finds it
 					dir, j := openDir(t, path)
 					_, err := OpenDir(path)
-					wantLine(t, err, "another process uses "+path)
+					wantLine(t, err, path+" is already in use by another process")
 					if err := errors.Join(j.Close(), dir.Close()); err != nil {
 						t.Fatal(err)
 					}
@@ -104,7 +104,7 @@ func TestFileSystemWithoutLocks(t *testing.T) {
 		t.Run(errno+" for directories", func(t *testing.T) {
 			fulldisk.Inject(t, fault(""), func(path string) {
 				_, err := OpenDir(path)
-				wantLine(t, err, "cannot lock "+path, "its file system has no locks; give --data a directory on another file system")
+				wantLine(t, err, "cannot lock "+path, "its file system doesn't support locks; give --data a directory on another file system")
 			})
 		})
 	}

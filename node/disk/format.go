@@ -45,8 +45,8 @@ func (j *Journal) checkVersion(text []byte) error {
 	words := append(strings.Fields(string(text)), "", "", "")
 	version, _ := strconv.Atoi(words[2])
 	if words[0] == "parking" && words[1] == "data" && version > formatVersion {
-		return fmt.Errorf("a newer parking has written %s in format %d, and this one reads only format %d; "+
-			"upgrade parking, or give --data another directory",
+		return fmt.Errorf("%s was written by a newer version of parking (format %d, but this version reads only format %d); "+
+			"upgrade parking, or use a different --data directory",
 			j.FS, version, formatVersion)
 	}
 	return nil
@@ -58,24 +58,24 @@ func (j *Journal) checkOwner(text []byte) error {
 	_, err := fmt.Sscanf(string(text), formatText, &version, &cluster, &node, &ledger)
 	switch {
 	case err != nil || version != formatVersion:
-		return j.damageError("its file %s is missing or unreadable", formatFile)
+		return j.damageError("its %q file is missing or unreadable", formatFile)
 	case cluster != j.Cluster:
-		return fmt.Errorf("%s belongs to the cluster %.40q, and not to %q; give --cluster %.40[2]s, or give --data another directory",
+		return fmt.Errorf("%s belongs to cluster %.40q, not %q; pass --cluster %.40[2]s, or use a different --data directory",
 			j.FS, cluster, j.Cluster)
 	case node != j.Node:
-		return fmt.Errorf("%s belongs to the node %.40q, and not to %q; "+
-			"give the directory its old name, or, if it is a copy, start %[3]s with an empty one",
+		return fmt.Errorf("%s belongs to node %.40q, not %q; "+
+			"rename it back to %.40[2]s, or start %[3]s with an empty directory if this one is a copy",
 			j.FS, node, j.Node)
 	case ledger != j.Ledger:
-		return fmt.Errorf("%s has a lot of the ledger %.40q, and not of %q; give --ledger %.40[2]s, or give --data another directory",
+		return fmt.Errorf("%s was created with ledger %.40q, not %q; pass --ledger %.40[2]s, or use a different --data directory",
 			j.FS, ledger, j.Ledger)
 	}
 	return nil
 }
 
 func (j *Journal) damageError(format string, args ...any) error {
-	return fmt.Errorf("%s is damaged: %s; keep it, and start %s with an empty directory, "+
-		"so that it copies the lot from other nodes if they have it",
+	return fmt.Errorf("%s is damaged: %s; move it aside and restart %s, "+
+		"which will copy the lot from the other nodes if they have it",
 		j.FS, fmt.Sprintf(format, args...), j.Node)
 }
 

@@ -40,9 +40,9 @@ type File interface {
 var errGone = errors.New("it was removed, or its disk was taken away")
 
 // errInUse means that a process on another machine has taken the lock file since OpenDir.
-var errInUse = errors.New("another process uses its directory")
+var errInUse = errors.New("its directory is in use by another process")
 
-var errNoLocks = errors.New("its file system has no locks")
+var errNoLocks = errors.New("its file system doesn't support locks")
 
 // explain wraps err in a one-line message that tells the user what failed and how to fix it. action is a verb.
 func explain(action, path string, err error) error {
@@ -57,7 +57,7 @@ func explain(action, path string, err error) error {
 	case errors.Is(err, syscall.EROFS), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR):
 		advice = "give --data a directory in which you may write"
 	case errors.Is(err, errInUse):
-		advice = "end that process, or give --data another directory"
+		advice = "stop that process, or use a different --data directory"
 	case errors.Is(err, errGone):
 		advice = "bring the directory back if you can, and start the node again"
 	}

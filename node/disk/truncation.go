@@ -31,7 +31,7 @@ func (j *Journal) checkTruncation(name string, b []byte, c fileContent) error {
 	lostSyncedBlock := len(b) < padded.blockSize() && c.synced > 0
 	rulesOutCrash := endsInSector || lostSyncedBlock
 	if j.RefusesShort && endsInRecord && rulesOutCrash {
-		return j.damageError("%s is cut off after byte %d, as in an interrupted copy", name, len(b))
+		return j.damageError("%s is truncated after byte %d, perhaps by an interrupted copy", name, len(b))
 	}
 	j.ShortFile = j.path(name)
 	return nil

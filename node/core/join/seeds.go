@@ -87,9 +87,9 @@ func (s *search) start(ctx context.Context, joined func() bool) error {
 			s.Log.Info("no other node is listed: founding a cluster", "seeds", s.Seeds)
 			return nil
 		case s.MustJoin && s.seedError != "":
-			return fmt.Errorf("nobody to join: %s", s.seedError)
+			return fmt.Errorf("cannot find a node to join: %s", s.seedError)
 		case s.MustJoin:
-			return fmt.Errorf("nobody to join: none of those at %s has answered", s.Seeds)
+			return fmt.Errorf("cannot find a node to join: none of the addresses for %s responded", s.Seeds)
 		case !s.hasSeeds:
 			deadline = time.Now().Add(startTimeout)
 		default:

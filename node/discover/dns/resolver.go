@@ -74,12 +74,12 @@ func New(name string, servers ...string) (*Resolver, error) {
 	isService := strings.HasPrefix(host, "_")
 	switch {
 	case len(strings.TrimSuffix(host, ".")) > 253 || !validHost.MatchString(host):
-		return nil, fmt.Errorf("%.80q is not a DNS name; give one such as parking.lot or parking.lot:%d",
+		return nil, fmt.Errorf("%.80q is not a DNS name; expected a name such as parking.lot or parking.lot:%d",
 			name, defaultPort)
 	case net.ParseIP(host) != nil:
-		return nil, fmt.Errorf("%s is an address, and not a DNS name; give it to --join", host)
+		return nil, fmt.Errorf("%s is an IP address, not a DNS name; pass it to --join instead", host)
 	case isService && hasPort:
-		return nil, fmt.Errorf("the SRV records of %s contain the ports; leave the port out", host)
+		return nil, fmt.Errorf("%s gets its ports from SRV records; omit the port", host)
 	case isService:
 		return &Resolver{name, host, 0, servers}, nil
 	case !hasPort:
@@ -87,7 +87,7 @@ func New(name string, servers ...string) (*Resolver, error) {
 	}
 	n, err := strconv.ParseUint(port, 10, 16)
 	if err != nil || n == 0 {
-		return nil, fmt.Errorf("the port in %.80q is not 1 to 65535", name)
+		return nil, fmt.Errorf("the port in %.80q must be a number from 1 to 65535", name)
 	}
 	return &Resolver{name, host, uint16(n), servers}, nil
 }
