@@ -160,7 +160,7 @@ func TestCookie(t *testing.T) {
 			t.Fatal("an upgrade has changed the cookie")
 		}
 	}
-	refused(`cookie: {key: secret}`, "cookie.key: the Secret lot-parking-cookie has no entry secret; its entries are cookie")
+	refused(`cookie: {key: secret}`, "cookie.key: the Secret lot-parking-cookie has no key secret; available keys: cookie")
 	refused(`cookie: {value: limozeen}`, "cookie.value differs from the cookie in the Secret lot-parking-cookie")
 
 	// After a rotation, the user changes the Secret. Upgrades must keep the new cookie.
@@ -170,26 +170,26 @@ func TestCookie(t *testing.T) {
 			t.Errorf("an upgrade with %s undid a rotation: %s", values, kept)
 		}
 	}
-	refused(`cookie: {value: sesame}`, "replace the cookie as docs/containers.md explains")
+	refused(`cookie: {value: sesame}`, "change the cookie as described in docs/containers.md")
 
 	// An upgrade may switch to another Secret if that Secret has the same cookie.
-	const lose = "differs from that of the running pods, and pods with another cookie could not join them; first copy their cookie from the Secret lot-parking-cookie, entry cookie"
-	refused(`cookie: {existingSecret: mine}`, "cookie: the cookie in the Secret mine "+lose)
+	const lose = "doesn't hold the running pods' cookie, so new pods wouldn't be able to join them; first copy their cookie from the Secret lot-parking-cookie, key cookie"
+	refused(`cookie: {existingSecret: mine}`, "cookie: the Secret mine "+lose)
 	api.applySecret("mine", "cookie", "sesame")
-	refused(`cookie: {existingSecret: mine}`, "cookie: the cookie in the Secret mine "+lose)
+	refused(`cookie: {existingSecret: mine}`, "cookie: the Secret mine "+lose)
 	api.applySecret("mine", "cookie", "limozeen", "old", "sesame")
 	if kept := install(true, `cookie: {existingSecret: mine}`); kept != "limozeen" {
 		t.Errorf("the pods have the cookie %s", kept)
 	}
-	refused(`cookie: {existingSecret: mine, key: old}`, "cookie: the cookie in the Secret mine differs from that of the running pods")
-	refused(`cookie: {existingSecret: mine, key: new}`, "cookie.key: the Secret mine has no entry new; its entries are cookie, old")
+	refused(`cookie: {existingSecret: mine, key: old}`, "cookie: the Secret mine doesn't hold the running pods' cookie")
+	refused(`cookie: {existingSecret: mine, key: new}`, "cookie.key: the Secret mine has no key new; available keys: cookie, old")
 	delete(api.objects, "secrets/"+ownSecret)
-	refused(`{}`, "cookie: the cookie in the Secret lot-parking-cookie differs from that of the running pods")
+	refused(`{}`, "cookie: the Secret lot-parking-cookie doesn't hold the running pods' cookie")
 	if kept := install(true, `cookie: {value: limozeen}`); kept != "limozeen" {
 		t.Errorf("the pods have the cookie %s", kept)
 	}
 	delete(api.objects, "secrets/"+ownSecret)
-	refused(`{}`, "cookie: the Secret lot-parking-cookie, from which the running pods have read their cookie, has no entry cookie; write their cookie there first")
+	refused(`{}`, "cookie: the running pods read their cookie from the Secret lot-parking-cookie, but it has no key cookie; put their cookie back there first")
 
 	if given := string(onlyObject[*core.Secret](t, release{name: "lot", values: values(t, `cookie: {value: sesame}`)}.objects(t)).Data["cookie"]); given != "sesame" {
 		t.Errorf("the Secret has the cookie %s, not the given one", given)
@@ -241,13 +241,13 @@ func TestUpgradeKeepsClusterTogether(t *testing.T) {
 	api, config := newFakeAPI(t)
 	api.apply(release{name: "lot", cluster: config}.objects(t)...)
 	for text, says := range map[string]string{
-		`cluster: east`:           "cluster: the running pods use lot-parking, and pods with east could not join them",
-		`ledger: raft`:            "ledger: the running pods use crdt, and pods with raft could not join them",
-		`gossip: {port: 7947}`:    "gossip.port: the running pods use 7946, and pods with 7947 could not join them",
-		`clusterDomain: o.local`:  "clusterDomain: the running pods use dns:lot-parking-headless.garage.svc.cluster.local.:7946, and pods with dns:lot-parking-headless.garage.svc.o.local.:7946 could not join them",
-		`nameOverride: other`:     "fullnameOverride or nameOverride: the running pods use lot-parking, and pods with lot-other could not join them",
-		`fullnameOverride: other`: "fullnameOverride or nameOverride: the running pods use lot-parking, and pods with other could not join them",
-		`{nameOverride: other, fullnameOverride: lot-parking}`: "nameOverride: the running pods use parking, and pods with other could not join them",
+		`cluster: east`:           "cluster: the running pods use lot-parking, so pods with east wouldn't be able to join them",
+		`ledger: raft`:            "ledger: the running pods use crdt, so pods with raft wouldn't be able to join them",
+		`gossip: {port: 7947}`:    "gossip.port: the running pods use 7946, so pods with 7947 wouldn't be able to join them",
+		`clusterDomain: o.local`:  "clusterDomain: the running pods use dns:lot-parking-headless.garage.svc.cluster.local.:7946, so pods with dns:lot-parking-headless.garage.svc.o.local.:7946 wouldn't be able to join them",
+		`nameOverride: other`:     "fullnameOverride or nameOverride: the running pods use lot-parking, so pods with lot-other wouldn't be able to join them",
+		`fullnameOverride: other`: "fullnameOverride or nameOverride: the running pods use lot-parking, so pods with other wouldn't be able to join them",
+		`{nameOverride: other, fullnameOverride: lot-parking}`: "nameOverride: the running pods use parking, so pods with other wouldn't be able to join them",
 	} {
 		expectError(t, release{"lot", values(t, text), true, config}, says)
 		sets := api.sets.Items
@@ -306,15 +306,15 @@ func TestNotes(t *testing.T) {
 		}
 	}
 	for text, says := range map[string]string{
-		`replicas: 1`:                                "WARNING: one node alone",
+		`replicas: 1`:                                "WARNING: a single node holds all the data",
 		`persistence: {enabled: true}`:               "kubectl delete pvc -n garage -l app.kubernetes.io/instance=lot,",
-		`metrics: {serviceMonitor: {enabled: true}}`: "WARNING: the NetworkPolicy lets only pods of the namespace garage",
+		`metrics: {serviceMonitor: {enabled: true}}`: "WARNING: the NetworkPolicy only lets pods in the namespace garage",
 		`{}`: "kubectl delete secret -n garage lot-parking-cookie",
 
-		`ledger: raft`: "ends for good when it loses\nthe majority",
-		`extraEnv: [{name: PARKING_LEDGER, value: raft}]`:           "ends for good when it loses\nthe majority",
-		`{ledger: raft, replicas: 2}`:                               "If one crashes, the lot\nends for good",
-		`{ledger: raft, replicas: 2, persistence: {enabled: true}}`: "If one crashes, the lot\nwaits until it is back",
+		`ledger: raft`: "stops for good if it loses\na majority",
+		`extraEnv: [{name: PARKING_LEDGER, value: raft}]`:           "stops for good if it loses\na majority",
+		`{ledger: raft, replicas: 2}`:                               "If one crashes, the lot\nstops for good",
+		`{ledger: raft, replicas: 2, persistence: {enabled: true}}`: "If one crashes, the lot\nis unavailable until that node is back",
 	} {
 		if n := renderNotes(t, release{name: "lot", values: values(t, text)}); !strings.Contains(n, says) {
 			t.Errorf("with %s the notes do not say %q:\n%s", text, says, n)

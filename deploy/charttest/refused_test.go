@@ -20,8 +20,8 @@ func TestInvalidValues(t *testing.T) {
 		{`spaces: 1.5`, "/spaces': got number, want integer"},
 		{`ack: -1`, "/ack': minimum: got -1, want 0"},
 		{`ledger: paxos`, "/ledger': value must be one of 'crdt', 'raft'"},
-		{`{ledger: raft, ack: 1}`, "ack is only for the ledger crdt; with raft, a majority of the nodes stores each write"},
-		{`{ledger: raft, replicas: 1}`, "replicas is 1, but a single node of the ledger raft never becomes ready; set replicas to 3"},
+		{`{ledger: raft, ack: 1}`, "ack only applies to the crdt ledger; under raft, every write is already stored on a majority of the nodes"},
+		{`{ledger: raft, replicas: 1}`, "replicas is 1, but a single raft node never becomes ready; set replicas to 3"},
 		{`{ledger: raft, replicas: 1, persistence: {enabled: true}}`, "never becomes ready"},
 		{`{ledger: raft, replicas: 1, extraEnv: [{name: PARKING_JOIN, value: ""}]}`, "never becomes ready"},
 		{`{replicas: 1, extraEnv: [{name: PARKING_LEDGER, value: raft}]}`, "never becomes ready"},
@@ -32,10 +32,10 @@ func TestInvalidValues(t *testing.T) {
 		{`profile: wan`, "/profile': value must be one of 'lan', 'laptop'"},
 		{`log: {level: loud}`, "/log/level': value must be one of 'debug', 'info', 'warn', 'error'"},
 		{`metrics: {port: 80}`, "/metrics/port': minimum: got 80, want 1,024"},
-		{`metrics: {port: 7946}`, "gossip.port and metrics.port are both 7946; one pod needs two ports"},
-		{`{livePage: true, metrics: {port: 4000}}`, "livePage and metrics.port both need port 4000; choose another metrics.port"},
+		{`metrics: {port: 7946}`, "gossip.port and metrics.port are both 7946; choose a different port for one of them"},
+		{`{livePage: true, metrics: {port: 4000}}`, "livePage and metrics.port both need port 4000; choose a different metrics.port"},
 		{`cluster: Lot_7`, "/cluster': 'Lot_7' does not match pattern"},
-		{`cookie: {value: a, existingSecret: b}`, "cookie.value and cookie.existingSecret are both set; set only one of them"},
+		{`cookie: {value: a, existingSecret: b}`, "cookie.value and cookie.existingSecret can't be combined; set only one of them"},
 		{`cookie: {value: "  "}`, "/cookie/value': '  ' does not match pattern"},
 		{`cookie: {key: ../../cookie}`, "/cookie/key': '../../cookie' does not match pattern"},
 		{`resources: {limits: {memory: half a gig}}`, "/resources/limits/memory': 'half a gig' does not match pattern"},
@@ -45,7 +45,7 @@ func TestInvalidValues(t *testing.T) {
 		{`podDisruptionBudget: {maxUnavailable: 0}`, "/podDisruptionBudget/maxUnavailable': minimum: got 0, want 1"},
 		{`service: {ipFamilies: [IPv5]}`, "/service/ipFamilies/0': value must be one of 'IPv4', 'IPv6'"},
 		{`extraEnv: [{name: A-B, value: c}]`, "/extraEnv/0/name': 'A-B' does not match pattern"},
-		{`extraEnv: [{name: PARKING_COOKIE, value: limozeen}]`, "extraEnv sets PARKING_COOKIE, which the chart sets itself; use the value in values.yaml"},
+		{`extraEnv: [{name: PARKING_COOKIE, value: limozeen}]`, "extraEnv sets PARKING_COOKIE, which the chart sets itself; use the corresponding setting in values.yaml"},
 		{`extraEnv: [{name: PARKING_CLUSTER, value: east}]`, "extraEnv sets PARKING_CLUSTER, which the chart sets itself"},
 		{`extraEnv: [{name: PARKING_Log_Level, value: debug}]`, "extraEnv sets PARKING_Log_Level, which the chart sets itself"},
 		{`extraEnv: [{name: A, value: b}, {name: A, value: c}]`, "extraEnv sets A twice"},
@@ -58,7 +58,7 @@ func TestInvalidValues(t *testing.T) {
 		t.Run(c.values, func(t *testing.T) { expectError(t, release{name: "lot", values: values(t, c.values)}, c.says) })
 	}
 	for name, says := range map[string]string{
-		"parking-of-the-old-town-garage": `the name "parking-of-the-old-town-garage" is too long, because each pod adds its number, and a node's name has at most 32 characters`,
+		"parking-of-the-old-town-garage": `the name "parking-of-the-old-town-garage" is too long: node names are limited to 32 characters, including the pod's number`,
 		"parking.v2":                     `the name "parking.v2" is not valid for nodes and Services; set fullnameOverride`,
 		"7-parking":                      `the name "7-parking" is not valid for nodes and Services; set fullnameOverride`,
 	} {

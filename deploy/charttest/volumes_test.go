@@ -69,7 +69,7 @@ func TestUpgradeKeepsVolumes(t *testing.T) {
 
 	api.sets.Items = nil // kubectl delete statefulset --cascade=orphan
 	api.applySecret("mine", "cookie", "sesame")
-	expectError(t, upgrade(`{cookie: {existingSecret: mine}, persistence: {enabled: true}}`), "differs from that of the running pods")
+	expectError(t, upgrade(`{cookie: {existingSecret: mine}, persistence: {enabled: true}}`), "doesn't hold the running pods' cookie")
 	for range 2 {
 		api.apply(upgrade(on).objects(t)...)
 	}
@@ -88,7 +88,7 @@ func TestCorrectionOfLedger(t *testing.T) {
 	api.sets.Items[0].Status.ReadyReplicas = 1
 	expectError(t, correction, "keep the old value, or install a second release")
 	otherPort := release{"lot", values(t, `{gossip: {port: 7000}, persistence: {enabled: true}}`), true, config}
-	expectError(t, otherPort, "install it with the new one; the volumes keep the lot")
+	expectError(t, otherPort, "reinstall with the new one (the volumes keep the lot)")
 }
 
 // With volumes, removed pods keep their votes. The notes warn if they may be a majority of the voters.
@@ -120,7 +120,7 @@ func TestNotesOfScalingDown(t *testing.T) {
 
 // The notes name the claims of an earlier installation, but not those that the running pods use.
 func TestNotesOfEarlierClaims(t *testing.T) {
-	const says = "WARNING: the pods take these claims of an earlier installation: data-lot-parking-0.\n"
+	const says = "WARNING: the pods will reuse volume claims from an earlier installation: data-lot-parking-0.\n"
 	api, config := newFakeAPI(t)
 	on := values(t, `persistence: {enabled: true}`)
 	expect := func(when string, isUpgrade, want bool) {

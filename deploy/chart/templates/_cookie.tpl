@@ -16,11 +16,11 @@ may have changed it. Otherwise it is cookie.value, or a new random cookie.
 {{- $given := default "" .Values.cookie.value | trimSuffix "\n" | trimSuffix "\r" -}}
 {{- $kept := include "parking.cookieIn" (dict "namespace" .Release.Namespace "secret" $secret "key" .Values.cookie.key) -}}
 {{- if and $kept $given (ne $kept $given) -}}
-{{- fail (printf "cookie.value differs from the cookie in the Secret %s, and pods with different cookies could not join each other; replace the cookie as docs/containers.md explains, or delete the Secret if no pod uses it" $secret) -}}
+{{- fail (printf "cookie.value differs from the cookie in the Secret %s, and pods with different cookies can't join each other; change the cookie as described in docs/containers.md, or delete the Secret if no pod uses it" $secret) -}}
 {{- end -}}
 {{- if not $kept -}}
 {{- with (lookup "v1" "Secret" .Release.Namespace $secret).data -}}
-{{- fail (printf "cookie.key: the Secret %s has no entry %s; its entries are %s" $secret $.Values.cookie.key (keys . | sortAlpha | join ", ")) -}}
+{{- fail (printf "cookie.key: the Secret %s has no key %s; available keys: %s" $secret $.Values.cookie.key (keys . | sortAlpha | join ", ")) -}}
 {{- end -}}
 {{- if not .Values.cookie.existingSecret -}}
 {{- $kept = default (randAlphaNum 43) $given -}}

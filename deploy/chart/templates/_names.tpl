@@ -13,10 +13,10 @@ to it. The result is also the name of the node: 1 to 32 characters of a-z, 0-9 a
 {{- $name = ternary .Release.Name (printf "%s-%s" .Release.Name $chart) (contains $chart .Release.Name) -}}
 {{- end -}}
 {{- if gt (len $name) 28 -}}
-{{- fail (printf "the name %q is too long, because each pod adds its number, and a node's name has at most 32 characters; set fullnameOverride to a name of at most 28 characters" $name) -}}
+{{- fail (printf "the name %q is too long: node names are limited to 32 characters, including the pod's number; set fullnameOverride to a name of at most 28 characters" $name) -}}
 {{- end -}}
 {{- if not (regexMatch "^[a-z]([a-z0-9-]*[a-z0-9])?$" $name) -}}
-{{- fail (printf "the name %q is not valid for nodes and Services; set fullnameOverride to a name of a-z, 0-9 and - that begins with a letter" $name) -}}
+{{- fail (printf "the name %q is not valid for nodes and Services; set fullnameOverride to a name that starts with a letter and contains only lowercase letters, digits and hyphens" $name) -}}
 {{- end -}}
 {{- $name -}}
 {{- end }}

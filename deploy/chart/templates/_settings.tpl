@@ -4,14 +4,14 @@ that differ between pods are in their environment instead.
 */}}
 {{- define "parking.settings" -}}
 {{- if eq (int .Values.gossip.port) (int .Values.metrics.port) -}}
-{{- fail (printf "gossip.port and metrics.port are both %d; one pod needs two ports" (int .Values.gossip.port)) -}}
+{{- fail (printf "gossip.port and metrics.port are both %d; choose a different port for one of them" (int .Values.gossip.port)) -}}
 {{- end -}}
 {{- if and .Values.livePage (eq (int .Values.metrics.port) 4000) -}}
-{{- fail "livePage and metrics.port both need port 4000; choose another metrics.port" -}}
+{{- fail "livePage and metrics.port both need port 4000; choose a different metrics.port" -}}
 {{- end -}}
 {{- $ledger := default "crdt" .Values.ledger -}}
 {{- if and (eq $ledger "raft") (int .Values.ack) -}}
-{{- fail "ack is only for the ledger crdt; with raft, a majority of the nodes stores each write" -}}
+{{- fail "ack only applies to the crdt ledger; under raft, every write is already stored on a majority of the nodes" -}}
 {{- end -}}
 {{- include "parking.enoughReplicas" . -}}
 cluster: {{ default (include "parking.fullname" .) .Values.cluster | quote }}
@@ -58,7 +58,7 @@ result is unknown.
 {{- define "parking.enoughReplicas" -}}
 {{- $joins := include "parking.joinsOthers" . -}}
 {{- if and (eq (include "parking.ledger" .) "raft") (eq (int .Values.replicas) 1) (not $joins) -}}
-{{- fail "replicas is 1, but a single node of the ledger raft never becomes ready; set replicas to 3 or more, or use the ledger crdt" -}}
+{{- fail "replicas is 1, but a single raft node never becomes ready; set replicas to 3 or more, or set ledger to crdt" -}}
 {{- end -}}
 {{- end }}
 
@@ -105,7 +105,7 @@ PARKING_Log_Level, because the program would ignore them.
 {{- $given := dict -}}
 {{- range .Values.extraEnv -}}
 {{- if has (upper .name) $own -}}
-{{- fail (printf "extraEnv sets %s, which the chart sets itself; use the value in values.yaml for this setting" .name) -}}
+{{- fail (printf "extraEnv sets %s, which the chart sets itself; use the corresponding setting in values.yaml instead" .name) -}}
 {{- end -}}
 {{- if hasKey $given .name -}}
 {{- fail (printf "extraEnv sets %s twice" .name) -}}

@@ -56,11 +56,11 @@ correction after an install that forgot the cluster or the ledger of the volumes
       (list "clusterDomain" $was.discover $is.discover)
       (list "ledger" (default "crdt" $was.ledger) (default "crdt" $is.ledger)) -}}
 {{- if ne (index . 1) (index . 2) -}}
-{{- $advice := "install a second release with the new one, which starts an empty lot" -}}
+{{- $advice := "install a second release with the new one (its lot starts empty)" -}}
 {{- if and $hasVolumes (has (index . 0) (list "gossip.port" "clusterDomain")) -}}
-{{- $advice = "uninstall the release and install it with the new one; the volumes keep the lot" -}}
+{{- $advice = "uninstall and reinstall with the new one (the volumes keep the lot)" -}}
 {{- end -}}
-{{- fail (printf "%s: the running pods use %s, and pods with %s could not join them; keep the old value, or %s" (index . 0) (index . 1) (index . 2) $advice) -}}
+{{- fail (printf "%s: the running pods use %s, so pods with %s wouldn't be able to join them; keep the old value, or %s" (index . 0) (index . 1) (index . 2) $advice) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}
@@ -76,10 +76,10 @@ correction after an install that forgot the cluster or the ledger of the volumes
 {{- end -}}
 {{- $was := include "parking.cookieIn" (dict "namespace" .root.Release.Namespace "secret" $secret "key" $key) -}}
 {{- if not $was -}}
-{{- fail (printf "cookie: the Secret %s, from which the running pods have read their cookie, has no entry %s; write their cookie there first, because pods with another cookie could not join them" $secret $key) -}}
+{{- fail (printf "cookie: the running pods read their cookie from the Secret %s, but it has no key %s; put their cookie back there first, or new pods won't be able to join them" $secret $key) -}}
 {{- end -}}
 {{- if ne $was (include "parking.cookie" .root) -}}
-{{- fail (printf "cookie: the cookie in the Secret %s differs from that of the running pods, and pods with another cookie could not join them; first copy their cookie from the Secret %s, entry %s; docs/containers.md explains how to replace it afterwards" (include "parking.secret" .root) $secret $key) -}}
+{{- fail (printf "cookie: the Secret %s doesn't hold the running pods' cookie, so new pods wouldn't be able to join them; first copy their cookie from the Secret %s, key %s (to change it afterwards, see docs/containers.md)" (include "parking.secret" .root) $secret $key) -}}
 {{- end -}}
 {{- end }}
 
@@ -97,6 +97,6 @@ and without naming the value. It may spell a size differently: 1024Mi becomes 1G
 {{- $is = list (include "parking.bytes" .size) .storageClass | join " " -}}
 {{- end -}}
 {{- if ne $was $is -}}
-{{- fail (printf "persistence: Kubernetes cannot change the volumes of the StatefulSet %s; keep the old values, or replace the StatefulSet while its pods run, as docs/containers.md explains" .set.metadata.name) -}}
+{{- fail (printf "persistence: Kubernetes cannot change the volumes of the StatefulSet %s; keep the old values, or replace the StatefulSet while its pods keep running (see docs/containers.md)" .set.metadata.name) -}}
 {{- end -}}
 {{- end }}

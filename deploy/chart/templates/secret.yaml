@@ -1,5 +1,5 @@
 {{- if and .Values.cookie.existingSecret .Values.cookie.value }}
-{{- fail "cookie.value and cookie.existingSecret are both set; set only one of them" }}
+{{- fail "cookie.value and cookie.existingSecret can't be combined; set only one of them" }}
 {{- end }}
 {{- $cookie := include "parking.cookie" . }}
 {{- if not (or .Values.cookie.existingSecret (lookup "v1" "Secret" .Release.Namespace (include "parking.secret" .)).data) }}
