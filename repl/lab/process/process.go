@@ -153,7 +153,7 @@ func (g *Group) Close(ctx context.Context, grace time.Duration) error {
 	}
 	err := errors.Join(os.RemoveAll(g.dir), os.RemoveAll(g.runtimeDir))
 	if len(killed) > 0 && ctx.Err() == nil {
-		err = errors.Join(fmt.Errorf("%v after SIGTERM, these nodes still ran and were killed: %s", grace, strings.Join(killed, " ")), err)
+		err = errors.Join(fmt.Errorf("killed nodes that were still running %v after SIGTERM: %s", grace, strings.Join(killed, " ")), err)
 	}
 	return err
 }

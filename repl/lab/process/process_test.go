@@ -216,7 +216,7 @@ func TestEndsOfNodes(t *testing.T) {
 		}
 	}
 	err := g.Close(t.Context(), 200*time.Millisecond)
-	if err == nil || !strings.HasSuffix(err.Error(), "these nodes still ran and were killed: deaf") || !deaf.Exited() {
+	if err == nil || !strings.HasSuffix(err.Error(), "after SIGTERM: deaf") || !deaf.Exited() {
 		t.Errorf("Close: %v", err)
 	}
 }

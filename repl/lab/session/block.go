@@ -88,10 +88,10 @@ func readFenced(n *ast.FencedCodeBlock, source []byte, isClosed bool) (b block, 
 	b = block{n, lineAt(source, n.Info.Segment.Start), linesOf(n, source)}
 	switch {
 	case stepLine.Match(n.Info.Value(source)[len(n.Language(source)):]):
-		return b, errors.New("a step follows the fence on the same line, and would not be played; write it on the next line")
+		return b, errors.New("a step on the same line as the opening fence would be skipped; move it to the next line")
 	case !isClosed:
 		b.first += len(b.lines) + 1
-		return b, errors.New("this line leaves the list or quotation before its block has ended; indent it, or close the block above it")
+		return b, errors.New("this line ends the list or quote while a code block is still open; indent it, or close the block first")
 	}
 	b.first++
 	return b, nil
@@ -109,13 +109,13 @@ func readComment(n *ast.HTMLBlock, source []byte, end int) (b block, err error) 
 	following, _, _ := bytes.Cut(source[end:], []byte(commentBegin))
 	switch stray := strayEnd.FindIndex(following); {
 	case !isClosed:
-		return b, errors.New("this comment has no end; write --> below its last line")
+		return b, errors.New("unclosed comment; add --> after its last line")
 	case strings.TrimFunc(behind, repl.IsBlank) != "":
 		b.first += last
-		return b, errors.New("text follows the --> that ends this comment, and would not be played; write it on another line")
+		return b, errors.New("the text after the closing --> would be skipped; move it to its own line")
 	case stray != nil:
 		b.first += last
-		return b, fmt.Errorf("this --> ends the comment, so the lines up to the --> in line %d would not be played; remove one",
+		return b, fmt.Errorf("this --> closes the comment, so everything up to the --> on line %d would be skipped; remove one of them",
 			lineAt(source, end+stray[0]))
 	}
 	b.lines[last] = strings.TrimRightFunc(content, repl.IsBlank)

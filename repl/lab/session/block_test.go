@@ -110,7 +110,7 @@ func TestNoLineOfLessonIsDropped(t *testing.T) {
 		t.Errorf("the lesson has %d steps, %v", l.Steps(), err)
 	}
 	_, err = parseLesson("01.md", []byte(pageHead+"- item\n  ```parking\n  a> read\n  ```\n"))
-	if err == nil || !strings.HasPrefix(err.Error(), "01.md:9: a lesson plays no steps in a list") {
+	if err == nil || !strings.HasPrefix(err.Error(), "01.md:9: a lesson can't play steps inside a list") {
 		t.Errorf("a block in a list gives %v", err)
 	}
 }

@@ -44,7 +44,7 @@ func newExpectation(line int, text string, words []string) (e expectation, err e
 	first, _ := strconv.Atoi(m[1])
 	last, _ := strconv.Atoi(m[2])
 	if first > last {
-		return e, fmt.Errorf("the range %s runs backwards; write %s-%s, or quote it if it is not a range", words[0], m[2], m[1])
+		return e, fmt.Errorf("the range %s is backwards; write %s-%s, or quote it if it isn't a range", words[0], m[2], m[1])
 	}
 	for n := first; n <= last; n++ {
 		e.expectedRows = append(e.expectedRows, strconv.Itoa(n)+strings.TrimPrefix(row, words[0]))

@@ -35,7 +35,7 @@ func isField(text string) bool {
 	return strings.HasPrefix(text, ".") && !strings.HasPrefix(text, anyWords)
 }
 
-var errFieldSyntax = errors.New(`write a field as PATH = VALUE, with the value in JSON: .spaces.free = 99 or .code = "full"`)
+var errFieldSyntax = errors.New(`invalid field: expected .PATH = VALUE with a JSON value, such as .spaces.free = 99 or .code = "full"`)
 
 var (
 	// fieldPattern matches a line such as .spaces.free = 99. An = in parentheses belongs to the path, also if these
@@ -80,15 +80,15 @@ func newField(text string) (field, error) {
 		reason := err.Error()
 		switch {
 		case strings.ContainsAny(right, spelling.SingleQuotes):
-			reason = "it has typographic quotes"
+			reason = "it contains curly quotes"
 		case errors.Is(err, io.ErrUnexpectedEOF):
-			reason = "it ends too early"
+			reason = "it is incomplete"
 		}
-		return field{}, fmt.Errorf("%.40s is not JSON (%s); put strings in quotes: .code = \"full\"", right, reason)
+		return field{}, fmt.Errorf(`%.40s is not valid JSON (%s); strings need double quotes, as in .code = "full"`, right, reason)
 	}
 	f.before, f.after = strings.TrimSuffix(text, right), strings.ReplaceAll(valid[value.InputOffset():], anyValueJSON, anyWords)
 	if rest := splitWords(f.after); len(rest) > 0 {
-		return field{}, fmt.Errorf("%.40q follows the value; write one field on each line", rest[0])
+		return field{}, fmt.Errorf("unexpected %.40q after the value; write one field per line", rest[0])
 	}
 	return f, nil
 }

@@ -22,12 +22,12 @@ var comparedFigures = []struct {
 }{
 	{"accepted", "vehicles let in or out", 0},
 	{"refused", "requests refused", 0},
-	{"unknown", "requests whose outcome stayed unknown", 0},
-	{"over", "vehicles without a space, at the worst moment", 0},
-	{"two_owners_seconds", "time in which a gate ran on two nodes", time.Second},
-	{"no_owner_seconds", "time in which a gate ran on no node", time.Second},
-	{"p50_ms", "wait for an answer, the median", time.Millisecond},
-	{"p99_ms", "wait for an answer, the slowest of a hundred", time.Millisecond},
+	{"unknown", "requests with an unknown outcome", 0},
+	{"over", "vehicles over capacity, at the peak", 0},
+	{"two_owners_seconds", "time a gate ran on two nodes at once", time.Second},
+	{"no_owner_seconds", "time a gate was down", time.Second},
+	{"p50_ms", "response time, median", time.Millisecond},
+	{"p99_ms", "response time, 99th percentile", time.Millisecond},
 }
 
 // Measure asks a node for the figures that all nodes have recorded so far.

@@ -11,9 +11,9 @@ func TestComparisonTable(t *testing.T) {
 		Figures{"accepted": 100, "refused": 15, "no_owner_seconds": 0.0349, "p50_ms": 0.513, "p99_ms": 2001.1})
 	for _, want := range []string{
 		"\nvehicles let in or out                              105      100\n",
-		"\ntime in which a gate ran on two nodes              1.1s       0s\n",
-		"\nwait for an answer, the median                     44µs    510µs\n",
-		"\nwait for an answer, the slowest of a hundred      1.7ms       2s\n",
+		"\ntime a gate ran on two nodes at once               1.1s       0s\n",
+		"\nresponse time, median                              44µs    510µs\n",
+		"\nresponse time, 99th percentile                    1.7ms       2s\n",
 	} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the table has no line %q:\n%s", want, &out)

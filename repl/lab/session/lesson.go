@@ -97,7 +97,7 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			p.addLine(line{number: number}) // an empty line below the last answer
 			blocks = blocks[1:]
 		case len(blocks) > 0 && blocks[0].node.Pos() < end:
-			number, err = blocks[0].first, errors.New("a lesson plays no steps in a list or a quotation; move them out of it")
+			number, err = blocks[0].first, errors.New("a lesson can't play steps inside a list or quote; move them outside it")
 		case isCode && string(code.Language(page)) == "parking-answer":
 			l.Answer = string(code.Lines().Value(page))
 		case strings.HasPrefix(markdown, subjectMark):

@@ -64,7 +64,7 @@ func TestPredictionsHaveResults(t *testing.T) {
 			switch {
 			case line.Prediction != nil:
 				if len(line.Prediction.Choices) == 0 {
-					t.Errorf("%s:%d: the prediction offers no answers", l.File, line.number)
+					t.Errorf("%s:%d: the prediction needs no answers", l.File, line.number)
 				}
 				parts += "p"
 			case line.action != nil:
@@ -100,11 +100,11 @@ func TestChoices(t *testing.T) {
 func TestMistakesInLessons(t *testing.T) {
 	const question = "> **Predict.** Who?\n>\n> 1. Both\n> 2. Nobody\n\n"
 	for page, want := range map[string]string{
-		"> **Predict.** Who?\n>\n> 1. Both\n":                     "01.md:1: a prediction offers two to four answers, not 1",
-		question + "> **Result.** Both.\n":                        "01.md:6: the prediction has 2 answers, but its result has 0 reasons",
-		question + "> **Result.** Both.\n>\n> 1. No.\n> 2. No.\n": "01.md:6: no answer of this result is right",
-		"<!-- subject: cars -->\n":                                `01.md:1: the page has no picture for the subject "cars"; it has one for anti-entropy, `,
-		"<!-- hide: gates cars -->\n":                             `01.md:1: the page cannot hide "cars"`,
+		"> **Predict.** Who?\n>\n> 1. Both\n":                     "01.md:1: a prediction needs two to four answers, not 1",
+		question + "> **Result.** Both.\n":                        "01.md:6: the prediction has 2 answers but its result has 0 reasons",
+		question + "> **Result.** Both.\n>\n> 1. No.\n> 2. No.\n": "01.md:6: this result marks no answer as right",
+		"<!-- subject: cars -->\n":                                `01.md:1: unknown subject "cars"; choose from anti-entropy, `,
+		"<!-- hide: gates cars -->\n":                             `01.md:1: the live page can't hide "cars"`,
 	} {
 		if _, err := parseLesson("01.md", []byte(page)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q gives %v, want %q", page, err, want)

@@ -40,7 +40,7 @@ const (
 
 // startNodes starts nodes at the same moment and blocks until all are ready.
 func (p *player) startNodes(ctx context.Context, names, flags []string) error {
-	ctx, cancel := repl.WithTimeLimit(ctx, "a start", p.cfg.Start)
+	ctx, cancel := repl.WithTimeLimit(ctx, "startup", p.cfg.Start)
 	defer cancel()
 	return p.nodes.Start(ctx, names, flags)
 }
@@ -60,7 +60,7 @@ func (p *player) awaitVotes(ctx context.Context, names []string) {
 
 // endNode ends a node, and blocks until the node has ended.
 func (p *player) endNode(ctx context.Context, name string, how Ending) error {
-	ctx, cancel := repl.WithTimeLimit(ctx, "a step", p.cfg.Step)
+	ctx, cancel := repl.WithTimeLimit(ctx, "the step", p.cfg.Step)
 	defer cancel()
 	return p.nodes.End(ctx, name, how)
 }

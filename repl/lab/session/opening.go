@@ -50,8 +50,8 @@ func findOpenings(source []byte) (all []opening) {
 // explain returns the error for an opening that begins no block.
 func (o opening) explain() error {
 	if !o.isExact || strings.ContainsAny(o.mark, "{.–—") {
-		return fmt.Errorf("the steps after %q would not be played; begin their block with ```%s or <!--%[2]s", o.mark+o.word, sessionFence)
+		return fmt.Errorf("the steps after %q would be skipped; start the block with ```%s or <!--%[2]s", o.mark+o.word, sessionFence)
 	}
-	return fmt.Errorf("this %s%s begins no block in Markdown, so its lines would not be played; "+
-		"write it alone on a line, below an empty one, and close the block above", o.mark, o.word)
+	return fmt.Errorf("this %s%s doesn't start a Markdown block, so its steps would be skipped; "+
+		"put it on its own line after a blank line, and close any block above it", o.mark, o.word)
 }

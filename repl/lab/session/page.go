@@ -12,7 +12,7 @@ import (
 )
 
 // ErrNoSession is the error that Parse returns for a Markdown page without a session.
-var ErrNoSession = errors.New("the page has no session; write one in fenced blocks that begin with ```" + sessionFence)
+var ErrNoSession = errors.New("no session found on this page; put the steps in code blocks that start with ```" + sessionFence)
 
 // parsePage reads the script in the blocks of a Markdown page. The title of the page and the heading above each block
 // become prose of the script.

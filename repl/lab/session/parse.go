@@ -24,7 +24,7 @@ const (
 	raftMark = "raft:"
 )
 
-var errEmpty = errors.New("no session in it; write start larry, and below it commands such as larry> read")
+var errEmpty = errors.New(`the session has no steps; begin with "start larry", then add commands such as "larry> read"`)
 
 // Parse reads a script, or a Markdown page with a script, from r. It also checks that each node runs where the script
 // uses the node. Unless r fails, the error contains the file name. For a wrong line, the error is a *repl.LineError.
@@ -34,7 +34,7 @@ func Parse(file string, r io.Reader) (*Script, error) {
 		return nil, err
 	}
 	if len(text) > maxScript {
-		return nil, fmt.Errorf("%s has more than %d bytes; split it into several sessions", file, maxScript)
+		return nil, fmt.Errorf("%s is larger than %d bytes; split it into several sessions", file, maxScript)
 	}
 	p := newParser(file, string(text))
 	script := p.script
@@ -82,7 +82,7 @@ func (p *parser) parseLine(n int, text string) error {
 	if i := strings.IndexFunc(text, isControl); i >= 0 {
 		r, size := utf8.DecodeRuneInString(text[i:])
 		return cmp.Or(repl.CheckText([]byte(text[i:i+size])),
-			fmt.Errorf("this line has a control character (%U); a session is plain text", r))
+			fmt.Errorf("this line contains a control character (%U); a session must be plain text", r))
 	}
 	if err := repl.CheckText([]byte(strings.Join(splitWords(text), " "))); err != nil {
 		return err
@@ -141,7 +141,7 @@ func (p *parser) addProse(n int, text string) {
 // parseExpected reads an indented line, which says what the answer to the command above it must have.
 func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 	if p.command == nil {
-		return errors.New("no answer is above this indented line; put it below NAME> COMMAND, or begin it at the margin")
+		return errors.New(`an indented line is expected output, so it must follow "NAME> COMMAND"; move it or unindent it`)
 	}
 	expected := &p.command.expected
 	if strings.EqualFold(words[0], raftMark) {
@@ -150,9 +150,9 @@ func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 	}
 	switch {
 	case len(words) == 0:
-		return errors.New(raftMark + " needs an expectation after it")
+		return errors.New(raftMark + " must be followed by the expected output")
 	case len(*expected) > 0 && isField((*expected)[0].text) != isField(text):
-		return errors.New("this answer has expected text and expected fields, which begin with a dot; use one kind, or repeat the command")
+		return errors.New("can't check both text and JSON fields (.PATH = VALUE) in one answer; use one kind, or repeat the command")
 	}
 	e, err := newExpectation(n, text, words)
 	e.isForRaft = expected == &p.command.expectedOnRaft

@@ -50,47 +50,47 @@ func TestParse(t *testing.T) {
 
 func TestParseErrors(t *testing.T) {
 	for script, want := range map[string]string{
-		"larry runs":                      `1: "larry" does not begin a step; the steps are NAME> COMMAND, ! NAME> COMMAND, start NAME..., restart NAME, kill NAME and stop NAME; # begins prose`,
+		"larry runs":                      `1: unknown step "larry"; expected "NAME> COMMAND", "! NAME> COMMAND", "start NAME...", "restart NAME", "kill NAME", "stop NAME" or "# TEXT"`,
 		"pause gary":                      `1: "pause" is a command, so it needs a node's prompt; put "NAME>" before it`,
-		"stert larry":                     `1: "stert" does not begin a step; did you mean start?`,
-		"start a\nRestart a":              `2: "Restart" does not begin a step; did you mean restart?`,
-		"start a\na read":                 `2: "a" does not begin a step; did you mean a> read?`,
+		"stert larry":                     `1: unknown step "stert"; did you mean start?`,
+		"start a\nRestart a":              `2: unknown step "Restart"; did you mean restart?`,
+		"start a\na read":                 `2: missing ">" after "a"; write: a> read`,
 		"sleep 1s":                        `1: a session never sleeps; write what it waits for: NAME> await CONDITION`,
 		"start larry+":                    `1: the name "" is not 1 to 32 of a-z, 0-9 and -`,
-		"start larry+gary gary":           `1: gary runs already; start another, or restart it`,
-		"restart":                         `1: restart takes the name of one node, then flags: restart larry`,
-		"start a b\nrestart a b":          `2: restart takes the name of one node, then flags: restart larry`,
-		"start larry\nrestart gary":       `2: "gary" was never started here; start it first: start gary`,
-		"start a\na> read\n  .x = 1\n  1": `4: this answer has expected text and expected fields, which begin with a dot; use one kind, or repeat the command`,
-		"start a\na> read\n  1\n  .x = 1": `4: this answer has expected text and expected fields`,
-		"start a\na> read\n  .x 1":        `3: write a field as PATH = VALUE, with the value in JSON: .spaces.free = 99 or .code = "full"`,
-		"start a\na> read\n  .x =":        `3: write a field as PATH = VALUE`,
-		"start a\na> read\n  .= 1":        `3: write a field as PATH = VALUE`,
-		"start a\na> read\n  .x = full":   `3: full is not JSON (`,
-		"start a\na> read\n  .x = [1":     `3: [1 is not JSON (it ends too early)`,
-		"start a\na> read\n  .x = 1 2":    `3: "2" follows the value; write one field on each line`,
-		"! start larry":                   `1: "!" does not begin a step`,
-		"\n\nstart":                       `3: start takes names, then flags`,
-		"start --spaces 3 larry":          `1: start takes names, then flags`,
+		"start larry+gary gary":           `1: gary is already running; use a different name, or write "restart gary"`,
+		"restart":                         `1: "restart" takes one node name and optional flags, as in "restart larry"`,
+		"start a b\nrestart a b":          `2: "restart" takes one node name and optional flags, as in "restart larry"`,
+		"start larry\nrestart gary":       `2: can't restart "gary" because it was never started; write: start gary`,
+		"start a\na> read\n  .x = 1\n  1": `4: can't check both text and JSON fields (.PATH = VALUE) in one answer; use one kind, or repeat the command`,
+		"start a\na> read\n  1\n  .x = 1": `4: can't check both text and JSON fields`,
+		"start a\na> read\n  .x 1":        `3: invalid field: expected .PATH = VALUE with a JSON value, such as .spaces.free = 99 or .code = "full"`,
+		"start a\na> read\n  .x =":        `3: invalid field: expected .PATH = VALUE`,
+		"start a\na> read\n  .= 1":        `3: invalid field: expected .PATH = VALUE`,
+		"start a\na> read\n  .x = full":   `3: full is not valid JSON (`,
+		"start a\na> read\n  .x = [1":     `3: [1 is not valid JSON (it is incomplete)`,
+		"start a\na> read\n  .x = 1 2":    `3: unexpected "2" after the value; write one field per line`,
+		"! start larry":                   `1: unknown step "!"`,
+		"\n\nstart":                       `3: "start" takes node names followed by flags`,
+		"start --spaces 3 larry":          `1: "start" takes node names followed by flags`,
 		"start a --ledger RAFT":           `1: the ledger "RAFT" is not crdt or raft`,
-		"start a --ledger raft\nrestart a --spaces 3 --ledger=crdt": `2: all nodes of a session have the same ledger, and a line above has --ledger raft`,
-		"start a\na> read\n  raft:":                                 `3: raft: needs an expectation after it`,
+		"start a --ledger raft\nrestart a --spaces 3 --ledger=crdt": `2: all nodes in a session must use the same ledger, and an earlier line has --ledger raft`,
+		"start a\na> read\n  raft:":                                 `3: raft: must be followed by the expected output`,
 		"start Larry":                                               `1: the name "Larry" is not 1 to 32 of a-z, 0-9 and -`,
-		"start larry gary larry":                                    `1: larry runs already`,
-		"start larry\nkill larry\nlarry> read":                      `3: no node runs at this line; start "larry" above`,
-		"start larry gary\nlary> read":                              `2: "lary" does not run here; start it above, or use one that does: gary larry`,
-		"start larry\nlarry>":                                       `2: nothing is typed at larry's prompt`,
-		"start larry\nlarry> # read":                                `2: nothing is typed at larry's prompt`,
-		"start larry\nlarry> quit\nstop larry":                      `3: no node runs at this line; start "larry" above`,
-		"start a b\na> kill-node b\nb> read":                        `3: "b" does not run here; start it above, or use one that does: a`,
-		"start a b\na> KILL_NODE(“b”);\nb> read":                    `3: "b" does not run here; start it above, or use one that does: a`,
-		"start a b\nb> quit;\nb> read":                              `3: "b" does not run here; start it above, or use one that does: a`,
-		"start larry\nkill":                                         `2: kill takes the name of one node: kill larry`,
-		"start a b\nstop a b":                                       `2: stop takes the name of one node: stop larry`,
-		"start larry\n   larry":                                     `2: no answer is above this indented line`,
-		"start a\na> read\n# so\n  1":                               `4: no answer is above this indented line`,
-		"start a\na> gates\n  4-1 a":                                `3: the range 4-1 runs backwards; write 1-4, or quote it if it is not a range`,
-		"start a\n! a> quit\n! a> read\nb> read":                    `4: "b" does not run here; start it above, or use one that does: a`,
+		"start larry gary larry":                                    `1: larry is already running`,
+		"start larry\nkill larry\nlarry> read":                      `3: no nodes are running at this point; start "larry" first`,
+		"start larry gary\nlary> read":                              `2: "lary" is not running at this point; start it first, or use a running node: gary, larry`,
+		"start larry\nlarry>":                                       `2: missing command after "larry>"`,
+		"start larry\nlarry> # read":                                `2: missing command after "larry>"`,
+		"start larry\nlarry> quit\nstop larry":                      `3: no nodes are running at this point; start "larry" first`,
+		"start a b\na> kill-node b\nb> read":                        `3: "b" is not running at this point; start it first, or use a running node: a`,
+		"start a b\na> KILL_NODE(“b”);\nb> read":                    `3: "b" is not running at this point; start it first, or use a running node: a`,
+		"start a b\nb> quit;\nb> read":                              `3: "b" is not running at this point; start it first, or use a running node: a`,
+		"start larry\nkill":                                         `2: "kill" takes one node name, as in "kill larry"`,
+		"start a b\nstop a b":                                       `2: "stop" takes one node name, as in "stop larry"`,
+		"start larry\n   larry":                                     `2: an indented line is expected output`,
+		"start a\na> read\n# so\n  1":                               `4: an indented line is expected output`,
+		"start a\na> gates\n  4-1 a":                                `3: the range 4-1 is backwards; write 1-4, or quote it if it isn't a range`,
+		"start a\n! a> quit\n! a> read\nb> read":                    `4: "b" is not running at this point; start it first, or use a running node: a`,
 	} {
 		_, err := Parse("x.park", strings.NewReader(script))
 		if err == nil || !strings.HasPrefix(err.Error(), "x.park:"+want) {
@@ -105,7 +105,7 @@ func TestParseErrors(t *testing.T) {
 // TestParseFileWithoutSession checks that Parse refuses a file without a step, which would always pass.
 func TestParseFileWithoutSession(t *testing.T) {
 	for _, text := range []string{"", "\ufeff", "\n\n", "# Only prose.\n", "   # a comment\n"} {
-		if _, err := Parse("x.park", strings.NewReader(text)); err == nil || !strings.HasPrefix(err.Error(), "x.park: no session in it; ") {
+		if _, err := Parse("x.park", strings.NewReader(text)); err == nil || !strings.HasPrefix(err.Error(), "x.park: the session has no steps; ") {
 			t.Errorf("%q gives %v", text, err)
 		}
 	}
@@ -151,8 +151,8 @@ func TestParseRefusesOtherEncodings(t *testing.T) {
 	for text, want := range map[string]string{
 		"# M\xfcnchen\nstart larry\nlarry> read M\xdc": "x.park:3: a letter here is not in UTF-8",
 		"#\x00 \x00A\x00\n\x00":                        "x.park:1: this is not text in UTF-8, but perhaps UTF-16 without a byte-order mark",
-		"start larry\x1b[2J\n":                         "x.park:1: this line has a control character (U+001B)",
-		"start larry\u0085\nlarry> read \u0085 x":      "x.park:2: this line has a control character (U+0085)",
+		"start larry\x1b[2J\n":                         "x.park:1: this line contains a control character (U+001B)",
+		"start larry\u0085\nlarry> read \u0085 x":      "x.park:2: this line contains a control character (U+0085)",
 	} {
 		if _, err := Parse("x.park", strings.NewReader(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", text, err, want)
@@ -174,7 +174,7 @@ func TestParseTypographicCharacters(t *testing.T) {
 		t.Errorf("%d expectations hold, %v", held, err)
 	}
 	for text, want := range map[string]string{
-		"start a\na> read\n .x = ‘y’":        `3: ‘y’ is not JSON (it has typographic quotes); put strings in quotes: .code = "full"`,
+		"start a\na> read\n .x = ‘y’":        `3: ‘y’ is not valid JSON (it contains curly quotes); strings need double quotes, as in .code = "full"`,
 		"start a\na> track_entry \"\xdc\" 1": "2: a letter here is not in UTF-8, but in the code page of another system; save the file as UTF-8",
 	} {
 		if _, err := Parse("x.park", strings.NewReader(text)); err == nil || err.Error() != "x.park:"+want {
@@ -213,10 +213,10 @@ func TestParsePage(t *testing.T) {
 		t.Errorf("fields %+v", c.expected)
 	}
 	for page, want := range map[string]string{
-		"# A\n\n```\nstart larry\n```\n":                               "x.MD: the page has no session; write one in fenced blocks that begin with ```parking",
-		"# A\n\n```parking\nstart larry\nstert gary\n```\n":            `x.MD:5: "stert" does not begin a step`,
-		"```parking\nstart a\na> read\n```\n\n```parking\n   1\n```\n": "x.MD:7: no answer is above this indented line",
-		"A\n<!--parking\nstart a\n\nb> read\n-->\n":                    `x.MD:5: "b" does not run here`,
+		"# A\n\n```\nstart larry\n```\n":                               "x.MD: no session found on this page; put the steps in code blocks that start with ```parking",
+		"# A\n\n```parking\nstart larry\nstert gary\n```\n":            `x.MD:5: unknown step "stert"`,
+		"```parking\nstart a\na> read\n```\n\n```parking\n   1\n```\n": "x.MD:7: an indented line is expected output",
+		"A\n<!--parking\nstart a\n\nb> read\n-->\n":                    `x.MD:5: "b" is not running at this point`,
 	} {
 		if _, err := Parse("x.MD", strings.NewReader(page)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q\n gives %v\n want  %s", page, err, want)

@@ -144,7 +144,7 @@ func (p processes) Check() error {
 	for _, n := range p.Group.Nodes() {
 		if n.Exited() && !n.MayEnd {
 			n.MayEnd = true
-			return n.ExitError("ended by itself")
+			return n.ExitError("exited unexpectedly")
 		}
 	}
 	return nil

@@ -56,7 +56,7 @@ func parseQuestion(markdown string) (*Question, error) {
 		q.Choices = append(q.Choices, Choice{Text: answer})
 	}
 	if n := len(answers); n == 1 || n > 4 {
-		return nil, fmt.Errorf("a prediction offers two to four answers, not %d", n)
+		return nil, fmt.Errorf("a prediction needs two to four answers, not %d", n)
 	}
 	return q, nil
 }
@@ -69,14 +69,14 @@ func (q *Question) parseResult(markdown string) error {
 	}
 	text, reasons := cutList(markdown)
 	if len(reasons) != len(q.Choices) {
-		return fmt.Errorf("the prediction has %d answers, but its result has %d reasons; number one for each", len(q.Choices), len(reasons))
+		return fmt.Errorf("the prediction has %d answers but its result has %d reasons; list one per answer", len(q.Choices), len(reasons))
 	}
 	q.Result = text
 	for i, reason := range reasons {
 		q.Choices[i].Reason = reason
 	}
 	if !slices.ContainsFunc(q.Choices, Choice.IsRight) {
-		return errors.New("no answer of this result is right; write " + rightReason + " as the reason of one")
+		return errors.New(`this result marks no answer as right; start one of its reasons with "` + rightReason + `"`)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func extension(path string) string { return strings.ToLower(filepath.Ext(path)) 
 // CheckRecording returns an error if Record does not support the file's extension.
 func CheckRecording(path string) error {
 	if renderers[extension(path)] == nil {
-		return fmt.Errorf("a recording must be a .cast or an .svg file, not %.80q", filepath.Base(path))
+		return fmt.Errorf("a recording must be a .cast or .svg file, not %.80q", filepath.Base(path))
 	}
 	return nil
 }
@@ -108,7 +108,7 @@ func (r *Recording) now() time.Duration {
 func (r *Recording) Close(passed bool) error {
 	ext := extension(r.cfg.Path)
 	if !passed && ext == ".svg" {
-		return errors.New("the session has failed, so there is no picture")
+		return errors.New("not written because the session failed")
 	}
 	return repl.ReplaceFile(r.cfg.Path, renderers[ext](r), 0o644)
 }

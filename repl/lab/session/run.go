@@ -160,7 +160,7 @@ func (p *player) note(line int, format string, args ...any) {
 }
 
 // ErrCastChanged means that the reader of a lesson has ended one of its nodes.
-var ErrCastChanged = errors.New("has ended, but the lesson needs it")
+var ErrCastChanged = errors.New("was stopped, but the lesson needs it")
 
 func (p *player) rememberCast() {
 	if !p.script.IsLesson {

@@ -129,7 +129,7 @@ func (s *Screen) clear() {
 	}
 	shown := ClearCode
 	if !s.CanClear {
-		shown = "note: this output can't be cleared; clear needs a terminal\n"
+		shown = `note: "clear" only works in a terminal` + "\n"
 	}
 	if s.err == nil {
 		_, s.err = io.WriteString(s.Out, shown)

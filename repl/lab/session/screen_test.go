@@ -226,7 +226,7 @@ func TestRecordingPausesLikeTerminal(t *testing.T) {
 }
 
 func TestClear(t *testing.T) {
-	for canClear, want := range map[bool]string{true: ClearCode, false: "clear needs a terminal\n"} {
+	for canClear, want := range map[bool]string{true: ClearCode, false: "only works in a terminal\n"} {
 		var out strings.Builder
 		rec := &Recording{cfg: RecordConfig{Path: "x.cast"}}
 		screen := &Screen{Out: &out, CanClear: canClear, Record: rec}

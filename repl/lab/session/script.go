@@ -92,7 +92,7 @@ func (p *parser) parseStep(text string, words []string) (l line, err error) {
 	case endings[verb] == 0:
 		return l, p.unknownStepError(words)
 	case len(words) != 2:
-		return l, fmt.Errorf("%s takes the name of one node: %[1]s larry", verb)
+		return l, fmt.Errorf(`"%s" takes one node name, as in "%[1]s larry"`, verb)
 	default:
 		name := words[1]
 		l.action = func(ctx context.Context, p *player) error { return p.endNode(ctx, name, endings[verb]) }
@@ -112,12 +112,12 @@ func (p *parser) unknownStepError(words []string) error {
 	case word == "sleep" || word == "wait":
 		return errSleep
 	case p.running[word] && len(words) > 1:
-		return fmt.Errorf("%q does not begin a step; did you mean %[1]s> %.40s?", word, strings.Join(words[1:], " "))
+		return fmt.Errorf(`missing ">" after %q; write: %[1]s> %.40s`, word, strings.Join(words[1:], " "))
 	case repl.Parse(word).Command != nil && !strings.EqualFold(word, "restart"):
 		return fmt.Errorf(`%q is a command, so it needs a node's prompt; put "NAME>" before it`, word)
 	}
-	return fmt.Errorf("%.40q does not begin a step; %s", word, repl.DidYouMean(word, []string{"start", "restart", "kill", "stop"},
-		"the steps are NAME> COMMAND, ! NAME> COMMAND, start NAME..., restart NAME, kill NAME and stop NAME; # begins prose"))
+	return fmt.Errorf("unknown step %.40q; %s", word, repl.DidYouMean(word, []string{"start", "restart", "kill", "stop"},
+		`expected "NAME> COMMAND", "! NAME> COMMAND", "start NAME...", "restart NAME", "kill NAME", "stop NAME" or "# TEXT"`))
 }
 
 // parseStart reads the names and flags of a start or restart. In "start larry+gary moe", larry and gary start at the
@@ -125,15 +125,15 @@ func (p *parser) unknownStepError(words []string) error {
 func (p *parser) parseStart(restart bool, names, flags []string) (action, error) {
 	switch {
 	case !restart && len(names) == 0:
-		return nil, errors.New("start takes names, then flags: start larry gary --spaces 3")
+		return nil, errors.New(`"start" takes node names followed by flags, as in "start larry gary --spaces 3"`)
 	case restart && len(names) != 1:
-		return nil, errors.New("restart takes the name of one node, then flags: restart larry")
+		return nil, errors.New(`"restart" takes one node name and optional flags, as in "restart larry"`)
 	}
 	if err := cmp.Or(repl.CheckNodeFlags(flags), p.parseLedger(flags)); err != nil {
 		return nil, err
 	}
 	if last, started := p.flags[names[0]]; restart && !started {
-		return nil, fmt.Errorf("%.40q was never started here; start it first: start %[1]s", names[0])
+		return nil, fmt.Errorf(`can't restart %.40q because it was never started; write: start %[1]s`, names[0])
 	} else if restart && len(flags) == 0 {
 		flags = last
 	}
@@ -143,7 +143,7 @@ func (p *parser) parseStart(restart bool, names, flags []string) (action, error)
 			return nil, err
 		}
 		if p.running[name] && !restart {
-			return nil, fmt.Errorf("%s runs already; start another, or restart it", name)
+			return nil, fmt.Errorf(`%s is already running; use a different name, or write "restart %[1]s"`, name)
 		}
 		p.running[name], p.paused[name], p.flags[name] = true, false, flags
 		p.script.maxNameLen = max(p.script.maxNameLen, len(name))
@@ -174,7 +174,7 @@ func (p *parser) parseLedger(flags []string) error {
 	case m == nil:
 		return nil
 	case p.script.Ledger != "" && p.script.Ledger != m[1]:
-		return fmt.Errorf("all nodes of a session have the same ledger, and a line above has --ledger %s", p.script.Ledger)
+		return fmt.Errorf("all nodes in a session must use the same ledger, and an earlier line has --ledger %s", p.script.Ledger)
 	}
 	p.script.Ledger = m[1]
 	return node.CheckLedger(m[1])
@@ -188,7 +188,7 @@ func (p *parser) parseCommand(refused bool, node, typed string) (*command, error
 		return c, err
 	}
 	if len(splitWords(typed)) == 0 {
-		return c, fmt.Errorf("nothing is typed at %s's prompt; write a command after it, for example %[1]s> read", node)
+		return c, fmt.Errorf(`missing command after "%s>"; add one, as in "%[1]s> read"`, node)
 	}
 	for _, other := range slices.Sorted(maps.Keys(p.running)) {
 		if p.paused[node] && !p.paused[other] {
@@ -221,8 +221,8 @@ func (p *parser) checkRunning(node string) error {
 	case p.running[node]:
 		return nil
 	case len(p.running) == 0:
-		return fmt.Errorf("no node runs at this line; start %.40q above", node)
+		return fmt.Errorf("no nodes are running at this point; start %.40q first", node)
 	}
-	names := strings.Join(slices.Sorted(maps.Keys(p.running)), " ")
-	return fmt.Errorf("%.40q does not run here; start it above, or use one that does: %s", node, names)
+	names := strings.Join(slices.Sorted(maps.Keys(p.running)), ", ")
+	return fmt.Errorf("%.40q is not running at this point; start it first, or use a running node: %s", node, names)
 }

@@ -28,7 +28,7 @@ func (t *stepTimer) extend(d time.Duration) {
 		t.timer.Stop()
 	}
 	t.deadline = t.deadline.Add(d)
-	cause := fmt.Errorf("a step timed out after %v", t.deadline.Sub(t.began))
+	cause := fmt.Errorf("the step timed out after %v", t.deadline.Sub(t.began))
 	t.timer = time.AfterFunc(time.Until(t.deadline), func() { t.cancel(cause) })
 }
 

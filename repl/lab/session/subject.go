@@ -38,7 +38,7 @@ func (s *Script) parseSubject(comment string) error {
 	subject := strings.Join(wordsOf(comment, subjectMark), " ")
 	hidden, isKnown := subjects[subject]
 	if !isKnown {
-		return fmt.Errorf("the page has no picture for the subject %q; it has one for %s", subject,
+		return fmt.Errorf("unknown subject %q; choose from %s", subject,
 			strings.Join(slices.Sorted(maps.Keys(subjects)), ", "))
 	}
 	s.Subject, s.Hidden = subject, hidden
@@ -50,7 +50,7 @@ func (s *Script) parseHidden(comment string) error {
 	words := wordsOf(comment, hideMark)
 	for _, word := range words {
 		if !slices.Contains(hideable, word) {
-			return fmt.Errorf("the page cannot hide %q; it can hide %s", word, strings.Join(hideable, ", "))
+			return fmt.Errorf("the live page can't hide %q; choose from %s", word, strings.Join(hideable, ", "))
 		}
 	}
 	s.Hidden = strings.Join(words, " ")

@@ -19,7 +19,7 @@ func (r *Recording) renderPicture() []byte {
 	var all strings.Builder
 	for _, t := range r.texts {
 		if all.Len()+len(t.text) > maxPicture {
-			all.WriteString("\x1b[0m\n... and more than a picture holds\n")
+			all.WriteString("\x1b[0m\n... (the rest is too long for a picture)\n")
 			break
 		}
 		all.WriteString(t.text)

@@ -54,7 +54,7 @@ func TestPictureIsLimited(t *testing.T) {
 	for _, s := range []string{"\x1b[31mfirst", strings.Repeat("x", maxPicture), "small enough\n", "the end\n"} {
 		r.texts = append(r.texts, timedText{text: s})
 	}
-	if got := string(r.renderPicture()); !strings.Contains(got, ">first</text>\n") || !strings.Contains(got, ">... and more than a picture holds</text>\n</g>") {
+	if got := string(r.renderPicture()); !strings.Contains(got, ">first</text>\n") || !strings.Contains(got, ">... (the rest is too long for a picture)</text>\n</g>") {
 		t.Errorf("it shows %s", got)
 	}
 }

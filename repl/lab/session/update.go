@@ -47,7 +47,7 @@ func (r Report) Save(path string) error {
 		return err
 	}
 	if string(now) != r.source {
-		return fmt.Errorf("%s has changed while it was played; nothing is written", path)
+		return fmt.Errorf("%s was not updated because it changed while the session was playing", path)
 	}
 	if err := repl.ReplaceFile(path, []byte(strings.Join(r.updated, "")), 0o644); err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
