@@ -57,13 +57,13 @@ func BuildWithBug(ctx context.Context, bug string) (exe string, remove func(), e
 func findBug(ctx context.Context, bug string) (root, patch string, err error) {
 	goMod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
 	if errors.Is(err, exec.ErrNotFound) {
-		return "", "", errors.New("planting a bug needs Go, which is not installed; see https://go.dev/dl")
+		return "", "", errors.New("planting a bug requires Go; install it from https://go.dev/dl")
 	}
 	root = filepath.Dir(strings.TrimSpace(string(goMod)))
 	// Glob fails only if the pattern is malformed.
 	patches, _ := filepath.Glob(filepath.Join(root, "scripts", "mutants", "*.patch"))
 	if len(patches) == 0 {
-		return "", "", errors.New("planting a bug needs parking's source; run this command in a clone of it")
+		return "", "", errors.New("planting a bug requires parking's source code; run this command in a clone of the repository")
 	}
 	var names []string
 	for _, path := range patches {
@@ -73,5 +73,5 @@ func findBug(ctx context.Context, bug string) (root, patch string, err error) {
 		return root, patches[i], nil
 	}
 	advice := repl.DidYouMean(bug, names, "use the name of a patch in "+filepath.Dir(patches[0])+", without .patch")
-	return "", "", fmt.Errorf("there is no planted bug %q; %s", bug, advice)
+	return "", "", fmt.Errorf("unknown bug %q; %s", bug, advice)
 }

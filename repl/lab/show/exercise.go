@@ -36,7 +36,7 @@ func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, ar
 	lessons := session.Lessons()
 	n, err := strconv.Atoi(args[0])
 	if err != nil || n < 1 || n > len(lessons) {
-		return settings.Usagef("there is no lesson %q; give a number from 1 to %d", args[0], len(lessons))
+		return settings.Usagef("unknown lesson %q; choose a number from 1 to %d", args[0], len(lessons))
 	}
 	of := lessons[n-1]
 	switch {
@@ -64,9 +64,9 @@ func (l *Learn) printLessons(out io.Writer, p *progress) error {
 		case done.stepsIn(of) > 0:
 			state = fmt.Sprintf("   you stopped at step %d", done.Steps+1)
 		case done.Steps > 0:
-			state = "   you stopped in an earlier version, so it begins at its start"
+			state = "   changed since you stopped, so it starts over"
 		case done.Solved:
-			state = "   done, with its exercise"
+			state = "   done, exercise solved"
 		case done.Done:
 			state = "   done"
 		}
@@ -76,7 +76,7 @@ func (l *Learn) printLessons(out io.Writer, p *progress) error {
 		title := strings.TrimPrefix(of.Title, strconv.Itoa(of.Number)+". ")
 		printNote(out, "%2d. %s%s\n", of.Number, title, state)
 	}
-	_, err := fmt.Fprintf(out, "\n%s learn %d plays the next lesson.\n", l.ProgramName(), cmp.Or(next, 1))
+	_, err := fmt.Fprintf(out, "\nTo play the next lesson, run: %s learn %d\n", l.ProgramName(), cmp.Or(next, 1))
 	return err
 }
 
@@ -98,7 +98,7 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 	if task.Bug != "" { // first, so that a reader without the source does not wait for the session in vain
 		exe, remove, err := BuildWithBug(ctx, task.Bug)
 		if err != nil {
-			return fmt.Errorf("cannot check the exercise of lesson %d: %w", lesson, err)
+			return fmt.Errorf("cannot check the exercise for lesson %d: %w", lesson, err)
 		}
 		defer remove()
 		buggyExe = exe
@@ -113,7 +113,7 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 		if missing.Failure != nil {
 			fmt.Fprintln(os.Stderr, missing.Failure)
 		}
-		printNote(os.Stderr, "%s does not solve the exercise yet: %s. %s learn %d --answer prints an answer.\n",
+		printNote(os.Stderr, "%s does not solve the exercise yet: %s\nTo see a solution, run: %s learn %d --answer\n",
 			file, missing, l.ProgramName(), lesson)
 		return console.ErrReported
 	}

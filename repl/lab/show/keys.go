@@ -18,14 +18,14 @@ import (
 )
 
 // stepHint says which keys --step accepts.
-const stepHint = "Enter, Space or PageDown plays the step that is shown; PageUp shows earlier steps again; Ctrl-C ends the session"
+const stepHint = "Press Enter, Space or PageDown to play a step, PageUp to review, Ctrl-C to quit."
 
 // keyPause separates two presses of a key. Keys that follow each other faster come from a paste, from a key that the
 // user holds down, or from presses while a step was playing. Together they count as one press.
 const keyPause = 50 * time.Millisecond
 
 // errInputEnded means that standard input has ended, so that the user cannot ask for the next step any more.
-var errInputEnded = errors.New("standard input has ended before this step; each step needs an Enter")
+var errInputEnded = errors.New("standard input ended before this step; each step needs one line of input")
 
 // stepByStep returns a writer for the transcript, and a function that waits until the user wants the next step of a
 // session. At a terminal, the user presses a key for each step. Otherwise each line of the input starts a step.
@@ -61,7 +61,7 @@ func (p *presenter) Write(b []byte) (int, error) {
 }
 
 // slideHint stands below a text while the session waits without a command.
-const slideHint = "(Enter goes on)"
+const slideHint = "(press Enter to continue)"
 
 // awaitNextStep waits until the user wants to play the step on the last line of the transcript or, if this line is empty,
 // to read on.
@@ -163,7 +163,7 @@ func readInput(ctx context.Context, f *os.File, wholeLine bool) (text string, er
 		case errors.Is(err, unix.EINTR):
 			continue
 		case err != nil:
-			return "", fmt.Errorf("standard input cannot be read: %w", err)
+			return "", fmt.Errorf("cannot read standard input: %w", err)
 		case n > 0:
 			size, err := f.Read(buf)
 			if err != nil {

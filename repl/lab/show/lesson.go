@@ -64,9 +64,9 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 	switch {
 	case c.Title != "":
 		l.printMarkdown("# " + c.Title)
-		printNote(l.Out, "This lesson starts nodes of its own. Enter shows the next paragraph, or runs the commands that you see.\n\n")
+		printNote(l.Out, "This lesson starts its own nodes. Press Enter to read on or to run the commands shown.\n\n")
 		if l.skippedSteps > 0 {
-			printNote(l.Out, "You stopped at step %d. The steps before it run again.\n\n", l.skippedSteps+1)
+			printNote(l.Out, "You stopped at step %d. Replaying the earlier steps first.\n\n", l.skippedSteps+1)
 		}
 	case c.Command != "":
 		l.startedSteps++
@@ -104,7 +104,7 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 // prints its exercise, and records that.
 func (l *lesson) finish(isComplete bool) (advice string, err error) {
 	if !isComplete {
-		advice = fmt.Sprintf("%s learn %d starts new nodes, and continues at this step.", l.program, l.Number)
+		advice = fmt.Sprintf("To continue from this step with fresh nodes, run: %s learn %d", l.program, l.Number)
 		printNote(l.Out, "%s\n", advice)
 		return advice, nil
 	}
@@ -113,14 +113,14 @@ func (l *lesson) finish(isComplete bool) (advice string, err error) {
 			l.printMarkdown(block)
 		}
 	}
-	advice = fmt.Sprintf("%s learn %d FILE checks your answer to the exercise.", l.program, l.Number)
-	printNote(l.Out, "%s Begin the file like this:\n\n", advice)
+	advice = fmt.Sprintf("To check your answer, run: %s learn %d FILE", l.program, l.Number)
+	printNote(l.Out, "%s\nStart the file like this:\n\n", advice)
 	l.printMarkdown("```\n" + l.Beginning() + "```")
-	printNote(l.Out, "The written lesson, docs/course/%s, also names real systems and papers.\n", l.File)
+	printNote(l.Out, "For real systems and papers, see docs/course/%s.\n", l.File)
 	if !l.isLast {
 		next := fmt.Sprintf("Next lesson: %s learn %d", l.program, l.Number+1)
 		fmt.Fprintln(l.Out, next)
-		advice += " " + next
+		advice += ". " + next
 	}
 	return advice, l.progress.update(l.Number, func(p *lessonProgress) { p.Steps, p.Of, p.Done = 0, 0, true })
 }
@@ -151,7 +151,7 @@ func (l *lesson) ask(ctx context.Context, q *session.Question) error {
 			if n, bad := strconv.Atoi(strings.TrimSpace(typed)); bad != nil || len(q.Choices) == 0 || n >= 1 && n <= len(q.Choices) {
 				return typed, err
 			}
-			printNote(l.Out, "No answer has this number. Type another one, or only Enter to skip the question.\n")
+			printNote(l.Out, "That isn't one of the choices. Try again, or press Enter to skip the question.\n")
 		}
 	}
 	if l.presentation != nil {

@@ -64,10 +64,10 @@ func (d *Demo) Run(ctx context.Context, sig *console.Signals, names []string) er
 			return err
 		}
 		if d.Update && slices.Contains(scripts.Names(), name) {
-			return fmt.Errorf("%s is built into the program, so --update has no file to write; give the path of a session", name)
+			return fmt.Errorf("cannot update the built-in session %s; pass the path of a session file", name)
 		}
 		if asked := script.Ledger; asked != "" && asked != d.Ledger && d.IsSet("ledger") {
-			printNote(os.Stderr, "the nodes of %s keep --ledger %s, because the session asks for it\n", script.Name, asked)
+			printNote(os.Stderr, "%s sets --ledger %s itself, so your --ledger is ignored\n", script.Name, asked)
 		}
 		all = append(all, script)
 	}
@@ -135,7 +135,7 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 			if err := r.Save(script.File); err != nil {
 				return err
 			}
-			fmt.Fprintf(out, "%s: updated lines: %d\n", script.File, r.Updated())
+			fmt.Fprintf(out, "%s: updated %s\n", script.File, repl.Count(r.Updated(), "line"))
 		}
 	}
 	isComplete = !isCutShort
@@ -228,7 +228,7 @@ func (d *Demo) startRecording(title string) (*session.Recording, error) {
 // closeRecording writes the recording, unless that would replace an older one by that of an interrupted run.
 func (d *Demo) closeRecording(r *session.Recording, isComplete, passed bool) error {
 	if _, err := os.Stat(d.RecordPath); err == nil && !isComplete {
-		return errors.New("the run was interrupted, so the older recording stays")
+		return errors.New("kept the previous recording because the run was interrupted")
 	}
 	return r.Close(isComplete && passed)
 }
@@ -242,7 +242,7 @@ func ReadSession(name string) (*session.Script, error) {
 		f, err = os.Open(name)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no file %q, and no built-in session of that name; there are %s",
+		return nil, fmt.Errorf("no file or built-in session named %q; the built-in sessions are %s",
 			name, strings.Join(scripts.Names(), ", "))
 	}
 	if err != nil {

@@ -57,7 +57,7 @@ func (p *progress) read() error {
 		err = json.Unmarshal(text, &p.Lessons)
 	}
 	if err != nil && !missing {
-		return fmt.Errorf("cannot read which lessons you have done: %w; remove %s to begin again", err, p.path)
+		return fmt.Errorf("cannot read your progress: %w; remove %s to start over", err, p.path)
 	}
 	if p.Lessons == nil { // the file is missing, or contains null
 		p.Lessons = make(map[int]lessonProgress)
@@ -84,7 +84,7 @@ func (p *progress) update(lesson int, change func(*lessonProgress)) error {
 		return repl.ReplaceFile(p.path, text, 0o600)
 	}))
 	if err != nil {
-		return fmt.Errorf("cannot save your progress: %w; set XDG_STATE_HOME to a directory that you can write to", err)
+		return fmt.Errorf("cannot save your progress: %w; set XDG_STATE_HOME to a writable directory", err)
 	}
 	return nil
 }

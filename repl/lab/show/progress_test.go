@@ -139,7 +139,7 @@ func TestProgressInAnotherText(t *testing.T) {
 		if err := new(Learn).printLessons(&list, &progress{Lessons: map[int]lessonProgress{1: p}}); err != nil {
 			t.Fatal(err)
 		}
-		if p.stepsIn(of) != 0 || !strings.Contains(list.String(), "begins at its start") {
+		if p.stepsIn(of) != 0 || !strings.Contains(list.String(), "starts over") {
 			t.Errorf("with %+v, the lesson skips %d steps, and the list is\n%s", p, p.stepsIn(of), &list)
 		}
 	}
@@ -178,7 +178,7 @@ func TestLessonEndsWithExercise(t *testing.T) {
 	l.Task = "\nTry this:\n\n    start a\n\n<p>Save it.</p>\n\n"
 	p := new(slides.Presentation)
 	l.connect(&session.Screen{Out: &out}, func() {}, p)
-	const want = "Exercise\n\nTry this:\n\n    start a\n\n learn 1 FILE checks"
+	const want = "Exercise\n\nTry this:\n\n    start a\n\nTo check your answer, run:  learn 1 FILE\n"
 	if _, err := l.finish(true); err != nil || !strings.HasPrefix(out.String(), want) || p.Task != l.Task {
 		t.Errorf("the page gets %q, and the terminal shows %q, want %q (%v)", p.Task, &out, want, err)
 	}

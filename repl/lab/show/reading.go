@@ -17,7 +17,7 @@ import (
 
 const (
 	typingPace  = 400 * time.Millisecond // the value of Screen.Pace for a speed of typing that people can follow
-	readingHint = "Press Enter to skip a pause. --pace 0 leaves out all pauses."
+	readingHint = "Press Enter to skip a pause, or pass --pace 0 to skip them all."
 )
 
 // printNote is Fprintf that wraps lines between words if w is a terminal. A writer other than a file counts as standard output.
@@ -61,7 +61,7 @@ func (d *Demo) suggestCommands() {
 		program = strings.Replace(program, dir+"/", "./", 1)
 	}
 	printNote(os.Stdout, "\nTry next:\n"+
-		"  %[1]s                      starts a node; type this in three terminals\n"+
-		"  %[1]s demo partition --ui  cuts the network, and shows it in your browser\n"+
-		"  %[1]s learn 1              plays the first lesson of a course\n", program)
+		"  %[1]s                      start a node (run this in three terminals)\n"+
+		"  %[1]s demo partition --ui  watch a network partition in your browser\n"+
+		"  %[1]s learn 1              take the first lesson of the course\n", program)
 }

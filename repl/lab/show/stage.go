@@ -64,9 +64,9 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 	running.Go(func() { _ = s.server.Serve(serving) })
 	stopHub := s.runHub(ctx)
 
-	hint := "open the page in a browser; you can read and play the steps there, or in this terminal"
+	hint := "You can follow the lesson in your browser or in this terminal."
 	if awaitBrowser {
-		hint = "the session begins when you open the page"
+		hint = "The session starts when you open the page."
 	}
 	fmt.Fprintln(os.Stderr, "live page", address) // in one piece, so that the terminal recognizes the link
 	printNote(os.Stderr, "%s\n", hint)
@@ -103,7 +103,7 @@ func (s *demoCluster) ExecOn(ctx context.Context, node, typed string) (string, l
 
 // Story returns a scripted session that repeats what has happened in the cluster.
 func (s *demoCluster) Story(ctx context.Context) (string, error) {
-	text, code := "no node runs, and only a node can write the story", lot.Unreachable
+	text, code := "cannot write the story because no nodes are running", lot.Unreachable
 	for _, n := range s.group.Running() {
 		if text, code = s.ExecOn(ctx, n.Name, "story"); code != lot.Unreachable { // otherwise the node is paused
 			break
@@ -125,7 +125,7 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 	command, target, runs := line.Name(), strings.Join(line.Args, " "), !n.Exited()
 	switch {
 	case command == "restart" && target == node && runs:
-		return lot.Refuse(lot.Refused, "%s does not restart itself; type restart %[1]s at another node", node)
+		return lot.Refuse(lot.Refused, `%s does not restart itself; type "restart %[1]s" at another node`, node)
 	case command == "restart" && s.group.Find(target) != nil:
 		return s.change(ctx, line, out, target+" starts again", func(ctx context.Context) error { return s.group.Restart(ctx, target) })
 	case command == "quit" && len(line.Args) == 0 && runs:
@@ -138,19 +138,19 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 		}
 	}
 	if n.Exited() {
-		return repl.DownError{Err: lot.Refuse(lot.Unreachable, "%s does not run; restart %[1]s starts it again", node)}
+		return repl.DownError{Err: lot.Refuse(lot.Unreachable, `%s does not run; "restart %[1]s" starts it again`, node)}
 	}
 	// A command may take minutes, so the call of Exec has no time limit. First make sure that the node answers at all: a
 	// paused node does not.
 	hello, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if _, err := n.Client.WaitsFor(hello); err != nil {
-		return lot.Refuse(lot.Unreachable, "%s does not answer; if it is paused, type resume %[1]s", n.Name)
+		return lot.Refuse(lot.Unreachable, `%s does not answer; if it is paused, type "resume %[1]s"`, n.Name)
 	}
 	err = n.Client.Exec(ctx, line, opt, out, remarks)
 	switch hasNoPage := command == "ui" && errors.Is(err, lot.Refused); { // the node's own advice doesn't apply to a demo
 	case hasNoPage && s.server == nil:
-		return lot.Refuse(lot.Refused, "%s serves no live page; to get one, start parking demo with --ui", node)
+		return lot.Refuse(lot.Refused, `%s serves no live page; to get one, start "parking demo" with --ui`, node)
 	case hasNoPage:
 		return lot.Refuse(lot.Refused, "%s serves no live page of its own; the demo printed the address of its page at the start", node)
 	}

@@ -88,7 +88,7 @@ func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoClust
 			return err
 		}
 		if t.Interactive() {
-			fmt.Printf("\nthis is a prompt on %s; quit ends all nodes\n", n.Name)
+			fmt.Printf("\nYou are now at %s's prompt. Type \"quit\" to stop all nodes.\n", n.Name)
 		}
 		c := console.New(t, console.Node{Name: n.Name, Cluster: process.Cluster, Session: demoSession{n.Client, s}, Connect: s.connect})
 		c.Shell.FallbackDirs = []string{s.group.Dir(), filepath.Dir(script.File)}
@@ -107,10 +107,10 @@ func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoClust
 		cancel()
 	}
 	if d.KeepNodes {
-		fmt.Fprintln(os.Stderr, "no node runs any more")
+		fmt.Fprintln(os.Stderr, "all nodes have stopped")
 	}
 	if d.UI {
-		fmt.Fprintln(os.Stderr, "the live page and its nodes stay until you press Ctrl-C")
+		fmt.Fprintln(os.Stderr, "Press Ctrl-C to stop the live page and its nodes.")
 		<-ctx.Done()
 	}
 	return nil

@@ -35,7 +35,7 @@ func SaveStory(env settings.Env, path, text string) error {
 // WarnOfTiming writes a warning if a story says that timing can decide an outcome.
 func WarnOfTiming(w io.Writer, text string) {
 	if doubts := story.Doubts(text); len(doubts) > 0 {
-		fmt.Fprintf(w, "warning: timing can decide %s, so the story may go another way than your session; "+
-			"see its comments from line %d on\n", repl.Count(len(doubts), "outcome"), doubts[0])
+		fmt.Fprintf(w, "warning: timing can affect %s, so a replay may differ from your session; "+
+			"see the story's comments, starting at line %d\n", repl.Count(len(doubts), "outcome"), doubts[0])
 	}
 }

@@ -213,13 +213,13 @@ func (p *Presentation) Finish(r session.Report, hasNodes bool, advice string) {
 func (p *Presentation) describeEnd(err error, isAborted, hasNodes bool) string {
 	switch {
 	case errors.Is(err, session.ErrCastChanged):
-		return repl.Plain(err) + ". So the lesson stops here."
+		return repl.Plain(err) + ". The lesson can't continue."
 	case isAborted && p.script.IsLesson && !errors.Is(err, context.Canceled):
-		return "The last step did not go as the lesson expects, perhaps because of one of your commands. So the lesson stops here."
+		return "The last step didn't go as expected, perhaps because of a command you typed. The lesson can't continue."
 	case isAborted:
-		return "The session ended before its last step: " + repl.Plain(err)
+		return "The session stopped early: " + repl.Plain(err)
 	case !hasNodes:
-		return "The session is over, and all nodes have stopped."
+		return "The session is over and all nodes have stopped."
 	case p.script.IsLesson:
 		return "The lesson is over. The nodes are still running, so you can try other commands."
 	}

@@ -93,7 +93,7 @@ func TestEndOfLesson(t *testing.T) {
 
 // At the end, the page offers other commands only if a node can answer them.
 func TestEndOfSession(t *testing.T) {
-	for hasNodes, want := range map[bool]string{true: SessionOver, false: "The session is over, and all nodes have stopped."} {
+	for hasNodes, want := range map[bool]string{true: SessionOver, false: "The session is over and all nodes have stopped."} {
 		p := New(&session.Script{}, new(watch.Hub))
 		p.Finish(session.Report{}, hasNodes, "")
 		if p.slide.Outcome != want {
