@@ -15,7 +15,7 @@ var changeCommands = []string{"track_entry", "track_exit", "gate", "set", "rebal
 // checkHasFault checks that an answer to an exercise with a bug causes a fault. None of these bugs shows reliably in a healthy cluster.
 func checkHasFault(_ context.Context, r *run) error {
 	if len(r.stepsSinceFault()) == 0 {
-		return unsolved("it causes no fault, but the bug %s can't show without one", r.exercise.Bug)
+		return unsolved("it never causes a fault, and the bug %s only appears after one", r.exercise.Bug)
 	}
 	return nil
 }
@@ -24,7 +24,7 @@ func checkHasFault(_ context.Context, r *run) error {
 func checkLostPush(ctx context.Context, r *run) error {
 	change := r.lastStep(func(s step) bool { return s.is(changeCommands...) })
 	if change >= 0 && !slices.ContainsFunc(r.steps[:change], func(s step) bool { return s.is("await") }) {
-		return unsolved("line %d changes the lot without first waiting for the replicas to converge; start with await converged",
+		return unsolved(`line %d changes the lot without first waiting for the replicas to converge; add "await converged" before it`,
 			r.steps[change].Line)
 	}
 	return checkHasFault(ctx, r)
@@ -64,7 +64,8 @@ func compareCounters(ctx context.Context, r *run, s session.Step) {
 // checkOvercount checks that a session of lesson 4 has failed because a gate counted too many vehicles, and not too few.
 func checkOvercount(r *run) error {
 	if !r.hasSeenOvercount {
-		return unsolved("it fails with the bug, but gates never shows too many vehicles; let the gate count a vehicle before the partition")
+		return unsolved(`it fails with the bug, but "gates" never shows too many vehicles; ` +
+			"send a vehicle through the gate before the partition")
 	}
 	return nil
 }

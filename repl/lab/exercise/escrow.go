@@ -23,11 +23,11 @@ func checkEscrowStep(ctx context.Context, r *run, s step) error {
 		return unsolved("line %d lets %s in at %s; only LARRY 1 and LARRY 2 may enter at larry, and only GARY 1 and GARY 2 at gary",
 			s.Line, plate, s.Node)
 	case !isPartitioned(s.before):
-		return unsolved("%s enters on line %d, when there is no partition; cut the network between larry and gary in both directions",
+		return unsolved("%s enters on line %d, while there is no partition; first cut the link between larry and gary in both directions",
 			plate, s.Line)
 	}
 	if total := r.ask(ctx, s.Node, "spaces").Get("total").Int(); total > int64(len(share)) {
-		return unsolved("%s may use %d spaces when %s enters on line %d; give each node a share of two spaces first",
+		return unsolved("%s can still use %d spaces when %s enters on line %d; give each node a share of two spaces first",
 			s.Node, total, plate, s.Line)
 	}
 	return nil
@@ -49,11 +49,11 @@ func checkEscrow(ctx context.Context, r *run) error {
 		}
 		if r.lastStep(func(s step) bool { return s.Node == name && s.refusal == lot.Full && isPartitioned(s.before) }) < lastEntry {
 			return unsolved(`during the partition, %s must refuse a third vehicle because its share is used up; `+
-				`write ! %[1]s> gate 1 enter "THIRD"`, name)
+				`add: ! %[1]s> gate 1 enter "THIRD"`, name)
 		}
 	}
 	if r.now.isCut("larry", "gary") || r.now.isCut("gary", "larry") {
-		return unsolved("the network is still broken at the end; repair it with heal")
+		return unsolved(`the network is still cut at the end; repair it with "heal"`)
 	}
 	r.ask(ctx, "larry", "await converged")
 	if spaces := r.ask(ctx, "larry", "spaces"); spaces.Get("total").Int() != 4 || spaces.Get("taken").Int() != 4 {

@@ -13,9 +13,9 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 	case s.endsNode():
 		return unsolved("line %d stops a node, but all three nodes must keep running", s.Line)
 	case s.is("gate") && s.arg(1) == "move" && len(s.before.links) > 0:
-		return unsolved("line %d moves a gate by hand, but the nodes must take over the gates by themselves", s.Line)
+		return unsolved("line %d moves a gate by hand, but the nodes must take over the gates on their own", s.Line)
 	case s.is("partition", "isolate", "pause", "clock", "link") && !isCut:
-		return unsolved("line %d uses the fault %s, but only link A>B cut is allowed",
+		return unsolved(`line %d uses "%s", but the only fault allowed is "link A>B cut"`,
 			s.Line, strings.Join(append([]string{s.Name}, s.Args...), " "))
 	case isCut && (to == "larry" || from == "larry<"):
 		return unsolved("line %d blocks messages to larry, but only messages from larry may be lost", s.Line)
@@ -49,9 +49,9 @@ func checkFalseAlarm(_ context.Context, r *run) error {
 	case !slices.ContainsFunc(r.networksSince(0), isSilenced):
 		return unsolved("larry's messages always reach gary or harry, so larry can refute every suspicion")
 	case !r.hasSeenTakeover:
-		return unsolved("it does not wait until the other nodes have taken over larry's gates; add gary> await gates 2 nodes before heal")
+		return unsolved(`it doesn't wait for the other nodes to take over larry's gates; add "gary> await gates 2 nodes" before "heal"`)
 	case len(r.now.links) > 0:
-		return unsolved("a link is still cut at the end; repair the network with heal")
+		return unsolved(`a link is still cut at the end; repair the network with "heal"`)
 	}
 	return nil
 }

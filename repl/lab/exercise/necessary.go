@@ -28,7 +28,7 @@ func needSharedGate(_ context.Context, r *run) error {
 			return nil
 		}
 	}
-	return unsolved("the bug only shows if two nodes count at the same gate; cut the network, then use that gate on both sides")
+	return unsolved("the bug only appears if two nodes count vehicles at the same gate; cut the network, then use that gate on both sides")
 }
 
 // needExitAfterTwoEntries is the condition for lesson 5. A loaded file may contain any plate.
@@ -40,7 +40,7 @@ func needExitAfterTwoEntries(_ context.Context, r *run) error {
 		}
 		entries[s.entering()]++
 	}
-	return unsolved("the bug only shows if a vehicle enters twice and then leaves")
+	return unsolved("the bug only appears if a vehicle enters twice and then leaves")
 }
 
 // needGateAfterFault is the condition for lesson 7.
@@ -48,7 +48,7 @@ func needGateAfterFault(_ context.Context, r *run) error {
 	if slices.ContainsFunc(r.stepsSinceFault(), step.usesGate) {
 		return nil
 	}
-	return unsolved("the bug only shows if a vehicle tries a gate after the fault; send one through a gate on its former owner")
+	return unsolved("the bug only appears if a gate is used after the fault; send a vehicle through a gate on its former owner")
 }
 
 // needChangeDuringFault is the condition for lesson 10. A node that has been down may be behind even after its restart.
@@ -59,5 +59,5 @@ func needChangeDuringFault(_ context.Context, r *run) error {
 			return nil
 		}
 	}
-	return unsolved("the bug only shows if a node tries to change the lot during a fault; record a vehicle while the fault is active")
+	return unsolved("the bug only appears if a node tries to change the lot during a fault; record a vehicle while the fault is active")
 }

@@ -15,7 +15,7 @@ func checkStaleRead(ctx context.Context, r *run) error {
 	}
 	i := r.lastStep(func(s step) bool { return s.leaving() == plate && s.refusal == "" })
 	if i < 0 {
-		return unsolved("the vehicle %s must come in and leave again, but no step records its exit", plate)
+		return unsolved("the vehicle %s must enter and then leave, but no step records its exit", plate)
 	}
 	exit := r.steps[i]
 	if slices.ContainsFunc(r.networksSince(i), func(n network) bool { return n.pushReaches(exit.Node, "gary") }) {
@@ -26,7 +26,7 @@ func checkStaleRead(ctx context.Context, r *run) error {
 		return err
 	}
 	if !slices.Contains(atGary, plate) {
-		missing := unsolved("gary must list %s at the end, but it does not; gary must get the entry but not the exit", plate)
+		missing := unsolved("gary doesn't list %s at the end; it must receive the entry but not the exit", plate)
 		missing.maybePulled = r.now.dropsPushes(exit.Node, "gary")
 		return missing
 	}
@@ -38,7 +38,7 @@ func checkStaleRead(ctx context.Context, r *run) error {
 	}
 	r.ask(ctx, "larry", "heal")
 	if !r.succeeds(ctx, "gary", "await no vehicle %q", plate) {
-		return unsolved("gary still lists %s after a heal, so its list was not stale; the exit must remove the entry that gary has", plate)
+		return unsolved(`gary still lists %s after "heal", so its list wasn't stale; the exit must remove the entry that gary has`, plate)
 	}
 	return nil
 }
@@ -50,7 +50,7 @@ func checkDetour(ctx context.Context, r *run) error {
 	case err != nil:
 		return err
 	case !r.now.isCut("larry", "gary"):
-		return unsolved("larry can still send messages to gary at the end; cut this link")
+		return unsolved("larry can still send messages to gary at the end; cut that link")
 	case len(r.now.started) > enoughNodes:
 		return unsolved("it starts %d nodes, but you can do it with fewer", len(r.now.started))
 	}
@@ -68,7 +68,7 @@ func checkLostEntry(ctx context.Context, r *run) error {
 	if err := r.requireRunning("gary"); err != nil {
 		return err
 	}
-	var missing error = unsolved("larry never answers track_entry with ok")
+	var missing error = unsolved(`larry never answers "ok" to a "track_entry"`)
 	for i, s := range r.steps {
 		if s.is("track_entry") && s.Node == "larry" && missing != nil {
 			missing = checkIsLost(ctx, r, i)
@@ -79,7 +79,7 @@ func checkLostEntry(ctx context.Context, r *run) error {
 	}
 	r.ask(ctx, "gary", "await converged")
 	if verdict := r.ask(ctx, "gary", "verdict"); verdict.Get("outcome").String() != "kept" {
-		return unsolved("verdict must say kept at the end, but it says %s",
+		return unsolved(`"verdict" must report "kept" at the end, but it says: %s`,
 			cmp.Or(verdict.Get("outcome").String(), verdict.Get("error").String()))
 	}
 	return nil
@@ -103,7 +103,7 @@ func checkIsLost(ctx context.Context, r *run, i int) error {
 			return err
 		}
 		if slices.Contains(plates, plate) {
-			missing := unsolved("no node may list %s at the end, but %s does", plate, name)
+			missing := unsolved("%s must be gone from every node at the end, but %s still lists it", plate, name)
 			missing.maybePulled = entry.before.dropsPushes("larry", name)
 			return missing
 		}

@@ -132,7 +132,7 @@ func (r *run) updateNetwork(ctx context.Context, s step) {
 // ask types a command at a running node, and returns the answer as JSON. If the node is paused, it runs the command first
 // and then goes on, as in a session.
 func (r *run) ask(ctx context.Context, node, format string, args ...any) gjson.Result {
-	ctx, cancel := repl.WithTimeLimit(ctx, "a step", r.options.Step)
+	ctx, cancel := repl.WithTimeLimit(ctx, "the step", r.options.Step)
 	defer cancel()
 	if r.now.paused[node] {
 		defer delete(r.now.paused, node)
@@ -155,7 +155,7 @@ func (r *run) succeeds(ctx context.Context, node, format string, args ...any) bo
 func (r *run) plates(ctx context.Context, node string) (all []string, err error) {
 	list := r.ask(ctx, node, "read")
 	if refusal := list.Get("error"); refusal.Exists() {
-		return nil, unsolved("%s must answer read at the end, but it says: %s", node, refusal)
+		return nil, unsolved(`"read" must work on %s at the end, but it says: %s`, node, refusal)
 	}
 	for _, p := range list.Get("vehicles.#.plate").Array() {
 		all = append(all, p.String())
@@ -167,7 +167,7 @@ func (r *run) plates(ctx context.Context, node string) (all []string, err error)
 func (r *run) requireRunning(names ...string) error {
 	for _, name := range names {
 		if !r.now.runs(name) {
-			return unsolved("a node called %s must be running at the end", name)
+			return unsolved("a node named %s must be running at the end", name)
 		}
 	}
 	return nil
@@ -177,7 +177,7 @@ func (r *run) requireRunning(names ...string) error {
 // be sorted.
 func (r *run) requireOnly(names ...string) error {
 	if started := r.now.allNodes(); !slices.Equal(started, names) {
-		return unsolved("it must start exactly the nodes %s, but it starts %s", strings.Join(names, " "), strings.Join(started, " "))
+		return unsolved("it must start exactly these nodes: %s (it starts %s)", strings.Join(names, ", "), strings.Join(started, ", "))
 	}
 	return r.requireRunning(names...)
 }

@@ -29,7 +29,7 @@ func TestLessonStopsAfterKill(t *testing.T) {
 		p.want("larry> kill-node gary", "ok ")
 		p.await("the end of gary", func(e reported) bool { return e.Node == "gary" && e.Turn == watch.TurnDied })
 		last, slides := p.goOn()
-		if slides != 1 || !last.IsAborted || last.Text != "" || !strings.HasPrefix(last.Outcome, "gary has ended, but the lesson needs it") {
+		if slides != 1 || !last.IsAborted || last.Text != "" || !strings.HasPrefix(last.Outcome, "gary was stopped, but the lesson needs it") {
 			p.t.Errorf("after %d slides, the lesson ends with %+v", slides, last)
 		}
 	})

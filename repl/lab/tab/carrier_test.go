@@ -83,7 +83,7 @@ func TestHeldAndLostRequests(t *testing.T) {
 					t.Fatalf("the message %+v has arrived: %+v", m, changes)
 				}
 				p.inputs <- Input{Kind: "release", Messages: []int{m.ID}} // has no effect on a lost message
-				p.awaitMessage("larry", "gary", "the answer of the gate")
+				p.awaitMessage("larry", "gary", "the gate's answer")
 				if r := p.await("the answer", func(e reported) bool { return e.Number == 100 }); !r.OK || len(p.arrivals(m)) != 1 {
 					t.Errorf("the answer is %+v, after the arrivals %+v", r, p.arrivals(m))
 				}
@@ -95,7 +95,7 @@ func TestHeldAndLostRequests(t *testing.T) {
 func TestMessagesOfRaft(t *testing.T) {
 	inTab(t, Setup{Ledger: "raft"}, func(p *page) {
 		p.want("harry> track_entry A 1", "ok")
-		p.awaitMessage("harry", "larry", "a request for the log")
+		p.awaitMessage("harry", "larry", "a proposed log entry")
 		p.awaitMessage("larry", "gary", "entries of the log")
 		p.awaitMessage("larry", "gary", "a heartbeat")
 		p.want("harry> await converged", "ok")

@@ -53,7 +53,7 @@ func (t *Tab) judge(failure error) {
 			s.Text = fmt.Sprintf("<p>Every step worked. But the session must also fail with the bug <code>%s</code>, "+
 				"which a browser can't test. Save it as <code>my.park</code> in a clone of parking and run "+
 				"<code>go run ./cmd/parking learn %d my.park</code>.</p>", bug, l.Number)
-			s.Outcome = "Your session is not fully checked."
+			s.Outcome = "Your session has only been partly checked."
 		default:
 			s.Outcome = "Your session solves the exercise."
 		}
@@ -61,7 +61,7 @@ func (t *Tab) judge(failure error) {
 }
 
 // pauseNote explains why a session with the command pause may give other answers in a tab.
-const pauseNote = "(A browser tab can't freeze a node, so here pause only cuts it off and the node keeps running.)"
+const pauseNote = "(A browser tab can't freeze a node, so here <code>pause</code> only cuts it off and the node keeps running.)"
 
 // describeFailure returns a text in HTML that explains why a session does not solve the exercise.
 func describeFailure(failure error, answer string) string {
@@ -69,7 +69,7 @@ func describeFailure(failure error, answer string) string {
 	if missing, ok := errors.AsType[*exercise.Unsolved](failure); ok && missing.Failure != nil {
 		text += "<pre>" + html.EscapeString(missing.Failure.Error()) + "</pre>"
 		if strings.Contains(answer, "> pause ") {
-			text += "<p>" + pauseNote + " <code>parking learn</code> in a terminal may accept your session.</p>"
+			text += "<p>" + pauseNote + " Your session may still pass if you run <code>parking learn</code> in a terminal.</p>"
 		}
 	}
 	return text

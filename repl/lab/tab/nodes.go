@@ -88,7 +88,7 @@ func (p *process) runs() bool { return p.life.Err() == nil }
 func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) (err error) {
 	if line.Name() == "cookie" && len(line.Args) > 0 {
 		return lot.Refuse(lot.Refused,
-			"the nodes in a browser tab keep their cookie; parking demo cookie shows how real processes change it")
+			`the nodes in a browser tab keep their cookie; "parking demo cookie" shows how real processes change it`)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -98,7 +98,7 @@ func (p *process) Exec(ctx context.Context, line repl.CommandLine, opt repl.Opti
 	}
 	switch {
 	case !p.runs():
-		return lot.Refuse(lot.Unreachable, "%s does not run; restart %[1]s starts it again", p.node.Name())
+		return lot.Refuse(lot.Unreachable, `%s does not run; "restart %[1]s" starts it again`, p.node.Name())
 	case errors.Is(err, repl.ErrDie):
 		time.AfterFunc(time.Millisecond, p.kill) // so that the page gets the event about this command
 	}
@@ -118,8 +118,8 @@ func parseFlags(cfg *node.Config, flags []string) (data string, err error) {
 	f.StringVar((*string)(&cfg.Profile), "profile", string(cfg.Profile), "")
 	f.BoolVar(&cfg.NoFaults, "no-faults", false, "")
 	if f.Parse(flags) != nil || f.NArg() > 0 {
-		return "", fmt.Errorf("a node in a browser tab cannot use %q; "+
-			"it takes --ledger, --data, --push and --profile with a word, --spaces, --gates and --ack with a number, and --no-faults",
+		return "", fmt.Errorf("invalid flags %q; a node in a browser tab only accepts "+
+			"--ledger KIND, --data DIR, --push LANE, --profile PROFILE, --spaces N, --gates N, --ack N and --no-faults",
 			flags)
 	}
 	return data, nil
@@ -133,11 +133,11 @@ func (n *nodes) launch(name string, flags []string, limit int) (p *process, err 
 	i := slices.IndexFunc(n.latest, func(p *process) bool { return p.node.Name() == name })
 	switch {
 	case i < 0 && len(n.latest) >= limit:
-		return nil, lot.Refuse(lot.Refused, "this page has room for %d nodes, including dead ones; parking lab starts more", limit)
+		return nil, lot.Refuse(lot.Refused, `this page only has room for %d nodes, including dead ones; for more, run "parking lab"`, limit)
 	case i < 0:
 		i = len(n.latest)
 	case n.latest[i].runs():
-		return nil, lot.Refuse(lot.Refused, "%s runs already", name)
+		return nil, lot.Refuse(lot.Refused, "%s is already running", name)
 	}
 	p = &process{flags: flags}
 	cfg := node.DefaultConfig()
@@ -222,7 +222,7 @@ func (n *nodes) Start(ctx context.Context, names, flags []string) error {
 // add starts a node for the user: a dead one with the flags of its last start, or a new one with those of the first node.
 func (n *nodes) add(ctx context.Context, name string) error {
 	if !lot.ValidName(name) {
-		return lot.Refuse(lot.Usage, "start takes the name of one node, of a-z, 0-9 and -, as in: start mary")
+		return lot.Refuse(lot.Usage, `"start" takes one node name (lowercase letters, digits or hyphens), as in "start mary"`)
 	}
 	var flags []string
 	if model := cmp.Or(n.find(name), n.first(func(*process) bool { return true })); model != nil {

@@ -119,7 +119,7 @@ func describeChanges(changes []crdt.Mutation) (c contents) {
 		case crdt.Exit:
 			c = c.or(contents{What: "the exit of " + cmp.Or(string(m.Plate), "a vehicle")}) // its entry has the plate
 		default:
-			c = c.or(contents{What: "a change of a gate or a setting", IsRoutine: true})
+			c = c.or(contents{What: "a change to a gate or setting", IsRoutine: true})
 		}
 	}
 	c.Dots = dots

@@ -131,7 +131,7 @@ var calls = map[string][2]contents{
 	"Hello":  {{What: "a request to join"}, {What: "the answer to its request to join"}},
 	"Digest": {{What: "a request for its digest", IsRoutine: true}, {What: "a digest", IsRoutine: true}},
 	"Pull":   {{What: "a request for missing changes"}, {What: "the missing changes, if any"}},
-	"Pass":   {{What: "a vehicle for a gate"}, {What: "the answer of the gate"}},
+	"Pass":   {{What: "a vehicle for a gate"}, {What: "the gate's answer"}},
 	"Take":   {{What: "a request to run a gate"}, {What: "its claim to the gate"}},
 	"Order":  {{What: "an order for a gate"}, {What: "the answer to the order"}},
 }
@@ -163,7 +163,7 @@ func (s *streamReader) readCalls(side *decrypter, isAnswer bool) (c contents) {
 var raftMessages = map[string]contents{
 	"MsgPreVote": {What: "a request for a pre-vote"}, "MsgPreVoteResp": {What: "a pre-vote"},
 	"MsgVote": {What: "a request for its vote"}, "MsgVoteResp": {What: "a vote"},
-	"MsgProp": {What: "a request for the log"}, "MsgApp": {What: "entries of the log"}, "MsgAppResp": {What: "a confirmation of its log"},
+	"MsgProp": {What: "a proposed log entry"}, "MsgApp": {What: "entries of the log"}, "MsgAppResp": {What: "a confirmation of its log"},
 	"MsgReadIndex": {What: "a request for the commit index"}, "MsgReadIndexResp": {What: "the index of the last committed entry"},
 	"MsgHeartbeat": {What: "a heartbeat", IsRoutine: true}, "MsgHeartbeatResp": {What: "the answer to a heartbeat", IsRoutine: true},
 	"MsgSnap": {What: "a snapshot"}, "MsgTimeoutNow": {What: "a request to take over as leader"},

@@ -92,7 +92,7 @@ func New(s Setup, send func(event []byte)) (t *Tab, err error) {
 	if s.Lesson != 0 {
 		all := session.Lessons()
 		if s.Lesson < 1 || s.Lesson > len(all) {
-			return nil, fmt.Errorf("there is no lesson %d; the lessons have the numbers 1 to %d", s.Lesson, len(all))
+			return nil, fmt.Errorf("unknown lesson %d; choose a number from 1 to %d", s.Lesson, len(all))
 		}
 		t.lesson = all[s.Lesson-1]
 	}
@@ -206,7 +206,7 @@ func (t *Tab) handle(ctx context.Context, in Input) {
 func (t *Tab) measure(ctx context.Context) (session.Figures, error) {
 	running := t.nodes.all((*process).runs)
 	if len(running) == 0 {
-		return nil, lot.Refuse(lot.Unreachable, "no node runs, so none can report the figures; restart a node")
+		return nil, lot.Refuse(lot.Unreachable, "cannot get the figures because no nodes are running; restart one")
 	}
 	figures, err := session.Measure(ctx, running[0])
 	if figures != nil { // the user has not let in the vehicles of the setup
@@ -218,7 +218,7 @@ func (t *Tab) measure(ctx context.Context) (session.Figures, error) {
 // execOn runs a line without a prefix on a node.
 func (t *Tab) execOn(ctx context.Context, name, typed string) (answer string, code lot.Code) {
 	if repl.Parse(typed).Name() == "ui" {
-		return "this page is the live page of these nodes; its menu has a link to this run", lot.Refused
+		return "you are already on the live page; its menu has a link to this run", lot.Refused
 	}
 	return repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 		return t.exec(ctx, name, line, opt, out, remarks)
@@ -242,7 +242,8 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 		err, done = t.nodes.add(ctx, target), target+" has started"
 		p = cmp.Or(p, t.nodes.find(target))
 	case p == nil:
-		return lot.Refuse(lot.Usage, "no node is called %.40s; these run: %s", name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
+		return lot.Refuse(lot.Usage, "no node is called %.40s; running nodes: %s",
+			name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
 	case line.Name() == "restart" && (target == name || !p.runs() || t.nodes.isDead(target)): // also with --no-faults
 		err, done = t.nodes.restart(ctx, target), target+" starts again"
 	case line.Name() == "pause" && len(line.Args) > 0 && line.Args[0] == name && len(others) > 0:

@@ -130,7 +130,7 @@ func TestNodesEndAndStartAgain(t *testing.T) {
 		p.want("larry> await converged", "same on gary harry")
 		p.want("gary> kill-node larry", "larry was killed")
 		p.want("gary> await gates 2 nodes", "ok")
-		p.want("larry> read", "error: larry does not run; restart larry")
+		p.want("larry> read", `error: larry does not run; "restart larry"`)
 		p.want("gary> verdict", "have 1 acknowledged change") // only larry's history has the answer to its user
 		p.want("gary> restart larry", "larry starts again")
 		p.want("gary> larry> read", "ABC 123")
@@ -184,9 +184,9 @@ func TestFurtherNodes(t *testing.T) {
 				p.want("larry> start mary", "mary has started")
 				p.await("the command", func(e reported) bool { return e.Kind == "command" && strings.Contains(e.Answer, "mary has started") })
 				p.want("mary> read", "1 of 4 taken")
-				p.want("larry> start mary", "error: mary runs already")
+				p.want("larry> start mary", "error: mary is already running")
 				for _, line := range []string{"start", "start a b", "start Moe", "start moe --ledger raft"} {
-					p.want("larry> "+line, "error: start takes the name of one node")
+					p.want("larry> "+line, `error: "start" takes one node name`)
 				}
 				p.inputs <- Input{Kind: "command", Number: -1, Node: "larry", Line: "gary> start moe"}
 				time.Sleep(time.Millisecond) // moe is not running yet
@@ -230,9 +230,9 @@ func TestFaults(t *testing.T) {
 		p.want("gary> link larry>gary delay 1s", "ok")
 		p.want("gary> heal", "gary's clock is right")
 		p.want("gary> cookie rotate", "error: keep their cookie")
-		p.want("gary> ui", "error: this page")
+		p.want("gary> ui", "error: already on the live page")
 		p.want("gary> restart moe", `error: "moe" has never run here`)
-		p.want("moe> read", "error: no node is called moe; these run: larry gary harry")
+		p.want("moe> read", "error: no node is called moe; running nodes: larry gary harry")
 	})
 }
 
@@ -261,8 +261,8 @@ func TestExercises(t *testing.T) {
 		"with CR and BOM": {1, "\ufeff" + strings.ReplaceAll(lessons[0].Answer, "\n", "\r\n"), "Your session solves the exercise."},
 		"wrong":           {1, "start larry gary --ledger crdt", "no step records its exit"},
 		"failed step":     {1, "start larry\nlarry> spaces\n   <7>", "expected   &lt;7&gt;"},
-		"no session":      {1, "<b>hello", "my.park:1: no node runs at this line; start &#34;&lt;b&#34;"},
-		"unusable flag":   {1, "start larry gary --bind 0.0.0.0", "a node in a browser tab cannot use"},
+		"no session":      {1, "<b>hello", "my.park:1: no nodes are running at this point; start &#34;&lt;b&#34;"},
+		"unusable flag":   {1, "start larry gary --bind 0.0.0.0", "a node in a browser tab only accepts"},
 		"with a bug":      {7, lessons[6].Answer, "go run ./cmd/parking learn 7 my.park"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -281,8 +281,8 @@ func TestExercises(t *testing.T) {
 
 // What the tab says about an exercise with a bug, depending on whether the answer meets its necessary condition.
 const (
-	notFullyChecked = "Your session is not fully checked."
-	unmetCondition  = "does not solve the exercise yet: the bug only shows if"
+	notFullyChecked = "Your session has only been partly checked."
+	unmetCondition  = "does not solve the exercise yet: the bug only appears if"
 )
 
 // The tab cannot plant a bug, but it still rejects answers that have no chance of exposing it.
@@ -302,7 +302,7 @@ func TestExercisesWithBug(t *testing.T) {
 		first, _, _ := strings.Cut(l.Answer, "\n\n")
 		for name, c := range map[string]struct{ answer, want string }{
 			"given":        {l.Answer, notFullyChecked},
-			"first lines":  {first, "it causes no fault"},
+			"first lines":  {first, "it never causes a fault"},
 			"only a fault": {first + "\nlarry> await converged\n" + cut + heal, unmetCondition},
 			"near miss":    {first + "\n" + nearMisses[l.Number], unmetCondition},
 		} {
@@ -357,7 +357,7 @@ func TestStoredAnswers(t *testing.T) {
 }
 
 func TestUnusableSetup(t *testing.T) {
-	for want, s := range map[string]Setup{"there is no lesson 11": {Lesson: 11}, "there is no lesson -1": {Lesson: -1}, "is not crdt or raft": {Ledger: "paxos"}} {
+	for want, s := range map[string]Setup{"unknown lesson 11": {Lesson: 11}, "unknown lesson -1": {Lesson: -1}, "is not crdt or raft": {Ledger: "paxos"}} {
 		if _, err := New(s, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v gives %v, want %q", s, err, want)
 		}
