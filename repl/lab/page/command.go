@@ -19,7 +19,7 @@ const maxCommand = 64 << 10
 // serveCommand runs a command on the selected node, or on the node in its prefix.
 func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request) {
 	var req struct{ Node, Line string }
-	if !readRequest(w, r, &req, `a command is {"node": NAME, "line": COMMAND} in UTF-8`) {
+	if !readRequest(w, r, &req, `invalid request: expected {"node": NAME, "line": COMMAND} in UTF-8`) {
 		return
 	}
 	reply := repl.ExecFromPage(r.Context(), req.Node, req.Line, s.Cluster().ExecOn)
@@ -31,7 +31,7 @@ func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request) {
 func readRequest(w http.ResponseWriter, r *http.Request, document any, usage string) bool {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxCommand))
 	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
-		writeRefusal(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the command is too long; %d bytes are the limit", maxCommand))
+		writeRefusal(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the command is too long; the limit is %d bytes", maxCommand))
 		return false
 	}
 	if err != nil {

@@ -39,7 +39,7 @@ func writeHeartbeat(w io.Writer) error {
 func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	session := s.Info().Session
 	if shown := r.URL.Query().Get("session"); shown != "" && shown != session {
-		http.Error(w, "this page shows an earlier session; load it again", http.StatusGone)
+		http.Error(w, "this page shows an earlier session; reload it", http.StatusGone)
 		return
 	}
 	select {
@@ -47,7 +47,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 		s.opened.Send()
 		defer func() { s.MarkUsed(); <-s.streams }()
 	default:
-		http.Error(w, fmt.Sprintf("%d pages are open already; close one", maxStreams), http.StatusServiceUnavailable)
+		http.Error(w, fmt.Sprintf("%d pages are already open; close one", maxStreams), http.StatusServiceUnavailable)
 		return
 	}
 	// When the browser reconnects on its own, it sends the number of the last event in a header. When the script of the

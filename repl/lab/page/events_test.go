@@ -81,7 +81,7 @@ func TestSessions(t *testing.T) {
 	if err := stream.Err(); err != nil {
 		t.Errorf("the stream of the former session ends with %v", err)
 	}
-	if r := p.request("GET", "/ui/events?session="+former, ""); r.status != http.StatusGone || !strings.Contains(r.body, "load it again") {
+	if r := p.request("GET", "/ui/events?session="+former, ""); r.status != http.StatusGone || !strings.Contains(r.body, "reload it") {
 		t.Errorf("a page of the former session gets %d %s", r.status, r.body)
 	}
 	now := p.Info().Session

@@ -33,21 +33,21 @@ func (s *Server) requireKey(next http.Handler) http.Handler {
 		h.Set("Connection", "close") // a router can forget an idle connection, and the browser would still use it
 		switch {
 		case !isIPOrLocalhost(r.Host):
-			http.Error(w, "this page refuses host names; open it by the IP address that parking ui prints", http.StatusMisdirectedRequest)
+			http.Error(w, `this page can't be opened by host name; use the address that "parking ui" prints`, http.StatusMisdirectedRequest)
 		case r.URL.Path == loginPath && s.isKey(r.URL.Query().Get("key")):
 			s.logIn(w, r, s.key)
 		case r.URL.Path == loginPath && r.URL.Query().Has("ticket"):
 			s.logInWithTicket(w, r)
 		case !isSameOrigin(r):
-			http.Error(w, "the page takes no requests from other sites; open the address that parking ui prints", http.StatusForbidden)
+			http.Error(w, `requests from other sites are not allowed; open the address that "parking ui" prints`, http.StatusForbidden)
 		case r.URL.Path == "/":
 			http.Redirect(w, r, "/ui/", http.StatusSeeOther)
 		case s.hasKey(r) || s.hasPass(r):
 			next.ServeHTTP(w, r)
 		case s.hasRevokedPass(r):
-			http.Error(w, "somebody has used this browser's ticket again; open the address that parking has printed", http.StatusForbidden)
+			http.Error(w, "this browser's one-time link was used again; open the address that parking printed", http.StatusForbidden)
 		default:
-			http.Error(w, "this page needs its key; open the address that parking ui prints", http.StatusUnauthorized)
+			http.Error(w, `this page needs a key; open the full address that "parking ui" prints`, http.StatusUnauthorized)
 		}
 	})
 }

@@ -22,12 +22,12 @@ func (s *Server) serveNext(w http.ResponseWriter, r *http.Request) {
 		Text   string
 		SkipTo int
 	}
-	if !readRequest(w, r, &req, `a request for the next step is {"slide": NUMBER} in UTF-8`) {
+	if !readRequest(w, r, &req, `invalid request: expected {"slide": NUMBER} in UTF-8`) {
 		return
 	}
 	presenter, ok := s.Cluster().(Presenter)
 	if !ok {
-		writeRefusal(w, http.StatusConflict, "this process plays no session; parking demo does")
+		writeRefusal(w, http.StatusConflict, `no session is playing here; run "parking demo --ui" to play one`)
 		return
 	}
 	if req.SkipTo > 0 {

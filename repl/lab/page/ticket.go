@@ -66,13 +66,13 @@ func (l *ticketList) take(secret string) error {
 	i := slices.IndexFunc(l.tickets, func(t ticket) bool { return isSame(secret, t.secret) })
 	switch {
 	case i < 0:
-		return errors.New("this address is wrong or has expired; open the address that parking has printed")
+		return errors.New("this link is invalid or has expired; open the address that parking printed")
 	case l.tickets[i].state != unused:
 		l.tickets[i].state = revoked
-		return errors.New("somebody has taken this address, which works only once, and has now lost the access; if it was not you, " +
-			"another user of this computer may have run commands on your nodes; open the address that parking has printed")
+		return errors.New("this one-time link was already used, and that access has now been revoked; if it wasn't you, " +
+			"another user of this computer may have run commands on your nodes; open the address that parking printed")
 	case time.Now().After(l.tickets[i].expires):
-		return fmt.Errorf("this address has expired after %v; open the address that parking has printed", ticketLifetime)
+		return fmt.Errorf("this link expired after %v; open the address that parking printed", ticketLifetime)
 	}
 	l.tickets[i].state = taken
 	return nil
@@ -119,7 +119,7 @@ type ticketReply struct {
 
 func (s *Server) serveTicket(w http.ResponseWriter, r *http.Request) {
 	if !s.hasKey(r) {
-		http.Error(w, "a ticket needs the key; open the address that parking has printed", http.StatusForbidden)
+		http.Error(w, "requesting a ticket requires the key; open the address that parking printed", http.StatusForbidden)
 		return
 	}
 	at := netip.AddrPortFrom(s.LocalIP, s.address.Port())
@@ -131,9 +131,9 @@ func (s *Server) logInWithTicket(w http.ResponseWriter, r *http.Request) {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value is refused
 	switch {
 	case !from.Addr().IsLoopback() && from.Addr() != s.LocalIP:
-		http.Error(w, "this address works only from loopback; open the address that parking has printed", http.StatusForbidden)
+		http.Error(w, "this link only works on the computer that runs parking; open the address that parking printed", http.StatusForbidden)
 	case r.Method != http.MethodGet || r.Header.Get("Sec-Purpose")+r.Header.Get("Purpose") != "":
-		http.Error(w, "this address works only once, so it refuses previews and prefetches; open it in a browser", http.StatusForbidden)
+		http.Error(w, "this one-time link can't be previewed or prefetched; open it in a browser", http.StatusForbidden)
 	default:
 		secret := r.URL.Query().Get("ticket")
 		if err := s.tickets.take(secret); err != nil {
@@ -161,15 +161,15 @@ func RequestTicket(ctx context.Context, address string) (string, error) {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: at.Addr().AsSlice()}}
 	answer, err := (&http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}).RoundTrip(r)
 	if err != nil {
-		return "", fmt.Errorf("the page does not answer: %w", err)
+		return "", fmt.Errorf("the page is not responding: %w", err)
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode == http.StatusMethodNotAllowed {
-		return "", errors.New("the node runs an earlier version of parking")
+		return "", errors.New("the node is running an older version of parking")
 	}
 	var reply ticketReply
 	if json.NewDecoder(io.LimitReader(answer.Body, 4096)).Decode(&reply) != nil || !strings.HasPrefix(reply.Address, "http://") {
-		return "", fmt.Errorf("the page answers %s without a ticket", answer.Status)
+		return "", fmt.Errorf("the page returned %s instead of a one-time link", answer.Status)
 	}
 	return reply.Address, nil
 }

@@ -60,12 +60,12 @@ func TestTicketWorksOnceFor30Seconds(t *testing.T) {
 		first, second := p.issue(), p.issue()
 		time.Sleep(30 * time.Second)
 		p.expect("GET", first, "127.0.0.1", 200, "url=/ui/", "Sec-Fetch-Site", "none")
-		p.expect("GET", first, "127.0.0.1", 410, "somebody has taken")
+		p.expect("GET", first, "127.0.0.1", 410, "was already used")
 		time.Sleep(time.Millisecond)
-		p.expect("GET", second, "127.0.0.1", 410, "has expired after 30s")
-		p.expect("GET", second, "127.0.0.1", 410, "has expired after 30s")
+		p.expect("GET", second, "127.0.0.1", 410, "expired after 30s")
+		p.expect("GET", second, "127.0.0.1", 410, "expired after 30s")
 		p.issue()
-		p.expect("GET", first, "127.0.0.1", 410, "somebody has taken") // a slow browser still gets the warning
+		p.expect("GET", first, "127.0.0.1", 410, "was already used") // a slow browser still gets the warning
 	})
 }
 
@@ -123,16 +123,16 @@ func TestRefusedRequestLeavesTicket(t *testing.T) {
 	p := newTicketTest(t, "10.0.0.5:4000")
 	p.server.LocalIP = netip.MustParseAddr("127.0.0.1") // the page listens on all addresses
 	address := p.issue()
-	p.expect("GET", address, "10.0.0.6", 403, "only from loopback", "X-Forwarded-For", "127.0.0.1")
-	p.expect("GET", address, "10.0.0.5", 403, "only from loopback")
+	p.expect("GET", address, "10.0.0.6", 403, "only works on the computer", "X-Forwarded-For", "127.0.0.1")
+	p.expect("GET", address, "10.0.0.5", 403, "only works on the computer")
 	p.expect("HEAD", address, "127.0.0.1", 403, "")
-	p.expect("POST", address, "127.0.0.1", 403, "only once")
+	p.expect("POST", address, "127.0.0.1", 403, "one-time link")
 	p.expect("GET", address, "127.0.0.1", 403, "prefetch", "Sec-Purpose", "prefetch;prerender")
 	p.expect("GET", address, "127.0.0.1", 403, "prefetch", "Purpose", "prefetch")
-	p.expect("GET", strings.Replace(address, "127.0.0.1", "evil.example", 1), "127.0.0.1", 421, "refuses host names")
-	p.expect("GET", strings.Replace(address, "?ticket=", "?key=", 1), "127.0.0.1", 401, "needs its key")
-	p.expect("GET", address+"A", "127.0.0.1", 410, "is wrong")
-	p.expect("GET", "http://127.0.0.1:4000/ui?ticket=", "127.0.0.1", 410, "is wrong")
+	p.expect("GET", strings.Replace(address, "127.0.0.1", "evil.example", 1), "127.0.0.1", 421, "can't be opened by host name")
+	p.expect("GET", strings.Replace(address, "?ticket=", "?key=", 1), "127.0.0.1", 401, "needs a key")
+	p.expect("GET", address+"A", "127.0.0.1", 410, "is invalid")
+	p.expect("GET", "http://127.0.0.1:4000/ui?ticket=", "127.0.0.1", 410, "is invalid")
 	p.expect("GET", address, "::1", 200, "url=/ui/")
 }
 
@@ -143,13 +143,13 @@ func TestTicketOfPageWithoutLoopback(t *testing.T) {
 	if !strings.HasPrefix(address, "http://10.0.0.5:4000/ui?ticket=") {
 		t.Errorf("the address is %s", address)
 	}
-	p.expect("GET", address, "10.0.0.6", 403, "only from loopback")
+	p.expect("GET", address, "10.0.0.6", 403, "only works on the computer")
 	p.expect("GET", address, "10.0.0.5", 200, "url=/ui/")
 }
 
 func TestTicketsNeedKeyAndHaveLimit(t *testing.T) {
 	p := newTicketTest(t, "127.0.0.1:4000")
-	p.expect("POST", "http://127.0.0.1:4000"+ticketPath, "127.0.0.1", 401, "needs its key")
+	p.expect("POST", "http://127.0.0.1:4000"+ticketPath, "127.0.0.1", 401, "needs a key")
 	p.expect("POST", "http://127.0.0.1:4000"+ticketPath, "127.0.0.1", 403, "other sites",
 		"Cookie", "parking-4000=SECRETKEY", "Origin", "http://127.0.0.1:1")
 	oldest, next := p.issue(), p.issue()
@@ -177,7 +177,7 @@ func TestRequestTicket(t *testing.T) {
 		mux.Handle("GET /ui/", s.Config.Handler) // the only route of earlier versions that matches ticketPath
 		s.Config.Handler = mux
 	})
-	if address, err := RequestTicket(t.Context(), earlier.Address()); err == nil || !strings.Contains(err.Error(), "earlier version") {
+	if address, err := RequestTicket(t.Context(), earlier.Address()); err == nil || !strings.Contains(err.Error(), "older version") {
 		t.Errorf("a page without tickets answers %q, %v", address, err)
 	}
 }
