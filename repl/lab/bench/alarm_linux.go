@@ -20,7 +20,7 @@ type alarm struct {
 func newAlarm() (*alarm, error) {
 	fd, err := unix.TimerfdCreate(unix.CLOCK_MONOTONIC, unix.TFD_NONBLOCK|unix.TFD_CLOEXEC)
 	if err != nil {
-		return nil, fmt.Errorf("no timer: %w", err)
+		return nil, fmt.Errorf("cannot create a timer: %w", err)
 	}
 	return &alarm{fd, os.NewFile(uintptr(fd), "timerfd")}, nil
 }

@@ -147,7 +147,7 @@ func (t *trial) generateChanges(ctx, loading context.Context, target *instance) 
 	for wait.For(loading, time.Until(begin.Add(time.Duration(turns)*interval))) && loading.Err() == nil {
 		for _, out := range []bool{false, true} {
 			if _, err := target.recordMovements(ctx, t.prefix, number, vehicles, out); err != nil {
-				return fmt.Errorf("the changes that were to go on: %w", err)
+				return fmt.Errorf("the background load failed: %w", err)
 			}
 		}
 		turns++

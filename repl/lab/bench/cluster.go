@@ -46,7 +46,7 @@ func openCluster(ctx context.Context, cfg *Config, flags []string) (c *cluster, 
 		client, err := attach.Dial(ctx, t.Socket)
 		if err != nil {
 			c.disconnect()
-			return nil, fmt.Errorf("%s does not answer: %w", t.Name, err)
+			return nil, fmt.Errorf("cannot connect to %s: %w", t.Name, err)
 		}
 		c.members = append(c.members, newInstance(client, t.PID, nil))
 	}
@@ -92,7 +92,7 @@ func nodeNames(count int) []string {
 // startNodes starts nodes at the same moment and blocks until they are ready. Unless c.flags say otherwise, the lot has
 // the maximum number of spaces, so that it never becomes full.
 func (c *cluster) startNodes(ctx context.Context, names ...string) error {
-	ctx, cancel := repl.WithTimeLimit(ctx, "a start", clusterTimeout)
+	ctx, cancel := repl.WithTimeLimit(ctx, "startup", clusterTimeout)
 	defer cancel()
 	started, err := c.group.Start(ctx, names, append([]string{"--spaces", fmt.Sprint(lot.MaxSpaces)}, c.flags...))
 	if err != nil {
@@ -118,7 +118,7 @@ func (c *cluster) startAll(ctx context.Context, nodes int) error {
 
 // awaitExit blocks until a node's process has ended, and removes the node from the members.
 func (c *cluster) awaitExit(ctx context.Context, m *instance) error {
-	ctx, cancel := repl.WithTimeLimit(ctx, "the end of a node", clusterTimeout)
+	ctx, cancel := repl.WithTimeLimit(ctx, "waiting for a node to exit", clusterTimeout)
 	defer cancel()
 	c.members = withoutMember(c.members, m)
 	return m.proc.Wait(ctx)
@@ -140,7 +140,7 @@ func (c *cluster) close(ctx context.Context) error {
 		return c.group.Close(now, time.Second)
 	}
 	defer c.disconnect()
-	limited, cancel := repl.WithTimeLimit(ctx, "their removal", clusterTimeout)
+	limited, cancel := repl.WithTimeLimit(ctx, "the cleanup", clusterTimeout)
 	defer cancel()
 	members, silence := c.answeringMembers(limited)
 	err := cmp.Or(c.removeVehicles(limited, members), silence) // a silent member may have entries that no other has
@@ -149,9 +149,10 @@ func (c *cluster) close(ctx context.Context) error {
 	}
 	cause := repl.Plain(err) // not wrapped, because the program prints no error that wraps an interruption
 	if ctx.Err() != nil {
-		cause = "their removal was interrupted"
+		cause = "the cleanup was interrupted"
 	}
-	return fmt.Errorf("vehicles whose plates begin with %s may remain in the lot: %s; read lists them, and track_exit removes them",
+	return fmt.Errorf(`vehicles with plates starting with %s may still be in the lot: %s; `+
+		`list them with "read" and remove them with "track_exit"`,
 		c.prefix, cause)
 }
 
@@ -162,7 +163,7 @@ func (c *cluster) answeringMembers(ctx context.Context) (members []*instance, si
 		if _, err := m.fetchStats(asking); err == nil {
 			members = append(members, m)
 		} else {
-			silence = fmt.Errorf("%s does not answer", m.name)
+			silence = fmt.Errorf("%s is not responding", m.name)
 		}
 		cancel()
 	}

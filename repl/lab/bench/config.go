@@ -70,13 +70,13 @@ func (c *Config) Validate() error {
 		w := findWorkload(name)
 		switch {
 		case w == nil:
-			return fmt.Errorf("there is no workload %.40q; there are %s", name, strings.Join(Names(), ", "))
+			return fmt.Errorf("unknown workload %.40q; choose from %s", name, strings.Join(Names(), ", "))
 		case c.usesRunningCluster() && w.needsOwnCluster:
-			return fmt.Errorf("%s starts and ends nodes, so it cannot measure a running cluster; leave out --attach", name)
+			return fmt.Errorf("%s starts and stops its own nodes, so it can't measure a running cluster; remove --attach", name)
 		case c.usesRunningCluster() && len(c.Targets) < w.minNodes:
-			return fmt.Errorf("%s needs %d nodes of the cluster on this host; %d runs here", name, w.minNodes, len(c.Targets))
+			return fmt.Errorf("%s needs %d of the cluster's nodes on this machine, but found only %d", name, w.minNodes, len(c.Targets))
 		case !c.usesRunningCluster() && slices.Min(c.Nodes) < w.minNodes:
-			return fmt.Errorf("%s needs %d nodes; give --nodes %d or more", name, w.minNodes, w.minNodes)
+			return fmt.Errorf("%s needs %d nodes; pass --nodes %d or more", name, w.minNodes, w.minNodes)
 		}
 	}
 	for _, r := range []struct {
@@ -89,19 +89,19 @@ func (c *Config) Validate() error {
 		{"under-load", c.UnderLoad, 0, 100_000}, {"times", c.Times, 1, 10_000},
 	} {
 		if r.value < r.min || r.value > r.max {
-			return fmt.Errorf("--%s %d is not from %d to %d", r.flag, r.value, r.min, r.max)
+			return fmt.Errorf("invalid --%s %d: expected %d to %d", r.flag, r.value, r.min, r.max)
 		}
 	}
 	switch {
 	case len(c.Versus) > 0 && (len(c.Nodes) > 1 || len(c.Sizes) > 1):
-		return errors.New("--versus takes no lists; give one number for --nodes, and one for --size")
+		return errors.New("--versus can't be combined with a list of --nodes or --size values; pass one number for each")
 	case len(c.Sizes) > 0 && slices.Max(c.Sizes) > maxSize:
-		return fmt.Errorf("--size %d is more than %s", slices.Max(c.Sizes), formatCount(maxSize))
+		return fmt.Errorf("invalid --size %d: the maximum is %s", slices.Max(c.Sizes), formatCount(maxSize))
 	case c.Duration < 10*time.Millisecond || c.entryCount() > maxEntries:
-		return fmt.Errorf("--duration %v at --rate %d is out of range: a run takes at least 10ms, and at most %s entries",
+		return fmt.Errorf("--duration %v at --rate %d is out of range: a run must last at least 10ms and record at most %s entries",
 			c.Duration, c.Rate, formatCount(maxEntries))
 	case c.entryCount() < 1:
-		return errors.New("--duration is over before the first entry; give a longer one, or a higher --rate")
+		return errors.New("--duration is too short for even one entry; increase --duration or --rate")
 	}
 	return nil
 }
@@ -122,25 +122,25 @@ type workload struct {
 
 // workloads has all workloads in the order in which Run measures them.
 var workloads = []workload{
-	{name: "convergence", summary: "time until all nodes show an entry, at a steady rate of entries",
+	{name: "convergence", summary: "time for an entry to reach every node, under steady load",
 		load: "{rate} entries per second for {duration}", minNodes: 2, run: (*trial).convergence},
-	{name: "throughput", summary: "entries per second that all nodes can take",
+	{name: "throughput", summary: "entries per second that the cluster can sustain",
 		load: "{writers} each in batches of {batch} for {duration}", minNodes: 1, run: (*trial).throughput},
-	{name: "requests", summary: "time until a client has its answer, and answers per second",
+	{name: "requests", summary: "client latency and requests per second",
 		load: "{clients}, and then one, for {duration}", minNodes: 1, run: (*trial).requests},
-	{name: "catch-up", summary: "time until a new node has a large lot",
+	{name: "catch-up", summary: "time for a new node to copy a large lot",
 		load: "{changes}", minNodes: 1, size: 100_000, needsOwnCluster: true, run: (*trial).catchUp},
-	{name: "failover", summary: "time until all gates run again after a node was killed or paused, or has left",
+	{name: "failover", summary: "time for gates to recover when a node dies, is paused or leaves",
 		load: "{times}", minNodes: 2, needsOwnCluster: true, run: (*trial).failover},
-	{name: "gates", summary: "time until a gate on another node answers, at a steady rate of vehicles",
+	{name: "gates", summary: "latency of a gate on another node, under steady load",
 		load: "{rate} entries per second for {duration}", minNodes: 2, run: (*trial).remoteGates},
-	{name: "idle", summary: "processor time, memory and bytes of a cluster without work",
+	{name: "idle", summary: "CPU, memory and network use of an idle cluster",
 		load: "for {idle}, after {quiet} without a change", minNodes: 1, size: 10_000, run: (*trial).idle},
-	{name: "freeze", summary: "effect of a paused node on the others, at a steady rate of entries",
+	{name: "freeze", summary: "effect of a paused node on the others, under steady load",
 		load: "{rate} entries per second for {duration}, twice", minNodes: 3, needsOwnCluster: true, optional: true, run: (*trial).freeze},
-	{name: "mend", summary: "time until all nodes agree after a fault was healed",
+	{name: "mend", summary: "time for all nodes to agree after a fault is healed",
 		load: "{times}", minNodes: 2, needsOwnCluster: true, optional: true, run: (*trial).mend},
-	{name: "start", summary: "time until nodes that start at the same moment agree on the gates",
+	{name: "start", summary: "time for nodes that start together to agree on the gates",
 		load: "{times}", minNodes: 2, needsOwnCluster: true, startsAllNodes: true, optional: true, run: (*trial).start},
 }
 

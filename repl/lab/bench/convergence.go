@@ -37,7 +37,7 @@ func (t *trial) disseminate(ctx context.Context, members []*instance, visibleNam
 	shown := make([][]int64, len(members)) // when each member began to show each entry, in Unix nanoseconds; 0: not yet
 	defer t.startTimedProgressBar(t.label+phase, t.cfg.Duration)()
 	defer t.watchCPU()()
-	limited, cancel := repl.WithTimeLimit(ctx, "arriving everywhere", t.cfg.Duration+clusterTimeout)
+	limited, cancel := repl.WithTimeLimit(ctx, "waiting for the entries to reach every node", t.cfg.Duration+clusterTimeout)
 	defer cancel()
 	group, streaming := errgroup.WithContext(limited)
 	var late atomic.Uint32 // entries that a member found too late, when it searched its lot

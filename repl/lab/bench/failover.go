@@ -125,7 +125,7 @@ func (t *trial) measureGates(ctx context.Context, begin time.Time, members []*in
 // awaitEntry records an entry at a node. It tries again if the node cannot reach enough other nodes, or does not know
 // the outcome.
 func (t *trial) awaitEntry(ctx context.Context, m *instance) error {
-	ctx, cancel := repl.WithTimeLimit(ctx, "the answer to an entry", clusterTimeout)
+	ctx, cancel := repl.WithTimeLimit(ctx, "recording an entry", clusterTimeout)
 	defer cancel()
 	line := fmt.Sprintf("track_entry %s 1", formatPlate(t.prefix, t.reservePlates(1)))
 	for {

@@ -61,7 +61,7 @@ func findRoutes(ctx context.Context, members []*instance) (routes []route, err e
 		}
 	}
 	if len(routes) == 0 {
-		return nil, errors.New("no node can send vehicles to a gate of another node")
+		return nil, errors.New("no node has a remote gate to send vehicles to")
 	}
 	return routes, nil
 }

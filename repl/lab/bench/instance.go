@@ -41,9 +41,9 @@ func (m *instance) callError(ctx context.Context, err error) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case m.proc != nil && m.proc.Exited():
-		return m.proc.ExitError("ended by itself")
+		return m.proc.ExitError("exited unexpectedly")
 	case connect.CodeOf(err) == connect.CodeUnimplemented:
-		return fmt.Errorf("%s is a version of parking that cannot be measured; restart it with this one", m.name)
+		return fmt.Errorf("%s is running a version of parking that can't be benchmarked; restart it with this version", m.name)
 	}
 	if c, ok := errors.AsType[*connect.Error](err); ok {
 		err = errors.New(c.Message()) // the method Error would also return the name of the error code

@@ -463,7 +463,7 @@ func TestRunningClusterLosesNode(t *testing.T) {
 	if err := syscall.Kill(victim.PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-ended; err == nil || !strings.Contains(err.Error(), "may remain in the lot: "+victim.Name+" does not answer") {
+	if err := <-ended; err == nil || !strings.Contains(err.Error(), "may still be in the lot: "+victim.Name+" is not responding") {
 		t.Errorf("%s was killed, and the error is %v", victim.Name, err)
 	}
 	if s, err := survivor.fetchStats(t.Context()); err != nil || s.GetTaken() != 3 {

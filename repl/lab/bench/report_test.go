@@ -113,7 +113,7 @@ catch-up   3 nodes, 1k vehicles   median of 2 runs (lowest - highest)   load 0.5
   sent per entry           1 kB   (0.90 - 1.10)
   changes          1k changes/s   (1 - 1)
   note: it rained
-  note: a node runs parking 9
+  note: a node is running parking 9
 `
 	if got := out.String(); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)

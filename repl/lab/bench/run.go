@@ -185,7 +185,7 @@ func (t *trial) checkNodes(ctx context.Context) error {
 		case t.cfg.usesRunningCluster():
 			t.addNote("%s has %d vehicles, and %d were there or recorded here: others use this cluster", s.GetNode(), got, want)
 		default:
-			return fmt.Errorf("%s has %d vehicles, and %d were acknowledged", s.GetNode(), got, want)
+			return fmt.Errorf("%s has %d vehicles, but %d were acknowledged", s.GetNode(), got, want)
 		}
 	}
 	return nil

@@ -43,7 +43,7 @@ func (r *Report) WritePlots(dir string) error {
 // plotLatencies draws a line for each distribution that has enough latencies. On the horizontal axis, 1 means that
 // one in ten latencies is longer, and 2 means one in a hundred.
 func (r *Result) plotLatencies() *chart.Chart {
-	axis := chart.Axis{Label: "share of times that are no slower", Ticks: []chart.Tick{
+	axis := chart.Axis{Label: "percentile", Ticks: []chart.Tick{
 		{At: 0, Label: "0 %"}, {At: math.Log10(2), Label: "50 %"}, {At: 1, Label: "90 %"}, {At: 2, Label: "99 %"},
 		{At: 3, Label: "99.9 %"}, {At: 4, Label: "99.99 %"}, {At: 5, Label: "99.999 %"},
 	}}
@@ -218,7 +218,7 @@ func (r *Report) WriteGrowth(w io.Writer, color bool) error {
 			out += fmt.Sprintf("\n%s   grows as\n%s", styleText(measured.name, text.Bold, color), renderTable(rows))
 		}
 		if saturated > 0 {
-			out += fmt.Sprintf("  note: %d nodes saturated the CPU, so these exponents reflect this computer; lower --rate\n", saturated)
+			out += fmt.Sprintf("  note: %d nodes saturated the CPU, which skews these exponents; lower --rate\n", saturated)
 		}
 	}
 	_, err := io.WriteString(w, out)

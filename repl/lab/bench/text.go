@@ -70,7 +70,7 @@ func (r *Result) text(color bool) string {
 		out += "  note: " + note + "\n"
 	}
 	for _, v := range r.Versions {
-		out += "  note: a node runs " + v + "\n"
+		out += "  note: a node is running " + v + "\n"
 	}
 	return out
 }

@@ -40,7 +40,7 @@ func (t *trial) measureUsage(ctx context.Context, members []*instance) (total, h
 		times, err := osProcess.TimesWithContext(ctx)
 		memory, memoryErr := osProcess.MemoryInfoWithContext(ctx)
 		if err = cmp.Or(err, memoryErr); err != nil {
-			return total, highest, fmt.Errorf("cannot measure the process of %s: %w", m.name, err)
+			return total, highest, fmt.Errorf("cannot measure %s's process: %w", m.name, err)
 		}
 		sent := stats[i].GetPackets() + stats[i].GetGossip() + stats[i].GetStreams()
 		now[m] = resources{float64(sent), times.User + times.System, float64(memory.RSS)}
@@ -131,14 +131,14 @@ func ownCgroup(root fs.FS) string {
 
 // idle measures the CPU time, the traffic and the memory of a cluster without work.
 func (t *trial) idle(ctx context.Context) error {
-	if _, err := awaitStats(ctx, t.members, "coming to rest", func(now []*wire.StatsReply) bool {
+	if _, err := awaitStats(ctx, t.members, "waiting for the cluster to settle", func(now []*wire.StatsReply) bool {
 		return equalDigests(now) && !slices.ContainsFunc(now, func(s *wire.StatsReply) bool {
 			return s.GetLag() > 0 || s.GetQueue() > 0 && len(now) > 1 // a single node never empties its queue
 		})
 	}); err != nil {
 		return err
 	}
-	if err := t.waitWithProgress(ctx, t.label+", coming to rest", t.cfg.Quiet); err != nil {
+	if err := t.waitWithProgress(ctx, t.label+", settling", t.cfg.Quiet); err != nil {
 		return err
 	}
 	if _, _, err := t.measureUsage(ctx, t.members); err != nil {

@@ -59,7 +59,7 @@ func awaitStats(ctx context.Context, members []*instance, activity string, done 
 
 // awaitEqualDigests blocks until all members have the same digest.
 func awaitEqualDigests(ctx context.Context, members []*instance) ([]*wire.StatsReply, error) {
-	return awaitStats(ctx, members, "agreeing on a digest", equalDigests)
+	return awaitStats(ctx, members, "waiting for the replicas to converge", equalDigests)
 }
 
 func equalDigests(stats []*wire.StatsReply) bool {
@@ -68,7 +68,7 @@ func equalDigests(stats []*wire.StatsReply) bool {
 
 // awaitOwners blocks until the members agree on the gates, and returns the time at which they began to agree.
 func awaitOwners(ctx context.Context, members []*instance) (since time.Time, err error) {
-	_, err = awaitStats(ctx, members, "settling who runs the gates", func(now []*wire.StatsReply) (agree bool) {
+	_, err = awaitStats(ctx, members, "waiting for the nodes to agree on the gates", func(now []*wire.StatsReply) (agree bool) {
 		since, agree = sameOwners(now)
 		return agree
 	})
@@ -97,7 +97,7 @@ func sameOwners(stats []*wire.StatsReply) (since time.Time, agree bool) {
 
 // awaitAgreement blocks until all members have the same digest and agree on the gates.
 func (c *cluster) awaitAgreement(ctx context.Context) error {
-	_, err := awaitStats(ctx, c.members, "agreeing on vehicles and gates", func(now []*wire.StatsReply) bool {
+	_, err := awaitStats(ctx, c.members, "waiting for the nodes to agree on vehicles and gates", func(now []*wire.StatsReply) bool {
 		_, agree := sameOwners(now)
 		return agree && equalDigests(now)
 	})
@@ -107,7 +107,7 @@ func (c *cluster) awaitAgreement(ctx context.Context) error {
 // findLeader returns the leader of the Raft group, and waits for an election if necessary. It returns nil if the nodes
 // run without Raft, or if the leader runs on another host.
 func findLeader(ctx context.Context, members []*instance) (*instance, error) {
-	stats, err := awaitStats(ctx, members, "electing a leader", func(now []*wire.StatsReply) bool {
+	stats, err := awaitStats(ctx, members, "waiting for a leader", func(now []*wire.StatsReply) bool {
 		return now[0].GetLedger() != node.RaftLedger ||
 			slices.ContainsFunc(now, func(s *wire.StatsReply) bool { return s.GetLeader() != "" })
 	})
