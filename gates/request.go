@@ -177,7 +177,7 @@ func Refusal(g lot.GateID, err error) error {
 	case errors.Is(err, ErrBusy):
 		return lot.Refuse(lot.Unreachable, "gate %d is busy, and the request timed out; "+phrase.TryAgain, g)
 	case errors.Is(err, ErrCrashed):
-		return lot.Refuse(lot.Unknown, "unknown: gate %d crashed during the request; read shows whether it was done", g)
+		return lot.Refuse(lot.Unknown, `unknown: gate %d crashed during the request; "read" shows whether it was done`, g)
 	}
 	return err
 }

@@ -56,7 +56,7 @@ func AlreadyIn(v Vehicle, now time.Time) error {
 
 // NotInLot returns the [Absent] refusal for an attempted exit of p.
 func NotInLot(p Plate) error {
-	return Refuse(Absent, "%s is not in the lot; read lists the vehicles", p)
+	return Refuse(Absent, `%s is not in the lot; "read" lists the vehicles`, p)
 }
 
 // MaxPlate is the maximum length of a plate, in runes.

@@ -107,7 +107,7 @@ func (n *Node) ExecOn(ctx context.Context, name, line string) (answer string, co
 		case connect.CodeOf(err) == connect.CodeUnimplemented:
 			err = lot.Refuse(lot.Refused, "%s runs a version of parking that takes no commands from a live page", name)
 		case err != nil:
-			err = lot.Refuse(lot.Unreachable, "%s does not answer: %v; members lists the nodes", name, peer.Cause(err))
+			err = lot.Refuse(lot.Unreachable, `%s does not answer: %v; "members" lists the nodes`, name, peer.Cause(err))
 		}
 	}
 	if err != nil {

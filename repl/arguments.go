@@ -3,6 +3,7 @@ package repl
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -31,7 +32,7 @@ func (c *Command) checkArguments(l CommandLine) error {
 	case c.maxArgs < 0 || n <= c.maxArgs:
 		return nil
 	case c.maxArgs == 0:
-		return lot.Refuse(lot.Usage, "too many arguments: %s takes none", c.Name)
+		return lot.Refuse(lot.Usage, `too many arguments: "%s" takes none`, c.Name)
 	case strings.Contains(c.Args+c.More, "PLATE"):
 		return lot.Refuse(lot.Usage, `too many arguments: %s; quote a plate that has blanks, as in "ABC 123"`, c.Usage())
 	}
@@ -57,16 +58,16 @@ func (c *Command) checkOptions(l CommandLine) error {
 			slices.ContainsFunc(own, func(o string) bool { return strings.Fields(o)[0] == word }) {
 			continue
 		}
-		hint := "see help " + c.Name
+		hint := fmt.Sprintf(`see "help %s"`, c.Name)
 		switch {
 		case word == "--help" || word == "-h":
-			hint = "type help " + c.Name
+			hint = fmt.Sprintf(`type "help %s"`, c.Name)
 		case len(own) > 0:
 			hint = "its options are " + strings.Join(own, " and ")
 		case strings.Contains(c.Args, "PLATE"):
 			hint = "quote a plate that begins with a dash"
 		}
-		return lot.Refuse(lot.Usage, "%s has no option %.40s; %s", c.Name, spelling.Printable(word), hint)
+		return lot.Refuse(lot.Usage, `"%s" has no option %.40s; %s`, c.Name, spelling.Printable(word), hint)
 	}
 	return nil
 }

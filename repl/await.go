@@ -37,7 +37,7 @@ var awaitCommand = &Command{
 	Args:    "CONDITION [DURATION]",
 	Help:    "wait for a condition",
 	Example: "await members 3 5s",
-	More: "The conditions are: " + conditionsHelp + ". Without a duration, await gives up after 10s. Put a plate in " +
+	More: "The conditions are: " + conditionsHelp + `. Without a duration, "await" gives up after 10s. Put a plate in ` +
 		"quotes if it looks like a duration.",
 	group:   waitAndRepeat,
 	minArgs: 1,
@@ -108,12 +108,12 @@ func (l CommandLine) splitTimeout() (args []string, timeout time.Duration, err e
 		if n, err := strconv.Atoi(word); err == nil && n > 0 && needed == 1 {
 			hint = fmt.Sprintf(`; to count nodes, type "await converged %s"`, Count(n, "node"))
 		}
-		return nil, 0, lot.Refuse(lot.Usage, "await %s takes a duration such as 5s or 2m after it, not %.40q%s",
+		return nil, 0, lot.Refuse(lot.Usage, `"await %s" takes a duration such as 5s or 2m after it, not %.40q%s`,
 			strings.Join(before, " "), word, hint)
 	case err != nil, last == 1 && needed > 1: // the 0 in "members 0" is a number, not a duration
 		return args, defaultAwaitTimeout, nil
 	case last == 0:
-		return nil, 0, lot.Refuse(lot.Usage, "%s is a duration; write a condition before it, as in await converged %[1]s", word)
+		return nil, 0, lot.Refuse(lot.Usage, `%s is a duration; write a condition before it, as in "await converged %[1]s"`, word)
 	case isPlate:
 		return nil, 0, lot.Refuse(lot.Usage, "%s alone is a duration; quote a plate that looks like one: %q", word, word)
 	case d < 0:

@@ -114,20 +114,20 @@ func findCommand(name string) (*Command, error) {
 		return nil, lot.Refuse(lot.Usage, phrase.UnknownCommand+" %.40s; if it is the prompt of another program, leave it out",
 			spelling.Printable(name))
 	}
-	hint := spelling.DidYouMean(name, names, "help lists the commands")
+	hint := spelling.DidYouMean(name, names, `"help" lists the commands`)
 	if command := commandSynonyms[strings.TrimPrefix(canonical, "parking.")]; command != "" {
 		hint = "did you mean " + command + "?"
 	}
 	return nil, lot.Refuse(lot.Usage, phrase.UnknownCommand+" %.40s; %s", spelling.Printable(name), hint)
 }
 
-// commandSynonyms maps unknown commands that users often try, such as ls, to the command that they probably want.
+// commandSynonyms maps unknown commands that users often try, such as ls, to what they probably want, as the hint puts it.
 var commandSynonyms = map[string]string{
-	"?": "help", "man": "help", "ls": "read", "list": "read", "show": "read", "cars": "read", "vehicles": "read",
-	"ps": "members", "nodes": "members", "add": "track_entry", "park": "track_entry", "remove": "track_exit",
-	"cut": "partition", "start": "parking --sname NAME in another terminal",
-	"enter": "gate 1 enter PLATE", "leave": "gate 1 exit PLATE", "cls": "clear", "bye": "quit", "deltacrdt.read": "read",
-	"gate.enter": "gate 1 enter PLATE", "gate.exit": "gate 1 exit PLATE", "available_spaces": "spaces",
+	"?": `"help"`, "man": `"help"`, "ls": `"read"`, "list": `"read"`, "show": `"read"`, "cars": `"read"`, "vehicles": `"read"`,
+	"ps": `"members"`, "nodes": `"members"`, "add": `"track_entry"`, "park": `"track_entry"`, "remove": `"track_exit"`,
+	"cut": `"partition"`, "start": `"parking --sname NAME" in another terminal`,
+	"enter": `"gate 1 enter PLATE"`, "leave": `"gate 1 exit PLATE"`, "cls": `"clear"`, "bye": `"quit"`, "deltacrdt.read": `"read"`,
+	"gate.enter": `"gate 1 enter PLATE"`, "gate.exit": `"gate 1 exit PLATE"`, "available_spaces": `"spaces"`,
 }
 
 // A call is one execution of a command.
@@ -148,7 +148,7 @@ func (c *call) execute(run func(*call) (answer, error)) error {
 		return err
 	}
 	if run == nil {
-		return lot.Refuse(lot.Usage, "%s works only at a prompt in a terminal", c.Command.Name)
+		return lot.Refuse(lot.Usage, `"%s" works only at a prompt in a terminal`, c.Command.Name)
 	}
 	a, err := run(c)
 	var writeErr error

@@ -17,9 +17,9 @@ var cookieCommand = &Command{
 	Args:    "[rotate [FILE] | accept [FILE]]",
 	Help:    "show or change the cookie",
 	Example: "cookie rotate",
-	More: "rotate gives all nodes a new cookie while they run: a random one, or the one in FILE. Each node writes it " +
+	More: `"rotate" gives all nodes a new cookie while they run: a random one, or the one in FILE. Each node writes it ` +
 		"into its cookie file. If a node got its cookie from a flag or a variable, the answer names this node, because " +
-		"you must change the cookie there yourself. accept is for a node that was away during a rotation: it reads the " +
+		`you must change the cookie there yourself. "accept" is for a node that was away during a rotation: it reads the ` +
 		"new cookie from FILE, or from its own cookie file, and joins again. parking never prints the cookie.",
 	group:         manageNodes,
 	maxArgs:       2,
@@ -65,7 +65,7 @@ func manageCookie(c *call) (answer, error) {
 	verb, text := c.Args[0], ""
 	if !slices.Contains(cookieVerbs, verb) {
 		return answer{}, lot.Refuse(lot.Usage, "unknown cookie command %.40s; %s", spelling.Printable(verb),
-			spelling.DidYouMean(verb, cookieVerbs, "there are cookie, cookie rotate [FILE] and cookie accept [FILE]"))
+			spelling.DidYouMean(verb, cookieVerbs, `there are "cookie", "cookie rotate [FILE]" and "cookie accept [FILE]"`))
 	}
 	if len(c.Args) == 2 {
 		// The new cookie comes from a file and not from the line, because the history stores typed lines.
@@ -147,10 +147,10 @@ func todoAfterRotation(r node.Rotation, n node.Rotated) string {
 	case n.Turned:
 		return n.Why + source
 	case n.Away:
-		return "when it is back: cookie accept FILE at its prompt, or start it with the new cookie" + source
+		return `when it is back: "cookie accept FILE" at its prompt, or start it with the new cookie` + source
 	}
 	return "it switches by itself if it has received the new cookie and returns within ten minutes; " +
-		"otherwise type cookie accept FILE at its prompt, or start it with the new cookie" + source
+		`otherwise type "cookie accept FILE" at its prompt, or start it with the new cookie` + source
 }
 
 func acceptCookie(c *call, text string) (answer, error) {

@@ -13,7 +13,7 @@ var diffCommand = &Command{
 	Args:    "NODE",
 	Help:    "compare with another node",
 	Example: "diff gary",
-	More: "+ marks a change that only this node has, and - a change that only the other node has. diff changes nothing. " +
+	More: `+ marks a change that only this node has, and - a change that only the other node has. "diff" changes nothing. ` +
 		"It also works while a fault separates the two nodes.",
 	group:         compareAndCheck,
 	minArgs:       1,
@@ -50,7 +50,7 @@ func diffReplicas(c *call) (answer, error) {
 	text += describeOmittedChanges(d.Here, "only here") + describeOmittedChanges(d.There, there)
 	switch {
 	case d.Whole:
-		text += c.renderFootnote("The logs do not reach back far enough, so diff has compared the two lots, " +
+		text += c.renderFootnote(`The logs do not reach back far enough, so "diff" has compared the two lots, ` +
 			"and omits vehicles that came and left again.")
 	case d.Here.None() && d.There.None():
 		text += c.renderFootnote("Both nodes have all changes by now.")

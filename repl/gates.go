@@ -16,8 +16,8 @@ var gateCommand = &Command{
 	Args:    "N enter PLATE | N exit PLATE | N crash | N move NODE",
 	Help:    "use a gate on any node",
 	Example: `gate 2 enter "ABC 123"`,
-	More: "enter and exit send a vehicle through the gate. crash makes the gate's process panic, and its node starts it " +
-		"again. move hands the gate over to another node. " + plateRule,
+	More: `"enter" and "exit" send a vehicle through the gate. "crash" makes the gate's process panic, and its node starts it ` +
+		`again. "move" hands the gate over to another node. ` + plateRule,
 	group:   startHere,
 	minArgs: 2,
 	maxArgs: 3,
@@ -59,7 +59,7 @@ func checkGateVerb(g lot.GateID, verb string, rest []string) error {
 		return lot.Refuse(lot.Usage, "unknown gate command %.40s; %s", spelling.Printable(verb),
 			spelling.DidYouMean(verb, []string{"enter", "exit", "crash", "move"}, "a gate can enter, exit, crash or move"))
 	case operand == "" && len(rest) > 0:
-		return lot.Refuse(lot.Usage, "too many arguments: gate %d crash takes no more", g)
+		return lot.Refuse(lot.Usage, `too many arguments: "gate %d crash" takes no more`, g)
 	case operand != "" && len(rest) == 0:
 		return lot.Refuse(lot.Usage, "missing argument: gate %d %s %s", g, verb, operand)
 	}
@@ -96,7 +96,7 @@ var gatesCommand = &Command{
 	Name: "gates",
 	Help: "which node runs which gate",
 	More: "EPOCH grows by one each time another node takes the gate over. IN and OUT count the vehicles that went " +
-		"through the gate, on all nodes. track_entry does not count, because it only names a gate.",
+		`through the gate, on all nodes. "track_entry" does not count, because it only names a gate.`,
 	group:         startHere,
 	run:           showGates,
 	hasLongAnswer: true,

@@ -12,7 +12,7 @@ type group string
 
 // These are the groups. docs/commands.md has the same headings, except for the first, which is for newcomers.
 const (
-	startHere       group = "Start here; help gate explains gate"
+	startHere       group = `Start here; "help gate" explains gate`
 	manageLot       group = "Manage the lot"
 	compareAndCheck group = "Compare and check"
 	manageNodes     group = "Manage nodes and gates"

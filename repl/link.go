@@ -18,7 +18,7 @@ var linkCommand = &Command{
 	Help:    "make a link lossy or late",
 	Example: "link larry>gary drop 30%",
 	More: "A>B is one direction, and A<>B means both. The effects are: " + effectsHelp + ". You can combine them: link " +
-		"larry>gary drop 30% delay 200ms jitter 50ms dup 5%. Several faults on one link add up. They last until heal. " +
+		`larry>gary drop 30% delay 200ms jitter 50ms dup 5%. Several faults on one link add up. They last until "heal". ` +
 		keepHelp,
 	group:     causeFaults,
 	minArgs:   2,
@@ -39,7 +39,7 @@ func injectLinkFault(c *call) (answer, error) {
 		return answer{}, err
 	}
 	if e.DropPushes && c.node.LedgerKind() == node.RaftLedger {
-		return answer{}, lot.Refuse(lot.Usage, "drop pushes needs nodes with --ledger crdt; with raft, use drop 30%% or cut")
+		return answer{}, lot.Refuse(lot.Usage, `"drop pushes" needs nodes with --ledger crdt; with raft, use drop 30%% or cut`)
 	}
 	all := make(map[fault.Link]fault.Effect)
 	for _, l := range links {

@@ -41,7 +41,7 @@ func sendSavedLot(c *call) (answer, error) {
 	switch info, err := os.Stat(path); {
 	case err != nil: // OpenText explains it
 	case info.IsDir():
-		return answer{}, lot.Refuse(lot.Usage, "%q is a directory; name a file that save has written", name)
+		return answer{}, lot.Refuse(lot.Usage, `%q is a directory; name a file that "save" has written`, name)
 	case info.Size() > lotfile.MaxSize:
 		return answer{}, lotfile.TooLarge(name)
 	}
@@ -77,7 +77,7 @@ var loadCommand = &Command{
 	Args:    "FILE",
 	Help:    "bring a saved lot back",
 	Example: "load lot.json",
-	More: "load does not change vehicles that are in the lot already. The others come back with the gate, the node and " +
+	More: `"load" does not change vehicles that are in the lot already. The others come back with the gate, the node and ` +
 		"the time of each entry.",
 	group:         manageLot,
 	minArgs:       1,
@@ -91,7 +91,7 @@ func loadLot(c *call) (answer, error) {
 	packed, isContent := strings.CutPrefix(c.Args[0], fileContentMark)
 	if !isContent {
 		return answer{}, lot.Refuse(lot.Usage,
-			"load reads a file, which only a prompt in a terminal can do; type parking attach %s there", c.node.Name())
+			`"load" reads a file, which only a prompt in a terminal can do; type "parking attach %s" there`, c.node.Name())
 	}
 	unpacker, err := gzip.NewReader(base64.NewDecoder(base64.RawStdEncoding, strings.NewReader(packed)))
 	if err != nil {

@@ -39,7 +39,7 @@ func ExecForPage(exec func(context.Context, CommandLine, Options, io.Writer, io.
 	return func(ctx context.Context, typed string) (answer string, code lot.Code) {
 		line := Parse(typed)
 		if line.ShowsSecret() {
-			return "the answer contains the key of the page; type " + typed + " in a terminal, where no audience sees it", lot.Refused
+			return `the answer contains the key of the page; type "` + typed + `" in a terminal, where no audience sees it`, lot.Refused
 		}
 		var out bytes.Buffer
 		err := exec(ctx, line, Options{Format: Table}, &out, &out)

@@ -102,7 +102,7 @@ func parse(line string) (l CommandLine, err error) {
 		case l.name != "":
 			l.Args, l.offsets, l.quoted = append(l.Args, text), append(l.offsets, at), quoted
 		case text == "":
-			return l, lot.Refuse(lot.Usage, phrase.UnknownCommand+" %s; help lists the commands", line[at:at+n])
+			return l, lot.Refuse(lot.Usage, phrase.UnknownCommand+` %s; "help" lists the commands`, line[at:at+n])
 		default:
 			l.name = text
 		}

@@ -16,7 +16,7 @@ var partitionCommand = &Command{
 	Help:    "cut groups of nodes apart",
 	Example: "partition larry | gary",
 	More: "You can name any number of groups. The nodes that you do not name form one more group. The partition lasts " +
-		"until heal. " + keepHelp,
+		`until "heal". ` + keepHelp,
 	group:     startHere,
 	minArgs:   1,
 	maxArgs:   -1,
@@ -81,7 +81,7 @@ var isolateCommand = &Command{
 	Args:      "NODE",
 	Help:      "cut off one node",
 	Example:   "isolate gary",
-	More:      "The cut lasts until heal. " + keepHelp,
+	More:      `The cut lasts until "heal". ` + keepHelp,
 	group:     causeFaults,
 	minArgs:   1,
 	maxArgs:   1,

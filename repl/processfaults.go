@@ -38,7 +38,7 @@ var restartCommand = &Command{
 	Help:    "restart a node of a lab",
 	Example: "restart gary",
 	More: "If the node still runs, it leaves first. Then it starts again in its pane, with the same flags. For a node " +
-		"that was not started by a lab or a demo, restart prints the command that starts it again.",
+		`that was not started by a lab or a demo, "restart" prints the command that starts it again.`,
 	group:   causeFaults,
 	minArgs: 1,
 	maxArgs: 1,
@@ -85,7 +85,7 @@ var pauseCommand = &Command{
 	Help:    "freeze a node's process",
 	Example: "pause gary 5s",
 	More: "The process stops if it runs on this host. If it runs on another host, it continues, but all its messages get " +
-		"lost. Without a duration, the pause lasts until resume or heal.",
+		`lost. Without a duration, the pause lasts until "resume" or "heal".`,
 	group:   causeFaults,
 	minArgs: 1,
 	maxArgs: 2,
@@ -94,15 +94,15 @@ var pauseCommand = &Command{
 }
 
 func pauseNode(c *call) (answer, error) {
-	name, until := c.Args[0], "until resume "+c.Args[0]
+	name, until := c.Args[0], fmt.Sprintf(`until "resume %s"`, c.Args[0])
 	var d time.Duration
 	if len(c.Args) == 2 {
 		var err error
 		if d, err = parseDuration(c.Args[1]); err != nil {
-			return answer{}, lot.Refuse(lot.Usage, "pause takes a duration such as 5s, not %.40q", c.Args[1])
+			return answer{}, lot.Refuse(lot.Usage, `"pause" takes a duration such as 5s, not %.40q`, c.Args[1])
 		}
 		if d == 0 {
-			return answer{}, lot.Refuse(lot.Usage, "a pause must be longer than 0s; without a duration it lasts until resume %s", name)
+			return answer{}, lot.Refuse(lot.Usage, `a pause must be longer than 0s; without a duration it lasts until "resume %s"`, name)
 		}
 		until = "for " + d.String()
 	}
@@ -114,7 +114,7 @@ func pauseNode(c *call) (answer, error) {
 		return c.answerOK(err, "%s runs on another host: its process goes on, and all its traffic is cut, %s", name, until)
 	}
 	return c.answerOK(err, "%s's process is stopped, %s%s", name, until,
-		c.foregroundHint("; after the pause, type fg in %s's terminal if it shows the shell", name))
+		c.foregroundHint(`; after the pause, type "fg" in %s's terminal if it shows the shell`, name))
 }
 
 // foregroundHint formats a hint for the user of a paused node. When a process stops, its shell takes over the terminal,
@@ -144,14 +144,14 @@ func resumeNode(c *call) (answer, error) {
 		return answer{}, err
 	}
 	return c.answerOK(nil, "%s goes on, %s%s", name, c.describeReturn(name),
-		c.foregroundHint("; type fg in %s's terminal if it shows the shell", name))
+		c.foregroundHint(`; type "fg" in %s's terminal if it shows the shell`, name))
 }
 
 // describeReturn says whether the nodes that a command has resumed are back in the cluster.
 func (c *call) describeReturn(resumed ...string) string {
 	for _, name := range resumed {
 		if !c.isBack(name) {
-			return fmt.Sprintf("but %s does not see %s: check faults, or type cookie accept at %[2]s if it has missed a rotation",
+			return fmt.Sprintf(`but %s does not see %s: check "faults", or type "cookie accept" at %[2]s if it has missed a rotation`,
 				c.node.Name(), name)
 		}
 	}
@@ -186,7 +186,7 @@ func shiftClock(c *call) (answer, error) {
 	name, offset := c.Args[0], c.Args[1]
 	d, err := parseDuration(offset)
 	if err != nil {
-		return answer{}, lot.Refuse(lot.Usage, "clock takes a duration of up to 365 days, such as +5m, -30s or +300d, not %.40q", offset)
+		return answer{}, lot.Refuse(lot.Usage, `"clock" takes a duration of up to 365 days, such as +5m, -30s or +300d, not %.40q`, offset)
 	}
 	err = c.node.SetClock(c.ctx, name, d, "clock "+strings.Join(c.Args, " "))
 	if d == 0 {

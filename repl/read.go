@@ -47,9 +47,9 @@ func parseSelection(args []string) (s selection, err error) {
 		case arg == staleOption && !s.allowStale:
 			s.allowStale = true
 		case hasPlate:
-			return s, lot.Refuse(lot.Usage, `read takes one plate; quote a plate that has blanks, as in "ABC 123"`)
+			return s, lot.Refuse(lot.Usage, `"read" takes one plate; quote a plate that has blanks, as in "ABC 123"`)
 		case arg == limitOption || arg == "":
-			return s, lot.Refuse(lot.Usage, "read takes a plate or a prefix as in ABC*, and --limit N, or nothing")
+			return s, lot.Refuse(lot.Usage, `"read" takes a plate or a prefix as in ABC*, and --limit N, or nothing`)
 		default:
 			hasPlate = true
 			prefix, isPrefix := strings.CutSuffix(arg, "*")
@@ -78,7 +78,7 @@ var readCommand = &Command{
 	Help:    "list this node's vehicles",
 	Example: "read ABC* --limit 20",
 	More: "NODE is the node that recorded the entry. If a vehicle came through a gate, this is the node on which the " +
-		"gate ran. With --ledger raft, read asks a majority first, and --stale shows this node's copy without asking.",
+		`gate ran. With --ledger raft, "read" asks a majority first, and --stale shows this node's copy without asking.`,
 	group:         startHere,
 	maxArgs:       4,
 	suggest:       suggestRead,

@@ -31,7 +31,7 @@ func changeSetting(c *call) (answer, error) {
 	case "gates":
 		change, most = c.node.SetGates, lot.MaxGates
 	case "ack": // the live page has no terminal that could keep it
-		return answer{}, lot.Refuse(lot.Usage, "set ack works only at a prompt in a terminal; or start the node with --ack N")
+		return answer{}, lot.Refuse(lot.Usage, `"set ack" works only at a prompt in a terminal; or start the node with --ack N`)
 	default:
 		return answer{}, unknownSettingError(name)
 	}
@@ -52,7 +52,7 @@ var settingNames = []string{"spaces", "gates", "ack"}
 
 func unknownSettingError(name string) error {
 	return lot.Refuse(lot.Usage, "unknown setting %.40s; %s", spelling.Printable(name),
-		spelling.DidYouMean(name, settingNames, "there are set spaces N, set gates N and set ack N"))
+		spelling.DidYouMean(name, settingNames, `there are "set spaces N", "set gates N" and "set ack N"`))
 }
 
 // setAtTerminal executes the command set. It handles "set ack N" itself, because this changes only the terminal. It
@@ -74,7 +74,7 @@ func setAtTerminal(c *call) (answer, error) {
 	isRaft := status.Ledger == node.RaftLedger
 	if isRaft && n > 0 {
 		return answer{}, lot.Refuse(lot.Usage,
-			"set ack is only for --ledger crdt; with raft, a majority of the nodes confirms each write, so leave it out")
+			`"set ack" is only for --ledger crdt; with raft, a majority of the nodes confirms each write, so leave it out`)
 	}
 	s.Options.Ack = &n
 	switch {

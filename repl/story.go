@@ -3,8 +3,8 @@ package repl
 var storyCommand = &Command{
 	Name: "story",
 	Help: "this session as a script",
-	More: "story prints a scripted session with the commands of all nodes. parking story FILE saves it, and parking demo " +
-		"FILE plays it.",
+	More: `"story" prints a scripted session with the commands of all nodes. "parking story FILE" saves it, and ` +
+		`"parking demo FILE" plays it.`,
 	group:         compareAndCheck,
 	run:           showStory,
 	hasLongAnswer: true,

@@ -14,14 +14,14 @@ var quitCommand = &Command{
 	Name:          "quit",
 	Alias:         "exit",
 	Help:          "end this node; also exit",
-	More:          "Ctrl-D on an empty line does the same. At an attached terminal, quit ends the terminal and not the node.",
+	More:          `Ctrl-D on an empty line does the same. At an attached terminal, "quit" ends the terminal and not the node.`,
 	group:         startHere,
 	runAtTerminal: quit,
 }
 
 func quit(c *call) (answer, error) {
 	if c.shell.origin != nil { // ErrQuit would end the terminal's own node
-		return answer{}, lot.Refuse(lot.Usage, "quit works only at %s's own prompt; from here, %[1]s> kill-node ends it", c.shell.Name)
+		return answer{}, lot.Refuse(lot.Usage, `"quit" works only at %s's own prompt; from here, "%[1]s> kill-node" ends it`, c.shell.Name)
 	}
 	return answer{document: success}, ErrQuit
 }
@@ -79,7 +79,7 @@ func switchOnOff(c *call) (answer, error) {
 	case s.Events != nil:
 		s.Events(on)
 	case on:
-		c.printRemark("note: a session shows events only with parking demo --verbose")
+		c.printRemark(`note: a session shows events only with "parking demo --verbose"`)
 	}
 	return c.answerOK(nil, "%s %s", c.Command.Name, state)
 }

@@ -47,7 +47,7 @@ func (s *Shell) moveTo(ctx context.Context, node string) error {
 	s.Return()
 	s.visit = &visit{s.Name, s.Session, disconnect}
 	s.Session, s.Name = session, node
-	_, err = fmt.Fprintf(s.Remarks, "this prompt is on %s now; quit returns to %s\n", node, s.visit.home)
+	_, err = fmt.Fprintf(s.Remarks, "this prompt is on %s now; \"quit\" returns to %s\n", node, s.visit.home)
 	return err
 }
 

@@ -25,7 +25,7 @@ var watchCommand = &Command{
 	Args:          "[EVERY] COMMAND",
 	Help:          "repeat a command",
 	Example:       "watch 500ms gates",
-	More:          "watch runs the command again and again until Ctrl-C: every 2s, or after another duration.",
+	More:          `"watch" runs the command again and again until Ctrl-C: every 2s, or after another duration.`,
 	group:         waitAndRepeat,
 	minArgs:       1,
 	maxArgs:       -1,
@@ -39,7 +39,7 @@ func repeatCommand(c *call) (answer, error) {
 	if first := c.Args[0]; first != "" && strings.Contains("+-.0123456789", first[:1]) { // the start of a duration
 		var err error
 		if every, err = parseDuration(first); err != nil {
-			return answer{}, lot.Refuse(lot.Usage, "watch takes a duration such as 500ms or 2s, not %.40q", first)
+			return answer{}, lot.Refuse(lot.Usage, `"watch" takes a duration such as 500ms or 2s, not %.40q`, first)
 		}
 		command = c.lineFrom(1)
 	}
@@ -48,11 +48,11 @@ func repeatCommand(c *call) (answer, error) {
 	err := line.Err
 	switch {
 	case line.Command == nil && err == nil: // also a prefix alone, which would move the prompt
-		err = lot.Refuse(lot.Usage, "missing argument: watch needs a command, for example watch 500ms gates")
+		err = lot.Refuse(lot.Usage, `missing argument: "watch" needs a command, for example watch 500ms gates`)
 	case every < minWatchInterval:
 		err = lot.Refuse(lot.Usage, "every %v is too often; %v is the least", every, minWatchInterval)
 	case err == nil && s.watching: // for example, "watch source FILE" can run another "watch" in the file
-		err = lot.Refuse(lot.Usage, "watch watches other commands, for example watch 500ms gates")
+		err = lot.Refuse(lot.Usage, `"watch" watches other commands, for example watch 500ms gates`)
 	}
 	if err != nil {
 		return answer{}, err

@@ -51,7 +51,7 @@ func (l *Ledger) Merge(ms []crdt.Mutation, _ replica.Delivery) error {
 	}
 	if !l.Replica.WaitUntil(ctx, hasAll) {
 		return lot.Refuse(lot.Unknown,
-			"unknown: the gate has sent an answer, but %s has not received the change yet; read shows whether it was done", l.Self.Node)
+			`unknown: the gate has sent an answer, but %s has not received the change yet; "read" shows whether it was done`, l.Self.Node)
 	}
 	return nil
 }

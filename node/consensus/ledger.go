@@ -92,7 +92,7 @@ func (*Ledger) Kind() string { return Name }
 // for a quorum.
 func (*Ledger) Check(r lot.Request) error {
 	if r.Acks > 0 {
-		return lot.Refuse(lot.Usage, "a majority of the nodes confirms each write with --ledger raft; set ack 0")
+		return lot.Refuse(lot.Usage, `a majority of the nodes confirms each write with --ledger raft; "set ack 0"`)
 	}
 	return replica.CheckRequest(r)
 }

@@ -38,7 +38,7 @@ func (l *Ledger) explain(err error) error {
 		if slow := l.explainSlowness(); slow != "" {
 			note = "because " + slow
 		}
-		return lot.Refuse(lot.Unknown, "unknown: no majority has confirmed the request in time, %s; read shows whether it was done", note)
+		return lot.Refuse(lot.Unknown, `unknown: no majority has confirmed the request in time, %s; "read" shows whether it was done`, note)
 	case errors.Is(err, raft.ErrClosed) && l.Journal != nil && l.Journal.Err() != nil:
 		return lot.Refuse(lot.Unreachable, "nothing was changed: %v", l.Journal.Err())
 	case errors.Is(err, raft.ErrClosed):
@@ -107,7 +107,7 @@ func (l *Ledger) explainNoGroup() string {
 			"(with the same --cookie, if any)",
 			join.SuggestName(l.View, stored, foreign...), Name, dataFlag)
 	}
-	return "the nodes are still founding their group; try again in a moment, and type status at the others if this lasts"
+	return `the nodes are still founding their group; try again in a moment, and type "status" at the others if this lasts`
 }
 
 // countVoters classifies the current voters. A joint configuration also needs a quorum of the outgoing voters, so if
@@ -147,7 +147,7 @@ func (l *Ledger) explainNoMajority(s raft.Status) string {
 	case vs.quorumLost():
 		return l.explainLostLogs(vs)
 	case isTooFew && vs.unknown > 0 && vs.informant != "":
-		advice = fmt.Sprintf("it has never met %d of them, so type status at %s to see why", vs.unknown, vs.informant)
+		advice = fmt.Sprintf(`it has never met %d of them, so type "status" at %s to see why`, vs.unknown, vs.informant)
 	case isTooFew && l.explainSlowLink() == "":
 		return fmt.Sprintf("%s sees too few nodes, and changes nothing: %s%s", self, vs.rule(), l.explainMissing(vs))
 	case slow != "":
@@ -155,7 +155,7 @@ func (l *Ledger) explainNoMajority(s raft.Status) string {
 	case len(vs.silent) > 0:
 		advice = fmt.Sprintf("it cannot reach %s, so check the network if this lasts", strings.Join(vs.silent, " or "))
 	case vs.disagrees:
-		advice = fmt.Sprintf("%s lists other voters, so type status there if this lasts", vs.informant)
+		advice = fmt.Sprintf(`%s lists other voters, so type "status" there if this lasts`, vs.informant)
 	}
 	return fmt.Sprintf("%s has no answer from a leader, and changes nothing: %s; %s", self, vs.rule(), advice)
 }
@@ -166,7 +166,7 @@ func (l *Ledger) explainLostLogs(vs voterStatus) string {
 	self := l.Self.Node
 	onDisk := strings.Join(without(vs.ended, vs.inMemory), " and ")
 	text := fmt.Sprintf("this lot cannot go on, because %s ended, and %s; ", strings.Join(vs.ended, " and "), vs.rule())
-	startOver := fmt.Sprintf("read --stale shows the copy of %s, and save FILE keeps it; "+
+	startOver := fmt.Sprintf(`"read --stale" shows the copy of %s, and "save FILE" keeps it; `+
 		"the others can open a new lot after %[1]s quits", self)
 	switch {
 	case vs.voters-len(vs.inMemory) < vs.quorum():
@@ -179,7 +179,7 @@ func (l *Ledger) explainLostLogs(vs voterStatus) string {
 		text += fmt.Sprintf("%s; to keep this lot instead, start %s again with the --data of this lot", startOver, onDisk)
 	default: // a wrong --data is more likely than lost disks
 		text += fmt.Sprintf("start %s again with the --data of this lot; "+
-			"if those directories are lost, save FILE keeps the copy of %s, and nodes with another --data can load it", onDisk, self)
+			`if those directories are lost, "save FILE" keeps the copy of %s, and nodes with another --data can load it`, onDisk, self)
 	}
 	if vs.isDiskUnknown {
 		text += ifInMemory

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"math"
+	"strings"
 
 	"parking/lot/raft"
 	"parking/node/event"
@@ -37,7 +38,7 @@ func (l *Ledger) describeGroup(s raft.Status) news.GroupChanged {
 			Voters:   t.currentNames(s.Voters),
 			Learners: t.currentNames(s.Learners),
 			Waiting:  s.IsWaiting,
-			Problem:  l.explainLostQuorum(s),
+			Problem:  strings.ReplaceAll(l.explainLostQuorum(s), `"`, ""), // pages of all versions add their own quotes
 		},
 		Uncommitted: func() []news.LogEntry { return t.describeEntries(s.Uncommitted()) },
 		Replaced:    func() []news.LogEntry { return t.describeEntries(s.Replaced()) },

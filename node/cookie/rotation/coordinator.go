@@ -221,7 +221,7 @@ func (co *coordinator) stageError(names []string, isText bool) error {
 			strings.Join(textOnly, " "))
 	case len(unreachable) > 0:
 		return lot.Refuse(lot.Unreachable,
-			"%s cannot be reached; nothing was changed; rotate again when members shows it alive and reachable, or failed",
+			`%s cannot be reached; nothing was changed; rotate again when "members" shows it alive and reachable, or failed`,
 			strings.Join(unreachable, " "))
 	}
 	return nil

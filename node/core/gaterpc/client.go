@@ -50,7 +50,7 @@ type Client struct {
 func (c *Client) Ping(ctx context.Context, node string) error {
 	link, ok := c.Links.Link(node)
 	if !ok {
-		return lot.Refuse(lot.Unreachable, "%s is not there; members lists the nodes", node)
+		return lot.Refuse(lot.Unreachable, `%s is not there; "members" lists the nodes`, node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
@@ -125,7 +125,7 @@ func (c *Client) sendOrder(ctx context.Context, node string, req *wire.OrderRequ
 func (c *Client) Take(ctx context.Context, node string, g lot.GateID, reason string) (r lot.Receipt, err error) {
 	link, ok := c.Links.Link(node)
 	if !ok {
-		return r, lot.Refuse(lot.Unreachable, "%s is not there to take gate %d; members lists the nodes", node, g)
+		return r, lot.Refuse(lot.Unreachable, `%s is not there to take gate %d; "members" lists the nodes`, node, g)
 	}
 	ctx, cancel := context.WithTimeout(ctx, gates.CallTimeout)
 	defer cancel()
@@ -169,7 +169,7 @@ func (c *Client) callError(err error, format string, args ...any) error {
 		return fmt.Errorf("%w: %w", gates.ErrUnreached, err)
 	}
 	c.Log.Info("a call was lost", "err", err)
-	return lot.Refuse(lot.Unknown, "unknown: %s and has not answered; read shows whether it was done", fmt.Sprintf(format, args...))
+	return lot.Refuse(lot.Unknown, `unknown: %s and has not answered; "read" shows whether it was done`, fmt.Sprintf(format, args...))
 }
 
 func decodeResult(v *wire.Result) error {

@@ -110,7 +110,7 @@ func (s *Store) AwaitAcks(ctx context.Context, ms []crdt.Mutation, nodes int) er
 	defer cancel()
 	if have := s.pusher.Confirm(ctx, ms, nodes); have < nodes {
 		return lot.Refuse(lot.Unknown,
-			"unknown: it is recorded on %s, but only %d of %d other nodes have confirmed it (ack %[3]d); read shows the lot",
+			`unknown: it is recorded on %s, but only %d of %d other nodes have confirmed it (ack %[3]d); "read" shows the lot`,
 			s.self.Node, have, nodes)
 	}
 	return nil

@@ -32,7 +32,7 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 			_ = c.Back(ctx, name)
 			if a = c.sync(ctx, named(name))[name]; a.isSilent() {
 				return lot.Refuse(lot.Unreachable, "%s was resumed, but does not answer, so it was not killed; "+
-					"if it has missed a cookie rotation, type kill-node at its own prompt", name)
+					`if it has missed a cookie rotation, type "kill-node" at its own prompt`, name)
 			}
 		}
 	}
@@ -56,7 +56,7 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 		return nil // a supervisor may have started the node again at once
 	}
 	return lot.Refuse(lot.Unknown, "unknown: %s was told to die and has not answered; "+
-		"members says whether it is alive, and resume %s continues it if it is paused", name, name)
+		`"members" says whether it is alive, and "resume %s" continues it if it is paused`, name, name)
 }
 
 // answerKill ends this process shortly after its answer.

@@ -103,7 +103,7 @@ func (c *Controller) Inject(ctx context.Context, command string, links map[Link]
 			return nil, lot.Refuse(lot.Usage, "%s: a link has two ends", l)
 		}
 		if e == (Effect{}) {
-			return nil, lot.Refuse(lot.Usage, "%s: that changes nothing; give drop, delay, dup or cut, or heal %s", l, l)
+			return nil, lot.Refuse(lot.Usage, `%s: that changes nothing; give drop, delay, dup or cut, or "heal %s"`, l, l)
 		}
 	}
 	return c.inject(ctx, Fault{What: command, Links: links, Keep: ctx.Value(keepKey{}) != nil}, 0)

@@ -20,7 +20,7 @@ const MaxPause = time.Hour
 // checkPause returns an error unless d is between 0 and MaxPause, in whole milliseconds.
 func checkPause(d time.Duration) error {
 	if d < 0 || d > MaxPause {
-		return lot.Refuse(lot.Range, "pause for %v: a pause lasts up to %v; without a duration, until resume", d, MaxPause)
+		return lot.Refuse(lot.Range, `pause for %v: a pause lasts up to %v; without a duration, until "resume"`, d, MaxPause)
 	}
 	return checkMilliseconds("pause", d)
 }
@@ -38,9 +38,9 @@ func (c *Controller) Pause(ctx context.Context, name string, d time.Duration, co
 	a := c.sync(ctx, named(name))[name]
 	isPaused := func(f Fault) bool { return pausing(name)(f) && (!f.Stops || a.err != nil) } // a newer process may have the name
 	if slices.ContainsFunc(c.knownFaults(), isPaused) {
-		return false, lot.Refuse(lot.Refused, "%s is paused already; resume %[1]s lets it go on", name)
+		return false, lot.Refuse(lot.Refused, `%s is paused already; "resume %[1]s" lets it go on`, name)
 	} else if errors.Is(a.err, errStopped) {
-		return false, lot.Refuse(lot.Refused, "%s's process is stopped already; resume %[1]s lets it go on", name)
+		return false, lot.Refuse(lot.Refused, `%s's process is stopped already; "resume %[1]s" lets it go on`, name)
 	}
 	if err := c.consents(ctx, a); err != nil {
 		return false, err
@@ -140,7 +140,7 @@ func (c *Controller) Resume(ctx context.Context, name string) error {
 	if slices.Contains(silent, name) {
 		return lot.Refuse(lot.Unreachable, "%s does not answer, and no node of its host can resume it", name)
 	}
-	return lot.Refuse(lot.Refused, "%s is not paused; faults lists what is in force", name)
+	return lot.Refuse(lot.Refused, `%s is not paused; "faults" lists what is in force`, name)
 }
 
 // Mend resumes the selected nodes and sets their clocks right. It returns the names of the nodes that were
@@ -238,7 +238,7 @@ func (c *Controller) Back(ctx context.Context, names ...string) error {
 		return slices.Contains(names, l.From) || slices.Contains(names, l.To)
 	})
 	if len(apart) > 0 {
-		return lot.Refuse(lot.Timeout, "resumed, but after %v %s does not see %s; members lists the nodes",
+		return lot.Refuse(lot.Timeout, `resumed, but after %v %s does not see %s; "members" lists the nodes`,
 			healTimeout, apart[0].From, apart[0].To)
 	}
 	return nil

@@ -66,7 +66,7 @@ func (i *Inspector) Diff(ctx context.Context, name string) (diff Difference, err
 		return diff, err
 	}
 	if name == i.cfg.Self {
-		return diff, lot.Refuse(lot.Usage, "%s is this node; name another, members lists them", name)
+		return diff, lot.Refuse(lot.Usage, `%s is this node; name another, "members" lists them`, name)
 	}
 	link := i.cfg.Direct.Link(m)
 	defer link.Close()
@@ -81,7 +81,7 @@ func (i *Inspector) Diff(ctx context.Context, name string) (diff Difference, err
 	if r, ok := errors.AsType[*lot.Refusal](err); ok {
 		return diff, r
 	}
-	return diff, lot.Refuse(lot.Unreachable, "%s cannot be compared: %v; members lists the nodes", name, peer.Cause(err))
+	return diff, lot.Refuse(lot.Unreachable, `%s cannot be compared: %v; "members" lists the nodes`, name, peer.Cause(err))
 }
 
 // compareReplicas compares a replica with peer, the replica of the node called name. The collector named there already

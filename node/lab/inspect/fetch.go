@@ -74,7 +74,7 @@ func fetchReplica(
 		}
 		missing.add(ms)
 		if received += len(ms); received > maxFetched {
-			return lot.Refuse(lot.Refused, "this node lacks too many changes of %s to list them; type await converged first", name)
+			return lot.Refuse(lot.Refused, `this node lacks too many changes of %s to list them; type "await converged" first`, name)
 		}
 		return nil
 	})

@@ -41,7 +41,7 @@ type Arrival struct {
 func (i *Inspector) Spread(ctx context.Context, p lot.Plate) (latest TracedChange, all []Arrival, err error) {
 	if i.cfg.IsRaft {
 		return latest, nil, lot.Refuse(lot.Usage,
-			"spread needs nodes with --ledger crdt; with raft, the leader sends each change to every other node")
+			`"spread" needs nodes with --ledger crdt; with raft, the leader sends each change to every other node`)
 	}
 	a, err := i.Why(ctx, p)
 	if err != nil {

@@ -48,7 +48,7 @@ func (s Lot) Write(w io.Writer, vehicles iter.Seq[lot.Vehicle], limit int) (err 
 	WriteList(out, s, "\n", func(yield func(lot.Vehicle) bool) {
 		for v := range vehicles {
 			if err = checkVehicle(v); err != nil {
-				err = fmt.Errorf("load would refuse %s, because %w; record its exit, and save again", v.Plate, err)
+				err = fmt.Errorf(`"load" would refuse %s, because %w; record its exit, and save again`, v.Plate, err)
 			}
 			if err != nil || out.size > limit || !yield(v) {
 				return
@@ -56,7 +56,7 @@ func (s Lot) Write(w io.Writer, vehicles iter.Seq[lot.Vehicle], limit int) (err 
 		}
 	})
 	if out.size > limit {
-		return fmt.Errorf("the file would be larger than %d MiB, the most that load reads; keep so large a lot with --data", limit>>20)
+		return fmt.Errorf(`the file would be larger than %d MiB, the most that "load" reads; keep so large a lot with --data`, limit>>20)
 	}
 	return err
 }

@@ -31,14 +31,14 @@ var damagedHead = regexp.MustCompile(`(?is)format\PL{1,8}parking\PL?lot|` +
 func describeForeignFile(name string, content []byte) string {
 	switch {
 	case len(bytes.TrimSpace(content)) == 0:
-		return "is empty; load reads only files that save has written"
+		return `is empty; "load" reads only files that "save" has written`
 	case bytes.HasPrefix(bytes.TrimLeft(content, "\x00 \t\r\n"), []byte("{\x00")): // JSON in UTF-16, unlike a spreadsheet
 		return fmt.Sprintf("is not a saved lot: %v", spelling.CheckText(content))
 	case strings.EqualFold(filepath.Ext(name), ".park"):
-		return "is a scripted session; type parking demo FILE in a terminal to play it"
+		return `is a scripted session; type "parking demo FILE" in a terminal to play it`
 	}
-	return "is not a saved lot, which save writes; " +
-		"for a list of vehicles, write a track_entry command for each vehicle into a file, and type source FILE"
+	return `is not a saved lot, which "save" writes; ` +
+		`for a list of vehicles, write a "track_entry" command for each vehicle into a file, and type "source FILE"`
 }
 
 // lineAt returns the number of the line that has the byte text[at].

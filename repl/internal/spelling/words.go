@@ -87,5 +87,8 @@ func DidYouMean(word string, candidates []string, fallback string) string {
 	default:
 		return fallback
 	}
+	if !strings.HasPrefix(best, "-") { // flags stay bare
+		best = `"` + best + `"`
+	}
 	return "did you mean " + best + "?"
 }

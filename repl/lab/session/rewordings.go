@@ -55,6 +55,9 @@ var releases = sync.OnceValue(func() (all []*release) {
 
 // restore translates an answer from the next release's wording into r's.
 func (r *release) restore(answer string) string {
+	if r.version == lastUnquoted {
+		answer = unquoteCommands(answer)
+	}
 	for _, row := range r.rewordings {
 		answer = row.newPhrase.ReplaceAllString(answer, row.oldPhrase)
 	}

@@ -110,7 +110,7 @@ var masks = []mask{
 	newMask(`^( gates +)gap .*`, "$1..."),
 	newMask(`(in \d+ spaces? for) DURATION(?: \(CLOCK_TIME-CLOCK_TIME\))?(?:, (?:since|beginning during|during)( [^,]*).*)?`, "$1 ...$2"),
 	newMask(`(have different states: digest) .*`, "$1 ..."), // the digests decide the order of the nodes
-	newMask(`^(?:   gates, \w+: |     CLOCK_TIME  | verdict --details shows the events behind).*`, ""),
+	newMask(`^(?:   gates, \w+: |     CLOCK_TIME  | "verdict --details" shows the events behind).*`, ""),
 
 	// errors
 	newMask(`( takes?|, for) DURATION`, "$1 ..."),
