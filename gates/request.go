@@ -163,7 +163,7 @@ func (c *Controller) callOwner(ctx context.Context, g lot.GateID, send func(ctx 
 		}
 		switch {
 		case !found:
-			return lot.Refuse(lot.Unreachable, "gate %d runs nowhere just now; "+phrase.TryAgain, g)
+			return lot.Refuse(lot.Unreachable, "gate %d has no owner right now; "+phrase.TryAgain, g)
 		case errors.Is(err, ErrElsewhere):
 			return lot.Refuse(lot.Unreachable, "gate %d is on its way to %s, or just starting there; "+phrase.TryAgain, g, owner.Node)
 		}

@@ -53,5 +53,5 @@ func CheckName(kind, s string) error {
 	if ValidName(s) {
 		return nil
 	}
-	return Refuse(Usage, "the %s %.40q is not 1 to %d of a-z, 0-9 and -", kind, s, MaxName)
+	return Refuse(Usage, "invalid %s %.40q: use 1 to %d lowercase letters, digits or hyphens", kind, s, MaxName)
 }

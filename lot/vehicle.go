@@ -39,7 +39,7 @@ func (s Spaces) CheckAdmit() error {
 	if s.Free() > 0 {
 		return nil
 	}
-	return Refuse(Full, "the lot is full: %d of %d spaces are taken; try again after an exit, or set spaces to more", s.Taken, s.Total)
+	return Refuse(Full, `the lot is full: %d of %d spaces are taken; wait for a vehicle to leave, or add room with "set spaces N"`, s.Taken, s.Total)
 }
 
 // AlreadyIn returns the [Present] refusal for a second entry of v. The message says when v came in, and omits the date
@@ -84,13 +84,13 @@ func CheckPlate(p Plate) error {
 		return nil
 	}
 	if p == "" {
-		return Refuse(Usage, "the plate is empty; it has 1 to %d printable characters", MaxPlate)
+		return Refuse(Usage, "the plate is empty; use 1 to %d printable characters", MaxPlate)
 	}
 	if !utf8.ValidString(string(p)) {
 		return Refuse(Usage, "the plate is not valid UTF-8; it has 1 to %d printable characters", MaxPlate)
 	}
 	if n := utf8.RuneCountInString(string(p)); n > MaxPlate {
-		return Refuse(Usage, "the plate has %d characters; it may have %d at most", n, MaxPlate)
+		return Refuse(Usage, "the plate is too long (%d characters); use at most %d", n, MaxPlate)
 	}
 	for _, r := range string(p) {
 		if !unicode.IsPrint(r) {

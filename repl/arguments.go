@@ -28,15 +28,15 @@ func (c *Command) checkArguments(l CommandLine) error {
 	}
 	switch {
 	case n < c.minArgs:
-		return lot.Refuse(lot.Usage, "missing argument: %s; for example %s", c.Usage(), c.Example)
+		return lot.Refuse(lot.Usage, "missing argument: %s; for example: %s", c.Usage(), c.Example)
 	case c.maxArgs < 0 || n <= c.maxArgs:
 		return nil
 	case c.maxArgs == 0:
 		return lot.Refuse(lot.Usage, `too many arguments: "%s" takes none`, c.Name)
 	case strings.Contains(c.Args+c.More, "PLATE"):
-		return lot.Refuse(lot.Usage, `too many arguments: %s; quote a plate that has blanks, as in "ABC 123"`, c.Usage())
+		return lot.Refuse(lot.Usage, `too many arguments: %s; quote a plate that contains spaces, as in "ABC 123"`, c.Usage())
 	}
-	return lot.Refuse(lot.Usage, "too many arguments: %s; for example %s", c.Usage(), c.Example)
+	return lot.Refuse(lot.Usage, "too many arguments: %s; for example: %s", c.Usage(), c.Example)
 }
 
 // optionPattern matches words such as --all, --all=yes and -a.
@@ -135,7 +135,7 @@ func parseNumber(s, label string) (int, error) {
 		return 0, lot.Refuse(lot.Range, "%.40s is out of range: %s must be much smaller", s, label)
 	}
 	if err != nil {
-		return 0, lot.Refuse(lot.Usage, "%s is a number, not %.40q", label, s)
+		return 0, lot.Refuse(lot.Usage, "%s must be a number, not %.40q", label, s)
 	}
 	return v, nil
 }
@@ -144,7 +144,7 @@ func parseNumber(s, label string) (int, error) {
 func parsePositiveNumber(s, label string) (int, error) {
 	v, err := parseNumber(s, label)
 	if err == nil && v < 1 {
-		err = lot.Refuse(lot.Usage, "%s is 1 or more, not %d", label, v)
+		err = lot.Refuse(lot.Usage, "%s must be 1 or more, not %d", label, v)
 	}
 	return v, err
 }

@@ -73,7 +73,7 @@ func awaitCondition(c *call) (answer, error) {
 			return c.answerWith(object{{"state", text.StripEscape(state)}}, nil, "after %s; %s", took, state)
 		}
 		if mustReport && time.Since(begin) >= awaitReportDelay {
-			line := fmt.Sprintf("not yet: %s; waiting %v at most, Ctrl-C ends", state, timeout)
+			line := fmt.Sprintf("not yet: %s; waiting up to %v (Ctrl-C cancels)", state, timeout)
 			fmt.Fprintln(c.remarks, c.paintDim(Wrap(line, 2, c.Width)))
 			mustReport = false
 		}
@@ -81,7 +81,7 @@ func awaitCondition(c *call) (answer, error) {
 			if c.ctx.Err() != nil {
 				return answer{}, c.ctx.Err()
 			}
-			return answer{}, lot.Refuse(lot.Timeout, "not within %v: %s; %s", timeout, strings.Join(args, " "), state)
+			return answer{}, lot.Refuse(lot.Timeout, "timed out after %v waiting for %s; %s", timeout, strings.Join(args, " "), state)
 		}
 	}
 }
@@ -169,7 +169,7 @@ func (c *call) parseCondition(args []string) (condition, error) {
 		return nil, lot.Refuse(lot.Usage,
 			`unknown condition %.60q; it takes one plate, in quotes if that has blanks, and a duration: await vehicle "ABC 123" 5s`, text)
 	}
-	hint := "there are " + conditionsHelp
+	hint := "expected one of: " + conditionsHelp
 	if names := []string{"converged", "members", "gates", "vehicle"}; !slices.Contains(names, args[0]) {
 		hint = spelling.DidYouMean(args[0], names, hint)
 	}

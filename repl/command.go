@@ -35,7 +35,7 @@ type Command struct {
 }
 
 // plateRule is part of the help of each command that can record a new plate.
-const plateRule = "A plate is 1 to 16 printable characters, in quotes if there are blanks in it."
+const plateRule = "A plate is 1 to 16 printable characters. Quote it if it contains spaces."
 
 // Usage returns the command's name and arguments.
 func (c *Command) Usage() string { return strings.TrimSpace(c.Name + " " + c.Args) }

@@ -87,7 +87,7 @@ func rebalanceGates(c *call) (answer, error) {
 	}
 	moved, err := c.node.Rebalance(c.ctx)
 	if err == nil && moved == 0 {
-		return c.answerOK(nil, "the gates are spread already")
+		return c.answerOK(nil, "the gates are already balanced")
 	}
 	return c.answerOK(err, "%s moved", Count(moved, "gate"))
 }

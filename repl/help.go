@@ -12,7 +12,7 @@ type group string
 
 // These are the groups. docs/commands.md has the same headings, except for the first, which is for newcomers.
 const (
-	startHere       group = `Start here; "help gate" explains gate`
+	startHere       group = `Basics (type "help COMMAND" for more)`
 	manageLot       group = "Manage the lot"
 	compareAndCheck group = "Compare and check"
 	manageNodes     group = "Manage nodes and gates"
@@ -26,7 +26,7 @@ var groups = []group{startHere, manageLot, compareAndCheck, manageNodes, causeFa
 var helpCommand = &Command{
 	Name:          "help",
 	Args:          "[COMMAND]",
-	Help:          "this list, or one command",
+	Help:          "list or explain commands",
 	Example:       "help gate",
 	group:         waitAndRepeat,
 	maxArgs:       1,

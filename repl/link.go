@@ -15,7 +15,7 @@ import (
 var linkCommand = &Command{
 	Name:    "link",
 	Args:    "A>B EFFECT...",
-	Help:    "make a link lossy or late",
+	Help:    "drop or delay messages",
 	Example: "link larry>gary drop 30%",
 	More: "A>B is one direction, and A<>B means both. The effects are: " + effectsHelp + ". You can combine them: link " +
 		`larry>gary drop 30% delay 200ms jitter 50ms dup 5%. Several faults on one link add up. They last until "heal". ` +
@@ -109,7 +109,7 @@ func parseEffect(args []string) (e fault.Effect, err error) {
 		switch {
 		case on == nil && share == nil && delay == nil:
 			return e, lot.Refuse(lot.Usage, "unknown effect %.40s; %s", spelling.Printable(name),
-				spelling.DidYouMean(name, []string{"cut", "drop", "delay", "jitter", "dup"}, "it is one of "+effectsHelp))
+				spelling.DidYouMean(name, []string{"cut", "drop", "delay", "jitter", "dup"}, "expected "+effectsHelp))
 		case given[name]:
 			return e, lot.Refuse(lot.Usage, "%s is given twice; give each effect once", name)
 		case on == nil && i+1 == len(args):

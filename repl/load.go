@@ -75,7 +75,7 @@ func sendSavedLot(c *call) (answer, error) {
 var loadCommand = &Command{
 	Name:    "load",
 	Args:    "FILE",
-	Help:    "bring a saved lot back",
+	Help:    "restore a saved lot",
 	Example: "load lot.json",
 	More: `"load" does not change vehicles that are in the lot already. The others come back with the gate, the node and ` +
 		"the time of each entry.",

@@ -36,7 +36,7 @@ func (c *call) answerEntry(now lot.Spaces, err error) (answer, error) {
 // warnIfOver writes a warning if the lot has more vehicles than spaces.
 func (c *call) warnIfOver(now lot.Spaces) {
 	if now.Over() > 0 {
-		c.printRemark("warning: the lot is over by %d: %s in %s", now.Over(), Count(now.Taken, "vehicle"), Count(now.Total, "space"))
+		c.printRemark("warning: the lot is over capacity by %d: %s in %s", now.Over(), Count(now.Taken, "vehicle"), Count(now.Total, "space"))
 	}
 }
 
@@ -59,7 +59,7 @@ var plateAndGate = regexp.MustCompile(`^(.+),(\d+)$`)
 func trackExit(c *call, p lot.Plate, g lot.GateID) (answer, error) {
 	now, err := c.node.TrackExit(c.ctx, p, g)
 	if m := plateAndGate.FindStringSubmatch(string(p)); m != nil && g == 0 && lot.CodeOf(err) == lot.Absent {
-		err = lot.Refuse(lot.Absent, "%v; for %s at gate %s, put a blank behind the comma", err, m[1], m[2])
+		err = lot.Refuse(lot.Absent, "%v; for %s at gate %s, put a space after the comma", err, m[1], m[2])
 	}
 	return c.answerOK(err, "%s", describeFreeSpaces(now))
 }

@@ -73,7 +73,7 @@ var uiCommand = &Command{
 }
 
 // KeyWarning precedes the address of a live page in a terminal.
-const KeyWarning = "warning: the key in this address controls all nodes; do not project it"
+const KeyWarning = "warning: this link controls every node, so keep it off shared screens"
 
 // showPage answers with the address of this node's live page.
 func showPage(c *call) (answer, error) {

@@ -97,7 +97,7 @@ func parse(line string) (l CommandLine, err error) {
 		case err != nil:
 			return l, err
 		case strings.HasSuffix(line[at:at+n], ";") && beginsCommand(line[at+n:]):
-			return l, lot.Refuse(lot.Usage, "a line holds one command; write what follows the semicolon on a line of its own")
+			return l, lot.Refuse(lot.Usage, "only one command is allowed per line; put the part after the semicolon on its own line")
 		case text == "" && !quoted: // only a comma, a semicolon or invisible characters
 		case l.name != "":
 			l.Args, l.offsets, l.quoted = append(l.Args, text), append(l.offsets, at), quoted

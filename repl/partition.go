@@ -13,7 +13,7 @@ import (
 var partitionCommand = &Command{
 	Name:    "partition",
 	Args:    "NODE... | NODE...",
-	Help:    "cut groups of nodes apart",
+	Help:    "split the network",
 	Example: "partition larry | gary",
 	More: "You can name any number of groups. The nodes that you do not name form one more group. The partition lasts " +
 		`until "heal". ` + keepHelp,
@@ -31,7 +31,7 @@ func partitionNodes(c *call) (answer, error) {
 	for part := range strings.SplitSeq(strings.Join(args, " "), "|") {
 		group := strings.Fields(part)
 		if len(group) == 0 {
-			return answer{}, lot.Refuse(lot.Usage, "a side of the partition is empty; for example partition larry | gary harry")
+			return answer{}, lot.Refuse(lot.Usage, "a side of the partition is empty; for example: partition larry | gary harry")
 		}
 		groups = append(groups, group)
 	}

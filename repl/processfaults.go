@@ -84,8 +84,8 @@ var pauseCommand = &Command{
 	Args:    "NODE [DURATION]",
 	Help:    "freeze a node's process",
 	Example: "pause gary 5s",
-	More: "The process stops if it runs on this host. If it runs on another host, it continues, but all its messages get " +
-		`lost. Without a duration, the pause lasts until "resume" or "heal".`,
+	More: "A node on this host is frozen. A node on another host keeps running, but all its messages are dropped. Without a " +
+		`duration, the pause lasts until you type "resume" or "heal".`,
 	group:   causeFaults,
 	minArgs: 1,
 	maxArgs: 2,
@@ -143,7 +143,7 @@ func resumeNode(c *call) (answer, error) {
 	if err := c.node.Resume(c.ctx, name); err != nil {
 		return answer{}, err
 	}
-	return c.answerOK(nil, "%s goes on, %s%s", name, c.describeReturn(name),
+	return c.answerOK(nil, "%s is running again, %s%s", name, c.describeReturn(name),
 		c.foregroundHint(`; type "fg" in %s's terminal if it shows the shell`, name))
 }
 

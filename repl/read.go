@@ -47,7 +47,7 @@ func parseSelection(args []string) (s selection, err error) {
 		case arg == staleOption && !s.allowStale:
 			s.allowStale = true
 		case hasPlate:
-			return s, lot.Refuse(lot.Usage, `"read" takes one plate; quote a plate that has blanks, as in "ABC 123"`)
+			return s, lot.Refuse(lot.Usage, `"read" takes one plate; quote a plate that contains spaces, as in "ABC 123"`)
 		case arg == limitOption || arg == "":
 			return s, lot.Refuse(lot.Usage, `"read" takes a plate or a prefix as in ABC*, and --limit N, or nothing`)
 		default:

@@ -43,7 +43,7 @@ func changeSetting(c *call) (answer, error) {
 		err = change(c.ctx, v)
 	}
 	if over := c.node.Spaces().Over(); err == nil && over > 0 && name == "spaces" {
-		c.printRemark("warning: the lot is over by %d; nobody is turned out", over)
+		c.printRemark("warning: the lot is over capacity by %d; parked vehicles can stay", over)
 	}
 	return c.answerOK(err, "%s %d, for all nodes", name, v)
 }
@@ -52,7 +52,7 @@ var settingNames = []string{"spaces", "gates", "ack"}
 
 func unknownSettingError(name string) error {
 	return lot.Refuse(lot.Usage, "unknown setting %.40s; %s", spelling.Printable(name),
-		spelling.DidYouMean(name, settingNames, `there are "set spaces N", "set gates N" and "set ack N"`))
+		spelling.DidYouMean(name, settingNames, `try "set spaces N", "set gates N" or "set ack N"`))
 }
 
 // setAtTerminal executes the command set. It handles "set ack N" itself, because this changes only the terminal. It

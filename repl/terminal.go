@@ -11,10 +11,11 @@ import (
 const clearCode = "\x1b[H\x1b[2J"
 
 var quitCommand = &Command{
-	Name:          "quit",
-	Alias:         "exit",
-	Help:          "end this node; also exit",
-	More:          `Ctrl-D on an empty line does the same. At an attached terminal, "quit" ends the terminal and not the node.`,
+	Name:  "quit",
+	Alias: "exit",
+	Help:  "shut down this node",
+	More: `"exit" and Ctrl-D on an empty line do the same. In an attached terminal, "quit" only detaches, and the node keeps ` +
+		"running.",
 	group:         startHere,
 	runAtTerminal: quit,
 }
@@ -57,7 +58,7 @@ var timeCommand = &Command{
 var eventsCommand = &Command{
 	Name:          "events",
 	Args:          "on | off",
-	Help:          "show events, or hide them",
+	Help:          "show or hide events",
 	Example:       "events off",
 	group:         waitAndRepeat,
 	minArgs:       1,
@@ -86,7 +87,7 @@ func switchOnOff(c *call) (answer, error) {
 
 func checkOnOff(l CommandLine) error {
 	if state := l.Args[0]; state != "on" && state != "off" {
-		return lot.Refuse(lot.Usage, "%s is on or off, not %.40s", l.Name(), spelling.Printable(state))
+		return lot.Refuse(lot.Usage, `"%s" is on or off, not %.40s`, l.Name(), spelling.Printable(state))
 	}
 	return nil
 }

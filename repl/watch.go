@@ -25,7 +25,7 @@ var watchCommand = &Command{
 	Args:          "[EVERY] COMMAND",
 	Help:          "repeat a command",
 	Example:       "watch 500ms gates",
-	More:          `"watch" runs the command again and again until Ctrl-C: every 2s, or after another duration.`,
+	More:          "Repeats the command until you press Ctrl-C. The default interval is 2s.",
 	group:         waitAndRepeat,
 	minArgs:       1,
 	maxArgs:       -1,

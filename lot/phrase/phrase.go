@@ -30,7 +30,7 @@ const (
 // reworded like any other answer.
 const (
 	// UnknownNode starts the error for a misspelled node, which the player points out even if the step expects an error.
-	UnknownNode = "no node is called "
+	UnknownNode = "unknown node "
 
 	// StartAnother precedes the shell command for a second Raft node, which the player translates into a step.
 	StartAnother = "start another: "

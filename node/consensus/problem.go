@@ -165,21 +165,21 @@ func (l *Ledger) explainNoMajority(s raft.Status) string {
 func (l *Ledger) explainLostLogs(vs voterStatus) string {
 	self := l.Self.Node
 	onDisk := strings.Join(without(vs.ended, vs.inMemory), " and ")
-	text := fmt.Sprintf("this lot cannot go on, because %s ended, and %s; ", strings.Join(vs.ended, " and "), vs.rule())
-	startOver := fmt.Sprintf(`"read --stale" shows the copy of %s, and "save FILE" keeps it; `+
-		"the others can open a new lot after %[1]s quits", self)
+	text := fmt.Sprintf("this lot has lost its majority: %s exited, and %s; ", strings.Join(vs.ended, " and "), vs.rule())
+	saveCopy := fmt.Sprintf(`type "save FILE" to keep %s's copy`, self)
+	startOver := fmt.Sprintf(`%s ("read --stale" shows it). Then quit %s so that the others can open a new lot`, saveCopy, self)
+	restart := fmt.Sprintf("to recover it, restart %s with this lot's --data", onDisk)
 	switch {
 	case vs.voters-len(vs.inMemory) < vs.quorum():
 		if l.Journal != nil {
-			startOver += ", and " + self + " can join it with another --data"
+			startOver += ", which " + self + " can join with a different --data"
 		}
-		return text + startOver + fmt.Sprintf("; restarting %s does not help: without --data, the log was only in memory; "+
-			"start every node with --data to prevent that", strings.Join(vs.inMemory, " and "))
+		return text + startOver + fmt.Sprintf(". Restarting %s won't help: without --data, the log was only in memory. "+
+			"To prevent this, start every node with --data", strings.Join(vs.inMemory, " and "))
 	case l.Journal == nil:
-		text += fmt.Sprintf("%s; to keep this lot instead, start %s again with the --data of this lot", startOver, onDisk)
+		text += restart + ". Otherwise, " + startOver
 	default: // a wrong --data is more likely than lost disks
-		text += fmt.Sprintf("start %s again with the --data of this lot; "+
-			`if those directories are lost, "save FILE" keeps the copy of %s, and nodes with another --data can load it`, onDisk, self)
+		text += restart + ". If that data is lost, " + saveCopy + ", and load it into nodes with a different --data"
 	}
 	if vs.isDiskUnknown {
 		text += ifInMemory

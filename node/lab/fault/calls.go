@@ -141,7 +141,7 @@ func explain(m cluster.Member, err error) error {
 	case err == nil || isRefusal(err):
 		return err
 	case peer.IsGone(err):
-		return lot.Refuse(lot.Unreachable, `%s is failed; "members" lists the nodes`, m.Name)
+		return lot.Refuse(lot.Unreachable, `%s has failed; "members" lists the nodes`, m.Name)
 	}
-	return lot.Refuse(lot.Unreachable, `%s does not answer; if it is paused, "resume %[1]s" lets it go on`, m.Name)
+	return lot.Refuse(lot.Unreachable, `%s does not answer; if it is paused, type "resume %[1]s"`, m.Name)
 }

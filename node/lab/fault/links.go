@@ -100,7 +100,7 @@ func (c *Controller) Inject(ctx context.Context, command string, links map[Link]
 			return nil, err
 		}
 		if l.From == l.To {
-			return nil, lot.Refuse(lot.Usage, "%s: a link has two ends", l)
+			return nil, lot.Refuse(lot.Usage, "%s: a link needs two different nodes", l)
 		}
 		if e == (Effect{}) {
 			return nil, lot.Refuse(lot.Usage, `%s: that changes nothing; give drop, delay, dup or cut, or "heal %s"`, l, l)

@@ -38,9 +38,9 @@ func (c *Controller) Pause(ctx context.Context, name string, d time.Duration, co
 	a := c.sync(ctx, named(name))[name]
 	isPaused := func(f Fault) bool { return pausing(name)(f) && (!f.Stops || a.err != nil) } // a newer process may have the name
 	if slices.ContainsFunc(c.knownFaults(), isPaused) {
-		return false, lot.Refuse(lot.Refused, `%s is paused already; "resume %[1]s" lets it go on`, name)
+		return false, lot.Refuse(lot.Refused, `%s is already paused; type "resume %[1]s" to continue it`, name)
 	} else if errors.Is(a.err, errStopped) {
-		return false, lot.Refuse(lot.Refused, `%s's process is stopped already; "resume %[1]s" lets it go on`, name)
+		return false, lot.Refuse(lot.Refused, `%s's process is already stopped; type "resume %[1]s" to continue it`, name)
 	}
 	if err := c.consents(ctx, a); err != nil {
 		return false, err
@@ -88,7 +88,7 @@ func (c *Controller) pauseSelf(ctx context.Context, d time.Duration, command str
 		}
 		c.cfg.Log.Info("another node did not pause this one", "peer", m.Name, "err", err)
 	}
-	return lot.Refuse(lot.Refused, "%s is alone on its host: nobody could resume it", c.cfg.Self)
+	return lot.Refuse(lot.Refused, "cannot pause %s: no other node on its host could resume it", c.cfg.Self)
 }
 
 // Consents returns nil if a node accepts faults. Otherwise it returns the node's refusal, or an error if the node does
@@ -140,7 +140,7 @@ func (c *Controller) Resume(ctx context.Context, name string) error {
 	if slices.Contains(silent, name) {
 		return lot.Refuse(lot.Unreachable, "%s does not answer, and no node of its host can resume it", name)
 	}
-	return lot.Refuse(lot.Refused, `%s is not paused; "faults" lists what is in force`, name)
+	return lot.Refuse(lot.Refused, `%s is not paused; type "faults" to list active faults`, name)
 }
 
 // Mend resumes the selected nodes and sets their clocks right. It returns the names of the nodes that were

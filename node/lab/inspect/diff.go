@@ -66,7 +66,7 @@ func (i *Inspector) Diff(ctx context.Context, name string) (diff Difference, err
 		return diff, err
 	}
 	if name == i.cfg.Self {
-		return diff, lot.Refuse(lot.Usage, `%s is this node; name another, "members" lists them`, name)
+		return diff, lot.Refuse(lot.Usage, `%s is this node; choose another ("members" lists them)`, name)
 	}
 	link := i.cfg.Direct.Link(m)
 	defer link.Close()

@@ -72,7 +72,7 @@ func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 	case len(a.Stories) > 0:
 		return a, nil
 	case a.Whole:
-		return a, lot.Refuse(lot.Absent, `nothing is known of %s here; "read" lists the vehicles`, p)
+		return a, lot.Refuse(lot.Absent, `this node has no record of %s; "read" lists the vehicles`, p)
 	}
 	return a, lot.Refuse(lot.Absent, `nothing is known of %s here, and older changes are no longer known; "read" lists the vehicles`, p)
 }

@@ -55,7 +55,7 @@ func (s *session) checkRefusals() Check {
 	case c.count > 0:
 		c.Word, c.Text = fmt.Sprint(c.count), c.summary()
 	case decisions > 0:
-		c.Text = s.qualify("nodes refused or admitted " + pluralize(decisions, "vehicle") + ", correctly by what each node knew")
+		c.Text = s.qualify(pluralize(decisions, "vehicle") + " admitted or refused correctly, given what each node knew")
 	case s.hasGateRequests():
 		c.Word, c.Text = wordNone, s.ifComplete("no vehicle was refused as present, absent or full, and no gate let one in")
 	default:

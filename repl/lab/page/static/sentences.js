@@ -43,7 +43,7 @@ export class Sentences {
     // The advice is meant for that node's prompt, but the page may have another node selected.
     const text = problem.replace('read --stale', `“${name}> $&”`).replace('save FILE', `“$&” in ${name}'s terminal`);
     const [what, ...more] = text.split('; ');
-    return { what: capital(what) + '.', more: more.join('; ') + '.' };
+    return { what: capital(what) + '.', more: capital(more.join('; ')) + '.' };
   }
 
   /** Says whether nodes have the same lot, and whether they disagree only about the gates. */
