@@ -36,7 +36,8 @@ func (r Reach) Route(at string, line CommandLine, remarks io.Writer) (node strin
 	case line.endsItsNode():
 		err = lot.Refuse(lot.Usage, "%s> is the prompt of another node; leave it out to end %s", named, at)
 	default:
-		_, err = fmt.Fprintf(remarks, "note: %s> is the prompt of another node; the command runs on %s\n", named, at)
+		_, err = fmt.Fprintf(remarks, "note: %s> is the prompt of another node; the command runs on %s; "+
+			`to run commands on several nodes, use "parking demo FILE"`+"\n", named, at)
 	}
 	return at, line, err
 }
