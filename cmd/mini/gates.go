@@ -34,7 +34,7 @@ func (n *Node) callGate(c Change) error {
 	owner := n.owner(c.Gate)
 	var refusal string
 	if err := n.ask(owner, "gate", c, &refusal); err != nil {
-		return fmt.Errorf("%w, so %s may or may not have passed; read shows it later", err, c.Plate)
+		return fmt.Errorf(`%w, so %s may or may not have gone through; type "read" later to check`, err, c.Plate)
 	}
 	if refusal != "" {
 		return errors.New(refusal)
@@ -54,7 +54,7 @@ func (n *Node) runGate(c Change) (refusal string) {
 	case n.owner(c.Gate) != n.id:
 		return fmt.Sprintf("gate %d is moving to another node; try again", c.Gate)
 	case !c.IsExit && isInside:
-		return c.Plate + " is in the lot already"
+		return c.Plate + " is already in the lot"
 	case !c.IsExit && len(vehicles) >= spaces:
 		return "the lot is full; let a vehicle out first"
 	}

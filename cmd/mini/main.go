@@ -24,11 +24,11 @@ import (
 )
 
 func main() {
-	name := flag.String("sname", "", "the `name` of this node")
-	cookie := flag.String("cookie", "", "the `secret` of the cluster")
+	name := flag.String("sname", "", "this node's `name`")
+	cookie := flag.String("cookie", "", "`secret` shared by all nodes in the cluster")
 	flag.Parse()
 	if !regexp.MustCompile(`^[\w-]{1,16}$`).MatchString(*name) || *cookie == "" || flag.NArg() > 0 {
-		fmt.Fprintln(os.Stderr, "usage: mini --sname NAME --cookie SECRET; a name has 1 to 16 letters, digits, - or _")
+		fmt.Fprintln(os.Stderr, "usage: mini --sname NAME --cookie SECRET (NAME is 1 to 16 letters, digits, hyphens or underscores)")
 		exit(2)
 	}
 	n, err := start(*name, *cookie)
@@ -54,7 +54,7 @@ var commands = []string{
 func (n *Node) exec(line string) error {
 	words, err := shellquote.Split(strings.NewReplacer("“", `"`, "”", `"`, "\ufeff", "").Replace(line))
 	if err != nil {
-		return errors.New("a quote is not closed, or the line ends in a backslash")
+		return errors.New("unclosed quote or trailing backslash")
 	} else if len(words) == 0 {
 		return nil
 	}
@@ -82,7 +82,7 @@ func (n *Node) exec(line string) error {
 		_ = n.serf.Leave() // say goodbye, so that peers take over the gates at once
 		exit(0)
 	default:
-		return fmt.Errorf("cannot run %.40q; type %s", line, strings.Join(commands, ", "))
+		return fmt.Errorf("invalid command %.40q; expected one of: %s", line, strings.Join(commands, ", "))
 	}
 	return nil
 }
@@ -91,11 +91,11 @@ func (n *Node) exec(line string) error {
 func submit(plate, gate string, isExit bool, do func(Change) error) error {
 	c := Change{Plate: strings.TrimSpace(plate), IsExit: isExit}
 	if !regexp.MustCompile(`^[^\pC\x{FFFD}]{1,16}$`).MatchString(c.Plate) {
-		return fmt.Errorf("the plate %.40q does not have 1 to 16 printable characters", plate)
+		return fmt.Errorf("invalid plate %.40q: use 1 to 16 printable characters", plate)
 	}
 	c.Gate, _ = strconv.Atoi(gate)
 	if c.Gate < 1 || c.Gate > gates {
-		return fmt.Errorf("there is no gate %.40q; the gates are 1 to %d", gate, gates)
+		return fmt.Errorf("invalid gate %.40q: expected a number from 1 to %d", gate, gates)
 	}
 	if err := do(c); err != nil {
 		return err

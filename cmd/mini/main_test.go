@@ -123,7 +123,7 @@ func TestWalkthrough(t *testing.T) {
 	fmt.Fprintln(larry.input, `track_entry "ABC 123" 1`)
 	gary.await("read", "ABC 123           gate 1  larry\n1 of 100")
 	fmt.Fprintln(gary.input, `track_exit "ABC 123" 1`)
-	harry.await("gate 1 enter 2FAST4U", "2FAST4U is in the lot already\n")
+	harry.await("gate 1 enter 2FAST4U", "2FAST4U is already in the lot\n")
 	gary.await("read", "2FAST4U           gate 1  larry\n1 of 100")
 
 	fmt.Fprintln(larry.input, "kill-node")
@@ -223,7 +223,7 @@ func TestOutgrownVersionIsReportedOnce(t *testing.T) {
 	larry.lot.Record(larry.id, Change{Plate: "B", Gate: 2})
 	larry.mu.Unlock()
 	gary := c.start("gary")
-	const warning = "pulls fail, so this node may lack vehicles"
+	const warning = "cannot pull, so vehicles may be missing"
 	gary.await("", warning)
 	gary.await("gate 1 enter C", "ok\n") // after a call, gary pulls again
 	if got := strings.Count(gary.printed(), warning); got != 1 {
@@ -264,30 +264,30 @@ func TestStrangersStayOut(t *testing.T) {
 
 	moe := c.launch(nil, "moe", "another")
 	moe.await("read", "0 of 100")
-	moe.await("", "has another cookie")
+	moe.await("", "has a different cookie")
 	if strings.Contains(larry.printed(), "moe") {
 		t.Errorf("larry has printed\n%s", larry.printed())
 	}
 	twin := c.launch(nil, "larry", "limozeen")
 	twin.wantExit(1)
-	twin.await("", "mini: another mini is called larry; choose another --sname\n")
+	twin.await("", "mini: a mini named larry is already running; choose a different --sname\n")
 	c.launch(nil, "la.rry", "limozeen").wantExit(2)
 }
 
 func TestBadInputGetsOneLine(t *testing.T) {
 	p := newComputer(t).launch(nil, "larry", "limozeen")
 	cases := [][2]string{
-		{"fly", `cannot run "fly"; type track_entry PLATE GATE`},
-		{"track_entry ABC 123 1", "cannot run"},
-		{"gate 1 open A", "cannot run"},
-		{strings.Repeat("x", 100_000), "cannot run"},
-		{`track_entry "ABC 1`, "a quote is not closed"},
-		{`track_entry " " 1`, "does not have 1 to 16 printable characters"},
-		{"track_entry 12345678901234567 1", "does not have 1 to 16"},
-		{"track_entry M\xfcller 1", "does not have 1 to 16"},
-		{"track_entry A\x1b 1", "does not have 1 to 16"},
-		{"track_entry A 5", `there is no gate "5"; the gates are 1 to 4`},
-		{"gate one enter A", `there is no gate "one"`},
+		{"fly", `invalid command "fly"; expected one of: track_entry PLATE GATE`},
+		{"track_entry ABC 123 1", "invalid command"},
+		{"gate 1 open A", "invalid command"},
+		{strings.Repeat("x", 100_000), "invalid command"},
+		{`track_entry "ABC 1`, "unclosed quote"},
+		{`track_entry " " 1`, "use 1 to 16 printable characters"},
+		{"track_entry 12345678901234567 1", "use 1 to 16"},
+		{"track_entry M\xfcller 1", "use 1 to 16"},
+		{"track_entry A\x1b 1", "use 1 to 16"},
+		{"track_entry A 5", `invalid gate "5": expected a number from 1 to 4`},
+		{"gate one enter A", `invalid gate "one"`},
 		{"track_exit A 1", "A is not in the lot"},
 		{"read", "0 of 100 spaces taken"},
 		{"\ufeffTRACK_ENTRY “ABC 123” 1\r", "ok"},

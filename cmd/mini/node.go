@@ -47,13 +47,13 @@ func start(name, cookie string) (n *Node, err error) {
 		n.serf, err = serf.Create(serfConfig(n.id, cookie, port, events))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot listen on a port from %d to %d (%w); end another mini", firstPort, lastPort, err)
+		return nil, fmt.Errorf("cannot listen on any port from %d to %d (%w); stop another mini first", firstPort, lastPort, err)
 	}
 	for port := firstPort; port <= lastPort; port++ {
 		const ignoreOldEvents = true // the pull below fetches their changes
 		_, err := n.serf.Join([]string{fmt.Sprint("127.0.0.1:", port)}, ignoreOldEvents)
 		if err != nil && strings.Contains(err.Error(), "no installed keys") { // other errors just mean that no mini is there
-			say("the mini on port %d has another cookie, so this one does not join it", port)
+			say("not joining the mini on port %d: it has a different cookie", port)
 		}
 	}
 	go n.run(events)
@@ -61,7 +61,7 @@ func start(name, cookie string) (n *Node, err error) {
 		hasAnswered := n.pull(other) == nil // an ID left over from before a restart won't answer
 		if hasAnswered && nameOf(other) == name {
 			_ = n.serf.Leave()
-			return nil, fmt.Errorf("another mini is called %s; choose another --sname", name)
+			return nil, fmt.Errorf("a mini named %s is already running; choose a different --sname", name)
 		}
 	}
 	return n, nil
@@ -114,7 +114,7 @@ func (n *Node) vehicles() map[string]Change {
 // track records an entry or exit locally, and gossips it. Gossip is fast, but it can miss a node.
 func (n *Node) track(c Change) error {
 	if _, isInside := n.vehicles()[c.Plate]; c.IsExit && !isInside {
-		return fmt.Errorf("%s is not in the lot; read lists the vehicles", c.Plate)
+		return fmt.Errorf(`%s is not in the lot; type "read" to list vehicles`, c.Plate)
 	}
 	n.mu.Lock()
 	c = n.lot.Record(n.id, c)
@@ -157,13 +157,13 @@ func (n *Node) ask(id, query string, request, answer any) error {
 	n.queryMu.Unlock()
 	if err != nil { // the query is too large: the version vector gains an entry for every ID that makes a change
 		n.warnOnce.Do(func() {
-			say("pulls fail, so this node may lack vehicles: the version vector is too large for a packet; end all minis to begin anew")
+			say("cannot pull, so vehicles may be missing: the version vector no longer fits in a packet; stop all minis and start over")
 		})
 		return err
 	}
 	response, ok := <-pending.ResponseCh()
 	if !ok {
-		return fmt.Errorf("%s does not answer", nameOf(id))
+		return fmt.Errorf("%s did not respond", nameOf(id))
 	}
 	return json.Unmarshal(response.Payload, answer)
 }
