@@ -35,12 +35,12 @@ func build(ctx context.Context, dir string) error {
 	existing, _ := os.ReadDir(dir) // if dir is unusable, writing reports the reason
 	existing = slices.DeleteFunc(existing, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), ".") })
 	if version, _ := os.ReadFile(filepath.Join(dir, versionFile)); len(existing) > 0 && !bytes.Contains(version, []byte("PROGRAM_SIZES")) {
-		return fmt.Errorf("%s contains other files than a site of parking; name a new or an empty directory", dir)
+		return fmt.Errorf("%s is not empty and doesn't hold a parking site; choose a new or empty directory", dir)
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("%w; name a directory to which you can write", err)
+		return fmt.Errorf("%w; choose a writable directory", err)
 	}
-	fmt.Fprintln(os.Stderr, "compiling the nodes for the browser; the first time, this takes about a minute")
+	fmt.Fprintln(os.Stderr, "compiling the nodes for the browser (about a minute the first time)")
 	program, goSupport, err := compile(ctx)
 	if err != nil {
 		return err

@@ -65,7 +65,7 @@ const defaultAddress = "127.0.0.1:4400"
 func main() {
 	args := os.Args[1:]
 	if len(args) > 1 || len(args) == 1 && (args[0] == "" || strings.HasPrefix(args[0], "-")) {
-		fmt.Fprintln(os.Stderr, "usage: go run ./cmd/site [DIR]; with DIR, it writes the site there, and otherwise opens it in a browser")
+		fmt.Fprintln(os.Stderr, "usage: go run ./cmd/site [DIR] (writes the site to DIR, or opens it in a browser if you omit DIR)")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -73,7 +73,7 @@ func main() {
 	if len(args) == 0 {
 		err = buildAndServe(ctx)
 	} else if err = build(ctx, args[0]); err == nil {
-		fmt.Printf("the site is in %s; any web server can serve this directory\n", args[0])
+		fmt.Printf("the site is in %s; you can host it on any web server\n", args[0])
 	}
 	stop()
 	if err != nil {

@@ -14,7 +14,7 @@ const (
 	opEnd          = 0x0b
 )
 
-var errWasm = errors.New("the compiler has written WebAssembly of an unknown form; use the version of Go in go.mod")
+var errWasm = errors.New("unrecognised WebAssembly from the compiler; use the Go version listed in go.mod")
 
 // mergeDataSegments returns the same program with one data segment. Go's linker leaves out each run of zeros, which gives
 // 100,000 segments. gzip packs the zeros far better than the addresses of these segments: it saves 200 kB.
