@@ -19,8 +19,8 @@ func attachCommand() *cobra.Command {
 		Use:               "attach [NAME [events]]",
 		ValidArgsFunction: completeNode,
 		Short:             "open a prompt on a local node, or print its events",
-		Long: "attach opens a prompt on a node that runs on this host.\n" +
-			"With the word events after the name, it prints all events of the node until Ctrl-C.",
+		Long: `attach opens a prompt on a node that is running on this machine. Add "events"
+after the name to stream the node's events instead, until you press Ctrl-C.`,
 		Example: "  parking attach larry\n  parking attach larry -c \"await members 3\"\n  parking attach larry events --format json",
 		RunE: func(c *cobra.Command, args []string) error {
 			name := strings.Join(args[:min(1, len(args))], "")
@@ -30,12 +30,11 @@ func attachCommand() *cobra.Command {
 					return runAttach(ctx, sig, t, name, cluster)
 				})
 			case args[1] != "events":
-				return settings.Usagef("attach takes one name, not %d; a command goes after -c: parking attach %s -c spaces",
-					len(args), name)
+				return settings.Usagef(`too many arguments; to run a command, pass it with -c, as in "parking attach %s -c spaces"`, name)
 			case len(args) > 2:
-				return settings.Usagef("attach %s events takes no further words", name)
+				return settings.Usagef(`unexpected argument %.40q after "events"`, args[2])
 			case c.Flags().Changed("command"), c.Flags().Changed("file"): // their variables are meant for other runs
-				return settings.Usagef("attach %s events runs no commands; leave -c and -f out", name)
+				return settings.Usagef(`"parking attach %s events" doesn't run commands; remove -c and -f`, name)
 			}
 			return withSignals(c.Context(), func(ctx context.Context, _ *console.Signals) error {
 				return host.StreamEvents(ctx, t, name, cluster)
@@ -43,7 +42,7 @@ func attachCommand() *cobra.Command {
 		},
 	}
 	c.Flags().SortFlags = false
-	c.Flags().StringVar(&cluster, "cluster", "", "`NAME` of the cluster, if two clusters have a node with this name")
+	c.Flags().StringVar(&cluster, "cluster", "", "look in cluster `NAME`, if several have a node with the same name")
 	t.AddFlags(c.Flags())
 	return c
 }
@@ -63,8 +62,8 @@ func runAttach(ctx context.Context, sig *console.Signals, t settings.TerminalFla
 	}
 	defer client.Close()
 	if t.Interactive() {
-		fmt.Printf("attached to %s %s   cluster %s\nhelp lists commands; quit ends this terminal, not the node\n",
-			e.Name, e.Addr, e.Cluster)
+		fmt.Printf("attached to %s %s   cluster %s\n%s\n", e.Name, e.Addr, e.Cluster,
+			`Type "help" for commands, or "quit" to detach (the node keeps running).`)
 	}
 	c := console.New(terminal, console.Node{Name: e.Name, Cluster: e.Cluster, Session: client, Connect: host.ConnectHere(t.Env, e)})
 	return c.Report(c.Run(ctx))

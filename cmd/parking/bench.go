@@ -41,13 +41,15 @@ func benchCommand() *cobra.Command {
 		Use:               "bench [WORKLOAD...]",
 		ValidArgsFunction: completeWorkload,
 		Short:             "benchmark a cluster of real nodes",
-		Long: "bench starts nodes on this host, loads them and measures them. With --attach, it measures a\n" +
-			"running cluster, and at the end removes the vehicles that it has recorded there. Without a\n" +
-			"WORKLOAD, it runs all of these except freeze, mend and start:\n" + workloads.String(),
-		Example: "  parking bench                                       measures three nodes: about two minutes\n" +
-			"  parking bench convergence --nodes 3,10 --plots .    measures 3 and 10 nodes, and draws diagrams\n" +
-			"  parking bench catch-up --size 1k,100k,1M --runs 5   measures each size five times\n" +
-			"  parking bench throughput --attach larry             measures the running cluster of larry",
+		Long: `bench starts nodes on this machine and measures them under load. With --attach,
+it measures a running cluster instead and removes its own vehicles afterwards.
+
+By default it runs every workload except freeze, mend and start:
+` + workloads.String(),
+		Example: `  parking bench                                      measure three nodes (takes about two minutes)
+  parking bench convergence --nodes 3,10 --plots .   plot 3 and 10 nodes
+  parking bench catch-up --size 1k,100k,1M --runs 5  run each size five times
+  parking bench throughput --attach larry            measure larry's cluster`,
 		RunE: func(c *cobra.Command, args []string) error {
 			b.Options = shellquote.Join(append(slices.Clone(args), settings.TypedFlags(c.Flags())...)...)
 			return withCleanup(c.Context(), func(ctx context.Context, sig *console.Signals) error {
@@ -63,23 +65,24 @@ func (b *benchmark) addFlags(f *pflag.FlagSet) {
 	b.Config = bench.DefaultConfig()
 	f.SortFlags = false
 	// Flags that accept numbers such as 100k are strings here. The method configure parses them.
-	f.String("nodes", "3", "number `N` of nodes; with several numbers, such as 3,10,30, measure each")
-	f.StringVar(&b.attachTo, "attach", "", "measure the cluster of the running node `NAME` instead of starting one")
-	f.StringVar(&b.cluster, "cluster", "", "`NAME` of the cluster, if two clusters have a node with this name")
-	f.IntVar(&b.Runs, "runs", b.Runs, "measure `N` times, and print the median, the lowest and the highest figure")
-	f.String("rate", strconv.Itoa(b.Rate), "`N` entries per second, in convergence, gates and freeze")
-	f.DurationVar(&b.Duration, "duration", b.Duration, "`DURATION` of convergence, throughput, requests, gates and half of freeze")
-	f.String("batch", strconv.Itoa(b.Batch), "`N` entries that a writer records at once, in throughput")
-	f.IntVar(&b.Writers, "writers", b.Writers, "`N` writers per node, in throughput")
-	f.IntVar(&b.Clients, "clients", b.Clients, "`N` clients inside one node, in requests")
-	f.String("size", "", "number `N` of vehicles in the lot, in catch-up (100k) and idle (10k); with several numbers, measure each")
-	f.String("under-load", "0", "`N` changes per second while the new node catches up, in catch-up")
-	f.IntVar(&b.Times, "times", b.Times, "number `N` of repetitions in failover, start and mend")
-	f.StringArrayVar(&b.nodeFlags, "node-flag", nil, "`FLAG` for the nodes that bench starts, with its value (repeatable)")
-	f.StringArrayVar(&b.versusFlags, "versus", nil, "measure in turns without and with this `FLAG` of the nodes (repeatable)")
-	f.BoolVar(&b.Verdict, "verdict", false, "check each cluster at the end, and fail if it has broken a promise")
-	f.StringVar(&b.Format, "format", string(repl.Table), "`FORMAT` of the report: table or json")
-	f.StringVar(&b.plotDir, "plots", "", "write diagrams (SVG) to the directory `DIR`")
+	f.String("nodes", "3", "start `N` nodes; pass a list such as 3,10,30 to measure each size")
+	f.StringVar(&b.attachTo, "attach", "", "measure node `NAME`'s running cluster instead of starting a new one")
+	f.StringVar(&b.cluster, "cluster", "", "look in cluster `NAME`, if several have a node with the same name")
+	f.IntVar(&b.Runs, "runs", b.Runs, "measure `N` times and report the median, minimum and maximum")
+	f.String("rate", strconv.Itoa(b.Rate), "convergence, gates, freeze: record `N` entries per second")
+	f.DurationVar(&b.Duration, "duration", b.Duration,
+		"convergence, throughput, requests, gates, each half of freeze: apply load for `DURATION`")
+	f.String("batch", strconv.Itoa(b.Batch), "throughput: have each writer record `N` entries at a time")
+	f.IntVar(&b.Writers, "writers", b.Writers, "throughput: run `N` writers per node")
+	f.IntVar(&b.Clients, "clients", b.Clients, "requests: run `N` clients inside one node")
+	f.String("size", "", "fill the lot with `N` vehicles; pass a list to measure each size (default 100k for catch-up, 10k for idle)")
+	f.String("under-load", "0", "catch-up: make `N` changes per second while the new node catches up")
+	f.IntVar(&b.Times, "times", b.Times, "failover, start, mend: repeat `N` times within each run")
+	f.StringArrayVar(&b.nodeFlags, "node-flag", nil, "pass `FLAG`, including its value, to every node that bench starts (repeatable)")
+	f.StringArrayVar(&b.versusFlags, "versus", nil, "compare nodes with and without `FLAG`, in alternating runs (repeatable)")
+	f.BoolVar(&b.Verdict, "verdict", false, "check each cluster at the end and fail if it broke a promise")
+	f.StringVar(&b.Format, "format", string(repl.Table), "report `FORMAT`: table or json")
+	f.StringVar(&b.plotDir, "plots", "", "write SVG plots to `DIR`")
 	b.AddColorFlag(f)
 }
 
@@ -105,7 +108,7 @@ func (b *benchmark) run(ctx context.Context, sig *console.Signals, flags *pflag.
 	}
 	if b.plotDir != "" {
 		if err := os.MkdirAll(b.plotDir, 0o755); err != nil {
-			return fmt.Errorf("no plots can be written: %w", err)
+			return fmt.Errorf("cannot create the directory for --plots: %w", err)
 		}
 	}
 	b.Program = thisProgram().Line()
@@ -118,8 +121,8 @@ func (b *benchmark) run(ctx context.Context, sig *console.Signals, flags *pflag.
 	}
 	b.CleanupContext = sig.Hurry
 	b.WarnFull = sync.OnceFunc(func() {
-		fmt.Fprintln(os.Stderr, "warning: the vehicles of bench may fill this lot, and then its gates refuse others; "+
-			"Ctrl-C takes them out, and set spaces N makes room")
+		fmt.Fprintln(os.Stderr, "warning: the benchmark may fill this lot, causing its gates to refuse other vehicles; "+
+			`press Ctrl-C to stop and clean up, or type "set spaces N" at a node's prompt to make room`)
 	})
 	report, err := measure(ctx, b.Config, opt)
 	if b.plotDir != "" {
@@ -141,7 +144,7 @@ func measure(ctx context.Context, cfg bench.Config, opt repl.Options) (*bench.Re
 	err = cmp.Or(err, r.WriteGrowth(os.Stdout, opt.Color))
 	switch {
 	case r.Interrupted && len(r.Results) > 0:
-		fmt.Fprintln(os.Stderr, "interrupted; the results above are complete")
+		fmt.Fprintln(os.Stderr, "interrupted; the results above are from measurements that finished")
 	case r.Interrupted:
 		fmt.Fprintln(os.Stderr, "interrupted before anything was measured")
 	}
@@ -154,11 +157,11 @@ func (b *benchmark) configure(flags *pflag.FlagSet, workloads []string) (err err
 	if b.attachTo != "" {
 		for _, name := range []string{"nodes", "node-flag", "versus"} {
 			if flags.Changed(name) {
-				return fmt.Errorf("--%s applies only to nodes that bench starts; leave out --%[1]s or --attach", name)
+				return fmt.Errorf("--%s and --attach can't be combined: --%[1]s only applies to nodes that bench starts", name)
 			}
 		}
 	} else if flags.Changed("cluster") {
-		return errors.New("--cluster only works together with --attach NAME")
+		return errors.New("--cluster requires --attach NAME")
 	}
 	for name, to := range map[string]*int{"rate": &b.Rate, "batch": &b.Batch, "under-load": &b.UnderLoad} {
 		if *to, err = bench.ParseCount(flags.Lookup(name).Value.String()); err != nil {
@@ -175,7 +178,7 @@ func (b *benchmark) configure(flags *pflag.FlagSet, workloads []string) (err err
 		}
 	}
 	if len(b.versusFlags) > 0 && b.plotDir != "" {
-		return errors.New("--plots does not work with --versus; leave out one of them")
+		return errors.New("--plots and --versus can't be combined")
 	}
 	if b.Flags, err = splitFlags("node-flag", b.nodeFlags); err != nil {
 		return err

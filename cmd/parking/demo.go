@@ -26,18 +26,18 @@ func demoCommand(from settings.Sources) *cobra.Command {
 		Use:               "demo [FILE...]",
 		ValidArgsFunction: completeSession,
 		Short:             "play scripted sessions with real nodes",
-		Long: "demo plays scripted sessions: it starts real nodes, types commands at their prompts, and\n" +
-			"checks the answers. Without a FILE it plays the walkthrough. FILE is the path of a session,\n" +
-			"or of a Markdown page with a session in its ```parking blocks, or one of these names:\n",
-		Example: "  parking demo --pace 700ms                         types slowly, for an audience\n" +
-			"  parking demo partition --ui --stay                explains each step in the browser, " +
-			"and plays it when you press PageDown\n" +
-			"  parking demo failover --step                      waits for a key before each step\n" +
-			"  parking demo failover --verbose                   also shows the events of each node\n" +
-			"  parking demo failover --record failover.cast      records a film for asciinema\n" +
-			"  parking demo failover --record failover.svg       draws a picture\n" +
-			"  parking demo README.md                            checks the commands on a page\n" +
-			"  parking demo scripts/full.park --update           replaces wrong expectations by the real answers",
+		Long: "demo plays scripted sessions: it starts real nodes, types commands at their\n" +
+			"prompts and checks the answers. By default it plays the walkthrough.\n\n" +
+			"FILE can be a session file, a Markdown page with a session in ```parking blocks,\n" +
+			"or the name of a built-in session:\n",
+		Example: `  parking demo --pace 700ms                      type slowly, for an audience
+  parking demo partition --ui --stay             explain each step in a browser (press PageDown to advance)
+  parking demo failover --step                   wait for a key before each step
+  parking demo failover --verbose                also show each node's events
+  parking demo failover --record failover.cast   record an asciinema cast
+  parking demo failover --record failover.svg    save the session as an image
+  parking demo README.md                         check the commands in a page
+  parking demo scripts/full.park --update        update the expected output`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if err := node.CheckLedger(d.Ledger); err != nil {
 				return d.SettingError("ledger", err)
@@ -55,11 +55,11 @@ func demoCommand(from settings.Sources) *cobra.Command {
 			nodesStay := d.UI || d.KeepNodes // until the user ends the demo
 			switch {
 			case d.Pace < 0:
-				return settings.Usagef("--pace %v is negative; give 0 for no pauses", d.Pace)
+				return settings.Usagef("--pace can't be negative (got %v); use 0 for no pauses", d.Pace)
 			case nodesStay && len(args) > 1:
-				return settings.Usagef("--ui and --stay take one session, not %d", len(args))
+				return settings.Usagef("--ui and --stay only work with a single session (got %d)", len(args))
 			case nodesStay && (d.RecordPath != "" || d.Update):
-				return settings.Usagef("--record and --update do not work with --ui or --stay; use them in a run of their own")
+				return settings.Usagef("--record and --update can't be combined with --ui or --stay; use them in a separate run")
 			}
 			return withCleanup(c.Context(), func(ctx context.Context, sig *console.Signals) error { return d.Run(ctx, sig, args) })
 		},
@@ -71,16 +71,16 @@ func demoCommand(from settings.Sources) *cobra.Command {
 	})
 	f := c.Flags()
 	f.DurationVar(&d.Pace, "pace", 0,
-		"pause for this `DURATION` before each step, and type it key by key; in a terminal, the default leaves time to read")
-	f.BoolVar(&d.StepByStep, "step", false, "show each step and wait for Enter, Space or PageDown before it is played")
-	f.BoolVar(&d.Verbose, "verbose", false, "also show the events of each node, and the duration of slow steps")
-	f.StringVar(&d.RecordPath, "record", "", "record to a `FILE`: .cast for asciinema, or .svg for a picture")
+		"pause for `DURATION` before each step, then type it key by key; in a terminal, the default leaves time to read")
+	f.BoolVar(&d.StepByStep, "step", false, "show each step, then wait for Enter, Space or PageDown before playing it")
+	f.BoolVar(&d.Verbose, "verbose", false, "also show each node's events and how long slow steps took")
+	f.StringVar(&d.RecordPath, "record", "", "record to `FILE`: .cast for asciinema or .svg for an image")
 	f.BoolVar(&d.UI, "ui", false, "show the session on the live page, in a browser")
-	f.BoolVar(&d.KeepNodes, "stay", false, "keep the nodes running at the end, and open a prompt on the first one")
-	f.StringVar(&d.Ledger, "ledger", node.Ledger, "`KIND` of ledger of the nodes: crdt or raft")
-	f.BoolVar(&d.Update, "update", false, "replace wrong expectations in FILE by the real answers")
-	f.StringVar(&d.Bug, "bug", "", "plant the bug `NAME` of scripts/mutants in the nodes; needs Go and a clone of the source")
-	f.BoolVar(&d.Verdict, "verdict", false, "check each session at its end, and fail if the nodes have broken a promise")
+	f.BoolVar(&d.KeepNodes, "stay", false, "keep the nodes running at the end and open a prompt on the first one")
+	f.StringVar(&d.Ledger, "ledger", node.Ledger, "`KIND` of ledger to use: crdt or raft")
+	f.BoolVar(&d.Update, "update", false, "update the expected output in FILE to match the actual answers")
+	f.StringVar(&d.Bug, "bug", "", "build the nodes with bug `NAME` from scripts/mutants (requires Go and a clone of the repository)")
+	f.BoolVar(&d.Verdict, "verdict", false, "after each session, fail if the nodes broke a promise")
 	d.AddColorFlag(f)
 	return c
 }
@@ -102,15 +102,18 @@ func compareCommand(from settings.Sources) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "compare [FILE]",
 		Short: "play a session under both ledgers and compare the results",
-		Long: "compare plays a session first with --ledger crdt and then with --ledger raft, and prints what\n" +
-			"users get from each ledger, and what it costs. FILE is a session as for parking demo. Without a\n" +
-			"FILE, a lot with 100 spaces has 95 vehicles when the network breaks into two parts, and then 10\n" +
-			"more vehicles come to each part. With --ui, the session partition is shorter.",
-		Example: "  parking compare                  prints the differences\n" +
-			"  parking compare partition --ui   explains both runs step by step in the browser",
+		Long: `compare plays a session twice, with --ledger crdt and then with --ledger raft,
+and shows what each ledger gives its users and at what cost. FILE is any session
+that "parking demo" accepts.
+
+In the default session, 95 of 100 spaces are taken when the network splits in
+two, and then 10 more vehicles arrive on each side. With --ui, the default is
+the shorter "partition" session.`,
+		Example: `  parking compare                  print the differences
+  parking compare partition --ui   step through both runs in a browser`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return settings.Usagef("compare takes one session, not %d", len(args))
+				return settings.Usagef("expected one session, got %d", len(args))
 			}
 			if d.UI && len(args) == 0 {
 				args = []string{"partition"} // the full lot takes too many steps for an audience
@@ -126,7 +129,7 @@ func compareCommand(from settings.Sources) *cobra.Command {
 				return err
 			}
 			if script.Ledger != "" {
-				return fmt.Errorf("the session %s asks for --ledger %s, so there is nothing to compare", script.Name, script.Ledger)
+				return fmt.Errorf("nothing to compare: the session %s always uses --ledger %s", script.Name, script.Ledger)
 			}
 			return withCleanup(c.Context(), func(ctx context.Context, sig *console.Signals) error {
 				if d.UI {
@@ -145,18 +148,20 @@ func learnCommand(from settings.Sources) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "learn [LESSON [FILE]]",
 		Short: "take a ten-lesson course on distributed systems",
-		Long: "learn lists the lessons of a course about distributed systems. With the number of a LESSON, it\n" +
-			"plays the lesson with real nodes: it explains, asks for your prediction, and shows step by step\n" +
-			"what happens. If you stop in the middle, the lesson later continues there.\n\n" +
-			"Each lesson ends with an exercise: write a session, and save it in a FILE. learn plays your\n" +
-			"session, and checks whether it solves the exercise.",
-		Example: "  parking learn                lists the lessons, and what you have done\n" +
-			"  parking learn 1              plays the first lesson\n" +
-			"  parking learn 1 my.park      checks your answer to the exercise of lesson 1\n" +
-			"  parking learn 1 --answer     prints an answer",
+		Long: `learn is a course on distributed systems. Run it without arguments to list the
+lessons, or pass a LESSON number to play one on real nodes. A lesson explains an
+idea, asks you to predict what will happen, then shows you step by step. If you
+stop partway through, it resumes there next time.
+
+Each lesson ends with an exercise in which you write a session of your own. Pass
+it as FILE, and learn plays it to check whether it solves the exercise.`,
+		Example: `  parking learn              list the lessons and your progress
+  parking learn 1            play the first lesson
+  parking learn 1 my.park    check your answer to lesson 1's exercise
+  parking learn 1 --answer   print a sample answer`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 2 {
-				return settings.Usagef("learn takes the number of a lesson and the file with your answer, not %d arguments", len(args))
+				return settings.Usagef("too many arguments (%d): expected a lesson number and, optionally, your answer file", len(args))
 			}
 			return withCleanup(c.Context(), func(ctx context.Context, sig *console.Signals) error {
 				return l.Run(ctx, sig, c.OutOrStdout(), args)
@@ -164,9 +169,9 @@ func learnCommand(from settings.Sources) *cobra.Command {
 		},
 	}
 	f := c.Flags()
-	f.BoolVar(&l.Restart, "restart", false, "begin the lesson again, although you stopped in the middle")
-	f.BoolVar(&l.UI, "ui", true, "open the live page, which shows what the nodes do")
-	f.BoolVar(&l.Answer, "answer", false, "print an answer to the lesson's exercise")
+	f.BoolVar(&l.Restart, "restart", false, "start the lesson over instead of resuming it")
+	f.BoolVar(&l.UI, "ui", true, "open the live page to watch the nodes")
+	f.BoolVar(&l.Answer, "answer", false, "print a sample answer to the lesson's exercise")
 	l.AddColorFlag(f)
 	return c
 }

@@ -24,11 +24,11 @@ func noArgs(c *cobra.Command, args []string) error {
 	case len(args) == 0:
 		return nil
 	case repl.HasTypographicQuotes(strings.Join(args, "")):
-		return settings.Usagef("%.40q is not a flag: the shell does not know typographic quotes; replace them by plain ones", args[0])
+		return settings.Usagef("unexpected argument %.40q: the shell doesn't recognise curly quotes; use straight ones", args[0])
 	case strings.HasPrefix(args[0], "–"), strings.HasPrefix(args[0], "—"):
-		return settings.Usagef("%.40q is not a flag: it begins with a typographic dash; replace it by --", args[0])
+		return settings.Usagef("%.40q starts with a typographic dash; flags start with two hyphens (--)", args[0])
 	case !c.HasSubCommands():
-		return settings.Usagef("%s takes no argument %.40q", c.Name(), args[0])
+		return settings.Usagef("unexpected argument %.40q for %q", args[0], c.CommandPath())
 	}
 	var names []string
 	for _, sub := range c.Commands() {
@@ -36,16 +36,16 @@ func noArgs(c *cobra.Command, args []string) error {
 	}
 	hint := moreHelp
 	if !c.HasParent() && lot.ValidName(args[0]) {
-		hint = fmt.Sprintf("did you mean parking --sname %s?", args[0])
+		hint = fmt.Sprintf(`did you mean "parking --sname %s"?`, args[0])
 	}
-	return settings.Usagef("there is no sub-command %.40q; %s", args[0], repl.DidYouMean(args[0], names, hint))
+	return settings.Usagef("unknown sub-command %.40q; %s", args[0], repl.DidYouMean(args[0], names, hint))
 }
 
 // flagError converts an error of the flag parser to a usage error with advice.
 func flagError(c *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		_, usage := pflag.UnquoteUsage(invalid.GetFlag())
-		return settings.Usagef("--%s cannot be %.40q (%s)", invalid.GetFlag().Name, invalid.GetValue(), usage)
+		f := invalid.GetFlag()
+		return settings.Usagef("invalid value %.40q for --%s: expected %s", invalid.GetValue(), f.Name, settings.ExpectedValue(f))
 	}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		name := unknown.GetSpecifiedName()
@@ -93,23 +93,24 @@ func addHelp(root *cobra.Command, from settings.Sources) {
 	})
 	root.InitDefaultHelpCmd()
 	help, _, _ := root.Find([]string{"help"})
-	help.Short = "explain a sub-command; help config lists the settings"
+	help.Short = `show help for a sub-command ("help config" lists the settings)`
 	help.Args = func(_ *cobra.Command, args []string) error {
 		c, rest, err := root.Find(args)
 		if err != nil {
 			return settings.Usagef("%w", err)
 		}
 		if len(rest) > 0 && c.HasParent() && !c.HasSubCommands() {
-			return settings.Usagef("help takes the name of a sub-command; %s --help explains %s", c.CommandPath(), c.Name())
+			return settings.Usagef(`too many arguments; did you mean "%s --help"?`, c.CommandPath())
 		}
 		return noArgs(c, rest)
 	}
-	config := configCommand(from, "config [FLAG...]", "list all settings, their values, and where these come from",
+	config := configCommand(from, "config [FLAG...]", "list every setting with its value and source",
 		(*settings.Settings).AddNodeFlags)
-	config.Long = "config lists each setting of a node, its value, and where this value comes from: a flag of this\n" +
-		"command, an environment variable, the file of --config, or the default. config serve lists\n" +
-		"the settings of parking serve, some of which have other defaults."
-	config.AddCommand(configCommand(from, "serve [FLAG...]", "list the settings of parking serve", (*settings.Settings).AddServeFlags))
+	config.Long = `config lists every node setting, its value, and where the value comes from: a
+flag passed to this command, an environment variable, the --config file or the
+default. Some defaults are different for "parking serve"; to see its settings,
+run "parking help config serve".`
+	config.AddCommand(configCommand(from, "serve [FLAG...]", `list the settings for "parking serve"`, (*settings.Settings).AddServeFlags))
 	help.AddCommand(config)
 }
 

@@ -65,9 +65,9 @@ func TestSettingsInDocs(t *testing.T) {
 
 func TestUnknownSubcommand(t *testing.T) {
 	for word, want := range map[string]string{
-		"larry":    `there is no sub-command "larry"; did you mean parking --sname larry?`,
-		"atach":    `there is no sub-command "atach"; did you mean attach?`,
-		"No_name!": `there is no sub-command "No_name!"; ` + moreHelp,
+		"larry":    `unknown sub-command "larry"; did you mean "parking --sname larry"?`,
+		"atach":    `unknown sub-command "atach"; did you mean attach?`,
+		"No_name!": `unknown sub-command "No_name!"; ` + moreHelp,
 	} {
 		root := rootCommand(newSettings(make(settings.Sources)))
 		root.SetArgs([]string{word})

@@ -21,11 +21,13 @@ func labCommand(from settings.Sources) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "lab [NAME...]",
 		Short: "run several nodes side by side in tmux",
-		Long: "lab starts a node for each NAME in a pane of tmux, or the nodes larry, gary and harry. All\n" +
-			"nodes get the flags.\n" +
-			"The line above a pane shows the digest of the node's lot, the spaces taken, and the nodes\n" +
-			"that this node cannot reach. Nodes with the same lot have a flag of the same colours.\n" +
-			"If you are in tmux already, lab opens another window there.",
+		Long: `lab starts one node per NAME, each in its own tmux pane. The default names are
+larry, gary and harry. Flags apply to every node. If you are already in tmux,
+lab opens a new window.
+
+The bar above each pane shows the digest of that node's lot, how many spaces are
+taken, and which nodes it can't reach. Nodes that are in sync show matching
+coloured stripes.`,
 		Example: "  parking lab\n  parking lab larry gary harry moe --spaces 20",
 		RunE: func(c *cobra.Command, names []string) error {
 			if len(names) == 0 {
@@ -50,15 +52,15 @@ func labCommand(from settings.Sources) *cobra.Command {
 func checkLab(s *settings.Settings, names []string) error {
 	switch {
 	case s.OnCommandLine("sname"):
-		return settings.Usagef("lab takes its nodes' names without --sname: parking lab larry gary")
+		return settings.Usagef(`a lab doesn't use --sname; pass the names as arguments, as in "parking lab larry gary"`)
 	case len(names) > maxLabNodes:
-		return settings.Usagef("a lab has %d nodes at most, not %d", maxLabNodes, len(names))
+		return settings.Usagef("too many nodes (%d): a lab can have at most %d", len(names), maxLabNodes)
 	case s.Scripted():
 		from := s.Sources["command"]
 		if len(s.Files) > 0 {
 			from = s.Sources["file"]
 		}
-		return settings.Usagef("lab cannot run commands (%s); type them at the prompts of its nodes", from)
+		return settings.Usagef("a lab can't run scripted commands (%s); type them at a node's prompt instead", from)
 	}
 	s.Name = "" // ignore a name from the environment, because each node of a lab has another name
 	if err := s.Check(); err != nil {
@@ -72,7 +74,7 @@ func checkLab(s *settings.Settings, names []string) error {
 			return settings.Usagef("%w", err)
 		}
 		if slices.Contains(names[:i], name) {
-			return settings.Usagef("the name %s is given twice", name)
+			return settings.Usagef("duplicate node name %q", name)
 		}
 	}
 	return nil
@@ -88,11 +90,11 @@ func checkLabPorts(s *settings.Settings, nodes int) error {
 	case s.PodIP != "":
 		return refuse("pod-ip", s.PodIP, "use --bind instead")
 	case s.Port != 0:
-		return refuse("bind", s.Bind, "leave the port out")
+		return refuse("bind", s.Bind, "omit the port")
 	case s.MetricsAddr.Port() != 0:
-		return refuse("metrics", s.Metrics, "give port 0, or none")
+		return refuse("metrics", s.Metrics, "use port 0 to give each node a free one, or pass --metrics off")
 	case s.UIAddr.Port() != 0 && s.IsSet("ui"):
-		return refuse("ui", s.UI, "give port 0, or none")
+		return refuse("ui", s.UI, "use port 0 to give each node a free one, or pass --ui off")
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func TestNodeAfterLogout(t *testing.T) {
 	}
 	for cluster, name := range map[string]string{"parking": "gary", "other": "larry"} {
 		nameless := h.open(24, "--cluster", cluster, "-c", "spaces")
-		nameless.expect("this node is called " + name)
+		nameless.expect("using the name " + name)
 		nameless.expectExit(0)
 	}
 	newer := h.open(24, "--sname", "larry")

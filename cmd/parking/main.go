@@ -135,7 +135,7 @@ type exitError int
 func (e exitError) Error() string { return fmt.Sprintf("exit %d", int(e)) }
 
 // moreHelp is the default advice at the end of a usage error.
-const moreHelp = "parking --help tells more"
+const moreHelp = `see "parking --help"`
 
 // noFiles tells the shell not to complete file names.
 const noFiles = cobra.ShellCompDirectiveNoFileComp

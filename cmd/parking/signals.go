@@ -45,7 +45,7 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 				// After Ctrl-Z, the user can continue this process with the shell command bg. It then runs in the
 				// background, where its prompt cannot read the terminal.
 				if num == syscall.SIGCONT && s.Prompting.Load() && prompt.IsBackgroundJob(int(os.Stdin.Fd())) {
-					fmt.Fprintln(os.Stderr, "\nthe node goes on in the background of this shell; type fg to return to its prompt")
+					fmt.Fprintln(os.Stderr, "\n"+`the node is running in the background; run "fg" to return to its prompt`)
 				}
 			case num == syscall.SIGINT && s.Prompting.Load():
 				trySend(s.Interrupt)

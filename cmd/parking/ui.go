@@ -20,12 +20,12 @@ func uiCommand() *cobra.Command {
 		Use:               "ui [NAME]",
 		ValidArgsFunction: completeNode,
 		Short:             "open a local node's live page in your browser",
-		Long: "ui prints the address of a node's live page, and opens the page if this terminal has a browser.\n" +
-			"The page shows what happens on all nodes, and has a prompt for each of them. Without a NAME,\n" +
-			"ui chooses a node.",
+		Long: `ui prints the address of a node's live page and opens it in a browser, if one is
+available. The page shows what is happening on every node and has a prompt for
+each one. If you omit NAME, ui picks a node.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return settings.Usagef("ui takes one name, not %d", len(args))
+				return settings.Usagef("expected one node name, got %d", len(args))
 			}
 			address, err := host.Ask(c.Context(), env(), strings.Join(args, ""), cluster, "ui")
 			if err != nil {
@@ -39,7 +39,7 @@ func uiCommand() *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().StringVar(&cluster, "cluster", "", "`NAME` of the cluster, if two clusters have a node with this name")
+	c.Flags().StringVar(&cluster, "cluster", "", "look in cluster `NAME`, if several have a node with the same name")
 	return c
 }
 
@@ -48,17 +48,20 @@ func storyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "story [FILE]",
 		Short: "save a cluster's history as a scripted session",
-		Long: "story saves the commands of all nodes as a scripted session, which\n" +
-			"parking demo FILE plays again. It replaces an older story, but no other file. Without a\n" +
-			"FILE, it prints the session. It warns if timing can make the story go another way.",
+		Long: `story saves the commands that were run on all nodes as a scripted session, which
+you can replay with "parking demo FILE". It warns you if the replay depends on
+timing.
+
+If FILE exists, story overwrites it only if it holds an earlier story. If you
+omit FILE, the session goes to standard output.`,
 		Example: "  parking story monday.park\n" +
 			"  parking demo monday.park --pace 700ms",
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return settings.Usagef("story takes one file, not %d", len(args))
+				return settings.Usagef("expected one file name, got %d", len(args))
 			}
 			if len(args) == 1 && args[0] == "" {
-				return settings.Usagef("the name of the file is empty; leave it out to print the story")
+				return settings.Usagef("the file name is empty; omit it to print the story")
 			}
 			text, err := host.Ask(c.Context(), env(), "", cluster, "story")
 			switch {
@@ -74,6 +77,6 @@ func storyCommand() *cobra.Command {
 			return err
 		},
 	}
-	c.Flags().StringVar(&cluster, "cluster", "", "`NAME` of the cluster, if several clusters run on this host")
+	c.Flags().StringVar(&cluster, "cluster", "", "use cluster `NAME`, if several are running on this machine")
 	return c
 }

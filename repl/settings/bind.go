@@ -24,7 +24,7 @@ func (s *Settings) ParseBind() error {
 	}
 	port, err := strconv.ParseUint(digits, 10, 16)
 	if err != nil {
-		return fmt.Errorf("--bind %.80q is not ADDR, ADDR:PORT or :PORT, with an IP address or the name of an interface", s.Bind)
+		return fmt.Errorf("invalid --bind %.80q: expected ADDR, ADDR:PORT or :PORT, where ADDR is an IP address or interface name", s.Bind)
 	}
 	s.Addr, s.Port = Loopback, int(port)
 	if host == "" {
@@ -33,11 +33,11 @@ func (s *Settings) ParseBind() error {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		s.Addr = ip
 		return errorfIf(IsLinkLocal(ip),
-			"--bind %.80s is a link-local address, at which other nodes cannot reach this one; give another address of this host", s.Bind)
+			"--bind %.80s is a link-local address, which other nodes can't reach; use one of this machine's other addresses", s.Bind)
 	}
 	all, err := net.Interfaces()
 	if err != nil {
-		return fmt.Errorf("--bind %.80q: no interfaces can be listed: %w", s.Bind, err)
+		return fmt.Errorf("--bind %.80q: cannot list network interfaces: %w", s.Bind, err)
 	}
 	var names []string
 	for _, i := range all {
@@ -47,12 +47,13 @@ func (s *Settings) ParseBind() error {
 				return fmt.Errorf("--bind %s: %w", host, err)
 			}
 			s.Addr = firstReachable(addrs)
-			return errorfIf(!s.Addr.IsValid(), "--bind %s: that interface has no address to listen on; give another, or an IP address",
-				host)
+			return errorfIf(!s.Addr.IsValid(),
+				"--bind %s: the interface has no usable address; choose a different interface or an IP address", host)
 		}
 		names = append(names, i.Name)
 	}
-	return fmt.Errorf("--bind %.80q is not an IP address, nor an interface of this host: it has %s", s.Bind, strings.Join(names, " "))
+	return fmt.Errorf("invalid --bind %.80q: expected an IP address or one of this machine's interfaces (%s)",
+		s.Bind, strings.Join(names, ", "))
 }
 
 // firstReachable returns the first address that other nodes can reach. It prefers IPv4 addresses.
@@ -81,7 +82,7 @@ func (s *Settings) ParsePodIP() error {
 	}
 	ip, err := netip.ParseAddr(s.PodIP)
 	if err != nil || ip.IsUnspecified() || ip.IsMulticast() {
-		return fmt.Errorf("--pod-ip %.80q is not the IP address of a pod, such as status.podIP", s.PodIP)
+		return fmt.Errorf("invalid --pod-ip %.80q: expected the pod's IP address, as given by status.podIP", s.PodIP)
 	}
 	if s.Addr = ip.Unmap(); s.Port == 0 {
 		s.Port = NetworkPort

@@ -30,12 +30,12 @@ func TestBind(t *testing.T) {
 		{"127.0.0.1", "10.1.2.3", "10.1.2.3:7946"},
 		{"127.0.0.1", "fd00::7", "[fd00::7]:7946"},
 		{":7000", "10.1.2.3", "10.1.2.3:7000"},
-		{"eth0x:1", "", "nor an interface of this host: it has "},
+		{"eth0x:1", "", "expected an IP address or one of this machine's interfaces ("},
 		{"fe80::1%eth0", "", "is a link-local address"},
 		{"[fe80::1%eth0]:7946", "", "is a link-local address"},
-		{"eth0:seven", "", "is not ADDR, ADDR:PORT or :PORT"},
-		{"127.0.0.1", "0.0.0.0", "is not the IP address of a pod"},
-		{"127.0.0.1", "10.1.2", "is not the IP address of a pod"},
+		{"eth0:seven", "", "expected ADDR, ADDR:PORT or :PORT"},
+		{"127.0.0.1", "0.0.0.0", "expected the pod's IP address"},
+		{"127.0.0.1", "10.1.2", "expected the pod's IP address"},
 	} {
 		if c.bind == "" || strings.HasPrefix(c.bind, ":") && loopback == "" {
 			continue

@@ -52,9 +52,9 @@ func (s *Settings) Describe(flags *pflag.FlagSet) (rows []settingDescription, er
 	}
 	return append(rows,
 		settingDescription{"runtime-dir", dir, from, EnvPrefix + "RUNTIME_DIR",
-			"directory in which the nodes of this host find each other; it has no flag"},
+			"directory where nodes on this machine find each other (no flag)"},
 		settingDescription{"state-dir", state, stateFrom, "XDG_STATE_HOME",
-			"directory with the lines that you have typed at prompts; it has no flag"}), nil
+			"directory for your prompt history (no flag)"}), nil
 }
 
 // describeCookie returns the text that "help config" prints instead of the secret cookie.

@@ -29,7 +29,7 @@ func (e Env) Expand(typed string) (string, error) {
 	rest = pathVariable.ReplaceAllStringFunc(spelling.Unquote(rest), func(reference string) string {
 		value := e.Get(strings.Trim(reference, "${}"))
 		if value == "" {
-			err = fmt.Errorf("the path %.200q contains %s, which is not set; set it, or write the whole path", typed, reference)
+			err = fmt.Errorf("the path %.200q contains %s, which is not set; set it or write out the full path", typed, reference)
 		}
 		return value
 	})
@@ -81,20 +81,20 @@ var pathMistakes = []struct {
 	pattern *regexp.Regexp
 	problem string
 }{
-	{strayQuote, "has a stray quote; put the whole path in plain quotes"},
-	{regexp.MustCompile("[\\p{Cc}\u00a0\u00ad\u200b\u202f\u2060\ufeff]"), "has an invisible character or a no-break space; type it again"},
-	{regexp.MustCompile(`^[A-Za-z]:[/\\]|%[A-Za-z_]+%`), "is a path of Windows; write it as in ~/lots or /var/lib/parking"},
-	{regexp.MustCompile(`\\`), "has a backslash; separate directories by /, and quote the path to keep its blanks"},
-	{regexp.MustCompile(`^[a-z][a-z0-9]+:/`), "is a URL; give a path on this computer"},
-	{regexp.MustCompile(`^(?:~[\w-]+(?:/|$)|[˜∼～〜]/|%h/)`), "begins with an unknown form of ~; write ~/ or the whole path"},
-	{regexp.MustCompile(`^\$|\$[({]`), "has a $ that only a shell could replace; write $NAME, ${NAME} or the whole path"},
-	{regexp.MustCompile(`^(?:--|[–—])[a-z]`), "looks like a flag; the flag before it needs a path"},
+	{strayQuote, "has a stray quote; put straight quotes around the whole path"},
+	{regexp.MustCompile("[\\p{Cc}\u00a0\u00ad\u200b\u202f\u2060\ufeff]"), "has an invisible character or non-breaking space; retype it"},
+	{regexp.MustCompile(`^[A-Za-z]:[/\\]|%[A-Za-z_]+%`), "is a Windows path; use a Unix path such as ~/lots or /var/lib/parking"},
+	{regexp.MustCompile(`\\`), "contains a backslash; separate directories with / and quote the path if it has spaces"},
+	{regexp.MustCompile(`^[a-z][a-z0-9]+:/`), "is a URL; use a local path"},
+	{regexp.MustCompile(`^(?:~[\w-]+(?:/|$)|[˜∼～〜]/|%h/)`), "starts with an unsupported form of ~; use ~/ or the full path"},
+	{regexp.MustCompile(`^\$|\$[({]`), "uses $ in a way that only a shell can expand; use $NAME, ${NAME} or the full path"},
+	{regexp.MustCompile(`^(?:--|[–—])[a-z]`), "looks like a flag; the previous flag is missing its path"},
 }
 
 // checkNewPart returns an error if the part of a path that does not exist has a mistake.
 func checkNewPart(typed, path string) error {
 	if path == "" {
-		return fmt.Errorf("the path %.200q is empty; give a path, or leave it out", typed)
+		return fmt.Errorf("the path %.200q is empty; specify a path or omit the setting", typed)
 	}
 	_, rest := splitExisting(path)
 	for _, m := range pathMistakes {

@@ -115,7 +115,7 @@ func setFlag(f *pflag.Flag, values []string) (err error) {
 		return list.Replace(values)
 	}
 	if len(values) != 1 {
-		return fmt.Errorf("the setting %s is a list, not one value", f.Name)
+		return fmt.Errorf("invalid value for %s: expected a single value, not a list", f.Name)
 	}
 	text := values[0]
 	if f.Value.Type() == "int" { // f.Value.Set would read 010 as eight
@@ -125,10 +125,15 @@ func setFlag(f *pflag.Flag, values []string) (err error) {
 		}
 	}
 	if err = cmp.Or(err, f.Value.Set(text)); err != nil {
-		kind := map[string]string{"int": "a whole number", "bool": "true or false", "duration": "a duration such as 300ms"}
-		return fmt.Errorf("the setting %s is %.40q, not %s", f.Name, text, kind[f.Value.Type()])
+		return fmt.Errorf("invalid value %.40q for %s: expected %s", text, f.Name, ExpectedValue(f))
 	}
 	return nil
+}
+
+// ExpectedValue describes what f accepts, for an error message. It omits strings, which never fail to parse.
+func ExpectedValue(f *pflag.Flag) string {
+	kinds := map[string]string{"int": "a whole number", "bool": "true or false", "duration": "a duration such as 300ms"}
+	return kinds[f.Value.Type()]
 }
 
 // TypedFlags returns the flags that the user has typed, each in the form --NAME=VALUE.
@@ -236,17 +241,17 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 		return nil, err
 	}
 	if info, err := os.Stat(full); err == nil && (!info.Mode().IsRegular() || info.Size() > maxConfigSize) {
-		return nil, fmt.Errorf("%s is not a regular file of at most %d bytes; give --config a YAML file", path, maxConfigSize)
+		return nil, fmt.Errorf("invalid --config %s: expected a regular YAML file of at most %d bytes", path, maxConfigSize)
 	}
 	text, err := os.ReadFile(full)
 	if err == nil {
 		text, err = io.ReadAll(spelling.DecodeText(bytes.NewReader(text)))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the settings: %w", err)
+		return nil, fmt.Errorf("cannot read the config file: %w", err)
 	}
 	if line, err := spelling.CheckLines(text); err != nil {
-		return nil, Usagef("the settings in %s, line %d: %v", path, line, err)
+		return nil, Usagef("%s, line %d: %v", path, line, err)
 	}
 	nodes, err := parseConfig(path, text)
 	if err != nil {
@@ -259,10 +264,10 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 		tag := n.ShortTag()
 		switch {
 		case !settingName.MatchString(name):
-			return nil, Usagef("%s: a line names no setting; write the name of a flag and its value, as in spaces: 30", path)
+			return nil, Usagef(`%s: invalid setting name; each line needs a flag name and a value, such as "spaces: 30"`, path)
 		case !slices.Contains(names, name):
-			hint := spelling.DidYouMean(name, names, "settings have the names of the flags")
-			return nil, Usagef("%s: there is no setting %q; %s", path, name, hint)
+			hint := spelling.DidYouMean(name, names, "settings have the same names as flags")
+			return nil, Usagef("%s: unknown setting %q; %s", path, name, hint)
 		case tag == "!!null" && name == "cookie":
 			values[name] = []string{""} // keep the empty cookie, which Settings.Check refuses
 		case tag == "!!null" && name == "data" && n.Value == "~":
@@ -294,7 +299,7 @@ func parseConfig(path string, text []byte) (settings map[string]yaml.Node, _ err
 		case err != nil:
 		case len(document.Content) == 0 || document.Content[0].ShortTag() == "!!null":
 		case settings != nil:
-			return nil, Usagef("%s: the settings are in two documents; make them one: remove the --- above line %d",
+			return nil, Usagef("%s: the settings are split across two YAML documents; remove the --- above line %d",
 				path, document.Content[0].Line)
 		default:
 			err = document.Decode(&settings)
@@ -311,16 +316,16 @@ var yamlLine = regexp.MustCompile(`line (\d+)`)
 // the error of the YAML library, which may contain a secret from the file.
 func configFileError(path string, text []byte, err error) error {
 	if strings.Contains(err.Error(), "control characters") {
-		return Usagef("the settings in %s have control characters; save the file as plain text", path)
+		return Usagef("%s contains control characters; save it as plain text", path)
 	}
 	line, hint := "1", "" // an error without a number is about the first line
 	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
 		line = m[1]
 	}
 	if bytes.ContainsRune(text, '\u00a0') { // YAML treats a no-break space as a letter
-		hint = ", and replace no-break spaces by ordinary ones"
+		hint = " and replace non-breaking spaces with ordinary ones"
 	} else if spelling.HasQuotes(string(text)) {
-		hint = ", and replace typographic quotes by plain ones"
+		hint = " and replace curly quotes with straight ones"
 	}
-	return Usagef("%s is not valid YAML with one NAME: VALUE for each setting; check line %s%s", path, line, hint)
+	return Usagef("cannot parse %s as YAML with one NAME: VALUE per setting; check line %s%s", path, line, hint)
 }

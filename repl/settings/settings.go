@@ -112,7 +112,7 @@ func (s *Settings) addCommonFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.Push, "push", string(node.Gossip),
 		"`LANE` for sending changes: gossip (through other nodes) or fanout (directly to every node)")
 	f.IntVar(&s.Ack, "ack", 0, "confirm a change only after `N` other nodes have it")
-	f.BoolVar(&s.NoFaults, "no-faults", false, "refuse kill-node and other faults")
+	f.BoolVar(&s.NoFaults, "no-faults", false, `refuse "kill-node" and other faults`)
 	f.StringVar(&s.Profile, "profile", string(node.Laptop), "network `PROFILE`: laptop or lan")
 	f.StringVar(&s.Metrics, "metrics", ListenerOff, "`ADDR:PORT` for HTTP health checks and metrics, or off")
 	f.StringVar(&s.UI, "ui", DefaultUI, "`ADDR:PORT` for the live page, or off")
@@ -138,7 +138,7 @@ func (t *TerminalFlags) AddColorFlag(f *pflag.FlagSet) {
 // RenderOptions returns the options for rendering answers, or a usage error.
 func (t *TerminalFlags) RenderOptions(isTerminal bool) (repl.Options, error) {
 	if len(t.Commands) > 0 && len(t.Files) > 0 {
-		return repl.Options{}, Usagef("-c and -f exclude each other; use -c 'source FILE' in place of -f FILE")
+		return repl.Options{}, Usagef("-c and -f can't be combined; use -c 'source FILE' instead of -f FILE")
 	}
 	format, err := repl.ParseFormat(t.Format)
 	if err != nil {
@@ -167,26 +167,27 @@ func (s *Settings) Check() error {
 	}{
 		{"sname", name},
 		{"cluster", lot.CheckName("cluster", s.Cluster)},
-		{"cookie-file", errorfIf(s.CookieFile == "", "--cookie-file is empty; give a file, or leave it out to use %s", defaultCookieFile)},
+		{"cookie-file", errorfIf(s.CookieFile == "", "--cookie-file is empty; pass a path, or omit it to use %s", defaultCookieFile)},
 		{"cookie-file", s.checkPath(s.CookieFile)},
 		{"data", s.checkPath(s.Data)},
 		{"cookie", errorfIf(s.IsSet("cookie") && s.Cookie == "",
-			"the cookie is empty; give one, or leave it out to use the cookie in %s", s.CookieFile)},
+			"the cookie is empty; set a value, or omit it to use the one in %s", s.CookieFile)},
 		{"gates", lot.CheckGates(s.Gates)},
 		{"spaces", lot.CheckSpaces(s.Spaces)},
 		{"ledger", node.CheckLedger(s.Ledger)},
 		{"push", push},
 		{"ack", cmp.Or(node.CheckAck(s.Ack), errorfIf(s.Ack > 0 && s.Ledger == node.RaftLedger,
-			"--ack is only for --ledger crdt; with raft, a majority of the nodes confirms each write"))},
+			"--ack requires --ledger crdt (with raft, a majority already confirms every write)"))},
 		{"profile", profile},
 		{"metrics", parseListener("metrics", s.Metrics, &s.MetricsAddr)},
 		{"ui", parseListener("ui", s.UI, &s.UIAddr)},
 		{"log-level", errorfIf(s.Level.UnmarshalText([]byte(s.LogLevel)) != nil,
-			"the log level %.20q is not debug, info, warn or error", s.LogLevel)},
+			"invalid log level %.20q: expected debug, info, warn or error", s.LogLevel)},
 		{"log-format", errorfIf(s.LogFormat != logText && s.LogFormat != LogJSON,
-			"the log format %.40q is not text or json", s.LogFormat)},
+			"invalid log format %.40q: expected text or json", s.LogFormat)},
 		{"join", s.checkJoin()},
-		{"dns-server", errorfIf(s.DNSServer != "" && !isHostPort(s.DNSServer), "--dns-server %.80q is not HOST:PORT", s.DNSServer)},
+		{"dns-server", errorfIf(s.DNSServer != "" && !isHostPort(s.DNSServer),
+			"invalid --dns-server %.80q: expected HOST:PORT", s.DNSServer)},
 		{"discover", s.parseDiscover()},
 		{"bind", s.ParseBind()},
 		{"pod-ip", s.ParsePodIP()},
@@ -210,7 +211,7 @@ func errorfIf(wrong bool, format string, args ...any) error {
 func (s *Settings) checkJoin() error {
 	for _, address := range s.Join {
 		if !isHostPort(address) {
-			return fmt.Errorf("--join %.80q is not HOST:PORT", address)
+			return fmt.Errorf("invalid --join %.80q: expected HOST:PORT", address)
 		}
 	}
 	return nil
@@ -236,9 +237,9 @@ func (s *Settings) parseDiscover() error {
 		}
 		s.Seeds = seeds
 	case s.Discover != DiscoverHost && s.Discover != DiscoverNone:
-		return fmt.Errorf("--discover %.80q is not host, dns:NAME[:PORT] or none", s.Discover)
+		return fmt.Errorf("invalid --discover %.80q: expected host, dns:NAME[:PORT] or none", s.Discover)
 	case s.DNSServer != "":
-		return fmt.Errorf("--dns-server is for --discover dns:NAME, and --discover is %s", s.Discover)
+		return fmt.Errorf("--dns-server requires --discover dns:NAME, not --discover %s", s.Discover)
 	}
 	return nil
 }
@@ -254,7 +255,7 @@ func parseListener(flag, value string, addr *netip.AddrPort) (err error) {
 		address = "127.0.0.1" + address
 	}
 	*addr, err = netip.ParseAddrPort(address)
-	return errorfIf(err != nil, "--%s %.80q is not ADDR:PORT, with an IP address, or off", flag, value)
+	return errorfIf(err != nil, "invalid --%s %.80q: expected IP:PORT or off", flag, value)
 }
 
 // AwaitsJoin reports whether this node must reach the node in --join before it starts. Otherwise a node without

@@ -71,10 +71,10 @@ func (s *Settings) Invitation(at netip.AddrPort) (hint, command string) {
 	case s.UsesCookieSetting() && s.OnCommandLine("cookie"):
 		add("cookie", s.Cookie)
 	case s.UsesCookieSetting():
-		hint += ", with the cookie of " + s.Name + " for " + MaskedCookie
+		hint += ", with " + s.Name + "'s cookie in place of " + MaskedCookie
 		add("cookie", MaskedCookie)
 	case s.IsSet("cookie-file"):
-		hint += ", with a copy of " + s.CookieFile + " as " + defaultCookieFile
+		hint += ", with a copy of " + s.CookieFile + " saved as " + defaultCookieFile
 	default:
 		hint += ", with a copy of " + defaultCookieFile
 	}

@@ -40,10 +40,10 @@ func TestInvitation(t *testing.T) {
 		want    string
 	}{
 		{Sources{"cookie": "flag --cookie"}, "on another machine: parking --join 192.168.1.5:7946 --cookie 'it is'"},
-		{Sources{"cookie": "env PARKING_COOKIE"}, "on another machine, with the cookie of larry for SECRET: parking --join 192.168.1.5:7946 --cookie SECRET"},
-		{Sources{"cookie": "file lot.yaml", "cluster": "flag --cluster"}, "on another machine, with the cookie of larry for SECRET: parking --join 192.168.1.5:7946 --cookie SECRET --cluster lots"},
+		{Sources{"cookie": "env PARKING_COOKIE"}, "on another machine, with larry's cookie in place of SECRET: parking --join 192.168.1.5:7946 --cookie SECRET"},
+		{Sources{"cookie": "file lot.yaml", "cluster": "flag --cluster"}, "on another machine, with larry's cookie in place of SECRET: parking --join 192.168.1.5:7946 --cookie SECRET --cluster lots"},
 		{Sources{"profile": "flag --profile"}, "on another machine, with a copy of ~/.parking.cookie: parking --join 192.168.1.5:7946 --profile lan"},
-		{Sources{"cookie-file": "flag --cookie-file"}, "on another machine, with a copy of my.cookie as ~/.parking.cookie: parking --join 192.168.1.5:7946"},
+		{Sources{"cookie-file": "flag --cookie-file"}, "on another machine, with a copy of my.cookie saved as ~/.parking.cookie: parking --join 192.168.1.5:7946"},
 	} {
 		s := &Settings{Sources: c.sources, Name: "larry", Cookie: "it is", CookieFile: "my.cookie", Cluster: "lots", Profile: "lan"}
 		hint, command := s.Invitation(at)
