@@ -123,8 +123,8 @@ func TestComplete(t *testing.T) {
 			"gate 1":          "running on larry",
 			"kill-node larry": "this node",
 			"kill-node gary":  "alive",
-			"set spaces":      "100 now",
-			"await members":   "that many nodes are alive",
+			"set spaces":      "currently 100",
+			"await members":   "until exactly N nodes are alive",
 			"await members 2": "2 nodes alive now",
 		} {
 			if got := larry.Complete(t.Context(), before); len(got) == 0 || !strings.HasPrefix(got[0].Description, want) {

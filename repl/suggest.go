@@ -134,18 +134,18 @@ func suggestGate(c completionRequest) []candidate {
 
 func suggestSetting(c completionRequest) []candidate {
 	return []candidate{
-		{word: "spaces", description: fmt.Sprintf("%d now", c.node.Spaces().Total)},
-		{word: "gates", description: fmt.Sprintf("%d now", c.node.Gates())},
-		{word: "ack", description: "other nodes that this terminal's writes wait for"},
+		{word: "spaces", description: fmt.Sprintf("currently %d", c.node.Spaces().Total)},
+		{word: "gates", description: fmt.Sprintf("currently %d", c.node.Gates())},
+		{word: "ack", description: "how many other nodes must confirm this terminal's changes"},
 	}
 }
 
 func suggestRead(c completionRequest) (out []candidate) {
 	if len(c.args) == 0 || len(c.args) == 1 && c.args[0] != limitOption {
-		out = append(out, candidate{word: limitOption, description: "show that many vehicles"})
+		out = append(out, candidate{word: limitOption, description: "show at most N vehicles"})
 	}
 	if c.node.LedgerKind() == node.RaftLedger && !slices.Contains(c.args, staleOption) {
-		out = append(out, candidate{word: staleOption, description: "show this node's copy, without asking a majority"})
+		out = append(out, candidate{word: staleOption, description: "show this node's copy without asking a majority"})
 	}
 	if len(c.args) == 0 {
 		out = append(out, suggestPlates(c)...)
@@ -154,14 +154,14 @@ func suggestRead(c completionRequest) (out []candidate) {
 }
 
 var suggestCondition = choiceCompleter(
-	choice{"converged", "all living nodes have the same digest",
-		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "are alive and have the same lot", nil})}},
-	choice{"members", "that many nodes are alive", []completer{suggestAliveCount}},
-	choice{"gates", "each gate has one owner, on that many nodes",
-		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "together run all gates", nil})}},
-	choice{"vehicle", "a plate is in the lot here", []completer{suggestPlates}},
-	choice{"no", "no vehicle PLATE: it is not",
-		[]completer{choiceCompleter(choice{"vehicle", "a plate is not in the lot here", nil}), suggestPlates}},
+	choice{"converged", "until all live nodes have the same digest",
+		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "until that many nodes are alive and have the same lot", nil})}},
+	choice{"members", "until exactly N nodes are alive", []completer{suggestAliveCount}},
+	choice{"gates", "until every gate has one owner and N nodes own gates",
+		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "until the gates are spread over that many nodes", nil})}},
+	choice{"vehicle", "until this node sees a vehicle in the lot", []completer{suggestPlates}},
+	choice{"no", "until a vehicle is gone: await no vehicle PLATE",
+		[]completer{choiceCompleter(choice{"vehicle", "until this node sees that the vehicle is gone", nil}), suggestPlates}},
 )
 
 // suggestAliveCount suggests the number of nodes that are alive now.
@@ -171,8 +171,8 @@ func suggestAliveCount(c completionRequest) []candidate {
 }
 
 var suggestCookie = choiceCompleter(
-	choice{word: "rotate", description: "the whole cluster gets another cookie"},
-	choice{word: "accept", description: "this node gets the one that the others have"},
+	choice{word: "rotate", description: "give the whole cluster a new cookie"},
+	choice{word: "accept", description: "update this node after it missed a rotation"},
 )
 
 func suggestWatch(c completionRequest) []candidate {
@@ -192,7 +192,7 @@ func suggestPartition(c completionRequest) (out []candidate) {
 		}
 	}
 	if len(c.args) > 0 && c.args[len(c.args)-1] != "|" {
-		out = append(out, candidate{word: "|", description: "the next side"})
+		out = append(out, candidate{word: "|", description: "start the next side of the partition"})
 		out = append(out, suggestKeep(c)...)
 	}
 	return out
@@ -202,7 +202,7 @@ func suggestKeep(c completionRequest) []candidate {
 	if slices.Contains(c.args, fault.KeepOption) {
 		return nil
 	}
-	return []candidate{{word: fault.KeepOption, description: "the fault outlives kills and restarts"}}
+	return []candidate{{word: fault.KeepOption, description: "keep the fault when a node is killed or restarted"}}
 }
 
 func suggestLink(c completionRequest) (out []candidate) {
@@ -211,14 +211,14 @@ func suggestLink(c completionRequest) (out []candidate) {
 	}
 	used := c.args[1:]
 	if last := len(used) - 1; last >= 0 && used[last] == "drop" && c.node.LedgerKind() != node.RaftLedger {
-		return []candidate{{word: "pushes", description: "instead of a share such as 30%: pushed changes are lost, pulls work"}}
+		return []candidate{{word: "pushes", description: "drop pushed changes instead of a percentage; pulls still work"}}
 	}
 	for _, e := range []candidate{
-		{word: "drop", description: "30%: that share of the packets is lost"},
-		{word: "delay", description: "200ms: all is late by so much"},
-		{word: "jitter", description: "50ms: by so much more or less"},
-		{word: "dup", description: "5%: that share of the packets comes twice"},
-		{word: "cut", description: "nothing gets through"},
+		{word: "drop", description: "lose a percentage of packets, such as 30%"},
+		{word: "delay", description: "delay all traffic by a duration, such as 200ms"},
+		{word: "jitter", description: "vary the delay by up to a duration, such as 50ms"},
+		{word: "dup", description: "duplicate a percentage of packets, such as 5%"},
+		{word: "cut", description: "block all traffic"},
 	} {
 		if !slices.Contains(used, e.word) {
 			out = append(out, e)
@@ -250,7 +250,7 @@ func suggestLinkNames(c completionRequest) (out []candidate) {
 	for _, a := range all {
 		switch {
 		case !hasSign && len(all) > 1:
-			out = append(out, candidate{a.word + ">", "what " + a.word + " sends", true},
+			out = append(out, candidate{a.word + ">", "traffic from " + a.word, true},
 				candidate{a.word + "<>", "both directions", true})
 		case hasSign && a.word != from && slices.ContainsFunc(all, func(n candidate) bool { return n.word == from }):
 			out = append(out, candidate{word: from + sign + a.word, description: a.description})

@@ -112,7 +112,7 @@ func (c *completer) search(m *menu) {
 	case !m.noMatch:
 		m.entries[0].Description = "search: Enter runs this"
 	case m.beforeCursor != "":
-		m.entries = []goprompt.Suggest{{Text: m.beforeCursor, Description: "search: nothing like it in the history"}}
+		m.entries = []goprompt.Suggest{{Text: m.beforeCursor, Description: "search: no match in the history"}}
 	}
 }
 

@@ -88,7 +88,7 @@ func TestHistorySearch(t *testing.T) {
 	s.send("\x12")
 	s.send("none")
 	s.waitBottom("larry> none",
-		"            none  search: nothing like it in the history")
+		"            none  search: no match in the history")
 	s.send("\r") // runs nothing
 	s.waitBottom("larry> none")
 	s.checkNoReport("exec none")
