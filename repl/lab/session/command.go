@@ -104,10 +104,10 @@ func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
 		matched, err = countChecks(want), nil
 		if !p.hasOldWords {
 			p.hasOldWords = true
-			p.note(d.line, "this line matches only in the words of an earlier version; parking demo --update writes the present ones")
+			p.note(d.line, `this line expects the wording of an earlier version; run "parking demo --update" to bring it up to date`)
 		}
 	case p.cfg.Update:
-		d.what = "the answer differs with --ledger raft, and --update changes only lines that begin with " + raftMark
+		d.what = fmt.Sprintf("the answer differs under --ledger raft, but --update only changes lines that start with %q", raftMark)
 	}
 	p.report.Checks += matched
 	return err
@@ -159,7 +159,7 @@ func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got a
 	isGone := errors.Is(failure, repl.ErrGone)
 	switch {
 	case ctx.Err() != nil:
-		err = fmt.Errorf("%s has not answered: %w", c.node, context.Cause(ctx))
+		err = fmt.Errorf("%s did not respond: %w", c.node, context.Cause(ctx))
 	case isGone && c.endsNode != c.node:
 		_ = p.nodes.End(ctx, c.node, Unexpected)
 		err = failure

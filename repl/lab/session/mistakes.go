@@ -38,20 +38,20 @@ func (c *command) checkPlayable() error {
 	switch name := cmp.Or(line.Name(), strings.ToLower(word)); name {
 	case "start", "restart", "kill", "stop":
 		step := name + " " + cmp.Or(args, "NAME")
-		return fmt.Errorf(`in a session, %s is a step of its own; leave out "%s>" and write "%s"`, name, c.node, step)
+		return fmt.Errorf(`in a session, %q is a step rather than a command; remove "%s>" and write "%s"`, name, c.node, step)
 	case "sleep", "wait":
 		return errSleep
 	case "watch":
-		return fmt.Errorf(`watch never finishes; write "%s> await CONDITION", or type watch at the prompt of --stay`, c.node)
+		return fmt.Errorf(`"watch" never finishes; write "%s> await CONDITION", or pass --stay and type "watch" afterwards`, c.node)
 	case "ui":
 		if !c.hasPage {
-			return errors.New(`a session's nodes serve no live page; remove this line and run "parking demo" with --ui`)
+			return errors.New(`a session's nodes don't serve a live page; remove this line and run "parking demo" with --ui`)
 		}
 	}
 	return line.CheckUsage()
 }
 
-var errSleep = errors.New("a session never sleeps; write what it waits for: NAME> await CONDITION")
+var errSleep = errors.New(`a session can't sleep; wait for a condition instead, with "NAME> await CONDITION"`)
 
 // startAdvice matches a refusal's advice to start a node from a shell, where it wouldn't find the session's cluster.
 var startAdvice = regexp.MustCompile(phrase.StartAnother + `parking --sname (\S+)`)
@@ -81,7 +81,7 @@ func (c *command) noteTypingMistake(p *player, got answer, want []expectation) {
 		return
 	}
 	if why := repl.Plain(got.refusal); lot.CodeOf(got.refusal) == lot.Usage || strings.HasPrefix(why, phrase.UnknownNode) {
-		p.note(c.number, "this line may pass only because of a typing mistake (%s); correct it, or expect this text below it", why)
+		p.note(c.number, "this line may be passing only because of a typo (%s); fix it, or add that error as its expected output", why)
 	}
 }
 
@@ -89,7 +89,7 @@ func (c *command) noteTypingMistake(p *player, got answer, want []expectation) {
 func (c *command) noteUnchecked(p *player) {
 	unchecked := map[string][]expectation{node.Ledger: c.expectedOnRaft, node.RaftLedger: c.expected}[p.script.Ledger]
 	if len(unchecked) > 0 && len(c.expectedOnRaft) > 0 {
-		p.note(unchecked[0].line, "no run checks this line, because the session starts its nodes with --ledger %s; "+
-			"remove the line, or the flag", p.script.Ledger)
+		p.note(unchecked[0].line, "this line is never checked because the session always uses --ledger %s; "+
+			"remove the line or the flag", p.script.Ledger)
 	}
 }

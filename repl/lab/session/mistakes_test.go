@@ -9,17 +9,17 @@ import (
 func TestCheckCommands(t *testing.T) {
 	const accepted = "<nil>"
 	for line, want := range map[string]string{
-		"larry> restart gary # again":  `x.park:2: in a session, restart is a step of its own; leave out "larry>" and write "restart gary"`,
+		"larry> restart gary # again":  `x.park:2: in a session, "restart" is a step rather than a command; remove "larry>" and write "restart gary"`,
 		"larry> start moe":             `write "start moe"`,
 		"larry> sleep 2":               "await CONDITION",
-		"larry> watch gates":           "watch never finishes",
+		"larry> watch gates":           `"watch" never finishes`,
 		"larry> ui":                    "with --ui",
-		"larry> raed":                  "did you mean read?",
+		"larry> raed":                  `did you mean "read"?`,
 		"larry> track_entry A":         "missing argument",
-		"larry> await convergd":        "did you mean converged?",
+		"larry> await convergd":        `did you mean "converged"?`,
 		"larry> await vehicle ABC 123": "in quotes",
-		"larry> gate 1 entre A":        "did you mean enter?",
-		"larry> set space 3":           "did you mean spaces?",
+		"larry> gate 1 entre A":        `did you mean "enter"?`,
+		"larry> set space 3":           `did you mean "spaces"?`,
 		"larry> link a>b delay fast":   "takes a duration",
 		"larry> time maybe":            "on or off",
 		"larry> gary> quit":            "leave it out",

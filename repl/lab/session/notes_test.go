@@ -31,24 +31,25 @@ func (parsingNodes) Exec(_ context.Context, line repl.CommandLine, _ repl.Option
 }
 
 func TestNotes(t *testing.T) {
-	const typo = "x.park:2: note: this line may pass only because of a typing mistake (unknown command gaet; did you mean gate?)"
+	const mayBeTypo = "x.park:2: note: this line may be passing only because of a typo "
+	const typo = mayBeTypo + `(unknown command gaet; did you mean "gate"?)`
 	const oldWords, newWords = "a> set spaces 9\n   spaces 9, everywhere\n", "a> set spaces 9\n   spaces 9, for all nodes\n"
 	for script, want := range map[string]string{
 		"start a\n! a> gaet 1 enter A\n":                       typo,
 		"start a\n! a> gaet 1 enter A\n   error\n":             typo,
 		"start a\n! a> gaet 1 enter A\n   .ok = false\n":       typo,
 		"start a --ledger raft\na> gaet\n   raft: error ...\n": typo,
-		"start a\n! a> track_exit \"A\n":                       "x.park:2: note: this line may pass only because of a typing mistake (unclosed quote",
-		"start a\n! a> time sometimes\n":                       "x.park:2: note: this line may pass only because of a typing mistake (time is on or off",
+		"start a\n! a> track_exit \"A\n":                       mayBeTypo + "(unclosed quote",
+		"start a\n! a> time sometimes\n":                       mayBeTypo + `("time" is on or off`,
 		"start a\n! a> gaet 1 enter A\n   unknown command\n":   "",
 		"start a\n! a> gaet 1 enter A\n   .code = \"usage\"\n": "",
 		"start a\n! a> track_exit A\n":                         "",
 
-		"start a\n" + newWords + oldWords + oldWords: "x.park:5: note: this line matches only in the words of an earlier version; parking demo --update",
+		"start a\n" + newWords + oldWords + oldWords: `x.park:5: note: this line expects the wording of an earlier version; run "parking demo --update"`,
 		"start a\n" + newWords:                       "",
 
-		"start a --ledger raft\na> read\n   wrong\n   raft: ok\n": "x.park:3: note: no run checks this line",
-		"start a --ledger crdt\na> read\n   raft: wrong\n":        "x.park:3: note: no run checks this line",
+		"start a --ledger raft\na> read\n   wrong\n   raft: ok\n": "x.park:3: note: this line is never checked",
+		"start a --ledger crdt\na> read\n   raft: wrong\n":        "x.park:3: note: this line is never checked",
 		"start a\na> read\n   ok\n   raft: wrong\n":               "",
 	} {
 		s, err := Parse("x.park", strings.NewReader(script))

@@ -276,13 +276,13 @@ func TestFailures(t *testing.T) {
 		{"a refusal", "start larry\nlarry> track_exit X\n",
 			"test.park:2: the command failed\n  expected   no error\n  seen       error: X is not in the lot", 0},
 		{"an unknown command", "start larry\nlarry> trak_exit X\n",
-			"test.park:2: the command failed\n  expected   no error\n  seen       error: unknown command trak_exit; did you mean track_exit?", 0},
+			"test.park:2: the command failed\n  expected   no error\n  seen       error: unknown command trak_exit; did you mean \"track_exit\"?", 0},
 		{"no refusal", "start larry\n! larry> gates\n",
 			"test.park:2: the command did not fail\n  expected   an error\n  seen        1   larry", 0},
 		{"no answer", "start larry\nlarry> await converged\n",
-			"test.park:2: larry has not answered: the step timed out after 300ms", short},
+			"test.park:2: larry did not respond: the step timed out after 300ms", short},
 		{"no answer is no refusal", "start larry\n! larry> await converged\n",
-			"test.park:2: larry has not answered: the step timed out after 300ms", short},
+			"test.park:2: larry did not respond: the step timed out after 300ms", short},
 		{"a death is no refusal", "start larry\n! larry> members\n",
 			"test.park:2: larry exited unexpectedly: exit status 2; its last output:\n  panic: boom", 0},
 		{"a death elsewhere", "start larry gary\ngary> rebalance\n",
@@ -298,7 +298,7 @@ func TestFailures(t *testing.T) {
 		{"no leave at the end", "start larry gary --be deaf\n",
 			"killed nodes that were still running 100ms after SIGTERM: larry gary", 0},
 		{"a frozen node", "start larry gary\nlarry> spaces\n",
-			"test.park:2: larry has not answered: the step timed out after 300ms", short},
+			"test.park:2: larry did not respond: the step timed out after 300ms", short},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cfg := testConfig(t, io.Discard)

@@ -153,7 +153,7 @@ func TestSave(t *testing.T) {
 	if info, err := os.Lstat(link); err != nil || info.Mode().Type() != os.ModeSymlink {
 		t.Errorf("the link is %v, %v", info.Mode(), err)
 	}
-	if err := r.Save(file); err == nil || !strings.HasSuffix(err.Error(), "has changed while it was played; nothing is written") {
+	if err := r.Save(file); err == nil || !strings.HasSuffix(err.Error(), "was not updated because it changed while the session was playing") {
 		t.Errorf("a file that has changed: %v", err)
 	}
 	if err := r.Save(dir); err == nil || strings.Contains(err.Error(), "changed") {
@@ -181,7 +181,7 @@ func TestUpdateUnderRaft(t *testing.T) {
 		}
 	}
 	r := playScript(t.Context(), t, cfg, "start a\na> gates\n   1 moe\n")
-	if want := "3: the answer differs with --ledger raft, and --update changes only lines that begin with raft:\n"; r.Err == nil || !strings.Contains(r.Err.Error(), want) {
+	if want := "3: the answer differs under --ledger raft, but --update only changes lines that start with \"raft:\"\n"; r.Err == nil || !strings.Contains(r.Err.Error(), want) {
 		t.Errorf("a line for both ledgers gives %v", r.Err)
 	}
 }

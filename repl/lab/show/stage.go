@@ -125,7 +125,7 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 	command, target, runs := line.Name(), strings.Join(line.Args, " "), !n.Exited()
 	switch {
 	case command == "restart" && target == node && runs:
-		return lot.Refuse(lot.Refused, `%s does not restart itself; type "restart %[1]s" at another node`, node)
+		return lot.Refuse(lot.Refused, `%s can't restart itself; type "restart %[1]s" at another node`, node)
 	case command == "restart" && s.group.Find(target) != nil:
 		return s.change(ctx, line, out, target+" starts again", func(ctx context.Context) error { return s.group.Restart(ctx, target) })
 	case command == "quit" && len(line.Args) == 0 && runs:
@@ -138,21 +138,21 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 		}
 	}
 	if n.Exited() {
-		return repl.DownError{Err: lot.Refuse(lot.Unreachable, `%s does not run; "restart %[1]s" starts it again`, node)}
+		return repl.DownError{Err: lot.Refuse(lot.Unreachable, `%s is down; type "restart %[1]s" to bring it back`, node)}
 	}
 	// A command may take minutes, so the call of Exec has no time limit. First make sure that the node answers at all: a
 	// paused node does not.
 	hello, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if _, err := n.Client.WaitsFor(hello); err != nil {
-		return lot.Refuse(lot.Unreachable, `%s does not answer; if it is paused, type "resume %[1]s"`, n.Name)
+		return lot.Refuse(lot.Unreachable, `%s is not responding; if it is paused, type "resume %[1]s"`, n.Name)
 	}
 	err = n.Client.Exec(ctx, line, opt, out, remarks)
 	switch hasNoPage := command == "ui" && errors.Is(err, lot.Refused); { // the node's own advice doesn't apply to a demo
 	case hasNoPage && s.server == nil:
-		return lot.Refuse(lot.Refused, `%s serves no live page; to get one, start "parking demo" with --ui`, node)
+		return lot.Refuse(lot.Refused, `%s has no live page; to get one, run "parking demo" with --ui`, node)
 	case hasNoPage:
-		return lot.Refuse(lot.Refused, "%s serves no live page of its own; the demo printed the address of its page at the start", node)
+		return lot.Refuse(lot.Refused, "%s has no live page of its own; use the address that the demo printed when it started", node)
 	}
 	return err
 }
@@ -162,7 +162,7 @@ func (s *demoCluster) find(node string) (*process.Node, error) {
 	if n := s.group.Find(node); n != nil {
 		return n, nil
 	}
-	return nil, lot.Refuse(lot.Usage, "this demo has no node called %.40s", node)
+	return nil, lot.Refuse(lot.Usage, "this demo has no node named %.40s", node)
 }
 
 // change runs a command that starts or ends a node, and prints what it has done.
@@ -170,7 +170,7 @@ func (s *demoCluster) change(
 	ctx context.Context, line repl.CommandLine, out io.Writer, done string, run func(context.Context) error,
 ) error {
 	if !s.sessionOver.Load() {
-		return lot.Refuse(lot.Refused, "the session starts and ends the nodes; type %s again when the session is over", line.Text)
+		return lot.Refuse(lot.Refused, "the session is in charge of starting and stopping nodes; once it is over, type: %s", line.Text)
 	}
 	s.changing.Lock()
 	defer s.changing.Unlock()

@@ -6,13 +6,14 @@ import (
 	"io"
 	"regexp"
 
+	"parking/lot/phrase"
 	"parking/node/lab/story"
 	"parking/repl"
 	"parking/repl/settings"
 )
 
 // storyHead matches the first line of each file that SaveStory writes.
-var storyHead = regexp.MustCompile(`^# A session of \d+ [A-Z][a-z]+ \d{4}, \d\d:\d\d UTC\r?\n`)
+var storyHead = regexp.MustCompile("^" + phrase.StoryTitle + `\d+ [A-Z][a-z]+ \d{4}, \d\d:\d\d UTC\r?\n`)
 
 func isStory(r io.Reader) bool { return storyHead.MatchReader(bufio.NewReader(r)) }
 

@@ -242,8 +242,7 @@ func (t *Tab) exec(ctx context.Context, name string, line repl.CommandLine, opt 
 		err, done = t.nodes.add(ctx, target), target+" has started"
 		p = cmp.Or(p, t.nodes.find(target))
 	case p == nil:
-		return lot.Refuse(lot.Usage, "no node is called %.40s; running nodes: %s",
-			name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
+		return lot.Refuse(lot.Usage, "unknown node %.40s; running nodes: %s", name, cmp.Or(strings.Join(t.nodes.Running(), " "), "none"))
 	case line.Name() == "restart" && (target == name || !p.runs() || t.nodes.isDead(target)): // also with --no-faults
 		err, done = t.nodes.restart(ctx, target), target+" starts again"
 	case line.Name() == "pause" && len(line.Args) > 0 && line.Args[0] == name && len(others) > 0:
