@@ -261,6 +261,45 @@ func TestUpdateReplacesOldWords(t *testing.T) {
 	}
 }
 
+// Each pair is an answer in its current wording and as 0.5.0 printed it. These are hard to provoke; the everyday ones are
+// in scripts/e2e/testdata/releases/813d7b5c/mistakes.park.
+func TestMessagesOfRelease050(t *testing.T) {
+	const (
+		lost      = "this lot has lost its majority: gary and moe exited, and 2 of 3 voters must agree; "
+		lostOld   = "this lot cannot go on, because gary and moe ended, and 2 of 3 voters must agree; "
+		save      = `type "save FILE" to keep larry's copy ("read --stale" shows it). Then quit larry so that the others can open a new lot`
+		saveOld   = "read --stale shows the copy of larry, and save FILE keeps it; the others can open a new lot after larry quits"
+		memory    = ". Restarting gary and moe won't help: without --data, the log was only in memory. To prevent this, start every node with --data"
+		memoryOld = "; restarting gary and moe does not help: without --data, the log was only in memory; start every node with --data to prevent that"
+		restart   = "to recover it, restart gary and moe with this lot's --data. "
+		unsure    = "; a voter that ran without --data had its log only in memory"
+	)
+	for _, c := range [][2]string{
+		{lost + save + memory, lostOld + saveOld + memoryOld},
+		{lost + save + ", which larry can join with a different --data" + memory,
+			lostOld + saveOld + ", and larry can join it with another --data" + memoryOld},
+		{lost + restart + "Otherwise, " + save + unsure,
+			lostOld + saveOld + "; to keep this lot instead, start gary and moe again with the --data of this lot" + unsure},
+		{lost + restart + `If that data is lost, type "save FILE" to keep larry's copy, and load it into nodes with a different --data`,
+			lostOld + "start gary and moe again with the --data of this lot; " +
+				"if those directories are lost, save FILE keeps the copy of larry, and nodes with another --data can load it"},
+		{"gate 2 has no owner right now; try again in a moment", "gate 2 runs nowhere just now; try again in a moment"},
+		{`gary's process is already stopped; type "resume gary" to continue it`, "gary's process is stopped already; resume gary lets it go on"},
+		{`gary does not answer; if it is paused, type "resume gary"`, "gary does not answer; if it is paused, resume gary lets it go on"},
+		{`gary is running again, but larry does not see gary: check "faults"`, "gary goes on, but larry does not see gary: check faults"},
+		{"not yet: alive: 1 (larry); waiting up to 10s (Ctrl-C cancels)", "not yet: alive: 1 (larry); waiting 10s at most, Ctrl-C ends"},
+		{"warning: this link controls every node, so keep it off shared screens",
+			"warning: the key in this address controls all nodes; do not project it"},
+		{"broken: crdt broke a promise; see these checks: lost gates", "broken: crdt broke a promise; see lost gates"},
+		{`crdt allows this loss. With "set ack 1", a node answers only after another node has the change.`,
+			"crdt allows this loss. After the command set ack 1, a node answers only when another node has the change."},
+	} {
+		if got := earlierAnswers(c[0])[0]; got != c[1] {
+			t.Errorf("got  %s\nwant %s", got, c[1])
+		}
+	}
+}
+
 func TestAdviceOfRelease050(t *testing.T) {
 	const answer = `run "kill -CONT 7001" to resume the process or "kill -9 7001" to kill it, or check the firewall`
 	if err := checkAnswer(t, answer, "resume or kill process 7001, or check the firewall"); err != nil {

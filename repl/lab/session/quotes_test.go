@@ -1,0 +1,37 @@
+package session
+
+import (
+	"strings"
+	"testing"
+)
+
+// In each answer, « and » mark the quotes that 0.5.0 didn't print.
+func TestUnquoteCommands(t *testing.T) {
+	now := strings.NewReplacer("«", `"`, "»", `"`)
+	old := strings.NewReplacer("«", "", "»", "")
+	for _, answer := range []string{
+		`ABC is not in the lot; «read» lists the vehicles`,
+		`«quit» works only at gary's own prompt; from here, «gary> kill-node» ends it`,
+		`«set ack» is only for --ledger crdt`,
+		`«read» has no option --all; its options are --limit N and --stale`,
+		`unknown effect dup3; did you mean «dup»?`,
+		`did you mean «parking --sname NAME» in another terminal?`,
+		`unclosed quote "; close it, as in "ABC 123"`,
+		`«read» takes one plate; quote a plate that has blanks, as in "ABC 123"`,
+
+		// The user's words look like a command.
+		`«pause» takes a duration such as 5s, not "read"`,
+		`unknown condition "gates x"; did you mean «gates»?`,
+		`"read" is not in the lot; «read» lists the vehicles`,
+		`my "car" 2 is not in the lot; «read» lists the vehicles`,
+		`"load" is a directory; name a file that «save» has written`,
+		`"story" has an error in line 1: the field "format" must be "parking lot"`,
+		`"story" is not a saved lot: line 1 lacks "format":"parking lot"`,
+		`cannot read the lot in "save": no such file or directory`,
+		`a story cannot repeat the fault "partition larry | gary", because`,
+	} {
+		if got, want := unquoteCommands(now.Replace(answer)), old.Replace(answer); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
+		}
+	}
+}
