@@ -37,10 +37,10 @@ func TestParsePlateAcceptsValidPlates(t *testing.T) {
 
 func TestParsePlateRefusesInvalidPlates(t *testing.T) {
 	for in, want := range map[string]string{
-		"":                         "the plate is empty; it has 1 to 16 printable characters",
-		" \t\n":                    "the plate is empty; it has 1 to 16 printable characters",
-		"ABCDEFGHIJKLMNOPQ":        "the plate has 17 characters; it may have 16 at most",
-		strings.Repeat("é", 20):    "the plate has 20 characters; it may have 16 at most",
+		"":                         "the plate is empty; use 1 to 16 printable characters",
+		" \t\n":                    "the plate is empty; use 1 to 16 printable characters",
+		"ABCDEFGHIJKLMNOPQ":        "the plate is too long (17 characters); use at most 16",
+		strings.Repeat("é", 20):    "the plate is too long (20 characters); use at most 16",
 		"AB\nCD":                   "the plate has the unprintable character U+000A; it has 1 to 16 printable ones",
 		"AB\x1b[31mCD":             "the plate has the unprintable character U+001B; it has 1 to 16 printable ones",
 		"A\u00a0B":                 "the plate has the unprintable character U+00A0; it has 1 to 16 printable ones",

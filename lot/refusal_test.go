@@ -18,9 +18,9 @@ func TestTextsAndCodesOfRefusals(t *testing.T) {
 	}{
 		{AlreadyIn(curly, since.Add(time.Hour)), Present, "100%d is already in the lot (gate 3 on curly, since 08:30:15)"},
 		{AlreadyIn(curly, since.Add(24*time.Hour)), Present, "100%d is already in the lot (gate 3 on curly, since 2026-03-01 08:30:15)"},
-		{NotInLot("100%d"), Absent, "100%d is not in the lot; read lists the vehicles"},
-		{Spaces{Total: 10, Taken: 10}.CheckAdmit(), Full, "the lot is full: 10 of 10 spaces are taken; try again after an exit, or set spaces to more"},
-		{Spaces{Total: 10, Taken: 12}.CheckAdmit(), Full, "the lot is full: 12 of 10 spaces are taken; try again after an exit, or set spaces to more"},
+		{NotInLot("100%d"), Absent, `100%d is not in the lot; "read" lists the vehicles`},
+		{Spaces{Total: 10, Taken: 10}.CheckAdmit(), Full, `the lot is full: 10 of 10 spaces are taken; wait for a vehicle to leave, or add room with "set spaces N"`},
+		{Spaces{Total: 10, Taken: 12}.CheckAdmit(), Full, `the lot is full: 12 of 10 spaces are taken; wait for a vehicle to leave, or add room with "set spaces N"`},
 		{Refuse(Unreachable, "gate %d", 4), Unreachable, "gate 4"},
 	} {
 		for _, err := range []error{tc.err, fmt.Errorf("enter: %w", tc.err), errors.Join(io.EOF, tc.err)} {
