@@ -202,9 +202,9 @@ func TestDiffRefusesUnreachableNodes(t *testing.T) {
 			code lot.Code
 			text string
 		}{
-			"moe":   {lot.Unreachable, "no node is called moe; members lists them"},
-			"larry": {lot.Usage, "larry is this node; name another, members lists them"},
-			"gary":  {lot.Unreachable, "gary cannot be compared: " + syscall.ECONNREFUSED.Error() + "; members lists the nodes"},
+			"moe":   {lot.Unreachable, `unknown node moe; type "members" to list nodes`},
+			"larry": {lot.Usage, `larry is this node; choose another ("members" lists them)`},
+			"gary":  {lot.Unreachable, "gary cannot be compared: " + syscall.ECONNREFUSED.Error() + `; "members" lists the nodes`},
 		} {
 			_, err := larry.Diff(t.Context(), name)
 			if !errors.Is(err, want.code) || err.Error() != want.text {

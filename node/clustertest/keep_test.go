@@ -142,8 +142,8 @@ func TestCommandsAcrossPartition(t *testing.T) {
 			l.resume(ann, name)
 			l.pause(ann, name, 0)
 			l.must(ann.Kill(t.Context(), name))
-			wantRefusal(t, ann.Kill(t.Context(), name), lot.Unreachable, name+" is failed; members lists the nodes")
-			wantRefusal(t, ann.SetClock(t.Context(), name, 0, "clock"), lot.Unreachable, name+" is failed; members lists the nodes")
+			wantRefusal(t, ann.Kill(t.Context(), name), lot.Unreachable, name+` has failed; "members" lists the nodes`)
+			wantRefusal(t, ann.SetClock(t.Context(), name, 0, "clock"), lot.Unreachable, name+` has failed; "members" lists the nodes`)
 		}
 		l.wantActiveFaults(ann, "cut on ann")
 		l.start("ben")

@@ -11,17 +11,17 @@ import (
 
 // Two of three voters are killed, and start again without a disk. The advice depends on which of them had one, and works.
 func TestAdviceAfterLostLogs(t *testing.T) {
-	const inMemory, restore = "only in memory", "again with the --data of this lot"
+	const inMemory, restore = "only in memory", "with this lot's --data"
 	for _, c := range []struct {
 		withData []string
 		want     string
 		wrong    string
 	}{
-		{nil, "restarting gary and harry does not help: without --data, the log was " + inMemory, restore},
-		{[]string{"larry"}, "larry can join it with another --data; restarting gary and harry does not help", restore},
-		{[]string{"gary"}, "start gary " + restore, inMemory},
-		{[]string{"larry", "gary"}, "start gary " + restore, inMemory},
-		{[]string{"larry", "gary", "harry"}, "start gary and harry " + restore, inMemory},
+		{nil, "Restarting gary and harry won't help: without --data, the log was " + inMemory, restore},
+		{[]string{"larry"}, "larry can join with a different --data. Restarting gary and harry won't help", restore},
+		{[]string{"gary"}, "restart gary " + restore, inMemory},
+		{[]string{"larry", "gary"}, "restart gary " + restore, inMemory},
+		{[]string{"larry", "gary", "harry"}, "restart gary and harry " + restore, inMemory},
 	} {
 		t.Run("data="+strings.Join(c.withData, ","), func(t *testing.T) {
 			inLab(t, func(t *testing.T, l *lab) {
@@ -80,6 +80,6 @@ func TestAdviceOfRestartedSurvivor(t *testing.T) {
 		for _, name := range []string{"gary", "harry"} {
 			d.start(name, func(c *node.Config) { c.Data = nil })
 		}
-		wantBoth("start gary and harry again with the --data of this lot")
+		wantBoth("restart gary and harry with this lot's --data")
 	})
 }

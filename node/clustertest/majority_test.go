@@ -80,7 +80,7 @@ func TestSurvivorOfTwoDeaths(t *testing.T) {
 		l.crash("gary")
 		l.crash("harry")
 		l.eventually(10*time.Second, "larry to notice", func() bool { return larry.Status().Group.Problem != "" })
-		const reason = "this lot cannot go on, because gary and harry ended, and 2 of 3 voters must agree"
+		const reason = "this lot has lost its majority: gary and harry exited, and 2 of 3 voters must agree"
 		larry.enterVehicle(t, "B", reason)
 		l.eventually(3*time.Second, "a line at the prompt", func() bool {
 			notices := larry.received(node.Notice)

@@ -91,10 +91,10 @@ func TestPauseAndResume(t *testing.T) {
 		if _, err := larry.Pause(t.Context(), "gary", 0, "pause gary"); err == nil {
 			t.Error("a paused node was paused")
 		} else {
-			wantRefusal(t, err, lot.Refused, "gary is paused already; resume gary lets it go on")
+			wantRefusal(t, err, lot.Refused, `gary is already paused; type "resume gary" to continue it`)
 		}
 		_, err := harry.Pause(t.Context(), "gary", 0, "pause gary")
-		wantRefusal(t, err, lot.Refused, "gary is paused already; resume gary lets it go on")
+		wantRefusal(t, err, lot.Refused, `gary is already paused; type "resume gary" to continue it`)
 		harry.track(t, false, "MISSED")
 		l.resume(harry, "gary")
 		t.Logf("settled %v later", l.settled(3*time.Second))
@@ -113,10 +113,10 @@ func TestPauseWithADuration(t *testing.T) {
 		larry, harry := all[0], all[2]
 		for _, d := range []time.Duration{-time.Second, node.MaxPause + 1} {
 			_, err := larry.Pause(t.Context(), "gary", d, "pause gary")
-			wantRefusal(t, err, lot.Range, "a pause lasts up to 1h0m0s; without a duration, until resume")
+			wantRefusal(t, err, lot.Range, `a pause lasts up to 1h0m0s; without a duration, until "resume"`)
 		}
 		_, err := larry.Pause(t.Context(), "bob", 0, "pause bob")
-		wantRefusal(t, err, lot.Unreachable, "no node is called bob")
+		wantRefusal(t, err, lot.Unreachable, "unknown node bob")
 		l.wantActiveFaults(harry)
 		l.pause(larry, "gary", 10*time.Second)
 		l.awaitFailed("gary", larry, harry)
@@ -193,7 +193,7 @@ func TestNodePausesItself(t *testing.T) {
 	inLabs(t, 3, func(t *testing.T, l *lab) {
 		larry := l.start("larry")
 		_, err := larry.Pause(t.Context(), "larry", time.Second, "pause larry 1s")
-		wantRefusal(t, err, lot.Refused, "larry is alone on its host: nobody could resume it")
+		wantRefusal(t, err, lot.Refused, "cannot pause larry: no other node on its host could resume it")
 		gary := l.start("gary")
 		l.settled(3 * time.Second)
 		l.pause(larry, "larry", 10*time.Second)
@@ -217,7 +217,7 @@ func TestPauseOnAnotherHost(t *testing.T) {
 		l.awaitFailed("far", larry, gary)
 		far.track(t, false, "ALONE")
 		_, err := gary.Pause(t.Context(), "far", 0, "pause far")
-		wantRefusal(t, err, lot.Refused, "far is paused already; resume far lets it go on")
+		wantRefusal(t, err, lot.Refused, `far is already paused; type "resume far" to continue it`)
 		l.resume(gary, "far")
 		l.settled(3 * time.Second)
 		if !larry.has("ALONE") {
@@ -286,7 +286,7 @@ func TestRefusedOrdersChangeNothing(t *testing.T) {
 			{Nodes: []string{"gary", "bob"}}, {Nodes: []string{"gary"}, Links: []fault.Link{{From: "bob", To: "gary"}}},
 		} {
 			_, _, err := larry.Mend(t.Context(), which)
-			wantRefusal(t, err, lot.Unreachable, "no node is called bob")
+			wantRefusal(t, err, lot.Unreachable, "unknown node bob")
 		}
 		_, err := larry.Pause(t.Context(), "larry", 500*time.Microsecond, "pause larry 500us")
 		wantRefusal(t, err, lot.Range, "give whole milliseconds")

@@ -122,8 +122,8 @@ func TestWhyAfterFullState(t *testing.T) {
 			t.Errorf("larry knows of %d, whole %v: %v", len(a.Stories), a.Whole, err)
 		}
 		for n, want := range map[*testNode]string{
-			larry: "nothing is known of NONE here; read lists the vehicles",
-			gary:  "nothing is known of NONE here, and older changes are no longer known; read lists the vehicles",
+			larry: `this node has no record of NONE; "read" lists the vehicles`,
+			gary:  `nothing is known of NONE here, and older changes are no longer known; "read" lists the vehicles`,
 		} {
 			if _, err := n.Why(t.Context(), "NONE"); !errors.Is(err, lot.Absent) || err.Error() != want {
 				t.Errorf("%s: %v", n.Name(), err)

@@ -164,7 +164,7 @@ func TestOnlyCopyMeetsAnotherLot(t *testing.T) {
 				d.eventually(10*time.Second, "the end of the empty lot", func() bool {
 					return strings.HasPrefix(gary.Status().Group.Problem, "larry keeps the lot")
 				})
-				wantError(t, larry.CatchUp(t.Context()), "start gary and harry again with the --data of this lot; if those directories are lost, save")
+				wantError(t, larry.CatchUp(t.Context()), `restart gary and harry with this lot's --data. If that data is lost, type "save`)
 			})
 		})
 	}

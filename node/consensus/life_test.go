@@ -129,7 +129,14 @@ func TestEachProblem(t *testing.T) {
 		g.stop("gary", member.Left)
 		g.stop("harry", member.Left)
 		time.Sleep(5 * time.Second)
-		check("two dead", "", "this lot cannot go on, because gary and harry ended, and 2 of 3 voters must agree; read --stale shows the copy of larry")
+		check("two dead", "", "this lot has lost its majority: gary and harry exited, and 2 of 3 voters must agree; "+
+			`type "save FILE" to keep larry's copy ("read --stale" shows it)`)
+
+		// Live pages of every version split the problem at "; " and add their own quotes to the two commands.
+		const forPages = "must agree; type save FILE to keep larry's copy (read --stale shows it)"
+		if got := larry.Group().Problem; strings.Contains(got, `"`) || !strings.Contains(got, forPages) {
+			t.Errorf("live pages get the problem %q, want %q and no double quotes", got, forPages)
+		}
 	})
 }
 

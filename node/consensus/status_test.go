@@ -36,7 +36,7 @@ func TestRefusalCountsVoters(t *testing.T) {
 		voters, oldVoters []raft.ID
 		want              string
 	}{
-		{[]raft.ID{1, 4, 3}, []raft.ID{1, 2, 3}, "this lot cannot go on, because gary and harry ended, and 2 of 3 voters must agree until a change"},
+		{[]raft.ID{1, 4, 3}, []raft.ID{1, 2, 3}, "this lot has lost its majority: gary and harry exited, and 2 of 3 voters must agree until a change"},
 		{[]raft.ID{1, 4, 6}, []raft.ID{1, 2, 6}, "larry sees too few nodes, and changes nothing: 2 of 3 voters must agree until a change"},
 		{[]raft.ID{1, 4, 6}, nil, "larry has no answer from a leader, and changes nothing: 2 of 3 voters must agree; it cannot reach moe"},
 		{[]raft.ID{4, 8, 9}, nil, "larry has no answer from a leader, and changes nothing: 2 of 3 voters must agree; it has never met 2 of them"},

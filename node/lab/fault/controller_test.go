@@ -26,7 +26,7 @@ func TestSides(t *testing.T) {
 			{groups: "larry gary|harry moe", want: "[[larry gary] [harry moe]]"},
 			{groups: "larry gary harry moe", refusal: "all nodes are on one side"},
 			{groups: "larry|gary larry", refusal: "larry is named twice"},
-			{groups: "bob", refusal: "no node is called bob"},
+			{groups: "bob", refusal: "unknown node bob"},
 		} {
 			var groups [][]string
 			for group := range strings.SplitSeq(test.groups, "|") {
@@ -134,7 +134,7 @@ func TestPauses(t *testing.T) {
 		pause(larry, "gary", 0)
 		l.want("in force", harry.inForce(), "pause gary on gary")
 		_, err := larry.Pause(t.Context(), "gary", 0, "pause gary")
-		l.wantRefusal(err, "gary is paused already")
+		l.wantRefusal(err, "gary is already paused")
 		l.wantNoError(harry.Resume(t.Context(), "gary"))
 		l.wantRefusal(harry.Resume(t.Context(), "gary"), "gary is not paused")
 		l.want("signals", l.signals, "[stop gary continue gary]")
@@ -205,9 +205,9 @@ func TestKill(t *testing.T) {
 		l.wantNoError(nodes[0].Kill(t.Context(), "gary"))
 		l.sleep(time.Second)
 		l.want("gary is dead", nodes[1].dead, true)
-		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary is failed") // larry has not noticed the death yet
+		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary has failed") // larry has not noticed the death yet
 		l.change(func() { nodes[1].status = member.Failed })
-		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary is failed")
+		l.wantRefusal(nodes[0].Kill(t.Context(), "gary"), "gary has failed")
 		l.wantNoError(nodes[0].Kill(t.Context(), ""))
 		l.want("larry is dead", nodes[0].dead, true)
 	})

@@ -71,14 +71,14 @@ func TestPauseNeedsHelper(t *testing.T) {
 		l.sleep(3 * time.Second)
 		l.want("signals", l.signals, "[stop gary continue gary]")
 		_, err = nodes[3].Pause(t.Context(), "far", time.Second, "pause far 1s")
-		l.wantRefusal(err, "far is alone on its host: nobody could resume it")
+		l.wantRefusal(err, "cannot pause far: no other node on its host could resume it")
 		l.change(func() { nodes[2].status = member.Failed }) // as behind a partition
 		_, err = nodes[1].Pause(t.Context(), "gary", time.Second, "pause gary 1s")
 		l.wantNoError(err)
 		l.sleep(3 * time.Second)
 		nodes[2].die()
 		_, err = nodes[1].Pause(t.Context(), "gary", time.Second, "pause gary 1s")
-		l.wantRefusal(err, "gary is alone on its host: nobody could resume it")
+		l.wantRefusal(err, "cannot pause gary: no other node on its host could resume it")
 	})
 }
 
@@ -104,19 +104,19 @@ func TestLimitsOfFaults(t *testing.T) {
 		}
 		for want, err := range map[string]error{
 			"pause for 1h0m0.001s: a pause lasts up to 1h0m0s": pause("gary", fault.MaxPause+time.Millisecond),
-			"pause for -1ms":                   pause("gary", -time.Millisecond),
-			"pause 1.5ms: give whole":          pause("gary", 1500*time.Microsecond),
-			"no node is called a":              pause("a", 0),
-			"no node is called b":              inject("b>gary", cut),
-			"no node is called c":              inject("gary>c", cut),
-			"larry>larry: a link has two ends": inject("larry>larry", cut),
-			"larry>gary: that changes nothing": inject("larry>gary", fault.Effect{}),
-			"no node is called d":              heal(fault.Selection{Nodes: []string{"gary", "d"}}),
-			"no node is called e":              heal(fault.Selection{Links: []fault.Link{link("gary>e")}}),
-			"no node is called f":              larry.Resume(t.Context(), "f"),
-			"no node is called g":              larry.SetClock(t.Context(), "g", 0, ""),
-			"no node is called h":              larry.Kill(t.Context(), "h"),
-			"off by 365 days at most":          larry.SetClock(t.Context(), "gary", -365*24*time.Hour-time.Millisecond, ""),
+			"pause for -1ms":          pause("gary", -time.Millisecond),
+			"pause 1.5ms: give whole": pause("gary", 1500*time.Microsecond),
+			"unknown node a":          pause("a", 0),
+			"unknown node b":          inject("b>gary", cut),
+			"unknown node c":          inject("gary>c", cut),
+			"larry>larry: a link needs two different nodes": inject("larry>larry", cut),
+			"larry>gary: that changes nothing":              inject("larry>gary", fault.Effect{}),
+			"unknown node d":                                heal(fault.Selection{Nodes: []string{"gary", "d"}}),
+			"unknown node e":                                heal(fault.Selection{Links: []fault.Link{link("gary>e")}}),
+			"unknown node f":                                larry.Resume(t.Context(), "f"),
+			"unknown node g":                                larry.SetClock(t.Context(), "g", 0, ""),
+			"unknown node h":                                larry.Kill(t.Context(), "h"),
+			"off by 365 days at most":                       larry.SetClock(t.Context(), "gary", -365*24*time.Hour-time.Millisecond, ""),
 		} {
 			l.wantRefusal(err, want)
 		}

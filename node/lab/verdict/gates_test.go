@@ -286,7 +286,7 @@ func TestRefusals(t *testing.T) {
 			g.refuse(lot.Absent, "A")
 			l.receive(b, x)
 			h.receive(a, b, x)
-		}, map[string]Level{"refusals": ""}, Kept, "refusals", []string{"fair: nodes refused or admitted 7 vehicles, correctly by what each node knew"}},
+		}, map[string]Level{"refusals": ""}, Kept, "refusals", []string{"fair: 7 vehicles admitted or refused correctly, given what each node knew"}},
 		{"a node wrongly refuses a plate as present", func(w *cluster, l, g, h *node) {
 			l.refuse(lot.Present, "A")
 		}, map[string]Level{"refusals": Broken}, Broken, "refusals", []string{"larry refused track_entry A, but by what the node had seen, the vehicle was not in the lot"}},
