@@ -71,7 +71,7 @@ func TestTextAnswers(t *testing.T) {
 		}, "\n"))
 		checkEqual(t, "gate move", gary.mustExec("gate 1 move gary"), "ok   gate 1 runs on gary\n")
 		checkEqual(t, "rebalance", larry.mustExec("rebalance"), "ok   1 gate moved\n")
-		checkEqual(t, "rebalance", larry.mustExec("rebalance"), "ok   the gates are spread already\n")
+		checkEqual(t, "rebalance", larry.mustExec("rebalance"), "ok   the gates are already balanced\n")
 		checkEqual(t, "set", larry.mustExec("set spaces 120"), "ok   spaces 120, for all nodes\n")
 		checkEqual(t, "set", larry.mustExec("set gates 2"), "ok   gates 2, for all nodes\n")
 		checkEqual(t, "track_exit", larry.mustExec(`track_exit "ABC 123"`), "ok   119 of 120 spaces free\n")
@@ -91,7 +91,7 @@ func TestTextAnswers(t *testing.T) {
 				t.Errorf("a line of help is wider than a window: %s", line)
 			}
 		}
-		checkEqual(t, "help gates", larry.mustExec("help gates"), "gates\n  which node runs which gate\n  EPOCH grows by one each time another node takes the gate over. IN and OUT count the vehicles that went through the gate, on all nodes. track_entry does not count, because it only names a gate.\n  for example: gates\n")
+		checkEqual(t, "help gates", larry.mustExec("help gates"), "gates\n  which node runs which gate\n  EPOCH grows by one each time another node takes the gate over. IN and OUT count the vehicles that went through the gate, on all nodes. \"track_entry\" does not count, because it only names a gate.\n  for example: gates\n")
 		checkEqual(t, "an empty line", larry.mustExec("  # nothing"), "")
 	})
 }

@@ -44,26 +44,27 @@ func TestAwaitRefusesUnknownConditions(t *testing.T) {
 		larry := l.start("larry")
 		const known = "converged, converged N nodes, members N, gates N nodes, vehicle PLATE, no vehicle PLATE"
 		for line, want := range map[string]string{
-			`await`:                  `missing argument: await CONDITION [DURATION]; for example await members 3 5s`,
-			`await sunshine`:         `unknown condition "sunshine"; there are ` + known,
-			`await sunshine 2s`:      `unknown condition "sunshine"; there are ` + known,
-			`await convergd 5s`:      `unknown condition "convergd"; did you mean converged?`,
-			`await converged 5`:      `await converged takes a duration such as 5s or 2m after it, not "5"; to count nodes, type "await converged 5 nodes"`,
-			`await members 2 1y`:     `await members 2 takes a duration such as 5s or 2m after it, not "1y"`,
-			`await gates 2 nodes 1y`: `await gates 2 nodes takes a duration such as 5s or 2m after it, not "1y"`,
-			`await members 0`:        `the number of members is 1 or more, not 0`,
-			`await members 5s`:       `the number of members is a number, not "5s"`,
+			`await`:                  `missing argument: await CONDITION [DURATION]; for example: await members 3 5s`,
+			`await sunshine`:         `unknown condition "sunshine"; expected one of: ` + known,
+			`await sunshine 2s`:      `unknown condition "sunshine"; expected one of: ` + known,
+			`await convergd 5s`:      `unknown condition "convergd"; did you mean "converged"?`,
+			`await converged 5`:      `"await converged" takes a duration such as 5s or 2m after it, not "5"; to count nodes, type "await converged 5 nodes"`,
+			`await members 2 1y`:     `"await members 2" takes a duration such as 5s or 2m after it, not "1y"`,
+			`await gates 2 nodes 1y`: `"await gates 2 nodes" takes a duration such as 5s or 2m after it, not "1y"`,
+			`await members 0`:        `the number of members must be 1 or more, not 0`,
+			`await members 5s`:       `the number of members must be a number, not "5s"`,
 			`await members`:          `missing argument: await members N`,
 			`await no vehicle`:       `missing argument: await no vehicle PLATE`,
-			`await members many`:     `the number of members is a number, not "many"`,
-			`await gates 2 cars`:     `unknown condition "gates 2 cars"; there are ` + known,
+			`await members many`:     `the number of members must be a number, not "many"`,
+			`await gates 2 cars`:     `unknown condition "gates 2 cars"; expected one of: ` + known,
 			`await vehicle 2s`:       `2s alone is a duration; quote a plate that looks like one: "2s"`,
 			`await no vehicle 2s`:    `2s alone is a duration; quote a plate that looks like one: "2s"`,
-			`await 2s`:               `2s is a duration; write a condition before it, as in await converged 2s`,
+			`await 2s`:               `2s is a duration; write a condition before it, as in "await converged 2s"`,
 			`await vehicle ABC 123`:  `unknown condition "vehicle ABC 123"; it takes one plate, in quotes if that has blanks, and a duration: await vehicle "ABC 123" 5s`,
 			`await vehicle "A B" 1y`: `unknown condition "vehicle A B 1y"; it takes one plate, in quotes if that has blanks, and a duration: await vehicle "ABC 123" 5s`,
-			`await vehicle ""`:       "the plate is empty; it has 1 to 16 printable characters",
-			`await no vehicle A B 1`: `too many arguments: await CONDITION [DURATION]; quote a plate that has blanks, as in "ABC 123"`,
+			`await vehicle ""`:       "the plate is empty; use 1 to 16 printable characters",
+			`await no vehicle A B 1`: "too many arguments: await CONDITION [DURATION]; " +
+				`quote a plate that contains spaces, as in "ABC 123"`,
 		} {
 			larry.mustFail(line, lot.Usage, want)
 		}
@@ -75,14 +76,14 @@ func TestAwaitTimesOut(t *testing.T) {
 		larry := l.start("larry")
 		larry.mustExec("track_entry X 1")
 		for line, want := range map[string]string{
-			`await members 2 100ms`:           "not within 100ms: members 2; alive: 1 (larry)",
-			`await gates 2 nodes 100ms`:       "not within 100ms: gates 2 nodes; larry runs 4",
-			`await vehicle "ABC 123" 1s`:      "not within 1s: vehicle ABC 123; ABC 123 is not in the lot on larry",
-			`await no vehicle X 1s`:           "not within 1s: no vehicle X; X is in the lot on larry",
-			`await no vehicle X 0s`:           "not within 0s: no vehicle X; X is in the lot on larry",
-			`await members 2`:                 "not within 10s: members 2; alive: 1 (larry)",
-			`await members 2 0s`:              "not within 0s: members 2; alive: 1 (larry)",
-			`await vehicle "2s" 10ms`:         "not within 10ms: vehicle 2s; 2s is not in the lot on larry",
+			`await members 2 100ms`:           "timed out after 100ms waiting for members 2; alive: 1 (larry)",
+			`await gates 2 nodes 100ms`:       "timed out after 100ms waiting for gates 2 nodes; larry runs 4",
+			`await vehicle "ABC 123" 1s`:      "timed out after 1s waiting for vehicle ABC 123; ABC 123 is not in the lot on larry",
+			`await no vehicle X 1s`:           "timed out after 1s waiting for no vehicle X; X is in the lot on larry",
+			`await no vehicle X 0s`:           "timed out after 0s waiting for no vehicle X; X is in the lot on larry",
+			`await members 2`:                 "timed out after 10s waiting for members 2; alive: 1 (larry)",
+			`await members 2 0s`:              "timed out after 0s waiting for members 2; alive: 1 (larry)",
+			`await vehicle "2s" 10ms`:         "timed out after 10ms waiting for vehicle 2s; 2s is not in the lot on larry",
 			`await gates 1 node 1s # is so`:   "",
 			`await vehicle X 1s`:              "",
 			`await no vehicle "not there" 1s`: "",
@@ -127,7 +128,7 @@ func TestAwaitConvergedTimesOutIfANodeDoesNotAnswer(t *testing.T) {
 		l.Net.Cut(larry.host, gary.host)
 		larry.mustExec("track_entry X 1")
 		begin := time.Now()
-		larry.mustFail("await converged 300ms", lot.Timeout, "not within 300ms: converged; no answer from gary")
+		larry.mustFail("await converged 300ms", lot.Timeout, "timed out after 300ms waiting for converged; no answer from gary")
 		if took := time.Since(begin); took > 400*time.Millisecond {
 			t.Errorf("it took %v", took)
 		}
@@ -147,7 +148,7 @@ func TestAwaitShowsTheStateOnAScreen(t *testing.T) {
 			}
 			want := ""
 			if opt.Width > 0 && opt.Format == Table {
-				want = "not yet: alive: 1 (larry); waiting 5s at most, Ctrl-C ends\n"
+				want = "not yet: alive: 1 (larry); waiting up to 5s (Ctrl-C\n  cancels)\n"
 			}
 			checkEqual(t, fmt.Sprintf("%+v", opt), remarks.String(), want)
 			checkEqual(t, "answer", out.String(), "")
@@ -183,16 +184,17 @@ func TestAwaitConvergedCountsNodes(t *testing.T) {
 		larry, gary := startPartitioned(l)
 		larry.mustExec("await converged")
 		larry.mustExec("await converged 1 node")
-		larry.mustFail("await converged 2 nodes 1s", lot.Timeout, "not within 1s: converged 2 nodes; alive: 1 (larry)")
-		larry.mustFail("await converged 0 nodes", lot.Usage, "the number of nodes is 1 or more, not 0")
+		larry.mustFail("await converged 2 nodes 1s", lot.Timeout, "timed out after 1s waiting for converged 2 nodes; alive: 1 (larry)")
+		larry.mustFail("await converged 0 nodes", lot.Usage, "the number of nodes must be 1 or more, not 0")
 
 		gary.mustExec("track_entry LATE 1")
 		larry.mustExec("heal")
 		larry.mustExec("await converged 2 nodes")
 		larry.mustExec("await vehicle LATE 0s")
-		larry.mustFail("await converged 1 node", lot.Timeout, "not within 10s: converged 1 node; alive: 2 (gary larry)")
+		larry.mustFail("await converged 1 node", lot.Timeout, "timed out after 10s waiting for converged 1 node; alive: 2 (gary larry)")
 
 		larry.mustExec("isolate gary") // gary still counts as alive for a moment
-		larry.mustFail("await converged 2 nodes 50ms", lot.Timeout, "not within 50ms: converged 2 nodes; no answer from gary")
+		larry.mustFail("await converged 2 nodes 50ms", lot.Timeout,
+			"timed out after 50ms waiting for converged 2 nodes; no answer from gary")
 	})
 }

@@ -61,13 +61,13 @@ func TestParseReadsCalls(t *testing.T) {
 
 func TestParseRefusesWrongCalls(t *testing.T) {
 	for line, want := range map[string]string{
-		`Parking.Lot.track_entyr("ABC 123", 1)`: "unknown command track_entyr; did you mean track_entry?",
-		`Parking.Gate.exit("ABC 123", 1)`:       "unknown command Parking.Gate.exit; did you mean gate 1 exit PLATE?",
-		`File.read("lot.json")`:                 "unknown command File.read; help lists the commands",
-		`DeltaCrdt.read(Other.Crdt)`:            "unknown command DeltaCrdt.read; did you mean read?",
+		`Parking.Lot.track_entyr("ABC 123", 1)`: `unknown command track_entyr; did you mean "track_entry"?`,
+		`Parking.Gate.exit("ABC 123", 1)`:       `unknown command Parking.Gate.exit; did you mean "gate 1 exit PLATE"?`,
+		`File.read("lot.json")`:                 `unknown command File.read; "help" lists the commands`,
+		`DeltaCrdt.read(Other.Crdt)`:            `unknown command DeltaCrdt.read; did you mean "read"?`,
 		`track_entry("ABC 123, 1)`:              `unclosed quote "; close it, as in "ABC 123"`,
 		`track_entry("ABC 123", 1`:              `the call does not end in a parenthesis; write it as in track_entry("ABC 123", 1)`,
-		`spaces(); Lot.read()`:                  "a line holds one command; write what follows the semicolon on a line of its own",
+		`spaces(); Lot.read()`:                  "only one command is allowed per line; put the part after the semicolon on its own line",
 	} {
 		if err := Parse(line).Err; err == nil || err.Error() != want {
 			t.Errorf("%s: %v, want %s", line, err, want)

@@ -19,26 +19,26 @@ func TestFindSuggestsSimilarCommands(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"trak_entry":               "unknown command trak_entry; did you mean track_entry?",
-		"track_entyr":              "unknown command track_entyr; did you mean track_entry?",
-		"?":                        "unknown command ?; did you mean help?",
-		"ls":                       "unknown command ls; did you mean read?",
-		"park":                     "unknown command park; did you mean track_entry?",
-		"start":                    "unknown command start; did you mean parking --sname NAME in another terminal?",
-		"list":                     "unknown command list; did you mean read?",
-		"Enter":                    "unknown command Enter; did you mean gate 1 enter PLATE?",
-		"kilnode":                  "unknown command kilnode; did you mean kill-node?",
-		"exitt":                    "unknown command exitt; did you mean exit?",
+		"trak_entry":               `unknown command trak_entry; did you mean "track_entry"?`,
+		"track_entyr":              `unknown command track_entyr; did you mean "track_entry"?`,
+		"?":                        `unknown command ?; did you mean "help"?`,
+		"ls":                       `unknown command ls; did you mean "read"?`,
+		"park":                     `unknown command park; did you mean "track_entry"?`,
+		"start":                    `unknown command start; did you mean "parking --sname NAME" in another terminal?`,
+		"list":                     `unknown command list; did you mean "read"?`,
+		"Enter":                    `unknown command Enter; did you mean "gate 1 enter PLATE"?`,
+		"kilnode":                  `unknown command kilnode; did you mean "kill-node"?`,
+		"exitt":                    `unknown command exitt; did you mean "exit"?`,
 		"iex(1)>":                  "unknown command iex(1)>; if it is the prompt of another program, leave it out",
-		"q":                        "unknown command q; did you mean quit?",
-		"kill":                     "unknown command kill; did you mean kill-node?",
-		"track":                    "unknown command track; help lists the commands",
-		"gatess":                   "unknown command gatess; did you mean gates?",
-		"reed":                     "unknown command reed; did you mean read?",
-		"x":                        "unknown command x; help lists the commands",
-		"frobnicate":               "unknown command frobnicate; help lists the commands",
-		"\x1b[2J":                  "unknown command ?[2J; help lists the commands",
-		strings.Repeat("long", 20): "unknown command " + strings.Repeat("long", 10) + "; help lists the commands",
+		"q":                        `unknown command q; did you mean "quit"?`,
+		"kill":                     `unknown command kill; did you mean "kill-node"?`,
+		"track":                    `unknown command track; "help" lists the commands`,
+		"gatess":                   `unknown command gatess; did you mean "gates"?`,
+		"reed":                     `unknown command reed; did you mean "read"?`,
+		"x":                        `unknown command x; "help" lists the commands`,
+		"frobnicate":               `unknown command frobnicate; "help" lists the commands`,
+		"\x1b[2J":                  `unknown command ?[2J; "help" lists the commands`,
+		strings.Repeat("long", 20): "unknown command " + strings.Repeat("long", 10) + `; "help" lists the commands`,
 	} {
 		if _, err := findCommand(name); err == nil || err.Error() != want || !errors.Is(err, lot.Usage) {
 			t.Errorf("%q: %v, want %s", name, err, want)
@@ -51,13 +51,17 @@ func TestNumberOfArguments(t *testing.T) {
 	for _, c := range commands {
 		if c.minArgs > 0 {
 			err := c.checkArguments(CommandLine{name: c.Name, Args: make([]string, c.minArgs-1)})
-			if err == nil || !strings.HasPrefix(err.Error(), "missing argument: "+c.Usage()+"; for example ") {
+			if err == nil || !strings.HasPrefix(err.Error(), "missing argument: "+c.Usage()+"; for example: ") {
 				t.Errorf("%s, too few: %v", c.Name, err)
 			}
 		}
 		if c.maxArgs >= 0 {
 			err := c.checkArguments(CommandLine{name: c.Name, Args: make([]string, c.maxArgs+1)})
-			if err == nil || !strings.HasPrefix(err.Error(), "too many arguments: "+c.Name) {
+			want := c.Usage()
+			if c.maxArgs == 0 {
+				want = `"` + c.Name + `" takes none`
+			}
+			if err == nil || !strings.HasPrefix(err.Error(), "too many arguments: "+want) {
 				t.Errorf("%s, too many: %v", c.Name, err)
 			}
 		}

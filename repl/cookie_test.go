@@ -31,8 +31,8 @@ func TestCookieShowsAndRotatesWithoutTheSecret(t *testing.T) {
 		checkEqual(t, "cookie", larry.json().mustExec("cookie"), `{"fingerprint":"`+before+`","accepted":["`+before+`"],"staged":"","former":"","source":"its configuration","rotating":""}`+"\n")
 		for line, want := range map[string]string{
 			"cookie rotate":                "no node can write a new cookie to its cookie file",
-			"cookie rotat":                 "did you mean rotate?",
-			"cookie show":                  "there are cookie, cookie rotate [FILE] and cookie accept [FILE]",
+			"cookie rotat":                 `did you mean "rotate"?`,
+			"cookie show":                  `there are "cookie", "cookie rotate [FILE]" and "cookie accept [FILE]"`,
 			"cookie rotate next":           "give its whole path",
 			"cookie rotate " + next + "x":  "no such file",
 			"cookie rotate " + next + " x": "too many arguments",

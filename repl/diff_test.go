@@ -70,9 +70,9 @@ func TestDiff(t *testing.T) {
 		if got := larry.json().mustExec("diff gary"); json.Unmarshal([]byte(got), &same) != nil || !same.Same || !strings.Contains(got, `"here":[],"there":[]`) {
 			t.Errorf("healed: %s", got)
 		}
-		larry.mustFail("diff moe", lot.Unreachable, "no node is called moe; members lists them")
-		larry.mustFail("diff larry", lot.Usage, "larry is this node; name another, members lists them")
-		larry.mustFail("diff", lot.Usage, "missing argument: diff NODE; for example diff gary")
+		larry.mustFail("diff moe", lot.Unreachable, `unknown node moe; type "members" to list nodes`)
+		larry.mustFail("diff larry", lot.Usage, `larry is this node; choose another ("members" lists them)`)
+		larry.mustFail("diff", lot.Usage, "missing argument: diff NODE; for example: diff gary")
 	})
 }
 

@@ -26,34 +26,34 @@ func TestFaultCommandsRefuseInvalidArguments(t *testing.T) {
 			code lot.Code
 			text string
 		}{
-			{"partition", lot.Usage, "missing argument: partition NODE... | NODE...; for example partition larry | gary"},
-			{"partition |", lot.Usage, "a side of the partition is empty; for example partition larry | gary harry"},
-			{"partition larry |", lot.Usage, "a side of the partition is empty; for example partition larry | gary harry"},
-			{"partition larry | | gary", lot.Usage, "a side of the partition is empty; for example partition larry | gary harry"},
-			{`partition ""`, lot.Usage, "a side of the partition is empty; for example partition larry | gary harry"},
-			{"partition bob", lot.Unreachable, "no node is called bob; members lists them"},
-			{"partition larry | bob", lot.Unreachable, "no node is called bob; members lists them"},
+			{"partition", lot.Usage, "missing argument: partition NODE... | NODE...; for example: partition larry | gary"},
+			{"partition |", lot.Usage, "a side of the partition is empty; for example: partition larry | gary harry"},
+			{"partition larry |", lot.Usage, "a side of the partition is empty; for example: partition larry | gary harry"},
+			{"partition larry | | gary", lot.Usage, "a side of the partition is empty; for example: partition larry | gary harry"},
+			{`partition ""`, lot.Usage, "a side of the partition is empty; for example: partition larry | gary harry"},
+			{"partition bob", lot.Unreachable, `unknown node bob; type "members" to list nodes`},
+			{"partition larry | bob", lot.Unreachable, `unknown node bob; type "members" to list nodes`},
 			{"partition larry | larry", lot.Usage, "larry is named twice; a node is on one side of a partition"},
 			{"partition larry gary | larry", lot.Usage, "larry is named twice; a node is on one side of a partition"},
 			{"partition larry gary larry", lot.Usage, "larry is named twice; a node is on one side of a partition"},
 			{"partition larry gary", lot.Usage, "all nodes are on one side; name fewer, or put | between two groups"},
-			{"partition LARRY", lot.Usage, `"LARRY" is no node's name; members lists them`},
-			{"partition larry > gary", lot.Usage, `">" is no node's name; members lists them`},
-			{"isolate", lot.Usage, "missing argument: isolate NODE; for example isolate gary"},
-			{"isolate bob", lot.Unreachable, "no node is called bob; members lists them"},
-			{"isolate larry gary", lot.Usage, "too many arguments: isolate NODE; for example isolate gary"},
-			{`isolate "larry gary"`, lot.Usage, `"larry gary" is no node's name; members lists them`},
-			{"isolate larry|gary", lot.Usage, `"larry|gary" is no node's name; members lists them`},
-			{"link larry>gary", lot.Usage, "missing argument: link A>B EFFECT...; for example link larry>gary drop 30%"},
+			{"partition LARRY", lot.Usage, `"LARRY" is not a valid node name; type "members" to list nodes`},
+			{"partition larry > gary", lot.Usage, `">" is not a valid node name; type "members" to list nodes`},
+			{"isolate", lot.Usage, "missing argument: isolate NODE; for example: isolate gary"},
+			{"isolate bob", lot.Unreachable, `unknown node bob; type "members" to list nodes`},
+			{"isolate larry gary", lot.Usage, "too many arguments: isolate NODE; for example: isolate gary"},
+			{`isolate "larry gary"`, lot.Usage, `"larry gary" is not a valid node name; type "members" to list nodes`},
+			{"isolate larry|gary", lot.Usage, `"larry|gary" is not a valid node name; type "members" to list nodes`},
+			{"link larry>gary", lot.Usage, "missing argument: link A>B EFFECT...; for example: link larry>gary drop 30%"},
 			{"link larry gary cut", lot.Usage, `"larry" is not a link; write larry>gary for one direction, or larry<>gary for both`},
 			{"link larry<gary cut", lot.Usage, `"larry<gary" is not a link; write larry>gary for one direction, or larry<>gary for both`},
 			{"link larry>gary>larry cut", lot.Usage, `"larry>gary>larry" is not a link; write larry>gary for one direction, or larry<>gary for both`},
 			{"link >gary cut", lot.Usage, `">gary" is not a link; write larry>gary for one direction, or larry<>gary for both`},
 			{"link larry> gary cut", lot.Usage, `"larry>" is not a link; write larry>gary for one direction, or larry<>gary for both`},
-			{"link larry>bob cut", lot.Unreachable, "no node is called bob; members lists them"},
-			{"link bob<>larry cut", lot.Unreachable, "no node is called bob; members lists them"},
-			{"link larry>larry cut", lot.Usage, "larry>larry: a link has two ends"},
-			{"link larry<>larry drop 10%", lot.Usage, "larry>larry: a link has two ends"},
+			{"link larry>bob cut", lot.Unreachable, `unknown node bob; type "members" to list nodes`},
+			{"link bob<>larry cut", lot.Unreachable, `unknown node bob; type "members" to list nodes`},
+			{"link larry>larry cut", lot.Usage, "larry>larry: a link needs two different nodes"},
+			{"link larry<>larry drop 10%", lot.Usage, "larry>larry: a link needs two different nodes"},
 			{"link larry>gary drop 130%", lot.Range, "drop 130%: a share is 0% to 100%"},
 			{"link larry>gary drop -1%", lot.Range, "drop -1%: a share is 0% to 100%"},
 			{"link larry>gary dup 101%", lot.Range, "dup 101%: a share is 0% to 100%"},
@@ -74,19 +74,19 @@ func TestFaultCommandsRefuseInvalidArguments(t *testing.T) {
 			{"link larry>gary drop 1% drop 2%", lot.Usage, "drop is given twice; give each effect once"},
 			{"link larry>gary drop pushes drop 1% drop pushes", lot.Usage, "drop pushes is given twice; give each effect once"},
 			{"link larry>gary cut cut", lot.Usage, "cut is given twice; give each effect once"},
-			{"link larry>gary dorp 1%", lot.Usage, "unknown effect dorp; did you mean drop?"},
-			{"link larry>gary 30%", lot.Usage, "unknown effect 30%; it is one of drop 30%, delay 200ms, jitter 50ms, dup 5%, drop pushes or cut"},
-			{"heal bob", lot.Unreachable, "no node is called bob; members lists them"},
-			{"heal larry bob", lot.Unreachable, "no node is called bob; members lists them"},
-			{"heal larry>bob", lot.Unreachable, "no node is called bob; members lists them"},
+			{"link larry>gary dorp 1%", lot.Usage, `unknown effect dorp; did you mean "drop"?`},
+			{"link larry>gary 30%", lot.Usage, "unknown effect 30%; expected drop 30%, delay 200ms, jitter 50ms, dup 5%, drop pushes or cut"},
+			{"heal bob", lot.Unreachable, `unknown node bob; type "members" to list nodes`},
+			{"heal larry bob", lot.Unreachable, `unknown node bob; type "members" to list nodes`},
+			{"heal larry>bob", lot.Unreachable, `unknown node bob; type "members" to list nodes`},
 			{"heal larry>", lot.Usage, `"larry>" is not a link; write larry>gary for one direction, or larry<>gary for both`},
-			{"heal larry|gary", lot.Usage, `"larry|gary" is no node's name; members lists them`},
-			{"faults now", lot.Usage, "too many arguments: faults takes none"},
-			{"clock larry", lot.Usage, "missing argument: clock NODE OFFSET; for example clock gary +5m"},
-			{"clock bob +5m", lot.Unreachable, "no node is called bob; members lists them"},
-			{"clock larry soon", lot.Usage, `clock takes a duration of up to 365 days, such as +5m, -30s or +300d, not "soon"`},
-			{"clock larry 5", lot.Usage, `clock takes a duration of up to 365 days, such as +5m, -30s or +300d, not "5"`},
-			{"clock larry 1y", lot.Usage, `clock takes a duration of up to 365 days, such as +5m, -30s or +300d, not "1y"`},
+			{"heal larry|gary", lot.Usage, `"larry|gary" is not a valid node name; type "members" to list nodes`},
+			{"faults now", lot.Usage, `too many arguments: "faults" takes none`},
+			{"clock larry", lot.Usage, "missing argument: clock NODE OFFSET; for example: clock gary +5m"},
+			{"clock bob +5m", lot.Unreachable, `unknown node bob; type "members" to list nodes`},
+			{"clock larry soon", lot.Usage, `"clock" takes a duration of up to 365 days, such as +5m, -30s or +300d, not "soon"`},
+			{"clock larry 5", lot.Usage, `"clock" takes a duration of up to 365 days, such as +5m, -30s or +300d, not "5"`},
+			{"clock larry 1y", lot.Usage, `"clock" takes a duration of up to 365 days, such as +5m, -30s or +300d, not "1y"`},
 			{"clock larry +366d", lot.Range, "clock 8784h0m0s: it can be off by 365 days at most"},
 			{"clock larry 9000h", lot.Range, "clock 9000h0m0s: it can be off by 365 days at most"},
 			{"clock larry -9000h", lot.Range, "clock -9000h0m0s: it can be off by 365 days at most"},
@@ -112,7 +112,7 @@ func TestAnswersAndEventsOfFaultCommands(t *testing.T) {
 		harry.mustExec("await converged")
 		waitForMinute()
 		sub := larry.node.Subscribe()
-		checkEqual(t, "faults", gary.mustExec("faults"), "ok   no faults are in force\n")
+		checkEqual(t, "faults", gary.mustExec("faults"), "ok   there are no active faults\n")
 		checkEqual(t, "faults", gary.json().mustExec("faults"), `{"faults":[]}`+"\n")
 		checkEqual(t, "partition", gary.mustExec(`partition "larry   |"  gary harry`), "ok   partitioned: larry | gary harry\n")
 		time.Sleep(5 * time.Second)
@@ -279,9 +279,10 @@ func TestShortenSidesCountsTheNodesOfLongSides(t *testing.T) {
 // When a process stops, its shell takes over the terminal. A user at a prompt learns how to get the node's prompt back.
 func TestPauseExplainsForeground(t *testing.T) {
 	for line, want := range map[string]string{
-		"pause gary":    "ok   gary's process is stopped, until resume gary; after the pause, type fg in gary's terminal if it shows the shell\n",
-		"pause gary 5s": "ok   gary's process is stopped, for 5s; after the pause, type fg in gary's terminal if it shows the shell\n",
-		"resume gary":   "ok   gary goes on, and the nodes see each other; type fg in gary's terminal if it shows the shell\n",
+		"pause gary":    "ok   gary's process is stopped, until \"resume gary\"; after the pause, type \"fg\" in gary's terminal if it shows the shell\n",
+		"pause gary 5s": "ok   gary's process is stopped, for 5s; after the pause, type \"fg\" in gary's terminal if it shows the shell\n",
+		"resume gary": "ok   gary is running again, and the nodes see each other; " +
+			"type \"fg\" in gary's terminal if it shows the shell\n",
 	} {
 		parsed := Parse(line)
 		for width, want := range map[int]string{200: want, 0: want[:strings.Index(want, ";")] + "\n"} {

@@ -53,7 +53,7 @@ func TestSaveStopsAtLimit(t *testing.T) {
 	if _, err := writtenSize(10, limit); err != nil {
 		t.Errorf("at the limit: %v", err)
 	}
-	if _, err := writtenSize(10, limit-1); err == nil || !strings.Contains(err.Error(), "the most that load reads") {
+	if _, err := writtenSize(10, limit-1); err == nil || !strings.Contains(err.Error(), `the most that "load" reads`) {
 		t.Errorf("one byte above the limit: %v", err)
 	}
 	if size, err := writtenSize(1000, limit); err == nil || size > 2*limit {
@@ -111,7 +111,7 @@ func TestSaveKeepsOlderFile(t *testing.T) {
 	_ = smallLot{}.Exec(t.Context(), Parse("read"), Options{}, &whole, nil)
 	gone := lot.Refuse(lot.Unknown, "larry ended before it answered")
 	cases := map[brokenLot]string{
-		{text: strings.Replace(whole.String(), "2026-", "2926-", 1)}: "load would refuse ABC 123, because it came in at 2926-",
+		{text: strings.Replace(whole.String(), "2026-", "2926-", 1)}: `"load" would refuse ABC 123, because it came in at 2926-`,
 		{text: strings.TrimSuffix(whole.String(), "]}")}:             "", // any error of encoding/json
 	}
 	for end := range whole.Len() + 1 {

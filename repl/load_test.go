@@ -197,7 +197,7 @@ func TestSaveWithoutMajority(t *testing.T) {
 
 func TestLoadRefusesDirectory(t *testing.T) {
 	dir := t.TempDir()
-	if err := newTestShell(Options{}).Exec(t.Context(), "load "+dir); err == nil || !strings.Contains(err.Error(), "is a directory; name a file that save has written") {
+	if err := newTestShell(Options{}).Exec(t.Context(), "load "+dir); err == nil || !strings.Contains(err.Error(), `is a directory; name a file that "save" has written`) {
 		t.Errorf("a directory: %v", err)
 	}
 }

@@ -16,17 +16,17 @@ func TestCommandsRefuseUnknownOptions(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err = c.checkArguments(w); lot.CodeOf(err) != lot.Usage || !strings.HasPrefix(err.Error(), c.Name+" has no option "+w.Args[0]+"; ") {
+			if err = c.checkArguments(w); lot.CodeOf(err) != lot.Usage || !strings.HasPrefix(err.Error(), `"`+c.Name+`" has no option `+w.Args[0]+"; ") {
 				t.Errorf("%s %s: %v", c.Name, option, err)
 			}
 		}
 	}
 	for line, want := range map[string]string{
-		"read --help":             "read has no option --help; type help read",
-		"track_entry -h":          "track_entry has no option -h; type help track_entry",
-		"spaces --all":            "spaces has no option --all; see help spaces",
-		"gate 1 enter --all":      "gate has no option --all; quote a plate that begins with a dash",
-		"read -x":                 "read has no option -x; its options are --limit N and --stale",
+		"read --help":             `"read" has no option --help; type "help read"`,
+		"track_entry -h":          `"track_entry" has no option -h; type "help track_entry"`,
+		"spaces --all":            `"spaces" has no option --all; see "help spaces"`,
+		"gate 1 enter --all":      `"gate" has no option --all; quote a plate that begins with a dash`,
+		"read -x":                 `"read" has no option -x; its options are --limit N and --stale`,
 		`track_entry "--all" 1`:   "",
 		`track_entry -X1 1`:       "",
 		"read --limit 5":          "",

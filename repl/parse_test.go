@@ -57,7 +57,7 @@ func TestParseRefusesMalformedLines(t *testing.T) {
 		`track_entry "ABC 1`:           `unclosed quote "; close it, as in "ABC 123"`,
 		`track_entry O'BRIEN 1`:        `unclosed quote '; close it, as in "ABC 123"`,
 		`track_entry A\`:               `the line ends in a backslash; double it, or quote the word`,
-		`"" 1`:                         `unknown command ""; help lists the commands`,
+		`"" 1`:                         `unknown command ""; "help" lists the commands`,
 		strings.Repeat("x", maxLine+1): `the line has 65537 bytes; 65536 is the most`,
 	} {
 		_, err := parse(line)

@@ -63,7 +63,7 @@ func TestParseAcceptsPastedLines(t *testing.T) {
 	if _, err := parse("read\nspaces"); err == nil {
 		t.Error("a line end is a blank")
 	}
-	const one = "a line holds one command; write what follows the semicolon on a line of its own"
+	const one = "only one command is allowed per line; put the part after the semicolon on its own line"
 	for _, line := range []string{"read; spaces", "read ; spaces;", `track_entry "A 1" 1; read`, "track_exit “A 1”; Track-Exit B"} {
 		if _, err := parse(line); err == nil || err.Error() != one {
 			t.Errorf("%s: %v", line, err)
@@ -126,7 +126,9 @@ func TestExecIgnoresAPastedPrompt(t *testing.T) {
 	if got := strings.Join(s.echo.lines, "|"); got != "read|spaces|faults|status" {
 		t.Errorf("%q was handed on", got)
 	}
-	if got, want := s.remarks.String(), "note: gary> is the prompt of another node; the command runs on larry\n"; got != want {
+	want := "note: gary> is the prompt of another node; the command runs on larry; " +
+		`to run commands on several nodes, use "parking demo FILE"` + "\n"
+	if got := s.remarks.String(); got != want {
 		t.Errorf("the remarks are %q, want %q", got, want)
 	}
 	for _, line := range []string{"gary> kill-node", "gary> exit"} {

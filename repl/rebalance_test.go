@@ -23,7 +23,7 @@ func TestRebalanceWithoutMajority(t *testing.T) {
 		gary := l.start("gary", useRaft)
 		larry.mustExec("await gates 1 nodes")
 		checkEqual(t, "rebalance", larry.mustExec("rebalance"), "ok   2 gates moved\n")
-		checkEqual(t, "rebalance", larry.mustExec("rebalance"), "ok   the gates are spread already\n")
+		checkEqual(t, "rebalance", larry.mustExec("rebalance"), "ok   the gates are already balanced\n")
 		gary.crash()
 		larry.mustExec("await members 1")
 		wantRefusal("2 of 2 voters must agree")

@@ -26,8 +26,8 @@ func TestErrorsExplainWhatToDo(t *testing.T) {
 		}{
 			{`track_entry "ABC 123" 2`, lot.Present, "ABC 123 is already in the lot (gate 1 on larry, since 00:01:00)"},
 			{`gate 2 enter "ABC 123"`, lot.Present, "ABC 123 is already in the lot (gate 1 on larry, since 00:01:00)"},
-			{`track_exit NOPE`, lot.Absent, "NOPE is not in the lot; read lists the vehicles"},
-			{`gate 2 exit NOPE`, lot.Absent, "NOPE is not in the lot; read lists the vehicles"},
+			{`track_exit NOPE`, lot.Absent, `NOPE is not in the lot; "read" lists the vehicles`},
+			{`gate 2 exit NOPE`, lot.Absent, `NOPE is not in the lot; "read" lists the vehicles`},
 			{`gate 9 enter "ABC 123"`, lot.Range, "gate 9: this lot has gates 1-4"},
 			{`gate 9 enter`, lot.Range, "gate 9: this lot has gates 1-4"},
 			{`gate 9 crash`, lot.Range, "gate 9: this lot has gates 1-4"},
@@ -37,48 +37,48 @@ func TestErrorsExplainWhatToDo(t *testing.T) {
 			{`track_entry X -1`, lot.Range, "gate -1: this lot has gates 1-4"},
 			{`track_exit "ABC 123" 9`, lot.Range, "gate 9: this lot has gates 1-4"},
 			{`track_exit "ABC 123" 0`, lot.Range, "gate 0: this lot has gates 1-4"},
-			{`track_entry X one`, lot.Usage, `a gate is a number, not "one"`},
-			{`track_entry X 1.5`, lot.Usage, `a gate is a number, not "1.5"`},
-			{`gate one crash`, lot.Usage, `a gate is a number, not "one"`},
-			{`track_entry "" 1`, lot.Usage, "the plate is empty; it has 1 to 16 printable characters"},
-			{`track_entry "  " 1`, lot.Usage, "the plate is empty; it has 1 to 16 printable characters"},
-			{`gate 1 enter ""`, lot.Usage, "the plate is empty; it has 1 to 16 printable characters"},
-			{`track_entry ` + long + ` 1`, lot.Usage, "the plate has 17 characters; it may have 16 at most"},
+			{`track_entry X one`, lot.Usage, `a gate must be a number, not "one"`},
+			{`track_entry X 1.5`, lot.Usage, `a gate must be a number, not "1.5"`},
+			{`gate one crash`, lot.Usage, `a gate must be a number, not "one"`},
+			{`track_entry "" 1`, lot.Usage, "the plate is empty; use 1 to 16 printable characters"},
+			{`track_entry "  " 1`, lot.Usage, "the plate is empty; use 1 to 16 printable characters"},
+			{`gate 1 enter ""`, lot.Usage, "the plate is empty; use 1 to 16 printable characters"},
+			{`track_entry ` + long + ` 1`, lot.Usage, "the plate is too long (17 characters); use at most 16"},
 			{"track_entry A\aB 1", lot.Usage, "the plate has the unprintable character U+0007; it has 1 to 16 printable ones"},
 			{"track_entry A\xffB 1", lot.Usage, "the plate is not valid UTF-8; it has 1 to 16 printable characters"},
-			{`track_entry ABC 123 1`, lot.Usage, `too many arguments: track_entry PLATE GATE; quote a plate that has blanks, as in "ABC 123"`},
-			{`track_entry ABC`, lot.Usage, `missing argument: track_entry PLATE GATE; for example track_entry "ABC 123" 1`},
-			{`track_exit`, lot.Usage, `missing argument: track_exit PLATE [GATE]; for example track_exit "ABC 123" 1`},
+			{`track_entry ABC 123 1`, lot.Usage, `too many arguments: track_entry PLATE GATE; quote a plate that contains spaces, as in "ABC 123"`},
+			{`track_entry ABC`, lot.Usage, `missing argument: track_entry PLATE GATE; for example: track_entry "ABC 123" 1`},
+			{`track_exit`, lot.Usage, `missing argument: track_exit PLATE [GATE]; for example: track_exit "ABC 123" 1`},
 			{`track_entry "ABC`, lot.Usage, `unclosed quote "; close it, as in "ABC 123"`},
-			{`trak_entry X 1`, lot.Usage, "unknown command trak_entry; did you mean track_entry?"},
-			{`gate 1`, lot.Usage, `missing argument: gate N enter PLATE | N exit PLATE | N crash | N move NODE; for example gate 2 enter "ABC 123"`},
+			{`trak_entry X 1`, lot.Usage, `unknown command trak_entry; did you mean "track_entry"?`},
+			{`gate 1`, lot.Usage, `missing argument: gate N enter PLATE | N exit PLATE | N crash | N move NODE; for example: gate 2 enter "ABC 123"`},
 			{`gate 1 enter`, lot.Usage, "missing argument: gate 1 enter PLATE"},
 			{`gate 1 move`, lot.Usage, "missing argument: gate 1 move NODE"},
-			{`gate 1 enter A B`, lot.Usage, `too many arguments: gate N enter PLATE | N exit PLATE | N crash | N move NODE; quote a plate that has blanks, as in "ABC 123"`},
-			{`gate 1 crash now`, lot.Usage, "too many arguments: gate 1 crash takes no more"},
+			{`gate 1 enter A B`, lot.Usage, `too many arguments: gate N enter PLATE | N exit PLATE | N crash | N move NODE; quote a plate that contains spaces, as in "ABC 123"`},
+			{`gate 1 crash now`, lot.Usage, `too many arguments: "gate 1 crash" takes no more`},
 			{`gate 1 open`, lot.Usage, "unknown gate command open; a gate can enter, exit, crash or move"},
-			{`gate 1 entr X`, lot.Usage, "unknown gate command entr; did you mean enter?"},
-			{`gate 1 move harry`, lot.Unreachable, "no node is called harry; members lists them"},
+			{`gate 1 entr X`, lot.Usage, `unknown gate command entr; did you mean "enter"?`},
+			{`gate 1 move harry`, lot.Unreachable, `unknown node harry; type "members" to list nodes`},
 			{`gate 1 move larry`, lot.Refused, "gate 1 runs on larry already"},
-			{`gates now`, lot.Usage, "too many arguments: gates takes none"},
-			{`read A B`, lot.Usage, `read takes one plate; quote a plate that has blanks, as in "ABC 123"`},
-			{`read --limit`, lot.Usage, "read takes a plate or a prefix as in ABC*, and --limit N, or nothing"},
-			{`read --all`, lot.Usage, "read has no option --all; its options are --limit N and --stale"},
-			{`read ABC --limt 3`, lot.Usage, "read has no option --limt; its options are --limit N and --stale"},
-			{`read ""`, lot.Usage, "read takes a plate or a prefix as in ABC*, and --limit N, or nothing"},
-			{`read --limit x`, lot.Usage, `a limit is a number, not "x"`},
-			{`set spaces`, lot.Usage, "missing argument: set spaces N | gates N | ack N; for example set spaces 120"},
-			{`set spaces x`, lot.Usage, `the number of spaces is a number, not "x"`},
+			{`gates now`, lot.Usage, `too many arguments: "gates" takes none`},
+			{`read A B`, lot.Usage, `"read" takes one plate; quote a plate that contains spaces, as in "ABC 123"`},
+			{`read --limit`, lot.Usage, `"read" takes a plate or a prefix as in ABC*, and --limit N, or nothing`},
+			{`read --all`, lot.Usage, `"read" has no option --all; its options are --limit N and --stale`},
+			{`read ABC --limt 3`, lot.Usage, `"read" has no option --limt; its options are --limit N and --stale`},
+			{`read ""`, lot.Usage, `"read" takes a plate or a prefix as in ABC*, and --limit N, or nothing`},
+			{`read --limit x`, lot.Usage, `a limit must be a number, not "x"`},
+			{`set spaces`, lot.Usage, "missing argument: set spaces N | gates N | ack N; for example: set spaces 120"},
+			{`set spaces x`, lot.Usage, `the number of spaces must be a number, not "x"`},
 			{`set spaces 0`, lot.Range, "spaces 0: a lot has 1 to 100000000 spaces"},
 			{`set gates 257`, lot.Range, "gates 257: a lot has 1 to 256 gates"},
 			{`set spaces 99999999999999999999`, lot.Range, "spaces 99999999999999999999: a lot has 1 to 100000000 spaces"},
 			{`gate 99999999999999999999 crash`, lot.Range, "gate 99999999999999999999: this lot has gates 1-4"},
-			{`set colour 1`, lot.Usage, "unknown setting colour; there are set spaces N, set gates N and set ack N"},
-			{`set space 1`, lot.Usage, "unknown setting space; did you mean spaces?"},
-			{`set ack 1`, lot.Usage, "set ack works only at a prompt in a terminal; or start the node with --ack N"},
-			{`kill-node harry`, lot.Unreachable, "no node is called harry; members lists them"},
-			{`help frobnicate`, lot.Usage, "unknown command frobnicate; help lists the commands"},
-			{`quit`, lot.Usage, "quit works only at a prompt in a terminal"},
+			{`set colour 1`, lot.Usage, `unknown setting colour; try "set spaces N", "set gates N" or "set ack N"`},
+			{`set space 1`, lot.Usage, `unknown setting space; did you mean "spaces"?`},
+			{`set ack 1`, lot.Usage, `"set ack" works only at a prompt in a terminal; or start the node with --ack N`},
+			{`kill-node harry`, lot.Unreachable, `unknown node harry; type "members" to list nodes`},
+			{`help frobnicate`, lot.Usage, `unknown command frobnicate; "help" lists the commands`},
+			{`quit`, lot.Usage, `"quit" works only at a prompt in a terminal`},
 		} {
 			larry.mustFail(c.line, c.code, c.text)
 		}
@@ -94,9 +94,9 @@ func TestFullLot(t *testing.T) {
 		larry := l.start("larry", func(c *node.Config) { c.Spaces.Value = 2 })
 		larry.mustExec("gate 1 enter A")
 		larry.mustExec("gate 1 enter B")
-		larry.mustFail("gate 1 enter C", lot.Full, "the lot is full: 2 of 2 spaces are taken; try again after an exit, or set spaces to more")
+		larry.mustFail("gate 1 enter C", lot.Full, `the lot is full: 2 of 2 spaces are taken; wait for a vehicle to leave, or add room with "set spaces N"`)
 		out, remarks, err := larry.exec("track_entry C 1")
-		if out != "ok   0 of 2 spaces free, over by 1\n" || remarks != "warning: the lot is over by 1: 3 vehicles in 2 spaces\n" || err != nil {
+		if out != "ok   0 of 2 spaces free, over by 1\n" || remarks != "warning: the lot is over capacity by 1: 3 vehicles in 2 spaces\n" || err != nil {
 			t.Errorf("track_entry on a full lot: %q, %q, %v", out, remarks, err)
 		}
 		checkEqual(t, "spaces", larry.mustExec("spaces"), "2 spaces: 3 taken, 0 free, over by 1\n")
@@ -105,7 +105,8 @@ func TestFullLot(t *testing.T) {
 			t.Errorf("read: %s", got)
 		}
 		out, remarks, err = larry.exec("set spaces 1")
-		if out != "ok   spaces 1, for all nodes\n" || remarks != "warning: the lot is over by 2; nobody is turned out\n" || err != nil {
+		if out != "ok   spaces 1, for all nodes\n" ||
+			remarks != "warning: the lot is over capacity by 2; parked vehicles can stay\n" || err != nil {
 			t.Errorf("fewer spaces than vehicles: %q, %q, %v", out, remarks, err)
 		}
 		if _, remarks, _ = larry.exec("set gates 3"); remarks != "" {
@@ -135,7 +136,7 @@ func TestNodesWithoutFaultsRefuseThem(t *testing.T) {
 			gary.mustFail(line, lot.Refused, "larry was started with --no-faults")
 		}
 		for _, a := range []*terminal{larry, gary} { // the faults command changes nothing, so the nodes accept it
-			checkEqual(t, "faults", a.mustExec("faults"), "ok   no faults are in force\n")
+			checkEqual(t, "faults", a.mustExec("faults"), "ok   there are no active faults\n")
 		}
 		checkEqual(t, "heal", gary.mustExec("heal"), "ok   there was nothing to heal\n")
 	})
@@ -155,7 +156,7 @@ func TestKillNode(t *testing.T) {
 		}
 		checkEqual(t, "kill-node", larry.mustExec("kill-node gary"), "ok   gary was killed\n")
 		larry.mustExec("await members 1 5s")
-		larry.mustFail("kill-node gary", lot.Unreachable, "gary is failed; members lists the nodes")
+		larry.mustFail("kill-node gary", lot.Unreachable, `gary has failed; "members" lists the nodes`)
 	})
 }
 

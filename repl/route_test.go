@@ -41,7 +41,7 @@ func TestWrappedLineEndsNoOtherNode(t *testing.T) {
 		for _, line := range []string{"gary> " + command, "gary> watch " + command, "watch gary> " + command, "gary> source " + file} {
 			s, _, _ := newVisitor()
 			if command == "quit" {
-				if err := s.Exec(t.Context(), line); err == nil || !strings.Contains(err.Error(), "quit works only at gary") {
+				if err := s.Exec(t.Context(), line); err == nil || !strings.Contains(err.Error(), `"quit" works only at gary`) {
 					t.Errorf("%s at a prompt: %v", line, err)
 				}
 			}

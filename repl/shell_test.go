@@ -75,9 +75,9 @@ func TestShellSendsCommandsToItsSession(t *testing.T) {
 	}
 	checkEqual(t, "what was handed on", strings.Join(s.echo.lines, "|"), "read|track_entry \"A  B\" 1 # so| spaces ")
 	for line, want := range map[string]string{
-		`raed`: "unknown command raed; did you mean read?", `read "`: `unclosed quote "; close it, as in "ABC 123"`,
-		`gates`: "no gates", `quit now`: "too many arguments: quit takes none", `source`: "missing argument: source FILE; for example source commands.txt",
-		`events maybe`: "events is on or off, not maybe", `time`: "missing argument: time on | off; for example time on",
+		`raed`: `unknown command raed; did you mean "read"?`, `read "`: `unclosed quote "; close it, as in "ABC 123"`,
+		`gates`: "no gates", `quit now`: `too many arguments: "quit" takes none`, `source`: "missing argument: source FILE; for example: source commands.txt",
+		`events maybe`: `"events" is on or off, not maybe`, `time`: "missing argument: time on | off; for example: time on",
 	} {
 		if err := s.Exec(t.Context(), line); err == nil || err.Error() != want {
 			t.Errorf("%s: %v, want %s", line, err, want)
@@ -283,11 +283,11 @@ func TestWatchCommand(t *testing.T) {
 			t.Errorf("watch quit: %v", err)
 		}
 		for line, want := range map[string]string{
-			"watch":            "missing argument: watch [EVERY] COMMAND; for example watch 500ms gates",
-			"watch 500ms":      "missing argument: watch needs a command, for example watch 500ms gates",
-			"watch watch read": "watch watches other commands, for example watch 500ms gates",
+			"watch":            "missing argument: watch [EVERY] COMMAND; for example: watch 500ms gates",
+			"watch 500ms":      `missing argument: "watch" needs a command, for example watch 500ms gates`,
+			"watch watch read": `"watch" watches other commands, for example watch 500ms gates`,
 			"watch 1ms read":   "every 1ms is too often; 50ms is the least",
-			"watch 50ms raed":  "unknown command raed; did you mean read?",
+			"watch 50ms raed":  `unknown command raed; did you mean "read"?`,
 			"watch 50ms gates": "no gates",
 		} {
 			if err := s.Exec(t.Context(), line); err == nil || err.Error() != want {

@@ -36,7 +36,7 @@ type verdictJSON struct {
 }
 
 func TestVerdict(t *testing.T) {
-	const pointer = "verdict --details shows the events behind this answer"
+	const pointer = `"verdict --details" shows the events behind this answer`
 	withCluster(t, func(t *testing.T, l *testCluster) {
 		keep := withHistory(t)
 		larry, gary, harry := l.start("larry", keep), l.start("gary", keep), l.start("harry", keep)
@@ -45,7 +45,7 @@ func TestVerdict(t *testing.T) {
 		larry.mustExec(`track_entry "ABC 123" 1`)
 		gary.mustExec("await converged")
 		checkEqual(t, "in peace", harry.mustExec("verdict"), strings.Join([]string{
-			"kept: no promise of crdt was broken",
+			"kept: none of crdt's promises were broken",
 			" converged    yes       3 of 3 nodes in the same state",
 			" lost         none      the nodes have all 2 acknowledged changes",
 			" resurrected  none      no vehicle has left the lot",
@@ -66,7 +66,7 @@ func TestVerdict(t *testing.T) {
 		gary.mustExec("await gates 2 nodes")
 		short := maskTimes(harry.mustExec("verdict"))
 		checkEqual(t, "after a partition", short, strings.Join([]string{
-			"kept: no promise of crdt was broken",
+			"kept: none of crdt's promises were broken",
 			" converged    yes    3 of 3 nodes in the same state",
 			" lost         none   the nodes have all 5 acknowledged changes",
 			" resurrected  none   1 exit, and no vehicle came back without a new entry",
@@ -114,7 +114,7 @@ func TestVerdictWithoutHistories(t *testing.T) {
 		larry.mustExec("track_entry A 1")
 		const missing = "the history of larry is incomplete"
 		checkEqual(t, "the verdict", larry.mustExec("verdict --details"), strings.Join([]string{
-			"inconclusive: not everything could be checked; see lost resurrected capacity gates refusals",
+			"inconclusive: not everything could be checked; see these checks: lost resurrected capacity gates refusals",
 			" converged    yes   1 of 1 node in the same state",
 			" lost         open  " + missing + "; 1 entry cannot be checked",
 			" resurrected  open  " + missing,
@@ -152,7 +152,7 @@ func TestAnswersForABrokenPromise(t *testing.T) {
 		}},
 	}}
 	checkEqual(t, "the table", (&call{}).verdictSummary(r)+(&call{}).verdictEvidence(r), strings.Join([]string{
-		"broken: crdt broke a promise; see lost",
+		"broken: crdt broke a promise; see these checks: lost",
 		" converged    yes  1 of 1",
 		" lost         1    " + spelling.Printable("A\x1b[31m is gone"),
 		"   lost, broken: A is gone",

@@ -40,7 +40,7 @@ func TestPromptOfAnotherNodeRunsTheCommandThere(t *testing.T) {
 	for line, want := range map[string]string{
 		"moe> read":  "moe does not run here",
 		"moe>":       "moe does not run here",
-		"gary> quit": "quit works only at gary's own prompt; from here, gary> kill-node ends it",
+		"gary> quit": `"quit" works only at gary's own prompt; from here, "gary> kill-node" ends it`,
 	} {
 		if err := s.Exec(t.Context(), line); err == nil || err.Error() != want {
 			t.Errorf("%s: %v, want %s", line, err, want)
@@ -61,7 +61,7 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	_ = s.Exec(t.Context(), "faults")
 	checkEqual(t, "larry ran", strings.Join(s.echo.lines, "|"), "spaces|faults")
 	checkEqual(t, "gary ran", strings.Join(gary.lines, "|"), "read|status")
-	checkEqual(t, "remarks", s.remarks.String(), strings.Repeat("this prompt is on gary now; quit returns to larry\n", 2))
+	checkEqual(t, "remarks", s.remarks.String(), strings.Repeat("this prompt is on gary now; \"quit\" returns to larry\n", 2))
 	if *disconnected != 2 {
 		t.Errorf("%d of 2 connections were closed", *disconnected)
 	}

@@ -45,8 +45,8 @@ func TestWhy(t *testing.T) {
 			!strings.HasSuffix(got, `"superseded_by":[]}],"complete":true}`+"\n") {
 			t.Errorf("as JSON: %s", got)
 		}
-		larry.mustFail("why NONE", lot.Absent, "nothing is known of NONE here; read lists the vehicles")
-		larry.mustFail(`why ""`, lot.Usage, "the plate is empty; it has 1 to 16 printable characters")
+		larry.mustFail("why NONE", lot.Absent, `this node has no record of NONE; "read" lists the vehicles`)
+		larry.mustFail(`why ""`, lot.Usage, "the plate is empty; use 1 to 16 printable characters")
 	})
 }
 

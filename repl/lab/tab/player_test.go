@@ -72,7 +72,7 @@ func TestPlateDoesNotMatchItsDenial(t *testing.T) {
 func TestAwaitExtendsStep(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{"await members 2 2m", sourced(t, "await members 2 2m")} {
-		if r := playSimulated(t, node.Ledger, "start ann", "! ann> "+command, "   not within 2m0s"); r.Err != nil {
+		if r := playSimulated(t, node.Ledger, "start ann", "! ann> "+command, "   timed out after 2m0s waiting for"); r.Err != nil {
 			t.Errorf("%s: %v", command, r.Err)
 		}
 	}

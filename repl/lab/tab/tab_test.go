@@ -222,9 +222,9 @@ func TestCheckPrintsNoJSON(t *testing.T) {
 
 func TestFaults(t *testing.T) {
 	inTab(t, Setup{}, func(p *page) {
-		p.want("gary> pause larry", "all traffic of larry is cut, until resume larry: a browser tab cannot stop one node")
+		p.want("gary> pause larry", `all traffic of larry is cut, until "resume larry": a browser tab cannot stop one node`)
 		p.want("gary> await members 2", "ok")
-		p.want("gary> resume larry", "larry goes on")
+		p.want("gary> resume larry", "larry is running again")
 		p.want("harry> pause harry 1s", "all traffic of harry is cut, for 1s")
 		p.want("gary> clock gary +5m", "off by +5m")
 		p.want("gary> link larry>gary delay 1s", "ok")
@@ -357,7 +357,7 @@ func TestStoredAnswers(t *testing.T) {
 }
 
 func TestUnusableSetup(t *testing.T) {
-	for want, s := range map[string]Setup{"unknown lesson 11": {Lesson: 11}, "unknown lesson -1": {Lesson: -1}, "is not crdt or raft": {Ledger: "paxos"}} {
+	for want, s := range map[string]Setup{"unknown lesson 11": {Lesson: 11}, "unknown lesson -1": {Lesson: -1}, `unknown ledger "paxos": expected crdt or raft`: {Ledger: "paxos"}} {
 		if _, err := New(s, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v gives %v, want %q", s, err, want)
 		}

@@ -75,14 +75,14 @@ test('stream: a page without the key of another node names the command that open
 });
 
 test('stream: the page shows why the server refuses its events, and asks again after growing pauses', async () => {
-  browser.answers.events = () => reply('100 pages are open already; close one\n', { status: 503 });
+  browser.answers.events = () => reply('100 pages are already open; close one\n', { status: 503 });
   for (let i = 0; i < 2; i++) {
     const pauses = [];
     for (let begin = browser.now; pauses.length < 8; begin = browser.now) {
       const before = browser.streams.length;
       browser.stream.break({ isRefused: true });
       await browser.settle();
-      equal(notice(), 'larry sends no events to this page: 100 pages are open already; close one.' + others, 'the notice');
+      equal(notice(), 'larry sends no events to this page: 100 pages are already open; close one.' + others, 'the notice');
       while (browser.streams.length === before) await browser.pass(50);
       pauses.push(Math.floor((browser.now - begin) / 100) / 10);
     }
