@@ -229,13 +229,13 @@ kill larry
 	d.exec(t, "harry", `track_entry "FROM PAGE" 1`, "ok   99 of 100 spaces free")
 	d.awaitLife(t, "larry", watch.TurnDied)
 
-	d.awaitNote(t, "the live page and its nodes stay until you press Ctrl-C")
-	d.exec(t, "larry", "spaces", "larry does not run; restart larry starts it again")
-	d.exec(t, "gary", "restart gary", "gary does not restart itself; type restart gary at another node")
+	d.awaitNote(t, "Press Ctrl-C to stop the live page and its nodes.")
+	d.exec(t, "larry", "spaces", `larry does not run; "restart larry" starts it again`)
+	d.exec(t, "gary", "restart gary", `gary does not restart itself; type "restart gary" at another node`)
 	d.exec(t, "harry", "pause gary", "ok ")
 	d.exec(t, "harry", "await members 1", "ok ") // gary still answers for a moment after the pause command
-	d.exec(t, "gary", "spaces", "gary does not answer; if it is paused, type resume gary")
-	d.exec(t, "gary", "resume gary", "ok   gary goes on")
+	d.exec(t, "gary", "spaces", `gary does not answer; if it is paused, type "resume gary"`)
+	d.exec(t, "gary", "resume gary", "ok   gary is running again")
 	d.exec(t, "harry", "restart gary", "ok   gary starts again")
 	d.awaitLife(t, "gary", watch.TurnStarted)
 	d.exec(t, "gary", "kill-node", "ok   gary dies")
@@ -306,7 +306,7 @@ func TestInterruptWithPage(t *testing.T) {
 			d.open(t)
 			d.awaitLife(t, "gary", watch.TurnStarted)
 			d.exec(t, "gary", "kill-node larry", "ok ")
-			d.awaitNote(t, "the live page and its nodes stay")
+			d.awaitNote(t, "Press Ctrl-C to stop the live page and its nodes")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -329,12 +329,12 @@ func TestPromptAfterSession(t *testing.T) {
 	for _, dialogue := range []struct{ await, keys string }{
 		{"start larry gary", "\r"},
 		{"larry> spaces", "\r"},
-		{"this is a prompt on larry; quit ends all nodes", ""},
+		{`You are now at larry's prompt. Type "quit" to stop all nodes.`, ""},
 		{"larry> ", "kill-node\r"},
-		{"this is a prompt on gary; quit ends all nodes", ""},
+		{`You are now at gary's prompt. Type "quit" to stop all nodes.`, ""},
 		{"gary> ", "restart larry\r"},
 		{"ok   larry starts again", "kill-node gary\r"},
-		{"this is a prompt on larry; quit ends all nodes", ""},
+		{`You are now at larry's prompt. Type "quit" to stop all nodes.`, ""},
 		{"larry> ", "quit\r"},
 	} {
 		await(dialogue.await)
@@ -361,7 +361,7 @@ func TestCommandsAfterSession(t *testing.T) {
 		"some":               {"start larry\n", "spaces\nquit\n", 0, ", ok\n100 spaces: 0 taken, 100 free\n", ""},
 		"a wrong one":        {"start larry\n", "track_exit X\n", 1, ", ok\n", "stdin:1: X is not in the lot"},
 		"after a failure":    {"start larry\n! larry> spaces\n", "spaces\n", 1, ", failed\n100 spaces: 0 taken, 100 free\n", "the command did not fail"},
-		"without a node":     {"start larry\nkill larry\n", "spaces\n", 0, ", ok\n", "no node runs any more\n"},
+		"without a node":     {"start larry\nkill larry\n", "spaces\n", 0, ", ok\n", "all nodes have stopped\n"},
 		"for the first left": {"start larry gary\nkill larry\n", "status\n", 0, " node          gary\n", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -379,9 +379,9 @@ func TestCommandsAfterSession(t *testing.T) {
 func TestFlagsWithoutAudience(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]string{
-		"--ui crash pause":             "--ui and --stay take one session, not 2",
-		"--stay crash --record x.cast": "--record and --update do not work with --ui or --stay; use them in a run of their own",
-		"--ui README.md --update":      "--record and --update do not work with --ui or --stay; use them in a run of their own",
+		"--ui crash pause":             "--ui and --stay only work with a single session (got 2)",
+		"--stay crash --record x.cast": "--record and --update can't be combined with --ui or --stay; use them in a separate run",
+		"--ui README.md --update":      "--record and --update can't be combined with --ui or --stay; use them in a separate run",
 	} {
 		d := startDemo(t, strings.Fields(args)...)
 		if got := d.awaitExit(t, 2); got != "" || !strings.HasPrefix(d.stderr.String(), "parking: "+want) {

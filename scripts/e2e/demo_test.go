@@ -205,9 +205,9 @@ func TestInvalidSessions(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ arg, want string }{
-		{file, file + ":2: \"lary\" does not run here"},
-		{"nowhere", "there is no file \"nowhere\", and no built-in session of that name; there are clock, cookie, crash, disk, failover, "},
-		{notes, notes + ": the page has no session; write one in fenced blocks that begin with ```parking"},
+		{file, file + `:2: "lary" is not running at this point`},
+		{"nowhere", `no file or built-in session named "nowhere"; the built-in sessions are clock, cookie, crash, disk, failover, `},
+		{notes, notes + ": no session found on this page; put the steps in code blocks that start with ```parking"},
 		{os.TempDir(), "is a directory"},
 	} {
 		d := startDemo(t, "walkthrough", c.arg) // if one session is invalid, the demo does not play the others either

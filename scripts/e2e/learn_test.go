@@ -176,7 +176,7 @@ func TestLessonContinues(t *testing.T) {
 	// Any line turns a slide, but the question takes no 7. A wrong answer and five keys follow.
 	first.Stdin = strings.NewReader(strings.Repeat("7\n", 3) + "1\n" + strings.Repeat("\n", 5))
 	out, err := first.CombinedOutput()
-	for _, want := range []string{"No answer has this number", "It asks larry for the list.\n\nNot quite. ", "standard input has ended"} {
+	for _, want := range []string{"That isn't one of the choices", "It asks larry for the list.\n\nNot quite. ", "standard input ended"} {
 		if err == nil || !strings.Contains(string(out), want) {
 			t.Fatalf("%v; want %q in\n%s", err, want, out)
 		}
@@ -206,8 +206,8 @@ func TestWrongAnswerToExercise(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, err := learnCommand(t, "1", file).CombinedOutput()
-	if err == nil || !strings.Contains(string(out), "does not solve the exercise yet: the vehicle ABC 123 must come in and leave again") ||
-		!strings.Contains(string(out), " learn 1 --answer ") {
+	if err == nil || !strings.Contains(string(out), "does not solve the exercise yet: the vehicle ABC 123 must enter and then leave") ||
+		!strings.Contains(string(out), " learn 1 --answer\n") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
@@ -217,7 +217,8 @@ func TestExerciseWithoutSource(t *testing.T) {
 	t.Parallel()
 	learn := learnCommand(t, "3", sessionFile(t, "start larry gary\n"))
 	learn.Dir = t.TempDir()
-	if out, err := learn.CombinedOutput(); err == nil || !strings.HasPrefix(string(out), "parking: cannot check the exercise of lesson 3: planting a bug needs ") {
+	const want = "parking: cannot check the exercise for lesson 3: planting a bug requires "
+	if out, err := learn.CombinedOutput(); err == nil || !strings.HasPrefix(string(out), want) {
 		t.Errorf("%v\n%s", err, out)
 	}
 	for _, l := range session.Lessons() {

@@ -26,7 +26,7 @@ func TestPauseOutlivesRegistration(t *testing.T) {
 		"rotation": func(c *pauseCluster) {
 			rotate(c)
 			c.check()
-			c.wantAnswer("ann", "resume ben", "ben goes on, but ann does not see ben")
+			c.wantAnswer("ann", "resume ben", "ben is running again, but ann does not see ben")
 			c.must("ben", "cookie accept")
 			c.must("ann", "await members 2")
 		},
@@ -104,7 +104,7 @@ func TestPauseOfStranger(t *testing.T) {
 		c.crash("ann")
 		c.env = append(c.env, "PARKING_COOKIE=another")
 		c.start("cay")
-		c.wantAnswer("cay", "faults", "no faults are in force")
+		c.wantAnswer("cay", "faults", "there are no active faults")
 		if c.must("cay", "heal"); !c.nodes["ben"].isStopped() {
 			t.Error("a node of another cluster has resumed ben")
 		}

@@ -156,8 +156,8 @@ func TestMachines(t *testing.T) {
 		larrys.t, garys.t = t, t
 		stop, _ := larrys.serve("larry")
 		_, log := garys.serve("gary", "--join", at)
-		garys.awaitText(log, "start it there with") // gary may log this before or after he is ready
-		flag := regexp.MustCompile(`start it there with (--bind) ([0-9.:]+)`).FindStringSubmatch(log())
+		garys.awaitText(log, "make sure that node was started with") // gary may log this before or after he is ready
+		flag := regexp.MustCompile(`make sure that node was started with (--bind) ([0-9.:]+)`).FindStringSubmatch(log())
 		if flag == nil {
 			t.Fatalf("gary does not print what to type on larry's machine:\n%s", log())
 		}
@@ -214,7 +214,7 @@ func testClassroom(t *testing.T, teacher, student *machine) {
 		at   *machine
 		name string
 	}{{student, "moe"}, {teacher, "curly"}, {student, "moe"}} {
-		if !strings.Contains(start.at.mustRun(append(strings.Fields(join), "-c", "spaces")...), "is called "+start.name) {
+		if !strings.Contains(start.at.mustRun(append(strings.Fields(join), "-c", "spaces")...), "using the name "+start.name) {
 			t.Errorf("the node is not called %s", start.name)
 		}
 	}

@@ -128,7 +128,8 @@ func (c *pauseCluster) check() {
 func (c *pauseCluster) pause(at string) {
 	name := c.pick(slices.Sorted(maps.Keys(c.nodes)))
 	n := c.nodes[name]
-	if refusal := map[bool]string{true: "is paused already", false: "nobody could resume it"}; n.isPaused || len(c.awake()) == 1 {
+	refusal := map[bool]string{true: "is already paused", false: "no other node on its host could resume it"}
+	if n.isPaused || len(c.awake()) == 1 {
 		if out, _ := c.run(at, "pause "+name); !strings.Contains(out, refusal[n.isPaused]) {
 			c.t.Fatalf("%s> pause %s: %s", at, name, out)
 		}

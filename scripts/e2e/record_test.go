@@ -157,7 +157,8 @@ func TestInterruptedRunKeepsOldRecording(t *testing.T) {
 				d := startDemo(t, append(c.args, "--record", file)...)
 				c.interrupt(t, d)
 				d.readUntil(t, "")
-				if err := d.Wait(); err == nil || readRepoFile(t, file) != old || !strings.Contains(d.stderr.String(), "the older recording stays") {
+				const note = "kept the previous recording"
+				if err := d.Wait(); err == nil || readRepoFile(t, file) != old || !strings.Contains(d.stderr.String(), note) {
 					t.Errorf("the run has ended with %v and %s; the recording is\n%s", err, d.stderr.String(), readRepoFile(t, file))
 				}
 			})
@@ -210,10 +211,11 @@ func TestPictureMatchesTranscript(t *testing.T) {
 
 func TestInvalidRecordingPath(t *testing.T) {
 	t.Parallel()
+	const wrongType = `parking: a recording must be a .cast or .svg file, not "x.mp4"; see "parking --help"` + "\n"
 	for file, want := range map[string]string{
 		filepath.Join(t.TempDir(), "none", "x.cast"): "parking: cannot record: /",
 		filepath.Join(t.TempDir(), "none", "x.svg"):  "parking: cannot record: /",
-		filepath.Join(t.TempDir(), "x.mp4"):          "parking: a recording must be a .cast or an .svg file, not \"x.mp4\"; parking --help tells more\n",
+		filepath.Join(t.TempDir(), "x.mp4"):          wrongType,
 		t.TempDir() + "/":                            "parking: a recording must be ",
 	} {
 		code := 1
@@ -239,7 +241,7 @@ func TestFailedSessionKeepsOldPicture(t *testing.T) {
 	}
 	d := startDemo(t, sessionFile(t, "start larry\nlarry> spaces\n   7 spaces\n"), "--record", file)
 	d.awaitExit(t, 1)
-	if !strings.HasSuffix(d.stderr.String(), "parking: "+file+": the session has failed, so there is no picture\n") {
+	if !strings.HasSuffix(d.stderr.String(), "parking: "+file+": not written because the session failed\n") {
 		t.Errorf("stderr has %s", d.stderr.String())
 	}
 	if b, err := os.ReadFile(file); string(b) != oldRecording {

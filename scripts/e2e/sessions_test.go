@@ -332,7 +332,8 @@ func TestNoteAboutTypingMistake(t *testing.T) {
 func TestInvalidUpdate(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, "--update", "failover")
-	if got := d.awaitExit(t, 1); got != "" || d.stderr.String() != "parking: failover is built into the program, so --update has no file to write; give the path of a session\n" {
+	const refusal = "parking: cannot update the built-in session failover; pass the path of a session file\n"
+	if got := d.awaitExit(t, 1); got != "" || d.stderr.String() != refusal {
 		t.Errorf("the output is\n%s%s", got, d.stderr.String())
 	}
 	for name, text := range map[string]string{

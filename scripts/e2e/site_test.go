@@ -55,7 +55,8 @@ func TestSite(t *testing.T) {
 		own := filepath.Join(t.TempDir(), "index.html")
 		os.WriteFile(own, []byte("mine"), 0o644)
 		out, err := exec.Command(builder, filepath.Dir(own)).CombinedOutput()
-		if text, _ := os.ReadFile(own); err == nil || string(text) != "mine" || !strings.Contains(string(out), "name a new or an empty directory") {
+		text, _ := os.ReadFile(own)
+		if err == nil || string(text) != "mine" || !strings.Contains(string(out), "choose a new or empty directory") {
 			t.Errorf("%v: %s", err, out)
 		}
 	})

@@ -49,8 +49,8 @@ func TestStepWaitsForEnter(t *testing.T) {
 		stderr string
 	}{
 		"to the end": {"\nyes\n\n", 0, ""},
-		"not at all": {"", 1, ":1: standard input has ended before this step; each step needs an Enter\n"},
-		"part way":   {"\n\nlast", 1, ":3: standard input has ended before this step; each step needs an Enter\n"},
+		"not at all": {"", 1, ":1: standard input ended before this step; each step needs one line of input\n"},
+		"part way":   {"\n\nlast", 1, ":3: standard input ended before this step; each step needs one line of input\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := sessionFile(t, text)

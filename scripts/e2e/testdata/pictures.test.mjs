@@ -96,7 +96,7 @@ readdirSync(course).filter(name => /^\d/.test(name)).forEach((file, i) => {
   test(`exercise ${i + 1} accepts its own answer, whose picture is true (SEED=${SEED})`, async () => {
     const [, answer] = /```parking-answer\n([^`]*)/.exec(readFileSync(new URL(file, course), 'utf8'));
     const p = await Picture.start({ lesson: i + 1, answer }, Number(SEED));
-    assert.match(p.slide.outcome, /^Your session (solves|is not fully checked)/, p.slide.text);
+    assert.match(p.slide.outcome, /^Your session (solves|has only been partly checked)/, p.slide.text);
     assert.equal(p.slide.part, 1, 'the diagram fits the session');
     p.wait(1);
     p.check();

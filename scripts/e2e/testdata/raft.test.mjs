@@ -92,7 +92,7 @@ for (const hasDisks of [false, true]) {
       p.wait(3);
     }
     const words = text => text.toLowerCase().match(/[\w-]+/g).join(' ');
-    if (hasDisks) assert.doesNotMatch(headline(), /cannot go on/);
+    if (hasDisks) assert.doesNotMatch(headline(), /has lost its majority/);
     else assert.equal(words(headline()), words(p.ask('harry', 'read').replace('read', 'harry> $&').replace('FILE', "$& in harry's terminal")));
   });
 }
