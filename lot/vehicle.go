@@ -39,7 +39,8 @@ func (s Spaces) CheckAdmit() error {
 	if s.Free() > 0 {
 		return nil
 	}
-	return Refuse(Full, `the lot is full: %d of %d spaces are taken; wait for a vehicle to leave, or add room with "set spaces N"`, s.Taken, s.Total)
+	return Refuse(Full, `the lot is full: %d of %d spaces are taken; wait for a vehicle to leave, or add room with "set spaces N"`,
+		s.Taken, s.Total)
 }
 
 // AlreadyIn returns the [Present] refusal for a second entry of v. The message says when v came in, and omits the date

@@ -167,7 +167,7 @@ func (c *call) parseCondition(args []string) (condition, error) {
 		}, err
 	case slices.Contains(args, "vehicle"):
 		return nil, lot.Refuse(lot.Usage,
-			`unknown condition %.60q; it takes one plate, in quotes if that has blanks, and a duration: await vehicle "ABC 123" 5s`, text)
+			`unknown condition %.60q; it takes one plate, in quotes if it has spaces, and a duration: await vehicle "ABC 123" 5s`, text)
 	}
 	hint := "expected one of: " + conditionsHelp
 	if names := []string{"converged", "members", "gates", "vehicle"}; !slices.Contains(names, args[0]) {

@@ -60,8 +60,8 @@ func TestAwaitRefusesUnknownConditions(t *testing.T) {
 			`await vehicle 2s`:       `2s alone is a duration; quote a plate that looks like one: "2s"`,
 			`await no vehicle 2s`:    `2s alone is a duration; quote a plate that looks like one: "2s"`,
 			`await 2s`:               `2s is a duration; write a condition before it, as in "await converged 2s"`,
-			`await vehicle ABC 123`:  `unknown condition "vehicle ABC 123"; it takes one plate, in quotes if that has blanks, and a duration: await vehicle "ABC 123" 5s`,
-			`await vehicle "A B" 1y`: `unknown condition "vehicle A B 1y"; it takes one plate, in quotes if that has blanks, and a duration: await vehicle "ABC 123" 5s`,
+			`await vehicle ABC 123`:  `unknown condition "vehicle ABC 123"; it takes one plate, in quotes if it has spaces, and a duration: await vehicle "ABC 123" 5s`,
+			`await vehicle "A B" 1y`: `unknown condition "vehicle A B 1y"; it takes one plate, in quotes if it has spaces, and a duration: await vehicle "ABC 123" 5s`,
 			`await vehicle ""`:       "the plate is empty; use 1 to 16 printable characters",
 			`await no vehicle A B 1`: "too many arguments: await CONDITION [DURATION]; " +
 				`quote a plate that contains spaces, as in "ABC 123"`,

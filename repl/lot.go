@@ -36,7 +36,8 @@ func (c *call) answerEntry(now lot.Spaces, err error) (answer, error) {
 // warnIfOver writes a warning if the lot has more vehicles than spaces.
 func (c *call) warnIfOver(now lot.Spaces) {
 	if now.Over() > 0 {
-		c.printRemark("warning: the lot is over capacity by %d: %s in %s", now.Over(), Count(now.Taken, "vehicle"), Count(now.Total, "space"))
+		c.printRemark("warning: the lot is over capacity by %d: %s in %s",
+			now.Over(), Count(now.Taken, "vehicle"), Count(now.Total, "space"))
 	}
 }
 

@@ -48,11 +48,11 @@ func repeatCommand(c *call) (answer, error) {
 	err := line.Err
 	switch {
 	case line.Command == nil && err == nil: // also a prefix alone, which would move the prompt
-		err = lot.Refuse(lot.Usage, `missing argument: "watch" needs a command, for example watch 500ms gates`)
+		err = lot.Refuse(lot.Usage, `missing argument: "watch" needs a command, for example "watch 500ms gates"`)
 	case every < minWatchInterval:
 		err = lot.Refuse(lot.Usage, "every %v is too often; %v is the least", every, minWatchInterval)
 	case err == nil && s.watching: // for example, "watch source FILE" can run another "watch" in the file
-		err = lot.Refuse(lot.Usage, `"watch" watches other commands, for example watch 500ms gates`)
+		err = lot.Refuse(lot.Usage, `"watch" watches other commands, for example "watch 500ms gates"`)
 	}
 	if err != nil {
 		return answer{}, err

@@ -232,7 +232,7 @@ func TestFaults(t *testing.T) {
 		p.want("gary> cookie rotate", "error: keep their cookie")
 		p.want("gary> ui", "error: already on the live page")
 		p.want("gary> restart moe", `error: "moe" has never run here`)
-		p.want("moe> read", "error: no node is called moe; running nodes: larry gary harry")
+		p.want("moe> read", "error: unknown node moe; running nodes: larry gary harry")
 	})
 }
 
