@@ -130,7 +130,7 @@ func (h *testHost) demo(step string, flags ...string) (*window, seat) {
 
 func openStay(h *testHost) seat {
 	w, s := h.demo("larry> await members 2")
-	w.expect("this is a prompt on larry")
+	w.expect("You are now at larry's prompt")
 	return s.atPrompt(w)
 }
 
@@ -142,7 +142,7 @@ func openDemoPage(h *testHost) seat {
 		h.t.Fatal(err)
 	}
 	defer events.Body.Close()
-	w.expect("this is a prompt on larry")
+	w.expect("You are now at larry's prompt")
 	return s.atPage(v)
 }
 
@@ -152,7 +152,7 @@ func openSession(h *testHost) seat {
 	running := func() map[string]any { return map[string]any{"larry": true, "gary": true} }
 	enter := func(line string) func() string {
 		w, s := h.demo("larry> await members 2\n? larry> "+line, "--verbose")
-		w.expect("this is a prompt on")
+		w.expect(`You are now at \S+'s prompt`)
 		running = func() map[string]any {
 			all := s.running()
 			for name := range all {

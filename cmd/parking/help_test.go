@@ -66,7 +66,7 @@ func TestSettingsInDocs(t *testing.T) {
 func TestUnknownSubcommand(t *testing.T) {
 	for word, want := range map[string]string{
 		"larry":    `unknown sub-command "larry"; did you mean "parking --sname larry"?`,
-		"atach":    `unknown sub-command "atach"; did you mean attach?`,
+		"atach":    `unknown sub-command "atach"; did you mean "attach"?`,
 		"No_name!": `unknown sub-command "No_name!"; ` + moreHelp,
 	} {
 		root := rootCommand(newSettings(make(settings.Sources)))

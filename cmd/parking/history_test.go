@@ -74,7 +74,7 @@ func TestHistoryWithoutStateDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	larry := h.open(24, "--sname", "larry")
-	larry.expect("^note: the history is not kept: .*not a directory$")
+	larry.expect("^note: command history will not be saved: .*not a directory$")
 	larry.expectPrompt("larry")
 	larry.send("spaces\r")
 	larry.expect("^100 spaces: ")

@@ -80,21 +80,21 @@ func TestLabInTmux(t *testing.T) {
 
 	// After a node is killed, its pane keeps the output and says how to start the node again.
 	w.send("kill-node\r")
-	h.awaitPane("lab.0", `^larry ended with code 137; Enter starts it again, Ctrl-C closes this pane`)
+	h.awaitPane("lab.0", `^larry exited with code 137\. Press Enter to restart or Ctrl-C to close the pane\.`)
 	h.awaitPane("lab.0", `^larry> kill-node$`)
-	h.awaitTitle("lab.0", `^larry  has ended$`)
+	h.awaitTitle("lab.0", `^larry  has exited$`)
 	w.send("\r")
 	h.awaitPane("lab.0", `^joined gary$`)
 
 	// After the terminal is detached, the nodes keep running.
 	w.send("\x02d")
-	w.expect(`^the nodes go on; tmux -L parking-parking attach returns to them, tmux -L parking-parking`)
+	w.expect(`^the nodes are still running; use "tmux -L parking-parking attach" to return to them, or "tmux -L parking-parking`)
 	w.expectExit(0)
 	if spaces := h.run("attach", "larry", "-c", "spaces"); spaces != "20 spaces: 0 taken, 20 free\n" {
 		t.Errorf("larry has %q", spaces)
 	}
 	again := h.open(24, "lab", "moe")
-	again.expect(`^parking: a lab of the cluster parking is open already; tmux -L parking-parking attach returns to it`)
+	again.expect(`^parking: a lab is already open for cluster parking; run "tmux -L parking-parking attach" to return to it`)
 	again.expectExit(1)
 
 	// When the last node ends, the tmux server ends, too.
@@ -135,10 +135,10 @@ func TestLabSurvivesItsTerminal(t *testing.T) {
 			if err := syscall.Kill(pid, c.sig); err != nil {
 				t.Fatal(err)
 			}
-			w.expect("the nodes go on; tmux -L parking-parking attach returns to them")
+			w.expect(`the nodes are still running; use "tmux -L parking-parking attach" to return to them`)
 			w.expectExit(c.code)
 			_, shown, _ := strings.Cut(w.raw.String(), alternateScreen)
-			if _, after, _ := strings.Cut(shown, normalScreen); !strings.Contains(after, "the nodes go on") {
+			if _, after, _ := strings.Cut(shown, normalScreen); !strings.Contains(after, "the nodes are still running") {
 				t.Errorf("the note is not on the normal screen: %q", shown)
 			}
 			if spaces := h.run("attach", "larry", "-c", "spaces"); spaces != "100 spaces: 0 taken, 100 free\n" {
@@ -190,7 +190,7 @@ func TestLabInsideTmuxPassesCookie(t *testing.T) {
 	inside := *h.testHost
 	inside.env = append(slices.Clip(h.env), "TMUX="+strings.TrimSpace(socket), "PARKING_COOKIE="+cookie)
 	w := inside.open(40, "lab", "larry", "gary")
-	w.expect("^larry gary: in the window parking-parking$")
+	w.expect("^started larry, gary in tmux window parking-parking$")
 	w.expectExit(0)
 	h.awaitPane("parking-parking.1", "^joined larry$")
 	h.run("--sname", "moe", "--cookie", cookie, "-c", "await members 3")
@@ -244,7 +244,7 @@ func (h tmuxHost) checkNodesOfLab(window string) {
 
 	h.mustTmux("set-environment", "-t", window, "PARKING_CLUSTER", "other")
 	h.mustTmux("send-keys", "-t", gary, "kill-node", "Enter")
-	h.awaitPane(gary, "^gary ended with code 137")
+	h.awaitPane(gary, "^gary exited with code 137")
 	h.run("attach", "larry", "-c", "restart gary")
 	h.awaitPane(gary, `\Aparking .* cluster parking .*\n(?s:.*)^gary>`)
 	for _, pane := range []string{gary, larry} {
@@ -258,10 +258,10 @@ func TestLabWithUserConfig(t *testing.T) {
 	h.writeConfig(userConfig + "set -g destroy-unattached on\nset -s exit-unattached on\nset-hook -g client-detached kill-server\n")
 	w := h.open(40, "lab", "larry", "gary")
 	w.expect("joined larry")
-	h.awaitPane("lab.1", "^mouse: click a pane")
+	h.awaitPane("lab.1", "^Click a pane to switch to it")
 	h.awaitAnswer("^status-style bg=red$", "show-options", "-g", "status-style")
 	w.send("\x01d")
-	w.expect("the nodes go on")
+	w.expect("the nodes are still running")
 	w.expectExit(0)
 	h.checkNodesOfLab("parking-parking:lab")
 	testkit.Await(t, "the tmux server ends with its last node", func() bool { _, err := h.tmux("show-options", "-s"); return err != nil })
@@ -282,7 +282,7 @@ func TestLabInsideUserTmux(t *testing.T) {
 	inside := *h.testHost
 	inside.env = append(slices.Clip(h.env), "TMUX="+strings.TrimSpace(socket))
 	w := inside.open(40, "lab", "larry", "gary")
-	w.expect("^larry gary: in the window parking-parking$")
+	w.expect("^started larry, gary in tmux window parking-parking$")
 	w.expectExit(0)
 	if after := userSettings(); after != before {
 		t.Errorf("the user's settings were\n%s\nand are\n%s", before, after)
@@ -316,10 +316,10 @@ func TestResumedNodeReturnsToForeground(t *testing.T) {
 	larry := h.open(24, "--sname", "larry")
 	larry.expectPrompt("larry")
 	larry.send("pause gary\r")
-	larry.expect("gary's process is stopped, until resume gary")
+	larry.expect(`gary's process is stopped, until "resume gary"`)
 	h.awaitPane("0", `Stopped[^$]*shell\$`)
 	larry.send("resume gary\r")
-	larry.expect("gary goes on, and the nodes see each other")
+	larry.expect("gary is running again, and the nodes see each other")
 	typed("echo shell $((6*7))")
 	h.awaitPane("0", `^shell 42$`)
 	typed("fg")

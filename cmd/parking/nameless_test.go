@@ -71,9 +71,9 @@ func TestNamelessNodeChecksFlagsBeforeWaiting(t *testing.T) {
 	}
 	for flag, c := range map[string]struct{ value, want string }{
 		"--data":    {filepath.Join(file, "lots"), "not a directory"},
-		"--bind":    {busy, "in use; give --bind"},
-		"--ui":      {busy, "in use; give --ui"},
-		"--metrics": {busy, "in use; give --metrics"},
+		"--bind":    {busy, "in use; choose another port for --bind"},
+		"--ui":      {busy, "in use; choose another port, or pass --ui off"},
+		"--metrics": {busy, "in use; choose another port, or pass --metrics off"},
 	} {
 		n := h.open(24, "--join", "127.0.0.1:1", flag, c.value)
 		n.expect(regexp.QuoteMeta(c.want))
@@ -86,7 +86,7 @@ func TestNamelessNodeChecksFlagsBeforeWaiting(t *testing.T) {
 	h.open(24, "--join", "127.0.0.1:1", "--data", link).expectExit(1)
 	h.open(24, "--join", "127.0.0.1:1", "--ui", free, "--metrics", free).expectExit(1)
 	lots := filepath.Join(h.dir, "lots")
-	h.open(24, "--join", "127.0.0.1:1", "--data", lots).expect("trying again, Ctrl-C gives up")
+	h.open(24, "--join", "127.0.0.1:1", "--data", lots).expect(`trying again \(press Ctrl-C to cancel\)`)
 	if entries, _ := os.ReadDir(lots); len(entries) > 0 {
 		t.Errorf("a node without a name has created %v", entries)
 	}

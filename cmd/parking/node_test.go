@@ -19,8 +19,9 @@ func TestGreeting(t *testing.T) {
 	larry := h.open(24, "--sname", "larry", "--cookie", "it's", "--cluster", "lots")
 	larry.expect(`^parking \S+   larry 127\.0\.0\.1:\d+   cluster lots   ledger crdt$`)
 	larry.expect(`^gates 1 2 3 4 run here \(first node\)$`)
-	larry.expect(`^ui gives the address of the live page$`)
-	larry.expect(`^help lists commands; another node:\s+PARKING_RUNTIME_DIR=\S+ parking --sname gary --cookie it\\'s --cluster lots$`)
+	larry.expect(`^Type "ui" to get the live page's address\.$`)
+	larry.expect(`^Type "help" for commands\. To add a node, run:\s+` +
+		`PARKING_RUNTIME_DIR=\S+ parking --sname gary --cookie it\\'s --cluster lots$`)
 	larry.expectPrompt("larry")
 	gary := h.open(24, "--sname", "gary", "--cookie", "it's", "--cluster", "lots")
 	gary.expect(`^joined larry$`)
@@ -31,7 +32,7 @@ func TestGreeting(t *testing.T) {
 	gary.expect(`^ok   99 of 100 spaces free$`)
 	larry.expect(`  > ABC 123 came by gate 1 +gary$`)
 	gary.send("trak_entry X 1\r")
-	gary.expect(`^error: unknown command trak_entry; did you mean track_entry\?$`)
+	gary.expect(`^error: unknown command trak_entry; did you mean "track_entry"\?$`)
 	gary.send("quit\r")
 	gary.expectExit(0)
 	larry.expect(`  - gary left +1 node$`)
@@ -39,7 +40,7 @@ func TestGreeting(t *testing.T) {
 		t.Errorf("larry prints %d times where the gates run:\n%s", n, larry.text())
 	}
 	larry.send("gate 1 move nobody\r")
-	larry.expect("^error: no node is called nobody; ")
+	larry.expect("^error: unknown node nobody; ")
 	larry.expectPrompt("larry")
 	larry.send("\x04")
 	larry.expectExit(0)
@@ -47,7 +48,7 @@ func TestGreeting(t *testing.T) {
 
 // An audience may see a terminal. So it shows the key of the live page only on request, and then with a warning.
 func TestKeyOnlyOnRequest(t *testing.T) {
-	const warning = `^warning: the key in this address controls all nodes; do not project it\s+http://\S+\?key=\w+$`
+	const warning = `^warning: this link controls every node, so keep it off shared screens\s+http://\S+\?key=\w+$`
 	h := newHost(t)
 	larry := h.open(24, "--sname", "larry")
 	larry.expectPrompt("larry")
@@ -58,7 +59,7 @@ func TestKeyOnlyOnRequest(t *testing.T) {
 	larry.expect(warning)
 	h.open(24, "ui").expect(warning)
 	gary := h.open(24, "--sname", "gary", "--ui", "127.0.0.1:0")
-	gary.expect(`^live page http://\S+\?key=\w+\s+its key controls all nodes: do not project it$`)
+	gary.expect(`^live page http://\S+\?key=\w+\s+This link controls every node, so keep it off shared screens\.$`)
 }
 
 // The command serve runs a node without a prompt. The node needs a runtime directory, but no home directory and no
@@ -135,6 +136,7 @@ func TestServeSignals(t *testing.T) {
 
 // A node that cannot start logs one line that says why, in the configured log format.
 func TestServeErrors(t *testing.T) {
+	const inUse = `127\.0\.0\.1:\d+ is already in use; choose another port, or pass `
 	h := newHost(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -146,15 +148,15 @@ func TestServeErrors(t *testing.T) {
 		code  int
 		want  string
 	}{
-		{[]string{"--metrics", l.Addr().String()}, 1, `"level":"ERROR","msg":"port \d+ on 127.0.0.1 is in use; give --metrics another, or off"`},
-		{[]string{"--metrics", l.Addr().String(), "--log-format", "text"}, 1, `^parking: port \d+ on 127.0.0.1 is in use; give --metrics another, or off\n$`},
-		{[]string{"--ui", l.Addr().String()}, 1, `"msg":"port \d+ on 127.0.0.1 is in use; give --ui another, or off"`},
+		{[]string{"--metrics", l.Addr().String()}, 1, `"level":"ERROR","msg":"` + inUse + `--metrics off"`},
+		{[]string{"--metrics", l.Addr().String(), "--log-format", "text"}, 1, `^parking: ` + inUse + `--metrics off\n$`},
+		{[]string{"--ui", l.Addr().String()}, 1, `"msg":"` + inUse + `--ui off"`},
 		{[]string{"--metrics", "9102"}, 2, `invalid --metrics \\"9102\\": expected IP:PORT`},
 		{[]string{"--metrics", "192.0.2.1:1"}, 1, `cannot listen on 192.0.2.1:1: `},
-		{[]string{"--profile", "wan"}, 2, `the profile \\"wan\\" is not laptop or lan`},
-		{[]string{"--profile", "wan", "--log-format", "text"}, 2, `^parking: the profile "wan" is not laptop or lan`},
+		{[]string{"--profile", "wan"}, 2, `unknown profile \\"wan\\": expected laptop or lan`},
+		{[]string{"--profile", "wan", "--log-format", "text"}, 2, `^parking: unknown profile "wan": expected laptop or lan`},
 		{[]string{"--log-format", "xml"}, 2, `^parking: invalid log format "xml": expected text or json`},
-		{[]string{"--ledger", "paxos"}, 2, `the ledger \\"paxos\\" is not crdt or raft`},
+		{[]string{"--ledger", "paxos"}, 2, `unknown ledger \\"paxos\\": expected crdt or raft`},
 		{[]string{"--ledger", "raft", "--ack", "1"}, 2, `--ack requires --ledger crdt \(with raft, a majority already confirms every write\)`},
 		{[]string{"--pod-ip", "pod"}, 2, `invalid --pod-ip \\"pod\\": expected the pod's IP address`},
 		{[]string{"--bind", "eth99:7946"}, 2, `invalid --bind \\"eth99:7946\\": expected an IP address or one of this machine's interfaces \(.*lo`},

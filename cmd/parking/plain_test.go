@@ -37,7 +37,7 @@ func TestDumbTerminal(t *testing.T) {
 	larry.expectPrompt("larry")
 	larry.send("kill-node gary\r")
 	larry.expect("^ok   gary was killed$")
-	gary.expect("^gary was killed: a user typed kill-node gary at another node$")
+	gary.expect(`^gary was killed: someone typed "kill-node gary" at another node$`)
 	gary.expectExit(137)
 	if raw := larry.raw.String(); strings.Contains(raw, "\x1b") {
 		t.Errorf("the output has escape sequences: %q", raw)

@@ -298,7 +298,7 @@ func TestPasteReadme(t *testing.T) {
 			for _, block := range blocks {
 				gary.send(fmt.Sprintf(form, strings.ReplaceAll(block[1], "\n", "\r")))
 			}
-			gary.expect("^kept: no promise of crdt was broken")
+			gary.expect("^kept: none of crdt's promises were broken")
 			if text := gary.text(); strings.Contains(text, "error:") || strings.Contains(text, "note:") {
 				t.Error(text)
 			}
@@ -315,7 +315,7 @@ func TestPromptMovesToAnotherNode(t *testing.T) {
 	gary.expectPrompt("gary")
 	for _, back := range []string{"quit\r", "\x04", "larry>\r", "kill-node\r"} {
 		larry.send("gary>\r")
-		larry.expect("^this prompt is on gary now; quit returns to larry$")
+		larry.expect(`^this prompt is on gary now; "quit" returns to larry$`)
 		larry.expectPrompt("gary")
 		larry.send("status\r")
 		larry.expect("^ node +gary$")

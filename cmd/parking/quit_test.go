@@ -21,8 +21,8 @@ func TestQuitAtLastNode(t *testing.T) {
 			larry.expect("^ok   99 of 100 spaces free$")
 			larry.expectPrompt("larry")
 			larry.send(keys)
-			larry.expect("^larry is the last node, so the lot with 1 vehicle ends with it in 3s.$")
-			larry.expect("^To keep the lot, press Ctrl-C, and type save lot.json.$")
+			larry.expect(`^larry is the last node\. The lot \(1 vehicle\) will be lost when it exits in 3s\.$`)
+			larry.expect(`^To keep the lot, press Ctrl-C and type "save lot\.json"\.$`)
 			larry.send("\x03")
 			larry.expectPrompt("larry")
 			larry.send("save " + t.TempDir() + "/lot.json\r")
@@ -143,7 +143,7 @@ func TestQuitBehindCutWithLostVoters(t *testing.T) {
 // A frozen member is no copy, although it is still listed as alive. A signal leaves no time for Ctrl-C, but is reported too.
 func TestQuitBesideFrozenMember(t *testing.T) {
 	for how, want := range map[string]string{
-		"quit":   "larry is the last node, so the lot with 1 vehicle ends with it",
+		"quit":   `larry is the last node\. The lot \(1 vehicle\) will be lost when it exits`,
 		"signal": "larry was the last node, so the lot with 1 vehicle is gone, unless .*gary",
 	} {
 		t.Run(how, func(t *testing.T) {

@@ -52,9 +52,9 @@ func TestRestartInLab(t *testing.T) {
 	h.run("attach", "larry", "-c", "pause gary")
 	again("paused")
 	h.run("attach", "larry", "-c", "kill-node gary")
-	h.awaitPane("lab.1", "gary ended with code 137")
+	h.awaitPane("lab.1", "gary exited with code 137")
 	again("killed")
-	h.expectRefusal("larry", "restart larry", "larry does not restart itself; type restart larry at another node")
+	h.expectRefusal("larry", "restart larry", `larry does not restart itself; type "restart larry" at another node`)
 	h.expectRefusal("larry", "restart bob", "bob was not started by the lab of larry")
 }
 
@@ -110,7 +110,7 @@ func TestPrintedStartCommandsWork(t *testing.T) {
 			}
 			h := newHost(t)
 			larry := h.open(24, append([]string{"--sname", "larry"}, flags...)...)
-			hint := larry.expect(`(?s)another node:\s+(.*?)\s*\n.*larry> `)
+			hint := larry.expect(`(?s)To add a node, run:\s+(.*?)\s*\n.*larry> `)
 			h.runPasted(strings.Join(strings.Fields(hint[1]), " ") + " -c 'await members 2 5s'")
 
 			cmd := exec.Command("parking", "attach", "larry", "-c", "restart harry")
@@ -153,7 +153,7 @@ func TestPrintedStartCommandsHaveCookie(t *testing.T) {
 	larry.expect("is in use")
 	larry.expectPrompt("larry")
 	paste(`with\s+the\s+new\s+cookie\s+for\s+SECRET`, "", "new")
-	h.expectRefusal("larry", "restart larry", "larry does not restart itself; type quit, and start it again as before")
+	h.expectRefusal("larry", "restart larry", `larry does not restart itself; type "quit", and start it again as before`)
 	larry.send("quit\r")
 	larry.expectExit(0)
 }

@@ -53,10 +53,10 @@ var (
 	larryDies   = outcome{"larry dies", "-larry"}
 	garyDies    = outcome{"gary dies", "-gary"}
 	spared      = outcome{"leave it out to end larry", ""}
-	noSuchNode  = outcome{"moe does not run|no node (is )?called moe", ""}
+	noSuchNode  = outcome{"moe does not run|no node (is )?called moe|unknown node moe", ""}
 	deadNode    = outcome{"harry does not run", ""}
 	noAnswer    = outcome{"harry does not answer", ""}
-	noQuit      = outcome{"quit works only at gary's own prompt", ""}
+	noQuit      = outcome{`"quit" works only at gary's own prompt`, ""}
 	noTerminal  = outcome{"works only at a prompt", ""}
 	wrapped     = outcome{spared.seen + "|" + noTerminal.seen, ""}
 	startsAgain = "starts again|starts it|starts the node"
@@ -85,7 +85,7 @@ var routes = []struct {
 	{"gary> kill-node larry", everywhere(outcome{"", "-larry"})},
 	{"larry> kill-node", everywhere(larryDies)},
 
-	{"quit gary", everywhere(outcome{"quit takes none", ""})},
+	{"quit gary", everywhere(outcome{`"quit" takes none`, ""})},
 	{"moe> quit", [4]outcome{noSuchNode, spared, noSuchNode, noSuchNode}},
 	{"harry> quit", [4]outcome{{deadNode.seen + "|works only at harry's", ""}, spared, deadNode, noAnswer}},
 	{"gary> watch quit", [4]outcome{noQuit, wrapped, noTerminal, noTerminal}},

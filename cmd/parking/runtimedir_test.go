@@ -29,7 +29,8 @@ func TestExposedRuntimeDir(t *testing.T) {
 		c := exec.Command("parking", flag, "--bind", taken.Addr().String(), "-c", "spaces")
 		c.Env = h.env
 		out, _ := c.CombinedOutput()
-		if !strings.Contains(string(out), "is in use") || strings.Contains(string(out), "another user can replace files in "+dir) != want {
+		warns := strings.Contains(string(out), "another user can replace files in "+dir)
+		if !strings.Contains(string(out), "is already in use") || warns != want {
 			t.Errorf("with %s: %s", flag, out)
 		}
 	}

@@ -176,8 +176,8 @@ func TestLabStartsTmuxServer(t *testing.T) {
 func TestLabInsideTmuxOpensWindow(t *testing.T) {
 	h := newFakeTmuxHost(t, "TMUX=/tmp/socket,1,0", "PARKING_SPACES=7", "PARKING_COOKIE=limozeen;", "NO_COLOR=1")
 	w := h.open(40, "lab", "a", "b", "c", "d")
-	w.expect("^a b c d: in the window parking-parking$")
-	w.expect("^the nodes end when you detach, because your tmux has destroy-unattached on; ")
+	w.expect("^started a, b, c, d in tmux window parking-parking$")
+	w.expect("^detaching will stop the nodes because tmux has destroy-unattached on; ")
 	const run = "source-file -"
 	const in = "-c WD -eHOME=HOME -eNO_COLOR=1 -ePARKING_COOKIE=limozeen; -ePARKING_RUNTIME_DIR=HOME/run -ePARKING_SPACES=7 " +
 		"-eUNSET_IN_PARKING_LAB=PARKING_ACK "
@@ -239,6 +239,7 @@ func TestLabRefusesRunningName(t *testing.T) {
 	gary := h.open(24, "--sname", "gary")
 	gary.expectPrompt("gary")
 	w := h.open(24, "lab", "larry", "gary")
-	w.expect(`^parking: gary runs already in the cluster parking; PARKING_RUNTIME_DIR=\S+ parking attach gary opens a prompt on it$`)
+	w.expect(`^parking: gary is already running in cluster parking; ` +
+		`to open a prompt on it, run: PARKING_RUNTIME_DIR=\S+ parking attach gary$`)
 	w.expectExit(1)
 }

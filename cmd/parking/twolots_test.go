@@ -51,7 +51,7 @@ func TestPrefixStaysInItsLot(t *testing.T) {
 	larry.expectAnswer("harry> track_entry OTHER 1", "^ok +99 of 100")
 	harry.expectAnswer("spaces", "^100 spaces: 2 taken")
 	twin.expectAnswer("spaces", "^100 spaces: 1 taken")
-	h.expectFailure("several nodes are called harry in the cluster parking, with different cookies; ", "attach", "harry")
+	h.expectFailure("several nodes in cluster parking are named harry but have different cookies; ", "attach", "harry")
 }
 
 // A member that has missed a rotation is still a member, even for a node that never had its cookie.
@@ -87,7 +87,7 @@ func TestPrefixWithoutDiscovery(t *testing.T) {
 	moe := h.start("moe")
 	gary.expectAnswer("moe> status", "^error: the moe on this computer is not a member of this lot; ")
 	moe.expectAnswer("gary> status", "^error: the gary on this computer is not a member of this lot; ")
-	h.expectFailure("the nodes that run here belong to more than one lot; ", "story")
+	h.expectFailure("several lots are running on this machine; ", "story")
 
 	gary.expectAnswer("larry> kill-node", "^ok ")
 	testkit.Await(t, "larry's exit", func() bool { return len(discover.Peek(filepath.Join(h.dir, "run"))) == 2 })
@@ -103,19 +103,19 @@ func TestSubCommandsDoNotGuessTheLot(t *testing.T) {
 	if got, want := h.run("ui"), h.run("ui", "larry"); got != want {
 		t.Errorf("ui prints %q, but the only page is at %q", got, want)
 	}
-	h.expectFailure("the nodes that run here belong to more than one lot; .* attach NAME -c story$", "story")
+	h.expectFailure("several lots are running on this machine; .* attach NAME -c story$", "story")
 	h.start("harry", "--cookie", "second", "--ui", "127.0.0.1:0")
-	h.expectFailure("the nodes that run here belong to more than one lot; .* ui NAME$", "ui")
+	h.expectFailure("several lots are running on this machine; .* ui NAME$", "ui")
 }
 
 // attach says how to reach the node of a demo, and the advice works.
 func TestAttachFindsDemo(t *testing.T) {
 	h := newHost(t)
 	h.env = append(h.env, "PARKING_RUNTIME_DIR=", "XDG_RUNTIME_DIR="+h.dir, "TMPDIR="+h.dir)
-	h.expectFailure("no node called nobody runs here; .*looked in "+h.dir+"/parking; ", "attach", "nobody")
+	h.expectFailure(`no node named nobody is running on this machine \(looked in `+h.dir+"/parking; ", "attach", "nobody")
 	demo, _ := h.demo("larry> await members 2")
-	demo.expect("this is a prompt on larry")
-	demo.expectAnswer("ui", "^error: larry serves no live page; to get one, start parking demo with --ui$")
+	demo.expect("You are now at larry's prompt")
+	demo.expectAnswer("ui", `^error: larry serves no live page; to get one, start "parking demo" with --ui$`)
 	advice := h.expectFailure(`gary is running, but .* of a demo; .* run: (PARKING_RUNTIME_DIR=`+h.dir+`\S+) parking attach gary$`, "attach", "gary")
 	if _, err := os.Stat(filepath.Join(h.dir, "parking")); err == nil {
 		t.Error("attach has created the runtime directory")
