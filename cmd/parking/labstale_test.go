@@ -78,5 +78,5 @@ func TestLabAfterGoRun(t *testing.T) {
 	h.run("attach", "gary", "-c", "await members 2")
 
 	h.mustTmux("send-keys", "-t", "parking-parking.1", "kill-node", "Enter")
-	h.awaitPane("parking-parking.1", "use go build")
+	h.awaitPane("parking-parking.1", `Run "go build"`)
 }
