@@ -211,7 +211,7 @@ func suggestLink(c completionRequest) (out []candidate) {
 	}
 	used := c.args[1:]
 	if last := len(used) - 1; last >= 0 && used[last] == "drop" && c.node.LedgerKind() != node.RaftLedger {
-		return []candidate{{word: "pushes", description: "drop pushed changes instead of a percentage; pulls still work"}}
+		return []candidate{{word: "pushes", description: "drop only pushed changes; pulls still work"}}
 	}
 	for _, e := range []candidate{
 		{word: "drop", description: "lose a percentage of packets, such as 30%"},

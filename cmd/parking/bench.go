@@ -144,7 +144,7 @@ func measure(ctx context.Context, cfg bench.Config, opt repl.Options) (*bench.Re
 	err = cmp.Or(err, r.WriteGrowth(os.Stdout, opt.Color))
 	switch {
 	case r.Interrupted && len(r.Results) > 0:
-		fmt.Fprintln(os.Stderr, "interrupted; the results above are from measurements that finished")
+		fmt.Fprintln(os.Stderr, "interrupted; the results above include only completed measurements")
 	case r.Interrupted:
 		fmt.Fprintln(os.Stderr, "interrupted before anything was measured")
 	}

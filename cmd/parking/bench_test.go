@@ -47,7 +47,7 @@ func TestInterruptedBench(t *testing.T) {
 	if out := stdout.String(); !strings.Contains(out, "visible on every replica") || !strings.Contains(out, "did not finish") {
 		t.Errorf("bench reports\n%s", out)
 	}
-	if got := stderr.String(); got != "interrupted; the results above are from measurements that finished\n" {
+	if got := stderr.String(); got != "interrupted; the results above include only completed measurements\n" {
 		t.Errorf("standard error has %q", got)
 	}
 	for _, n := range nodes {

@@ -177,7 +177,7 @@ func TestLabInsideTmuxOpensWindow(t *testing.T) {
 	h := newFakeTmuxHost(t, "TMUX=/tmp/socket,1,0", "PARKING_SPACES=7", "PARKING_COOKIE=limozeen;", "NO_COLOR=1")
 	w := h.open(40, "lab", "a", "b", "c", "d")
 	w.expect("^started a, b, c, d in tmux window parking-parking$")
-	w.expect("^detaching will stop the nodes because tmux has destroy-unattached on; ")
+	w.expect("^detaching will stop the nodes because the tmux option destroy-unattached is on; ")
 	const run = "source-file -"
 	const in = "-c WD -eHOME=HOME -eNO_COLOR=1 -ePARKING_COOKIE=limozeen; -ePARKING_RUNTIME_DIR=HOME/run -ePARKING_SPACES=7 " +
 		"-eUNSET_IN_PARKING_LAB=PARKING_ACK "

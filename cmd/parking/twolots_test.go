@@ -115,7 +115,7 @@ func TestAttachFindsDemo(t *testing.T) {
 	h.expectFailure(`no node named nobody is running on this machine \(looked in `+h.dir+"/parking; ", "attach", "nobody")
 	demo, _ := h.demo("larry> await members 2")
 	demo.expect("You are now at larry's prompt")
-	demo.expectAnswer("ui", `^error: larry serves no live page; to get one, start "parking demo" with --ui$`)
+	demo.expectAnswer("ui", `^error: larry has no live page; to get one, run "parking demo" with --ui$`)
 	advice := h.expectFailure(`gary is running, but .* of a demo; .* run: (PARKING_RUNTIME_DIR=`+h.dir+`\S+) parking attach gary$`, "attach", "gary")
 	if _, err := os.Stat(filepath.Join(h.dir, "parking")); err == nil {
 		t.Error("attach has created the runtime directory")

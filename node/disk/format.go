@@ -64,7 +64,7 @@ func (j *Journal) checkOwner(text []byte) error {
 			j.FS, cluster, j.Cluster)
 	case node != j.Node:
 		return fmt.Errorf("%s belongs to node %.40q, not %q; "+
-			"rename it back to %.40[2]s, or start %[3]s with an empty directory if this one is a copy",
+			"rename the directory back to %.40[2]s or, if it is a copy, start %[3]s with an empty one",
 			j.FS, node, j.Node)
 	case ledger != j.Ledger:
 		return fmt.Errorf("%s was created with ledger %.40q, not %q; pass --ledger %.40[2]s, or use a different --data directory",

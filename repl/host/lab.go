@@ -65,7 +65,7 @@ func RunLab(ctx context.Context, s *settings.Settings, names, flags []string, on
 	if l.InsideTmux {
 		fmt.Fprintf(os.Stderr, "started %s in tmux window %s\n", strings.Join(names, ", "), l.Name)
 		if option := l.EndingOption(); option != "" {
-			fmt.Fprintf(os.Stderr, "detaching will stop the nodes because tmux has %s on; "+
+			fmt.Fprintf(os.Stderr, "detaching will stop the nodes because the tmux option %s is on; "+
 				"start the lab outside tmux to keep them running\n", option)
 		}
 		return nil

@@ -225,13 +225,13 @@ kill larry
 	for _, name := range []string{"larry", "gary", "harry"} {
 		d.awaitLife(t, name, watch.TurnStarted)
 	}
-	d.exec(t, "larry", "restart gary", "the session starts and ends the nodes; type restart gary again when the session is over")
+	d.exec(t, "larry", "restart gary", "you can't start or stop nodes while the session is playing; when it ends, type: restart gary")
 	d.exec(t, "harry", `track_entry "FROM PAGE" 1`, "ok   99 of 100 spaces free")
 	d.awaitLife(t, "larry", watch.TurnDied)
 
 	d.awaitNote(t, "Press Ctrl-C to stop the live page and its nodes.")
-	d.exec(t, "larry", "spaces", `larry does not run; "restart larry" starts it again`)
-	d.exec(t, "gary", "restart gary", `gary does not restart itself; type "restart gary" at another node`)
+	d.exec(t, "larry", "spaces", `larry is down; type "restart larry" to bring it back`)
+	d.exec(t, "gary", "restart gary", `gary can't restart itself; type "restart gary" at another node`)
 	d.exec(t, "harry", "pause gary", "ok ")
 	d.exec(t, "harry", "await members 1", "ok ") // gary still answers for a moment after the pause command
 	d.exec(t, "gary", "spaces", `gary does not answer; if it is paused, type "resume gary"`)

@@ -323,7 +323,7 @@ func TestNoteAboutTypingMistake(t *testing.T) {
 	t.Parallel()
 	d := startDemo(t, sessionFile(t, "start larry\n! larry> gaet 1 enter A\n! larry> isolate gray\n! larry> read --stal\n! larry> track_exit A\n"))
 	d.awaitExit(t, 0)
-	notes := regexp.MustCompile(`(?m)^\S+:(\d): note: .* typing mistake .*\n`).ReplaceAllString(d.stderr.String(), "$1")
+	notes := regexp.MustCompile(`(?m)^\S+:(\d): note: .* typo .*\n`).ReplaceAllString(d.stderr.String(), "$1")
 	if notes != "234" {
 		t.Errorf("stderr has\n%s", d.stderr.String())
 	}

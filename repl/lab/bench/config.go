@@ -128,7 +128,7 @@ var workloads = []workload{
 		load: "{writers} each in batches of {batch} for {duration}", minNodes: 1, run: (*trial).throughput},
 	{name: "requests", summary: "client latency and requests per second",
 		load: "{clients}, and then one, for {duration}", minNodes: 1, run: (*trial).requests},
-	{name: "catch-up", summary: "time for a new node to copy a large lot",
+	{name: "catch-up", summary: "how long a new node takes to copy a large lot",
 		load: "{changes}", minNodes: 1, size: 100_000, needsOwnCluster: true, run: (*trial).catchUp},
 	{name: "failover", summary: "time for gates to recover when a node dies, is paused or leaves",
 		load: "{times}", minNodes: 2, needsOwnCluster: true, run: (*trial).failover},

@@ -48,7 +48,7 @@ func needGateAfterFault(_ context.Context, r *run) error {
 	if slices.ContainsFunc(r.stepsSinceFault(), step.usesGate) {
 		return nil
 	}
-	return unsolved("the bug only appears if a gate is used after the fault; send a vehicle through a gate on its former owner")
+	return unsolved("the bug only appears if a gate is used after the fault; send a vehicle through it from its former owner")
 }
 
 // needChangeDuringFault is the condition for lesson 10. A node that has been down may be behind even after its restart.

@@ -67,7 +67,7 @@ func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *ses
 		case err != nil:
 			return nil, err
 		case r.Err == nil && failure == nil:
-			return nil, unsolved("it still passes with the bug %s; check an answer that the bug changes", e.Bug)
+			return nil, unsolved("it still passes with the bug %s; add expected output that the bug would change", e.Bug)
 		case r.Err == nil:
 			return nil, unsolved("it fails with the bug %s only when a command wins a race against a message; "+
 				"use a fault to delay or block that message", e.Bug)

@@ -119,7 +119,7 @@ type ticketReply struct {
 
 func (s *Server) serveTicket(w http.ResponseWriter, r *http.Request) {
 	if !s.hasKey(r) {
-		http.Error(w, "requesting a ticket requires the key; open the address that parking printed", http.StatusForbidden)
+		http.Error(w, "you need the key to request a one-time link; open the address that parking printed", http.StatusForbidden)
 		return
 	}
 	at := netip.AddrPortFrom(s.LocalIP, s.address.Port())

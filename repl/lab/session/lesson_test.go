@@ -102,7 +102,7 @@ func TestMistakesInLessons(t *testing.T) {
 	for page, want := range map[string]string{
 		"> **Predict.** Who?\n>\n> 1. Both\n":                     "01.md:1: a prediction needs two to four answers, not 1",
 		question + "> **Result.** Both.\n":                        "01.md:6: the prediction has 2 answers but its result has 0 reasons",
-		question + "> **Result.** Both.\n>\n> 1. No.\n> 2. No.\n": "01.md:6: this result marks no answer as right",
+		question + "> **Result.** Both.\n>\n> 1. No.\n> 2. No.\n": "01.md:6: no answer is marked as right",
 		"<!-- subject: cars -->\n":                                `01.md:1: unknown subject "cars"; choose from anti-entropy, `,
 		"<!-- hide: gates cars -->\n":                             `01.md:1: the live page can't hide "cars"`,
 	} {

@@ -76,7 +76,7 @@ func (q *Question) parseResult(markdown string) error {
 		q.Choices[i].Reason = reason
 	}
 	if !slices.ContainsFunc(q.Choices, Choice.IsRight) {
-		return errors.New(`this result marks no answer as right; start one of its reasons with "` + rightReason + `"`)
+		return errors.New(`no answer is marked as right; start one of the reasons with "` + rightReason + `"`)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func (l *Learn) printLessons(out io.Writer, p *progress) error {
 		case done.stepsIn(of) > 0:
 			state = fmt.Sprintf("   you stopped at step %d", done.Steps+1)
 		case done.Steps > 0:
-			state = "   changed since you stopped, so it starts over"
+			state = "   updated since you stopped; will start over"
 		case done.Solved:
 			state = "   done, exercise solved"
 		case done.Done:

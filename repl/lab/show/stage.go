@@ -170,7 +170,7 @@ func (s *demoCluster) change(
 	ctx context.Context, line repl.CommandLine, out io.Writer, done string, run func(context.Context) error,
 ) error {
 	if !s.sessionOver.Load() {
-		return lot.Refuse(lot.Refused, "the session is in charge of starting and stopping nodes; once it is over, type: %s", line.Text)
+		return lot.Refuse(lot.Refused, "you can't start or stop nodes while the session is playing; when it ends, type: %s", line.Text)
 	}
 	s.changing.Lock()
 	defer s.changing.Unlock()
