@@ -168,7 +168,7 @@ func TestWrongAnnouncedAddress(t *testing.T) {
 func TestHintForOtherMachine(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		gary := l.start("gary", joining("192.0.2.1:7001"))
-		if gary.countNotices("make sure that node was started with --bind 192.0.2.1:7001; trying again") != 1 {
+		if gary.countNotices("start it there with --bind 192.0.2.1:7001; trying again") != 1 {
 			t.Errorf("gary announced %+v", gary.received(node.Notice))
 		}
 		moe := l.start("moe", l.atIP("127.0.0.1"), joining("127.0.0.1:1"))

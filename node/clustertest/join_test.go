@@ -24,7 +24,7 @@ func TestNameTakenByUnlistedNode(t *testing.T) {
 		l.settled(3 * time.Second)
 		epochs := l.gateEpochs()
 		gary.clearEvents()
-		if err := l.awaitRefusal(l.launch("larry")); !strings.Contains(err.Error(), "already has a node named larry") {
+		if err := l.awaitRefusal(l.launch("larry")); !strings.Contains(err.Error(), "a node called larry already") {
 			t.Errorf("%v", err)
 		}
 		time.Sleep(10 * time.Second)
@@ -72,7 +72,7 @@ func TestTwoNodesJoinWithOneName(t *testing.T) {
 			select {
 			case err := <-n.done:
 				n.done <- err
-				if err == nil || !strings.Contains(err.Error(), "already has a node named bob") {
+				if err == nil || !strings.Contains(err.Error(), "called bob already") {
 					t.Errorf("bob ended: %v", err)
 				}
 				l.markDead(n)
@@ -132,7 +132,7 @@ func TestRefusedBySecondSeed(t *testing.T) {
 		epochs := l.gateEpochs()
 		c[1].clearEvents()
 		err := l.awaitRefusal(l.launch("bob", joining(c[0].Addr(), other.Addr())))
-		if !strings.Contains(err.Error(), "a different cookie") {
+		if !strings.Contains(err.Error(), "another cookie") {
 			t.Errorf("%v", err)
 		}
 		err = l.awaitRefusal(l.launch("bob", joining(c[0].Addr(), "10.0.0.1:9999"), func(c *node.Config) { c.MustJoin = true }))

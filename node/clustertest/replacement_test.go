@@ -179,14 +179,14 @@ func TestNameLostToAnotherNode(t *testing.T) {
 		c[0].dead = true // so that the checks below ignore it
 		l.mu.Unlock()
 		l.eventually(10*time.Second, "the first larry to report the cause", func() bool {
-			return c[0].countNotices("already has a node named larry") > 0 || len(c[0].done) > 0
+			return c[0].countNotices("called larry already") > 0 || len(c[0].done) > 0
 		})
 		time.Sleep(30 * time.Second)
 		l.settled(0)
 		if now := l.gateEpochs(); now != epochs {
 			t.Errorf("gates moved: epochs %s, then %s", epochs, now)
 		}
-		if n := c[0].countNotices("already has a node named larry"); n > 3 {
+		if n := c[0].countNotices("called larry already"); n > 3 {
 			t.Errorf("it was reported %d times", n)
 		}
 		if len(c[0].done) > 0 {
@@ -220,7 +220,7 @@ func TestSlowNodeKeepsName(t *testing.T) {
 			l.markDead(x)
 		}
 		err := l.awaitRefusal(l.launch("larry"))
-		if err == nil || !strings.Contains(err.Error(), "named larry") {
+		if err == nil || !strings.Contains(err.Error(), "called larry") {
 			t.Errorf("the second larry was refused with %v", err)
 		}
 		l.net.SetDelay(time.Millisecond)

@@ -110,7 +110,7 @@ func TestNameOfMemberAndStrangers(t *testing.T) {
 			t.Errorf("gary announced %+v", events)
 		}
 		for name, want := range map[string]string{
-			"strange.test:7001": "the node at strange.test:7001 (10.0.0.2) has a different cookie",
+			"strange.test:7001": "the node at strange.test:7001 (10.0.0.2) has another cookie",
 			"gone.test:7001":    "cannot reach a node at gone.test:7001 (10.0.0.",
 			"none.test:7001":    "cannot reach a node at none.test:7001: no such name",
 		} {
@@ -159,7 +159,7 @@ func TestJoinOwnNameWithStranger(t *testing.T) {
 		stranger.dead = true // so that the checks below ignore it
 		names := hostsFile(map[string][]string{"lot.test": {"10.0.0.1", "10.0.0.2"}})
 		err := l.awaitRefusal(l.launchAt(7946, "gary", joining("lot.test:7946"), names))
-		if !strings.Contains(err.Error(), "the node at lot.test:7946 (10.0.0.2) has a different cookie") {
+		if !strings.Contains(err.Error(), "the node at lot.test:7946 (10.0.0.2) has another cookie") {
 			t.Errorf("gary ended with %v", err)
 		}
 	})

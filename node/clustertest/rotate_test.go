@@ -197,7 +197,7 @@ func TestOldCookieIsRefused(t *testing.T) {
 		}
 		l.start("harry", join, func(c *node.Config) { c.Keys = keys })
 		l.settled(5 * time.Second)
-		if err := l.awaitRefusal(l.launch("stranger", join, func(c *node.Config) { c.Keys = simcluster.KeysOf("x") })); !strings.Contains(err.Error(), "a different cookie") {
+		if err := l.awaitRefusal(l.launch("stranger", join, func(c *node.Config) { c.Keys = simcluster.KeysOf("x") })); !strings.Contains(err.Error(), "another cookie") {
 			t.Errorf("a third cookie was refused with %v", err)
 		}
 	})

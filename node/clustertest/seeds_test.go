@@ -327,7 +327,7 @@ func TestNameOfOtherClusters(t *testing.T) {
 		b.set(nil, append(addrs(7001, 3), "nonsense", "10.0.0.1:0", "[fd00::1]:7001")...)
 		larry := l.start("larry", searchWith(b))
 		time.Sleep(2 * time.Minute)
-		for _, what := range []string{"a different cookie", "a different cluster"} {
+		for _, what := range []string{"another cookie", "another cluster"} {
 			if n := larry.countNotices(what); n != 1 {
 				t.Errorf("%q was reported %d times: %+v", what, n, larry.received(node.Notice))
 			}
@@ -336,7 +336,7 @@ func TestNameOfOtherClusters(t *testing.T) {
 			t.Error("strangers were joined")
 		}
 		err := l.awaitRefusal(l.launch("larry", searchWith(b)))
-		if err == nil || !strings.Contains(err.Error(), "named larry") || strings.Contains(err.Error(), "\n") {
+		if err == nil || !strings.Contains(err.Error(), "called larry") || strings.Contains(err.Error(), "\n") {
 			t.Errorf("a second larry was refused with %v", err)
 		}
 		for _, name := range []string{"moe", "curly"} {

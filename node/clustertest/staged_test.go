@@ -40,7 +40,7 @@ func TestStagedCookieIsForgotten(t *testing.T) {
 		err = l.awaitRefusal(l.launch("dora", func(c *node.Config) {
 			c.Directory, c.Join, c.Keys = nil, []string{nodes[1].Addr()}, keys
 		}))
-		if !strings.Contains(err.Error(), "a different cookie") {
+		if !strings.Contains(err.Error(), "another cookie") {
 			t.Errorf("%v", err)
 		}
 		time.Sleep(time.Minute)

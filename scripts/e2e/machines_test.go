@@ -156,8 +156,8 @@ func TestMachines(t *testing.T) {
 		larrys.t, garys.t = t, t
 		stop, _ := larrys.serve("larry")
 		_, log := garys.serve("gary", "--join", at)
-		garys.awaitText(log, "make sure that node was started with") // gary may log this before or after he is ready
-		flag := regexp.MustCompile(`make sure that node was started with (--bind) ([0-9.:]+)`).FindStringSubmatch(log())
+		garys.awaitText(log, "start it there with") // gary may log this before or after he is ready
+		flag := regexp.MustCompile(`start it there with (--bind) ([0-9.:]+)`).FindStringSubmatch(log())
 		if flag == nil {
 			t.Fatalf("gary does not print what to type on larry's machine:\n%s", log())
 		}

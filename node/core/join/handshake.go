@@ -266,9 +266,9 @@ func explainHello(err error, at netip.AddrPort, label string) error {
 	case errors.Is(err, credential.ErrReplaced):
 		return fmt.Errorf("%w: the node at %s no longer accepts this node's cookie: %w", errStranger, label, peer.Cause(err))
 	case errors.Is(err, credential.ErrCluster):
-		return fmt.Errorf("%w: the node at %s is in a different cluster; start this node with the same --cluster", errStranger, label)
+		return fmt.Errorf("%w: the node at %s is in another cluster; give this node the same --cluster", errStranger, label)
 	case errors.Is(err, credential.ErrCookie), errors.Is(err, credential.ErrRejected):
-		return fmt.Errorf("%w: the node at %s has a different cookie; start this node with the same --cookie", errStranger, label)
+		return fmt.Errorf("%w: the node at %s has another cookie; give this node the same --cookie", errStranger, label)
 	case connect.IsWireError(err): // the peer was reached and returned an error
 		return fmt.Errorf("cannot join the node at %s: %w", label, peer.Cause(err))
 	}
@@ -276,13 +276,13 @@ func explainHello(err error, at netip.AddrPort, label string) error {
 	switch {
 	case !at.Addr().IsGlobalUnicast():
 	case errors.Is(err, syscall.ECONNREFUSED): // the node is probably listening on loopback only
-		hint = fmt.Sprintf("; without --bind, a node accepts only local connections, "+
-			"so make sure that node was started with --bind %s", at)
+		hint = fmt.Sprintf("; a node that was started without --bind is reached from its own machine only: "+
+			"start it there with --bind %s", at)
 	case errors.Is(err, syscall.EHOSTUNREACH) && runtime.GOOS == "darwin":
-		hint = "; check the address, and grant this terminal the Local Network permission in System Settings"
+		hint = "; check the address, and that System Settings gives this terminal the Local Network permission"
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, syscall.EHOSTUNREACH),
 		errors.Is(err, syscall.EHOSTDOWN):
-		hint = fmt.Sprintf("; check the address, and make sure no firewall blocks TCP or UDP port %d", at.Port())
+		hint = fmt.Sprintf("; check the address, and whether a firewall lets TCP and UDP through to port %d there", at.Port())
 	}
 	return fmt.Errorf("%w at %s: %w%s", errUnreachable, label, peer.Cause(err), hint)
 }

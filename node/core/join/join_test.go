@@ -157,10 +157,10 @@ func TestHello(t *testing.T) {
 			members    int // the names that a node learns if its own name is taken
 		}{
 			{what: "welcome", name: "moe"},
-			{what: "another ledger", name: "moe", change: func(c *Config) { c.Kind = "raft" }, refusal: "the cluster uses --ledger crdt, not raft"},
+			{what: "another ledger", name: "moe", change: func(c *Config) { c.Kind = "raft" }, refusal: "this cluster runs --ledger crdt, not raft"},
 			{what: "a rotation", name: "moe", rotating: "gary", refusal: "the cluster's cookie is being rotated by gary"},
-			{what: "the name of a member", name: "gary", refusal: "the cluster already has a node named gary at 127.0.0.2:7000", members: 2},
-			{what: "the name of the called node", name: "larry", refusal: "the cluster already has a node named larry at 127.0.0.1:7000", members: 2},
+			{what: "the name of a member", name: "gary", refusal: "the cluster has a node called gary already, at 127.0.0.2:7000", members: 2},
+			{what: "the name of the called node", name: "larry", refusal: "the cluster has a node called larry already, at 127.0.0.1:7000", members: 2},
 			{what: "the other IP version", name: "moe", change: func(c *Config) { c.Addr = netip.MustParseAddrPort("[::1]:7000") },
 				refusal: "gossip does not pass between IPv4 and IPv6"},
 			{what: "an address without a node", name: "moe", change: func(c *Config) { c.Addr = netip.MustParseAddrPort(addr(99)) },
@@ -255,9 +255,9 @@ func TestHostNames(t *testing.T) {
 			{found: "::1 127.0.0.99 127.0.0.1 127.0.0.4", want: "larry"},
 			{found: "::ffff:127.0.0.3", want: "moe"},
 			{found: "::1 127.0.0.99", err: "cannot reach a node at lot.test:7000 (127.0.0.99)"},
-			{found: "127.0.0.99 127.0.0.4", err: "the node at lot.test:7000 (127.0.0.4) has a different cookie; start this node with the same --cookie"},
+			{found: "127.0.0.99 127.0.0.4", err: "the node at lot.test:7000 (127.0.0.4) has another cookie; give this node the same --cookie"},
 			{found: "127.0.0.99 self", err: "this node itself has answered"},
-			{found: "127.0.0.4 self 127.0.0.99", err: "has a different cookie"},
+			{found: "127.0.0.4 self 127.0.0.99", err: "has another cookie"},
 			{found: "", err: "no such host"},
 		} {
 			gary := l.start("gary", uint64(10+id), func(cfg *Config) {
@@ -332,7 +332,7 @@ func TestNeighbours(t *testing.T) {
 		}
 		l.want("nora sees", nora.sees(), "larry.1 alive, nora.6 alive")
 		synctest.Wait()
-		l.want("nora reports", nora.read(), "refused: the node at 127.0.0.4:7000 has a different cookie; start this node with the same --cookie; it is left alone")
+		l.want("nora reports", nora.read(), "refused: the node at 127.0.0.4:7000 has another cookie; give this node the same --cookie; it is left alone")
 		frozen.host.Freeze(false)
 		l.sleep(time.Minute)
 		l.want("moe answers again, nora sees", nora.sees(), "larry.1 alive, moe.3 alive, nora.6 alive")

@@ -205,7 +205,7 @@ func TestFailedMemberRefuses(t *testing.T) {
 		kind, rotating string
 		notice, sees   string
 	}{
-		"another ledger": {"raft", "", "the cluster uses --ledger raft, not crdt; start this node with --ledger raft, or restart gary with --ledger crdt; changes that were recorded here meanwhile exist only here", "gary.2 failed, larry.1 alive"},
+		"another ledger": {"raft", "", "this cluster runs --ledger raft, not crdt; start this node with --ledger raft, or gary with --ledger crdt; changes that were recorded here meanwhile exist only here", "gary.2 failed, larry.1 alive"},
 		"a rotation":     {"crdt", "moe", "", "gary.2 alive, larry.1 alive"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -49,8 +49,8 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 		return answer("the cluster's cookie is being rotated by " + by + "; start this node again in a moment, with the new one")
 	}
 	if l := req.Msg.GetLedger(); l != j.Kind {
-		return answer(fmt.Sprintf("the cluster uses --ledger %[1]s, not %[2]s; "+
-			"start this node with --ledger %[1]s, or restart %[3]s with --ledger %[2]s", j.Kind, l, j.Self.Node))
+		return answer(fmt.Sprintf("this cluster runs --ledger %[1]s, not %[2]s; "+
+			"start this node with --ledger %[1]s, or %[3]s with --ledger %[2]s", j.Kind, l, j.Self.Node))
 	}
 	if m, _ := j.View.Find(caller.Node); m.Host() != caller || j.isUnreached(caller) {
 		why, err := j.checkAddress(ctx, caller.Node, addr, req.Peer().Addr)
@@ -71,7 +71,7 @@ func (s Server) Hello(ctx context.Context, req *connect.Request[wire.HelloReques
 	if taken {
 		reply.Taken = owner.Addr
 		reply.Members = append(j.View.Others(), j.Self.Node)
-		return answer("the cluster already has a node named " + owner.Name + " at " + owner.Addr + "; choose a different --sname")
+		return answer("the cluster has a node called " + owner.Name + " already, at " + owner.Addr + "; give another --sname")
 	}
 	if _, err := netip.ParseAddrPort(addr); err == nil {
 		wait.TrySend(j.search.callers, addr) // best effort: the caller will send Hello again
