@@ -11,17 +11,21 @@ const (
 		`kill-node|link|load|members|move|parking|partition|pause|quit|read|rebalance|restart|resume|rotate|save|set|source|` +
 		`spaces|spread|start|status|story|time|track_entry|track_exit|ui|verdict|watch|why`
 
-	// That release did quote the user's own words, such as a plate or a file name, and they can look like a command.
-	// These patterns match what precedes or follows the quotes in all such answers.
-	beforeUserText = `, not |(?:lot|commands|file) in |(?:condition|fault|field|format|name|path|plate|of|be) |":`
-	afterUserText  = ` (?:is (?:not|an?|too|empty|outside|already)|has (?:an?|format|never)|ends too) `
+	// The user's own words can look like a command. That release quoted them, as in `"load" is a directory`, and these
+	// patterns match what precedes or follows the quotes in all such answers.
+	beforeUserText = `, not |(?:lot|commands|file) in |(?:condition|fault|field|format|name|path|plate|be) |":`
+	afterUserText  = ` (?:is (?:not|an?|too|empty|outside)|has (?:an?|format|never)|ends too)\b`
+
+	// A plate is printed bare, but may contain quotes of its own.
+	plateInSentence = `.{1,16} is (?:not|already) in the lot|no record of .{1,16}; `
+
+	userText = `(?:` + beforeUserText + `)"[^"\n]*"|"[^"\n]*"` + afterUserText + `|` + plateInSentence
 )
 
-// quotedText matches quoted text. The first submatch is the user's, with its context, and comes first so that it takes
-// precedence. The others are a command, and the word in a "did you mean" question.
-var quotedText = regexp.MustCompile(`((?:` + beforeUserText + `)"[^"\n]*"|"[^"\n]*"` + afterUserText + `)` +
+// quotedText matches the user's text first, so that it takes precedence over a command or a suggested word.
+var quotedText = regexp.MustCompile(`(` + userText + `)` +
 	`|"((?:[a-z0-9-]+> )?(?:` + commandName + `)(?: [^"\n]*)?)"` +
-	`|"(\S+)"(\?)`)
+	`|(did you mean )"([^"\n]+)"`)
 
 // unquoteCommands removes the quotes that answers have gained since lastUnquoted.
 func unquoteCommands(answer string) string { return quotedText.ReplaceAllString(answer, "$1$2$3$4") }
