@@ -156,7 +156,7 @@ func TestOnlyCopyMeetsAnotherLot(t *testing.T) {
 				gary := d.startAll("gary", "harry")[0]
 				if isChanged {
 					mustEnter(t, gary, "OTHER")
-					wantError(t, d.awaitEnd(d.launch("larry"), 10*time.Second), "users have changed both; to go on with the lot of larry")
+					wantError(t, d.awaitEnd(d.launch("larry"), 10*time.Second), "both have been changed; to keep larry's lot")
 					wantVehicles(t, gary, 1)
 					return
 				}

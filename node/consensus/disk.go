@@ -119,8 +119,8 @@ func CheckOwner(records []disk.Record, dir, self string) error {
 		}
 	}
 	if owner != "" && owner != self {
-		return fmt.Errorf("%s has the log of %.40s, although its file \"format\" names another node; two nodes must not share a log, so "+
-			"give the directory its old name, or, if it is a copy, start %s with an empty directory", dir, owner, self)
+		return fmt.Errorf(`%s has the log of %.40s, but its "format" file names another node; two nodes must not share a log, so `+
+			"rename the directory back or, if it is a copy, start %s with an empty directory", dir, owner, self)
 	}
 	return nil
 }

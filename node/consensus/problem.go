@@ -167,7 +167,7 @@ func (l *Ledger) explainLostLogs(vs voterStatus) string {
 	onDisk := strings.Join(without(vs.ended, vs.inMemory), " and ")
 	text := fmt.Sprintf("this lot has lost its majority: %s exited, and %s; ", strings.Join(vs.ended, " and "), vs.rule())
 	saveCopy := fmt.Sprintf(`type "save FILE" to keep %s's copy`, self)
-	startOver := fmt.Sprintf(`%s ("read --stale" shows it). Then quit %s so that the others can open a new lot`, saveCopy, self)
+	startOver := fmt.Sprintf(`%s ("read --stale" shows it). Once %s has quit, the others can open a new lot`, saveCopy, self)
 	restart := fmt.Sprintf("to recover it, restart %s with this lot's --data", onDisk)
 	switch {
 	case vs.voters-len(vs.inMemory) < vs.quorum():
@@ -245,13 +245,12 @@ func (l *Ledger) explainStop(err error) error {
 	keeper := l.transport.peerInOtherGroup()
 	switch {
 	case errors.Is(err, raft.ErrOtherGroup):
-		return fmt.Errorf("%s has another lot than the one that %s keeps, and users have changed both; "+
-			"to go on with the lot of %s, type save FILE at %[2]s, end all nodes, "+
-			"and start them with the --data of that lot; to join %[2]s, give --data another directory", dir, keeper, self)
+		return fmt.Errorf("%s holds a different lot from %s's, and both have been changed; "+
+			`to keep %s's lot, type "save FILE" at %[2]s, then stop all nodes and restart them with this lot's --data; `+
+			"to join %[2]s instead, use a different --data directory", dir, keeper, self)
 	case errors.Is(err, raft.ErrLostEntries):
-		return fmt.Errorf("%s lacks entries that %s had confirmed, as an old copy would; "+
-			"give --data the directory that %[2]s has used last, or an empty one, "+
-			"so that it copies the lot from the other nodes", dir, self)
+		return fmt.Errorf("%s lacks entries that %s had confirmed, so it may be an old copy; "+
+			"point --data at the directory that %[2]s used last, or at an empty one to copy the lot from the other nodes", dir, self)
 	}
 	return err
 }

@@ -74,7 +74,7 @@ func (j *Journal) checkOwner(text []byte) error {
 }
 
 func (j *Journal) damageError(format string, args ...any) error {
-	return fmt.Errorf("%s is damaged: %s; move it aside and restart %s, "+
+	return fmt.Errorf("%s is damaged: %s; move the whole directory aside and restart %s, "+
 		"which will copy the lot from the other nodes if they have it",
 		j.FS, fmt.Sprintf(format, args...), j.Node)
 }

@@ -45,7 +45,8 @@ func (s *Server) requireKey(next http.Handler) http.Handler {
 		case s.hasKey(r) || s.hasPass(r):
 			next.ServeHTTP(w, r)
 		case s.hasRevokedPass(r):
-			http.Error(w, "you were logged out because your one-time link was reused; open the address that parking printed", http.StatusForbidden)
+			http.Error(w, "you were logged out because your one-time link was reused; open the address that parking printed",
+				http.StatusForbidden)
 		default:
 			http.Error(w, `this page needs a key; open the full address that "parking ui" prints`, http.StatusUnauthorized)
 		}

@@ -267,7 +267,7 @@ func TestMessagesOfRelease050(t *testing.T) {
 	const (
 		lost      = "this lot has lost its majority: gary and moe exited, and 2 of 3 voters must agree; "
 		lostOld   = "this lot cannot go on, because gary and moe ended, and 2 of 3 voters must agree; "
-		save      = `type "save FILE" to keep larry's copy ("read --stale" shows it). Then quit larry so that the others can open a new lot`
+		save      = `type "save FILE" to keep larry's copy ("read --stale" shows it). Once larry has quit, the others can open a new lot`
 		saveOld   = "read --stale shows the copy of larry, and save FILE keeps it; the others can open a new lot after larry quits"
 		memory    = ". Restarting gary and moe won't help: without --data, the log was only in memory. To prevent this, start every node with --data"
 		memoryOld = "; restarting gary and moe does not help: without --data, the log was only in memory; start every node with --data to prevent that"

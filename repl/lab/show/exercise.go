@@ -113,8 +113,8 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 		if missing.Failure != nil {
 			fmt.Fprintln(os.Stderr, missing.Failure)
 		}
-		printNote(os.Stderr, "%s does not solve the exercise yet: %s\nTo see a solution, run: %s learn %d --answer\n",
-			file, missing, l.ProgramName(), lesson)
+		printNote(os.Stderr, "%s does not solve the exercise yet: %s\n", file, missing)
+		fmt.Fprintf(os.Stderr, "To see a solution, run: %s learn %d --answer\n", l.ProgramName(), lesson)
 		return console.ErrReported
 	}
 	if err != nil {

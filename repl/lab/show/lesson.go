@@ -101,11 +101,11 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 }
 
 // finish tells the reader how to go on, and returns the same advice for the live page. If the lesson is complete, finish
-// prints its exercise, and records that.
+// prints its exercise, and records that. Lines with a command aren't wrapped, so that they can be copied.
 func (l *lesson) finish(isComplete bool) (advice string, err error) {
 	if !isComplete {
 		advice = fmt.Sprintf("To continue from this step with fresh nodes, run: %s learn %d", l.program, l.Number)
-		printNote(l.Out, "%s\n", advice)
+		fmt.Fprintln(l.Out, advice)
 		return advice, nil
 	}
 	for block := range strings.SplitSeq("## Exercise\n"+strings.TrimRight(l.Task, "\n"), "\n\n") {
@@ -114,7 +114,7 @@ func (l *lesson) finish(isComplete bool) (advice string, err error) {
 		}
 	}
 	advice = fmt.Sprintf("To check your answer, run: %s learn %d FILE", l.program, l.Number)
-	printNote(l.Out, "%s\nStart the file like this:\n\n", advice)
+	fmt.Fprintf(l.Out, "%s\nStart the file like this:\n\n", advice)
 	l.printMarkdown("```\n" + l.Beginning() + "```")
 	printNote(l.Out, "For real systems and papers, see docs/course/%s.\n", l.File)
 	if !l.isLast {
