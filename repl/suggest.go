@@ -155,10 +155,10 @@ func suggestRead(c completionRequest) (out []candidate) {
 
 var suggestCondition = choiceCompleter(
 	choice{"converged", "until all live nodes have the same digest",
-		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "until that many nodes are alive and have the same lot", nil})}},
+		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "until N nodes are alive and have the same lot", nil})}},
 	choice{"members", "until exactly N nodes are alive", []completer{suggestAliveCount}},
 	choice{"gates", "until every gate has one owner and N nodes own gates",
-		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "until the gates are spread over that many nodes", nil})}},
+		[]completer{suggestAliveCount, choiceCompleter(choice{"nodes", "until the gates are spread over N nodes", nil})}},
 	choice{"vehicle", "until this node sees a vehicle in the lot", []completer{suggestPlates}},
 	choice{"no", "until a vehicle is gone: await no vehicle PLATE",
 		[]completer{choiceCompleter(choice{"vehicle", "until this node sees that the vehicle is gone", nil}), suggestPlates}},

@@ -71,7 +71,7 @@ func (b *benchmark) addFlags(f *pflag.FlagSet) {
 	f.IntVar(&b.Runs, "runs", b.Runs, "measure `N` times and report the median, minimum and maximum")
 	f.String("rate", strconv.Itoa(b.Rate), "convergence, gates, freeze: record `N` entries per second")
 	f.DurationVar(&b.Duration, "duration", b.Duration,
-		"convergence, throughput, requests, gates, each half of freeze: apply load for `DURATION`")
+		"apply load for `DURATION` in convergence, throughput, requests and gates, and in each half of freeze")
 	f.String("batch", strconv.Itoa(b.Batch), "throughput: have each writer record `N` entries at a time")
 	f.IntVar(&b.Writers, "writers", b.Writers, "throughput: run `N` writers per node")
 	f.IntVar(&b.Clients, "clients", b.Clients, "requests: run `N` clients inside one node")

@@ -114,7 +114,7 @@ func TestDirectoryRefusesWrongStart(t *testing.T) {
 				}
 				d.must(d.start("larry").SetSpaces(t.Context(), 7))
 				d.leave("larry")
-				wantError(t, d.newNodeError("larry", d.byName["larry"], change), "; give "+flag)
+				wantError(t, d.newNodeError("larry", d.byName["larry"], change), "; pass "+flag)
 				if total := d.start("larry").Spaces().Total; total != 7 {
 					t.Errorf("the lot has %d spaces", total)
 				}

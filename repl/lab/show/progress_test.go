@@ -139,7 +139,7 @@ func TestProgressInAnotherText(t *testing.T) {
 		if err := new(Learn).printLessons(&list, &progress{Lessons: map[int]lessonProgress{1: p}}); err != nil {
 			t.Fatal(err)
 		}
-		if p.stepsIn(of) != 0 || !strings.Contains(list.String(), "starts over") {
+		if p.stepsIn(of) != 0 || !strings.Contains(list.String(), "will start over") {
 			t.Errorf("with %+v, the lesson skips %d steps, and the list is\n%s", p, p.stepsIn(of), &list)
 		}
 	}
