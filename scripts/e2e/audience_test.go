@@ -234,7 +234,7 @@ kill larry
 	d.exec(t, "gary", "restart gary", `gary can't restart itself; type "restart gary" at another node`)
 	d.exec(t, "harry", "pause gary", "ok ")
 	d.exec(t, "harry", "await members 1", "ok ") // gary still answers for a moment after the pause command
-	d.exec(t, "gary", "spaces", `gary does not answer; if it is paused, type "resume gary"`)
+	d.exec(t, "gary", "spaces", `gary is not responding; if it is paused, type "resume gary"`)
 	d.exec(t, "gary", "resume gary", "ok   gary is running again")
 	d.exec(t, "harry", "restart gary", "ok   gary starts again")
 	d.awaitLife(t, "gary", watch.TurnStarted)
