@@ -80,12 +80,19 @@ func linksBetween(from, to []string, e fault.Effect) map[fault.Link]fault.Effect
 	return links
 }
 
-// known returns those of the shuffled names that a node lists. After a restart behind a cut, it may not know all.
+// known returns the shuffled names of the nodes that a command typed at a node may name.
 func (s *sim) known(at string) []string {
-	return slices.DeleteFunc(s.shuffled(), func(name string) bool {
-		m, _ := s.get(at).View.Find(name)
-		return name != at && m.Host() != s.get(name).Self && (s.computers != oneComputer || s.pace != stepwise)
-	})
+	return slices.DeleteFunc(s.shuffled(), func(name string) bool { return !s.knows(at, name) })
+}
+
+// knows reports whether a node can be expected to know another's current process. After a restart, gossip may not have
+// brought the news yet, except on one computer in a stepwise world.
+func (s *sim) knows(at, name string) bool {
+	if name == at || s.computers == oneComputer && s.pace == stepwise {
+		return true
+	}
+	m, _ := s.get(at).View.Find(name)
+	return m.Host() == s.get(name).Self
 }
 
 func (s *sim) partition(at string) {

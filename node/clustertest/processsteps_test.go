@@ -142,7 +142,7 @@ func (s *sim) crash(x *slot, how string) {
 }
 
 func (s *sim) kill(at string, x *slot) {
-	if s.pace != stepwise || x.model.pause == asleep || s.rand.IntN(2) == 0 {
+	if s.pace != stepwise || x.model.pause == asleep || s.rand.IntN(2) == 0 || !s.knows(at, x.name) {
 		s.crash(x, "kill -9")
 		return
 	}
