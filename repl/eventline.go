@@ -77,7 +77,7 @@ func appendTime(b []byte, t time.Time, opt Options) []byte {
 	return append(b, clock...)
 }
 
-// whileCutOff ends an event line that addresses the user. [EventText] replaces it, because nobody is at a log's prompt.
+// whileCutOff ends an event line that addresses the user. [EventText] rewrites it for the log.
 const whileCutOff = "while you were cut off"
 
 // EventText describes an event for the node's log, without the time and the right column.

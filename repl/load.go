@@ -19,7 +19,7 @@ const MaxSavedLotSize = lotfile.MaxSize
 
 // When a user types "load FILE", the terminal sends the content of the file to the node, because the node cannot open
 // files of the user. In the line that the node receives, fileContentMark and the compressed content in base64 replace
-// the name of the file. The two may be of different versions, so it must never change.
+// the name of the file. The terminal and the node may run different versions, so the mark must never change.
 const fileContentMark = "gzip:"
 
 // sentFileName names the file in the errors of the node. The terminal replaces it by the name that the user has typed.

@@ -14,8 +14,8 @@ var quitCommand = &Command{
 	Name:  "quit",
 	Alias: "exit",
 	Help:  "shut down this node",
-	More: `"exit" and Ctrl-D on an empty line do the same. In an attached terminal, "quit" only detaches, and the node keeps ` +
-		"running.",
+	More: `"exit" and Ctrl-D on an empty line do the same. ` +
+		`In an attached terminal, "quit" only detaches, and the node keeps running.`,
 	group:         startHere,
 	runAtTerminal: quit,
 }

@@ -5,7 +5,7 @@ package phrase
 // These phrases pass between versions, so they must never change.
 const (
 	// TryAgain ends the refusal of a gate that is only briefly unavailable. The prompt replaces such a refusal with the
-	// real cause if the Raft group has no quorum, and the gate may be on a node of another version.
+	// real cause if the Raft group has no quorum, and the gate may be on a node that runs a different version.
 	TryAgain = "try again in a moment"
 
 	// UnknownCommand and LineTooLong start the errors for a line that a node can't parse. If an attached terminal can

@@ -65,7 +65,7 @@ func (s *session) checkOrder() Check {
 	s.checkReads(&c)
 	switch c.Worst() {
 	case Broken:
-		c.Word, c.Text = wordNone, c.summary()
+		c.Word, c.Text = "none", c.summary()
 	case Inconclusive:
 		c.Word, c.Text = "open", c.summary()
 	default:

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"parking/lot/phrase"
 	"parking/repl/internal/spelling"
 )
 
@@ -101,7 +102,7 @@ func findRow(rows []string, from int, want []string) int {
 
 // emptyRead matches the answer of a read that finds nothing, and captures the plate or the prefix. It goes by the header
 // rather than the command, because source prints such answers too.
-var emptyRead = regexp.MustCompile(`^\w+ on \S+ +digest .*\n(?:(.+) is not in the lot|no plate in the lot begins with (.+))$`)
+var emptyRead = regexp.MustCompile(`^\w+ on \S+ +digest .*\n(?:(.+)` + phrase.NotInLot + `|` + phrase.NoPlateBegins + `(.+))$`)
 
 // isDenied reports whether want is just the plate that the read at rows[header] says is missing. Whoever expects
 // "ABC 123" means that the vehicle is there, so "ABC 123 is not in the lot" must not match.
