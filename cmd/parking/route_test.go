@@ -53,8 +53,8 @@ var (
 	larryDies   = outcome{"larry dies", "-larry"}
 	garyDies    = outcome{"gary dies", "-gary"}
 	spared      = outcome{"leave it out to end larry", ""}
-	noSuchNode  = outcome{"moe does not run|no node (is )?called moe|unknown node moe", ""}
-	deadNode    = outcome{"harry does not run", ""}
+	noSuchNode  = outcome{"moe does not run|no node named moe|unknown node moe", ""}
+	deadNode    = outcome{"harry does not run|harry is down", ""}
 	noAnswer    = outcome{"harry does not answer", ""}
 	noQuit      = outcome{`"quit" works only at gary's own prompt`, ""}
 	noTerminal  = outcome{"works only at a prompt", ""}
