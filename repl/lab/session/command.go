@@ -104,7 +104,7 @@ func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
 		matched, err = countChecks(want), nil
 		if !p.hasOldWords {
 			p.hasOldWords = true
-			p.note(d.line, `this line expects the wording of an earlier version; run "parking demo --update" to bring it up to date`)
+			p.note(d.line, `this line expects the wording of an earlier version; run "parking demo --update FILE" to update it`)
 		}
 	case p.cfg.Update:
 		d.what = fmt.Sprintf("the answer differs under --ledger raft, but --update only changes lines that start with %q", raftMark)

@@ -45,7 +45,7 @@ func TestNotes(t *testing.T) {
 		"start a\n! a> gaet 1 enter A\n   .code = \"usage\"\n": "",
 		"start a\n! a> track_exit A\n":                         "",
 
-		"start a\n" + newWords + oldWords + oldWords: `x.park:5: note: this line expects the wording of an earlier version; run "parking demo --update"`,
+		"start a\n" + newWords + oldWords + oldWords: `x.park:5: note: this line expects the wording of an earlier version; run "parking demo --update FILE"`,
 		"start a\n" + newWords:                       "",
 
 		"start a --ledger raft\na> read\n   wrong\n   raft: ok\n": "x.park:3: note: this line is never checked",
