@@ -16,9 +16,7 @@ import (
 func (h *testHost) installBrowsers(script string, names ...string) {
 	h.t.Helper()
 	for _, name := range names {
-		if err := os.WriteFile(filepath.Join(h.dir, name), []byte("#!/bin/sh\n"+script+"\n"), 0o700); err != nil {
-			h.t.Fatal(err)
-		}
+		testkit.WriteScript(h.t, filepath.Join(h.dir, name), "#!/bin/sh\n"+script+"\n")
 	}
 	h.env = append(h.env, "PATH="+h.dir+":"+os.Getenv("PATH"))
 }

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"parking/node/lab/testkit"
 )
 
 // The prompt starts the pager only for the command "read", and only if the answer is longer than the screen.
@@ -39,9 +41,7 @@ func TestPagerReadsKeys(t *testing.T) {
 	h := newHost(t)
 	script := filepath.Join(h.dir, "pager")
 	h.env = append(h.env, "PAGER="+script)
-	if err := os.WriteFile(script, []byte("#!/bin/sh\ncat > /dev/null\nfor i in 1 2 3 4 5; do\n  echo ask $i\n  read answer < /dev/tty\n  echo \"answer $answer\"\ndone\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteScript(t, script, "#!/bin/sh\ncat > /dev/null\nfor i in 1 2 3 4 5; do\n  echo ask $i\n  read answer < /dev/tty\n  echo \"answer $answer\"\ndone\n")
 	larry := h.open(5, "--sname", "larry")
 	larry.expectPrompt("larry")
 	for i := range 6 {

@@ -77,9 +77,7 @@ func TestTerminalWithoutPolling(t *testing.T) {
 			script := fmt.Sprintf("#!/bin/sh\nexec unshare --map-root-user --mount sh -c '"+
 				`for d in %s; do mount --bind %s "$d" || exit; done; exec %s "$@"' sh "$@"`, c.devices, file, parking)
 			for name, text := range map[string]string{"file": "", "parking": script} {
-				if err := os.WriteFile(filepath.Join(bin, name), []byte(text), 0o700); err != nil {
-					t.Fatal(err)
-				}
+				testkit.WriteScript(t, filepath.Join(bin, name), text)
 			}
 			h := newHost(t, "PATH="+bin+":"+os.Getenv("PATH"))
 			larry := h.open(24, "--sname", "larry")

@@ -115,9 +115,7 @@ var windowSetup = []string{
 func newFakeTmuxHost(t *testing.T, env ...string) *testHost {
 	t.Helper()
 	h := newHost(t, env...)
-	if err := os.WriteFile(filepath.Join(h.dir, "tmux"), []byte(fakeTmux), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteScript(t, filepath.Join(h.dir, "tmux"), fakeTmux)
 	h.env = append(h.env, "PATH="+h.dir+":"+os.Getenv("PATH"), "TEST_NO_NODE=1")
 	return h
 }

@@ -158,9 +158,7 @@ func (h *testHost) runAtDesktop(args ...string) (printed, opened string) {
 	h.t.Cleanup(func() { terminal.Close(); master.Close() })
 	for _, opener := range []string{"xdg-open", "open"} {
 		script := "#!/bin/sh\necho \"browser: $*\" >" + terminal.Name() + "\n"
-		if err := os.WriteFile(filepath.Join(h.dir, opener), []byte(script), 0o700); err != nil {
-			h.t.Fatal(err)
-		}
+		testkit.WriteScript(h.t, filepath.Join(h.dir, opener), script)
 	}
 	cmd := exec.Command("parking", args...)
 	cmd.Env = append(h.env, "DISPLAY=:0", "PATH="+h.dir+":"+os.Getenv("PATH"))

@@ -136,9 +136,7 @@ func (h *hostNetwork) writeWrapper(t *testing.T, dir, host, program string) stri
 	t.Helper()
 	path := filepath.Join(dir, "on-"+host)
 	text := fmt.Sprintf("#!/bin/sh\nexec ip netns exec %s %s \"$@\"\n", h.prefix+host, program)
-	if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	testkit.WriteScript(t, path, text)
 	return path
 }
 
