@@ -31,17 +31,29 @@ func (f Frame) IsSnapshot() bool { return f.message.GetType() == raftpb.MsgSnap 
 
 // A Summary holds the parts of a Raft message that are worth displaying. The fields are named as in [raftpb.Message].
 type Summary struct {
-	Type    string // such as "MsgVote"
-	LogTerm uint64
-	Index   uint64
-	Entries int // number of entries
-	Reject  bool
+	Type       string // such as "MsgVote"
+	Term       uint64
+	LogTerm    uint64
+	Index      uint64
+	Entries    int // number of entries
+	Commit     uint64
+	Reject     bool
+	RejectHint uint64
 }
 
 // Summary describes the message for display.
 func (f Frame) Summary() Summary {
 	m := f.message
-	return Summary{m.GetType().String(), m.GetLogTerm(), m.GetIndex(), len(m.GetEntries()), m.GetReject()}
+	return Summary{
+		Type:       m.GetType().String(),
+		Term:       m.GetTerm(),
+		LogTerm:    m.GetLogTerm(),
+		Index:      m.GetIndex(),
+		Entries:    len(m.GetEntries()),
+		Commit:     m.GetCommit(),
+		Reject:     m.GetReject(),
+		RejectHint: m.GetRejectHint(),
+	}
 }
 
 // Decode sets the Raft message from the output of [Frame.Encode]. It leaves the exported fields unchanged.

@@ -121,6 +121,7 @@ func (c *conn) send() {
 		if _, _, cut := c.transport.effects(c.to); n > 0 && (cut != nil || c.hasLostBytes.Load()) {
 			c.startOnce(&c.hasLostBytes, c.resetAfterCut)
 		} else if n > 0 {
+			c.transport.reportDelayed(buf[:n], c.out.WrittenAt())
 			_, err = c.Conn.Write(buf[:n])
 		}
 		if err != nil {

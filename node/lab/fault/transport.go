@@ -50,6 +50,12 @@ type Witness interface {
 	Dropped(packet []byte, to member.Address)
 }
 
+// A delayWitness is a wrapped transport that wants to know when delayed data was originally sent. Delayed is called just
+// before the data is written to the transport or one of its streams.
+type delayWitness interface {
+	Delayed(data []byte, sent time.Time)
+}
+
 // Wrap returns a Transport that applies the faults in t to the traffic of inner. self is the name of this
 // node. nameAt returns the name of the node at an address, or "" if it is unknown. The Transport owns r,
 // which decides which packets get lost.
@@ -129,9 +135,11 @@ func (t *Transport) sendLate(b []byte, a member.Address, d time.Duration) {
 		return
 	}
 	t.latePackets++
+	sent := time.Now()
 	t.running.Go(func() {
 		if t.hold(t.ctx, a, d, func(out, _ Effect) time.Duration { return t.delay(out) }) {
 			if e, _, _ := t.effects(a); !e.Stops() {
+				t.reportDelayed(b, sent)
 				_, _ = t.Transport.WriteToAddress(b, a)
 			}
 		}
@@ -139,6 +147,12 @@ func (t *Transport) sendLate(b []byte, a member.Address, d time.Duration) {
 		defer t.mu.Unlock()
 		t.latePackets--
 	})
+}
+
+func (t *Transport) reportDelayed(data []byte, sent time.Time) {
+	if w, ok := t.Transport.(delayWitness); ok {
+		w.Delayed(data, sent)
+	}
 }
 
 // hold blocks for the delay d on the links to and from the node at an address. If the faults change meanwhile, it waits

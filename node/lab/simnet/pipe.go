@@ -17,19 +17,21 @@ type Pipe struct {
 
 	mu            sync.Mutex
 	parts         []pipePart
-	size          int   // the total size of all parts, in bytes
-	ended         bool  // End was called
-	err           error // the error of Close, or nil
+	size          int       // the total size of all parts, in bytes
+	ended         bool      // End was called
+	err           error     // the error of Close, or nil
+	written       time.Time // of the part that was read last
 	readDeadline  time.Time
 	writeDeadline time.Time
 }
 
 // A pipePart is the data of one write, or the error of End.
 type pipePart struct {
-	data   []byte
-	err    error
-	due    time.Time // when readers get the part
-	isHeld *bool     // readers wait while it points to true; nil unless Hold has added the part
+	data    []byte
+	err     error
+	written time.Time
+	due     time.Time // when readers get the part
+	isHeld  *bool     // readers wait while it points to true; nil unless Hold has added the part
 }
 
 // NewPipe returns a pipe that holds about maxSize bytes, or any number if maxSize is 0. Writers wait while the pipe is
@@ -51,7 +53,7 @@ func (p *Pipe) Write(b []byte, due time.Time) (int, error) {
 	if p.err != nil || p.ended {
 		return 0, io.ErrClosedPipe
 	}
-	p.add(pipePart{data: append([]byte(nil), b...), due: due})
+	p.add(pipePart{data: append([]byte(nil), b...), written: time.Now(), due: due})
 	return len(b), nil
 }
 
@@ -137,6 +139,7 @@ func (p *Pipe) Read(b []byte) (int, error) {
 			first := &p.parts[0]
 			n := copy(b, first.data)
 			p.size -= n
+			p.written = first.written
 			if first.data = first.data[n:]; len(first.data) == 0 {
 				p.parts = p.parts[1:]
 			}
@@ -145,6 +148,13 @@ func (p *Pipe) Read(b []byte) (int, error) {
 		}
 		p.wait(blocked, until)
 	}
+}
+
+// WrittenAt returns when Write was called with the data that Read returned last.
+func (p *Pipe) WrittenAt() time.Time {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.written
 }
 
 // SetReadDeadline works like the method of a net.Conn.

@@ -22,14 +22,14 @@ type message struct {
 	Kind  string       `json:"kind"`
 	At    watch.Millis `json:"at"`
 	ID    int          `json:"id"`
-	State string       `json:"state"` // sent, held, lost, arrived, or stopped by a fault before it has left
-	Due   watch.Millis `json:"due"`   // when the message will arrive, if the state is "sent"
+	State string       `json:"state"`          // sent, held, lost, arrived, or stopped by a fault before it has left
+	Sent  watch.Millis `json:"sent,omitempty"` // before any injected delay
+	Due   watch.Millis `json:"due"`            // when the message will arrive, if the state is "sent"
 	From  string       `json:"from"`
 	To    string       `json:"to"`
 	IsTCP bool         `json:"tcp,omitempty"`
 	contents
 
-	sent    watch.Millis
 	left    time.Duration // the time that a held message still needs
 	timer   *time.Timer
 	deliver func()
@@ -63,7 +63,7 @@ func newCarrier(n *nodes, emit func(any)) *carrier {
 
 // CarryPacket implements simnet.Carrier.
 func (c *carrier) CarryPacket(from, to string, packet []byte, deliver func()) {
-	c.carry(from, to, &message{contents: readPacket(c.nodes.keys, packet, c.nodes.find(to).node.Replica), deliver: deliver})
+	c.carry(from, to, packet, &message{contents: readPacket(c.nodes.keys, packet, c.nodes.find(to).node.Replica), deliver: deliver})
 }
 
 // reportStopped reports a packet that a fault has kept from the network. It gets no ID, because the user cannot act on it.
@@ -79,14 +79,18 @@ func (c *carrier) OpenStream(from, to string) (there, back simnet.CarryWrite) {
 	s := &streamReader{keyLog: &c.nodes.keyLog}
 	direction := func(from, to string, isAnswer bool) simnet.CarryWrite {
 		return func(data []byte, deliver func()) {
-			c.carry(from, to, &message{contents: s.read(data, isAnswer), IsTCP: true, deliver: deliver})
+			c.carry(from, to, data, &message{contents: s.read(data, isAnswer), IsTCP: true, deliver: deliver})
 		}
 	}
 	return direction(from, to, false), direction(to, from, true)
 }
 
 // carry sends a new message on its way from one address to another.
-func (c *carrier) carry(from, to string, m *message) {
+func (c *carrier) carry(from, to string, data []byte, m *message) {
+	m.Sent = now()
+	if sent, ok := c.nodes.delayed.LoadAndDelete(string(data)); ok {
+		m.Sent = millis(sent.(time.Time))
+	}
 	if m.What == "" {
 		m.deliver()
 		return
@@ -95,7 +99,8 @@ func (c *carrier) carry(from, to string, m *message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.lastID++
-	m.ID, m.sent, c.inFlight[c.lastID] = c.lastID, now(), m
+	m.ID = c.lastID
+	c.inFlight[m.ID] = m
 	c.send(m, latency)
 }
 
@@ -110,7 +115,7 @@ func (c *carrier) send(m *message, d time.Duration) {
 			clear(c.arrived)
 		}
 		for _, dot := range m.Dots {
-			c.arrived[delivery{m.From, m.To, dot}] = m.sent
+			c.arrived[delivery{m.From, m.To, dot}] = m.Sent
 		}
 		c.report(m, "arrived")
 		c.mu.Unlock()
@@ -143,6 +148,7 @@ func (c *carrier) handle(action string, id int) {
 		m.timer = time.AfterFunc(retransmitTimeout, func() {
 			c.mu.Lock()
 			defer c.mu.Unlock()
+			m.Sent = now()
 			c.send(m, latency)
 		})
 	}

@@ -44,6 +44,7 @@ type nodes struct {
 	keyLog    keyLog
 	network   *simnet.Network
 	dropped   func(from, toAddress string, packet []byte) // learns of each packet that a fault drops; may be nil
+	delayed   sync.Map                                    // when data that a fault has held up was sent, keyed by its ciphertext
 	timerSet  func(name string, t raft.Timer)             // learns of each change to an election timer; may be nil
 	hub       *watch.Hub
 	histories history.Memory
@@ -335,6 +336,9 @@ func (w witness) Dropped(packet []byte, to member.Address) {
 		w.nodes.dropped(w.name, to.Addr, packet)
 	}
 }
+
+// Delayed records the real send time of data that is about to reach the carrier.
+func (w witness) Delayed(data []byte, sent time.Time) { w.nodes.delayed.Store(string(data), sent) }
 
 // A directory lets one process find the others. It implements node.Directory and fault.Board.
 type directory struct {

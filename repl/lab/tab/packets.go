@@ -38,9 +38,13 @@ type part struct {
 	Node  string `json:"node,omitempty"` // of SWIM: the member that the message is about
 
 	// These are fields of raft.Summary.
-	LogTerm uint64 `json:"logTerm,omitempty"`
-	Index   uint64 `json:"index,omitempty"`
-	Reject  bool   `json:"reject,omitempty"`
+	Term       uint64 `json:"term,omitempty"`
+	LogTerm    uint64 `json:"logTerm,omitempty"`
+	Index      uint64 `json:"index,omitempty"`
+	Entries    int    `json:"entries,omitempty"`
+	Commit     uint64 `json:"commit,omitempty"`
+	Reject     bool   `json:"reject,omitempty"`
+	RejectHint uint64 `json:"rejectHint,omitempty"`
 }
 
 // or returns the more important one of two descriptions, with the parts of both.

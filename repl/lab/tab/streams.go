@@ -193,8 +193,15 @@ func describeRaft(m raft.Summary) contents {
 	case m.Type == "MsgApp" && m.Entries == 0:
 		c = contents{What: "news of what is committed"}
 	}
-	if !c.IsRoutine {
-		c.Parts = []part{{Type: m.Type, LogTerm: m.LogTerm, Index: m.Index, Reject: m.Reject}}
-	}
+	c.Parts = []part{{
+		Type:       m.Type,
+		Term:       m.Term,
+		LogTerm:    m.LogTerm,
+		Index:      m.Index,
+		Entries:    m.Entries,
+		Commit:     m.Commit,
+		Reject:     m.Reject,
+		RejectHint: m.RejectHint,
+	}}
 	return c
 }

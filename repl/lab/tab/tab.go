@@ -279,4 +279,6 @@ func (t *Tab) emit(event any) {
 }
 
 // now returns the current time in the format that events use.
-func now() watch.Millis { return watch.Millis(float64(time.Now().UnixMicro()) / 1000) }
+func now() watch.Millis { return millis(time.Now()) }
+
+func millis(t time.Time) watch.Millis { return watch.Millis(float64(t.UnixMicro()) / 1000) }
