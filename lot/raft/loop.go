@@ -101,11 +101,15 @@ func (l *Loop) Run(ctx context.Context) error {
 		before := l.status
 		l.status = status
 		l.mu.Unlock()
-		if len(out) > 0 || status.Self != before.Self {
-			l.send(status.Self, out)
+		if status.Self != before.Self {
+			l.send(status.Self, out) // StatusChanged may need to look up the new ID
+			out = nil
 		}
 		if !status.equalsExceptHeard(before) {
 			l.StatusChanged(before, status)
+		}
+		if len(out) > 0 {
+			l.send(status.Self, out) // only now, so that no peer reports an effect before its cause is reported here
 		}
 		if t := l.member.timer(); t != electionTimer {
 			l.TimerChanged(t)

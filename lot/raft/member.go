@@ -282,6 +282,9 @@ func (m *GroupMember) handleReady(ready etcd.Ready) (size int) {
 			m.awaitVotes()
 		}
 		m.term, m.vote = term, vote
+		if m.leader == m.id {
+			m.leaderCommit = ready.GetCommit()
+		}
 		_ = m.storage.SetHardState(ready.HardState)
 	}
 	if !etcd.IsEmptySnap(ready.Snapshot) {

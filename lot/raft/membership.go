@@ -19,6 +19,7 @@ type membership struct {
 	held             []heldMessage    // messages waiting for an fsync
 	snapshotProgress map[ID]time.Time // when each outgoing snapshot last made progress, by recipient
 	applied          uint64           // index of the last applied entry
+	leaderCommit     uint64           // highest index that this member has committed as leader; see Status.Commit
 	// lastAppliedBatch is the deduplication table. It maps each proposer to the sequence number of its last applied
 	// batch. Dead proposers are never removed, because a delayed copy of one of their batches would then be applied
 	// again. At 16 bytes each, even 100,000 restarts cost little.

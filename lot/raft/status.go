@@ -31,6 +31,9 @@ type Status struct {
 	Learners     []ID
 	Heard        time.Time // last contact with the leader
 
+	// Commit is the commit index to display. It equals Applied, except on a leader whose followers have stored an entry
+	// before its own fsync has finished: the leader has committed that entry, but can't apply it yet.
+	Commit uint64
 	// IsWaiting is true while this member has proposals in flight.
 	IsWaiting bool
 
@@ -59,6 +62,7 @@ func (m *GroupMember) status() Status {
 		Vote:            m.vote,
 		Votes:           m.votes,
 		Applied:         m.applied,
+		Commit:          max(m.applied, m.leaderCommit),
 		Voters:          m.conf.voters,
 		OldVoters:       m.conf.outgoing,
 		Learners:        m.conf.learners,
@@ -93,7 +97,7 @@ func (s Status) Silence() time.Duration {
 
 func (s Status) equalsExceptHeard(o Status) bool {
 	return s.Self == o.Self && s.Leader == o.Leader && s.IsFounded == o.IsFounded && s.HasJoined == o.HasJoined &&
-		s.IsCurrent == o.IsCurrent && s.IsSuperseded == o.IsSuperseded && s.IsWaiting == o.IsWaiting &&
+		s.IsCurrent == o.IsCurrent && s.IsSuperseded == o.IsSuperseded && s.IsWaiting == o.IsWaiting && s.Commit == o.Commit &&
 		s.Term == o.Term && s.Vote == o.Vote && s.Applied == o.Applied && s.recentlyApplied == o.recentlyApplied && s.ended == o.ended &&
 		slices.Equal(s.Votes, o.Votes) && slices.Equal(s.Voters, o.Voters) && slices.Equal(s.OldVoters, o.OldVoters) &&
 		slices.Equal(s.Learners, o.Learners) && slices.Equal(s.unapplied, o.unapplied) && slices.Equal(s.replaced, o.replaced)
@@ -108,9 +112,10 @@ type Batch struct {
 	IsRoster    bool // the entry is a configuration change
 }
 
-// Uncommitted returns the batches that this member has stored but not yet applied, usually because it doesn't know
-// whether they are committed.
-func (s Status) Uncommitted() []Batch { return batches(s.unapplied) }
+// Uncommitted returns the batches that this member has stored beyond Commit.
+func (s Status) Uncommitted() []Batch {
+	return slices.DeleteFunc(batches(s.unapplied), func(b Batch) bool { return b.Index <= s.Commit })
+}
 
 // Replaced returns the batches that were dropped the last time a new leader overwrote the end of this member's log.
 func (s Status) Replaced() []Batch { return batches(s.replaced) }

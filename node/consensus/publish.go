@@ -37,6 +37,8 @@ func (l *Ledger) describeGroup(s raft.Status) news.GroupChanged {
 			Votes:    t.names(s.Votes),
 			Voters:   t.currentNames(s.Voters),
 			Learners: t.currentNames(s.Learners),
+			Commit:   s.Commit,
+			HasDisk:  l.Journal != nil,
 			Waiting:  s.IsWaiting,
 			Problem:  strings.ReplaceAll(l.explainLostQuorum(s), `"`, ""), // pages of all versions add their own quotes
 		},
@@ -55,7 +57,7 @@ func (t *transport) describeEntries(batches []raft.Batch) (all []news.LogEntry) 
 
 func (t *transport) describeTail(s raft.Status) (all []news.TailEntry) {
 	for _, b := range s.Tail() {
-		all = append(all, news.TailEntry{LogEntry: t.describeEntry(b, 2), IsCommitted: b.Index <= s.Applied, IsRoster: b.IsRoster})
+		all = append(all, news.TailEntry{LogEntry: t.describeEntry(b, 2), IsCommitted: b.Index <= s.Commit, IsRoster: b.IsRoster})
 	}
 	return all
 }

@@ -46,7 +46,7 @@ type Read struct {
 // GroupChanged is emitted when this node's Raft state changes. See consensus.Ledger.describeGroup for how it is built.
 type GroupChanged struct {
 	Group
-	// Uncommitted returns the entries that this node has stored but not yet applied.
+	// Uncommitted returns the entries that this node has stored beyond its commit index.
 	Uncommitted func() []LogEntry
 	// Replaced returns the entries that were dropped the last time a new leader overwrote this node's log.
 	Replaced func() []LogEntry
@@ -64,6 +64,8 @@ type Group struct {
 	Learners []string `json:"learners"`          // non-voting members
 	Waiting  bool     `json:"waiting,omitempty"` // requests sent to the leader are still in flight
 	Problem  string   `json:"problem,omitempty"` // the error that users get once the quorum is lost for good
+	Commit   uint64   `json:"commit,omitempty"`  // the commit index
+	HasDisk  bool     `json:"disk,omitempty"`    // the log outlives the process
 }
 
 // A LogEntry is a Raft log entry, which holds a batch of requests from one node.
