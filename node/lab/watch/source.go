@@ -101,6 +101,7 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 		cancel(nil)
 	}()
 	begin, answered, offset := time.Now(), false, Millis(0)
+	var commits commitOrder
 	receive := func(events []*Event, theirs time.Time) error {
 		now := time.Now()
 		missed.Store(0)
@@ -114,7 +115,7 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 			}
 			e.shiftTimes(-offset)
 		}
-		h.addEvents(s.Host, events, now)
+		h.addEvents(s.Host, commits.restore(events), now)
 		return nil
 	}
 	err := s.Events(ctx, func(events []*Event, theirs time.Time) error {

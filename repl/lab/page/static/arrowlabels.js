@@ -4,6 +4,7 @@ import { FADE } from './pen.js';
 
 const MOST_LABELS = 60; // more would cover each other
 const SMALLEST = 10; // units; nobody can read a smaller label
+const COMFORTABLE = 13; // units; a label shrinks further only if its short form doesn't fit either
 const ENDS = 34; // units that a label leaves free for the marks and the head of its arrow
 const SETBACK = 6; // units by which a label sits closer to the tail, because the head needs more room
 const ALONG = [-1, -.75, -.5, -.25, 0, .25, .5, .75, 1]; // the points that stand for a label, from its beginning to its end
@@ -18,19 +19,26 @@ const ALONG = [-1, -.75, -.5, -.25, 0, .25, .5, .75, 1]; // the points that stan
  */
 
 /**
- * Draws labels after those of the marks, which they avoid. Long labels choose first, and of equal ones the latest.
+ * Draws labels after those of the marks, which they avoid. Bad news chooses first, then long labels, then the latest.
  * @param {Diagram} diagram
  * @param {Label[]} labels
  */
 export function drawArrowLabels(diagram, labels) {
-  const { pen, view } = diagram, { c } = pen;
+  const { pen, view } = diagram, { c } = pen, isCrowded = view.rows.length > 3, smallest = isCrowded ? SMALLEST + 2 : SMALLEST;
   /** @type {{left: number, right: number, top: number, bottom: number}[]} */
   const taken = [...diagram.labels.taken];
-  for (const label of labels.length > MOST_LABELS ? [] : labels.toReversed().sort((a, b) => b.text.length - a.text.length)) {
+  /** @type {Label[]} */
+  const drawn = [];
+  /** @type {(label: Label) => number} */
+  const rank = ({ arrow, text }) => text.length + (arrow.tone === 'bad' ? 100 : 0);
+  for (const label of labels.length > MOST_LABELS ? [] : labels.toReversed().sort((a, b) => rank(b) - rank(a))) {
+    if (isCrowded && drawn.some(other => isSameRound(label, other))) continue;
     const places = [label.text, label.arrow.shortLabel].flatMap(text => text ? findPlaces(diagram, { ...label, text }) : []);
-    const place = places.find(({ x, size, boxes }) => size >= SMALLEST && x > view.left + FADE / 2 && x < view.right &&
+    const free = places.filter(({ x, size, boxes }) => size >= smallest && x > view.left + FADE / 2 && x < view.right &&
       !boxes.some(a => taken.some(b => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom)));
+    const place = free.find(({ size }) => size >= COMFORTABLE) ?? free[0];
     if (!place) continue;
+    drawn.push(label);
     const { text, x, y, angle, size, half, boxes } = place;
     taken.push(...boxes);
     c.save();
@@ -41,6 +49,9 @@ export function drawArrowLabels(diagram, labels) {
     c.restore();
   }
 }
+
+/** @type {(a: Label, b: Label) => boolean} Reports whether two arrows say the same at the same time, so that one label will do. */
+const isSameRound = (a, b) => a.text === b.text && Math.abs(a.arrow.x - b.arrow.x) < 15;
 
 /**
  * Returns the places for a label, the best first. An arrow that passes a row prefers the end at which fewer short ones begin or end.
@@ -57,11 +68,13 @@ function findPlaces({ pen, view, rows, history }, { arrow, text, curve }) {
   const steps = stepsOf(arrow), middles = Array.from({ length: steps }, (_, i) => (i + .5) / steps), width = pen.textWidth(text, 17) / 17;
   if (crowd(arrow.from, arrow.start) >= crowd(arrow.to, arrow.x)) middles.reverse();
   const shares = [0, .1, -.1, .25, -.25].flatMap(shift => middles.map(middle => [middle + shift / steps, 1 - 2 * Math.abs(shift)]));
-  return [view.small ? 14 : 17, 11].flatMap(largest => shares.map(([share, room]) => {
+  const [top, control, bottom] = curve[1], bend = (control - top) / (bottom - top);
+  return [view.small ? 14 : 17, COMFORTABLE, 11].flatMap(largest => shares.map(([height, room]) => {
+    const share = height / (bend + Math.sqrt(bend ** 2 + (1 - 2 * bend) * height)); // where the curve has covered this much of its height
     const [onX, onY] = curve.map(([p, q, r]) => (1 - share) ** 2 * p + 2 * share * (1 - share) * q + share ** 2 * r);
     const [dx, dy] = curve.map(([p, q, r]) => 2 * (1 - share) * (q - p) + 2 * share * (r - q)), length = Math.hypot(dx, dy);
     const x = onX - SETBACK * dx / length, y = onY - SETBACK * dy / length;
-    const free = Math.min(room * length / steps, 2 * Math.hypot(onX - curve[0][2], onY - curve[1][2])); // a curve slows down at its end
+    const free = Math.min(room * length * (bottom - top) / dy / steps, 2 * Math.hypot(onX - curve[0][2], onY - bottom));
     const size = Math.min(largest, (free - ENDS) / width), half = width * size / 2 + 3, radius = size * .45;
     const boxes = ALONG.map(t => [x + t * (half - radius) * dx / length, y + t * (half - radius) * dy / length])
       .map(([a, b]) => ({ left: a - radius, right: a + radius, top: b - radius, bottom: b + radius }));

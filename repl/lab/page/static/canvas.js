@@ -15,7 +15,7 @@ export function readTheme() {
   const style = getComputedStyle(document.documentElement), value = name => style.getPropertyValue('--' + name).trim();
   return {
     background: value('bg'), card: value('card'), line: value('line'), ink: value('ink'), soft: value('soft'), faint: value('faint'),
-    bad: value('bad'), good: value('good'), band: value('band'), bandInk: value('bandink'), sans: value('sans'),
+    bad: value('bad'), warn: value('warn'), good: value('good'), band: value('band'), bandInk: value('bandink'), sans: value('sans'),
     contents: [0, 1, 2, 3, 4].map(i => value('content' + i)),
   };
 }

@@ -17,6 +17,7 @@ export class Consensus {
     this.leaderships = []; // periods in which a node led the group
     this.entries = []; // periods in which a node had an entry in its log without knowing that it is committed
     this.uncommitted = new Map(); // by node: the entries whose periods have not ended
+    this.committed = new Map(); // by node: the entries that it has committed last, which it applies next
     this.dots = new Map(); // by index and term of an entry: the changes that the entry has made
     this.votedAt = new Map(); // by node and term, as in "gary/3": the position at which gary voted in term 3
     this.requestedAt = new Map(); // by node: the position at which it sent requests to the leader
@@ -26,7 +27,7 @@ export class Consensus {
   hasNews({ node, group }) {
     const before = this.before(node);
     return group.term !== before.term || group.vote !== before.vote || group.leader !== before.leader || group.votes.length > before.votes.length ||
-      !!group.waiting && !before.waiting || group.log.some(entry => !before.log.some(isSame(entry)));
+      !!group.waiting && !before.waiting || group.log.length < before.log.length || group.log.some(entry => !before.log.some(isSame(entry)));
   }
 
   before(name) { return this.history.nodes.get(name)?.now.group ?? NOTHING; }
@@ -66,6 +67,8 @@ export class Consensus {
     const added = group.log.filter(entry => !open.some(isSame(entry)))
       .map(entry => ({ ...entry, node, author: entry.from, from: x, to: Infinity, outcome: '', dots: this.dotsOf(entry), isAgain: open.some(isCopy(entry)) }));
     this.entries.push(...added);
+    const committed = open.filter(entry => entry.outcome === 'committed');
+    if (committed.length) this.committed.set(node, committed);
     this.uncommitted.set(node, [...open.filter(stays), ...added]);
   }
 
@@ -73,7 +76,7 @@ export class Consensus {
     Object.assign(entry, { to: x, outcome });
     const plate = entry.wants.find(want => want.plate)?.plate;
     if (outcome !== 'replaced' || entry.isAgain || !plate) return;
-    const mark = { x, node: entry.node, what: 'dropped', plate, colour: -1, dots: entry.dots };
+    const mark = { x, node: entry.node, what: 'dropped', plate, entry, colour: -1, dots: entry.dots };
     this.history.marks.push(mark);
     this.history.stops.push(x);
     this.history.headlines.add(x, 4, 'mark', mark);
@@ -136,7 +139,9 @@ export class Consensus {
   /** Finds the entry whose requests a node has carried out, and records the changes that the entry has made. */
   carryOut(node, made) {
     const [{ dot, what, plate, gate }] = made, isWanted = want => want?.what === what && want.plate === plate && want.gate === gate;
-    const entry = this.uncommitted.get(node)?.find(e => dot.startsWith(e.author + '/') && isWanted(e.wants[0]));
+    // If a node before 0.6.0 has taken the page over, changes arrive ahead of their commit.
+    const candidates = [...this.committed.get(node) ?? [], ...this.uncommitted.get(node) ?? []];
+    const entry = candidates.find(e => (e.dots[0] ?? dot) === dot && dot.startsWith(e.author + '/') && isWanted(e.wants[0]));
     if (entry?.dots.length === 0) entry.dots.push(...made.map(c => c.dot));
   }
 

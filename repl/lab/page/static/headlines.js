@@ -56,7 +56,7 @@ export class Headlines {
    * Returns the headline for a position: the latest one, or an older one that is more important and still stays. At full
    * speed, an item with isAside waits until the viewer has read about the fault before it.
    */
-  at(x, isMoving = false, isFullSpeed = false) {
+  choose(x, isMoving = false, isFullSpeed = false) {
     const { scale } = this.history, reach = isMoving ? READING : STANDING, latest = lastIndexUpTo(this.positions, x);
     let best = this.all[latest];
     for (let i = latest - 1; i >= 0 && x - this.positions[i] < 5 * reach; i--) {
@@ -65,6 +65,12 @@ export class Headlines {
     }
     const main = isFullSpeed && best?.item?.isAside && this.all.findLast(headline => headline.x <= x && !headline.item?.isAside);
     if (main?.kind === 'fault' && scale.time(x) - scale.time(main.x) < FAULT_READING) best = main;
+    return best;
+  }
+
+  /** Returns the sentences of the headline that choose picks. */
+  at(x, isMoving, isFullSpeed) {
+    const best = this.choose(x, isMoving, isFullSpeed);
     return best && this.sentences.headline(best, x);
   }
 

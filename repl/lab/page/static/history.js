@@ -115,8 +115,9 @@ export class History {
 
   /** Adds a mark with a label to the line of a node, and returns it. text can also be a function of the position shown. */
   addNote(node, x, label, tone, text) {
-    this.marks.push({ x, node, what: 'note', label, tone, text, dots: [] });
-    return this.marks.at(-1);
+    const note = { x, node, what: 'note', label, tone, text, dots: [] };
+    this.marks.splice(this.marks.findLastIndex(other => other.x <= x) + 1, 0, note);
+    return note;
   }
 
   /** Forgets what happened before a position. What each node had at this position stays known. */

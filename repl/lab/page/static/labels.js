@@ -31,6 +31,7 @@ export class Labels {
     this.layout = layout;
     this.lines = [];
     this.labels = [];
+    this.reserved = []; // boxes that no label may touch
   }
 
   /** Adds a line, through several points, that labels should not hide. */
@@ -54,11 +55,17 @@ export class Labels {
     const places = [];
     for (let x = start + 10 + Math.max(0, Math.ceil((left - start - 10) / STEP)) * STEP; x + width + 8 < right && places.length < 12; x += STEP) places.push([x, y]);
     if (places.length) this.labels.push({ item: null, text, places, style });
+    return places.length > 0;
+  }
+
+  /** Adds the first of several texts that fits into a band. The other arguments are those of addInBand. */
+  addLongest(pen, texts, start, visible, y, style) {
+    texts.some(text => this.addInBand(text, pen.textWidth(text, style.size, style.weight), start, visible, y, style));
   }
 
   /** Draws the labels. No label crosses the edge right, and a label crosses the edge left only if it must. */
   draw(pen, left, right) {
-    const taken = this.taken = [], chosen = new Map(), isOld = label => this.chosen.has(label.item);
+    const taken = this.taken = [...this.reserved], chosen = new Map(), isOld = label => this.chosen.has(label.item);
     for (const { item, text, places, style } of [...this.labels.filter(isOld), ...this.labels.filter(l => !isOld(l))]) {
       if (this.chosen.get(item) === NOWHERE) {
         chosen.set(item, NOWHERE);
@@ -68,7 +75,7 @@ export class Labels {
       const boxes = places.map(([x, y]) => boxAround(x, y, width, style));
       // A label that would fade at the left edge moves once, if it is whole at another place.
       const old = this.chosen.get(item), stays = boxes[old] && (boxes[old].left >= left || boxes.every(box => box.left < left));
-      const place = stays ? old : this.choose(boxes, taken, left, right);
+      const place = stays && !this.reserved.some(box => overlap(box, boxes[old])) ? old : this.choose(boxes, taken, left, right);
       // A label without a place can get one later, if one of its places is still beyond the right edge.
       if (item && (place !== NOWHERE || boxes.every(box => box.right < right))) chosen.set(item, place);
       const box = boxes[place];

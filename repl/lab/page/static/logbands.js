@@ -2,6 +2,7 @@
 import { FADE } from './pen.js';
 
 const MARKS = 38; // units above a line that the labels of its marks need
+const ROLE_WIDTH = 118; // units that "leads in term 10" takes on a phone
 const NOTICEABLE = 100; // milliseconds; a shorter wait has no label
 
 /** Draws a bar at the top of a row while its node leads. */
@@ -15,10 +16,18 @@ export function drawReigns(diagram) {
     diagram.targets.addArea('leadership', leadership, left, top, right, top + height);
     pen.box(left, top, right - 2, top + height, theme.soft, 6);
     if (!hasLabel || row.members.length > 1) continue;
-    const isNarrow = view.right - view.left < 300;
-    const label = isNarrow ? 'leader' : `leads in term ${leadership.term}`;
+    const texts = [`leads in term ${leadership.term}`, 'leader', `t${leadership.term}`];
     const style = { size, weight: 650, colour: theme.background, background: theme.soft };
-    labels.addInBand(label, pen.textWidth(label, size, 650), start, [view.left + FADE, right], top + height / 2 + 1, style);
+    labels.addLongest(pen, texts, start, [view.left + FADE, right], top + height / 2 + 1, style);
+  }
+}
+
+/** Keeps labels clear of each node's role, which reaches into the diagram on a phone: see rows.css. */
+export function reserveRoles({ view, labels, history }) {
+  if (!view.small || view.density === 'slim') return;
+  for (const { name, top, height } of view.rows) {
+    const { state, group } = history.node(name).at(view.position) ?? {}, middle = top + height / 2;
+    if (state === 'up' && group?.leader) labels.reserved.push({ left: 0, right: ROLE_WIDTH, top: middle + 12, bottom: middle + 29 });
   }
 }
 

@@ -38,12 +38,14 @@ export class Lots {
     this.cards.delete(name);
   }
 
-  /** Shows the lots of the rows as they were at a position. */
-  render(position, { density, rows, width, unit }) {
+  /** Shows the lots of the rows as they were at a position. topic is the item that the headline describes. */
+  render(position, { density, rows, width, lotLeft, unit }, topic) {
     const names = [...this.cards.keys()], at = name => this.history.node(name).at(position);
     const { subject } = this.history, layout = [density, width, unit, rows[0].height, subject.name].join();
+    const options = { width: width - lotLeft, height: rows[0].height, topic };
     for (const { name, isMixed } of rows) {
-      renderBoxes(this.cards.get(name).more, isUp(at(name)) && !isMixed ? subject.card(name, position) : [], layout);
+      const boxes = subject.hasCard(at(name)) && !isMixed ? subject.card(name, position, options) : [];
+      renderBoxes(this.cards.get(name).more, boxes, layout);
     }
     const shown = [layout, rows.map(row => row.members.length + row.name).join(), ...names.map(at)];
     if (shown.length === this.shown?.length && shown.every((part, i) => part === this.shown[i])) return;
@@ -108,7 +110,7 @@ export class Lots {
 /** Fills an element with what the subject adds to a card: see subjects/subject.js. Its type shrinks until it fits. */
 function renderBoxes(element, boxes, layout) {
   const key = boxes.length && JSON.stringify(boxes) + layout, add = (parent, parts) => {
-    for (const part of parts) if (part.parts) add(make('div', part.style, parent), part.parts); else parent.append(part);
+    for (const part of parts) if (part.parts) add(makeBox(part, parent), part.parts); else parent.append(part);
   };
   if (element.shown === key) return;
   element.shown = key;
@@ -119,6 +121,9 @@ function renderBoxes(element, boxes, layout) {
     if (element.scrollHeight <= element.clientHeight && element.scrollWidth <= element.clientWidth) break;
   }
 }
+
+/** A box with a tip can take the focus, so that a tap shows the tip too. */
+const makeBox = ({ style, tip }, parent) => Object.assign(make('div', style, parent), tip && { tip, tabIndex: -1 });
 
 /** Returns the edges of a cell of a grid, as styles. */
 function place(cell, { columns, rows }) {

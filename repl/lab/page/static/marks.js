@@ -54,6 +54,7 @@ function addLabel({ pen, labels }, mark, x, y, size, strength) {
   const isBad = BAD.has(mark.what), weight = 650, above = y - size * 1.35, below = y + size * 1.35;
   const text = mark.label ?? ({ entry: '+ ', exit: '− ' }[mark.what] ?? '') + mark.plate + ({ unknown: '?', dropped: ' dropped' }[mark.what] ?? '') + (mark.count > 1 ? ` and ${mark.count - 1} more` : '');
   const width = pen.textWidth(text, size, weight), ends = [x - 6, x + 6 + width, x + width / 2]; // where the text can end
+  if (mark.side) ends.splice(mark.side === 'left' ? 1 : 0, 1); // keeps the labels of a cause and its effect in order
   const style = { size, weight, align: 'right', colour: pen.theme[mark.tone ?? (isBad ? 'bad' : 'ink')], strength, stem: [x, y - 12, y + 12] };
   labels.add(mark, text, ends.flatMap(end => [[end, above], [end, below]]), style);
 }

@@ -1,6 +1,7 @@
 // Messages between the nodes, and the cuts of the network that stop them.
 import { findBands } from './layout.js';
 import { FADE } from './pen.js';
+import { isSlow } from './slowlinks.js';
 import { firstFrom } from './timescale.js';
 
 const MOST_ARROWS = 600; // if there are more, the diagram leaves out those that stand close to another one
@@ -43,6 +44,9 @@ export function describeBand(cuts, rows) {
   const isCut = (from, to) => cuts.some(({ fault }) => fault.cut.has(`${from}>${to}`));
   const isDivided = running.every(a => running.every(b => a.top < top === b.top < top || isCut(a.name, b.name)));
   if (isDivided) return ['the network is cut here', 'cut'];
+  const isAlone = a => running.every(b => a === b || isCut(a.name, b.name) && isCut(b.name, a.name));
+  const alone = running.find(row => isAlone(row) && [...links].every(link => link.split('>').includes(row.name)));
+  if (alone) return [`${alone.name} is cut off`, 'cut'];
   const ends = [...links].map(link => link.split('>')).filter(([from, to]) => !links.has(`${to}>${from}`) || from < to);
   const names = ends.map(([from, to]) => `${from} ${links.has(`${to}>${from}`) ? '↔' : '→'} ${to}`);
   const long = links.size === 1 ? `${ends[0][0]} cannot reach ${ends[0][1]}` : `cut: only ${names.join(', ')}`;
@@ -83,8 +87,9 @@ function drawArrow(diagram, arrow, from, to, cuts, width) {
   // While the message is on its way, x2 is beyond the right edge.
   const x1 = diagram.x(arrow.start), x2 = view.right - (view.position - arrow.x) * view.zoom;
   const y1 = from.line, y2 = arrow.isLost ? findLoss(diagram, cuts, arrow.start, arrow.from, arrow.to) : to.line;
-  // An arrow to a distant row bends past the rows between.
-  const bendX = isFar ? x1 + 2 : (x1 + x2) / 2, bendY = isFar ? y1 + (y2 - y1) * .6 : (y1 + y2) / 2;
+  // An arrow to a distant row bends past the rows between. A slow one passes them early, or it would seem to be relayed.
+  const bend = isFar && isSlow(diagram, arrow) ? .85 : .6;
+  const bendX = isFar ? x1 + 2 : (x1 + x2) / 2, bendY = isFar ? y1 + (y2 - y1) * bend : (y1 + y2) / 2;
   const length = Math.hypot(x2 - bendX, y2 - bendY) || 1, ux = (x2 - bendX) / length, uy = (y2 - bendY) / length;
   const tipX = x2 - ux * 9, tipY = y2 - uy * 9, head = arrow.isMinor ? 5 : 7;
   labels.avoid(...targets.addCurve('arrow', arrow, x1, y1, bendX, bendY, x2, y2));

@@ -190,7 +190,8 @@ export class Page {
     this.diagram.draw(this.context, this.view);
     this.overview.draw(this);
     this.rows.render(this.position, this.controls.selected);
-    this.lots.render(this.position, this.area);
+    const topic = this.followed ?? this.history.headlines.choose(this.position, this.mode !== 'still', this.isFullSpeed)?.item;
+    this.lots.render(this.position, this.area, topic);
     this.controls.render();
     this.prompt.render();
     this.pointer.render();

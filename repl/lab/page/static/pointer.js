@@ -18,7 +18,8 @@ export class Pointer {
       this.drag = null;
     };
     canvas.onpointercancel = () => { this.drag = null; };
-    canvas.onpointerleave = () => tip.hide();
+    canvas.onpointerleave = event => { if (event.pointerType !== 'touch') tip.hide(); }; // a finger leaves after every tap
+    canvas.addEventListener('blur', () => tip.hide());
     canvas.onfocus = canvas.onblur = () => { page.isDirty = true; };
     canvas.addEventListener('wheel', event => this.turnWheel(event), { passive: false });
     this.listenToVehicles();
@@ -70,15 +71,16 @@ export class Pointer {
 
   get latestMark() { return this.page.history.marks.findLast(mark => mark.x <= this.page.position + .01); }
 
-  /** Explains the vehicles in the lots. */
+  /** Explains the vehicles in the lots, and the entries in the logs. */
   listenToVehicles() {
     const explain = event => {
-      const vehicle = event.target.closest?.('.vehicle'), bounds = vehicle?.getBoundingClientRect();
+      const vehicle = event.target.closest?.('.vehicle'), cell = event.target.closest?.('.cell');
+      const bounds = (vehicle ?? cell)?.getBoundingClientRect();
       const item = vehicle && { plate: vehicle.querySelector('b').textContent, node: vehicle.closest('.lot').dataset.node };
-      const text = vehicle && this.sentences.explain({ kind: 'vehicle', item }, this.page.position);
+      const text = vehicle ? this.sentences.explain({ kind: 'vehicle', item }, this.page.position) : cell?.tip;
       if (text) this.tip.show(text, bounds.left + bounds.width / 2, bounds.bottom - 14);
     };
-    const leave = event => { if (event.target.closest?.('.vehicle')) this.tip.hide(); };
+    const leave = event => { if (event.target.closest?.('.vehicle, .cell')) this.tip.hide(); };
     const stage = $('#stage');
     stage.addEventListener('pointerover', explain);
     stage.addEventListener('focusin', explain);

@@ -27,7 +27,9 @@ export function findRoute(history, event, x) {
   }
   if (group) {
     // The leader carries out an entry first. Then it sends the others the news that the entry is committed.
-    const leader = had.find(s => s.node === group.leader);
+    // While it waits for its disk, the news can leave sooner.
+    const entry = history.consensus.committed.get(group.leader)?.find(e => e.dots.includes(made[0]?.dot));
+    const leader = had.find(s => s.node === group.leader) ?? (entry && { node: entry.node, x: entry.to });
     if (!leader || leader.node === event.node || event.lane === 'state') return {};
     if (event.sent) return { sender: leader.node, start: history.scale.position(event.sent) };
     return from(leader.node, history.consensus.earliest(leader.node, event.node, leader.x));

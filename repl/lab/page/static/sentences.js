@@ -63,7 +63,7 @@ export class Sentences {
   /** Describes a thing at which the viewer points, and says when it happened. */
   explain(thing, position) {
     const text = this.describe(thing, position);
-    return text && { ...text, more: [this.when(thing.item, position), text.more].filter(Boolean).join('. ') };
+    return text && { ...text, more: [this.when(thing.item, position), text.more].filter(Boolean).join('. '), command: thing.item.fields };
   }
 
   when({ x, from, to }, position) {
@@ -86,7 +86,7 @@ export class Sentences {
       case 'candidate': return [`${node} asked for votes in term ${term}.`, voters.length > 1 && `${majority(voters)} must agree.`];
       case 'vote': return [`${node} voted for ${vote} in term ${term}.`, 'Each node gets one vote per term.'];
       case 'stored': return [`${node} stored a request in its log: ${subjects(entry.wants, entry.count)}.`, 'It takes effect once a majority has it and the leader commits it.'];
-      case 'dropped': return [`${node} dropped the request for ${plate}.`, 'No leader had committed it, and the new leader has a different entry at that index.'];
+      case 'dropped': return [`${node} dropped the request for ${plate}.`, `No leader had committed it, and the new leader has a different entry at index ${entry.index}.`];
       default: return changes.length ? [describeChanges(node, changes), describeSpread(this.history, changes[0], position)] : null;
     }
   }

@@ -29,7 +29,7 @@ export function drawTimers({ pen, view, history, labels, targets }) {
       ? [`${name}'s election timeout expires in ${duration(left)}.`, `Every heartbeat or entry from ${group.leader} resets it.`]
       : [`${name} asks for pre-votes in ${duration(left)}.`, 'It keeps asking until it wins or hears from a leader.'];
     targets.addPoint('note', { text }, x, line);
-    const places = [-21, 21, 46].filter(dy => dy < height / 2).map(dy => [right - 6, line + dy]);
+    const places = [-21, 21, 46].filter(dy => dy + 8 < height / 2).map(dy => [right - 6, line + dy]);
     if (timer.attempts > 1) labels.add(null, `still asking (${timer.attempts}×)`, places, { size: 16, colour: theme.bad, align: 'right' });
   }
 }

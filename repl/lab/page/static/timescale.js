@@ -4,6 +4,7 @@
 const UNIT = 6; // pixels for each factor of e
 const FINEST = 0.005; // milliseconds that are still visible
 const BUDGET = 1000; // pixels that one second can get at most, however much happens in it
+const GAP = 20; // pixels between a cause and its immediate effect
 
 /** Returns how many items come before the first one for which isBefore(index) is false. */
 function search(length, isBefore) {
@@ -30,6 +31,7 @@ export class TimeScale {
     this.times = [];
     this.positions = [];
     this.used = 0; // the last position that place has returned
+    this.usedAt = 0; // the time of that position
     this.left = BUDGET; // pixels that are left of the budget, which refills as time passes
   }
 
@@ -47,7 +49,17 @@ export class TimeScale {
     const width = Math.min(stretch(passed), this.left / 4);
     this.left -= width;
     this.times.push(time);
-    this.positions.push(Math.max(this.used, this.positions[last] + width));
+    // A send time is marked on arrival, and belongs before whatever has happened in between.
+    this.positions.push(Math.max(time < this.usedAt ? 0 : this.used, this.positions[last] + width));
+  }
+
+  /** Leaves a gap after a moment, to separate it from effects that have the same timestamp. */
+  separate(time) {
+    const width = Math.min(GAP, this.left / 4);
+    this.left -= width;
+    this.used = this.place(time) + width;
+    this.times.push(Math.max(time, this.times.at(-1)));
+    this.positions.push(this.used);
   }
 
   /** The first position that the scale knows. */
@@ -63,6 +75,7 @@ export class TimeScale {
   /** Returns the position for an event at this time. Later calls of mark do not change this position. */
   place(time) {
     this.used = Math.max(this.used, this.position(time));
+    this.usedAt = time;
     return this.used;
   }
 

@@ -63,3 +63,5 @@ export function describeCut(names, cut) {
   if (links.length === 1) return `Messages from ${from} to ${to} are lost.`;
   return `${links.length} one-way links are cut.`;
 }
+
+export const entryRange = (first, last) => first === last ? `entry ${last}` : `entries ${first}–${last}`;

@@ -1,56 +1,83 @@
 // Consensus: each card shows the end of its node's log, and the arrows of consensus.js get labels. Only a tab sees
 // acknowledgements and pre-votes: see cmd/site/static/rounds.
-import { nodeNames } from '../words.js';
-import { describe, logCard, tailOf } from './logcard.js';
+import { firstFrom } from '../timescale.js';
+import { entryRange, nodeNames } from '../words.js';
+import { describe, logCard } from './logcard.js';
+import { hasLog, isSame, tailOf } from './logcolumns.js';
 import { Subject } from './subject.js';
 
 /** @typedef {{index: number, term: number, committed: boolean, roster?: boolean, wants: Record<string, any>[]}} Entry */
+/** @typedef {import('./subject.js').Event} Event */
 
 export class Log extends Subject {
   showsLots = false;
   /** The index of the latest entry whose commit the picture has marked. */
   committed = 0;
-  /** @type {{range: string, hasVehicle: boolean} | undefined} the entries that the latest event has brought, if it repaired a log */
+  /** @type {Record<string, any> | undefined} the mark of that commit, until the leader has applied the entry */
+  commitNote;
+  /** @type {{range: string, last: Entry} | undefined} the entries that the latest event has brought, if it repaired a log */
   repair;
 
   /** @type {(node: string, position?: number) => Entry[]} */
   tailOf(node, position) { return tailOf(this.history.node(node), position); }
 
-  /** @type {Subject['draws']} A follower that catches up without a vehicle would get no arrow. */
-  draws({ kind, node, group }) {
+  /** @type {Subject['draws']} */
+  draws(event) {
+    if (event.kind !== 'group') return false;
+    this.repair = this.findRepair(event);
+    return !!this.repair || !!this.findCommit(event);
+  }
+
+  /** @type {(event: Event) => Log['repair']} Without this, a follower that catches up would get no arrow. */
+  findRepair({ node, group, isRetry }) {
     /** @type {Entry[]} */
-    const tail = kind === 'group' && group.leader && group.leader !== node && group.tail || [], before = this.tailOf(node);
-    const added = tail.filter(e => !before.some(old => old.index === e.index && old.term === e.term));
-    const isRepair = added.length > 1 || added[0]?.index <= (before.at(-1)?.index ?? 0);
+    const tail = group.leader && group.leader !== node && group.tail || [], before = this.tailOf(node);
+    const added = tail.filter(e => !before.some(isSame(e))), [first] = added, last = added.at(-1), oldEnd = before.at(-1);
+    if (!last || !oldEnd) return;
+    if (first === last && first.index > oldEnd.index && !isRetry) return; // an ordinary append
     // A long repair begins before the tail, at an index that the page doesn't know.
-    const first = added[0]?.index, last = added.at(-1)?.index, isWhole = added[0] !== tail[0];
-    const range = !isWhole ? `entries up to ${last}` : first === last ? `entry ${last}` : `entries ${first}–${last}`;
-    this.repair = before.length && isRepair ? { range, hasVehicle: added.some(e => e.wants[0]?.plate) } : undefined;
-    return !!this.repair;
+    return { range: first === tail[0] ? `entries up to ${last.index}` : entryRange(first.index, last.index), last };
+  }
+
+  /** @type {(event: Event) => Entry | undefined} Returns the vehicle's entry that a leader reports as newly committed. */
+  findCommit({ node, group }) {
+    /** @type {Entry[]} */
+    const tail = group.leader === node && group.tail || [];
+    return tail.findLast(e => e.committed && e.index > this.committed && e.wants[0]?.plate);
   }
 
   /** @type {Subject['hear']} */
-  hear({ kind, node, group, sent }, x) {
-    if (kind !== 'group') return;
-    if (group.leader === node) this.markCommit(node, group.voters, x);
-    if (!this.repair) return;
-    const { history, repair: { range, hasVehicle } } = this, from = group.leader, since = history.node(node).now.stateSince;
-    const text = [`${from} sent ${node} ${range}.`], labels = { label: range, shortLabel: range.replace('entries ', '') };
-    const arrows = history.arrows.filter(a => a.message === 'entry' && a.to === node && a.x === x);
-    arrows.forEach((arrow, i) => Object.assign(arrow, { text }, i ? { label: '' } : labels));
-    if (arrows.length || hasVehicle) return; // a vehicle has its own arrow
-    const start = sent ? history.scale.position(sent) : Math.min(x, history.consensus.earliest(from, node, since));
-    history.addArrow({ from, to: node, start, x, ...labels, tone: 'soft', text });
+  hear(event, x) {
+    const { history, commitNote } = this, { kind, node } = event;
+    if (kind === 'group') {
+      this.markCommit(event, x);
+      this.drawRepair(event, x);
+    } else if (kind === 'change' && event.made && commitNote && commitNote.node === node) {
+      history.marks.at(-1).side = 'right';
+      history.headlines.add(x, 3, 'note', commitNote); // the commit is bigger news than the vehicle that it lets in
+    }
+    // A tab knows the real message behind each arrow.
+    for (const arrow of history.arrows.slice(firstFrom(history.arrows, 'x', x))) if (arrow.to === node) event.annotate?.(arrow);
   }
 
-  /**
-   * Marks the moment at which a leader commits the request for a vehicle.
-   * @param {string} node
-   * @param {string[]} voters
-   * @param {number} x
-   */
-  markCommit(node, voters, x) {
-    const entry = this.tailOf(node).findLast(e => e.committed && e.index > this.committed && e.wants[0]?.plate);
+  /** @type {Subject['hear']} */
+  drawRepair({ node, group: { leader } }, x) {
+    if (!this.repair) return;
+    const { history, repair: { range, last } } = this, text = [`${leader} sent ${node} ${range}.`];
+    const labels = { label: range, shortLabel: range.replace('entries ', '') };
+    const arrows = history.arrows.filter(a => a.message === 'entry' && a.to === node && a.x === x);
+    arrows.forEach((arrow, i) => Object.assign(arrow, { text }, i ? { label: '' } : labels));
+    if (arrows.length) return;
+    const { views, positions } = history.node(leader);
+    const stored = positions[views.findIndex((/** @type {Event} */ view) => view.group?.tail?.some(isSame(last)))] ?? 0;
+    const start = Math.min(x, history.consensus.earliest(leader, node, Math.max(stored, history.node(node).now.stateSince)));
+    history.addArrow({ message: 'entry', entry: last, from: leader, to: node, start, x, ...labels, text });
+  }
+
+  /** @type {Subject['hear']} Marks the moment at which a leader commits the request for a vehicle. */
+  markCommit(event, x) {
+    const { node, at, group: { voters } } = event, entry = this.findCommit(event);
+    if (this.commitNote?.node === node) this.commitNote = undefined;
     if (!entry) return;
     this.committed = entry.index;
     const { history } = this, majority = `${Math.floor(voters.length / 2) + 1} of ${voters.length} voters`;
@@ -62,9 +89,9 @@ export class Log extends Subject {
       const late = voters.filter(lacks), rest = late.length ? ` ${nodeNames(late)} ${late.length > 1 ? 'are' : 'is'} missing it.` : '';
       return [`${node} committed entry ${entry.index}: ${describe(entry)}.`, `A majority, ${majority}, had stored it.${rest}`];
     };
-    const note = history.addNote(node, x, `commits ${entry.index}`, 'good', text), last = history.headlines.all.at(-1)?.item;
-    const isRefused = last?.what === 'refused' && last.plate === entry.wants[0].plate; // the commit would read like a success
-    if (!isRefused) history.headlines.add(x, 3, 'note', note);
+    this.commitNote = Object.assign(history.addNote(node, x, `commits ${entry.index}`, 'good', text), { entry, side: 'left' });
+    history.headlines.add(x, 3, 'note', this.commitNote);
+    history.scale.separate(at);
   }
 
   /** @type {Subject['label']} */
@@ -82,6 +109,9 @@ export class Log extends Subject {
   /** @type {Subject['heading']} */
   heading() { return 'The logs at'; }
 
+  /** @type {Subject['hasCard']} */
+  hasCard(view) { return hasLog(view); }
+
   /** @type {Subject['card']} */
-  card(node, position) { return logCard(this.history.node(node), this.history.running(position), position); }
+  card(node, position, options = {}) { return logCard(this.history, this.history.node(node), position, options); }
 }

@@ -1,11 +1,18 @@
 // The card of a node's log. A column has the same index on every card.
+import { commitOf, findEntry, findLandmarks, findTopic, tailOf } from './logcolumns.js';
 import { box } from './subject.js';
 
-const CELLS = 4; // of a log
+const MOST_COLUMNS = 8; // as many entries as a node reports at a time
+const COLUMN_WIDTH = 48; // units that a column needs on average
+const ROOMY = 440, TALL = 104; // units; a narrower or lower card abbreviates its words
+/** @type {Record<string, string>} */
+const ABBREVIATIONS = { 'new leader': 'no-op', voters: 'conf', setting: 'set' };
 const TERM_COLOURS = 3; // see cards.css
 
 /** @typedef {import('./log.js').Entry} Entry */
 /** @typedef {import('../nodehistory.js').NodeHistory} Node */
+/** @typedef {import('./subject.js').History} History */
+/** @typedef {import('./subject.js').Box} Box */
 
 /**
  * Says in a word or two what an entry does.
@@ -17,46 +24,68 @@ export function describe({ roster, wants: [first, second] }) {
   return first.what === 'set' ? 'setting' : 'gate';
 }
 
-/** @type {(node: Node, position?: number) => Entry[]} */
-export const tailOf = (node, position) => node.at(position)?.group?.tail ?? [];
-
-/** @type {(node: Node, position: number, index: number) => Entry | undefined} Also searches the tails that the process reported earlier. */
-function findEntry(node, position, index) {
-  const tail = tailOf(node, position), [first] = tail, { life } = node.at(position);
-  if (!first || index >= first.index) return tail.find(e => e.index === index);
-  const view = node.views.findLast((v, i) => node.positions[i] <= position && v.life === life && v.group?.tail?.[0]?.index <= index);
-  const entry = view?.group.tail[index - view.group.tail[0].index];
-  // An uncommitted entry may have been replaced since, but not if the log continues in the same term.
-  return entry?.committed ? entry : entry?.term === first.term ? { ...entry, committed: first.committed } : undefined;
-}
-
-/** @type {(nodes: Node[], position: number) => number[]} Chooses the indexes to show: above all, where the logs end and diverge. */
-function chooseIndexes(nodes, position) {
-  const ends = nodes.flatMap(node => tailOf(node, position).at(-1)?.index ?? []), last = Math.max(CELLS, ...ends);
-  /** @type {Entry[][]} */
-  const uncommitted = nodes.map(node => [...node.at(position).group?.log ?? [], ...tailOf(node, position).filter(e => !e.committed)]);
-  /** @type {(entry: Entry) => boolean} An entry that the page hasn't seen may differ, too. */
-  const conflicts = ({ index, term }) =>
-    nodes.some(node => tailOf(node, position).some(e => e.index >= index) && findEntry(node, position, index)?.term !== term);
-  const forks = uncommitted.map(entries => Math.min(...entries.filter(conflicts).map(e => e.index))).filter(Number.isFinite);
-  const latest = Array.from({ length: CELLS }, (_, i) => last - i);
-  const wanted = new Set([last, Math.min(last, ...ends), ...forks, ...forks.map(index => index - 1), ...ends, ...latest]);
-  return [...wanted].slice(0, CELLS).sort((a, b) => a - b);
-}
-
-/** @type {(node: Node, running: Node[], position: number) => import('./subject.js').Box[]} */
-export function logCard(node, running, position) {
-  const tail = tailOf(node, position), end = tail.at(-1)?.index ?? 0;
-  /** @param {number} index */
-  const cell = index => {
-    const entry = findEntry(node, position, index);
-    if (!entry) return index > end ? box('cell') : box('cell unseen', box('index', String(index)), box('other', 'not seen'));
-    const style = `cell term${entry.term % TERM_COLOURS} ${entry.committed ? 'committed' : 'stored'}`;
-    const what = box(entry.wants[0]?.plate ? 'plate' : 'other', describe(entry));
-    return box(style, box('index', String(entry.index)), what, box('term', `term ${entry.term}`));
+/** @type {(entry: Entry) => string} */
+function explain({ roster, wants: [first, second] }) {
+  if (!first) return roster ? 'a change to the list of voters and learners' : 'the empty entry with which a new leader begins its term';
+  /** @type {Record<string, string>} */
+  const requests = {
+    entry: `a request to let ${first.plate} in`,
+    exit: `a request to let ${first.plate} out`,
+    set: `a request to set ${first.key} to ${first.value ?? 0}`,
+    claim: `a node's claim to run gate ${first.gate}`,
   };
-  const cells = chooseIndexes(running, position)
-    .flatMap((index, i, all) => all[i + 1] > index + 1 ? [cell(index), box('skipped', index < end ? '…' : '')] : cell(index));
-  const done = tail.findLast(e => e.committed)?.index, only = tail.some(e => !e.committed) ? 'only ' : '';
-  return [box('cells', ...cells), box('caption', done ? `committed ${only}up to ${done}` : '')];
+  return requests[first.what] + (second ? ', and more' : '');
+}
+
+/** @type {(node: Node, position: number, entry: Entry) => Box['tip']} */
+function tipOf(node, position, entry) {
+  const { index, term, committed } = entry;
+  const old = node.at(position).group.replaced.find((/** @type {Entry} */ e) => e.index === index && e.term !== term);
+  const status = committed ? 'It is committed.' : `${node.name} has stored it, but doesn't know whether it is committed.`;
+  const past = old ? ` It replaced ${explain(old)}, from term ${old.term}.` : '';
+  return { what: `Entry ${index}, term ${term}: ${explain(entry)}.`, more: status + past };
+}
+
+/** @type {(wanted: number[], count: number) => number[]} Takes the first indexes that are wanted, and fills up with the latest. */
+function chooseColumns(wanted, count) {
+  const last = Math.max(count, ...wanted), latest = Array.from({ length: count }, (_, i) => last - i);
+  return [...new Set([...wanted, ...latest])].slice(0, count).sort((a, b) => a - b);
+}
+
+/** @type {(entry: Entry, isTight: boolean) => Box[]} */
+function contentsOf(entry, isTight) {
+  const words = describe(entry);
+  const what = entry.wants[0]?.plate ? box('plate', words) : box('other', isTight && ABBREVIATIONS[words] || words);
+  return [box('index', String(entry.index)), what, box('term', (isTight ? 't' : 'term ') + entry.term)];
+}
+
+/** @type {(node: Node, position: number) => Box} */
+function summaryOf(node, position) {
+  const { state, group } = node.at(position), commit = commitOf(node, position);
+  const term = group?.term ? box(`current term${group.term % TERM_COLOURS}`, `term ${group.term}`) : '';
+  return box('summary', term, box('caption', state === 'dead' ? 'kept on disk' : commit ? `committed up to ${commit}` : ''));
+}
+
+/** @type {(history: History, node: Node, position: number, options: import('./subject.js').CardOptions) => Box[]} */
+export function logCard(history, node, position, { width = ROOMY, height = TALL, topic }) {
+  const focus = findTopic(history, topic), count = Math.min(MOST_COLUMNS, Math.round(width / COLUMN_WIDTH));
+  const columns = chooseColumns([...focus, ...findLandmarks(history, position)], count);
+  const tails = [...history.nodes.values()].flatMap(other => tailOf(other, position));
+  const end = tailOf(node, position).at(-1)?.index ?? 0, isTight = width < ROOMY || height < TALL;
+  /** @type {(index: number) => Box} */
+  const cell = index => {
+    const column = tails.filter(e => e.index === index), isHousekeeping = column.length && !column.some(e => e.wants[0]?.plate);
+    const style = isHousekeeping ? 'cell narrow' : 'cell';
+    if (index > end) return box(style);
+    const entry = findEntry(history, node, position, index);
+    if (!entry) {
+      const tip = { what: `The page hasn't seen entry ${index}.`, more: 'Nodes report only the end of their logs.' };
+      return { ...box(`${style} unseen`, box('index', String(index)), box('other', 'not seen')), tip };
+    }
+    const look = `term${entry.term % TERM_COLOURS} ${entry.committed ? 'committed' : 'stored'}${focus.includes(index) ? ' topic' : ''}`;
+    return { ...box(`${style} ${look}`, ...contentsOf(entry, isTight)), tip: tipOf(node, position, entry) };
+  };
+  const cells = columns
+    .flatMap((index, i) => columns[i + 1] > index + 1 ? [cell(index), box('skipped', index < end ? '…' : '')] : cell(index));
+  return [box('cells', ...cells), summaryOf(node, position)];
 }

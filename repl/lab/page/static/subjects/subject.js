@@ -1,10 +1,12 @@
 // What the picture adds for its subject: arrows, marks, and the card at the end of each row. The other files of
 // this directory have the subjects that add anything, and hidden.js removes what does not belong to a subject.
+import { isUp } from '../nodehistory.js';
 
 /** @typedef {import('../history.js').History} Declared */
 /** @typedef {{[K in keyof Declared]: NonNullable<Declared[K]>}} History */
 /** @typedef {Record<string, any>} Event an event of the stream: see watch.Event */
-/** @typedef {{style: string, parts: (Box | string)[]}} Box an element of a card, with its CSS classes */
+/** @typedef {{style: string, parts: (Box | string)[], tip?: {what: string, more: string}}} Box part of a card, with its CSS classes */
+/** @typedef {{width?: number, height?: number, topic?: Record<string, any>}} CardOptions its size in units, and the headline's item */
 
 /**
  * @param {string} style
@@ -43,7 +45,10 @@ export class Subject {
   /** @type {(position: number) => string} Returns the words above the cards, which the time follows. */
   heading(_position) { return 'What each has at'; }
 
-  /** @type {(node: string, position: number) => Box[]} Returns what the card of a running node adds to its lot, or shows instead. */
+  /** @type {(view: Record<string, any> | null) => boolean} Reports whether a node in this state gets a card. */
+  hasCard(view) { return isUp(view); }
+
+  /** @type {(node: string, position: number, options?: CardOptions) => Box[]} Returns what a card adds to its lot, or shows instead. */
   card(_node, _position) { return []; }
 
   /** @type {(arrow: Record<string, any>) => string} Returns the label of an arrow that the history has inferred, or ''. */

@@ -10,9 +10,9 @@ test('page: what it shows while three nodes keep a replicated log', () => {
   const store = (entry, ...names) => { for (const name of names) c.report(name, { log: [entry], waiting: name === 'gary' }); };
   /** Each node carries an entry of gary out. For gary it is a change of its own. */
   const commit = (made, ...names) => names.forEach(name => {
+    c.report(name, { log: [], waiting: false });
     const lot = { made: [made], digest: 'log' + made.dot, taken: c.taken(name) + 1, spaces: 4 };
     c.add(name === 'gary' ? { kind: 'change', node: name, by: 'own', ...lot } : { kind: 'merge', node: name, lane: 'log', dots: [made.dot], ...lot });
-    c.report(name, { log: [], waiting: false });
   });
   const elect = (leader, voter, term) => {
     c.report(leader, { term, vote: leader, votes: [], leader: '' });

@@ -129,5 +129,5 @@ test('logs show where they may diverge, even if the page has not seen the entrie
   c.report('larry', { tail: tail(3, 2, 8) });
   c.report('gary', { tail: tail(12, 3, 19) });
   const columns = c.history.subject.card('gary', Infinity)[0].parts.map(({ parts: [first] }) => first.parts?.[0] ?? first);
-  equal(columns, ['8', '9', '10', '…', '19'], 'the columns');
+  equal(columns, ['8', '9', '10', '…', '15', '16', '17', '18', '19'], 'the columns');
 });
