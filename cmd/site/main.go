@@ -17,6 +17,7 @@
 //   - start.js, visit.js and link.js find the first run, and store a run in the browser's history or in a link.
 //   - advice.js derives the next suggestion from a run, and difference.js the sentence that compares two runs.
 //   - rounds has, for each subject, the choice among the messages that only a tab can see.
+//   - rpc.js describes Raft's messages in the terms of the paper.
 //   - download.js stores the program only after it has compiled, and downloads it again if a cached copy is damaged.
 //   - offline.js stores the whole site, and serves each page with and without .html, because some hosts redirect.
 //

@@ -105,7 +105,7 @@ function adviseUnderRaft(history, inputs, hasCompared, hasDisks) {
   }
   if (others.length && !history.allFaults.some(fault => fault.cut.size)) {
     const text = 'You can click a message in flight to lose it. But what if the leader gets no messages at all?';
-    return { text, label: `Cut ${leader} off`, node: leader, line: `partition ${leader} | ${others.join(' ')}` };
+    return { text, label: `Cut ${leader} off`, speed: 'messages', node: leader, line: `partition ${leader} | ${others.join(' ')}` };
   }
   if (!hasCompared) {
     const text = 'Here a majority must agree. Under a CRDT, each node decides alone. What would your commands do there?';

@@ -69,6 +69,6 @@ export class Cluster {
   command(node, line) { return this.send({ kind: 'command', node, line }); }
   async next(slide, text) { this.send({ kind: 'next', slide, text }); }
   story() { return this.command(this.page.controls.speaker, 'story'); }
-  setSpeed(speed, wakes) { worker.postMessage({ kind: 'speed', speed, wakes }); }
+  setSpeed(speed, wakes) { worker.postMessage({ kind: 'speed', speed, wakes, skipsGossip: this.page.history.subject.name === 'consensus' }); }
   step() { if (!this.isOpening) worker.postMessage({ kind: 'step' }); }
 }

@@ -1,5 +1,6 @@
 // Draws the messages that are on their way. Each is a button, with which the viewer can lose it or hold it back.
 import { $, make, setText } from './page/dom.js';
+import { describeRPC, formatRPC } from './rpc.js';
 
 const GAP = 26, SMALL_GAP = 36; // the least distance between two messages, in units, which are smaller on a phone
 
@@ -15,6 +16,16 @@ function groupCopies(messages) {
     groups.get(key).ids.push(m.id);
   }
   return [...groups.values()];
+}
+
+/** Lists the Raft messages in a write to a stream. */
+function showRPCs({ parts = [], from, to }) {
+  const list = $('#message .rpcs');
+  list.replaceChildren();
+  for (const part of parts.map(part => ({ ...part, from, to })).filter(describeRPC)) {
+    setText(make('pre', '', list), formatRPC(part));
+    setText(make('div', '', list), describeRPC(part).meaning);
+  }
 }
 
 export class InFlight {
@@ -74,6 +85,7 @@ export class InFlight {
     const isHeld = message.state === 'held';
     this.chosen = message;
     setText($('#message b'), describe(message) + '.');
+    showRPCs(message);
     setText($('#message p'), message.tcp
       ? 'It travels over TCP. If it gets lost, TCP resends it after 200 ms, and later messages on the connection wait behind it.'
       : 'It travels in a UDP packet. If it gets lost, the sender won’t notice.');

@@ -55,6 +55,11 @@ class TabPage extends Page {
     super.record(event);
   }
 
+  redraw() {
+    super.redraw();
+    this.freeze(this.isFrozen); // tells the worker which messages matter to the new subject
+  }
+
   togglePause() { this.pause(!this.isPaused); }
 
   pause(isStopped) {

@@ -14,6 +14,7 @@ const INTO_FLIGHT = 1000; // microseconds for which a step goes on, so that a ne
 let module, run, lastFrame;
 let latest; // the number of the run that the page shows
 let speed = 1; // 0 is a pause; 'messages' is slow motion only while a message with news is on its way
+let skipsGossip = false; // that slow motion ignores UDP packets, because the viewer is watching Raft
 let isResting = false; // time stands still until the next input
 
 const requests = {
@@ -38,7 +39,7 @@ const requests = {
   },
 
   speed(request) {
-    speed = request.speed;
+    ({ speed, skipsGossip } = request);
     if (request.wakes) wake();
   },
 
@@ -68,7 +69,7 @@ function report({ events, messages, inputs, handled, coming, now, time, digest, 
   });
 }
 
-const hasNews = () => [...run.messages.values()].some(message => message.state === 'sent' && !message.routine);
+const hasNews = () => [...run.messages.values()].some(({ state, routine, tcp }) => state === 'sent' && !routine && (tcp || !skipsGossip));
 
 setInterval(() => {
   const began = performance.now(), passed = Math.min(began - lastFrame, 3 * FRAME) || 0; // a slow computer does not hurry later

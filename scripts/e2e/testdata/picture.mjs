@@ -30,6 +30,7 @@ export class Picture {
   chosen = new Map();
   slide = {};
   relays = 0;
+  applied = 0; // how often checkOrder has traced a vehicle back to its entry
   committed = new Map(); // by index: what a card has shown there
 
   static async start(setup, seed) {
@@ -56,6 +57,7 @@ export class Picture {
 
   draw() {
     for (const reported of this.run.events.splice(0)) {
+      if (reported.state === 'arrived') assert.ok(reported.sent < reported.at, 'a message arrives before it leaves');
       this.slide = reported.slide ?? this.slide;
       for (const history of reported.kind === 'reply' ? [] : [this.history, ...this.chosen.values()]) {
         const event = { ...reported };
@@ -77,7 +79,7 @@ export class Picture {
   /** Checks all histories. The nodes may change while a command runs, so only a difference that lasts is wrong. */
   check() {
     for (const history of [this.history, ...this.chosen.values()]) {
-      for (const compare of [checkBands, checkArrows, CARDS[history.subject.name] ?? checkLots]) {
+      for (const compare of [checkBands, checkArrows, checkOrder, CARDS[history.subject.name] ?? checkLots]) {
         try {
           compare(this, history);
         } catch {
@@ -203,4 +205,25 @@ function checkArrows(_, history) {
     assert.ok(history.arrows.some(arrow => arrow.to === node && arrow.x === x), `no arrow brings ${plate} to ${node}`);
   }
   for (const arrow of history.arrows) assert.ok(arrow.start <= arrow.x, `an arrow runs backwards: ${JSON.stringify(arrow)}`);
+}
+
+/** Checks that an entry is stored, then committed, then applied, and that no arrow leaves before its sender has the news. */
+function checkOrder(p, history) {
+  const groupAt = (node, x) => history.node(node).at(x)?.group, { entries } = history.consensus;
+  const hasStored = (node, x, { index, term }) => groupAt(node, x)?.tail?.some(e => e.index >= index && e.term >= term);
+  for (const { node, x, what, dots, label, entry } of history.marks) {
+    if (label?.startsWith('commits')) {
+      const { voters } = groupAt(node, x), holders = history.names.filter(name => hasStored(name, x, entry));
+      assert.ok(2 * holders.length > voters.length, `${node} ${label}, which only ${holders} have stored`);
+    }
+    const source = ['entry', 'exit', 'merge'].includes(what) && entries.find(e => e.dots.includes(dots[0]));
+    if (!source || !groupAt(node, x)) continue;
+    assert.ok(groupAt(node, x).commit >= source.index, `${node} applies entry ${source.index} before it is committed`);
+    p.applied++;
+  }
+  for (const { from, to, start, message, entry, isLogged, dots } of history.arrows) {
+    if (message === 'entry') assert.ok(hasStored(from, start, entry), `${from} sends ${to} entry ${entry.index} before it has it`);
+    const source = isLogged && entries.find(e => e.dots.includes(dots[0]));
+    if (source) assert.ok(groupAt(from, start).commit >= source.index, `${from} tells ${to} of commit ${source.index} too early`);
+  }
 }

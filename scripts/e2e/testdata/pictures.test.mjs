@@ -85,7 +85,7 @@ for (const seed of seeds(1)) {
     assert.ok(l.history.marks.some(mark => mark.what === 'dropped' && mark.plate === 'LATE'));
     l.shows('A commit', /^entry/, /^stored/, /committed$/);
     l.shows('An election', /pre-vote/, /no: old log/);
-    l.shows('An election', /pre-vote/, /I would/, /vote for me/, /yes/, /^entries 10–/);
+    l.shows('An election', /pre-vote/, /I would/, /vote for me/, /yes/, /^entry 11/, /rejected/, /^entries 10–/);
     assert.equal(l.arrowsOf['An election'].filter(label => label === 'vote for me?').length, 1, 'one term, one candidate');
     l.shows('The cut ends', new RegExp(`^entries ${index}–`));
   });
@@ -129,6 +129,7 @@ for (const ledger of ['crdt', 'raft']) for (const seed of seeds(2)) {
         p.wait(seconds);
         if (seconds >= 1) p.check();
       }
+      assert.ok(ledger === 'crdt' || p.applied > 0, 'the order of some entries was checked');
     } catch (error) {
       t.diagnostic(story.join('\n'));
       throw error;

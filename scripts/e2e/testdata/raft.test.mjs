@@ -80,7 +80,7 @@ test(`the point where two logs diverge stays in view (SEED=${SEED})`, async () =
   const [short, long] = [cells('larry'), cells('gary')];
   assert.deepEqual(short[0], long[0]);
   assert.deepEqual([short[1], long[1]], [[long[1][0], 'LATE', 'term 2'], [short[1][0], 'new leader', 'term 3']]);
-  assert.deepEqual([short[3], long[3][1]], [[], 'A11']);
+  assert.deepEqual([short[7], long[7][1]], [[], 'A11']);
 });
 
 for (const hasDisks of [false, true]) {
@@ -96,3 +96,71 @@ for (const hasDisks of [false, true]) {
     else assert.equal(words(headline()), words(p.ask('harry', 'read').replace('read', 'harry> $&').replace('FILE', "$& in harry's terminal")));
   });
 }
+
+/** Types commands such as "larry> heal", and lets the cluster settle after each. */
+function play(p, ...lines) {
+  for (const line of lines) {
+    p.ask(...line.split(/> (.*)/));
+    p.wait(2);
+  }
+}
+
+for (const ledger of ['raft', 'crdt']) {
+  test(`under ${ledger}, an arrow on a slow link starts when its message was sent (SEED=${SEED})`, async () => {
+    const p = await Picture.start({ ledger }, Number(SEED));
+    p.wait(1);
+    for (const node of ['larry', 'gary']) p.ask(node, `link ${node}>harry delay 300ms jitter 20ms`);
+    const since = p.run.time;
+    play(p, 'larry> track_entry SLOW 1');
+    for (const { arrows, scale, subject, changes } of p.chosen.values()) {
+      const slow = arrows.filter(a => a.to === 'harry' && scale.time(a.x) > since && changes.get(a.dots[0])?.plate);
+      const durations = slow.map(({ start, x }) => scale.time(x) - scale.time(start));
+      assert.ok(slow.length && durations.every(ms => ms > 200), `the arrows of "${subject.name}" take ${durations} ms`);
+    }
+  });
+}
+
+for (const hasDisks of [false, true]) {
+  test(`a rejected append and its retry show their fields, ${hasDisks ? 'with' : 'without'} disks (SEED=${SEED})`, async () => {
+    const { p, history, headline } = await start(hasDisks), commitOf = node => Number(/commit +(\d+)/.exec(p.ask(node, 'status'))[1]);
+    play(p, 'larry> isolate harry', 'larry> track_entry A 1', 'larry> track_entry B 1', 'gary> kill-node larry');
+    const [short, long] = ['harry', 'gary'].map(commitOf), known = history.arrows.length;
+    play(p, 'gary> heal');
+    const shown = new Set(history.arrows.slice(known).map(arrow => arrow.fields?.replace(/\s+/g, ' ')));
+    const append = (previous, entries) =>
+      `AppendEntries term=3 leaderId=gary prevLogIndex=${previous} prevLogTerm=2 entries=[${entries}] leaderCommit=${long}`;
+    assert.deepEqual([...shown].filter(text => !text?.includes('pre-vote')).slice(0, 5), [
+      `RequestVote term=3 candidateId=gary lastLogIndex=${long} lastLogTerm=2`,
+      'RequestVote reply term=3 voteGranted=true',
+      append(long, long + 1),
+      'AppendEntries reply term=3 success=false',
+      append(short, `${short + 1}–${long + 1}`),
+    ]);
+    assert.match(headline(), new RegExp(`repaired harry’s log.*it had no entry ${long}\\. The logs matched at ${short}`));
+    assert.equal(history.subject.hasCard(history.node('larry').now), hasDisks, 'only a disk keeps the log of a dead node');
+    p.check();
+  });
+}
+
+test(`an append is rejected because the terms differ (SEED=${SEED})`, async () => {
+  const { p, history } = await start();
+  play(p, ...[1, 2, 3, 4].map(gate => `larry> gate ${gate} move harry`)); // so that no claims lengthen the new leader's log
+  p.ask('larry', 'isolate larry');
+  play(p, 'larry> track_entry LATE 1');
+  play(p, `gary> kill-node ${history.node('gary').now.group.leader}`, 'larry> heal');
+  assert.match(history.arrows.findLast(arrow => arrow.label === 'rejected').text[1], /from term 3 first, but its own was from term 2/);
+});
+
+test(`a phone's cards keep the headline's entry in view (SEED=${SEED})`, async () => {
+  const { p, history, headline } = await start();
+  p.ask('larry', 'isolate larry');
+  play(p, 'larry> track_entry LATE 1');
+  for (let i = 0; i < 12; i++) p.ask('gary', `track_entry A${i} 1`);
+  play(p, 'gary> heal');
+  const [, index] = /dropped the request for LATE.*index (\d+)/.exec(headline());
+  for (const node of p.names) {
+    const card = history.subject.card(node, Infinity, { width: 240, topic: history.headlines.choose(1e9).item });
+    assert.deepEqual([find(card, 'topic'), find(card, 'current')], [[[index, 'no-op', 't3']], [['term 3']]], node);
+    assert.equal(find(card, 'caption')[0][0], `committed up to ${find(card, 'cell')[4][0]}`);
+  }
+});

@@ -101,6 +101,7 @@ test(`without a fault, the ledgers differ only in their speed (SEED=${seed})`, a
 // Users keep links. A file links.json has links that the site of a release has made. Beside each link it has the lesson
 // that the link has opened, or the outcome of each command and the lot that the last command, read, has shown.
 const { adapt, decode } = await load('link.js'), releases = new URL('releases/', import.meta.url);
+const RETITLED = { '10. Consensus: the same session under Raft': '10. Consensus: one log under Raft' };
 for (const release of readdirSync(releases)) {
   const file = new URL(`${release}/links.json`, releases);
   if (!existsSync(file)) continue;
@@ -114,7 +115,7 @@ for (const release of readdirSync(releases)) {
     run.advance(scenario.until ?? 5 * SECOND);
     assert.equal(run.failure ?? run.replies.get(0).answer, '');
     const { session, shown } = run.events.findLast(event => event.slide)?.slide ?? {};
-    if (lesson) return assert.deepEqual([session, shown], [lesson, 1]);
+    if (lesson) return assert.deepEqual([session, shown], [RETITLED[lesson] ?? lesson, 1]);
     run.advance(LONGEST, () => run.replies.has(run.inputs.length));
     const outcomes = run.inputs.map(({ node, line }, k) => line && `${node}> ${line}: ${run.replies.get(k + 1)?.ok ? 'ok' : 'error'}`);
     assert.deepEqual(outcomes.filter(Boolean), commands);

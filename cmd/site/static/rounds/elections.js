@@ -56,7 +56,8 @@ export class Elections extends Rounds {
   /** @type {Rounds['choose']} Pre-votes repeat until a node wins, so this draws one of each kind, and again after a fault changes. */
   choose(m) {
     const { type, from, to } = m, { consensus, faults } = this.history, { leader, term, tail = [] } = consensus.before(from);
-    if (type === 'MsgPreVote') {
+    if (type === 'MsgPreVote' && this.isRedundant(m)) this.requests.delete(`${from}>${to}`);
+    else if (type === 'MsgPreVote') {
       this.requests.set(`${from}>${to}`, m);
       if (!leader && this.isFirst(type, from, to, term, faults.size)) {
         this.drawRequest(m);
@@ -73,6 +74,13 @@ export class Elections extends Rounds {
       this.announce(m, 'no: old log', [refusal, reason], 'bad');
     } else if (term > consensus.before(to).term) this.draw(m, 'no: old term', [refusal, `Term ${term} has already begun.`], 'faint');
     else this.draw(m, 'no', [refusal], 'faint');
+  }
+
+  /** @type {(request: Part) => boolean} When a node that missed an election returns, the leader's refusal stands for its followers'. */
+  isRedundant({ from, to, logTerm }) {
+    const { consensus, faults } = this.history, { leader, term } = consensus.before(to);
+    if (faults.size || !leader || [from, to].includes(leader)) return false;
+    return term > logTerm;
   }
 
   /** @type {(request: Part, term: number) => void} Explains the silence of a node that still has the leader of the sender's term. */

@@ -1,10 +1,17 @@
+import { Arrivals } from './arrivals.js';
 import { Elections } from './elections.js';
 import { Acknowledgements } from './log.js';
 import { Probes } from './probes.js';
 import { Digests, Pushes } from './pushes.js';
+import { Repairs } from './repairs.js';
 
 /** @type {Record<string, (typeof import('./rounds.js').Rounds)[]>} by the names in repl/lab/session/subject.go */
-const SUBJECTS = { gossip: [Pushes], 'anti-entropy': [Digests], 'failure detection': [Probes], consensus: [Acknowledgements, Elections] };
+const SUBJECTS = {
+  gossip: [Pushes],
+  'anti-entropy': [Digests],
+  'failure detection': [Probes],
+  consensus: [Arrivals, Acknowledgements, Elections, Repairs],
+};
 
 /** @type {WeakMap<object, import('./rounds.js').Rounds[]>} by the subject of a history, which each new run replaces */
 const all = new WeakMap();

@@ -1,5 +1,6 @@
 // Draws the messages that only a tab can see. The nodes send most of them all the time, so each subject in this directory
 // chooses one round for each part of a lesson, or else for each action of the viewer.
+import { formatRPC } from '../rpc.js';
 
 /** @typedef {import('../page/subjects/subject.js').History} History */
 /** @typedef {import('../page/subjects/subject.js').Event} Event */
@@ -53,12 +54,12 @@ export class Rounds {
    * @param {string[]} text what the message means, and a reason or a result
    * @param {'ink' | 'soft' | 'faint' | 'good' | 'bad'} tone
    */
-  draw({ from, to, sent, at, isLost }, label, text, tone = 'ink') {
-    const { scale } = this.history;
+  draw(message, label, text, tone = 'ink') {
+    const { from, to, sent, at, isLost } = message, { scale } = this.history;
     for (const time of [sent, at]) scale.mark(time);
     const start = scale.position(sent), x = isLost ? start + LOST_WIDTH : scale.position(at);
     const arrow = { from, to, start, x, label, tone, isLost, text: isLost ? [text[0], 'A fault blocked the message.'] : text };
-    this.history.addArrow(arrow);
+    this.history.addArrow({ ...arrow, fields: formatRPC(message) });
     return arrow;
   }
 
