@@ -66,6 +66,35 @@ func startGroup(ctx context.Context, isCut *atomic.Bool) (all []*Loop) {
 	return all
 }
 
+func TestStatusIsReportedBeforeSending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var loops [2]*Loop
+		var appends atomic.Int32
+		for i := range loops {
+			var reported Status
+			loops[i] = newTestLoop(i, func(self Peer, out []Frame) {
+				if now := loops[i].Status(); self == reported.Self && len(now.Uncommitted()) > 0 {
+					appends.Add(1)
+					if !now.equalsExceptHeard(reported) {
+						t.Errorf("member %d sends before it has reported its log", i)
+					}
+				}
+				loops[1-i].Add(Input{Peers: []Peer{self}, Frames: out})
+			})
+			loops[i].StatusChanged = func(_, now Status) { reported = now }
+		}
+		for _, l := range loops {
+			go func() { _ = l.Run(t.Context()) }()
+		}
+		for !loops[0].Status().IsFounded {
+			time.Sleep(tick)
+		}
+		if _, err := loops[0].Write([]byte("+A")); err != nil || appends.Load() == 0 {
+			t.Errorf("the write returned %v after %d appends", err, appends.Load())
+		}
+	})
+}
+
 // request is a read or a write, and counts its answers.
 type request struct {
 	name    string

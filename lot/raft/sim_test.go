@@ -227,6 +227,9 @@ func (w *world) step(p *proc, in Input) {
 		w.checkTail(p)
 	}
 	for _, f := range out {
+		if m := f.Summary(); m.Type == "MsgApp" && p.leader == p.id && m.Commit > p.status().Commit {
+			w.fail("%d announces commit %d, but its status shows %d", p.number, m.Commit, p.status().Commit)
+		}
 		w.send(p, f)
 	}
 	w.write(p)
