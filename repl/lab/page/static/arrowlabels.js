@@ -24,17 +24,18 @@ const ALONG = [-1, -.75, -.5, -.25, 0, .25, .5, .75, 1]; // the points that stan
  * @param {Label[]} labels
  */
 export function drawArrowLabels(diagram, labels) {
-  const { pen, view } = diagram, { c } = pen, isCrowded = view.rows.length > 3, smallest = isCrowded ? SMALLEST + 2 : SMALLEST;
+  const { pen, view } = diagram, { c } = pen;
   /** @type {{left: number, right: number, top: number, bottom: number}[]} */
   const taken = [...diagram.labels.taken];
+  for (const { x, y } of diagram.targets.points) taken.push({ left: x - 4, right: x + 4, top: y - 4, bottom: y + 4 });
   /** @type {Label[]} */
   const drawn = [];
   /** @type {(label: Label) => number} */
   const rank = ({ arrow, text }) => text.length + (arrow.tone === 'bad' ? 100 : 0);
   for (const label of labels.length > MOST_LABELS ? [] : labels.toReversed().sort((a, b) => rank(b) - rank(a))) {
-    if (isCrowded && drawn.some(other => isSameRound(label, other))) continue;
+    if (view.rows.length > 3 && drawn.some(other => isSameRound(label, other))) continue;
     const places = [label.text, label.arrow.shortLabel].flatMap(text => text ? findPlaces(diagram, { ...label, text }) : []);
-    const free = places.filter(({ x, size, boxes }) => size >= smallest && x > view.left + FADE / 2 && x < view.right &&
+    const free = places.filter(({ x, size, boxes }) => size >= SMALLEST && x > view.left + FADE / 2 && x < view.right &&
       !boxes.some(a => taken.some(b => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom)));
     const place = free.find(({ size }) => size >= COMFORTABLE) ?? free[0];
     if (!place) continue;
@@ -68,6 +69,7 @@ function findPlaces({ pen, view, rows, history }, { arrow, text, curve }) {
   const steps = stepsOf(arrow), middles = Array.from({ length: steps }, (_, i) => (i + .5) / steps), width = pen.textWidth(text, 17) / 17;
   if (crowd(arrow.from, arrow.start) >= crowd(arrow.to, arrow.x)) middles.reverse();
   const shares = [0, .1, -.1, .25, -.25].flatMap(shift => middles.map(middle => [middle + shift / steps, 1 - 2 * Math.abs(shift)]));
+  if (arrow.fields && steps > 1) shares.push([.5, 1.6]); // Raft's labels may cross a row, rather than become too small
   const [top, control, bottom] = curve[1], bend = (control - top) / (bottom - top);
   return [view.small ? 14 : 17, COMFORTABLE, 11].flatMap(largest => shares.map(([height, room]) => {
     const share = height / (bend + Math.sqrt(bend ** 2 + (1 - 2 * bend) * height)); // where the curve has covered this much of its height

@@ -46,11 +46,11 @@ export class Diagram {
     const cuts = findCuts(this);
     let arrowLabels;
     this.clipped(view.left, view.width, () => drawCuts(this, cuts));
+    drawSlowLinks(this, cuts);
     this.clipped(view.left, view.right, () => {
       if (this.history.subject.showsLots) this.drawAgreements();
       else this.drawDurations();
       this.drawGaps();
-      drawSlowLinks(this);
       drawGates(this);
       drawMoves(this);
       drawReigns(this);

@@ -95,6 +95,10 @@ const SIGNS = [
     pen.hatch(0, 15, WIDTH, 29, { colour: pen.theme.bad, width: 1.5, step: 8 });
   }, 'The network is cut between these nodes.'],
   [pen => {
+    drawNodes(pen);
+    pen.line(0, 22, WIDTH, 22, { colour: pen.theme.warn, width: 4, dash: [2, 5] });
+  }, 'A link is slow.'],
+  [pen => {
     pen.line(0, 22, 50, 22, { colour: pen.content(OLD), width: 5 });
     pen.cross(50, 22, 9, 6);
     pen.text('died', 70, 22, { size: 18, weight: 650, colour: pen.theme.bad });

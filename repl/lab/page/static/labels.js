@@ -49,7 +49,7 @@ export class Labels {
   /**
    * Adds a label in a band that begins at start. The viewer sees the part from left to right. The band has a place for
    * the label every STEP units, and the label takes the first visible one. The places move with the band as time
-   * passes. So the label jumps to the next place only after its place has left the picture.
+   * passes. So the label jumps to the next place only after its place has left the picture. Returns whether it has a place.
    */
   addInBand(text, width, start, [left, right], y, style) {
     const places = [];
@@ -58,9 +58,9 @@ export class Labels {
     return places.length > 0;
   }
 
-  /** Adds the first of several texts that fits into a band. The other arguments are those of addInBand. */
+  /** Adds the first of several texts that fits into a band. The other arguments and the result are those of addInBand. */
   addLongest(pen, texts, start, visible, y, style) {
-    texts.some(text => this.addInBand(text, pen.textWidth(text, style.size, style.weight), start, visible, y, style));
+    return texts.some(text => this.addInBand(text, pen.textWidth(text, style.size, style.weight), start, visible, y, style));
   }
 
   /** Draws the labels. No label crosses the edge right, and a label crosses the edge left only if it must. */

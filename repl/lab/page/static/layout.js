@@ -22,9 +22,9 @@ export class Layout {
    */
   rows(first, position) {
     const { names } = this.history, isShared = names.length > MOST_ROWS, faults = this.cuts(first, position);
-    // A lesson on Raft compares three logs from slide to slide, so they keep their rows.
-    const isFixed = this.history.lastSlide?.subject === 'consensus' && names.length <= 3;
-    const groups = this.sides(names, isFixed ? [] : faults).map(side => isShared ? this.share(side, position) : side.map(name => ({ members: [name] })));
+    // A lesson on Raft puts the first leader between its followers, so that either can be cut off without moving a row.
+    if (this.history.lastSlide?.subject === 'consensus' && names.length === 3) names.unshift(names.pop());
+    const groups = this.sides(names, faults).map(side => isShared ? this.share(side, position) : side.map(name => ({ members: [name] })));
     while (groups.flat().length > MOST_ROWS && mixSmallest(groups));
     const rows = groups.flat(), bands = faults.map(fault => findBands(rows, fault));
     return rows.map((row, i) => {

@@ -8,17 +8,19 @@ const NOTICEABLE = 100; // milliseconds; a shorter wait has no label
 /** Draws a bar at the top of a row while its node leads. */
 export function drawReigns(diagram) {
   const { pen, view, rows, labels } = diagram, { theme } = view;
-  const room = Math.min(26, view.rows[0].line - view.rows[0].top - MARKS), hasLabel = room >= 16;
-  const height = hasLabel ? room : view.density === 'slim' ? 3 : 8, size = Math.min(17, height * .8);
+  const room = Math.min(26, view.rows[0].line - view.rows[0].top - MARKS), isThick = room >= 16;
+  const height = isThick ? room : view.density === 'slim' ? 3 : 8, size = isThick ? Math.min(17, height * .8) : 13;
   for (const { period: leadership, start, left, right } of diagram.periods(diagram.history.consensus.leaderships)) {
     const row = rows.get(leadership.node), top = row?.top;
     if (!row) continue;
     diagram.targets.addArea('leadership', leadership, left, top, right, top + height);
     pen.box(left, top, right - 2, top + height, theme.soft, 6);
-    if (!hasLabel || row.members.length > 1) continue;
-    const texts = [`leads in term ${leadership.term}`, 'leader', `t${leadership.term}`];
+    if (view.density === 'slim' || row.members.length > 1) continue;
+    const texts = isThick ? [`leads in term ${leadership.term}`, 'leader'] : ['leader'];
     const style = { size, weight: 650, colour: theme.background, background: theme.soft };
-    labels.addLongest(pen, texts, start, [view.left + FADE, right], top + height / 2 + 1, style);
+    const y = isThick ? top + height / 2 + 1 : top - 1; // a thin bar leaves the room below it to the marks
+    if (labels.addLongest(pen, texts, start, [view.left + FADE, right], y, style) || leadership.to <= view.position) continue;
+    labels.add(null, 'leader', [[left - 5, y]], { size, weight: 650, colour: theme.soft, align: 'right' });
   }
 }
 

@@ -122,8 +122,11 @@ function renderBoxes(element, boxes, layout) {
   }
 }
 
-/** A box with a tip can take the focus, so that a tap shows the tip too. */
-const makeBox = ({ style, tip }, parent) => Object.assign(make('div', style, parent), tip && { tip, tabIndex: -1 });
+function makeBox({ style, letters, tip }, parent) {
+  const element = make('div', style, parent);
+  if (letters) element.style.setProperty('--letters', letters);
+  return Object.assign(element, tip && { tip, tabIndex: -1 }); // a tap shows the tip by moving the focus
+}
 
 /** Returns the edges of a cell of a grid, as styles. */
 function place(cell, { columns, rows }) {

@@ -44,9 +44,6 @@ export function describeBand(cuts, rows) {
   const isCut = (from, to) => cuts.some(({ fault }) => fault.cut.has(`${from}>${to}`));
   const isDivided = running.every(a => running.every(b => a.top < top === b.top < top || isCut(a.name, b.name)));
   if (isDivided) return ['the network is cut here', 'cut'];
-  const isAlone = a => running.every(b => a === b || isCut(a.name, b.name) && isCut(b.name, a.name));
-  const alone = running.find(row => isAlone(row) && [...links].every(link => link.split('>').includes(row.name)));
-  if (alone) return [`${alone.name} is cut off`, 'cut'];
   const ends = [...links].map(link => link.split('>')).filter(([from, to]) => !links.has(`${to}>${from}`) || from < to);
   const names = ends.map(([from, to]) => `${from} ${links.has(`${to}>${from}`) ? '↔' : '→'} ${to}`);
   const long = links.size === 1 ? `${ends[0][0]} cannot reach ${ends[0][1]}` : `cut: only ${names.join(', ')}`;

@@ -80,7 +80,10 @@ export class Pointer {
       const text = vehicle ? this.sentences.explain({ kind: 'vehicle', item }, this.page.position) : cell?.tip;
       if (text) this.tip.show(text, bounds.left + bounds.width / 2, bounds.bottom - 14);
     };
-    const leave = event => { if (event.target.closest?.('.vehicle, .cell')) this.tip.hide(); };
+    const leave = event => {
+      if (event.type === 'focusout' && event.relatedTarget === canvas) return; // the tap on the diagram has shown its own tip
+      if (event.target.closest?.('.vehicle, .cell')) this.tip.hide();
+    };
     const stage = $('#stage');
     stage.addEventListener('pointerover', explain);
     stage.addEventListener('focusin', explain);

@@ -19,18 +19,28 @@ export function isSlow({ history }, { from, to, start }) {
   });
 }
 
-/** @type {(diagram: Diagram) => void} Draws a band next to the receiver's row for as long as a link is slow. */
-export function drawSlowLinks(diagram) {
-  const { pen, view, rows, labels, targets } = diagram, colour = view.theme.warn;
-  for (const { period: fault, start, left, right } of diagram.periods(diagram.history.allFaults)) {
+/**
+ * Draws a dotted line next to the receiver's row for as long as a link is slow.
+ * @type {(diagram: Diagram, cuts: {isNow: boolean, top: number, bottom: number}[]) => void}
+ */
+export function drawSlowLinks(diagram, cuts) {
+  const { pen, view, rows, labels, targets } = diagram, style = { size: 15, weight: 650, colour: view.theme.warn };
+  /** @type {Map<number, string[]>} the delays in force, by the height of their line */
+  const active = new Map();
+  for (const { period: fault, left, right } of diagram.periods(diagram.history.allFaults)) {
     const link = readDelay(fault), from = rows.get(link?.from), to = rows.get(link?.to);
     if (!link || !from || !to || from.index === to.index) continue;
-    const i = from.index < to.index ? to.index : to.index + 1, above = view.rows[i - 1];
-    const y = (above.top + above.height + view.rows[i].top) / 2, name = `${link.from} ${link.isBoth ? '↔' : '→'} ${link.to}`;
+    const [above, below] = view.rows.slice(from.index < to.index ? to.index - 1 : to.index);
+    const y = (above.top + above.height + below.top) / 2, text = `${link.from} ${link.isBoth ? '↔' : '→'} ${link.to} +${link.delay}`;
     targets.addArea('fault', fault, left, y - 8, right, y + 8);
-    pen.line(left, y, right, y, { colour, width: 4, dash: [2, 5] });
-    if (view.density === 'slim') continue;
-    const texts = [`${name} is slow: +${link.delay}`, `slow: +${link.delay}`, 'slow'];
-    labels.addLongest(pen, texts, start, [view.left + FADE, right], y, { size: 16, weight: 650, colour });
+    pen.line(left, y, right, y, { colour: style.colour, width: 4, dash: [2, 5] });
+    if (fault.to > view.position && view.density !== 'slim') active.set(y, [...active.get(y) ?? [], text]);
+  }
+  // A label goes between the cards, clear of the arrows, unless a cut's label is there.
+  for (const [y, delays] of active) {
+    const texts = [`slow: ${delays.join(', ')}`, delays.length > 1 ? `${delays.length} delays` : delays[0].split(' +')[0], 'slow'];
+    const isTaken = cuts.some(cut => cut.isNow && cut.top < y && y < cut.bottom);
+    if (isTaken) labels.addLongest(pen, texts, view.left, [view.left + FADE, view.right], y, style);
+    else pen.text(texts.find(text => pen.textWidth(text, style.size, style.weight) < view.width - view.lotLeft), view.lotLeft, y, style);
   }
 }

@@ -15,7 +15,7 @@ export class Log extends Subject {
   committed = 0;
   /** @type {Record<string, any> | undefined} the mark of that commit, until the leader has applied the entry */
   commitNote;
-  /** @type {{range: string, last: Entry} | undefined} the entries that the latest event has brought, if it repaired a log */
+  /** @type {{range: string, last: Entry, indexes: number[]} | undefined} what the latest event has brought, if it repaired a log */
   repair;
 
   /** @type {(node: string, position?: number) => Entry[]} */
@@ -36,7 +36,8 @@ export class Log extends Subject {
     if (!last || !oldEnd) return;
     if (first === last && first.index > oldEnd.index && !isRetry) return; // an ordinary append
     // A long repair begins before the tail, at an index that the page doesn't know.
-    return { range: first === tail[0] ? `entries up to ${last.index}` : entryRange(first.index, last.index), last };
+    const range = first === tail[0] ? `entries up to ${last.index}` : entryRange(first.index, last.index);
+    return { range, last, indexes: added.map(e => e.index) };
   }
 
   /** @type {(event: Event) => Entry | undefined} Returns the vehicle's entry that a leader reports as newly committed. */
@@ -63,15 +64,15 @@ export class Log extends Subject {
   /** @type {Subject['hear']} */
   drawRepair({ node, group: { leader } }, x) {
     if (!this.repair) return;
-    const { history, repair: { range, last } } = this, text = [`${leader} sent ${node} ${range}.`];
+    const { history, repair: { range, last, indexes } } = this, text = [`${leader} sent ${node} ${range}.`];
     const labels = { label: range, shortLabel: range.replace('entries ', '') };
     const arrows = history.arrows.filter(a => a.message === 'entry' && a.to === node && a.x === x);
-    arrows.forEach((arrow, i) => Object.assign(arrow, { text }, i ? { label: '' } : labels));
+    arrows.forEach((arrow, i) => Object.assign(arrow, { text, indexes }, i ? { label: '' } : labels));
     if (arrows.length) return;
     const { views, positions } = history.node(leader);
     const stored = positions[views.findIndex((/** @type {Event} */ view) => view.group?.tail?.some(isSame(last)))] ?? 0;
     const start = Math.min(x, history.consensus.earliest(leader, node, Math.max(stored, history.node(node).now.stateSince)));
-    history.addArrow({ message: 'entry', entry: last, from: leader, to: node, start, x, ...labels, text });
+    history.addArrow({ message: 'entry', entry: last, indexes, from: leader, to: node, start, x, ...labels, text });
   }
 
   /** @type {Subject['hear']} Marks the moment at which a leader commits the request for a vehicle. */

@@ -4,6 +4,7 @@ import { box } from './subject.js';
 
 const MOST_COLUMNS = 8; // as many entries as a node reports at a time
 const COLUMN_WIDTH = 48; // units that a column needs on average
+const MOST_LETTERS = 10; // a column grows with its plates, up to this length
 const ROOMY = 440, TALL = 104; // units; a narrower or lower card abbreviates its words
 /** @type {Record<string, string>} */
 const ABBREVIATIONS = { 'new leader': 'no-op', voters: 'conf', setting: 'set' };
@@ -37,13 +38,14 @@ function explain({ roster, wants: [first, second] }) {
   return requests[first.what] + (second ? ', and more' : '');
 }
 
-/** @type {(node: Node, position: number, entry: Entry) => Box['tip']} */
-function tipOf(node, position, entry) {
+/** @type {(node: Node, position: number, entry: Entry, isTopic: boolean) => Box['tip']} */
+function tipOf(node, position, entry, isTopic) {
   const { index, term, committed } = entry;
   const old = node.at(position).group.replaced.find((/** @type {Entry} */ e) => e.index === index && e.term !== term);
   const status = committed ? 'It is committed.' : `${node.name} has stored it, but doesn't know whether it is committed.`;
   const past = old ? ` It replaced ${explain(old)}, from term ${old.term}.` : '';
-  return { what: `Entry ${index}, term ${term}: ${explain(entry)}.`, more: status + past };
+  const key = isTopic ? ' Its index is yellow because the headline is about it.' : '';
+  return { what: `Entry ${index}, term ${term}: ${explain(entry)}.`, more: status + past + key };
 }
 
 /** @type {(wanted: number[], count: number) => number[]} Takes the first indexes that are wanted, and fills up with the latest. */
@@ -69,21 +71,22 @@ function summaryOf(node, position) {
 /** @type {(history: History, node: Node, position: number, options: import('./subject.js').CardOptions) => Box[]} */
 export function logCard(history, node, position, { width = ROOMY, height = TALL, topic }) {
   const focus = findTopic(history, topic), count = Math.min(MOST_COLUMNS, Math.round(width / COLUMN_WIDTH));
-  const columns = chooseColumns([...focus, ...findLandmarks(history, position)], count);
+  const columns = chooseColumns([...focus, ...findLandmarks(history, position), ...focus.slice(0, 1).map(i => i - 1)], count);
   const tails = [...history.nodes.values()].flatMap(other => tailOf(other, position));
   const end = tailOf(node, position).at(-1)?.index ?? 0, isTight = width < ROOMY || height < TALL;
   /** @type {(index: number) => Box} */
   const cell = index => {
-    const column = tails.filter(e => e.index === index), isHousekeeping = column.length && !column.some(e => e.wants[0]?.plate);
-    const style = isHousekeeping ? 'cell narrow' : 'cell';
-    if (index > end) return box(style);
+    const lengths = tails.filter(e => e.index === index).map(e => e.wants[0]?.plate ? describe(e).length + 1 : 0);
+    const letters = lengths.length ? Math.min(MOST_LETTERS, Math.max(isTight ? 4.5 : 5.5, ...lengths)) : 7;
+    if (index > end) return { ...box('cell'), letters };
     const entry = findEntry(history, node, position, index);
     if (!entry) {
       const tip = { what: `The page hasn't seen entry ${index}.`, more: 'Nodes report only the end of their logs.' };
-      return { ...box(`${style} unseen`, box('index', String(index)), box('other', 'not seen')), tip };
+      return { ...box('cell unseen', box('index', String(index)), box('other', 'not seen')), letters, tip };
     }
-    const look = `term${entry.term % TERM_COLOURS} ${entry.committed ? 'committed' : 'stored'}${focus.includes(index) ? ' topic' : ''}`;
-    return { ...box(`${style} ${look}`, ...contentsOf(entry, isTight)), tip: tipOf(node, position, entry) };
+    const isTopic = Math.min(...focus) <= index && index <= Math.max(...focus);
+    const style = `cell term${entry.term % TERM_COLOURS} ${entry.committed ? 'committed' : 'stored'}${isTopic ? ' topic' : ''}`;
+    return { ...box(style, ...contentsOf(entry, isTight)), letters, tip: tipOf(node, position, entry, isTopic) };
   };
   const cells = columns
     .flatMap((index, i) => columns[i + 1] > index + 1 ? [cell(index), box('skipped', index < end ? '…' : '')] : cell(index));

@@ -5,7 +5,13 @@ import { isUp } from '../nodehistory.js';
 /** @typedef {import('../history.js').History} Declared */
 /** @typedef {{[K in keyof Declared]: NonNullable<Declared[K]>}} History */
 /** @typedef {Record<string, any>} Event an event of the stream: see watch.Event */
-/** @typedef {{style: string, parts: (Box | string)[], tip?: {what: string, more: string}}} Box part of a card, with its CSS classes */
+/**
+ * @typedef {object} Box an element of a card
+ * @property {string} style its CSS classes
+ * @property {(Box | string)[]} parts
+ * @property {number} [letters] how many letters wide it would like to be
+ * @property {{what: string, more: string}} [tip]
+ */
 /** @typedef {{width?: number, height?: number, topic?: Record<string, any>}} CardOptions its size in units, and the headline's item */
 
 /**
