@@ -76,6 +76,8 @@ export class Picture {
 
   get names() { return this.history.running().map(node => node.name); }
 
+  get rowOrder() { return new Layout(this.history).rows(0, this.history.scale.used).map(row => row.name).join(); }
+
   /** Checks all histories. The nodes may change while a command runs, so only a difference that lasts is wrong. */
   check() {
     for (const history of [this.history, ...this.chosen.values()]) {
@@ -211,7 +213,8 @@ function checkArrows(_, history) {
 function checkOrder(p, history) {
   const groupAt = (node, x) => history.node(node).at(x)?.group, { entries } = history.consensus;
   const hasStored = (node, x, { index, term }) => groupAt(node, x)?.tail?.some(e => e.index >= index && e.term >= term);
-  for (const { node, x, what, dots, label, entry } of history.marks) {
+  for (const { node, x, what, dots, label, text, entry } of history.marks) {
+    if (label?.endsWith('differs')) assert.doesNotMatch(text[1], /term (\d+) first.*term \1\./);
     if (label?.startsWith('commits')) {
       const { voters } = groupAt(node, x), holders = history.names.filter(name => hasStored(name, x, entry));
       assert.ok(2 * holders.length > voters.length, `${node} ${label}, which only ${holders} have stored`);

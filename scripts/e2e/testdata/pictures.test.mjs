@@ -78,8 +78,12 @@ for (const seed of seeds(1)) {
   });
 
   test(`consensus: the cards agree with status, and show a refusal and an overwritten entry (SEED=${seed})`, async () => {
-    const l = await Lesson.start(10, seed), stored = [];
-    l.play(() => stored.push(...l.names.flatMap(node => find(l.history.subject.card(node, Infinity), 'stored'))));
+    const l = await Lesson.start(10, seed), stored = [], orders = new Set();
+    l.play(() => {
+      stored.push(...l.names.flatMap(node => find(l.history.subject.card(node, Infinity), 'stored')));
+      orders.add(l.rowOrder);
+    });
+    assert.equal(orders.size, 1, `the rows move: ${[...orders].join(' | ')}`);
     const [[index, plate]] = stored;
     assert.deepEqual([plate, l.committed.get(index)[0]], ['LATE', 'new leader']);
     assert.ok(l.history.marks.some(mark => mark.what === 'dropped' && mark.plate === 'LATE'));

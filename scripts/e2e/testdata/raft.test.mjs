@@ -136,11 +136,19 @@ for (const hasDisks of [false, true]) {
       'AppendEntries reply term=3 success=false',
       append(short, `${short + 1}–${long + 1}`),
     ]);
-    assert.match(headline(), new RegExp(`repaired harry’s log.*it had no entry ${long}\\. The logs matched at ${short}`));
+    assert.match(headline(), new RegExp(`repaired harry’s log.*it had no entry ${long}\\. Its reply showed a match at ${short}`));
     assert.equal(history.subject.hasCard(history.node('larry').now), hasDisks, 'only a disk keeps the log of a dead node');
     p.check();
   });
 }
+
+test(`a rejected duplicate doesn't undo the repair (SEED=${SEED})`, async () => {
+  const { p, history, headline } = await start();
+  play(p, 'larry> start mary', 'larry> start terry');
+  play(p, 'larry> isolate harry', 'larry> track_entry A 1', 'gary> kill-node larry', 'gary> heal');
+  assert.match(headline(), /repaired harry’s log/);
+  assert.equal(history.arrows.filter(arrow => arrow.label === 'rejected').length, 1);
+});
 
 test(`an append is rejected because the terms differ (SEED=${SEED})`, async () => {
   const { p, history } = await start();

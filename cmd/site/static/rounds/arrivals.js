@@ -24,16 +24,22 @@ export class Arrivals extends Rounds {
     if (!['group', 'change', 'merge'].includes(event.kind)) return;
     event.sent = this.recent.findLast(m => m.to === event.node && m.type === 'MsgApp')?.sent ?? event.sent;
     event.annotate = (/** @type {Arrow} */ arrow) => {
-      const m = !arrow.fields && this.recent.find(m => this.isDrawnAs(m, arrow));
-      if (m) Object.assign(arrow, { start: Math.min(arrow.x, this.history.scale.position(m.sent)), fields: formatRPC(m) });
+      const messages = arrow.fields ? [] : this.findMessages(arrow);
+      if (!messages.length) return;
+      const sent = Math.max(...messages.map(m => m.sent));
+      Object.assign(arrow, { start: Math.min(arrow.x, this.history.scale.position(sent)), fields: messages.map(formatRPC).join('\n') });
     };
   }
 
-  /** @type {(m: Part, arrow: Arrow) => boolean} */
-  isDrawnAs(m, { from, to, message, entry, isLogged }) {
-    if (m.from !== from || m.to !== to) return false;
-    if (isLogged) return m.commit >= this.history.node(to).now.group.commit;
-    if (m.type !== TYPES[message]) return false;
-    return !entry || m.index < entry.index && entry.index <= m.index + m.entries;
+  /** @type {(arrow: Arrow) => Part[]} An arrow with a range of entries can stand for several appends. */
+  findMessages({ from, to, message, entry, isLogged, indexes = entry && [entry.index] }) {
+    // If appends overlap, the follower has accepted the one that reaches furthest back.
+    const all = this.recent.filter(m => m.from === from && m.to === to).sort((a, b) => (a.index ?? 0) - (b.index ?? 0));
+    if (isLogged) return all.filter(m => m.commit >= this.history.node(to).now.group.commit).slice(0, 1);
+    const typed = all.filter(m => m.type === TYPES[message]);
+    if (!indexes) return typed.slice(0, 1);
+    /** @type {Part[]} */
+    const appends = indexes.flatMap((/** @type {number} */ i) => typed.find(m => m.index < i && i <= m.index + m.entries) ?? []);
+    return [...new Set(appends)];
   }
 }

@@ -27,16 +27,17 @@ export class Repairs extends Rounds {
     const { history } = this, { from: follower, to: leader, index, term } = reply, earlier = this.rejections.get(follower)?.append;
     if (earlier && earlier.term === term && earlier.index <= index) return; // the leader sent this one before it knew
     const append = this.appends.findLast(m => m.to === follower && m.term === term && m.index === index && m.at <= reply.sent);
-    const node = history.node(follower), then = history.scale.position(reply.sent), end = tailOf(node, then).at(-1)?.index;
+    const node = history.node(follower), then = history.scale.position(reply.sent + 1), end = tailOf(node, then).at(-1)?.index;
     if (!append || !end) return; // a new member has no log to compare
     const own = findEntry(history, node, then, index), ownTerm = own ? `term ${own.term}` : 'another term';
+    if (own?.term === append.logTerm) return; // this was a duplicate, which arrived together with the retry
     const what = append.entries ? entryRange(index + 1, index + append.entries) : 'an empty append';
     const reason = end < index ? `its log ended at ${end}` : `its own was from ${ownTerm}`;
     const text = [`${follower} rejected ${what}.`, `It needed entry ${index} from term ${append.logTerm} first, but ${reason}.`];
     const { x } = this.draw(append, append.entries ? what : `have ${index}?`, [`${leader} sent ${follower} ${what}.`], 'soft');
     this.draw(reply, 'rejected', text, 'bad');
     history.addNote(follower, x, end < index ? `${index} missing` : `${index} differs`, 'bad', text);
-    history.headlines.add(history.scale.place(reply.at), 6, 'note', { text, indexes: [index, Math.min(index, end)] });
+    history.headlines.add(history.scale.place(reply.at), 6, 'note', { text, indexes: [index] });
     const problem = end < index ? `it had no entry ${index}` : `its entry ${index} was from ${ownTerm}, not ${append.logTerm}`;
     this.rejections.set(follower, { append, reason: `${follower} rejected ${what} because ${problem}.` });
   }
@@ -49,11 +50,11 @@ export class Repairs extends Rounds {
     this.rejections.delete(node);
     if (!retry) return; // it got a snapshot instead
     const { history } = this, { scale } = history, { from, index, entries, sent } = retry;
-    const remedy = `The logs matched at ${index}, so ${from} sent ${entryRange(index + 1, index + entries)}.`;
+    const remedy = `Its reply showed a match at ${index}, so ${from} sent ${entryRange(index + 1, index + entries)}.`;
     const text = [`${from}, the leader, repaired ${node}’s log.`, `${reason} ${remedy}`];
     for (const time of [sent, at]) scale.mark(time);
     history.addNote(from, scale.position(sent), 'retries', 'ink', text);
-    history.headlines.add(scale.place(at), 6, 'note', { text, indexes: [index, append.index] });
+    history.headlines.add(scale.place(at), 6, 'note', { text, indexes: [index + 1, append.index, index + entries] });
     event.isRetry = true;
   }
 }
