@@ -10,14 +10,16 @@ export function drawReigns(diagram) {
   const { pen, view, rows, labels } = diagram, { theme } = view;
   const room = Math.min(26, view.rows[0].line - view.rows[0].top - MARKS), isThick = room >= 16;
   const height = isThick ? room : view.density === 'slim' ? 3 : 8, size = isThick ? Math.min(17, height * .8) : 13;
+  // Arrows show up better on a pale bar, but it could be mistaken for the gates' bar if that is visible.
+  const [background, colour] = isThick && diagram.history.hidden.has('gates') ? [theme.line, theme.ink] : [theme.soft, theme.background];
   for (const { period: leadership, start, left, right } of diagram.periods(diagram.history.consensus.leaderships)) {
     const row = rows.get(leadership.node), top = row?.top;
     if (!row) continue;
     diagram.targets.addArea('leadership', leadership, left, top, right, top + height);
-    pen.box(left, top, right - 2, top + height, theme.soft, 6);
+    pen.box(left, top, right - 2, top + height, background, 6);
     if (view.density === 'slim' || row.members.length > 1) continue;
     const texts = isThick ? [`leads in term ${leadership.term}`, 'leader'] : ['leader'];
-    const style = { size, weight: 650, colour: theme.background, background: theme.soft };
+    const style = { size, weight: 650, colour, background };
     const y = isThick ? top + height / 2 + 1 : top - 1; // a thin bar leaves the room below it to the marks
     if (labels.addLongest(pen, texts, start, [view.left + FADE, right], y, style) || leadership.to <= view.position) continue;
     labels.add(null, 'leader', [[left - 5, y]], { size, weight: 650, colour: theme.soft, align: 'right' });

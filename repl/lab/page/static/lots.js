@@ -39,10 +39,10 @@ export class Lots {
   }
 
   /** Shows the lots of the rows as they were at a position. topic is the item that the headline describes. */
-  render(position, { density, rows, width, lotLeft, unit }, topic) {
+  render(position, { density, rows, width, lotLeft, unit, small }, topic) {
     const names = [...this.cards.keys()], at = name => this.history.node(name).at(position);
     const { subject } = this.history, layout = [density, width, unit, rows[0].height, subject.name].join();
-    const options = { width: width - lotLeft, height: rows[0].height, topic };
+    const options = { width: width - lotLeft, height: rows[0].height, small, topic };
     for (const { name, isMixed } of rows) {
       const boxes = subject.hasCard(at(name)) && !isMixed ? subject.card(name, position, options) : [];
       renderBoxes(this.cards.get(name).more, boxes, layout);

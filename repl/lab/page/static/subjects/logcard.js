@@ -2,9 +2,8 @@
 import { commitOf, findEntry, findLandmarks, findTopic, tailOf } from './logcolumns.js';
 import { box } from './subject.js';
 
-const MOST_COLUMNS = 8; // as many entries as a node reports at a time
-const COLUMN_WIDTH = 48; // units that a column needs on average
-const MOST_LETTERS = 10; // a column grows with its plates, up to this length
+const FEWEST_COLUMNS = 4, MOST_COLUMNS = 8; // a node reports eight entries at a time
+const WRAP = 10; // letters after which a plate wraps, if the card is tall enough
 const ROOMY = 440, TALL = 104; // units; a narrower or lower card abbreviates its words
 /** @type {Record<string, string>} */
 const ABBREVIATIONS = { 'new leader': 'no-op', voters: 'conf', setting: 'set' };
@@ -27,7 +26,7 @@ export function describe({ roster, wants: [first, second] }) {
 
 /** @type {(entry: Entry) => string} */
 function explain({ roster, wants: [first, second] }) {
-  if (!first) return roster ? 'a change to the list of voters and learners' : 'the empty entry with which a new leader begins its term';
+  if (!first) return roster ? 'a change to the list of voters and learners' : "an empty entry, such as a new leader's first";
   /** @type {Record<string, string>} */
   const requests = {
     entry: `a request to let ${first.plate} in`,
@@ -44,14 +43,26 @@ function tipOf(node, position, entry, isTopic) {
   const old = node.at(position).group.replaced.find((/** @type {Entry} */ e) => e.index === index && e.term !== term);
   const status = committed ? 'It is committed.' : `${node.name} has stored it, but doesn't know whether it is committed.`;
   const past = old ? ` It replaced ${explain(old)}, from term ${old.term}.` : '';
-  const key = isTopic ? ' Its index is yellow because the headline is about it.' : '';
+  const key = isTopic ? ' Yellow marks the index that the headline is about.' : '';
   return { what: `Entry ${index}, term ${term}: ${explain(entry)}.`, more: status + past + key };
 }
 
-/** @type {(wanted: number[], count: number) => number[]} Takes the first indexes that are wanted, and fills up with the latest. */
-function chooseColumns(wanted, count) {
-  const last = Math.max(count, ...wanted), latest = Array.from({ length: count }, (_, i) => last - i);
-  return [...new Set([...wanted, ...latest])].slice(0, count).sort((a, b) => a - b);
+/** @type {(width: number, height: number, small?: boolean) => number} Returns how many legible letters fit across the cells. */
+function capacityOf(width, height, small) {
+  if (small) return width / 9;
+  const summary = height >= TALL ? 0 : height >= 50 ? 75 : 136; // beside the cells: see cards.css
+  return (width - summary) / (width < ROOMY ? 8 : 6.6);
+}
+
+/**
+ * Takes as many of the wanted indexes as fit, and fills up with the latest.
+ * @type {(wanted: number[], lettersOf: (index: number) => number, capacity: number) => number[]}
+ */
+function chooseColumns(wanted, lettersOf, capacity) {
+  const last = Math.max(...wanted, 0), latest = Array.from({ length: MOST_COLUMNS }, (_, i) => i < last ? last - i : i + 1);
+  const columns = [...new Set([...wanted, ...latest])].slice(0, MOST_COLUMNS);
+  while (columns.length > FEWEST_COLUMNS && columns.reduce((sum, index) => sum + lettersOf(index), 0) > capacity) columns.pop();
+  return columns.sort((a, b) => a - b);
 }
 
 /** @type {(entry: Entry, isTight: boolean) => Box[]} */
@@ -69,15 +80,20 @@ function summaryOf(node, position) {
 }
 
 /** @type {(history: History, node: Node, position: number, options: import('./subject.js').CardOptions) => Box[]} */
-export function logCard(history, node, position, { width = ROOMY, height = TALL, topic }) {
-  const focus = findTopic(history, topic), count = Math.min(MOST_COLUMNS, Math.round(width / COLUMN_WIDTH));
-  const columns = chooseColumns([...focus, ...findLandmarks(history, position), ...focus.slice(0, 1).map(i => i - 1)], count);
+export function logCard(history, node, position, { width = Infinity, height = TALL, small, topic }) {
   const tails = [...history.nodes.values()].flatMap(other => tailOf(other, position));
   const end = tailOf(node, position).at(-1)?.index ?? 0, isTight = width < ROOMY || height < TALL;
+  /** @type {(index: number) => number} A column is as wide as its longest plate. */
+  const lettersOf = index => {
+    const lengths = tails.filter(e => e.index === index).map(e => e.wants[0]?.plate ? describe(e).length + 1 : 0);
+    if (!lengths.length) return 6; // too old for any tail
+    return Math.min(height < TALL ? Infinity : WRAP, Math.max(isTight ? 4.5 : 5.5, ...lengths));
+  };
+  const focus = findTopic(history, topic), before = focus.slice(0, 1).map(index => index - 1);
+  const columns = chooseColumns([...focus, ...findLandmarks(history, position), ...before], lettersOf, capacityOf(width, height, small));
   /** @type {(index: number) => Box} */
   const cell = index => {
-    const lengths = tails.filter(e => e.index === index).map(e => e.wants[0]?.plate ? describe(e).length + 1 : 0);
-    const letters = lengths.length ? Math.min(MOST_LETTERS, Math.max(isTight ? 4.5 : 5.5, ...lengths)) : 7;
+    const letters = lettersOf(index);
     if (index > end) return { ...box('cell'), letters };
     const entry = findEntry(history, node, position, index);
     if (!entry) {

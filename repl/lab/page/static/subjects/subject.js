@@ -12,7 +12,13 @@ import { isUp } from '../nodehistory.js';
  * @property {number} [letters] how many letters wide it would like to be
  * @property {{what: string, more: string}} [tip]
  */
-/** @typedef {{width?: number, height?: number, topic?: Record<string, any>}} CardOptions its size in units, and the headline's item */
+/**
+ * @typedef {object} CardOptions
+ * @property {number} [width] in units
+ * @property {number} [height]
+ * @property {boolean} [small] whether the page is on a phone
+ * @property {Record<string, any>} [topic] the item that the headline describes
+ */
 
 /**
  * @param {string} style
