@@ -39,7 +39,7 @@ export class Run {
       if (state === 'arrived' || state === 'stopped') this.events.push({ sent: at, ...event }); // see the directory rounds
       if (state === 'stopped') return;
       const last = this.events.at(-1), isCopy = last?.kind === 'lost' && last.node === from && last.to === to && at - last.at < .1;
-      if (state === 'lost' && !isCopy) this.events.push({ kind: 'lost', at, node: from, to, dots, what: what + (event.tcp ? '. TCP sends it again after 200 ms' : '') });
+      if (state === 'lost' && !isCopy) this.events.push({ kind: 'lost', at, sent: event.sent, node: from, to, dots, what: what + (event.tcp ? '. TCP sends it again after 200 ms' : '') });
       if (state === 'lost' || state === 'arrived') this.messages.delete(id);
       else this.messages.set(id, { ...event, latency: known?.latency ?? event.due - at });
       this.moves++;

@@ -166,7 +166,7 @@ const CARDS = {
 /** Returns the links that the faults in an answer of the command faults cut. */
 function findCutLinks(answer) {
   return answer.split('\n').slice(1).flatMap(row => {
-    const [what = '', on = ''] = row.trim().split(/ {2,}/), [command, ...words] = what.split(' '), nodes = on.split(' ');
+    const [what = '', on = ''] = row.trim().split(/ {2,}/), [command, ...words] = what.split(',')[0].split(' '), nodes = on.split(' ');
     const links = nodes.flatMap(from => nodes.filter(to => to !== from).map(to => [from, to]));
     const sideOf = node => words.join(' ').split('|').findIndex(side => side.split(' ').includes(node));
     return links.filter(([from, to]) => command === 'link'

@@ -136,7 +136,7 @@ for (const hasDisks of [false, true]) {
       'AppendEntries reply term=3 success=false',
       append(short, `${short + 1}–${long + 1}`),
     ]);
-    assert.match(headline(), new RegExp(`repaired harry’s log.*it had no entry ${long}\\. Its reply showed a match at ${short}`));
+    assert.match(headline(), new RegExp(`repaired harry’s log.*it had no entry ${long}\\. The logs matched at ${short}`));
     assert.equal(history.subject.hasCard(history.node('larry').now), hasDisks, 'only a disk keeps the log of a dead node');
     p.check();
   });
@@ -149,6 +149,21 @@ test(`a rejected duplicate doesn't undo the repair (SEED=${SEED})`, async () => 
   assert.match(headline(), /repaired harry’s log/);
   assert.equal(history.arrows.filter(arrow => arrow.label === 'rejected').length, 1);
 });
+
+for (const actions of [['hold', 'release'], ['lose']]) {
+  test(`a commit that queues behind an append leaves after it: ${actions} (SEED=${SEED})`, async () => {
+    const { p, history } = await start();
+    p.run.add({ kind: 'command', node: 'larry', line: 'track_entry X 1' });
+    p.wait(.001);
+    const { id } = [...p.run.messages.values()].find(m => m.to === 'harry' && m.what === 'entries of the log');
+    for (const kind of actions) {
+      p.run.add({ kind, messages: [id] });
+      p.wait(.3);
+    }
+    p.check();
+    assert.match(history.arrows.findLast(arrow => arrow.to === 'harry' && arrow.isLogged).fields, /^AppendEntries/);
+  });
+}
 
 test(`an append is rejected because the terms differ (SEED=${SEED})`, async () => {
   const { p, history } = await start();
@@ -167,8 +182,8 @@ test(`a phone's cards keep the headline's entry in view (SEED=${SEED})`, async (
   play(p, 'gary> heal');
   const [, index] = /dropped the request for LATE.*index (\d+)/.exec(headline());
   for (const node of p.names) {
-    const card = history.subject.card(node, Infinity, { width: 240, topic: history.headlines.choose(1e9).item });
+    const card = history.subject.card(node, Infinity, { width: 240, small: true, topic: history.headlines.choose(1e9).item });
     assert.deepEqual([find(card, 'topic'), find(card, 'current')], [[[index, 'no-op', 't3']], [['term 3']]], node);
-    assert.equal(find(card, 'caption')[0][0], `committed up to ${find(card, 'cell')[4][0]}`);
+    assert.equal(find(card, 'caption')[0][0], `committed up to ${find(card, 'cell').at(-1)[0]}`);
   }
 });

@@ -6,22 +6,30 @@ import { Rounds } from './rounds.js';
 /** @typedef {Record<string, any>} Arrow */
 
 const REACTION = 2; // milliseconds within which a node stores and applies what it receives
+const MOST_MESSAGES = 1000; // over ten seconds of heartbeats
 
 /** @type {Record<string, string>} by the kind of arrow: see consensus.js */
 const TYPES = { question: 'MsgVote', vote: 'MsgVoteResp', entry: 'MsgApp' };
 
 export class Arrivals extends Rounds {
   /** @type {Part[]} */
+  latest = [];
+  /** @type {Part[]} those that may have caused the current event */
   recent = [];
 
   /** @type {Rounds['choose']} */
-  choose(m) { this.recent.push(m); }
+  choose(m) {
+    if (!m.type.startsWith('Msg')) return;
+    // TCP delivers in order, so whatever has overtaken a held or lost message only takes effect now.
+    for (const other of this.latest) if (other.id > m.id && other.from === m.from && other.to === m.to) other.at = m.at;
+    if (this.latest.push(m) > MOST_MESSAGES) this.latest.shift();
+  }
 
   /** @type {Rounds['hear']} */
   hear(event) {
-    this.recent = this.recent.filter(m => event.at - m.at < REACTION);
     super.hear(event);
     if (!['group', 'change', 'merge'].includes(event.kind)) return;
+    this.recent = this.latest.filter(m => event.at - m.at < REACTION);
     event.sent = this.recent.findLast(m => m.to === event.node && m.type === 'MsgApp')?.sent ?? event.sent;
     event.annotate = (/** @type {Arrow} */ arrow) => {
       const messages = arrow.fields ? [] : this.findMessages(arrow);

@@ -50,7 +50,7 @@ export class Repairs extends Rounds {
     this.rejections.delete(node);
     if (!retry) return; // it got a snapshot instead
     const { history } = this, { scale } = history, { from, index, entries, sent } = retry;
-    const remedy = `Its reply showed a match at ${index}, so ${from} sent ${entryRange(index + 1, index + entries)}.`;
+    const remedy = `The logs matched at ${index}, so ${from} sent ${entryRange(index + 1, index + entries)}.`;
     const text = [`${from}, the leader, repaired ${node}’s log.`, `${reason} ${remedy}`];
     for (const time of [sent, at]) scale.mark(time);
     history.addNote(from, scale.position(sent), 'retries', 'ink', text);

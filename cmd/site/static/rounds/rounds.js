@@ -31,11 +31,11 @@ export class Rounds {
    * @param {Event} event
    */
   hear(event) {
-    const { kind, parts = [], from, to, sent, at, state } = event, { lastSlide: slide, action } = this.history;
+    const { kind, id, parts = [], from, to, sent, at, state } = event, { lastSlide: slide, action } = this.history;
     const part = slide && !slide.outcome ? slide.part ?? 0 : action ?? 0;
     if (part !== this.part) this.drawn.clear();
     this.part = part;
-    if (kind === 'message') for (const part of parts) this.choose({ ...part, from, to, sent, at, isLost: state === 'stopped' });
+    if (kind === 'message') for (const part of parts) this.choose({ ...part, id, from, to, sent, at, isLost: state === 'stopped' });
   }
 
   /** @type {(message: Part) => void} Draws a message, keeps it for later, or ignores it. */

@@ -276,11 +276,12 @@ export class History {
     else if (first) known.seen.push(first); // with a replicated log, another node can have the change before its author
   }
 
-  lost({ node, to, dots, what }, x) {
+  lost({ node, to, dots, what, sent = 0 }, x) {
     const last = this.drops.at(-1);
     if (last?.x === x && last.node === node && !what) last.to = [...new Set([...last.to, to])];
     else this.drops.push({ x, node, to: [to], dots, what, colour: this.node(node).now.colour, isMinor: !what && !this.changes.get(dots[0])?.plate });
     if (!what) return;
+    if (sent) this.drops.at(-1).start = this.scale.position(sent);
     this.headlines.add(x, 3, 'drop', this.drops.at(-1)); // a viewer has chosen this message
     if (this.action) this.action.at = this.latest; // it belongs to the action that has sent it
   }

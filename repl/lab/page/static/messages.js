@@ -133,7 +133,7 @@ export function drawLosses(diagram, cuts) {
       const y = findLoss(diagram, cuts, drop.x, drop.node, name);
       if (stopped.has(y)) continue; // one mark for all messages that end at the same place
       stopped.add(y);
-      const x1 = diagram.x(drop.x), x2 = x1 + 30 * view.zoom * Math.abs(y - from.line) / Math.abs(to.line - from.line);
+      const x1 = diagram.x(drop.start ?? drop.x), x2 = x1 + 30 * view.zoom * Math.abs(y - from.line) / Math.abs(to.line - from.line);
       diagram.targets.addLine('drop', drop, [x1, from.line], [x2, y]);
       labels.avoid([x1, from.line], [x2, y], [x2 + 8, y + 8], [x2 - 8, y + 8]);
       c.globalAlpha = diagram.strength(drop.dots) * (drop.isMinor ? .55 : 1);
