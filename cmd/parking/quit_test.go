@@ -85,7 +85,7 @@ func TestQuitAloneBehindCut(t *testing.T) {
 					testkit.Await(t, "larry's end", larry.HasEnded)
 				}
 				if fate == "restarted" {
-					h.serve("larry", flags...)
+					h.serve("larry", flags...).awaitLog("ready", "addr")
 					h.open(24, "attach", "larry", "-c", "members").expectExit(0)
 				}
 				if fate == "replaced" {
