@@ -4,7 +4,7 @@
 import { isFromUser } from './spread.js';
 
 const NOTHING = { term: 0, leader: '', vote: '', votes: [], voters: [], learners: [], log: [], replaced: [] };
-const isSame = a => b => a.index === b.index && a.term === b.term;
+export const isSame = a => b => a.index === b.index && a.term === b.term;
 /**
  * Reports whether two entries have the same requests of the same node. A node sends its requests again if a leader does
  * not answer.

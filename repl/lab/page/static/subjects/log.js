@@ -1,9 +1,10 @@
 // Consensus: each card shows the end of its node's log, and the arrows of consensus.js get labels. Only a tab sees
 // acknowledgements and pre-votes: see cmd/site/static/rounds.
+import { isSame } from '../consensus.js';
 import { firstFrom } from '../timescale.js';
 import { entryRange, nodeNames } from '../words.js';
 import { describe, logCard } from './logcard.js';
-import { hasLog, isSame, tailOf } from './logcolumns.js';
+import { hasLog, tailOf } from './logcolumns.js';
 import { Subject } from './subject.js';
 
 /** @typedef {{index: number, term: number, committed: boolean, roster?: boolean, wants: Record<string, any>[]}} Entry */

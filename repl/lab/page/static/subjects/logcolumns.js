@@ -5,9 +5,6 @@ import { isUp } from '../nodehistory.js';
 /** @typedef {import('./subject.js').History} History */
 /** @typedef {import('../nodehistory.js').NodeHistory} Node */
 
-/** @type {(a: Entry) => (b?: Entry) => boolean} */
-export const isSame = a => b => a.index === b?.index && a.term === b.term;
-
 /** @type {(node: Node, position?: number) => Entry[]} */
 export const tailOf = (node, position) => node.at(position)?.group?.tail ?? [];
 
