@@ -12,7 +12,8 @@ const (
 	// stuck on unreachable peers can't starve anti-entropy.
 	maxPulls = 4
 	// minPullInterval is the anti-entropy interval right after gossip is sent or received, when a loss is most likely. The
-	// interval then backs off exponentially to Config.Interval. Steady gossip can postpone a pull; see gossipStream.
+	// interval then backs off exponentially to Config.Interval. Steady gossip can postpone a pull; see gossipStream and
+	// congestion.
 	minPullInterval = 200 * time.Millisecond
 )
 
@@ -37,6 +38,7 @@ func (r *Replicator) runAntiEntropy(ctx context.Context) {
 	pulls := newPullScheduler(r)
 	interval := r.cfg.Interval
 	var stream gossipStream
+	var lastPull time.Time
 	timer := time.NewTimer(r.jitter(interval))
 	defer timer.Stop()
 	for {
@@ -47,6 +49,11 @@ func (r *Replicator) runAntiEntropy(ctx context.Context) {
 		case name := <-pulls.done:
 			pulls.finish(ctx, name)
 		case <-timer.C:
+			if time.Since(lastPull) < gracesPerPull*r.congestion.grace() {
+				timer.Reset(r.jitter(interval))
+				continue
+			}
+			lastPull = time.Now()
 			names := r.peers.Names()
 			r.senders.keepOnly(names)
 			if len(names) > 0 && r.opened.Load() {
