@@ -63,6 +63,43 @@ func TestLiveMembersReturn(t *testing.T) {
 	})
 }
 
+// A large cluster gives a failed member one round to refute, unless a heal asks for an immediate check.
+func TestReconnectWaitsForRefutation(t *testing.T) {
+	inLab(t, func(l *lab) {
+		larry := l.found("larry", 1)
+		var last *node
+		for i := range uint64(cluster.MaxWatchAll) {
+			last = l.start(fmt.Sprint("node", i), 2+i, func(c *Config) { c.Join = []string{addr(1)} })
+			if err := last.join(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		l.sleep(5 * time.Second)
+		fail := func() { // only in larry's list, so that no other node reconnects first
+			larry.takeLog()
+			l.set(func() {
+				m := larry.members[last.Self.Node]
+				m.Status = member.Failed
+				larry.list(m)
+			})
+			synctest.Wait()
+		}
+		larry.Reconnect() // starts a round now
+		synctest.Wait()
+		fail()
+		l.sleep(reconnectInterval * 3 / 2)
+		l.want("after one round", larry.takeLog(), "")
+		l.sleep(reconnectInterval)
+		l.want("after two rounds", larry.takeLog(), "join "+last.host.Addr())
+
+		l.sleep(reconnectInterval)
+		fail()
+		larry.Reconnect()
+		l.sleep(reconnectInterval / 2)
+		l.want("after a heal", larry.takeLog(), "join "+last.host.Addr())
+	})
+}
+
 // A node that lacks the state of a member says so, holds its gates for a limited time, and pulls the state later.
 func TestMissingStates(t *testing.T) {
 	inLab(t, func(l *lab) {

@@ -37,6 +37,7 @@ func (j *Joiner) Reconnect() {
 // same address without a handshake.
 func (j *Joiner) reconnectFailed(ctx context.Context) {
 	leavingSince := make(map[lot.Host]time.Time)
+	var previous []cluster.Member // as of the last round
 	var checks sync.WaitGroup
 	defer checks.Wait()
 	var pending sync.Map // checks in flight, by process; on a slow link one can span several rounds
@@ -58,16 +59,18 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-j.reconnect:
+			previous = j.View.All() // include members that have only just failed
 		case <-time.After(interval):
 		}
 		failed := j.View.KeptAlive() // Serf considers these failed and no longer probes them, so they need a join
-		for _, m := range j.View.All() {
+		members := j.View.All()
+		for _, m := range members {
 			if m.Status != member.Leaving {
 				delete(leavingSince, m.Host())
 			} else if leavingSince[m.Host()].IsZero() {
 				leavingSince[m.Host()] = time.Now()
 			}
-			if m.Self {
+			if m.Self || mayRefute(m, previous) {
 				continue
 			}
 			isStuckLeaving := m.Status == member.Leaving && time.Since(leavingSince[m.Host()]) > leaveTimeout
@@ -75,6 +78,7 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 				failed = append(failed, m)
 			}
 		}
+		previous = members
 		failed = slices.DeleteFunc(failed, func(m cluster.Member) bool { return j.strangers.IsPaused(m.Addr) })
 		rand.Shuffle(len(failed), func(a, b int) { failed[a], failed[b] = failed[b], failed[a] })
 		for _, m := range failed[:min(len(failed), maxReconnects)] {
@@ -84,6 +88,14 @@ func (j *Joiner) reconnectFailed(ctx context.Context) {
 			check(r.Former.Host(), func() { j.checkReplacement(ctx, r) })
 		}
 	}
+}
+
+// mayRefute reports whether to give m another round to refute its failure by gossip. In an overloaded cluster most
+// failures are false, and a TLS handshake and a push/pull from every node would cause more of them. A small cluster can
+// afford to check right away.
+func mayRefute(m cluster.Member, previous []cluster.Member) bool {
+	hasJustFailed := m.Status == member.Failed && !slices.Contains(previous, m)
+	return hasJustFailed && len(previous) > cluster.MaxWatchAll
 }
 
 // tryReconnect sends Hello to a failed member's address, and revives the member if the same process replies. A new
