@@ -241,6 +241,19 @@ func TestBurstInterval(t *testing.T) {
 	})
 }
 
+// The gossiper doesn't relay a direct event, so the next message needn't wait for the burst interval.
+func TestNoPauseAfterDirectEvent(t *testing.T) {
+	inGroup(t, 1, 1, func(g *group) {
+		g.send("\x03\x84\xa2CC\xc3 direct")
+		synctest.Wait()
+		g.send("plain")
+		received := g.await(time.Minute)["other-1"]
+		if want := []message{{hop, "plain"}}; !slices.Equal(received, want) {
+			t.Errorf("received %v, want %v", received, want)
+		}
+	})
+}
+
 // A burst has a maximum size. Other messages stay in the queue.
 func TestMaximumBurst(t *testing.T) {
 	inGroup(t, member.Fanout, 1, func(g *group) {
