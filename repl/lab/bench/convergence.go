@@ -74,7 +74,7 @@ func (t *trial) disseminate(ctx context.Context, members []*instance, visibleNam
 		}
 	}
 	if n := late.Load(); n > 0 {
-		t.addNote("%d arrivals were found by polling, up to %v late, because a whole state arrived or events were lost", n, flushInterval)
+		t.addNote("%d arrivals were found by polling, up to %v late, because a whole state arrived or events were lost", n, pollInterval)
 	}
 	t.vehicles.Add(int64(complete))
 	if err != nil && ctx.Err() == nil && limited.Err() != nil {

@@ -19,9 +19,11 @@ import (
 const (
 	// maxEntries is the maximum number of plates in one Entries call.
 	maxEntries = 1 << 22
-	// flushInterval is the interval between messages about arrivals. Each message reports several arrivals with their
-	// exact times, because a message for each arrival would disturb the measurement.
-	flushInterval = 100 * time.Millisecond
+	// flushInterval is how often a node reports arrivals. Each arrival has its own timestamp, so frequent reports would
+	// only add to the load being measured.
+	flushInterval = time.Second
+	// pollInterval is how often a node checks whether it has every entry, or needs to search its lot for some.
+	pollInterval = 100 * time.Millisecond
 )
 
 func (s *server) Entries(
@@ -36,13 +38,19 @@ func (s *server) Entries(
 	a.hasGap.Store(time.Now().UnixNano() > m.GetBegin()) // addChanges may have missed the first entries
 	group, recording := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.recordEntries(recording, m, &a) })
-	for missing := len(a.seen); missing > 0 && wait.For(recording, flushInterval); {
+	lastFlush := time.Now()
+	for missing := len(a.seen); missing > 0 && wait.For(recording, pollInterval); {
 		if a.hasGap.Swap(false) {
 			s.searchLot(&a)
 		}
+		if a.countUnsent() < missing && time.Since(lastFlush) < flushInterval {
+			continue
+		}
+		lastFlush = time.Now()
 		reply := a.takeUnsent()
-		if missing -= len(reply.Entries); len(reply.Entries) > 0 && stream.Send(reply) != nil {
-			break // the caller has gone, so ctx ends
+		missing -= len(reply.Entries)
+		if stream.Send(reply) != nil {
+			break // the caller has gone, which cancels ctx
 		}
 	}
 	return cmp.Or(group.Wait(), ctx.Err())
@@ -121,6 +129,12 @@ func (a *arrivals) add(number uint64, at time.Time, late bool) {
 	if late {
 		a.unsent.Late++
 	}
+}
+
+func (a *arrivals) countUnsent() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.unsent.Entries)
 }
 
 // takeUnsent returns the plates that have appeared since the last call.
