@@ -87,7 +87,7 @@ func (r *Replicator) Answer(peer string, req *wire.PullRequest, send func(*wire.
 		return send(&wire.PullChunk{Leaving: r.leaving.Load()})
 	}
 	if !covered {
-		r.pullBack(peer, theirs)
+		r.pullBack(peer)
 	}
 	behind := state != nil && req.GetNews()
 	err = send(&wire.PullChunk{Version: crdt.EncodeVersion(ours), Leaving: r.leaving.Load(), Behind: behind})
@@ -107,23 +107,12 @@ func (r *Replicator) Answer(peer string, req *wire.PullRequest, send func(*wire.
 	return r.sendDelta(delta, send)
 }
 
-// pullBack pulls from a peer whose request showed that it has mutations we are missing. In a busy cluster their pushes
-// get a grace period first. Some are always in flight, so two nodes could otherwise pull from each other endlessly.
-func (r *Replicator) pullBack(peer string, theirs crdt.Version) {
-	grace := r.congestion.grace()
-	if grace == 0 {
+// pullBack pulls from a peer whose request showed that it has mutations we are missing, unless we have only just done so.
+// Under congestion some mutations are always in flight, so two nodes could otherwise pull from each other endlessly.
+func (r *Replicator) pullBack(peer string) {
+	if r.pulled.since(peer) >= r.congestion.grace() {
 		r.RequestPull(peer)
-		return
 	}
-	// The peer may be leaving, so its own mutations can't wait. An ownOnly pull doesn't make it pull back in turn.
-	if !r.store.Covers(theirs.Of(peer)) {
-		r.requestPull(peer, ownOnly)
-	}
-	time.AfterFunc(grace, func() {
-		if !r.store.Covers(theirs) {
-			r.RequestPull(peer)
-		}
-	})
 }
 
 // answerOwn serves an ownOnly pull. If the log no longer has all the mutations needed, it just tells the peer that it

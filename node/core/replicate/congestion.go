@@ -14,10 +14,9 @@ const (
 	// A cluster is busy once its gossip has exceeded busyRate events per second by more than busyBurst events, which
 	// people typing never do. busyReserve keeps it busy through a lull of up to a second.
 	busyRate, busyBurst, busyReserve = 20, 32, 20
-	// A late push is given graceRoundTrips round trips to arrive, up to maxGrace. The cap leaves time to pull from a
-	// leaving node.
+	// A late push is given graceRoundTrips round trips to arrive, up to maxGrace.
 	graceRoundTrips = 6
-	maxGrace        = handOverTimeout / 2
+	maxGrace        = 500 * time.Millisecond
 	// gracesPerPull is the minimum time between periodic pulls, in grace periods.
 	gracesPerPull = 4
 	// lostAfter is how far a push may trail a pull of the same mutation before it counts as lost.

@@ -16,27 +16,27 @@ func (n *meshNode) congest() {
 	}
 }
 
-// A congested node pulls a leaving peer's own changes at once, and any others after the grace period.
-func TestHandOverUnderCongestion(t *testing.T) {
-	inMesh(t, 3, func(c *Config) { c.Interval = time.Hour }, func(t *testing.T, m *mesh) {
+// A congested node pulls back at once, because the peer may be leaving. It doesn't do so again within the grace period.
+func TestPullBackUnderCongestion(t *testing.T) {
+	inMesh(t, 2, func(c *Config) { c.Interval = time.Hour }, func(t *testing.T, m *mesh) {
 		m.lose(func(way string) bool { return way == "gossip" })
-		staying, leaving, gone := m.nodes[0], m.nodes[1], m.nodes[2]
-		gone.stop()
-		gone.enter("INHERITED ", 1)
-		if err := leaving.PullFrom(t.Context(), gone.name); err != nil {
-			t.Fatal(err)
+		congested, writer := m.nodes[0], m.nodes[1]
+		congested.congest()
+		pullsBack := func(plate string) bool {
+			writer.enter(plate, 1)
+			if err := writer.PullFrom(t.Context(), congested.name); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			return m.isEqual()
 		}
-		gone.hasLeft.Store(true)
-		leaving.enter("OWN ", 1)
-		staying.congest()
-
-		handedOver := make(chan bool)
-		go func() { handedOver <- leaving.HandOver(t.Context()) }()
-		synctest.Wait()
-		if got := staying.store.Spaces().Taken; got != 1 {
-			t.Errorf("%d vehicles were pulled at once, want only the leaving node's own", got)
+		if !pullsBack("FIRST ") {
+			t.Error("the node didn't pull back at once")
 		}
-		if !<-handedOver {
+		if pullsBack("SECOND ") {
+			t.Error("the node pulled back twice in a row")
+		}
+		if !writer.HandOver(t.Context()) {
 			t.Error("the handover timed out")
 		}
 	})
