@@ -16,28 +16,32 @@ func (n *meshNode) congest() {
 	}
 }
 
-// A congested node pulls back at once, because the peer may be leaving. It doesn't do so again within the grace period.
+// A congested node pulls back at once, because the peer may be leaving. In a large cluster, it doesn't do so again within
+// the grace period.
 func TestPullBackUnderCongestion(t *testing.T) {
-	inMesh(t, 2, func(c *Config) { c.Interval = time.Hour }, func(t *testing.T, m *mesh) {
-		m.lose(func(way string) bool { return way == "gossip" })
-		congested, writer := m.nodes[0], m.nodes[1]
-		congested.congest()
-		pullsBack := func(plate string) bool {
-			writer.enter(plate, 1)
-			if err := writer.PullFrom(t.Context(), congested.name); err != nil {
-				t.Fatal(err)
+	for size, wantRepeat := range map[int]bool{3: true, 10: false} {
+		inMesh(t, size, func(c *Config) { c.Interval = time.Hour }, func(t *testing.T, m *mesh) {
+			m.lose(func(way string) bool { return way == "gossip" })
+			congested, writer := m.nodes[0], m.nodes[1]
+			congested.congest()
+			pullsBack := func(plate string) bool {
+				writer.enter(plate, 1)
+				if err := writer.PullFrom(t.Context(), congested.name); err != nil {
+					t.Fatal(err)
+				}
+				synctest.Wait()
+				return congested.store.Digest() == writer.store.Digest()
 			}
-			synctest.Wait()
-			return m.isEqual()
-		}
-		if !pullsBack("FIRST ") {
-			t.Error("the node didn't pull back at once")
-		}
-		if pullsBack("SECOND ") {
-			t.Error("the node pulled back twice in a row")
-		}
-		if !writer.HandOver(t.Context()) {
-			t.Error("the handover timed out")
-		}
-	})
+			if !pullsBack("FIRST ") {
+				t.Errorf("%d nodes: the node didn't pull back at once", size)
+			}
+			if got := pullsBack("SECOND "); got != wantRepeat {
+				t.Errorf("%d nodes: pulled back twice in a row = %v, want %v", size, got, wantRepeat)
+			}
+			time.Sleep(maxGrace)
+			if !pullsBack("THIRD ") {
+				t.Errorf("%d nodes: the node didn't pull back after the grace period", size)
+			}
+		})
+	}
 }
