@@ -41,12 +41,12 @@ func userEventMessage(t *testing.T, name, payload string) []byte {
 // An event travels along a chain of nodes. Each node learns how many nodes had sent the event before, and from whom it
 // came. The number of hops stops growing at 255, and Serf always gets the original message.
 func TestHopsAlongChain(t *testing.T) {
-	first := &routeTracker{Delegate: &relay{}, self: hashName("n0")}
+	first := newRelay("n0")
 	message := userEventMessage(t, lotEvent, "change")
 	first.Delegate.(*relay).queue = [][]byte{message}
 	sent := first.GetBroadcasts(0, MaxEvent)
 	for i := 1; i < 300; i++ {
-		next := &routeTracker{Delegate: &relay{}, self: hashName(fmt.Sprint("n", i))}
+		next := newRelay(fmt.Sprint("n", i))
 		for range i%3 + 1 { // some copies arrive twice or more
 			next.NotifyMsg(sent[0])
 		}
@@ -74,7 +74,7 @@ func TestStampsFit(t *testing.T) {
 	const overhead = 3
 	size := 2*(len(change)+overhead) + len(other) + overhead
 	for room, want := range map[int]int{0: 0, stampSize - 1: 0, stampSize: 1, 2*stampSize - 1: 1, 2 * stampSize: 2, 100: 2} {
-		r := &routeTracker{Delegate: &relay{queue: [][]byte{change, other, change}}}
+		r := newRelay("larry", change, other, change)
 		stamped := 0
 		for i, m := range r.GetBroadcasts(overhead, size+room) {
 			original := [][]byte{change, other, change}[i]
@@ -89,7 +89,7 @@ func TestStampsFit(t *testing.T) {
 			t.Errorf("with room for %d bytes, %d messages have a stamp, want %d", room, stamped, want)
 		}
 	}
-	r := &routeTracker{Delegate: &relay{}}
+	r := newRelay("larry")
 	for _, m := range [][]byte{nil, {}, {userEvent}, {userEvent, 0xff}, {7, 1, 2}, other} {
 		if r.NotifyMsg(m); r.count != 0 {
 			t.Errorf("%q has a route", m)
@@ -99,7 +99,7 @@ func TestStampsFit(t *testing.T) {
 
 // A node remembers the routes of the latest maxRoutes events, however many there were.
 func TestLatestRoutesAreRemembered(t *testing.T) {
-	r := &routeTracker{Delegate: &relay{}}
+	r := newRelay("larry")
 	has := func(i int) bool {
 		return r.find(func(p []byte) bool { return string(p) == fmt.Sprint("change ", i) }) != nil
 	}
@@ -109,5 +109,31 @@ func TestLatestRoutesAreRemembered(t *testing.T) {
 		if oldest := max(0, i-maxRoutes+1); !has(i) || !has(oldest) || oldest > 0 && has(oldest-1) {
 			t.Fatalf("after event %d: it has a route: %v, event %d: %v", i, has(i), oldest, has(oldest))
 		}
+	}
+}
+
+// newRelay returns a routeTracker that wraps a relay with the given queue.
+func newRelay(name string, queue ...[]byte) *routeTracker {
+	r := newRouteTracker(name)
+	r.Delegate = &relay{queue: queue}
+	return r
+}
+
+// A copy that arrives half a second late in a busy cluster still hits the cache.
+func TestLateCopyIsNotDecodedAgain(t *testing.T) {
+	r := newRelay("larry")
+	stamped := func(i int) []byte {
+		payload := fmt.Sprint("change ", i)
+		return r.stamp(userEventMessage(t, lotEvent, payload), []byte(payload))
+	}
+	r.events.split(stamped(0)[:10]) // a truncated message must not break the decoder
+	for i := range 100 {
+		m := stamped(i)
+		r.events.split(m)
+		clear(m) // memberlist may reuse the buffer
+	}
+	_, stamp, payload, isCached := r.events.split(stamped(0))
+	if !isCached || string(payload) != "change 0" || len(stamp) != stampSize {
+		t.Errorf("got payload %q, stamp %x, isCached = %v", payload, stamp, isCached)
 	}
 }
