@@ -23,10 +23,6 @@ const chunkSize = 256 << 10
 // handOverTimeout bounds how long a leaving node waits for a peer to catch up with it.
 const handOverTimeout = time.Second
 
-// minPeersToSkip is how many peers a node must have before pullBack may skip one. A handover needs at least one node to
-// pull back, and in a small cluster they might all skip it.
-const minPeersToSkip = 9
-
 // A Server serves the Digest and Pull RPCs.
 type Server struct{ Replicator *Replicator }
 
@@ -90,8 +86,8 @@ func (r *Replicator) Answer(peer string, req *wire.PullRequest, send func(*wire.
 	if same {
 		return send(&wire.PullChunk{Leaving: r.leaving.Load()})
 	}
-	if !covered {
-		r.pullBack(peer)
+	if !covered { // even under congestion: the peer may be leaving, and HandOver relies on this pull
+		r.RequestPull(peer)
 	}
 	behind := state != nil && req.GetNews()
 	err = send(&wire.PullChunk{Version: crdt.EncodeVersion(ours), Leaving: r.leaving.Load(), Behind: behind})
@@ -109,16 +105,6 @@ func (r *Replicator) Answer(peer string, req *wire.PullRequest, send func(*wire.
 		r.bus.Sent.Emit(event.Sent{Way: event.State, Deltas: 1, Bytes: size})
 	}
 	return r.sendDelta(delta, send)
-}
-
-// pullBack pulls from a peer whose request showed that it has mutations we are missing. Under congestion some are always
-// in flight, and two nodes could pull from each other endlessly, so it skips a peer that we have only just pulled from.
-func (r *Replicator) pullBack(peer string) {
-	isRepeat := r.pulled.since(peer) < r.congestion.grace()
-	if isRepeat && len(r.peers.Names()) >= minPeersToSkip {
-		return
-	}
-	r.RequestPull(peer)
 }
 
 // answerOwn serves an ownOnly pull. If the log no longer has all the mutations needed, it just tells the peer that it

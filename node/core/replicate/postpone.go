@@ -41,22 +41,22 @@ func (s *gossipStream) postponesPull(lastLoss time.Time) bool {
 	return isSteady && now.Sub(lastLoss) > lossMemory && now.Before(s.deadline)
 }
 
-// nodeTimes records when something last happened for each node.
-type nodeTimes struct {
+// lastHeard records when a push, gossiped or direct, last arrived from each node.
+type lastHeard struct {
 	mu sync.Mutex
 	at map[string]time.Time
 }
 
-func (t *nodeTimes) set(node string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.at[node] = time.Now()
+func (h *lastHeard) set(writer string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.at[writer] = time.Now()
 }
 
-func (t *nodeTimes) since(node string) time.Duration {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return time.Since(t.at[node])
+func (h *lastHeard) since(writer string) time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return time.Since(h.at[writer])
 }
 
 // recordLoss stops gossip from postponing pulls for lossMemory.
