@@ -51,18 +51,18 @@ func (c *Controller) SetClock(ctx context.Context, name string, d time.Duration,
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), checkClockOffset(d), c.checkNames(name)); err != nil {
 		return err
 	}
-	a := c.sync(ctx, named(name))[name]
-	if a.err == nil {
-		_, _, a.err = clockCall.send(ctx, c, a.Member, &wire.ClockRequest{OffsetMs: d.Milliseconds(), What: peer.ValidText(command)})
+	res := c.sync(ctx, named(name))[name]
+	if res.err == nil {
+		_, _, res.err = clockRPC.send(ctx, c, res.Member, &wire.ClockRequest{OffsetMs: d.Milliseconds(), What: peer.ValidText(command)})
 	}
-	if a.err == nil {
+	if res.err == nil {
 		c.sync(ctx, everyNode) // so that all nodes list the fault even while its node is paused
 	}
-	return explain(a.Member, a.err)
+	return userError(res.Member, res.err)
 }
 
-// answerClock sets the wall clock of this node wrong by the requested offset, or right if the offset is 0.
-func (c *Controller) answerClock(by lot.Host, req *wire.ClockRequest) *wire.ClockReply {
+// handleClock sets the wall clock of this node wrong by the requested offset, or right if the offset is 0.
+func (c *Controller) handleClock(by lot.Host, req *wire.ClockRequest) *wire.ClockReply {
 	d := time.Duration(req.GetOffsetMs()) * time.Millisecond
 	err := cmp.Or(c.CheckFaults(), checkClockOffset(d))
 	if err == nil {

@@ -35,14 +35,14 @@ type conn struct {
 	following    atomic.Bool // set when either direction begins to use a pipe
 	hasLostBytes atomic.Bool // this node has written during a cut, so bytes are missing in the stream
 
-	ctx context.Context         // ends with the stream; context.Cause returns the error for readers and writers
-	end context.CancelCauseFunc // ends the stream at once
+	ctx    context.Context         // ends with the stream; context.Cause returns the error for readers and writers
+	cancel context.CancelCauseFunc // ends the stream at once
 }
 
 // newConn wraps the stream inner, which this node has dialled to the node at address a.
 func (t *Transport) newConn(inner net.Conn, a member.Address) net.Conn {
 	c := &conn{Conn: inner, transport: t, to: a}
-	c.ctx, c.end = context.WithCancelCause(t.ctx)
+	c.ctx, c.cancel = context.WithCancelCause(t.ctx)
 	c.out = simnet.NewPipe(maxPipeSize, func() <-chan struct{} { return nil })
 	c.in = simnet.NewPipe(maxPipeSize, c.blocked)
 	context.AfterFunc(c.ctx, func() {
@@ -92,7 +92,7 @@ func (c *conn) blocked() <-chan struct{} {
 // write, because a reader may be waiting for an answer to the lost bytes.
 func (c *conn) resetAfterCut() {
 	if c.transport.awaitHeal(c.ctx, c.to) {
-		c.end(syscall.ECONNRESET)
+		c.cancel(syscall.ECONNRESET)
 	}
 }
 
@@ -108,13 +108,13 @@ func (c *conn) Write(b []byte) (int, error) {
 	case !c.sending.Load() && !out.delaysStreams():
 		return c.Conn.Write(b)
 	}
-	c.startOnce(&c.sending, c.send)
+	c.startOnce(&c.sending, c.writeLoop)
 	c.followHeals()
 	return c.out.Write(b, time.Now().Add(c.transport.streamDelay(out, retransmitTimeout)))
 }
 
-// send writes the bytes from the pipe to the network when their delay has passed.
-func (c *conn) send() {
+// writeLoop writes the bytes from the pipe to the network when their delay has passed.
+func (c *conn) writeLoop() {
 	buf := make([]byte, 32<<10)
 	for {
 		n, err := c.out.Read(buf)
@@ -125,7 +125,7 @@ func (c *conn) send() {
 			_, err = c.Conn.Write(buf[:n])
 		}
 		if err != nil {
-			c.end(err)
+			c.cancel(err)
 			return
 		}
 	}
@@ -139,7 +139,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		}
 		c.queueReceived(b[:n], err) // a fault has begun during the read
 	}
-	c.startOnce(&c.receiving, c.receive)
+	c.startOnce(&c.receiving, c.readLoop)
 	c.followHeals()
 	return c.in.Read(b)
 }
@@ -166,9 +166,9 @@ func (c *conn) queueReceived(b []byte, err error) bool {
 	return false
 }
 
-// receive reads from the network into the pipe until the end of the stream. It removes the deadline of the
+// readLoop reads from the network into the pipe until the end of the stream. It removes the deadline of the
 // connection, because the pipe applies the deadlines of readers.
-func (c *conn) receive() {
+func (c *conn) readLoop() {
 	buf := make([]byte, 32<<10)
 	for more := true; more; {
 		_ = c.Conn.SetReadDeadline(time.Time{})
@@ -180,7 +180,7 @@ func (c *conn) receive() {
 // Close implements net.Conn. After Close, the conn still sends the written bytes that a fault delays.
 func (c *conn) Close() error {
 	if !c.sending.Load() {
-		c.end(net.ErrClosed)
+		c.cancel(net.ErrClosed)
 		return nil
 	}
 	c.receiving.Store(true) // from now on, Read returns the error of the pipe

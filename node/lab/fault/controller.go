@@ -64,7 +64,7 @@ type Config struct {
 // affect other nodes block until this node has joined.
 type Controller struct {
 	cfg       Config
-	hasEnded  atomic.Bool // set at the end of Run, when this node begins to leave
+	isLeaving atomic.Bool // set at the end of Run, when this node begins to leave
 	hasLeft   atomic.Bool // set for the last exchange, after the leave
 	changed   wait.Signal // sent after each change of the records
 	strangers peer.Strangers
@@ -96,7 +96,7 @@ func New(cfg Config) *Controller {
 		cfg.IsStopped = func(int) (bool, bool) { return false, false }
 	}
 	c := &Controller{cfg: cfg}
-	c.state = state{records: make(map[uint64]record), learned: make(map[uint64]uint64), confirmed: make(map[uint64]uint64)}
+	c.state = state{records: make(map[uint64]record), learned: make(map[uint64]uint64), acked: make(map[uint64]uint64)}
 	c.released = make(map[cluster.Member]time.Time)
 	c.pauses.reported, c.pauses.active = make(map[uint64]pause), make(map[uint64]pause)
 	if c.pauses.identifier, _ = cfg.Board.(identifier); c.pauses.identifier == nil {
@@ -166,11 +166,11 @@ func (c *Controller) hasFaults() bool {
 	return len(c.active()) > 0
 }
 
-// hasNewsFor reports whether a process may lack a record of this node, even if it is only a tombstone.
-func (c *Controller) hasNewsFor(incarnation uint64) bool {
+// hasUpdatesFor reports whether a process may lack a record of this node, even if it is only a tombstone.
+func (c *Controller) hasUpdatesFor(incarnation uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.confirmed[incarnation] < c.version
+	return c.acked[incarnation] < c.version
 }
 
 // An ActiveFault is a fault, with the names of the nodes on which it is in force.

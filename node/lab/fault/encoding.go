@@ -15,7 +15,7 @@ func encodeRecord(r record) *wire.KnownFaults_Record {
 	if !r.healed.at.IsZero() {
 		w.HealedMs = r.healed.at.UnixMilli()
 	}
-	if r.isOver() {
+	if r.isTombstone() {
 		return w
 	}
 	w.Fault = encodeFault(r.Fault)

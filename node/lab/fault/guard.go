@@ -67,8 +67,8 @@ func (g *Guard) AskNeighbours(ctx context.Context, neighbours []cluster.Neighbou
 }
 
 func (g *Guard) ask(ctx context.Context, first ...cluster.Member) {
-	answers, _ := g.c.exchangeWith(ctx, first)
-	g.c.sync(ctx, func(name string) bool { return !answers[name].isSilent() })
+	results, _ := g.c.exchangeWith(ctx, first)
+	g.c.sync(ctx, func(name string) bool { return !results[name].isSilent() })
 }
 
 // check reports whether a fault cuts this node off from the process h, and whether h is known to apply such a fault.
@@ -82,10 +82,10 @@ func (g *Guard) check(h lot.Host) (isCut, isAware bool) {
 	for _, f := range c.cfg.Table.Faults() {
 		switch r, isKnown := c.records[f.ID]; {
 		case !isKnown || !f.cuts(c.cfg.Self, h.Node):
-		case c.hasEnded.Load(): // this node leaves, so the others may have ended the cut before it knows
+		case c.isLeaving.Load(): // this node leaves, so the others may have ended the cut before it knows
 			return true, false
 		case r.affects(h):
-			isCut, isAware = true, isAware || c.confirmed[h.Incarnation] >= c.learned[f.ID]
+			isCut, isAware = true, isAware || c.acked[h.Incarnation] >= c.learned[f.ID]
 		}
 	}
 	return isCut, isAware
@@ -136,7 +136,7 @@ func (s guardedCalls) Hello(ctx context.Context, r *connect.Request[wire.HelloRe
 	if r.Msg.GetIsStarting() && s.c.hasFaults() {
 		s.c.newcomers.Store(caller.Name, endpoint{incarnation: caller.Incarnation, addr: r.Msg.GetAddr()}.member(caller.Name))
 	}
-	if r.Msg.GetWantsFaults() && (s.c.hasFaults() || s.c.hasNewsFor(caller.Incarnation)) {
+	if r.Msg.GetWantsFaults() && (s.c.hasFaults() || s.c.hasUpdatesFor(caller.Incarnation)) {
 		return connect.NewResponse(&wire.HelloReply{Node: s.c.cfg.Self, HasFaults: true}), nil
 	}
 	return admit(ctx, s.Guard, s.PeerHandler.Hello, r)
@@ -206,7 +206,7 @@ func (t *guardedTransport) StreamCh() <-chan net.Conn {
 			return t.Transport.StreamCh()
 		case c := <-t.Transport.StreamCh():
 			if !t.table.isEmpty() {
-				c = &vettedConn{Conn: c, isSuspect: func() bool { return t.guard.unawareAnswers(t.ctx) }}
+				c = &vettedConn{Conn: c, isSuspect: func() bool { return t.guard.probeUnaware(t.ctx) }}
 			}
 			t.stream <- c
 		}
@@ -232,9 +232,9 @@ func (c *vettedConn) Read(b []byte) (n int, err error) {
 	return n, err
 }
 
-// unawareAnswers calls the processes that may not know of their cut from this node, and reports whether one has
+// probeUnaware calls the processes that may not know of their cut from this node, and reports whether one has
 // answered. A process that does not answer has not just dialled this node.
-func (g *Guard) unawareAnswers(ctx context.Context) bool {
+func (g *Guard) probeUnaware(ctx context.Context) bool {
 	unaware := slices.DeleteFunc(g.c.processes(), func(m cluster.Member) bool {
 		isCut, isAware := g.check(m.Host())
 		return !isCut || isAware
@@ -244,6 +244,6 @@ func (g *Guard) unawareAnswers(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, vetTimeout)
 	defer cancel()
-	answers, _ := g.c.exchangeWith(ctx, unaware)
-	return slices.ContainsFunc(answers.answering(), func(m cluster.Member) bool { return g.IsCut(m.Name) })
+	results, _ := g.c.exchangeWith(ctx, unaware)
+	return slices.ContainsFunc(results.responders(), func(m cluster.Member) bool { return g.IsCut(m.Name) })
 }

@@ -67,55 +67,55 @@ func (c *Controller) Heal(
 	event.On[news.FaultTyped](c.cfg.Bus).Emit(news.FaultTyped{Command: which.command()})
 	isSelected := func(_ Fault, l Link) bool { return which.hasLink(l) }
 	before := c.processes() // a healed fault forgets its endpoints
-	healed = c.healKnown(c.cfg.Self, isSelected)
-	answers := c.sync(ctx, everyNode)
-	if more := c.healKnown(c.cfg.Self, isSelected); len(more) > 0 { // this node has only now learned of these
+	healed = c.healRecords(c.cfg.Self, isSelected)
+	results := c.sync(ctx, everyNode)
+	if more := c.healRecords(c.cfg.Self, isSelected); len(more) > 0 { // this node has only now learned of these
 		healed = append(healed, more...)
-		maps.Copy(answers, c.sync(ctx, func(name string) bool { return !answers[name].isSilent() }))
+		maps.Copy(results, c.sync(ctx, func(name string) bool { return !results[name].isSilent() }))
 	}
 	// Nodes of old versions, and faults that a program has put into a Table, need a call of their own.
-	rest := slices.DeleteFunc(answers.answering(), func(m cluster.Member) bool {
-		return !slices.ContainsFunc(answers[m.Name].reply.GetFaults(), func(f *wire.Fault) bool {
+	rest := slices.DeleteFunc(results.responders(), func(m cluster.Member) bool {
+		return !slices.ContainsFunc(results[m.Name].reply.GetFaults(), func(f *wire.Fault) bool {
 			return slices.ContainsFunc(decodeLinks(f.GetLinks()), which.hasLink)
 		})
 	})
-	replies, _ := healCall.sendTo(ctx, c, rest, &wire.HealRequest{All: which.All, Nodes: which.Nodes, Links: encodeLinks(which.Links)})
+	replies, _ := healRPC.multicast(ctx, c, rest, &wire.HealRequest{All: which.All, Nodes: which.Nodes, Links: encodeLinks(which.Links)})
 	for _, r := range replies {
 		healed = append(healed, decodeLinks(r.GetHealed())...)
 	}
 	if len(rest) > 0 {
 		latest, _ := c.exchangeWith(ctx, rest)
-		maps.Copy(answers, latest)
+		maps.Copy(results, latest)
 	}
 	c.cfg.Reconnect() // each node has tried this already, but maybe before the other endpoint of a link was healed
 	slices.SortStableFunc(healed, Link.Compare)
 	healed = slices.Compact(healed)
-	apart = c.awaitReconnected(ctx, answers, func(l Link) bool {
+	apart = c.awaitReconnected(ctx, results, func(l Link) bool {
 		_, found := slices.BinarySearchFunc(healed, l, Link.Compare)
 		return found
 	})
-	return healed, answers.silent(Selection{Links: healed}.names()), apart, c.checkNamesakes(ctx, before, answers)
+	return healed, results.silent(Selection{Links: healed}.names()), apart, c.checkNameConflicts(ctx, before, results)
 }
 
-// checkNamesakes returns an error if one of the processes or newcomers runs, although another one has answered under its name.
-func (c *Controller) checkNamesakes(ctx context.Context, processes []cluster.Member, answers round) error {
+// checkNameConflicts returns an error if one of the processes or newcomers runs, although another one has answered under its name.
+func (c *Controller) checkNameConflicts(ctx context.Context, processes []cluster.Member, results round) error {
 	for _, m := range c.newcomers.Range {
 		processes = append(processes, m.(cluster.Member))
 	}
-	namesakes, _ := c.exchangeWith(ctx, slices.DeleteFunc(processes, func(m cluster.Member) bool {
-		return answers[m.Name].reply == nil || answers[m.Name].Addr == m.Addr
+	conflicts, _ := c.exchangeWith(ctx, slices.DeleteFunc(processes, func(m cluster.Member) bool {
+		return results[m.Name].reply == nil || results[m.Name].Addr == m.Addr
 	}))
-	if all := namesakes.answering(); len(all) > 0 {
+	if all := conflicts.responders(); len(all) > 0 {
 		return lot.Refuse(lot.Refused,
 			"healed, but the nodes at %s and %s are both called %s, so one stays outside; give it another --sname",
-			all[0].Addr, answers[all[0].Name].Addr, all[0].Name)
+			all[0].Addr, results[all[0].Name].Addr, all[0].Name)
 	}
 	return nil
 }
 
-// healKnown heals the selected links of the faults that this node knows, and returns the links that were in force. by
+// healRecords heals the selected links of the faults that this node knows, and returns the links that were in force. by
 // is the node at which a user gave the command.
-func (c *Controller) healKnown(by string, selected func(Fault, Link) bool) (healed []Link) {
+func (c *Controller) healRecords(by string, selected func(Fault, Link) bool) (healed []Link) {
 	how := healing{at: time.Now(), by: by}
 	c.update(func(r record) record {
 		rest := r.heal(how, func(l Link) bool { return selected(r.Fault, l) })
@@ -124,7 +124,7 @@ func (c *Controller) healKnown(by string, selected func(Fault, Link) bool) (heal
 				healed = append(healed, l)
 			}
 		}
-		if r.Keep && rest.isOver() && !slices.ContainsFunc(cluster.LiveHosts(c.cfg.Members()), r.affects) {
+		if r.Keep && rest.isTombstone() && !slices.ContainsFunc(cluster.LiveHosts(c.cfg.Members()), r.affects) {
 			// No endpoint can record this.
 			c.publish(r.Fault, news.FaultChanged{Transition: news.Healed, By: by})
 		}
@@ -133,11 +133,11 @@ func (c *Controller) healKnown(by string, selected func(Fault, Link) bool) (heal
 	return healed
 }
 
-// answerHeal removes one fault, or all faults of the selected links.
-func (c *Controller) answerHeal(by lot.Host, req *wire.HealRequest) *wire.HealReply {
+// handleHeal removes one fault, or all faults of the selected links.
+func (c *Controller) handleHeal(by lot.Host, req *wire.HealRequest) *wire.HealReply {
 	which := Selection{req.GetAll(), req.GetNodes(), decodeLinks(req.GetLinks())}
 	isSelected := func(f Fault, l Link) bool { return f.ID == req.GetId() || which.hasLink(l) }
-	healed := append(c.healKnown(by.Node, isSelected), c.healHere(healing{by: by.Node}, isSelected)...)
+	healed := append(c.healRecords(by.Node, isSelected), c.healTable(healing{by: by.Node}, isSelected)...)
 	c.cfg.Reconnect()
 	return &wire.HealReply{Healed: encodeLinks(healed)}
 }
@@ -145,11 +145,11 @@ func (c *Controller) answerHeal(by lot.Host, req *wire.HealRequest) *wire.HealRe
 // For each selected link from A to B, awaitReconnected waits until A sees B alive. It gives up after healTimeout, and
 // returns the links from A to B for which A still does not see B alive. It ignores the links of nodes that do not
 // answer, and links that a fault still stops in either direction. It takes the first answers from the caller.
-func (c *Controller) awaitReconnected(ctx context.Context, answers round, selected func(Link) bool) (apart []Link) {
+func (c *Controller) awaitReconnected(ctx context.Context, results round, selected func(Link) bool) (apart []Link) {
 	for deadline := time.Now().Add(healTimeout); ; {
 		stopped := make(map[Link]bool)
-		for _, a := range answers {
-			for _, w := range a.reply.GetFaults() {
+		for _, res := range results {
+			for _, w := range res.reply.GetFaults() {
 				for _, l := range w.GetLinks() {
 					if l.GetCut() || l.GetDrop() >= 1 {
 						stopped[Link{From: l.GetFrom(), To: l.GetTo()}] = true
@@ -159,11 +159,11 @@ func (c *Controller) awaitReconnected(ctx context.Context, answers round, select
 			}
 		}
 		apart = nil
-		answering := answers.answering()
-		for _, from := range answering {
-			for _, to := range answering {
+		responders := results.responders()
+		for _, from := range responders {
+			for _, to := range responders {
 				l := Link{From: from.Name, To: to.Name}
-				if from != to && selected(l) && !stopped[l] && !slices.Contains(answers[from.Name].reply.GetSees(), to.Name) {
+				if from != to && selected(l) && !stopped[l] && !slices.Contains(results[from.Name].reply.GetSees(), to.Name) {
 					apart = append(apart, l)
 				}
 			}
@@ -171,6 +171,6 @@ func (c *Controller) awaitReconnected(ctx context.Context, answers round, select
 		if len(apart) == 0 || time.Now().After(deadline) || !wait.For(ctx, 20*time.Millisecond) {
 			return apart
 		}
-		answers, _ = c.exchangeWith(ctx, answering)
+		results, _ = c.exchangeWith(ctx, responders)
 	}
 }

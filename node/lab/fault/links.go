@@ -41,14 +41,14 @@ func (c *Controller) Sides(ctx context.Context, groups [][]string) ([][]string, 
 		return m.Status == member.Left || slices.Contains(named, m.Name)
 	})
 	// Behind a cut, a failed member may run, and a live one may have ended. Only the address of a dead node refuses connections.
-	answers := c.sync(ctx, func(name string) bool {
+	results := c.sync(ctx, func(name string) bool {
 		return slices.ContainsFunc(rest, func(m cluster.Member) bool {
 			return m.Name == name && (m.Status != member.Alive || c.hasFaults())
 		})
 	})
 	var last []string
 	for _, m := range rest {
-		if !peer.IsGone(answers[m.Name].err) {
+		if !peer.IsGone(results[m.Name].err) {
 			last = append(last, m.Name)
 		}
 	}
@@ -120,10 +120,10 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 	before := c.sync(ctx, named(names...))
 	typed := news.FaultTyped{ID: rand.Uint64(), Command: f.What}
 	f.ID, f.What, f.By, f.Since = typed.ID, peer.ClipLine(f.What), c.cfg.Self, c.cfg.Clock.now()
-	if err := c.checkRoom(f, before); err != nil {
+	if err := c.checkCanInject(f, before); err != nil {
 		return nil, err
 	}
-	missed, err := c.injectIntoOld(ctx, f, before)
+	missed, err := c.injectLegacy(ctx, f, before)
 	if err != nil {
 		return nil, err
 	}
@@ -144,17 +144,17 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 	return slices.DeleteFunc(names, func(name string) bool { return !before[name].isSilent() && !after[name].isSilent() }), nil
 }
 
-// checkRoom returns an error unless each node that has answered can apply a new fault.
-func (c *Controller) checkRoom(f Fault, answers round) error {
+// checkCanInject returns an error unless each node that has answered can apply a new fault.
+func (c *Controller) checkCanInject(f Fault, results round) error {
 	for _, name := range append([]string{c.cfg.Self}, f.names()...) {
-		a := answers[name]
-		count := len(slices.DeleteFunc(slices.Clone(a.reply.GetFaults()), func(f *wire.Fault) bool { return f.GetNode() != "" }))
+		res := results[name]
+		count := len(slices.DeleteFunc(slices.Clone(res.reply.GetFaults()), func(f *wire.Fault) bool { return f.GetNode() != "" }))
 		switch {
-		case a.refusal != nil:
-			return a.refusal
+		case res.refusal != nil:
+			return res.refusal
 		case count >= MaxFaults:
 			return lot.Refuse(lot.Refused, "%s has %d faults in force; heal some first", name, MaxFaults)
-		case f.Keep && a.isOld():
+		case f.Keep && res.isLegacy():
 			return lot.Refuse(lot.Refused, "%s runs an older version of parking, which cannot keep a fault; "+
 				"restart it with this version, or leave out %s", name, KeepOption)
 		}
@@ -167,11 +167,11 @@ func (c *Controller) checkRoom(f Fault, answers round) error {
 	return nil
 }
 
-// injectIntoOld sends a fault to the nodes of old versions, which can refuse it only now. Then none of them keeps it.
+// injectLegacy sends a fault to the nodes of old versions, which can refuse it only now. Then none of them keeps it.
 // missed has the calls that were not answered.
-func (c *Controller) injectIntoOld(ctx context.Context, f Fault, answers round) (missed map[string]error, err error) {
-	old := slices.DeleteFunc(answers.answering(), func(m cluster.Member) bool { return !answers[m.Name].isOld() })
-	replies, missed := injectCall.sendTo(ctx, c, old, &wire.InjectRequest{Fault: encodeFault(f)})
+func (c *Controller) injectLegacy(ctx context.Context, f Fault, results round) (missed map[string]error, err error) {
+	legacy := slices.DeleteFunc(results.responders(), func(m cluster.Member) bool { return !results[m.Name].isLegacy() })
+	replies, missed := injectRPC.multicast(ctx, c, legacy, &wire.InjectRequest{Fault: encodeFault(f)})
 	for l, e := range f.Links {
 		if reply := replies[l.To]; e.DropPushes && reply != nil && !reply.GetDropsPushes() {
 			err = lot.Refuse(lot.Refused,
@@ -184,20 +184,20 @@ func (c *Controller) injectIntoOld(ctx context.Context, f Fault, answers round) 
 		}
 	}
 	if err != nil {
-		healCall.sendTo(ctx, c, old, &wire.HealRequest{Id: f.ID})
+		healRPC.multicast(ctx, c, legacy, &wire.HealRequest{Id: f.ID})
 	}
 	return missed, err
 }
 
-// answerInject adds a fault that a node of an old version has injected. That node names no processes, so this one takes
+// handleInject adds a fault that a node of an old version has injected. That node names no processes, so this one takes
 // them from its view, and it dates the fault itself, because the other clock may be wrong.
-func (c *Controller) answerInject(_ lot.Host, req *wire.InjectRequest) *wire.InjectReply {
+func (c *Controller) handleInject(_ lot.Host, req *wire.InjectRequest) *wire.InjectReply {
 	f, err := decodeFault(req.GetFault())
 	if err == nil && f.Node != "" {
 		err = errMalformed
 	}
 	if err = cmp.Or(err, c.CheckFaults()); err == nil {
-		err = c.checkRoom(f, round{c.cfg.Self: {reply: c.report(new(wire.KnownFaults))}})
+		err = c.checkCanInject(f, round{c.cfg.Self: {reply: c.report(new(wire.KnownFaults))}})
 	}
 	if err == nil {
 		f.Since = c.cfg.Clock.now()
@@ -205,7 +205,7 @@ func (c *Controller) answerInject(_ lot.Host, req *wire.InjectRequest) *wire.Inj
 		for _, name := range f.names() {
 			m, _ := cluster.Lookup(processes, name)
 			if r.endpoints[name] = endpointAt(m); m.Self {
-				r = r.with(name, endpointAt(m)) // this wins against the guess of another node
+				r = r.withEndpoint(name, endpointAt(m)) // this wins against the guess of another node
 			}
 		}
 		c.add(r)

@@ -35,17 +35,17 @@ func (c *Controller) Pause(ctx context.Context, name string, d time.Duration, co
 	if name == c.cfg.Self {
 		return false, c.pauseSelf(ctx, d, command)
 	}
-	a := c.sync(ctx, named(name))[name]
-	isPaused := func(f Fault) bool { return pausing(name)(f) && (!f.Stops || a.err != nil) } // a newer process may have the name
+	res := c.sync(ctx, named(name))[name]
+	isPaused := func(f Fault) bool { return pausing(name)(f) && (!f.Stops || res.err != nil) } // a newer process may have the name
 	if slices.ContainsFunc(c.knownFaults(), isPaused) {
 		return false, lot.Refuse(lot.Refused, `%s is already paused; type "resume %[1]s" to continue it`, name)
-	} else if errors.Is(a.err, errStopped) {
+	} else if errors.Is(res.err, errStopped) {
 		return false, lot.Refuse(lot.Refused, `%s's process is already stopped; type "resume %[1]s" to continue it`, name)
 	}
-	if err := c.consents(ctx, a); err != nil {
+	if err := c.consents(ctx, res); err != nil {
 		return false, err
 	}
-	if process, here := c.findProcess(a.Host()); here {
+	if process, here := c.findProcess(res.Host()); here {
 		return false, c.pauseProcess(process, d, c.cfg.Self, command)
 	}
 	sides, err := c.Sides(ctx, [][]string{{name}})
@@ -82,7 +82,7 @@ func (c *Controller) pauseSelf(ctx context.Context, d time.Duration, command str
 		if _, here := c.findProcess(m.Host()); !here || stopped[m.Name].isSilent() {
 			continue
 		}
-		_, _, err := pauseCall.send(ctx, c, m, req)
+		_, _, err := pauseRPC.send(ctx, c, m, req)
 		if err == nil {
 			return nil
 		}
@@ -100,16 +100,16 @@ func (c *Controller) Consents(ctx context.Context, name string) error {
 	return c.consents(ctx, c.sync(ctx, named(name))[name])
 }
 
-func (c *Controller) consents(ctx context.Context, a answer) error {
-	if a.isOld() {
-		_, _, a.err = pauseCall.send(ctx, c, a.Member, &wire.PauseRequest{Node: a.Name})
+func (c *Controller) consents(ctx context.Context, res exchangeResult) error {
+	if res.isLegacy() {
+		_, _, res.err = pauseRPC.send(ctx, c, res.Member, &wire.PauseRequest{Node: res.Name})
 	}
-	return cmp.Or(a.refusal, explain(a.Member, a.err))
+	return cmp.Or(res.refusal, userError(res.Member, res.err))
 }
 
-// answerPause stops the calling node, which must run on this host. If the request names this node instead of the
-// caller, answerPause stops nothing, and the answer says whether this node accepts faults.
-func (c *Controller) answerPause(by lot.Host, req *wire.PauseRequest) *wire.PauseReply {
+// handlePause stops the calling node, which must run on this host. If the request names this node instead of the
+// caller, handlePause stops nothing, and the answer says whether this node accepts faults.
+func (c *Controller) handlePause(by lot.Host, req *wire.PauseRequest) *wire.PauseReply {
 	d := time.Duration(req.GetForMs()) * time.Millisecond
 	err := cmp.Or(c.CheckFaults(), checkPause(d))
 	if name := req.GetNode(); err == nil && name != c.cfg.Self {
@@ -132,7 +132,7 @@ func (c *Controller) Resume(ctx context.Context, name string) error {
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), c.checkNames(name)); err != nil {
 		return err
 	}
-	reconnected := c.healKnown(c.cfg.Self, func(f Fault, _ Link) bool { return pausing(name)(f) })
+	reconnected := c.healRecords(c.cfg.Self, func(f Fault, _ Link) bool { return pausing(name)(f) })
 	resumed, _, silent := c.resumeEverywhere(ctx, &wire.ResumeRequest{Nodes: []string{name}})
 	if len(reconnected) > 0 || slices.Contains(resumed, name) {
 		return c.Back(ctx, name)
@@ -160,7 +160,7 @@ func (c *Controller) Mend(ctx context.Context, which Selection) (resumed, clocks
 		if slices.Contains(silent, r.Node) { // it sets its clock when it learns of this
 			clocks = append(clocks, r.Node)
 		}
-		return r.over(healing{at: time.Now(), by: c.cfg.Self})
+		return r.tombstone(healing{at: time.Now(), by: c.cfg.Self})
 	})
 	return resumed, sortNames(clocks), nil
 }
@@ -169,7 +169,7 @@ func (c *Controller) Mend(ctx context.Context, which Selection) (resumed, clocks
 // the nodes that were paused, the nodes whose clocks were wrong, and the nodes that did not answer.
 func (c *Controller) resumeEverywhere(ctx context.Context, req *wire.ResumeRequest) (resumed, clocks, silent []string) {
 	call := func(to []cluster.Member, req *wire.ResumeRequest) (failed map[string]error) {
-		replies, failed := resumeCall.sendTo(ctx, c, to, req)
+		replies, failed := resumeRPC.multicast(ctx, c, to, req)
 		for _, r := range replies {
 			resumed, clocks = append(resumed, r.GetResumed()...), append(clocks, r.GetClocks()...)
 		}
@@ -178,7 +178,7 @@ func (c *Controller) resumeEverywhere(ctx context.Context, req *wire.ResumeReque
 	stopped, processes := c.stoppedNeighbours(), c.processes()
 	awake := slices.DeleteFunc(slices.Clone(processes), func(m cluster.Member) bool { return stopped[m.Name].isSilent() })
 	failed := call(awake, req)
-	answering := slices.DeleteFunc(awake, func(m cluster.Member) bool { return failed[m.Name] != nil })
+	responders := slices.DeleteFunc(awake, func(m cluster.Member) bool { return failed[m.Name] != nil })
 	for _, m := range processes {
 		if err := cmp.Or(stopped[m.Name].err, failed[m.Name]); err == nil || peer.IsGone(err) {
 			continue
@@ -188,7 +188,7 @@ func (c *Controller) resumeEverywhere(ctx context.Context, req *wire.ResumeReque
 			continue
 		}
 		if !slices.Contains(resumed, m.Name) { // a user or a node of an old version has stopped it
-			call(answering, &wire.ResumeRequest{Certainly: m.Name})
+			call(responders, &wire.ResumeRequest{Certainly: m.Name})
 		}
 		if slices.Contains(resumed, m.Name) {
 			call([]cluster.Member{m}, req)
@@ -203,16 +203,16 @@ func sortNames(names []string) []string {
 	return slices.Compact(slices.DeleteFunc(names, func(name string) bool { return !lot.ValidName(name) }))
 }
 
-// answerResume ends the selected pauses that this node reports. If the request has a name in Certainly, answerResume
+// handleResume ends the selected pauses that this node reports. If the request has a name in Certainly, handleResume
 // also resumes the node with this name on this host, whoever has stopped it. If the request has Clock and selects this
-// node, answerResume sets the clock of this node right.
-func (c *Controller) answerResume(by lot.Host, req *wire.ResumeRequest) *wire.ResumeReply {
+// node, handleResume sets the clock of this node right.
+func (c *Controller) handleResume(by lot.Host, req *wire.ResumeRequest) *wire.ResumeReply {
 	reply := &wire.ResumeReply{}
 	if c.CheckFaults() != nil {
 		return reply
 	}
 	which := Selection{All: req.GetAll(), Nodes: req.GetNodes()}
-	_, reply.Resumed = c.resumePauses(by.Node, func(p pause) bool { return which.hasNode(p.Process.Name) })
+	_, reply.Resumed = c.reconcilePauses(by.Node, func(p pause) bool { return which.hasNode(p.Process.Name) })
 	if m, err := cluster.Lookup(c.processes(), req.GetCertainly()); err == nil {
 		if process, here := c.findProcess(m.Host()); here && c.mayBeStopped(process) && c.cfg.Signal(process.PID, false) == nil {
 			reply.Resumed = append(reply.Resumed, m.Name)

@@ -95,7 +95,7 @@ func (c *Controller) mayBeStopped(n cluster.Neighbour) bool {
 
 // stoppedNeighbours returns an answer with errStopped for each stopped process of the cluster on this computer.
 func (c *Controller) stoppedNeighbours() round {
-	answers := make(round)
+	results := make(round)
 	neighbours := c.localProcesses()
 	c.pauses.mu.Lock()
 	for _, p := range c.pauses.active {
@@ -105,10 +105,10 @@ func (c *Controller) stoppedNeighbours() round {
 	neighbours = slices.DeleteFunc(neighbours, func(n cluster.Neighbour) bool { return !c.isStopped(n) })
 	for _, m := range c.processes() {
 		if slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Incarnation == m.Incarnation }) {
-			answers[m.Name] = answer{Member: m, err: errStopped}
+			results[m.Name] = exchangeResult{Member: m, err: errStopped}
 		}
 	}
-	return answers
+	return results
 }
 
 // pauseProcess stops a process for the time d. If d is 0, the process stays stopped until a user resumes it. by is the
@@ -134,15 +134,15 @@ func (c *Controller) pauseProcess(process cluster.Neighbour, d time.Duration, by
 
 // checkPauses returns the pauses of this computer that are in force, and ends all others.
 func (c *Controller) checkPauses() []pause {
-	active, _ := c.resumePauses("", func(pause) bool { return false })
+	active, _ := c.reconcilePauses("", func(pause) bool { return false })
 	return active
 }
 
-// resumePauses compares the pauses of this computer with the states of their processes. It resumes those that are
+// reconcilePauses compares the pauses of this computer with the states of their processes. It resumes those that are
 // overdue, and the selected ones among those that this node reports. by is the node at which a user gave the command.
-// resumePauses never signals a process that has ended, because another process may have the same process ID now. The
+// reconcilePauses never signals a process that has ended, because another process may have the same process ID now. The
 // start time tells them apart; the list of neighbours decides only where no start time is known.
-func (c *Controller) resumePauses(by string, selected func(pause) bool) (active []pause, resumed []string) {
+func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (active []pause, resumed []string) {
 	c.pauses.mu.Lock()
 	defer c.pauses.mu.Unlock()
 	all, notes := c.knownPauses()
@@ -305,5 +305,5 @@ func (c *Controller) releasePauses() {
 	}
 	neighbours, _ := c.neighbours()
 	isLast := !slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return !c.isStopped(n) })
-	c.resumePauses(c.cfg.Self, func(p pause) bool { return isLast || p.Pauser == c.cfg.Bus.Self.Incarnation })
+	c.reconcilePauses(c.cfg.Self, func(p pause) bool { return isLast || p.Pauser == c.cfg.Bus.Self.Incarnation })
 }

@@ -19,11 +19,11 @@ const (
 	// retryInterval is the pause between two calls to a process that lags. After a change, a node waits one to three
 	// intervals before its first call, because the node that has made the change usually tells all others.
 	retryInterval = 250 * time.Millisecond
-	// auditInterval is the time between two calls to a process that does not lag. They reveal what this node has missed
+	// antiEntropyInterval is the time between two calls to a process that does not lag. They reveal what this node has missed
 	// while the others had forgotten it.
-	auditInterval = 30 * time.Second
-	// recallInterval is the time between two searches for a restart that a cut hides. The new process may know no node.
-	recallInterval = time.Second
+	antiEntropyInterval = 30 * time.Second
+	// probeInterval is the time between two searches for a restart that a cut hides. The new process may know no node.
+	probeInterval = time.Second
 )
 
 // Run keeps this node's faults in step with the cluster's, and with the processes of its computer. When ctx ends, Run
@@ -41,17 +41,17 @@ func (c *Controller) Run(ctx context.Context) {
 		}
 	}
 	loops.Wait()
-	c.hasEnded.Store(true)
+	c.isLeaving.Store(true)
 	c.releasePauses()
 }
 
 // reconcile compares the records with the members, and calls the processes that may know less or more than this node.
 // It returns when no fault is left, and all processes know that.
 func (c *Controller) reconcile(ctx context.Context) {
-	audited, recalled := time.Now(), time.Now()
+	lastAntiEntropy, lastProbe := time.Now(), time.Now()
 	for ctx.Err() == nil {
 		membersChanged := c.cfg.Bus.SiteChanged.Next()
-		c.noticeLeaves()
+		c.recordLeaves()
 		processes := c.processes()
 		c.mu.Lock()
 		active, isQuiet := c.active(), time.Since(c.changedAt) > retryInterval+rand.N(2*retryInterval)
@@ -67,11 +67,11 @@ func (c *Controller) reconcile(ctx context.Context) {
 		if isQuiet {
 			due = append(due, lagging...)
 		}
-		if time.Since(audited) > auditInterval {
-			audited, due = time.Now(), append(due, oneOf(processes)...)
+		if time.Since(lastAntiEntropy) > antiEntropyInterval {
+			lastAntiEntropy, due = time.Now(), append(due, randomPeer(processes)...)
 		}
-		if time.Since(recalled) >= recallInterval {
-			recalled, due = time.Now(), append(due, c.toRecall(active, processes)...)
+		if time.Since(lastProbe) >= probeInterval {
+			lastProbe, due = time.Now(), append(due, c.probeTargets(active, processes)...)
 		}
 		due = slices.DeleteFunc(due, func(m cluster.Member) bool { return c.strangers.IsPaused(m.Addr) })
 		if len(due) > 0 { // call all processes of a name, to see which of them has it
@@ -97,9 +97,9 @@ func restartedEndpoints(active []record, processes []cluster.Member) []cluster.M
 	})
 }
 
-// toRecall returns the endpoints at whose addresses a new process may run: all that have died or left, and a random one of
+// probeTargets returns the endpoints at whose addresses a new process may run: all that have died or left, and a random one of
 // those that are out of reach on other computers. Each of the latter costs a TLS handshake.
-func (c *Controller) toRecall(active []record, processes []cluster.Member) (due []cluster.Member) {
+func (c *Controller) probeTargets(active []record, processes []cluster.Member) (due []cluster.Member) {
 	var unseen []cluster.Member
 	neighbours, _ := c.neighbours()
 	for _, m := range processes {
@@ -111,11 +111,11 @@ func (c *Controller) toRecall(active []record, processes []cluster.Member) (due 
 			unseen = append(unseen, m)
 		}
 	}
-	return append(due, oneOf(unseen)...)
+	return append(due, randomPeer(unseen)...)
 }
 
-// oneOf returns a random one of the processes, but not this one.
-func oneOf(processes []cluster.Member) []cluster.Member {
+// randomPeer returns a random one of the processes, but not this one.
+func randomPeer(processes []cluster.Member) []cluster.Member {
 	others := slices.DeleteFunc(slices.Clone(processes), func(m cluster.Member) bool { return m.Self })
 	if len(others) == 0 {
 		return nil
@@ -123,30 +123,30 @@ func oneOf(processes []cluster.Member) []cluster.Member {
 	return []cluster.Member{others[rand.N(len(others))]}
 }
 
-// noticeLeaves notes in the records which of their processes have left the cluster. Late gossip about the leave of a
+// recordLeaves notes in the records which of their processes have left the cluster. Late gossip about the leave of a
 // former process can make Serf list a new one as left for a moment. So a process corrects what the records say of it.
-func (c *Controller) noticeLeaves() {
+func (c *Controller) recordLeaves() {
 	for _, m := range c.cfg.Members() {
 		if m.Self {
 			c.update(func(r record) record {
 				if e := r.endpoints[m.Name]; e.incarnation != m.Incarnation || e.life == running || c.hasLeft.Load() {
 					return r
 				}
-				return r.with(m.Name, endpointAt(m))
+				return r.withEndpoint(m.Name, endpointAt(m))
 			})
 		} else if m.Status == member.Left {
-			c.noteExit(m.Host(), left)
+			c.recordExit(m.Host(), left)
 		}
 	}
 }
 
-// noteExit notes in the records that a process has died or left.
-func (c *Controller) noteExit(h lot.Host, how wire.KnownFaults_End_Life) {
+// recordExit notes in the records that a process has died or left.
+func (c *Controller) recordExit(h lot.Host, how wire.KnownFaults_End_Life) {
 	c.update(func(r record) record {
 		if r.endpoints[h.Node].incarnation != h.Incarnation {
 			return r
 		}
-		return r.ended(h.Node, how, time.Now())
+		return r.afterExit(h.Node, how, time.Now())
 	})
 }
 
@@ -157,12 +157,12 @@ func (c *Controller) announceLeave(e event.End) {
 		return
 	}
 	c.hasLeft.Store(true)
-	c.noteExit(c.cfg.Bus.Self, left)
+	c.recordExit(c.cfg.Bus.Self, left)
 	processes := c.processes()
 	c.mu.Lock()
-	isNews := slices.ContainsFunc(processes, c.lags)
+	anyLags := slices.ContainsFunc(processes, c.lags)
 	c.mu.Unlock()
-	if isNews {
+	if anyLags {
 		c.sync(context.Background(), everyNode)
 	}
 }

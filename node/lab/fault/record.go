@@ -59,11 +59,11 @@ func (e endpoint) compare(o endpoint) int {
 		cmp.Compare(e.addr, o.addr), cmp.Compare(missed[e.isMissed], missed[o.isMissed]))
 }
 
-func (r record) isOver() bool { return len(r.endpoints) == 0 }
+func (r record) isTombstone() bool { return len(r.endpoints) == 0 }
 
 // isPartition reports whether the fault has divided all nodes of its time into sides, and still does.
 func (r record) isPartition() bool {
-	return !r.isOver() && !r.Healed && (strings.HasPrefix(r.What, "partition ") || strings.HasPrefix(r.What, "isolate "))
+	return !r.isTombstone() && !r.Healed && (strings.HasPrefix(r.What, "partition ") || strings.HasPrefix(r.What, "isolate "))
 }
 
 // affects reports whether the process h must apply the fault.
@@ -84,8 +84,8 @@ func (r record) equal(o record) bool {
 
 // merge returns what two records of the same fault say together.
 func (r record) merge(o record) record {
-	if o.isOver() {
-		return r.over(o.healed)
+	if o.isTombstone() {
+		return r.tombstone(o.healed)
 	}
 	r = r.heal(o.healed, func(l Link) bool { return o.Links[l] == Effect{} })
 	for name, e := range o.endpoints {
@@ -97,9 +97,9 @@ func (r record) merge(o record) record {
 	return r
 }
 
-// over returns the tombstone of the fault.
-func (r record) over(h healing) record {
-	if r.isOver() {
+// tombstone returns the tombstone of the fault.
+func (r record) tombstone(h healing) record {
+	if r.isTombstone() {
 		return r
 	}
 	return record{Fault: Fault{ID: r.ID}, healed: h}
@@ -113,7 +113,7 @@ func (r record) heal(h healing, selected func(Link) bool) record {
 	case len(r.Links):
 		return r
 	case 0:
-		return r.over(h)
+		return r.tombstone(h)
 	}
 	r.Links, r.Healed, r.healed, r.endpoints = rest, true, h, maps.Clone(r.endpoints)
 	names := r.names()
@@ -121,34 +121,34 @@ func (r record) heal(h healing, selected func(Link) bool) record {
 	return r
 }
 
-// without returns the record without the links of a node, or its tombstone if it is about that node's clock.
-func (r record) without(name string, h healing) record {
+// withoutNode returns the record without the links of a node, or its tombstone if it is about that node's clock.
+func (r record) withoutNode(name string, h healing) record {
 	if r.Node == name {
-		return r.over(h)
+		return r.tombstone(h)
 	}
 	return r.heal(h, func(l Link) bool { return l.touches(name) })
 }
 
-// with returns the record with a new description of one endpoint.
-func (r record) with(name string, e endpoint) record {
+// withEndpoint returns the record with a new description of one endpoint.
+func (r record) withEndpoint(name string, e endpoint) record {
 	e.revision = r.endpoints[name].revision + 1
 	r.endpoints = maps.Clone(r.endpoints)
 	r.endpoints[name] = e
 	return r
 }
 
-// ended returns the record after the process at one endpoint has died or left. A pause and a wrong clock end with their
+// afterExit returns the record after the process at one endpoint has died or left. A pause and a wrong clock end with their
 // process. Faults of links outlast a death, and end with the restart: see [Controller.checkEndpoints].
-func (r record) ended(name string, how wire.KnownFaults_End_Life, at time.Time) record {
+func (r record) afterExit(name string, how wire.KnownFaults_End_Life, at time.Time) record {
 	e, isEndpoint := r.endpoints[name]
 	switch {
 	case !isEndpoint || e.life >= how:
 		return r
 	case how == left && !r.Keep:
-		return r.without(name, healing{at: at, reason: name + " left"})
+		return r.withoutNode(name, healing{at: at, reason: name + " left"})
 	case r.Node == name || pausing(name)(r.Fault):
-		return r.over(healing{at: at, reason: name + " ended"})
+		return r.tombstone(healing{at: at, reason: name + " ended"})
 	}
 	e.life = how
-	return r.with(name, e)
+	return r.withEndpoint(name, e)
 }

@@ -42,7 +42,7 @@ func TestRecordsConverge(t *testing.T) {
 				*r = r.merge(send(copies[random.IntN(3)]))
 			default:
 				if isEndpoint {
-					*r = r.with(a, endpoint{incarnation: random.Uint64N(3), addr: "10.0.0.1:1", isMissed: random.IntN(2) == 0})
+					*r = r.withEndpoint(a, endpoint{incarnation: random.Uint64N(3), addr: "10.0.0.1:1", isMissed: random.IntN(2) == 0})
 				}
 			}
 		}

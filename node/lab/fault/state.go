@@ -17,7 +17,7 @@ import (
 
 const (
 	maxRecords     = 4 * MaxFaults // limits the faults of a cluster; a node keeps twice as many records, with tombstones
-	maxConfirmed   = 1 << 12       // limits the processes of which a node remembers what they know
+	maxAcked       = 1 << 12       // limits the processes of which a node remembers what they know
 	releaseTimeout = time.Minute   // how long a node tries to tell a process of a heal, if the view does not list it
 )
 
@@ -27,7 +27,7 @@ type state struct {
 	version   uint64            // counts the changes of records; it means nothing to other nodes
 	changedAt time.Time         // when version was last raised
 	learned   map[uint64]uint64 // for each ID in records, the version that added it
-	confirmed map[uint64]uint64 // by incarnation, the highest version of which that process is known to have everything
+	acked     map[uint64]uint64 // by incarnation, the highest version of which that process is known to have everything
 	// released has the running endpoints of the faults that users have healed, with the time. A tombstone has no endpoints, and the
 	// view may still list the former process of a node that has restarted behind a cut.
 	released map[cluster.Member]time.Time
@@ -41,16 +41,16 @@ func (s *state) all() []record {
 }
 
 // active returns the records of the faults that are not over, in the same order.
-func (s *state) active() []record { return slices.DeleteFunc(s.all(), record.isOver) }
+func (s *state) active() []record { return slices.DeleteFunc(s.all(), record.isTombstone) }
 
 // put stores a record, and reports whether it is news. If there are too many tombstones, it drops the oldest.
-func (s *state) put(r record) (isNews bool) {
+func (s *state) put(r record) (changed bool) {
 	old, isKnown := s.records[r.ID]
 	if isKnown && old.equal(r) {
 		return false
 	}
 	if !isKnown && len(s.records) >= 2*maxRecords {
-		tombstones := slices.DeleteFunc(append(s.all(), r), func(r record) bool { return !r.isOver() })
+		tombstones := slices.DeleteFunc(append(s.all(), r), func(r record) bool { return !r.isTombstone() })
 		if len(tombstones) == 0 {
 			return false
 		}
@@ -73,28 +73,28 @@ func (s *state) put(r record) (isNews bool) {
 	return true
 }
 
-// confirm notes that some processes have everything up to a version.
-func (s *state) confirm(version uint64, incarnations ...uint64) {
-	if len(s.confirmed) > maxConfirmed {
-		clear(s.confirmed) // the next exchanges confirm the running processes again
+// ack notes that some processes have everything up to a version.
+func (s *state) ack(version uint64, incarnations ...uint64) {
+	if len(s.acked) > maxAcked {
+		clear(s.acked) // the next exchanges confirm the running processes again
 	}
-	for _, i := range incarnations[:min(len(incarnations), maxConfirmed)] {
-		s.confirmed[i] = max(s.confirmed[i], version)
+	for _, i := range incarnations[:min(len(incarnations), maxAcked)] {
+		s.acked[i] = max(s.acked[i], version)
 	}
 }
 
 // lags reports whether a process may lack something that this node knows.
-func (s *state) lags(m cluster.Member) bool { return !m.Self && s.confirmed[m.Incarnation] < s.version }
+func (s *state) lags(m cluster.Member) bool { return !m.Self && s.acked[m.Incarnation] < s.version }
 
-// known returns the state as a message, and its version.
-func (c *Controller) known() (*wire.KnownFaults, uint64) {
+// snapshot returns the state as a message, and its version.
+func (c *Controller) snapshot() (*wire.KnownFaults, uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	w := new(wire.KnownFaults)
 	for _, r := range c.all() {
 		w.Records = append(w.Records, encodeRecord(r))
 	}
-	for incarnation, version := range c.confirmed {
+	for incarnation, version := range c.acked {
 		if version == c.version && version > 0 {
 			w.Holders = append(w.Holders, incarnation)
 		}
@@ -122,7 +122,7 @@ func (c *Controller) merge(from uint64, w *wire.KnownFaults) {
 		}
 	}
 	if !slices.ContainsFunc(c.all(), func(r record) bool { return !shared[r.ID] }) {
-		c.confirm(c.version, append([]uint64{from}, w.GetHolders()...)...)
+		c.ack(c.version, append([]uint64{from}, w.GetHolders()...)...)
 	}
 }
 
@@ -153,7 +153,7 @@ func (c *Controller) store(r record) {
 	}
 	defer c.changed.Send()
 	switch {
-	case r.isOver() && c.clockFault != nil && c.clockFault.ID == r.ID:
+	case r.isTombstone() && c.clockFault != nil && c.clockFault.ID == r.ID:
 		c.setClock(nil, 0, r.healed.by)
 	case r.Node == "" && c.applies(r) && !c.applies(old):
 		c.cfg.Table.add(r.Fault, math.MaxInt) // the node that has injected the fault has checked the limit
@@ -164,7 +164,7 @@ func (c *Controller) store(r record) {
 	case !isKnown && r.isPartition() && r.endpoints[c.cfg.Self] == endpoint{}:
 		c.cfg.Bus.Notice("%s belongs to no side of %q, so it reaches all sides, and can carry changes between them; "+
 			"type the command again to include it", c.cfg.Self, r.Describe())
-	case c.hasEnded.Load() && r.healed.reason == c.cfg.Self+" left":
+	case c.isLeaving.Load() && r.healed.reason == c.cfg.Self+" left":
 		// A node that leaves keeps its cuts to the end. Otherwise chance would decide whether its changes cross them.
 	case len(r.Links) < len(old.Links):
 		// The other side of a cut may still be gossiping that the nodes on this side are dead. Serf would believe that
@@ -172,13 +172,13 @@ func (c *Controller) store(r record) {
 		for _, h := range cluster.LiveHosts(c.cfg.Members()) {
 			c.cfg.KeepAlive(h)
 		}
-		c.healHere(r.healed, func(f Fault, l Link) bool { return f.ID == r.ID && r.Links[l] == Effect{} })
+		c.healTable(r.healed, func(f Fault, l Link) bool { return f.ID == r.ID && r.Links[l] == Effect{} })
 		c.cfg.Reconnect()
 	}
 	if !isKnown && !r.until.IsZero() {
 		time.AfterFunc(time.Until(r.until), func() {
-			if !c.hasEnded.Load() {
-				c.add(r.over(healing{at: r.until, by: r.By}))
+			if !c.isLeaving.Load() {
+				c.add(r.tombstone(healing{at: r.until, by: r.By}))
 			}
 		})
 	}
@@ -191,8 +191,8 @@ func (c *Controller) store(r record) {
 // applies reports whether this process must apply a fault.
 func (c *Controller) applies(r record) bool { return !c.cfg.Disabled && r.affects(c.cfg.Bus.Self) }
 
-// healHere removes the selected links from the table of this node, and returns them.
-func (c *Controller) healHere(how healing, selected func(Fault, Link) bool) []Link {
+// healTable removes the selected links from the table of this node, and returns them.
+func (c *Controller) healTable(how healing, selected func(Fault, Link) bool) []Link {
 	links, healings := c.cfg.Table.Remove(selected)
 	for _, h := range healings {
 		e := news.FaultChanged{Transition: news.Healed, By: how.by, Reason: how.reason, Cut: h.Rest.Cut()}

@@ -16,11 +16,11 @@ import (
 
 const (
 	// TCP waits at least this long before it sends lost bytes again (retransmitTimeout), and before it tries again to
-	// connect (redialTimeout). Each further wait is twice as long (RFC 6298).
+	// connect (synTimeout). Each further wait is twice as long (RFC 6298).
 	retransmitTimeout = 200 * time.Millisecond
-	redialTimeout     = time.Second
-	// maxLatePackets limits the late packets in memory. Further packets get lost, as in a full buffer.
-	maxLatePackets = 1 << 14
+	synTimeout        = time.Second
+	// maxDelayedPackets limits the late packets in memory. Further packets get lost, as in a full buffer.
+	maxDelayedPackets = 1 << 14
 )
 
 // A Transport applies the faults of a Table to the packets that a node sends and the streams that it dials. So the
@@ -39,10 +39,10 @@ type Transport struct {
 	ctx    context.Context // ends with Shutdown, which also breaks all streams
 	stop   context.CancelCauseFunc
 
-	mu          sync.Mutex
-	rand        *rand.Rand
-	latePackets int // the number of late packets in memory
-	running     sync.WaitGroup
+	mu             sync.Mutex
+	rand           *rand.Rand
+	delayedPackets int // the number of late packets in memory
+	running        sync.WaitGroup
 }
 
 // A Witness is a wrapped transport that wants to know which packets the faults drop.
@@ -119,7 +119,7 @@ func (t *Transport) WriteToAddress(b []byte, a member.Address) (time.Time, error
 	}
 	for range copies {
 		if d := t.delay(e); d > 0 {
-			t.sendLate(slices.Clone(b), a, d)
+			t.sendDelayed(slices.Clone(b), a, d)
 		} else if _, err := t.Transport.WriteToAddress(b, a); err != nil {
 			return now, err
 		}
@@ -127,14 +127,14 @@ func (t *Transport) WriteToAddress(b []byte, a member.Address) (time.Time, error
 	return now, nil
 }
 
-// sendLate sends a packet after the delay d.
-func (t *Transport) sendLate(b []byte, a member.Address, d time.Duration) {
+// sendDelayed sends a packet after the delay d.
+func (t *Transport) sendDelayed(b []byte, a member.Address, d time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.latePackets == maxLatePackets || t.ctx.Err() != nil {
+	if t.delayedPackets == maxDelayedPackets || t.ctx.Err() != nil {
 		return
 	}
-	t.latePackets++
+	t.delayedPackets++
 	sent := time.Now()
 	t.running.Go(func() {
 		if t.hold(t.ctx, a, d, func(out, _ Effect) time.Duration { return t.delay(out) }) {
@@ -145,7 +145,7 @@ func (t *Transport) sendLate(b []byte, a member.Address, d time.Duration) {
 		}
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.latePackets--
+		t.delayedPackets--
 	})
 }
 
@@ -219,7 +219,7 @@ func (t *Transport) DialAddressTimeout(a member.Address, timeout time.Duration) 
 	}
 	out, in, _ := t.effects(a)
 	roundTrip := func(out, in Effect) time.Duration {
-		return t.streamDelay(out, redialTimeout) + t.streamDelay(in, redialTimeout)
+		return t.streamDelay(out, synTimeout) + t.streamDelay(in, synTimeout)
 	}
 	if !t.hold(ctx, a, roundTrip(out, in), roundTrip) {
 		return nil, errDialTimeout

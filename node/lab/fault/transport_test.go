@@ -140,7 +140,7 @@ func (c *packetCounter) WriteToAddress([]byte, member.Address) (time.Time, error
 
 func (c *packetCounter) Shutdown() error { return nil }
 
-// At most maxLatePackets packets of a node are late at the same time, and any further ones get lost. This happens only
+// At most maxDelayedPackets packets of a node are late at the same time, and any further ones get lost. This happens only
 // while the memory is full, so a delayed link never stops for good.
 func TestManyLatePackets(t *testing.T) {
 	const maxLate = 1 << 14

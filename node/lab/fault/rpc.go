@@ -26,35 +26,35 @@ const (
 	maxMessage  = 4 << 20               // the size of the largest request, in bytes
 )
 
-// A remoteCall is a request that one Controller sends to the Controllers of several nodes.
-type remoteCall[Request, Reply any] struct {
+// An rpc is a request that one Controller sends to the Controllers of several nodes.
+type rpc[Request, Reply any] struct {
 	path string
 	call func(*peer.Link, context.Context, *connect.Request[Request]) (*connect.Response[Reply], error)
-	// answer carries out the request on the node of c. by is the process that has sent the request.
-	answer func(c *Controller, by lot.Host, r *Request) *Reply
+	// handle carries out the request on the node of c. by is the process that has sent the request.
+	handle func(c *Controller, by lot.Host, r *Request) *Reply
 }
 
 var (
-	injectCall = remoteCall[wire.InjectRequest, wire.InjectReply]{
-		wireconnect.PeerInjectProcedure, (*peer.Link).Inject, (*Controller).answerInject,
+	injectRPC = rpc[wire.InjectRequest, wire.InjectReply]{
+		wireconnect.PeerInjectProcedure, (*peer.Link).Inject, (*Controller).handleInject,
 	}
-	healCall = remoteCall[wire.HealRequest, wire.HealReply]{
-		wireconnect.PeerHealProcedure, (*peer.Link).Heal, (*Controller).answerHeal,
+	healRPC = rpc[wire.HealRequest, wire.HealReply]{
+		wireconnect.PeerHealProcedure, (*peer.Link).Heal, (*Controller).handleHeal,
 	}
-	faultsCall = remoteCall[wire.FaultsRequest, wire.FaultsReply]{
-		wireconnect.PeerFaultsProcedure, (*peer.Link).Faults, (*Controller).answerFaults,
+	faultsRPC = rpc[wire.FaultsRequest, wire.FaultsReply]{
+		wireconnect.PeerFaultsProcedure, (*peer.Link).Faults, (*Controller).handleFaults,
 	}
-	pauseCall = remoteCall[wire.PauseRequest, wire.PauseReply]{
-		wireconnect.PeerPauseProcedure, (*peer.Link).Pause, (*Controller).answerPause,
+	pauseRPC = rpc[wire.PauseRequest, wire.PauseReply]{
+		wireconnect.PeerPauseProcedure, (*peer.Link).Pause, (*Controller).handlePause,
 	}
-	resumeCall = remoteCall[wire.ResumeRequest, wire.ResumeReply]{
-		wireconnect.PeerResumeProcedure, (*peer.Link).Resume, (*Controller).answerResume,
+	resumeRPC = rpc[wire.ResumeRequest, wire.ResumeReply]{
+		wireconnect.PeerResumeProcedure, (*peer.Link).Resume, (*Controller).handleResume,
 	}
-	clockCall = remoteCall[wire.ClockRequest, wire.ClockReply]{
-		wireconnect.PeerClockProcedure, (*peer.Link).Clock, (*Controller).answerClock,
+	clockRPC = rpc[wire.ClockRequest, wire.ClockReply]{
+		wireconnect.PeerClockProcedure, (*peer.Link).Clock, (*Controller).handleClock,
 	}
-	killCall = remoteCall[wire.KillRequest, wire.KillReply]{
-		wireconnect.PeerKillProcedure, (*peer.Link).Kill, (*Controller).answerKill,
+	killRPC = rpc[wire.KillRequest, wire.KillReply]{
+		wireconnect.PeerKillProcedure, (*peer.Link).Kill, (*Controller).handleKill,
 	}
 )
 
@@ -62,26 +62,26 @@ var (
 // server of this node must include the handlers.
 func (c *Controller) Handlers() map[string]http.Handler {
 	return map[string]http.Handler{
-		injectCall.path: injectCall.handler(c), healCall.path: healCall.handler(c), faultsCall.path: faultsCall.handler(c),
-		pauseCall.path: pauseCall.handler(c), resumeCall.path: resumeCall.handler(c), clockCall.path: clockCall.handler(c),
-		killCall.path: killCall.handler(c),
+		injectRPC.path: injectRPC.handler(c), healRPC.path: healRPC.handler(c), faultsRPC.path: faultsRPC.handler(c),
+		pauseRPC.path: pauseRPC.handler(c), resumeRPC.path: resumeRPC.handler(c), clockRPC.path: clockRPC.handler(c),
+		killRPC.path: killRPC.handler(c),
 	}
 }
 
-func (r remoteCall[Request, Reply]) handler(c *Controller) http.Handler {
+func (r rpc[Request, Reply]) handler(c *Controller) http.Handler {
 	return connect.NewUnaryHandler(r.path, func(ctx context.Context, req *connect.Request[Request]) (*connect.Response[Reply], error) {
 		by := peer.Caller(ctx)
-		return connect.NewResponse(r.answer(c, lot.Host{Node: by.Name, Incarnation: by.Incarnation}, req.Msg)), nil
+		return connect.NewResponse(r.handle(c, lot.Host{Node: by.Name, Incarnation: by.Incarnation}, req.Msg)), nil
 	}, connect.WithReadMaxBytes(maxMessage))
 }
 
 // send sends a request to a member, which may be this node. Injected faults do not affect the request. A refusal counts
 // as an error. send also returns the member with the incarnation that has answered.
-func (r remoteCall[Request, Reply]) send(
+func (r rpc[Request, Reply]) send(
 	ctx context.Context, c *Controller, to cluster.Member, req *Request,
 ) (reply *Reply, _ cluster.Member, err error) {
 	if to.Self {
-		reply = r.answer(c, c.cfg.Bus.Self, req)
+		reply = r.handle(c, c.cfg.Bus.Self, req)
 	} else {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
@@ -99,9 +99,9 @@ func (r remoteCall[Request, Reply]) send(
 	return reply, to, err
 }
 
-// sendTo sends the same request to several members at once. The keys of replies and failed are their names. If a name
+// multicast sends the same request to several members at once. The keys of replies and failed are their names. If a name
 // has several processes, each address gets one call, and a reply counts more than a failure.
-func (r remoteCall[Request, Reply]) sendTo(
+func (r rpc[Request, Reply]) multicast(
 	ctx context.Context, c *Controller, to []cluster.Member, req *Request,
 ) (replies map[string]*Reply, failed map[string]error) {
 	replies, failed = make(map[string]*Reply), make(map[string]error)
@@ -135,8 +135,8 @@ func isRefusal(err error) bool {
 	return ok
 }
 
-// explain turns the error of a call to a member into an error for the user. It returns nil for nil.
-func explain(m cluster.Member, err error) error {
+// userError turns the error of a call to a member into an error for the user. It returns nil for nil.
+func userError(m cluster.Member, err error) error {
 	switch {
 	case err == nil || isRefusal(err):
 		return err
