@@ -57,8 +57,10 @@ func (b *MemoryBoard) Post(name string, text []byte) error {
 	if b.notes == nil {
 		b.notes = make(map[string][]byte)
 	}
-	if b.notes[name] = text; text == nil {
+	if text == nil {
 		delete(b.notes, name)
+	} else {
+		b.notes[name] = text
 	}
 	return nil
 }
@@ -79,8 +81,9 @@ func (c *Controller) postKeeps() {
 	if isKeeping == c.isKeeping {
 		return
 	}
+	c.isKeeping = isKeeping
 	var text []byte
-	if c.isKeeping = isKeeping; isKeeping {
+	if isKeeping {
 		text = []byte(c.cfg.Self + "\n")
 	}
 	c.post(keepsNote(c.cfg.Bus.Self.Incarnation), text)

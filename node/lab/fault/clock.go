@@ -53,7 +53,8 @@ func (c *Controller) SetClock(ctx context.Context, name string, d time.Duration,
 	}
 	res := c.sync(ctx, named(name))[name]
 	if res.err == nil {
-		_, _, res.err = clockRPC.send(ctx, c, res.Member, &wire.ClockRequest{OffsetMs: d.Milliseconds(), What: peer.ValidText(command)})
+		req := &wire.ClockRequest{OffsetMs: d.Milliseconds(), What: peer.ValidText(command)}
+		_, _, res.err = clockRPC.send(ctx, c, res.Member, req)
 	}
 	if res.err == nil {
 		c.sync(ctx, everyNode) // so that all nodes list the fault even while its node is paused
@@ -73,7 +74,7 @@ func (c *Controller) handleClock(by lot.Host, req *wire.ClockRequest) *wire.Cloc
 
 // replaceClock sets the clock of this node wrong by d, or right if d is 0, and changes the records accordingly. by is
 // the node at which a user gave the command. replaceClock reports whether the clock was wrong before.
-func (c *Controller) replaceClock(d time.Duration, by, command string) (wasWrong bool) {
+func (c *Controller) replaceClock(d time.Duration, by, command string) (wasSkewed bool) {
 	self, _ := cluster.Lookup(c.cfg.Members(), c.cfg.Self)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,7 +98,8 @@ func (c *Controller) setClock(f *Fault, d time.Duration, by string) {
 	if old := c.clockFault; old != nil {
 		c.publish(*old, news.FaultChanged{Transition: news.Healed, By: by, Replaced: f != nil})
 	}
-	if c.clockFault = f; f != nil {
+	c.clockFault = f
+	if f != nil {
 		c.publish(*f, news.FaultChanged{Transition: news.Injected, By: by})
 	}
 }

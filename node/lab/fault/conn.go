@@ -110,7 +110,8 @@ func (c *conn) Write(b []byte) (int, error) {
 	}
 	c.startOnce(&c.sending, c.writeLoop)
 	c.followHeals()
-	return c.out.Write(b, time.Now().Add(c.transport.streamDelay(out, retransmitTimeout)))
+	due := time.Now().Add(c.transport.streamDelay(out, retransmitTimeout))
+	return c.out.Write(b, due)
 }
 
 // writeLoop writes the bytes from the pipe to the network when their delay has passed.
@@ -118,11 +119,14 @@ func (c *conn) writeLoop() {
 	buf := make([]byte, 32<<10)
 	for {
 		n, err := c.out.Read(buf)
-		if _, _, cut := c.transport.effects(c.to); n > 0 && (cut != nil || c.hasLostBytes.Load()) {
-			c.startOnce(&c.hasLostBytes, c.resetAfterCut)
-		} else if n > 0 {
-			c.transport.reportDelayed(buf[:n], c.out.WrittenAt())
-			_, err = c.Conn.Write(buf[:n])
+		_, _, cut := c.transport.effects(c.to)
+		if n > 0 {
+			if cut != nil || c.hasLostBytes.Load() {
+				c.startOnce(&c.hasLostBytes, c.resetAfterCut)
+			} else {
+				c.transport.reportDelayed(buf[:n], c.out.WrittenAt())
+				_, err = c.Conn.Write(buf[:n])
+			}
 		}
 		if err != nil {
 			c.cancel(err)
@@ -170,10 +174,12 @@ func (c *conn) queueReceived(b []byte, err error) bool {
 // connection, because the pipe applies the deadlines of readers.
 func (c *conn) readLoop() {
 	buf := make([]byte, 32<<10)
-	for more := true; more; {
+	for {
 		_ = c.Conn.SetReadDeadline(time.Time{})
 		n, err := c.Conn.Read(buf)
-		more = c.queueReceived(buf[:n], err)
+		if !c.queueReceived(buf[:n], err) {
+			return
+		}
 	}
 }
 

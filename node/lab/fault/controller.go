@@ -96,11 +96,17 @@ func New(cfg Config) *Controller {
 		cfg.IsStopped = func(int) (bool, bool) { return false, false }
 	}
 	c := &Controller{cfg: cfg}
-	c.state = state{records: make(map[uint64]record), learned: make(map[uint64]uint64), acked: make(map[uint64]uint64)}
-	c.released = make(map[cluster.Member]time.Time)
-	c.pauses.reported, c.pauses.active = make(map[uint64]pause), make(map[uint64]pause)
-	if c.pauses.identifier, _ = cfg.Board.(identifier); c.pauses.identifier == nil {
-		c.pauses.identifier = noIdentifier{}
+	c.state = state{
+		records:  make(map[uint64]record),
+		learned:  make(map[uint64]uint64),
+		acked:    make(map[uint64]uint64),
+		released: make(map[cluster.Member]time.Time),
+	}
+	c.pauses.reported = make(map[uint64]pause)
+	c.pauses.active = make(map[uint64]pause)
+	c.pauses.identifier = noIdentifier{}
+	if id, ok := cfg.Board.(identifier); ok {
+		c.pauses.identifier = id
 	}
 	if cfg.Guard != nil {
 		cfg.Guard.c = c
@@ -123,7 +129,9 @@ const restarted = " restarted"
 
 // publish completes the event e with a description of the fault f. Then it logs the event, and emits it on the bus.
 func (c *Controller) publish(f Fault, e news.FaultChanged) {
-	e.ID, e.What, e.Hinders = f.ID, f.What, f.Hinders()
+	e.ID = f.ID
+	e.What = f.What
+	e.Hinders = f.Hinders()
 	if f.Stops {
 		e.Pauses = f.Node
 	}
@@ -132,11 +140,11 @@ func (c *Controller) publish(f Fault, e news.FaultChanged) {
 		e.Hint = "with " + KeepOption + ", a fault outlives restarts"
 		details = append(details, "hint", e.Hint)
 	}
-	level, message := slog.LevelInfo, "fault removed"
 	if e.Transition == news.Injected {
-		level, message = slog.LevelWarn, "fault injected"
+		c.cfg.Log.Warn("fault injected", details...)
+	} else {
+		c.cfg.Log.Info("fault removed", details...)
 	}
-	c.cfg.Log.Log(context.Background(), level, message, details...)
 	event.On[news.FaultChanged](c.cfg.Bus).Emit(e)
 }
 
@@ -186,23 +194,30 @@ func (c *Controller) Faults(ctx context.Context) (all []ActiveFault, err error) 
 		return nil, err
 	}
 	byID := make(map[uint64]ActiveFault)
-	for name, a := range c.sync(ctx, everyNode) {
-		for _, w := range a.reply.GetFaults() {
-			if f, err := decodeFault(w); err == nil && (f.Node != "" || slices.Contains(f.names(), name)) {
+	for name, res := range c.sync(ctx, everyNode) {
+		for _, w := range res.reply.GetFaults() {
+			f, err := decodeFault(w)
+			if err != nil {
+				continue
+			}
+			if f.Node != "" || slices.Contains(f.names(), name) {
 				byID[f.ID] = ActiveFault{f, append(byID[f.ID].On, name)}
 			}
 		}
 	}
 	c.mu.Lock()
 	for _, r := range c.active() {
-		if listed := byID[r.ID]; r.isInForce() && len(listed.Links) <= len(r.Links) { // an old node may have missed a heal
+		listed := byID[r.ID]
+		missedHeal := len(listed.Links) > len(r.Links) // an old node may have missed a heal
+		if r.isInForce() && !missedHeal {
 			r.What = r.Describe()
 			byID[r.ID] = ActiveFault{r.Fault, append([]string{}, listed.On...)}
 		}
 	}
 	c.mu.Unlock()
 	for _, f := range byID {
-		if slices.Sort(f.On); f.Node != "" {
+		slices.Sort(f.On)
+		if f.Node != "" {
 			f.On = []string{f.Node}
 		}
 		all = append(all, f)

@@ -2,10 +2,11 @@ package fault
 
 import (
 	"net"
+	"time"
+
 	"parking/node/core/cluster"
 	"parking/node/core/peer"
 	"parking/node/member"
-	"time"
 )
 
 // Direct opens connections that ignore injected faults, so that a fault cannot block its own removal.

@@ -24,7 +24,12 @@ func encodeRecord(r record) *wire.KnownFaults_Record {
 	}
 	for name, e := range r.endpoints {
 		w.Ends = append(w.Ends, &wire.KnownFaults_End{
-			Node: name, Incarnation: e.incarnation, Addr: e.addr, Revision: e.revision, Life: e.life, Missed: e.isMissed,
+			Node:        name,
+			Incarnation: e.incarnation,
+			Addr:        e.addr,
+			Revision:    e.revision,
+			Life:        e.life,
+			Missed:      e.isMissed,
 		})
 	}
 	return w
@@ -34,12 +39,17 @@ func encodeRecord(r record) *wire.KnownFaults_Record {
 func decodeRecord(w *wire.KnownFaults_Record) (r record, err error) {
 	r.ID = w.GetId()
 	if w.GetHealedMs() != 0 {
-		r.healed = healing{time.UnixMilli(w.GetHealedMs()), peer.Clip(w.GetHealedBy()), peer.Clip(w.GetReason())}
+		r.healed = healing{
+			at:     time.UnixMilli(w.GetHealedMs()),
+			by:     peer.Clip(w.GetHealedBy()),
+			reason: peer.Clip(w.GetReason()),
+		}
 	}
 	if w.GetFault() == nil {
 		return r, nil
 	}
-	if r.Fault, err = decodeFault(w.GetFault()); err != nil {
+	r.Fault, err = decodeFault(w.GetFault())
+	if err != nil {
 		return r, err
 	}
 	r.Healed = w.GetHealedMs() != 0
@@ -49,7 +59,13 @@ func decodeRecord(w *wire.KnownFaults_Record) (r record, err error) {
 	sent := make(map[string]endpoint)
 	for _, e := range w.GetEnds() {
 		if _, err := netip.ParseAddrPort(e.GetAddr()); err == nil {
-			sent[e.GetNode()] = endpoint{e.GetIncarnation(), e.GetAddr(), e.GetRevision(), e.GetLife(), e.GetMissed()}
+			sent[e.GetNode()] = endpoint{
+				incarnation: e.GetIncarnation(),
+				addr:        e.GetAddr(),
+				revision:    e.GetRevision(),
+				life:        e.GetLife(),
+				isMissed:    e.GetMissed(),
+			}
 		}
 	}
 	r.endpoints = make(map[string]endpoint)
@@ -60,11 +76,24 @@ func decodeRecord(w *wire.KnownFaults_Record) (r record, err error) {
 }
 
 func encodeFault(f Fault) *wire.Fault {
-	w := &wire.Fault{Id: f.ID, What: peer.ValidText(f.What), By: f.By, SinceMs: f.Since.UnixMilli(), Node: f.Node, Keep: f.Keep}
+	w := &wire.Fault{
+		Id:      f.ID,
+		What:    peer.ValidText(f.What),
+		By:      f.By,
+		SinceMs: f.Since.UnixMilli(),
+		Node:    f.Node,
+		Keep:    f.Keep,
+	}
 	for l, e := range f.Links {
 		w.Links = append(w.Links, &wire.Fault_Link{
-			From: l.From, To: l.To, Cut: e.Cut, Drop: e.Drop, Dup: e.Dup,
-			DelayUs: e.Delay.Microseconds(), JitterUs: e.Jitter.Microseconds(), DropPushes: e.DropPushes,
+			From:       l.From,
+			To:         l.To,
+			Cut:        e.Cut,
+			Drop:       e.Drop,
+			Dup:        e.Dup,
+			DelayUs:    e.Delay.Microseconds(),
+			JitterUs:   e.Jitter.Microseconds(),
+			DropPushes: e.DropPushes,
 		})
 	}
 	return w
@@ -78,21 +107,32 @@ var errMalformed = lot.Refuse(lot.Usage, "malformed fault; give all nodes the sa
 // decodeFault decodes and checks a fault. A valid fault affects either a node or links, but not both.
 func decodeFault(w *wire.Fault) (f Fault, err error) {
 	f = Fault{
-		ID: w.GetId(), What: peer.ClipLine(w.GetWhat()), By: w.GetBy(), Since: time.UnixMilli(w.GetSinceMs()),
-		Node: w.GetNode(), Keep: w.GetKeep(), Links: make(map[Link]Effect),
+		ID:    w.GetId(),
+		What:  peer.ClipLine(w.GetWhat()),
+		By:    w.GetBy(),
+		Since: time.UnixMilli(w.GetSinceMs()),
+		Node:  w.GetNode(),
+		Keep:  w.GetKeep(),
+		Links: make(map[Link]Effect),
 	}
-	valid := f.ID != 0 && lot.ValidName(f.By) && (f.Node == "" || lot.ValidName(f.Node))
+	validNode := f.Node == "" || lot.ValidName(f.Node)
+	valid := f.ID != 0 && lot.ValidName(f.By) && validNode
 	for _, l := range w.GetLinks() {
 		e := Effect{
-			Cut: l.GetCut(), Drop: l.GetDrop(), Dup: l.GetDup(),
-			Delay: time.Duration(l.GetDelayUs()) * time.Microsecond, Jitter: time.Duration(l.GetJitterUs()) * time.Microsecond,
+			Cut:        l.GetCut(),
+			Drop:       l.GetDrop(),
+			Dup:        l.GetDup(),
+			Delay:      time.Duration(l.GetDelayUs()) * time.Microsecond,
+			Jitter:     time.Duration(l.GetJitterUs()) * time.Microsecond,
 			DropPushes: l.GetDropPushes(),
 		}
 		err = cmp.Or(err, e.Check())
 		f.Links[Link{From: l.GetFrom(), To: l.GetTo()}] = e
 		valid = valid && lot.ValidName(l.GetFrom()) && lot.ValidName(l.GetTo())
 	}
-	if !valid || len(f.Links) > maxLinks || (len(f.Links) > 0) == (f.Node != "") {
+	hasLinks := len(f.Links) > 0
+	hasNode := f.Node != ""
+	if !valid || len(f.Links) > maxLinks || hasLinks == hasNode {
 		err = errMalformed
 	}
 	return f, err

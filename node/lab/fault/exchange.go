@@ -54,7 +54,8 @@ func (r round) responders() (all []cluster.Member) {
 
 // silent returns those of the names whose processes may run, but have not answered, sorted.
 func (r round) silent(names []string) []string {
-	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(names))), func(name string) bool { return !r[name].isSilent() })
+	unique := slices.Compact(slices.Sorted(slices.Values(names)))
+	return slices.DeleteFunc(unique, func(name string) bool { return !r[name].isSilent() })
 }
 
 func everyNode(string) bool { return true }
@@ -69,10 +70,12 @@ func (c *Controller) sync(ctx context.Context, selected func(name string) bool) 
 	results := c.stoppedNeighbours()
 	maps.DeleteFunc(results, func(name string, _ exchangeResult) bool { return !selected(name) })
 	for range maxRounds {
-		latest, again := c.exchangeWith(ctx, slices.DeleteFunc(c.processes(), func(m cluster.Member) bool {
+		targets := slices.DeleteFunc(c.processes(), func(m cluster.Member) bool {
 			return !selected(m.Name) || results[m.Name].isSilent()
-		}))
-		if maps.Copy(results, latest); !again {
+		})
+		latest, again := c.exchangeWith(ctx, targets)
+		maps.Copy(results, latest)
+		if !again {
 			break
 		}
 	}
@@ -83,9 +86,11 @@ func (c *Controller) sync(ctx context.Context, selected func(name string) bool) 
 // reports whether another exchange would tell them more: what this node has learned, or who else has the state now.
 func (c *Controller) exchangeWith(ctx context.Context, to []cluster.Member) (results round, again bool) {
 	c.mu.Lock()
-	before, version := maps.Clone(c.records), c.version
+	before := maps.Clone(c.records)
+	version := c.version
 	lagging := slices.DeleteFunc(slices.Clone(to), func(m cluster.Member) bool { return !c.lags(m) })
 	c.mu.Unlock()
+
 	all := make([]exchangeResult, len(to))
 	known, sent := c.snapshot()
 	var calls sync.WaitGroup
@@ -94,9 +99,12 @@ func (c *Controller) exchangeWith(ctx context.Context, to []cluster.Member) (res
 	}
 	calls.Wait()
 	c.update(func(r record) record { return c.checkEndpoints(r, before[r.ID], all) })
+
 	results = make(round)
 	for _, res := range all {
-		if best, ok := results[res.Name]; !ok || peer.IsGone(best.err) || best.err != nil && res.err == nil {
+		best, ok := results[res.Name]
+		isFirstReply := best.err != nil && res.err == nil
+		if !ok || peer.IsGone(best.err) || isFirstReply {
 			results[res.Name] = res
 		}
 	}
@@ -104,7 +112,8 @@ func (c *Controller) exchangeWith(ctx context.Context, to []cluster.Member) (res
 	defer c.mu.Unlock()
 	others := slices.DeleteFunc(results.responders(), func(m cluster.Member) bool { return m.Self })
 	hasTold := slices.ContainsFunc(lagging, func(m cluster.Member) bool { return results[m.Name].err == nil })
-	return results, c.version != version || hasTold && len(others) > 1
+	hasNewAcks := hasTold && len(others) > 1
+	return results, c.version != version || hasNewAcks
 }
 
 // exchange sends the state of the given version to a process, and merges the state of that process.
@@ -112,7 +121,8 @@ func (c *Controller) exchange(ctx context.Context, m cluster.Member, known *wire
 	if m.Self {
 		return exchangeResult{Member: m, reply: c.report(new(wire.KnownFaults)), refusal: c.CheckFaults()}
 	}
-	res.reply, res.Member, res.err = faultsRPC.send(ctx, c, m, &wire.FaultsRequest{Known: known, HasLeft: c.hasLeft.Load()})
+	req := &wire.FaultsRequest{Known: known, HasLeft: c.hasLeft.Load()}
+	res.reply, res.Member, res.err = faultsRPC.send(ctx, c, m, req)
 	c.strangers.Record(m.Addr, res.err)
 	switch {
 	case res.isLegacy():
@@ -174,7 +184,8 @@ func (c *Controller) syncLegacy(ctx context.Context, res exchangeResult) exchang
 		default:
 			continue
 		}
-		if isChanged = true; isRefusal(err) {
+		isChanged = true
+		if isRefusal(err) {
 			res.refusal = err
 		} else if err != nil {
 			return exchangeResult{Member: res.Member, err: err}
@@ -194,30 +205,41 @@ func (c *Controller) checkEndpoints(r, sent record, results []exchangeResult) re
 		if latest, isEndpoint := r.endpoints[name]; !isEndpoint || latest != e {
 			continue
 		}
-		atAddr := slices.IndexFunc(results, func(res exchangeResult) bool { return res.Name == name && res.Addr == e.addr })
-		same := slices.IndexFunc(results, func(res exchangeResult) bool {
-			return res.Name == name && res.err == nil && res.Incarnation == e.incarnation
+		atAddr, wasCalled := findResult(results, name, func(res exchangeResult) bool { return res.Addr == e.addr })
+		if !wasCalled && e.addr != "" {
+			continue // the process has not been called, so it may still have the name
+		}
+		same, isRunning := findResult(results, name, func(res exchangeResult) bool {
+			return res.err == nil && res.Incarnation == e.incarnation
 		})
-		other := slices.IndexFunc(results, func(res exchangeResult) bool {
-			return res.Name == name && res.err == nil && res.Incarnation != e.incarnation
+		successor, hasRestarted := findResult(results, name, func(res exchangeResult) bool {
+			return res.err == nil && res.Incarnation != e.incarnation
 		})
 		switch {
-		case atAddr < 0 && e.addr != "": // the process has not been called, so it may still have the name
-		case same >= 0 && results[same].hasFault(r.ID) && e.isMissed:
-			r = r.withEndpoint(name, endpointAt(results[same].Member))
-		case same >= 0 && e.isMissed && results[same].refusal != nil:
-			r = r.tombstone(healing{at: now, reason: results[same].refusal.Error()})
-		case same >= 0 && name == c.cfg.Self && e.incarnation != c.cfg.Bus.Self.Incarnation:
+		case isRunning && e.isMissed && same.hasFault(r.ID):
+			r = r.withEndpoint(name, endpointAt(same.Member))
+		case isRunning && e.isMissed && same.refusal != nil:
+			r = r.tombstone(healing{at: now, reason: same.refusal.Error()})
+		case isRunning && name == c.cfg.Self && e.incarnation != c.cfg.Bus.Self.Incarnation:
 			c.cfg.Bus.NoticeOnce("namesake", "another %s runs at %s, and the fault %q hits both; quit, and give this node another --sname",
 				name, e.addr, r.Describe())
-		case same >= 0:
-		case other >= 0 && results[other].hasFault(r.ID):
-			r = r.withEndpoint(name, endpointAt(results[other].Member))
-		case other >= 0:
+		case isRunning: // nothing has changed
+		case hasRestarted && successor.hasFault(r.ID):
+			r = r.withEndpoint(name, endpointAt(successor.Member))
+		case hasRestarted:
 			r = r.withoutNode(name, healing{at: now, reason: name + restarted})
-		case atAddr >= 0 && peer.IsGone(results[atAddr].err):
+		case wasCalled && peer.IsGone(atAddr.err):
 			r = r.afterExit(name, dead, now)
 		}
 	}
 	return r
+}
+
+func findResult(results []exchangeResult, name string, match func(exchangeResult) bool) (exchangeResult, bool) {
+	for _, res := range results {
+		if res.Name == name && match(res) {
+			return res, true
+		}
+	}
+	return exchangeResult{}, false
 }

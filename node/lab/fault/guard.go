@@ -57,7 +57,9 @@ func (g *Guard) AskNeighbours(ctx context.Context, neighbours []cluster.Neighbou
 	notes := g.c.cfg.Board.Notes()
 	var keepers []cluster.Member
 	for _, n := range neighbours {
-		if isStopped, _ := g.c.cfg.IsStopped(n.PID); notes[keepsNote(n.Incarnation)] != nil && !isStopped {
+		isStopped, _ := g.c.cfg.IsStopped(n.PID)
+		isKeeping := notes[keepsNote(n.Incarnation)] != nil
+		if isKeeping && !isStopped {
 			keepers = append(keepers, endpoint{incarnation: n.Incarnation, addr: n.Addr}.member(n.Name))
 		}
 	}
@@ -80,12 +82,18 @@ func (g *Guard) check(h lot.Host) (isCut, isAware bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, f := range c.cfg.Table.Faults() {
-		switch r, isKnown := c.records[f.ID]; {
-		case !isKnown || !f.cuts(c.cfg.Self, h.Node):
-		case c.isLeaving.Load(): // this node leaves, so the others may have ended the cut before it knows
+		r, isKnown := c.records[f.ID]
+		if !isKnown || !f.cuts(c.cfg.Self, h.Node) {
+			continue
+		}
+		if c.isLeaving.Load() { // this node leaves, so the others may have ended the cut before it knows
 			return true, false
-		case r.affects(h):
-			isCut, isAware = true, isAware || c.acked[h.Incarnation] >= c.learned[f.ID]
+		}
+		if r.affects(h) {
+			isCut = true
+			if c.acked[h.Incarnation] >= c.learned[f.ID] {
+				isAware = true
+			}
 		}
 	}
 	return isCut, isAware
@@ -103,10 +111,15 @@ func (g *Guard) Admit(ctx context.Context) error {
 	if isAware {
 		return nil
 	}
-	for deadline := time.Now().Add(callTimeout); isCut; isCut, isAware = g.check(caller) {
-		if isAware || time.Now().After(deadline) || !wait.For(ctx, admitPoll) {
+	deadline := time.Now().Add(callTimeout)
+	for isCut {
+		if isAware || time.Now().After(deadline) {
 			return errCut
 		}
+		if !wait.For(ctx, admitPoll) {
+			return errCut
+		}
+		isCut, isAware = g.check(caller)
 	}
 	return nil
 }
@@ -134,10 +147,13 @@ func admit[Request, Reply any](
 func (s guardedCalls) Hello(ctx context.Context, r *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
 	caller := peer.Caller(ctx)
 	if r.Msg.GetIsStarting() && s.c.hasFaults() {
-		s.c.newcomers.Store(caller.Name, endpoint{incarnation: caller.Incarnation, addr: r.Msg.GetAddr()}.member(caller.Name))
+		newcomer := endpoint{incarnation: caller.Incarnation, addr: r.Msg.GetAddr()}.member(caller.Name)
+		s.c.newcomers.Store(caller.Name, newcomer)
 	}
-	if r.Msg.GetWantsFaults() && (s.c.hasFaults() || s.c.hasUpdatesFor(caller.Incarnation)) {
-		return connect.NewResponse(&wire.HelloReply{Node: s.c.cfg.Self, HasFaults: true}), nil
+	if r.Msg.GetWantsFaults() {
+		if s.c.hasFaults() || s.c.hasUpdatesFor(caller.Incarnation) {
+			return connect.NewResponse(&wire.HelloReply{Node: s.c.cfg.Self, HasFaults: true}), nil
+		}
 	}
 	return admit(ctx, s.Guard, s.PeerHandler.Hello, r)
 }
@@ -172,7 +188,12 @@ func (s guardedCalls) Cookie(ctx context.Context, r *connect.Request[wire.Cookie
 // Wrap returns a transport that does the same as t, and also stops the packets and memberlist streams that arrive
 // across a cut.
 func (g *Guard) Wrap(t *Transport) member.Transport {
-	return &guardedTransport{t, g, make(chan *member.Packet, 1), make(chan net.Conn, 1)}
+	return &guardedTransport{
+		Transport: t,
+		guard:     g,
+		packet:    make(chan *member.Packet, 1),
+		stream:    make(chan net.Conn, 1),
+	}
 }
 
 // A guardedTransport has no goroutine, which would cost each packet time even without faults. Instead, PacketCh and
@@ -191,12 +212,21 @@ func (t *guardedTransport) PacketCh() <-chan *member.Packet {
 		case <-t.ctx.Done():
 			return t.Transport.PacketCh()
 		case p := <-t.Transport.PacketCh():
-			if t.table.isEmpty() || !combinedEffect(t.table.Faults(), Link{t.nameAt(p.From.String()), t.self}).Stops() {
+			if !t.isCutFrom(p.From) {
 				t.packet <- p
 			}
 		}
 	}
 	return t.packet
+}
+
+func (t *guardedTransport) isCutFrom(sender net.Addr) bool {
+	if t.table.isEmpty() {
+		return false
+	}
+	faults := t.table.Faults()
+	inbound := Link{From: t.nameAt(sender.String()), To: t.self}
+	return combinedEffect(faults, inbound).Stops()
 }
 
 func (t *guardedTransport) StreamCh() <-chan net.Conn {

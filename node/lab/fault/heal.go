@@ -69,17 +69,21 @@ func (c *Controller) Heal(
 	before := c.processes() // a healed fault forgets its endpoints
 	healed = c.healRecords(c.cfg.Self, isSelected)
 	results := c.sync(ctx, everyNode)
-	if more := c.healRecords(c.cfg.Self, isSelected); len(more) > 0 { // this node has only now learned of these
+	more := c.healRecords(c.cfg.Self, isSelected) // this node has only now learned of these
+	if len(more) > 0 {
 		healed = append(healed, more...)
-		maps.Copy(results, c.sync(ctx, func(name string) bool { return !results[name].isSilent() }))
+		latest := c.sync(ctx, func(name string) bool { return !results[name].isSilent() })
+		maps.Copy(results, latest)
 	}
+
 	// Nodes of old versions, and faults that a program has put into a Table, need a call of their own.
 	rest := slices.DeleteFunc(results.responders(), func(m cluster.Member) bool {
 		return !slices.ContainsFunc(results[m.Name].reply.GetFaults(), func(f *wire.Fault) bool {
 			return slices.ContainsFunc(decodeLinks(f.GetLinks()), which.hasLink)
 		})
 	})
-	replies, _ := healRPC.multicast(ctx, c, rest, &wire.HealRequest{All: which.All, Nodes: which.Nodes, Links: encodeLinks(which.Links)})
+	req := &wire.HealRequest{All: which.All, Nodes: which.Nodes, Links: encodeLinks(which.Links)}
+	replies, _ := healRPC.multicast(ctx, c, rest, req)
 	for _, r := range replies {
 		healed = append(healed, decodeLinks(r.GetHealed())...)
 	}
@@ -87,6 +91,7 @@ func (c *Controller) Heal(
 		latest, _ := c.exchangeWith(ctx, rest)
 		maps.Copy(results, latest)
 	}
+
 	c.cfg.Reconnect() // each node has tried this already, but maybe before the other endpoint of a link was healed
 	slices.SortStableFunc(healed, Link.Compare)
 	healed = slices.Compact(healed)
@@ -94,7 +99,8 @@ func (c *Controller) Heal(
 		_, found := slices.BinarySearchFunc(healed, l, Link.Compare)
 		return found
 	})
-	return healed, results.silent(Selection{Links: healed}.names()), apart, c.checkNameConflicts(ctx, before, results)
+	unreached = results.silent(Selection{Links: healed}.names())
+	return healed, unreached, apart, c.checkNameConflicts(ctx, before, results)
 }
 
 // checkNameConflicts returns an error if one of the processes or newcomers runs, although another one has answered under its name.
@@ -102,9 +108,10 @@ func (c *Controller) checkNameConflicts(ctx context.Context, processes []cluster
 	for _, m := range c.newcomers.Range {
 		processes = append(processes, m.(cluster.Member))
 	}
-	conflicts, _ := c.exchangeWith(ctx, slices.DeleteFunc(processes, func(m cluster.Member) bool {
+	suspects := slices.DeleteFunc(processes, func(m cluster.Member) bool {
 		return results[m.Name].reply == nil || results[m.Name].Addr == m.Addr
-	}))
+	})
+	conflicts, _ := c.exchangeWith(ctx, suspects)
 	if all := conflicts.responders(); len(all) > 0 {
 		return lot.Refuse(lot.Refused,
 			"healed, but the nodes at %s and %s are both called %s, so one stays outside; give it another --sname",
@@ -135,9 +142,10 @@ func (c *Controller) healRecords(by string, selected func(Fault, Link) bool) (he
 
 // handleHeal removes one fault, or all faults of the selected links.
 func (c *Controller) handleHeal(by lot.Host, req *wire.HealRequest) *wire.HealReply {
-	which := Selection{req.GetAll(), req.GetNodes(), decodeLinks(req.GetLinks())}
+	which := Selection{All: req.GetAll(), Nodes: req.GetNodes(), Links: decodeLinks(req.GetLinks())}
 	isSelected := func(f Fault, l Link) bool { return f.ID == req.GetId() || which.hasLink(l) }
-	healed := append(c.healRecords(by.Node, isSelected), c.healTable(healing{by: by.Node}, isSelected)...)
+	healed := c.healRecords(by.Node, isSelected)
+	healed = append(healed, c.healTable(healing{by: by.Node}, isSelected)...)
 	c.cfg.Reconnect()
 	return &wire.HealReply{Healed: encodeLinks(healed)}
 }
@@ -146,7 +154,8 @@ func (c *Controller) handleHeal(by lot.Host, req *wire.HealRequest) *wire.HealRe
 // returns the links from A to B for which A still does not see B alive. It ignores the links of nodes that do not
 // answer, and links that a fault still stops in either direction. It takes the first answers from the caller.
 func (c *Controller) awaitReconnected(ctx context.Context, results round, selected func(Link) bool) (apart []Link) {
-	for deadline := time.Now().Add(healTimeout); ; {
+	deadline := time.Now().Add(healTimeout)
+	for {
 		stopped := make(map[Link]bool)
 		for _, res := range results {
 			for _, w := range res.reply.GetFaults() {
@@ -163,12 +172,16 @@ func (c *Controller) awaitReconnected(ctx context.Context, results round, select
 		for _, from := range responders {
 			for _, to := range responders {
 				l := Link{From: from.Name, To: to.Name}
-				if from != to && selected(l) && !stopped[l] && !slices.Contains(results[from.Name].reply.GetSees(), to.Name) {
+				shouldSee := from != to && selected(l) && !stopped[l]
+				if shouldSee && !slices.Contains(results[from.Name].reply.GetSees(), to.Name) {
 					apart = append(apart, l)
 				}
 			}
 		}
-		if len(apart) == 0 || time.Now().After(deadline) || !wait.For(ctx, 20*time.Millisecond) {
+		if len(apart) == 0 || time.Now().After(deadline) {
+			return apart
+		}
+		if !wait.For(ctx, 20*time.Millisecond) {
 			return apart
 		}
 		results, _ = c.exchangeWith(ctx, responders)

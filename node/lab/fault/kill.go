@@ -28,9 +28,11 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 	}
 	res := c.sync(ctx, named(name))[name]
 	if res.isSilent() { // a stopped process cannot answer
-		if resumed, _, _ := c.resumeEverywhere(ctx, &wire.ResumeRequest{Nodes: []string{name}}); len(resumed) > 0 {
+		resumed, _, _ := c.resumeEverywhere(ctx, &wire.ResumeRequest{Nodes: []string{name}})
+		if len(resumed) > 0 {
 			_ = c.Back(ctx, name)
-			if res = c.sync(ctx, named(name))[name]; res.isSilent() {
+			res = c.sync(ctx, named(name))[name]
+			if res.isSilent() {
 				return lot.Refuse(lot.Unreachable, "%s was resumed, but does not answer, so it was not killed; "+
 					`if it has missed a cookie rotation, type "kill-node" at its own prompt`, name)
 			}
@@ -46,7 +48,11 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 	// The process ends a moment after its reply, or even before. Then its address refuses connections.
 	link := c.cfg.Direct.Link(res.Member)
 	defer link.Close()
-	for deadline := time.Now().Add(killTimeout); time.Now().Before(deadline) && wait.For(ctx, killDelay/2); {
+	deadline := time.Now().Add(killTimeout)
+	for time.Now().Before(deadline) {
+		if !wait.For(ctx, killDelay/2) {
+			break
+		}
 		if link.RefusesConnections() {
 			c.recordExit(res.Host(), dead)
 			return nil

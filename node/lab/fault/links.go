@@ -43,7 +43,10 @@ func (c *Controller) Sides(ctx context.Context, groups [][]string) ([][]string, 
 	// Behind a cut, a failed member may run, and a live one may have ended. Only the address of a dead node refuses connections.
 	results := c.sync(ctx, func(name string) bool {
 		return slices.ContainsFunc(rest, func(m cluster.Member) bool {
-			return m.Name == name && (m.Status != member.Alive || c.hasFaults())
+			if m.Name != name {
+				return false
+			}
+			return m.Status != member.Alive || c.hasFaults()
 		})
 	})
 	var last []string
@@ -64,10 +67,11 @@ func (c *Controller) Sides(ctx context.Context, groups [][]string) ([][]string, 
 // Partition cuts all links between nodes on different sides; see [Controller.Sides]. command describes the
 // fault to users. Partition returns the nodes that it did not reach, except dead nodes.
 func (c *Controller) Partition(ctx context.Context, groups [][]string, command string) (unreached []string, err error) {
-	if groups, err = c.Sides(ctx, groups); err != nil {
+	sides, err := c.Sides(ctx, groups)
+	if err != nil {
 		return nil, err
 	}
-	return c.Inject(ctx, command, cutsBetween(groups))
+	return c.Inject(ctx, command, cutsBetween(sides))
 }
 
 func cutsBetween(groups [][]string) map[Link]Effect {
@@ -106,7 +110,8 @@ func (c *Controller) Inject(ctx context.Context, command string, links map[Link]
 			return nil, lot.Refuse(lot.Usage, `%s: that changes nothing; give drop, delay, dup or cut, or "heal %s"`, l, l)
 		}
 	}
-	return c.inject(ctx, Fault{What: command, Links: links, Keep: ctx.Value(keepKey{}) != nil}, 0)
+	keep := ctx.Value(keepKey{}) != nil
+	return c.inject(ctx, Fault{What: command, Links: links, Keep: keep}, 0)
 }
 
 // inject injects a fault of links for the time d, or until it is healed if d is 0.
@@ -114,12 +119,17 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 	names := f.names()
 	if err := c.checkNames(names...); err != nil {
 		return nil, err
-	} else if len(names) == 0 || len(f.Links) > maxLinks {
+	}
+	if len(names) == 0 || len(f.Links) > maxLinks {
 		return nil, lot.Refuse(lot.Range, "a fault has 1 to %d links, not %d", maxLinks, len(f.Links))
 	}
+
 	before := c.sync(ctx, named(names...))
 	typed := news.FaultTyped{ID: rand.Uint64(), Command: f.What}
-	f.ID, f.What, f.By, f.Since = typed.ID, peer.ClipLine(f.What), c.cfg.Self, c.cfg.Clock.now()
+	f.ID = typed.ID
+	f.What = peer.ClipLine(f.What)
+	f.By = c.cfg.Self
+	f.Since = c.cfg.Clock.now()
 	if err := c.checkCanInject(f, before); err != nil {
 		return nil, err
 	}
@@ -127,10 +137,12 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 	if err != nil {
 		return nil, err
 	}
+
 	r := record{Fault: f, endpoints: make(map[string]endpoint)}
 	for _, name := range names {
 		e := endpointAt(before[name].Member)
-		if e.isMissed = before[name].isSilent() || missed[name] != nil; peer.IsGone(before[name].err) {
+		e.isMissed = before[name].isSilent() || missed[name] != nil
+		if peer.IsGone(before[name].err) {
 			e.life = dead
 		}
 		r.endpoints[name] = e
@@ -141,18 +153,24 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 	event.On[news.FaultTyped](c.cfg.Bus).Emit(typed)
 	c.add(r)
 	after := c.sync(ctx, func(name string) bool { return !before[name].isSilent() })
-	return slices.DeleteFunc(names, func(name string) bool { return !before[name].isSilent() && !after[name].isSilent() }), nil
+	wasReached := func(name string) bool { return !before[name].isSilent() && !after[name].isSilent() }
+	return slices.DeleteFunc(names, wasReached), nil
 }
 
 // checkCanInject returns an error unless each node that has answered can apply a new fault.
 func (c *Controller) checkCanInject(f Fault, results round) error {
 	for _, name := range append([]string{c.cfg.Self}, f.names()...) {
 		res := results[name]
-		count := len(slices.DeleteFunc(slices.Clone(res.reply.GetFaults()), func(f *wire.Fault) bool { return f.GetNode() != "" }))
+		linkFaults := 0
+		for _, w := range res.reply.GetFaults() {
+			if w.GetNode() == "" {
+				linkFaults++
+			}
+		}
 		switch {
 		case res.refusal != nil:
 			return res.refusal
-		case count >= MaxFaults:
+		case linkFaults >= MaxFaults:
 			return lot.Refuse(lot.Refused, "%s has %d faults in force; heal some first", name, MaxFaults)
 		case f.Keep && res.isLegacy():
 			return lot.Refuse(lot.Refused, "%s runs an older version of parking, which cannot keep a fault; "+
@@ -196,15 +214,18 @@ func (c *Controller) handleInject(_ lot.Host, req *wire.InjectRequest) *wire.Inj
 	if err == nil && f.Node != "" {
 		err = errMalformed
 	}
-	if err = cmp.Or(err, c.CheckFaults()); err == nil {
+	err = cmp.Or(err, c.CheckFaults())
+	if err == nil {
 		err = c.checkCanInject(f, round{c.cfg.Self: {reply: c.report(new(wire.KnownFaults))}})
 	}
 	if err == nil {
 		f.Since = c.cfg.Clock.now()
-		r, processes := record{Fault: f, endpoints: make(map[string]endpoint)}, c.processes()
+		r := record{Fault: f, endpoints: make(map[string]endpoint)}
+		processes := c.processes()
 		for _, name := range f.names() {
 			m, _ := cluster.Lookup(processes, name)
-			if r.endpoints[name] = endpointAt(m); m.Self {
+			r.endpoints[name] = endpointAt(m)
+			if m.Self {
 				r = r.withEndpoint(name, endpointAt(m)) // this wins against the guess of another node
 			}
 		}

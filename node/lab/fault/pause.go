@@ -36,10 +36,16 @@ func (c *Controller) Pause(ctx context.Context, name string, d time.Duration, co
 		return false, c.pauseSelf(ctx, d, command)
 	}
 	res := c.sync(ctx, named(name))[name]
-	isPaused := func(f Fault) bool { return pausing(name)(f) && (!f.Stops || res.err != nil) } // a newer process may have the name
+	isPaused := func(f Fault) bool {
+		if f.Stops && res.err == nil {
+			return false // a newer process may have the name
+		}
+		return pausing(name)(f)
+	}
 	if slices.ContainsFunc(c.knownFaults(), isPaused) {
 		return false, lot.Refuse(lot.Refused, `%s is already paused; type "resume %[1]s" to continue it`, name)
-	} else if errors.Is(res.err, errStopped) {
+	}
+	if errors.Is(res.err, errStopped) {
 		return false, lot.Refuse(lot.Refused, `%s's process is already stopped; type "resume %[1]s" to continue it`, name)
 	}
 	if err := c.consents(ctx, res); err != nil {
@@ -97,7 +103,8 @@ func (c *Controller) Consents(ctx context.Context, name string) error {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return err
 	}
-	return c.consents(ctx, c.sync(ctx, named(name))[name])
+	res := c.sync(ctx, named(name))[name]
+	return c.consents(ctx, res)
 }
 
 func (c *Controller) consents(ctx context.Context, res exchangeResult) error {
@@ -171,11 +178,13 @@ func (c *Controller) resumeEverywhere(ctx context.Context, req *wire.ResumeReque
 	call := func(to []cluster.Member, req *wire.ResumeRequest) (failed map[string]error) {
 		replies, failed := resumeRPC.multicast(ctx, c, to, req)
 		for _, r := range replies {
-			resumed, clocks = append(resumed, r.GetResumed()...), append(clocks, r.GetClocks()...)
+			resumed = append(resumed, r.GetResumed()...)
+			clocks = append(clocks, r.GetClocks()...)
 		}
 		return failed
 	}
-	stopped, processes := c.stoppedNeighbours(), c.processes()
+	stopped := c.stoppedNeighbours()
+	processes := c.processes()
 	awake := slices.DeleteFunc(slices.Clone(processes), func(m cluster.Member) bool { return stopped[m.Name].isSilent() })
 	failed := call(awake, req)
 	responders := slices.DeleteFunc(awake, func(m cluster.Member) bool { return failed[m.Name] != nil })
@@ -214,12 +223,18 @@ func (c *Controller) handleResume(by lot.Host, req *wire.ResumeRequest) *wire.Re
 	which := Selection{All: req.GetAll(), Nodes: req.GetNodes()}
 	_, reply.Resumed = c.reconcilePauses(by.Node, func(p pause) bool { return which.hasNode(p.Process.Name) })
 	if m, err := cluster.Lookup(c.processes(), req.GetCertainly()); err == nil {
-		if process, here := c.findProcess(m.Host()); here && c.mayBeStopped(process) && c.cfg.Signal(process.PID, false) == nil {
-			reply.Resumed = append(reply.Resumed, m.Name)
+		process, here := c.findProcess(m.Host())
+		if here && c.mayBeStopped(process) {
+			if err := c.cfg.Signal(process.PID, false); err == nil {
+				reply.Resumed = append(reply.Resumed, m.Name)
+			}
 		}
 	}
-	if req.GetClock() && which.hasNode(c.cfg.Self) && c.replaceClock(0, by.Node, "") {
-		reply.Clocks = []string{c.cfg.Self}
+	if req.GetClock() && which.hasNode(c.cfg.Self) {
+		wasSkewed := c.replaceClock(0, by.Node, "")
+		if wasSkewed {
+			reply.Clocks = []string{c.cfg.Self}
+		}
 	}
 	c.cfg.Reconnect() // another node may just be resuming a member
 	return reply
@@ -234,7 +249,8 @@ func (c *Controller) Back(ctx context.Context, names ...string) error {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return err
 	}
-	apart := c.awaitReconnected(ctx, c.sync(ctx, everyNode), func(l Link) bool {
+	results := c.sync(ctx, everyNode)
+	apart := c.awaitReconnected(ctx, results, func(l Link) bool {
 		return slices.Contains(names, l.From) || slices.Contains(names, l.To)
 	})
 	if len(apart) > 0 {

@@ -18,7 +18,10 @@ import (
 )
 
 // Nothing tells a node that a process goes on, so it looks: often at a pause that it reports, and seldom at the others.
-const reportedInterval, watchedInterval = 100 * time.Millisecond, time.Second
+const (
+	reportedInterval = 100 * time.Millisecond
+	watchedInterval  = time.Second
+)
 
 // A pause is the note on the board that says why a process is stopped. It is in force while that process is stopped.
 type pause struct {
@@ -71,14 +74,20 @@ func (c *Controller) neighbours() (all []cluster.Neighbour, ok bool) {
 // Callers pick members from them by incarnation.
 func (c *Controller) localProcesses() []cluster.Neighbour {
 	all, _ := c.neighbours()
-	return append(all, slices.DeleteFunc(c.pauses.Everyone(), func(n cluster.Neighbour) bool { return n.PID <= 1 || !c.isStopped(n) })...)
+	for _, n := range c.pauses.Everyone() {
+		if n.PID > 1 && c.isStopped(n) {
+			all = append(all, n)
+		}
+	}
+	return all
 }
 
 // findProcess returns the process of another node. It returns false if the node does not run on this host.
 func (c *Controller) findProcess(h lot.Host) (cluster.Neighbour, bool) {
-	all := c.localProcesses()
-	if i := slices.IndexFunc(all, func(n cluster.Neighbour) bool { return n.Name == h.Node && n.Incarnation == h.Incarnation }); i >= 0 {
-		return all[i], true
+	for _, n := range c.localProcesses() {
+		if n.Name == h.Node && n.Incarnation == h.Incarnation {
+			return n, true
+		}
 	}
 	return cluster.Neighbour{}, false
 }
@@ -121,7 +130,14 @@ func (c *Controller) pauseProcess(process cluster.Neighbour, d time.Duration, by
 	if err := c.cfg.Signal(process.PID, true); err != nil {
 		return lot.Refuse(lot.Refused, "%s cannot be stopped: %v", process.Name, err)
 	}
-	p := pause{ID: rand.Uint64(), What: command, By: by, Since: c.cfg.Clock.now(), Process: process, Pauser: c.cfg.Bus.Self.Incarnation}
+	p := pause{
+		ID:      rand.Uint64(),
+		What:    command,
+		By:      by,
+		Since:   c.cfg.Clock.now(),
+		Process: process,
+		Pauser:  c.cfg.Bus.Self.Incarnation,
+	}
 	if d > 0 {
 		p.Until = time.Now().Add(d)
 	}
@@ -149,21 +165,25 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 	if len(all) == 0 {
 		return nil, nil
 	}
-	neighbours, ok := c.neighbours()
+	neighbours, hasNeighbourList := c.neighbours()
 	clusterID := c.pauses.ClusterID()
 	for _, p := range all {
 		_, isReported := c.pauses.reported[p.ID]
 		_, wasActive := c.pauses.active[p.ID]
 		note, isPosted := notes[p.ID]
 		isNeighbour := slices.Contains(neighbours, p.Process)
-		isOurs := isNeighbour || wasActive || p.Cluster != "" && p.Cluster == clusterID
+		hasOurClusterID := p.Cluster != "" && p.Cluster == clusterID
+		isOurs := isNeighbour || wasActive || hasOurClusterID
+
 		if p.Start == "" && isNeighbour {
 			p.Start, _ = c.pauses.StartTime(p.Process.PID)
 		}
-		exists, isKnown := isNeighbour, ok
+		exists := isNeighbour
+		isKnown := hasNeighbourList
 		if p.Start != "" {
 			start, isRead := c.pauses.StartTime(p.Process.PID)
-			exists, isKnown = start == p.Start, isRead
+			exists = start == p.Start
+			isKnown = isRead
 		}
 		if !isKnown {
 			if isReported {
@@ -171,6 +191,7 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 			}
 			continue
 		}
+
 		delete(c.pauses.active, p.ID)
 		if !isPosted && !isReported {
 			if isNeighbour {
@@ -178,7 +199,10 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 			}
 			p.Pauser = 0 // a node before 0.5.0 forgets the pause of a process that is not its neighbour
 		}
-		isOrphan := !slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Incarnation == p.Pauser && !c.isStopped(n) })
+		isOrphan := !slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool {
+			return n.Incarnation == p.Pauser && !c.isStopped(n)
+		})
+		isRelevant := exists && isOurs
 		end := news.FaultChanged{Transition: news.Healed}
 		if p.isOverdue() {
 			end.By = p.By
@@ -187,10 +211,11 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 		}
 		switch {
 		case p.Process.Incarnation == c.cfg.Bus.Self.Incarnation: // this process runs, so its pause is over
-		case !isReported && (!exists || !isOurs):
+		case !isReported && !isRelevant:
 			continue // the process has ended, or belongs to another cluster
 		case !exists:
-			end.By, end.Reason = "", p.Process.Name+" ended"
+			end.By = ""
+			end.Reason = p.Process.Name + " ended"
 		case slices.ContainsFunc(active, func(later pause) bool { return later.Process == p.Process }):
 			end.Replaced = true
 		case c.mayBeStopped(p.Process):
@@ -198,11 +223,18 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 				isReported = true
 				c.reportPause(p)
 			}
-			isDue := !c.cfg.Disabled && (p.isOverdue() || isReported && selected(p))
-			if !isDue || !c.resumeProcess(p.Process) {
+			isRequested := isReported && selected(p)
+			isDue := p.isOverdue() || isRequested
+			isResumed := false
+			if isDue && !c.cfg.Disabled {
+				isResumed = c.resumeProcess(p.Process)
+			}
+			if !isResumed {
 				p.Cluster = clusterID
-				active, c.pauses.active[p.ID] = append(active, p), p
-				if ok && (note.Start != p.Start || note.Cluster != p.Cluster) { // the next node to start has only the note
+				active = append(active, p)
+				c.pauses.active[p.ID] = p
+				isNoteStale := note.Start != p.Start || note.Cluster != p.Cluster
+				if hasNeighbourList && isNoteStale { // the next node to start has only the note
 					_ = c.cfg.Board.Post(p.noteName(), p.note()) // the next check tries again
 				}
 				c.cfg.Remember(lot.Host{Node: p.Process.Name, Incarnation: p.Process.Incarnation}, p.Process.Addr)
@@ -210,8 +242,10 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 			}
 			resumed = append(resumed, p.Process.Name)
 		}
+
 		c.post(p.noteName(), nil)
-		if delete(c.pauses.reported, p.ID); isReported || isOrphan {
+		delete(c.pauses.reported, p.ID)
+		if isReported || isOrphan {
 			c.publish(p.fault(), end)
 			c.cfg.Reconnect()
 		}
@@ -224,7 +258,9 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 func (c *Controller) knownPauses() (all []pause, notes map[uint64]pause) {
 	notes = make(map[uint64]pause)
 	for name, text := range c.cfg.Board.Notes() {
-		if p := (pause{}); json.Unmarshal(text, &p) == nil && p.noteName() == name && lot.ValidName(p.By) {
+		var p pause
+		err := json.Unmarshal(text, &p)
+		if err == nil && p.noteName() == name && lot.ValidName(p.By) {
 			notes[p.ID] = p
 		}
 	}
@@ -272,7 +308,9 @@ func (c *Controller) watchPauses(ctx context.Context) {
 		return
 	}
 	for ctx.Err() == nil {
-		membersChanged, faultsChanged, found := c.cfg.Bus.SiteChanged.Next(), c.changed.Next(), c.pauses.found.Next()
+		membersChanged := c.cfg.Bus.SiteChanged.Next()
+		faultsChanged := c.changed.Next()
+		found := c.pauses.found.Next()
 		active := c.checkPauses()
 		interval := watchedInterval
 		if len(c.reportedPauses()) > 0 {

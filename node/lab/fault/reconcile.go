@@ -32,7 +32,8 @@ func (c *Controller) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { c.watchPauses(ctx) })
 	for ctx.Err() == nil {
-		changed, membersChanged := c.changed.Next(), c.cfg.Bus.SiteChanged.Next()
+		changed := c.changed.Next()
+		membersChanged := c.cfg.Bus.SiteChanged.Next()
 		c.reconcile(ctx)
 		select {
 		case <-ctx.Done():
@@ -48,13 +49,15 @@ func (c *Controller) Run(ctx context.Context) {
 // reconcile compares the records with the members, and calls the processes that may know less or more than this node.
 // It returns when no fault is left, and all processes know that.
 func (c *Controller) reconcile(ctx context.Context) {
-	lastAntiEntropy, lastProbe := time.Now(), time.Now()
+	lastAntiEntropy := time.Now()
+	lastProbe := time.Now()
 	for ctx.Err() == nil {
 		membersChanged := c.cfg.Bus.SiteChanged.Next()
 		c.recordLeaves()
 		processes := c.processes()
 		c.mu.Lock()
-		active, isQuiet := c.active(), time.Since(c.changedAt) > retryInterval+rand.N(2*retryInterval)
+		active := c.active()
+		isQuiet := time.Since(c.changedAt) > retryInterval+rand.N(2*retryInterval)
 		lagging := slices.DeleteFunc(slices.Clone(processes), func(m cluster.Member) bool { return !c.lags(m) })
 		c.mu.Unlock()
 		if len(active) == 0 && len(lagging) == 0 {
@@ -63,21 +66,25 @@ func (c *Controller) reconcile(ctx context.Context) {
 		for _, r := range active {
 			c.rememberEndpoints(r)
 		}
+
 		due := restartedEndpoints(active, processes)
 		if isQuiet {
 			due = append(due, lagging...)
 		}
 		if time.Since(lastAntiEntropy) > antiEntropyInterval {
-			lastAntiEntropy, due = time.Now(), append(due, randomPeer(processes)...)
+			lastAntiEntropy = time.Now()
+			due = append(due, randomPeer(processes)...)
 		}
 		if time.Since(lastProbe) >= probeInterval {
-			lastProbe, due = time.Now(), append(due, c.probeTargets(active, processes)...)
+			lastProbe = time.Now()
+			due = append(due, c.probeTargets(active, processes)...)
 		}
 		due = slices.DeleteFunc(due, func(m cluster.Member) bool { return c.strangers.IsPaused(m.Addr) })
 		if len(due) > 0 { // call all processes of a name, to see which of them has it
-			c.exchangeWith(ctx, slices.DeleteFunc(processes, func(m cluster.Member) bool {
+			targets := slices.DeleteFunc(processes, func(m cluster.Member) bool {
 				return !slices.ContainsFunc(due, func(d cluster.Member) bool { return d.Name == m.Name })
-			}))
+			})
+			c.exchangeWith(ctx, targets)
 		}
 		select {
 		case <-ctx.Done():
@@ -89,12 +96,17 @@ func (c *Controller) reconcile(ctx context.Context) {
 
 // restartedEndpoints returns the live members of whose names a fault knows another process.
 func restartedEndpoints(active []record, processes []cluster.Member) []cluster.Member {
-	return slices.DeleteFunc(slices.Clone(processes), func(m cluster.Member) bool {
-		return m.Status != member.Alive || !slices.ContainsFunc(active, func(r record) bool {
+	var successors []cluster.Member
+	for _, m := range processes {
+		namesPredecessor := func(r record) bool {
 			e, isEndpoint := r.endpoints[m.Name]
 			return isEndpoint && e.incarnation != m.Incarnation
-		})
-	})
+		}
+		if m.Status == member.Alive && slices.ContainsFunc(active, namesPredecessor) {
+			successors = append(successors, m)
+		}
+	}
+	return successors
 }
 
 // probeTargets returns the endpoints at whose addresses a new process may run: all that have died or left, and a random one of
@@ -103,11 +115,13 @@ func (c *Controller) probeTargets(active []record, processes []cluster.Member) (
 	var unseen []cluster.Member
 	neighbours, _ := c.neighbours()
 	for _, m := range processes {
+		hasExited := slices.ContainsFunc(active, func(r record) bool { return r.endpoints[m.Name].life != running })
+		isAffected := slices.ContainsFunc(active, func(r record) bool { return r.affects(m.Host()) })
+		isNeighbour := slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Name == m.Name })
 		switch {
-		case slices.ContainsFunc(active, func(r record) bool { return r.endpoints[m.Name].life != running }):
+		case hasExited:
 			due = append(due, m)
-		case m.Status == member.Alive, slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool { return n.Name == m.Name }):
-		case slices.ContainsFunc(active, func(r record) bool { return r.affects(m.Host()) }):
+		case isAffected && m.Status != member.Alive && !isNeighbour:
 			unseen = append(unseen, m)
 		}
 	}
@@ -129,7 +143,9 @@ func (c *Controller) recordLeaves() {
 	for _, m := range c.cfg.Members() {
 		if m.Self {
 			c.update(func(r record) record {
-				if e := r.endpoints[m.Name]; e.incarnation != m.Incarnation || e.life == running || c.hasLeft.Load() {
+				e := r.endpoints[m.Name]
+				isMarkedGone := e.incarnation == m.Incarnation && e.life != running
+				if !isMarkedGone || c.hasLeft.Load() {
 					return r
 				}
 				return r.withEndpoint(m.Name, endpointAt(m))

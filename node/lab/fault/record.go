@@ -54,27 +54,49 @@ func (e endpoint) member(name string) cluster.Member {
 
 // compare orders all descriptions of an endpoint, so that each node chooses the same of two.
 func (e endpoint) compare(o endpoint) int {
-	missed := map[bool]int{true: 1}
-	return cmp.Or(cmp.Compare(e.revision, o.revision), cmp.Compare(e.life, o.life), cmp.Compare(e.incarnation, o.incarnation),
-		cmp.Compare(e.addr, o.addr), cmp.Compare(missed[e.isMissed], missed[o.isMissed]))
+	return cmp.Or(
+		cmp.Compare(e.revision, o.revision),
+		cmp.Compare(e.life, o.life),
+		cmp.Compare(e.incarnation, o.incarnation),
+		cmp.Compare(e.addr, o.addr),
+		cmp.Compare(boolToInt(e.isMissed), boolToInt(o.isMissed)),
+	)
+}
+
+func boolToInt(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }
 
 func (r record) isTombstone() bool { return len(r.endpoints) == 0 }
 
 // isPartition reports whether the fault has divided all nodes of its time into sides, and still does.
 func (r record) isPartition() bool {
-	return !r.isTombstone() && !r.Healed && (strings.HasPrefix(r.What, "partition ") || strings.HasPrefix(r.What, "isolate "))
+	if r.isTombstone() || r.Healed {
+		return false
+	}
+	return strings.HasPrefix(r.What, "partition ") || strings.HasPrefix(r.What, "isolate ")
 }
 
 // affects reports whether the process h must apply the fault.
 func (r record) affects(h lot.Host) bool {
 	e, isEndpoint := r.endpoints[h.Node]
-	return isEndpoint && (r.Keep || e.incarnation == h.Incarnation)
+	if !isEndpoint {
+		return false
+	}
+	return r.Keep || e.incarnation == h.Incarnation
 }
 
 // isInForce reports whether the fault affects a process that runs, or one that may start later.
 func (r record) isInForce() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(r.endpoints)), func(e endpoint) bool { return r.Keep || e.life == running })
+	for _, e := range r.endpoints {
+		if r.Keep || e.life == running {
+			return true
+		}
+	}
+	return false
 }
 
 // equal reports whether two records say the same, if one of them is the result of merging the other.
@@ -115,7 +137,10 @@ func (r record) heal(h healing, selected func(Link) bool) record {
 	case 0:
 		return r.tombstone(h)
 	}
-	r.Links, r.Healed, r.healed, r.endpoints = rest, true, h, maps.Clone(r.endpoints)
+	r.Links = rest
+	r.Healed = true
+	r.healed = h
+	r.endpoints = maps.Clone(r.endpoints)
 	names := r.names()
 	maps.DeleteFunc(r.endpoints, func(name string, _ endpoint) bool { return !slices.Contains(names, name) })
 	return r

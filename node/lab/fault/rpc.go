@@ -36,25 +36,39 @@ type rpc[Request, Reply any] struct {
 
 var (
 	injectRPC = rpc[wire.InjectRequest, wire.InjectReply]{
-		wireconnect.PeerInjectProcedure, (*peer.Link).Inject, (*Controller).handleInject,
+		path:   wireconnect.PeerInjectProcedure,
+		call:   (*peer.Link).Inject,
+		handle: (*Controller).handleInject,
 	}
 	healRPC = rpc[wire.HealRequest, wire.HealReply]{
-		wireconnect.PeerHealProcedure, (*peer.Link).Heal, (*Controller).handleHeal,
+		path:   wireconnect.PeerHealProcedure,
+		call:   (*peer.Link).Heal,
+		handle: (*Controller).handleHeal,
 	}
 	faultsRPC = rpc[wire.FaultsRequest, wire.FaultsReply]{
-		wireconnect.PeerFaultsProcedure, (*peer.Link).Faults, (*Controller).handleFaults,
+		path:   wireconnect.PeerFaultsProcedure,
+		call:   (*peer.Link).Faults,
+		handle: (*Controller).handleFaults,
 	}
 	pauseRPC = rpc[wire.PauseRequest, wire.PauseReply]{
-		wireconnect.PeerPauseProcedure, (*peer.Link).Pause, (*Controller).handlePause,
+		path:   wireconnect.PeerPauseProcedure,
+		call:   (*peer.Link).Pause,
+		handle: (*Controller).handlePause,
 	}
 	resumeRPC = rpc[wire.ResumeRequest, wire.ResumeReply]{
-		wireconnect.PeerResumeProcedure, (*peer.Link).Resume, (*Controller).handleResume,
+		path:   wireconnect.PeerResumeProcedure,
+		call:   (*peer.Link).Resume,
+		handle: (*Controller).handleResume,
 	}
 	clockRPC = rpc[wire.ClockRequest, wire.ClockReply]{
-		wireconnect.PeerClockProcedure, (*peer.Link).Clock, (*Controller).handleClock,
+		path:   wireconnect.PeerClockProcedure,
+		call:   (*peer.Link).Clock,
+		handle: (*Controller).handleClock,
 	}
 	killRPC = rpc[wire.KillRequest, wire.KillReply]{
-		wireconnect.PeerKillProcedure, (*peer.Link).Kill, (*Controller).handleKill,
+		path:   wireconnect.PeerKillProcedure,
+		call:   (*peer.Link).Kill,
+		handle: (*Controller).handleKill,
 	}
 )
 
@@ -62,16 +76,21 @@ var (
 // server of this node must include the handlers.
 func (c *Controller) Handlers() map[string]http.Handler {
 	return map[string]http.Handler{
-		injectRPC.path: injectRPC.handler(c), healRPC.path: healRPC.handler(c), faultsRPC.path: faultsRPC.handler(c),
-		pauseRPC.path: pauseRPC.handler(c), resumeRPC.path: resumeRPC.handler(c), clockRPC.path: clockRPC.handler(c),
-		killRPC.path: killRPC.handler(c),
+		injectRPC.path: injectRPC.handler(c),
+		healRPC.path:   healRPC.handler(c),
+		faultsRPC.path: faultsRPC.handler(c),
+		pauseRPC.path:  pauseRPC.handler(c),
+		resumeRPC.path: resumeRPC.handler(c),
+		clockRPC.path:  clockRPC.handler(c),
+		killRPC.path:   killRPC.handler(c),
 	}
 }
 
 func (r rpc[Request, Reply]) handler(c *Controller) http.Handler {
 	return connect.NewUnaryHandler(r.path, func(ctx context.Context, req *connect.Request[Request]) (*connect.Response[Reply], error) {
-		by := peer.Caller(ctx)
-		return connect.NewResponse(r.handle(c, lot.Host{Node: by.Name, Incarnation: by.Incarnation}, req.Msg)), nil
+		id := peer.Caller(ctx)
+		caller := lot.Host{Node: id.Name, Incarnation: id.Incarnation}
+		return connect.NewResponse(r.handle(c, caller, req.Msg)), nil
 	}, connect.WithReadMaxBytes(maxMessage))
 }
 
@@ -91,7 +110,8 @@ func (r rpc[Request, Reply]) send(
 		if err != nil {
 			return nil, to, err
 		}
-		reply, to.Incarnation = response.Msg, link.Peer().Incarnation
+		reply = response.Msg
+		to.Incarnation = link.Peer().Incarnation
 	}
 	if r, ok := any(reply).(interface{ GetVerdict() *wire.Result }); ok {
 		err = peer.DecodeResult(r.GetVerdict())
@@ -104,7 +124,8 @@ func (r rpc[Request, Reply]) send(
 func (r rpc[Request, Reply]) multicast(
 	ctx context.Context, c *Controller, to []cluster.Member, req *Request,
 ) (replies map[string]*Reply, failed map[string]error) {
-	replies, failed = make(map[string]*Reply), make(map[string]error)
+	replies = make(map[string]*Reply)
+	failed = make(map[string]error)
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for i, m := range to {

@@ -64,12 +64,18 @@ func (s *state) put(r record) (changed bool) {
 		delete(s.learned, oldest.ID)
 	}
 	for name, e := range old.endpoints {
-		if _, isEndpoint := r.endpoints[name]; !isEndpoint && e.life == running && e.addr != "" && r.healed.by != "" {
+		_, isEndpoint := r.endpoints[name]
+		isHealedByUser := !isEndpoint && r.healed.by != ""
+		if isHealedByUser && e.life == running && e.addr != "" {
 			s.released[e.member(name)] = time.Now()
 		}
 	}
 	s.version++
-	s.records[r.ID], s.learned[r.ID], s.changedAt = r, cmp.Or(s.learned[r.ID], s.version), time.Now()
+	s.changedAt = time.Now()
+	s.records[r.ID] = r
+	if s.learned[r.ID] == 0 {
+		s.learned[r.ID] = s.version
+	}
 	return true
 }
 
@@ -117,11 +123,13 @@ func (c *Controller) merge(from uint64, w *wire.KnownFaults) {
 		if own, isKnown := c.records[theirs.ID]; isKnown {
 			merged = own.merge(theirs)
 		}
-		if c.store(merged); merged.equal(theirs) {
+		c.store(merged)
+		if merged.equal(theirs) {
 			shared[theirs.ID] = true
 		}
 	}
-	if !slices.ContainsFunc(c.all(), func(r record) bool { return !shared[r.ID] }) {
+	senderLags := slices.ContainsFunc(c.all(), func(r record) bool { return !shared[r.ID] })
+	if !senderLags {
 		c.ack(c.version, append([]uint64{from}, w.GetHolders()...)...)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -46,13 +47,8 @@ const MaxDelay = time.Minute
 
 // Check refuses an effect with a value that is out of range.
 func (e Effect) Check() error {
-	for _, share := range []struct {
-		of   float64
-		name string
-	}{{e.Drop, "drop"}, {e.Dup, "dup"}} {
-		if !(share.of >= 0 && share.of <= 1) { // the condition also refuses NaN
-			return lot.Refuse(lot.Range, "%s %g%%: a share is 0%% to 100%%", share.name, share.of*100)
-		}
+	if err := cmp.Or(checkProbability("drop", e.Drop), checkProbability("dup", e.Dup)); err != nil {
+		return err
 	}
 	switch {
 	case e.Delay < 0 || e.Delay > MaxDelay:
@@ -61,6 +57,13 @@ func (e Effect) Check() error {
 		return lot.Refuse(lot.Range, "jitter %v: it is 0s to the delay, which is %v", e.Jitter, e.Delay)
 	case e.Delay%time.Microsecond != 0 || e.Jitter%time.Microsecond != 0: // messages to other nodes have whole microseconds
 		return lot.Refuse(lot.Range, "delay %v jitter %v: give whole microseconds", e.Delay, e.Jitter)
+	}
+	return nil
+}
+
+func checkProbability(name string, p float64) error {
+	if p < 0 || p > 1 || math.IsNaN(p) {
+		return lot.Refuse(lot.Range, "%s %g%%: a share is 0%% to 100%%", name, p*100)
 	}
 	return nil
 }
@@ -156,7 +159,8 @@ func (f Fault) Describe() string {
 		return f.What
 	}
 	links := slices.SortedStableFunc(maps.Keys(f.Links), Link.Compare)
-	first, rest := links[0], links[0].String()
+	first := links[0]
+	rest := first.String()
 	switch {
 	case len(links) == 2 && links[1] == Link{From: first.To, To: first.From}:
 		rest = first.From + "<>" + first.To
@@ -176,7 +180,8 @@ func (f Fault) Describe() string {
 func (f Fault) names() []string {
 	names := map[string]bool{f.Node: true}
 	for l := range f.Links {
-		names[l.From], names[l.To] = true, true
+		names[l.From] = true
+		names[l.To] = true
 	}
 	delete(names, "")
 	return slices.Sorted(maps.Keys(names))
@@ -238,10 +243,12 @@ func (t *Table) add(f Fault, limit int) (ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	others := slices.DeleteFunc(t.Faults(), func(o Fault) bool { return o.ID == f.ID })
-	if ok = len(others) < limit; ok {
-		t.faults.Store(new(append(others, f)))
+	if len(others) >= limit {
+		return false
 	}
-	return ok
+	faults := append(others, f)
+	t.faults.Store(&faults)
+	return true
 }
 
 func (t *Table) isEmpty() bool {
@@ -279,7 +286,8 @@ func (t *Table) Remove(selected func(Fault, Link) bool) (links []Link, healings 
 		if len(h.Healed) > 0 {
 			h.Rest.Healed = true
 			slices.SortStableFunc(h.Healed, Link.Compare)
-			h.Whole, h.Links = len(h.Rest.Links) == 0, h.Healed
+			h.Whole = len(h.Rest.Links) == 0
+			h.Links = h.Healed
 			healings = append(healings, h)
 			links = append(links, h.Healed...)
 		}

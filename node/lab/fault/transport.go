@@ -77,7 +77,8 @@ func (t *Transport) effects(a member.Address) (out, in Effect, cut <-chan struct
 	if name == "" {
 		name = t.nameAt(a.Addr)
 	}
-	out, in = combinedEffect(faults, Link{t.self, name}), combinedEffect(faults, Link{name, t.self})
+	out = combinedEffect(faults, Link{From: t.self, To: name})
+	in = combinedEffect(faults, Link{From: name, To: t.self})
 	if out.Stops() || in.Stops() {
 		cut = changed
 	}
@@ -88,8 +89,11 @@ func (t *Transport) effects(a member.Address) (out, in Effect, cut <-chan struct
 func (t *Transport) awaitHeal(ctx context.Context, a member.Address) bool {
 	for {
 		_, _, cut := t.effects(a)
-		if cut == nil || !wait.Until(ctx, cut) {
-			return cut == nil
+		if cut == nil {
+			return true
+		}
+		if !wait.Until(ctx, cut) {
+			return false
 		}
 	}
 }
@@ -137,7 +141,8 @@ func (t *Transport) sendDelayed(b []byte, a member.Address, d time.Duration) {
 	t.delayedPackets++
 	sent := time.Now()
 	t.running.Go(func() {
-		if t.hold(t.ctx, a, d, func(out, _ Effect) time.Duration { return t.delay(out) }) {
+		oneWay := func(out, _ Effect) time.Duration { return t.delay(out) }
+		if t.hold(t.ctx, a, d, oneWay) {
 			if e, _, _ := t.effects(a); !e.Stops() {
 				t.reportDelayed(b, sent)
 				_, _ = t.Transport.WriteToAddress(b, a)
@@ -159,7 +164,8 @@ func (t *Transport) reportDelayed(data []byte, sent time.Time) {
 // no longer than their new delay. It returns false if ctx ends first.
 func (t *Transport) hold(ctx context.Context, a member.Address, d time.Duration, delay func(out, in Effect) time.Duration) bool {
 	changed := t.table.changed.Next()
-	for due := time.Now().Add(d); d > 0; due = time.Now().Add(d) {
+	for d > 0 {
+		due := time.Now().Add(d)
 		select {
 		case <-ctx.Done():
 			return false
@@ -198,8 +204,9 @@ func (t *Transport) delay(e Effect) time.Duration {
 // because TCP sends them again after a timeout.
 func (t *Transport) streamDelay(e Effect, timeout time.Duration) time.Duration {
 	d := t.delay(e)
-	for ; d < MaxDelay && t.happens(e.Drop); timeout *= 2 {
+	for d < MaxDelay && t.happens(e.Drop) {
 		d += timeout
+		timeout *= 2
 	}
 	return min(d, 2*MaxDelay)
 }
