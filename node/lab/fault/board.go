@@ -9,42 +9,42 @@ import (
 	"parking/node/core/cluster"
 )
 
-// A Board has the notes that the nodes of one computer share. A note outlives the process that has posted it. Its name
-// begins with the incarnation of the process that it is about, as 16 hexadecimal digits; after the end of that process,
-// the board may drop it. A node uses its node.Directory as the board, if that has these methods.
+// A Board is a key-value store shared by the nodes on one machine. Its entries, called notes, outlive their author. A
+// note's name starts with the incarnation of the process it describes, as 16 hex digits, and the board may discard the
+// note once that process exits. A node uses its node.Directory if that implements Board.
 type Board interface {
 	// Post adds or replaces a note, or removes it if text is nil.
 	Post(name string, text []byte) error
-	// Notes returns the notes by their names.
+	// Notes returns all notes, keyed by name.
 	Notes() map[string][]byte
 }
 
-// Processes tells the state of the processes of a computer. A node asks its node.Directory, if that has this method.
+// Processes is an optional interface of node.Directory for inspecting local processes.
 type Processes interface {
-	// IsStopped reports whether a signal has stopped the process. isKnown is false if the system does not tell.
+	// IsStopped reports whether the process is suspended by a signal. isKnown is false if the OS can't tell.
 	IsStopped(pid int) (isStopped, isKnown bool)
 }
 
 // An identifier is a Board that can recognize a paused process after it has dropped out of the list of neighbours, which
 // happens when the cookie is rotated or its files are deleted.
 type identifier interface {
-	// StartTime returns an opaque value that tells a process from later ones with the same ID, or "" if it has exited.
-	// isKnown is false if the system does not tell.
+	// StartTime returns an opaque token for detecting PID reuse, or "" if the process has exited. isKnown is false if
+	// the OS can't tell.
 	StartTime(pid int) (start string, isKnown bool)
-	// ClusterID returns a value that is the same for all nodes with this node's cluster name and current cookie.
+	// ClusterID identifies this node's cluster name and current cookie.
 	ClusterID() string
-	// Everyone returns all nodes of this computer, whatever their cookie.
+	// Everyone returns all nodes on this machine, regardless of cookie.
 	Everyone() []cluster.Neighbour
 }
 
-// noIdentifier stands in for a Board that is not an identifier. Only the list of neighbours then shows who exists.
+// noIdentifier is the fallback for a plain Board, where only the neighbour list shows which processes exist.
 type noIdentifier struct{}
 
 func (noIdentifier) StartTime(int) (string, bool)  { return "", false }
 func (noIdentifier) Everyone() []cluster.Neighbour { return nil }
 func (noIdentifier) ClusterID() string             { return "" }
 
-// A MemoryBoard is a Board for nodes in one process. The zero value has no notes, and is safe for concurrent use.
+// A MemoryBoard is a [Board] for nodes that share a process. The zero value is empty and safe for concurrent use.
 type MemoryBoard struct {
 	mu    sync.Mutex
 	notes map[string][]byte
@@ -72,10 +72,10 @@ func (b *MemoryBoard) Notes() map[string][]byte {
 	return maps.Clone(b.notes)
 }
 
-// keepsNote returns the name of the note which says that a process knows of a fault with Keep.
+// keepsNote names the note by which a process advertises that it knows of a --keep fault.
 func keepsNote(incarnation uint64) string { return fmt.Sprintf("%016x-keeps", incarnation) }
 
-// postKeeps tells the nodes that start on this computer whether they must ask this one. The caller must hold c.mu.
+// postKeeps posts or removes our keepsNote; see [Guard.AskNeighbours]. The caller must hold c.mu.
 func (c *Controller) postKeeps() {
 	isKeeping := slices.ContainsFunc(c.active(), func(r record) bool { return r.Keep })
 	if isKeeping == c.isKeeping {

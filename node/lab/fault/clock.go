@@ -14,22 +14,20 @@ import (
 	"parking/node/event/news"
 )
 
-// maxClockOffset limits the difference between the wall clock of a node and the right time.
 const maxClockOffset = 365 * 24 * time.Hour
 
-// A Clock is the wall clock of a node. A Controller can set it wrong.
+// A Clock is a node's wall clock, which a [Controller] can skew.
 type Clock struct {
-	now    func() time.Time // the right time
-	offset atomic.Int64     // a time.Duration that Now adds to the right time
+	now    func() time.Time // true time
+	offset atomic.Int64     // skew, as a time.Duration
 }
 
-// NewClock returns a clock that shows the result of now() until a Controller sets the clock wrong.
+// NewClock returns a Clock that follows now, initially without skew.
 func NewClock(now func() time.Time) *Clock { return &Clock{now: now} }
 
-// Now returns the time that the clock shows.
+// Now returns the current time, including any skew.
 func (c *Clock) Now() time.Time { return c.now().Add(time.Duration(c.offset.Load())) }
 
-// checkClockOffset returns an error if d exceeds maxClockOffset in either direction, or is not in whole milliseconds.
 func checkClockOffset(d time.Duration) error {
 	if d.Abs() > maxClockOffset {
 		return lot.Refuse(lot.Range, "clock %v: it can be off by %d days at most", d, maxClockOffset/(24*time.Hour))
@@ -37,8 +35,7 @@ func checkClockOffset(d time.Duration) error {
 	return checkMilliseconds("clock", d)
 }
 
-// checkMilliseconds returns an error if d has a fraction of a millisecond, because messages to other nodes have whole
-// milliseconds.
+// checkMilliseconds rejects durations that the wire format would truncate.
 func checkMilliseconds(what string, d time.Duration) error {
 	if d%time.Millisecond != 0 {
 		return lot.Refuse(lot.Range, "%s %v: give whole milliseconds", what, d)
@@ -46,7 +43,7 @@ func checkMilliseconds(what string, d time.Duration) error {
 	return nil
 }
 
-// SetClock sets the wall clock of a node wrong by d, or right if d is 0. command describes the fault to users.
+// SetClock skews the named node's clock by d, replacing any earlier skew. Zero resets it. command becomes [Fault.What].
 func (c *Controller) SetClock(ctx context.Context, name string, d time.Duration, command string) error {
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), checkClockOffset(d), c.checkNames(name)); err != nil {
 		return err
@@ -57,12 +54,11 @@ func (c *Controller) SetClock(ctx context.Context, name string, d time.Duration,
 		_, _, res.err = clockRPC.send(ctx, c, res.Member, req)
 	}
 	if res.err == nil {
-		c.sync(ctx, everyNode) // so that all nodes list the fault even while its node is paused
+		c.sync(ctx, everyNode) // spread the record, so that the fault is listed even while its node is paused
 	}
 	return userError(res.Member, res.err)
 }
 
-// handleClock sets the wall clock of this node wrong by the requested offset, or right if the offset is 0.
 func (c *Controller) handleClock(by lot.Host, req *wire.ClockRequest) *wire.ClockReply {
 	d := time.Duration(req.GetOffsetMs()) * time.Millisecond
 	err := cmp.Or(c.CheckFaults(), checkClockOffset(d))
@@ -72,8 +68,7 @@ func (c *Controller) handleClock(by lot.Host, req *wire.ClockRequest) *wire.Cloc
 	return &wire.ClockReply{Verdict: peer.EncodeResult(err)}
 }
 
-// replaceClock sets the clock of this node wrong by d, or right if d is 0, and changes the records accordingly. by is
-// the node at which a user gave the command. replaceClock reports whether the clock was wrong before.
+// replaceClock sets the local skew to d, records it as a new fault unless d is 0, and tombstones the previous one.
 func (c *Controller) replaceClock(d time.Duration, by, command string) (wasSkewed bool) {
 	self, _ := cluster.Lookup(c.cfg.Members(), c.cfg.Self)
 	c.mu.Lock()
@@ -92,7 +87,8 @@ func (c *Controller) replaceClock(d time.Duration, by, command string) (wasSkewe
 	return old != nil
 }
 
-// setClock replaces the fault of this node's clock by f, which may be nil. The caller must hold c.mu.
+// setClock applies skew d and publishes the change, leaving the records alone. f is nil for a reset. The caller must
+// hold c.mu.
 func (c *Controller) setClock(f *Fault, d time.Duration, by string) {
 	c.cfg.Clock.offset.Store(int64(d))
 	if old := c.clockFault; old != nil {

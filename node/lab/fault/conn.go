@@ -14,32 +14,29 @@ import (
 	"parking/node/member"
 )
 
-// maxPipeSize limits the bytes that are on their way in one direction of a slow stream. Writers wait while the pipe is
-// full, as they do with the buffer of a socket.
+// maxPipeSize bounds the bytes in flight in each direction. Like a socket buffer, a full pipe blocks the writer.
 const maxPipeSize = 4 << 20
 
-// A conn applies the faults of a link to a stream that this node has dialled. If the link delays packets, the bytes of
-// the stream arrive late. If the link loses packets, the bytes also arrive late, because TCP sends lost bytes again.
-// While either direction is cut, nothing arrives. If this node writes to the stream during a cut, the stream breaks at
-// the end of the cut, because those bytes are gone. A stream without such writes continues after the cut.
+// A conn applies link faults to both directions of a stream that this node dialled. As in TCP, packet loss shows up as
+// retransmission delay. A cut in either direction stalls the stream. It survives the cut if we wrote nothing meanwhile;
+// otherwise those bytes are lost, and the stream is reset when the cut heals.
 //
-// Without faults, a conn reads and writes directly. After the first delay or cut, each direction goes through a pipe,
-// which holds the bytes back.
+// I/O goes straight to the underlying connection until a fault has to hold data back. That direction then goes through
+// a pipe for good.
 type conn struct {
 	net.Conn
 	transport    *Transport
 	to           member.Address
 	out, in      *simnet.Pipe
-	sending      atomic.Bool // set when writes begin to use a pipe instead of the network
-	receiving    atomic.Bool // set when reads begin to use a pipe instead of the network
-	following    atomic.Bool // set when either direction begins to use a pipe
-	hasLostBytes atomic.Bool // this node has written during a cut, so bytes are missing in the stream
+	sending      atomic.Bool // writes go through out
+	receiving    atomic.Bool // reads go through in
+	following    atomic.Bool // followHeals has started its goroutine
+	hasLostBytes atomic.Bool // data was discarded during a cut
 
-	ctx    context.Context         // ends with the stream; context.Cause returns the error for readers and writers
-	cancel context.CancelCauseFunc // ends the stream at once
+	ctx    context.Context // done when the stream ends; its cause is the error for Read and Write
+	cancel context.CancelCauseFunc
 }
 
-// newConn wraps the stream inner, which this node has dialled to the node at address a.
 func (t *Transport) newConn(inner net.Conn, a member.Address) net.Conn {
 	c := &conn{Conn: inner, transport: t, to: a}
 	c.ctx, c.cancel = context.WithCancelCause(t.ctx)
@@ -53,8 +50,8 @@ func (t *Transport) newConn(inner net.Conn, a member.Address) net.Conn {
 	return c
 }
 
-// followHeals makes the bytes in the pipes wait only for the faults that remain after a heal. Otherwise all later bytes
-// would wait behind them.
+// followHeals starts a goroutine, once, that reschedules queued data whenever the faults change. Otherwise data delayed by
+// a healed fault would hold up everything behind it.
 func (c *conn) followHeals() {
 	t := c.transport
 	changed := t.table.changed.Next()
@@ -68,7 +65,7 @@ func (c *conn) followHeals() {
 	})
 }
 
-// startOnce sets started and runs f in a goroutine, unless started was set before or the node has shut down.
+// startOnce sets started and runs f in a goroutine, unless started is already set or the Transport has shut down.
 func (c *conn) startOnce(started *atomic.Bool, f func()) {
 	t := c.transport
 	t.mu.Lock()
@@ -78,18 +75,17 @@ func (c *conn) startOnce(started *atomic.Bool, f func()) {
 	}
 }
 
-// blocked returns nil if readers can read now. While a cut stops the stream, it returns a channel that closes when
-// readers should try again.
+// blocked returns nil if reads may proceed, or else a channel that is closed when it's worth checking again.
 func (c *conn) blocked() <-chan struct{} {
 	if c.hasLostBytes.Load() {
-		return make(chan struct{}) // nothing arrives any more, so readers wait until the pipe closes
+		return make(chan struct{}) // block until the reset closes the pipe
 	}
 	_, _, cut := c.transport.effects(c.to)
 	return cut
 }
 
-// resetAfterCut waits until both directions are healed, and then resets the connection. It does not wait for the next
-// write, because a reader may be waiting for an answer to the lost bytes.
+// resetAfterCut resets the connection as soon as the cut heals. Failing the next write wouldn't be enough, because a
+// reader may be waiting for a response to the lost bytes.
 func (c *conn) resetAfterCut() {
 	if c.transport.awaitHeal(c.ctx, c.to) {
 		c.cancel(syscall.ECONNRESET)
@@ -114,7 +110,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	return c.out.Write(b, due)
 }
 
-// writeLoop writes the bytes from the pipe to the network when their delay has passed.
+// writeLoop copies data from c.out to the network as it comes due.
 func (c *conn) writeLoop() {
 	buf := make([]byte, 32<<10)
 	for {
@@ -141,20 +137,20 @@ func (c *conn) Read(b []byte) (int, error) {
 		if c.isDirect() {
 			return n, err
 		}
-		c.queueReceived(b[:n], err) // a fault has begun during the read
+		c.queueReceived(b[:n], err) // a fault was injected while we were blocked
 	}
 	c.startOnce(&c.receiving, c.readLoop)
 	c.followHeals()
 	return c.in.Read(b)
 }
 
-// isDirect reports whether Read reads from the network, and not from the pipe.
+// isDirect reports whether Read can bypass the pipe.
 func (c *conn) isDirect() bool {
 	_, in, _ := c.transport.effects(c.to)
 	return !c.receiving.Load() && !in.delaysStreams() && c.blocked() == nil && c.ctx.Err() == nil
 }
 
-// queueReceived puts the result of a network read into the pipe. It reports false at the end of the stream.
+// queueReceived queues the result of a network read with the inbound delay. It reports whether to keep reading.
 func (c *conn) queueReceived(b []byte, err error) bool {
 	_, in, _ := c.transport.effects(c.to)
 	due := time.Now().Add(c.transport.streamDelay(in, retransmitTimeout))
@@ -170,8 +166,7 @@ func (c *conn) queueReceived(b []byte, err error) bool {
 	return false
 }
 
-// readLoop reads from the network into the pipe until the end of the stream. It removes the deadline of the
-// connection, because the pipe applies the deadlines of readers.
+// readLoop copies data from the network to c.in. It clears the socket's read deadline, which the pipe enforces instead.
 func (c *conn) readLoop() {
 	buf := make([]byte, 32<<10)
 	for {
@@ -183,15 +178,15 @@ func (c *conn) readLoop() {
 	}
 }
 
-// Close implements net.Conn. After Close, the conn still sends the written bytes that a fault delays.
+// Close fails reads immediately, but lets delayed writes drain in the background.
 func (c *conn) Close() error {
 	if !c.sending.Load() {
 		c.cancel(net.ErrClosed)
 		return nil
 	}
-	c.receiving.Store(true) // from now on, Read returns the error of the pipe
+	c.receiving.Store(true) // send later reads to the closed pipe
 	c.in.Close(net.ErrClosed)
-	_ = c.Conn.SetReadDeadline(time.Unix(1, 0)) // wakes a Read that is waiting for the network
+	_ = c.Conn.SetReadDeadline(time.Unix(1, 0)) // interrupt a Read that is blocked on the network
 	c.out.End(net.ErrClosed, time.Now())
 	return nil
 }

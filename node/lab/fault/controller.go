@@ -1,19 +1,32 @@
-// Package fault breaks a running cluster, and repairs it again. It cuts or slows links between nodes, stops processes,
-// sets clocks wrong and kills nodes.
+// Package fault injects faults into a running cluster and heals them: partitions, lossy or slow links, pauses, clock
+// skew and crashes. Nodes drop and delay their own traffic, so it needs neither root nor a firewall.
 //
-// Every node has a [Controller]. The faults of links and clocks are a state that all nodes replicate: a command changes
-// the records at one node (record.go), which exchanges them with all others before it answers (exchange.go). Each node
-// applies its own part (state.go), and keeps calling the nodes that lag (reconcile.go). These calls ignore injected
-// faults, so that a heal reaches a node that is cut off. A pause concerns one computer, whose nodes share it through a
-// [Board], and compare it with the state of the process (process.go).
+// # How a partition spreads
 //
-// While a fault is in force, each node compares its state with a random node every 30 seconds. To notice a restart, it
-// calls each second all nodes of the fault that have ended, and one that is out of reach on another computer. A heal
-// leaves a tombstone, which each new process gets, so a node that has missed the heal cannot bring the fault back.
+// A [Link] is one direction between two nodes, its endpoints. A partition is a [Fault] that cuts every link between its
+// sides. Each node's [Controller] holds a replica of the cluster's faults, with one CRDT record per fault.
 //
-// A link is one direction between two nodes, its endpoints. A [Transport] wraps a node's network and applies the faults of
-// its links: lost, doubled and late packets, and slow and cut streams. So this package needs neither root nor a
-// firewall, and works on a laptop and in containers.
+//  1. The node where the command is typed creates the record (links.go; start reading there).
+//  2. Before returning, it does a push-pull exchange of all records with every other node (exchange.go). Exchanges use
+//     [Direct] connections, which bypass injected faults, so they work across the partition.
+//  3. Each node merges the record (record.go) and, if it is an endpoint, adds the fault to its [Table] (state.go).
+//  4. In the background, every node retries the peers that haven't acknowledged its records, runs anti-entropy, and
+//     probes for restarts, which clear a node's faults (reconcile.go).
+//
+// Healing removes links from the record and spreads the same way (heal.go). A fully healed record remains as a
+// tombstone, so that a node that missed the heal can't resurrect the fault.
+//
+// # How it is enforced
+//
+// The sender does most of the work. A [Transport] wraps the node's network and consults the Table for each packet it
+// sends and each stream it dials: across a cut, packets vanish and streams stall. In case the sender hasn't heard of the
+// cut yet, the receiver's [Guard] blocks inbound traffic too. Serf isn't told of the cut and has to detect it like a
+// real one.
+//
+// # Other faults
+//
+// Clock skew is also a replicated record (clock.go). A pause is a SIGSTOP, which only a neighbour (a node on the same
+// machine) can undo, so neighbours track pauses on a shared [Board] instead (pause.go, process.go).
 package fault
 
 import (
@@ -34,51 +47,51 @@ import (
 	"parking/node/event/news"
 )
 
-// A Config has the dependencies of a Controller. They all belong to the same node.
+// Config holds a Controller's dependencies. See node.Node.newFaults for how a node wires them up.
 type Config struct {
-	Self     string // the name of this node
-	Disabled bool   // makes this node refuse all faults
-	Table    *Table // the faults on the links of this node
-	Clock    *Clock // the wall clock of this node
-	Guard    *Guard // New connects it to the Controller; may be nil
+	Self     string // node name
+	Disabled bool   // refuse all faults (--no-faults)
+	Table    *Table // shared with the node's Transport
+	Clock    *Clock
+	Guard    *Guard // optional; New binds it to the Controller
 
 	Members   func() []cluster.Member
-	Remember  func(h lot.Host, addr string) // cluster.View.Remember; may be nil
-	MarkLeft  func(lot.Host)                // cluster.View.MarkLeft; may be nil
-	KeepAlive func(lot.Host)                // cluster.View.KeepAlive; may be nil
-	Direct    Direct                        // makes calls that ignore injected faults
-	Ready     func(context.Context) error   // blocks until this node has joined
-	Reconnect func()                        // makes this node try at once to reach failed members
+	Remember  func(h lot.Host, addr string) // optional; see [cluster.View.Remember]
+	MarkLeft  func(lot.Host)                // optional; see [cluster.View.MarkLeft]
+	KeepAlive func(lot.Host)                // optional; see [cluster.View.KeepAlive]
+	Direct    Direct
+	Ready     func(context.Context) error // blocks until this node has joined
+	Reconnect func()                      // redials failed members immediately
 
-	Neighbours func() ([]cluster.Neighbour, error)     // lists the other nodes on this host
-	Signal     func(pid int, stop bool) error          // stops or continues a process
-	IsStopped  func(pid int) (isStopped, isKnown bool) // Processes.IsStopped; nil: the state of a process is never known
-	Board      Board                                   // nil: this node shares no notes
-	Die        func()                                  // ends this process at once
+	Neighbours func() ([]cluster.Neighbour, error)     // lists the other nodes on this machine
+	Signal     func(pid int, stop bool) error          // sends SIGSTOP or SIGCONT
+	IsStopped  func(pid int) (isStopped, isKnown bool) // optional; see [Processes]
+	Board      Board                                   // optional
+	Die        func()                                  // exits without a graceful leave
 
 	Bus *event.Bus
 	Log *slog.Logger
 }
 
-// A Controller injects faults into the cluster and removes them. It is safe for concurrent use. Methods that
-// affect other nodes block until this node has joined.
+// A Controller injects and heals faults anywhere in the cluster, and applies those that affect its own node. It is safe
+// for concurrent use. Methods that involve other nodes block until this node has joined.
 type Controller struct {
 	cfg       Config
-	isLeaving atomic.Bool // set at the end of Run, when this node begins to leave
-	hasLeft   atomic.Bool // set for the last exchange, after the leave
-	changed   wait.Signal // sent after each change of the records
+	isLeaving atomic.Bool // set when Run shuts down
+	hasLeft   atomic.Bool // set by announceLeave
+	changed   wait.Signal // fires when a record changes
 	strangers peer.Strangers
-	newcomers sync.Map // by name, the latest cluster.Member that has started during a fault; a cut may keep it out of the view
+	newcomers sync.Map // name to cluster.Member, for nodes that started during a fault and may be missing from the view
 
 	mu sync.Mutex
 	state
-	clockFault *Fault // nil while the clock is right
-	isKeeping  bool   // the board says that this node keeps a fault
+	clockFault *Fault // nil unless the clock is skewed
+	isKeeping  bool   // our keepsNote is on the board
 
 	pauses pauses
 }
 
-// New returns a controller without faults.
+// New returns a Controller. It starts no goroutines; see [Controller.Run].
 func New(cfg Config) *Controller {
 	if cfg.Remember == nil {
 		cfg.Remember = func(lot.Host, string) {}
@@ -123,11 +136,10 @@ func (c *Controller) CheckFaults() error {
 	return nil
 }
 
-// restarted follows the name of a node in the reason why its links were healed. Reasons pass between nodes of
-// different versions, so it must never change.
+// restarted is the suffix of a heal reason such as "gary restarted". It is part of the wire format and must not change.
 const restarted = " restarted"
 
-// publish completes the event e with a description of the fault f. Then it logs the event, and emits it on the bus.
+// publish fills in e from f, logs it, and emits it on the bus.
 func (c *Controller) publish(f Fault, e news.FaultChanged) {
 	e.ID = f.ID
 	e.What = f.What
@@ -148,18 +160,18 @@ func (c *Controller) publish(f Fault, e news.FaultChanged) {
 	event.On[news.FaultChanged](c.cfg.Bus).Emit(e)
 }
 
-// Links returns the faults on the links of this node.
+// Links returns this node's table of link faults.
 func (c *Controller) Links() *Table { return c.cfg.Table }
 
-// InForce returns the faults that this node applies: faults on its links, a wrong clock, and the pauses of
-// processes that it has stopped. If that node ends, the other nodes of the computer take its pauses over.
+// InForce returns this node's link faults and clock skew, and the pauses that it started or adopted from a neighbour.
 func (c *Controller) InForce() []Fault { return append(c.applied(), c.reportedPauses()...) }
 
-// applied returns the faults of this node's links and clock.
+// applied returns this node's link faults and clock skew.
 func (c *Controller) applied() []Fault {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// The table keeps a fault until its last link is healed, so that the node's history has the end of the whole fault.
+	// Skip faults whose remaining links are all between other nodes. They stay in the table only so that our history
+	// records when they end.
 	all := slices.DeleteFunc(c.cfg.Table.Faults(), func(f Fault) bool { return !slices.Contains(f.names(), c.cfg.Self) })
 	if c.clockFault != nil {
 		all = append(all, *c.clockFault)
@@ -167,28 +179,27 @@ func (c *Controller) applied() []Fault {
 	return all
 }
 
-// hasFaults reports whether this node knows of a fault that is not over.
 func (c *Controller) hasFaults() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.active()) > 0
 }
 
-// hasUpdatesFor reports whether a process may lack a record of this node, even if it is only a tombstone.
+// hasUpdatesFor reports whether a process may be missing any of our records, including tombstones.
 func (c *Controller) hasUpdatesFor(incarnation uint64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.acked[incarnation] < c.version
 }
 
-// An ActiveFault is a fault, with the names of the nodes on which it is in force.
+// An ActiveFault is a fault together with the nodes that apply it.
 type ActiveFault struct {
 	Fault
 	On []string // sorted
 }
 
-// Faults returns the faults that are in force, the oldest first. A fault of links is on the nodes that answer and apply
-// it; these may be none, if all its nodes are paused, or wait for their restart.
+// Faults queries the cluster for the faults in force and returns them oldest first. For a link fault, On lists only nodes
+// that responded, so it is empty if every endpoint is paused or down.
 func (c *Controller) Faults(ctx context.Context) (all []ActiveFault, err error) {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return nil, err
@@ -208,7 +219,7 @@ func (c *Controller) Faults(ctx context.Context) (all []ActiveFault, err error) 
 	c.mu.Lock()
 	for _, r := range c.active() {
 		listed := byID[r.ID]
-		missedHeal := len(listed.Links) > len(r.Links) // an old node may have missed a heal
+		missedHeal := len(listed.Links) > len(r.Links) // a legacy node may still apply healed links
 		if r.isInForce() && !missedHeal {
 			r.What = r.Describe()
 			byID[r.ID] = ActiveFault{r.Fault, append([]string{}, listed.On...)}

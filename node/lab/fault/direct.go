@@ -9,7 +9,7 @@ import (
 	"parking/node/member"
 )
 
-// Direct opens connections that ignore injected faults, so that a fault cannot block its own removal.
+// Direct dials connections that bypass injected faults, so that a fault can't block its own removal.
 type Direct struct {
 	Network     member.Transport
 	Credentials peer.Credentials
@@ -20,7 +20,7 @@ func (d Direct) Dial(addr, name string, timeout time.Duration) (net.Conn, error)
 	return d.Network.DialAddressTimeout(member.Address{Addr: addr, Name: name}, timeout)
 }
 
-// Link returns a client that calls a member. The caller must close it.
+// Link returns an RPC client for a member. The caller must close it.
 func (d Direct) Link(to cluster.Member) *peer.Link {
 	return peer.NewLink(d, d.Credentials, to.Name, to.Addr)
 }

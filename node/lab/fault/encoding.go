@@ -19,7 +19,7 @@ func encodeRecord(r record) *wire.KnownFaults_Record {
 		return w
 	}
 	w.Fault = encodeFault(r.Fault)
-	if !r.until.IsZero() { // a duration, because the clocks of two computers may differ
+	if !r.until.IsZero() { // send a duration, because clocks may differ between machines
 		w.RemainingMs = max(1, time.Until(r.until).Milliseconds())
 	}
 	for name, e := range r.endpoints {
@@ -35,7 +35,7 @@ func encodeRecord(r record) *wire.KnownFaults_Record {
 	return w
 }
 
-// decodeRecord decodes and checks a record.
+// decodeRecord validates a peer's record. An endpoint that is missing or has a bad address decodes as the zero endpoint.
 func decodeRecord(w *wire.KnownFaults_Record) (r record, err error) {
 	r.ID = w.GetId()
 	if w.GetHealedMs() != 0 {
@@ -99,12 +99,12 @@ func encodeFault(f Fault) *wire.Fault {
 	return w
 }
 
-// maxLinks limits the links of one fault. 100 nodes have this number of links between them.
+// maxLinks lets one fault cover a full mesh of 100 nodes.
 const maxLinks = 100 * 99
 
 var errMalformed = lot.Refuse(lot.Usage, "malformed fault; give all nodes the same version of parking")
 
-// decodeFault decodes and checks a fault. A valid fault affects either a node or links, but not both.
+// decodeFault validates a peer's fault, which must affect either a node or links, but not both.
 func decodeFault(w *wire.Fault) (f Fault, err error) {
 	f = Fault{
 		ID:    w.GetId(),

@@ -15,34 +15,35 @@ import (
 	"parking/node/member"
 )
 
-// maxRounds limits the rounds of one sync. Two suffice, unless the answers contain news.
+// maxRounds bounds a sync. It normally takes two rounds, one to spread the records and one to spread the acks, and more
+// only if replies change our records.
 const maxRounds = 5
 
-// errStopped stands for the call to a process that is stopped, which could only time out.
+// errStopped replaces the result of an RPC that we skipped because the process is suspended and it would only time out.
 var errStopped = errors.New("the process is stopped")
 
-// An exchangeResult is the result of one exchange with a process.
 type exchangeResult struct {
-	cluster.Member                   // if a process has answered, with its incarnation
-	reply          *wire.FaultsReply // nil after an error
+	cluster.Member                   // on success, Incarnation is that of the process that replied
+	reply          *wire.FaultsReply // nil on error
 	err            error
-	refusal        error // the process has answered, but accepts no fault, or not the one that it has missed
+	refusal        error // the process has faults disabled, or rejected one that it had missed
 }
 
+// isSilent reports whether the RPC failed without proving that the process has exited.
 func (res exchangeResult) isSilent() bool { return res.err != nil && !peer.IsGone(res.err) }
 
-// isLegacy reports whether the process runs a version that knows only the faults that it applies.
+// isLegacy reports whether the peer predates 0.3.0. Such nodes don't replicate records, and must be told of each fault
+// with the Inject and Heal RPCs.
 func (res exchangeResult) isLegacy() bool { return res.reply != nil && res.reply.GetKnown() == nil }
 
-// hasFault reports whether the process applies a fault.
+// hasFault reports whether the peer applies the fault, as opposed to merely holding its record.
 func (res exchangeResult) hasFault(id uint64) bool {
 	return slices.ContainsFunc(res.reply.GetFaults(), func(f *wire.Fault) bool { return f.GetId() == id })
 }
 
-// A round has the answers of several nodes, by name.
+// A round holds exchange results by node name.
 type round map[string]exchangeResult
 
-// responders returns the processes that have answered.
 func (r round) responders() (all []cluster.Member) {
 	for _, name := range slices.Sorted(maps.Keys(r)) {
 		if r[name].err == nil {
@@ -52,7 +53,7 @@ func (r round) responders() (all []cluster.Member) {
 	return all
 }
 
-// silent returns those of the names whose processes may run, but have not answered, sorted.
+// silent returns the silent nodes among names, sorted and deduplicated.
 func (r round) silent(names []string) []string {
 	unique := slices.Compact(slices.Sorted(slices.Values(names)))
 	return slices.DeleteFunc(unique, func(name string) bool { return !r[name].isSilent() })
@@ -64,8 +65,8 @@ func named(names ...string) func(string) bool {
 	return func(name string) bool { return slices.Contains(names, name) }
 }
 
-// sync exchanges the state with the selected nodes, until all that answer have it and know that the others have it. It
-// returns their latest answers, and waits only once for a node that is silent.
+// sync exchanges records with the selected nodes until every responder is up to date and knows that the others are. It
+// returns each node's latest result. Silent nodes aren't retried, so each costs at most one timeout.
 func (c *Controller) sync(ctx context.Context, selected func(name string) bool) round {
 	results := c.stoppedNeighbours()
 	maps.DeleteFunc(results, func(name string, _ exchangeResult) bool { return !selected(name) })
@@ -82,8 +83,8 @@ func (c *Controller) sync(ctx context.Context, selected func(name string) bool) 
 	return results
 }
 
-// exchangeWith exchanges the state once with some processes, and checks the endpoints of the faults by their answers. again
-// reports whether another exchange would tell them more: what this node has learned, or who else has the state now.
+// exchangeWith runs one round of concurrent exchanges and updates the faults' endpoints from the results. again reports
+// whether there are new records or acks for another round to pass on.
 func (c *Controller) exchangeWith(ctx context.Context, to []cluster.Member) (results round, again bool) {
 	c.mu.Lock()
 	before := maps.Clone(c.records)
@@ -100,6 +101,7 @@ func (c *Controller) exchangeWith(ctx context.Context, to []cluster.Member) (res
 	calls.Wait()
 	c.update(func(r record) record { return c.checkEndpoints(r, before[r.ID], all) })
 
+	// If several processes share a name, prefer one that replied, then one that may still be running.
 	results = make(round)
 	for _, res := range all {
 		best, ok := results[res.Name]
@@ -116,7 +118,8 @@ func (c *Controller) exchangeWith(ctx context.Context, to []cluster.Member) (res
 	return results, c.version != version || hasNewAcks
 }
 
-// exchange sends the state of the given version to a process, and merges the state of that process.
+// exchange pushes a snapshot of our records, taken at version, to m and merges the records in its reply. A process that
+// has exited counts as having acknowledged them, so that it isn't retried.
 func (c *Controller) exchange(ctx context.Context, m cluster.Member, known *wire.KnownFaults, version uint64) (res exchangeResult) {
 	if m.Self {
 		return exchangeResult{Member: m, reply: c.report(new(wire.KnownFaults)), refusal: c.CheckFaults()}
@@ -139,7 +142,7 @@ func (c *Controller) exchange(ctx context.Context, m cluster.Member, known *wire
 	return res
 }
 
-// handleFaults merges the state of the caller, and then reports this node's.
+// handleFaults is the receiving side of exchange.
 func (c *Controller) handleFaults(by lot.Host, req *wire.FaultsRequest) *wire.FaultsReply {
 	c.merge(by.Incarnation, req.GetKnown())
 	if req.GetHasLeft() {
@@ -149,7 +152,7 @@ func (c *Controller) handleFaults(by lot.Host, req *wire.FaultsRequest) *wire.Fa
 	return c.report(known)
 }
 
-// report returns the faults that this node applies, the pauses on its computer, and the other nodes that it sees alive.
+// report builds this node's reply to an exchange. It lists every pause on this machine, whoever started it.
 func (c *Controller) report(known *wire.KnownFaults) *wire.FaultsReply {
 	reply := &wire.FaultsReply{Known: known, Consent: peer.EncodeResult(c.CheckFaults())}
 	for _, m := range c.cfg.Members() {
@@ -168,7 +171,7 @@ func (c *Controller) report(known *wire.KnownFaults) *wire.FaultsReply {
 	return reply
 }
 
-// syncLegacy tells a node of an old version of the faults and the heals that it has missed, by the calls that it knows.
+// syncLegacy replays the injections and complete heals that a node older than 0.3.0 has missed.
 func (c *Controller) syncLegacy(ctx context.Context, res exchangeResult) exchangeResult {
 	c.mu.Lock()
 	records := maps.Clone(c.records)
@@ -197,8 +200,8 @@ func (c *Controller) syncLegacy(ctx context.Context, res exchangeResult) exchang
 	return res
 }
 
-// checkEndpoints returns a record after the answers have shown what has become of its endpoints. sent is the record before the
-// calls; the answers say nothing about an endpoint that has changed since.
+// checkEndpoints updates r with the exits, restarts and late deliveries that a round revealed. sent is the record as of
+// the start of the round. Endpoints that have changed since then are skipped, because their results are stale.
 func (c *Controller) checkEndpoints(r, sent record, results []exchangeResult) record {
 	now := time.Now()
 	for name, e := range sent.endpoints {
@@ -207,7 +210,7 @@ func (c *Controller) checkEndpoints(r, sent record, results []exchangeResult) re
 		}
 		atAddr, wasCalled := findResult(results, name, func(res exchangeResult) bool { return res.Addr == e.addr })
 		if !wasCalled && e.addr != "" {
-			continue // the process has not been called, so it may still have the name
+			continue // the process may still be running, even if another one replied under its name
 		}
 		same, isRunning := findResult(results, name, func(res exchangeResult) bool {
 			return res.err == nil && res.Incarnation == e.incarnation
@@ -225,6 +228,7 @@ func (c *Controller) checkEndpoints(r, sent record, results []exchangeResult) re
 				name, e.addr, r.Describe())
 		case isRunning: // nothing has changed
 		case hasRestarted && successor.hasFault(r.ID):
+			// The new process has inherited a --keep fault.
 			r = r.withEndpoint(name, endpointAt(successor.Member))
 		case hasRestarted:
 			r = r.withoutNode(name, healing{at: now, reason: name + restarted})

@@ -21,21 +21,22 @@ import (
 )
 
 const (
-	tlsHandshake = 0x16                   // the first byte of a TLS connection, but never of a memberlist stream
-	vetTimeout   = 300 * time.Millisecond // how long a memberlist stream waits for the processes that may have dialled it
-	admitPoll    = 5 * time.Millisecond   // between two checks of a call that a cut holds back
+	tlsHandshake = 0x16                   // first byte of a TLS connection, never of a memberlist stream
+	vetTimeout   = 300 * time.Millisecond // how long probeUnaware may hold up a memberlist stream
+	admitPoll    = 5 * time.Millisecond   // how often Admit rechecks a blocked RPC
 )
 
 var errCut = connect.NewError(connect.CodeUnavailable, errors.New("an injected fault cuts the link"))
 
-// A Guard enforces the cuts of a node against the processes that do not know of them: one that has missed a fault, or
-// one that has just started. All others send nothing across a cut, except for the direct calls that must pass. A Guard
-// also makes its own node learn the faults before it joins; it implements join.Faults.
+// A Guard enforces cuts on the receiving side, against peers that missed the fault or have only just started. A peer
+// that knows of a cut enforces it in its own [Transport], so any RPC that still arrives from it is [Direct] and must pass.
 //
-// The zero Guard belongs into Config.Guard, and works after New.
+// A Guard also implements join.Faults, through which a starting node learns the faults before it joins.
+//
+// Put a zero Guard in [Config.Guard]. It is usable once [New] returns.
 type Guard struct{ c *Controller }
 
-// IsCut reports whether a fault stops the streams between this node and the named one.
+// IsCut reports whether the link to the named node is cut in either direction.
 func (g *Guard) IsCut(name string) bool {
 	return slices.ContainsFunc(g.c.cfg.Table.Faults(), func(f Fault) bool { return f.cuts(g.c.cfg.Self, name) })
 }
@@ -43,16 +44,16 @@ func (g *Guard) IsCut(name string) bool {
 // HasFaults reports whether heal would find something to end, even if it only affects other nodes.
 func (g *Guard) HasFaults() bool { return g.c.hasFaults() || len(g.c.InForce()) > 0 }
 
-// Processes returns the members that have not left, and the processes that the faults name, even ended ones.
+// Processes returns the members that haven't left and the endpoints of all faults, including those that have exited.
 func (g *Guard) Processes() []cluster.Member { return g.c.processes() }
 
-// Ask learns the faults from the node at an address, and tells all nodes that this process runs.
+// Ask fetches the faults from the node at addr, then syncs with every known node so that they learn of this process.
 func (g *Guard) Ask(ctx context.Context, name, addr string) {
 	g.ask(ctx, endpoint{addr: addr}.member(name))
 }
 
-// AskNeighbours does the same as Ask with each neighbour whose note says that it keeps a fault. Hello alone would not
-// do: the first neighbour that answers may be starting too, on the other side.
+// AskNeighbours is like [Guard.Ask] for each running neighbour that advertises a --keep fault on the board. Hello alone
+// isn't enough: the first neighbour to respond may itself be starting, on the other side of the cut.
 func (g *Guard) AskNeighbours(ctx context.Context, neighbours []cluster.Neighbour) {
 	notes := g.c.cfg.Board.Notes()
 	var keepers []cluster.Member
@@ -73,7 +74,7 @@ func (g *Guard) ask(ctx context.Context, first ...cluster.Member) {
 	g.c.sync(ctx, func(name string) bool { return !results[name].isSilent() })
 }
 
-// check reports whether a fault cuts this node off from the process h, and whether h is known to apply such a fault.
+// check reports whether a fault cuts this node off from h, and whether h has acknowledged such a fault.
 func (g *Guard) check(h lot.Host) (isCut, isAware bool) {
 	c := g.c
 	if c.cfg.Table.isEmpty() {
@@ -86,7 +87,7 @@ func (g *Guard) check(h lot.Host) (isCut, isAware bool) {
 		if !isKnown || !f.cuts(c.cfg.Self, h.Node) {
 			continue
 		}
-		if c.isLeaving.Load() { // this node leaves, so the others may have ended the cut before it knows
+		if c.isLeaving.Load() { // we keep our cuts while leaving, but h may already have dropped them
 			return true, false
 		}
 		if r.affects(h) {
@@ -99,8 +100,8 @@ func (g *Guard) check(h lot.Host) (isCut, isAware bool) {
 	return isCut, isAware
 }
 
-// Admit blocks while the caller in ctx sends across a cut of which it does not know. After a heal, the call goes on, as
-// it would on a real network. Admit returns an error if the caller learns of the cut first, or gives up.
+// Admit blocks an inbound RPC whose caller is unaware of a cut between us. If the cut heals, the RPC proceeds, as it would
+// on a real network. Admit fails if the caller learns of the cut first, ctx is done, or a second passes.
 func (g *Guard) Admit(ctx context.Context) error {
 	if g.c.cfg.Table.isEmpty() {
 		return nil
@@ -124,7 +125,7 @@ func (g *Guard) Admit(ctx context.Context) error {
 	return nil
 }
 
-// Calls returns a server that passes the calls of the core to inner, if Admit lets them.
+// Calls wraps inner so that the core's RPCs go through [Guard.Admit].
 func (g *Guard) Calls(inner wireconnect.PeerHandler) wireconnect.PeerHandler {
 	return guardedCalls{inner, g}
 }
@@ -143,7 +144,7 @@ func admit[Request, Reply any](
 	return call(ctx, req)
 }
 
-// Hello first sends a node that wants to join to the faults and tombstones, if there are any.
+// Hello tells a joining node to fetch our records first, if there are active faults or tombstones that it may be missing.
 func (s guardedCalls) Hello(ctx context.Context, r *connect.Request[wire.HelloRequest]) (*connect.Response[wire.HelloReply], error) {
 	caller := peer.Caller(ctx)
 	if r.Msg.GetIsStarting() && s.c.hasFaults() {
@@ -185,8 +186,7 @@ func (s guardedCalls) Cookie(ctx context.Context, r *connect.Request[wire.Cookie
 	return admit(ctx, s.Guard, s.PeerHandler.Cookie, r)
 }
 
-// Wrap returns a transport that does the same as t, and also stops the packets and memberlist streams that arrive
-// across a cut.
+// Wrap adds inbound filtering to t: packets and memberlist streams that arrive across a cut are dropped.
 func (g *Guard) Wrap(t *Transport) member.Transport {
 	return &guardedTransport{
 		Transport: t,
@@ -196,9 +196,9 @@ func (g *Guard) Wrap(t *Transport) member.Transport {
 	}
 }
 
-// A guardedTransport has no goroutine, which would cost each packet time even without faults. Instead, PacketCh and
-// StreamCh block until something has arrived, and return a channel with this one value. memberlist and member.Mux call
-// them before each receive.
+// A guardedTransport filters without a forwarding goroutine, which would slow every packet even without faults. Instead,
+// PacketCh and StreamCh block until something arrives and return a channel holding that one value. This relies on
+// memberlist and member.Mux calling them before every receive.
 type guardedTransport struct {
 	*Transport
 	guard  *Guard
@@ -244,8 +244,9 @@ func (t *guardedTransport) StreamCh() <-chan net.Conn {
 	return t.stream
 }
 
-// A vettedConn is a stream that another node has dialled. A memberlist stream carries the latest changes, but does not
-// say who has dialled it. So it breaks if it may come from across a cut; memberlist tries again later.
+// A vettedConn is an inbound stream that is checked on its first read. Memberlist streams carry recent changes but don't
+// identify the dialler, so any that might have crossed a cut is reset, and memberlist retries later. TLS streams are left
+// to [Guard.Admit].
 type vettedConn struct {
 	net.Conn
 	isSuspect func() bool
@@ -262,8 +263,8 @@ func (c *vettedConn) Read(b []byte) (n int, err error) {
 	return n, err
 }
 
-// probeUnaware calls the processes that may not know of their cut from this node, and reports whether one has
-// answered. A process that does not answer has not just dialled this node.
+// probeUnaware exchanges records with the processes that may not know they are cut off from us, and reports whether any
+// responded. One that doesn't respond is assumed not to have just dialled us.
 func (g *Guard) probeUnaware(ctx context.Context) bool {
 	unaware := slices.DeleteFunc(g.c.processes(), func(m cluster.Member) bool {
 		isCut, isAware := g.check(m.Host())

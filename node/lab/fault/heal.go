@@ -16,7 +16,7 @@ import (
 	"parking/node/event/news"
 )
 
-// A Selection says which links to heal: all links, the links of some nodes, or single links.
+// A Selection specifies what to heal: everything, whatever affects certain nodes, or individual links.
 type Selection struct {
 	All   bool
 	Nodes []string
@@ -29,7 +29,6 @@ func (s Selection) hasLink(l Link) bool {
 	return s.hasNode(l.From) || s.hasNode(l.To) || slices.Contains(s.Links, l)
 }
 
-// names returns the names of the selected nodes, and of both endpoints of each selected link.
 func (s Selection) names() []string {
 	names := slices.Clone(s.Nodes)
 	for _, l := range s.Links {
@@ -38,7 +37,7 @@ func (s Selection) names() []string {
 	return names
 }
 
-// command returns the command that heals the selected links.
+// command formats s as a heal command, folding adjacent opposite links into "a<>b".
 func (s Selection) command() string {
 	if s.All {
 		return "heal"
@@ -54,10 +53,14 @@ func (s Selection) command() string {
 	return strings.Join(words, " ")
 }
 
-// Heal removes the faults of the selected links on all nodes. Then it waits for up to three seconds until the
-// two endpoints of each link see each other alive. It returns the healed links, and the nodes of these links that
-// it did not reach; they learn of the heal when they answer again. If A does not see B alive yet, apart has the healed
-// link from A to B. If two processes run under one name, Heal returns an error after it has healed.
+// Heal removes all faults from the selected links across the cluster, then waits up to three seconds for the endpoints
+// to see each other alive. It returns:
+//
+//   - healed: the links that had faults
+//   - unreached: their endpoints that didn't respond, which will catch up later
+//   - apart: the healed links whose From still doesn't see To
+//
+// If Heal finds two processes with the same name, it still heals but also returns an error.
 func (c *Controller) Heal(
 	ctx context.Context, which Selection,
 ) (healed []Link, unreached []string, apart []Link, err error) {
@@ -66,17 +69,17 @@ func (c *Controller) Heal(
 	}
 	event.On[news.FaultTyped](c.cfg.Bus).Emit(news.FaultTyped{Command: which.command()})
 	isSelected := func(_ Fault, l Link) bool { return which.hasLink(l) }
-	before := c.processes() // a healed fault forgets its endpoints
+	before := c.processes() // capture the endpoints before healing discards them
 	healed = c.healRecords(c.cfg.Self, isSelected)
 	results := c.sync(ctx, everyNode)
-	more := c.healRecords(c.cfg.Self, isSelected) // this node has only now learned of these
+	more := c.healRecords(c.cfg.Self, isSelected) // the sync may have brought faults that we didn't know of
 	if len(more) > 0 {
 		healed = append(healed, more...)
 		latest := c.sync(ctx, func(name string) bool { return !results[name].isSilent() })
 		maps.Copy(results, latest)
 	}
 
-	// Nodes of old versions, and faults that a program has put into a Table, need a call of their own.
+	// Records don't cover legacy nodes or faults added directly to a Table, so those need an explicit Heal RPC.
 	rest := slices.DeleteFunc(results.responders(), func(m cluster.Member) bool {
 		return !slices.ContainsFunc(results[m.Name].reply.GetFaults(), func(f *wire.Fault) bool {
 			return slices.ContainsFunc(decodeLinks(f.GetLinks()), which.hasLink)
@@ -92,7 +95,7 @@ func (c *Controller) Heal(
 		maps.Copy(results, latest)
 	}
 
-	c.cfg.Reconnect() // each node has tried this already, but maybe before the other endpoint of a link was healed
+	c.cfg.Reconnect() // earlier attempts may have come before the other endpoint had healed
 	slices.SortStableFunc(healed, Link.Compare)
 	healed = slices.Compact(healed)
 	apart = c.awaitReconnected(ctx, results, func(l Link) bool {
@@ -103,7 +106,8 @@ func (c *Controller) Heal(
 	return healed, unreached, apart, c.checkNameConflicts(ctx, before, results)
 }
 
-// checkNameConflicts returns an error if one of the processes or newcomers runs, although another one has answered under its name.
+// checkNameConflicts returns an error if one of processes or c.newcomers is running although its name responded from a
+// different address in results.
 func (c *Controller) checkNameConflicts(ctx context.Context, processes []cluster.Member, results round) error {
 	for _, m := range c.newcomers.Range {
 		processes = append(processes, m.(cluster.Member))
@@ -120,8 +124,7 @@ func (c *Controller) checkNameConflicts(ctx context.Context, processes []cluster
 	return nil
 }
 
-// healRecords heals the selected links of the faults that this node knows, and returns the links that were in force. by
-// is the node at which a user gave the command.
+// healRecords removes the selected links from our records and returns those that were in force.
 func (c *Controller) healRecords(by string, selected func(Fault, Link) bool) (healed []Link) {
 	how := healing{at: time.Now(), by: by}
 	c.update(func(r record) record {
@@ -132,7 +135,7 @@ func (c *Controller) healRecords(by string, selected func(Fault, Link) bool) (he
 			}
 		}
 		if r.Keep && rest.isTombstone() && !slices.ContainsFunc(cluster.LiveHosts(c.cfg.Members()), r.affects) {
-			// No endpoint can record this.
+			// Endpoints normally publish the heal, but none is alive.
 			c.publish(r.Fault, news.FaultChanged{Transition: news.Healed, By: by})
 		}
 		return rest
@@ -140,7 +143,6 @@ func (c *Controller) healRecords(by string, selected func(Fault, Link) bool) (he
 	return healed
 }
 
-// handleHeal removes one fault, or all faults of the selected links.
 func (c *Controller) handleHeal(by lot.Host, req *wire.HealRequest) *wire.HealReply {
 	which := Selection{All: req.GetAll(), Nodes: req.GetNodes(), Links: decodeLinks(req.GetLinks())}
 	isSelected := func(f Fault, l Link) bool { return f.ID == req.GetId() || which.hasLink(l) }
@@ -150,9 +152,8 @@ func (c *Controller) handleHeal(by lot.Host, req *wire.HealRequest) *wire.HealRe
 	return &wire.HealReply{Healed: encodeLinks(healed)}
 }
 
-// For each selected link from A to B, awaitReconnected waits until A sees B alive. It gives up after healTimeout, and
-// returns the links from A to B for which A still does not see B alive. It ignores the links of nodes that do not
-// answer, and links that a fault still stops in either direction. It takes the first answers from the caller.
+// awaitReconnected polls, starting from results, until each selected link's From sees its To alive. After healTimeout it
+// returns the links that are still apart. It ignores unresponsive nodes and links that remain cut in either direction.
 func (c *Controller) awaitReconnected(ctx context.Context, results round, selected func(Link) bool) (apart []Link) {
 	deadline := time.Now().Add(healTimeout)
 	for {

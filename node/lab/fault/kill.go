@@ -14,7 +14,7 @@ import (
 	"parking/node/event"
 )
 
-// Kill ends the process of a node at once, so the node cannot leave the cluster first. An empty name means this node.
+// Kill makes the named node exit without leaving the cluster, like kill -9. An empty name means this node.
 func (c *Controller) Kill(ctx context.Context, name string) error {
 	if err := c.CheckFaults(); err != nil {
 		return err
@@ -27,7 +27,7 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 		return err
 	}
 	res := c.sync(ctx, named(name))[name]
-	if res.isSilent() { // a stopped process cannot answer
+	if res.isSilent() { // it may be paused, and has to be running to handle the request
 		resumed, _, _ := c.resumeEverywhere(ctx, &wire.ResumeRequest{Nodes: []string{name}})
 		if len(resumed) > 0 {
 			_ = c.Back(ctx, name)
@@ -45,7 +45,7 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 	if isRefusal(err) || errors.Is(err, peer.ErrDial) {
 		return userError(res.Member, err)
 	}
-	// The process ends a moment after its reply, or even before. Then its address refuses connections.
+	// The process may exit before or after its reply gets out, so only a refused connection confirms the kill.
 	link := c.cfg.Direct.Link(res.Member)
 	defer link.Close()
 	deadline := time.Now().Add(killTimeout)
@@ -59,13 +59,12 @@ func (c *Controller) Kill(ctx context.Context, name string) error {
 		}
 	}
 	if err == nil {
-		return nil // a supervisor may have started the node again at once
+		return nil // a supervisor may already have restarted it
 	}
 	return lot.Refuse(lot.Unknown, "unknown: %s was told to die and has not answered; "+
 		`"members" says whether it is alive, and "resume %s" continues it if it is paused`, name, name)
 }
 
-// handleKill ends this process shortly after its answer.
 func (c *Controller) handleKill(by lot.Host, _ *wire.KillRequest) *wire.KillReply {
 	err := c.CheckFaults()
 	if err == nil {
@@ -74,7 +73,6 @@ func (c *Controller) handleKill(by lot.Host, _ *wire.KillRequest) *wire.KillRepl
 	return &wire.KillReply{Verdict: peer.EncodeResult(err)}
 }
 
-// exit ends this process. by is the node at which a user gave the command.
 func (c *Controller) exit(by string) {
 	c.cfg.Bus.End.Emit(event.End{Why: phrase.KilledBy + by})
 	c.cfg.Die()

@@ -16,17 +16,15 @@ import (
 	"parking/node/member"
 )
 
-// KeepOption is the option of the commands whose faults outlive the processes that they affect.
+// KeepOption is the command option that makes a fault survive restarts.
 const KeepOption = "--keep"
 
 type keepKey struct{}
 
-// WithKeep returns a context in which Inject and Partition give their fault to the names of the nodes, and not to their
-// processes. Such a fault lasts until Heal.
+// WithKeep returns a context that makes [Controller.Inject] and [Controller.Partition] set [Fault.Keep].
 func WithKeep(ctx context.Context) context.Context { return context.WithValue(ctx, keepKey{}, true) }
 
-// Sides returns the sides of a partition: each group of names, and then all other nodes as one more side. It
-// leaves out dead nodes, unless a group names them.
+// Sides completes a partition. It returns groups plus a final side with any remaining members that haven't exited.
 func (c *Controller) Sides(ctx context.Context, groups [][]string) ([][]string, error) {
 	named := slices.Concat(groups...)
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), c.checkNames(named...)); err != nil {
@@ -40,7 +38,7 @@ func (c *Controller) Sides(ctx context.Context, groups [][]string) ([][]string, 
 	rest := slices.DeleteFunc(slices.Clone(c.cfg.Members()), func(m cluster.Member) bool {
 		return m.Status == member.Left || slices.Contains(named, m.Name)
 	})
-	// Behind a cut, a failed member may run, and a live one may have ended. Only the address of a dead node refuses connections.
+	// Member status is unreliable behind a cut, so probe to find out who has really exited.
 	results := c.sync(ctx, func(name string) bool {
 		return slices.ContainsFunc(rest, func(m cluster.Member) bool {
 			if m.Name != name {
@@ -64,8 +62,8 @@ func (c *Controller) Sides(ctx context.Context, groups [][]string) ([][]string, 
 	return groups, nil
 }
 
-// Partition cuts all links between nodes on different sides; see [Controller.Sides]. command describes the
-// fault to users. Partition returns the nodes that it did not reach, except dead nodes.
+// Partition cuts every link between the sides that [Controller.Sides] derives from groups. Otherwise it is like
+// [Controller.Inject].
 func (c *Controller) Partition(ctx context.Context, groups [][]string, command string) (unreached []string, err error) {
 	sides, err := c.Sides(ctx, groups)
 	if err != nil {
@@ -92,9 +90,8 @@ func cutsBetween(groups [][]string) map[Link]Effect {
 	return links
 }
 
-// Inject applies an effect to each of the links, on both endpoints. command describes the fault to
-// users. Inject returns the nodes that it did not reach, except dead nodes. They learn of the fault when they answer
-// again.
+// Inject creates a fault with the given link effects and spreads it to the cluster. command becomes [Fault.What]. It
+// returns the endpoints that didn't respond but may still be running; they apply the fault once they are reachable.
 func (c *Controller) Inject(ctx context.Context, command string, links map[Link]Effect) ([]string, error) {
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx)); err != nil {
 		return nil, err
@@ -114,7 +111,7 @@ func (c *Controller) Inject(ctx context.Context, command string, links map[Link]
 	return c.inject(ctx, Fault{What: command, Links: links, Keep: keep}, 0)
 }
 
-// inject injects a fault of links for the time d, or until it is healed if d is 0.
+// inject creates and spreads the record of a link fault. If d is positive, the fault expires after d.
 func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unreached []string, err error) {
 	names := f.names()
 	if err := c.checkNames(names...); err != nil {
@@ -124,6 +121,7 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 		return nil, lot.Refuse(lot.Range, "a fault has 1 to %d links, not %d", maxLinks, len(f.Links))
 	}
 
+	// Find out which process runs under each name, and whether it would accept the fault.
 	before := c.sync(ctx, named(names...))
 	typed := news.FaultTyped{ID: rand.Uint64(), Command: f.What}
 	f.ID = typed.ID
@@ -157,7 +155,7 @@ func (c *Controller) inject(ctx context.Context, f Fault, d time.Duration) (unre
 	return slices.DeleteFunc(names, wasReached), nil
 }
 
-// checkCanInject returns an error unless each node that has answered can apply a new fault.
+// checkCanInject returns an error if a responder refuses f or can't support it, or if a fault limit has been reached.
 func (c *Controller) checkCanInject(f Fault, results round) error {
 	for _, name := range append([]string{c.cfg.Self}, f.names()...) {
 		res := results[name]
@@ -185,8 +183,8 @@ func (c *Controller) checkCanInject(f Fault, results round) error {
 	return nil
 }
 
-// injectLegacy sends a fault to the nodes of old versions, which can refuse it only now. Then none of them keeps it.
-// missed has the calls that were not answered.
+// injectLegacy sends f to the responders older than 0.3.0. They can't be asked in advance, so if one rejects f, it is
+// rolled back on all of them. missed holds the failed RPCs by node name.
 func (c *Controller) injectLegacy(ctx context.Context, f Fault, results round) (missed map[string]error, err error) {
 	legacy := slices.DeleteFunc(results.responders(), func(m cluster.Member) bool { return !results[m.Name].isLegacy() })
 	replies, missed := injectRPC.multicast(ctx, c, legacy, &wire.InjectRequest{Fault: encodeFault(f)})
@@ -207,8 +205,8 @@ func (c *Controller) injectLegacy(ctx context.Context, f Fault, results round) (
 	return missed, err
 }
 
-// handleInject adds a fault that a node of an old version has injected. That node names no processes, so this one takes
-// them from its view, and it dates the fault itself, because the other clock may be wrong.
+// handleInject builds a record for a fault from a node older than 0.3.0. The request has no endpoints, so we guess them
+// from our view. We also replace the timestamp, since the sender's clock may be skewed.
 func (c *Controller) handleInject(_ lot.Host, req *wire.InjectRequest) *wire.InjectReply {
 	f, err := decodeFault(req.GetFault())
 	if err == nil && f.Node != "" {
@@ -226,7 +224,7 @@ func (c *Controller) handleInject(_ lot.Host, req *wire.InjectRequest) *wire.Inj
 			m, _ := cluster.Lookup(processes, name)
 			r.endpoints[name] = endpointAt(m)
 			if m.Self {
-				r = r.withEndpoint(name, endpointAt(m)) // this wins against the guess of another node
+				r = r.withEndpoint(name, endpointAt(m)) // bump the revision to override other nodes' guesses about us
 			}
 		}
 		c.add(r)

@@ -14,10 +14,9 @@ import (
 	"parking/node/core/peer"
 )
 
-// MaxPause is the longest duration of a pause. A pause without a duration lasts until Resume.
+// MaxPause is the limit for a timed pause.
 const MaxPause = time.Hour
 
-// checkPause returns an error unless d is between 0 and MaxPause, in whole milliseconds.
 func checkPause(d time.Duration) error {
 	if d < 0 || d > MaxPause {
 		return lot.Refuse(lot.Range, `pause for %v: a pause lasts up to %v; without a duration, until "resume"`, d, MaxPause)
@@ -25,9 +24,9 @@ func checkPause(d time.Duration) error {
 	return checkMilliseconds("pause", d)
 }
 
-// Pause stops the process of a node for d, or until Resume if d is 0. If the node runs on another host, Pause
-// cuts all its links instead, and isolated is true. command describes the fault to users, and must begin with
-// "pause NAME". A node that pauses itself stops a moment after Pause has returned.
+// Pause suspends the named node's process for d, or until [Controller.Resume] if d is 0. A node on another machine can't
+// be signalled, so Pause cuts all its links instead and reports isolated. A node that pauses itself stops shortly after
+// Pause returns. command becomes [Fault.What] and must start with "pause NAME".
 func (c *Controller) Pause(ctx context.Context, name string, d time.Duration, command string) (isolated bool, err error) {
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), checkPause(d), c.checkNames(name)); err != nil {
 		return false, err
@@ -38,7 +37,7 @@ func (c *Controller) Pause(ctx context.Context, name string, d time.Duration, co
 	res := c.sync(ctx, named(name))[name]
 	isPaused := func(f Fault) bool {
 		if f.Stops && res.err == nil {
-			return false // a newer process may have the name
+			return false // it responds, so the paused process must be a predecessor
 		}
 		return pausing(name)(f)
 	}
@@ -61,13 +60,13 @@ func (c *Controller) Pause(ctx context.Context, name string, d time.Duration, co
 	return true, err
 }
 
-// pausing selects the faults that pause the node called name. It recognizes them by the command that the user typed,
-// because a pause of a node on another host is stored as a partition.
+// pausing returns a predicate for faults that pause the named node. It matches on the command, because a remote pause is
+// otherwise indistinguishable from a partition.
 func pausing(name string) func(Fault) bool {
 	return func(f Fault) bool { return strings.HasPrefix(f.What+" ", "pause "+name+" ") }
 }
 
-// knownFaults returns the pauses of this computer, and the faults of all records.
+// knownFaults returns the pauses on this machine and all active replicated faults.
 func (c *Controller) knownFaults() (all []Fault) {
 	for _, p := range c.checkPauses() {
 		all = append(all, p.fault())
@@ -80,7 +79,7 @@ func (c *Controller) knownFaults() (all []Fault) {
 	return all
 }
 
-// pauseSelf makes another node on this host stop this one, because a stopped process cannot resume itself.
+// pauseSelf asks a neighbour to pause this node, since a stopped process can't resume itself.
 func (c *Controller) pauseSelf(ctx context.Context, d time.Duration, command string) error {
 	req := &wire.PauseRequest{Node: c.cfg.Self, ForMs: d.Milliseconds(), What: peer.ValidText(command)}
 	stopped := c.stoppedNeighbours()
@@ -97,8 +96,8 @@ func (c *Controller) pauseSelf(ctx context.Context, d time.Duration, command str
 	return lot.Refuse(lot.Refused, "cannot pause %s: no other node on its host could resume it", c.cfg.Self)
 }
 
-// Consents returns nil if a node accepts faults. Otherwise it returns the node's refusal, or an error if the node does
-// not answer. Call it before you stop a process, because a process cannot refuse SIGSTOP.
+// Consents returns an error if the named node refuses faults or doesn't respond. Call it before sending SIGSTOP, which a
+// process can't refuse.
 func (c *Controller) Consents(ctx context.Context, name string) error {
 	if err := c.cfg.Ready(ctx); err != nil {
 		return err
@@ -114,8 +113,8 @@ func (c *Controller) consents(ctx context.Context, res exchangeResult) error {
 	return cmp.Or(res.refusal, userError(res.Member, res.err))
 }
 
-// handlePause stops the calling node, which must run on this host. If the request names this node instead of the
-// caller, handlePause stops nothing, and the answer says whether this node accepts faults.
+// handlePause suspends the caller, which must be a neighbour. A request that names this node instead only asks for
+// consent.
 func (c *Controller) handlePause(by lot.Host, req *wire.PauseRequest) *wire.PauseReply {
 	d := time.Duration(req.GetForMs()) * time.Millisecond
 	err := cmp.Or(c.CheckFaults(), checkPause(d))
@@ -134,7 +133,7 @@ func (c *Controller) handlePause(by lot.Host, req *wire.PauseRequest) *wire.Paus
 	return &wire.PauseReply{Verdict: peer.EncodeResult(err)}
 }
 
-// Resume ends the pause of a node, and returns once the node and all others see each other.
+// Resume unpauses the named node and waits for it to reconnect; see [Controller.Back].
 func (c *Controller) Resume(ctx context.Context, name string) error {
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), c.checkNames(name)); err != nil {
 		return err
@@ -150,8 +149,8 @@ func (c *Controller) Resume(ctx context.Context, name string) error {
 	return lot.Refuse(lot.Refused, `%s is not paused; type "faults" to list active faults`, name)
 }
 
-// Mend resumes the selected nodes and sets their clocks right. It returns the names of the nodes that were
-// paused, and of the nodes whose clocks were wrong. Call it before Heal, which does not reach paused nodes.
+// Mend resumes the selected nodes and resets their clocks, and returns the names of those that were paused or skewed. Call
+// it before [Controller.Heal], which can't reach paused nodes.
 func (c *Controller) Mend(ctx context.Context, which Selection) (resumed, clocks []string, err error) {
 	if err := cmp.Or(c.CheckFaults(), c.cfg.Ready(ctx), c.checkNames(which.names()...)); err != nil {
 		return nil, nil, err
@@ -164,7 +163,7 @@ func (c *Controller) Mend(ctx context.Context, which Selection) (resumed, clocks
 		if r.Node == "" || !which.hasNode(r.Node) {
 			return r
 		}
-		if slices.Contains(silent, r.Node) { // it sets its clock when it learns of this
+		if slices.Contains(silent, r.Node) { // it will reset its clock when the tombstone reaches it
 			clocks = append(clocks, r.Node)
 		}
 		return r.tombstone(healing{at: time.Now(), by: c.cfg.Self})
@@ -172,8 +171,8 @@ func (c *Controller) Mend(ctx context.Context, which Selection) (resumed, clocks
 	return resumed, sortNames(clocks), nil
 }
 
-// resumeEverywhere sends a request to all nodes, because a process can be resumed only on its own computer. It returns
-// the nodes that were paused, the nodes whose clocks were wrong, and the nodes that did not answer.
+// resumeEverywhere broadcasts req, since only a node on the same machine can signal a process. It returns the nodes that
+// were resumed, had their clocks reset, or were silent at first.
 func (c *Controller) resumeEverywhere(ctx context.Context, req *wire.ResumeRequest) (resumed, clocks, silent []string) {
 	call := func(to []cluster.Member, req *wire.ResumeRequest) (failed map[string]error) {
 		replies, failed := resumeRPC.multicast(ctx, c, to, req)
@@ -196,7 +195,7 @@ func (c *Controller) resumeEverywhere(ctx context.Context, req *wire.ResumeReque
 		if !req.GetAll() && !slices.Contains(req.GetNodes(), m.Name) {
 			continue
 		}
-		if !slices.Contains(resumed, m.Name) { // a user or a node of an old version has stopped it
+		if !slices.Contains(resumed, m.Name) { // it may have been stopped by hand or by a legacy node
 			call(responders, &wire.ResumeRequest{Certainly: m.Name})
 		}
 		if slices.Contains(resumed, m.Name) {
@@ -206,15 +205,13 @@ func (c *Controller) resumeEverywhere(ctx context.Context, req *wire.ResumeReque
 	return sortNames(resumed), sortNames(clocks), silent
 }
 
-// sortNames sorts names that other nodes have sent, and removes invalid and repeated names.
+// sortNames sorts and deduplicates names received from peers, dropping invalid ones.
 func sortNames(names []string) []string {
 	slices.Sort(names)
 	return slices.Compact(slices.DeleteFunc(names, func(name string) bool { return !lot.ValidName(name) }))
 }
 
-// handleResume ends the selected pauses that this node reports. If the request has a name in Certainly, handleResume
-// also resumes the node with this name on this host, whoever has stopped it. If the request has Clock and selects this
-// node, handleResume sets the clock of this node right.
+// handleResume ends the selected pauses that this node reports. See [wire.ResumeRequest] for the other options.
 func (c *Controller) handleResume(by lot.Host, req *wire.ResumeRequest) *wire.ResumeReply {
 	reply := &wire.ResumeReply{}
 	if c.CheckFaults() != nil {
@@ -236,12 +233,12 @@ func (c *Controller) handleResume(by lot.Host, req *wire.ResumeRequest) *wire.Re
 			reply.Clocks = []string{c.cfg.Self}
 		}
 	}
-	c.cfg.Reconnect() // another node may just be resuming a member
+	c.cfg.Reconnect() // even if we resumed nothing, another node may have
 	return reply
 }
 
-// Back waits after a pause, until the named nodes and all other nodes see each other alive again. It returns
-// an error if this takes longer than three seconds.
+// Back waits for resumed nodes to reconnect: they and all other responsive nodes must see each other alive. It fails
+// after three seconds.
 func (c *Controller) Back(ctx context.Context, names ...string) error {
 	if len(names) == 0 {
 		return nil

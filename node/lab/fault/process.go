@@ -17,22 +17,23 @@ import (
 	"parking/node/event/news"
 )
 
-// Nothing tells a node that a process goes on, so it looks: often at a pause that it reports, and seldom at the others.
+// There is no notification when a process is continued, so pauses are polled.
 const (
-	reportedInterval = 100 * time.Millisecond
-	watchedInterval  = time.Second
+	reportedInterval = 100 * time.Millisecond // while this node reports a pause
+	watchedInterval  = time.Second            // otherwise
 )
 
-// A pause is the note on the board that says why a process is stopped. It is in force while that process is stopped.
+// A pause records why a process is stopped. It is stored on the [Board] as JSON, but the OS has the last word: the pause
+// is over as soon as the process runs, whoever resumed it.
 type pause struct {
 	ID       uint64
 	What, By string
 	Since    time.Time
-	Until    time.Time // zero: until a user resumes the process
+	Until    time.Time // zero if indefinite
 	Process  cluster.Neighbour
-	Pauser   uint64 // the incarnation of the node that has sent the signal; 0 if that node has given the pause up
-	Start    string // identifier.StartTime of the process; nodes before 0.5.0 leave it and Cluster out
-	Cluster  string // identifier.ClusterID of the nodes that look after the pause
+	Pauser   uint64 // incarnation of the node that sent SIGSTOP, or 0 if it has abandoned the pause
+	Start    string // the process's identifier.StartTime; absent before 0.5.0, as is Cluster
+	Cluster  string // identifier.ClusterID of the nodes responsible for the pause
 }
 
 func (p pause) noteName() string {
@@ -50,18 +51,19 @@ func (p pause) fault() Fault {
 	return Fault{ID: p.ID, What: peer.Clip(p.What), By: p.By, Since: p.Since, Node: p.Process.Name, Stops: true}
 }
 
-// pauses is this node's part in the pauses of its computer.
+// pauses tracks the pauses on this machine, by ID.
 type pauses struct {
 	identifier
 	found wait.Signal // wakes watchPauses
 
 	mu     sync.Mutex
-	active map[uint64]pause // the pauses that were in force at the last check, by ID
-	// reported has the pauses whose beginning this node has published, by ID: its own, and those whose pauser does not run.
+	active map[uint64]pause // in force as of the last check
+	// reported holds the pauses that this node has published and is responsible for: its own, and orphans that it adopted
+	// because their pauser exited or is itself stopped.
 	reported map[uint64]pause
 }
 
-// neighbours returns the other nodes of this computer. ok is false if they are unknown at the moment.
+// neighbours returns the other nodes on this machine that have a usable PID. ok is false if listing them failed.
 func (c *Controller) neighbours() (all []cluster.Neighbour, ok bool) {
 	all, err := c.cfg.Neighbours()
 	if err != nil {
@@ -70,8 +72,8 @@ func (c *Controller) neighbours() (all []cluster.Neighbour, ok bool) {
 	return slices.DeleteFunc(all, func(n cluster.Neighbour) bool { return n.PID <= 1 }), err == nil
 }
 
-// localProcesses returns the neighbours, and the stopped nodes of this computer, which may have missed a cookie rotation.
-// Callers pick members from them by incarnation.
+// localProcesses returns the neighbours plus every stopped node on this machine, since one of ours may have slept through
+// a cookie rotation. That can include other clusters' nodes, so callers must match by incarnation.
 func (c *Controller) localProcesses() []cluster.Neighbour {
 	all, _ := c.neighbours()
 	for _, n := range c.pauses.Everyone() {
@@ -82,7 +84,7 @@ func (c *Controller) localProcesses() []cluster.Neighbour {
 	return all
 }
 
-// findProcess returns the process of another node. It returns false if the node does not run on this host.
+// findProcess returns the process of another node, if it is on this machine.
 func (c *Controller) findProcess(h lot.Host) (cluster.Neighbour, bool) {
 	for _, n := range c.localProcesses() {
 		if n.Name == h.Node && n.Incarnation == h.Incarnation {
@@ -102,7 +104,7 @@ func (c *Controller) mayBeStopped(n cluster.Neighbour) bool {
 	return isStopped || !isKnown
 }
 
-// stoppedNeighbours returns an answer with errStopped for each stopped process of the cluster on this computer.
+// stoppedNeighbours returns an errStopped result for each suspended member on this machine.
 func (c *Controller) stoppedNeighbours() round {
 	results := make(round)
 	neighbours := c.localProcesses()
@@ -120,10 +122,9 @@ func (c *Controller) stoppedNeighbours() round {
 	return results
 }
 
-// pauseProcess stops a process for the time d. If d is 0, the process stays stopped until a user resumes it. by is the
-// node at which a user gave the command.
+// pauseProcess sends SIGSTOP and posts the pause on the board. If d is 0, the pause is indefinite.
 func (c *Controller) pauseProcess(process cluster.Neighbour, d time.Duration, by, command string) error {
-	c.checkPauses() // the note of an earlier pause would count again
+	c.checkPauses() // clear stale notes, which would look valid again once the process stops
 	defer c.pauses.found.Send()
 	c.pauses.mu.Lock()
 	defer c.pauses.mu.Unlock()
@@ -148,16 +149,14 @@ func (c *Controller) pauseProcess(process cluster.Neighbour, d time.Duration, by
 	return nil
 }
 
-// checkPauses returns the pauses of this computer that are in force, and ends all others.
+// checkPauses cleans up finished and expired pauses, and returns those still in force.
 func (c *Controller) checkPauses() []pause {
 	active, _ := c.reconcilePauses("", func(pause) bool { return false })
 	return active
 }
 
-// reconcilePauses compares the pauses of this computer with the states of their processes. It resumes those that are
-// overdue, and the selected ones among those that this node reports. by is the node at which a user gave the command.
-// reconcilePauses never signals a process that has ended, because another process may have the same process ID now. The
-// start time tells them apart; the list of neighbours decides only where no start time is known.
+// reconcilePauses checks each known pause against the state of its process, adopting orphans and cleaning up pauses that
+// are over. It resumes expired pauses and, on behalf of node by, the selected ones that this node reports.
 func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (active []pause, resumed []string) {
 	c.pauses.mu.Lock()
 	defer c.pauses.mu.Unlock()
@@ -175,6 +174,8 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 		hasOurClusterID := p.Cluster != "" && p.Cluster == clusterID
 		isOurs := isNeighbour || wasActive || hasOurClusterID
 
+		// PIDs get reused, so make sure that the process still exists before signalling it. Trust its start time if we
+		// have one, and the neighbour list otherwise.
 		if p.Start == "" && isNeighbour {
 			p.Start, _ = c.pauses.StartTime(p.Process.PID)
 		}
@@ -195,9 +196,9 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 		delete(c.pauses.active, p.ID)
 		if !isPosted && !isReported {
 			if isNeighbour {
-				continue // another node has seen the process run
+				continue // another node saw it running and removed the note
 			}
-			p.Pauser = 0 // a node before 0.5.0 forgets the pause of a process that is not its neighbour
+			p.Pauser = 0 // nodes before 0.5.0 abandon a pause once the process isn't their neighbour
 		}
 		isOrphan := !slices.ContainsFunc(neighbours, func(n cluster.Neighbour) bool {
 			return n.Incarnation == p.Pauser && !c.isStopped(n)
@@ -210,9 +211,9 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 			end.By = by
 		}
 		switch {
-		case p.Process.Incarnation == c.cfg.Bus.Self.Incarnation: // this process runs, so its pause is over
+		case p.Process.Incarnation == c.cfg.Bus.Self.Incarnation: // we were the target, and are evidently running
 		case !isReported && !isRelevant:
-			continue // the process has ended, or belongs to another cluster
+			continue // it has exited or belongs to another cluster
 		case !exists:
 			end.By = ""
 			end.Reason = p.Process.Name + " ended"
@@ -234,8 +235,8 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 				active = append(active, p)
 				c.pauses.active[p.ID] = p
 				isNoteStale := note.Start != p.Start || note.Cluster != p.Cluster
-				if hasNeighbourList && isNoteStale { // the next node to start has only the note
-					_ = c.cfg.Board.Post(p.noteName(), p.note()) // the next check tries again
+				if hasNeighbourList && isNoteStale { // a node that starts later has only the note to go by
+					_ = c.cfg.Board.Post(p.noteName(), p.note()) // retried on the next check
 				}
 				c.cfg.Remember(lot.Host{Node: p.Process.Name, Incarnation: p.Process.Incarnation}, p.Process.Addr)
 				continue
@@ -243,6 +244,7 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 			resumed = append(resumed, p.Process.Name)
 		}
 
+		// The pause is over.
 		c.post(p.noteName(), nil)
 		delete(c.pauses.reported, p.ID)
 		if isReported || isOrphan {
@@ -253,8 +255,8 @@ func (c *Controller) reconcilePauses(by string, selected func(pause) bool) (acti
 	return active, resumed
 }
 
-// knownPauses returns the pauses on the board and those that this node remembers, the latest first. notes has the former
-// by ID. The caller must hold c.pauses.mu.
+// knownPauses merges the pauses on the board with those in memory, newest first. notes holds the board's versions by ID.
+// The caller must hold c.pauses.mu.
 func (c *Controller) knownPauses() (all []pause, notes map[uint64]pause) {
 	notes = make(map[uint64]pause)
 	for name, text := range c.cfg.Board.Notes() {
@@ -270,13 +272,13 @@ func (c *Controller) knownPauses() (all []pause, notes map[uint64]pause) {
 	return slices.SortedStableFunc(maps.Values(byID), func(a, b pause) int { return b.Since.Compare(a.Since) }), notes
 }
 
-// reportPause makes this node report a pause until its end. The caller must hold c.pauses.mu.
+// reportPause publishes p and takes responsibility for it. The caller must hold c.pauses.mu.
 func (c *Controller) reportPause(p pause) {
 	c.pauses.reported[p.ID] = p
 	c.publish(p.fault(), news.FaultChanged{Transition: news.Injected, By: p.By})
 }
 
-// resumeProcess continues a stopped process, and reports whether that has worked.
+// resumeProcess sends SIGCONT and reports whether that succeeded.
 func (c *Controller) resumeProcess(n cluster.Neighbour) bool {
 	err := c.cfg.Signal(n.PID, false)
 	if err != nil {
@@ -285,7 +287,6 @@ func (c *Controller) resumeProcess(n cluster.Neighbour) bool {
 	return err == nil
 }
 
-// reportedPauses returns the pauses in force that this node reports.
 func (c *Controller) reportedPauses() (all []Fault) {
 	c.pauses.mu.Lock()
 	reported := maps.Clone(c.pauses.reported)
@@ -301,8 +302,8 @@ func (c *Controller) reportedPauses() (all []Fault) {
 	return all
 }
 
-// watchPauses checks the pauses of this computer until ctx ends. A pause shows in the members, unless a cut hides it.
-// So without pauses and other faults, watchPauses looks only when the members change.
+// watchPauses keeps checking this machine's pauses until ctx is done. It polls only while there are pauses or other
+// faults. Otherwise no cut can hide a new pause, which will show up as a membership change.
 func (c *Controller) watchPauses(ctx context.Context) {
 	if c.cfg.Ready(ctx) != nil {
 		return
@@ -335,8 +336,8 @@ func (c *Controller) watchPauses(ctx context.Context) {
 	}
 }
 
-// releasePauses resumes the processes that this node has stopped. If no other node of this computer runs, it resumes
-// all, because nobody else could.
+// releasePauses resumes the processes that this node paused. The last running node on a machine also resumes those it
+// adopted, since nobody else could.
 func (c *Controller) releasePauses() {
 	if len(c.checkPauses()) == 0 {
 		return

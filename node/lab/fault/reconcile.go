@@ -16,18 +16,17 @@ import (
 )
 
 const (
-	// retryInterval is the pause between two calls to a process that lags. After a change, a node waits one to three
-	// intervals before its first call, because the node that has made the change usually tells all others.
+	// retryInterval is the delay between exchanges with a lagging process. After a change, a node first holds off for one
+	// to three intervals, because the originator usually reaches everyone itself.
 	retryInterval = 250 * time.Millisecond
-	// antiEntropyInterval is the time between two calls to a process that does not lag. They reveal what this node has missed
-	// while the others had forgotten it.
+	// antiEntropyInterval is how often to exchange with a random peer, lagging or not. That recovers updates that this
+	// node missed while the others had forgotten it.
 	antiEntropyInterval = 30 * time.Second
-	// probeInterval is the time between two searches for a restart that a cut hides. The new process may know no node.
+	// probeInterval is how often to look for restarts hidden by a cut. The new process may know of no peer to contact.
 	probeInterval = time.Second
 )
 
-// Run keeps this node's faults in step with the cluster's, and with the processes of its computer. When ctx ends, Run
-// resumes the processes that this node has stopped.
+// Run replicates faults and watches local pauses until ctx is done. It then resumes the processes that this node paused.
 func (c *Controller) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	loops.Go(func() { c.watchPauses(ctx) })
@@ -38,7 +37,7 @@ func (c *Controller) Run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-membersChanged: // a new member lacks the tombstones
+		case <-membersChanged: // a new member needs the tombstones
 		}
 	}
 	loops.Wait()
@@ -46,8 +45,8 @@ func (c *Controller) Run(ctx context.Context) {
 	c.releasePauses()
 }
 
-// reconcile compares the records with the members, and calls the processes that may know less or more than this node.
-// It returns when no fault is left, and all processes know that.
+// reconcile runs retries, anti-entropy and restart probes. It returns once no fault is active and no process lags, so a
+// healthy cluster pays nothing for them.
 func (c *Controller) reconcile(ctx context.Context) {
 	lastAntiEntropy := time.Now()
 	lastProbe := time.Now()
@@ -80,7 +79,7 @@ func (c *Controller) reconcile(ctx context.Context) {
 			due = append(due, c.probeTargets(active, processes)...)
 		}
 		due = slices.DeleteFunc(due, func(m cluster.Member) bool { return c.strangers.IsPaused(m.Addr) })
-		if len(due) > 0 { // call all processes of a name, to see which of them has it
+		if len(due) > 0 { // include every process with a due name, to find out which is current
 			targets := slices.DeleteFunc(processes, func(m cluster.Member) bool {
 				return !slices.ContainsFunc(due, func(d cluster.Member) bool { return d.Name == m.Name })
 			})
@@ -94,7 +93,7 @@ func (c *Controller) reconcile(ctx context.Context) {
 	}
 }
 
-// restartedEndpoints returns the live members of whose names a fault knows another process.
+// restartedEndpoints returns the live members that a fault knows under a different incarnation.
 func restartedEndpoints(active []record, processes []cluster.Member) []cluster.Member {
 	var successors []cluster.Member
 	for _, m := range processes {
@@ -109,8 +108,8 @@ func restartedEndpoints(active []record, processes []cluster.Member) []cluster.M
 	return successors
 }
 
-// probeTargets returns the endpoints at whose addresses a new process may run: all that have died or left, and a random one of
-// those that are out of reach on other computers. Each of the latter costs a TLS handshake.
+// probeTargets returns the endpoints to check for a restart: all that have exited, and one of the unreachable ones on
+// other machines. Those are sampled because each costs a TLS handshake.
 func (c *Controller) probeTargets(active []record, processes []cluster.Member) (due []cluster.Member) {
 	var unseen []cluster.Member
 	neighbours, _ := c.neighbours()
@@ -128,7 +127,7 @@ func (c *Controller) probeTargets(active []record, processes []cluster.Member) (
 	return append(due, randomPeer(unseen)...)
 }
 
-// randomPeer returns a random one of the processes, but not this one.
+// randomPeer returns one random process other than this one, or nil if there is none.
 func randomPeer(processes []cluster.Member) []cluster.Member {
 	others := slices.DeleteFunc(slices.Clone(processes), func(m cluster.Member) bool { return m.Self })
 	if len(others) == 0 {
@@ -137,8 +136,8 @@ func randomPeer(processes []cluster.Member) []cluster.Member {
 	return []cluster.Member{others[rand.N(len(others))]}
 }
 
-// recordLeaves notes in the records which of their processes have left the cluster. Late gossip about the leave of a
-// former process can make Serf list a new one as left for a moment. So a process corrects what the records say of it.
+// recordLeaves copies graceful leaves from the membership view into the records. It also refutes any record that says
+// this process has exited, since late gossip about a predecessor can make Serf briefly list it as left.
 func (c *Controller) recordLeaves() {
 	for _, m := range c.cfg.Members() {
 		if m.Self {
@@ -156,7 +155,6 @@ func (c *Controller) recordLeaves() {
 	}
 }
 
-// recordExit notes in the records that a process has died or left.
 func (c *Controller) recordExit(h lot.Host, how wire.KnownFaults_End_Life) {
 	c.update(func(r record) record {
 		if r.endpoints[h.Node].incarnation != h.Incarnation {
@@ -166,8 +164,8 @@ func (c *Controller) recordExit(h lot.Host, how wire.KnownFaults_End_Life) {
 	})
 }
 
-// announceLeave tells the other nodes that this one has left, because Serf's message does not cross a cut. It is the
-// last call of a node, and also hands over whatever only this node knows.
+// announceLeave does a final sync after a graceful leave, because Serf's announcement can't cross a cut. That also hands
+// over any records that only this node has.
 func (c *Controller) announceLeave(e event.End) {
 	if e.Why != phrase.Left {
 		return

@@ -13,31 +13,31 @@ import (
 	"parking/node/member"
 )
 
-// A record is what nodes know about one fault of links, or one wrong clock. It is a state-based CRDT: a fault only
-// loses links, so two records merge by intersection. A record without links is a tombstone, which keeps a healed fault
-// from returning. Records are immutable.
+// A record is the replicated state of one link fault or clock skew. It is a state-based CRDT: links are only ever removed,
+// so they merge by intersection, and each endpoint is a last-writer-wins register. A record without endpoints is a
+// tombstone, which wins every merge. Records are immutable; methods return modified copies.
 type record struct {
 	Fault
-	endpoints map[string]endpoint // Invariant: the keys are Fault.names
-	until     time.Time           // when the fault ends by itself, by this node's clock; zero if it does not
-	healed    healing             // the latest one
+	endpoints map[string]endpoint // invariant: the keys are Fault.names
+	until     time.Time           // expiry by the local clock, or zero for none
+	healed    healing             // most recent heal
 }
 
-// A healing says who has ended a fault or a part of it.
+// A healing records when and why a fault was fully or partly healed.
 type healing struct {
 	at     time.Time
-	by     string // the node at which a user gave the command; "" if no user did
-	reason string // why the fault has ended without a command
+	by     string // node where the command was typed, or "" if the heal was automatic
+	reason string // cause of an automatic heal
 }
 
-// An endpoint is the process to which a fault applies for one name. With its address, nodes reach it across the fault,
-// whatever Serf knows.
+// An endpoint binds a node name in a fault to a specific process. It carries the address so that the process stays
+// reachable even after Serf has forgotten it.
 type endpoint struct {
 	incarnation uint64
 	addr        string
-	revision    uint64 // whoever changes an endpoint raises it, so that the change wins each merge
+	revision    uint64 // incremented by each update; the highest wins a merge
 	life        wire.KnownFaults_End_Life
-	isMissed    bool // the process did not answer when the fault was injected, and has not applied it yet
+	isMissed    bool // it was silent during injection and isn't known to have applied the fault
 }
 
 const (
@@ -52,7 +52,7 @@ func (e endpoint) member(name string) cluster.Member {
 	return cluster.Member{Member: member.Member{Name: name, Addr: e.addr, Incarnation: e.incarnation, Status: member.Failed}}
 }
 
-// compare orders all descriptions of an endpoint, so that each node chooses the same of two.
+// compare is a total order, so that all nodes resolve concurrent updates the same way.
 func (e endpoint) compare(o endpoint) int {
 	return cmp.Or(
 		cmp.Compare(e.revision, o.revision),
@@ -72,7 +72,7 @@ func boolToInt(b bool) int {
 
 func (r record) isTombstone() bool { return len(r.endpoints) == 0 }
 
-// isPartition reports whether the fault has divided all nodes of its time into sides, and still does.
+// isPartition reports whether r comes from a partition or isolate command and still has all its links.
 func (r record) isPartition() bool {
 	if r.isTombstone() || r.Healed {
 		return false
@@ -80,7 +80,6 @@ func (r record) isPartition() bool {
 	return strings.HasPrefix(r.What, "partition ") || strings.HasPrefix(r.What, "isolate ")
 }
 
-// affects reports whether the process h must apply the fault.
 func (r record) affects(h lot.Host) bool {
 	e, isEndpoint := r.endpoints[h.Node]
 	if !isEndpoint {
@@ -89,7 +88,7 @@ func (r record) affects(h lot.Host) bool {
 	return r.Keep || e.incarnation == h.Incarnation
 }
 
-// isInForce reports whether the fault affects a process that runs, or one that may start later.
+// isInForce reports whether the fault affects a running process or, with Keep, a future one.
 func (r record) isInForce() bool {
 	for _, e := range r.endpoints {
 		if r.Keep || e.life == running {
@@ -99,12 +98,12 @@ func (r record) isInForce() bool {
 	return false
 }
 
-// equal reports whether two records say the same, if one of them is the result of merging the other.
+// equal compares two versions of a record. One must be derived from the other, so that counting links is enough.
 func (r record) equal(o record) bool {
 	return len(r.Links) == len(o.Links) && maps.Equal(r.endpoints, o.endpoints)
 }
 
-// merge returns what two records of the same fault say together.
+// merge joins two replicas of the same record.
 func (r record) merge(o record) record {
 	if o.isTombstone() {
 		return r.tombstone(o.healed)
@@ -119,7 +118,6 @@ func (r record) merge(o record) record {
 	return r
 }
 
-// tombstone returns the tombstone of the fault.
 func (r record) tombstone(h healing) record {
 	if r.isTombstone() {
 		return r
@@ -127,7 +125,7 @@ func (r record) tombstone(h healing) record {
 	return record{Fault: Fault{ID: r.ID}, healed: h}
 }
 
-// heal returns the record without the selected links.
+// heal removes the selected links, and any endpoints left without a link. Removing the last link yields a tombstone.
 func (r record) heal(h healing, selected func(Link) bool) record {
 	rest := maps.Clone(r.Links)
 	maps.DeleteFunc(rest, func(l Link, _ Effect) bool { return selected(l) })
@@ -146,7 +144,7 @@ func (r record) heal(h healing, selected func(Link) bool) record {
 	return r
 }
 
-// withoutNode returns the record without the links of a node, or its tombstone if it is about that node's clock.
+// withoutNode heals whatever part of the fault involves the named node.
 func (r record) withoutNode(name string, h healing) record {
 	if r.Node == name {
 		return r.tombstone(h)
@@ -154,7 +152,6 @@ func (r record) withoutNode(name string, h healing) record {
 	return r.heal(h, func(l Link) bool { return l.touches(name) })
 }
 
-// withEndpoint returns the record with a new description of one endpoint.
 func (r record) withEndpoint(name string, e endpoint) record {
 	e.revision = r.endpoints[name].revision + 1
 	r.endpoints = maps.Clone(r.endpoints)
@@ -162,8 +159,9 @@ func (r record) withEndpoint(name string, e endpoint) record {
 	return r
 }
 
-// afterExit returns the record after the process at one endpoint has died or left. A pause and a wrong clock end with their
-// process. Faults of links outlast a death, and end with the restart: see [Controller.checkEndpoints].
+// afterExit returns r updated for an endpoint's crash or graceful leave. Pauses and clock skew end with the process. A
+// leave also heals the node's links unless Keep is set, whereas after a crash they stay until
+// [Controller.checkEndpoints] sees the restart.
 func (r record) afterExit(name string, how wire.KnownFaults_End_Life, at time.Time) record {
 	e, isEndpoint := r.endpoints[name]
 	switch {

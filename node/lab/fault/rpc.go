@@ -18,19 +18,19 @@ import (
 )
 
 const (
-	callTimeout = time.Second           // limits a call to another node
-	killTimeout = time.Second           // limits the wait until a killed process is gone
-	healTimeout = 3 * time.Second       // limits the wait until nodes see each other alive after a heal
-	pauseDelay  = 50 * time.Millisecond // between answering a node that asks to be paused, and pausing it
-	killDelay   = 10 * time.Millisecond // between answering a kill request and ending this process
-	maxMessage  = 4 << 20               // the size of the largest request, in bytes
+	callTimeout = time.Second           // for one RPC
+	killTimeout = time.Second           // for a killed process to exit
+	healTimeout = 3 * time.Second       // for nodes to see each other alive after a heal
+	pauseDelay  = 50 * time.Millisecond // lets the caller get our reply before we suspend it
+	killDelay   = 10 * time.Millisecond // lets our reply get out before we exit
+	maxMessage  = 4 << 20               // request size limit in bytes
 )
 
-// An rpc is a request that one Controller sends to the Controllers of several nodes.
+// An rpc ties together the client and server sides of one call between Controllers.
 type rpc[Request, Reply any] struct {
 	path string
 	call func(*peer.Link, context.Context, *connect.Request[Request]) (*connect.Response[Reply], error)
-	// handle carries out the request on the node of c. by is the process that has sent the request.
+	// handle serves a request from the process by.
 	handle func(c *Controller, by lot.Host, r *Request) *Reply
 }
 
@@ -72,8 +72,7 @@ var (
 	}
 )
 
-// Handlers returns the handlers for requests from the Controllers of other nodes. The keys are the URL paths. The
-// server of this node must include the handlers.
+// Handlers returns the Controller's RPC handlers, keyed by URL path, for the node's peer server to mount.
 func (c *Controller) Handlers() map[string]http.Handler {
 	return map[string]http.Handler{
 		injectRPC.path: injectRPC.handler(c),
@@ -94,8 +93,8 @@ func (r rpc[Request, Reply]) handler(c *Controller) http.Handler {
 	}, connect.WithReadMaxBytes(maxMessage))
 }
 
-// send sends a request to a member, which may be this node. Injected faults do not affect the request. A refusal counts
-// as an error. send also returns the member with the incarnation that has answered.
+// send calls a member over a [Direct] connection, or in process if it is this node. A refusal in the reply's verdict
+// becomes an error. The returned member has the incarnation that actually replied.
 func (r rpc[Request, Reply]) send(
 	ctx context.Context, c *Controller, to cluster.Member, req *Request,
 ) (reply *Reply, _ cluster.Member, err error) {
@@ -119,8 +118,8 @@ func (r rpc[Request, Reply]) send(
 	return reply, to, err
 }
 
-// multicast sends the same request to several members at once. The keys of replies and failed are their names. If a name
-// has several processes, each address gets one call, and a reply counts more than a failure.
+// multicast sends req to the members concurrently, once per name and address, and returns the outcomes by name. If
+// several processes share a name, a reply takes precedence over a failure.
 func (r rpc[Request, Reply]) multicast(
 	ctx context.Context, c *Controller, to []cluster.Member, req *Request,
 ) (replies map[string]*Reply, failed map[string]error) {
@@ -150,13 +149,13 @@ func (r rpc[Request, Reply]) multicast(
 	return replies, failed
 }
 
-// isRefusal reports whether the called node has answered, and has refused the request.
+// isRefusal distinguishes a peer's rejection from a transport error.
 func isRefusal(err error) bool {
 	_, ok := errors.AsType[*lot.Refusal](err)
 	return ok
 }
 
-// userError turns the error of a call to a member into an error for the user. It returns nil for nil.
+// userError translates a transport error from calling m into a user-facing one. Refusals and nil pass through.
 func userError(m cluster.Member, err error) error {
 	switch {
 	case err == nil || isRefusal(err):

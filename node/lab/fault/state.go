@@ -16,34 +16,35 @@ import (
 )
 
 const (
-	maxRecords     = 4 * MaxFaults // limits the faults of a cluster; a node keeps twice as many records, with tombstones
-	maxAcked       = 1 << 12       // limits the processes of which a node remembers what they know
-	releaseTimeout = time.Minute   // how long a node tries to tell a process of a heal, if the view does not list it
+	maxRecords     = 4 * MaxFaults // active faults per cluster; counting tombstones, a node stores up to twice as many
+	maxAcked       = 1 << 12       // bounds state.acked
+	releaseTimeout = time.Minute   // how long an entry stays in state.released
 )
 
-// A state is what this node knows about the faults of its cluster, and about who else knows it.
+// A state is this node's replica of the fault records, plus how far each peer has caught up with it.
 type state struct {
 	records   map[uint64]record // by ID
-	version   uint64            // counts the changes of records; it means nothing to other nodes
-	changedAt time.Time         // when version was last raised
-	learned   map[uint64]uint64 // for each ID in records, the version that added it
-	acked     map[uint64]uint64 // by incarnation, the highest version of which that process is known to have everything
-	// released has the running endpoints of the faults that users have healed, with the time. A tombstone has no endpoints, and the
-	// view may still list the former process of a node that has restarted behind a cut.
+	version   uint64            // incremented whenever a record changes; meaningful only locally
+	changedAt time.Time         // time of the last increment
+	learned   map[uint64]uint64 // fault ID to the version that first included it
+	acked     map[uint64]uint64 // incarnation to the highest version that the process is known to have
+	// released remembers when a user's heal removed each running endpoint, so that we can still deliver the heal to it.
+	// Tombstones carry no addresses, and if the node restarted behind the cut, the view may only list its predecessor.
 	released map[cluster.Member]time.Time
 }
 
-// all returns the records in the order in which this node has learned of them.
+// all returns the records in the order this node learned of them.
 func (s *state) all() []record {
 	return slices.SortedStableFunc(maps.Values(s.records), func(a, b record) int {
 		return cmp.Compare(s.learned[a.ID], s.learned[b.ID])
 	})
 }
 
-// active returns the records of the faults that are not over, in the same order.
+// active is like all but omits tombstones.
 func (s *state) active() []record { return slices.DeleteFunc(s.all(), record.isTombstone) }
 
-// put stores a record, and reports whether it is news. If there are too many tombstones, it drops the oldest.
+// put stores r and reports whether anything changed. At capacity, a new record evicts the oldest tombstone, which may be r
+// itself. If there is none, r is dropped.
 func (s *state) put(r record) (changed bool) {
 	old, isKnown := s.records[r.ID]
 	if isKnown && old.equal(r) {
@@ -79,20 +80,20 @@ func (s *state) put(r record) (changed bool) {
 	return true
 }
 
-// ack notes that some processes have everything up to a version.
+// ack records that the given processes have everything up to version.
 func (s *state) ack(version uint64, incarnations ...uint64) {
 	if len(s.acked) > maxAcked {
-		clear(s.acked) // the next exchanges confirm the running processes again
+		clear(s.acked) // safe, because live processes will ack again
 	}
 	for _, i := range incarnations[:min(len(incarnations), maxAcked)] {
 		s.acked[i] = max(s.acked[i], version)
 	}
 }
 
-// lags reports whether a process may lack something that this node knows.
+// lags reports whether m has yet to acknowledge our current version.
 func (s *state) lags(m cluster.Member) bool { return !m.Self && s.acked[m.Incarnation] < s.version }
 
-// snapshot returns the state as a message, and its version.
+// snapshot encodes all records and their holders, the processes known to be up to date. It also returns the version.
 func (c *Controller) snapshot() (*wire.KnownFaults, uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -108,8 +109,8 @@ func (c *Controller) snapshot() (*wire.KnownFaults, uint64) {
 	return w, c.version
 }
 
-// merge adds what another process knows. If that is all that this node knows, the sender and the holders that it names
-// need no call from this node. So a change costs a few calls for each node, and not one for each pair.
+// merge merges a peer's records, skipping malformed ones. If the peer has everything we do, then so do the holders it
+// lists, and all of them count as acked. That makes a change cost O(n) exchanges rather than O(n²).
 func (c *Controller) merge(from uint64, w *wire.KnownFaults) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,7 +135,7 @@ func (c *Controller) merge(from uint64, w *wire.KnownFaults) {
 	}
 }
 
-// update replaces the record of each fault that is not over by the result of change.
+// update applies change to every active record. change runs with c.mu held.
 func (c *Controller) update(change func(record) record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -143,7 +144,7 @@ func (c *Controller) update(change func(record) record) {
 	}
 }
 
-// add stores the record of a new fault.
+// add merges a locally created record into the state.
 func (c *Controller) add(r record) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -153,7 +154,8 @@ func (c *Controller) add(r record) {
 	c.store(r)
 }
 
-// store stores a record, and makes this node do what the record says. The caller must hold c.mu.
+// store saves r and puts it into effect on this node. Every change to a record, local or remote, goes through here. The
+// caller must hold c.mu.
 func (c *Controller) store(r record) {
 	old, isKnown := c.records[r.ID]
 	if !c.put(r) {
@@ -164,7 +166,7 @@ func (c *Controller) store(r record) {
 	case r.isTombstone() && c.clockFault != nil && c.clockFault.ID == r.ID:
 		c.setClock(nil, 0, r.healed.by)
 	case r.Node == "" && c.applies(r) && !c.applies(old):
-		c.cfg.Table.add(r.Fault, math.MaxInt) // the node that has injected the fault has checked the limit
+		c.cfg.Table.add(r.Fault, math.MaxInt) // the originator has already checked MaxFaults
 		c.publish(r.Fault, news.FaultChanged{Transition: news.Injected, By: r.By, Cut: r.Cut()})
 		if r.endpoints[c.cfg.Self].incarnation != c.cfg.Bus.Self.Incarnation {
 			c.cfg.Bus.Notice("%s starts under the fault %q; heal ends it", c.cfg.Self, r.Describe())
@@ -173,10 +175,10 @@ func (c *Controller) store(r record) {
 		c.cfg.Bus.Notice("%s belongs to no side of %q, so it reaches all sides, and can carry changes between them; "+
 			"type the command again to include it", c.cfg.Self, r.Describe())
 	case c.isLeaving.Load() && r.healed.reason == c.cfg.Self+" left":
-		// A node that leaves keeps its cuts to the end. Otherwise chance would decide whether its changes cross them.
+		// Keep our cuts until we exit. Otherwise, whether our last changes cross them would be a race.
 	case len(r.Links) < len(old.Links):
-		// The other side of a cut may still be gossiping that the nodes on this side are dead. Serf would believe that
-		// until they refute it, and their gates would run on a third node meanwhile.
+		// Links were healed. The far side may still be gossiping that the nodes on our side are dead, and Serf believes
+		// that until they refute it. Keep them alive meanwhile, or their gates would fail over to a third node.
 		for _, h := range cluster.LiveHosts(c.cfg.Members()) {
 			c.cfg.KeepAlive(h)
 		}
@@ -196,10 +198,9 @@ func (c *Controller) store(r record) {
 	}
 }
 
-// applies reports whether this process must apply a fault.
 func (c *Controller) applies(r record) bool { return !c.cfg.Disabled && r.affects(c.cfg.Bus.Self) }
 
-// healTable removes the selected links from the table of this node, and returns them.
+// healTable removes the selected links from the Table, publishes an event per affected fault, and returns the links.
 func (c *Controller) healTable(how healing, selected func(Fault, Link) bool) []Link {
 	links, healings := c.cfg.Table.Remove(selected)
 	for _, h := range healings {
@@ -216,7 +217,7 @@ func (c *Controller) healTable(how healing, selected func(Fault, Link) bool) []L
 	return links
 }
 
-// rememberEndpoints keeps the running endpoints of a fault among the members, however long they are out of reach.
+// rememberEndpoints keeps r's running endpoints in the membership view, however long they stay unreachable.
 func (c *Controller) rememberEndpoints(r record) {
 	members := c.cfg.Members()
 	for name, e := range r.endpoints {
@@ -227,8 +228,8 @@ func (c *Controller) rememberEndpoints(r record) {
 	}
 }
 
-// processes returns the members that have not left, and the endpoints of all faults. A name has several processes while the
-// view and a fault disagree; the one from the view comes first.
+// processes returns everyone we replicate to: members that haven't left, and current or recently healed endpoints. A name
+// appears more than once if the view and a fault disagree on its incarnation, with the view's entry first.
 func (c *Controller) processes() []cluster.Member {
 	all := slices.DeleteFunc(slices.Clone(c.cfg.Members()), func(m cluster.Member) bool { return m.Status == member.Left })
 	c.mu.Lock()
@@ -248,7 +249,7 @@ func (c *Controller) processes() []cluster.Member {
 	return all
 }
 
-// checkNames returns an error if one of the names belongs neither to a member, nor to a node that a fault affects.
+// checkNames returns a user-facing error unless every name is a member or an endpoint.
 func (c *Controller) checkNames(names ...string) error {
 	processes := c.processes()
 	for _, name := range names {

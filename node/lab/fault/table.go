@@ -16,7 +16,7 @@ import (
 	"parking/node/core/wait"
 )
 
-// A Link is one direction between two nodes. From and To are their names.
+// A Link is one direction of the connection between two named nodes.
 type Link struct{ From, To string }
 
 // Compare orders links by From, then by To.
@@ -29,23 +29,22 @@ func (l Link) touches(name string) bool { return l.From == name || l.To == name 
 // String returns the link in the form "larry>gary".
 func (l Link) String() string { return l.From + ">" + l.To }
 
-// An Effect says what a fault does to packets and streams on a link. The zero Effect does nothing.
+// An Effect describes what a fault does to a link's traffic. The zero Effect does nothing.
 type Effect struct {
 	Cut    bool
-	Drop   float64       // share of packets that get lost, 0 to 1; on streams, TCP sends the lost bytes again
-	Dup    float64       // share of packets that arrive twice, 0 to 1; streams are not affected
-	Delay  time.Duration // how much later packets and bytes on streams arrive
-	Jitter time.Duration // the largest random deviation from Delay
+	Drop   float64       // probability of packet loss; streams see retransmission delays instead
+	Dup    float64       // probability of packet duplication; streams are unaffected
+	Delay  time.Duration // added latency
+	Jitter time.Duration // maximum random deviation from Delay
 
-	// With DropPushes, the link loses the changes that From pushes to To, even the copies that other nodes forward. To can
-	// still pull these changes.
+	// DropPushes makes To discard the changes that From pushes, even if another node relays them. Pulls still work.
 	DropPushes bool
 }
 
-// MaxDelay limits the delay of a link, because this node keeps late packets in memory.
+// MaxDelay caps [Effect.Delay], because delayed packets are held in memory.
 const MaxDelay = time.Minute
 
-// Check refuses an effect with a value that is out of range.
+// Check returns a user-facing error if a field is out of range.
 func (e Effect) Check() error {
 	if err := cmp.Or(checkProbability("drop", e.Drop), checkProbability("dup", e.Dup)); err != nil {
 		return err
@@ -55,7 +54,7 @@ func (e Effect) Check() error {
 		return lot.Refuse(lot.Range, "delay %v: a delay is 0s to %v", e.Delay, MaxDelay)
 	case e.Jitter < 0 || e.Jitter > e.Delay:
 		return lot.Refuse(lot.Range, "jitter %v: it is 0s to the delay, which is %v", e.Jitter, e.Delay)
-	case e.Delay%time.Microsecond != 0 || e.Jitter%time.Microsecond != 0: // messages to other nodes have whole microseconds
+	case e.Delay%time.Microsecond != 0 || e.Jitter%time.Microsecond != 0: // the wire format's resolution
 		return lot.Refuse(lot.Range, "delay %v jitter %v: give whole microseconds", e.Delay, e.Jitter)
 	}
 	return nil
@@ -68,7 +67,7 @@ func checkProbability(name string, p float64) error {
 	return nil
 }
 
-// combine returns the effect that two faults together have on a link.
+// combine stacks two effects, treating their probabilities as independent.
 func (e Effect) combine(o Effect) Effect {
 	return Effect{
 		Cut:    e.Cut || o.Cut,
@@ -84,7 +83,6 @@ func (e Effect) combine(o Effect) Effect {
 // Stops reports whether nothing gets through the link.
 func (e Effect) Stops() bool { return e.Cut || e.Drop >= 1 }
 
-// delaysStreams reports whether bytes on a stream arrive late.
 func (e Effect) delaysStreams() bool { return e.Drop > 0 || e.Delay > 0 }
 
 // String returns the effect in words, such as "cut" or "drop 30% delay 200ms jitter 50ms".
@@ -111,25 +109,25 @@ func (e Effect) String() string {
 	return strings.Join(parts, " ")
 }
 
-// A Fault is the damage that one command of a user has done, either to links or to one node.
+// A Fault is the result of one fault command. It affects either a set of links or a single node.
 //
-// The wording of What is a format. It is replicated and stored in histories, and this package, [parking/node/lab/history],
-// stories and the live page all parse it.
+// Treat What as a format: it is replicated, stored in histories, and parsed by this package, [parking/node/lab/history],
+// stories and the live page.
 type Fault struct {
-	ID    uint64 // a random number, the same on all nodes
+	ID    uint64 // random, and the same on all nodes
 	What  string // the command, such as "partition larry | gary harry"
-	By    string // the node at which the user gave the command
+	By    string // the node where the command was typed
 	Since time.Time
-	Links map[Link]Effect // immutable; empty if the fault affects a node
-	Node  string          // the affected node; "" if the fault affects links
-	Stops bool            // the fault pauses Node
-	Keep  bool            // the fault belongs to the names of the nodes, so it outlives their processes
+	Links map[Link]Effect // immutable; empty for a node fault
+	Node  string          // empty for a link fault
+	Stops bool            // Node is paused
+	Keep  bool            // bound to node names rather than processes, so it survives restarts
 
-	Healed bool // some links of the fault were healed, and Links has only the others
+	Healed bool // partly healed; Links holds what remains
 }
 
-// Hinders reports whether the fault may stop a node, or may delay or lose what nodes send to each other.
-// Doubled packets and a wrong clock do neither.
+// Hinders reports whether the fault can impede progress by pausing a node, or by delaying or dropping traffic.
+// Duplication and clock skew can't.
 func (f Fault) Hinders() bool {
 	if f.Node != "" {
 		return f.Stops
@@ -153,7 +151,7 @@ func (f Fault) Cut() (links []string) {
 	return links
 }
 
-// Describe returns What, or a text about the remaining links if some were healed.
+// Describe returns What, adjusted to the remaining links if the fault is partly healed.
 func (f Fault) Describe() string {
 	if !f.Healed || len(f.Links) == 0 {
 		return f.What
@@ -176,7 +174,7 @@ func (f Fault) Describe() string {
 	return fmt.Sprintf("link %s %s", rest, f.Links[first])
 }
 
-// names returns the sorted names of the nodes that the fault affects.
+// names returns the affected nodes in sorted order.
 func (f Fault) names() []string {
 	names := map[string]bool{f.Node: true}
 	for l := range f.Links {
@@ -187,24 +185,23 @@ func (f Fault) names() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// cuts reports whether the fault stops the streams between two nodes.
+// cuts reports whether f blocks either direction between a and b, which is enough to stall a stream.
 func (f Fault) cuts(a, b string) bool {
 	return f.Links[Link{a, b}].Stops() || f.Links[Link{b, a}].Stops()
 }
 
-// MaxFaults is the maximum number of faults in one Table.
+// MaxFaults limits the link faults on one node.
 const MaxFaults = 256
 
-// A Table has the faults that are in force on the links of one node. The zero Table has none. A Table is safe for
-// concurrent use.
+// A Table holds the link faults that one node enforces. The [Controller] writes it, and the [Transport] reads it for every
+// packet. The zero Table is empty and safe for concurrent use.
 type Table struct {
-	changed wait.Signal // sent when the faults have changed
+	changed wait.Signal
 
-	mu     sync.Mutex              // held while Add or Remove replaces the slice
-	faults atomic.Pointer[[]Fault] // the oldest first
+	mu     sync.Mutex              // serializes writers
+	faults atomic.Pointer[[]Fault] // copy-on-write, oldest first
 }
 
-// combinedEffect returns the effect that all the faults together have on a link.
 func combinedEffect(faults []Fault, l Link) (e Effect) {
 	for _, f := range faults {
 		e = e.combine(f.Links[l])
@@ -212,7 +209,7 @@ func combinedEffect(faults []Fault, l Link) (e Effect) {
 	return e
 }
 
-// DropsGossip reports whether a fault loses the changes in an event of gossip on their way to a node.
+// DropsGossip is like [Table.DropsPushes] for a gossip payload. The sender is the node where its changes originated.
 func (t *Table) DropsGossip(payload []byte, to string) bool {
 	if t.isEmpty() {
 		return false
@@ -221,12 +218,12 @@ func (t *Table) DropsGossip(payload []byte, to string) bool {
 	return len(changes) > 0 && t.DropsPushes(changes[0].Dot.Replica.Node(), to)
 }
 
-// DropsPushes reports whether a fault loses the changes that one node pushes to another.
+// DropsPushes reports whether [Effect.DropPushes] is in force on a link.
 func (t *Table) DropsPushes(from, to string) bool {
 	return combinedEffect(t.Faults(), Link{from, to}).DropPushes
 }
 
-// Faults returns the faults in the table, the oldest first.
+// Faults returns a snapshot of the table, oldest first.
 func (t *Table) Faults() []Fault {
 	if all := t.faults.Load(); all != nil {
 		return slices.Clone(*all)
@@ -234,10 +231,9 @@ func (t *Table) Faults() []Fault {
 	return nil
 }
 
-// Add adds a fault, which replaces a fault with the same ID. It reports false if the table is full.
+// Add inserts f, replacing any fault with the same ID. It returns false if the table is full.
 func (t *Table) Add(f Fault) (ok bool) { return t.add(f, MaxFaults) }
 
-// add adds a fault, unless the table has limit others.
 func (t *Table) add(f Fault, limit int) (ok bool) {
 	defer t.changed.Send()
 	t.mu.Lock()
@@ -256,19 +252,19 @@ func (t *Table) isEmpty() bool {
 	return all == nil || len(*all) == 0
 }
 
-// A Healing is what a call of [Table.Remove] has done to one fault.
+// A Healing describes what [Table.Remove] did to one fault.
 type Healing struct {
-	Fault  Fault  // the fault before the call
+	Fault  Fault  // before the call
 	Healed []Link // sorted
-	Rest   Fault  // the fault after the call; without links if all are healed
-	Whole  bool   // all links are healed
+	Rest   Fault  // after the call
+	Whole  bool   // Rest has no links left
 
 	// Deprecated: use Healed.
 	Links []Link
 }
 
-// Remove heals the selected links of each fault. It returns the sorted links that had faults, and a Healing
-// for each fault that has changed.
+// Remove heals the selected links and drops faults that have none left. It returns the healed links, sorted and
+// deduplicated, and one Healing per affected fault.
 func (t *Table) Remove(selected func(Fault, Link) bool) (links []Link, healings []Healing) {
 	defer t.changed.Send()
 	t.mu.Lock()

@@ -15,58 +15,54 @@ import (
 )
 
 const (
-	// TCP waits at least this long before it sends lost bytes again (retransmitTimeout), and before it tries again to
-	// connect (synTimeout). Each further wait is twice as long (RFC 6298).
+	// TCP's initial retransmission timeouts for data and for a SYN. They double with each further loss (RFC 6298).
 	retransmitTimeout = 200 * time.Millisecond
 	synTimeout        = time.Second
-	// maxDelayedPackets limits the late packets in memory. Further packets get lost, as in a full buffer.
+	// maxDelayedPackets bounds memory use. Excess packets are dropped, as by a full buffer.
 	maxDelayedPackets = 1 << 14
 )
 
-// A Transport applies the faults of a Table to the packets that a node sends and the streams that it dials. So the
-// two endpoints of a link must store its faults; until they do, a [Guard] enforces cuts on what arrives. Without
-// faults, a Transport uses the wrapped transport directly.
+// A Transport applies a [Table]'s faults to the packets that a node sends and the streams that it dials. Both endpoints
+// therefore need to know of a fault; until they do, a [Guard] enforces cuts on inbound traffic.
 //
-// For the nodes, these faults have the same effect as packet filters on their hosts; a test in scripts
-// compares the two. There is one difference. If one direction of a link is cut, a Transport stops streams in
-// both directions at once. With a packet filter, TCP still delivers in the other direction for some time. So
-// the called node may still carry out a call. In both cases the caller does not learn the result.
+// The effect matches a packet filter's (a test in scripts compares the two), except that a one-way cut stalls both
+// directions of a stream immediately. Real TCP keeps delivering the other way for a while, so an RPC might still execute.
+// Either way, the caller never learns the result.
 type Transport struct {
 	member.Transport
 	self   string
 	table  *Table
 	nameAt func(addr string) string
-	ctx    context.Context // ends with Shutdown, which also breaks all streams
+	ctx    context.Context // cancelled by Shutdown; parent of every conn's context
 	stop   context.CancelCauseFunc
 
 	mu             sync.Mutex
 	rand           *rand.Rand
-	delayedPackets int // the number of late packets in memory
+	delayedPackets int
 	running        sync.WaitGroup
 }
 
-// A Witness is a wrapped transport that wants to know which packets the faults drop.
+// Witness is an optional interface through which the wrapped transport observes packets that are dropped on sending.
 type Witness interface {
 	Dropped(packet []byte, to member.Address)
 }
 
-// A delayWitness is a wrapped transport that wants to know when delayed data was originally sent. Delayed is called just
-// before the data is written to the transport or one of its streams.
+// delayWitness is an optional interface that tells the wrapped transport when delayed data was originally sent. Delayed
+// is called just before the data is written to the transport or one of its streams.
 type delayWitness interface {
 	Delayed(data []byte, sent time.Time)
 }
 
-// Wrap returns a Transport that applies the faults in t to the traffic of inner. self is the name of this
-// node. nameAt returns the name of the node at an address, or "" if it is unknown. The Transport owns r,
-// which decides which packets get lost.
+// Wrap returns a Transport for the node self that applies t's faults to inner. nameAt maps an address to a node name, or
+// to "" if it is unknown. The Transport takes ownership of r.
 func Wrap(inner member.Transport, self string, t *Table, nameAt func(addr string) string, r *rand.Rand) *Transport {
 	w := &Transport{Transport: inner, self: self, table: t, nameAt: nameAt, rand: r}
 	w.ctx, w.stop = context.WithCancelCause(context.Background())
 	return w
 }
 
-// effects returns the effects of all faults on the links to and from the node at an address. If a fault stops one of
-// the links, cut is a channel that closes when the faults change. Otherwise cut is nil.
+// effects returns the combined effects on the links to and from a. If either link is cut, cut is a channel that is closed
+// when the table next changes; otherwise it is nil.
 func (t *Transport) effects(a member.Address) (out, in Effect, cut <-chan struct{}) {
 	changed := t.table.changed.Next()
 	faults := t.table.Faults()
@@ -85,7 +81,7 @@ func (t *Transport) effects(a member.Address) (out, in Effect, cut <-chan struct
 	return out, in, cut
 }
 
-// awaitHeal blocks while either link to the node at an address is cut. It returns false if ctx ends first.
+// awaitHeal blocks while either direction is cut. It returns false if ctx is done first.
 func (t *Transport) awaitHeal(ctx context.Context, a member.Address) bool {
 	for {
 		_, _, cut := t.effects(a)
@@ -98,13 +94,12 @@ func (t *Transport) awaitHeal(ctx context.Context, a member.Address) bool {
 	}
 }
 
-// WriteTo does the same as WriteToAddress, for a caller that knows only the address of the node.
+// WriteTo is like [Transport.WriteToAddress] but looks up the node's name from addr.
 func (t *Transport) WriteTo(b []byte, addr string) (time.Time, error) {
 	return t.WriteToAddress(b, member.Address{Addr: addr})
 }
 
-// WriteToAddress implements member.Transport. The faults of the link can delay, double or drop the packet.
-// WriteToAddress blocks only while the wrapped transport blocks.
+// WriteToAddress sends a packet, which faults may drop, duplicate or delay. A delay doesn't block the caller.
 func (t *Transport) WriteToAddress(b []byte, a member.Address) (time.Time, error) {
 	e, _, _ := t.effects(a)
 	if e == (Effect{}) {
@@ -131,7 +126,7 @@ func (t *Transport) WriteToAddress(b []byte, a member.Address) (time.Time, error
 	return now, nil
 }
 
-// sendDelayed sends a packet after the delay d.
+// sendDelayed sends b in the background after d, unless the link is cut by then.
 func (t *Transport) sendDelayed(b []byte, a member.Address, d time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -160,8 +155,8 @@ func (t *Transport) reportDelayed(data []byte, sent time.Time) {
 	}
 }
 
-// hold blocks for the delay d on the links to and from the node at an address. If the faults change meanwhile, it waits
-// no longer than their new delay. It returns false if ctx ends first.
+// hold sleeps for d. Whenever the faults change, it caps the remaining time at a freshly computed delay, so that a heal
+// takes effect at once. It returns false if ctx is done first.
 func (t *Transport) hold(ctx context.Context, a member.Address, d time.Duration, delay func(out, in Effect) time.Duration) bool {
 	changed := t.table.changed.Next()
 	for d > 0 {
@@ -180,7 +175,6 @@ func (t *Transport) hold(ctx context.Context, a member.Address, d time.Duration,
 	return true
 }
 
-// happens returns true at random, with the given probability.
 func (t *Transport) happens(probability float64) bool {
 	if probability == 0 {
 		return false
@@ -190,7 +184,7 @@ func (t *Transport) happens(probability float64) bool {
 	return t.rand.Float64() < probability
 }
 
-// delay returns the random delay of one packet.
+// delay draws a latency uniformly from Delay ± Jitter.
 func (t *Transport) delay(e Effect) time.Duration {
 	if e.Jitter == 0 {
 		return e.Delay
@@ -200,8 +194,7 @@ func (t *Transport) delay(e Effect) time.Duration {
 	return e.Delay - e.Jitter + time.Duration(t.rand.Int64N(int64(2*e.Jitter)+1))
 }
 
-// streamDelay returns the random delay of bytes on a stream. Each loss of the bytes makes the delay longer,
-// because TCP sends them again after a timeout.
+// streamDelay draws a latency for stream data. Each simulated loss adds a retransmission timeout, with exponential backoff.
 func (t *Transport) streamDelay(e Effect, timeout time.Duration) time.Duration {
 	d := t.delay(e)
 	for d < MaxDelay && t.happens(e.Drop) {
@@ -211,13 +204,13 @@ func (t *Transport) streamDelay(e Effect, timeout time.Duration) time.Duration {
 	return min(d, 2*MaxDelay)
 }
 
-// DialTimeout does the same as DialAddressTimeout, for a caller that knows only the address of the node.
+// DialTimeout is like [Transport.DialAddressTimeout] but looks up the node's name from addr.
 func (t *Transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	return t.DialAddressTimeout(member.Address{Addr: addr}, timeout)
 }
 
-// DialAddressTimeout implements member.Transport. While either direction is cut, it waits for the end of the cut, and
-// fails only after the timeout, because a node behind a cut does not refuse connections.
+// DialAddressTimeout opens a stream after a simulated handshake round trip. A cut is a black hole: the dial isn't refused,
+// but hangs until the cut heals or the timeout expires.
 func (t *Transport) DialAddressTimeout(a member.Address, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
@@ -244,7 +237,7 @@ func (t *Transport) DialAddressTimeout(a member.Address, timeout time.Duration) 
 
 var errDialTimeout = &net.OpError{Op: "dial", Net: "tcp", Err: os.ErrDeadlineExceeded}
 
-// Shutdown implements member.Transport. It also breaks the streams that this node has dialled.
+// Shutdown resets the streams that this node dialled, discards delayed packets, and shuts down the wrapped transport.
 func (t *Transport) Shutdown() error {
 	t.mu.Lock() // so that no goroutine starts after Wait has begun
 	t.stop(syscall.ECONNRESET)
