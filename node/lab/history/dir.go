@@ -162,8 +162,8 @@ func readLog(files []segmentFile) (segments []string) {
 	}
 	// An empty last file means that records are missing, even if the log could not count them in its head.
 	if last := len(segments) - 1; last >= 0 && files[len(files)-1].info.Size() == 0 {
-		dropped := binary.LittleEndian.Uint64([]byte(segments[last][headDropped:headSize]))
-		segments[last] = withHead(segments[last], headDropped, max(dropped, 1))
+		dropped := binary.LittleEndian.Uint64([]byte(segments[last][droppedOffset:headerSize]))
+		segments[last] = withHeaderField(segments[last], droppedOffset, max(dropped, 1))
 	}
 	return segments
 }

@@ -9,18 +9,18 @@ import (
 	"parking/lot"
 )
 
-// typedStatus begins the Text of a record from TypedFault.
-const typedStatus = ignoredStatus + "typed "
+// typedPrefix begins the Text of a record from TypedFault.
+const typedPrefix = extensionPrefix + "typed "
 
 // TypedFault returns the record of a command that injects the fault id, or that heals links if id is 0.
 func TypedFault(self lot.Host, id uint64, command string) Record {
-	return Record{Kind: Member, Host: self, Text: fmt.Sprintf("%s%d %s", typedStatus, id, command)}
+	return Record{Kind: Member, Host: self, Text: fmt.Sprintf("%s%d %s", typedPrefix, id, command)}
 }
 
 // TypedFaultIn returns the fault and the command in a record from TypedFault. ok is false if the log has truncated the
 // command.
 func TypedFaultIn(r *Record) (id uint64, command string, ok bool) {
-	text, isTyped := strings.CutPrefix(r.Text, typedStatus)
+	text, isTyped := strings.CutPrefix(r.Text, typedPrefix)
 	number, command, _ := strings.Cut(text, " ")
 	id, err := strconv.ParseUint(number, 10, 64)
 	return id, command, r.Kind == Member && isTyped && err == nil && len(r.Text) < maxText

@@ -65,12 +65,12 @@ func TestFormatIsStable(t *testing.T) {
 	if !ok || h.Damaged || h.Host != larry || h.Ledger != "crdt" || !h.LastSeen.Equal(timeAt(20)) || !reflect.DeepEqual(records(h), samples()) {
 		t.Errorf("read %+v with the records\n%+v\nwant\n%+v", h, records(h), samples())
 	}
-	c := coder{hostIndex: make(map[lot.Host]int)}
+	c := codec{hostIndex: make(map[lot.Host]int)}
 	for _, r := range append([]Record{{Kind: Began, Real: timeAt(0), Host: larry, Text: "crdt"}}, samples()...) {
 		c.encode(&r)
 	}
-	if got := string(c.out); got != string(want[headSize:]) {
-		t.Errorf("wrote\n%q\nwant\n%q", got, want[headSize:])
+	if got := string(c.out); got != string(want[headerSize:]) {
+		t.Errorf("wrote\n%q\nwant\n%q", got, want[headerSize:])
 	}
 }
 

@@ -50,8 +50,8 @@ const (
 	// Stalled is the end of the description of a fault that no user has injected. For example, "larry stood still" says
 	// that the process of larry did not run for a while. Histories store it, so it must never change.
 	Stalled = " stood still"
-	// stallTime is the time without a heartbeat after which a process counts as stalled.
-	stallTime = time.Second
+	// stallThreshold is the time without a heartbeat after which a process counts as stalled.
+	stallThreshold = time.Second
 )
 
 // A Log is the history of a running process. Its methods are safe for concurrent use and do not
@@ -68,8 +68,8 @@ type Log struct {
 	droppedCount uint64    // the number of records for which there was no room
 	isFull       bool
 	hasFaulted   bool // a write to the memory of a segment has failed, so not even the head changes any more
-	coder        coder
-	encoded      Record    // the record that coder encodes; in a variable, each record would escape to the heap
+	codec        codec
+	scratch      Record    // the record that coder encodes; in a variable, each record would escape to the heap
 	writtenEnd   int       // where the last record in the latest segment ends
 	lastSeen     time.Time // the time in the head of the latest segment
 	lastBeat     time.Time // the time of NewLog, or of the latest call of Heartbeat
@@ -83,7 +83,7 @@ type Log struct {
 // NewLog begins the log of a process.
 func NewLog(a Archive, host lot.Host, ledger string) (*Log, error) {
 	l := &Log{archive: a, host: host, ledger: ledger, lastBeat: time.Now(), seen: make(map[lot.Host]*spans.Set)}
-	return l, l.beginSegment()
+	return l, l.rotate()
 }
 
 // Add writes a record. If the record has no time, Add gives it the present time.
@@ -127,7 +127,7 @@ func (l *Log) Restart() {
 	l.pending, l.recordCount = Record{}, 0
 	clear(l.seen)
 	for range 2 { // two new segments replace the old ones, because the archive keeps only two
-		if l.beginSegment() != nil {
+		if l.rotate() != nil {
 			return
 		}
 		l.recordCount = 0
@@ -165,21 +165,21 @@ func (l *Log) seenOf(host lot.Host) *spans.Set {
 // write appends a record to the latest segment, or to a new segment if the latest one is full.
 func (l *Log) write(r Record) {
 	done := !l.isFull && l.append(r)
-	if !done && !l.isFull && l.beginSegment() == nil {
+	if !done && !l.isFull && l.rotate() == nil {
 		done = l.append(r)
 	}
 	if !done {
 		l.droppedCount++
-		l.writeHead(headDropped, l.droppedCount)
+		l.writeHeaderField(droppedOffset, l.droppedCount)
 	}
 }
 
 // append appends a record to the latest segment. It returns false if there is no room.
 func (l *Log) append(r Record) bool {
-	l.coder.out = l.coder.out[:0]
-	l.encoded = r
-	l.coder.encode(&l.encoded)
-	end := l.writtenEnd + len(l.coder.out)
+	l.codec.out = l.codec.out[:0]
+	l.scratch = r
+	l.codec.encode(&l.scratch)
+	end := l.writtenEnd + len(l.codec.out)
 	if end > SegmentSize {
 		return false
 	}
@@ -188,9 +188,9 @@ func (l *Log) append(r Record) bool {
 		l.isFull = true
 		return false
 	}
-	if !l.change(func(b []byte) {
-		copy(b[l.writtenEnd:], l.coder.out)
-		binary.LittleEndian.PutUint64(b[headEnd:], uint64(end)) // after the copy, so that readers never see half a record
+	if !l.guardedWrite(func(b []byte) {
+		copy(b[l.writtenEnd:], l.codec.out)
+		binary.LittleEndian.PutUint64(b[lengthOffset:], uint64(end)) // after the copy, so that readers never see half a record
 	}) {
 		return false
 	}
@@ -199,16 +199,16 @@ func (l *Log) append(r Record) bool {
 	return true
 }
 
-// writeHead writes a number into the head of the latest segment.
-func (l *Log) writeHead(offset int, x uint64) {
-	l.change(func(b []byte) { binary.LittleEndian.PutUint64(b[offset:], x) })
+// writeHeaderField writes a number into the head of the latest segment.
+func (l *Log) writeHeaderField(offset int, x uint64) {
+	l.guardedWrite(func(b []byte) { binary.LittleEndian.PutUint64(b[offset:], x) })
 }
 
 // change calls write with the memory of the latest segment, and reports whether it has completed.
 //
 // On a full copy-on-write file system, each write can fail, even in the head. The log then stops for good, because a
 // failing write is slow. It leaves an empty segment, which needs no space, as a sign that records are missing.
-func (l *Log) change(write func([]byte)) bool {
+func (l *Log) guardedWrite(write func([]byte)) bool {
 	if len(l.segments) == 0 || l.hasFaulted {
 		return false
 	}
@@ -224,11 +224,11 @@ func (l *Log) change(write func([]byte)) bool {
 	return false
 }
 
-// beginSegment begins a new segment, and records in it which changes have arrived so far.
-func (l *Log) beginSegment() error {
+// rotate begins a new segment, and records in it which changes have arrived so far.
+func (l *Log) rotate() error {
 	s, err := l.archive.Begin(l.host, l.segmentCount)
 	if err == nil {
-		if err = s.Room(headSize); err != nil {
+		if err = s.Room(headerSize); err != nil {
 			_ = s.Close()
 		}
 	}
@@ -241,16 +241,16 @@ func (l *Log) beginSegment() error {
 		l.segments = l.segments[1:]
 	}
 	l.segments = append(l.segments, s)
-	l.segmentCount, l.writtenEnd, l.coder = l.segmentCount+1, headSize, coder{hostIndex: make(map[lot.Host]int)}
-	l.change(func(b []byte) { copy(b, magic) })
-	l.heartbeat()
-	first := []Record{{Kind: Began, Real: l.lastSeen, Host: l.host, Count: int(l.recordCount), Text: l.ledger}}
+	l.segmentCount, l.writtenEnd, l.codec = l.segmentCount+1, headerSize, codec{hostIndex: make(map[lot.Host]int)}
+	l.guardedWrite(func(b []byte) { copy(b, magic) })
+	l.updateLastSeen()
+	preamble := []Record{{Kind: Began, Real: l.lastSeen, Host: l.host, Count: int(l.recordCount), Text: l.ledger}}
 	for host, set := range l.seen {
 		for _, s := range *set {
-			first = append(first, Record{Kind: Saw, Real: l.lastSeen, Host: host, First: s.First, Last: s.Last})
+			preamble = append(preamble, Record{Kind: Saw, Real: l.lastSeen, Host: host, First: s.First, Last: s.Last})
 		}
 	}
-	for _, r := range first {
+	for _, r := range preamble {
 		l.isFull = l.isFull || !l.append(r)
 	}
 	return nil
@@ -264,11 +264,11 @@ func (l *Log) Heartbeat() {
 	if !l.pending.IsRead() { // a node that reads all the time would otherwise write a record at each heartbeat
 		l.flush()
 	}
-	l.heartbeat()
+	l.updateLastSeen()
 	last := l.lastBeat
 	l.lastBeat = l.lastSeen
 	// The monotonic clock stops while the host sleeps, and the wall clock may be set back, so either can miss a pause.
-	if max(l.lastBeat.Sub(last), l.lastBeat.Round(0).Sub(last)) > stallTime {
+	if max(l.lastBeat.Sub(last), l.lastBeat.Round(0).Sub(last)) > stallThreshold {
 		id := rand.Uint64()
 		l.write(Record{Kind: FaultBegan, Real: last, First: id, Text: l.host.Node + Stalled})
 		l.write(Record{Kind: FaultEnded, Real: l.lastBeat, First: id})
@@ -276,9 +276,9 @@ func (l *Log) Heartbeat() {
 }
 
 // heartbeat writes the time of the latest heartbeat into the segment.
-func (l *Log) heartbeat() {
+func (l *Log) updateLastSeen() {
 	l.lastSeen = time.Now()
-	l.writeHead(headLastSeen, uint64(l.lastSeen.UnixMicro()))
+	l.writeHeaderField(lastSeenOffset, uint64(l.lastSeen.UnixMicro()))
 }
 
 // Segments returns copies of the segments. It returns nil if l is nil.
@@ -289,15 +289,15 @@ func (l *Log) Segments() (out []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.flush()
-	l.heartbeat()
+	l.updateLastSeen()
 	for _, s := range l.segments {
 		var text string // stays empty after a fault, which Read reports as damage
 		mapped.Guard(func() { text = string(s.Bytes()[:writtenLength(s.Bytes())]) })
 		out = append(out, text)
 	}
 	if last := len(out) - 1; l.hasFaulted && last >= 0 {
-		out[last] = withHead(out[last], headDropped, l.droppedCount)
-		out[last] = withHead(out[last], headLastSeen, uint64(l.lastSeen.UnixMicro()))
+		out[last] = withHeaderField(out[last], droppedOffset, l.droppedCount)
+		out[last] = withHeaderField(out[last], lastSeenOffset, uint64(l.lastSeen.UnixMicro()))
 	}
 	return out
 }
@@ -310,7 +310,7 @@ func (l *Log) Close() (err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.flush()
-	l.heartbeat()
+	l.updateLastSeen()
 	for _, s := range l.segments {
 		err = errors.Join(err, s.Close())
 	}

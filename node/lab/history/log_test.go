@@ -83,7 +83,7 @@ func (s brokenSegment) Close() error {
 func TestArchiveFails(t *testing.T) {
 	for _, c := range []struct{ room, begins, records, missing int }{
 		{SegmentSize, 0, -1, 0},
-		{headSize - 1, 1, -1, 0},
+		{headerSize - 1, 1, -1, 0},
 		{200, 1, 0, 0}, // room for some of the records
 		{SegmentSize, 1, 10, 0},
 	} {
@@ -112,11 +112,11 @@ func TestArchiveFails(t *testing.T) {
 	}
 }
 
-// A pause counts as a fault only if it is longer than stallTime.
+// A pause counts as a fault only if it is longer than stallThreshold.
 func TestLimitOfStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _ := NewLog(newDir(t), larry, "crdt")
-		for i, pause := range []time.Duration{stallTime, stallTime + time.Microsecond, stallTime, 2 * stallTime} {
+		for i, pause := range []time.Duration{stallThreshold, stallThreshold + time.Microsecond, stallThreshold, 2 * stallThreshold} {
 			time.Sleep(pause)
 			l.Heartbeat()
 			if h, _ := Read(l.Segments()); h.Records.Len() != []int{0, 2, 2, 4}[i] {
@@ -140,13 +140,13 @@ func TestDamagedSegments(t *testing.T) {
 	}
 	one := segment(larry, Record{Kind: Ended, Text: "one"})
 	two := segment(larry, Record{Kind: Ended, Text: "two"}, Record{Kind: Other, First: 1, Last: 1})
-	withHead := func(s string, offset int, x uint64) string {
+	withHeaderField := func(s string, offset int, x uint64) string {
 		b := []byte(s)
 		binary.LittleEndian.PutUint64(b[offset:], x)
 		return string(b)
 	}
 	add := func(s string, more ...byte) string {
-		return withHead(s+string(more), headEnd, uint64(len(s)+len(more)))
+		return withHeaderField(s+string(more), lengthOffset, uint64(len(s)+len(more)))
 	}
 	for what, c := range map[string]struct {
 		segments []string
@@ -158,15 +158,15 @@ func TestDamagedSegments(t *testing.T) {
 		"longer than its end":     {[]string{one + "rest", two}, 3, false},
 		"an empty segment":        {[]string{"", two}, 2, true},
 		"another format":          {[]string{"x" + one[1:], two}, 2, true},
-		"an end after the file":   {[]string{withHead(one, headEnd, uint64(len(one)+1)), two}, 2, true},
-		"an end in the head":      {[]string{withHead(one, headEnd, headSize-1), two}, 2, true},
-		"only a head":             {[]string{withHead(one, headEnd, headSize), two}, 2, false},
-		"half a record":           {[]string{one, withHead(two, headEnd, uint64(len(two)-1))}, 2, true},
+		"an end after the file":   {[]string{withHeaderField(one, lengthOffset, uint64(len(one)+1)), two}, 2, true},
+		"an end in the head":      {[]string{withHeaderField(one, lengthOffset, headerSize-1), two}, 2, true},
+		"only a head":             {[]string{withHeaderField(one, lengthOffset, headerSize), two}, 2, false},
+		"half a record":           {[]string{one, withHeaderField(two, lengthOffset, uint64(len(two)-1))}, 2, true},
 		"an unknown kind":         {[]string{add(one, 200, 0, 0), two}, 3, true},
 		"the kind 0":              {[]string{add(one, 0, 0, 0), two}, 3, true},
 		"an unknown process":      {[]string{add(one, byte(Member), 0, 9, 0), two}, 3, true},
-		"a second beginning":      {[]string{one + two[headSize:], two}, 3, false},
-		"a beginning as a record": {[]string{withHead(one+two[headSize:], headEnd, uint64(len(one)+len(two)-headSize)), two}, 3, true},
+		"a second beginning":      {[]string{one + two[headerSize:], two}, 3, false},
+		"a beginning as a record": {[]string{withHeaderField(one+two[headerSize:], lengthOffset, uint64(len(one)+len(two)-headerSize)), two}, 3, true},
 		"another process":         {[]string{one, segment(lot.Host{Node: "gary"}, Record{Kind: Ended})}, 1, true},
 	} {
 		h, ok := Read(c.segments)

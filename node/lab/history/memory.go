@@ -59,14 +59,14 @@ func (m *Memory) Stored() (out []Stored, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, host := range slices.SortedStableFunc(maps.Keys(m.logs), lot.Host.Compare) {
-		texts, isKilled := m.killed[host]
+		segments, isKilled := m.killed[host]
 		alive := !isKilled && slices.ContainsFunc(m.logs[host], func(s *memorySegment) bool { return !s.isClosed })
 		for _, s := range m.logs[host] {
 			if !alive && !isKilled {
-				texts = append(texts, string(s.bytes))
+				segments = append(segments, string(s.bytes))
 			}
 		}
-		out = append(out, Stored{Host: host, Alive: alive, Segments: func() []string { return texts }})
+		out = append(out, Stored{Host: host, Alive: alive, Segments: func() []string { return segments }})
 	}
 	return out, nil
 }

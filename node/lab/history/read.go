@@ -15,27 +15,27 @@ const (
 	SegmentSize = 16 << 20
 
 	// A segment begins with a head: this text, and then three numbers.
-	magic        = "parkhis1"
-	headEnd      = 8  // offset of the length of the segment's written part, in bytes
-	headLastSeen = 16 // offset of the time of the latest heartbeat, in microseconds since 1970
-	headDropped  = 24 // offset of the number of records that were dropped because there was no room
-	headSize     = 32
+	magic          = "parkhis1"
+	lengthOffset   = 8  // offset of the length of the segment's written part, in bytes
+	lastSeenOffset = 16 // offset of the time of the latest heartbeat, in microseconds since 1970
+	droppedOffset  = 24 // offset of the number of records that were dropped because there was no room
+	headerSize     = 32
 )
 
 // writtenLength returns the number of bytes that were written to a segment, or 0 if its head is invalid.
-func writtenLength(head []byte) int {
-	if len(head) < headSize || string(head[:len(magic)]) != magic {
+func writtenLength(header []byte) int {
+	if len(header) < headerSize || string(header[:len(magic)]) != magic {
 		return 0
 	}
-	if n := binary.LittleEndian.Uint64(head[headEnd:]); n >= headSize && n <= SegmentSize {
+	if n := binary.LittleEndian.Uint64(header[lengthOffset:]); n >= headerSize && n <= SegmentSize {
 		return int(n)
 	}
 	return 0
 }
 
-// withHead returns a segment with another number in its head.
-func withHead(segment string, offset int, x uint64) string {
-	if len(segment) < headSize {
+// withHeaderField returns a segment with another number in its head.
+func withHeaderField(segment string, offset int, x uint64) string {
+	if len(segment) < headerSize {
 		return segment
 	}
 	return segment[:offset] + string(binary.LittleEndian.AppendUint64(nil, x)) + segment[offset+8:]
@@ -72,7 +72,7 @@ func (rs Records) Changes() int { return rs.changes }
 
 // Add appends records that the process of this log could not write, for example because it had died.
 func (rs *Records) Add(more []Record) {
-	c := coder{hostIndex: make(map[lot.Host]int)}
+	c := codec{hostIndex: make(map[lot.Host]int)}
 	for i := range more {
 		c.encode(&more[i])
 		rs.count++
@@ -87,17 +87,17 @@ func (rs *Records) Add(more []Record) {
 // before you store it, because otherwise the text keeps the whole log in memory.
 func (rs Records) All() iter.Seq2[int, *Record] {
 	return func(yield func(int, *Record) bool) {
-		place := 0
+		index := 0
 		for _, s := range rs.segments {
-			d, r := coder{isDecoder: true, in: s}, new(Record)
+			d, r := codec{isDecoder: true, in: s}, new(Record)
 			for len(d.in) > 0 {
-				if d.next(r) != nil || r.Kind == Began { // next cannot fail here, because Read has checked the records
+				if d.decode(r) != nil || r.Kind == Began { // next cannot fail here, because Read has checked the records
 					continue
 				}
-				if !yield(place, r) {
+				if !yield(index, r) {
 					return
 				}
-				place++
+				index++
 			}
 		}
 	}
@@ -108,16 +108,16 @@ func (rs Records) All() iter.Seq2[int, *Record] {
 func Read(segments []string) (h History, ok bool) {
 	h.Segments = segments
 	for _, s := range segments {
-		head := []byte(s[:min(len(s), headSize)])
-		n := writtenLength(head)
+		header := []byte(s[:min(len(s), headerSize)])
+		n := writtenLength(header)
 		if n == 0 || n > len(s) {
 			h.Damaged = true
 			continue
 		}
-		d, end := coder{isDecoder: true, in: s[headSize:n]}, headSize
+		d, end := codec{isDecoder: true, in: s[headerSize:n]}, headerSize
 		for r := new(Record); len(d.in) > 0; end = n - len(d.in) {
-			isFirst := end == headSize
-			if d.next(r) != nil || isFirst != (r.Kind == Began) || isFirst && ok && r.Host != h.Host {
+			isFirst := end == headerSize
+			if d.decode(r) != nil || isFirst != (r.Kind == Began) || isFirst && ok && r.Host != h.Host {
 				h.Damaged = true
 				break
 			}
@@ -127,16 +127,16 @@ func Read(segments []string) (h History, ok bool) {
 				if r.Kind.IsChange() {
 					h.Records.changes++
 				}
-				h.addLifeSign(r.Real)
+				h.advanceLastSeen(r.Real)
 			case !ok:
 				h.Host, h.Ledger, h.Missing, h.From, ok = r.Host, r.Text, r.Count, r.Real, true
 			}
 		}
-		if end > headSize {
-			h.Records.segments = append(h.Records.segments, s[headSize:end])
-			h.addLifeSign(time.UnixMicro(int64(binary.LittleEndian.Uint64(head[headLastSeen:]))))
+		if end > headerSize {
+			h.Records.segments = append(h.Records.segments, s[headerSize:end])
+			h.advanceLastSeen(time.UnixMicro(int64(binary.LittleEndian.Uint64(header[lastSeenOffset:]))))
 		}
-		if dropped := binary.LittleEndian.Uint64(head[headDropped:]); dropped > 0 {
+		if dropped := binary.LittleEndian.Uint64(header[droppedOffset:]); dropped > 0 {
 			h.Damaged = true
 			h.Missing += int(min(dropped, math.MaxInt32))
 		}
@@ -144,8 +144,8 @@ func Read(segments []string) (h History, ok bool) {
 	return h, ok
 }
 
-// addLifeSign updates LastSeen with a time at which the process ran.
-func (h *History) addLifeSign(at time.Time) {
+// advanceLastSeen updates LastSeen with a time at which the process ran.
+func (h *History) advanceLastSeen(at time.Time) {
 	if at.After(h.LastSeen) {
 		h.LastSeen = at
 	}

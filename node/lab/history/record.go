@@ -67,32 +67,32 @@ const (
 // delay. It is hindered while it joins. With a replicated log, it is hindered from its start, and whenever it lacks a
 // majority or has slow links or disks.
 const (
-	Hindered   = ignoredStatus + "hindered"
-	Unhindered = ignoredStatus + "not hindered"
+	Hindered   = extensionPrefix + "hindered"
+	Unhindered = extensionPrefix + "not hindered"
 )
 
 // InSync is the Text of a record of the kind Member about another process. It says that the process is in reach, and has
 // made no change that only it could have. A node records this once after each fault and each change of that member.
-const InSync = ignoredStatus + "in sync"
+const InSync = extensionPrefix + "in sync"
 
 // HealedAt is the format for the Text of a record of the kind Member about the process itself. It says that the fault with
 // this number lasts, but no longer affects the named node.
-const HealedAt = ignoredStatus + "healed %d at %s"
+const HealedAt = extensionPrefix + "healed %d at %s"
 
-// ignoredStatus begins the Text of a record of the kind Member from which earlier versions of parking conclude nothing.
-const ignoredStatus = "alive, "
+// extensionPrefix begins the Text of a record of the kind Member from which earlier versions of parking conclude nothing.
+const extensionPrefix = "alive, "
 
-// bootStatus begins the Text of the record that Booted returns.
-const bootStatus = ignoredStatus + "boot "
+// bootPrefix begins the Text of the record that Booted returns.
+const bootPrefix = extensionPrefix + "boot "
 
 // Booted returns the record in which a process with a disk names the boot of its computer: see [Dir.Boot].
 func Booted(self lot.Host, boot string) Record {
-	return Record{Kind: Member, Host: self, Text: bootStatus + boot}
+	return Record{Kind: Member, Host: self, Text: bootPrefix + boot}
 }
 
 // BootIn returns the boot in a record from Booted, and "" for other records.
 func BootIn(r *Record) string {
-	if boot, ok := strings.CutPrefix(r.Text, bootStatus); ok && r.Kind == Member {
+	if boot, ok := strings.CutPrefix(r.Text, bootPrefix); ok && r.Kind == Member {
 		return boot
 	}
 	return ""
@@ -100,7 +100,7 @@ func BootIn(r *Record) string {
 
 // LoadedEntry returns the record that precedes the exit of a loaded vehicle, because no log has the entry of this vehicle.
 func LoadedEntry(at time.Time, entry lot.ChangeID, p lot.Plate) Record {
-	return Record{Kind: Member, Real: at, Host: entry.Host, Text: fmt.Sprintf("%s%d is %s", ignoredStatus, entry.Seq, p)}
+	return Record{Kind: Member, Real: at, Host: entry.Host, Text: fmt.Sprintf("%s%d is %s", extensionPrefix, entry.Seq, p)}
 }
 
 // EntryIn returns the entry and the plate in a record of the kind Present, or in one from LoadedEntry.
@@ -108,7 +108,7 @@ func EntryIn(r *Record) (entry lot.ChangeID, p lot.Plate, ok bool) {
 	if r.Kind != Member {
 		return lot.ChangeID{Host: r.Host, Seq: r.First}, r.Plate, r.Kind == Present
 	}
-	number, plate, _ := strings.Cut(strings.TrimPrefix(r.Text, ignoredStatus), " is ")
+	number, plate, _ := strings.Cut(strings.TrimPrefix(r.Text, extensionPrefix), " is ")
 	seq, err := strconv.ParseUint(number, 10, 64)
 	return lot.ChangeID{Host: r.Host, Seq: seq}, lot.Plate(plate), err == nil
 }
@@ -155,7 +155,7 @@ type Record struct {
 
 // For each kind of record, fields lists the fields that follow Kind and Real. Each function encodes or decodes one
 // field.
-var fields = [...][]func(*coder, *Record){
+var fields = [...][]func(*codec, *Record){
 	Began:       {fieldHost, fieldCount, fieldText},
 	Saw:         {fieldHost, fieldFirst, fieldLast},
 	Entered:     {fieldFirst, fieldStamp, fieldPlate, fieldGate},
@@ -181,7 +181,7 @@ var errMalformed = errors.New("history: malformed record")
 
 // A coder encodes or decodes the records of one segment. Both directions share the methods below.
 // To encode, a method appends its argument to out. To decode, it returns the next value from in.
-type coder struct {
+type codec struct {
 	out []byte // the encoded records
 	in  string // the bytes that the coder has not decoded yet; texts of decoded records share their memory
 
@@ -194,7 +194,7 @@ type coder struct {
 }
 
 // next decodes the next record.
-func (c *coder) next(r *Record) error {
+func (c *codec) decode(r *Record) error {
 	*r = Record{Kind: Kind(c.in[0])}
 	c.in = c.in[1:]
 	if int(r.Kind) >= len(fields) || fields[r.Kind] == nil {
@@ -209,14 +209,14 @@ func (c *coder) next(r *Record) error {
 }
 
 // encode appends a record to out.
-func (c *coder) encode(r *Record) {
+func (c *codec) encode(r *Record) {
 	c.out = append(c.out, byte(r.Kind))
 	c.codeFields(r)
 }
 
 // codeFields encodes or decodes all fields of a record except Kind. To save space, it encodes times and stamps as
 // differences.
-func (c *coder) codeFields(r *Record) {
+func (c *codec) codeFields(r *Record) {
 	c.lastTime += c.varint(r.Real.UnixMicro() - c.lastTime)
 	r.Real = time.UnixMicro(c.lastTime)
 	for _, f := range fields[r.Kind] {
@@ -224,32 +224,32 @@ func (c *coder) codeFields(r *Record) {
 	}
 }
 
-func fieldHost(c *coder, r *Record)  { r.Host = c.host(r.Host) }
-func fieldPlate(c *coder, r *Record) { r.Plate = lot.Plate(c.text(string(r.Plate))) }
-func fieldGate(c *coder, r *Record)  { r.Gate = lot.GateID(c.uvarint(uint64(r.Gate))) }
-func fieldCode(c *coder, r *Record)  { r.Code = lot.Code(c.text(string(r.Code))) }
-func fieldText(c *coder, r *Record)  { r.Text = c.text(r.Text) }
-func fieldCount(c *coder, r *Record) { r.Count = int(c.varint(int64(r.Count))) }
-func fieldNeed(c *coder, r *Record)  { r.Need = int(c.varint(int64(r.Need))) }
-func fieldLast(c *coder, r *Record)  { r.Last = r.First + c.uvarint(r.Last-r.First) }
+func fieldHost(c *codec, r *Record)  { r.Host = c.host(r.Host) }
+func fieldPlate(c *codec, r *Record) { r.Plate = lot.Plate(c.text(string(r.Plate))) }
+func fieldGate(c *codec, r *Record)  { r.Gate = lot.GateID(c.uvarint(uint64(r.Gate))) }
+func fieldCode(c *codec, r *Record)  { r.Code = lot.Code(c.text(string(r.Code))) }
+func fieldText(c *codec, r *Record)  { r.Text = c.text(r.Text) }
+func fieldCount(c *codec, r *Record) { r.Count = int(c.varint(int64(r.Count))) }
+func fieldNeed(c *codec, r *Record)  { r.Need = int(c.varint(int64(r.Need))) }
+func fieldLast(c *codec, r *Record)  { r.Last = r.First + c.uvarint(r.Last-r.First) }
 
-func fieldFirst(c *coder, r *Record) {
+func fieldFirst(c *codec, r *Record) {
 	more := r.Last - r.First
 	r.First = c.uvarint(r.First)
 	r.Last = r.First + more
 }
 
-func fieldStamp(c *coder, r *Record) {
+func fieldStamp(c *codec, r *Record) {
 	c.lastStamp += uint64(c.varint(int64(r.Stamp - c.lastStamp)))
 	r.Stamp = c.lastStamp
 }
 
-func fieldReceived(c *coder, r *Record) {
+func fieldReceived(c *codec, r *Record) {
 	r.Received = time.UnixMicro(c.lastTime - c.varint(c.lastTime-r.Received.UnixMicro()))
 	r.ReceivedStamp = r.Stamp - c.uvarint(r.Stamp-r.ReceivedStamp)
 }
 
-func fieldSetting(c *coder, r *Record) {
+func fieldSetting(c *codec, r *Record) {
 	origin := ""
 	if r.Setting.Initial {
 		origin = "founding"
@@ -258,7 +258,7 @@ func fieldSetting(c *coder, r *Record) {
 }
 
 // host encodes or decodes a host. A segment has each host in full only once, and later only its number.
-func (c *coder) host(h lot.Host) lot.Host {
+func (c *codec) host(h lot.Host) lot.Host {
 	i := c.uvarint(uint64(c.hostIndex[h]))
 	if i > uint64(len(c.hosts)) {
 		c.malformed = true
@@ -283,13 +283,13 @@ func (c *coder) host(h lot.Host) lot.Host {
 }
 
 // varint encodes x like binary.AppendVarint, or decodes it.
-func (c *coder) varint(x int64) int64 {
+func (c *codec) varint(x int64) int64 {
 	u := c.uvarint(uint64(x)<<1 ^ uint64(x>>63))
 	return int64(u>>1) ^ -int64(u&1)
 }
 
 // uvarint encodes x like binary.AppendUvarint, or decodes it.
-func (c *coder) uvarint(x uint64) uint64 {
+func (c *codec) uvarint(x uint64) uint64 {
 	if !c.isDecoder {
 		c.out = binary.AppendUvarint(c.out, x)
 		return x
@@ -303,7 +303,7 @@ func (c *coder) uvarint(x uint64) uint64 {
 	return x
 }
 
-func (c *coder) text(s string) string {
+func (c *codec) text(s string) string {
 	n := c.uvarint(uint64(min(len(s), maxText)))
 	switch {
 	case !c.isDecoder:
