@@ -16,21 +16,21 @@ import (
 
 // Each change in a lot names the replica that made it. But the node of a saved entry may not run any more. So this
 // package makes the change in the name of an author: a replica that has the name of that node, and an incarnation that
-// begins with authorMark. No process has such an incarnation.
+// begins with authorPrefix. No process has such an incarnation.
 const (
-	authorMark = 0x6c6f61 << 40
-	authorBits = 1<<40 - 1
+	authorPrefix   = 0x6c6f61 << 40
+	authorHashMask = 1<<40 - 1
 )
 
 // IsAuthor reports whether h is an author, which stands for a node in a saved lot, and not a real process.
-func IsAuthor(h lot.Host) bool { return h.Incarnation&^authorBits == authorMark }
+func IsAuthor(h lot.Host) bool { return h.Incarnation&^authorHashMask == authorPrefix }
 
 // Author returns the replica in whose name Load adds the saved entries of a node. Different seeds give different
 // replicas.
 func Author(node, seed string) lot.Host {
 	h := fnv.New64a()
 	_, _ = fmt.Fprint(h, seed, "\n", node)
-	return lot.Host{Node: node, Incarnation: authorMark | h.Sum64()&authorBits}
+	return lot.Host{Node: node, Incarnation: authorPrefix | h.Sum64()&authorHashMask}
 }
 
 // Load adds saved vehicles with all their entries, also conflicting ones, and returns the changes. It skips vehicles
@@ -38,21 +38,21 @@ func Author(node, seed string) lot.Host {
 //
 // Two nodes that load the same vehicles at the same time make identical changes. So every vehicle is in the lot once.
 // The caller must have checked that the vehicles are valid, and that their plates differ.
-func Load(l *replica.Store, vehicles []lot.Vehicle) []crdt.Mutation {
-	return l.Update(prepareLoad(l, vehicles))
+func Load(store *replica.Store, vehicles []lot.Vehicle) []crdt.Mutation {
+	return store.Update(prepareLoad(store, vehicles))
 }
 
 // prepareLoad does most of the work of Load without the lock, so commands and gates go on meanwhile. The result adds all
 // vehicles in one step, because a node that began the same load with a part of them would make other changes for the rest.
-func prepareLoad(l *replica.Store, vehicles []lot.Vehicle) func(*crdt.Document) []crdt.Mutation {
+func prepareLoad(store *replica.Store, vehicles []lot.Vehicle) func(*crdt.Document) []crdt.Mutation {
 	var missing []*lot.Vehicle
 	var seen crdt.Version
-	l.View(func(d *crdt.Document) { missing, seen = missingVehicles(d, vehicles), d.Version() })
-	ms := loadingChanges(seen, slices.Clone(missing))
+	store.View(func(d *crdt.Document) { missing, seen = missingVehicles(d, vehicles), d.Version() })
+	ms := loadMutations(seen, slices.Clone(missing))
 	return func(d *crdt.Document) []crdt.Mutation {
 		now := missingVehicles(d, vehicles)
 		if !slices.Equal(now, missing) || slices.ContainsFunc(ms, func(m crdt.Mutation) bool { return d.Has(m.Dot) }) {
-			ms = loadingChanges(d.Version(), now) // one of the vehicles has come or gone meanwhile
+			ms = loadMutations(d.Version(), now) // one of the vehicles has come or gone meanwhile
 		}
 		for _, m := range ms {
 			d.Join(m)
@@ -76,9 +76,9 @@ func missingVehicles(d *crdt.Document, vehicles []lot.Vehicle) []*lot.Vehicle {
 const changesPerWait = 50_000
 
 // AwaitAcks is l.AwaitAcks for the changes of a load. Its time limit grows with their number.
-func AwaitAcks(ctx context.Context, l *replica.Store, ms []crdt.Mutation, nodes int) error {
+func AwaitAcks(ctx context.Context, store *replica.Store, ms []crdt.Mutation, nodes int) error {
 	for waits := len(ms) / changesPerWait; ; waits-- {
-		if err := l.AwaitAcks(ctx, ms, nodes); err == nil || waits == 0 || ctx.Err() != nil {
+		if err := store.AwaitAcks(ctx, ms, nodes); err == nil || waits == 0 || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -100,9 +100,9 @@ func countEntriesOf(node string, entries []lot.Entry) (count uint64) {
 	return count
 }
 
-// loadingChanges returns a change for each entry of the vehicles. No change supersedes another one, so conflicting
+// loadMutations returns a change for each entry of the vehicles. No change supersedes another one, so conflicting
 // entries stay in conflict. seen is the version of the lot.
-func loadingChanges(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutation) {
+func loadMutations(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutation) {
 	slices.SortFunc(vehicles, func(a, b *lot.Vehicle) int { return cmp.Compare(a.Plate, b.Plate) })
 	ms = make([]crdt.Mutation, 0, len(vehicles))
 	seed := fnv.New64a()
@@ -133,7 +133,7 @@ func loadingChanges(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutat
 		return cmp.Compare(a.Plate, b.Plate)
 	})
 	authors := make(map[authorKey]crdt.Replica)
-	made := make(map[crdt.Replica]uint64)
+	lastSeq := make(map[crdt.Replica]uint64)
 	for i := range ms {
 		m := &ms[i]
 		key := authorKey{m.Dot.Replica.Node(), m.Dot.Seq}
@@ -144,8 +144,8 @@ func loadingChanges(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutat
 			isKnown = seen.Max(author) == 0
 		}
 		authors[key] = author
-		made[author]++
-		m.Dot = crdt.Dot{Replica: author, Seq: made[author]}
+		lastSeq[author]++
+		m.Dot = crdt.Dot{Replica: author, Seq: lastSeq[author]}
 	}
 	return ms
 }
@@ -153,9 +153,9 @@ func loadingChanges(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutat
 // Changes returns the changes of a process, or of an author of saved entries, whose numbers are higher than after. This
 // replica may not know what a change was, for example because it received a whole state after the vehicle had left. Then
 // the change has only its number, and the kind lot.Counted.
-func Changes(l *replica.Store, author lot.Host, after uint64) (changes []lot.Change) {
+func Changes(store *replica.Store, author lot.Host, after uint64) (changes []lot.Change) {
 	r := crdt.ReplicaOf(author)
-	l.View(func(d *crdt.Document) {
+	store.View(func(d *crdt.Document) {
 		last := d.Version().Max(r)
 		if last <= after {
 			return
