@@ -25,10 +25,10 @@ import (
 )
 
 const (
-	agreeTimeout  = 6 * time.Second       // how long a verdict waits at most for all nodes to agree
-	agreeInterval = 50 * time.Millisecond // the time between two checks whether all nodes agree
-	stateTimeout  = time.Second           // how long nodes may take to report their states
-	reportTimeout = 30 * time.Second      // how long nodes may take to report all entries, or their histories
+	convergenceTimeout = 6 * time.Second       // how long a verdict waits at most for all nodes to agree
+	pollInterval       = 50 * time.Millisecond // the time between two checks whether all nodes agree
+	stateTimeout       = time.Second           // how long nodes may take to report their states
+	reportTimeout      = 30 * time.Second      // how long nodes may take to report all entries, or their histories
 	// parallelHistories limits the number of histories that are in transfer at the same time,
 	// because one history may take 32 MiB.
 	parallelHistories = 2
@@ -76,7 +76,7 @@ func (a *Auditor) Verdict(ctx context.Context) (r verdict.Report, err error) {
 	}
 	defer runtime.GC() // otherwise the memory for the histories could stay in use for minutes
 	e := verdict.Evidence{Ledger: a.Kind}
-	e.Waited, e.Writing = a.awaitAgreement(ctx)
+	e.Waited, e.Writing = a.awaitConvergence(ctx)
 	e.HasMajority = a.HasMajority()
 	if err := a.collect(ctx, &e); err != nil {
 		return r, err
@@ -100,7 +100,7 @@ func (a *Auditor) Story(ctx context.Context) (string, error) {
 // the histories of this host from the archive, even if their processes run. It only asks nodes on other hosts.
 func (a *Auditor) Past(ctx context.Context) ([]history.History, map[lot.Host]bool) {
 	e := verdict.Evidence{Running: make(map[lot.Host]bool), Local: make(map[lot.Host]bool)}
-	histories := newHistories()
+	histories := newHistorySet()
 	histories.mentions[a.Self] = true
 	a.addStoredHistories(&e, histories)
 	hosts := make(map[string]lot.Host)
@@ -122,7 +122,7 @@ func (a *Auditor) collect(ctx context.Context, e *verdict.Evidence) error {
 	// Fetch the states before the histories, so that the histories contain every change in the states.
 	e.Requested = time.Now()
 	states := a.fetchStates(ctx, &wire.TestifyRequest{Live: true}, reportTimeout)
-	histories := newHistories()
+	histories := newHistorySet()
 	unreached := func(m cluster.Member) bool { return states[m.Name] == nil }
 	add := func(name string, r *nodeReport) { histories.add(states[name].Host, r.segments()) }
 	a.fetchReports(ctx, &wire.TestifyRequest{History: true}, reportTimeout, parallelHistories, unreached, add)
@@ -145,11 +145,11 @@ func (a *Auditor) collect(ctx context.Context, e *verdict.Evidence) error {
 	return nil
 }
 
-// awaitAgreement waits until the states of all reachable nodes have the same digest, and each gate runs on one of them.
+// awaitConvergence waits until the states of all reachable nodes have the same digest, and each gate runs on one of them.
 // It does not wait if a fault is in force. timedOut is true if the nodes did not agree in time. In this case, writing
 // says whether the state of a node changed during the wait.
-func (a *Auditor) awaitAgreement(ctx context.Context) (timedOut, writing bool) {
-	end := time.Now().Add(agreeTimeout)
+func (a *Auditor) awaitConvergence(ctx context.Context) (timedOut, writing bool) {
+	end := time.Now().Add(convergenceTimeout)
 	var first map[string]*nodeReport
 	for {
 		now := a.fetchStates(ctx, &wire.TestifyRequest{}, stateTimeout)
@@ -159,7 +159,7 @@ func (a *Auditor) awaitAgreement(ctx context.Context) (timedOut, writing bool) {
 		if isSettled(now) {
 			return false, false
 		}
-		if time.Now().After(end) || !wait.For(ctx, agreeInterval) {
+		if time.Now().After(end) || !wait.For(ctx, pollInterval) {
 			for name, r := range now {
 				writing = writing || first[name] == nil || first[name].Digest != r.Digest
 			}
@@ -168,7 +168,7 @@ func (a *Auditor) awaitAgreement(ctx context.Context) (timedOut, writing bool) {
 	}
 }
 
-// isSettled reports whether awaitAgreement can stop waiting. It can stop if a fault is in force, or if the states of
+// isSettled reports whether awaitConvergence can stop waiting. It can stop if a fault is in force, or if the states of
 // all nodes have the same digest, and the nodes together run as many gates as the lot has.
 func isSettled(reports map[string]*nodeReport) bool {
 	digests, gates, running := make(map[string]bool), 0, 0

@@ -178,7 +178,7 @@ func TestVerdictWaitsForAgreement(t *testing.T) {
 		check := func(what string, wantTimeout, wantWriting bool, atLeast, atMost time.Duration) {
 			t.Helper()
 			start := time.Now()
-			timedOut, writing := judge.awaitAgreement(t.Context())
+			timedOut, writing := judge.awaitConvergence(t.Context())
 			if d := time.Since(start); timedOut != wantTimeout || writing != wantWriting || d < atLeast || d > atMost {
 				t.Errorf("%s: timeout %v, writing %v, after %v", what, timedOut, writing, d)
 			}
@@ -186,23 +186,23 @@ func TestVerdictWaitsForAgreement(t *testing.T) {
 		for round := range 2 {
 			check("all agree", false, false, 0, time.Second)
 			s.enter(other, lot.Plate(fmt.Sprint("P", round)))
-			check("the digests differ", true, false, agreeTimeout, agreeTimeout+time.Second)
+			check("the digests differ", true, false, convergenceTimeout, convergenceTimeout+time.Second)
 			other.change(func() { other.faults = []fault.Fault{{What: "pause n1", Node: "n1", Stops: true}} })
 			check("a fault is in force", false, false, 0, time.Second)
 			other.change(func() { other.faults = nil })
 			time.AfterFunc(2*time.Second, func() { s.enter(other, lot.Plate(fmt.Sprint("Q", round))) })
-			check("a user changes the lot", true, true, agreeTimeout, agreeTimeout+time.Second)
+			check("a user changes the lot", true, true, convergenceTimeout, convergenceTimeout+time.Second)
 			time.AfterFunc(2*time.Second, s.exchange)
 			check("the changes arrive", false, false, 2*time.Second, 4*time.Second)
 			gates := other.running()
 			other.change(func() { other.gates = nil })
-			check("a gate is closed", true, false, agreeTimeout, agreeTimeout+time.Second)
+			check("a gate is closed", true, false, convergenceTimeout, convergenceTimeout+time.Second)
 			time.AfterFunc(2*time.Second, func() { other.change(func() { other.gates = gates }) })
 			check("the gate opens", false, false, 2*time.Second, 4*time.Second)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			other.change(func() { other.gates = nil })
 			start := time.Now()
-			if judge.awaitAgreement(ctx); time.Since(start) > 2*time.Second {
+			if judge.awaitConvergence(ctx); time.Since(start) > 2*time.Second {
 				t.Errorf("the verdict still waits %v after its user has interrupted it", time.Since(start))
 			}
 			cancel()
@@ -323,7 +323,7 @@ func TestReportStopsEarly(t *testing.T) {
 			}
 			r := &nodeReport{}
 			for i, part := range parts {
-				if size := proto.Size(part); size > maxHistoryPart+1000 {
+				if size := proto.Size(part); size > historyChunkSize+1000 {
 					t.Errorf("part %d for {%v} has %d bytes", i, req, size)
 				}
 				if err := r.add("n1", part); err != nil {

@@ -88,7 +88,7 @@ func (a *Auditor) fetchReport(ctx context.Context, m cluster.Member, req *wire.T
 // also have histories of other sessions. A history belongs to this session if it mentions a process that another
 // history of this session mentions. addStoredHistories also notes in the evidence which processes belong to this host,
 // and which of them still run.
-func (a *Auditor) addStoredHistories(e *verdict.Evidence, into *histories) {
+func (a *Auditor) addStoredHistories(e *verdict.Evidence, into *historySet) {
 	if a.Archive == nil {
 		return
 	}
@@ -142,23 +142,23 @@ const (
 	bytesPerChange = 165       // the memory that a verdict needs for each change, in bytes; measured with 300,000 changes
 )
 
-// histories collects the histories for one verdict. If they need too much memory, it drops the
+// historySet collects the histories for one verdict. If they need too much memory, it drops the
 // oldest segments, and the verdict says which histories are incomplete.
-type histories struct {
+type historySet struct {
 	max      int // the maximum memory in bytes
 	all      []history.History
 	mentions map[lot.Host]bool // the processes that the histories mention, even in dropped segments
 }
 
-// newHistories returns an empty collection. Its histories may take at most half of the memory
+// newHistorySet returns an empty collection. Its histories may take at most half of the memory
 // that the environment variable GOMEMLIMIT allows.
-func newHistories() *histories {
+func newHistorySet() *historySet {
 	limit := min(maxHistorySize, debug.SetMemoryLimit(-1)/2) // -1 only reads the limit
-	return &histories{max: int(limit), mentions: make(map[lot.Host]bool)}
+	return &historySet{max: int(limit), mentions: make(map[lot.Host]bool)}
 }
 
 // add adds the history of a process, unless its segments are invalid.
-func (hs *histories) add(host lot.Host, segments []string) {
+func (hs *historySet) add(host lot.Host, segments []string) {
 	h, ok := history.Read(segments)
 	if !ok || h.Host != host {
 		return
@@ -171,7 +171,7 @@ func (hs *histories) add(host lot.Host, segments []string) {
 }
 
 // size returns the estimated memory that all histories need.
-func (hs *histories) size() (sum int) {
+func (hs *historySet) size() (sum int) {
 	for _, h := range hs.all {
 		sum += sizeOf(h)
 	}
@@ -189,7 +189,7 @@ func sizeOf(h history.History) int {
 
 // dropOldest drops one segment. Among the histories with two segments it chooses the largest, and drops the older
 // segment. If all histories have only one segment, it drops the largest history.
-func (hs *histories) dropOldest() {
+func (hs *historySet) dropOldest() {
 	slices.SortStableFunc(hs.all, func(a, b history.History) int {
 		return cmp.Or(cmp.Compare(len(a.Segments), len(b.Segments)), cmp.Compare(sizeOf(a), sizeOf(b)))
 	})

@@ -32,7 +32,7 @@ func TestHistoriesAreBounded(t *testing.T) {
 	if len(long) != 2 || len(short) != 1 || len(medium) != 1 {
 		t.Fatalf("%d, %d and %d segments", len(long), len(short), len(medium))
 	}
-	collected := newHistories()
+	collected := newHistorySet()
 	add := func() []history.History {
 		collected.all = nil
 		collected.add(larry, long)

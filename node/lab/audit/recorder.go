@@ -21,11 +21,11 @@ import (
 
 // heartbeat is the interval at which a node records in its history that it still runs.
 // A verdict dates a crash by the last heartbeat or record, so it can overstate a gate's downtime by this much.
-const heartbeat = 50 * time.Millisecond
+const heartbeatInterval = 50 * time.Millisecond
 
 // A booted archive knows the boot of its computer, by which a verdict tells a power cut from the death of a process.
 // history.Dir implements it.
-type booted interface{ Boot() string }
+type bootIdentifier interface{ Boot() string }
 
 // OpenHistory begins this node's history in the archive, and writes all events on the bus into it.
 // If there is no archive, or if it fails, the node runs without a history. Verdicts then say that
@@ -62,7 +62,7 @@ func (a *Auditor) OpenHistory(bus *event.Bus) {
 // Run writes heartbeats into the history until ctx ends. It also records when this node is hindered.
 func (a *Auditor) Run(ctx context.Context) {
 	recorded := ""
-	for a.History != nil && wait.For(ctx, heartbeat) {
+	for a.History != nil && wait.For(ctx, heartbeatInterval) {
 		a.History.Heartbeat()
 		state := history.Unhindered
 		if a.IsHindered() {
@@ -82,7 +82,7 @@ func (a *Auditor) Close() { _ = a.History.Close() }
 // connect this history with the histories of the processes that made them.
 func (a *Auditor) recordRecovery() {
 	a.History.Add(history.Record{Kind: history.Member, Host: a.Self, Text: a.Data})
-	if computer, ok := a.Archive.(booted); ok {
+	if computer, ok := a.Archive.(bootIdentifier); ok {
 		a.History.Add(history.Booted(a.Self, computer.Boot()))
 	}
 	for replica, set := range a.Ledger.Version().Seen() {

@@ -15,7 +15,7 @@ import (
 
 const (
 	maxEntriesPerMessage = 4096    // the maximum number of entries in one message
-	maxHistoryPart       = 1 << 18 // the maximum size of a part of a history in one message, in bytes
+	historyChunkSize     = 1 << 18 // the maximum size of a part of a history in one message, in bytes
 	maxEntries           = 1 << 24 // the maximum number of entries that the report of a node may have
 )
 
@@ -25,8 +25,8 @@ func (a *Auditor) Report(req *wire.TestifyRequest, send func(*wire.Testimony) er
 		return a.reportState(req.GetLive(), send)
 	}
 	for i, segment := range a.History.Segments() {
-		for part := range slices.Chunk([]byte(segment), maxHistoryPart) {
-			if err := send(&wire.Testimony{History: part, Segment: uint32(i)}); err != nil {
+		for chunk := range slices.Chunk([]byte(segment), historyChunkSize) {
+			if err := send(&wire.Testimony{History: chunk, Segment: uint32(i)}); err != nil {
 				return err
 			}
 		}
@@ -56,9 +56,9 @@ func (a *Auditor) reportState(entries bool, send func(*wire.Testimony) error) (e
 	for _, h := range a.View.Live() {
 		state.Alive = append(state.Alive, &wire.Replica{Node: h.Node, Incarnation: h.Incarnation})
 	}
-	part := &wire.Testimony{State: state}
+	chunk := &wire.Testimony{State: state}
 	if !entries {
-		return send(part)
+		return send(chunk)
 	}
 	rows := make(map[crdt.Replica]uint32)
 	for i, row := range state.GetVersion().GetRows() {
@@ -75,14 +75,14 @@ func (a *Auditor) reportState(entries bool, send func(*wire.Testimony) error) (e
 		return true
 	})
 	snapshot.Dots(func(d crdt.Dot, p lot.Plate) bool {
-		part.Live = append(part.Live, &wire.Testimony_Live{Row: rows[d.Replica], Seq: d.Seq, Plate: string(p)})
-		if len(part.Live) == maxEntriesPerMessage {
-			err, part = send(part), &wire.Testimony{}
+		chunk.Live = append(chunk.Live, &wire.Testimony_Live{Row: rows[d.Replica], Seq: d.Seq, Plate: string(p)})
+		if len(chunk.Live) == maxEntriesPerMessage {
+			err, chunk = send(chunk), &wire.Testimony{}
 		}
 		return err == nil
 	})
-	if err == nil && (part.State != nil || len(part.Live) > 0) {
-		err = send(part)
+	if err == nil && (chunk.State != nil || len(chunk.Live) > 0) {
+		err = send(chunk)
 	}
 	return err
 }

@@ -229,7 +229,7 @@ func TestHeartbeats(t *testing.T) {
 			n.Run(ctx)
 			stop()
 			h, _ := history.Read(stored[0].Segments())
-			if age := time.Since(h.LastSeen); age > 2*heartbeat || age < 0 {
+			if age := time.Since(h.LastSeen); age > 2*heartbeatInterval || age < 0 {
 				t.Errorf("the latest heartbeat was %v ago", age)
 			}
 		}
