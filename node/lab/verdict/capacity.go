@@ -23,7 +23,7 @@ type excess struct {
 func (s *session) checkCapacity() Check {
 	c := Check{Name: "capacity", Word: wordKept}
 	if s.completeSince > 0 { // without all entries and exits, a count can be too high or too low
-		s.reportPresentVehicles(&c)
+		s.reportCurrentOccupancy(&c)
 		s.noteIncomplete(&c, 0)
 		return c
 	}
@@ -35,7 +35,7 @@ func (s *session) checkCapacity() Check {
 	var spaces []*changeRecord // the changes of the setting "spaces" that count at the current moment
 	var causes []*changeRecord // the changes that raised the number of vehicles or set the spaces at the current moment
 	for i, step := range steps {
-		index := step.change.groupIndex
+		group := step.change.groupIndex
 		switch {
 		case step.change.setting != nil:
 			spaces = step.apply(spaces)
@@ -43,12 +43,12 @@ func (s *session) checkCapacity() Check {
 				causes = append(causes, step.change)
 			}
 		case step.delta > 0:
-			if present[index]++; present[index] == 1 {
+			if present[group]++; present[group] == 1 {
 				taken++
 				causes = append(causes, step.change)
 			}
 		default:
-			if present[index]--; present[index] == 0 {
+			if present[group]--; present[group] == 0 {
 				taken--
 			}
 		}
@@ -91,8 +91,8 @@ func (s *session) checkCapacity() Check {
 	return c
 }
 
-// reportPresentVehicles describes the fullest lot that a node has now.
-func (s *session) reportPresentVehicles(c *Check) {
+// reportCurrentOccupancy describes the fullest lot that a node has now.
+func (s *session) reportCurrentOccupancy(c *Check) {
 	var most lot.Spaces
 	for _, st := range s.distinctStates {
 		plates := make(map[lot.Plate]bool, st.Entries.Len())
@@ -117,7 +117,7 @@ func (s *session) reportExcess(c *Check, all []excess) {
 		cause := s.excessCauseClause(e)
 		episodes = append(episodes, episode{e.period, cause})
 		level := Allowed
-		if e.hasEntry && !s.isOptimistic() {
+		if e.hasEntry && !s.isCRDT() {
 			level = Broken
 		}
 		if c.hasRoomFor(level) {
@@ -126,7 +126,7 @@ func (s *session) reportExcess(c *Check, all []excess) {
 		}
 	}
 	worst := slices.MaxFunc(all, func(a, b excess) int { return cmp.Compare(a.taken-a.total, b.taken-b.total) })
-	_, sum := sumUp(episodes)
+	_, sum := summarize(episodes)
 	s.figures.Over = worst.taken - worst.total
 	c.Word = "over"
 	c.Text = fmt.Sprintf("up to %s in %s for %s", pluralize(worst.taken, "vehicle"), pluralize(worst.total, "space"), sum)
@@ -143,5 +143,5 @@ func (s *session) excessCauseClause(e excess) string {
 	return s.faultClause(e.period)
 }
 
-// isOptimistic reports whether nodes answer users without asking other nodes first.
-func (s *session) isOptimistic() bool { return s.Ledger == "crdt" }
+// isCRDT reports whether nodes answer users without asking other nodes first.
+func (s *session) isCRDT() bool { return s.Ledger == "crdt" }

@@ -25,21 +25,21 @@ func (p *process) arrival(origin *process, seq uint64) int32 {
 	if i < 0 || all[i].Last < seq {
 		return neverSeen
 	}
-	return all[i].place
+	return all[i].index
 }
 
 // seenAt returns the place in this process's history at which the process made a change, or first saw the change.
 // If the process did neither, seenAt returns neverSeen.
 func (p *process) seenAt(c *changeRecord) int32 {
 	if p == c.process {
-		return c.place
+		return c.index
 	}
 	return p.arrival(c.process, c.seq)
 }
 
 // happenedAfter reports whether a process made the change c after it had seen the earlier change.
 func (c *changeRecord) happenedAfter(earlier *changeRecord) bool {
-	return c != earlier && c.process.seenAt(earlier) < c.place
+	return c != earlier && c.process.seenAt(earlier) < c.index
 }
 
 // removers returns the changes that removed an entry from the lot. There are several if nodes removed the
@@ -55,10 +55,10 @@ func (c *changeRecord) happenedAfter(earlier *changeRecord) bool {
 func (s *session) removers(entry *changeRecord) (out []*changeRecord) {
 	for all := s.groups[entry.groupIndex]; len(all) > 0; {
 		process := all[0].process
-		end := sort.Search(len(all), func(i int) bool { return all[i].process.index > process.index })
+		end := sort.Search(len(all), func(i int) bool { return all[i].process.id > process.id })
 		arrival := process.seenAt(entry)
-		isLater := func(i int) bool { return all[i].place > arrival }
-		if !s.isOptimistic() {
+		isLater := func(i int) bool { return all[i].index > arrival }
+		if !s.isCRDT() {
 			isLater = func(i int) bool { return all[i].stamp > entry.stamp }
 		}
 		if i := sort.Search(end, isLater); i < end {
@@ -71,7 +71,7 @@ func (s *session) removers(entry *changeRecord) (out []*changeRecord) {
 	}
 	// Causes come before their effects in this order, because they have lower stamps.
 	slices.SortFunc(out, func(a, b *changeRecord) int { return cmp.Compare(a.stamp, b.stamp) })
-	if !s.isOptimistic() {
+	if !s.isCRDT() {
 		return out[:1]
 	}
 	first := out[:0]
@@ -155,11 +155,11 @@ type step struct {
 }
 
 // apply returns the changes that count after the step. counting has the changes that count before it.
-func (st step) apply(counting []*changeRecord) []*changeRecord {
+func (st step) apply(live []*changeRecord) []*changeRecord {
 	if st.delta > 0 {
-		return append(counting, st.change)
+		return append(live, st.change)
 	}
-	return slices.DeleteFunc(counting, func(c *changeRecord) bool { return c == st.change })
+	return slices.DeleteFunc(live, func(c *changeRecord) bool { return c == st.change })
 }
 
 // steps returns the steps of all entries and settings for which include returns true, in order of time. Each entry and
@@ -174,7 +174,7 @@ func (s *session) steps(include func(*changeRecord) bool) []step {
 		end := s.lostAt(c)
 		isLost := end < math.MaxInt64
 		for _, x := range s.removers(c) {
-			if isLost || !s.isOptimistic() || s.lostAt(x) == math.MaxInt64 { // in a log, later entries rely on a lost exit, too
+			if isLost || !s.isCRDT() || s.lostAt(x) == math.MaxInt64 { // in a log, later entries rely on a lost exit, too
 				end = min(end, x.micros)
 			}
 		}

@@ -27,27 +27,27 @@ func (s *session) checkLost() Check {
 		}
 	}
 	var lagging []lot.Host
-	for _, v := range s.distinctStates {
-		if author := s.findLaggingAuthor(v); author != nil {
+	for _, st := range s.distinctStates {
+		if author := s.findLaggingAuthor(st); author != nil {
 			lagging = append(lagging, author.Host)
 			continue
 		}
-		for _, e := range v.Entries.All() {
+		for _, e := range st.Entries.All() {
 			switch entry := s.byHost[e.Host].change(e.First); {
 			case entry == nil && s.completeSince > 0:
 				unchecked++
 			case entry == nil:
-				c.add(Broken, nil, "%s has an entry of %s by %s, but no history contains this entry", v.Host.Node, e.Plate, e.Host.Node)
+				c.add(Broken, nil, "%s has an entry of %s by %s, but no history contains this entry", st.Host.Node, e.Plate, e.Host.Node)
 			case entry.kind != history.Entered || entry.plate != e.Plate:
 				c.add(Broken, []HistoryEvent{entry.event()}, "%s has an entry of %s by %s, whose history has another change in its place",
-					v.Host.Node, e.Plate, e.Host.Node)
+					st.Host.Node, e.Plate, e.Host.Node)
 			default:
-				entry.foundIn = v
+				entry.foundIn = st
 			}
 		}
 		for i := range s.changes {
 			entry := &s.changes[i]
-			if entry.kind != history.Entered || entry.foundIn == v || !v.has(entry) || s.remover(entry, v.has) != nil {
+			if entry.kind != history.Entered || entry.foundIn == st || !st.has(entry) || s.remover(entry, st.has) != nil {
 				continue
 			}
 			if entry.stamp < s.completeSince {
@@ -56,12 +56,12 @@ func (s *session) checkLost() Check {
 			}
 			c.add(Broken, []HistoryEvent{entry.event()},
 				"%s has seen that %s came in on %s, but lacks the vehicle, although nothing removed it",
-				v.Host.Node, entry.plate, entry.process.Node)
+				st.Host.Node, entry.plate, entry.process.Node)
 		}
-		for _, held := range []lot.Setting{{Name: "spaces", Value: v.Spaces}, {Name: "gates", Value: v.Gates}} {
-			if want := s.computeSetting(held.Name, v.has); s.completeSince == 0 && want != held.Value && want > 0 {
+		for _, held := range []lot.Setting{{Name: "spaces", Value: st.Spaces}, {Name: "gates", Value: st.Gates}} {
+			if want := s.computeSetting(held.Name, st.has); s.completeSince == 0 && want != held.Value && want > 0 {
 				c.add(Broken, nil, "%s has the setting %s %d, but the changes that it has seen set it to %d",
-					v.Host.Node, held.Name, held.Value, want)
+					st.Host.Node, held.Name, held.Value, want)
 			}
 		}
 	}
@@ -107,10 +107,10 @@ func (s *session) describeKept(acknowledged int) string {
 // findLaggingAuthor returns a live process that lacks one of its own changes, although the given state has it. Otherwise
 // it returns nil. With a replicated log, this happens if the network breaks before the author learns that a majority has
 // its request. Only the author records a change in its history, so no history has this change yet.
-func (s *session) findLaggingAuthor(v *NodeState) *process {
+func (s *session) findLaggingAuthor(st *NodeState) *process {
 	for _, p := range s.processes {
-		last := v.Seen[p.Host].Last()
-		if !s.isOptimistic() && last > 0 && p.state != nil && !p.state.Seen[p.Host].Has(last) && p.change(last) == nil {
+		last := st.Seen[p.Host].Last()
+		if !s.isCRDT() && last > 0 && p.state != nil && !p.state.Seen[p.Host].Has(last) && p.change(last) == nil {
 			return p
 		}
 	}
@@ -121,8 +121,8 @@ func (s *session) findLaggingAuthor(v *NodeState) *process {
 // its number. It returns 0 if live nodes have seen all of them.
 func (s *session) firstUnseen(r *history.Record) uint64 {
 	unseen := spans.Set{{First: r.First, Last: r.Last}}
-	for _, v := range s.distinctStates {
-		if unseen = unseen.Without(v.Seen[r.Host]); len(unseen) == 0 {
+	for _, st := range s.distinctStates {
+		if unseen = unseen.Without(st.Seen[r.Host]); len(unseen) == 0 {
 			return 0
 		}
 	}
@@ -132,19 +132,19 @@ func (s *session) firstUnseen(r *history.Record) uint64 {
 // reportMissing adds a finding for an acknowledged change that no live node has.
 func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uint64) {
 	dead, how, forgot := s.formerHolders(r.Host, seq)
-	maker := s.byHost[r.Host]
-	withDisk := s.lastWithSameDisk(maker)
+	author := s.byHost[r.Host]
+	withDisk := s.lastWithSameDisk(author)
 	level, why := Broken, ""
 	switch {
 	case r.First == 0:
 		why = ", but recorded nothing"
-	case maker != nil && maker.state != nil:
+	case author != nil && author.state != nil:
 		why = fmt.Sprintf(", but %s has lost the change", r.Host.Node)
 	case p.state != nil:
 		why = ", but has lost the change"
 	case forgot != "":
 		why = fmt.Sprintf(", but %s had the change and has lost it", forgot)
-	case maker != nil && maker.unreached || p.unreached:
+	case author != nil && author.unreached || p.unreached:
 		level, why = Inconclusive, ", and only an unreachable node has the change"
 	case len(s.unreached) > 0:
 		level, why = Inconclusive, ", but no reachable node has the change"
@@ -156,8 +156,8 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 		why = fmt.Sprintf(" when %s had the change, but no node has it now", pluralize(r.Need, "other node"))
 	case s.HasMajority:
 		why = " when a majority had the change, but no node has it now"
-	case withDisk != nil && withDisk.state != nil && s.isOptimistic():
-		level, why = s.judgeLossOnDisk(maker, r.Real)
+	case withDisk != nil && withDisk.state != nil && s.isCRDT():
+		level, why = s.judgeLossOnDisk(author, r.Real)
 	case withDisk != nil:
 		level, why = Inconclusive, ", and only a disk has the change now; start the other nodes again, and ask again"
 	case len(dead) > 1:
@@ -176,20 +176,20 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 // how says whether the dead ones have died or left.
 func (s *session) formerHolders(origin lot.Host, seq uint64) (dead []string, how, forgot string) {
 	dead = []string{origin.Node}
-	maker := s.byHost[origin]
-	how = maker.ending()
+	author := s.byHost[origin]
+	how = author.exitVerb()
 	for _, p := range s.withHistory {
-		if maker == nil || p == maker {
+		if author == nil || p == author {
 			continue
 		}
-		switch place := p.arrival(maker, seq); {
-		case place == neverSeen:
+		switch index := p.arrival(author, seq); {
+		case index == neverSeen:
 		case p.state == nil:
 			dead = append(dead, p.Node)
-			if p.ending() != how {
+			if p.exitVerb() != how {
 				how = "died or left"
 			}
-		case place < p.firstAfterState:
+		case index < p.cutoff:
 			forgot = p.Node
 		}
 	}
@@ -197,7 +197,7 @@ func (s *session) formerHolders(origin lot.Host, seq uint64) (dead []string, how
 }
 
 // ending returns the verb for the end of a process, which may be nil.
-func (p *process) ending() string {
+func (p *process) exitVerb() string {
 	if p != nil && p.hasLeft {
 		return "left"
 	}
@@ -207,9 +207,9 @@ func (p *process) ending() string {
 // countPossibleHolders returns how many dead processes may have had the change seq of an answer, although no history says
 // so. Their histories are missing or incomplete, or they died before they wrote the record.
 func (s *session) countPossibleHolders(answer *history.Record, seq uint64) (count int) {
-	maker := s.byHost[answer.Host]
+	author := s.byHost[answer.Host]
 	for _, p := range s.processes {
-		if p == maker || p.state != nil || p.isSavedAuthor() || p.arrival(maker, seq) != neverSeen {
+		if p == author || p.state != nil || p.isSavedAuthor() || p.arrival(author, seq) != neverSeen {
 			continue
 		}
 		if p.history == nil || p.isIncomplete() || p.history.LastSeen.Sub(answer.Real).Abs() < arrivalDelay {
@@ -222,22 +222,22 @@ func (s *session) countPossibleHolders(answer *history.Record, seq uint64) (coun
 // checkResurrected checks that no entry came back after an exit had removed it.
 func (s *session) checkResurrected() Check {
 	c := Check{Name: "resurrected", Word: wordNone}
-	for _, v := range s.distinctStates {
-		for _, e := range v.Entries.All() {
+	for _, st := range s.distinctStates {
+		for _, e := range st.Entries.All() {
 			entry := s.byHost[e.Host].change(e.First)
 			if entry == nil || entry.kind != history.Entered {
 				continue
 			}
-			if x := s.remover(entry, v.has); x != nil {
+			if x := s.remover(entry, st.has); x != nil {
 				level := Broken
 				if entry.stamp < s.completeSince { // the histories may lack an earlier change that removed the entry
 					level = Inconclusive
 				}
 				c.add(level, []HistoryEvent{entry.event(), x.event()}, "%s still has an entry of %s that %s removed when %s",
-					v.Host.Node, entry.plate, x.process.Node, x.event().Text)
-			} else if !v.has(entry) {
+					st.Host.Node, entry.plate, x.process.Node, x.event().Text)
+			} else if !st.has(entry) {
 				c.add(Broken, []HistoryEvent{entry.event()}, "%s has an entry of %s, but reports that it has not seen this entry",
-					v.Host.Node, entry.plate)
+					st.Host.Node, entry.plate)
 			}
 		}
 	}

@@ -39,7 +39,7 @@ func mergePeriods(all []period) (out []period) {
 }
 
 // unite returns the periods in which at least one of the given periods lasts.
-func unite(all ...[]period) []period {
+func union(all ...[]period) []period {
 	periods := slices.Concat(all...)
 	slices.SortStableFunc(periods, comparePeriods)
 	return mergePeriods(periods)
@@ -54,9 +54,9 @@ type episode struct {
 // maxCauses limits the causes in one line.
 const maxCauses = 3
 
-// sumUp sorts episodes, the longest first, and returns the total time in which there was at least one. The text has this
+// summarize sorts episodes, the longest first, and returns the total time in which there was at least one. The text has this
 // time, the number of separate periods, and the causes: "5 s in 2 periods after gary died, and during pause larry".
-func sumUp(all []episode) (total time.Duration, text string) {
+func summarize(all []episode) (total time.Duration, text string) {
 	var periods []period
 	var causes []string
 	slices.SortStableFunc(all, func(a, b episode) int { return cmp.Compare(b.duration(), a.duration()) })
@@ -66,7 +66,7 @@ func sumUp(all []episode) (total time.Duration, text string) {
 			causes = append(causes, e.cause)
 		}
 	}
-	periods = unite(periods)
+	periods = union(periods)
 	for _, p := range periods {
 		total += p.duration()
 	}
@@ -98,7 +98,7 @@ func (s *session) endOf(p *process) time.Time {
 func (s *session) readFaults() {
 	byID := make(map[uint64]*period)
 	for _, p := range s.withHistory {
-		inForce := make(map[uint64]bool) // the faults that have begun on this process, but not ended
+		active := make(map[uint64]bool) // the faults that have begun on this process, but not ended
 		for _, r := range p.history.Records.All() {
 			switch r.Kind {
 			case history.FaultBegan:
@@ -106,15 +106,15 @@ func (s *session) readFaults() {
 					byID[r.First] = &period{r.Real, r.Real, strings.Clone(r.Text)}
 				}
 				byID[r.First].from = earliest(byID[r.First].from, r.Real)
-				inForce[r.First] = true
+				active[r.First] = true
 			case history.FaultEnded:
 				if f := byID[r.First]; f != nil {
 					f.to = latest(f.to, r.Real)
-					delete(inForce, r.First)
+					delete(active, r.First)
 				}
 			}
 		}
-		for id := range inForce {
+		for id := range active {
 			byID[id].to = latest(byID[id].to, s.endOf(p))
 		}
 	}
@@ -144,10 +144,10 @@ func mostOverlapping(faults []period, p period) (cause period) {
 // the longest part of a period.
 func (s *session) faultClause(p period) string {
 	cause := mostOverlapping(s.faults, p)
-	switch isLasting := !p.to.Before(s.Now); {
+	switch isOngoing := !p.to.Before(s.Now); {
 	case cause.fault == "":
 		return ""
-	case isLasting && cause.to.Before(s.Now): // the fault has ended, but its effect has not
+	case isOngoing && cause.to.Before(s.Now): // the fault has ended, but its effect has not
 		return ", since " + cause.fault
 	case p.to.Sub(cause.to) > splitGrace:
 		return ", beginning during " + cause.fault

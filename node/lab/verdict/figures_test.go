@@ -38,7 +38,7 @@ func TestFigures(t *testing.T) {
 func TestTotalOfOverlappingAnomalies(t *testing.T) {
 	at := func(seconds int) time.Time { return time.Unix(int64(seconds), 0) }
 	between := func(from, to int) episode { return episode{period: period{from: at(from), to: at(to)}} }
-	if got, _ := sumUp([]episode{between(1, 4), between(2, 3), between(3, 6), between(9, 10)}); got != 6*time.Second {
+	if got, _ := summarize([]episode{between(1, 4), between(2, 3), between(3, 6), between(9, 10)}); got != 6*time.Second {
 		t.Errorf("the anomalies last %v, want 6s", got)
 	}
 }

@@ -48,58 +48,58 @@ func (s *session) checkGates() Check {
 	c := Check{Name: "gates", Word: wordOneEach}
 	transitions := s.transitions()
 	split, orphaned := findAnomalies(transitions)
-	doubt := "" // why the first inconclusive finding is not broken
-	judge := func(a anomaly, grace time.Duration, excuses, doubts []period) Level {
+	reason := "" // why the first inconclusive finding is not broken
+	judge := func(a anomaly, grace time.Duration, excuses, possibleExcuses []period) Level {
 		switch {
 		case unexplainedTime(a.period, grace, excuses) <= grace:
 			return Allowed
-		case s.missing != "" || len(s.unreached) > 0 || s.clockDoubt() != "":
+		case s.missing != "" || len(s.unreached) > 0 || s.describeClockSkew() != "":
 			return Inconclusive
-		case unexplainedTime(a.period, grace, doubts) <= grace:
-			doubt = cmp.Or(doubt, mostOverlapping(s.doubts, period{from: a.from.Add(-grace), to: a.to}).fault)
+		case unexplainedTime(a.period, grace, possibleExcuses) <= grace:
+			reason = cmp.Or(reason, mostOverlapping(s.suspectedFaults, period{from: a.from.Add(-grace), to: a.to}).fault)
 			return Inconclusive
 		}
 		return Broken
 	}
-	doubts := unite(s.faultTimes, s.doubts)
+	possibleExcuses := union(s.faultTimes, s.suspectedFaults)
 	for i := range split {
 		a := &split[i]
 		a.cause = s.faultClause(a.period)
-		if level := judge(*a, splitGrace, s.faultTimes, doubts); c.hasRoomFor(level) {
+		if level := judge(*a, splitGrace, s.faultTimes, possibleExcuses); c.hasRoomFor(level) {
 			c.add(level, a.events(transitions), "%s for %s (%s-%s)%s",
 				a.describe(), formatDuration(a.duration()), formatTime(a.from), formatTime(a.to), a.cause)
 		}
 	}
-	excuses := unite(s.faultTimes, s.minorityTimes(transitions))
-	doubts = unite(excuses, s.doubts)
+	excuses := union(s.faultTimes, s.quorumLossPeriods(transitions))
+	possibleExcuses = union(excuses, s.suspectedFaults)
 	for i := range orphaned {
 		a := &orphaned[i]
 		a.cause = s.orphanCauseClause(a.period)
 		level := Allowed // if the majority is still missing, even if new processes without a log have started
 		if s.canClaim() || a.to.Before(s.Now) {
-			level = judge(*a, orphanGrace, excuses, doubts)
+			level = judge(*a, orphanGrace, excuses, possibleExcuses)
 		}
 		if c.hasRoomFor(level) {
 			c.add(level, a.events(transitions), "%s for %s%s", a.describe(), formatDuration(a.duration()), a.cause)
 		}
 	}
 	var splitText, orphanText string
-	if s.figures.NoOwner, orphanText = sumUpAnomalies(orphaned); orphanText != "" {
+	if s.figures.NoOwner, orphanText = summarizeAnomalies(orphaned); orphanText != "" {
 		c.Word = "gap"
 	}
-	if s.figures.TwoOwners, splitText = sumUpAnomalies(split); splitText != "" {
+	if s.figures.TwoOwners, splitText = summarizeAnomalies(split); splitText != "" {
 		c.Word = "split"
 	}
 	if text := joinClauses(splitText, orphanText); text != "" {
-		if c.Text = s.qualify(text); s.clockDoubt() != "" {
-			doubt = s.clockDoubt()
-			c.add(Inconclusive, nil, "%s", doubt)
+		if c.Text = s.qualify(text); s.describeClockSkew() != "" {
+			reason = s.describeClockSkew()
+			c.add(Inconclusive, nil, "%s", reason)
 		}
 	}
-	doubt = cmp.Or(s.checkPresentOwners(&c), doubt)
+	reason = cmp.Or(s.checkCurrentOwners(&c), reason)
 	switch {
-	case doubt != "" && c.Worst() == Inconclusive:
-		c.Text += doubtClause(doubt)
+	case reason != "" && c.Worst() == Inconclusive:
+		c.Text += inconclusiveClause(reason)
 	case c.Text != "":
 	case mayHideGap(transitions):
 		c.Text = "a gate had no known owner for a while"
@@ -118,9 +118,9 @@ func mayHideGap(transitions []transition) bool {
 	return len(orphaned) > 0
 }
 
-// sumUpAnomalies returns the total time in which there was at least one anomaly, and a text that names the gates of all
+// summarizeAnomalies returns the total time in which there was at least one anomaly, and a text that names the gates of all
 // anomalies. The text is empty if there are none.
-func sumUpAnomalies(all []anomaly) (total time.Duration, text string) {
+func summarizeAnomalies(all []anomaly) (total time.Duration, text string) {
 	if len(all) == 0 {
 		return 0, ""
 	}
@@ -130,7 +130,7 @@ func sumUpAnomalies(all []anomaly) (total time.Duration, text string) {
 		sum.gates, sum.owners = append(sum.gates, a.gates...), max(sum.owners, a.owners)
 		episodes = append(episodes, a.episode)
 	}
-	total, text = sumUp(episodes)
+	total, text = summarize(episodes)
 	if slices.ContainsFunc(all, func(a anomaly) bool { return !slices.Equal(a.gates, all[0].gates) }) {
 		text = "up to " + text // not every gate was affected all the time
 	}
@@ -171,10 +171,10 @@ func (s *session) transitions() (out []transition) {
 		out = append(out, transition{at: spot.from, blindDelta: 1}, transition{at: spot.to, blindDelta: -1})
 	}
 	total := 0
-	var counting []*changeRecord
+	var live []*changeRecord
 	for _, step := range s.steps(func(c *changeRecord) bool { return c.setting != nil && c.setting.Name == "gates" }) {
-		counting = step.apply(counting)
-		value := settingValue(counting)
+		live = step.apply(live)
+		value := settingValue(live)
 		out = append(out, transition{at: time.UnixMicro(step.at), gateDelta: value - total})
 		total = value
 	}
@@ -294,15 +294,15 @@ func (s *session) orphanCauseClause(p period) string {
 	const near = 500 * time.Millisecond
 	for _, process := range s.withHistory {
 		if process.state == nil && !process.unreached && process.hasRunGates && process.history.LastSeen.Sub(p.from).Abs() < near {
-			return fmt.Sprintf(" after %s %s", process.Node, process.ending())
+			return fmt.Sprintf(" after %s %s", process.Node, process.exitVerb())
 		}
 	}
 	return s.faultClause(p)
 }
 
-// checkPresentOwners adds a finding for each gate that does not run on exactly one node now. If a doubt makes these
+// checkCurrentOwners adds a finding for each gate that does not run on exactly one node now. If a doubt makes these
 // findings inconclusive, it returns the doubt.
-func (s *session) checkPresentOwners(c *Check) (doubt string) {
+func (s *session) checkCurrentOwners(c *Check) (reason string) {
 	if s.hasFaults() || len(s.unreached) > 0 || len(s.States) == 0 {
 		return ""
 	}
@@ -328,8 +328,8 @@ func (s *session) checkPresentOwners(c *Check) (doubt string) {
 		case len(owners) == 0 && !s.canClaim():
 			level = Allowed
 			text += ", because no gate runs without a majority"
-		case s.presentDoubt() != "":
-			doubt = s.presentDoubt()
+		case s.currentSuspectedFault() != "":
+			reason = s.currentSuspectedFault()
 		case s.Waited && !s.Writing && !s.hasSeveralLogs:
 			level = Broken
 			text += ", although no fault is active"
@@ -337,8 +337,8 @@ func (s *session) checkPresentOwners(c *Check) (doubt string) {
 		c.Text = joinClauses(text, c.Text)
 		c.add(level, nil, "%s", text)
 	}
-	return doubt
+	return reason
 }
 
 // canClaim reports whether the nodes can claim gates now. A group that has shrunk to one voter refuses all changes.
-func (s *session) canClaim() bool { return s.isOptimistic() || s.HasMajority && len(s.States) > 1 }
+func (s *session) canClaim() bool { return s.isCRDT() || s.HasMajority && len(s.States) > 1 }

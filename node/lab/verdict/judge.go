@@ -23,7 +23,7 @@ func Judge(e Evidence) Report {
 	r := Report{Ledger: e.Ledger, Checks: []Check{
 		s.checkConverged(), s.checkLost(), s.checkResurrected(), s.checkCapacity(), s.checkGates(), s.checkRefusals(),
 	}}
-	if !s.isOptimistic() {
+	if !s.isCRDT() {
 		r.Checks = append(r.Checks, s.checkOrder())
 	}
 	s.countAnswers()
@@ -53,12 +53,12 @@ func nodeNames(hosts []lot.Host) (names []string) {
 
 // countAnswers fills in the figures about the answers to users.
 func (s *session) countAnswers() {
-	var waits []time.Duration
+	var latencies []time.Duration
 	for _, r := range s.answers() {
 		if r.Plate == "" {
 			continue
 		}
-		waits = append(waits, r.Real.Sub(r.Received))
+		latencies = append(latencies, r.Real.Sub(r.Received))
 		switch r.Code {
 		case "":
 			s.figures.Accepted++
@@ -68,8 +68,8 @@ func (s *session) countAnswers() {
 			s.figures.Refused++
 		}
 	}
-	if slices.Sort(waits); len(waits) > 0 {
-		s.figures.P50, s.figures.P99 = waits[len(waits)/2], waits[len(waits)*99/100]
+	if slices.Sort(latencies); len(latencies) > 0 {
+		s.figures.P50, s.figures.P99 = latencies[len(latencies)/2], latencies[len(latencies)*99/100]
 	}
 }
 
@@ -98,10 +98,10 @@ func (s *session) checkConverged() Check {
 			c.add(Broken, nil, "%s, although they have seen the same changes", c.Text)
 		case s.hasFaults():
 			c.add(Allowed, nil, "the nodes have different states while faults are active")
-		case !s.isOptimistic() && !s.HasMajority:
+		case !s.isCRDT() && !s.HasMajority:
 			c.add(Allowed, nil, "the nodes have different states, because they have no majority")
-		case s.presentDoubt() != "":
-			c.Text += doubtClause(s.presentDoubt())
+		case s.currentSuspectedFault() != "":
+			c.Text += inconclusiveClause(s.currentSuspectedFault())
 			c.add(Inconclusive, nil, "%s", c.Text)
 		case s.Waited && !s.Writing && !s.hasSeveralLogs:
 			c.add(Broken, nil, "the nodes still have different states, although no fault is active and no user changes the lot")

@@ -79,23 +79,23 @@ func (s *session) checkOrder() Check {
 //
 // A killed process's last read may go unchecked, because history.Log holds it back to combine it with the next one.
 func (s *session) checkReads(c *Check) {
-	type confirmation struct {
+	type ack struct {
 		at     int64         // in microseconds since 1970
 		latest *changeRecord // the last change in the log that a node had confirmed by then
 	}
-	var confirmed []confirmation
+	var acks []ack
 	for at, r := range s.answers() {
 		if !s.Local[at.Host] || r.Code != "" {
 			continue
 		}
 		if c := s.answeredChange(r); c != nil {
-			confirmed = append(confirmed, confirmation{r.Real.UnixMicro(), c})
+			acks = append(acks, ack{r.Real.UnixMicro(), c})
 		}
 	}
-	slices.SortStableFunc(confirmed, func(a, b confirmation) int { return cmp.Compare(a.at, b.at) })
-	for i := 1; i < len(confirmed); i++ {
-		if before := confirmed[i-1].latest; before.stamp > confirmed[i].latest.stamp {
-			confirmed[i].latest = before
+	slices.SortStableFunc(acks, func(a, b ack) int { return cmp.Compare(a.at, b.at) })
+	for i := 1; i < len(acks); i++ {
+		if before := acks[i-1].latest; before.stamp > acks[i].latest.stamp {
+			acks[i].latest = before
 		}
 	}
 	for at, r := range s.answers() {
@@ -103,11 +103,11 @@ func (s *session) checkReads(c *Check) {
 			continue
 		}
 		began := r.Received.UnixMicro()
-		i := sort.Search(len(confirmed), func(i int) bool { return confirmed[i].at >= began })
-		if i == 0 || confirmed[i-1].latest.stamp <= r.Stamp {
+		i := sort.Search(len(acks), func(i int) bool { return acks[i].at >= began })
+		if i == 0 || acks[i-1].latest.stamp <= r.Stamp {
 			continue
 		}
-		missing := confirmed[i-1].latest.event()
+		missing := acks[i-1].latest.event()
 		c.add(Broken, []HistoryEvent{missing, {r.Real, at.Node, "answered a read"}},
 			"%s answered a read at %s from an old copy, which lacked an earlier change by %s: %s",
 			at.Node, formatTime(r.Real), missing.Node, missing.Text)
@@ -125,7 +125,7 @@ func (s *session) stampLoadedEntries() {
 		entry.stamp = math.MaxUint64 - 1
 		for _, p := range s.withHistory {
 			arrival := p.arrival(entry.process, entry.seq)
-			if next := sort.Search(len(p.changes), func(i int) bool { return p.changes[i].place > arrival }); next < len(p.changes) {
+			if next := sort.Search(len(p.changes), func(i int) bool { return p.changes[i].index > arrival }); next < len(p.changes) {
 				entry.stamp = min(entry.stamp, p.changes[next].stamp-1)
 			}
 		}

@@ -22,13 +22,13 @@ func (s *session) checkRefusals() Check {
 			continue
 		}
 		r := &replica{s: s, process: p, groups: make([][]*changeRecord, len(s.groups))}
-		for place, record := range p.history.Records.All() {
-			if int32(place) >= p.firstAfterState {
+		for index, record := range p.history.Records.All() {
+			if int32(index) >= p.cutoff {
 				break
 			}
 			switch record.Kind {
 			case history.Saw:
-				r.receive(record, int32(place))
+				r.receive(record, int32(index))
 			case history.Entered, history.Exited, history.Set, history.Other:
 				change := p.change(record.First)
 				if change == nil {
@@ -41,7 +41,7 @@ func (s *session) checkRefusals() Check {
 							change.gate, p.Node, change.plate, r.taken, total)
 					}
 				}
-				r.apply(change, int32(place))
+				r.apply(change, int32(index))
 			case history.Refused:
 				decisions++
 				if why := r.whyWrong(record); why != "" {
@@ -87,21 +87,21 @@ type replica struct {
 }
 
 // receive applies the changes that the process saw for the first time at this place in its history.
-func (r *replica) receive(saw *history.Record, place int32) {
+func (r *replica) receive(saw *history.Record, index int32) {
 	all := r.s.byHost[saw.Host].changes
 	if len(all) == 0 {
 		return
 	}
 	first := all[0].seq
 	for i := max(saw.First, first) - first; i < uint64(len(all)) && all[i].seq <= saw.Last; i++ {
-		if c := &all[i]; r.process.seenAt(c) == place {
-			r.apply(c, place)
+		if c := &all[i]; r.process.seenAt(c) == index {
+			r.apply(c, index)
 		}
 	}
 }
 
 // apply applies a change that the process made or saw at this place in its history.
-func (r *replica) apply(c *changeRecord, place int32) {
+func (r *replica) apply(c *changeRecord, index int32) {
 	if c.groupIndex < 0 {
 		return
 	}
@@ -110,7 +110,7 @@ func (r *replica) apply(c *changeRecord, place int32) {
 		r.taken--
 	}
 	group = slices.DeleteFunc(group, func(old *changeRecord) bool { return slices.Contains(r.s.removers(old), c) })
-	hasSeen := func(x *changeRecord) bool { return r.process.seenAt(x) <= place }
+	hasSeen := func(x *changeRecord) bool { return r.process.seenAt(x) <= index }
 	if c.kind != history.Exited && r.s.remover(c, hasSeen) == nil {
 		group = append(group, c)
 	}

@@ -49,15 +49,15 @@ func (s *session) mayHaveLostPower(p *process) bool {
 
 // judgeLossOnDisk judges a change that maker has acknowledged at the given time under "crdt", and that a later process
 // has not found on its disk.
-func (s *session) judgeLossOnDisk(maker *process, acknowledged time.Time) (level Level, why string) {
-	switch age := maker.history.LastSeen.Sub(acknowledged); {
-	case !s.mayHaveLostPower(maker) || age > maxUnsyncedTime:
-		return Broken, fmt.Sprintf(", but %s has not found the change on its disk", maker.Node)
+func (s *session) judgeLossOnDisk(author *process, acknowledged time.Time) (level Level, why string) {
+	switch age := author.history.LastSeen.Sub(acknowledged); {
+	case !s.mayHaveLostPower(author) || age > maxUnsyncedTime:
+		return Broken, fmt.Sprintf(", but %s has not found the change on its disk", author.Node)
 	case age > unsyncedTime:
 		return Inconclusive, fmt.Sprintf(", but the computer of %s went down %s later, and a slow sync may have lost the change",
-			maker.Node, formatDuration(age))
+			author.Node, formatDuration(age))
 	}
-	return Allowed, fmt.Sprintf(", but the computer of %s went down before the next sync", maker.Node)
+	return Allowed, fmt.Sprintf(", but the computer of %s went down before the next sync", author.Node)
 }
 
 // hasOutlivedHistory reports whether a lot on this computer's disk has changes of an ended process whose history is gone.
@@ -70,11 +70,11 @@ func (s *session) hasOutlivedHistory() bool {
 	})
 }
 
-// minorityTimes returns the periods in which so many nodes were dead that a replicated log may have lacked a majority
-// of its voters. The histories do not say which nodes vote, so minorityTimes assumes that all dead nodes do.
+// quorumLossPeriods returns the periods in which so many nodes were dead that a replicated log may have lacked a majority
+// of its voters. The histories do not say which nodes vote, so quorumLossPeriods assumes that all dead nodes do.
 // A newcomer can't end such a period just by starting, because only a majority can admit it.
-func (s *session) minorityTimes(transitions []transition) (all []period) {
-	if s.isOptimistic() {
+func (s *session) quorumLossPeriods(transitions []transition) (all []period) {
+	if s.isCRDT() {
 		return nil
 	}
 	live, most := 0, 0
@@ -106,7 +106,7 @@ func (s *session) minorityTimes(transitions []transition) (all []period) {
 // zero for any other process, including one whose name has run before.
 func (s *session) admissionOf(p *process, end time.Time) (at time.Time) {
 	isPredecessor := func(o *process) bool { return o.Node == p.Node && o.history.From.Before(p.history.From) }
-	if s.isOptimistic() || p.data == history.RecoveredData || slices.ContainsFunc(s.withHistory, isPredecessor) {
+	if s.isCRDT() || p.data == history.RecoveredData || slices.ContainsFunc(s.withHistory, isPredecessor) {
 		return at
 	}
 	for _, r := range p.history.Records.All() {

@@ -45,37 +45,37 @@ type session struct {
 
 	figures Figures
 
-	faultByID  map[uint64]*period
-	faults     []period // sorted by their beginning
-	faultTimes []period // the periods in which at least one fault was in force
-	doubts     []period // see readDoubts; sorted by their beginning
+	faultByID       map[uint64]*period
+	faults          []period // sorted by their beginning
+	faultTimes      []period // the periods in which at least one fault was in force
+	suspectedFaults []period // see findSuspectedFaults; sorted by their beginning
 }
 
 // A process is one run of a node, from its start to its end.
 type process struct {
 	lot.Host
-	index           int                    // the index in session.processes
-	history         *history.History       // nil if the history was not found
-	state           *NodeState             // nil if the verdict could not reach the process
-	unreached       bool                   // the process runs, but the verdict could not reach it
-	changes         []changeRecord         // the changes that this process made, in their order; a part of session.changes
-	arrivals        map[*process][]arrival // for each other process, when its changes arrived here; sorted by First
-	firstAfterState int32                  // the place of the first record that may be newer than the states
-	lacksChanges    bool                   // other processes have seen changes by this one that its history does not describe
-	isMentioned     bool                   // some process has seen a change by this process
-	data            string                 // history.CreatedData or history.RecoveredData; empty if the process had the lot only in memory
-	boot            string                 // see history.Booted; empty if unknown
-	wasOutOfReach   bool                   // some process has listed it as failed, or has seen it leave during a fault that affected it
-	hasLeftInOrder  bool                   // some process has seen it leave in order: see readEnds
-	hasRunGates     bool
-	hasLeft         bool // a user has stopped the process
-	hasDecisions    bool // the history has a refusal, or an entry through a gate
+	id                   int                    // the index in session.processes
+	history              *history.History       // nil if the history was not found
+	state                *NodeState             // nil if the verdict could not reach the process
+	unreached            bool                   // the process runs, but the verdict could not reach it
+	changes              []changeRecord         // the changes that this process made, in their order; a part of session.changes
+	arrivals             map[*process][]arrival // for each other process, when its changes arrived here; sorted by First
+	cutoff               int32                  // the place of the first record that may be newer than the states
+	hasUnrecordedChanges bool                   // other processes have seen changes by this one that its history does not describe
+	isMentioned          bool                   // some process has seen a change by this process
+	data                 string                 // history.CreatedData or history.RecoveredData; empty if the process had the lot only in memory
+	boot                 string                 // see history.Booted; empty if unknown
+	wasUnreachable       bool                   // some process has listed it as failed, or has seen it leave during a fault that affected it
+	leftGracefully       bool                   // some process has seen it leave in order: see readDepartures
+	hasRunGates          bool
+	hasLeft              bool // a user has stopped the process
+	hasDecisions         bool // the history has a refusal, or an entry through a gate
 }
 
 // An arrival records at which place in its history a process saw some changes by another process.
 type arrival struct {
 	spans.Span
-	place int32
+	index int32
 }
 
 // A changeRecord has the parts of a lot.Change that the checks need. A session can have hundreds of thousands of
@@ -87,7 +87,7 @@ type changeRecord struct {
 	setting    *lot.Setting // nil if this is not a change of a setting
 	foundIn    *NodeState   // the latest state in which checkLost found this entry
 	plate      lot.Plate    // for a setting, the result of settingPlate
-	place      int32        // the place in the history of the process
+	index      int32        // the place in the history of the process
 	groupIndex int32        // the index in session.groups; -1 if this is neither a change of a vehicle nor of a setting
 	gate       uint16
 	kind       history.Kind
@@ -135,20 +135,20 @@ func newSession(e Evidence) *session {
 		if !s.readHistory(p) {
 			p.history.Damaged = true
 		}
-		s.readEnds(p)
+		s.readDepartures(p)
 		for origin, arrivals := range p.arrivals {
 			slices.SortStableFunc(arrivals, func(a, b arrival) int { return cmp.Compare(a.First, b.First) })
 			origin.isMentioned = true
 		}
 	}
-	if !s.isOptimistic() {
+	if !s.isCRDT() {
 		s.stampLoadedEntries()
 		s.alignTimesWithLog()
 	}
 	s.groupChanges()
 	s.markGateEntries()
 	s.findMissing()
-	s.readDoubts()
+	s.findSuspectedFaults()
 	return s
 }
 
@@ -156,7 +156,7 @@ func newSession(e Evidence) *session {
 func (s *session) process(h lot.Host) *process {
 	p := s.byHost[h]
 	if p == nil {
-		p = &process{Host: h, index: len(s.processes), arrivals: make(map[*process][]arrival), firstAfterState: neverSeen}
+		p = &process{Host: h, id: len(s.processes), arrivals: make(map[*process][]arrival), cutoff: neverSeen}
 		s.byHost[h] = p
 		s.processes = append(s.processes, p)
 	}
@@ -178,12 +178,12 @@ func (s *session) readHistory(p *process) bool {
 	recent := requested.Add(-arrivalDelay)
 	isAhead := false // the process has a change that all states lack
 	for i, r := range p.history.Records.All() {
-		place := int32(i)
-		if p.firstAfterState == neverSeen && !s.Requested.IsZero() && r.Real.After(recent) {
+		index := int32(i)
+		if p.cutoff == neverSeen && !s.Requested.IsZero() && r.Real.After(recent) {
 			isAhead = isAhead || r.Kind.IsChange() && r.First > lastInStates ||
 				(r.Kind == history.Saw || r.Kind == history.Answered) && s.firstUnseen(r) > 0
 			if isAhead && r.Real.After(requested) {
-				p.firstAfterState = place
+				p.cutoff = index
 			}
 		}
 		switch r.Kind {
@@ -202,25 +202,25 @@ func (s *session) readHistory(p *process) bool {
 			if len(s.processes) >= maxProcesses && s.byHost[r.Host] == nil {
 				return false
 			}
-			if r.Host == p.Host && p.history.Missing == 0 && r.Last > uint64(len(p.changes)) && place < p.firstAfterState {
+			if r.Host == p.Host && p.history.Missing == 0 && r.Last > uint64(len(p.changes)) && index < p.cutoff {
 				return false // a snapshot of the log has brought changes of this process, so no history says what they were
 			}
 			origin := s.process(r.Host)
 			set := seen[origin]
 			for _, span := range set.Add(spans.Span{First: r.First, Last: r.Last}) {
-				p.arrivals[origin] = append(p.arrivals[origin], arrival{span, place})
+				p.arrivals[origin] = append(p.arrivals[origin], arrival{span, index})
 			}
 			seen[origin] = set
 		case history.Entered, history.Exited, history.Set, history.Other:
 			// The entries of a load all have one time, so in a replicated log only the states show which of them are too new.
-			if r.First > lastInStates && (place >= p.firstAfterState || p.isSavedAuthor() && !s.isOptimistic()) {
+			if r.First > lastInStates && (index >= p.cutoff || p.isSavedAuthor() && !s.isCRDT()) {
 				continue
 			}
 			if n := len(p.changes); n > 0 && r.First != p.changes[n-1].seq+1 {
 				return false
 			}
 			s.changes = append(s.changes, changeRecord{
-				seq: r.First, stamp: r.Stamp, micros: r.Real.UnixMicro(), plate: r.Plate, process: p, place: place,
+				seq: r.First, stamp: r.Stamp, micros: r.Real.UnixMicro(), plate: r.Plate, process: p, index: index,
 				groupIndex: -1, gate: uint16(min(uint(r.Gate), math.MaxUint16)), kind: r.Kind,
 			})
 			p.changes = s.changes[start:]
@@ -244,7 +244,7 @@ func (s *session) lastInStates(p *process) (last uint64) {
 // A position is the place of a record in the history of a process.
 type position struct {
 	*process
-	place int32
+	index int32
 }
 
 // answers yields the answers to commands in all histories, up to the states.
@@ -252,7 +252,7 @@ func (s *session) answers() iter.Seq2[position, *history.Record] {
 	return func(yield func(position, *history.Record) bool) {
 		for _, p := range s.withHistory {
 			for i, r := range p.history.Records.All() {
-				if r.Kind == history.Answered && int32(i) < p.firstAfterState && !yield(position{p, int32(i)}, r) {
+				if r.Kind == history.Answered && int32(i) < p.cutoff && !yield(position{p, int32(i)}, r) {
 					return
 				}
 			}
@@ -272,7 +272,7 @@ func (s *session) groupChanges() {
 		}
 	}
 	slices.SortFunc(all, func(a, b *changeRecord) int {
-		return cmp.Or(cmp.Compare(a.plate, b.plate), cmp.Compare(a.process.index, b.process.index), cmp.Compare(a.place, b.place))
+		return cmp.Or(cmp.Compare(a.plate, b.plate), cmp.Compare(a.process.id, b.process.id), cmp.Compare(a.index, b.index))
 	})
 	s.groups = make([][]*changeRecord, 0, len(all))
 	first := 0

@@ -11,63 +11,63 @@ import (
 )
 
 const (
-	// minWrongView is how long a node must be wrong about another one before this raises a doubt. Every start and every
+	// minStaleView is how long a node must be wrong about another one before this raises a doubt. Every start and every
 	// death makes the other nodes wrong for a moment.
-	minWrongView = time.Second
+	minStaleView = time.Second
 	// slowFetch is how long the states and histories may take to arrive before the network counts as slow.
 	slowFetch = 2 * time.Second
 	// maxSkew is how much the clocks of two computers may differ before their times cannot be compared.
 	maxSkew = time.Second
 )
 
-// readDoubts fills session.doubts.
+// findSuspectedFaults fills session.doubts.
 //
 // Gates and copies recover in time only if the network and the disks work. A doubt is a period in which the histories
 // suggest that they did not, although no user had injected a fault. A bug could look the same, so a doubt makes a
 // finding inconclusive, and not allowed.
-func (s *session) readDoubts() {
+func (s *session) findSuspectedFaults() {
 	for _, p := range s.processes {
 		if p.history != nil && !p.isSavedAuthor() {
-			s.readHindrances(p)
-			s.readWrongViews(p)
-		} else if p.state != nil && !s.isOptimistic() {
-			s.addDoubt(time.Time{}, s.Now, p.Node+" may have been slow")
+			s.suspectDegradation(p)
+			s.suspectStaleViews(p)
+		} else if p.state != nil && !s.isCRDT() {
+			s.suspectFault(time.Time{}, s.Now, p.Node+" may have been slow")
 		}
 	}
 	if took := s.Now.Sub(s.Requested); !s.Requested.IsZero() && took > slowFetch {
-		s.addDoubt(s.Requested, s.Now, "the evidence took "+formatDuration(took)+" to arrive")
+		s.suspectFault(s.Requested, s.Now, "the evidence took "+formatDuration(took)+" to arrive")
 	}
-	slices.SortStableFunc(s.doubts, comparePeriods)
+	slices.SortStableFunc(s.suspectedFaults, comparePeriods)
 }
 
-func (s *session) addDoubt(from, to time.Time, what string) {
-	s.doubts = append(s.doubts, period{from, latest(from, to), what})
+func (s *session) suspectFault(from, to time.Time, what string) {
+	s.suspectedFaults = append(s.suspectedFaults, period{from, latest(from, to), what})
 }
 
-// readHindrances adds the periods in which a process was hindered. Earlier versions of parking do not record these
+// suspectDegradation adds the periods in which a process was hindered. Earlier versions of parking do not record these
 // periods, so with a replicated log their whole life is in doubt.
-func (s *session) readHindrances(p *process) {
-	what, since, isHindered := p.Node+" was still joining", p.history.From, !s.isOptimistic()
-	if !s.isOptimistic() {
+func (s *session) suspectDegradation(p *process) {
+	what, since, isDegraded := p.Node+" was still joining", p.history.From, !s.isCRDT()
+	if !s.isCRDT() {
 		what = p.Node + " may have lacked a majority with fast links and disks"
 	}
 	for _, r := range p.history.Records.All() {
 		switch {
 		case r.Kind != history.Member:
-		case r.Text == history.Hindered && !isHindered:
-			since, isHindered = r.Real, true
-		case r.Text == history.Unhindered && isHindered:
-			s.addDoubt(since, r.Real, what)
-			isHindered = false
+		case r.Text == history.Hindered && !isDegraded:
+			since, isDegraded = r.Real, true
+		case r.Text == history.Unhindered && isDegraded:
+			s.suspectFault(since, r.Real, what)
+			isDegraded = false
 		}
 	}
-	if isHindered {
-		s.addDoubt(since, s.endOf(p), what)
+	if isDegraded {
+		s.suspectFault(since, s.endOf(p), what)
 	}
 }
 
-// readWrongViews adds the periods in which a process did not see a live process, or took a dead one for alive.
-func (s *session) readWrongViews(p *process) {
+// suspectStaleViews adds the periods in which a process did not see a live process, or took a dead one for alive.
+func (s *session) suspectStaleViews(p *process) {
 	type view struct {
 		of      lot.Host
 		since   time.Time
@@ -82,8 +82,8 @@ func (s *session) readWrongViews(p *process) {
 		if v.isAlive {
 			from, to, what = latest(v.since, s.endOf(o)), until, "%s had not noticed the end of %s"
 		}
-		if to.Sub(from) >= minWrongView {
-			s.addDoubt(from, to, fmt.Sprintf(what, p.Node, o.Node))
+		if to.Sub(from) >= minStaleView {
+			s.suspectFault(from, to, fmt.Sprintf(what, p.Node, o.Node))
 		}
 	}
 	views := make(map[string]view) // by node name
@@ -102,17 +102,19 @@ func (s *session) readWrongViews(p *process) {
 	}
 }
 
-// presentDoubt describes a doubt that arose or lasted while the verdict waited for the nodes, or returns "".
-func (s *session) presentDoubt() string {
-	return mostOverlapping(s.doubts, period{from: s.Requested.Add(-splitGrace), to: s.Now}).fault
+// currentSuspectedFault describes a doubt that arose or lasted while the verdict waited for the nodes, or returns "".
+func (s *session) currentSuspectedFault() string {
+	return mostOverlapping(s.suspectedFaults, period{from: s.Requested.Add(-splitGrace), to: s.Now}).fault
 }
 
-// doubtClause returns the end of a line, which says why a finding is inconclusive.
-func doubtClause(doubt string) string { return "; the verdict cannot judge this, because " + doubt }
+// inconclusiveClause returns the end of a line, which says why a finding is inconclusive.
+func inconclusiveClause(reason string) string {
+	return "; the verdict cannot judge this, because " + reason
+}
 
-// clockDoubt names a node whose clock differs from the clock of this computer, or returns "". The history of a live
+// describeClockSkew names a node whose clock differs from the clock of this computer, or returns "". The history of a live
 // process was last seen between the request for the states and now.
-func (s *session) clockDoubt() string {
+func (s *session) describeClockSkew() string {
 	for _, p := range s.withHistory {
 		if p.state == nil || s.Local[p.Host] || s.Requested.IsZero() {
 			continue
