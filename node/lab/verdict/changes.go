@@ -14,16 +14,16 @@ import (
 func (s *session) checkLost() Check {
 	c := Check{Name: "lost", Word: wordNone}
 	acknowledged, unchecked := 0, 0
-	for at, r := range s.answers() {
+	for p, r := range s.answers() {
 		if r.Code != "" || r.First == 0 && r.Plate == "" {
 			continue
 		}
 		acknowledged++
 		if seq := s.firstUnseen(r); seq > 0 || r.First == 0 {
-			s.reportMissing(&c, at.process, r, seq)
+			s.reportMissing(&c, p, r, seq)
 		} else if made := s.answeredChange(r); made != nil && r.Plate != "" && made.plate != r.Plate {
 			c.add(Broken, []HistoryEvent{made.event()}, "%s acknowledged %s %s, but the answer belongs to another change: %s",
-				at.Node, r.Text, r.Plate, made.event().Text)
+				p.Node, r.Text, r.Plate, made.event().Text)
 		}
 	}
 	var lagging []lot.Host

@@ -84,8 +84,8 @@ func (s *session) checkReads(c *Check) {
 		latest *changeRecord // the last change in the log that a node had confirmed by then
 	}
 	var acks []ack
-	for at, r := range s.answers() {
-		if !s.Local[at.Host] || r.Code != "" {
+	for p, r := range s.answers() {
+		if !s.Local[p.Host] || r.Code != "" {
 			continue
 		}
 		if c := s.answeredChange(r); c != nil {
@@ -98,8 +98,8 @@ func (s *session) checkReads(c *Check) {
 			acks[i].latest = before
 		}
 	}
-	for at, r := range s.answers() {
-		if !s.Local[at.Host] || !r.IsRead() {
+	for p, r := range s.answers() {
+		if !s.Local[p.Host] || !r.IsRead() {
 			continue
 		}
 		began := r.Received.UnixMicro()
@@ -108,9 +108,9 @@ func (s *session) checkReads(c *Check) {
 			continue
 		}
 		missing := acks[i-1].latest.event()
-		c.add(Broken, []HistoryEvent{missing, {r.Real, at.Node, "answered a read"}},
+		c.add(Broken, []HistoryEvent{missing, {r.Real, p.Node, "answered a read"}},
 			"%s answered a read at %s from an old copy, which lacked an earlier change by %s: %s",
-			at.Node, formatTime(r.Real), missing.Node, missing.Text)
+			p.Node, formatTime(r.Real), missing.Node, missing.Text)
 	}
 }
 
@@ -158,8 +158,8 @@ func (s *session) requestsByPlate() (all map[lot.Plate][]porcupine.Operation, an
 		answers++
 	}
 	isAnswered := make(map[*changeRecord]bool)
-	for at, r := range s.answers() {
-		if !s.Local[at.Host] {
+	for p, r := range s.answers() {
+		if !s.Local[p.Host] {
 			isRemote[r.Plate] = true
 		}
 		from, to := r.Received.UnixMicro(), r.Real.UnixMicro()

@@ -241,18 +241,12 @@ func (s *session) lastInStates(p *process) (last uint64) {
 	return last
 }
 
-// A position is the place of a record in the history of a process.
-type position struct {
-	*process
-	index int32
-}
-
 // answers yields the answers to commands in all histories, up to the states.
-func (s *session) answers() iter.Seq2[position, *history.Record] {
-	return func(yield func(position, *history.Record) bool) {
+func (s *session) answers() iter.Seq2[*process, *history.Record] {
+	return func(yield func(*process, *history.Record) bool) {
 		for _, p := range s.withHistory {
 			for i, r := range p.history.Records.All() {
-				if r.Kind == history.Answered && int32(i) < p.cutoff && !yield(position{p, int32(i)}, r) {
+				if r.Kind == history.Answered && int32(i) < p.cutoff && !yield(p, r) {
 					return
 				}
 			}
