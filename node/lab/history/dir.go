@@ -42,7 +42,7 @@ type Dir struct {
 // NewDir returns the archive of a cluster in the directory path. Begin creates the directory.
 func NewDir(path, cluster string) *Dir {
 	sum := sha256.Sum256([]byte(cluster))
-	return &Dir{path, hex.EncodeToString(sum[:6]), reservedSpace}
+	return &Dir{path: path, clusterHash: hex.EncodeToString(sum[:6]), reservedSpace: reservedSpace}
 }
 
 // fileNamePattern matches the name of a segment's file, which is CLUSTERHASH-NODE-INCARNATION.NUMBER.
@@ -108,8 +108,13 @@ func (d *Dir) list() (out []segmentFile, err error) {
 		}
 		incarnation, _ := strconv.ParseUint(m[3], 16, 64)
 		number, _ := strconv.Atoi(m[4])
-		host := lot.Host{Node: m[2], Incarnation: incarnation}
-		out = append(out, segmentFile{filepath.Join(d.path, f.Name()), m[1], host, number, info})
+		out = append(out, segmentFile{
+			path:        filepath.Join(d.path, f.Name()),
+			clusterHash: m[1],
+			host:        lot.Host{Node: m[2], Incarnation: incarnation},
+			number:      number,
+			info:        info,
+		})
 	}
 	return out, err
 }
@@ -147,8 +152,12 @@ func (d *Dir) Stored() (out []Stored, err error) {
 		}
 	}
 	for _, host := range slices.SortedStableFunc(maps.Keys(logs), lot.Host.Compare) {
-		own := logs[host]
-		out = append(out, Stored{host, slices.ContainsFunc(own, segmentFile.isLocked), func() []string { return readLog(own) }})
+		files := logs[host]
+		out = append(out, Stored{
+			Host:     host,
+			Alive:    slices.ContainsFunc(files, segmentFile.isLocked),
+			Segments: func() []string { return readLog(files) },
+		})
 	}
 	return out, err
 }

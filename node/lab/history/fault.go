@@ -23,7 +23,9 @@ func TypedFaultIn(r *Record) (id uint64, command string, ok bool) {
 	text, isTyped := strings.CutPrefix(r.Text, typedPrefix)
 	number, command, _ := strings.Cut(text, " ")
 	id, err := strconv.ParseUint(number, 10, 64)
-	return id, command, r.Kind == Member && isTyped && err == nil && len(r.Text) < maxText
+	mayBeTruncated := len(r.Text) >= maxText
+	ok = r.Kind == Member && isTyped && err == nil && !mayBeTruncated
+	return id, command, ok
 }
 
 // A Fault says what a fault does, as far as the text in its record shows. This text looks like the command that
@@ -48,12 +50,14 @@ func ReadFault(text string) Fault {
 	f := Fault{Name: name, Target: target, IsCut: true, IsKept: isKept}
 	switch name {
 	case "pause", "isolate":
-		f.Sides, f.Unnamed = []string{target}, 1
+		f.Sides = []string{target}
+		f.Unnamed = 1
 	case "link":
 		f.IsOneWay = !strings.Contains(target, "<>")
 		f.Sides = strings.Split(strings.Replace(target, "<>", ">", 1), ">")
 		f.IsCut = strings.Contains(effect, "cut") || strings.Contains(effect, "drop 100%")
-		f.IsSlow = strings.Contains(effect, "delay") || strings.Contains(strings.Replace(effect, "drop pushes", "", 1), "drop")
+		streamEffect := strings.Replace(effect, "drop pushes", "", 1)
+		f.IsSlow = strings.Contains(effect, "delay") || strings.Contains(streamEffect, "drop")
 	default:
 		all := strings.Split(args, " | ")
 		f.Sides = slices.DeleteFunc(slices.Clone(all), func(side string) bool { return strings.HasSuffix(side, " more") })
@@ -68,5 +72,9 @@ func (f Fault) Separates(a, b string) bool {
 		return slices.IndexFunc(f.Sides, func(side string) bool { return slices.Contains(strings.Fields(side), node) })
 	}
 	i, j := sideOf(a), sideOf(b)
-	return i != j && (f.Unnamed > 0 || i >= 0 && j >= 0)
+	if i == j {
+		return false
+	}
+	bothNamed := i >= 0 && j >= 0
+	return bothNamed || f.Unnamed > 0
 }

@@ -124,7 +124,8 @@ func (l *Log) Add(r Record) {
 func (l *Log) Restart() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.pending, l.recordCount = Record{}, 0
+	l.pending = Record{}
+	l.recordCount = 0
 	clear(l.seen)
 	for range 2 { // two new segments replace the old ones, because the archive keeps only two
 		if l.rotate() != nil {
@@ -164,14 +165,17 @@ func (l *Log) seenOf(host lot.Host) *spans.Set {
 
 // write appends a record to the latest segment, or to a new segment if the latest one is full.
 func (l *Log) write(r Record) {
-	done := !l.isFull && l.append(r)
-	if !done && !l.isFull && l.rotate() == nil {
-		done = l.append(r)
+	if !l.isFull && l.append(r) {
+		return
 	}
-	if !done {
-		l.droppedCount++
-		l.writeHeaderField(droppedOffset, l.droppedCount)
+	if !l.isFull {
+		err := l.rotate()
+		if err == nil && l.append(r) {
+			return
+		}
 	}
+	l.droppedCount++
+	l.writeHeaderField(droppedOffset, l.droppedCount)
 }
 
 // append appends a record to the latest segment. It returns false if there is no room.
@@ -188,10 +192,11 @@ func (l *Log) append(r Record) bool {
 		l.isFull = true
 		return false
 	}
-	if !l.guardedWrite(func(b []byte) {
+	written := l.guardedWrite(func(b []byte) {
 		copy(b[l.writtenEnd:], l.codec.out)
 		binary.LittleEndian.PutUint64(b[lengthOffset:], uint64(end)) // after the copy, so that readers never see half a record
-	}) {
+	})
+	if !written {
 		return false
 	}
 	l.writtenEnd = end
@@ -216,7 +221,8 @@ func (l *Log) guardedWrite(write func([]byte)) bool {
 	if mapped.Guard(func() { write(b) }) {
 		return true
 	}
-	l.isFull, l.hasFaulted = true, true
+	l.isFull = true
+	l.hasFaulted = true
 	if s, err := l.archive.Begin(l.host, l.segmentCount); err == nil {
 		l.segmentCount++
 		_ = s.Close()
@@ -227,12 +233,12 @@ func (l *Log) guardedWrite(write func([]byte)) bool {
 // rotate begins a new segment, and records in it which changes have arrived so far.
 func (l *Log) rotate() error {
 	s, err := l.archive.Begin(l.host, l.segmentCount)
-	if err == nil {
-		if err = s.Room(headerSize); err != nil {
-			_ = s.Close()
-		}
-	}
 	if err != nil {
+		l.isFull = true
+		return err
+	}
+	if err := s.Room(headerSize); err != nil {
+		_ = s.Close()
 		l.isFull = true
 		return err
 	}
@@ -241,7 +247,9 @@ func (l *Log) rotate() error {
 		l.segments = l.segments[1:]
 	}
 	l.segments = append(l.segments, s)
-	l.segmentCount, l.writtenEnd, l.codec = l.segmentCount+1, headerSize, codec{hostIndex: make(map[lot.Host]int)}
+	l.segmentCount++
+	l.writtenEnd = headerSize
+	l.codec = codec{hostIndex: make(map[lot.Host]int)}
 	l.guardedWrite(func(b []byte) { copy(b, magic) })
 	l.updateLastSeen()
 	preamble := []Record{{Kind: Began, Real: l.lastSeen, Host: l.host, Count: int(l.recordCount), Text: l.ledger}}
@@ -251,7 +259,12 @@ func (l *Log) rotate() error {
 		}
 	}
 	for _, r := range preamble {
-		l.isFull = l.isFull || !l.append(r)
+		if l.isFull {
+			break
+		}
+		if !l.append(r) {
+			l.isFull = true
+		}
 	}
 	return nil
 }
@@ -268,7 +281,9 @@ func (l *Log) Heartbeat() {
 	last := l.lastBeat
 	l.lastBeat = l.lastSeen
 	// The monotonic clock stops while the host sleeps, and the wall clock may be set back, so either can miss a pause.
-	if max(l.lastBeat.Sub(last), l.lastBeat.Round(0).Sub(last)) > stallThreshold {
+	monotonicGap := l.lastBeat.Sub(last)
+	wallGap := l.lastBeat.Round(0).Sub(last)
+	if max(monotonicGap, wallGap) > stallThreshold {
 		id := rand.Uint64()
 		l.write(Record{Kind: FaultBegan, Real: last, First: id, Text: l.host.Node + Stalled})
 		l.write(Record{Kind: FaultEnded, Real: l.lastBeat, First: id})
@@ -314,6 +329,7 @@ func (l *Log) Close() (err error) {
 	for _, s := range l.segments {
 		err = errors.Join(err, s.Close())
 	}
-	l.segments, l.isFull = nil, true
+	l.segments = nil
+	l.isFull = true
 	return err
 }

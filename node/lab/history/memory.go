@@ -25,7 +25,8 @@ type memorySegment struct {
 // Room implements Segment.
 func (s *memorySegment) Room(n int) error {
 	if n > len(s.bytes) {
-		s.bytes = slices.Concat(s.bytes, make([]byte, min(max(n, 1<<12), SegmentSize-len(s.bytes))))
+		growth := min(max(n, 1<<12), SegmentSize-len(s.bytes))
+		s.bytes = slices.Concat(s.bytes, make([]byte, growth))
 	}
 	return nil
 }
@@ -46,7 +47,8 @@ func (m *Memory) Begin(host lot.Host, _ uint64) (Segment, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.logs == nil {
-		m.logs, m.killed = make(map[lot.Host][]*memorySegment), make(map[lot.Host][]string)
+		m.logs = make(map[lot.Host][]*memorySegment)
+		m.killed = make(map[lot.Host][]string)
 	}
 	s := &memorySegment{archive: m}
 	all := append(m.logs[host], s)
@@ -61,8 +63,8 @@ func (m *Memory) Stored() (out []Stored, err error) {
 	for _, host := range slices.SortedStableFunc(maps.Keys(m.logs), lot.Host.Compare) {
 		segments, isKilled := m.killed[host]
 		alive := !isKilled && slices.ContainsFunc(m.logs[host], func(s *memorySegment) bool { return !s.isClosed })
-		for _, s := range m.logs[host] {
-			if !alive && !isKilled {
+		if !alive && !isKilled {
+			for _, s := range m.logs[host] {
 				segments = append(segments, string(s.bytes))
 			}
 		}

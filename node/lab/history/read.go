@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"math"
+	"slices"
 	"time"
 
 	"parking/lot"
@@ -80,7 +81,7 @@ func (rs *Records) Add(more []Record) {
 			rs.changes++
 		}
 	}
-	rs.segments = append(rs.segments[:len(rs.segments):len(rs.segments)], string(c.out))
+	rs.segments = append(slices.Clip(rs.segments), string(c.out))
 }
 
 // All yields each record with its index. The record is valid until the next iteration. Clone a text
@@ -89,7 +90,8 @@ func (rs Records) All() iter.Seq2[int, *Record] {
 	return func(yield func(int, *Record) bool) {
 		index := 0
 		for _, s := range rs.segments {
-			d, r := codec{isDecoder: true, in: s}, new(Record)
+			d := codec{isDecoder: true, in: s}
+			r := new(Record)
 			for len(d.in) > 0 {
 				if d.decode(r) != nil || r.Kind == Began { // next cannot fail here, because Read has checked the records
 					continue
@@ -114,10 +116,15 @@ func Read(segments []string) (h History, ok bool) {
 			h.Damaged = true
 			continue
 		}
-		d, end := codec{isDecoder: true, in: s[headerSize:n]}, headerSize
-		for r := new(Record); len(d.in) > 0; end = n - len(d.in) {
+		d := codec{isDecoder: true, in: s[headerSize:n]}
+		end := headerSize
+		r := new(Record)
+		for len(d.in) > 0 {
+			err := d.decode(r)
 			isFirst := end == headerSize
-			if d.decode(r) != nil || isFirst != (r.Kind == Began) || isFirst && ok && r.Host != h.Host {
+			isMisplaced := isFirst != (r.Kind == Began)
+			isOtherLog := isFirst && ok && r.Host != h.Host
+			if err != nil || isMisplaced || isOtherLog {
 				h.Damaged = true
 				break
 			}
@@ -129,8 +136,13 @@ func Read(segments []string) (h History, ok bool) {
 				}
 				h.advanceLastSeen(r.Real)
 			case !ok:
-				h.Host, h.Ledger, h.Missing, h.From, ok = r.Host, r.Text, r.Count, r.Real, true
+				h.Host = r.Host
+				h.Ledger = r.Text
+				h.Missing = r.Count
+				h.From = r.Real
+				ok = true
 			}
+			end = n - len(d.in)
 		}
 		if end > headerSize {
 			h.Records.segments = append(h.Records.segments, s[headerSize:end])

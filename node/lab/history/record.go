@@ -52,7 +52,13 @@ func (k Kind) IsChange() bool { return k >= Entered && k <= Other }
 
 // Made returns the record that a process writes into its log when it makes the change c.
 func Made(c *lot.Change) Record {
-	kinds := [...]Kind{lot.Entered: Entered, lot.Exited: Exited, lot.SettingChanged: Set, lot.Claimed: Other, lot.Counted: Other}
+	kinds := [...]Kind{
+		lot.Entered:        Entered,
+		lot.Exited:         Exited,
+		lot.SettingChanged: Set,
+		lot.Claimed:        Other,
+		lot.Counted:        Other,
+	}
 	return Record{Kind: kinds[c.Kind], First: c.Seq, Stamp: c.Stamp, Plate: c.Plate, Gate: c.Gate, Setting: c.Setting}
 }
 
@@ -202,7 +208,8 @@ func (c *codec) decode(r *Record) error {
 	}
 	c.codeFields(r)
 	// Readers add 1 to the number of the last change, and this sum must not overflow.
-	if c.malformed || r.Last < r.First || r.Last == math.MaxUint64 && r.Kind <= Answered {
+	overflows := r.Last == math.MaxUint64 && r.Kind <= Answered
+	if c.malformed || r.Last < r.First || overflows {
 		return errMalformed
 	}
 	return nil
@@ -254,7 +261,11 @@ func fieldSetting(c *codec, r *Record) {
 	if r.Setting.Initial {
 		origin = "founding"
 	}
-	r.Setting = lot.Setting{Name: c.text(r.Setting.Name), Value: int(c.varint(int64(r.Setting.Value))), Initial: c.text(origin) != ""}
+	r.Setting = lot.Setting{
+		Name:    c.text(r.Setting.Name),
+		Value:   int(c.varint(int64(r.Setting.Value))),
+		Initial: c.text(origin) != "",
+	}
 }
 
 // host encodes or decodes a host. A segment has each host in full only once, and later only its number.
@@ -271,10 +282,12 @@ func (c *codec) host(h lot.Host) lot.Host {
 	if !c.isDecoder {
 		c.out = binary.LittleEndian.AppendUint64(c.out, h.Incarnation)
 		c.hostIndex[h] = len(c.hosts) + 1
-	} else if len(c.in) < 8 || h.Node != "" && !lot.ValidName(h.Node) {
-		c.malformed = true
-		return lot.Host{}
 	} else {
+		hasValidName := h.Node == "" || lot.ValidName(h.Node)
+		if len(c.in) < 8 || !hasValidName {
+			c.malformed = true
+			return lot.Host{}
+		}
 		h.Incarnation = binary.LittleEndian.Uint64([]byte(c.in[:8]))
 		c.in = c.in[8:]
 	}
@@ -296,7 +309,8 @@ func (c *codec) uvarint(x uint64) uint64 {
 	}
 	x, n := binary.Uvarint([]byte(c.in[:min(len(c.in), binary.MaxVarintLen64)]))
 	if n <= 0 {
-		c.malformed, c.in = true, ""
+		c.malformed = true
+		c.in = ""
 		return 0
 	}
 	c.in = c.in[n:]
@@ -310,7 +324,8 @@ func (c *codec) text(s string) string {
 		c.out = append(c.out, s[:n]...)
 		return s
 	case n > uint64(len(c.in)) || n > maxText:
-		c.malformed, c.in = true, ""
+		c.malformed = true
+		c.in = ""
 		return ""
 	}
 	s, c.in = c.in[:n], c.in[n:]
