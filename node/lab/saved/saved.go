@@ -47,11 +47,15 @@ func Load(store *replica.Store, vehicles []lot.Vehicle) []crdt.Mutation {
 func prepareLoad(store *replica.Store, vehicles []lot.Vehicle) func(*crdt.Document) []crdt.Mutation {
 	var missing []*lot.Vehicle
 	var seen crdt.Version
-	store.View(func(d *crdt.Document) { missing, seen = missingVehicles(d, vehicles), d.Version() })
+	store.View(func(d *crdt.Document) {
+		missing = missingVehicles(d, vehicles)
+		seen = d.Version()
+	})
 	ms := loadMutations(seen, slices.Clone(missing))
 	return func(d *crdt.Document) []crdt.Mutation {
 		now := missingVehicles(d, vehicles)
-		if !slices.Equal(now, missing) || slices.ContainsFunc(ms, func(m crdt.Mutation) bool { return d.Has(m.Dot) }) {
+		isDotTaken := func(m crdt.Mutation) bool { return d.Has(m.Dot) }
+		if !slices.Equal(now, missing) || slices.ContainsFunc(ms, isDotTaken) {
 			ms = loadMutations(d.Version(), now) // one of the vehicles has come or gone meanwhile
 		}
 		for _, m := range ms {
@@ -78,7 +82,8 @@ const changesPerWait = 50_000
 // AwaitAcks is l.AwaitAcks for the changes of a load. Its time limit grows with their number.
 func AwaitAcks(ctx context.Context, store *replica.Store, ms []crdt.Mutation, nodes int) error {
 	for waits := len(ms) / changesPerWait; ; waits-- {
-		if err := store.AwaitAcks(ctx, ms, nodes); err == nil || waits == 0 || ctx.Err() != nil {
+		err := store.AwaitAcks(ctx, ms, nodes)
+		if err == nil || waits == 0 || ctx.Err() != nil {
 			return err
 		}
 	}
@@ -117,7 +122,10 @@ func loadMutations(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutati
 		}
 		for i, e := range entries {
 			ms = append(ms, crdt.Mutation{
-				Kind: crdt.Entry, Plate: v.Plate, Gate: e.Gate, Wall: e.Since.UnixMilli(),
+				Kind:  crdt.Entry,
+				Plate: v.Plate,
+				Gate:  e.Gate,
+				Wall:  e.Since.UnixMilli(),
 				// The first entry of a saved vehicle has won over the others. It gets the highest stamp, so that it wins again.
 				Stamp: crdt.Stamp(newest.UnixMilli())<<16 + crdt.Stamp(len(entries)-1-i),
 				// Until the changes are sorted, the dot holds only the authorKey.
@@ -136,7 +144,7 @@ func loadMutations(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutati
 	lastSeq := make(map[crdt.Replica]uint64)
 	for i := range ms {
 		m := &ms[i]
-		key := authorKey{m.Dot.Replica.Node(), m.Dot.Seq}
+		key := authorKey{node: m.Dot.Replica.Node(), process: m.Dot.Seq}
 		author, isKnown := authors[key]
 		for try := 0; !isKnown; try++ { // skip authors that the lot already has, because users have loaded the file before
 			h := Author(key.node, fmt.Sprintf("%d%s %d%d", seed.Sum64(), key.node, key.process, try))
