@@ -110,10 +110,11 @@ func (a *Auditor) Past(ctx context.Context) ([]history.History, map[lot.Host]boo
 	isStored := func(m cluster.Member) bool {
 		return slices.ContainsFunc(histories.all, func(h history.History) bool { return h.Host == m.Host() })
 	}
-	a.fetchReports(ctx, &wire.TestifyRequest{History: true}, stateTimeout, parallelHistories, isStored, func(name string, r *nodeReport) {
+	add := func(name string, r *nodeReport) {
 		histories.add(hosts[name], r.segments())
 		e.Running[hosts[name]] = true
-	})
+	}
+	a.fetchReports(ctx, &wire.TestifyRequest{History: true}, stateTimeout, parallelHistories, isStored, add)
 	return a.completeHistories(histories.all, nil, e.Running), e.Running
 }
 
@@ -130,7 +131,8 @@ func (a *Auditor) collect(ctx context.Context, e *verdict.Evidence) error {
 		return err
 	}
 	e.Now = time.Now()
-	e.Running, e.Local = make(map[lot.Host]bool), map[lot.Host]bool{a.Self: true}
+	e.Running = make(map[lot.Host]bool)
+	e.Local = map[lot.Host]bool{a.Self: true}
 	for _, m := range a.View.All() {
 		if s := states[m.Name]; s != nil {
 			e.States = append(e.States, s.NodeState)
@@ -161,7 +163,9 @@ func (a *Auditor) awaitConvergence(ctx context.Context) (timedOut, writing bool)
 		}
 		if time.Now().After(end) || !wait.For(ctx, pollInterval) {
 			for name, r := range now {
-				writing = writing || first[name] == nil || first[name].Digest != r.Digest
+				if first[name] == nil || first[name].Digest != r.Digest {
+					writing = true
+				}
 			}
 			return true, writing
 		}
@@ -171,12 +175,14 @@ func (a *Auditor) awaitConvergence(ctx context.Context) (timedOut, writing bool)
 // isSettled reports whether awaitConvergence can stop waiting. It can stop if a fault is in force, or if the states of
 // all nodes have the same digest, and the nodes together run as many gates as the lot has.
 func isSettled(reports map[string]*nodeReport) bool {
-	digests, gates, running := make(map[string]bool), 0, 0
+	digests := make(map[string]bool)
+	gates, running := 0, 0
 	for _, r := range reports {
 		if len(r.Faults) > 0 {
 			return true
 		}
-		digests[r.Digest], gates = true, r.Gates
+		digests[r.Digest] = true
+		gates = r.Gates
 		running += len(r.Running)
 	}
 	return len(digests) < 2 && running == gates

@@ -105,17 +105,23 @@ func (a *Auditor) addStoredHistories(e *verdict.Evidence, into *historySet) {
 	addMentioned := func(s history.Stored) bool {
 		segments := s.Segments()
 		h, ok := history.Read(segments)
+		if !ok {
+			return false
+		}
 		for p := range mentionedBy(h) {
-			if ok && into.mentions[p] {
+			if into.mentions[p] {
 				into.add(s.Host, segments)
 				return true
 			}
 		}
 		return false
 	}
-	for count := -1; count != len(rest); { // an added history can show that more histories belong to this session
-		count = len(rest)
+	for { // an added history can show that more histories belong to this session
+		before := len(rest)
 		rest = slices.DeleteFunc(rest, addMentioned)
+		if len(rest) == before {
+			break
+		}
 	}
 	for _, s := range stored {
 		if s.Alive && into.mentions[s.Host] { // a process can run although no member regards it as alive
@@ -128,9 +134,10 @@ func (a *Auditor) addStoredHistories(e *verdict.Evidence, into *historySet) {
 func mentionedBy(h history.History) map[lot.Host]bool {
 	all := map[lot.Host]bool{h.Host: true}
 	for _, r := range h.Records.All() {
+		namesProcess := r.Kind == history.Saw || r.Kind == history.Member
 		// Users can load the same saved lot in two sessions. So the author of a saved entry does not show to which session a
 		// history belongs.
-		if (r.Kind == history.Saw || r.Kind == history.Member) && !saved.IsAuthor(r.Host) {
+		if namesProcess && !saved.IsAuthor(r.Host) {
 			all[r.Host] = true
 		}
 	}

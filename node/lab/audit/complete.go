@@ -48,7 +48,8 @@ func addChanges(h *history.History, changes []lot.Change) {
 // of the exit or the state of another node supplies the plate, and the entry has no stamp. If nothing supplies the plate,
 // the change has the kind history.Other, or is missing.
 func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeState) []history.History {
-	authors, changes := make(map[lot.Host]history.History), make(map[lot.Host][]lot.Change)
+	authors := make(map[lot.Host]history.History)
+	changes := make(map[lot.Host][]lot.Change)
 	for _, h := range all {
 		for _, r := range h.Records.All() {
 			if r.Kind != history.Saw || !saved.IsAuthor(r.Host) {
@@ -69,8 +70,12 @@ func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeSt
 	findPlates := func(records history.Records) {
 		for _, r := range records.All() {
 			known, isAuthor := changes[r.Host]
-			if id, plate, ok := history.EntryIn(r); ok && isAuthor &&
-				(id.Seq-1 >= uint64(len(known)) || known[id.Seq-1].Kind != lot.Entered) {
+			id, plate, isEntry := history.EntryIn(r)
+			if !isAuthor || !isEntry {
+				continue
+			}
+			i := id.Seq - 1
+			if i >= uint64(len(known)) || known[i].Kind != lot.Entered {
 				plates[id] = plate
 			}
 		}
@@ -85,13 +90,17 @@ func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeSt
 		known := changes[author]
 		for i := 0; ; i++ {
 			id := lot.ChangeID{Host: author, Seq: uint64(i + 1)}
+			if plates[id] == "" {
+				if i >= len(known) {
+					break
+				}
+				continue
+			}
 			entry := lot.Change{ChangeID: id, Kind: lot.Entered, Plate: plates[id], Gate: 1} // a story needs some gate
-			if entry.Plate != "" && i < len(known) {
+			if i < len(known) {
 				known[i] = entry
-			} else if entry.Plate != "" {
+			} else {
 				known = append(known, entry)
-			} else if i >= len(known) {
-				break
 			}
 		}
 		addChanges(&h, known)

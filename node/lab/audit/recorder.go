@@ -138,12 +138,15 @@ func (a *Auditor) recordGate(g event.Gate) {
 // recordFault records the beginning of each fault that can keep replicas from converging. It records the end only when
 // the whole fault has ended. If users heal a part of a partition, it records which members are out of it.
 func (a *Auditor) recordFault(f news.FaultChanged) {
-	switch name := history.ReadFault(f.What).Name; {
+	name := history.ReadFault(f.What).Name
+	isPartition := name == "partition" || name == "isolate"
+	isHealedByUser := f.Transition == news.Healed && f.Reason == ""
+	switch {
 	case f.Transition == news.Injected && f.Hinders:
 		a.History.Add(history.Record{Kind: history.FaultBegan, First: f.ID, Text: f.What})
 	case f.Transition == news.Healed && f.Part == "":
 		a.History.Add(history.Record{Kind: history.FaultEnded, First: f.ID, Text: f.What})
-	case f.Transition == news.Healed && f.Reason == "" && len(f.Cut) > 0 && (name == "partition" || name == "isolate"):
+	case isHealedByUser && isPartition && len(f.Cut) > 0:
 		stillCut := strings.Split(strings.Join(f.Cut, ">"), ">")
 		for _, m := range a.View.All() {
 			if !slices.Contains(stillCut, m.Name) {
@@ -152,7 +155,7 @@ func (a *Auditor) recordFault(f news.FaultChanged) {
 		}
 	}
 	a.inSync.Clear()
-	if a.Kind != replica.DefaultLedger && f.Transition == news.Healed && f.Reason == "" { // not if a leave has ended it
+	if a.Kind != replica.DefaultLedger && isHealedByUser { // not if a leave has ended it
 		for _, h := range a.View.Live() {
 			a.recordInSync(h)
 		}
@@ -174,7 +177,8 @@ func (a *Auditor) recordChanges(e event.Applied) {
 	}
 	now := time.Now()
 	for rest := e.Changes; len(rest) > 0; {
-		c, count := &rest[0], 1
+		c := &rest[0]
+		count := 1
 		record := history.Record{Kind: history.Saw, Host: c.Host, First: c.Seq}
 		if c.Host == a.Self {
 			for _, entry := range c.Supersedes {
@@ -197,9 +201,18 @@ func (a *Auditor) recordChanges(e event.Applied) {
 
 func (a *Auditor) recordCommand(c event.Command) {
 	a.History.Add(history.Record{
-		Kind: history.Answered, Received: c.Start, ReceivedStamp: c.StartStamp, Stamp: c.Stamp,
-		Text: c.Name, Plate: c.Plate, Gate: c.Gate, Code: c.Code,
-		Host: c.Host, First: c.First, Last: c.Last, Need: c.Acks,
+		Kind:          history.Answered,
+		Received:      c.Start,
+		ReceivedStamp: c.StartStamp,
+		Stamp:         c.Stamp,
+		Text:          c.Name,
+		Plate:         c.Plate,
+		Gate:          c.Gate,
+		Code:          c.Code,
+		Host:          c.Host,
+		First:         c.First,
+		Last:          c.Last,
+		Need:          c.Acks,
 	})
 }
 
@@ -208,8 +221,13 @@ func (a *Auditor) recordRefusal(f event.Refusal) {
 	switch f.Code {
 	case lot.Present, lot.Absent, lot.Full:
 		a.History.Add(history.Record{
-			Kind: history.Refused, Text: f.Command, Plate: f.Plate, Gate: f.Gate, Code: f.Code,
-			Count: f.Spaces.Taken, Need: f.Spaces.Total,
+			Kind:  history.Refused,
+			Text:  f.Command,
+			Plate: f.Plate,
+			Gate:  f.Gate,
+			Code:  f.Code,
+			Count: f.Spaces.Taken,
+			Need:  f.Spaces.Total,
 		})
 	}
 }

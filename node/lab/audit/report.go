@@ -41,10 +41,13 @@ func (a *Auditor) reportState(entries bool, send func(*wire.Testimony) error) (e
 	state := &wire.Testimony_State{Incarnation: a.Self.Incarnation}
 	a.Ledger.View(func(d *crdt.Document) {
 		digest := d.Digest()
-		state.Digest, state.Version, snapshot = digest[:], crdt.EncodeVersion(d.Version()), d.Snapshot()
+		state.Digest = digest[:]
+		state.Version = crdt.EncodeVersion(d.Version())
+		snapshot = d.Snapshot()
 	})
 	site := a.Ledger.Site()
-	state.Spaces, state.Gates = uint32(site.Spaces), uint32(site.Gates)
+	state.Spaces = uint32(site.Spaces)
+	state.Gates = uint32(site.Gates)
 	for _, g := range a.Running() {
 		state.Running = append(state.Running, uint32(g))
 	}
@@ -77,14 +80,18 @@ func (a *Auditor) reportState(entries bool, send func(*wire.Testimony) error) (e
 	snapshot.Dots(func(d crdt.Dot, p lot.Plate) bool {
 		chunk.Live = append(chunk.Live, &wire.Testimony_Live{Row: rows[d.Replica], Seq: d.Seq, Plate: string(p)})
 		if len(chunk.Live) == maxEntriesPerMessage {
-			err, chunk = send(chunk), &wire.Testimony{}
+			err = send(chunk)
+			chunk = &wire.Testimony{}
 		}
 		return err == nil
 	})
-	if err == nil && (chunk.State != nil || len(chunk.Live) > 0) {
-		err = send(chunk)
+	if err != nil {
+		return err
 	}
-	return err
+	if chunk.State != nil || len(chunk.Live) > 0 {
+		return send(chunk)
+	}
+	return nil
 }
 
 // A nodeReport is what one node has reported about itself.
@@ -109,7 +116,8 @@ func (r *nodeReport) add(name string, t *wire.Testimony) error {
 	for _, e := range t.GetLive() {
 		p, err := lot.ParsePlate(e.GetPlate())
 		row, seq := int(e.GetRow()), e.GetSeq()
-		if err != nil || row >= len(r.replicas) || seq == 0 || seq > crdt.MaxSeq || r.Entries.Len() >= maxEntries {
+		isValidDot := row < len(r.replicas) && seq > 0 && seq <= crdt.MaxSeq
+		if err != nil || !isValidDot || r.Entries.Len() >= maxEntries {
 			return errMalformedReport
 		}
 		entries = append(entries, history.Record{Kind: history.Present, Host: r.replicas[row], First: seq, Plate: p})
@@ -117,7 +125,8 @@ func (r *nodeReport) add(name string, t *wire.Testimony) error {
 	r.AddEntries(entries...)
 	if h := t.GetHistory(); len(h) > 0 {
 		i := int(t.GetSegment())
-		if i >= len(r.history) || i == 1 && r.history[0].Len() == 0 || r.history[i].Len()+len(h) > history.SegmentSize {
+		isOutOfOrder := i == 1 && r.history[0].Len() == 0
+		if i >= len(r.history) || isOutOfOrder || r.history[i].Len()+len(h) > history.SegmentSize {
 			return errMalformedReport
 		}
 		r.history[i].Write(h)
@@ -131,7 +140,9 @@ func (r *nodeReport) addState(name string, s *wire.Testimony_State) error {
 	}
 	r.Host = lot.Host{Node: name, Incarnation: s.GetIncarnation()}
 	r.Digest = hex.EncodeToString(s.GetDigest())
-	r.Spaces, r.Gates, r.Faults = int(s.GetSpaces()), int(min(s.GetGates(), lot.MaxGates)), s.GetFaults()
+	r.Spaces = int(s.GetSpaces())
+	r.Gates = int(min(s.GetGates(), lot.MaxGates))
+	r.Faults = s.GetFaults()
 	for _, g := range s.GetRunning() {
 		r.Running = append(r.Running, lot.GateID(min(g, lot.MaxGates+1)))
 	}
