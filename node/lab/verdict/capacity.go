@@ -29,7 +29,8 @@ func (s *session) checkCapacity() Check {
 	}
 	steps := s.steps(func(c *changeRecord) bool { return c.setting == nil || c.setting.Name == "spaces" })
 	present := make([]int32, len(s.groups)) // the number of entries in the lot for each plate
-	taken, total, isOver := 0, 0, false
+	taken, total := 0, 0
+	isOver := false
 	var peak lot.Spaces // at the latest moment with the most vehicles
 	var all []excess
 	var spaces []*changeRecord // the changes of the setting "spaces" that count at the current moment
@@ -39,16 +40,19 @@ func (s *session) checkCapacity() Check {
 		switch {
 		case step.change.setting != nil:
 			spaces = step.apply(spaces)
-			if total = settingValue(spaces); step.delta > 0 {
+			total = settingValue(spaces)
+			if step.delta > 0 {
 				causes = append(causes, step.change)
 			}
 		case step.delta > 0:
-			if present[group]++; present[group] == 1 {
+			present[group]++
+			if present[group] == 1 {
 				taken++
 				causes = append(causes, step.change)
 			}
 		default:
-			if present[group]--; present[group] == 0 {
+			present[group]--
+			if present[group] == 0 {
 				taken--
 			}
 		}
@@ -58,17 +62,22 @@ func (s *session) checkCapacity() Check {
 		if taken >= peak.Taken {
 			peak = lot.Spaces{Taken: taken, Total: total}
 		}
-		at, wasOver := time.UnixMicro(step.at), isOver
-		if isOver = total > 0 && taken > total; isOver {
+		at := time.UnixMicro(step.at)
+		wasOver := isOver
+		isOver = total > 0 && taken > total
+		if isOver {
 			if !wasOver {
 				all = append(all, excess{period: period{from: at, to: latest(at, s.Now)}, causes: slices.Clone(causes)})
 			}
 			now := &all[len(all)-1]
-			now.hasEntry = now.hasEntry || slices.ContainsFunc(causes, func(c *changeRecord) bool { return c.setting == nil })
+			if slices.ContainsFunc(causes, func(c *changeRecord) bool { return c.setting == nil }) {
+				now.hasEntry = true
+			}
 			if taken-total > now.taken-now.total {
 				now.taken, now.total = taken, total
 			}
-			for _, cause := range causes[:min(len(causes), maxEvents-len(now.events))] {
+			room := maxEvents - len(now.events)
+			for _, cause := range causes[:min(len(causes), room)] {
 				now.events = append(now.events, cause.event())
 			}
 		} else if wasOver {
@@ -103,8 +112,10 @@ func (s *session) reportCurrentOccupancy(c *Check) {
 			most = lot.Spaces{Taken: len(plates), Total: st.Spaces}
 		}
 	}
-	if s.figures.Over = most.Over(); most.Over() > 0 {
-		c.Word, c.Text = "over", fmt.Sprintf("%s in %s now", pluralize(most.Taken, "vehicle"), pluralize(most.Total, "space"))
+	s.figures.Over = most.Over()
+	if most.Over() > 0 {
+		c.Word = "over"
+		c.Text = fmt.Sprintf("%s in %s now", pluralize(most.Taken, "vehicle"), pluralize(most.Total, "space"))
 	} else if most.Total > 0 {
 		c.Text = fmt.Sprintf("%d of %s taken now", most.Taken, pluralize(most.Total, "space"))
 	}

@@ -11,10 +11,14 @@ import (
 
 // change returns the process's change with this sequence number, or nil if the histories lack the change.
 func (p *process) change(seq uint64) *changeRecord {
-	if p == nil || len(p.changes) == 0 || seq < p.changes[0].seq || seq-p.changes[0].seq >= uint64(len(p.changes)) {
+	if p == nil || len(p.changes) == 0 {
 		return nil
 	}
-	return &p.changes[seq-p.changes[0].seq]
+	first := p.changes[0].seq
+	if seq < first || seq-first >= uint64(len(p.changes)) {
+		return nil
+	}
+	return &p.changes[seq-first]
 }
 
 // arrival returns the place in this process's history at which a change by the process origin arrived. If the
@@ -115,7 +119,7 @@ func settingValue(changes []*changeRecord) int {
 	if len(changes) == 0 {
 		return 0
 	}
-	return slices.MaxFunc(changes, func(a, b *changeRecord) int {
+	winner := slices.MaxFunc(changes, func(a, b *changeRecord) int {
 		switch {
 		case a.setting.Initial && b.setting.Initial:
 			return b.compareRank(a)
@@ -125,7 +129,8 @@ func settingValue(changes []*changeRecord) int {
 			return 1
 		}
 		return a.compareRank(b)
-	}).setting.Value
+	})
+	return winner.setting.Value
 }
 
 // compareRank orders concurrent changes as the ledger does: by stamp, then by replica.
@@ -178,9 +183,9 @@ func (s *session) steps(include func(*changeRecord) bool) []step {
 				end = min(end, x.micros)
 			}
 		}
-		steps = append(steps, step{c.micros, c, 1})
+		steps = append(steps, step{at: c.micros, change: c, delta: 1})
 		if end < math.MaxInt64 {
-			steps = append(steps, step{max(end, c.micros), c, -1})
+			steps = append(steps, step{at: max(end, c.micros), change: c, delta: -1})
 		}
 	}
 	slices.SortStableFunc(steps, func(a, b step) int {

@@ -15,7 +15,8 @@ func (s *session) checkLost() Check {
 	c := Check{Name: "lost", Word: wordNone}
 	acknowledged, unchecked := 0, 0
 	for p, r := range s.answers() {
-		if r.Code != "" || r.First == 0 && r.Plate == "" {
+		isWrite := r.First != 0 || r.Plate != ""
+		if r.Code != "" || !isWrite {
 			continue
 		}
 		acknowledged++
@@ -33,7 +34,8 @@ func (s *session) checkLost() Check {
 			continue
 		}
 		for _, e := range st.Entries.All() {
-			switch entry := s.byHost[e.Host].change(e.First); {
+			entry := s.byHost[e.Host].change(e.First)
+			switch {
 			case entry == nil && s.completeSince > 0:
 				unchecked++
 			case entry == nil:
@@ -47,7 +49,11 @@ func (s *session) checkLost() Check {
 		}
 		for i := range s.changes {
 			entry := &s.changes[i]
-			if entry.kind != history.Entered || entry.foundIn == st || !st.has(entry) || s.remover(entry, st.has) != nil {
+			if entry.kind != history.Entered || entry.foundIn == st {
+				continue
+			}
+			isExpected := st.has(entry) && s.remover(entry, st.has) == nil
+			if !isExpected {
 				continue
 			}
 			if entry.stamp < s.completeSince {
@@ -59,14 +65,16 @@ func (s *session) checkLost() Check {
 				st.Host.Node, entry.plate, entry.process.Node)
 		}
 		for _, held := range []lot.Setting{{Name: "spaces", Value: st.Spaces}, {Name: "gates", Value: st.Gates}} {
-			if want := s.computeSetting(held.Name, st.has); s.completeSince == 0 && want != held.Value && want > 0 {
+			want := s.computeSetting(held.Name, st.has)
+			if s.completeSince == 0 && want != held.Value && want > 0 {
 				c.add(Broken, nil, "%s has the setting %s %d, but the changes that it has seen set it to %d",
 					st.Host.Node, held.Name, held.Value, want)
 			}
 		}
 	}
 	if c.count > 0 {
-		c.Word, c.Text = fmt.Sprint(c.count), c.summary()
+		c.Word = fmt.Sprint(c.count)
+		c.Text = c.summary()
 	} else {
 		c.Text = s.describeKept(acknowledged)
 	}
@@ -108,9 +116,15 @@ func (s *session) describeKept(acknowledged int) string {
 // it returns nil. With a replicated log, this happens if the network breaks before the author learns that a majority has
 // its request. Only the author records a change in its history, so no history has this change yet.
 func (s *session) findLaggingAuthor(st *NodeState) *process {
+	if s.isCRDT() {
+		return nil
+	}
 	for _, p := range s.processes {
 		last := st.Seen[p.Host].Last()
-		if !s.isCRDT() && last > 0 && p.state != nil && !p.state.Seen[p.Host].Has(last) && p.change(last) == nil {
+		if last == 0 || p.state == nil {
+			continue
+		}
+		if !p.state.Seen[p.Host].Has(last) && p.change(last) == nil {
 			return p
 		}
 	}
@@ -122,7 +136,8 @@ func (s *session) findLaggingAuthor(st *NodeState) *process {
 func (s *session) firstUnseen(r *history.Record) uint64 {
 	unseen := spans.Set{{First: r.First, Last: r.Last}}
 	for _, st := range s.distinctStates {
-		if unseen = unseen.Without(st.Seen[r.Host]); len(unseen) == 0 {
+		unseen = unseen.Without(st.Seen[r.Host])
+		if len(unseen) == 0 {
 			return 0
 		}
 	}
@@ -134,6 +149,8 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 	dead, how, forgot := s.formerHolders(r.Host, seq)
 	author := s.byHost[r.Host]
 	withDisk := s.lastWithSameDisk(author)
+	isAuthorUnreached := author != nil && author.unreached
+	hasTooFewCopies := len(dead) <= r.Need
 	level, why := Broken, ""
 	switch {
 	case r.First == 0:
@@ -144,15 +161,15 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 		why = ", but has lost the change"
 	case forgot != "":
 		why = fmt.Sprintf(", but %s had the change and has lost it", forgot)
-	case author != nil && author.unreached || p.unreached:
+	case isAuthorUnreached || p.unreached:
 		level, why = Inconclusive, ", and only an unreachable node has the change"
 	case len(s.unreached) > 0:
 		level, why = Inconclusive, ", but no reachable node has the change"
 	case s.hasSeveralLogs:
 		level, why = Inconclusive, ", but perhaps in another lot"
-	case len(dead) <= r.Need && len(dead)+s.countPossibleHolders(r, seq) > r.Need:
+	case hasTooFewCopies && len(dead)+s.countPossibleHolders(r, seq) > r.Need:
 		level, why = Inconclusive, ", but no live node has the change, and the histories do not show which dead nodes had it"
-	case len(dead) <= r.Need:
+	case hasTooFewCopies:
 		why = fmt.Sprintf(" when %s had the change, but no node has it now", pluralize(r.Need, "other node"))
 	case s.HasMajority:
 		why = " when a majority had the change, but no node has it now"
@@ -242,7 +259,8 @@ func (s *session) checkResurrected() Check {
 		}
 	}
 	if c.count > 0 {
-		c.Word, c.Text = fmt.Sprint(c.count), c.summary()
+		c.Word = fmt.Sprint(c.count)
+		c.Text = c.summary()
 	} else {
 		exits := 0
 		for i := range s.changes {

@@ -70,10 +70,12 @@ func summarize(all []episode) (total time.Duration, text string) {
 	for _, p := range periods {
 		total += p.duration()
 	}
-	if text = formatDuration(total); len(periods) > 1 {
+	text = formatDuration(total)
+	if len(periods) > 1 {
 		text += fmt.Sprintf(" in %d periods", len(periods))
 	}
-	if len(causes) > maxCauses || len(causes) > 0 && slices.ContainsFunc(all, func(e episode) bool { return e.cause == "" }) {
+	isPartlyExplained := len(causes) > 0 && slices.ContainsFunc(all, func(e episode) bool { return e.cause == "" })
+	if len(causes) > maxCauses || isPartlyExplained {
 		causes = append(causes[:min(len(causes), maxCauses)], " at other times")
 	}
 	for i, cause := range causes {
@@ -103,7 +105,7 @@ func (s *session) readFaults() {
 			switch r.Kind {
 			case history.FaultBegan:
 				if byID[r.First] == nil {
-					byID[r.First] = &period{r.Real, r.Real, strings.Clone(r.Text)}
+					byID[r.First] = &period{from: r.Real, to: r.Real, fault: strings.Clone(r.Text)}
 				}
 				byID[r.First].from = earliest(byID[r.First].from, r.Real)
 				active[r.First] = true
@@ -133,7 +135,8 @@ func mostOverlapping(faults []period, p period) (cause period) {
 	most := time.Duration(-1)
 	for _, f := range faults {
 		overlap := earliest(p.to, f.to).Sub(latest(p.from, f.from))
-		if overlap > most || overlap >= 0 && overlap == most && !strings.HasSuffix(f.fault, history.Stalled) {
+		winsTie := overlap >= 0 && overlap == most && !strings.HasSuffix(f.fault, history.Stalled)
+		if overlap > most || winsTie {
 			cause, most = f, overlap
 		}
 	}
@@ -158,7 +161,8 @@ func (s *session) faultClause(p period) string {
 // unexplainedTime returns the part of a period that the excuses do not explain. An excuse, such as a fault, explains its
 // own period, and the grace period after it. The excuses must be sorted, and must not overlap.
 func unexplainedTime(p period, grace time.Duration, excuses []period) time.Duration {
-	left, from := p.duration(), p.from
+	left := p.duration()
+	from := p.from
 	first, _ := slices.BinarySearchFunc(excuses, p.from.Add(-grace), func(f period, at time.Time) int {
 		return f.to.Compare(at)
 	})

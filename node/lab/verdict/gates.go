@@ -65,7 +65,8 @@ func (s *session) checkGates() Check {
 	for i := range split {
 		a := &split[i]
 		a.cause = s.faultClause(a.period)
-		if level := judge(*a, splitGrace, s.faultTimes, possibleExcuses); c.hasRoomFor(level) {
+		level := judge(*a, splitGrace, s.faultTimes, possibleExcuses)
+		if c.hasRoomFor(level) {
 			c.add(level, a.events(transitions), "%s for %s (%s-%s)%s",
 				a.describe(), formatDuration(a.duration()), formatTime(a.from), formatTime(a.to), a.cause)
 		}
@@ -84,14 +85,17 @@ func (s *session) checkGates() Check {
 		}
 	}
 	var splitText, orphanText string
-	if s.figures.NoOwner, orphanText = summarizeAnomalies(orphaned); orphanText != "" {
+	s.figures.NoOwner, orphanText = summarizeAnomalies(orphaned)
+	if orphanText != "" {
 		c.Word = "gap"
 	}
-	if s.figures.TwoOwners, splitText = summarizeAnomalies(split); splitText != "" {
+	s.figures.TwoOwners, splitText = summarizeAnomalies(split)
+	if splitText != "" {
 		c.Word = "split"
 	}
 	if text := joinClauses(splitText, orphanText); text != "" {
-		if c.Text = s.qualify(text); s.describeClockSkew() != "" {
+		c.Text = s.qualify(text)
+		if s.describeClockSkew() != "" {
 			reason = s.describeClockSkew()
 			c.add(Inconclusive, nil, "%s", reason)
 		}
@@ -114,7 +118,8 @@ func (s *session) checkGates() Check {
 
 // mayHideGap reports whether there would be a gap if no gate had run unseen in a blind spot.
 func mayHideGap(transitions []transition) bool {
-	_, orphaned := findAnomalies(slices.DeleteFunc(slices.Clone(transitions), func(t transition) bool { return t.blindDelta != 0 }))
+	withoutBlindSpots := slices.DeleteFunc(slices.Clone(transitions), func(t transition) bool { return t.blindDelta != 0 })
+	_, orphaned := findAnomalies(withoutBlindSpots)
 	return len(orphaned) > 0
 }
 
@@ -127,7 +132,8 @@ func summarizeAnomalies(all []anomaly) (total time.Duration, text string) {
 	var sum anomaly
 	var episodes []episode
 	for _, a := range all {
-		sum.gates, sum.owners = append(sum.gates, a.gates...), max(sum.owners, a.owners)
+		sum.gates = append(sum.gates, a.gates...)
+		sum.owners = max(sum.owners, a.owners)
 		episodes = append(episodes, a.episode)
 	}
 	total, text = summarize(episodes)
@@ -161,8 +167,10 @@ func (s *session) transitions() (out []transition) {
 		for gate, start := range started {
 			out = append(out, transition{at: latest(start, end), gate: gate, ownerDelta: -1})
 		}
-		from, admitted := p.history.From, s.admissionOf(p, end)
-		out = append(out, transition{at: from, nodeDelta: 1, admitted: admitted}, transition{at: latest(from, end), nodeDelta: -1})
+		from := p.history.From
+		admitted := s.admissionOf(p, end)
+		out = append(out, transition{at: from, nodeDelta: 1, admitted: admitted})
+		out = append(out, transition{at: latest(from, end), nodeDelta: -1})
 		if admitted.After(from) {
 			out = append(out, transition{at: admitted})
 		}
@@ -195,21 +203,26 @@ func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 	}
 	total, nodes, blind := 0, 0, 0
 	for i, t := range transitions {
-		total, nodes, blind = total+t.gateDelta, nodes+t.nodeDelta, blind+t.blindDelta
+		total += t.gateDelta
+		nodes += t.nodeDelta
+		blind += t.blindDelta
 		if uint(t.gate) <= lot.MaxGates { // because a damaged history may contain any gate number
 			gates[t.gate].owners += t.ownerDelta
-			gates[t.gate].started = gates[t.gate].started || t.ownerDelta > 0
+			if t.ownerDelta > 0 {
+				gates[t.gate].started = true
+			}
 		}
 		if i+1 < len(transitions) && transitions[i+1].at.Equal(t.at) {
 			continue
 		}
 		for id := 1; id <= lot.MaxGates; id++ {
 			g := &gates[id]
+			needsOwner := g.started && id <= total && nodes > 0
 			var found *[]anomaly
 			switch {
 			case g.owners > 1:
 				found = &split
-			case g.owners == 0 && g.started && id <= total && nodes > 0 && blind == 0:
+			case g.owners == 0 && needsOwner && blind == 0:
 				found = &orphaned
 			}
 			if found == g.found {
@@ -217,9 +230,15 @@ func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 				continue
 			}
 			if g.found != nil && t.at.Sub(g.since) >= handoverTime {
-				*g.found = append(*g.found, anomaly{episode{period: period{from: g.since, to: t.at}}, []lot.GateID{lot.GateID(id)}, g.most})
+				*g.found = append(*g.found, anomaly{
+					episode: episode{period: period{from: g.since, to: t.at}},
+					gates:   []lot.GateID{lot.GateID(id)},
+					owners:  g.most,
+				})
 			}
-			g.found, g.since, g.most = found, t.at, g.owners
+			g.found = found
+			g.since = t.at
+			g.most = g.owners
 		}
 	}
 	return mergeAnomalies(split), mergeAnomalies(orphaned)
@@ -237,7 +256,8 @@ next:
 			if o := &out[i]; o.to.Sub(a.to).Abs() <= tolerance && !slices.Contains(o.gates, a.gates[0]) {
 				o.gates = append(o.gates, a.gates[0])
 				slices.Sort(o.gates)
-				o.to, o.owners = latest(o.to, a.to), max(o.owners, a.owners)
+				o.to = latest(o.to, a.to)
+				o.owners = max(o.owners, a.owners)
 				continue next
 			}
 		}
@@ -248,7 +268,8 @@ next:
 
 // describe says what was wrong: "gate 1 ran on no node", or "gates 1-3 ran on two nodes".
 func (a anomaly) describe() string {
-	switch names := gateNames(a.gates); a.owners {
+	names := gateNames(a.gates)
+	switch a.owners {
 	case 0:
 		return names + " ran on no node"
 	case 2:
@@ -261,14 +282,18 @@ func (a anomaly) describe() string {
 // gateNames returns "gate 1", "gates 1-3" or "gates 1, 2 and 4".
 func gateNames(gates []lot.GateID) string {
 	gates = slices.Compact(slices.Sorted(slices.Values(gates)))
-	others, first, last := gates[:len(gates)-1], gates[0], gates[len(gates)-1]
+	others := gates[:len(gates)-1]
+	first := gates[0]
+	last := gates[len(gates)-1]
 	switch {
 	case first == last:
 		return fmt.Sprintf("gate %d", first)
 	case int(last-first) == len(others):
 		return fmt.Sprintf("gates %d-%d", first, last)
 	}
-	return fmt.Sprintf("gates %s and %d", strings.ReplaceAll(strings.Trim(fmt.Sprint(others), "[]"), " ", ", "), last)
+	list := strings.Trim(fmt.Sprint(others), "[]")
+	list = strings.ReplaceAll(list, " ", ", ")
+	return fmt.Sprintf("gates %s and %d", list, last)
 }
 
 // events returns the starts and stops of the gates near the beginning and the end of the anomaly.
@@ -293,7 +318,8 @@ func (a anomaly) events(transitions []transition) (out []HistoryEvent) {
 func (s *session) orphanCauseClause(p period) string {
 	const near = 500 * time.Millisecond
 	for _, process := range s.withHistory {
-		if process.state == nil && !process.unreached && process.hasRunGates && process.history.LastSeen.Sub(p.from).Abs() < near {
+		isNear := process.history.LastSeen.Sub(p.from).Abs() < near
+		if process.hasExited() && process.hasRunGates && isNear {
 			return fmt.Sprintf(" after %s %s", process.Node, process.exitVerb())
 		}
 	}
@@ -330,7 +356,7 @@ func (s *session) checkCurrentOwners(c *Check) (reason string) {
 			text += ", because no gate runs without a majority"
 		case s.currentSuspectedFault() != "":
 			reason = s.currentSuspectedFault()
-		case s.Waited && !s.Writing && !s.hasSeveralLogs:
+		case s.shouldHaveSettled():
 			level = Broken
 			text += ", although no fault is active"
 		}
@@ -341,4 +367,9 @@ func (s *session) checkCurrentOwners(c *Check) (reason string) {
 }
 
 // canClaim reports whether the nodes can claim gates now. A group that has shrunk to one voter refuses all changes.
-func (s *session) canClaim() bool { return s.isCRDT() || s.HasMajority && len(s.States) > 1 }
+func (s *session) canClaim() bool {
+	if s.isCRDT() {
+		return true
+	}
+	return s.HasMajority && len(s.States) > 1
+}

@@ -21,13 +21,19 @@ import (
 func Judge(e Evidence) Report {
 	s := newSession(e)
 	r := Report{Ledger: e.Ledger, Checks: []Check{
-		s.checkConverged(), s.checkLost(), s.checkResurrected(), s.checkCapacity(), s.checkGates(), s.checkRefusals(),
+		s.checkConverged(),
+		s.checkLost(),
+		s.checkResurrected(),
+		s.checkCapacity(),
+		s.checkGates(),
+		s.checkRefusals(),
 	}}
 	if !s.isCRDT() {
 		r.Checks = append(r.Checks, s.checkOrder())
 	}
 	s.countAnswers()
-	r.Outcome, r.Figures = outcome(r.Checks), s.figures
+	r.Outcome = outcome(r.Checks)
+	r.Figures = s.figures
 	for _, st := range e.States {
 		r.Reached = append(r.Reached, st.Host.Node)
 		if s.byHost[st.Host].history == nil {
@@ -36,7 +42,7 @@ func Judge(e Evidence) Report {
 	}
 	r.Unreached = nodeNames(s.unreached)
 	for _, p := range s.withHistory {
-		if p.state == nil && !p.unreached && !p.isSavedAuthor() {
+		if p.hasExited() && !p.isSavedAuthor() {
 			r.Dead = append(r.Dead, p.Node)
 		}
 	}
@@ -68,8 +74,10 @@ func (s *session) countAnswers() {
 			s.figures.Refused++
 		}
 	}
-	if slices.Sort(latencies); len(latencies) > 0 {
-		s.figures.P50, s.figures.P99 = latencies[len(latencies)/2], latencies[len(latencies)*99/100]
+	slices.Sort(latencies)
+	if len(latencies) > 0 {
+		s.figures.P50 = latencies[len(latencies)/2]
+		s.figures.P99 = latencies[len(latencies)*99/100]
 	}
 }
 
@@ -82,19 +90,23 @@ func (s *session) checkConverged() Check {
 	}
 	switch len(nodes) {
 	case 0:
-		c.Word, c.Text = "open", "no node has reported its state"
+		c.Word = "open"
+		c.Text = "no node has reported its state"
 		c.add(Inconclusive, nil, "%s", c.Text)
 	case 1:
 		c.Text = fmt.Sprintf("%d of %s in the same state", len(s.States), pluralize(len(s.States)+len(s.unreached), "node"))
 	default:
 		var parts []string
 		for _, digest := range slices.Sorted(maps.Keys(nodes)) {
-			parts = append(parts, shortDigest(digest)+" on "+strings.Join(slices.Sorted(slices.Values(nodes[digest])), " "))
+			names := slices.Sorted(slices.Values(nodes[digest]))
+			parts = append(parts, shortDigest(digest)+" on "+strings.Join(names, " "))
 		}
-		c.Word, c.Text = "no", "the nodes have different states: digest "+strings.Join(parts, ", ")
+		c.Word = "no"
+		c.Text = "the nodes have different states: digest " + strings.Join(parts, ", ")
 		first := &s.States[0]
+		versionsDiffer := slices.ContainsFunc(s.States, func(st NodeState) bool { return !st.hasSeenSame(first) })
 		switch {
-		case !slices.ContainsFunc(s.States, func(st NodeState) bool { return !st.hasSeenSame(first) }):
+		case !versionsDiffer:
 			c.add(Broken, nil, "%s, although they have seen the same changes", c.Text)
 		case s.hasFaults():
 			c.add(Allowed, nil, "the nodes have different states while faults are active")
@@ -103,7 +115,7 @@ func (s *session) checkConverged() Check {
 		case s.currentSuspectedFault() != "":
 			c.Text += inconclusiveClause(s.currentSuspectedFault())
 			c.add(Inconclusive, nil, "%s", c.Text)
-		case s.Waited && !s.Writing && !s.hasSeveralLogs:
+		case s.shouldHaveSettled():
 			c.add(Broken, nil, "the nodes still have different states, although no fault is active and no user changes the lot")
 		default:
 			c.add(Inconclusive, nil, "%s", c.Text)
@@ -119,6 +131,9 @@ func (s *session) checkConverged() Check {
 	}
 	return c
 }
+
+// shouldHaveSettled reports whether the nodes share one lot and were quiescent for the whole convergence timeout.
+func (s *session) shouldHaveSettled() bool { return s.Waited && !s.Writing && !s.hasSeveralLogs }
 
 // hasSeenSame reports whether two nodes have seen the same changes.
 func (st *NodeState) hasSeenSame(o *NodeState) bool {

@@ -29,7 +29,8 @@ type plateRequest struct {
 var plateModel = porcupine.Model{
 	Init: func() any { return false },
 	Step: func(state, input, _ any) (isPossible bool, next any) {
-		isIn, r := state.(bool), input.(plateRequest)
+		isIn := state.(bool)
+		r := input.(plateRequest)
 		switch r.result {
 		case "":
 			return isIn == r.out, !r.out
@@ -52,7 +53,8 @@ func (s *session) checkOrder() Check {
 	}
 	requests, answers, isRemote := s.requestsByPlate()
 	for _, plate := range slices.Sorted(maps.Keys(requests)) {
-		switch result := porcupine.CheckOperationsTimeout(plateModel, requests[plate], orderTimeout); {
+		result := porcupine.CheckOperationsTimeout(plateModel, requests[plate], orderTimeout)
+		switch {
 		case result == porcupine.Illegal && isRemote[plate]:
 			c.add(Inconclusive, s.plateEvents(plate),
 				"the answers about %s contradict each other, unless the computers' clocks differ", plate)
@@ -65,9 +67,11 @@ func (s *session) checkOrder() Check {
 	s.checkReads(&c)
 	switch c.Worst() {
 	case Broken:
-		c.Word, c.Text = "none", c.summary()
+		c.Word = "none"
+		c.Text = c.summary()
 	case Inconclusive:
-		c.Word, c.Text = "open", c.summary()
+		c.Word = "open"
+		c.Text = c.summary()
 	default:
 		c.Text = "one order of all requests explains " + pluralizeAll(answers, "answer") + ", and respects real time"
 	}
@@ -125,7 +129,8 @@ func (s *session) stampLoadedEntries() {
 		entry.stamp = math.MaxUint64 - 1
 		for _, p := range s.withHistory {
 			arrival := p.arrival(entry.process, entry.seq)
-			if next := sort.Search(len(p.changes), func(i int) bool { return p.changes[i].index > arrival }); next < len(p.changes) {
+			next := sort.Search(len(p.changes), func(i int) bool { return p.changes[i].index > arrival })
+			if next < len(p.changes) {
 				entry.stamp = min(entry.stamp, p.changes[next].stamp-1)
 			}
 		}
@@ -152,7 +157,8 @@ func (s *session) alignTimesWithLog() {
 // answers counts the requests that are not part of a load. isRemote has the plates about which another computer has
 // answered, with the times of its own clock.
 func (s *session) requestsByPlate() (all map[lot.Plate][]porcupine.Operation, answers int, isRemote map[lot.Plate]bool) {
-	all, isRemote = make(map[lot.Plate][]porcupine.Operation), make(map[lot.Plate]bool)
+	all = make(map[lot.Plate][]porcupine.Operation)
+	isRemote = make(map[lot.Plate]bool)
 	add := func(p lot.Plate, r plateRequest, from, to int64) {
 		all[p] = append(all[p], porcupine.Operation{ClientId: len(all[p]), Input: r, Call: from, Return: to})
 		answers++

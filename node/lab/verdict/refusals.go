@@ -36,7 +36,8 @@ func (s *session) checkRefusals() Check {
 				}
 				if change.byGate {
 					decisions++
-					if total := settingValue(r.group(settingPlate("spaces"))); total > 0 && r.taken >= total {
+					total := settingValue(r.group(settingPlate("spaces")))
+					if total > 0 && r.taken >= total {
 						c.add(Broken, []HistoryEvent{change.event()}, "gate %d on %s let %s in when %d of %d spaces were taken",
 							change.gate, p.Node, change.plate, r.taken, total)
 					}
@@ -53,13 +54,16 @@ func (s *session) checkRefusals() Check {
 	}
 	switch {
 	case c.count > 0:
-		c.Word, c.Text = fmt.Sprint(c.count), c.summary()
+		c.Word = fmt.Sprint(c.count)
+		c.Text = c.summary()
 	case decisions > 0:
 		c.Text = s.qualify(pluralize(decisions, "vehicle") + " admitted or refused correctly, given what each node knew")
 	case s.hasGateRequests():
-		c.Word, c.Text = wordNone, s.ifComplete("no vehicle was refused as present, absent or full, and no gate let one in")
+		c.Word = wordNone
+		c.Text = s.ifComplete("no vehicle was refused as present, absent or full, and no gate let one in")
 	default:
-		c.Word, c.Text = wordNone, s.ifComplete("no vehicle was refused as present, absent or full, and no gate was used")
+		c.Word = wordNone
+		c.Text = s.ifComplete("no vehicle was refused as present, absent or full, and no gate was used")
 	}
 	s.noteIncomplete(&c, 0)
 	return c
@@ -141,7 +145,8 @@ func (r *replica) whyWrong(refusal *history.Record) string {
 			return "but by what the node had seen, the vehicle was in the lot"
 		}
 	case lot.Full:
-		if total := settingValue(r.group(settingPlate("spaces"))); r.taken < total {
+		total := settingValue(r.group(settingPlate("spaces")))
+		if r.taken < total {
 			return fmt.Sprintf("but by what the node had seen, %d of %d spaces were taken", r.taken, total)
 		}
 	}

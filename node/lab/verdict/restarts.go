@@ -40,11 +40,17 @@ const (
 func (s *session) mayHaveLostPower(p *process) bool {
 	var next *process
 	for _, o := range s.withHistory {
-		if o.Node == p.Node && o.history.From.After(p.history.From) && (next == nil || o.history.From.Before(next.history.From)) {
+		if o.Node != p.Node || !o.history.From.After(p.history.From) {
+			continue
+		}
+		if next == nil || o.history.From.Before(next.history.From) {
 			next = o
 		}
 	}
-	return !p.hasLeft && next != nil && p.boot != "" && next.boot != "" && p.boot != next.boot
+	if p.hasLeft || next == nil {
+		return false
+	}
+	return p.boot != "" && next.boot != "" && p.boot != next.boot
 }
 
 // judgeLossOnDisk judges a change that maker has acknowledged at the given time under "crdt", and that a later process
@@ -65,8 +71,8 @@ func (s *session) judgeLossOnDisk(author *process, acknowledged time.Time) (leve
 func (s *session) hasOutlivedHistory() bool {
 	return slices.ContainsFunc(s.processes, func(p *process) bool {
 		isSuccessor := func(o *process) bool { return o.Node == p.Node && o.data == history.RecoveredData && s.Local[o.Host] }
-		return p.history == nil && p.isMentioned && p.state == nil && !p.unreached &&
-			slices.ContainsFunc(s.withHistory, isSuccessor)
+		isHistoryGone := p.history == nil && p.isMentioned && p.hasExited()
+		return isHistoryGone && slices.ContainsFunc(s.withHistory, isSuccessor)
 	})
 }
 
@@ -90,12 +96,14 @@ func (s *session) quorumLossPeriods(transitions []transition) (all []period) {
 		waiting = slices.DeleteFunc(waiting, func(at time.Time) bool { return !at.After(t.at) })
 		live += t.nodeDelta
 		inGroup := live - len(waiting)
-		most, since = max(most, inGroup), time.Time{}
+		most = max(most, inGroup)
+		since = time.Time{}
 		voters := min(most, 3)
 		if most >= 5 {
 			voters = 5
 		}
-		if 2*(most-inGroup) >= voters {
+		down := most - inGroup
+		if 2*down >= voters {
 			since = t.at
 		}
 	}

@@ -100,7 +100,8 @@ func newSession(e Evidence) *session {
 	s := &session{Evidence: e, byHost: make(map[lot.Host]*process)}
 	changes := 0
 	for _, h := range e.Histories {
-		if p := s.process(h.Host); p.history == nil {
+		p := s.process(h.Host)
+		if p.history == nil {
 			p.history = &h
 			s.withHistory = append(s.withHistory, p)
 			changes += h.Records.Changes()
@@ -110,7 +111,8 @@ func newSession(e Evidence) *session {
 		st := &e.States[i]
 		s.process(st.Host).state = st
 		for host, seen := range st.Seen {
-			if p := s.process(host); len(seen) > 0 {
+			p := s.process(host)
+			if len(seen) > 0 {
 				p.isMentioned = true
 			}
 		}
@@ -123,7 +125,8 @@ func newSession(e Evidence) *session {
 		}
 	}
 	for h := range e.Running {
-		if p := s.process(h); p.state == nil {
+		p := s.process(h)
+		if p.state == nil {
 			p.unreached = true
 			s.unreached = append(s.unreached, h)
 		}
@@ -174,14 +177,20 @@ func (s *session) readHistory(p *process) bool {
 		requested = p.history.LastSeen.Add(s.Requested.Sub(s.Now))
 	}
 	seen := make(map[*process]spans.Set)
-	start, lastInStates := len(s.changes), s.lastInStates(p)
+	start := len(s.changes)
+	lastInStates := s.lastInStates(p)
 	recent := requested.Add(-arrivalDelay)
 	isAhead := false // the process has a change that all states lack
 	for i, r := range p.history.Records.All() {
 		index := int32(i)
 		if p.cutoff == neverSeen && !s.Requested.IsZero() && r.Real.After(recent) {
-			isAhead = isAhead || r.Kind.IsChange() && r.First > lastInStates ||
-				(r.Kind == history.Saw || r.Kind == history.Answered) && s.firstUnseen(r) > 0
+			switch {
+			case isAhead:
+			case r.Kind.IsChange():
+				isAhead = r.First > lastInStates
+			case r.Kind == history.Saw, r.Kind == history.Answered:
+				isAhead = s.firstUnseen(r) > 0
+			}
 			if isAhead && r.Real.After(requested) {
 				p.cutoff = index
 			}
@@ -195,14 +204,16 @@ func (s *session) readHistory(p *process) bool {
 			p.hasLeft = r.Text == phrase.Left
 		case history.Member:
 			p.boot = cmp.Or(history.BootIn(r), p.boot)
-			if p.data = cmp.Or(r.Data(), p.data); len(s.processes) < maxProcesses {
+			p.data = cmp.Or(r.Data(), p.data)
+			if len(s.processes) < maxProcesses {
 				s.process(r.Host)
 			}
 		case history.Saw:
 			if len(s.processes) >= maxProcesses && s.byHost[r.Host] == nil {
 				return false
 			}
-			if r.Host == p.Host && p.history.Missing == 0 && r.Last > uint64(len(p.changes)) && index < p.cutoff {
+			isUnrecorded := r.Host == p.Host && r.Last > uint64(len(p.changes))
+			if isUnrecorded && p.history.Missing == 0 && index < p.cutoff {
 				return false // a snapshot of the log has brought changes of this process, so no history says what they were
 			}
 			origin := s.process(r.Host)
@@ -213,20 +224,30 @@ func (s *session) readHistory(p *process) bool {
 			seen[origin] = set
 		case history.Entered, history.Exited, history.Set, history.Other:
 			// The entries of a load all have one time, so in a replicated log only the states show which of them are too new.
-			if r.First > lastInStates && (index >= p.cutoff || p.isSavedAuthor() && !s.isCRDT()) {
+			isRaftLoad := p.isSavedAuthor() && !s.isCRDT()
+			mayBeTooNew := index >= p.cutoff || isRaftLoad
+			if mayBeTooNew && r.First > lastInStates {
 				continue
 			}
 			if n := len(p.changes); n > 0 && r.First != p.changes[n-1].seq+1 {
 				return false
 			}
 			s.changes = append(s.changes, changeRecord{
-				seq: r.First, stamp: r.Stamp, micros: r.Real.UnixMicro(), plate: r.Plate, process: p, index: index,
-				groupIndex: -1, gate: uint16(min(uint(r.Gate), math.MaxUint16)), kind: r.Kind,
+				seq:        r.First,
+				stamp:      r.Stamp,
+				micros:     r.Real.UnixMicro(),
+				plate:      r.Plate,
+				process:    p,
+				index:      index,
+				groupIndex: -1,
+				gate:       uint16(min(uint(r.Gate), math.MaxUint16)),
+				kind:       r.Kind,
 			})
 			p.changes = s.changes[start:]
 			if r.Kind == history.Set {
 				c := &s.changes[len(s.changes)-1]
-				c.setting, c.plate = new(r.Setting), settingPlate(r.Setting.Name)
+				c.setting = new(r.Setting)
+				c.plate = settingPlate(r.Setting.Name)
 			}
 		}
 	}
@@ -246,7 +267,10 @@ func (s *session) answers() iter.Seq2[*process, *history.Record] {
 	return func(yield func(*process, *history.Record) bool) {
 		for _, p := range s.withHistory {
 			for i, r := range p.history.Records.All() {
-				if r.Kind == history.Answered && int32(i) < p.cutoff && !yield(p, r) {
+				if r.Kind != history.Answered || int32(i) >= p.cutoff {
+					continue
+				}
+				if !yield(p, r) {
 					return
 				}
 			}
@@ -299,7 +323,8 @@ func (s *session) markGateEntries() {
 			continue
 		}
 		if c := s.answeredChange(r); c != nil && c.kind == history.Entered {
-			c.byGate, c.process.hasDecisions = true, true
+			c.byGate = true
+			c.process.hasDecisions = true
 		}
 	}
 }
@@ -314,6 +339,9 @@ func (s *session) answeredChange(r *history.Record) *changeRecord {
 	}
 	return nil
 }
+
+// hasExited reports whether p is gone, as opposed to reachable or merely cut off.
+func (p *process) hasExited() bool { return p.state == nil && !p.unreached }
 
 // isSavedAuthor reports whether p is not a real process, but stands for the author of entries from a saved lot.
 func (p *process) isSavedAuthor() bool { return p.history != nil && p.history.LoadedBy != lot.Host{} }

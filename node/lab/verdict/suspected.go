@@ -47,7 +47,9 @@ func (s *session) suspectFault(from, to time.Time, what string) {
 // suspectDegradation adds the periods in which a process was hindered. Earlier versions of parking do not record these
 // periods, so with a replicated log their whole life is in doubt.
 func (s *session) suspectDegradation(p *process) {
-	what, since, isDegraded := p.Node+" was still joining", p.history.From, !s.isCRDT()
+	what := p.Node + " was still joining"
+	since := p.history.From
+	isDegraded := !s.isCRDT()
 	if !s.isCRDT() {
 		what = p.Node + " may have lacked a majority with fast links and disks"
 	}
@@ -55,7 +57,8 @@ func (s *session) suspectDegradation(p *process) {
 		switch {
 		case r.Kind != history.Member:
 		case r.Text == history.Hindered && !isDegraded:
-			since, isDegraded = r.Real, true
+			since = r.Real
+			isDegraded = true
 		case r.Text == history.Unhindered && isDegraded:
 			s.suspectFault(since, r.Real, what)
 			isDegraded = false
@@ -78,9 +81,13 @@ func (s *session) suspectStaleViews(p *process) {
 		if o == nil || o.history == nil {
 			return
 		}
-		from, to, what := latest(v.since, o.history.From), earliest(until, s.endOf(o)), "%s did not see %s"
+		from := latest(v.since, o.history.From)
+		to := earliest(until, s.endOf(o))
+		what := "%s did not see %s"
 		if v.isAlive {
-			from, to, what = latest(v.since, s.endOf(o)), until, "%s had not noticed the end of %s"
+			from = latest(v.since, s.endOf(o))
+			to = until
+			what = "%s had not noticed the end of %s"
 		}
 		if to.Sub(from) >= minStaleView {
 			s.suspectFault(from, to, fmt.Sprintf(what, p.Node, o.Node))
@@ -88,14 +95,17 @@ func (s *session) suspectStaleViews(p *process) {
 	}
 	views := make(map[string]view) // by node name
 	for _, r := range p.history.Records.All() {
-		if _, _, isEntry := history.EntryIn(r); r.Kind != history.Member || r.Host == p.Host || isEntry {
+		_, _, isEntry := history.EntryIn(r)
+		if r.Kind != history.Member || r.Host == p.Host || isEntry {
 			continue
 		}
 		last := views[r.Host.Node]
-		if check(last, r.Real); last.of != r.Host {
+		check(last, r.Real)
+		if last.of != r.Host {
 			check(view{of: r.Host, since: p.history.From}, r.Real)
 		}
-		views[r.Host.Node] = view{r.Host, r.Real, hasStatus(r, member.Alive) || hasStatus(r, member.Leaving)}
+		isAlive := hasStatus(r, member.Alive) || hasStatus(r, member.Leaving)
+		views[r.Host.Node] = view{of: r.Host, since: r.Real, isAlive: isAlive}
 	}
 	for _, v := range views {
 		check(v, s.endOf(p))
@@ -119,7 +129,9 @@ func (s *session) describeClockSkew() string {
 		if p.state == nil || s.Local[p.Host] || s.Requested.IsZero() {
 			continue
 		}
-		if skew := max(s.Requested.Sub(p.history.LastSeen), p.history.LastSeen.Sub(s.Now)); skew > maxSkew {
+		behind := s.Requested.Sub(p.history.LastSeen)
+		ahead := p.history.LastSeen.Sub(s.Now)
+		if skew := max(behind, ahead); skew > maxSkew {
 			return fmt.Sprintf("the clock of %s differs by %s", p.Node, formatDuration(skew))
 		}
 	}
