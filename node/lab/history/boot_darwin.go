@@ -2,7 +2,7 @@ package history
 
 import "syscall"
 
-// Boot returns a text that changes with each boot of this computer, or "" if it is unknown.
+// Boot returns the machine's boot ID, which changes on every reboot, or "" if it is unavailable.
 func (*Dir) Boot() string {
 	id, _ := syscall.Sysctl("kern.bootsessionuuid")
 	return id

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Boot returns a text that changes with each boot of this computer, or "" if it is unknown.
+// Boot returns the machine's boot ID, which changes on every reboot, or "" if it is unavailable.
 func (*Dir) Boot() string {
 	id, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	return strings.TrimSpace(string(id))

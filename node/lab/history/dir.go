@@ -22,40 +22,37 @@ import (
 )
 
 const (
-	maxProcesses = 64        // the maximum number of processes whose histories stay in the directory
-	maxTotalSize = 256 << 20 // the maximum size of the histories in the directory
-	// reservedSpace is the number of bytes on the disk that histories must leave free, because nodes also
-	// write other small files there.
+	maxProcesses = 64        // retention limit, shared by all clusters in the directory
+	maxTotalSize = 256 << 20 // likewise, in bytes
+	// reservedSpace is the disk space that histories leave free for the nodes' other small files.
 	reservedSpace = 4 << 20
 )
 
-// Dir is an archive in a directory. Its segments are files that are mapped into memory, so that
-// the operating system keeps their content even if the process dies.
-//
-// Nothing syncs these files, so a power cut can lose the latest records.
+// Dir is an [Archive] backed by a directory of memory-mapped files. Records go straight to the page cache, so they
+// survive kill -9. There is no fsync, so a power cut can lose the tail of a log.
 type Dir struct {
 	path          string
-	clusterHash   string // the names of the cluster's files begin with it
+	clusterHash   string // prefix of this cluster's file names
 	reservedSpace uint64
 }
 
-// NewDir returns the archive of a cluster in the directory path. Begin creates the directory.
+// NewDir returns the archive for cluster in the directory path, which is created on the first write.
 func NewDir(path, cluster string) *Dir {
 	sum := sha256.Sum256([]byte(cluster))
 	return &Dir{path: path, clusterHash: hex.EncodeToString(sum[:6]), reservedSpace: reservedSpace}
 }
 
-// fileNamePattern matches the name of a segment's file, which is CLUSTERHASH-NODE-INCARNATION.NUMBER.
+// fileNamePattern matches CLUSTERHASH-NODE-INCARNATION.NUMBER.
 var fileNamePattern = regexp.MustCompile(`^([0-9a-f]{12})-([a-z0-9-]{1,32})-([0-9a-f]{16})\.([0-9]{1,9})$`)
 
 func (d *Dir) segmentPath(host lot.Host, number uint64) string {
 	return filepath.Join(d.path, fmt.Sprintf("%s-%s-%016x.%d", d.clusterHash, host.Node, host.Incarnation, number))
 }
 
-// tryLock locks a file without waiting. A process keeps the files of its segments locked as long as it lives.
+// tryLock is a non-blocking flock. Writers keep their segments locked, so the lock doubles as a liveness check.
 func tryLock(f *os.File, how int) error { return mapped.Flock(f, how|syscall.LOCK_NB) }
 
-// Begin implements Archive.
+// Begin implements [Archive].
 func (d *Dir) Begin(host lot.Host, number uint64) (Segment, error) {
 	if err := os.MkdirAll(d.path, 0o700); err != nil {
 		return nil, fmt.Errorf("history: %w", err)
@@ -85,7 +82,6 @@ func (d *Dir) Begin(host lot.Host, number uint64) (Segment, error) {
 	return s, nil
 }
 
-// A segmentFile describes the file of a segment, which any process may have written.
 type segmentFile struct {
 	path        string
 	clusterHash string
@@ -94,7 +90,7 @@ type segmentFile struct {
 	info        os.FileInfo
 }
 
-// list returns the segments of all clusters in the directory.
+// list returns every segment in the directory, including those of other clusters.
 func (d *Dir) list() (out []segmentFile, err error) {
 	files, err := os.ReadDir(d.path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -119,8 +115,8 @@ func (d *Dir) list() (out []segmentFile, err error) {
 	return out, err
 }
 
-// prune removes the oldest segments of dead processes if the directory has more than maxProcesses processes, or more
-// than maxTotalSize bytes.
+// prune enforces maxProcesses and maxTotalSize by deleting the least recently modified segments. Segments in use count
+// towards the limits but are never deleted.
 func (d *Dir) prune() {
 	all, _ := d.list()
 	slices.SortStableFunc(all, func(a, b segmentFile) int { return b.info.ModTime().Compare(a.info.ModTime()) })
@@ -141,7 +137,7 @@ func (d *Dir) prune() {
 	}
 }
 
-// Stored implements Archive. The result includes the logs of processes that still run.
+// Stored implements [Archive]. Unlike [Memory], it can read logs that are still being written.
 func (d *Dir) Stored() (out []Stored, err error) {
 	all, err := d.list()
 	slices.SortStableFunc(all, func(a, b segmentFile) int { return cmp.Compare(a.number, b.number) })
@@ -162,14 +158,13 @@ func (d *Dir) Stored() (out []Stored, err error) {
 	return out, err
 }
 
-// readLog returns the written parts of a log's segments.
 func readLog(files []segmentFile) (segments []string) {
 	for _, s := range files {
 		if text := s.read(); text != "" {
 			segments = append(segments, text)
 		}
 	}
-	// An empty last file means that records are missing, even if the log could not count them in its head.
+	// A trailing empty file means that the writer dropped records but may have been unable to count them.
 	if last := len(segments) - 1; last >= 0 && files[len(files)-1].info.Size() == 0 {
 		dropped := binary.LittleEndian.Uint64([]byte(segments[last][droppedOffset:headerSize]))
 		segments[last] = withHeaderField(segments[last], droppedOffset, max(dropped, 1))
@@ -177,7 +172,7 @@ func readLog(files []segmentFile) (segments []string) {
 	return segments
 }
 
-// isLocked reports whether the process that writes the segment still runs.
+// isLocked reports whether the segment's writer is still running.
 func (s segmentFile) isLocked() bool {
 	f, err := os.OpenFile(s.path, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
@@ -187,8 +182,8 @@ func (s segmentFile) isLocked() bool {
 	return errors.Is(tryLock(f, syscall.LOCK_SH), syscall.EWOULDBLOCK)
 }
 
-// read returns the written part of the segment, or "" if there is none.
+// read returns the segment up to its written length, or "" if it has no valid header.
 func (s segmentFile) read() string {
-	b, _ := os.ReadFile(s.path) // this fails if another process has removed the segment
+	b, _ := os.ReadFile(s.path) // another process may have deleted it
 	return string(b[:min(len(b), writtenLength(b))])
 }

@@ -9,16 +9,15 @@ import (
 	"parking/lot"
 )
 
-// typedPrefix begins the Text of a record from TypedFault.
 const typedPrefix = extensionPrefix + "typed "
 
-// TypedFault returns the record of a command that injects the fault id, or that heals links if id is 0.
+// TypedFault returns a record of the command that a user typed to inject fault id. For a heal, id is 0.
 func TypedFault(self lot.Host, id uint64, command string) Record {
 	return Record{Kind: Member, Host: self, Text: fmt.Sprintf("%s%d %s", typedPrefix, id, command)}
 }
 
-// TypedFaultIn returns the fault and the command in a record from TypedFault. ok is false if the log has truncated the
-// command.
+// TypedFaultIn parses a record made by [TypedFault]. ok is false for other records, and if the command may have been
+// truncated.
 func TypedFaultIn(r *Record) (id uint64, command string, ok bool) {
 	text, isTyped := strings.CutPrefix(r.Text, typedPrefix)
 	number, command, _ := strings.Cut(text, " ")
@@ -28,21 +27,20 @@ func TypedFaultIn(r *Record) (id uint64, command string, ok bool) {
 	return id, command, ok
 }
 
-// A Fault says what a fault does, as far as the text in its record shows. This text looks like the command that
-// injects the fault. But for partition and isolate, it also lists all other nodes, or only their number if there are
-// many.
+// A Fault is a parsed fault description. A description resembles the command that injected the fault, except that
+// partition and isolate also list the remaining nodes, or just count them if there are many.
 type Fault struct {
-	Name     string   // the name of the command: partition, isolate, link or pause
-	Target   string   // the first argument of the command
-	Sides    []string // the names of the nodes on each side, separated by spaces
-	Unnamed  int      // the number of sides whose nodes the description does not name
-	IsCut    bool     // the fault stops all messages between the sides
-	IsSlow   bool     // the fault delays or loses data of streams
-	IsOneWay bool     // the fault only affects messages from the first side to the second one
-	IsKept   bool     // the fault also affects the later processes of its nodes
+	Name     string   // "partition", "isolate", "link" or "pause"
+	Target   string   // the command's first argument
+	Sides    []string // one space-separated list of node names per side
+	Unnamed  int      // number of sides not listed in Sides
+	IsCut    bool     // blocks all traffic between the sides
+	IsSlow   bool     // delays streams or drops their packets
+	IsOneWay bool     // applies only from Sides[0] to Sides[1]
+	IsKept   bool     // survives restarts (--keep)
 }
 
-// ReadFault reads the text of a record of the kind FaultBegan.
+// ReadFault parses the Text of a [FaultBegan] record. Unrecognized text is parsed like a partition.
 func ReadFault(text string) Fault {
 	text, isKept := strings.CutSuffix(text, " --keep")
 	name, args, _ := strings.Cut(text, " ")
@@ -66,9 +64,9 @@ func ReadFault(text string) Fault {
 	return f
 }
 
-// Separates reports whether the two nodes are on different sides of the fault.
+// Separates reports whether nodes a and b are on different sides. All unnamed sides count as one.
 func (f Fault) Separates(a, b string) bool {
-	sideOf := func(node string) int { // -1 if the fault does not name the node
+	sideOf := func(node string) int { // -1 if unnamed
 		return slices.IndexFunc(f.Sides, func(side string) bool { return slices.Contains(strings.Fields(side), node) })
 	}
 	i, j := sideOf(a), sideOf(b)

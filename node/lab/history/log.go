@@ -1,9 +1,12 @@
-// Package history records what happens on a node: changes and the order in which they arrived,
-// answers to commands, gates that start and stop, and faults. Each process of a node has its own
-// log. The log survives the process, so package verdict can check it after the node has died.
+// Package history records what a node does and observes: its own changes, the arrival of other nodes' changes, replies
+// to commands, gate ownership, membership and faults. Each process appends to its own [Log]. The log outlives the
+// process, so that package verdict can check it after a crash.
 //
-// A log consists of segments. The archive keeps only the two latest ones. Each segment can be read
-// without the others, and says how many records came before it.
+// A log is a sequence of segments, of which an [Archive] retains the last two. Each segment is self-contained: it starts
+// with the number of records before it and a checkpoint of the changes seen so far. Recording is best effort. If the
+// disk fills up, the node carries on and the log is marked as incomplete.
+//
+// Start with record.go for what is recorded. log.go writes a log, and read.go reads it back.
 package history
 
 import (
@@ -18,79 +21,77 @@ import (
 	"parking/node/disk/mapped"
 )
 
-// An Archive stores the logs of all nodes of one cluster on this host, also of dead nodes. It is safe
-// for concurrent use.
+// An Archive stores the logs of a cluster's processes on this host, both running and exited. It is safe for
+// concurrent use.
 type Archive interface {
-	// Begin creates the segment with this number in a process's log. The first number is 0. Begin
-	// deletes all segments of the process except the new one and the one before it. If the new segment
-	// stays empty, the log has lost its latest records.
+	// Begin creates a segment in host's log, and deletes all earlier ones but the last. Numbers count up from 0. A
+	// segment that stays empty signals that the log's tail was lost.
 	Begin(host lot.Host, number uint64) (Segment, error)
-	// Stored lists the logs of all processes. It does not read their segments, because these may be large.
+	// Stored lists all logs. Segments can be large, so implementations may read them lazily.
 	Stored() ([]Stored, error)
 }
 
-// A Segment is a part of a log. It is not safe for concurrent use.
+// A Segment is the storage for one part of a log. It is not safe for concurrent use.
 type Segment interface {
-	// Room makes the first n bytes of the segment writable.
+	// Room grows the segment so that its first n bytes are writable.
 	Room(n int) error
-	// Bytes returns the memory of the segment, which is valid until Close. Even if the process dies, the
-	// archive keeps the content of this memory.
+	// Bytes returns the segment's memory, which is valid until the next Room or Close. Writes to it survive a crash
+	// of the node.
 	Bytes() []byte
 	Close() error
 }
 
-// Stored is the log of one process in an archive.
+// Stored is a handle to one process's log in an [Archive].
 type Stored struct {
 	Host     lot.Host
-	Alive    bool            // the process still runs
-	Segments func() []string // reads the segments, oldest first; Read checks their content
+	Alive    bool            // the process is still running
+	Segments func() []string // returns the raw segments, oldest first, for [Read] to validate
 }
 
 const (
-	// Stalled is the end of the description of a fault that no user has injected. For example, "larry stood still" says
-	// that the process of larry did not run for a while. Histories store it, so it must never change.
+	// Stalled follows the node name in the description of a pause detected by [Log.Heartbeat], as in "larry stood
+	// still". It is part of the stored format and must not change.
 	Stalled = " stood still"
-	// stallThreshold is the time without a heartbeat after which a process counts as stalled.
+	// stallThreshold is the longest gap between heartbeats that doesn't count as a pause.
 	stallThreshold = time.Second
 )
 
-// A Log is the history of a running process. Its methods are safe for concurrent use and do not
-// block. If there is no room for a record, the log drops the record and counts it.
+// A Log writes a running process's history. It is safe for concurrent use. It never waits for space: once it runs
+// out, it drops and counts all further records.
 type Log struct {
 	archive Archive
 	host    lot.Host
 	ledger  string
 
 	mu           sync.Mutex
-	segments     []Segment // the two latest
-	segmentCount uint64    // the number of segments that the log has begun
-	recordCount  uint64    // the number of records that the log has written
-	droppedCount uint64    // the number of records for which there was no room
+	segments     []Segment // the last two; the final one is being written
+	segmentCount uint64    // including deleted segments
+	recordCount  uint64    // including records in deleted segments
+	droppedCount uint64
 	isFull       bool
-	hasFaulted   bool // a write to the memory of a segment has failed, so not even the head changes any more
+	hasFaulted   bool // a write hit a memory fault, so even the header is frozen
 	codec        codec
-	scratch      Record    // the record that coder encodes; in a variable, each record would escape to the heap
-	writtenEnd   int       // where the last record in the latest segment ends
-	lastSeen     time.Time // the time in the head of the latest segment
-	lastBeat     time.Time // the time of NewLog, or of the latest call of Heartbeat
+	scratch      Record    // the record being encoded; a local variable would escape to the heap
+	writtenEnd   int       // write offset in the current segment
+	lastSeen     time.Time // mirrors the header field
+	lastBeat     time.Time // last call to Heartbeat or NewLog
 
-	pending Record // the latest record, which is not in a segment yet, because Add may combine it with the next one
-	// For each process, seen has the numbers of its changes that have arrived here. Each segment begins with these
-	// numbers.
+	pending Record // held back so that Add can coalesce it with the next record
+	// seen holds the sequence numbers made or received so far, by author. Each new segment starts with a copy.
 	seen map[lot.Host]*spans.Set
 }
 
-// NewLog begins the log of a process.
+// NewLog creates host's log in a. ledger is the kind of ledger, such as "crdt".
 func NewLog(a Archive, host lot.Host, ledger string) (*Log, error) {
 	l := &Log{archive: a, host: host, ledger: ledger, lastBeat: time.Now(), seen: make(map[lot.Host]*spans.Set)}
 	return l, l.rotate()
 }
 
-// Add writes a record. If the record has no time, Add gives it the present time.
+// Add appends r. A zero r.Real defaults to the current time.
 //
-// Add combines successive records in two cases. Arrivals of consecutive changes become one record. Of several reads
-// that saw the same state of the replicated log, Add keeps only the one that began last: if this read has missed no
-// confirmed change, the earlier reads have missed none either.
+// Two kinds of adjacent records are coalesced, so the latest of them is buffered and can be lost in a crash:
+//   - Arrivals of consecutive changes are merged into one range.
+//   - Of reads that saw the same state, only the last to start is kept. If it wasn't stale, neither were the others.
 func (l *Log) Add(r Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -114,20 +115,20 @@ func (l *Log) Add(r Record) {
 		return
 	}
 	l.write(r)
-	if r.Kind.IsChange() { // after write: a segment that begins with this change must not list it as an earlier one
+	if r.Kind.IsChange() { // after write, or a rotation would checkpoint this change ahead of its own record
 		l.seenOf(l.host).Insert(r.First)
 	}
 }
 
-// Restart deletes all records. A node calls it after its Raft group has dissolved, because the node then numbers its
-// changes from 1 again.
+// Restart discards all records. It is called when the node's Raft group dissolves, because sequence numbers then start
+// over at 1.
 func (l *Log) Restart() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.pending = Record{}
 	l.recordCount = 0
 	clear(l.seen)
-	for range 2 { // two new segments replace the old ones, because the archive keeps only two
+	for range 2 { // push both retained segments out of the archive
 		if l.rotate() != nil {
 			return
 		}
@@ -135,7 +136,7 @@ func (l *Log) Restart() {
 	}
 }
 
-// flush writes the pending record into the log. It leaves out arrivals that the log already has.
+// flush writes the pending record, omitting arrivals that were recorded before.
 func (l *Log) flush() {
 	if l.pending.Kind == 0 {
 		return
@@ -153,7 +154,6 @@ func (l *Log) flush() {
 	}
 }
 
-// seenOf returns the numbers of the changes of a process that have arrived.
 func (l *Log) seenOf(host lot.Host) *spans.Set {
 	set := l.seen[host]
 	if set == nil {
@@ -163,7 +163,7 @@ func (l *Log) seenOf(host lot.Host) *spans.Set {
 	return set
 }
 
-// write appends a record to the latest segment, or to a new segment if the latest one is full.
+// write appends r, rotating to a new segment if necessary. If that fails, it counts r as dropped.
 func (l *Log) write(r Record) {
 	if !l.isFull && l.append(r) {
 		return
@@ -178,7 +178,8 @@ func (l *Log) write(r Record) {
 	l.writeHeaderField(droppedOffset, l.droppedCount)
 }
 
-// append appends a record to the latest segment. It returns false if there is no room.
+// append adds r to the current segment and reports whether it succeeded. After a failure the codec's state is ahead of
+// the segment, so nothing more may be appended to that segment.
 func (l *Log) append(r Record) bool {
 	l.codec.out = l.codec.out[:0]
 	l.scratch = r
@@ -194,7 +195,7 @@ func (l *Log) append(r Record) bool {
 	}
 	written := l.guardedWrite(func(b []byte) {
 		copy(b[l.writtenEnd:], l.codec.out)
-		binary.LittleEndian.PutUint64(b[lengthOffset:], uint64(end)) // after the copy, so that readers never see half a record
+		binary.LittleEndian.PutUint64(b[lengthOffset:], uint64(end)) // publish last, so readers never see a torn record
 	})
 	if !written {
 		return false
@@ -204,15 +205,14 @@ func (l *Log) append(r Record) bool {
 	return true
 }
 
-// writeHeaderField writes a number into the head of the latest segment.
 func (l *Log) writeHeaderField(offset int, x uint64) {
 	l.guardedWrite(func(b []byte) { binary.LittleEndian.PutUint64(b[offset:], x) })
 }
 
-// change calls write with the memory of the latest segment, and reports whether it has completed.
+// guardedWrite calls write on the current segment's memory and reports whether it finished without a memory fault.
 //
-// On a full copy-on-write file system, each write can fail, even in the head. The log then stops for good, because a
-// failing write is slow. It leaves an empty segment, which needs no space, as a sign that records are missing.
+// On a full copy-on-write file system, even overwriting the header can fault. Faults are slow, so the log gives up after
+// the first. It marks the loss by creating an empty segment, which takes no space.
 func (l *Log) guardedWrite(write func([]byte)) bool {
 	if len(l.segments) == 0 || l.hasFaulted {
 		return false
@@ -230,7 +230,7 @@ func (l *Log) guardedWrite(write func([]byte)) bool {
 	return false
 }
 
-// rotate begins a new segment, and records in it which changes have arrived so far.
+// rotate starts a new segment with a Began record and a checkpoint of l.seen.
 func (l *Log) rotate() error {
 	s, err := l.archive.Begin(l.host, l.segmentCount)
 	if err != nil {
@@ -269,18 +269,18 @@ func (l *Log) rotate() error {
 	return nil
 }
 
-// Heartbeat records that the process runs. If the process did not run for a while, for example
-// because the host slept, Heartbeat records that pause as a fault.
+// Heartbeat records that the process is alive. A gap of over a second since the previous call, as when the host was
+// suspended, is recorded as a fault; see [Stalled].
 func (l *Log) Heartbeat() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.pending.IsRead() { // a node that reads all the time would otherwise write a record at each heartbeat
+	if !l.pending.IsRead() { // keep coalescing reads, or a busy reader would add a record per heartbeat
 		l.flush()
 	}
 	l.updateLastSeen()
 	last := l.lastBeat
 	l.lastBeat = l.lastSeen
-	// The monotonic clock stops while the host sleeps, and the wall clock may be set back, so either can miss a pause.
+	// Either clock alone can miss a pause: the monotonic one stops during suspend, and the wall clock can step back.
 	monotonicGap := l.lastBeat.Sub(last)
 	wallGap := l.lastBeat.Round(0).Sub(last)
 	if max(monotonicGap, wallGap) > stallThreshold {
@@ -290,13 +290,12 @@ func (l *Log) Heartbeat() {
 	}
 }
 
-// heartbeat writes the time of the latest heartbeat into the segment.
 func (l *Log) updateLastSeen() {
 	l.lastSeen = time.Now()
 	l.writeHeaderField(lastSeenOffset, uint64(l.lastSeen.UnixMicro()))
 }
 
-// Segments returns copies of the segments. It returns nil if l is nil.
+// Segments flushes the log and returns a copy of its segments for [Read]. A nil Log has none.
 func (l *Log) Segments() (out []string) {
 	if l == nil {
 		return nil
@@ -306,7 +305,7 @@ func (l *Log) Segments() (out []string) {
 	l.flush()
 	l.updateLastSeen()
 	for _, s := range l.segments {
-		var text string // stays empty after a fault, which Read reports as damage
+		var text string // left empty on a memory fault, which Read reports as damage
 		mapped.Guard(func() { text = string(s.Bytes()[:writtenLength(s.Bytes())]) })
 		out = append(out, text)
 	}
@@ -317,7 +316,7 @@ func (l *Log) Segments() (out []string) {
 	return out
 }
 
-// Close ends the log. The segments stay in the archive. Close does nothing if l is nil.
+// Close flushes the log and closes its segments, which remain in the archive. It is a no-op on a nil Log.
 func (l *Log) Close() (err error) {
 	if l == nil {
 		return nil

@@ -8,11 +8,11 @@ import (
 	"parking/lot"
 )
 
-// Memory is an archive for nodes that share one process, as in a simulation or in a browser tab. The zero Memory is
-// empty.
+// Memory is an in-memory [Archive] for nodes that share an OS process, as in a simulation or a browser tab. The zero
+// value is ready to use.
 type Memory struct {
 	mu     sync.Mutex
-	logs   map[lot.Host][]*memorySegment // the two latest segments of each node
+	logs   map[lot.Host][]*memorySegment // the last two segments of each log
 	killed map[lot.Host][]string
 }
 
@@ -22,7 +22,7 @@ type memorySegment struct {
 	isClosed bool // guarded by archive.mu
 }
 
-// Room implements Segment.
+// Room implements [Segment].
 func (s *memorySegment) Room(n int) error {
 	if n > len(s.bytes) {
 		growth := min(max(n, 1<<12), SegmentSize-len(s.bytes))
@@ -31,10 +31,10 @@ func (s *memorySegment) Room(n int) error {
 	return nil
 }
 
-// Bytes implements Segment.
+// Bytes implements [Segment].
 func (s *memorySegment) Bytes() []byte { return s.bytes }
 
-// Close implements Segment.
+// Close implements [Segment].
 func (s *memorySegment) Close() error {
 	s.archive.mu.Lock()
 	defer s.archive.mu.Unlock()
@@ -42,7 +42,7 @@ func (s *memorySegment) Close() error {
 	return nil
 }
 
-// Begin implements Archive.
+// Begin implements [Archive].
 func (m *Memory) Begin(host lot.Host, _ uint64) (Segment, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -56,7 +56,7 @@ func (m *Memory) Begin(host lot.Host, _ uint64) (Segment, error) {
 	return s, nil
 }
 
-// Stored implements Archive. It omits the segments of a live node, because the node still writes to them.
+// Stored implements [Archive]. Running nodes are listed without segments, since reading would race with their writes.
 func (m *Memory) Stored() (out []Stored, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -73,8 +73,8 @@ func (m *Memory) Stored() (out []Stored, err error) {
 	return out, nil
 }
 
-// MarkKilled stores the segments that a node has at the moment of its death. The goroutines of a killed node go on for
-// a while, and the archive ignores what they record.
+// MarkKilled freezes host's log at segments, a snapshot taken when the node was killed. A simulated kill leaves
+// goroutines running for a while, and their records must not count. Nil segments are ignored.
 func (m *Memory) MarkKilled(host lot.Host, segments []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

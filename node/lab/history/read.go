@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	// SegmentSize is the maximum size of a segment in bytes.
-	// A track_entry takes under 60 bytes, so one segment holds at least 270,000 of them.
+	// SegmentSize is the maximum size of a segment in bytes. At under 60 bytes per track_entry, a segment holds at
+	// least 270,000 of them.
 	SegmentSize = 16 << 20
 
-	// A segment begins with a head: this text, and then three numbers.
+	// A segment's header is the magic string followed by three little-endian uint64s.
 	magic          = "parkhis1"
-	lengthOffset   = 8  // offset of the length of the segment's written part, in bytes
-	lastSeenOffset = 16 // offset of the time of the latest heartbeat, in microseconds since 1970
-	droppedOffset  = 24 // offset of the number of records that were dropped because there was no room
+	lengthOffset   = 8  // bytes written, including the header
+	lastSeenOffset = 16 // last heartbeat, in Unix microseconds
+	droppedOffset  = 24 // records dropped for lack of space
 	headerSize     = 32
 )
 
-// writtenLength returns the number of bytes that were written to a segment, or 0 if its head is invalid.
+// writtenLength returns the header's length field, or 0 if the header is invalid.
 func writtenLength(header []byte) int {
 	if len(header) < headerSize || string(header[:len(magic)]) != magic {
 		return 0
@@ -34,7 +34,7 @@ func writtenLength(header []byte) int {
 	return 0
 }
 
-// withHeaderField returns a segment with another number in its head.
+// withHeaderField returns a copy of segment with the field at offset set to x.
 func withHeaderField(segment string, offset int, x uint64) string {
 	if len(segment) < headerSize {
 		return segment
@@ -42,25 +42,25 @@ func withHeaderField(segment string, offset int, x uint64) string {
 	return segment[:offset] + string(binary.LittleEndian.AppendUint64(nil, x)) + segment[offset+8:]
 }
 
-// A History is the decoded content of a log.
+// A History is one process's log as returned by [Read].
 type History struct {
 	Host     lot.Host
 	Ledger   string
-	Records  Records   // all records except those of the kind Began
-	Missing  int       // the number of missing records, which were deleted or dropped
-	From     time.Time // the time of the first record
-	LastSeen time.Time // the latest time at which the process is known to have run
-	Damaged  bool      // a part of the log could not be read, or the latest records could not be written
-	Segments []string  // the encoded segments from which Read made this history
-	// LoadedBy is set only if this history has the entries of a saved lot. Host is then the made-up author of these
-	// entries, and LoadedBy is the process that loaded them.
+	Records  Records   // excludes Began records
+	Missing  int       // number of records rotated out or dropped
+	From     time.Time // time of the oldest retained record
+	LastSeen time.Time // when the process was last known to be running
+	Damaged  bool      // part of the log is unreadable, or its tail was never written
+	Segments []string  // the input to Read
+	// LoadedBy is set only in the synthetic history of entries loaded from a saved lot. Host is then their synthetic
+	// author, and LoadedBy is the process that saw them first.
 	LoadedBy lot.Host
 }
 
-// Records has all records of a log. It keeps them encoded, because decoded records need five times
-// the memory. Each call of All decodes them again.
+// Records is a sequence of records. They are decoded on each iteration, because keeping them decoded would take five
+// times the memory.
 type Records struct {
-	segments []string // the readable part of each segment, without the head
+	segments []string // the valid prefix of each segment, without its header
 	count    int
 	changes  int
 }
@@ -68,10 +68,10 @@ type Records struct {
 // Len returns the number of records.
 func (rs Records) Len() int { return rs.count }
 
-// Changes returns the number of records that describe a change by the process itself.
+// Changes returns the number of records that satisfy [Kind.IsChange].
 func (rs Records) Changes() int { return rs.changes }
 
-// Add appends records that the process of this log could not write, for example because it had died.
+// Add appends records in memory, such as those that a process didn't live to write. Copies of rs are unaffected.
 func (rs *Records) Add(more []Record) {
 	c := codec{hostIndex: make(map[lot.Host]int)}
 	for i := range more {
@@ -84,8 +84,8 @@ func (rs *Records) Add(more []Record) {
 	rs.segments = append(slices.Clip(rs.segments), string(c.out))
 }
 
-// All yields each record with its index. The record is valid until the next iteration. Clone a text
-// before you store it, because otherwise the text keeps the whole log in memory.
+// All yields each record and its index. The Record is reused between iterations, and its strings point into the
+// segment, so clone any that would otherwise pin the segment in memory.
 func (rs Records) All() iter.Seq2[int, *Record] {
 	return func(yield func(int, *Record) bool) {
 		index := 0
@@ -93,7 +93,7 @@ func (rs Records) All() iter.Seq2[int, *Record] {
 			d := codec{isDecoder: true, in: s}
 			r := new(Record)
 			for len(d.in) > 0 {
-				if d.decode(r) != nil || r.Kind == Began { // next cannot fail here, because Read has checked the records
+				if d.decode(r) != nil || r.Kind == Began { // Read has already cut off malformed records
 					continue
 				}
 				if !yield(index, r) {
@@ -105,8 +105,8 @@ func (rs Records) All() iter.Seq2[int, *Record] {
 	}
 }
 
-// Read reads the segments of a log, which must be in order. If a part is malformed, Read skips it and sets Damaged. It
-// returns false if it could not read anything.
+// Read validates a log's segments, given oldest first. At a malformed record it sets Damaged and skips to the next
+// segment. ok is false if nothing was readable.
 func Read(segments []string) (h History, ok bool) {
 	h.Segments = segments
 	for _, s := range segments {
@@ -156,7 +156,6 @@ func Read(segments []string) (h History, ok bool) {
 	return h, ok
 }
 
-// advanceLastSeen updates LastSeen with a time at which the process ran.
 func (h *History) advanceLastSeen(at time.Time) {
 	if at.After(h.LastSeen) {
 		h.LastSeen = at

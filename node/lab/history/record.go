@@ -12,45 +12,44 @@ import (
 	"parking/lot"
 )
 
-// A Kind says what a Record describes.
+// A Kind is the type of a [Record].
 type Kind uint8
 
-// The kinds of records. Every record has the fields Kind and Real. The comments name the other fields of each kind.
+// Every record has a Kind and a Real time. Its kind determines which other fields are stored. The values are part of
+// the file format.
 const (
-	// Began is the first record of each segment. Host is the process that writes the log, Text is
-	// the name of the ledger, and Count is the number of records in earlier segments.
+	// Began opens each segment. Host is the writer, Text is the kind of ledger, and Count is the number of records in
+	// earlier segments.
 	Began Kind = iota + 1
-	// Saw says that the changes First to Last by the process Host have arrived.
+	// Saw records the arrival of Host's changes First through Last.
 	Saw
-	// Entered says that this process made the change with the number First: the vehicle Plate entered through Gate.
-	// Exited, Set and Other describe other changes by this process.
+	// Entered, Exited, Set and Other record this process's own changes, with sequence number First and timestamp
+	// Stamp. Entered and Exited also have a Plate and a Gate.
 	Entered
 	Exited
-	Set   // the lot has a new Setting
-	Other // a change that verdicts ignore, such as the claim of a node to run a gate
-	// Answered is the answer to the command Text for Plate at Gate. Code is empty if the command succeeded. For
-	// this command, the process Host made the changes First to Last. Need is the number of other nodes that had to
-	// confirm the changes. Answers to reads have other fields: see the function AnsweredRead.
+	Set   // also has a Setting
+	Other // a change whose effect verdicts ignore, such as a gate claim
+	// Answered records the reply to command Text for Plate at Gate. Code is empty on success. The command produced
+	// Host's changes First through Last, and required acks from Need other nodes. For reads, see [AnsweredRead].
 	Answered
-	// Refused says that this process refused the command Text for Plate at Gate, for the reason Code.
-	// Its replica had Count vehicles and Need spaces.
+	// Refused records this process's decision to reject command Text for Plate at Gate with Code. Its replica held
+	// Count vehicles in Need spaces.
 	Refused
-	GateStarted // this process runs Gate from now on
-	GateStopped // this process does not run Gate any more
-	FaultBegan  // the fault with the number First is in force; Text describes it
-	FaultEnded  // the fault with the number First has ended
-	Member      // the member Host has the status Text now
-	Ended       // the process stops for the reason Text
-	// Present says that Plate is in the lot, because of the change First by the process Host. Logs never contain this
-	// kind, because earlier versions would call them damaged. Package verdict uses it to store which vehicles are in a
-	// node's replica.
+	GateStarted // this process started Gate
+	GateStopped // this process stopped Gate
+	FaultBegan  // the fault with ID First and description Text took effect
+	FaultEnded  // the fault with ID First was lifted
+	Member      // Host's status changed to Text; also carries extensions such as [InSync]
+	Ended       // this process is exiting for the reason in Text
+	// Present states that a replica holds Plate because of Host's change First. Package verdict uses it to store
+	// replicas compactly. It must not be written to a log, which older releases would then treat as damaged.
 	Present
 )
 
-// IsChange reports whether a record of this kind describes a change that the process made.
+// IsChange reports whether k records one of the process's own changes.
 func (k Kind) IsChange() bool { return k >= Entered && k <= Other }
 
-// Made returns the record that a process writes into its log when it makes the change c.
+// Made returns the record that c's author logs for it.
 func Made(c *lot.Change) Record {
 	kinds := [...]Kind{
 		lot.Entered:        Entered,
@@ -62,41 +61,41 @@ func Made(c *lot.Change) Record {
 	return Record{Kind: kinds[c.Kind], First: c.Seq, Stamp: c.Stamp, Plate: c.Plate, Gate: c.Gate, Setting: c.Setting}
 }
 
-// A process that keeps the lot on disk begins its history with a record of the kind Member about itself. The Text of
-// this record says what the process has found on the disk. Older versions of parking ignore such a record.
+// A process with a data directory starts its history with a [Member] record about itself, with one of these texts.
+// Older releases ignore the record.
 const (
 	CreatedData   = "created its data"
 	RecoveredData = "recovered its data"
 )
 
-// With a record of the kind Member about itself, a process also says whether it can claim gates and take changes without
-// delay. It is hindered while it joins. With a replicated log, it is hindered from its start, and whenever it lacks a
-// majority or has slow links or disks.
+// Hindered and Unhindered bracket the periods when a process is degraded, meaning that it may be slow to claim gates or
+// accept writes. They are texts of [Member] records about the process itself. A process is degraded while joining. Under
+// Raft, it starts out degraded, and is so whenever it has no quorum or its links or disks are slow.
 const (
 	Hindered   = extensionPrefix + "hindered"
 	Unhindered = extensionPrefix + "not hindered"
 )
 
-// InSync is the Text of a record of the kind Member about another process. It says that the process is in reach, and has
-// made no change that only it could have. A node records this once after each fault and each change of that member.
+// InSync is the text of a [Member] record about a peer that is reachable and has no unreplicated changes. It is recorded
+// at most once after each fault event or change in that peer's status.
 const InSync = extensionPrefix + "in sync"
 
-// HealedAt is the format for the Text of a record of the kind Member about the process itself. It says that the fault with
-// this number lasts, but no longer affects the named node.
+// HealedAt formats a partial heal: the fault with this ID is still active but has stopped affecting the named node. It
+// is the text of a [Member] record about the recording process.
 const HealedAt = extensionPrefix + "healed %d at %s"
 
-// extensionPrefix begins the Text of a record of the kind Member from which earlier versions of parking conclude nothing.
+// extensionPrefix lets Member records carry new kinds of information. Older releases reject an unknown Kind as damage,
+// but draw no conclusions from a status with this prefix.
 const extensionPrefix = "alive, "
 
-// bootPrefix begins the Text of the record that Booted returns.
 const bootPrefix = extensionPrefix + "boot "
 
-// Booted returns the record in which a process with a disk names the boot of its computer: see [Dir.Boot].
+// Booted returns a record of the machine's boot ID; see [Dir.Boot]. Only processes with a data directory log one.
 func Booted(self lot.Host, boot string) Record {
 	return Record{Kind: Member, Host: self, Text: bootPrefix + boot}
 }
 
-// BootIn returns the boot in a record from Booted, and "" for other records.
+// BootIn returns the boot ID in a record made by [Booted], or "" for any other record.
 func BootIn(r *Record) string {
 	if boot, ok := strings.CutPrefix(r.Text, bootPrefix); ok && r.Kind == Member {
 		return boot
@@ -104,12 +103,13 @@ func BootIn(r *Record) string {
 	return ""
 }
 
-// LoadedEntry returns the record that precedes the exit of a loaded vehicle, because no log has the entry of this vehicle.
+// LoadedEntry returns a record of a loaded entry's plate. It is logged just before the vehicle's exit, since no process
+// logs the entry itself.
 func LoadedEntry(at time.Time, entry lot.ChangeID, p lot.Plate) Record {
 	return Record{Kind: Member, Real: at, Host: entry.Host, Text: fmt.Sprintf("%s%d is %s", extensionPrefix, entry.Seq, p)}
 }
 
-// EntryIn returns the entry and the plate in a record of the kind Present, or in one from LoadedEntry.
+// EntryIn parses a [Present] record or one made by [LoadedEntry].
 func EntryIn(r *Record) (entry lot.ChangeID, p lot.Plate, ok bool) {
 	if r.Kind != Member {
 		return lot.ChangeID{Host: r.Host, Seq: r.First}, r.Plate, r.Kind == Present
@@ -119,7 +119,7 @@ func EntryIn(r *Record) (entry lot.ChangeID, p lot.Plate, ok bool) {
 	return lot.ChangeID{Host: r.Host, Seq: seq}, lot.Plate(plate), err == nil
 }
 
-// Data returns CreatedData or RecoveredData if the record has this text, and otherwise "".
+// Data returns [CreatedData] or [RecoveredData] if r is such a record, and "" otherwise.
 func (r *Record) Data() string {
 	for _, text := range []string{CreatedData, RecoveredData} {
 		if r.Kind == Member && r.Text == text {
@@ -129,20 +129,18 @@ func (r *Record) Data() string {
 	return ""
 }
 
-// readText is the Text of the answer to a read.
 const readText = "read"
 
-// AnsweredRead returns the record of a linearizable read that began at the given time. The answer has all changes of
-// the replicated log up to stamp.
+// AnsweredRead returns the record of a linearizable read that was invoked at began and saw the Raft log up to stamp.
 func AnsweredRead(began time.Time, stamp uint64) Record {
 	return Record{Kind: Answered, Received: began, ReceivedStamp: stamp, Stamp: stamp, Text: readText}
 }
 
-// IsRead reports whether the record is the answer to a read.
+// IsRead reports whether r was made by [AnsweredRead].
 func (r *Record) IsRead() bool { return r.Kind == Answered && r.Text == readText }
 
-// A Record is one event on a node. Its times come from the host's clock, which injected faults do
-// not change. Its stamps come from the node's hybrid logical clock.
+// A Record is one event in a history. Times come from the system clock, which injected skew doesn't affect. Stamps come
+// from the node's hybrid logical clock.
 type Record struct {
 	Kind          Kind
 	Real          time.Time
@@ -159,8 +157,7 @@ type Record struct {
 	Count, Need   int
 }
 
-// For each kind of record, fields lists the fields that follow Kind and Real. Each function encodes or decodes one
-// field.
+// fields defines the file format: for each kind, the fields stored after Kind and Real, in order.
 var fields = [...][]func(*codec, *Record){
 	Began:       {fieldHost, fieldCount, fieldText},
 	Saw:         {fieldHost, fieldFirst, fieldLast},
@@ -179,27 +176,27 @@ var fields = [...][]func(*codec, *Record){
 	Present:     {fieldHost, fieldFirst, fieldPlate},
 }
 
-// maxText is the maximum length of a text in bytes. The encoder truncates longer texts.
+// maxText is the length in bytes at which the encoder truncates strings.
 const maxText = 200
 
-// errMalformed is the error for bytes that cannot be decoded.
 var errMalformed = errors.New("history: malformed record")
 
-// A coder encodes or decodes the records of one segment. Both directions share the methods below.
-// To encode, a method appends its argument to out. To decode, it returns the next value from in.
+// A codec encodes or decodes one segment's records, in order. Both directions share the same methods, so the format is
+// defined only once. An encoder appends a method's argument to out and returns it. A decoder ignores the argument and
+// returns the next value from in.
 type codec struct {
-	out []byte // the encoded records
-	in  string // the bytes that the coder has not decoded yet; texts of decoded records share their memory
+	out []byte
+	in  string // remaining input; decoded strings alias it
 
 	isDecoder bool
 	malformed bool
-	lastTime  int64  // the time of the latest record, in microseconds since 1970
-	lastStamp uint64 // the latest stamp
+	lastTime  int64  // base for the next time delta, in Unix microseconds
+	lastStamp uint64 // base for the next stamp delta
 	hosts     []lot.Host
-	hostIndex map[lot.Host]int // the index in hosts plus 1; only for encoding
+	hostIndex map[lot.Host]int // 1-based index into hosts; encoder only
 }
 
-// next decodes the next record.
+// decode reads the next record into r. c.in must not be empty.
 func (c *codec) decode(r *Record) error {
 	*r = Record{Kind: Kind(c.in[0])}
 	c.in = c.in[1:]
@@ -207,7 +204,7 @@ func (c *codec) decode(r *Record) error {
 		return errMalformed
 	}
 	c.codeFields(r)
-	// Readers add 1 to the number of the last change, and this sum must not overflow.
+	// Readers compute Last+1 for sequence numbers. Fault IDs may use the full range.
 	overflows := r.Last == math.MaxUint64 && r.Kind <= Answered
 	if c.malformed || r.Last < r.First || overflows {
 		return errMalformed
@@ -215,14 +212,12 @@ func (c *codec) decode(r *Record) error {
 	return nil
 }
 
-// encode appends a record to out.
 func (c *codec) encode(r *Record) {
 	c.out = append(c.out, byte(r.Kind))
 	c.codeFields(r)
 }
 
-// codeFields encodes or decodes all fields of a record except Kind. To save space, it encodes times and stamps as
-// differences.
+// codeFields encodes or decodes everything after Kind. Times and stamps are delta-encoded to save space.
 func (c *codec) codeFields(r *Record) {
 	c.lastTime += c.varint(r.Real.UnixMicro() - c.lastTime)
 	r.Real = time.UnixMicro(c.lastTime)
@@ -268,7 +263,7 @@ func fieldSetting(c *codec, r *Record) {
 	}
 }
 
-// host encodes or decodes a host. A segment has each host in full only once, and later only its number.
+// host interns hosts per segment: the first occurrence is a 0 followed by the host, and later ones are its index.
 func (c *codec) host(h lot.Host) lot.Host {
 	i := c.uvarint(uint64(c.hostIndex[h]))
 	if i > uint64(len(c.hosts)) {
@@ -278,7 +273,7 @@ func (c *codec) host(h lot.Host) lot.Host {
 	if i > 0 {
 		return c.hosts[i-1]
 	}
-	h.Node = strings.Clone(c.text(h.Node)) // otherwise a reader that keeps the host would keep the whole segment in memory
+	h.Node = strings.Clone(c.text(h.Node)) // readers keep hosts, which must not pin the segment in memory
 	if !c.isDecoder {
 		c.out = binary.LittleEndian.AppendUint64(c.out, h.Incarnation)
 		c.hostIndex[h] = len(c.hosts) + 1
@@ -295,13 +290,12 @@ func (c *codec) host(h lot.Host) lot.Host {
 	return h
 }
 
-// varint encodes x like binary.AppendVarint, or decodes it.
+// varint uses zigzag encoding, like [binary.AppendVarint].
 func (c *codec) varint(x int64) int64 {
 	u := c.uvarint(uint64(x)<<1 ^ uint64(x>>63))
 	return int64(u>>1) ^ -int64(u&1)
 }
 
-// uvarint encodes x like binary.AppendUvarint, or decodes it.
 func (c *codec) uvarint(x uint64) uint64 {
 	if !c.isDecoder {
 		c.out = binary.AppendUvarint(c.out, x)
