@@ -1,5 +1,8 @@
-// Package saved adds vehicles from a file to the lot, with the node, the gate and the time of each entry. Such a file
-// is called a saved lot.
+// Package saved loads the vehicles from a saved lot, preserving each entry's node, gate and time.
+//
+// Every change needs an author, but the process that made a saved entry may be long gone. Loaded entries therefore get
+// a synthetic author: a replica with the original node's name and a reserved incarnation. [Load] derives it from a hash
+// of the vehicles, which makes loading deterministic.
 package saved
 
 import (
@@ -14,36 +17,33 @@ import (
 	"parking/node/core/replica"
 )
 
-// Each change in a lot names the replica that made it. But the node of a saved entry may not run any more. So this
-// package makes the change in the name of an author: a replica that has the name of that node, and an incarnation that
-// begins with authorPrefix. No process has such an incarnation.
+// A synthetic author's incarnation is authorPrefix, which real processes don't use, followed by a 40-bit hash.
 const (
 	authorPrefix   = 0x6c6f61 << 40
 	authorHashMask = 1<<40 - 1
 )
 
-// IsAuthor reports whether h is an author, which stands for a node in a saved lot, and not a real process.
+// IsAuthor reports whether h is a synthetic author rather than a real process.
 func IsAuthor(h lot.Host) bool { return h.Incarnation&^authorHashMask == authorPrefix }
 
-// Author returns the replica in whose name Load adds the saved entries of a node. Different seeds give different
-// replicas.
+// Author derives the synthetic author of node's saved entries from seed.
 func Author(node, seed string) lot.Host {
 	h := fnv.New64a()
 	_, _ = fmt.Fprint(h, seed, "\n", node)
 	return lot.Host{Node: node, Incarnation: authorPrefix | h.Sum64()&authorHashMask}
 }
 
-// Load adds saved vehicles with all their entries, also conflicting ones, and returns the changes. It skips vehicles
-// that are in the lot already.
+// Load adds the vehicles that aren't in the lot yet, including their conflicting entries, and returns the mutations.
+// The vehicles must be valid and have distinct plates.
 //
-// Two nodes that load the same vehicles at the same time make identical changes. So every vehicle is in the lot once.
-// The caller must have checked that the vehicles are valid, and that their plates differ.
+// Nodes that load the same vehicles concurrently produce identical mutations, so merging creates no duplicates.
 func Load(store *replica.Store, vehicles []lot.Vehicle) []crdt.Mutation {
 	return store.Update(prepareLoad(store, vehicles))
 }
 
-// prepareLoad does most of the work of Load without the lock, so commands and gates go on meanwhile. The result adds all
-// vehicles in one step, because a node that began the same load with a part of them would make other changes for the rest.
+// prepareLoad computes the mutations outside the store's lock, so that commands and gates aren't blocked, and returns
+// the update that applies them. The update must be atomic: a node that started the same load after seeing only part of
+// this one would derive different mutations for the rest.
 func prepareLoad(store *replica.Store, vehicles []lot.Vehicle) func(*crdt.Document) []crdt.Mutation {
 	var missing []*lot.Vehicle
 	var seen crdt.Version
@@ -56,7 +56,7 @@ func prepareLoad(store *replica.Store, vehicles []lot.Vehicle) func(*crdt.Docume
 		now := missingVehicles(d, vehicles)
 		isDotTaken := func(m crdt.Mutation) bool { return d.Has(m.Dot) }
 		if !slices.Equal(now, missing) || slices.ContainsFunc(ms, isDotTaken) {
-			ms = loadMutations(d.Version(), now) // one of the vehicles has come or gone meanwhile
+			ms = loadMutations(d.Version(), now) // a concurrent change touched one of the vehicles
 		}
 		for _, m := range ms {
 			d.Join(m)
@@ -65,7 +65,6 @@ func prepareLoad(store *replica.Store, vehicles []lot.Vehicle) func(*crdt.Docume
 	}
 }
 
-// missingVehicles returns those of the vehicles that are not in the lot.
 func missingVehicles(d *crdt.Document, vehicles []lot.Vehicle) []*lot.Vehicle {
 	missing := make([]*lot.Vehicle, 0, len(vehicles))
 	for i := range vehicles {
@@ -76,10 +75,10 @@ func missingVehicles(d *crdt.Document, vehicles []lot.Vehicle) []*lot.Vehicle {
 	return missing
 }
 
-// changesPerWait is how many changes of a load other nodes must fetch in the time that a write waits for acks.
+// changesPerWait is how many loaded changes peers are expected to fetch within one ack timeout.
 const changesPerWait = 50_000
 
-// AwaitAcks is l.AwaitAcks for the changes of a load. Its time limit grows with their number.
+// AwaitAcks is like [replica.Store.AwaitAcks], but its timeout scales with the size of the load.
 func AwaitAcks(ctx context.Context, store *replica.Store, ms []crdt.Mutation, nodes int) error {
 	for waits := len(ms) / changesPerWait; ; waits-- {
 		err := store.AwaitAcks(ctx, ms, nodes)
@@ -89,11 +88,11 @@ func AwaitAcks(ctx context.Context, store *replica.Store, ms []crdt.Mutation, no
 	}
 }
 
-// An authorKey identifies one of the authors of a load. A process never makes two concurrent entries of a plate. So if
-// the file has two entries of a plate by one node, two processes of this node made them, and they need two authors.
+// An authorKey identifies a synthetic author within one load. A process's changes are never concurrent with each other,
+// so conflicting entries from the same node came from different processes and need different authors.
 type authorKey struct {
 	node    string
-	process uint64 // counts the entries of a plate by this node, from the oldest one
+	process uint64 // ordinal among the node's entries for one plate, oldest first
 }
 
 func countEntriesOf(node string, entries []lot.Entry) (count uint64) {
@@ -105,8 +104,8 @@ func countEntriesOf(node string, entries []lot.Entry) (count uint64) {
 	return count
 }
 
-// loadMutations returns a change for each entry of the vehicles. No change supersedes another one, so conflicting
-// entries stay in conflict. seen is the version of the lot.
+// loadMutations returns one mutation per entry. None supersedes another, so conflicts are preserved. seen is the lot's
+// version vector. It sorts vehicles in place.
 func loadMutations(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutation) {
 	slices.SortFunc(vehicles, func(a, b *lot.Vehicle) int { return cmp.Compare(a.Plate, b.Plate) })
 	ms = make([]crdt.Mutation, 0, len(vehicles))
@@ -126,14 +125,14 @@ func loadMutations(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutati
 				Plate: v.Plate,
 				Gate:  e.Gate,
 				Wall:  e.Since.UnixMilli(),
-				// The first entry of a saved vehicle has won over the others. It gets the highest stamp, so that it wins again.
+				// The winner of a conflict is listed first. Give it the highest stamp so that it wins again.
 				Stamp: crdt.Stamp(newest.UnixMilli())<<16 + crdt.Stamp(len(entries)-1-i),
-				// Until the changes are sorted, the dot holds only the authorKey.
+				// This placeholder carries the authorKey until real dots are assigned below.
 				Dot: crdt.Dot{Replica: crdt.NewReplica(e.Node, 0), Seq: countEntriesOf(e.Node, entries[i+1:])},
 			})
 		}
 	}
-	// A replica makes its changes in the order of their stamps.
+	// An author's sequence numbers must follow stamp order.
 	slices.SortFunc(ms, func(a, b crdt.Mutation) int {
 		if a.Stamp != b.Stamp {
 			return cmp.Compare(a.Stamp, b.Stamp)
@@ -146,7 +145,7 @@ func loadMutations(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutati
 		m := &ms[i]
 		key := authorKey{node: m.Dot.Replica.Node(), process: m.Dot.Seq}
 		author, isKnown := authors[key]
-		for try := 0; !isKnown; try++ { // skip authors that the lot already has, because users have loaded the file before
+		for try := 0; !isKnown; try++ { // skip authors used by an earlier load of the same file
 			h := Author(key.node, fmt.Sprintf("%d%s %d%d", seed.Sum64(), key.node, key.process, try))
 			author = crdt.ReplicaOf(h)
 			isKnown = seen.Max(author) == 0
@@ -158,9 +157,9 @@ func loadMutations(seen crdt.Version, vehicles []*lot.Vehicle) (ms []crdt.Mutati
 	return ms
 }
 
-// Changes returns the changes of a process, or of an author of saved entries, whose numbers are higher than after. This
-// replica may not know what a change was, for example because it received a whole state after the vehicle had left. Then
-// the change has only its number, and the kind lot.Counted.
+// Changes returns author's changes with sequence numbers above after, in order. The author may be real or synthetic.
+// If the replica lacks a change's content, as after a state transfer that followed the vehicle's exit, the result has a
+// placeholder of kind [lot.Counted] with only the ID set.
 func Changes(store *replica.Store, author lot.Host, after uint64) (changes []lot.Change) {
 	r := crdt.ReplicaOf(author)
 	store.View(func(d *crdt.Document) {
