@@ -1,5 +1,11 @@
-// Package audit records what happens on a node, and reports it to other nodes. It also collects
-// the reports of all nodes, and judges whether the cluster was consistent since its start.
+// Package audit gathers the evidence that package verdict checks.
+//
+// Every node has an [Auditor], which writes the node's events to its history (recorder.go) and serves that history and
+// the node's state to peers (report.go). For a verdict, one node fetches these from all members, bypassing injected
+// faults, and adds the histories of exited processes on its host (collect.go). It then reconstructs the changes that no
+// process recorded (complete.go).
+//
+// Start with [Auditor.Verdict] in auditor.go.
 package audit
 
 import (
@@ -25,56 +31,55 @@ import (
 )
 
 const (
-	convergenceTimeout = 6 * time.Second       // how long a verdict waits at most for all nodes to agree
-	pollInterval       = 50 * time.Millisecond // the time between two checks whether all nodes agree
-	stateTimeout       = time.Second           // how long nodes may take to report their states
-	reportTimeout      = 30 * time.Second      // how long nodes may take to report all entries, or their histories
-	// parallelHistories limits the number of histories that are in transfer at the same time,
-	// because one history may take 32 MiB.
+	convergenceTimeout = 6 * time.Second       // how long a verdict waits for the cluster to settle
+	pollInterval       = 50 * time.Millisecond // how often it checks meanwhile
+	stateTimeout       = time.Second           // for one poll, or for Past
+	reportTimeout      = 30 * time.Second      // for fetching all full states, or all histories
+	// parallelHistories limits concurrent history transfers, since each can take 32 MiB.
 	parallelHistories = 2
 )
 
-// An Auditor records what happens on this node. From the records of all nodes, it can judge whether the cluster was
-// consistent since its start.
+// An Auditor records this node's history and collects evidence from the cluster. See node.Node.attachLab for how a node
+// wires it up.
 type Auditor struct {
 	Self   lot.Host
 	Ready  func(context.Context) error
 	Ledger *replica.Store
-	Kind   string // the kind of ledger that the cluster runs
-	Data   string // history.CreatedData or history.RecoveredData; empty if this node keeps the lot only in memory
+	Kind   string // "crdt" or "raft"
+	Data   string // history.CreatedData or history.RecoveredData; empty without a data directory
 	View   *cluster.View
 	Direct fault.Direct
-	// HasMajority reports whether this node has a replicated log, and belongs to the majority of its Raft group.
+	// HasMajority reports whether this node is part of a Raft quorum. It is always false for the CRDT ledger.
 	HasMajority func() bool
-	IsHindered  func() bool          // see history.Hindered
-	Running     func() []lot.GateID  // the gates that run on this node
-	Faults      func() []fault.Fault // the faults in force on this node
-	History     *history.Log         // what has happened on this node; nil if nothing is recorded
-	Archive     history.Archive      // the histories of all nodes on this host; nil if nothing is recorded
+	IsHindered  func() bool          // reports whether this node is degraded; see [history.Hindered]
+	Running     func() []lot.GateID  // returns the local gates
+	Faults      func() []fault.Fault // returns the faults active on this node
+	History     *history.Log         // set by OpenHistory; nil if recording is off or failed to start
+	Archive     history.Archive      // shared by this host's nodes; nil turns recording off
 	Log         *slog.Logger
 
-	inSync sync.Map // by lot.Host, the members for which the history needs no new record of history.InSync
+	inSync sync.Map // set of lot.Host whose history.InSync record is still current
 }
 
-// A Server answers other nodes that request a report from this node.
+// A Server adds the Testify RPC to a peer handler.
 type Server struct {
-	wireconnect.PeerHandler // answers all other calls
+	wireconnect.PeerHandler // handles all other RPCs
 	Auditor                 *Auditor
 }
 
-// Testify sends this node's report to the caller.
+// Testify streams this node's state or history; see [Auditor.Report].
 func (s Server) Testify(_ context.Context, req *connect.Request[wire.TestifyRequest], stream *connect.ServerStream[wire.Testimony]) error {
 	return s.Auditor.Report(req.Msg, stream.Send)
 }
 
-// Verdict judges whether the cluster was consistent since its start. It compares the states and histories of all nodes
-// that it can reach, and the histories of nodes that have died on this host. If no fault is in force, it first gives
-// the nodes a few seconds to agree.
+// Verdict checks whether the ledger has kept its promises since the cluster started. The evidence comes from all
+// reachable nodes and from this host's archive. Unless a fault is active, Verdict first waits a few seconds for
+// convergence.
 func (a *Auditor) Verdict(ctx context.Context) (r verdict.Report, err error) {
 	if err := a.Ready(ctx); err != nil {
 		return r, err
 	}
-	defer runtime.GC() // otherwise the memory for the histories could stay in use for minutes
+	defer runtime.GC() // the histories are large, and the next collection could be minutes away
 	e := verdict.Evidence{Ledger: a.Kind}
 	e.Waited, e.Writing = a.awaitConvergence(ctx)
 	e.HasMajority = a.HasMajority()
@@ -84,7 +89,7 @@ func (a *Auditor) Verdict(ctx context.Context) (r verdict.Report, err error) {
 	return verdict.Judge(e), nil
 }
 
-// Story returns a scripted session that repeats what has happened in the cluster.
+// Story returns a session script that replays the cluster's history.
 func (a *Auditor) Story(ctx context.Context) (string, error) {
 	if err := a.Ready(ctx); err != nil {
 		return "", err
@@ -96,8 +101,8 @@ func (a *Auditor) Story(ctx context.Context) (string, error) {
 	return story.Write(e.Histories, e.Running)
 }
 
-// Past returns the histories of all processes in this session, and the processes that still run. To be fast, it reads
-// the histories of this host from the archive, even if their processes run. It only asks nodes on other hosts.
+// Past returns the session's histories and the set of running processes. For speed, it prefers this host's archive even
+// for running processes, and fetches only the histories that it doesn't find there.
 func (a *Auditor) Past(ctx context.Context) ([]history.History, map[lot.Host]bool) {
 	e := verdict.Evidence{Running: make(map[lot.Host]bool), Local: make(map[lot.Host]bool)}
 	histories := newHistorySet()
@@ -118,9 +123,8 @@ func (a *Auditor) Past(ctx context.Context) ([]history.History, map[lot.Host]boo
 	return a.completeHistories(histories.all, nil, e.Running), e.Running
 }
 
-// collect fills the evidence with the states and the histories of all nodes.
 func (a *Auditor) collect(ctx context.Context, e *verdict.Evidence) error {
-	// Fetch the states before the histories, so that the histories contain every change in the states.
+	// Fetch the states first, so that the histories cover every change in them.
 	e.Requested = time.Now()
 	states := a.fetchStates(ctx, &wire.TestifyRequest{Live: true}, reportTimeout)
 	histories := newHistorySet()
@@ -147,9 +151,8 @@ func (a *Auditor) collect(ctx context.Context, e *verdict.Evidence) error {
 	return nil
 }
 
-// awaitConvergence waits until the states of all reachable nodes have the same digest, and each gate runs on one of them.
-// It does not wait if a fault is in force. timedOut is true if the nodes did not agree in time. In this case, writing
-// says whether the state of a node changed during the wait.
+// awaitConvergence polls the reachable nodes until isSettled holds. If it times out or ctx is done, writing reports
+// whether any node's state differs from the first poll.
 func (a *Auditor) awaitConvergence(ctx context.Context) (timedOut, writing bool) {
 	end := time.Now().Add(convergenceTimeout)
 	var first map[string]*nodeReport
@@ -172,8 +175,8 @@ func (a *Auditor) awaitConvergence(ctx context.Context) (timedOut, writing bool)
 	}
 }
 
-// isSettled reports whether awaitConvergence can stop waiting. It can stop if a fault is in force, or if the states of
-// all nodes have the same digest, and the nodes together run as many gates as the lot has.
+// isSettled reports whether there is no point in waiting: either a fault is active, or all digests match and the right
+// number of gates is running.
 func isSettled(reports map[string]*nodeReport) bool {
 	digests := make(map[string]bool)
 	gates, running := 0, 0

@@ -21,7 +21,7 @@ import (
 	"parking/node/member"
 )
 
-// fetchStates returns the reports of all reachable members, by node name.
+// fetchStates returns the reachable members' reports, keyed by node name.
 func (a *Auditor) fetchStates(
 	ctx context.Context, req *wire.TestifyRequest, timeout time.Duration,
 ) map[string]*nodeReport {
@@ -31,8 +31,8 @@ func (a *Auditor) fetchStates(
 	return reports
 }
 
-// fetchReports requests a report from each member for which skip returns false. It calls use with each
-// report, one call at a time. limit is the maximum number of parallel requests; -1 means no limit.
+// fetchReports sends req to every member that isn't skipped, with at most limit requests in flight (-1 for no limit).
+// It passes each successful report to use. Calls to use are serialized.
 func (a *Auditor) fetchReports(ctx context.Context, req *wire.TestifyRequest, timeout time.Duration, limit int,
 	skip func(cluster.Member) bool, use func(name string, r *nodeReport)) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -40,13 +40,13 @@ func (a *Auditor) fetchReports(ctx context.Context, req *wire.TestifyRequest, ti
 	var mu sync.Mutex
 	var calls errgroup.Group
 	calls.SetLimit(limit)
-	// Call skip for all members before the first request, because skip may read data that the function use changes.
+	// Filter before the first request, because skip may read what use writes.
 	for _, m := range slices.DeleteFunc(slices.Clone(a.View.All()), skip) {
 		calls.Go(func() error {
 			r, err := a.fetchReport(ctx, m, req)
 			if err != nil {
 				a.Log.Info("no report from a node", "node", m.Name, "history", req.GetHistory(), "err", err)
-				return nil // ignore the error: a verdict is possible without this report
+				return nil // a verdict can cope with missing reports
 			}
 			mu.Lock()
 			defer mu.Unlock()
@@ -57,7 +57,7 @@ func (a *Auditor) fetchReports(ctx context.Context, req *wire.TestifyRequest, ti
 	_ = calls.Wait()
 }
 
-// fetchReport returns the report of one member. Injected faults do not affect the call.
+// fetchReport bypasses injected faults, so that a verdict can see both sides of a partition.
 func (a *Auditor) fetchReport(ctx context.Context, m cluster.Member, req *wire.TestifyRequest) (*nodeReport, error) {
 	r := &nodeReport{}
 	if m.Self {
@@ -84,10 +84,11 @@ func (a *Auditor) fetchReport(ctx context.Context, m cluster.Member, req *wire.T
 	return r, nil
 }
 
-// addStoredHistories adds the histories of dead and unreachable processes from this host's archive. The archive may
-// also have histories of other sessions. A history belongs to this session if it mentions a process that another
-// history of this session mentions. addStoredHistories also notes in the evidence which processes belong to this host,
-// and which of them still run.
+// addStoredHistories adds the archived histories of processes that aren't in e.States, and updates e.Local and
+// e.Running.
+//
+// The archive may also hold unrelated sessions. This session is the transitive closure of the histories that mention a
+// process in common.
 func (a *Auditor) addStoredHistories(e *verdict.Evidence, into *historySet) {
 	if a.Archive == nil {
 		return
@@ -116,7 +117,7 @@ func (a *Auditor) addStoredHistories(e *verdict.Evidence, into *historySet) {
 		}
 		return false
 	}
-	for { // an added history can show that more histories belong to this session
+	for { // iterate to a fixed point: each added history can connect others
 		before := len(rest)
 		rest = slices.DeleteFunc(rest, addMentioned)
 		if len(rest) == before {
@@ -124,19 +125,18 @@ func (a *Auditor) addStoredHistories(e *verdict.Evidence, into *historySet) {
 		}
 	}
 	for _, s := range stored {
-		if s.Alive && into.mentions[s.Host] { // a process can run although no member regards it as alive
+		if s.Alive && into.mentions[s.Host] { // even if no member considers it alive
 			e.Running[s.Host] = true
 		}
 	}
 }
 
-// mentionedBy returns the processes that a history mentions. The process that wrote the history is one of them.
+// mentionedBy returns the processes that appear in h, including its writer.
 func mentionedBy(h history.History) map[lot.Host]bool {
 	all := map[lot.Host]bool{h.Host: true}
 	for _, r := range h.Records.All() {
 		namesProcess := r.Kind == history.Saw || r.Kind == history.Member
-		// Users can load the same saved lot in two sessions. So the author of a saved entry does not show to which session a
-		// history belongs.
+		// Synthetic authors would connect unrelated sessions that loaded the same file.
 		if namesProcess && !saved.IsAuthor(r.Host) {
 			all[r.Host] = true
 		}
@@ -145,26 +145,25 @@ func mentionedBy(h history.History) map[lot.Host]bool {
 }
 
 const (
-	maxHistorySize = 256 << 20 // the maximum memory for the histories of one verdict, in bytes
-	bytesPerChange = 165       // the memory that a verdict needs for each change, in bytes; measured with 300,000 changes
+	maxHistorySize = 256 << 20 // memory budget for one verdict's histories
+	bytesPerChange = 165       // the verdict's own overhead, measured with 300,000 changes
 )
 
-// historySet collects the histories for one verdict. If they need too much memory, it drops the
-// oldest segments, and the verdict says which histories are incomplete.
+// A historySet collects histories within a memory budget. It drops old segments to fit, and the verdict then reports
+// those histories as incomplete.
 type historySet struct {
-	max      int // the maximum memory in bytes
+	max      int // budget in bytes
 	all      []history.History
-	mentions map[lot.Host]bool // the processes that the histories mention, even in dropped segments
+	mentions map[lot.Host]bool // processes mentioned so far, even in dropped segments
 }
 
-// newHistorySet returns an empty collection. Its histories may take at most half of the memory
-// that the environment variable GOMEMLIMIT allows.
+// newHistorySet returns an empty set whose budget is at most half of GOMEMLIMIT.
 func newHistorySet() *historySet {
-	limit := min(maxHistorySize, debug.SetMemoryLimit(-1)/2) // -1 only reads the limit
+	limit := min(maxHistorySize, debug.SetMemoryLimit(-1)/2) // -1 queries the limit without changing it
 	return &historySet{max: int(limit), mentions: make(map[lot.Host]bool)}
 }
 
-// add adds the history of a process, unless its segments are invalid.
+// add adds host's history. It ignores segments that are unreadable or belong to another process.
 func (hs *historySet) add(host lot.Host, segments []string) {
 	h, ok := history.Read(segments)
 	if !ok || h.Host != host {
@@ -177,7 +176,6 @@ func (hs *historySet) add(host lot.Host, segments []string) {
 	}
 }
 
-// size returns the estimated memory that all histories need.
 func (hs *historySet) size() (sum int) {
 	for _, h := range hs.all {
 		sum += sizeOf(h)
@@ -185,7 +183,7 @@ func (hs *historySet) size() (sum int) {
 	return sum
 }
 
-// sizeOf returns the estimated memory that a history needs.
+// sizeOf estimates the memory needed to check h.
 func sizeOf(h history.History) int {
 	size := bytesPerChange * h.Records.Changes()
 	for _, s := range h.Segments {
@@ -194,8 +192,7 @@ func sizeOf(h history.History) int {
 	return size
 }
 
-// dropOldest drops one segment. Among the histories with two segments it chooses the largest, and drops the older
-// segment. If all histories have only one segment, it drops the largest history.
+// dropOldest evicts the older segment of the largest two-segment history or, failing that, the largest history.
 func (hs *historySet) dropOldest() {
 	slices.SortStableFunc(hs.all, func(a, b history.History) int {
 		return cmp.Or(cmp.Compare(len(a.Segments), len(b.Segments)), cmp.Compare(sizeOf(a), sizeOf(b)))

@@ -11,11 +11,9 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// completeHistories adds changes that no process has recorded:
-//   - Entries from a saved lot have a made-up author, which is no process and keeps no history. These entries count
-//     from the moment at which the first process received them.
-//   - With a replicated log, the other nodes carry out the last requests of a process that has died. These changes
-//     count from the moment at which the process was last seen.
+// completeHistories reconstructs the changes that no process recorded:
+//   - Under Raft, a proposal can commit after its author has died. It is dated to when the author was last seen.
+//   - Loaded entries have a synthetic author, which keeps no history. They are dated to when a process first saw them.
 func (a *Auditor) completeHistories(all []history.History, states []verdict.NodeState, running map[lot.Host]bool) []history.History {
 	for i := range all {
 		h := &all[i]
@@ -23,7 +21,7 @@ func (a *Auditor) completeHistories(all []history.History, states []verdict.Node
 			continue
 		}
 		changes := saved.Changes(a.Ledger, h.Host, uint64(h.Records.Changes()))
-		// If a snapshot has brought a change without its details, it may be the exit of any vehicle.
+		// A change known only through a snapshot has no content, so it could be any vehicle's exit.
 		h.Damaged = slices.ContainsFunc(changes, func(c lot.Change) bool { return c.Stamp == 0 })
 		addChanges(h, changes)
 	}
@@ -32,7 +30,6 @@ func (a *Auditor) completeHistories(all []history.History, states []verdict.Node
 	return all
 }
 
-// addChanges appends changes to a history, with the time at which its process was last seen.
 func addChanges(h *history.History, changes []lot.Change) {
 	records := make([]history.Record, len(changes))
 	for i := range changes {
@@ -42,11 +39,11 @@ func addChanges(h *history.History, changes []lot.Change) {
 	h.Records.Add(records)
 }
 
-// authorHistories returns a history for each author of loaded entries.
+// authorHistories builds a history for each synthetic author of loaded entries.
 //
-// This node's replica may lack such an entry: the vehicle has left, or the entry has not arrived yet. Then the history
-// of the exit or the state of another node supplies the plate, and the entry has no stamp. If nothing supplies the plate,
-// the change has the kind history.Other, or is missing.
+// The local replica may be missing an entry, because the vehicle has left or the entry hasn't arrived. The plate then
+// comes from a [history.LoadedEntry] record or another node's state, and the entry has no stamp. Failing that, the change
+// is recorded as [history.Other] or omitted.
 func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeState) []history.History {
 	authors := make(map[lot.Host]history.History)
 	changes := make(map[lot.Host][]lot.Change)
@@ -66,7 +63,7 @@ func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeSt
 	for author := range authors {
 		changes[author] = saved.Changes(a.Ledger, author, 0)
 	}
-	plates := make(map[lot.ChangeID]lot.Plate) // of the entries that the replica lacks
+	plates := make(map[lot.ChangeID]lot.Plate) // for entries missing from the local replica
 	findPlates := func(records history.Records) {
 		for _, r := range records.All() {
 			known, isAuthor := changes[r.Host]
@@ -96,7 +93,7 @@ func (a *Auditor) authorHistories(all []history.History, states []verdict.NodeSt
 				}
 				continue
 			}
-			entry := lot.Change{ChangeID: id, Kind: lot.Entered, Plate: plates[id], Gate: 1} // a story needs some gate
+			entry := lot.Change{ChangeID: id, Kind: lot.Entered, Plate: plates[id], Gate: 1} // the gate is unknown, but a story needs one
 			if i < len(known) {
 				known[i] = entry
 			} else {

@@ -19,23 +19,22 @@ import (
 	"parking/node/lab/saved"
 )
 
-// heartbeat is the interval at which a node records in its history that it still runs.
-// A verdict dates a crash by the last heartbeat or record, so it can overstate a gate's downtime by this much.
+// heartbeatInterval is how often a node records that it is alive. A verdict dates a crash by the last heartbeat or
+// record, so it can overstate a gate's downtime by this much.
 const heartbeatInterval = 50 * time.Millisecond
 
-// A booted archive knows the boot of its computer, by which a verdict tells a power cut from the death of a process.
-// history.Dir implements it.
+// A bootIdentifier is an archive, such as [history.Dir], that knows the machine's boot ID. The ID lets a verdict tell a
+// power cut from a process crash.
 type bootIdentifier interface{ Boot() string }
 
-// OpenHistory begins this node's history in the archive, and writes all events on the bus into it.
-// If there is no archive, or if it fails, the node runs without a history. Verdicts then say that
-// this history is missing.
+// OpenHistory creates this node's history and starts recording events from bus. Without a working archive the node runs
+// anyway, and verdicts report its history as missing.
 func (a *Auditor) OpenHistory(bus *event.Bus) {
 	if a.Archive == nil {
 		return
 	}
 	log, err := history.NewLog(a.Archive, a.Self, a.Kind)
-	if errors.Is(err, mapped.ErrRefused) { // this does not pass by itself, so a prompt must show it too
+	if errors.Is(err, mapped.ErrRefused) { // the user has to fix this, so show it at the prompt
 		bus.Notice("%s keeps no %v", a.Self.Node, err)
 		return
 	}
@@ -59,7 +58,7 @@ func (a *Auditor) OpenHistory(bus *event.Bus) {
 	bus.End.Attach(func(e event.End) { log.Add(history.Record{Kind: history.Ended, Text: e.Why}) })
 }
 
-// Run writes heartbeats into the history until ctx ends. It also records when this node is hindered.
+// Run records heartbeats and changes in [Auditor.IsHindered] until ctx is done. Without a history, it returns at once.
 func (a *Auditor) Run(ctx context.Context) {
 	recorded := ""
 	for a.History != nil && wait.For(ctx, heartbeatInterval) {
@@ -75,11 +74,11 @@ func (a *Auditor) Run(ctx context.Context) {
 	}
 }
 
-// Close ends the history, which stays in the archive.
+// Close stops recording. The history remains in the archive.
 func (a *Auditor) Close() { _ = a.History.Close() }
 
-// recordRecovery records that this node keeps the lot on disk, and which changes it has read from there. These changes
-// connect this history with the histories of the processes that made them.
+// recordRecovery records what this node found in its data directory. Recovered changes are logged as arrivals, which
+// links this history to those of their authors.
 func (a *Auditor) recordRecovery() {
 	a.History.Add(history.Record{Kind: history.Member, Host: a.Self, Text: a.Data})
 	if computer, ok := a.Archive.(bootIdentifier); ok {
@@ -90,7 +89,7 @@ func (a *Auditor) recordRecovery() {
 			a.History.Add(history.Record{Kind: history.Saw, Host: replica.Host(), First: span.First, Last: span.Last})
 		}
 	}
-	a.History.Heartbeat() // writes the last of these records
+	a.History.Heartbeat() // flush the last arrival
 }
 
 func (a *Auditor) recordMember(m event.MemberChanged) {
@@ -100,12 +99,12 @@ func (a *Auditor) recordMember(m event.MemberChanged) {
 	}
 	a.History.Add(history.Record{Kind: history.Member, Host: m.Host, Text: what})
 	a.inSync.Delete(m.Host)
-	if a.Kind != replica.DefaultLedger { // a replicated log has every confirmed change of a member
+	if a.Kind != replica.DefaultLedger { // under Raft, every acknowledged change is already replicated
 		a.recordInSync(m.Host)
 	}
 }
 
-// recordVersion records that a member is in sync if it has made no change at all.
+// recordVersion marks a peer as in sync if its version vector shows no changes of its own.
 func (a *Auditor) recordVersion(e replicate.PeerVersion) {
 	for author := range e.Version.Seen() {
 		if author.Host() == e.Host {
@@ -115,8 +114,8 @@ func (a *Auditor) recordVersion(e replicate.PeerVersion) {
 	a.recordInSync(e.Host)
 }
 
-// recordInSync writes history.InSync for a live member. A verdict needs it to tell a leave right after a heal from one that
-// began behind the cut, because the news of both arrives after the heal.
+// recordInSync records [history.InSync] for a live peer. A verdict needs it to tell a leave just after a heal from one
+// that began during the partition, since peers learn of both only after the heal.
 func (a *Auditor) recordInSync(h lot.Host) {
 	if h == a.Self || !slices.Contains(a.View.Live(), h) {
 		return
@@ -135,8 +134,8 @@ func (a *Auditor) recordGate(g event.Gate) {
 	}
 }
 
-// recordFault records the beginning of each fault that can keep replicas from converging. It records the end only when
-// the whole fault has ended. If users heal a part of a partition, it records which members are out of it.
+// recordFault records the start of each fault that can delay convergence, and its end once it is fully healed. For a
+// partly healed partition, it records which members have been reconnected.
 func (a *Auditor) recordFault(f news.FaultChanged) {
 	name := history.ReadFault(f.What).Name
 	isPartition := name == "partition" || name == "isolate"
@@ -155,7 +154,7 @@ func (a *Auditor) recordFault(f news.FaultChanged) {
 		}
 	}
 	a.inSync.Clear()
-	if a.Kind != replica.DefaultLedger && isHealedByUser { // not if a leave has ended it
+	if a.Kind != replica.DefaultLedger && isHealedByUser {
 		for _, h := range a.View.Live() {
 			a.recordInSync(h)
 		}
@@ -182,12 +181,12 @@ func (a *Auditor) recordChanges(e event.Applied) {
 		record := history.Record{Kind: history.Saw, Host: c.Host, First: c.Seq}
 		if c.Host == a.Self {
 			for _, entry := range c.Supersedes {
-				if saved.IsAuthor(entry.Host) { // the replicas forget the plate of this entry at their next snapshot
+				if saved.IsAuthor(entry.Host) { // replicas forget this entry's plate at their next snapshot
 					a.History.Add(history.LoadedEntry(now, entry, c.Plate))
 				}
 			}
 			record = history.Made(c)
-		} else { // consecutive changes of another process become one record
+		} else { // coalesce a run of consecutive changes by one author
 			for count < len(rest) && rest[count].ChangeID == (lot.ChangeID{Host: c.Host, Seq: c.Seq + uint64(count)}) {
 				count++
 			}
@@ -216,7 +215,7 @@ func (a *Auditor) recordCommand(c event.Command) {
 	})
 }
 
-// recordRefusal records only refusals that depend on the state of the lot.
+// recordRefusal records the refusals that a verdict can check: those that depend on the lot's state.
 func (a *Auditor) recordRefusal(f event.Refusal) {
 	switch f.Code {
 	case lot.Present, lot.Absent, lot.Full:

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	maxEntriesPerMessage = 4096    // the maximum number of entries in one message
-	historyChunkSize     = 1 << 18 // the maximum size of a part of a history in one message, in bytes
-	maxEntries           = 1 << 24 // the maximum number of entries that the report of a node may have
+	maxEntriesPerMessage = 4096
+	historyChunkSize     = 1 << 18 // bytes per message
+	maxEntries           = 1 << 24 // larger reports are rejected as malformed
 )
 
-// Report sends this node's history or its state, as the request says. It returns the first error of send.
+// Report streams this node's history or state, depending on req. It stops at the first error from send.
 func (a *Auditor) Report(req *wire.TestifyRequest, send func(*wire.Testimony) error) error {
 	if !req.GetHistory() {
 		return a.reportState(req.GetLive(), send)
@@ -34,10 +34,10 @@ func (a *Auditor) Report(req *wire.TestifyRequest, send func(*wire.Testimony) er
 	return nil
 }
 
-// reportState sends this node's state. If entries is true, it also sends every entry in the lot. To save space, an
-// entry does not name the replica that made it, but has the number of the replica's row in the state's version vector.
+// reportState sends a summary of this node's state and, if entries is set, every entry in the lot. To save space, an
+// entry refers to its author by row number in the version vector.
 func (a *Auditor) reportState(entries bool, send func(*wire.Testimony) error) (err error) {
-	var snapshot crdt.Snapshot // the vehicles that the lot had at the time of the digest
+	var snapshot crdt.Snapshot // taken atomically with the digest
 	state := &wire.Testimony_State{Incarnation: a.Self.Incarnation}
 	a.Ledger.View(func(d *crdt.Document) {
 		digest := d.Digest()
@@ -68,7 +68,7 @@ func (a *Auditor) reportState(entries bool, send func(*wire.Testimony) error) (e
 		rows[crdt.NewReplica(row.GetReplica().GetNode(), row.GetReplica().GetIncarnation())] = uint32(i)
 	}
 	snapshot.Dots(func(d crdt.Dot, _ lot.Plate) bool {
-		if _, ok := rows[d.Replica]; !ok { // the version lacks this replica: a bug that the verdict must see
+		if _, ok := rows[d.Replica]; !ok { // only a bug causes this; add an empty row so that the verdict sees it
 			rows[d.Replica] = uint32(len(state.Version.Rows))
 			state.Version.Rows = append(state.Version.Rows, &wire.Version_Row{Replica: &wire.Replica{
 				Node:        d.Replica.Node(),
@@ -94,18 +94,17 @@ func (a *Auditor) reportState(entries bool, send func(*wire.Testimony) error) (e
 	return nil
 }
 
-// A nodeReport is what one node has reported about itself.
+// A nodeReport accumulates the streamed response to one Testify RPC.
 type nodeReport struct {
 	verdict.NodeState
-	liveHosts []lot.Host         // the processes that the node regards as alive
-	replicas  []lot.Host         // the replicas in the node's version vector, by row number
-	history   [2]strings.Builder // the segments of the node's history
+	liveHosts []lot.Host         // processes that the node considers alive
+	replicas  []lot.Host         // indexed by version vector row
+	history   [2]strings.Builder // one per segment
 }
 
 var errMalformedReport = lot.Refuse(lot.Usage, "malformed testimony; give all nodes the same version of parking")
 
-// add adds the next message of the node's report. It checks everything, because the node may run
-// another version of parking.
+// add validates and merges the next message. The sender may run a different release, so its format isn't trusted.
 func (r *nodeReport) add(name string, t *wire.Testimony) error {
 	if t.GetState() != nil {
 		if err := r.addState(name, t.GetState()); err != nil {
@@ -174,7 +173,6 @@ func (r *nodeReport) addState(name string, s *wire.Testimony_State) error {
 	return nil
 }
 
-// segments returns the segments of the history, without empty ones.
 func (r *nodeReport) segments() (all []string) {
 	for i := range r.history {
 		if r.history[i].Len() > 0 {
