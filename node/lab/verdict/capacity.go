@@ -9,32 +9,32 @@ import (
 	"parking/lot"
 )
 
-// An excess is a period in which the lot had more vehicles than spaces.
+// An excess is a period when the lot was over capacity.
 type excess struct {
 	period
-	taken, total int             // the numbers of vehicles and spaces at the worst moment
-	causes       []*changeRecord // the changes with which the period began
-	hasEntry     bool            // a vehicle entered although there was no space
+	taken, total int             // vehicles and spaces at the worst point
+	causes       []*changeRecord // the changes that started it
+	hasEntry     bool            // a vehicle entered a full lot, as opposed to the lot only shrinking
 	events       []HistoryEvent
 }
 
-// checkCapacity checks that no vehicle entered a full lot. It counts the vehicles of all nodes together, even if no
-// node knew of all of them. It also reports when users set fewer spaces than there were vehicles.
+// checkCapacity sweeps over all nodes' changes in time order and reports each period with more vehicles than spaces. It
+// takes a global view, so it finds an excess even if no single replica ever showed one.
 func (s *session) checkCapacity() Check {
 	c := Check{Name: "capacity", Word: wordKept}
-	if s.completeSince > 0 { // without all entries and exits, a count can be too high or too low
+	if s.completeSince > 0 { // with changes missing, the count could be off in either direction
 		s.reportCurrentOccupancy(&c)
 		s.noteIncomplete(&c, 0)
 		return c
 	}
 	steps := s.steps(func(c *changeRecord) bool { return c.setting == nil || c.setting.Name == "spaces" })
-	present := make([]int32, len(s.groups)) // the number of entries in the lot for each plate
+	present := make([]int32, len(s.groups)) // live entries per plate
 	taken, total := 0, 0
 	isOver := false
-	var peak lot.Spaces // at the latest moment with the most vehicles
+	var peak lot.Spaces // highest occupancy; the latest wins a tie
 	var all []excess
-	var spaces []*changeRecord // the changes of the setting "spaces" that count at the current moment
-	var causes []*changeRecord // the changes that raised the number of vehicles or set the spaces at the current moment
+	var spaces []*changeRecord // live writes to the "spaces" setting
+	var causes []*changeRecord // changes at this instant that added a vehicle or set the spaces
 	for i, step := range steps {
 		group := step.change.groupIndex
 		switch {
@@ -85,7 +85,7 @@ func (s *session) checkCapacity() Check {
 		}
 		causes = causes[:0]
 	}
-	if total < peak.Taken { // users have removed spaces since the peak
+	if total < peak.Taken { // the lot has shrunk since the peak
 		total = peak.Total
 	}
 	switch {
@@ -100,7 +100,7 @@ func (s *session) checkCapacity() Check {
 	return c
 }
 
-// reportCurrentOccupancy describes the fullest lot that a node has now.
+// reportCurrentOccupancy describes the fullest replica. It is the fallback when the past can't be reconstructed.
 func (s *session) reportCurrentOccupancy(c *Check) {
 	var most lot.Spaces
 	for _, st := range s.distinctStates {
@@ -121,7 +121,7 @@ func (s *session) reportCurrentOccupancy(c *Check) {
 	}
 }
 
-// reportExcess adds a finding for each excess to the check, and sums them up.
+// reportExcess adds one finding per excess, and a summary. Only Raft promises to keep vehicles out of a full lot.
 func (s *session) reportExcess(c *Check, all []excess) {
 	var episodes []episode
 	for _, e := range all {
@@ -143,8 +143,7 @@ func (s *session) reportExcess(c *Check, all []excess) {
 	c.Text = fmt.Sprintf("up to %s in %s for %s", pluralize(worst.taken, "vehicle"), pluralize(worst.total, "space"), sum)
 }
 
-// excessCauseClause returns the end of a sentence, which says why the excess began. It returns "" if the reason is
-// unknown.
+// excessCauseClause returns a trailing clause that says what started e, or "" if that is unknown.
 func (s *session) excessCauseClause(e excess) string {
 	for _, c := range e.causes {
 		if c.setting != nil {
@@ -154,5 +153,5 @@ func (s *session) excessCauseClause(e excess) string {
 	return s.faultClause(e.period)
 }
 
-// isCRDT reports whether nodes answer users without asking other nodes first.
+// isCRDT reports whether nodes accept writes without coordination. Otherwise they share a Raft log.
 func (s *session) isCRDT() bool { return s.Ledger == "crdt" }

@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// change returns the process's change with this sequence number, or nil if the histories lack the change.
+// change returns p's change seq, or nil if it isn't recorded or p is nil.
 func (p *process) change(seq uint64) *changeRecord {
 	if p == nil || len(p.changes) == 0 {
 		return nil
@@ -21,8 +21,7 @@ func (p *process) change(seq uint64) *changeRecord {
 	return &p.changes[seq-first]
 }
 
-// arrival returns the place in this process's history at which a change by the process origin arrived. If the
-// change never arrived, arrival returns neverSeen.
+// arrival returns the index in p's history at which origin's change seq arrived, or neverSeen.
 func (p *process) arrival(origin *process, seq uint64) int32 {
 	all := p.arrivals[origin]
 	i := sort.Search(len(all), func(i int) bool { return all[i].First > seq }) - 1
@@ -32,8 +31,7 @@ func (p *process) arrival(origin *process, seq uint64) int32 {
 	return all[i].index
 }
 
-// seenAt returns the place in this process's history at which the process made a change, or first saw the change.
-// If the process did neither, seenAt returns neverSeen.
+// seenAt returns the index in p's history at which p made or received c, or neverSeen.
 func (p *process) seenAt(c *changeRecord) int32 {
 	if p == c.process {
 		return c.index
@@ -41,21 +39,20 @@ func (p *process) seenAt(c *changeRecord) int32 {
 	return p.arrival(c.process, c.seq)
 }
 
-// happenedAfter reports whether a process made the change c after it had seen the earlier change.
+// happenedAfter reports whether c's author had seen earlier when it made c. Unlike Lamport's relation, this isn't
+// transitive: only what reached the author counts.
 func (c *changeRecord) happenedAfter(earlier *changeRecord) bool {
 	return c != earlier && c.process.seenAt(earlier) < c.index
 }
 
-// removers returns the changes that removed an entry from the lot. There are several if nodes removed the
-// entry at the same time.
+// removers returns the changes that superseded an entry or a setting's value. Several results are concurrent.
 //
-// A change removes the entries of its plate that its process has seen. So a process removes an entry with
-// its first change of the plate after the entry arrived, unless it already knows that another process has
-// removed the entry. A concurrent exit does not remove an entry: add wins (Shapiro et al. 2011, section 3.3.5).
+// Under CRDT, the lot is an observed-remove set. A process removes the entry with its first change to that plate after
+// seeing the entry, unless it has already seen another removal. A concurrent exit has no effect: add wins (Shapiro et
+// al. 2011, section 3.3.5).
 //
-// In a replicated log no changes are concurrent, so the next change of the plate removes the entry. Stamps show which
-// change this is. Histories may not show it, because the process that requested the change can die before it sees the
-// entry.
+// Under Raft, the remover is simply the plate's next change in stamp order. Arrivals can't be used there, because a
+// proposer may die before it sees the entry that its proposal removes.
 func (s *session) removers(entry *changeRecord) (out []*changeRecord) {
 	for all := s.groups[entry.groupIndex]; len(all) > 0; {
 		process := all[0].process
@@ -73,7 +70,7 @@ func (s *session) removers(entry *changeRecord) (out []*changeRecord) {
 	if len(out) < 2 {
 		return out
 	}
-	// Causes come before their effects in this order, because they have lower stamps.
+	// Stamp order is consistent with causality, so one pass can drop the candidates that saw an earlier removal.
 	slices.SortFunc(out, func(a, b *changeRecord) int { return cmp.Compare(a.stamp, b.stamp) })
 	if !s.isCRDT() {
 		return out[:1]
@@ -87,8 +84,7 @@ func (s *session) removers(entry *changeRecord) (out []*changeRecord) {
 	return first
 }
 
-// remover returns a change that removed an entry, or nil. It ignores changes for which include returns
-// false.
+// remover returns the first of entry's removers that satisfies include, or nil.
 func (s *session) remover(entry *changeRecord, include func(*changeRecord) bool) *changeRecord {
 	for _, c := range s.removers(entry) {
 		if include(c) {
@@ -98,7 +94,6 @@ func (s *session) remover(entry *changeRecord, include func(*changeRecord) bool)
 	return nil
 }
 
-// event describes a change for users.
 func (c *changeRecord) event() HistoryEvent {
 	text := "a change of its own"
 	switch c.kind {
@@ -112,9 +107,8 @@ func (c *changeRecord) event() HistoryEvent {
 	return HistoryEvent{c.at(), c.process.Node, text}
 }
 
-// settingValue returns the value of a setting after concurrent changes, or 0 if there are none. The latest change by a
-// user wins. If no user has changed the setting, the earliest initial value wins. Initial values come from the
-// configuration of a node.
+// settingValue resolves concurrent writes to a setting, or returns 0 if there are none. Among users' writes, the last
+// writer wins. Initial values, which come from a node's configuration, lose to those, and among them the first wins.
 func settingValue(changes []*changeRecord) int {
 	if len(changes) == 0 {
 		return 0
@@ -133,12 +127,12 @@ func settingValue(changes []*changeRecord) int {
 	return winner.setting.Value
 }
 
-// compareRank orders concurrent changes as the ledger does: by stamp, then by replica.
+// compareRank breaks ties between concurrent changes as the ledger does.
 func (c *changeRecord) compareRank(o *changeRecord) int {
 	return cmp.Or(cmp.Compare(c.stamp, o.stamp), c.process.Compare(o.process.Host), cmp.Compare(c.seq, o.seq))
 }
 
-// computeSetting returns the value of a setting. It ignores changes for which include returns false.
+// computeSetting returns a setting's value on a replica that has seen exactly the changes that satisfy include.
 func (s *session) computeSetting(name string, include func(*changeRecord) bool) int {
 	var remaining []*changeRecord
 	if i := s.findGroup(settingPlate(name)); i >= 0 {
@@ -151,15 +145,15 @@ func (s *session) computeSetting(name string, include func(*changeRecord) bool) 
 	return settingValue(remaining)
 }
 
-// A step is the moment at which an entry or a value of a setting begins to count, or ceases to count because the
-// cluster has replaced or lost it. A session has about as many steps as changes, so this type must stay small.
+// A step is the start or end of the lifetime of an entry or a setting's value. Keep it small: there are about as many
+// steps as changes.
 type step struct {
-	at     int64 // in microseconds since 1970
+	at     int64 // Unix microseconds
 	change *changeRecord
-	delta  int8 // 1 if the change begins to count, -1 if it ceases to count
+	delta  int8 // +1 at the start, -1 at the end
 }
 
-// apply returns the changes that count after the step. counting has the changes that count before it.
+// apply updates the set of live changes in place and returns it.
 func (st step) apply(live []*changeRecord) []*changeRecord {
 	if st.delta > 0 {
 		return append(live, st.change)
@@ -167,8 +161,8 @@ func (st step) apply(live []*changeRecord) []*changeRecord {
 	return slices.DeleteFunc(live, func(c *changeRecord) bool { return c == st.change })
 }
 
-// steps returns the steps of all entries and settings for which include returns true, in order of time. Each entry and
-// each value counts until another change removes it, or until the last process that has it dies.
+// steps returns the timeline of the entries and settings that satisfy include. Each is live until it is superseded or
+// its last holder dies. Under CRDT, a removal that was itself lost doesn't count against an entry that survived.
 func (s *session) steps(include func(*changeRecord) bool) []step {
 	steps := make([]step, 0, len(s.changes))
 	for i := range s.changes {
@@ -179,7 +173,7 @@ func (s *session) steps(include func(*changeRecord) bool) []step {
 		end := s.lostAt(c)
 		isLost := end < math.MaxInt64
 		for _, x := range s.removers(c) {
-			if isLost || !s.isCRDT() || s.lostAt(x) == math.MaxInt64 { // in a log, later entries rely on a lost exit, too
+			if isLost || !s.isCRDT() || s.lostAt(x) == math.MaxInt64 { // under Raft, later entries rely even on a lost exit
 				end = min(end, x.micros)
 			}
 		}
@@ -189,15 +183,14 @@ func (s *session) steps(include func(*changeRecord) bool) []step {
 		}
 	}
 	slices.SortStableFunc(steps, func(a, b step) int {
-		// If several steps have the same time, those with a delta of -1 come last. So a vehicle that leaves and returns at
-		// once never counts as absent.
+		// On a tie, starts come first, so that a vehicle that leaves and re-enters at once never counts as absent.
 		return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(b.delta, a.delta))
 	})
 	return steps
 }
 
-// lostAt returns the time at which the last process with a change died, in microseconds since 1970. It returns
-// math.MaxInt64 if a live process has the change, or may have it because the verdict could not reach every node.
+// lostAt returns when c's last holder died, in Unix microseconds. It returns math.MaxInt64 if c survives, or might
+// survive on an unreachable node.
 func (s *session) lostAt(c *changeRecord) (at int64) {
 	if len(s.unreached) > 0 || c.process.state != nil || s.isSeenByAny(c) {
 		return math.MaxInt64

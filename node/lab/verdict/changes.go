@@ -9,8 +9,8 @@ import (
 	"parking/node/lab/history"
 )
 
-// checkLost checks that no acknowledged change was lost. At least one live node must have seen the change. If a node
-// has seen the change, the node's state must show its effect, unless a later change has undone it.
+// checkLost checks durability in two parts. Every acknowledged write must be in some reachable node's version vector,
+// and every replica must contain what its version vector implies.
 func (s *session) checkLost() Check {
 	c := Check{Name: "lost", Word: wordNone}
 	acknowledged, unchecked := 0, 0
@@ -33,6 +33,7 @@ func (s *session) checkLost() Check {
 			lagging = append(lagging, author.Host)
 			continue
 		}
+		// Every entry in the replica must match a recorded change.
 		for _, e := range st.Entries.All() {
 			entry := s.byHost[e.Host].change(e.First)
 			switch {
@@ -47,6 +48,7 @@ func (s *session) checkLost() Check {
 				entry.foundIn = st
 			}
 		}
+		// Every entry that the replica has seen, and not seen removed, must still be there.
 		for i := range s.changes {
 			entry := &s.changes[i]
 			if entry.kind != history.Entered || entry.foundIn == st {
@@ -91,7 +93,7 @@ func (s *session) checkLost() Check {
 	return c
 }
 
-// describeKept returns the line of the check "lost" if it has no findings.
+// describeKept returns the summary for a passing "lost" check.
 func (s *session) describeKept(acknowledged int) string {
 	var parts []string
 	if acknowledged > 0 {
@@ -112,9 +114,9 @@ func (s *session) describeKept(acknowledged int) string {
 	return s.qualify("the nodes have " + strings.Join(parts, " and "))
 }
 
-// findLaggingAuthor returns a live process that lacks one of its own changes, although the given state has it. Otherwise
-// it returns nil. With a replicated log, this happens if the network breaks before the author learns that a majority has
-// its request. Only the author records a change in its history, so no history has this change yet.
+// findLaggingAuthor returns a reachable process that hasn't applied one of its own changes although st has, or nil. This
+// happens under Raft when a proposer is cut off before it learns of the commit. Only authors record a change's content,
+// so st can't be checked yet.
 func (s *session) findLaggingAuthor(st *NodeState) *process {
 	if s.isCRDT() {
 		return nil
@@ -131,8 +133,7 @@ func (s *session) findLaggingAuthor(st *NodeState) *process {
 	return nil
 }
 
-// Among the changes First to Last of a record, firstUnseen finds the first one that no live node has seen, and returns
-// its number. It returns 0 if live nodes have seen all of them.
+// firstUnseen returns the lowest sequence number from r.First to r.Last that no reachable node has seen, or 0.
 func (s *session) firstUnseen(r *history.Record) uint64 {
 	unseen := spans.Set{{First: r.First, Last: r.Last}}
 	for _, st := range s.distinctStates {
@@ -144,12 +145,15 @@ func (s *session) firstUnseen(r *history.Record) uint64 {
 	return unseen[0].First
 }
 
-// reportMissing adds a finding for an acknowledged change that no live node has.
+// reportMissing classifies the loss of change seq, which p acknowledged in r and no reachable node has. The author
+// differs from p if the request went through a remote gate. The order of the cases matters; see "Lost changes" in the
+// package comment.
 func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uint64) {
 	dead, how, forgot := s.formerHolders(r.Host, seq)
 	author := s.byHost[r.Host]
 	withDisk := s.lastWithSameDisk(author)
 	isAuthorUnreached := author != nil && author.unreached
+	// The ack promised r.Need copies besides the author's, and dead includes the author.
 	hasTooFewCopies := len(dead) <= r.Need
 	level, why := Broken, ""
 	switch {
@@ -189,8 +193,8 @@ func (s *session) reportMissing(c *Check, p *process, r *history.Record, seq uin
 	c.add(level, events, "%s acknowledged %s %s%s", p.Node, r.Text, r.Plate, why)
 }
 
-// formerHolders returns the dead nodes that had a change, and the name of a live node that has lost the change.
-// how says whether the dead ones have died or left.
+// formerHolders returns the nodes that once had a change. dead lists the author and the holders that reported no state,
+// and how says whether they died or left. forgot names a reachable holder, if there is one.
 func (s *session) formerHolders(origin lot.Host, seq uint64) (dead []string, how, forgot string) {
 	dead = []string{origin.Node}
 	author := s.byHost[origin]
@@ -213,7 +217,7 @@ func (s *session) formerHolders(origin lot.Host, seq uint64) (dead []string, how
 	return dead, how, forgot
 }
 
-// ending returns the verb for the end of a process, which may be nil.
+// exitVerb accepts a nil p, which counts as having died.
 func (p *process) exitVerb() string {
 	if p != nil && p.hasLeft {
 		return "left"
@@ -221,8 +225,8 @@ func (p *process) exitVerb() string {
 	return "died"
 }
 
-// countPossibleHolders returns how many dead processes may have had the change seq of an answer, although no history says
-// so. Their histories are missing or incomplete, or they died before they wrote the record.
+// countPossibleHolders counts the dead processes that may have received change seq without leaving a record, because
+// their history is incomplete or they died with the arrival still buffered.
 func (s *session) countPossibleHolders(answer *history.Record, seq uint64) (count int) {
 	author := s.byHost[answer.Host]
 	for _, p := range s.processes {
@@ -236,7 +240,8 @@ func (s *session) countPossibleHolders(answer *history.Record, seq uint64) (coun
 	return count
 }
 
-// checkResurrected checks that no entry came back after an exit had removed it.
+// checkResurrected checks that no replica holds an entry whose removal it has seen, or one that is missing from its own
+// version vector.
 func (s *session) checkResurrected() Check {
 	c := Check{Name: "resurrected", Word: wordNone}
 	for _, st := range s.distinctStates {
@@ -247,7 +252,7 @@ func (s *session) checkResurrected() Check {
 			}
 			if x := s.remover(entry, st.has); x != nil {
 				level := Broken
-				if entry.stamp < s.completeSince { // the histories may lack an earlier change that removed the entry
+				if entry.stamp < s.completeSince { // the real remover may be an earlier, unrecorded change
 					level = Inconclusive
 				}
 				c.add(level, []HistoryEvent{entry.event(), x.event()}, "%s still has an entry of %s that %s removed when %s",

@@ -9,38 +9,37 @@ import (
 	"parking/node/lab/history"
 )
 
-// Evidence is the input of Judge. The caller fetches the states before the histories. So if a change appears in a
-// state, it is also in the history of the node that made it.
+// Evidence is the input to [Judge]. The states must be fetched before the histories, so that the histories cover every
+// change in them.
 type Evidence struct {
 	Ledger    string
 	Now       time.Time
-	Requested time.Time   // when the states were requested; a state includes all changes that its node had seen by then
-	States    []NodeState // the states of all nodes that the verdict could reach
+	Requested time.Time   // when the states were requested; each is at least this recent
+	States    []NodeState // one per reachable node
 	Histories []history.History
-	Local     map[lot.Host]bool // the processes on this computer, which all have the same clock
-	Running   map[lot.Host]bool // the processes that run now, also those that the verdict could not reach
-	Waited    bool              // the verdict waited until a timeout, but the nodes did not agree
-	Writing   bool              // the state of a node changed while the verdict waited
-	// HasMajority is true if the nodes have a replicated log, and a majority of them still works. This majority must have
-	// every change that a node has acknowledged.
+	Local     map[lot.Host]bool // processes on this machine, which share a clock
+	Running   map[lot.Host]bool // processes believed to be running, reachable or not
+	Waited    bool              // the wait for convergence timed out
+	Writing   bool              // some node's state changed during that wait
+	// HasMajority is true if the ledger is Raft and has a quorum, which must hold every acknowledged change.
 	HasMajority bool
 }
 
-// A NodeState is the present state of one node.
+// A NodeState is a snapshot of one node: the final read, in Jepsen's terms.
 type NodeState struct {
 	Host          lot.Host
 	Digest        string
-	Seen          map[lot.Host]spans.Set // for each process, the numbers of its changes that the node has seen
-	Entries       history.Records        // all entries in the node's lot; AddEntries adds them
-	entriesSum    uint64                 // the sum of the hashes of all entries, which does not depend on their order
+	Seen          map[lot.Host]spans.Set // version vector, possibly with gaps
+	Entries       history.Records        // the replica's contents; fill it with AddEntries
+	entriesSum    uint64                 // order-independent hash of Entries
 	Spaces, Gates int
 	Running       []lot.GateID
-	Faults        []string // the faults in force on this node
+	Faults        []string // active faults that can delay convergence
 }
 
 var hashSeed = maphash.MakeSeed()
 
-// AddEntries adds entries in the node's lot. Their records have the kind history.Present.
+// AddEntries adds [history.Present] records to st.Entries.
 func (st *NodeState) AddEntries(all ...history.Record) {
 	type entry struct {
 		change lot.ChangeID

@@ -10,10 +10,9 @@ import (
 	"parking/node/lab/history"
 )
 
-// A period is the time between two moments.
 type period struct {
 	from, to time.Time
-	fault    string // the description of the fault or the doubt, if this is the period of one
+	fault    string // description, if the period is that of a recorded or suspected fault
 }
 
 func (p period) duration() time.Duration { return p.to.Sub(p.from) }
@@ -26,7 +25,7 @@ func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
-// mergePeriods combines periods that overlap. The periods must be sorted by their beginning.
+// mergePeriods merges periods that overlap or touch. The input must be sorted by start time.
 func mergePeriods(all []period) (out []period) {
 	for _, p := range all {
 		if n := len(out); n > 0 && !p.from.After(out[n-1].to) {
@@ -38,24 +37,24 @@ func mergePeriods(all []period) (out []period) {
 	return out
 }
 
-// unite returns the periods in which at least one of the given periods lasts.
+// union returns sorted, disjoint periods that cover the same time as its arguments.
 func union(all ...[]period) []period {
 	periods := slices.Concat(all...)
 	slices.SortStableFunc(periods, comparePeriods)
 	return mergePeriods(periods)
 }
 
-// An episode is a period in which something was wrong.
+// An episode is a period when an invariant didn't hold.
 type episode struct {
 	period
-	cause string // the end of a sentence, which says why; "" if the cause is unknown
+	cause string // trailing clause such as " after gary died"; empty if unknown
 }
 
-// maxCauses limits the causes in one line.
+// maxCauses limits how many causes a summary lists.
 const maxCauses = 3
 
-// summarize sorts episodes, the longest first, and returns the total time in which there was at least one. The text has this
-// time, the number of separate periods, and the causes: "5 s in 2 periods after gary died, and during pause larry".
+// summarize returns the time covered by the episodes, and a text such as "5 s in 2 periods after gary died, and during
+// pause larry". It sorts all in place, longest first.
 func summarize(all []episode) (total time.Duration, text string) {
 	var periods []period
 	var causes []string
@@ -87,7 +86,7 @@ func summarize(all []episode) (total time.Duration, text string) {
 	return total, text
 }
 
-// endOf returns the time at which the process died, or the present time if the process is alive.
+// endOf returns s.Now if p is reachable, and otherwise when it was last seen.
 func (s *session) endOf(p *process) time.Time {
 	if p.state != nil {
 		return s.Now
@@ -95,12 +94,12 @@ func (s *session) endOf(p *process) time.Time {
 	return p.history.LastSeen
 }
 
-// readFaults fills session.faultByID, faults and faultTimes. A fault begins when the first node records its
-// beginning, and ends when the last node records its end.
+// readFaults builds the fault timeline. A fault lasts from when the first node records it until every node that did has
+// recorded its end or exited.
 func (s *session) readFaults() {
 	byID := make(map[uint64]*period)
 	for _, p := range s.withHistory {
-		active := make(map[uint64]bool) // the faults that have begun on this process, but not ended
+		active := make(map[uint64]bool) // keyed by fault ID
 		for _, r := range p.history.Records.All() {
 			switch r.Kind {
 			case history.FaultBegan:
@@ -128,9 +127,8 @@ func (s *session) readFaults() {
 	s.faultTimes = mergePeriods(s.faults)
 }
 
-// mostOverlapping returns the fault that was in force for the longest part of the period p, or the zero period. If two
-// faults were in force for the same time, it prefers the one that a user injected, because such a fault can be the reason
-// why a process stood still.
+// mostOverlapping returns the fault that overlaps p the longest, or the zero period. On a tie it prefers an injected
+// fault to a stall, which the injected fault may have caused.
 func mostOverlapping(faults []period, p period) (cause period) {
 	most := time.Duration(-1)
 	for _, f := range faults {
@@ -143,14 +141,13 @@ func mostOverlapping(faults []period, p period) (cause period) {
 	return cause
 }
 
-// faultClause returns the end of a sentence, such as ", during pause larry". It names the fault that was in force for
-// the longest part of a period.
+// faultClause returns a trailing clause that attributes p to a fault, such as ", during pause larry", or "".
 func (s *session) faultClause(p period) string {
 	cause := mostOverlapping(s.faults, p)
 	switch isOngoing := !p.to.Before(s.Now); {
 	case cause.fault == "":
 		return ""
-	case isOngoing && cause.to.Before(s.Now): // the fault has ended, but its effect has not
+	case isOngoing && cause.to.Before(s.Now): // the effect has outlasted the fault
 		return ", since " + cause.fault
 	case p.to.Sub(cause.to) > splitGrace:
 		return ", beginning during " + cause.fault
@@ -158,8 +155,8 @@ func (s *session) faultClause(p period) string {
 	return ", during " + cause.fault
 }
 
-// unexplainedTime returns the part of a period that the excuses do not explain. An excuse, such as a fault, explains its
-// own period, and the grace period after it. The excuses must be sorted, and must not overlap.
+// unexplainedTime returns how much of p falls neither within an excuse, such as a fault, nor within grace after one.
+// The excuses must be sorted and disjoint.
 func unexplainedTime(p period, grace time.Duration, excuses []period) time.Duration {
 	left := p.duration()
 	from := p.from

@@ -12,43 +12,41 @@ import (
 )
 
 const (
-	// splitGrace is how long a gate may have two owners without a fault, for example because other
-	// nodes wrongly suspected its owner.
+	// splitGrace is how long a gate may have several owners in the absence of faults, as after a false suspicion.
 	splitGrace = 5 * time.Second
-	// orphanGrace is how long a gate may be without an owner if there was no fault. SWIM needs this time
-	// to declare a silent node dead, so that another node can claim the gate.
+	// orphanGrace is how long a gate may have no owner in the absence of faults. It covers the time that SWIM takes
+	// to declare a silent node dead.
 	orphanGrace = 10 * time.Second
-	// handoverTime is how long a gate may have two owners or no owner without a finding, because every
-	// hand-over takes a moment.
+	// handoverTime is the shortest anomaly worth reporting, since no handover is instantaneous.
 	handoverTime = 5 * time.Millisecond
 )
 
-// A transition changes the number of owners of a gate, the number of gates, or the number of live nodes.
+// A transition is an event on the gate ownership timeline, expressed as deltas to running counts.
 type transition struct {
 	at         time.Time
 	gate       lot.GateID
-	node       string // the node that recorded the transition; empty if the transition is only inferred
-	ownerDelta int    // the change of the gate's number of owners: 1 or -1
-	gateDelta  int    // the change of the number of gates
-	nodeDelta  int    // the change of the number of live nodes: 1 or -1
-	blindDelta int    // 1 at the beginning of one of session.blindSpots, and -1 at its end
+	node       string // the node that recorded it; empty if inferred
+	ownerDelta int    // owners of gate
+	gateDelta  int    // gates in the lot
+	nodeDelta  int    // running nodes
+	blindDelta int    // open blind spots; see session.blindSpots
 
-	admitted time.Time // for a starting node: see session.admissionOf
+	admitted time.Time // set when a node starts; see session.admissionOf
 }
 
-// An anomaly is a period in which some gates had several owners, or had none.
+// An anomaly is a period when some gates were split (several owners) or orphaned (none).
 type anomaly struct {
 	episode
 	gates  []lot.GateID
-	owners int // the highest number of owners that one of the gates had
+	owners int // peak number of owners of any one gate
 }
 
-// checkGates checks that each gate had exactly one owner at any time.
+// checkGates checks that each gate had exactly one owner, except during faults and for a grace period.
 func (s *session) checkGates() Check {
 	c := Check{Name: "gates", Word: wordOneEach}
 	transitions := s.transitions()
 	split, orphaned := findAnomalies(transitions)
-	reason := "" // why the first inconclusive finding is not broken
+	reason := "" // why the check is inconclusive, if a suspected fault or clock skew is to blame
 	judge := func(a anomaly, grace time.Duration, excuses, possibleExcuses []period) Level {
 		switch {
 		case unexplainedTime(a.period, grace, excuses) <= grace:
@@ -76,7 +74,7 @@ func (s *session) checkGates() Check {
 	for i := range orphaned {
 		a := &orphaned[i]
 		a.cause = s.orphanCauseClause(a.period)
-		level := Allowed // if the majority is still missing, even if new processes without a log have started
+		level := Allowed // an ongoing gap without a quorum, even if new processes with empty logs have started
 		if s.canClaim() || a.to.Before(s.Now) {
 			level = judge(*a, orphanGrace, excuses, possibleExcuses)
 		}
@@ -116,15 +114,14 @@ func (s *session) checkGates() Check {
 	return c
 }
 
-// mayHideGap reports whether there would be a gap if no gate had run unseen in a blind spot.
+// mayHideGap reports whether a gate would count as orphaned if blind spots weren't given the benefit of the doubt.
 func mayHideGap(transitions []transition) bool {
 	withoutBlindSpots := slices.DeleteFunc(slices.Clone(transitions), func(t transition) bool { return t.blindDelta != 0 })
 	_, orphaned := findAnomalies(withoutBlindSpots)
 	return len(orphaned) > 0
 }
 
-// summarizeAnomalies returns the total time in which there was at least one anomaly, and a text that names the gates of all
-// anomalies. The text is empty if there are none.
+// summarizeAnomalies returns the time covered by the anomalies and a one-line summary, or "" if there are none.
 func summarizeAnomalies(all []anomaly) (total time.Duration, text string) {
 	if len(all) == 0 {
 		return 0, ""
@@ -138,12 +135,12 @@ func summarizeAnomalies(all []anomaly) (total time.Duration, text string) {
 	}
 	total, text = summarize(episodes)
 	if slices.ContainsFunc(all, func(a anomaly) bool { return !slices.Equal(a.gates, all[0].gates) }) {
-		text = "up to " + text // not every gate was affected all the time
+		text = "up to " + text // not every gate was affected throughout
 	}
 	return total, sum.describe() + " for " + text
 }
 
-// transitions returns the transitions that the histories record, in order of time.
+// transitions merges all histories into one timeline, ordered by wall clock.
 func (s *session) transitions() (out []transition) {
 	for _, p := range s.withHistory {
 		if p.isSavedAuthor() {
@@ -190,15 +187,15 @@ func (s *session) transitions() (out []transition) {
 	return out
 }
 
-// findAnomalies returns the periods in which gates had several owners, and those in which gates had no owner. A gate
-// without an owner counts only after its first start, and only while the lot has this gate and a node is alive.
-// It doesn't count during a blind spot, because only an owner's own history says which gates it ran.
+// findAnomalies sweeps the timeline for split and orphaned gates. A gate can be orphaned only after its first start,
+// while it exists and some node is running. Blind spots don't count, because only an owner's own history shows which
+// gates it ran.
 func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 	var gates [lot.MaxGates + 1]struct {
 		owners  int
-		most    int // the highest number of owners during the current anomaly
+		most    int // peak owners during the current anomaly
 		started bool
-		found   *[]anomaly // the list for the gate's current anomaly: &split or &orphaned; nil if the gate has one owner
+		found   *[]anomaly // &split or &orphaned during an anomaly, otherwise nil
 		since   time.Time
 	}
 	total, nodes, blind := 0, 0, 0
@@ -206,7 +203,7 @@ func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 		total += t.gateDelta
 		nodes += t.nodeDelta
 		blind += t.blindDelta
-		if uint(t.gate) <= lot.MaxGates { // because a damaged history may contain any gate number
+		if uint(t.gate) <= lot.MaxGates { // a damaged history can contain any gate number
 			gates[t.gate].owners += t.ownerDelta
 			if t.ownerDelta > 0 {
 				gates[t.gate].started = true
@@ -244,7 +241,7 @@ func findAnomalies(transitions []transition) (split, orphaned []anomaly) {
 	return mergeAnomalies(split), mergeAnomalies(orphaned)
 }
 
-// mergeAnomalies combines anomalies of different gates that began and ended at about the same time.
+// mergeAnomalies groups single-gate anomalies that roughly coincide, so that one failure yields one finding.
 func mergeAnomalies(all []anomaly) (out []anomaly) {
 	const tolerance = 250 * time.Millisecond
 	slices.SortStableFunc(all, func(a, b anomaly) int {
@@ -266,7 +263,7 @@ next:
 	return out
 }
 
-// describe says what was wrong: "gate 1 ran on no node", or "gates 1-3 ran on two nodes".
+// describe returns a phrase such as "gates 1-3 ran on two nodes".
 func (a anomaly) describe() string {
 	names := gateNames(a.gates)
 	switch a.owners {
@@ -296,7 +293,7 @@ func gateNames(gates []lot.GateID) string {
 	return fmt.Sprintf("gates %s and %d", list, last)
 }
 
-// events returns the starts and stops of the gates near the beginning and the end of the anomaly.
+// events returns the recorded starts and stops of a's gates around either end of a.
 func (a anomaly) events(transitions []transition) (out []HistoryEvent) {
 	const near = 300 * time.Millisecond
 	for _, t := range transitions {
@@ -313,8 +310,8 @@ func (a anomaly) events(transitions []transition) (out []HistoryEvent) {
 	return out
 }
 
-// orphanCauseClause returns the end of a sentence, which says why a gate had no owner. It names the node whose end
-// was the cause. If no node ended at that time, it names the fault that was in force.
+// orphanCauseClause returns a trailing clause that attributes a gap to a gate owner that exited as it began, or failing
+// that to a fault.
 func (s *session) orphanCauseClause(p period) string {
 	const near = 500 * time.Millisecond
 	for _, process := range s.withHistory {
@@ -326,8 +323,8 @@ func (s *session) orphanCauseClause(p period) string {
 	return s.faultClause(p)
 }
 
-// checkCurrentOwners adds a finding for each gate that does not run on exactly one node now. If a doubt makes these
-// findings inconclusive, it returns the doubt.
+// checkCurrentOwners checks that the final states show one owner per gate, unless a fault is active or a node is
+// unreachable. It returns the suspected fault, if any, that made its findings inconclusive.
 func (s *session) checkCurrentOwners(c *Check) (reason string) {
 	if s.hasFaults() || len(s.unreached) > 0 || len(s.States) == 0 {
 		return ""
@@ -366,7 +363,8 @@ func (s *session) checkCurrentOwners(c *Check) (reason string) {
 	return reason
 }
 
-// canClaim reports whether the nodes can claim gates now. A group that has shrunk to one voter refuses all changes.
+// canClaim reports whether the ledger can currently record a claim. A Raft group that has shrunk to one voter rejects
+// all writes.
 func (s *session) canClaim() bool {
 	if s.isCRDT() {
 		return true

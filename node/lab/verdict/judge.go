@@ -1,9 +1,3 @@
-// Package verdict judges a session of the cluster. From the histories of all nodes and the present states of
-// the live nodes, it finds out whether the ledger has kept its promises.
-//
-// The package shares no code with the ledger, and has a simple model of its own. A node that makes a change has seen
-// all changes that come earlier in its history. A vehicle is in the lot from its entry until a node that has seen this
-// entry makes another change of the same plate.
 package verdict
 
 import (
@@ -17,7 +11,7 @@ import (
 	"parking/lot/spans"
 )
 
-// Judge checks each promise of the ledger against the evidence.
+// Judge runs every check that applies to e.Ledger.
 func Judge(e Evidence) Report {
 	s := newSession(e)
 	r := Report{Ledger: e.Ledger, Checks: []Check{
@@ -57,7 +51,7 @@ func nodeNames(hosts []lot.Host) (names []string) {
 	return names
 }
 
-// countAnswers fills in the figures about the answers to users.
+// countAnswers computes the request counts and latency percentiles for entries and exits.
 func (s *session) countAnswers() {
 	var latencies []time.Duration
 	for _, r := range s.answers() {
@@ -81,10 +75,11 @@ func (s *session) countAnswers() {
 	}
 }
 
-// checkConverged checks that all nodes have the same state.
+// checkConverged compares the reachable nodes' digests. Different digests with equal version vectors are a safety
+// violation. Any other difference is a matter of liveness, so it is broken only if nothing explains the delay.
 func (s *session) checkConverged() Check {
 	c := Check{Name: "converged", Word: wordYes}
-	nodes := make(map[string][]string) // the names of the nodes with each digest
+	nodes := make(map[string][]string) // node names by digest
 	for _, st := range s.States {
 		nodes[st.Digest] = append(nodes[st.Digest], st.Host.Node)
 	}
@@ -135,7 +130,6 @@ func (s *session) checkConverged() Check {
 // shouldHaveSettled reports whether the nodes share one lot and were quiescent for the whole convergence timeout.
 func (s *session) shouldHaveSettled() bool { return s.Waited && !s.Writing && !s.hasSeveralLogs }
 
-// hasSeenSame reports whether two nodes have seen the same changes.
 func (st *NodeState) hasSeenSame(o *NodeState) bool {
 	return maps.EqualFunc(st.Seen, o.Seen, slices.Equal[spans.Set])
 }
@@ -145,14 +139,14 @@ func (st *NodeState) equal(o *NodeState) bool {
 		st.Entries.Len() == o.Entries.Len() && st.entriesSum == o.entriesSum
 }
 
-// hasFaults reports whether a fault is in force on a live node.
+// hasFaults reports whether any reachable node has an active fault.
 func (s *session) hasFaults() bool {
 	return slices.ContainsFunc(s.States, func(st NodeState) bool { return len(st.Faults) > 0 })
 }
 
 func (st *NodeState) has(c *changeRecord) bool { return st.Seen[c.process.Host].Has(c.seq) }
 
-// isSeenByAny reports whether any live node that the verdict could reach has seen the change.
+// isSeenByAny reports whether c is in any reachable node's version vector.
 func (s *session) isSeenByAny(c *changeRecord) bool {
 	return slices.ContainsFunc(s.distinctStates, func(st *NodeState) bool { return st.has(c) })
 }

@@ -14,18 +14,16 @@ import (
 	"parking/node/lab/history"
 )
 
-// orderTimeout limits the search for an order of all requests about one plate. The search takes long only if very many
-// answers are unknown.
+// orderTimeout bounds the linearizability search for one plate, which is slow only with many indeterminate operations.
 const orderTimeout = 10 * time.Second
 
-// A plateRequest is a request to let a vehicle in or out.
+// A plateRequest is an entry or exit operation together with its result.
 type plateRequest struct {
 	out    bool
-	result lot.Code // empty if the vehicle moved
+	result lot.Code // empty on success
 }
 
-// plateModel describes one vehicle. Its state is true if the vehicle is in the lot. The state decides which results a
-// request can have.
+// plateModel is the sequential specification for one plate. Its state is whether the vehicle is in the lot.
 var plateModel = porcupine.Model{
 	Init: func() any { return false },
 	Step: func(state, input, _ any) (isPossible bool, next any) {
@@ -36,15 +34,14 @@ var plateModel = porcupine.Model{
 			return isIn == r.out, !r.out
 		case lot.Present:
 			return isIn, isIn
-		default: // the vehicle was not in the lot, or the lot was full
+		default: // lot.Absent or lot.Full; checkRefusals verifies that the lot was full
 			return !isIn, isIn
 		}
 	},
 }
 
-// checkOrder checks that the answers about each plate are linearizable (Herlihy and Wing 1990): one order of the
-// requests explains all answers, and each request takes effect between its beginning and its answer. Only a ledger
-// that asks a majority before each answer promises this.
+// checkOrder checks that each plate's operations are linearizable (Herlihy and Wing 1990) and that no read was stale.
+// Only Raft promises this.
 func (s *session) checkOrder() Check {
 	c := Check{Name: "order", Word: wordOne}
 	if s.missing != "" {
@@ -78,14 +75,14 @@ func (s *session) checkOrder() Check {
 	return c
 }
 
-// checkReads checks that each read has all changes that any node had confirmed before the read began. For this, it
-// compares times of two nodes, so both need the same clock. Therefore it checks only the nodes on this computer.
+// checkReads checks that each read reflects every write acknowledged before it began. That takes a shared clock, so only
+// nodes on this machine are considered.
 //
-// A killed process's last read may go unchecked, because history.Log holds it back to combine it with the next one.
+// A killed process's last read may go unchecked, because [history.Log] buffers it.
 func (s *session) checkReads(c *Check) {
 	type ack struct {
-		at     int64         // in microseconds since 1970
-		latest *changeRecord // the last change in the log that a node had confirmed by then
+		at     int64         // Unix microseconds
+		latest *changeRecord // the change furthest along the log that was acknowledged by then
 	}
 	var acks []ack
 	for p, r := range s.answers() {
@@ -118,8 +115,8 @@ func (s *session) checkReads(c *Check) {
 	}
 }
 
-// stampLoadedEntries gives a stamp to each loaded entry that lacks one. In the log, such an entry comes before every
-// change that a process made after it had seen the entry. The order among loaded entries does not matter.
+// stampLoadedEntries infers a log position for loaded entries that have no stamp: just before the first change that any
+// process made after seeing the entry. Their order among themselves doesn't matter.
 func (s *session) stampLoadedEntries() {
 	for i := range s.changes {
 		entry := &s.changes[i]
@@ -137,9 +134,8 @@ func (s *session) stampLoadedEntries() {
 	}
 }
 
-// alignTimesWithLog gives some changes a later time, so that the times are in the same order as the log, which is the
-// order of the stamps. The recorded times can have another order, because each node notes when it carries out its own
-// requests: a node that lags behind notes a later time than the others would.
+// alignTimesWithLog moves changes later until time order matches log (stamp) order. The two can differ because a change
+// is timed when its author applies it, and the author may be lagging.
 func (s *session) alignTimesWithLog() {
 	all := make([]*changeRecord, len(s.changes))
 	for i := range all {
@@ -148,14 +144,13 @@ func (s *session) alignTimesWithLog() {
 	slices.SortFunc(all, func(a, b *changeRecord) int { return cmp.Compare(a.stamp, b.stamp) })
 	latest := int64(0)
 	for _, c := range all {
-		latest = max(latest+1, c.micros) // no two changes may have the same time, because their order would be lost
+		latest = max(latest+1, c.micros) // strictly increasing, since a tie would lose the order
 		c.micros = latest
 	}
 }
 
-// requestsByPlate returns the requests about each plate. Each request took effect at some time between Call and Return.
-// answers counts the requests that are not part of a load. isRemote has the plates about which another computer has
-// answered, with the times of its own clock.
+// requestsByPlate builds one Porcupine history per plate. answers counts the operations, excluding loaded entries.
+// isRemote marks the plates with an operation that was timed by another machine's clock.
 func (s *session) requestsByPlate() (all map[lot.Plate][]porcupine.Operation, answers int, isRemote map[lot.Plate]bool) {
 	all = make(map[lot.Plate][]porcupine.Operation)
 	isRemote = make(map[lot.Plate]bool)
@@ -180,7 +175,7 @@ func (s *session) requestsByPlate() (all map[lot.Plate][]porcupine.Operation, an
 		}
 	}
 	for _, c := range slices.Concat(s.groups...) {
-		if c.setting == nil && !isAnswered[c] { // the answer was unknown, but the change has happened
+		if c.setting == nil && !isAnswered[c] { // took effect without an ack, so it may linearize anywhere
 			add(c.plate, plateRequest{out: c.kind == history.Exited}, 0, math.MaxInt64)
 		}
 		if c.process.isSavedAuthor() {
@@ -190,7 +185,6 @@ func (s *session) requestsByPlate() (all map[lot.Plate][]porcupine.Operation, an
 	return all, answers, isRemote
 }
 
-// plateEvents describes the changes of a plate for users.
 func (s *session) plateEvents(p lot.Plate) (events []HistoryEvent) {
 	if i := s.findGroup(p); i >= 0 {
 		for _, c := range s.groups[i] {

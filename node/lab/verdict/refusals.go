@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/history"
 )
 
-// checkRefusals checks each refusal, and each decision of a gate to let a vehicle in. A decision was right if it
-// follows from the changes that the node had seen.
+// checkRefusals replays each process's history, and checks every refusal and every admission by a gate against what the
+// process had seen at that point. A decision based on stale data passes.
 func (s *session) checkRefusals() Check {
 	c := Check{Name: "refusals", Word: wordFair}
 	if s.completeSince > 0 {
@@ -69,7 +69,6 @@ func (s *session) checkRefusals() Check {
 	return c
 }
 
-// hasGateRequests reports whether a user has sent a vehicle to a gate.
 func (s *session) hasGateRequests() bool {
 	for _, r := range s.answers() {
 		if r.Text == gateEnter || r.Text == gateExit {
@@ -79,18 +78,16 @@ func (s *session) hasGateRequests() bool {
 	return false
 }
 
-// A replica replays the history of a process. After each record it is in the state that the process had then.
+// A replica is the model's version of one process's state, advanced record by record.
 type replica struct {
 	s       *session
 	process *process
-	taken   int // the number of plates in the lot
-	// groups has an element for each element of session.groups, with the changes that no later change has replaced: the
-	// entries of a vehicle in the lot, or the values of a setting. An element has several changes only if nodes made them
-	// at the same time.
+	taken   int // distinct plates in the lot
+	// groups parallels session.groups, but holds only the live entries or values. Several in one group are concurrent.
 	groups [][]*changeRecord
 }
 
-// receive applies the changes that the process saw for the first time at this place in its history.
+// receive applies the changes in a Saw record, skipping duplicates.
 func (r *replica) receive(saw *history.Record, index int32) {
 	all := r.s.byHost[saw.Host].changes
 	if len(all) == 0 {
@@ -104,7 +101,8 @@ func (r *replica) receive(saw *history.Record, index int32) {
 	}
 }
 
-// apply applies a change that the process made or saw at this place in its history.
+// apply applies c, which the process made or received at index. A removal can overtake its entry, in which case the
+// entry never becomes live.
 func (r *replica) apply(c *changeRecord, index int32) {
 	if c.groupIndex < 0 {
 		return
@@ -124,7 +122,6 @@ func (r *replica) apply(c *changeRecord, index int32) {
 	r.groups[c.groupIndex] = group
 }
 
-// group returns the changes of a plate that no later change has replaced.
 func (r *replica) group(p lot.Plate) []*changeRecord {
 	if i := r.s.findGroup(p); i >= 0 {
 		return r.groups[i]
@@ -132,7 +129,7 @@ func (r *replica) group(p lot.Plate) []*changeRecord {
 	return nil
 }
 
-// whyWrong returns why a refusal was wrong, or "" if the refusal was right.
+// whyWrong explains how a refusal contradicts the replica's state, or returns "" if it doesn't.
 func (r *replica) whyWrong(refusal *history.Record) string {
 	isPresent := len(r.group(refusal.Plate)) > 0
 	switch refusal.Code {

@@ -7,22 +7,21 @@ import (
 	"time"
 )
 
-// A Level says how serious a finding is. A check and a whole report have the level of their worst finding.
+// A Level is the severity of a finding. Checks and reports take the level of their worst finding.
 type Level string
 
-// The levels, from the least to the most serious one.
+// The levels, in increasing severity.
 const (
-	Kept         Level = "kept"         // there is no finding
-	Allowed      Level = "allowed"      // the ledger has not promised to prevent this
-	Inconclusive Level = "inconclusive" // the evidence does not show whether the ledger has kept the promise
-	Broken       Level = "broken"       // the ledger has broken the promise
+	Kept         Level = "kept"         // nothing to report
+	Allowed      Level = "allowed"      // an anomaly that the ledger doesn't promise to prevent
+	Inconclusive Level = "inconclusive" // not enough evidence to decide
+	Broken       Level = "broken"       // a violated promise
 )
 
-// severity returns a number that is higher for more serious levels.
 func (l Level) severity() int { return slices.Index([]Level{Kept, Allowed, Inconclusive, Broken}, l) }
 
-// These are the values of [Check.Word] for a check without findings. They appear in JSON, and "parking demo --update"
-// compares them, so they must never change.
+// Values of [Check.Word] for a passing check. They must not change: they appear in JSON, and "parking demo --update"
+// compares them.
 const (
 	wordYes     = "yes"
 	wordNone    = "none"
@@ -32,48 +31,47 @@ const (
 	wordOneEach = "one each"
 )
 
-// A Report is the result of Judge: whether the ledger has kept its promises, and why.
+// A Report is the result of [Judge].
 type Report struct {
 	Ledger    string
-	Outcome   Level // never Allowed: if all findings are allowed, the outcome is Kept
+	Outcome   Level // never Allowed, which counts as Kept
 	Reached   []string
-	Dead      []string // the node names of all dead processes whose history was found
+	Dead      []string // one node name per exited process whose history was found
 	Unreached []string
-	NoHistory []string // the nodes in Reached whose history is missing
+	NoHistory []string // nodes in Reached that supplied no history
 	Checks    []Check
 	Figures   Figures
 }
 
-// Figures describe what users experienced in a session. With them, users can compare ledgers that make different
-// promises.
+// Figures measure a session as its users experienced it, so that ledgers with different promises can be compared.
 type Figures struct {
-	Accepted  int           // the vehicles that users let in or out
-	Refused   int           // the requests that nodes refused, so that nothing changed
-	Unknown   int           // the requests without an answer
-	Over      int           // the number of vehicles without a space, at the worst moment
-	TwoOwners time.Duration // the total time in which at least one gate ran on two nodes
-	NoOwner   time.Duration // the total time in which at least one gate ran on no node
-	P50, P99  time.Duration // how long users waited for an answer
+	Accepted  int           // entries and exits that succeeded
+	Refused   int           // those that definitely failed
+	Unknown   int           // those with an indeterminate outcome
+	Over      int           // peak number of vehicles over capacity
+	TwoOwners time.Duration // time during which some gate had several owners
+	NoOwner   time.Duration // time during which some gate had none
+	P50, P99  time.Duration // latency of entries and exits
 }
 
-// A Check is the result for one promise of the ledger.
+// A Check is the result of checking one promise.
 type Check struct {
 	Name     string // converged, lost, resurrected, capacity, gates, refusals or order
-	Word     string // the result in one word
-	Text     string // the result in one line; the live page shows the part before the first ";"
+	Word     string // short status, such as "kept" or "open"
+	Text     string // one-line summary; the live page cuts it at the first ";"
 	Findings []Finding
 
-	count int // the number of findings, including those that the method add left out
+	count int // calls to add, including those beyond maxFindings
 }
 
-// A Finding is one violation of a promise, or one event that users may not expect.
+// A Finding is a violation, a permitted anomaly, or a gap in the evidence.
 type Finding struct {
 	Level  Level
 	Text   string
-	Events []HistoryEvent // the events that led to the finding, at most maxEvents
+	Events []HistoryEvent // supporting evidence, truncated to maxEvents
 }
 
-// A HistoryEvent describes one event from a history for users.
+// A HistoryEvent is a history record formatted for display.
 type HistoryEvent struct {
 	At   time.Time
 	Node string
@@ -81,11 +79,10 @@ type HistoryEvent struct {
 }
 
 const (
-	maxFindings = 20 // limits the findings of each level in one check
-	maxEvents   = 6  // limits the events of one finding
+	maxFindings = 20 // per check and level
+	maxEvents   = 6  // per finding
 )
 
-// hasRoomFor reports whether the method add would keep a finding of this level.
 func (c *Check) hasRoomFor(l Level) bool {
 	count := 0
 	for _, f := range c.Findings {
@@ -96,7 +93,7 @@ func (c *Check) hasRoomFor(l Level) bool {
 	return count < maxFindings
 }
 
-// add adds a finding, unless there are maxFindings of this level already.
+// add counts a finding, and keeps it if its level has room.
 func (c *Check) add(l Level, events []HistoryEvent, format string, args ...any) {
 	c.count++
 	if !c.hasRoomFor(l) {
@@ -106,12 +103,11 @@ func (c *Check) add(l Level, events []HistoryEvent, format string, args ...any) 
 	c.Findings = append(c.Findings, Finding{Level: l, Text: fmt.Sprintf(format, args...), Events: events})
 }
 
-// worstFinding returns the first of the most severe findings. There must be at least one finding.
+// worstFinding returns the first finding of the highest level. It panics if there are none.
 func (c Check) worstFinding() Finding {
 	return slices.MaxFunc(c.Findings, func(a, b Finding) int { return a.Level.severity() - b.Level.severity() })
 }
 
-// summary returns the most severe finding, and says how many others there are. There must be at least one finding.
 func (c Check) summary() string {
 	if c.count == 1 {
 		return c.worstFinding().Text
@@ -127,8 +123,6 @@ func (c Check) Worst() Level {
 	return c.worstFinding().Level
 }
 
-// outcome returns the level of the most severe finding of all checks. If this level is Allowed, outcome returns Kept,
-// because the ledger has broken no promise.
 func outcome(checks []Check) Level {
 	worst := Allowed
 	for _, c := range checks {
@@ -142,7 +136,7 @@ func outcome(checks []Check) Level {
 	return worst
 }
 
-// shortDigest returns the first eight digits of a digest, formatted as in the output of other commands.
+// shortDigest abbreviates a digest the way other commands do.
 func shortDigest(digest string) string {
 	if len(digest) < 8 {
 		return digest
@@ -164,7 +158,7 @@ func formatDuration(d time.Duration) string {
 
 func formatTime(t time.Time) string { return t.Local().Format("15:04:05") }
 
-// pluralize returns a number with a noun: "1 entry", "2 entries".
+// pluralize returns "1 entry" or "2 entries".
 func pluralize(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -172,7 +166,7 @@ func pluralize(n int, noun string) string {
 	return fmt.Sprintf("%d %s", n, strings.Replace(noun+"s", "ys", "ies", 1))
 }
 
-// pluralizeAll returns a number with a noun, and "all" before a larger number: "1 entry", "all 2 entries".
+// pluralizeAll returns "1 entry" or "all 2 entries".
 func pluralizeAll(n int, noun string) string {
 	if n < 2 {
 		return pluralize(n, noun)
@@ -180,7 +174,6 @@ func pluralizeAll(n int, noun string) string {
 	return "all " + pluralize(n, noun)
 }
 
-// joinClauses joins two parts of a line, either of which may be empty.
 func joinClauses(a, b string) string {
 	if a == "" || b == "" {
 		return a + b
@@ -188,7 +181,7 @@ func joinClauses(a, b string) string {
 	return a + "; " + b
 }
 
-// joinNames returns the names in one text. It includes at most six of them, so that the text fits on a line.
+// joinNames lists up to six names, to fit on one line.
 func joinNames(names []string) string {
 	if more := len(names) - 6; more > 0 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:6], " "), more)

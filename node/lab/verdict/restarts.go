@@ -8,8 +8,8 @@ import (
 	"parking/node/lab/history"
 )
 
-// lastWithSameDisk returns the latest process that has used the same directory of --data as p. This may be p itself. It
-// returns nil if p had no such directory, or if a later process of the node has found its directory empty.
+// lastWithSameDisk returns the latest process to use p's data directory, possibly p itself. It returns nil if p had none
+// or a successor found it empty.
 func (s *session) lastWithSameDisk(p *process) *process {
 	if p == nil || p.data == "" {
 		return nil
@@ -29,14 +29,13 @@ func (s *session) lastWithSameDisk(p *process) *process {
 	return last
 }
 
-// A power cut may take the changes that "crdt" has not synced: those of the last second, or more while a sync hangs.
+// Under CRDT, a power cut can lose the writes since the last fsync: normally a second's worth, but more if fsync hangs.
 const (
 	unsyncedTime    = time.Second
-	maxUnsyncedTime = unsyncedTime + time.Minute // then the node ends
+	maxUnsyncedTime = unsyncedTime + time.Minute // a node exits if fsync hangs longer
 )
 
-// mayHaveLostPower reports whether p has ended without leaving, and its computer has booted before the next process of
-// the node began.
+// mayHaveLostPower reports whether p exited without leaving and its machine rebooted before the node's next start.
 func (s *session) mayHaveLostPower(p *process) bool {
 	var next *process
 	for _, o := range s.withHistory {
@@ -53,8 +52,8 @@ func (s *session) mayHaveLostPower(p *process) bool {
 	return p.boot != "" && next.boot != "" && p.boot != next.boot
 }
 
-// judgeLossOnDisk judges a change that maker has acknowledged at the given time under "crdt", and that a later process
-// has not found on its disk.
+// judgeLossOnDisk classifies an acknowledged CRDT write that author's successor failed to recover from disk. Only a power
+// cut before the next fsync excuses that.
 func (s *session) judgeLossOnDisk(author *process, acknowledged time.Time) (level Level, why string) {
 	switch age := author.history.LastSeen.Sub(acknowledged); {
 	case !s.mayHaveLostPower(author) || age > maxUnsyncedTime:
@@ -66,8 +65,8 @@ func (s *session) judgeLossOnDisk(author *process, acknowledged time.Time) (leve
 	return Allowed, fmt.Sprintf(", but the computer of %s went down before the next sync", author.Node)
 }
 
-// hasOutlivedHistory reports whether a lot on this computer's disk has changes of an ended process whose history is gone.
-// Another computer may still have its histories.
+// hasOutlivedHistory reports whether a local node recovered its data but a predecessor's history is gone. Remote nodes
+// don't count, since their old histories may still exist on their own machines.
 func (s *session) hasOutlivedHistory() bool {
 	return slices.ContainsFunc(s.processes, func(p *process) bool {
 		isSuccessor := func(o *process) bool { return o.Node == p.Node && o.data == history.RecoveredData && s.Local[o.Host] }
@@ -76,16 +75,16 @@ func (s *session) hasOutlivedHistory() bool {
 	})
 }
 
-// quorumLossPeriods returns the periods in which so many nodes were dead that a replicated log may have lacked a majority
-// of its voters. The histories do not say which nodes vote, so quorumLossPeriods assumes that all dead nodes do.
-// A newcomer can't end such a period just by starting, because only a majority can admit it.
+// quorumLossPeriods returns the periods when enough nodes were down that Raft may have had no quorum. Histories don't
+// identify voters, so it assumes that every dead node was one. A newcomer can't restore the quorum just by starting,
+// because admitting it takes a quorum.
 func (s *session) quorumLossPeriods(transitions []transition) (all []period) {
 	if s.isCRDT() {
 		return nil
 	}
 	live, most := 0, 0
 	var since time.Time
-	var waiting []time.Time // when each waiting newcomer is admitted
+	var waiting []time.Time // admission times of newcomers not yet in the group
 	for _, t := range slices.Concat(transitions, []transition{{at: s.Now}}) {
 		if !since.IsZero() {
 			all = append(all, period{from: since, to: t.at})
@@ -110,8 +109,8 @@ func (s *session) quorumLossPeriods(transitions []transition) (all []period) {
 	return mergePeriods(all)
 }
 
-// admissionOf returns when a newcomer that started without a majority first had one, or end if it never did. It returns
-// zero for any other process, including one whose name has run before.
+// admissionOf returns when a newcomer that started without a quorum first had one, or end if it never did. It returns
+// zero for any other process, including a restarted node.
 func (s *session) admissionOf(p *process, end time.Time) (at time.Time) {
 	isPredecessor := func(o *process) bool { return o.Node == p.Node && o.history.From.Before(p.history.From) }
 	if s.isCRDT() || p.data == history.RecoveredData || slices.ContainsFunc(s.withHistory, isPredecessor) {

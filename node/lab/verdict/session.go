@@ -14,84 +14,80 @@ import (
 )
 
 const (
-	// The place of a record is its index in a history. neverSeen stands for the place of a change that a process has not
-	// seen, and is higher than every real place.
+	// neverSeen is the history index of a change that never arrived. It compares greater than any real index.
 	neverSeen = math.MaxInt32
-	// maxProcesses limits the number of processes that histories may name.
+	// maxProcesses caps how many distinct processes the histories can introduce.
 	maxProcesses = 1 << 14
-	// gateEnter and gateExit are the command names in the history records of vehicles at a gate.
+	// Command names in the records of gate requests.
 	gateEnter, gateExit = "gate enter", "gate exit"
-	// arrivalDelay is an upper bound of how long a process collects arrivals in one record before it writes them.
+	// arrivalDelay bounds how long a history buffers arrivals to coalesce them.
 	arrivalDelay = time.Second
 )
 
-// A session combines the evidence: which process made which change, and when each process saw the changes by other
-// processes.
+// A session indexes the evidence for the checks: who made each change, who saw it when, and which faults were active.
 type session struct {
 	Evidence
 	processes      []*process
 	byHost         map[lot.Host]*process
-	withHistory    []*process   // the processes with a history
-	distinctStates []*NodeState // the states without duplicates
-	unreached      []lot.Host   // the running processes that the verdict could not reach
-	missing        string       // says which evidence the histories lack; empty if they are complete
-	hasSeveralLogs bool         // the histories belong to several replicated logs, which no order connects
-	completeSince  uint64       // changes with a lower stamp may be missing in the histories
+	withHistory    []*process
+	distinctStates []*NodeState // States, deduplicated by content
+	unreached      []lot.Host   // running, but reported no state
+	missing        string       // describes the gaps in the histories; empty if there are none
+	hasSeveralLogs bool         // the histories span unrelated Raft logs
+	completeSince  uint64       // changes with lower stamps may be unrecorded; 0 if all are known
 
 	changes []changeRecord
-	// groups has a slice for each vehicle and for each setting, with all changes of this vehicle or setting. The slices
-	// are in the order of the plates, and the changes in each slice are in the order of their processes and places.
+	// groups holds the changes to each plate or setting, sorted by plate. Each group is sorted by process ID, then index.
 	groups [][]*changeRecord
 
 	figures Figures
 
 	faultByID       map[uint64]*period
-	faults          []period // sorted by their beginning
-	faultTimes      []period // the periods in which at least one fault was in force
-	suspectedFaults []period // see findSuspectedFaults; sorted by their beginning
+	faults          []period // sorted by start
+	faultTimes      []period // the union of faults
+	suspectedFaults []period // sorted by start; see findSuspectedFaults
 }
 
-// A process is one run of a node, from its start to its end.
+// A process is one incarnation of a node.
 type process struct {
 	lot.Host
-	id                   int                    // the index in session.processes
-	history              *history.History       // nil if the history was not found
-	state                *NodeState             // nil if the verdict could not reach the process
-	unreached            bool                   // the process runs, but the verdict could not reach it
-	changes              []changeRecord         // the changes that this process made, in their order; a part of session.changes
-	arrivals             map[*process][]arrival // for each other process, when its changes arrived here; sorted by First
-	cutoff               int32                  // the place of the first record that may be newer than the states
-	hasUnrecordedChanges bool                   // other processes have seen changes by this one that its history does not describe
-	isMentioned          bool                   // some process has seen a change by this process
-	data                 string                 // history.CreatedData or history.RecoveredData; empty if the process had the lot only in memory
-	boot                 string                 // see history.Booted; empty if unknown
-	wasUnreachable       bool                   // some process has listed it as failed, or has seen it leave during a fault that affected it
-	leftGracefully       bool                   // some process has seen it leave in order: see readDepartures
+	id                   int                    // position in session.processes
+	history              *history.History       // nil if not found
+	state                *NodeState             // nil if exited or unreachable
+	unreached            bool                   // running, but reported no state
+	changes              []changeRecord         // its own changes, in sequence; a subslice of session.changes
+	arrivals             map[*process][]arrival // keyed by author, sorted by First
+	cutoff               int32                  // index of the first record that may postdate the states, or neverSeen
+	hasUnrecordedChanges bool                   // see session.hasUnrecordedChanges
+	isMentioned          bool                   // some process has seen one of its changes
+	data                 string                 // history.CreatedData or history.RecoveredData; empty without a data directory
+	boot                 string                 // the machine's boot ID, if known
+	wasUnreachable       bool                   // a peer saw it fail, or leave while a fault may have affected it
+	leftGracefully       bool                   // according to a peer; see readDepartures
 	hasRunGates          bool
-	hasLeft              bool // a user has stopped the process
-	hasDecisions         bool // the history has a refusal, or an entry through a gate
+	hasLeft              bool // stopped by a user, according to its own history
+	hasDecisions         bool // it refused a request or admitted a vehicle at a gate
 }
 
-// An arrival records at which place in its history a process saw some changes by another process.
+// An arrival is a range of sequence numbers and the history index at which they were first seen.
 type arrival struct {
 	spans.Span
 	index int32
 }
 
-// A changeRecord has the parts of a lot.Change that the checks need. A session can have hundreds of thousands of
-// changes, so this type must stay small.
+// A changeRecord is a compact [lot.Change]. Keep it small: a session can have hundreds of thousands.
 type changeRecord struct {
 	seq, stamp uint64
-	micros     int64 // since 1970
+	micros     int64 // Unix time
 	process    *process
-	setting    *lot.Setting // nil if this is not a change of a setting
-	foundIn    *NodeState   // the latest state in which checkLost found this entry
-	plate      lot.Plate    // for a setting, the result of settingPlate
-	index      int32        // the place in the history of the process
-	groupIndex int32        // the index in session.groups; -1 if this is neither a change of a vehicle nor of a setting
+	setting    *lot.Setting // nil unless kind is history.Set
+	foundIn    *NodeState   // scratch for checkLost: the last state found to hold this entry
+	plate      lot.Plate    // for a setting, see settingPlate
+	index      int32        // into the author's history
+	groupIndex int32        // into session.groups; -1 for history.Other
 	gate       uint16
 	kind       history.Kind
-	byGate     bool // a gate let the vehicle in
+	byGate     bool // admitted by a gate, and so subject to its capacity check
 }
 
 func (c *changeRecord) at() time.Time { return time.UnixMicro(c.micros) }
@@ -116,8 +112,7 @@ func newSession(e Evidence) *session {
 				p.isMentioned = true
 			}
 		}
-		// Most nodes have the same entries. To save memory, their states share one copy. The method equal does not trust the
-		// digests, because a digest may be wrong.
+		// Most states are identical, so share their entries to save memory. Compare contents, since a digest could be wrong.
 		if same := slices.IndexFunc(s.distinctStates, st.equal); same >= 0 {
 			st.Entries = s.distinctStates[same].Entries
 		} else {
@@ -133,7 +128,7 @@ func newSession(e Evidence) *session {
 	}
 	slices.SortStableFunc(s.unreached, lot.Host.Compare)
 	s.readFaults()
-	s.changes = make([]changeRecord, 0, changes) // must not grow, because that would invalidate pointers to its elements
+	s.changes = make([]changeRecord, 0, changes) // must never reallocate, since we keep pointers into it
 	for _, p := range s.withHistory {
 		if !s.readHistory(p) {
 			p.history.Damaged = true
@@ -155,7 +150,7 @@ func newSession(e Evidence) *session {
 	return s
 }
 
-// process returns the process h of this session. If the session does not have h yet, process adds it.
+// process returns the process for h, creating it if necessary.
 func (s *session) process(h lot.Host) *process {
 	p := s.byHost[h]
 	if p == nil {
@@ -166,21 +161,22 @@ func (s *session) process(h lot.Host) *process {
 	return p
 }
 
-// readHistory adds the changes and arrivals that a history records. If the history contradicts itself, readHistory
-// ignores the rest of it and returns false.
+// readHistory indexes p's changes and arrivals. It stops and returns false if the history is inconsistent or exceeds
+// maxProcesses.
 //
-// Users may go on while the verdict fetches the histories one after the other, so one history can depend on changes that
-// another one lacks. Therefore the session ends with the states: it leaves out later changes, answers and decisions.
+// Writes can continue while the histories are being fetched, so one history may refer to changes that another doesn't
+// have yet. To get a consistent cut, readHistory sets p.cutoff where p moves past the states. The checks ignore later
+// answers and decisions, and later changes that are in no state.
 func (s *session) readHistory(p *process) bool {
 	requested := s.Requested
-	if p.state != nil && !s.Local[p.Host] { // convert Requested to the clock of p, which showed LastSeen when our clock showed Now
+	if p.state != nil && !s.Local[p.Host] { // translate to p's clock, taking its LastSeen as our Now
 		requested = p.history.LastSeen.Add(s.Requested.Sub(s.Now))
 	}
 	seen := make(map[*process]spans.Set)
 	start := len(s.changes)
 	lastInStates := s.lastInStates(p)
 	recent := requested.Add(-arrivalDelay)
-	isAhead := false // the process has a change that all states lack
+	isAhead := false // p has seen a change that is in no state
 	for i, r := range p.history.Records.All() {
 		index := int32(i)
 		if p.cutoff == neverSeen && !s.Requested.IsZero() && r.Real.After(recent) {
@@ -214,7 +210,7 @@ func (s *session) readHistory(p *process) bool {
 			}
 			isUnrecorded := r.Host == p.Host && r.Last > uint64(len(p.changes))
 			if isUnrecorded && p.history.Missing == 0 && index < p.cutoff {
-				return false // a snapshot of the log has brought changes of this process, so no history says what they were
+				return false // p's own changes arrived in a Raft snapshot, so their content was never recorded
 			}
 			origin := s.process(r.Host)
 			set := seen[origin]
@@ -223,7 +219,7 @@ func (s *session) readHistory(p *process) bool {
 			}
 			seen[origin] = set
 		case history.Entered, history.Exited, history.Set, history.Other:
-			// The entries of a load all have one time, so in a replicated log only the states show which of them are too new.
+			// Loaded entries all share one time, so under Raft only the states can tell which came too late.
 			isRaftLoad := p.isSavedAuthor() && !s.isCRDT()
 			mayBeTooNew := index >= p.cutoff || isRaftLoad
 			if mayBeTooNew && r.First > lastInStates {
@@ -254,7 +250,7 @@ func (s *session) readHistory(p *process) bool {
 	return true
 }
 
-// lastInStates returns the number of the latest change by p that any state has.
+// lastInStates returns p's highest sequence number in any state.
 func (s *session) lastInStates(p *process) (last uint64) {
 	for _, st := range s.distinctStates {
 		last = max(last, st.Seen[p.Host].Last())
@@ -262,7 +258,7 @@ func (s *session) lastInStates(p *process) (last uint64) {
 	return last
 }
 
-// answers yields the answers to commands in all histories, up to the states.
+// answers yields every Answered record before the cutoff, with the process that replied.
 func (s *session) answers() iter.Seq2[*process, *history.Record] {
 	return func(yield func(*process, *history.Record) bool) {
 		for _, p := range s.withHistory {
@@ -278,10 +274,9 @@ func (s *session) answers() iter.Seq2[*process, *history.Record] {
 	}
 }
 
-// settingPlate returns the plate under which a session keeps the changes of a setting. No vehicle has such a plate.
+// settingPlate returns a pseudo-plate that lets a setting be modelled like a vehicle. It can't collide with a real plate.
 func settingPlate(name string) lot.Plate { return lot.Plate("\x00" + name) }
 
-// groupChanges fills session.groups, and sets the groupIndex of each change.
 func (s *session) groupChanges() {
 	all := make([]*changeRecord, 0, len(s.changes))
 	for i := range s.changes {
@@ -304,7 +299,7 @@ func (s *session) groupChanges() {
 	}
 }
 
-// findGroup returns the index of the changes of a plate in session.groups, or -1 if there are none.
+// findGroup returns p's index in s.groups, or -1.
 func (s *session) findGroup(p lot.Plate) int {
 	i, isFound := slices.BinarySearchFunc(s.groups, p, func(changes []*changeRecord, p lot.Plate) int {
 		return cmp.Compare(changes[0].plate, p)
@@ -315,8 +310,7 @@ func (s *session) findGroup(p lot.Plate) int {
 	return i
 }
 
-// markGateEntries finds the entries of vehicles that a gate let in. It sets byGate in these entries, and hasDecisions
-// in the processes that made them.
+// markGateEntries flags the entries that a gate admitted. Only the Answered record tells them from those of track_entry.
 func (s *session) markGateEntries() {
 	for _, r := range s.answers() {
 		if r.Code != "" || r.Text != gateEnter {
@@ -329,8 +323,8 @@ func (s *session) markGateEntries() {
 	}
 }
 
-// answeredChange returns the entry, the exit or the new setting that an answer confirms, or nil if the histories lack
-// this change. It may be the second change of the answer, because a gate also changes its counter.
+// answeredChange returns the entry, exit or setting that r acknowledges, or nil if it isn't recorded. It looks at two
+// changes because a gate also updates its counter.
 func (s *session) answeredChange(r *history.Record) *changeRecord {
 	for seq := r.First; seq <= min(r.Last, r.First+1); seq++ {
 		if c := s.byHost[r.Host].change(seq); c != nil && c.kind != history.Other {
@@ -343,5 +337,5 @@ func (s *session) answeredChange(r *history.Record) *changeRecord {
 // hasExited reports whether p is gone, as opposed to reachable or merely cut off.
 func (p *process) hasExited() bool { return p.state == nil && !p.unreached }
 
-// isSavedAuthor reports whether p is not a real process, but stands for the author of entries from a saved lot.
+// isSavedAuthor reports whether p is the synthetic author of entries loaded from a saved lot.
 func (p *process) isSavedAuthor() bool { return p.history != nil && p.history.LoadedBy != lot.Host{} }

@@ -11,20 +11,19 @@ import (
 )
 
 const (
-	// minStaleView is how long a node must be wrong about another one before this raises a doubt. Every start and every
-	// death makes the other nodes wrong for a moment.
+	// minStaleView is how long a membership view must be wrong to suggest a fault. Every start or exit makes it wrong
+	// briefly.
 	minStaleView = time.Second
-	// slowFetch is how long the states and histories may take to arrive before the network counts as slow.
+	// slowFetch is how long collecting the evidence can take before it suggests a slow network.
 	slowFetch = 2 * time.Second
-	// maxSkew is how much the clocks of two computers may differ before their times cannot be compared.
+	// maxSkew is the largest clock offset at which two machines' times are still comparable.
 	maxSkew = time.Second
 )
 
-// findSuspectedFaults fills session.doubts.
+// findSuspectedFaults looks for signs of network or disk trouble that nobody injected.
 //
-// Gates and copies recover in time only if the network and the disks work. A doubt is a period in which the histories
-// suggest that they did not, although no user had injected a fault. A bug could look the same, so a doubt makes a
-// finding inconclusive, and not allowed.
+// The deadlines for convergence and failover assume a healthy environment, so such trouble can explain missing them. A
+// bug could leave the same signs, however, so a suspected fault makes a finding inconclusive rather than allowed.
 func (s *session) findSuspectedFaults() {
 	for _, p := range s.processes {
 		if p.history != nil && !p.isSavedAuthor() {
@@ -44,8 +43,8 @@ func (s *session) suspectFault(from, to time.Time, what string) {
 	s.suspectedFaults = append(s.suspectedFaults, period{from, latest(from, to), what})
 }
 
-// suspectDegradation adds the periods in which a process was hindered. Earlier versions of parking do not record these
-// periods, so with a replicated log their whole life is in doubt.
+// suspectDegradation adds the periods when p reported itself degraded; see [history.Hindered]. Older releases don't
+// record this, so under Raft their whole lifetime is suspect.
 func (s *session) suspectDegradation(p *process) {
 	what := p.Node + " was still joining"
 	since := p.history.From
@@ -69,7 +68,7 @@ func (s *session) suspectDegradation(p *process) {
 	}
 }
 
-// suspectStaleViews adds the periods in which a process did not see a live process, or took a dead one for alive.
+// suspectStaleViews adds the periods when p's failure detector was wrong about a peer, judging by that peer's history.
 func (s *session) suspectStaleViews(p *process) {
 	type view struct {
 		of      lot.Host
@@ -93,7 +92,7 @@ func (s *session) suspectStaleViews(p *process) {
 			s.suspectFault(from, to, fmt.Sprintf(what, p.Node, o.Node))
 		}
 	}
-	views := make(map[string]view) // by node name
+	views := make(map[string]view) // keyed by node name
 	for _, r := range p.history.Records.All() {
 		_, _, isEntry := history.EntryIn(r)
 		if r.Kind != history.Member || r.Host == p.Host || isEntry {
@@ -112,18 +111,18 @@ func (s *session) suspectStaleViews(p *process) {
 	}
 }
 
-// currentSuspectedFault describes a doubt that arose or lasted while the verdict waited for the nodes, or returns "".
+// currentSuspectedFault describes a suspected fault that overlaps the wait for convergence or the collection of the
+// evidence, or returns "".
 func (s *session) currentSuspectedFault() string {
 	return mostOverlapping(s.suspectedFaults, period{from: s.Requested.Add(-splitGrace), to: s.Now}).fault
 }
 
-// inconclusiveClause returns the end of a line, which says why a finding is inconclusive.
 func inconclusiveClause(reason string) string {
 	return "; the verdict cannot judge this, because " + reason
 }
 
-// describeClockSkew names a node whose clock differs from the clock of this computer, or returns "". The history of a live
-// process was last seen between the request for the states and now.
+// describeClockSkew describes a remote clock that is off by more than maxSkew, or returns "". Fetching a history updates
+// its LastSeen, so with synchronized clocks that falls between s.Requested and s.Now.
 func (s *session) describeClockSkew() string {
 	for _, p := range s.withHistory {
 		if p.state == nil || s.Local[p.Host] || s.Requested.IsZero() {
