@@ -48,22 +48,22 @@ var argsOption = regexp.MustCompile(`--[a-z]+( [A-Z]+)?`)
 // checkOptions returns an error for an option that the command does not have. Without this check, the command would
 // take the option for a plate or a node. A word in quotes is never an option.
 func (c *Command) checkOptions(l CommandLine) error {
-	own := argsOption.FindAllString(c.Args, -1)
+	options := argsOption.FindAllString(c.Args, -1)
 	for i, word := range l.Args {
 		if c.Name == "watch" && i > 0 { // later options belong to the watched command
 			return nil
 		}
 		first, _ := utf8.DecodeRuneInString(l.lineFrom(i))
 		if !unicode.Is(unicode.Pd, first) || !optionPattern.MatchString(word) || c.takesKeep && word == fault.KeepOption ||
-			slices.ContainsFunc(own, func(o string) bool { return strings.Fields(o)[0] == word }) {
+			slices.ContainsFunc(options, func(o string) bool { return strings.Fields(o)[0] == word }) {
 			continue
 		}
 		hint := fmt.Sprintf(`see "help %s"`, c.Name)
 		switch {
 		case word == "--help" || word == "-h":
 			hint = fmt.Sprintf(`type "help %s"`, c.Name)
-		case len(own) > 0:
-			hint = "its options are " + strings.Join(own, " and ")
+		case len(options) > 0:
+			hint = "its options are " + strings.Join(options, " and ")
 		case strings.Contains(c.Args, "PLATE"):
 			hint = "quote a plate that begins with a dash"
 		}

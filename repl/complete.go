@@ -26,7 +26,7 @@ const maxSuggestions = 100
 // with the typed word.
 type candidate struct {
 	word, description string // the word without quotes, and its description
-	continues         bool   // the user can type more of the word, as after the path of a directory
+	isPartial         bool   // the user can type more of the word, as after the path of a directory
 }
 
 // A completionRequest asks for words that can stand at the end of a line.
@@ -167,7 +167,7 @@ func (c candidate) quotedText(quote rune) (text string, ok bool) {
 	} else if strings.ContainsAny(text, string(quote)+spelling.Closers(quote)) {
 		return "", false
 	}
-	if !c.continues {
+	if !c.isPartial {
 		closers := []rune(spelling.Closers(quote) + string(quote))
 		text += string(closers[0])
 	}

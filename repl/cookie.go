@@ -30,8 +30,8 @@ var cookieCommand = &Command{
 
 var cookieVerbs = []string{"rotate", "accept"}
 
-// wholePathAdvice ends the errors about a relative FILE. They do not repeat it, because it may be the cookie.
-const wholePathAdvice = "give its whole path, as in /run/secrets/cookie, and never the cookie itself"
+// absolutePathAdvice ends the errors about a relative FILE. They do not repeat it, because it may be the cookie.
+const absolutePathAdvice = "give its whole path, as in /run/secrets/cookie, and never the cookie itself"
 
 // resolveCookieFile sends the command cookie to the node, with the absolute path of FILE. The node runs on the computer of
 // the terminal, but perhaps in another directory.
@@ -40,7 +40,7 @@ func resolveCookieFile(c *call) (answer, error) {
 	if len(c.Args) == 2 && slices.Contains(cookieVerbs, c.Args[0]) && !filepath.IsAbs(c.Args[1]) {
 		path := c.Args[1]
 		var err error
-		if s.Expand != nil && !c.quoted {
+		if s.Expand != nil && !c.lastArgQuoted {
 			path, err = s.Expand(path)
 		}
 		if err == nil {
@@ -50,7 +50,7 @@ func resolveCookieFile(c *call) (answer, error) {
 			_, err = os.Stat(path)
 		}
 		if err != nil {
-			return answer{}, lot.Refuse(lot.Usage, "cannot read the new cookie: %v; %s", FileCause(err), wholePathAdvice)
+			return answer{}, lot.Refuse(lot.Usage, "cannot read the new cookie: %v; %s", FileCause(err), absolutePathAdvice)
 		}
 		word, _ := candidate{word: path}.quotedText(0) // fails only inside an open quote
 		line = Parse("cookie " + c.Args[0] + " " + word)
@@ -71,7 +71,7 @@ func manageCookie(c *call) (answer, error) {
 		// The new cookie comes from a file and not from the line, because the history stores typed lines.
 		path := c.Args[1]
 		if !filepath.IsAbs(path) { // the line comes from a page, which has no directory
-			return answer{}, lot.Refuse(lot.Usage, "%s reads the file: %s", c.node.Name(), wholePathAdvice)
+			return answer{}, lot.Refuse(lot.Usage, "%s reads the file: %s", c.node.Name(), absolutePathAdvice)
 		}
 		var err error
 		if text, err = cookie.Read(path); err != nil {

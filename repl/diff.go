@@ -36,10 +36,10 @@ func diffReplicas(c *call) (answer, error) {
 		{"more_here", d.Here.More}, {"more_there", d.There.More},
 		{"gates_here", d.Here.Gates}, {"gates_there", d.There.Gates}, {"complete", !d.Whole},
 	}
-	isLog := c.node.LedgerKind() == node.RaftLedger
+	isRaft := c.node.LedgerKind() == node.RaftLedger
 	if d.Same {
 		text := fmt.Sprintf("%s: digest %v on both\n", c.paintGood("same"), d.Ours)
-		if isLog {
+		if isRaft {
 			text += c.renderFootnote("All nodes carry out one log, so two copies can only differ while one of them is behind.")
 		}
 		return answer{document, text}, nil
@@ -54,7 +54,7 @@ func diffReplicas(c *call) (answer, error) {
 			"and omits vehicles that came and left again.")
 	case d.Here.None() && d.There.None():
 		text += c.renderFootnote("Both nodes have all changes by now.")
-	case isLog:
+	case isRaft:
 		text += c.renderFootnote("One copy is behind in the log. " +
 			"Both carry out the same changes in the same order, so they cannot contradict each other.")
 	}

@@ -55,9 +55,9 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 	if opt.Ack != nil {
 		ctx = node.WithAck(ctx, *opt.Ack)
 	}
-	if e.Typed != nil && e.Typed.HasListeners() && !strings.HasPrefix(line.Text, savedReport) {
-		began, answer := time.Now(), &answerCopy{Writer: out}
-		shown, _, _ := strings.Cut(line.Text, " "+fileContentMark) // without the file that a load command contains
+	if e.Typed != nil && e.Typed.HasListeners() && !strings.HasPrefix(line.Text, saveReportPrefix) {
+		began, answer := time.Now(), &answerTee{Writer: out}
+		shown, _, _ := strings.Cut(line.Text, " "+inlineFilePrefix) // without the file that a load command contains
 		out = answer
 		defer func() {
 			failed := err != nil && !errors.Is(err, ErrDie)
@@ -86,25 +86,25 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 // ShowsSecret reports whether the answer to the line contains a key, which live pages must not show.
 func (l CommandLine) ShowsSecret() bool { return l.Command != nil && l.Command.answerIsSecret }
 
-// An answerCopy writes an answer to another writer, and keeps a copy of its beginning.
-type answerCopy struct {
+// An answerTee writes an answer to another writer, and keeps a copy of its beginning.
+type answerTee struct {
 	io.Writer
-	kept []byte
+	captured []byte
 }
 
-func (a *answerCopy) Write(b []byte) (int, error) {
-	a.kept = append(a.kept, b[:min(len(b), maxAnswerCopy-len(a.kept))]...)
+func (a *answerTee) Write(b []byte) (int, error) {
+	a.captured = append(a.captured, b[:min(len(b), maxCapturedBytes-len(a.captured))]...)
 	return a.Writer.Write(b)
 }
 
 // text returns the beginning of the answer without colours.
-func (a *answerCopy) text() string {
-	return text.StripEscape(strings.ToValidUTF8(string(a.kept), ""))
+func (a *answerTee) text() string {
+	return text.StripEscape(strings.ToValidUTF8(string(a.captured), ""))
 }
 
-// maxAnswerCopy is the number of bytes that an answerCopy keeps. It is small, because live pages show thousands of
+// maxCapturedBytes is the number of bytes that an answerTee keeps. It is small, because live pages show thousands of
 // answers.
-const maxAnswerCopy = 4096
+const maxCapturedBytes = 4096
 
 // interruptedError returns the error of a command whose ctx was cancelled.
 func interruptedError(ctx context.Context) error {

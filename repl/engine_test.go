@@ -34,8 +34,8 @@ func TestTypedHasCommandsAndAnswers(t *testing.T) {
 		if refused := got[2]; !refused.Failed || !strings.Contains(refused.Answer, "YOURS is not in the lot") {
 			t.Errorf("a refused command was announced as %+v", refused)
 		}
-		if long := got[153]; len(long.Answer) > maxAnswerCopy || len(long.Answer) < maxAnswerCopy-100 {
-			t.Errorf("%d bytes of a long answer were announced, want about %d", len(long.Answer), maxAnswerCopy)
+		if long := got[153]; len(long.Answer) > maxCapturedBytes || len(long.Answer) < maxCapturedBytes-100 {
+			t.Errorf("%d bytes of a long answer were announced, want about %d", len(long.Answer), maxCapturedBytes)
 		}
 	})
 }

@@ -20,7 +20,7 @@ func renderEvent(e node.Event, opt Options) string {
 		return renderMovement(e, opt)
 	}
 	d := describeEvent(e, opt)
-	line := d.sign + " " + d.text
+	line := d.symbol + " " + d.text
 	if d.right != "" {
 		line = text.Pad(line, eventWidth, ' ') + "  " + d.right
 	}
@@ -29,13 +29,13 @@ func renderEvent(e node.Event, opt Options) string {
 
 // renderMovement is renderEvent for a vehicle. It runs for each change of another node, so it allocates only its result.
 func renderMovement(e node.Event, opt Options) string {
-	sign := "> "
+	symbol := "> "
 	if e.Kind == node.VehicleLeft {
-		sign = "< "
+		symbol = "< "
 	}
 	line := append(appendTime(make([]byte, 0, 128), e.At, opt), "  "...)
 	begin := len(line)
-	line = appendMovement(append(line, sign...), e)
+	line = appendMovement(append(line, symbol...), e)
 	width := len(line) - begin
 	if strings.ContainsFunc(string(e.Plate), func(r rune) bool { return r > '~' }) { // only ASCII has a column for each byte
 		width += text.StringWidthWithoutEscSequences(string(e.Plate)) - len(e.Plate)
@@ -87,7 +87,7 @@ func EventText(e node.Event) string {
 
 // An eventDescription describes an event for people, as a line, and for programs, as JSON.
 type eventDescription struct {
-	sign, text, right string // the parts of the event's line
+	symbol, text, right string // the parts of the event's line
 
 	kind   string // the type of the event's JSON document
 	fields object // the fields of the document that depend on its type

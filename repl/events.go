@@ -21,9 +21,9 @@ const (
 )
 
 const (
-	// The prompt collects vehicles that come or leave in quick succession. If no vehicle follows for groupPause, the
+	// The prompt collects vehicles that come or leave in quick succession. If no vehicle follows for groupIdleTimeout, the
 	// prompt shows the group. People hardly notice this delay.
-	groupPause = 100 * time.Millisecond
+	groupIdleTimeout = 100 * time.Millisecond
 	// maxGroupTime limits the time between the first and the last vehicle of a group.
 	maxGroupTime = time.Second
 	// If a group has at most maxVehicleLines vehicles, the prompt shows a line for each vehicle. Otherwise it shows a
@@ -98,13 +98,13 @@ type vehicleGroup struct {
 	events []node.Event // of the kinds VehicleCame, VehicleLeft and LotOver
 }
 
-// nextEvents waits for events. If no vehicle follows for groupPause, the group is complete, and nextEvents returns nil.
+// nextEvents waits for events. If no vehicle follows for groupIdleTimeout, the group is complete, and nextEvents returns nil.
 // It also returns nil if ctx or the node has ended. missed is the number of events that the node has dropped, because
 // nextEvents was called too late.
 func (g *vehicleGroup) nextEvents(ctx context.Context, events *node.Subscription) (next []node.Event, missed int) {
 	if len(g.events) > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, g.events[len(g.events)-1].At.Add(groupPause))
+		ctx, cancel = context.WithDeadline(ctx, g.events[len(g.events)-1].At.Add(groupIdleTimeout))
 		defer cancel()
 	}
 	return events.Next(ctx)
@@ -115,7 +115,7 @@ func (g *vehicleGroup) add(e node.Event) (lines []string) {
 	if e.Kind != node.VehicleCame && e.Kind != node.VehicleLeft && e.Kind != node.LotOver {
 		return append(g.flush(), renderEvent(e, g.opt))
 	}
-	if n := len(g.events); n > 0 && (e.At.Sub(g.events[n-1].At) >= groupPause || e.At.Sub(g.events[0].At) >= maxGroupTime) {
+	if n := len(g.events); n > 0 && (e.At.Sub(g.events[n-1].At) >= groupIdleTimeout || e.At.Sub(g.events[0].At) >= maxGroupTime) {
 		lines = g.flush()
 	}
 	g.events = append(g.events, e)

@@ -21,7 +21,7 @@ var gateCommand = &Command{
 	group:   startHere,
 	minArgs: 2,
 	maxArgs: 3,
-	suggest: suggestGate,
+	suggest: suggestGateArguments,
 	run:     normalizePlates(useGate, inLot),
 }
 
@@ -36,9 +36,9 @@ func useGate(c *call) (answer, error) {
 	}
 	switch verb {
 	case "crash":
-		return c.answerOK(c.withCause(c.node.Crash(c.ctx, g)), "gate %d crashed; its supervisor starts it again", g)
+		return c.answerOK(c.withQuorumCause(c.node.Crash(c.ctx, g)), "gate %d crashed; its supervisor starts it again", g)
 	case "move":
-		return c.answerOK(c.withCause(c.node.Move(c.ctx, g, rest[0])), "gate %d runs on %s", g, rest[0])
+		return c.answerOK(c.withQuorumCause(c.node.Move(c.ctx, g, rest[0])), "gate %d runs on %s", g, rest[0])
 	}
 	p, err := lot.ParsePlate(rest[0])
 	if err != nil {
@@ -66,8 +66,8 @@ func checkGateVerb(g lot.GateID, verb string, rest []string) error {
 	return nil
 }
 
-// withCause replaces the advice to retry at a gate with the Raft group's problem, since no gate runs without a majority.
-func (c *call) withCause(err error) error {
+// withQuorumCause replaces the advice to retry at a gate with the Raft group's problem, since no gate runs without a majority.
+func (c *call) withQuorumCause(err error) error {
 	if lot.CodeOf(err) != lot.Unreachable || !strings.HasSuffix(err.Error(), phrase.TryAgain) {
 		return err
 	}

@@ -47,9 +47,9 @@ func injectLinkFault(c *call) (answer, error) {
 	}
 	what := strings.Join(args, " ") + keep
 	// Don't wait for silent members just to word the answer. Without their replies, Faults lists what this node knows.
-	listing, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
+	listCtx, cancel := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer cancel()
-	earlier, err := c.node.Faults(listing)
+	earlier, err := c.node.Faults(listCtx)
 	if err != nil {
 		return answer{}, err
 	}
@@ -96,7 +96,7 @@ const dropPushes = "drop pushes"
 // parseEffect parses effects such as "drop 30% delay 200ms jitter 50ms dup 5%", or "cut".
 func parseEffect(args []string) (e fault.Effect, err error) {
 	switches := map[string]*bool{"cut": &e.Cut, dropPushes: &e.DropPushes}
-	shares := map[string]*float64{"drop": &e.Drop, "dup": &e.Dup}
+	rates := map[string]*float64{"drop": &e.Drop, "dup": &e.Dup}
 	delays := map[string]*time.Duration{"delay": &e.Delay, "jitter": &e.Jitter}
 	given := make(map[string]bool)
 	for i := 0; i < len(args); i++ {
@@ -105,9 +105,9 @@ func parseEffect(args []string) (e fault.Effect, err error) {
 			name = dropPushes
 			i++
 		}
-		on, share, delay := switches[name], shares[name], delays[name]
+		on, rate, delay := switches[name], rates[name], delays[name]
 		switch {
-		case on == nil && share == nil && delay == nil:
+		case on == nil && rate == nil && delay == nil:
 			return e, lot.Refuse(lot.Usage, "unknown effect %.40s; %s", spelling.Printable(name),
 				spelling.DidYouMean(name, []string{"cut", "drop", "delay", "jitter", "dup"}, "expected "+effectsHelp))
 		case given[name]:
@@ -121,12 +121,12 @@ func parseEffect(args []string) (e fault.Effect, err error) {
 			continue
 		}
 		i++
-		if share != nil {
-			number, isShare := strings.CutSuffix(args[i], "%")
-			if *share, err = strconv.ParseFloat(number, 64); err != nil || !isShare {
+		if rate != nil {
+			number, isPercentage := strings.CutSuffix(args[i], "%")
+			if *rate, err = strconv.ParseFloat(number, 64); err != nil || !isPercentage {
 				return e, lot.Refuse(lot.Usage, "%s takes a share such as 30%%, not %.40q", name, args[i])
 			}
-			*share /= 100
+			*rate /= 100
 		} else if *delay, err = time.ParseDuration(args[i]); err != nil {
 			return e, lot.Refuse(lot.Usage, "%s takes a duration such as 200ms, not %.40q", name, args[i])
 		}

@@ -18,23 +18,23 @@ import (
 const MaxSavedLotSize = lotfile.MaxSize
 
 // When a user types "load FILE", the terminal sends the content of the file to the node, because the node cannot open
-// files of the user. In the line that the node receives, fileContentMark and the compressed content in base64 replace
+// files of the user. In the line that the node receives, inlineFilePrefix and the compressed content in base64 replace
 // the name of the file. The terminal and the node may run different versions, so the mark must never change.
-const fileContentMark = "gzip:"
+const inlineFilePrefix = "gzip:"
 
-// sentFileName names the file in the errors of the node. The terminal replaces it by the name that the user has typed.
+// placeholderFileName names the file in the errors of the node. The terminal replaces it by the name that the user has typed.
 // Terminals of all versions expect it in quotes at the start of the error.
-const sentFileName = "the file"
+const placeholderFileName = "the file"
 
 // sendSavedLot sends the file of a saved lot to the node, which decodes and checks it.
 func sendSavedLot(c *call) (answer, error) {
 	s, name := c.shell, c.Args[0]
-	path, err := s.savedLotPath(name, c.quoted)
+	path, err := s.savedLotPath(name, c.lastArgQuoted)
 	if err != nil {
 		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, FileCause(err))
 	}
 	// If this session has not saved the file, look for it in the current directory.
-	if _, failed := os.Stat(path); failed != nil && s.SaveDir != "" {
+	if _, statErr := os.Stat(path); statErr != nil && s.SaveDir != "" {
 		path = name
 	}
 	path = s.locate(path)
@@ -56,17 +56,17 @@ func sendSavedLot(c *call) (answer, error) {
 		return answer{}, err
 	}
 	var b strings.Builder
-	b.WriteString("load " + fileContentMark)
+	b.WriteString("load " + inlineFilePrefix)
 	encoder := base64.NewEncoder(base64.RawStdEncoding, &b)
-	packer, _ := gzip.NewWriterLevel(encoder, gzip.BestSpeed) // fails only for an invalid level
-	_, err = io.Copy(packer, content())
-	if err := cmp.Or(err, packer.Close(), encoder.Close()); err != nil {
+	compressor, _ := gzip.NewWriterLevel(encoder, gzip.BestSpeed) // fails only for an invalid level
+	_, err = io.Copy(compressor, content())
+	if err := cmp.Or(err, compressor.Close(), encoder.Close()); err != nil {
 		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, FileCause(err))
 	}
 	err = s.Session.Exec(c.ctx, Parse(b.String()), s.Options, s.Out, s.Remarks)
 	if lot.CodeOf(err) == lot.Usage {
-		if fault, isOfFile := strings.CutPrefix(err.Error(), strconv.Quote(sentFileName)); isOfFile {
-			err = lot.Refuse(lot.Usage, "%q%s", name, fault)
+		if problem, isAboutFile := strings.CutPrefix(err.Error(), strconv.Quote(placeholderFileName)); isAboutFile {
+			err = lot.Refuse(lot.Usage, "%q%s", name, problem)
 		}
 	}
 	return answer{}, err
@@ -88,16 +88,16 @@ var loadCommand = &Command{
 
 // loadLot adds the vehicles of a saved lot, which a terminal has sent.
 func loadLot(c *call) (answer, error) {
-	packed, isContent := strings.CutPrefix(c.Args[0], fileContentMark)
+	encoded, isContent := strings.CutPrefix(c.Args[0], inlineFilePrefix)
 	if !isContent {
 		return answer{}, lot.Refuse(lot.Usage,
 			`"load" reads a file, which only a prompt in a terminal can do; type "parking attach %s" there`, c.node.Name())
 	}
-	unpacker, err := gzip.NewReader(base64.NewDecoder(base64.RawStdEncoding, strings.NewReader(packed)))
+	decompressor, err := gzip.NewReader(base64.NewDecoder(base64.RawStdEncoding, strings.NewReader(encoded)))
 	if err != nil {
 		return answer{}, lot.Refuse(lot.Usage, "the terminal has sent a damaged file: %v", err)
 	}
-	saved, err := lotfile.Read(sentFileName, unpacker)
+	saved, err := lotfile.Read(placeholderFileName, decompressor)
 	if err != nil {
 		return answer{}, err
 	}
@@ -110,7 +110,7 @@ func loadLot(c *call) (answer, error) {
 		c.printRemark("note: the ledger raft keeps only one entry of each vehicle; conflicting entries left out: %d", r.Dropped)
 	}
 	if now := c.node.Read(); r.Present == 0 && now.Spaces.Taken == r.Loaded { // the file has the whole lot
-		c.engine.saved.set(contentsOf(now, saved.Gates))
+		c.engine.saved.set(fingerprintOf(now, saved.Gates))
 	}
 	c.warnIfOver(r.Spaces)
 	text := Count(r.Loaded, "vehicle") + " loaded"

@@ -12,8 +12,8 @@ import (
 	"parking/node"
 )
 
-// maxAnswer limits the answers that live pages get, in bytes. A list of all vehicles can be longer.
-const maxAnswer = 1 << 20
+// maxPageAnswer limits the answers that live pages get, in bytes. A list of all vehicles can be longer.
+const maxPageAnswer = 1 << 20
 
 // A PageReply is the result of a line that a user has typed on a page.
 type PageReply struct {
@@ -49,16 +49,16 @@ func ExecForPage(exec func(context.Context, CommandLine, Options, io.Writer, io.
 		case err != nil:
 			return Plain(err), lot.CodeOf(err)
 		}
-		return shortenAnswer(out.String()), ""
+		return truncateAnswer(out.String()), ""
 	}
 }
 
-// shortenAnswer leaves out the last lines of an answer that is too long for a page.
-func shortenAnswer(answer string) string {
-	if len(answer) <= maxAnswer {
+// truncateAnswer leaves out the last lines of an answer that is too long for a page.
+func truncateAnswer(answer string) string {
+	if len(answer) <= maxPageAnswer {
 		return answer
 	}
-	end := strings.LastIndexByte(answer[:maxAnswer], '\n') + 1
+	end := strings.LastIndexByte(answer[:maxPageAnswer], '\n') + 1
 	return answer[:end] + "... the rest is too long for a page; a terminal shows it\n"
 }
 

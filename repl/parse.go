@@ -24,9 +24,9 @@ type CommandLine struct {
 	Args    []string // the arguments without quotes
 	Err     error    // why the line is not a valid command; usually nil
 
-	name    string // the command's name, as typed
-	quoted  bool   // the last argument, or a part of it, was in quotes
-	offsets []int  // index in Text at which each argument begins
+	name          string // the command's name, as typed
+	lastArgQuoted bool   // the last argument, or a part of it, was in quotes
+	offsets       []int  // index in Text at which each argument begins
 }
 
 // Parse reads a line and finds its command.
@@ -73,7 +73,7 @@ func (l CommandLine) lineFrom(i int) string {
 // semicolon at the end, and the form of a function call.
 func parse(line string) (l CommandLine, err error) {
 	// For the command load, the terminal sends the content of a file, which can be longer than maxLine.
-	if strings.HasPrefix(line, "load "+fileContentMark) {
+	if strings.HasPrefix(line, "load "+inlineFilePrefix) {
 		return CommandLine{name: "load", Args: []string{line[len("load "):]}, Text: line, offsets: []int{len("load ")}}, nil
 	}
 	if len(line) > maxLine {
@@ -100,7 +100,7 @@ func parse(line string) (l CommandLine, err error) {
 			return l, lot.Refuse(lot.Usage, "only one command is allowed per line; put the part after the semicolon on its own line")
 		case text == "" && !quoted: // only a comma, a semicolon or invisible characters
 		case l.name != "":
-			l.Args, l.offsets, l.quoted = append(l.Args, text), append(l.offsets, at), quoted
+			l.Args, l.offsets, l.lastArgQuoted = append(l.Args, text), append(l.offsets, at), quoted
 		case text == "":
 			return l, lot.Refuse(lot.Usage, phrase.UnknownCommand+` %s; "help" lists the commands`, line[at:at+n])
 		default:

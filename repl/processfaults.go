@@ -143,14 +143,14 @@ func resumeNode(c *call) (answer, error) {
 	if err := c.node.Resume(c.ctx, name); err != nil {
 		return answer{}, err
 	}
-	return c.answerOK(nil, "%s is running again, %s%s", name, c.describeReturn(name),
+	return c.answerOK(nil, "%s is running again, %s%s", name, c.describeRejoin(name),
 		c.foregroundHint(`; type "fg" in %s's terminal if it shows the shell`, name))
 }
 
-// describeReturn says whether the nodes that a command has resumed are back in the cluster.
-func (c *call) describeReturn(resumed ...string) string {
+// describeRejoin says whether the nodes that a command has resumed are back in the cluster.
+func (c *call) describeRejoin(resumed ...string) string {
 	for _, name := range resumed {
-		if !c.isBack(name) {
+		if !c.hasRejoined(name) {
 			return fmt.Sprintf(`but %s does not see %s: check "faults", or type "cookie accept" at %[2]s if it has missed a rotation`,
 				c.node.Name(), name)
 		}
@@ -158,9 +158,9 @@ func (c *call) describeReturn(resumed ...string) string {
 	return "and the nodes see each other"
 }
 
-// isBack reports whether a resumed node has rejoined. The member list isn't enough: a node that has missed a cookie rotation
+// hasRejoined reports whether a resumed node has rejoined. The member list isn't enough: a node that has missed a cookie rotation
 // can look alive for a moment, although it fails every new handshake.
-func (c *call) isBack(name string) bool {
+func (c *call) hasRejoined(name string) bool {
 	if slices.Contains(membersWith(c.node, member.Failed), name) {
 		return false
 	}

@@ -20,19 +20,19 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// A selection describes the vehicles that the read command shows.
-type selection struct {
-	plate        string // a plate or the prefix of plates
-	isWholePlate bool   // plate is a whole plate and not a prefix
-	limit        int    // largest number of vehicles to show
-	allowStale   bool   // show this node's copy without asking the others
+// A vehicleFilter describes the vehicles that the read command shows.
+type vehicleFilter struct {
+	plate      string // a plate or the prefix of plates
+	isExact    bool   // plate is a whole plate and not a prefix
+	limit      int    // largest number of vehicles to show
+	allowStale bool   // show this node's copy without asking the others
 }
 
 const limitOption, staleOption = "--limit", "--stale"
 
-// parseSelection parses the arguments of the read command: [PLATE | PREFIX*] [--limit N] [--stale].
-func parseSelection(args []string) (s selection, err error) {
-	s = selection{limit: math.MaxInt}
+// parseVehicleFilter parses the arguments of the read command: [PLATE | PREFIX*] [--limit N] [--stale].
+func parseVehicleFilter(args []string) (s vehicleFilter, err error) {
+	s = vehicleFilter{limit: math.MaxInt}
 	hasPlate := false
 	for i := 0; i < len(args); i++ {
 		switch arg := args[i]; {
@@ -53,18 +53,18 @@ func parseSelection(args []string) (s selection, err error) {
 		default:
 			hasPlate = true
 			prefix, isPrefix := strings.CutSuffix(arg, "*")
-			s.plate, s.isWholePlate = prefix, !isPrefix
+			s.plate, s.isExact = prefix, !isPrefix
 		}
 	}
 	return s, nil
 }
 
 // vehicles returns the selected vehicles with their indexes, sorted by plate. It ignores the limit.
-func (s selection) vehicles(r node.Reading) iter.Seq2[int, lot.Vehicle] {
+func (s vehicleFilter) vehicles(r node.Reading) iter.Seq2[int, lot.Vehicle] {
 	return func(yield func(int, lot.Vehicle) bool) {
 		i := 0
 		for v := range r.Vehicles(s.plate) {
-			if s.isWholePlate && string(v.Plate) != s.plate || !yield(i, v) {
+			if s.isExact && string(v.Plate) != s.plate || !yield(i, v) {
 				return // the plates are sorted, so only the first one can be equal to s.plate
 			}
 			i++
@@ -89,11 +89,11 @@ var readCommand = &Command{
 // listVehicles executes the command read. It writes the vehicles one by one, because the whole text of a large lot
 // would need much memory.
 func listVehicles(c *call) (answer, error) {
-	selected, err := parseSelection(c.Args)
+	filter, err := parseVehicleFilter(c.Args)
 	if err != nil {
 		return answer{}, err
 	}
-	if !selected.allowStale {
+	if !filter.allowStale {
 		if err := c.node.CatchUp(c.ctx); err != nil {
 			return answer{}, err
 		}
@@ -102,7 +102,7 @@ func listVehicles(c *call) (answer, error) {
 	reading := c.node.Read()
 	for _, w := range c.documentWriters() {
 		out := bufio.NewWriterSize(w, bufferSize) // writeReading ignores errors, because Flush returns the first error
-		writeReading(out, c.node.Name(), reading, selected)
+		writeReading(out, c.node.Name(), reading, filter)
 		if err := out.Flush(); err != nil {
 			return answer{}, err
 		}
@@ -111,16 +111,16 @@ func listVehicles(c *call) (answer, error) {
 		return answer{}, nil
 	}
 	out := bufio.NewWriterSize(c.out, bufferSize) // writeVehicles ignores errors, too
-	c.writeVehicles(out, reading, selected)
+	c.writeVehicles(out, reading, filter)
 	return answer{}, out.Flush()
 }
 
 // writeVehicles writes a line about the whole lot, and below it a table of the selected vehicles.
-func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, selected selection) {
+func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, filter vehicleFilter) {
 	taken := fmt.Sprintf("%d of %d taken%s", r.Spaces.Taken, r.Spaces.Total, c.paintWarning(describeExcess(r.Spaces)))
 	name := r.Ledger + " on " + c.paintNode(c.node.Name())
 	line := append([]string{name, "digest " + r.Digest.String()}, append(c.compareDigests(), taken)...)
-	if selected.allowStale && r.Ledger == node.RaftLedger {
+	if filter.allowStale && r.Ledger == node.RaftLedger {
 		line = append(line, fmt.Sprintf("as of %.1f s ago", r.Age.Seconds()))
 	}
 	fmt.Fprintln(out, Line(c.Width, line...))
@@ -128,22 +128,22 @@ func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, selected selecti
 	var widths columnWidths
 	widths.widen(header)
 	total := 0
-	for i, v := range selected.vehicles(r) {
-		if total++; i < selected.limit {
+	for i, v := range filter.vehicles(r) {
+		if total++; i < filter.limit {
 			widths.widen([]string{string(v.Plate), strconv.Itoa(int(v.Gate)), v.Node})
 		}
 	}
 	switch {
 	case total > 0:
 		fmt.Fprint(out, c.renderRow(widths, mapSlice(header, c.paintDim)))
-	case selected.isWholePlate:
-		fmt.Fprintln(out, spelling.Printable(selected.plate)+phrase.NotInLot)
-	case selected.plate != "":
-		fmt.Fprintln(out, phrase.NoPlateBegins+spelling.Printable(selected.plate))
+	case filter.isExact:
+		fmt.Fprintln(out, spelling.Printable(filter.plate)+phrase.NotInLot)
+	case filter.plate != "":
+		fmt.Fprintln(out, phrase.NoPlateBegins+spelling.Printable(filter.plate))
 	}
 	now := time.Now()
-	for i, v := range selected.vehicles(r) {
-		if i == selected.limit {
+	for i, v := range filter.vehicles(r) {
+		if i == filter.limit {
 			fmt.Fprintf(out, " and %d more\n", total-i)
 			return
 		}
@@ -187,10 +187,10 @@ func (c *call) describeComparison(others node.Comparison) (parts []string) {
 }
 
 // writeReading writes the selected vehicles as JSON.
-func writeReading(out io.Writer, name string, r node.Reading, selected selection) {
+func writeReading(out io.Writer, name string, r node.Reading, filter vehicleFilter) {
 	lotfile.WriteList(out, readingDocument(name, r, nil), "", func(yield func(lot.Vehicle) bool) {
-		for i, v := range selected.vehicles(r) {
-			if i == selected.limit || !yield(vehicleDocument(v)) {
+		for i, v := range filter.vehicles(r) {
+			if i == filter.limit || !yield(vehicleDocument(v)) {
 				return
 			}
 		}

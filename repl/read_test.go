@@ -61,7 +61,7 @@ func TestReadHoldsOneRowAtATime(t *testing.T) {
 
 		// The JSON that the read command writes row by row must be the same as the JSON of the whole answer.
 		for _, args := range [][]string{nil, {"--limit", "0"}, {"P1*", "--limit", "2000"}, {"P39999"}, {"NOPE"}} {
-			which, err := parseSelection(args)
+			which, err := parseVehicleFilter(args)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -27,23 +27,23 @@ const (
 //	AnyNode  that node runs the line
 //	OwnNode  at runs it, with a note on remarks; but a line that would end at is refused
 func (r Reach) Route(at string, line CommandLine, remarks io.Writer) (node string, _ CommandLine, err error) {
-	named := cmp.Or(line.Prompt, at)
+	target := cmp.Or(line.Prompt, at)
 	line.Prompt = ""
 	switch {
 	case r == AnyNode:
-		return named, line, nil
-	case named == at, line.Command == nil:
-	case line.endsItsNode():
-		err = lot.Refuse(lot.Usage, "%s> is the prompt of another node; leave it out to end %s", named, at)
+		return target, line, nil
+	case target == at, line.Command == nil:
+	case line.stopsItsNode():
+		err = lot.Refuse(lot.Usage, "%s> is the prompt of another node; leave it out to end %s", target, at)
 	default:
 		_, err = fmt.Fprintf(remarks, "note: %s> is the prompt of another node; the command runs on %s; "+
-			`to run commands on several nodes, use "parking demo FILE"`+"\n", named, at)
+			`to run commands on several nodes, use "parking demo FILE"`+"\n", target, at)
 	}
 	return at, line, err
 }
 
-// endsItsNode reports whether the line ends the node that runs it, without naming it in an argument.
-func (l CommandLine) endsItsNode() bool {
+// stopsItsNode reports whether the line ends the node that runs it, without naming it in an argument.
+func (l CommandLine) stopsItsNode() bool {
 	return l.Name() == "quit" || l.Name() == "kill-node" && strings.Join(l.Args, "") == ""
 }
 

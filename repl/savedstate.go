@@ -8,26 +8,26 @@ import (
 	"parking/node"
 )
 
-// lotContents identifies what a saved file holds. Unlike a digest, it doesn't change when a gate moves.
-type lotContents struct {
+// lotFingerprint identifies what a saved file holds. Unlike a digest, it doesn't change when a gate moves.
+type lotFingerprint struct {
 	spaces, gates int
 	entries       uint64 // the sum of their hashes, so order doesn't matter
 }
 
 var entrySeed = maphash.MakeSeed()
 
-func contentsOf(r node.Reading, gates int) lotContents {
+func fingerprintOf(r node.Reading, gates int) lotFingerprint {
 	type entry struct {
 		plate lot.Plate
 		gate  lot.GateID
 		node  string
 		since int64
 	}
-	contents := lotContents{spaces: r.Spaces.Total, gates: gates}
+	fingerprint := lotFingerprint{spaces: r.Spaces.Total, gates: gates}
 	for m := range r.Entries {
-		contents.entries += maphash.Comparable(entrySeed, entry{m.Plate, m.Gate, m.Dot.Replica.Node(), m.Wall})
+		fingerprint.entries += maphash.Comparable(entrySeed, entry{m.Plate, m.Gate, m.Dot.Replica.Node(), m.Wall})
 	}
-	return contents
+	return fingerprint
 }
 
 // savedState remembers the lot that was last saved or loaded, so that the node can exit without a warning.
@@ -35,19 +35,19 @@ func contentsOf(r node.Reading, gates int) lotContents {
 // A terminal reports only the digest of what it has saved. The node can translate that digest if it had it at the start
 // or the end of the save. Otherwise the lot counts as unsaved, which errs on the safe side.
 type savedState struct {
-	mu            sync.Mutex
-	contents      lotContents // zero until the first save or load
-	startDigest   string
-	startContents lotContents
+	mu               sync.Mutex
+	fingerprint      lotFingerprint // zero until the first save or load
+	startDigest      string
+	startFingerprint lotFingerprint
 }
 
 // begin is called before a terminal reads the lot to save it.
 func (s *savedState) begin(n Node) {
 	r := n.Read()
-	contents := contentsOf(r, n.Gates())
+	fingerprint := fingerprintOf(r, n.Gates())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.startDigest, s.startContents = digestHex(r.Digest), contents
+	s.startDigest, s.startFingerprint = digestHex(r.Digest), fingerprint
 }
 
 // finish is called once a file holds the lot with the given digest.
@@ -57,24 +57,24 @@ func (s *savedState) finish(n Node, digest string) {
 	defer s.mu.Unlock()
 	switch digest {
 	case s.startDigest:
-		s.contents = s.startContents
+		s.fingerprint = s.startFingerprint
 	case digestHex(r.Digest):
-		s.contents = contentsOf(r, n.Gates())
+		s.fingerprint = fingerprintOf(r, n.Gates())
 	}
 }
 
-func (s *savedState) set(contents lotContents) {
+func (s *savedState) set(fingerprint lotFingerprint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.contents = contents
+	s.fingerprint = fingerprint
 }
 
 // IsSaved reports whether r has the same vehicles and settings as the file that was last saved or loaded at this node.
 func (e *Engine) IsSaved(r node.Reading) bool {
 	e.saved.mu.Lock()
 	defer e.saved.mu.Unlock()
-	if e.saved.contents == (lotContents{}) {
+	if e.saved.fingerprint == (lotFingerprint{}) {
 		return false
 	}
-	return e.saved.contents == contentsOf(r, e.Node.Gates())
+	return e.saved.fingerprint == fingerprintOf(r, e.Node.Gates())
 }

@@ -47,8 +47,8 @@ func TestChangeDuringSave(t *testing.T) {
 		isSaved               bool
 	}{
 		"old terminal":     {"", "", true},
-		"a gate moves":     {savedReport, "gate 1 move ben", true},
-		"a vehicle enters": {savedReport, "track_entry TWO 1", false},
+		"a gate moves":     {saveReportPrefix, "gate 1 move ben", true},
+		"a vehicle enters": {saveReportPrefix, "track_entry TWO 1", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, func(t *testing.T, l *testCluster) {
@@ -58,7 +58,7 @@ func TestChangeDuringSave(t *testing.T) {
 				ann.mustExec(c.beforeRead)
 				digest := digestHex(ann.node.Digest())
 				ann.mustExec(c.afterRead)
-				ann.mustExec(savedReport + digest)
+				ann.mustExec(saveReportPrefix + digest)
 				if got := ann.IsSaved(ann.node.Read()); got != c.isSaved {
 					t.Errorf("IsSaved = %v", got)
 				}

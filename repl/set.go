@@ -25,11 +25,11 @@ var setCommand = &Command{
 // changeSetting executes the commands "set spaces N" and "set gates N".
 func changeSetting(c *call) (answer, error) {
 	name := c.Args[0]
-	change, most := c.node.SetSpaces, lot.MaxSpaces
+	change, limit := c.node.SetSpaces, lot.MaxSpaces
 	switch name {
 	case "spaces":
 	case "gates":
-		change, most = c.node.SetGates, lot.MaxGates
+		change, limit = c.node.SetGates, lot.MaxGates
 	case "ack": // the live page has no terminal that could keep it
 		return answer{}, lot.Refuse(lot.Usage, `"set ack" works only at a prompt in a terminal; or start the node with --ack N`)
 	default:
@@ -37,7 +37,7 @@ func changeSetting(c *call) (answer, error) {
 	}
 	v, err := parseNumber(c.Args[1], "the number of "+name)
 	if lot.CodeOf(err) == lot.Range {
-		err = lot.Refuse(lot.Range, "%s %.40s: a lot has 1 to %d %s", name, c.Args[1], most, name)
+		err = lot.Refuse(lot.Range, "%s %.40s: a lot has 1 to %d %s", name, c.Args[1], limit, name)
 	}
 	if err == nil {
 		err = change(c.ctx, v)
@@ -83,13 +83,13 @@ func setAtTerminal(c *call) (answer, error) {
 	case n == 0:
 		return c.answerOK(nil, "writes from this terminal wait for no other node")
 	case status.Ledger == node.Ledger:
-		c.warnOfFewNodes(n)
+		c.warnIfTooFewNodes(n)
 	}
 	return c.answerOK(nil, "writes from this terminal wait for %s", Count(n, "other node"))
 }
 
-// warnOfFewNodes writes a warning if fewer other nodes are alive than must confirm each write.
-func (c *call) warnOfFewNodes(acks int) {
+// warnIfTooFewNodes writes a warning if fewer other nodes are alive than must confirm each write.
+func (c *call) warnIfTooFewNodes(acks int) {
 	var list struct {
 		Members []struct{ Status member.Status }
 	}

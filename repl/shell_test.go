@@ -227,7 +227,7 @@ func TestAnswersOfTerminalCommands(t *testing.T) {
 		case opt.Format == JSON:
 			want = "{\"ok\":true}\n{\"ok\":true}\n{\"ok\":true}\n{\"ok\":true,\"lines\":[\"read\",\"gate 1 enter \\\"A\\\"\"]}\n{\"ok\":true}\n"
 		case opt.Width > 0:
-			want += clearCode
+			want += ansiClearScreen
 		}
 		checkEqual(t, "answers", s.out.String(), want)
 	}
@@ -271,7 +271,7 @@ func TestWatchCommand(t *testing.T) {
 		}
 		full := answer("every 50ms: status   00:00:05   (Ctrl-C ends)", "one", "two", "three")
 		small := answer("every 50ms: status  ", "... 3 lines more")
-		checkEqual(t, "in place", s.out.String(), full+"\x1b[4A"+full+"\x1b[4A"+full+clearCode+small+"\x1b[2A"+small)
+		checkEqual(t, "in place", s.out.String(), full+"\x1b[4A"+full+"\x1b[4A"+full+ansiClearScreen+small+"\x1b[2A"+small)
 
 		s = newTestShell(Options{Format: Table})
 		ctx, cancel = context.WithTimeout(t.Context(), time.Second)

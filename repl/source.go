@@ -32,7 +32,7 @@ func sourceFile(c *call) (answer, error) {
 		return answer{}, lot.Refuse(lot.Usage, "%s: files source files more than %d deep", name, maxSourceDepth)
 	}
 	path := name
-	if s.Expand != nil && !c.quoted {
+	if s.Expand != nil && !c.lastArgQuoted {
 		var err error
 		if path, err = s.Expand(name); err != nil {
 			return answer{}, lot.Refuse(lot.Usage, "cannot read the commands in %q: %v", name, err)

@@ -119,7 +119,7 @@ func suggestGates(c completionRequest) (out []candidate) {
 	return out
 }
 
-func suggestGate(c completionRequest) []candidate {
+func suggestGateArguments(c completionRequest) []candidate {
 	if len(c.args) == 0 {
 		return suggestGates(c)
 	}
@@ -242,18 +242,18 @@ func suggestHeal(c completionRequest) []candidate {
 // suggestLinkNames suggests "larry>" and "larry<>" for an empty word, and "larry>gary" for the word "larry>".
 func suggestLinkNames(c completionRequest) (out []candidate) {
 	all := suggestKnownNodes(c)
-	from, _, hasSign := strings.Cut(c.word, ">")
-	sign := ">"
+	from, _, hasArrow := strings.Cut(c.word, ">")
+	arrow := ">"
 	if one, both := strings.CutSuffix(from, "<"); both {
-		from, sign = one, "<>"
+		from, arrow = one, "<>"
 	}
 	for _, a := range all {
 		switch {
-		case !hasSign && len(all) > 1:
+		case !hasArrow && len(all) > 1:
 			out = append(out, candidate{a.word + ">", "traffic from " + a.word, true},
 				candidate{a.word + "<>", "both directions", true})
-		case hasSign && a.word != from && slices.ContainsFunc(all, func(n candidate) bool { return n.word == from }):
-			out = append(out, candidate{word: from + sign + a.word, description: a.description})
+		case hasArrow && a.word != from && slices.ContainsFunc(all, func(n candidate) bool { return n.word == from }):
+			out = append(out, candidate{word: from + arrow + a.word, description: a.description})
 		}
 	}
 	return out

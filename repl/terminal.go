@@ -7,8 +7,8 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// clearCode moves the cursor to the top left, and clears the screen.
-const clearCode = "\x1b[H\x1b[2J"
+// ansiClearScreen moves the cursor to the top left, and clears the screen.
+const ansiClearScreen = "\x1b[H\x1b[2J"
 
 var quitCommand = &Command{
 	Name:  "quit",
@@ -38,7 +38,7 @@ func clearScreen(c *call) (answer, error) {
 	if c.shell.Size == nil {
 		return answer{document: success}, nil
 	}
-	return answer{success, clearCode}, nil
+	return answer{success, ansiClearScreen}, nil
 }
 
 var suggestOnOff = choiceCompleter(choice{word: "on"}, choice{word: "off"})

@@ -21,9 +21,9 @@ func (e DownError) Unwrap() error { return e.Err }
 
 // A visit lasts while the prompt of a terminal is on another node.
 type visit struct {
-	home       string  // the terminal's own node
-	session    Session // the session of this node
-	disconnect func()
+	home        string  // the terminal's own node
+	homeSession Session // the session of this node
+	disconnect  func()
 }
 
 // reach returns the nodes that a prefix reaches now. A file runs all its commands on one node.
@@ -34,8 +34,8 @@ func (s *Shell) reach() Reach {
 	return AnyNode
 }
 
-// moveTo moves the prompt to another node, until the user types quit.
-func (s *Shell) moveTo(ctx context.Context, node string) error {
+// switchTo moves the prompt to another node, until the user types quit.
+func (s *Shell) switchTo(ctx context.Context, node string) error {
 	if s.visit != nil && s.visit.home == node {
 		s.Return()
 		return nil
@@ -57,14 +57,14 @@ func (s *Shell) Return() bool {
 		return false
 	}
 	s.visit.disconnect()
-	s.Session, s.Name, s.visit = s.visit.session, s.visit.home, nil
+	s.Session, s.Name, s.visit = s.visit.homeSession, s.visit.home, nil
 	return true
 }
 
 // homeSession returns the session of the terminal's own node while commands go to another node, and nil otherwise.
 func (s *Shell) homeSession() Session {
 	if s.visit != nil {
-		return s.visit.session
+		return s.visit.homeSession
 	}
 	return s.origin
 }

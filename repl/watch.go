@@ -35,10 +35,10 @@ var watchCommand = &Command{
 
 // repeatCommand executes the command "watch". It repeats another command until ctx is cancelled.
 func repeatCommand(c *call) (answer, error) {
-	every, command := defaultWatchInterval, c.lineFrom(0)
+	interval, command := defaultWatchInterval, c.lineFrom(0)
 	if first := c.Args[0]; first != "" && strings.Contains("+-.0123456789", first[:1]) { // the start of a duration
 		var err error
-		if every, err = parseDuration(first); err != nil {
+		if interval, err = parseDuration(first); err != nil {
 			return answer{}, lot.Refuse(lot.Usage, `"watch" takes a duration such as 500ms or 2s, not %.40q`, first)
 		}
 		command = c.lineFrom(1)
@@ -49,8 +49,8 @@ func repeatCommand(c *call) (answer, error) {
 	switch {
 	case line.Command == nil && err == nil: // also a prefix alone, which would move the prompt
 		err = lot.Refuse(lot.Usage, `missing argument: "watch" needs a command, for example "watch 500ms gates"`)
-	case every < minWatchInterval:
-		err = lot.Refuse(lot.Usage, "every %v is too often; %v is the least", every, minWatchInterval)
+	case interval < minWatchInterval:
+		err = lot.Refuse(lot.Usage, "every %v is too often; %v is the least", interval, minWatchInterval)
 	case err == nil && s.watching: // for example, "watch source FILE" can run another "watch" in the file
 		err = lot.Refuse(lot.Usage, `"watch" watches other commands, for example "watch 500ms gates"`)
 	}
@@ -59,12 +59,12 @@ func repeatCommand(c *call) (answer, error) {
 	}
 	s.watching = true
 	defer func() { s.watching = false }()
-	v := watchView{shell: s, title: fmt.Sprintf("every %v: %s", every, command)}
+	v := watchView{shell: s, title: fmt.Sprintf("every %v: %s", interval, command)}
 	for {
 		if err := v.refresh(c.ctx, line); err != nil && c.ctx.Err() == nil {
 			return answer{}, err
 		}
-		if !wait.For(c.ctx, every) {
+		if !wait.For(c.ctx, interval) {
 			return answer{}, nil
 		}
 	}
@@ -86,31 +86,31 @@ func (v *watchView) refresh(ctx context.Context, line CommandLine) error {
 	}
 	const up, eraseLine, eraseBelow = "\x1b[%dA", "\x1b[2K", "\x1b[J"
 	title := Line(0, v.title, time.Now().Local().Format(time.TimeOnly), "(Ctrl-C ends)")
-	shown := bytes.NewBufferString(s.Options.paintDim(title) + "\n")
+	frame := bytes.NewBufferString(s.Options.paintDim(title) + "\n")
 	out, remarks := s.Out, s.Remarks
-	s.Out, s.Remarks = shown, shown
-	failed := v.run(ctx, line)
+	s.Out, s.Remarks = frame, frame
+	runErr := v.run(ctx, line)
 	s.Out, s.Remarks = out, remarks
 	if ctx.Err() != nil {
-		return failed // the answer can be incomplete, so the previous answer stays on the screen
+		return runErr // the answer can be incomplete, so the previous answer stays on the screen
 	}
 	var b strings.Builder
 	columns, rows := s.Size()
 	if v.height > 0 && columns == v.columns && rows == v.rows {
 		fmt.Fprintf(&b, up, v.height)
 	} else if v.height > 0 { // after a resize, the old lines have moved
-		b.WriteString(clearCode)
+		b.WriteString(ansiClearScreen)
 	}
-	lines := strings.Split(strings.TrimRight(shown.String(), "\n"), "\n")
-	if most := max(2, rows-1); len(lines) > most {
-		lines = append(lines[:most-1], fmt.Sprintf("... %s more", Count(len(lines)-most+1, "line")))
+	lines := strings.Split(strings.TrimRight(frame.String(), "\n"), "\n")
+	if maxLines := max(2, rows-1); len(lines) > maxLines {
+		lines = append(lines[:maxLines-1], fmt.Sprintf("... %s more", Count(len(lines)-maxLines+1, "line")))
 	}
 	for _, row := range lines {
 		fmt.Fprintf(&b, "%s%s\n", eraseLine, text.Trim(row, columns))
 	}
 	v.height, v.columns, v.rows = len(lines), columns, rows
 	_, err := fmt.Fprint(s.Out, b.String(), eraseBelow)
-	return cmp.Or(err, failed)
+	return cmp.Or(err, runErr)
 }
 
 // run runs the command once. At a prompt, it shows a refusal like any other answer, because the user is probably
@@ -122,15 +122,15 @@ func (v *watchView) run(ctx context.Context, line CommandLine) error {
 	if !isPrompt || s.sourceDepth > 0 {
 		return err
 	}
-	if ctx.Err() != nil || !isWorthRepeating(err) {
+	if ctx.Err() != nil || !isRetryable(err) {
 		return err
 	}
 	WriteFailure(err, s.Options, s.Out, s.Remarks)
 	return nil
 }
 
-// isWorthRepeating reports whether err is a live node's refusal of a valid command.
-func isWorthRepeating(err error) bool {
+// isRetryable reports whether err is a live node's refusal of a valid command.
+func isRetryable(err error) bool {
 	if _, isDown := errors.AsType[DownError](err); isDown || errors.Is(err, ErrGone) {
 		return false
 	}
