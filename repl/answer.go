@@ -112,7 +112,8 @@ func (c *call) answerList(name string, rows [][]cell) answer {
 		header = nil // all rows have the same titles
 		for _, x := range cells {
 			if x.title != "" {
-				header, row = append(header, strings.TrimSpace(x.title)), append(row, x.text)
+				header = append(header, strings.TrimSpace(x.title))
+				row = append(row, x.text)
 			}
 		}
 		texts = append(texts, row)

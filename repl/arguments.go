@@ -54,8 +54,13 @@ func (c *Command) checkOptions(l CommandLine) error {
 			return nil
 		}
 		first, _ := utf8.DecodeRuneInString(l.lineFrom(i))
-		if !unicode.Is(unicode.Pd, first) || !optionPattern.MatchString(word) || c.takesKeep && word == fault.KeepOption ||
-			slices.ContainsFunc(options, func(o string) bool { return strings.Fields(o)[0] == word }) {
+		isOption := unicode.Is(unicode.Pd, first) && optionPattern.MatchString(word)
+		if !isOption {
+			continue
+		}
+		isKeep := c.takesKeep && word == fault.KeepOption
+		isDeclared := slices.ContainsFunc(options, func(o string) bool { return strings.Fields(o)[0] == word })
+		if isKeep || isDeclared {
 			continue
 		}
 		hint := fmt.Sprintf(`see "help %s"`, c.Name)
@@ -76,8 +81,9 @@ func (c *Command) checkOptions(l CommandLine) error {
 // known reports whether the node knows a plate in exactly the given Unicode form.
 func normalizePlates(run func(*call) (answer, error), known func(*call, lot.Plate) bool) func(*call) (answer, error) {
 	return func(c *call) (answer, error) {
+		isKnown := func(plate string) bool { return known(c, lot.Plate(strings.TrimSpace(plate))) }
 		for i, arg := range c.Args {
-			c.Args[i] = spelling.NormalizePlate(arg, func(s string) bool { return known(c, lot.Plate(strings.TrimSpace(s))) })
+			c.Args[i] = spelling.NormalizePlate(arg, isKnown)
 		}
 		return run(c)
 	}
@@ -87,10 +93,13 @@ func normalizePlates(run func(*call) (answer, error), known func(*call, lot.Plat
 func withPlate(run func(*call, lot.Plate, lot.GateID) (answer, error)) func(*call) (answer, error) {
 	return func(c *call) (answer, error) {
 		p, err := lot.ParsePlate(c.Args[0])
-		var g lot.GateID
-		if err == nil && len(c.Args) > 1 {
-			g, err = c.parseGate(c.Args[1])
+		if err != nil {
+			return answer{}, err
 		}
+		if len(c.Args) == 1 {
+			return run(c, p, 0)
+		}
+		g, err := c.parseGate(c.Args[1])
 		if err != nil {
 			return answer{}, err
 		}
@@ -160,7 +169,8 @@ func parseDuration(s string) (time.Duration, error) {
 	if m == nil {
 		return time.ParseDuration(s)
 	}
-	days, _ := strconv.Atoi(m[1] + m[2]) // cannot fail, because daysPattern matches at most five digits
-	rest, err := time.ParseDuration(m[1] + cmp.Or(m[3], "0s"))
+	sign, digits, tail := m[1], m[2], m[3]
+	days, _ := strconv.Atoi(sign + digits) // cannot fail, because daysPattern matches at most five digits
+	rest, err := time.ParseDuration(sign + cmp.Or(tail, "0s"))
 	return time.Duration(days)*24*time.Hour + rest, err
 }

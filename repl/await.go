@@ -59,10 +59,11 @@ func awaitCondition(c *call) (answer, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
 	mustReport := c.Width > 0 && c.Format == Table
-	for state := ""; ; {
-		holds, now := check(ctx)
+	state := ""
+	for {
+		holds, latest := check(ctx)
 		if state == "" || ctx.Err() == nil { // after a timeout, keep the old state, because the new one can be incomplete
-			state = now
+			state = latest
 		}
 		if holds {
 			took := time.Since(begin).Round(time.Millisecond)
@@ -96,7 +97,8 @@ func (l CommandLine) splitTimeout() (args []string, timeout time.Duration, err e
 	isPlate := last > 0 && before[last-1] == "vehicle"
 	// needed is the number of words of the condition. It is 0 if the condition ends in a plate, because the next word can
 	// belong to this plate: people forget the quotes around plates with blanks.
-	needed := map[string]int{"converged": 1, "members": 2, "gates": 3}[args[0]]
+	wordCounts := map[string]int{"converged": 1, "members": 2, "gates": 3}
+	needed := wordCounts[args[0]]
 	if args[0] == "converged" && countsNodes(args) {
 		needed = 3
 	}
@@ -141,7 +143,10 @@ func countsNodes(args []string) bool {
 
 func (c *call) parseCondition(args []string) (condition, error) {
 	operands := map[string]string{
-		"members": "members N", "gates": "gates N nodes", "vehicle": "vehicle PLATE", "no": "no vehicle PLATE",
+		"members":    "members N",
+		"gates":      "gates N nodes",
+		"vehicle":    "vehicle PLATE",
+		"no":         "no vehicle PLATE",
 		"no vehicle": "no vehicle PLATE",
 	}
 	text := strings.Join(args, " ")
@@ -161,9 +166,10 @@ func (c *call) parseCondition(args []string) (condition, error) {
 		return func(context.Context) (bool, string) { return checkGateOwners(c.node.GateStates(), want) }, err
 	case len(args) == 2 && first == "vehicle", len(args) == 3 && first == "no" && args[1] == "vehicle":
 		p, err := lot.ParsePlate(args[len(args)-1])
+		wantParked := first == "vehicle"
 		return func(context.Context) (bool, string) {
 			_, in := c.node.Vehicle(p)
-			return in == (first == "vehicle"), fmt.Sprintf("%s %s on %s", p, describePresence(in), c.node.Name())
+			return in == wantParked, fmt.Sprintf("%s %s on %s", p, describePresence(in), c.node.Name())
 		}, err
 	case slices.Contains(args, "vehicle"):
 		return nil, lot.Refuse(lot.Usage,
@@ -185,7 +191,8 @@ func (c *call) checkConverged(ctx context.Context) (holds bool, state string) {
 	if failed := membersWith(c.node, member.Failed); failed != nil {
 		state += "; not compared, because they failed: " + strings.Join(mapSlice(failed, c.paintNode), " ")
 	}
-	return len(others.Differ)+len(others.NoAnswer) == 0 && ctx.Err() == nil, state
+	allAgree := len(others.Differ) == 0 && len(others.NoAnswer) == 0
+	return allAgree && ctx.Err() == nil, state
 }
 
 // checkConvergedNodes reports whether exactly want nodes are alive and all have the same digest.

@@ -26,15 +26,22 @@ var (
 func rewriteCall(line string) (string, error) {
 	call := strings.TrimFunc(line, spelling.IsBlank)
 	if plain := translateElixir(call); plain != call {
-		line, call = plain, plain
+		line = plain
+		call = plain
 	}
 	begin := callBegin.FindStringSubmatchIndex(call)
 	if begin == nil {
 		return line, nil
 	}
-	name, rest := spelling.VisibleText(call[:begin[3]]), call[max(begin[5], begin[7]):]
+	nameEnd, parenEnd := begin[3], begin[5]
+	hasSpace := parenEnd < 0
+	if hasSpace {
+		parenEnd = begin[7]
+	}
+	name := spelling.VisibleText(call[:nameEnd])
+	rest := call[parenEnd:]
 	words, err := callToWords(name, rest)
-	if hasBlank := begin[5] < 0; err != nil && hasBlank { // then the line may consist of words already
+	if err != nil && hasSpace { // then the line may consist of words already
 		return line, nil
 	}
 	return words, err
@@ -59,8 +66,10 @@ func callToWords(name, rest string) (string, error) {
 // splitCallArguments returns the arguments of a call, with their quotes. A comma ends an argument even without a blank
 // behind it. In a plate or the name of a file, it does so only if the command would lack an argument otherwise.
 func (c *Command) splitCallArguments(text string) (args []string, err error) {
-	for previous := ""; ; {
-		if text = strings.TrimLeftFunc(text, unicode.IsSpace); text == "" {
+	previous := ""
+	for {
+		text = strings.TrimLeftFunc(text, unicode.IsSpace)
+		if text == "" {
 			return args, nil
 		}
 		if text[0] == '#' {
@@ -70,11 +79,17 @@ func (c *Command) splitCallArguments(text string) (args []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		arg, lacksArgument := text[:n], len(args)+1 < c.minArgs && strings.TrimSpace(text[n:]) == ""
-		if m := bareArgument.FindStringSubmatch(text); m != nil && (lacksArgument || !c.takesTextAfter(previous)) {
-			word, arg, n = m[1], m[1], len(m[0])
+		arg := text[:n]
+		lacksArgument := len(args)+1 < c.minArgs && strings.TrimSpace(text[n:]) == ""
+		splitAtComma := lacksArgument || !c.takesTextAfter(previous)
+		if m := bareArgument.FindStringSubmatch(text); m != nil && splitAtComma {
+			word = m[1]
+			arg = word
+			n = len(m[0])
 		}
-		args, previous, text = append(args, arg), cmp.Or(word, previous), text[n:]
+		args = append(args, arg)
+		previous = cmp.Or(word, previous)
+		text = text[n:]
 	}
 }
 
@@ -82,6 +97,11 @@ func (c *Command) splitCallArguments(text string) (args []string, err error) {
 // first argument.
 func (c *Command) takesTextAfter(previous string) bool {
 	first := strings.TrimPrefix(c.Args, "[")
-	return strings.HasPrefix(first, "PLATE") || first == "FILE" || c.Name == "watch" && previous != "" ||
-		slices.Contains([]string{"enter", "exit", "vehicle", "rotate", "accept"}, previous)
+	if strings.HasPrefix(first, "PLATE") || first == "FILE" {
+		return true
+	}
+	if c.Name == "watch" && previous != "" {
+		return true
+	}
+	return slices.Contains([]string{"enter", "exit", "vehicle", "rotate", "accept"}, previous)
 }

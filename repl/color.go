@@ -30,7 +30,8 @@ func NodeColor(name string) Color {
 
 // Paint returns s in the colour c.
 func (c Color) Paint(s string) string {
-	p := color.New(38, 5, color.Attribute(c))
+	const setForeground, palette256 = 38, 5
+	p := color.New(setForeground, palette256, color.Attribute(c))
 	p.EnableColor() // because package color otherwise omits colours if this process has no terminal
 	return p.Sprint(s)
 }

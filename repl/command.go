@@ -123,11 +123,28 @@ func findCommand(name string) (*Command, error) {
 
 // commandSynonyms maps unknown commands that users often try, such as ls, to what they probably want, as the hint puts it.
 var commandSynonyms = map[string]string{
-	"?": `"help"`, "man": `"help"`, "ls": `"read"`, "list": `"read"`, "show": `"read"`, "cars": `"read"`, "vehicles": `"read"`,
-	"ps": `"members"`, "nodes": `"members"`, "add": `"track_entry"`, "park": `"track_entry"`, "remove": `"track_exit"`,
-	"cut": `"partition"`, "start": `"parking --sname NAME" in another terminal`,
-	"enter": `"gate 1 enter PLATE"`, "leave": `"gate 1 exit PLATE"`, "cls": `"clear"`, "bye": `"quit"`, "deltacrdt.read": `"read"`,
-	"gate.enter": `"gate 1 enter PLATE"`, "gate.exit": `"gate 1 exit PLATE"`, "available_spaces": `"spaces"`,
+	"?":                `"help"`,
+	"man":              `"help"`,
+	"ls":               `"read"`,
+	"list":             `"read"`,
+	"show":             `"read"`,
+	"cars":             `"read"`,
+	"vehicles":         `"read"`,
+	"ps":               `"members"`,
+	"nodes":            `"members"`,
+	"add":              `"track_entry"`,
+	"park":             `"track_entry"`,
+	"remove":           `"track_exit"`,
+	"cut":              `"partition"`,
+	"start":            `"parking --sname NAME" in another terminal`,
+	"enter":            `"gate 1 enter PLATE"`,
+	"leave":            `"gate 1 exit PLATE"`,
+	"cls":              `"clear"`,
+	"bye":              `"quit"`,
+	"deltacrdt.read":   `"read"`,
+	"gate.enter":       `"gate 1 enter PLATE"`,
+	"gate.exit":        `"gate 1 exit PLATE"`,
+	"available_spaces": `"spaces"`,
 }
 
 // A call is one execution of a command.
@@ -155,8 +172,8 @@ func (c *call) execute(run func(*call) (answer, error)) error {
 	if c.Format != JSON {
 		_, writeErr = io.WriteString(c.out, a.text)
 	}
-	for _, w := range c.documentWriters() {
-		if a.document != nil {
+	if a.document != nil {
+		for _, w := range c.documentWriters() {
 			writeErr = cmp.Or(writeErr, writeJSON(w, a.document))
 		}
 	}

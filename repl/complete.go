@@ -46,7 +46,8 @@ func (e *Engine) Complete(_ context.Context, before string) []Suggestion {
 	if !ok {
 		return nil
 	}
-	return matchingSuggestions(suggestLastWord(completionRequest{e.Node, done, word}), word, quote)
+	candidates := suggestLastWord(completionRequest{node: e.Node, args: done, word: word})
+	return matchingSuggestions(candidates, word, quote)
 }
 
 // Complete suggests how the line before the cursor can continue. Each suggestion replaces word, the last word before
@@ -65,12 +66,13 @@ func (s *Shell) Complete(ctx context.Context, before string) (word string, all [
 	if quote != 0 { // in quotes, ~ is an ordinary character
 		expand = nil
 	}
-	return word, matchingSuggestions(mapSlice(Files(word, expand), func(path string) candidate {
+	candidates := mapSlice(Files(word, expand), func(path string) candidate {
 		if strings.HasSuffix(path, "/") {
-			return candidate{path, "directory", true}
+			return candidate{word: path, description: "directory", isPartial: true}
 		}
 		return candidate{word: path}
-	}), word, quote)
+	})
+	return word, matchingSuggestions(candidates, word, quote)
 }
 
 // precedesFile reports whether the name of a file follows these words.
@@ -79,19 +81,26 @@ func precedesFile(words []string) bool {
 		return false
 	}
 	c, err := findCommand(words[0])
-	return err == nil && (len(words) == 1 && c.Args == "FILE" || len(words) == 2 && c == cookieCommand)
+	if err != nil {
+		return false
+	}
+	if c == cookieCommand {
+		return len(words) == 2
+	}
+	return len(words) == 1 && c.Args == "FILE"
 }
 
 // Files returns the paths that begin with typed, in sorted order. The path of a directory ends in a slash. Files omits
 // hidden files unless typed contains the dot of their names. The function expand resolves ~, and can be nil.
 func Files(typed string, expand func(string) (string, error)) (paths []string) {
 	parent, base := filepath.Split(typed)
-	dir, err := parent, error(nil)
+	dir := parent
 	if expand != nil {
-		dir, err = expand(parent)
-	}
-	if err != nil {
-		return nil
+		expanded, err := expand(parent)
+		if err != nil {
+			return nil
+		}
+		dir = expanded
 	}
 	entries, _ := os.ReadDir(cmp.Or(dir, ".") + "/.") // "/." makes ReadDir fail for a named pipe instead of blocking
 	for _, e := range entries {
@@ -99,7 +108,8 @@ func Files(typed string, expand func(string) (string, error)) (paths []string) {
 		if e.IsDir() {
 			path += "/"
 		}
-		if isHidden := e.Name()[0] == '.' && base == ""; !isHidden && strings.HasPrefix(e.Name(), base) {
+		isHidden := e.Name()[0] == '.' && base == ""
+		if !isHidden && strings.HasPrefix(e.Name(), base) {
 			paths = append(paths, path)
 		}
 	}
@@ -124,31 +134,36 @@ func matchingSuggestions(all []candidate, word string, quote rune) (out []Sugges
 // quote before the last word, or 0. ok is false where suggestions make no sense: in a comment, and after quotes or
 // backslashes in a word.
 func splitLastWord(line string) (done []string, word string, quote rune, ok bool) {
-	for at := 0; len(line) <= maxLine; {
-		at += len(line[at:]) - len(strings.TrimLeftFunc(line[at:], unicode.IsSpace))
-		rest := line[at:]
+	if len(line) > maxLine {
+		return nil, "", 0, false
+	}
+	rest := line
+	for {
+		rest = strings.TrimLeftFunc(rest, unicode.IsSpace)
 		if rest == "" {
 			return done, "", 0, true
 		}
-		text, quoted, n, err := nextWord(rest)
-		switch {
-		case rest[0] == '#':
+		if rest[0] == '#' {
 			return nil, "", 0, false
-		case err == nil && (n < len(rest) || text != rest && strings.HasSuffix(rest, ",")):
-			if text != "" || quoted {
-				done = append(done, text)
-			}
-			at += n
-			continue
-		case err == nil:
-			return done, text, 0, text == rest
 		}
-		quote, size := utf8.DecodeRuneInString(rest)
-		word = rest[size:]
-		isQuote := quote == '"' || quote == '\'' || spelling.Closers(quote) != ""
-		return done, word, quote, isQuote && !strings.ContainsAny(word, `"'\`+spelling.Closers(quote))
+		text, quoted, n, err := nextWord(rest)
+		if err != nil { // an unclosed quote or a trailing backslash
+			quote, size := utf8.DecodeRuneInString(rest)
+			word = rest[size:]
+			isQuote := quote == '"' || quote == '\'' || spelling.Closers(quote) != ""
+			isLiteral := !strings.ContainsAny(word, `"'\`+spelling.Closers(quote))
+			return done, word, quote, isQuote && isLiteral
+		}
+		isLiteral := text == rest
+		endedByComma := !isLiteral && strings.HasSuffix(rest, ",")
+		if n == len(rest) && !endedByComma {
+			return done, text, 0, isLiteral
+		}
+		if text != "" || quoted {
+			done = append(done, text)
+		}
+		rest = rest[n:]
 	}
-	return nil, "", 0, false
 }
 
 // quotedText returns the word as it must stand in a line, in quotes if it needs them. quote is the open quote before
@@ -159,7 +174,8 @@ func (c candidate) quotedText(quote rune) (text string, ok bool) {
 		if !needsQuotes(c.word) {
 			return c.word, true
 		}
-		quote, opening = '"', `"`
+		quote = '"'
+		opening = `"`
 	}
 	text = c.word
 	if quote == '"' {

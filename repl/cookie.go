@@ -36,7 +36,8 @@ const absolutePathAdvice = "give its whole path, as in /run/secrets/cookie, and 
 // resolveCookieFile sends the command cookie to the node, with the absolute path of FILE. The node runs on the computer of
 // the terminal, but perhaps in another directory.
 func resolveCookieFile(c *call) (answer, error) {
-	s, line := c.shell, c.CommandLine
+	s := c.shell
+	line := c.CommandLine
 	if len(c.Args) == 2 && slices.Contains(cookieVerbs, c.Args[0]) && !filepath.IsAbs(c.Args[1]) {
 		path := c.Args[1]
 		var err error
@@ -62,7 +63,8 @@ func manageCookie(c *call) (answer, error) {
 	if len(c.Args) == 0 {
 		return showCookie(c)
 	}
-	verb, text := c.Args[0], ""
+	verb := c.Args[0]
+	text := ""
 	if !slices.Contains(cookieVerbs, verb) {
 		return answer{}, lot.Refuse(lot.Usage, "unknown cookie command %.40s; %s", spelling.Printable(verb),
 			spelling.DidYouMean(verb, cookieVerbs, `there are "cookie", "cookie rotate [FILE]" and "cookie accept [FILE]"`))
@@ -100,10 +102,15 @@ func showCookie(c *call) (answer, error) {
 	}
 	text := Line(c.Width, "cookie "+k.Fingerprint, "from "+k.Source,
 		warnIf(k.Staged, "staged: %s"), warnIf(k.Former, "accepted still: %s"), warnIf(k.Rotating, "%s is rotating it"))
-	return answer{object{
-		{"fingerprint", k.Fingerprint}, {"accepted", k.Accepted}, {"staged", k.Staged}, {"former", k.Former},
-		{"source", k.Source}, {"rotating", k.Rotating},
-	}, text + "\n"}, nil
+	document := object{
+		{"fingerprint", k.Fingerprint},
+		{"accepted", k.Accepted},
+		{"staged", k.Staged},
+		{"former", k.Former},
+		{"source", k.Source},
+		{"rotating", k.Rotating},
+	}
+	return answer{document, text + "\n"}, nil
 }
 
 func rotateCookie(c *call, text string) (answer, error) {
@@ -111,8 +118,9 @@ func rotateCookie(c *call, text string) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	list := c.answerList("nodes", mapSlice(r.Nodes, func(n node.Rotated) []cell {
-		state, todo := "rotated", todoAfterRotation(r, n)
+	rows := mapSlice(r.Nodes, func(n node.Rotated) []cell {
+		state := "rotated"
+		todo := todoAfterRotation(r, n)
 		switch {
 		case n.Away:
 			state = "away"
@@ -124,10 +132,14 @@ func rotateCookie(c *call, text string) (answer, error) {
 			next = c.paintWarning(spelling.Printable(todo))
 		}
 		return []cell{
-			{field{"node", n.Node}, "NODE", c.paintNode(n.Node)}, plainCell("state", state, "STATE"),
-			{field: field{"kept", n.Kept}}, {field: field{"source", n.Source}}, {field{"todo", todo}, "NEXT START", next},
+			{field{"node", n.Node}, "NODE", c.paintNode(n.Node)},
+			plainCell("state", state, "STATE"),
+			{field: field{"kept", n.Kept}},
+			{field: field{"source", n.Source}},
+			{field{"todo", todo}, "NEXT START", next},
 		}
-	}))
+	})
+	list := c.answerList("nodes", rows)
 	fields := append(object{{"from", r.From}, {"to", r.To}}, list.document...)
 	a, err := c.answerWith(fields, nil, "the cookie %s is in use, and %s is refused", r.To, r.From)
 	a.text += list.text

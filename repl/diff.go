@@ -31,10 +31,17 @@ func diffReplicas(c *call) (answer, error) {
 		return answer{}, err
 	}
 	document := object{
-		{"node", d.Node}, {"same", d.Same}, {"digest", digestHex(d.Ours)}, {"digest_there", digestHex(d.Theirs)},
-		{"here", mapSlice(d.Here.First, changeDocument)}, {"there", mapSlice(d.There.First, changeDocument)},
-		{"more_here", d.Here.More}, {"more_there", d.There.More},
-		{"gates_here", d.Here.Gates}, {"gates_there", d.There.Gates}, {"complete", !d.Whole},
+		{"node", d.Node},
+		{"same", d.Same},
+		{"digest", digestHex(d.Ours)},
+		{"digest_there", digestHex(d.Theirs)},
+		{"here", mapSlice(d.Here.First, changeDocument)},
+		{"there", mapSlice(d.There.First, changeDocument)},
+		{"more_here", d.Here.More},
+		{"more_there", d.There.More},
+		{"gates_here", d.Here.Gates},
+		{"gates_there", d.There.Gates},
+		{"complete", !d.Whole},
 	}
 	isRaft := c.node.LedgerKind() == node.RaftLedger
 	if d.Same {
@@ -46,7 +53,9 @@ func diffReplicas(c *call) (answer, error) {
 	}
 	there := "only on " + c.paintNode(d.Node)
 	text := Line(c.Width, "digest "+d.Ours.String()+" here", d.Theirs.String()+" on "+c.paintNode(d.Node)) + "\n"
-	text += c.RenderTable(nil, append(c.changeRows(d.Here, "+", "only here"), c.changeRows(d.There, "-", there)...))
+	rows := c.changeRows(d.Here, "+", "only here")
+	rows = append(rows, c.changeRows(d.There, "-", there)...)
+	text += c.RenderTable(nil, rows)
 	text += describeOmittedChanges(d.Here, "only here") + describeOmittedChanges(d.There, there)
 	switch {
 	case d.Whole:
@@ -63,8 +72,12 @@ func diffReplicas(c *call) (answer, error) {
 
 func changeDocument(x node.Change) object {
 	return object{
-		{"plate", x.Plate}, {"kind", changeKindName(x.Kind)}, {"gate", x.Gate}, {"node", x.Node},
-		{"at", formatTimestamp(x.At)}, {"setting", x.Setting},
+		{"plate", x.Plate},
+		{"kind", changeKindName(x.Kind)},
+		{"gate", x.Gate},
+		{"node", x.Node},
+		{"at", formatTimestamp(x.At)},
+		{"setting", x.Setting},
 	}
 }
 
@@ -77,21 +90,23 @@ func changeKindName(k crdt.Kind) string {
 func (c *call) changeRows(all node.Changes, sign, where string) [][]string {
 	now := time.Now()
 	return mapSlice(all.First, func(x node.Change) []string {
-		verb, object := "entered", string(x.Plate)
+		verb := "entered"
+		subject := string(x.Plate)
 		switch x.Kind {
 		case crdt.Exit:
 			verb = "left"
 		case crdt.Register:
-			verb, object = "set", x.Setting
+			verb = "set"
+			subject = x.Setting
 		}
-		if object == "" {
-			object = "?"
+		if subject == "" {
+			subject = "?"
 		}
 		verb += byGate(x.Gate)
 		if x.Node != "" {
 			verb += " on " + c.paintNode(x.Node) + " " + formatClockTime(x.At, now)
 		}
-		return []string{sign, object, verb + "  " + where}
+		return []string{sign, subject, verb + "  " + where}
 	})
 }
 

@@ -46,7 +46,8 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 	if line.Command == nil {
 		return line.Err
 	}
-	if _, line, err = OwnNode.Route(e.Node.Name(), line, remarks); err != nil { // the page of an earlier version sends prefixes
+	_, line, err = OwnNode.Route(e.Node.Name(), line, remarks) // the page of an earlier version sends prefixes
+	if err != nil {
 		return err
 	}
 	if line.Text == joiningQuery {
@@ -55,8 +56,10 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 	if opt.Ack != nil {
 		ctx = node.WithAck(ctx, *opt.Ack)
 	}
-	if e.Typed != nil && e.Typed.HasListeners() && !strings.HasPrefix(line.Text, saveReportPrefix) {
-		began, answer := time.Now(), &answerTee{Writer: out}
+	hasListeners := e.Typed != nil && e.Typed.HasListeners()
+	if hasListeners && !strings.HasPrefix(line.Text, saveReportPrefix) {
+		began := time.Now()
+		answer := &answerTee{Writer: out}
 		shown, _, _ := strings.Cut(line.Text, " "+inlineFilePrefix) // without the file that a load command contains
 		out = answer
 		defer func() {
@@ -71,7 +74,15 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 			e.Typed.Emit(typed)
 		}()
 	}
-	c := &call{Options: opt, CommandLine: line, ctx: ctx, out: out, remarks: remarks, node: e.Node, engine: e}
+	c := &call{
+		Options:     opt,
+		CommandLine: line,
+		ctx:         ctx,
+		out:         out,
+		remarks:     remarks,
+		node:        e.Node,
+		engine:      e,
+	}
 	err = c.execute(line.Command.run)
 	var r *lot.Refusal
 	switch {
@@ -93,7 +104,8 @@ type answerTee struct {
 }
 
 func (a *answerTee) Write(b []byte) (int, error) {
-	a.captured = append(a.captured, b[:min(len(b), maxCapturedBytes-len(a.captured))]...)
+	n := min(len(b), maxCapturedBytes-len(a.captured))
+	a.captured = append(a.captured, b[:n]...)
 	return a.Writer.Write(b)
 }
 

@@ -33,9 +33,12 @@ func renderMovement(e node.Event, opt Options) string {
 	if e.Kind == node.VehicleLeft {
 		symbol = "< "
 	}
-	line := append(appendTime(make([]byte, 0, 128), e.At, opt), "  "...)
+	line := make([]byte, 0, 128)
+	line = appendTime(line, e.At, opt)
+	line = append(line, "  "...)
 	begin := len(line)
-	line = appendMovement(append(line, symbol...), e)
+	line = append(line, symbol...)
+	line = appendMovement(line, e)
 	width := len(line) - begin
 	if strings.ContainsFunc(string(e.Plate), func(r rune) bool { return r > '~' }) { // only ASCII has a column for each byte
 		width += text.StringWidthWithoutEscSequences(string(e.Plate)) - len(e.Plate)
@@ -44,7 +47,8 @@ func renderMovement(e node.Event, opt Options) string {
 		line = append(line, ' ')
 	}
 	line = append(line, "  "...)
-	return string(append(line, opt.paintNode(e.Node)...))
+	line = append(line, opt.paintNode(e.Node)...)
+	return string(line)
 }
 
 // appendMovement appends a text such as "ABC 123 came by gate 1".
@@ -53,11 +57,13 @@ func appendMovement(b []byte, e node.Event) []byte {
 	if e.Kind == node.VehicleLeft {
 		verb = " left"
 	}
-	b = append(append(b, e.Plate...), verb...)
+	b = append(b, e.Plate...)
+	b = append(b, verb...)
 	if e.Gate == 0 {
 		return b
 	}
-	return strconv.AppendInt(append(b, " by gate "...), int64(e.Gate), 10)
+	b = append(b, " by gate "...)
+	return strconv.AppendInt(b, int64(e.Gate), 10)
 }
 
 // appendTime appends the time of an event, such as 15:04:05.000. AppendFormat would double the time of renderMovement.
@@ -94,33 +100,73 @@ type eventDescription struct {
 }
 
 func describeEvent(e node.Event, opt Options) eventDescription {
-	name, reason, gates := opt.paintNode(e.Node), plainText(e.Reason), formatGates(e.Gates)
+	name := opt.paintNode(e.Node)
+	reason := plainText(e.Reason)
+	gates := formatGates(e.Gates)
 	by := field{"node", e.Node}
 	switch e.Kind {
 	case node.NodeJoined:
-		return eventDescription{opt.paintGood("+"), name + " joined", Count(e.Count, "node"),
-			"node_joined", object{by, {"alive", e.Count}}}
+		return eventDescription{
+			symbol: opt.paintGood("+"),
+			text:   name + " joined",
+			right:  Count(e.Count, "node"),
+			kind:   "node_joined",
+			fields: object{by, {"alive", e.Count}},
+		}
 	case node.NodeLeft:
-		return eventDescription{opt.paintWarning("-"), name + " left", Count(e.Count, "node"),
-			"node_left", object{by, {"alive", e.Count}}}
+		return eventDescription{
+			symbol: opt.paintWarning("-"),
+			text:   name + " left",
+			right:  Count(e.Count, "node"),
+			kind:   "node_left",
+			fields: object{by, {"alive", e.Count}},
+		}
 	case node.NodeFailed:
-		return eventDescription{opt.paintBad("x"), fmt.Sprintf("%s failed (%s)", name, reason), Count(e.Count, "node"),
-			"node_failed", object{by, {"alive", e.Count}, {"reason", e.Reason}}}
+		return eventDescription{
+			symbol: opt.paintBad("x"),
+			text:   fmt.Sprintf("%s failed (%s)", name, reason),
+			right:  Count(e.Count, "node"),
+			kind:   "node_failed",
+			fields: object{by, {"alive", e.Count}, {"reason", e.Reason}},
+		}
 	case node.VehicleCame:
-		return eventDescription{">", string(appendMovement(nil, e)), name,
-			"vehicle_entered", object{by, {"plate", e.Plate}, {"gate", e.Gate}}}
+		return eventDescription{
+			symbol: ">",
+			text:   string(appendMovement(nil, e)),
+			right:  name,
+			kind:   "vehicle_entered",
+			fields: object{by, {"plate", e.Plate}, {"gate", e.Gate}},
+		}
 	case node.VehicleLeft:
-		return eventDescription{"<", string(appendMovement(nil, e)), name,
-			"vehicle_left", object{by, {"plate", e.Plate}, {"gate", e.Gate}}}
+		return eventDescription{
+			symbol: "<",
+			text:   string(appendMovement(nil, e)),
+			right:  name,
+			kind:   "vehicle_left",
+			fields: object{by, {"plate", e.Plate}, {"gate", e.Gate}},
+		}
 	case node.LotOver:
-		return eventDescription{opt.paintWarning("!"), fmt.Sprintf("the lot is over by %d", e.Count), "",
-			"lot_over", object{{"over", e.Count}}}
+		return eventDescription{
+			symbol: opt.paintWarning("!"),
+			text:   fmt.Sprintf("the lot is over by %d", e.Count),
+			kind:   "lot_over",
+			fields: object{{"over", e.Count}},
+		}
 	case node.StateJoined:
-		return eventDescription{"=", fmt.Sprintf("caught up: %s came, %d left", Count(e.Count, "vehicle"), e.Gone), "",
-			"caught_up", object{{"entered", e.Count}, {"left", e.Gone}}}
+		return eventDescription{
+			symbol: "=",
+			text:   fmt.Sprintf("caught up: %s came, %d left", Count(e.Count, "vehicle"), e.Gone),
+			kind:   "caught_up",
+			fields: object{{"entered", e.Count}, {"left", e.Gone}},
+		}
 	case node.SettingSet:
-		return eventDescription{"=", fmt.Sprintf("%s set to %d", reason, e.Count), name,
-			"setting_changed", object{by, {"setting", e.Reason}, {"value", e.Count}}}
+		return eventDescription{
+			symbol: "=",
+			text:   fmt.Sprintf("%s set to %d", reason, e.Count),
+			right:  name,
+			kind:   "setting_changed",
+			fields: object{by, {"setting", e.Reason}, {"value", e.Count}},
+		}
 	case node.GatesRun:
 		run := describeRunningGates(e.Gates) + " on " + name
 		if e.Here {
@@ -134,28 +180,65 @@ func describeEvent(e node.Event, opt Options) eventDescription {
 		case reason != "":
 			run += " (" + reason + ")"
 		}
-		return eventDescription{"#", run, "", "gates_started", object{by, {"gates", e.Gates}, {"reason", e.Reason}, {"from", e.From}}}
+		return eventDescription{
+			symbol: "#",
+			text:   run,
+			kind:   "gates_started",
+			fields: object{by, {"gates", e.Gates}, {"reason", e.Reason}, {"from", e.From}},
+		}
 	case node.GatesClosed:
-		return eventDescription{"#", fmt.Sprintf("%s closed (%s)", gates, reason), "",
-			"gates_closed", object{{"gates", e.Gates}, {"reason", e.Reason}}}
+		return eventDescription{
+			symbol: "#",
+			text:   fmt.Sprintf("%s closed (%s)", gates, reason),
+			kind:   "gates_closed",
+			fields: object{{"gates", e.Gates}, {"reason", e.Reason}},
+		}
 	case node.GatesSplit:
-		return eventDescription{opt.paintWarning("!"), gates + " ran on two nodes; the higher epoch wins", "",
-			"gates_split", object{{"gates", e.Gates}}}
+		return eventDescription{
+			symbol: opt.paintWarning("!"),
+			text:   gates + " ran on two nodes; the higher epoch wins",
+			kind:   "gates_split",
+			fields: object{{"gates", e.Gates}},
+		}
 	case node.GateCrashed:
-		return eventDescription{opt.paintBad("x"), fmt.Sprintf("gate %d crashed here (%s); started again", e.Gate, reason), "",
-			"gate_crashed", object{by, {"gate", e.Gate}, {"reason", e.Reason}}}
+		return eventDescription{
+			symbol: opt.paintBad("x"),
+			text:   fmt.Sprintf("gate %d crashed here (%s); started again", e.Gate, reason),
+			kind:   "gate_crashed",
+			fields: object{by, {"gate", e.Gate}, {"reason", e.Reason}},
+		}
 	case node.FaultInjected:
-		return eventDescription{opt.paintWarning("~"), reason, "by " + name, "fault_injected", object{by, {"fault", e.Reason}}}
+		return eventDescription{
+			symbol: opt.paintWarning("~"),
+			text:   reason,
+			right:  "by " + name,
+			kind:   "fault_injected",
+			fields: object{by, {"fault", e.Reason}},
+		}
 	case node.FaultHealed:
 		right := e.Hint
 		if name != "" {
 			right = "by " + name
 		}
-		return eventDescription{opt.paintGood("~"), reason + " healed", right,
-			"fault_healed", object{by, {"fault", e.Reason}, {"hint", e.Hint}}}
+		return eventDescription{
+			symbol: opt.paintGood("~"),
+			text:   reason + " healed",
+			right:  right,
+			kind:   "fault_healed",
+			fields: object{by, {"fault", e.Reason}, {"hint", e.Hint}},
+		}
 	case node.LeaderElected:
-		return eventDescription{"#", fmt.Sprintf("%s leads (term %d)", name, e.Count), "",
-			"leader_elected", object{by, {"term", e.Count}}}
+		return eventDescription{
+			symbol: "#",
+			text:   fmt.Sprintf("%s leads (term %d)", name, e.Count),
+			kind:   "leader_elected",
+			fields: object{by, {"term", e.Count}},
+		}
 	}
-	return eventDescription{opt.paintWarning("!"), reason, "", "notice", object{{"text", reason}}}
+	return eventDescription{
+		symbol: opt.paintWarning("!"),
+		text:   reason,
+		kind:   "notice",
+		fields: object{{"text", reason}},
+	}
 }

@@ -3,7 +3,6 @@ package repl
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -103,8 +102,9 @@ type vehicleGroup struct {
 // nextEvents was called too late.
 func (g *vehicleGroup) nextEvents(ctx context.Context, events *node.Subscription) (next []node.Event, missed int) {
 	if len(g.events) > 0 {
+		last := g.events[len(g.events)-1]
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, g.events[len(g.events)-1].At.Add(groupIdleTimeout))
+		ctx, cancel = context.WithDeadline(ctx, last.At.Add(groupIdleTimeout))
 		defer cancel()
 	}
 	return events.Next(ctx)
@@ -115,8 +115,12 @@ func (g *vehicleGroup) add(e node.Event) (lines []string) {
 	if e.Kind != node.VehicleCame && e.Kind != node.VehicleLeft && e.Kind != node.LotOver {
 		return append(g.flush(), renderEvent(e, g.opt))
 	}
-	if n := len(g.events); n > 0 && (e.At.Sub(g.events[n-1].At) >= groupIdleTimeout || e.At.Sub(g.events[0].At) >= maxGroupTime) {
-		lines = g.flush()
+	if n := len(g.events); n > 0 {
+		sinceFirst := e.At.Sub(g.events[0].At)
+		sinceLast := e.At.Sub(g.events[n-1].At)
+		if sinceLast >= groupIdleTimeout || sinceFirst >= maxGroupTime {
+			lines = g.flush()
+		}
 	}
 	g.events = append(g.events, e)
 	return lines
@@ -135,7 +139,8 @@ func (g *vehicleGroup) flush() (lines []string) {
 		if byNode[e.Node] == nil {
 			nodes = append(nodes, e.Node)
 		}
-		vehicles, byNode[e.Node] = append(vehicles, e), append(byNode[e.Node], e)
+		vehicles = append(vehicles, e)
+		byNode[e.Node] = append(byNode[e.Node], e)
 	}
 	switch {
 	case len(vehicles) <= maxVehicleLines:
@@ -158,13 +163,20 @@ func (g *vehicleGroup) flush() (lines []string) {
 
 // renderTraffic returns a line such as "12:01:07.412  +37 -2 vehicles by gary".
 func renderTraffic(vehicles []node.Event, by string, opt Options) string {
-	left := slices.DeleteFunc(slices.Clone(vehicles), func(e node.Event) bool { return e.Kind != node.VehicleLeft })
-	var signed []string
-	if in := len(vehicles) - len(left); in > 0 {
-		signed = append(signed, fmt.Sprintf("+%d", in))
+	var entered, left int
+	for _, e := range vehicles {
+		if e.Kind == node.VehicleLeft {
+			left++
+		} else {
+			entered++
+		}
 	}
-	if len(left) > 0 {
-		signed = append(signed, fmt.Sprintf("-%d", len(left)))
+	var signed []string
+	if entered > 0 {
+		signed = append(signed, fmt.Sprintf("+%d", entered))
+	}
+	if left > 0 {
+		signed = append(signed, fmt.Sprintf("-%d", left))
 	}
 	_, noun, _ := strings.Cut(Count(len(vehicles), "vehicle"), " ")
 	return fmt.Sprintf("%s  %s %s by %s", appendTime(nil, vehicles[0].At, opt), strings.Join(signed, " "), noun, by)

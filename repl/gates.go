@@ -36,9 +36,11 @@ func useGate(c *call) (answer, error) {
 	}
 	switch verb {
 	case "crash":
-		return c.answerOK(c.withQuorumCause(c.node.Crash(c.ctx, g)), "gate %d crashed; its supervisor starts it again", g)
+		err := c.node.Crash(c.ctx, g)
+		return c.answerOK(c.withQuorumCause(err), "gate %d crashed; its supervisor starts it again", g)
 	case "move":
-		return c.answerOK(c.withQuorumCause(c.node.Move(c.ctx, g, rest[0])), "gate %d runs on %s", g, rest[0])
+		err := c.node.Move(c.ctx, g, rest[0])
+		return c.answerOK(c.withQuorumCause(err), "gate %d runs on %s", g, rest[0])
 	}
 	p, err := lot.ParsePlate(rest[0])
 	if err != nil {
@@ -53,7 +55,8 @@ func useGate(c *call) (answer, error) {
 }
 
 func checkGateVerb(g lot.GateID, verb string, rest []string) error {
-	operand, known := map[string]string{"enter": "PLATE", "exit": "PLATE", "move": "NODE", "crash": ""}[verb]
+	operands := map[string]string{"enter": "PLATE", "exit": "PLATE", "move": "NODE", "crash": ""}
+	operand, known := operands[verb]
 	switch {
 	case !known:
 		return lot.Refuse(lot.Usage, "unknown gate command %.40s; %s", spelling.Printable(verb),
@@ -104,19 +107,26 @@ var gatesCommand = &Command{
 
 func showGates(c *call) (answer, error) {
 	_ = c.node.CatchUp(c.ctx) // ignore the error: without a majority, the node shows the latest owners that it knows
-	return c.answerList("gates", mapSlice(c.node.GateStates(), func(g node.GateState) []cell {
-		names, state := strings.Join(mapSlice(g.Owners, c.paintNode), " "), g.State()
+	rows := mapSlice(c.node.GateStates(), func(g node.GateState) []cell {
+		names := strings.Join(mapSlice(g.Owners, c.paintNode), " ")
+		state := g.State()
 		switch state {
 		case "split":
 			state = c.paintWarning(state)
 		case "orphaned":
-			names, state = "-", c.paintBad(state)
+			names = "-"
+			state = c.paintBad(state)
 		}
 		return []cell{
-			plainCell("gate", g.Gate, "GATE"), {field{"owners", g.Owners}, "NODE", names}, {field{"state", g.State()}, "STATE", state},
-			plainCell("epoch", g.Epoch, "EPOCH"), plainCell("in", g.In, "IN"), plainCell("out", g.Out, "OUT"),
+			plainCell("gate", g.Gate, "GATE"),
+			{field{"owners", g.Owners}, "NODE", names},
+			{field{"state", g.State()}, "STATE", state},
+			plainCell("epoch", g.Epoch, "EPOCH"),
+			plainCell("in", g.In, "IN"),
+			plainCell("out", g.Out, "OUT"),
 		}
-	})), nil
+	})
+	return c.answerList("gates", rows), nil
 }
 
 // GatesLine returns the line about the gates for a node's greeting, such as "gates 1 2 3 4 run here (first node)".
@@ -139,7 +149,8 @@ func GatesLine(n Node) string {
 		}
 		gates[place] = append(gates[place], g.Gate)
 	}
-	line := strings.Join(mapSlice(places, func(place string) string { return describeRunningGates(gates[place]) + " " + place }), ", ")
+	parts := mapSlice(places, func(place string) string { return describeRunningGates(gates[place]) + " " + place })
+	line := strings.Join(parts, ", ")
 	if len(n.Members()) == 1 {
 		line += " (first node)"
 	}

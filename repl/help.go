@@ -53,23 +53,31 @@ func showHelp(c *call) (answer, error) {
 }
 
 func helpDocument(commands ...*Command) object {
-	return object{{"ok", true}, {"commands", mapSlice(commands, func(c *Command) object {
-		return object{{"name", c.Name}, {"usage", c.Usage()}, {"help", c.Help}, {"more", c.More}, {"example", c.Example}}
-	})}}
+	documents := mapSlice(commands, func(c *Command) object {
+		return object{
+			{"name", c.Name},
+			{"usage", c.Usage()},
+			{"help", c.Help},
+			{"more", c.More},
+			{"example", c.Example},
+		}
+	})
+	return object{{"ok", true}, {"commands", documents}}
 }
 
 // helpText lists all commands by group, in two columns if the terminal is wide enough. Without a terminal, it uses one
 // column and adds examples.
 func (c *call) helpText() string {
 	left, right := c.helpColumns()
-	width := text.LongestLineLen(strings.Join(left, "\n"))
-	gap := min(4, c.Width-width-text.LongestLineLen(strings.Join(right, "\n")))
+	leftWidth := text.LongestLineLen(strings.Join(left, "\n"))
+	rightWidth := text.LongestLineLen(strings.Join(right, "\n"))
+	gap := min(4, c.Width-leftWidth-rightWidth)
 	if gap > 0 {
 		for i, row := range right {
 			if i == len(left) {
 				left = append(left, "")
 			}
-			left[i] = text.Pad(left[i], width+gap, ' ') + row
+			left[i] = text.Pad(left[i], leftWidth+gap, ' ') + row
 		}
 		return strings.Join(left, "\n") + "\n"
 	}

@@ -123,11 +123,15 @@ func parseEffect(args []string) (e fault.Effect, err error) {
 		i++
 		if rate != nil {
 			number, isPercentage := strings.CutSuffix(args[i], "%")
-			if *rate, err = strconv.ParseFloat(number, 64); err != nil || !isPercentage {
+			*rate, err = strconv.ParseFloat(number, 64)
+			if err != nil || !isPercentage {
 				return e, lot.Refuse(lot.Usage, "%s takes a share such as 30%%, not %.40q", name, args[i])
 			}
 			*rate /= 100
-		} else if *delay, err = time.ParseDuration(args[i]); err != nil {
+			continue
+		}
+		*delay, err = time.ParseDuration(args[i])
+		if err != nil {
 			return e, lot.Refuse(lot.Usage, "%s takes a duration such as 200ms, not %.40q", name, args[i])
 		}
 	}

@@ -28,7 +28,8 @@ const placeholderFileName = "the file"
 
 // sendSavedLot sends the file of a saved lot to the node, which decodes and checks it.
 func sendSavedLot(c *call) (answer, error) {
-	s, name := c.shell, c.Args[0]
+	s := c.shell
+	name := c.Args[0]
 	path, err := s.savedLotPath(name, c.lastArgQuoted)
 	if err != nil {
 		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, FileCause(err))
@@ -101,7 +102,11 @@ func loadLot(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	vehicles := lotfile.Normalize(saved.Vehicles, func(plate string) bool { _, in := c.node.Vehicle(lot.Plate(plate)); return in })
+	isParked := func(plate string) bool {
+		_, in := c.node.Vehicle(lot.Plate(plate))
+		return in
+	}
+	vehicles := lotfile.Normalize(saved.Vehicles, isParked)
 	r, err := c.node.Load(c.ctx, vehicles, saved.Spaces, saved.Gates)
 	if err != nil {
 		return answer{}, err

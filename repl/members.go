@@ -31,8 +31,9 @@ var membersCommand = &Command{
 }
 
 func showMembers(c *call) (answer, error) {
-	return c.answerList("members", mapSlice(c.node.Members(), func(m node.Member) []cell {
-		status, self := string(m.Status), ""
+	rows := mapSlice(c.node.Members(), func(m node.Member) []cell {
+		status := string(m.Status)
+		self := ""
 		switch m.Status {
 		case member.Alive:
 			status = c.paintGood(status)
@@ -48,10 +49,13 @@ func showMembers(c *call) (answer, error) {
 			self = "this node"
 		}
 		return []cell{
-			{field{"name", m.Name}, "NODE", c.paintNode(m.Name)}, plainCell("addr", m.Addr, "ADDRESS"),
-			{field{"status", m.Status}, "STATUS", status}, {field{"self", m.Self}, " ", self},
+			{field{"name", m.Name}, "NODE", c.paintNode(m.Name)},
+			plainCell("addr", m.Addr, "ADDRESS"),
+			{field{"status", m.Status}, "STATUS", status},
+			{field{"self", m.Self}, " ", self},
 		}
-	})), nil
+	})
+	return c.answerList("members", rows), nil
 }
 
 var statusCommand = &Command{
@@ -81,12 +85,15 @@ func showStatus(c *call) (answer, error) {
 	}
 	if s.Ledger != node.Ledger {
 		g := s.Group
-		learners, problem := cell{field: field{"learners", g.Learners}}, cell{field: field{"problem", g.Problem}}
+		learners := cell{field: field{"learners", g.Learners}}
+		problem := cell{field: field{"problem", g.Problem}}
 		if len(g.Learners) > 0 {
-			learners.title, learners.text = "learners", strings.Join(g.Learners, " ")
+			learners.title = "learners"
+			learners.text = strings.Join(g.Learners, " ")
 		}
 		if g.Problem != "" {
-			problem.title, problem.text = "problem", c.paintWarning(g.Problem)
+			problem.title = "problem"
+			problem.text = c.paintWarning(g.Problem)
 		}
 		cells = append(cells,
 			cell{field{"leader", g.Leader}, "leader", cmp.Or(c.paintNode(g.Leader), c.paintWarning("none"))},
@@ -117,7 +124,8 @@ const maxVersionEntries = 8
 // The vector omits changes after a gap. The JSON answer always lists every replica.
 func describeVersion(vector map[string]uint64) string {
 	list := func(numbers map[string]uint64) []string {
-		return mapSlice(slices.Sorted(maps.Keys(numbers)), func(name string) string { return fmt.Sprintf("%s=%d", name, numbers[name]) })
+		names := slices.Sorted(maps.Keys(numbers))
+		return mapSlice(names, func(name string) string { return fmt.Sprintf("%s=%d", name, numbers[name]) })
 	}
 	if len(vector) <= maxVersionEntries {
 		return strings.Join(list(vector), " ")

@@ -54,7 +54,8 @@ func (l CommandLine) Name() string {
 
 // needsPager reports whether the answer can be longer than a screen.
 func (l CommandLine) needsPager() bool {
-	return l.Command.hasLongAnswer || l.Command.Name == "verdict" && len(l.Args) > 0
+	isDetailedVerdict := l.Command.Name == "verdict" && len(l.Args) > 0
+	return l.Command.hasLongAnswer || isDetailedVerdict
 }
 
 // lineFrom returns the line from its i-th argument to its end, or "" if it has fewer arguments.
@@ -74,7 +75,12 @@ func (l CommandLine) lineFrom(i int) string {
 func parse(line string) (l CommandLine, err error) {
 	// For the command load, the terminal sends the content of a file, which can be longer than maxLine.
 	if strings.HasPrefix(line, "load "+inlineFilePrefix) {
-		return CommandLine{name: "load", Args: []string{line[len("load "):]}, Text: line, offsets: []int{len("load ")}}, nil
+		return CommandLine{
+			name:    "load",
+			Args:    []string{line[len("load "):]},
+			Text:    line,
+			offsets: []int{len("load ")},
+		}, nil
 	}
 	if len(line) > maxLine {
 		return l, lot.Refuse(lot.Usage, phrase.LineTooLong+"%d bytes; %d is the most", len(line), maxLine)
@@ -87,22 +93,26 @@ func parse(line string) (l CommandLine, err error) {
 		return l, err
 	}
 	l.Text = line
-	for at := 0; ; {
-		at += len(line[at:]) - len(strings.TrimLeftFunc(line[at:], unicode.IsSpace))
-		if at == len(line) || line[at] == '#' {
+	at := 0
+	for {
+		rest := strings.TrimLeftFunc(line[at:], unicode.IsSpace)
+		at = len(line) - len(rest)
+		if rest == "" || rest[0] == '#' {
 			return l, nil
 		}
-		text, quoted, n, err := nextWord(line[at:])
+		text, quoted, n, err := nextWord(rest)
 		switch {
 		case err != nil:
 			return l, err
-		case strings.HasSuffix(line[at:at+n], ";") && beginsCommand(line[at+n:]):
+		case strings.HasSuffix(rest[:n], ";") && beginsCommand(rest[n:]):
 			return l, lot.Refuse(lot.Usage, "only one command is allowed per line; put the part after the semicolon on its own line")
 		case text == "" && !quoted: // only a comma, a semicolon or invisible characters
 		case l.name != "":
-			l.Args, l.offsets, l.lastArgQuoted = append(l.Args, text), append(l.offsets, at), quoted
+			l.Args = append(l.Args, text)
+			l.offsets = append(l.offsets, at)
+			l.lastArgQuoted = quoted
 		case text == "":
-			return l, lot.Refuse(lot.Usage, phrase.UnknownCommand+` %s; "help" lists the commands`, line[at:at+n])
+			return l, lot.Refuse(lot.Usage, phrase.UnknownCommand+` %s; "help" lists the commands`, rest[:n])
 		default:
 			l.name = text
 		}
@@ -119,14 +129,15 @@ func nextWord(s string) (text string, quoted bool, n int, err error) {
 		r, size := utf8.DecodeRuneInString(s[n:])
 		c, rest := s[n:n+size], s[n+size:]
 		n += size
+		atWordStart := b.Len() == 0 && !quoted
 		switch {
 		case quote != 0 && closesQuote(quote, r, rest):
 			quote = 0
 			if strings.HasPrefix(rest, ",") {
 				return b.String(), quoted, n + 1, nil
 			}
-		case quote != 0 && (r != '\\' || quote != '"' || rest == "" || !strings.Contains(`"\`, rest[:1])):
-			b.WriteString(c) // between double quotes a backslash escapes only a quote or a backslash
+		case quote != 0 && !startsEscape(quote, r, rest):
+			b.WriteString(c)
 		case r == '\\':
 			if rest == "" {
 				return "", false, 0, lot.Refuse(lot.Usage, `the line ends in a backslash; double it, or quote the word`)
@@ -142,10 +153,11 @@ func nextWord(s string) (text string, quoted bool, n int, err error) {
 			more := len(rest) - len(strings.TrimLeft(rest, ";"))
 			b.WriteString(s[n-size : n+more])
 			n += more
-		case r == '"' || r == '\'' || b.Len() == 0 && !quoted && spelling.Closers(r) != "":
-			quote, quoted = r, true
-		case b.Len() == 0 && !quoted && (r == '–' || r == '—') && rest != "" && 'a' <= rest[0] && rest[0] <= 'z':
-			b.WriteString("--") // word processors replace the two dashes of an option by a long one
+		case r == '"', r == '\'', atWordStart && spelling.Closers(r) != "":
+			quote = r
+			quoted = true
+		case atWordStart && isAutocorrectedOption(r, rest):
+			b.WriteString("--")
 		case !unicode.Is(unicode.Cf, r): // omits invisible characters such as soft hyphens
 			b.WriteString(c)
 		}
@@ -154,6 +166,21 @@ func nextWord(s string) (text string, quoted bool, n int, err error) {
 		return "", false, 0, lot.Refuse(lot.Usage, `unclosed quote %c; close it, as in "ABC 123"`, quote)
 	}
 	return b.String(), quoted, n, nil
+}
+
+// startsEscape reports whether r, inside quote, escapes the first character of rest.
+func startsEscape(quote, r rune, rest string) bool {
+	if quote != '"' || r != '\\' || rest == "" {
+		return false
+	}
+	return rest[0] == '"' || rest[0] == '\\'
+}
+
+// isAutocorrectedOption reports whether r and rest look like an option whose "--" a word processor turned into a dash.
+func isAutocorrectedOption(r rune, rest string) bool {
+	isDash := r == '–' || r == '—'
+	letterFollows := rest != "" && 'a' <= rest[0] && rest[0] <= 'z'
+	return isDash && letterFollows
 }
 
 // endsWord reports whether a word ends where the text rest begins.
@@ -185,7 +212,11 @@ func endsLine(rest string) bool {
 // beginsCommand reports whether the first word of s is a command's name.
 func beginsCommand(s string) bool {
 	s, _ = rewriteCall(lookahead(s))
-	_, err := findCommand(strings.TrimRight(strings.Fields(s + " ;")[0], ";"))
+	words := strings.Fields(s)
+	if len(words) == 0 {
+		return false
+	}
+	_, err := findCommand(strings.TrimRight(words[0], ";"))
 	return err == nil
 }
 

@@ -27,7 +27,7 @@ var partitionCommand = &Command{
 
 func partitionNodes(c *call) (answer, error) {
 	var groups [][]string
-	args, _, _ := c.cutKeep()
+	args := withoutKeep(c.Args)
 	for part := range strings.SplitSeq(strings.Join(args, " "), "|") {
 		group := strings.Fields(part)
 		if len(group) == 0 {
@@ -60,10 +60,11 @@ func splitSides(sides [][]string, faults []node.FaultState) (parts [][]string) {
 	}
 	for _, side := range sides {
 		for len(side) > 0 {
-			part := side[:1:1]
+			part := []string{side[0]}
 			for i := 0; i < len(part); i++ { // the loop extends part to all nodes that its first node can reach
 				for _, name := range side {
-					there, back := fault.Link{From: part[i], To: name}, fault.Link{From: name, To: part[i]}
+					there := fault.Link{From: part[i], To: name}
+					back := fault.Link{From: name, To: part[i]}
 					if !stopped[there] && !stopped[back] && !slices.Contains(part, name) {
 						part = append(part, name)
 					}
@@ -91,7 +92,7 @@ var isolateCommand = &Command{
 }
 
 func isolateNode(c *call) (answer, error) {
-	args, _, _ := c.cutKeep()
+	args := withoutKeep(c.Args)
 	sides, unreached, err := c.cutLinks("isolate", [][]string{args})
 	if err != nil {
 		return answer{}, err
@@ -107,7 +108,10 @@ func (c *call) cutLinks(command string, groups [][]string) (sides [][]string, un
 		return nil, nil, err
 	}
 	_, ctx, keep := c.cutKeep()
-	unreached, err = c.node.Partition(ctx, sides, command+" "+shortenSides(sides, maxFaultText-len(command)-1-len(keep))+keep)
+	prefix := command + " "
+	room := maxFaultText - len(prefix) - len(keep)
+	description := prefix + shortenSides(sides, room) + keep
+	unreached, err = c.node.Partition(ctx, sides, description)
 	return sides, unreached, err
 }
 

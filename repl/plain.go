@@ -36,5 +36,7 @@ func plainText(text string) string {
 		_, words, _ := strings.Cut(s.Error(), ": ")
 		text = strings.ReplaceAll(text, s.Error(), words)
 	}
-	return spelling.Printable(strings.ReplaceAll(colonBreak.ReplaceAllString(text, ": "), "\n", "; "))
+	text = colonBreak.ReplaceAllString(text, ": ")
+	text = strings.ReplaceAll(text, "\n", "; ")
+	return spelling.Printable(text)
 }

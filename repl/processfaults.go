@@ -26,7 +26,8 @@ var killNodeCommand = &Command{
 func killNode(c *call) (answer, error) {
 	self := c.node.Name()
 	if len(c.Args) > 0 && c.Args[0] != "" && c.Args[0] != self {
-		return c.answerOK(c.node.Kill(c.ctx, c.Args[0]), "%s was killed", c.Args[0])
+		err := c.node.Kill(c.ctx, c.Args[0])
+		return c.answerOK(err, "%s was killed", c.Args[0])
 	}
 	a, err := c.answerOK(c.node.CheckFaults(), "%s dies", self)
 	return a, cmp.Or(err, ErrDie)
@@ -94,7 +95,8 @@ var pauseCommand = &Command{
 }
 
 func pauseNode(c *call) (answer, error) {
-	name, until := c.Args[0], fmt.Sprintf(`until "resume %s"`, c.Args[0])
+	name := c.Args[0]
+	until := fmt.Sprintf(`until "resume %s"`, c.Args[0])
 	var d time.Duration
 	if len(c.Args) == 2 {
 		var err error

@@ -28,7 +28,10 @@ type vehicleFilter struct {
 	allowStale bool   // show this node's copy without asking the others
 }
 
-const limitOption, staleOption = "--limit", "--stale"
+const (
+	limitOption = "--limit"
+	staleOption = "--stale"
+)
 
 // parseVehicleFilter parses the arguments of the read command: [PLATE | PREFIX*] [--limit N] [--stale].
 func parseVehicleFilter(args []string) (s vehicleFilter, err error) {
@@ -53,7 +56,8 @@ func parseVehicleFilter(args []string) (s vehicleFilter, err error) {
 		default:
 			hasPlate = true
 			prefix, isPrefix := strings.CutSuffix(arg, "*")
-			s.plate, s.isExact = prefix, !isPrefix
+			s.plate = prefix
+			s.isExact = !isPrefix
 		}
 	}
 	return s, nil
@@ -64,8 +68,11 @@ func (s vehicleFilter) vehicles(r node.Reading) iter.Seq2[int, lot.Vehicle] {
 	return func(yield func(int, lot.Vehicle) bool) {
 		i := 0
 		for v := range r.Vehicles(s.plate) {
-			if s.isExact && string(v.Plate) != s.plate || !yield(i, v) {
-				return // the plates are sorted, so only the first one can be equal to s.plate
+			if s.isExact && string(v.Plate) != s.plate {
+				return // an exact match sorts first
+			}
+			if !yield(i, v) {
+				return
 			}
 			i++
 		}
@@ -119,7 +126,9 @@ func listVehicles(c *call) (answer, error) {
 func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, filter vehicleFilter) {
 	taken := fmt.Sprintf("%d of %d taken%s", r.Spaces.Taken, r.Spaces.Total, c.paintWarning(describeExcess(r.Spaces)))
 	name := r.Ledger + " on " + c.paintNode(c.node.Name())
-	line := append([]string{name, "digest " + r.Digest.String()}, append(c.compareDigests(), taken)...)
+	line := []string{name, "digest " + r.Digest.String()}
+	line = append(line, c.compareDigests()...)
+	line = append(line, taken)
 	if filter.allowStale && r.Ledger == node.RaftLedger {
 		line = append(line, fmt.Sprintf("as of %.1f s ago", r.Age.Seconds()))
 	}
@@ -129,7 +138,8 @@ func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, filter vehicleFi
 	widths.widen(header)
 	total := 0
 	for i, v := range filter.vehicles(r) {
-		if total++; i < filter.limit {
+		total++
+		if i < filter.limit {
 			widths.widen([]string{string(v.Plate), strconv.Itoa(int(v.Gate)), v.Node})
 		}
 	}
@@ -165,7 +175,8 @@ func (c *call) compareDigests() []string {
 	defer cancel()
 	others := c.node.CompareDigests(ctx)
 	if len(others.Same)+len(others.Differ) == 0 {
-		others.NoAnswer = slices.Sorted(slices.Values(append(others.NoAnswer, membersWith(c.node, member.Failed)...)))
+		others.NoAnswer = slices.Concat(others.NoAnswer, membersWith(c.node, member.Failed))
+		slices.Sort(others.NoAnswer)
 	}
 	return c.describeComparison(others)
 }
@@ -198,7 +209,12 @@ func writeReading(out io.Writer, name string, r node.Reading, filter vehicleFilt
 }
 
 func readingDocument(name string, r node.Reading, vehicles []lot.Vehicle) object {
-	o := object{{"node", name}, {"ledger", r.Ledger}, {"digest", digestHex(r.Digest)}, {"spaces", spacesDocument(r.Spaces)}}
+	o := object{
+		{"node", name},
+		{"ledger", r.Ledger},
+		{"digest", digestHex(r.Digest)},
+		{"spaces", spacesDocument(r.Spaces)},
+	}
 	if r.Ledger == node.RaftLedger {
 		o = append(o, field{"age_seconds", r.Age.Seconds()})
 	}
@@ -208,6 +224,9 @@ func readingDocument(name string, r node.Reading, vehicles []lot.Vehicle) object
 // vehicleDocument returns a vehicle as JSON documents show it: with times in UTC, and with an empty list of conflicts
 // if there are none.
 func vehicleDocument(v lot.Vehicle) lot.Vehicle {
-	inUTC := func(e lot.Entry) lot.Entry { e.Since = e.Since.UTC(); return e }
+	inUTC := func(e lot.Entry) lot.Entry {
+		e.Since = e.Since.UTC()
+		return e
+	}
 	return lot.Vehicle{Plate: v.Plate, Entry: inUTC(v.Entry), Conflicts: mapSlice(v.Conflicts, inUTC)}
 }

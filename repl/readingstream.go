@@ -23,7 +23,13 @@ type readingStream struct {
 // openReading decodes the fields before the first vehicle.
 func openReading(source io.Reader) (*readingStream, error) {
 	r := &readingStream{source: source, decoder: json.NewDecoder(source)}
-	fields := map[json.Token]any{"node": &r.node, "ledger": &r.ledger, "digest": &r.digest, "age_seconds": &r.age, "spaces": &r.spaces}
+	fields := map[json.Token]any{
+		"node":        &r.node,
+		"ledger":      &r.ledger,
+		"digest":      &r.digest,
+		"age_seconds": &r.age,
+		"spaces":      &r.spaces,
+	}
 	for {
 		token, err := r.decoder.Token()
 		if err != nil {
@@ -52,13 +58,15 @@ func (r *readingStream) hasVehicle() bool { return r.decoder.More() }
 func (r *readingStream) vehicles(yield func(lot.Vehicle) bool) {
 	for r.hasVehicle() {
 		var v lot.Vehicle
-		if r.err = r.decoder.Decode(&v); r.err != nil || !yield(v) {
+		r.err = r.decoder.Decode(&v)
+		if r.err != nil || !yield(v) {
 			return
 		}
 		r.count++
 	}
 	// The decoder also reports the end of the list if the answer has broken off between two vehicles.
-	if _, r.err = r.decoder.Token(); r.err == nil {
+	_, r.err = r.decoder.Token()
+	if r.err == nil {
 		_, r.err = io.Copy(io.Discard, r.source)
 	}
 }

@@ -23,7 +23,8 @@ func (w *columnWidths) widen(cells []string) {
 // renderRow renders the cells of a row. It wraps the last cell if the row is wider than the screen.
 func (o Options) renderRow(widths columnWidths, cells []string) string {
 	const before, between = " ", "   "
-	line, indent := before, len(before)
+	line := before
+	indent := len(before)
 	for i, s := range cells {
 		if i == len(widths)-1 {
 			line += Wrap(s, indent, o.Width)
@@ -69,7 +70,8 @@ func Wrap(s string, indent, width int) string {
 // Line joins parts with gaps of three blanks, and breaks lines wider than width. A width of 0 means no limit.
 func Line(width int, parts ...string) string {
 	const gap = "   "
-	line, used := "", 0
+	line := ""
+	used := 0
 	for _, p := range parts {
 		n := text.StringWidthWithoutEscSequences(p)
 		switch {
@@ -77,11 +79,14 @@ func Line(width int, parts ...string) string {
 			continue
 		case used == 0:
 		case width > 0 && used+len(gap)+n > width:
-			line, used = line+"\n  ", 2
+			line += "\n  "
+			used = 2
 		default:
-			line, used = line+gap, used+len(gap)
+			line += gap
+			used += len(gap)
 		}
-		line, used = line+p, used+n
+		line += p
+		used += n
 	}
 	return line
 }
@@ -97,7 +102,8 @@ func formatClockTime(t, now time.Time) string {
 
 // formatAge renders a duration in one or two units, such as 45s or 2h05m.
 func formatAge(d time.Duration) string {
-	switch d = max(d, 0); {
+	d = max(d, 0)
+	switch {
 	case d < time.Minute:
 		return fmt.Sprintf("%ds", int(d.Seconds()))
 	case d < time.Hour:

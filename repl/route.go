@@ -33,6 +33,7 @@ func (r Reach) Route(at string, line CommandLine, remarks io.Writer) (node strin
 	case r == AnyNode:
 		return target, line, nil
 	case target == at, line.Command == nil:
+		return at, line, nil
 	case line.stopsItsNode():
 		err = lot.Refuse(lot.Usage, "%s> is the prompt of another node; leave it out to end %s", target, at)
 	default:
@@ -44,7 +45,8 @@ func (r Reach) Route(at string, line CommandLine, remarks io.Writer) (node strin
 
 // stopsItsNode reports whether the line ends the node that runs it, without naming it in an argument.
 func (l CommandLine) stopsItsNode() bool {
-	return l.Name() == "quit" || l.Name() == "kill-node" && strings.Join(l.Args, "") == ""
+	killsSelf := l.Name() == "kill-node" && strings.Join(l.Args, "") == ""
+	return l.Name() == "quit" || killsSelf
 }
 
 // cutPrompt splits a pasted line such as "larry> read" into the name of the node and the command. The name is empty
@@ -54,14 +56,17 @@ func cutPrompt(line string) (node, rest string) {
 	for {
 		begin := strings.TrimLeftFunc(line, spelling.IsBlank)
 		if m := iexPrompt.FindStringSubmatch(begin); m != nil {
-			node, line = cmp.Or(m[1], node), begin[len(m[0]):]
+			node = cmp.Or(m[1], node)
+			line = begin[len(m[0]):]
 			continue
 		}
 		name, after, isPrompt := strings.Cut(begin, ">")
 		next, _ := utf8.DecodeRuneInString(after)
-		if !isPrompt || !lot.ValidName(name) || after != "" && !unicode.IsSpace(next) {
+		isWholeWord := after == "" || unicode.IsSpace(next)
+		if !isPrompt || !lot.ValidName(name) || !isWholeWord {
 			return node, line
 		}
-		node, line = name, strings.TrimLeftFunc(after, unicode.IsSpace)
+		node = name
+		line = strings.TrimLeftFunc(after, unicode.IsSpace)
 	}
 }

@@ -47,7 +47,8 @@ func (s *savedState) begin(n Node) {
 	fingerprint := fingerprintOf(r, n.Gates())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.startDigest, s.startFingerprint = digestHex(r.Digest), fingerprint
+	s.startDigest = digestHex(r.Digest)
+	s.startFingerprint = fingerprint
 }
 
 // finish is called once a file holds the lot with the given digest.

@@ -93,7 +93,7 @@ func (c *call) warnIfTooFewNodes(acks int) {
 	var list struct {
 		Members []struct{ Status member.Status }
 	}
-	if c.query("members", &list) != nil {
+	if err := c.query("members", &list); err != nil {
 		return
 	}
 	others := -1

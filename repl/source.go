@@ -27,7 +27,8 @@ var sourceCommand = &Command{
 }
 
 func sourceFile(c *call) (answer, error) {
-	s, name := c.shell, c.Args[0]
+	s := c.shell
+	name := c.Args[0]
 	if s.sourceDepth == maxSourceDepth {
 		return answer{}, lot.Refuse(lot.Usage, "%s: files source files more than %d deep", name, maxSourceDepth)
 	}
@@ -105,7 +106,8 @@ func scanLines(r io.Reader) *bufio.Scanner {
 			afterCR = data[advance-1] == '\r'
 			line = data[begin : advance-1]
 		case atEOF && len(data) > begin:
-			advance, line = len(data), data[begin:]
+			advance = len(data)
+			line = data[begin:]
 		default:
 			return 0, nil, nil // the line has not arrived completely
 		}

@@ -33,8 +33,9 @@ func showSpread(c *call, p lot.Plate, _ lot.GateID) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	reached, hops, messages := 0, 0, 0
-	list := c.answerList("nodes", mapSlice(all, func(a node.Arrival) []cell {
+	var reached, hops, messages int
+	author := latest.Dot.Replica.Node()
+	rows := mapSlice(all, func(a node.Arrival) []cell {
 		switch {
 		case connect.CodeOf(a.Err) == connect.CodeUnimplemented:
 			c.printRemark("warning: %s runs an older version of parking, which cannot say how changes arrive", a.Node)
@@ -43,14 +44,15 @@ func showSpread(c *call, p lot.Plate, _ lot.GateID) (answer, error) {
 		case a.Way != node.NoWay:
 			reached++
 		}
-		hops, messages = max(hops, a.Hops), messages+a.Copies
+		hops = max(hops, a.Hops)
+		messages += a.Copies
 		way, hop, from, copies := "-", "-", "-", "-"
 		if a.Err == nil {
 			copies = strconv.Itoa(a.Copies)
 			if a.Way != node.NoWay {
 				way = string(a.Way)
 			}
-			if a.Hops > 0 || a.Node == latest.Dot.Replica.Node() {
+			if a.Hops > 0 || a.Node == author {
 				hop = strconv.Itoa(a.Hops)
 			}
 			if a.From != "" {
@@ -58,16 +60,26 @@ func showSpread(c *call, p lot.Plate, _ lot.GateID) (answer, error) {
 			}
 		}
 		return []cell{
-			{field{"node", a.Node}, "NODE", c.paintNode(a.Node)}, {field{"way", a.Way}, "WAY", way}, {field{"hops", a.Hops}, "HOPS", hop},
+			{field{"node", a.Node}, "NODE", c.paintNode(a.Node)},
+			{field{"way", a.Way}, "WAY", way},
+			{field{"hops", a.Hops}, "HOPS", hop},
 			{field{"from", a.From}, "FROM", from},
 			{field{"messages", a.Copies}, "MESSAGES", copies},
 			{field: field{"answers", a.Err == nil}},
 		}
-	}))
-	text := Line(c.Width, string(p), changeKindName(latest.Kind)+byGate(latest.Gate)+" on "+c.paintNode(latest.Dot.Replica.Node()),
-		fmt.Sprintf("reached %d of %s", reached, Count(len(all), "node")), Count(hops, "hop"), Count(messages, "message")) + "\n"
-	return answer{append(object{
-		{"plate", p}, {"kind", changeKindName(latest.Kind)}, {"gate", latest.Gate}, {"node", latest.Dot.Replica.Node()},
-		{"reached", reached}, {"hops", hops}, {"messages", messages},
-	}, list.document...), text + list.text}, nil
+	})
+	list := c.answerList("nodes", rows)
+	change := changeKindName(latest.Kind) + byGate(latest.Gate) + " on " + c.paintNode(author)
+	coverage := fmt.Sprintf("reached %d of %s", reached, Count(len(all), "node"))
+	summary := Line(c.Width, string(p), change, coverage, Count(hops, "hop"), Count(messages, "message")) + "\n"
+	document := object{
+		{"plate", p},
+		{"kind", changeKindName(latest.Kind)},
+		{"gate", latest.Gate},
+		{"node", author},
+		{"reached", reached},
+		{"hops", hops},
+		{"messages", messages},
+	}
+	return answer{append(document, list.document...), summary + list.text}, nil
 }

@@ -18,7 +18,10 @@ import (
 func WithTimeLimit(ctx context.Context, activity string, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(d, func() { cancel(fmt.Errorf("%s timed out after %v", activity, d)) })
-	return ctx, func() { timer.Stop(); cancel(nil) }
+	return ctx, func() {
+		timer.Stop()
+		cancel(nil)
+	}
 }
 
 // CheckNodeFlags refuses --sname among the flags for nodes, because the program that starts the nodes names them.

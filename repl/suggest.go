@@ -141,7 +141,8 @@ func suggestSetting(c completionRequest) []candidate {
 }
 
 func suggestRead(c completionRequest) (out []candidate) {
-	if len(c.args) == 0 || len(c.args) == 1 && c.args[0] != limitOption {
+	followsOtherArg := len(c.args) == 1 && c.args[0] != limitOption
+	if len(c.args) == 0 || followsOtherArg {
 		out = append(out, candidate{word: limitOption, description: "show at most N vehicles"})
 	}
 	if c.node.LedgerKind() == node.RaftLedger && !slices.Contains(c.args, staleOption) {
@@ -210,19 +211,24 @@ func suggestLink(c completionRequest) (out []candidate) {
 		return suggestLinkNames(c)
 	}
 	used := c.args[1:]
-	if last := len(used) - 1; last >= 0 && used[last] == "drop" && c.node.LedgerKind() != node.RaftLedger {
+	previous := ""
+	if len(used) > 0 {
+		previous = used[len(used)-1]
+	}
+	if previous == "drop" && c.node.LedgerKind() != node.RaftLedger {
 		return []candidate{{word: "pushes", description: "drop only pushed changes; pulls still work"}}
 	}
-	for _, e := range []candidate{
+	effects := []candidate{
 		{word: "drop", description: "lose a percentage of packets, such as 30%"},
 		{word: "delay", description: "delay all traffic by a duration, such as 200ms"},
 		{word: "jitter", description: "vary the delay by up to a duration, such as 50ms"},
 		{word: "dup", description: "duplicate a percentage of packets, such as 5%"},
 		{word: "cut", description: "block all traffic"},
-	} {
+	}
+	for _, e := range effects {
 		if !slices.Contains(used, e.word) {
 			out = append(out, e)
-		} else if e.word != "cut" && e.word == used[len(used)-1] {
+		} else if e.word != "cut" && e.word == previous {
 			return nil // the user must type the value of the last effect first
 		}
 	}
@@ -245,14 +251,17 @@ func suggestLinkNames(c completionRequest) (out []candidate) {
 	from, _, hasArrow := strings.Cut(c.word, ">")
 	arrow := ">"
 	if one, both := strings.CutSuffix(from, "<"); both {
-		from, arrow = one, "<>"
+		from = one
+		arrow = "<>"
 	}
+	isFromKnown := slices.ContainsFunc(all, func(n candidate) bool { return n.word == from })
 	for _, a := range all {
 		switch {
 		case !hasArrow && len(all) > 1:
-			out = append(out, candidate{a.word + ">", "traffic from " + a.word, true},
-				candidate{a.word + "<>", "both directions", true})
-		case hasArrow && a.word != from && slices.ContainsFunc(all, func(n candidate) bool { return n.word == from }):
+			out = append(out,
+				candidate{word: a.word + ">", description: "traffic from " + a.word, isPartial: true},
+				candidate{word: a.word + "<>", description: "both directions", isPartial: true})
+		case hasArrow && isFromKnown && a.word != from:
 			out = append(out, candidate{word: from + arrow + a.word, description: a.description})
 		}
 	}

@@ -69,7 +69,8 @@ var eventsCommand = &Command{
 
 // switchOnOff executes the commands "time" and "events". Their argument is on or off.
 func switchOnOff(c *call) (answer, error) {
-	s, state := c.shell, c.Args[0]
+	s := c.shell
+	state := c.Args[0]
 	on := state == "on"
 	if err := checkOnOff(c.CommandLine); err != nil {
 		return answer{}, err

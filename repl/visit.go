@@ -45,7 +45,7 @@ func (s *Shell) switchTo(ctx context.Context, node string) error {
 		return err
 	}
 	s.Return()
-	s.visit = &visit{s.Name, s.Session, disconnect}
+	s.visit = &visit{home: s.Name, homeSession: s.Session, disconnect: disconnect}
 	s.Session, s.Name = session, node
 	_, err = fmt.Fprintf(s.Remarks, "this prompt is on %s now; \"quit\" returns to %s\n", node, s.visit.home)
 	return err
@@ -57,7 +57,8 @@ func (s *Shell) Return() bool {
 		return false
 	}
 	s.visit.disconnect()
-	s.Session, s.Name, s.visit = s.visit.homeSession, s.visit.home, nil
+	s.Session, s.Name = s.visit.homeSession, s.visit.home
+	s.visit = nil
 	return true
 }
 
@@ -86,7 +87,8 @@ func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error
 	ownSession, ownName := s.Session, s.Name
 	s.Session, s.Name = session, node
 	defer func() { s.Session, s.Name = ownSession, ownName }()
-	if err = s.exec(ctx, line); errors.Is(err, ErrDie) {
+	err = s.exec(ctx, line)
+	if errors.Is(err, ErrDie) {
 		return nil // the other node has died, and not the node of this terminal
 	}
 	return err

@@ -35,8 +35,11 @@ var watchCommand = &Command{
 
 // repeatCommand executes the command "watch". It repeats another command until ctx is cancelled.
 func repeatCommand(c *call) (answer, error) {
-	interval, command := defaultWatchInterval, c.lineFrom(0)
-	if first := c.Args[0]; first != "" && strings.Contains("+-.0123456789", first[:1]) { // the start of a duration
+	interval := defaultWatchInterval
+	command := c.lineFrom(0)
+	first := c.Args[0]
+	looksLikeDuration := first != "" && strings.Contains("+-.0123456789", first[:1])
+	if looksLikeDuration {
 		var err error
 		if interval, err = parseDuration(first); err != nil {
 			return answer{}, lot.Refuse(lot.Usage, `"watch" takes a duration such as 500ms or 2s, not %.40q`, first)
@@ -61,7 +64,8 @@ func repeatCommand(c *call) (answer, error) {
 	defer func() { s.watching = false }()
 	v := watchView{shell: s, title: fmt.Sprintf("every %v: %s", interval, command)}
 	for {
-		if err := v.refresh(c.ctx, line); err != nil && c.ctx.Err() == nil {
+		err := v.refresh(c.ctx, line)
+		if err != nil && c.ctx.Err() == nil {
 			return answer{}, err
 		}
 		if !wait.For(c.ctx, interval) {
@@ -84,7 +88,11 @@ func (v *watchView) refresh(ctx context.Context, line CommandLine) error {
 	if s.Size == nil || s.Options.Format != Table {
 		return v.run(ctx, line)
 	}
-	const up, eraseLine, eraseBelow = "\x1b[%dA", "\x1b[2K", "\x1b[J"
+	const (
+		up         = "\x1b[%dA"
+		eraseLine  = "\x1b[2K"
+		eraseBelow = "\x1b[J"
+	)
 	title := Line(0, v.title, time.Now().Local().Format(time.TimeOnly), "(Ctrl-C ends)")
 	frame := bytes.NewBufferString(s.Options.paintDim(title) + "\n")
 	out, remarks := s.Out, s.Remarks
@@ -108,7 +116,8 @@ func (v *watchView) refresh(ctx context.Context, line CommandLine) error {
 	for _, row := range lines {
 		fmt.Fprintf(&b, "%s%s\n", eraseLine, text.Trim(row, columns))
 	}
-	v.height, v.columns, v.rows = len(lines), columns, rows
+	v.height = len(lines)
+	v.columns, v.rows = columns, rows
 	_, err := fmt.Fprint(s.Out, b.String(), eraseBelow)
 	return cmp.Or(err, runErr)
 }

@@ -37,8 +37,9 @@ func explainPlate(c *call, p lot.Plate, _ lot.GateID) (answer, error) {
 	hasConflict := slices.ContainsFunc(a.Stories, func(s node.Story) bool { return s.Fate == node.Conflict })
 	now := time.Now()
 	text := fmt.Sprintf("%s %s on %s\n", a.Plate, describePresence(a.In), c.paintNode(c.node.Name()))
-	text += c.RenderTable([]string{"NODE", "SEQ", "CLOCK", "WAY", "WHAT"}, mapSlice(a.Stories, func(s node.Story) []string {
-		clock, way := "-", string(s.Way)
+	rows := mapSlice(a.Stories, func(s node.Story) []string {
+		clock := "-"
+		way := string(s.Way)
 		if s.Told {
 			at := s.Stamp.Time()
 			clock = fmt.Sprintf("%s.%03d", formatClockTime(at, now), at.Nanosecond()/1e6)
@@ -54,7 +55,8 @@ func explainPlate(c *call, p lot.Plate, _ lot.GateID) (answer, error) {
 		}
 		what := changeKindName(s.Kind) + byGate(s.Gate) + ", " + c.describeStatus(s, hasConflict, now)
 		return []string{c.renderReplica(s.Dot.Replica), fmt.Sprint(s.Dot.Seq), clock, way, what}
-	}))
+	})
+	text += c.RenderTable([]string{"NODE", "SEQ", "CLOCK", "WAY", "WHAT"}, rows)
 	if !a.Whole {
 		text += c.renderFootnote("older changes are no longer known")
 	}
@@ -121,14 +123,21 @@ func (c *call) describeStatus(s node.Story, hasConflict bool, now time.Time) (te
 }
 
 func storyDocument(s node.Story) object {
-	at, clock := "", ""
+	var at, clock string
 	if s.Told {
-		at, clock = formatTimestamp(s.Since()), fmt.Sprintf("%s+%d", formatTimestamp(s.Stamp.Time()), s.Stamp.Counter())
+		at = formatTimestamp(s.Since())
+		clock = fmt.Sprintf("%s+%d", formatTimestamp(s.Stamp.Time()), s.Stamp.Counter())
 	}
 	return append(dotDocument(s.Dot), object{
-		{"at", at}, {"clock", clock}, {"kind", changeKindName(s.Kind)}, {"gate", s.Gate}, {"way", s.Way},
-		{"state", s.Fate}, {"overtaken", s.Overtaken},
-		{"supersedes", mapSlice(s.Supersedes, dotDocument)}, {"superseded_by", mapSlice(s.By, dotDocument)},
+		{"at", at},
+		{"clock", clock},
+		{"kind", changeKindName(s.Kind)},
+		{"gate", s.Gate},
+		{"way", s.Way},
+		{"state", s.Fate},
+		{"overtaken", s.Overtaken},
+		{"supersedes", mapSlice(s.Supersedes, dotDocument)},
+		{"superseded_by", mapSlice(s.By, dotDocument)},
 	}...)
 }
 
