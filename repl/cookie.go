@@ -39,11 +39,7 @@ func resolveCookieFile(c *call) (answer, error) {
 	s := c.shell
 	line := c.CommandLine
 	if len(c.Args) == 2 && slices.Contains(cookieVerbs, c.Args[0]) && !filepath.IsAbs(c.Args[1]) {
-		path := c.Args[1]
-		var err error
-		if s.Expand != nil && !c.lastArgQuoted {
-			path, err = s.Expand(path)
-		}
+		path, err := s.expandHome(c.Args[1], c.lastArgQuoted)
 		if err == nil {
 			path, err = filepath.Abs(path)
 		}

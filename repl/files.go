@@ -80,6 +80,14 @@ func FileCause(err error) error {
 	return err
 }
 
+// expandHome expands ~ in a file argument. As in a Unix shell, quoting suppresses the expansion.
+func (s *Shell) expandHome(name string, isQuoted bool) (string, error) {
+	if s.Expand == nil || isQuoted {
+		return name, nil
+	}
+	return s.Expand(name)
+}
+
 // locate returns path, unless the file is missing and one of the fallback directories has it.
 func (s *Shell) locate(path string) string {
 	if _, err := os.Stat(path); err == nil || filepath.IsAbs(path) {

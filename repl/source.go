@@ -32,12 +32,9 @@ func sourceFile(c *call) (answer, error) {
 	if s.sourceDepth == maxSourceDepth {
 		return answer{}, lot.Refuse(lot.Usage, "%s: files source files more than %d deep", name, maxSourceDepth)
 	}
-	path := name
-	if s.Expand != nil && !c.lastArgQuoted {
-		var err error
-		if path, err = s.Expand(name); err != nil {
-			return answer{}, lot.Refuse(lot.Usage, "cannot read the commands in %q: %v", name, err)
-		}
+	path, err := s.expandHome(name, c.lastArgQuoted)
+	if err != nil {
+		return answer{}, lot.Refuse(lot.Usage, "cannot read the commands in %q: %v", name, err)
 	}
 	f, err := OpenText("the commands", name, s.locate(path), false)
 	if err != nil {
