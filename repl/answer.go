@@ -14,21 +14,20 @@ import (
 	"parking/lot/crdt"
 )
 
-// An answer is the result of a command, for programs and for people.
+// An answer is a command's output in both formats. call.execute writes whichever the terminal asked for.
 type answer struct {
-	document object // for programs, as JSON; nil: the answer has no document
-	text     string // for people; empty, or complete lines
+	document object // nil for no JSON output
+	text     string // newline-terminated unless empty
 }
 
-// success is the JSON document of a command that reports only its success.
 var success = object{{"ok", true}}
 
-// answerOK returns err, or an answer that reports success with the formatted text.
+// answerOK returns err if it is non-nil, and otherwise an "ok" answer with the formatted message.
 func (c *call) answerOK(err error, format string, args ...any) (answer, error) {
 	return c.answerWith(nil, err, format, args...)
 }
 
-// answerWith is like answerOK, but the JSON document has further fields.
+// answerWith is like answerOK but adds fields to the JSON document.
 func (c *call) answerWith(fields object, err error, format string, args ...any) (answer, error) {
 	if err != nil {
 		return answer{}, err
@@ -37,22 +36,22 @@ func (c *call) answerWith(fields object, err error, format string, args ...any) 
 	return answer{append(success, fields...), text}, nil
 }
 
-// printRemark prints a note or a warning for the user, which is not a part of the answer.
+// printRemark prints a note or warning. Remarks have their own writer so that scripts can keep them out of stdout.
 func (c *call) printRemark(format string, args ...any) {
 	fmt.Fprintln(c.remarks, c.paintWarning(fmt.Sprintf(format, args...)))
 }
 
-// WriteFailure writes a command's error. People get text on remarks, and programs get JSON on out.
+// WriteFailure reports a command's error, either as JSON on out or as text on remarks, depending on opt.Format.
 func WriteFailure(err error, opt Options, out, remarks io.Writer) {
 	switch {
 	case opt.Format != JSON:
 		fmt.Fprintln(remarks, Wrap(opt.paintBad("error:")+" "+Plain(err), 2, opt.Width))
-	case !errors.Is(err, lot.Broken): // the JSON answer of the verdict command already reports a broken promise
+	case !errors.Is(err, lot.Broken): // for a broken promise, "verdict" has already written a document
 		_ = writeJSON(out, object{{"ok", false}, {"code", lot.CodeOf(err)}, {"error", Plain(err)}})
 	}
 }
 
-// An object is a JSON object with ordered fields. It encodes nil slices and maps as [] and {}, as programs expect.
+// An object is a JSON object that preserves field order. Nil slices and maps encode as [] and {} rather than null.
 type object []field
 
 type field struct {
@@ -90,20 +89,20 @@ func writeJSON(w io.Writer, v any) error {
 	return enc.Encode(v)
 }
 
-// A cell is one value of an answer, both as a field of the JSON document and as a cell of the table for people.
+// A cell pairs a JSON field with its rendering in a table.
 type cell struct {
 	field
-	title string // the header of the cell's column or row; empty: the value is only in the JSON document
+	title string // column or row heading; empty for a JSON-only field
 	text  string
 }
 
-// plainCell returns a cell that shows a value as it is.
+// plainCell returns a cell whose text is the value's default formatting.
 func plainCell(name string, value any, title string) cell {
 	return cell{field{name, value}, title, fmt.Sprint(value)}
 }
 
-// answerList returns an answer with a row of cells for each element of a list. name is the list's name in the document.
-// A column with the title " " has no header.
+// answerList renders rows both as a table and as a JSON array under the key name. For a visible column without a
+// heading, use the title " ".
 func (c *call) answerList(name string, rows [][]cell) answer {
 	var header []string
 	var texts [][]string
@@ -123,7 +122,6 @@ func (c *call) answerList(name string, rows [][]cell) answer {
 
 func documentOf(cells []cell) object { return mapSlice(cells, func(x cell) field { return x.field }) }
 
-// mapSlice returns the results of f for all elements.
 func mapSlice[T, U any](all []T, f func(T) U) []U {
 	out := make([]U, 0, len(all))
 	for _, v := range all {
@@ -134,7 +132,7 @@ func mapSlice[T, U any](all []T, f func(T) U) []U {
 
 func digestHex(d crdt.Digest) string { return fmt.Sprintf("%x", d[:]) }
 
-// formatTimestamp returns a time for JSON documents, or "" for the zero time.
+// formatTimestamp formats t for JSON output. The zero time becomes "".
 func formatTimestamp(t time.Time) string {
 	if t.IsZero() {
 		return ""

@@ -17,7 +17,7 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// checkArguments returns an error for an unknown option, or for a wrong number of arguments.
+// checkArguments rejects unknown options and the wrong number of arguments. Values are left to the command.
 func (c *Command) checkArguments(l CommandLine) error {
 	if err := c.checkOptions(l); err != nil {
 		return err
@@ -45,8 +45,7 @@ var optionPattern = regexp.MustCompile(`^(--[a-z][a-z-]*(=.*)?|-[a-zA-Z])$`)
 // argsOption matches an option in Command.Args, such as "--limit N".
 var argsOption = regexp.MustCompile(`--[a-z]+( [A-Z]+)?`)
 
-// checkOptions returns an error for an option that the command does not have. Without this check, the command would
-// take the option for a plate or a node. A word in quotes is never an option.
+// checkOptions rejects unknown options, which would otherwise be mistaken for plates or node names. Quoted words are exempt.
 func (c *Command) checkOptions(l CommandLine) error {
 	options := argsOption.FindAllString(c.Args, -1)
 	for i, word := range l.Args {
@@ -77,8 +76,8 @@ func (c *Command) checkOptions(l CommandLine) error {
 	return nil
 }
 
-// normalizePlates returns a function that normalizes each argument of a command as a plate, and then calls run.
-// known reports whether the node knows a plate in exactly the given Unicode form.
+// normalizePlates wraps run so that its arguments are converted to NFC and stripped of invisible characters. A plate
+// that known recognizes only in another Unicode form takes that form instead, so that users can still refer to it.
 func normalizePlates(run func(*call) (answer, error), known func(*call, lot.Plate) bool) func(*call) (answer, error) {
 	return func(c *call) (answer, error) {
 		isKnown := func(plate string) bool { return known(c, lot.Plate(strings.TrimSpace(plate))) }
@@ -89,7 +88,7 @@ func normalizePlates(run func(*call) (answer, error), known func(*call, lot.Plat
 	}
 }
 
-// withPlate returns a function that parses the arguments PLATE [GATE] of a command, and then calls run.
+// withPlate adapts run to a command that takes PLATE [GATE]. An omitted gate is passed as 0.
 func withPlate(run func(*call, lot.Plate, lot.GateID) (answer, error)) func(*call) (answer, error) {
 	return func(c *call) (answer, error) {
 		p, err := lot.ParsePlate(c.Args[0])
@@ -107,11 +106,11 @@ func withPlate(run func(*call, lot.Plate, lot.GateID) (answer, error)) func(*cal
 	}
 }
 
-// inLot reports whether the lot has the plate p or, if p is a prefix such as ABC*, a plate with this prefix.
+// inLot reports whether any parked vehicle matches p, which may be a pattern such as ABC*.
 func inLot(c *call, p lot.Plate) bool {
 	prefix, isPrefix := strings.CutSuffix(string(p), "*")
 	if !isPrefix {
-		_, in := c.node.Vehicle(p) // uses an index, while Vehicles searches the whole lot
+		_, in := c.node.Vehicle(p) // an indexed lookup, unlike the scan below
 		return in
 	}
 	for range c.node.Read().Vehicles(prefix) {
@@ -125,7 +124,7 @@ func hasHistory(c *call, p lot.Plate) bool {
 	return err == nil
 }
 
-// parseGate parses the number of a gate, and checks that the lot has this gate.
+// parseGate parses a gate number and checks that the gate exists.
 func (c *call) parseGate(s string) (lot.GateID, error) {
 	v, err := parseNumber(s, "a gate")
 	switch {
@@ -137,7 +136,7 @@ func (c *call) parseGate(s string) (lot.GateID, error) {
 	return lot.GateID(v), err
 }
 
-// parseNumber parses a whole number. Errors use label as the name of the number.
+// parseNumber parses an integer. label describes it in errors, as in "a gate".
 func parseNumber(s, label string) (int, error) {
 	v, err := strconv.Atoi(s)
 	if errors.Is(err, strconv.ErrRange) {
@@ -149,7 +148,6 @@ func parseNumber(s, label string) (int, error) {
 	return v, nil
 }
 
-// parsePositiveNumber parses a number that is at least 1. Errors use label as the name of the number.
 func parsePositiveNumber(s, label string) (int, error) {
 	v, err := parseNumber(s, label)
 	if err == nil && v < 1 {
@@ -160,7 +158,7 @@ func parsePositiveNumber(s, label string) (int, error) {
 
 var daysPattern = regexp.MustCompile(`^([+-]?)(\d{1,5})d(.*)$`)
 
-// parseDuration parses a duration in Go's notation, which can begin with days: 300d or 1d12h.
+// parseDuration extends [time.ParseDuration] with a leading number of days, as in 300d or 1d12h.
 func parseDuration(s string) (time.Duration, error) {
 	if sign, size := utf8.DecodeRuneInString(s); sign == '−' || unicode.Is(unicode.Pd, sign) { // a typographic minus
 		s = "-" + s[size:]
@@ -170,7 +168,7 @@ func parseDuration(s string) (time.Duration, error) {
 		return time.ParseDuration(s)
 	}
 	sign, digits, tail := m[1], m[2], m[3]
-	days, _ := strconv.Atoi(sign + digits) // cannot fail, because daysPattern matches at most five digits
+	days, _ := strconv.Atoi(sign + digits) // five digits can't overflow
 	rest, err := time.ParseDuration(sign + cmp.Or(tail, "0s"))
 	return time.Duration(days)*24*time.Hour + rest, err
 }

@@ -20,16 +20,14 @@ import (
 )
 
 const (
-	defaultAwaitTimeout = 10 * time.Second      // for an await command without a duration
-	awaitInterval       = 10 * time.Millisecond // between two checks of the condition
-	awaitReportDelay    = time.Second           // after this time, a waiting user sees the current state
+	defaultAwaitTimeout = 10 * time.Second
+	awaitInterval       = 10 * time.Millisecond // polling interval
+	awaitReportDelay    = time.Second           // how long to wait before showing progress
 
-	// conditionsHelp lists the conditions of the await command, for the help text and for errors.
 	conditionsHelp = "converged, converged N nodes, members N, gates N nodes, vehicle PLATE, no vehicle PLATE"
 )
 
-// A condition reports whether the state that an await command waits for is reached. It also describes the current state
-// for people.
+// A condition is a predicate that "await" polls. state describes what it found, for progress and timeout messages.
 type condition func(context.Context) (holds bool, state string)
 
 var awaitCommand = &Command{
@@ -62,7 +60,7 @@ func awaitCondition(c *call) (answer, error) {
 	state := ""
 	for {
 		holds, latest := check(ctx)
-		if state == "" || ctx.Err() == nil { // after a timeout, keep the old state, because the new one can be incomplete
+		if state == "" || ctx.Err() == nil { // a check cut short by the timeout may have seen only part of the state
 			state = latest
 		}
 		if holds {
@@ -70,7 +68,7 @@ func awaitCondition(c *call) (answer, error) {
 			if args[0] != "converged" {
 				return c.answerOK(nil, "after %s", took)
 			}
-			// Show the state, because it names the failed nodes, which were not compared.
+			// Failed nodes weren't compared, so tell the user which nodes the result covers.
 			return c.answerWith(object{{"state", text.StripEscape(state)}}, nil, "after %s; %s", took, state)
 		}
 		if mustReport && time.Since(begin) >= awaitReportDelay {
@@ -87,7 +85,8 @@ func awaitCondition(c *call) (answer, error) {
 	}
 }
 
-// splitTimeout separates the condition of an await command from the duration that can follow it.
+// splitTimeout splits the arguments of "await" into a condition and a timeout, which defaults to defaultAwaitTimeout.
+// The last word is ambiguous: it may be a duration, a count or a plate. l.Args must not be empty.
 func (l CommandLine) splitTimeout() (args []string, timeout time.Duration, err error) {
 	args = l.Args
 	last := len(args) - 1
@@ -95,8 +94,8 @@ func (l CommandLine) splitTimeout() (args []string, timeout time.Duration, err e
 	d, err := parseDuration(word)
 	_, goErr := time.ParseDuration(word) // fails for 3d, so that "vehicle 3d" means the plate 3d
 	isPlate := last > 0 && before[last-1] == "vehicle"
-	// needed is the number of words of the condition. It is 0 if the condition ends in a plate, because the next word can
-	// belong to this plate: people forget the quotes around plates with blanks.
+	// If the condition has a fixed length, the word after it must be a duration. Conditions that end in a plate are left
+	// out, because an extra word there may be the rest of an unquoted plate.
 	wordCounts := map[string]int{"converged": 1, "members": 2, "gates": 3}
 	needed := wordCounts[args[0]]
 	if args[0] == "converged" && countsNodes(args) {
@@ -124,7 +123,7 @@ func (l CommandLine) splitTimeout() (args []string, timeout time.Duration, err e
 	return before, d, nil
 }
 
-// awaitDuration returns the duration at the end of an await command, or 0 if the line has none.
+// awaitDuration returns the explicit timeout of an "await" line, or 0 if there is none.
 func (l CommandLine) awaitDuration() time.Duration {
 	if l.Name() != "await" || len(l.Args) == 0 {
 		return 0
@@ -141,6 +140,7 @@ func countsNodes(args []string) bool {
 	return len(args) >= 3 && strings.TrimSuffix(args[2], "s") == "node"
 }
 
+// parseCondition must not use c.node until the condition is polled, because CheckUsage calls it without a node.
 func (c *call) parseCondition(args []string) (condition, error) {
 	operands := map[string]string{
 		"members":    "members N",
@@ -182,11 +182,11 @@ func (c *call) parseCondition(args []string) (condition, error) {
 	return nil, lot.Refuse(lot.Usage, "unknown condition %.60q; %s", text, hint)
 }
 
-// checkConverged reports whether all live nodes have the same digest, and so the same list. The state also names the
-// failed nodes, because these may still run behind a broken link, and have another list.
+// checkConverged reports whether every live node has this node's digest. state also lists the failed nodes, which may
+// have diverged on the other side of a partition.
 func (c *call) checkConverged(ctx context.Context) (holds bool, state string) {
 	others := c.node.CompareDigests(ctx)
-	others.SameVehicles = nil // this condition waits for them, too
+	others.SameVehicles = nil // matching vehicles aren't enough, so report these nodes as differing
 	state = cmp.Or(strings.Join(c.describeComparison(others), ", "), "no other node is alive")
 	if failed := membersWith(c.node, member.Failed); failed != nil {
 		state += "; not compared, because they failed: " + strings.Join(mapSlice(failed, c.paintNode), " ")
@@ -195,7 +195,7 @@ func (c *call) checkConverged(ctx context.Context) (holds bool, state string) {
 	return allAgree && ctx.Err() == nil, state
 }
 
-// checkConvergedNodes reports whether exactly want nodes are alive and all have the same digest.
+// checkConvergedNodes is like checkConverged but also requires exactly want live nodes.
 func (c *call) checkConvergedNodes(ctx context.Context, want int) (holds bool, state string) {
 	if ok, alive := c.checkMembers(want); !ok {
 		return false, alive
@@ -213,9 +213,9 @@ func (c *call) checkMembers(want int) (holds bool, state string) {
 	return len(alive) == want, fmt.Sprintf("alive: %d (%s)", len(alive), strings.Join(alive, " "))
 }
 
-// checkGateOwners reports whether each gate runs on exactly one node, and all gates together run on want nodes.
+// checkGateOwners reports whether every gate has a single owner and there are want distinct owners.
 func checkGateOwners(gates []node.GateState, want int) (holds bool, state string) {
-	count := make(map[string]int) // maps each owner to its number of gates
+	count := make(map[string]int) // gates per owner
 	var parts []string
 	for _, g := range gates {
 		if len(g.Owners) == 1 {

@@ -12,17 +12,17 @@ import (
 )
 
 var (
-	// callBegin matches the name of a function and its opening parenthesis. A blank between them counts only before a
-	// list of arguments, because (A) is a plate.
+	// callBegin matches the start of a function call. Group 1 is the name. The parenthesis is group 2, or group 3 if it
+	// follows a space. That form needs at least two arguments, because the "(A)" in "read (A)" is a valid plate.
 	callBegin = regexp.MustCompile(`^([\pL_.\p{Pd}\p{Cf}]+)(?:(\()|[\s\pZ]+(\()[^#]*,[\s\pZ][^#]*\))`)
-	// callEnd matches a parenthesis before the end of the line, a comment, or a semicolon and another command.
+	// callEnd matches a closing parenthesis followed by the end of the line, a comment, or a semicolon and another command.
 	callEnd = regexp.MustCompile(`\)(?:[;\s\pZ]*$|[;\s\pZ]+#|[\s\pZ]*;[\s\pZ]*[\pL_.-]{2})`)
-	// bareArgument matches an argument without quotes, as far as its comma. A colon before it makes an atom in Elixir.
+	// bareArgument matches an unquoted argument and its delimiter. The capture omits the colon of an Elixir atom.
 	bareArgument = regexp.MustCompile(`^:?([\pL\pN+|-][^\s\pZ,\\"']*)(?:,|[\s\pZ]|$)`)
 )
 
-// rewriteCall turns a function call, such as Parking.Lot.track_entry("ABC 123", 1), into the words of a command. It
-// returns other lines unchanged.
+// rewriteCall converts call syntax, such as Parking.Lot.track_entry("ABC 123", 1), to an ordinary command line. Other
+// lines pass through unchanged.
 func rewriteCall(line string) (string, error) {
 	call := strings.TrimFunc(line, spelling.IsBlank)
 	if plain := translateElixir(call); plain != call {
@@ -41,19 +41,20 @@ func rewriteCall(line string) (string, error) {
 	name := spelling.VisibleText(call[:nameEnd])
 	rest := call[parenEnd:]
 	words, err := callToWords(name, rest)
-	if err != nil && hasSpace { // then the line may consist of words already
+	if err != nil && hasSpace { // perhaps not a call after all
 		return line, nil
 	}
 	return words, err
 }
 
-// callToWords returns the command line for a call. rest is the text after the opening parenthesis.
+// callToWords rewrites a call to name, given the text after its opening parenthesis.
 func callToWords(name, rest string) (string, error) {
 	command, err := findCommand(name)
 	if err != nil {
 		return "", err
 	}
-	const maxEnds = 8 // a quoted plate can contain what looks like the end; the limit bounds the work for a long line
+	// A quoted plate can contain a parenthesis, so try each possible end of the call. The cap bounds the work on long lines.
+	const maxEnds = 8
 	for _, end := range callEnd.FindAllStringIndex(rest, maxEnds) {
 		var args []string
 		if args, err = command.splitCallArguments(rest[:end[0]]); err == nil {
@@ -63,8 +64,8 @@ func callToWords(name, rest string) (string, error) {
 	return "", cmp.Or(err, lot.Refuse(lot.Usage, `the call does not end in a parenthesis; write it as in track_entry("ABC 123", 1)`))
 }
 
-// splitCallArguments returns the arguments of a call, with their quotes. A comma ends an argument even without a blank
-// behind it. In a plate or the name of a file, it does so only if the command would lack an argument otherwise.
+// splitCallArguments splits the text between a call's parentheses, leaving quotes in place. Plates and file names may
+// contain commas, so they are split at an embedded comma only if the command would otherwise be short of arguments.
 func (c *Command) splitCallArguments(text string) (args []string, err error) {
 	previous := ""
 	for {
@@ -93,8 +94,8 @@ func (c *Command) splitCallArguments(text string) (args []string, err error) {
 	}
 }
 
-// takesTextAfter reports whether a plate, a file or a command can follow the argument previous, which is "" before the
-// first argument.
+// takesTextAfter reports whether the argument after previous may be free text: a plate, a file name or a command. For
+// the first argument, previous is "".
 func (c *Command) takesTextAfter(previous string) bool {
 	first := strings.TrimPrefix(c.Args, "[")
 	if strings.HasPrefix(first, "PLATE") || first == "FILE" {

@@ -6,11 +6,11 @@ import (
 	"github.com/fatih/color"
 )
 
-// A Color is the number of a terminal colour. This package uses only 16 to 255, because terminals define the first 16
-// differently. Each colour of this package has a contrast (WCAG 2) of at least 4 to 1 against black and against white.
+// A Color is an index into the terminal's 256-colour palette. This package avoids the first 16, which vary between
+// terminals, and uses only colours with a WCAG 2 contrast ratio of at least 4:1 on both black and white.
 type Color int
 
-// These colours have a meaning, which the coloured text also says in words.
+// Status colours. The text must convey the same meaning without them.
 const (
 	green Color = 28  // joined, converged, done
 	amber Color = 130 // leaving, split, a warning
@@ -18,25 +18,24 @@ const (
 	Grey  Color = 243 // less important text
 )
 
-// nodeColors are the colours of nodes. They differ clearly from each other and from green, amber, red and Grey.
+// nodeColors are chosen to be easy to tell from each other and from the status colours.
 var nodeColors = []Color{64, 164, 27, 30, 98, 132}
 
-// NodeColor returns the colour for a node's name. All terminals show a node in the same colour.
+// NodeColor derives a node's colour from its name, so that every terminal picks the same one.
 func NodeColor(name string) Color {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(name))
 	return nodeColors[h.Sum32()%uint32(len(nodeColors))]
 }
 
-// Paint returns s in the colour c.
+// Paint wraps s in the ANSI escape sequences for c.
 func (c Color) Paint(s string) string {
 	const setForeground, palette256 = 38, 5
 	p := color.New(setForeground, palette256, color.Attribute(c))
-	p.EnableColor() // because package color otherwise omits colours if this process has no terminal
+	p.EnableColor() // even if this process has no terminal
 	return p.Sprint(s)
 }
 
-// paint returns s in the colour c if the terminal wants colours.
 func (o Options) paint(s string, c Color) string {
 	if !o.Color || s == "" {
 		return s

@@ -11,36 +11,33 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// A Command is one entry in the table of commands, which the parser, the completion and the help share.
+// A Command defines one command. Parsing, completion and help are all derived from it.
 type Command struct {
 	Name    string
-	Alias   string // another name of the command; may be empty
-	Args    string // the arguments as help shows them: "PLATE [GATE]"
-	Help    string // what the command does, in one line
-	Example string // a complete command line; empty: the name alone is an example
-	More    string // further text for "help COMMAND"; may be empty
+	Alias   string // optional second name
+	Args    string // synopsis, such as "PLATE [GATE]"; also declares the valid options
+	Help    string // one-line summary
+	Example string // defaults to Name
+	More    string // optional details for "help COMMAND"
 
 	group            group
-	minArgs, maxArgs int       // maxArgs < 0: no limit
-	takesKeep        bool      // the option --keep may stand anywhere, and counts as no argument
-	suggest          completer // completes the arguments; nil: no suggestions
+	minArgs, maxArgs int       // a negative maxArgs means no limit
+	takesKeep        bool      // accepts --keep in any position, without counting it as an argument
+	suggest          completer // optional argument completion
 
-	// run executes the command on the node, and runAtTerminal executes it in the terminal's process. If a command has
-	// both, the shell calls runAtTerminal, which can send the line to the node. Each command, such as trackEntryCommand,
-	// stands above the function that it names here.
+	// run executes in the node's process and runAtTerminal in the terminal's. If both are set, the Shell calls only
+	// runAtTerminal, which may forward a line to the node. Both are defined in the same file as the command.
 	run, runAtTerminal func(*call) (answer, error)
 
-	hasLongAnswer  bool // the answer can be longer than a screen
-	answerIsSecret bool // the answer contains a key, so live pages do not show it
+	hasLongAnswer  bool // the answer may need a pager
+	answerIsSecret bool // the answer must be kept off live pages
 }
 
-// plateRule is part of the help of each command that can record a new plate.
 const plateRule = "A plate is 1 to 16 printable characters. Quote it if it contains spaces."
 
 // Usage returns the command's name and arguments.
 func (c *Command) Usage() string { return strings.TrimSpace(c.Name + " " + c.Args) }
 
-// names returns the command's name and, if it has one, its alias.
 func (c *Command) names() []string {
 	if c.Alias == "" {
 		return []string{c.Name}
@@ -48,11 +45,10 @@ func (c *Command) names() []string {
 	return []string{c.Name, c.Alias}
 }
 
-// commands is the table of all commands. Each stands beside the function that runs it. In each group, help lists them
-// in this order.
+// commands lists every command, in the order that "help" shows them within each group.
 var commands []*Command
 
-func init() { // a value in the declaration would cause an initialization cycle, because showHelp reads commands
+func init() { // avoids an initialization cycle through showHelp
 	commands = []*Command{
 		trackEntryCommand,
 		trackExitCommand,
@@ -98,7 +94,7 @@ func init() { // a value in the declaration would cause an initialization cycle,
 	}
 }
 
-// findCommand returns the command with the given name, or an error that suggests a similar name.
+// findCommand looks up a name or alias, ignoring case and treating - and _ alike. Its error suggests an alternative.
 func findCommand(name string) (*Command, error) {
 	var names []string
 	canonical := spelling.Canonical(name)
@@ -121,7 +117,7 @@ func findCommand(name string) (*Command, error) {
 	return nil, lot.Refuse(lot.Usage, phrase.UnknownCommand+" %.40s; %s", spelling.Printable(name), hint)
 }
 
-// commandSynonyms maps unknown commands that users often try, such as ls, to what they probably want, as the hint puts it.
+// commandSynonyms supplies "did you mean" hints for common guesses that aren't misspellings. They are not aliases.
 var commandSynonyms = map[string]string{
 	"?":                `"help"`,
 	"man":              `"help"`,
@@ -147,19 +143,20 @@ var commandSynonyms = map[string]string{
 	"available_spaces": `"spaces"`,
 }
 
-// A call is one execution of a command.
+// A call holds the state of one command invocation.
 type call struct {
 	Options
 	CommandLine
 	ctx          context.Context
 	out, remarks io.Writer
 
-	node   Node    // nil if the command runs at the terminal
-	engine *Engine // nil if the command runs at the terminal
-	shell  *Shell  // nil if the command runs on the node
+	node   Node    // set only for Command.run
+	engine *Engine // set only for Command.run
+	shell  *Shell  // set only for Command.runAtTerminal
 }
 
-// execute checks the arguments, runs the command, and writes its answer, even if the command also returns an error.
+// execute validates the arguments and calls run. It writes the answer even if run fails, because commands such as
+// "verdict" return both an answer and an error.
 func (c *call) execute(run func(*call) (answer, error)) error {
 	if err := c.Command.checkArguments(c.CommandLine); err != nil {
 		return err

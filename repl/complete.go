@@ -14,30 +14,25 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// A Suggestion is one way to continue a line. Text replaces the last word of the line. If this word has an open quote,
-// Text replaces only the part after the quote. Suggestion is an alias of the same struct as prompt.Suggestion, so
-// values need no conversion.
+// A Suggestion is a possible completion. Text replaces the line's last word, excluding any opening quote. The type is
+// an alias so that it is interchangeable with prompt.Suggestion.
 type Suggestion = struct{ Text, Description string }
 
-// maxSuggestions is the largest number of suggestions for one line.
 const maxSuggestions = 100
 
-// A candidate is a word that a command accepts at the end of the line. The user sees only those candidates that begin
-// with the typed word.
+// A candidate is a possible completion before matchingSuggestions filters and quotes it.
 type candidate struct {
-	word, description string // the word without quotes, and its description
-	isPartial         bool   // the user can type more of the word, as after the path of a directory
+	word, description string
+	isPartial         bool // more may follow, as after a directory, so leave any quote open
 }
 
-// A completionRequest asks for words that can stand at the end of a line.
 type completionRequest struct {
 	node Node
-	args []string // the words before the last word
-	word string   // the beginning of the last word, without quotes; may be empty
+	args []string // the preceding words; completers consume them as they delegate
+	word string   // the word being completed, unquoted and possibly empty
 }
 
-// A completer returns the candidates for the last word of a line. It must not block, so it reads only the memory of the
-// node.
+// A completer proposes candidates for the last word of a line. It runs on every keystroke, so it must not do I/O.
 type completer func(completionRequest) []candidate
 
 // Complete implements Session.
@@ -50,9 +45,8 @@ func (e *Engine) Complete(_ context.Context, before string) []Suggestion {
 	return matchingSuggestions(candidates, word, quote)
 }
 
-// Complete suggests how the line before the cursor can continue. Each suggestion replaces word, the last word before
-// the cursor. The node makes the suggestions, except for names of files, because these files are on the host of the
-// terminal.
+// Complete returns the word before the cursor and suggestions to replace it. File names are completed in the terminal's
+// process. Everything else is completed by the prompt's current node, even if the line has a prefix.
 func (s *Shell) Complete(ctx context.Context, before string) (word string, all []Suggestion) {
 	_, before = cutPrompt(before)
 	done, word, quote, ok := splitLastWord(before)
@@ -75,7 +69,7 @@ func (s *Shell) Complete(ctx context.Context, before string) (word string, all [
 	return word, matchingSuggestions(candidates, word, quote)
 }
 
-// precedesFile reports whether the name of a file follows these words.
+// precedesFile reports whether the next word is a file name.
 func precedesFile(words []string) bool {
 	if len(words) == 0 {
 		return false
@@ -90,8 +84,8 @@ func precedesFile(words []string) bool {
 	return len(words) == 1 && c.Args == "FILE"
 }
 
-// Files returns the paths that begin with typed, in sorted order. The path of a directory ends in a slash. Files omits
-// hidden files unless typed contains the dot of their names. The function expand resolves ~, and can be nil.
+// Files returns the sorted completions of a partial path, with a trailing slash on directories. Dotfiles are included
+// only once the dot has been typed. If expand is non-nil, it is used to resolve ~.
 func Files(typed string, expand func(string) (string, error)) (paths []string) {
 	parent, base := filepath.Split(typed)
 	dir := parent
@@ -116,8 +110,7 @@ func Files(typed string, expand func(string) (string, error)) (paths []string) {
 	return paths
 }
 
-// matchingSuggestions returns suggestions for the candidates that begin with word. quote is the open quote before the
-// word, or 0.
+// matchingSuggestions filters candidates by the prefix word and quotes them. quote is the word's opening quote, or 0.
 func matchingSuggestions(all []candidate, word string, quote rune) (out []Suggestion) {
 	for _, c := range all {
 		if !strings.HasPrefix(spelling.Canonical(c.word), spelling.Canonical(word)) || len(out) == maxSuggestions {
@@ -130,9 +123,8 @@ func matchingSuggestions(all []candidate, word string, quote rune) (out []Sugges
 	return out
 }
 
-// splitLastWord splits an unfinished line into its complete words and the last word, as typed. quote is the open
-// quote before the last word, or 0. ok is false where suggestions make no sense: in a comment, and after quotes or
-// backslashes in a word.
+// splitLastWord splits a partial line into the finished words and the word being typed. quote is that word's unclosed
+// quote, or 0. ok is false if completion isn't possible, as in a comment or a word with embedded quotes or escapes.
 func splitLastWord(line string) (done []string, word string, quote rune, ok bool) {
 	if len(line) > maxLine {
 		return nil, "", 0, false
@@ -166,8 +158,8 @@ func splitLastWord(line string) (done []string, word string, quote rune, ok bool
 	}
 }
 
-// quotedText returns the word as it must stand in a line, in quotes if it needs them. quote is the open quote before
-// the word, or 0. ok is false if the word contains a character that could close the open quote.
+// quotedText quotes and escapes the word as needed for it to parse correctly. quote is the opening quote that the user
+// has already typed, or 0. ok is false if the word can't be written inside that kind of quote.
 func (c candidate) quotedText(quote rune) (text string, ok bool) {
 	opening := ""
 	if quote == 0 {

@@ -30,11 +30,11 @@ var cookieCommand = &Command{
 
 var cookieVerbs = []string{"rotate", "accept"}
 
-// absolutePathAdvice ends the errors about a relative FILE. They do not repeat it, because it may be the cookie.
+// absolutePathAdvice is for errors about a relative FILE. They must not echo FILE, in case the user typed the cookie itself.
 const absolutePathAdvice = "give its whole path, as in /run/secrets/cookie, and never the cookie itself"
 
-// resolveCookieFile sends the command cookie to the node, with the absolute path of FILE. The node runs on the computer of
-// the terminal, but perhaps in another directory.
+// resolveCookieFile is the terminal side of "cookie". It makes FILE absolute before forwarding the line, because the
+// node shares the terminal's machine but not necessarily its working directory.
 func resolveCookieFile(c *call) (answer, error) {
 	s := c.shell
 	line := c.CommandLine
@@ -66,9 +66,9 @@ func manageCookie(c *call) (answer, error) {
 			spelling.DidYouMean(verb, cookieVerbs, `there are "cookie", "cookie rotate [FILE]" and "cookie accept [FILE]"`))
 	}
 	if len(c.Args) == 2 {
-		// The new cookie comes from a file and not from the line, because the history stores typed lines.
+		// A cookie typed on the command line would end up in the history, so it must come from a file.
 		path := c.Args[1]
-		if !filepath.IsAbs(path) { // the line comes from a page, which has no directory
+		if !filepath.IsAbs(path) { // typed on a live page, which has no working directory
 			return answer{}, lot.Refuse(lot.Usage, "%s reads the file: %s", c.node.Name(), absolutePathAdvice)
 		}
 		var err error
@@ -142,10 +142,9 @@ func rotateCookie(c *call, text string) (answer, error) {
 	return a, err
 }
 
-// todoAfterRotation returns what the user must do so that node n uses the new cookie, now and after a restart. It
-// returns "" if there is nothing to do.
+// todoAfterRotation returns any manual step needed for n to use the new cookie and keep it across a restart.
 func todoAfterRotation(r node.Rotation, n node.Rotated) string {
-	source := "" // says which node has stored the new cookie, and where
+	source := "" // where the user can find the new cookie
 	if i := slices.IndexFunc(r.Nodes, func(o node.Rotated) bool { return o.Turned && o.Kept }); i >= 0 {
 		source = fmt.Sprintf("; %s has it in %s", r.Nodes[i].Node, r.Nodes[i].Source)
 	}

@@ -23,8 +23,6 @@ var diffCommand = &Command{
 	hasLongAnswer: true,
 }
 
-// diffReplicas compares this node's copy of the list with the copy of another node. It shows the changes that only one
-// of the two copies has.
 func diffReplicas(c *call) (answer, error) {
 	d, err := c.node.Diff(c.ctx, c.Args[0])
 	if err != nil {
@@ -85,8 +83,7 @@ func changeKindName(k crdt.Kind) string {
 	return [...]string{crdt.Entry: "entry", crdt.Exit: "exit", crdt.Register: "set"}[k]
 }
 
-// changeRows returns a table row for each change in all.First. Each row ends with the text in where, such as "only
-// here".
+// changeRows renders one side of a diff. where labels the side, as in "only here".
 func (c *call) changeRows(all node.Changes, sign, where string) [][]string {
 	now := time.Now()
 	return mapSlice(all.First, func(x node.Change) []string {
@@ -110,7 +107,7 @@ func (c *call) changeRows(all node.Changes, sign, where string) [][]string {
 	})
 }
 
-// describeOmittedChanges returns lines with the number of changes that changeRows omits, or "".
+// describeOmittedChanges summarizes the changes that changeRows doesn't list, if any.
 func describeOmittedChanges(all node.Changes, where string) (text string) {
 	if all.More > 0 {
 		text = fmt.Sprintf(" and %d more %s\n", all.More, where)

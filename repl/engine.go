@@ -16,21 +16,23 @@ import (
 	"parking/node/event/news"
 )
 
-// An Engine runs commands in the process of its node. Any number of terminals can use it at the same time.
+// An Engine is the [Session] that executes commands inside a node's process. It is safe for concurrent use. Packages
+// host and tab wire it up.
 type Engine struct {
 	Node Node
 
-	// Restart stops another node and starts it again with the same flags. It returns when the old process has ended,
-	// and does not wait for the new process.
+	// Restart restarts another node with the same flags. It waits for the old process to exit, but not for the new one
+	// to become ready.
 	Restart func(ctx context.Context, name string) error
 
-	// IsInTab says that all nodes run in one browser tab.
+	// IsInTab is set when the whole cluster runs in a browser tab.
 	IsInTab bool
 
-	// HasSkippedLot says that the node got its name, now or earlier, by passing over a lot in --data that it could not open.
+	// HasSkippedLot is set if, when its name was chosen, the node skipped a lot in --data that it couldn't open. That may
+	// have happened in an earlier run.
 	HasSkippedLot bool
 
-	// Typed receives each command and its answer, for live pages. It may be nil.
+	// Typed, if non-nil, publishes commands and their answers to live pages.
 	Typed *event.Topic[news.Typed]
 
 	saved savedState
@@ -46,7 +48,7 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 	if line.Command == nil {
 		return line.Err
 	}
-	_, line, err = OwnNode.Route(e.Node.Name(), line, remarks) // the page of an earlier version sends prefixes
+	_, line, err = OwnNode.Route(e.Node.Name(), line, remarks) // live pages of older releases don't strip prefixes
 	if err != nil {
 		return err
 	}
@@ -60,7 +62,7 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 	if hasListeners && !strings.HasPrefix(line.Text, saveReportPrefix) {
 		began := time.Now()
 		answer := &answerTee{Writer: out}
-		shown, _, _ := strings.Cut(line.Text, " "+inlineFilePrefix) // without the file that a load command contains
+		shown, _, _ := strings.Cut(line.Text, " "+inlineFilePrefix) // omit the payload of "load"
 		out = answer
 		defer func() {
 			failed := err != nil && !errors.Is(err, ErrDie)
@@ -94,10 +96,10 @@ func (e *Engine) Exec(ctx context.Context, line CommandLine, opt Options, out, r
 	return lot.Refuse(lot.Refused, "%s", Plain(err))
 }
 
-// ShowsSecret reports whether the answer to the line contains a key, which live pages must not show.
+// ShowsSecret reports whether the line's answer contains a secret that must be kept off live pages.
 func (l CommandLine) ShowsSecret() bool { return l.Command != nil && l.Command.answerIsSecret }
 
-// An answerTee writes an answer to another writer, and keeps a copy of its beginning.
+// An answerTee passes writes through and captures the first maxCapturedBytes.
 type answerTee struct {
 	io.Writer
 	captured []byte
@@ -109,16 +111,15 @@ func (a *answerTee) Write(b []byte) (int, error) {
 	return a.Writer.Write(b)
 }
 
-// text returns the beginning of the answer without colours.
+// text returns the captured output, minus escape sequences and any rune split by truncation.
 func (a *answerTee) text() string {
 	return text.StripEscape(strings.ToValidUTF8(string(a.captured), ""))
 }
 
-// maxCapturedBytes is the number of bytes that an answerTee keeps. It is small, because live pages show thousands of
-// answers.
+// maxCapturedBytes is small because a live page holds thousands of answers.
 const maxCapturedBytes = 4096
 
-// interruptedError returns the error of a command whose ctx was cancelled.
+// interruptedError converts the cancellation of ctx to a user-facing refusal.
 func interruptedError(ctx context.Context) error {
 	if cause := context.Cause(ctx); errors.Is(cause, ErrLeaving) {
 		return lot.Refuse(lot.Unreachable, "interrupted: %s", Plain(cause))

@@ -11,10 +11,10 @@ import (
 	"parking/node"
 )
 
-// eventWidth is the number of columns between the time of an event and the gap before its right column.
+// eventWidth is the minimum width of an event's symbol and text, which keeps the right-hand column aligned.
 const eventWidth = 32
 
-// renderEvent renders an event as one line: the time, a sign, the text, and on the right a node or a number.
+// renderEvent formats e as one line: time, symbol, text and an optional right-hand column.
 func renderEvent(e node.Event, opt Options) string {
 	if e.Kind == node.VehicleCame || e.Kind == node.VehicleLeft {
 		return renderMovement(e, opt)
@@ -27,7 +27,8 @@ func renderEvent(e node.Event, opt Options) string {
 	return string(appendTime(nil, e.At, opt)) + "  " + line
 }
 
-// renderMovement is renderEvent for a vehicle. It runs for each change of another node, so it allocates only its result.
+// renderMovement is renderEvent's fast path for entries and exits. It runs for every remote change, so it avoids
+// intermediate strings.
 func renderMovement(e node.Event, opt Options) string {
 	symbol := "> "
 	if e.Kind == node.VehicleLeft {
@@ -40,7 +41,7 @@ func renderMovement(e node.Event, opt Options) string {
 	line = append(line, symbol...)
 	line = appendMovement(line, e)
 	width := len(line) - begin
-	if strings.ContainsFunc(string(e.Plate), func(r rune) bool { return r > '~' }) { // only ASCII has a column for each byte
+	if strings.ContainsFunc(string(e.Plate), func(r rune) bool { return r > '~' }) { // beyond ASCII, bytes aren't columns
 		width += text.StringWidthWithoutEscSequences(string(e.Plate)) - len(e.Plate)
 	}
 	for ; width < eventWidth; width++ {
@@ -66,7 +67,7 @@ func appendMovement(b []byte, e node.Event) []byte {
 	return strconv.AppendInt(b, int64(e.Gate), 10)
 }
 
-// appendTime appends the time of an event, such as 15:04:05.000. AppendFormat would double the time of renderMovement.
+// appendTime appends t in the format 15:04:05.000. Using AppendFormat would double the cost of renderMovement.
 func appendTime(b []byte, t time.Time, opt Options) []byte {
 	hour, minute, second := t.Local().Clock()
 	millis := t.Nanosecond() / 1e6
@@ -91,12 +92,12 @@ func EventText(e node.Event) string {
 	return strings.Replace(describeEvent(e, Options{}).text, whileCutOff, "while this node was cut off", 1)
 }
 
-// An eventDescription describes an event for people, as a line, and for programs, as JSON.
+// An eventDescription holds the parts of an event's text line and of its JSON document.
 type eventDescription struct {
-	symbol, text, right string // the parts of the event's line
+	symbol, text, right string
 
-	kind   string // the type of the event's JSON document
-	fields object // the fields of the document that depend on its type
+	kind   string // the document's "type"
+	fields object // the fields specific to that type
 }
 
 func describeEvent(e node.Event, opt Options) eventDescription {

@@ -9,26 +9,24 @@ import (
 	"parking/node"
 )
 
-// An EventForm says which events Session.Watch shows, and how.
+// An EventForm selects which events [Session.Watch] delivers and how they are formatted.
 type EventForm uint8
 
 // The values of EventForm.
 const (
-	EachEvent     EventForm = iota // a line for each event, except those that users of this node cause
-	GroupedEvents                  // like EachEvent, but many vehicles in quick succession share a line
-	AllEvents                      // all events, as one JSON document each, or as lines like GroupedEvents
+	EachEvent     EventForm = iota // one line per event, omitting those caused by this node's users
+	GroupedEvents                  // like EachEvent, but bursts of entries and exits are summarized
+	AllEvents                      // omits nothing; one document per event in JSON, otherwise grouped
 )
 
 const (
-	// The prompt collects vehicles that come or leave in quick succession. If no vehicle follows for groupIdleTimeout, the
-	// prompt shows the group. People hardly notice this delay.
+	// groupIdleTimeout is the gap that ends a burst. It delays output, so it is short enough to go unnoticed.
 	groupIdleTimeout = 100 * time.Millisecond
-	// maxGroupTime limits the time between the first and the last vehicle of a group.
+	// maxGroupTime caps a burst so that steady traffic still produces output.
 	maxGroupTime = time.Second
-	// If a group has at most maxVehicleLines vehicles, the prompt shows a line for each vehicle. Otherwise it shows a
-	// line for each node.
+	// A burst of more than maxVehicleLines vehicles is summarized in one line per node.
 	maxVehicleLines = 3
-	// If more than maxNodeLines nodes have recorded the vehicles of a group, the prompt shows one line for all of them.
+	// A burst from more than maxNodeLines nodes is summarized in a single line.
 	maxNodeLines = 4
 )
 
@@ -41,8 +39,8 @@ func (e *Engine) Watch(ctx context.Context, opt Options) func(func(string)) erro
 	}
 }
 
-// showEvents shows the events of a node until ctx or the node ends. observer is the node's name. docs/commands.md
-// describes the JSON documents.
+// showEvents renders the events seen by the node observer until ctx is done or the node stops, in which case it returns
+// [ErrGone]. The JSON format is documented in docs/commands.md.
 func showEvents(ctx context.Context, events *node.Subscription, observer string, opt Options, show func(string)) error {
 	g := vehicleGroup{opt: opt}
 	asDocuments := opt.Events == AllEvents && opt.Format == JSON
@@ -91,15 +89,14 @@ func showEvents(ctx context.Context, events *node.Subscription, observer string,
 	}
 }
 
-// A vehicleGroup collects vehicles that come or leave in quick succession, so that many vehicles need only one line.
+// A vehicleGroup buffers a burst of entries and exits so that it can be summarized.
 type vehicleGroup struct {
 	opt    Options
-	events []node.Event // of the kinds VehicleCame, VehicleLeft and LotOver
+	events []node.Event // only VehicleCame, VehicleLeft and LotOver
 }
 
-// nextEvents waits for events. If no vehicle follows for groupIdleTimeout, the group is complete, and nextEvents returns nil.
-// It also returns nil if ctx or the node has ended. missed is the number of events that the node has dropped, because
-// nextEvents was called too late.
+// nextEvents waits for a batch of events. It returns nil if the buffered burst goes idle, ctx is done or the node stops.
+// missed counts the events dropped because the subscriber fell behind.
 func (g *vehicleGroup) nextEvents(ctx context.Context, events *node.Subscription) (next []node.Event, missed int) {
 	if len(g.events) > 0 {
 		last := g.events[len(g.events)-1]
@@ -110,7 +107,7 @@ func (g *vehicleGroup) nextEvents(ctx context.Context, events *node.Subscription
 	return events.Next(ctx)
 }
 
-// add adds an event to the group if it is about a vehicle. It returns the lines that are complete now.
+// add buffers e and returns any lines that are ready. An event that can't be grouped flushes the buffer to preserve order.
 func (g *vehicleGroup) add(e node.Event) (lines []string) {
 	if e.Kind != node.VehicleCame && e.Kind != node.VehicleLeft && e.Kind != node.LotOver {
 		return append(g.flush(), renderEvent(e, g.opt))
@@ -126,14 +123,14 @@ func (g *vehicleGroup) add(e node.Event) (lines []string) {
 	return lines
 }
 
-// flush returns the lines of the group, and empties it.
+// flush renders the buffered events and resets the group.
 func (g *vehicleGroup) flush() (lines []string) {
 	var vehicles, lotOver []node.Event
-	var nodes []string // in the order of their first vehicle
+	var nodes []string // in order of first appearance
 	byNode := make(map[string][]node.Event)
 	for _, e := range g.events {
 		if e.Kind == node.LotOver {
-			lotOver = []node.Event{e} // the latest event has the current number of excess vehicles
+			lotOver = []node.Event{e} // only the latest count matters
 			continue
 		}
 		if byNode[e.Node] == nil {

@@ -17,8 +17,8 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// CheckReplaceable returns an error if path is a file that this program has not written. The function isOwn recognizes
-// the content of the program's files, and kind says what they are, as in "a saved lot".
+// CheckReplaceable guards against overwriting an unrelated file. It returns nil only if path is missing, or is a regular
+// file that is empty or recognized by isOwn. kind describes the expected content in errors, as in "a saved lot".
 func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
 	info, err := os.Stat(path)
 	switch {
@@ -44,9 +44,8 @@ func CheckReplaceable(path, kind string, isOwn func(io.Reader) bool) error {
 	return nil
 }
 
-// ReplaceFile writes content to a file. If the file exists, it keeps its permissions. If an error occurs, the file
-// stays as it was, and ReplaceFile returns the cause. If path is a link, ReplaceFile replaces the linked file, and not
-// the link.
+// ReplaceFile atomically creates or replaces a file, following a symlink to an existing target. permissions applies only
+// to a new file. Errors omit the path; see [FileCause].
 func ReplaceFile(path string, content []byte, permissions fs.FileMode) error {
 	return streamToFile(path, permissions, func(w io.Writer) error {
 		_, err := w.Write(content)
@@ -54,7 +53,7 @@ func ReplaceFile(path string, content []byte, permissions fs.FileMode) error {
 	})
 }
 
-// streamToFile is ReplaceFile for content that a function writes. The function may ignore the errors of w.
+// streamToFile is the streaming form of [ReplaceFile]. Errors from w are sticky and checked here, so write may ignore them.
 func streamToFile(path string, permissions fs.FileMode, write func(w io.Writer) error) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
@@ -71,8 +70,8 @@ func streamToFile(path string, permissions fs.FileMode, write func(w io.Writer) 
 	return FileCause(f.CloseAtomicallyReplace())
 }
 
-// FileCause returns the cause of a file error, without the path. The caller names the path that the user knows, because
-// the error can name a temporary file.
+// FileCause returns the errno inside err, or err if there is none. This strips the path, which may be a temporary file's,
+// so that the caller can report the name the user typed.
 func FileCause(err error) error {
 	if cause, ok := errors.AsType[syscall.Errno](err); ok {
 		return cause
@@ -102,8 +101,8 @@ func (s *Shell) locate(path string) string {
 	return path
 }
 
-// OpenText opens a file that a command reads. For errors, content says what the file should contain, and name is the
-// path as the user typed it. Unless canWait is set, OpenText refuses pipes and other files that can block.
+// OpenText opens path for reading. Its errors are user-facing, and mention the expected content and the name as typed.
+// Pipes and other special files can block, so they are rejected unless canWait is set.
 func OpenText(content, name, path string, canWait bool) (*os.File, error) {
 	info, err := os.Stat(path)
 	switch {

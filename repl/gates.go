@@ -106,7 +106,7 @@ var gatesCommand = &Command{
 }
 
 func showGates(c *call) (answer, error) {
-	_ = c.node.CatchUp(c.ctx) // ignore the error: without a majority, the node shows the latest owners that it knows
+	_ = c.node.CatchUp(c.ctx) // best effort: without a majority, show the last known owners
 	rows := mapSlice(c.node.GateStates(), func(g node.GateState) []cell {
 		names := strings.Join(mapSlice(g.Owners, c.paintNode), " ")
 		state := g.State()
@@ -129,12 +129,12 @@ func showGates(c *call) (answer, error) {
 	return c.answerList("gates", rows), nil
 }
 
-// GatesLine returns the line about the gates for a node's greeting, such as "gates 1 2 3 4 run here (first node)".
+// GatesLine summarizes gate placement for a node's greeting, as in "gates 1 2 3 4 run here (first node)".
 func GatesLine(n Node) string {
 	if len(n.Members()) == 1 && n.LedgerKind() == node.RaftLedger {
 		return "the lot opens once 2 nodes run (first node)"
 	}
-	gates := make(map[string][]lot.GateID) // maps a place, such as "here" or "on gary", to the gates that run there
+	gates := make(map[string][]lot.GateID) // keyed by place, such as "here" or "on gary"
 	var places []string
 	for _, g := range n.GateStates() {
 		place := "nowhere yet"
@@ -165,7 +165,7 @@ func describeRunningGates(gates []lot.GateID) string {
 	return formatGates(gates) + " run"
 }
 
-// formatGates returns "gate 2" or "gates 1 3". It shortens five or more successive numbers to a range such as 5-12.
+// formatGates returns "gate 2" or "gates 1 3". Runs of five or more collapse to a range, such as 5-12.
 func formatGates(gates []lot.GateID) string {
 	if len(gates) == 1 {
 		return fmt.Sprintf("gate %d", gates[0])

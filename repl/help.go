@@ -7,10 +7,10 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// A group has commands for the same purpose. Its value is the heading above them.
+// A group is a heading under which "help" lists related commands.
 type group string
 
-// These are the groups. docs/commands.md has the same headings, except for the first, which is for newcomers.
+// Except for startHere, these match the headings in docs/commands.md.
 const (
 	startHere       group = `Basics (type "help COMMAND" for more)`
 	manageLot       group = "Manage the lot"
@@ -20,7 +20,7 @@ const (
 	waitAndRepeat   group = "Wait, repeat and look back"
 )
 
-// groups are all groups, in the order in which help lists them.
+// groups is in display order.
 var groups = []group{startHere, manageLot, compareAndCheck, manageNodes, causeFaults, waitAndRepeat}
 
 var helpCommand = &Command{
@@ -65,8 +65,7 @@ func helpDocument(commands ...*Command) object {
 	return object{{"ok", true}, {"commands", documents}}
 }
 
-// helpText lists all commands by group, in two columns if the terminal is wide enough. Without a terminal, it uses one
-// column and adds examples.
+// helpText lists the commands in two columns if they fit. Output that isn't going to a screen gets one column, with examples.
 func (c *call) helpText() string {
 	left, right := c.helpColumns()
 	leftWidth := text.LongestLineLen(strings.Join(left, "\n"))
@@ -84,7 +83,7 @@ func (c *call) helpText() string {
 	return strings.Join(c.helpColumn(groups), "\n") + "\n"
 }
 
-// helpColumns divides the groups between two columns, in order, so that the list is as short as possible.
+// helpColumns splits the groups at the point that minimizes the height of the taller column.
 func (c *call) helpColumns() (left, right []string) {
 	for split := 1; split < len(groups); split++ {
 		l, r := c.helpColumn(groups[:split]), c.helpColumn(groups[split:])
@@ -95,7 +94,6 @@ func (c *call) helpColumns() (left, right []string) {
 	return left, right
 }
 
-// helpColumn returns the headings of the groups, and a row for each command below them.
 func (c *call) helpColumn(groups []group) (rows []string) {
 	width := 0
 	for _, cmd := range commands {

@@ -87,10 +87,9 @@ func parseLink(s string) ([]fault.Link, error) {
 	return links, nil
 }
 
-// effectsHelp lists all effects of the link command for help and errors.
 const effectsHelp = "drop 30%, delay 200ms, jitter 50ms, dup 5%, drop pushes or cut"
 
-// dropPushes is an effect on a link: the changes that one node pushes to the other get lost, but pulls work.
+// dropPushes is the only effect with a two-word name. It discards pushed changes but lets pulls through.
 const dropPushes = "drop pushes"
 
 // parseEffect parses effects such as "drop 30% delay 200ms jitter 50ms dup 5%", or "cut".

@@ -14,19 +14,19 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// MaxSavedLotSize is the size in bytes of the largest file that save writes and load reads.
+// MaxSavedLotSize is the file size limit for "save" and "load", in bytes.
 const MaxSavedLotSize = lotfile.MaxSize
 
-// When a user types "load FILE", the terminal sends the content of the file to the node, because the node cannot open
-// files of the user. In the line that the node receives, inlineFilePrefix and the compressed content in base64 replace
-// the name of the file. The terminal and the node may run different versions, so the mark must never change.
+// inlineFilePrefix marks an argument of "load" as the file's contents, gzipped and base64-encoded, rather than its name.
+// The terminal sends the contents because the node may not have access to the file. The two may run different versions,
+// so the prefix must never change.
 const inlineFilePrefix = "gzip:"
 
-// placeholderFileName names the file in the errors of the node. The terminal replaces it by the name that the user has typed.
-// Terminals of all versions expect it in quotes at the start of the error.
+// placeholderFileName stands in for the file's name in the node's errors, until the terminal substitutes the real one.
+// Terminals of every version expect it, quoted, at the start of the message.
 const placeholderFileName = "the file"
 
-// sendSavedLot sends the file of a saved lot to the node, which decodes and checks it.
+// sendSavedLot is the terminal side of "load". It only checks the file's size and type; the node validates the contents.
 func sendSavedLot(c *call) (answer, error) {
 	s := c.shell
 	name := c.Args[0]
@@ -34,13 +34,13 @@ func sendSavedLot(c *call) (answer, error) {
 	if err != nil {
 		return answer{}, lot.Refuse(lot.Usage, "cannot read the lot in %q: %v", name, FileCause(err))
 	}
-	// If this session has not saved the file, look for it in the current directory.
+	// Fall back from SaveDir to the current directory.
 	if _, statErr := os.Stat(path); statErr != nil && s.SaveDir != "" {
 		path = name
 	}
 	path = s.locate(path)
 	switch info, err := os.Stat(path); {
-	case err != nil: // OpenText explains it
+	case err != nil: // reported by OpenText below
 	case info.IsDir():
 		return answer{}, lot.Refuse(lot.Usage, `%q is a directory; name a file that "save" has written`, name)
 	case info.Size() > lotfile.MaxSize:
@@ -53,7 +53,7 @@ func sendSavedLot(c *call) (answer, error) {
 	defer f.Close()
 	content := func() io.Reader { return io.NewSectionReader(f, 0, lotfile.MaxSize+1) }
 	if !lotfile.Recognize(spelling.DecodeText(content())) {
-		_, err := lotfile.Read(name, content()) // says what the file is instead
+		_, err := lotfile.Read(name, content()) // only to get a specific error
 		return answer{}, err
 	}
 	var b strings.Builder
@@ -87,7 +87,7 @@ var loadCommand = &Command{
 	runAtTerminal: sendSavedLot,
 }
 
-// loadLot adds the vehicles of a saved lot, which a terminal has sent.
+// loadLot is the node side of "load". It adds the file's vehicles to those already parked.
 func loadLot(c *call) (answer, error) {
 	encoded, isContent := strings.CutPrefix(c.Args[0], inlineFilePrefix)
 	if !isContent {
@@ -114,7 +114,7 @@ func loadLot(c *call) (answer, error) {
 	if r.Dropped > 0 {
 		c.printRemark("note: the ledger raft keeps only one entry of each vehicle; conflicting entries left out: %d", r.Dropped)
 	}
-	if now := c.node.Read(); r.Present == 0 && now.Spaces.Taken == r.Loaded { // the file has the whole lot
+	if now := c.node.Read(); r.Present == 0 && now.Spaces.Taken == r.Loaded { // the lot matches the file, so it counts as saved
 		c.engine.saved.set(fingerprintOf(now, saved.Gates))
 	}
 	c.warnIfOver(r.Spaces)

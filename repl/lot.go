@@ -24,8 +24,7 @@ func trackEntry(c *call, p lot.Plate, g lot.GateID) (answer, error) {
 	return c.answerEntry(c.node.TrackEntry(c.ctx, p, g))
 }
 
-// answerEntry returns the answer of a command that records an entry. It warns the user if the lot now has more vehicles
-// than spaces.
+// answerEntry reports the outcome of an entry, with a warning if the lot is over capacity.
 func (c *call) answerEntry(now lot.Spaces, err error) (answer, error) {
 	if err == nil {
 		c.warnIfOver(now)
@@ -33,7 +32,6 @@ func (c *call) answerEntry(now lot.Spaces, err error) (answer, error) {
 	return c.answerOK(err, "%s", describeFreeSpaces(now))
 }
 
-// warnIfOver writes a warning if the lot has more vehicles than spaces.
 func (c *call) warnIfOver(now lot.Spaces) {
 	if now.Over() > 0 {
 		c.printRemark("warning: the lot is over capacity by %d: %s in %s",
@@ -54,7 +52,7 @@ var trackExitCommand = &Command{
 	run:     normalizePlates(withPlate(trackExit), inLot),
 }
 
-// plateAndGate matches the plate of track_exit(ABC,1). Plates may contain commas, so this call names no gate.
+// plateAndGate detects a mistake such as track_exit(ABC,1), which parses as the single plate "ABC,1".
 var plateAndGate = regexp.MustCompile(`^(.+),(\d+)$`)
 
 func trackExit(c *call, p lot.Plate, g lot.GateID) (answer, error) {
@@ -69,7 +67,7 @@ func describeFreeSpaces(s lot.Spaces) string {
 	return fmt.Sprintf("%d of %d spaces free%s", s.Free(), s.Total, describeExcess(s))
 }
 
-// describeExcess returns a text such as ", over by 3" if the lot has more vehicles than spaces, or "".
+// describeExcess returns a suffix such as ", over by 3", or "" if the lot is within capacity.
 func describeExcess(s lot.Spaces) string {
 	if s.Over() == 0 {
 		return ""

@@ -12,7 +12,6 @@ import (
 	"parking/node/member"
 )
 
-// membersWith returns the names of the members that have the given status in the node's view.
 func membersWith(n Node, s member.Status) (names []string) {
 	for _, m := range n.Members() {
 		if m.Status == s {
@@ -117,11 +116,11 @@ func showStatus(c *call) (answer, error) {
 	return answer{documentOf(cells), c.RenderTable(nil, rows)}, nil
 }
 
-// maxVersionEntries limits the line "version" of status. The version vector itself grows with each start of a node.
+// maxVersionEntries keeps "status" readable as the version vector grows with every node restart.
 const maxVersionEntries = 8
 
-// describeVersion returns a short version vector as it is. Of a long one, it returns the sum for each node.
-// The vector omits changes after a gap. The JSON answer always lists every replica.
+// describeVersion formats a version vector, which doesn't count changes received past a gap. A long vector is
+// abbreviated by summing each node's incarnations.
 func describeVersion(vector map[string]uint64) string {
 	list := func(numbers map[string]uint64) []string {
 		names := slices.Sorted(maps.Keys(numbers))

@@ -10,16 +10,16 @@ import (
 	"parking/node/lab/verdict"
 )
 
-// A Node has the methods of *node.Node that commands call. Tests use a fake instead.
+// Node is the subset of [node.Node] that commands use. It is an interface so that tests can fake it.
 type Node interface {
 	Name() string
 	Ready() <-chan struct{}
 	Follow(own bool) *node.Subscription
 	Status() node.Status
 	Members() []node.Member
-	Page() string // the address of the node's live page, or ""
+	Page() string // the live page's URL, or ""
 
-	// The vehicles and the settings of the lot.
+	// Vehicles and settings.
 	LedgerKind() string
 	CatchUp(context.Context) error
 	Read() node.Reading
@@ -33,7 +33,7 @@ type Node interface {
 	Gates() int
 	SetGates(context.Context, int) error
 
-	// The gates, wherever they run.
+	// Gates, local or remote.
 	GateStates() []node.GateState
 	Enter(context.Context, lot.GateID, lot.Plate) error
 	Exit(context.Context, lot.GateID, lot.Plate) error
@@ -41,7 +41,7 @@ type Node interface {
 	Move(ctx context.Context, g lot.GateID, to string) error
 	Rebalance(context.Context) (moved int, err error)
 
-	// What has happened in the cluster, and how the lists of the nodes differ.
+	// History and comparison of replicas.
 	Why(context.Context, lot.Plate) (node.Account, error)
 	Diff(ctx context.Context, name string) (node.Difference, error)
 	CompareDigests(context.Context) node.Comparison
@@ -49,8 +49,7 @@ type Node interface {
 	Verdict(context.Context) (verdict.Report, error)
 	Story(context.Context) (string, error)
 
-	// Faults. CheckFaults returns an error if this node refuses faults. Consents returns an error if the named node
-	// refuses them.
+	// Fault injection. CheckFaults returns nil if this node allows it, and Consents asks the named node the same question.
 	CheckFaults() error
 	Consents(ctx context.Context, name string) error
 	Sides(ctx context.Context, groups [][]string) ([][]string, error)
@@ -58,19 +57,17 @@ type Node interface {
 	Inject(ctx context.Context, command string, links map[fault.Link]fault.Effect) (unreached []string, err error)
 	Faults(context.Context) ([]node.FaultState, error)
 	Kill(ctx context.Context, name string) error
-	// Pause stops the process of a node. If the node runs on another host, Pause cuts its links instead, and isolated is
-	// true.
+	// Pause freezes a node's process. A node on another host is cut off instead, which isolated reports.
 	Pause(ctx context.Context, name string, d time.Duration, command string) (isolated bool, err error)
 	Resume(ctx context.Context, name string) error
 	SetClock(ctx context.Context, name string, d time.Duration, command string) error
-	// Mend resumes the selected nodes and sets their clocks right, and Heal heals links. Back waits until the named nodes
-	// and all others see each other again.
+	// Mend resumes the selected nodes and resets their clocks, while Heal repairs links. Back waits for the named nodes
+	// to rejoin.
 	Mend(context.Context, node.Selection) (resumed, clocks []string, err error)
 	Heal(context.Context, node.Selection) (healed []fault.Link, unreached []string, apart []fault.Link, err error)
 	Back(ctx context.Context, names ...string) error
 
-	// The cookie. If text is empty, RotateCookie creates a random cookie, and AcceptCookie reads the node's cookie
-	// file.
+	// Cookie rotation. Given empty text, RotateCookie generates a cookie and AcceptCookie reads the node's cookie file.
 	Cookie(context.Context) (node.Cookie, error)
 	RotateCookie(ctx context.Context, text string) (node.Rotation, error)
 	AcceptCookie(ctx context.Context, text string) (fingerprint string, unsaved, err error)

@@ -12,29 +12,30 @@ import (
 	"parking/node"
 )
 
-// maxPageAnswer limits the answers that live pages get, in bytes. A list of all vehicles can be longer.
+// maxPageAnswer caps the bytes of an answer sent to a live page. Reading a large lot can exceed it.
 const maxPageAnswer = 1 << 20
 
-// A PageReply is the result of a line that a user has typed on a page.
+// A PageReply is the response to a line typed on a live page.
 type PageReply struct {
-	Node   string   `json:"node,omitempty"` // the node to which the line went
-	Line   string   `json:"line,omitempty"` // what that node got, as its event about the command has it
+	Node   string   `json:"node,omitempty"` // where the line was routed
+	Line   string   `json:"line,omitempty"` // the line as sent, matching that node's news.Typed event
 	OK     bool     `json:"ok"`
-	Answer string   `json:"answer"` // the text of the error, if the command has failed
+	Answer string   `json:"answer"` // the output, or the error message
 	Code   lot.Code `json:"code,omitempty"`
 }
 
-// ExecFromPage routes a line that was typed on a page with the node at selected. execOn gets it without a prefix.
+// ExecFromPage is the sending side of a live page's command. It calls execOn with the node in the line's prefix, or at
+// if there is none, and the rest of the line.
 func ExecFromPage(
 	ctx context.Context, at, typed string, execOn func(ctx context.Context, node, line string) (answer string, code lot.Code),
 ) PageReply {
-	name, line, _ := AnyNode.Route(at, Parse(typed), io.Discard) // AnyNode refuses nothing
+	name, line, _ := AnyNode.Route(at, Parse(typed), io.Discard) // never fails for AnyNode
 	answer, code := execOn(ctx, name, line.Text)
 	return PageReply{Node: name, Line: line.Text, OK: code == "", Answer: answer, Code: code}
 }
 
-// ExecForPage returns a function that runs the commands which users type on live pages. It passes each command to exec,
-// which is the method Exec of a Session.
+// ExecForPage is the receiving side of a live page's command. It adapts exec, typically a [Session.Exec], to return the
+// answer and remarks as one string. It refuses commands that reveal a secret, and calls die if exec returns [ErrDie].
 func ExecForPage(exec func(context.Context, CommandLine, Options, io.Writer, io.Writer) error, die func(why string)) node.Exec {
 	return func(ctx context.Context, typed string) (answer string, code lot.Code) {
 		line := Parse(typed)
@@ -45,7 +46,7 @@ func ExecForPage(exec func(context.Context, CommandLine, Options, io.Writer, io.
 		err := exec(ctx, line, Options{Format: Table}, &out, &out)
 		switch {
 		case errors.Is(err, ErrDie):
-			time.AfterFunc(50*time.Millisecond, func() { die("") }) // so that the answer arrives before the process ends
+			time.AfterFunc(50*time.Millisecond, func() { die("") }) // give the reply time to get out
 		case err != nil:
 			return Plain(err), lot.CodeOf(err)
 		}
@@ -53,7 +54,7 @@ func ExecForPage(exec func(context.Context, CommandLine, Options, io.Writer, io.
 	}
 }
 
-// truncateAnswer leaves out the last lines of an answer that is too long for a page.
+// truncateAnswer cuts an oversized answer at a line boundary.
 func truncateAnswer(answer string) string {
 	if len(answer) <= maxPageAnswer {
 		return answer
@@ -72,10 +73,9 @@ var uiCommand = &Command{
 	answerIsSecret: true,
 }
 
-// KeyWarning precedes the address of a live page in a terminal.
+// KeyWarning is shown before a live page's URL, which contains its access key.
 const KeyWarning = "warning: this link controls every node, so keep it off shared screens"
 
-// showPage answers with the address of this node's live page.
 func showPage(c *call) (answer, error) {
 	address := c.node.Page()
 	if address == "" {

@@ -13,23 +13,23 @@ import (
 // maxLine is the maximum length of a command line, in bytes.
 const maxLine = 1 << 16
 
-// lineEnds are the characters that end a line of text.
 const lineEnds = "\r\n\u0085\u2028\u2029"
 
-// A CommandLine is a line that Parse has split into a command and its arguments.
+// A CommandLine is the result of [Parse].
 type CommandLine struct {
-	Text    string   // the line as typed, but without a pasted prompt, and with words in place of a function call
-	Prompt  string   // the prefix of a line such as "larry> read"; usually empty. See Reach.Route
-	Command *Command // nil if the line has no words, or no valid command
-	Args    []string // the arguments without quotes
-	Err     error    // why the line is not a valid command; usually nil
+	Text    string   // the line without its prefix; call syntax is rewritten unless Err is set
+	Prompt  string   // the node in the line's prefix, if any: "larry" for "larry> read". See [Reach.Route]
+	Command *Command // nil if the line is empty or invalid
+	Args    []string // unquoted
+	Err     error    // syntax error or unknown command
 
 	name          string // the command's name, as typed
-	lastArgQuoted bool   // the last argument, or a part of it, was in quotes
-	offsets       []int  // index in Text at which each argument begins
+	lastArgQuoted bool   // wholly or in part
+	offsets       []int  // where each argument starts in Text
 }
 
-// Parse reads a line and finds its command.
+// Parse splits a line into words and looks up its command. It reports errors in [CommandLine.Err], and doesn't validate
+// the arguments.
 func Parse(text string) CommandLine {
 	line, err := parse(text)
 	if err == nil && line.name != "" {
@@ -39,7 +39,7 @@ func Parse(text string) CommandLine {
 		return line
 	}
 	if line.Prompt != "" {
-		_, text = cutPrompt(text) // not line.Text: a node must find the same error in it
+		_, text = cutPrompt(text) // keep the original syntax, so that a node that reparses it gets the same error
 	}
 	return CommandLine{Text: text, Prompt: line.Prompt, Err: err}
 }
@@ -52,13 +52,12 @@ func (l CommandLine) Name() string {
 	return l.Command.Name
 }
 
-// needsPager reports whether the answer can be longer than a screen.
 func (l CommandLine) needsPager() bool {
 	isDetailedVerdict := l.Command.Name == "verdict" && len(l.Args) > 0
 	return l.Command.hasLongAnswer || isDetailedVerdict
 }
 
-// lineFrom returns the line from its i-th argument to its end, or "" if it has fewer arguments.
+// lineFrom returns the raw text from argument i onwards, or "" if there is no such argument.
 func (l CommandLine) lineFrom(i int) string {
 	if i >= len(l.offsets) {
 		return ""
@@ -66,14 +65,12 @@ func (l CommandLine) lineFrom(i int) string {
 	return l.Text[l.offsets[i]:]
 }
 
-// parse splits a line as a shell does: quotes and backslashes protect blanks, and a word that begins with # begins a
-// comment. If the line has no words, l.name is empty.
+// parse tokenizes a line with shell-style quotes, backslash escapes and # comments. It doesn't set l.Command.
 //
-// People also paste lines from terminals, web pages, documents and other languages. Therefore parse accepts the prompt
-// of a node before the command, typographic blanks, quotes and dashes, invisible characters, a comma after a word, a
-// semicolon at the end, and the form of a function call.
+// Lines are often pasted from elsewhere, so it also tolerates a leading prompt, typographic spaces, quotes and dashes,
+// invisible characters, commas after words, a trailing semicolon and function call syntax.
 func parse(line string) (l CommandLine, err error) {
-	// For the command load, the terminal sends the content of a file, which can be longer than maxLine.
+	// An inline file is exempt from maxLine and needs no tokenizing.
 	if strings.HasPrefix(line, "load "+inlineFilePrefix) {
 		return CommandLine{
 			name:    "load",
@@ -120,8 +117,8 @@ func parse(line string) (l CommandLine, err error) {
 	}
 }
 
-// nextWord reads the first word of s. quoted is true if a part of the word was in quotes. n is the length of the word
-// in s, with quotes and a final comma or semicolon.
+// nextWord scans and unquotes the word at the start of s. quoted reports whether any of it was in quotes. n is the
+// number of bytes consumed, including a trailing comma or semicolon.
 func nextWord(s string) (text string, quoted bool, n int, err error) {
 	var b strings.Builder
 	quote := rune(0) // the open quote, or 0 outside quotes
@@ -149,7 +146,7 @@ func nextWord(s string) (text string, quoted bool, n int, err error) {
 			return b.String(), quoted, n - size, nil
 		case r == ',' && endsWord(rest), r == ';' && endsLine(rest):
 			return b.String(), quoted, n, nil
-		case r == ';': // the semicolons right behind it do not end the line either
+		case r == ';': // literal; take the whole run so that endsLine doesn't rescan it
 			more := len(rest) - len(strings.TrimLeft(rest, ";"))
 			b.WriteString(s[n-size : n+more])
 			n += more
@@ -158,7 +155,7 @@ func nextWord(s string) (text string, quoted bool, n int, err error) {
 			quoted = true
 		case atWordStart && isAutocorrectedOption(r, rest):
 			b.WriteString("--")
-		case !unicode.Is(unicode.Cf, r): // omits invisible characters such as soft hyphens
+		case !unicode.Is(unicode.Cf, r): // drop invisible characters, such as soft hyphens
 			b.WriteString(c)
 		}
 	}
@@ -168,7 +165,7 @@ func nextWord(s string) (text string, quoted bool, n int, err error) {
 	return b.String(), quoted, n, nil
 }
 
-// startsEscape reports whether r, inside quote, escapes the first character of rest.
+// startsEscape reports whether r escapes the next character in a quoted string. Only double quotes support escapes.
 func startsEscape(quote, r rune, rest string) bool {
 	if quote != '"' || r != '\\' || rest == "" {
 		return false
@@ -183,7 +180,7 @@ func isAutocorrectedOption(r rune, rest string) bool {
 	return isDash && letterFollows
 }
 
-// endsWord reports whether a word ends where the text rest begins.
+// endsWord reports whether rest is empty or starts with a word separator.
 func endsWord(rest string) bool {
 	next, _ := utf8.DecodeRuneInString(rest)
 	return rest == "" || next == ',' || next == ';' || unicode.IsSpace(next)
@@ -203,7 +200,7 @@ func lookahead(rest string) string {
 	return rest[:end]
 }
 
-// endsLine reports whether rest has only semicolons, blanks and a comment.
+// endsLine reports whether nothing is left but semicolons, spaces or a comment.
 func endsLine(rest string) bool {
 	after := strings.TrimLeftFunc(rest, func(r rune) bool { return r == ';' || unicode.IsSpace(r) })
 	return after == "" || after[0] == '#'
@@ -220,8 +217,8 @@ func beginsCommand(s string) bool {
 	return err == nil
 }
 
-// closesQuote reports whether r closes the open quote. rest is the text after r. A typographic quote closes only at
-// the end of a word, because inside a word it can be an apostrophe.
+// closesQuote reports whether r, followed by rest, closes quote. A typographic quote must also end the word, since it
+// could otherwise be an apostrophe.
 func closesQuote(quote, r rune, rest string) bool {
 	if closers := spelling.Closers(quote); closers != "" {
 		return strings.ContainsRune(closers, r) && endsWord(rest)

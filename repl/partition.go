@@ -47,8 +47,8 @@ func partitionNodes(c *call) (answer, error) {
 	return c.answerFault(unreached, err, "partitioned: %s", joinSides(sides))
 }
 
-// splitSides returns the sides of a partition. If other faults cut a side into parts that cannot reach each other, it
-// returns these parts instead of the side.
+// splitSides divides each side of a partition into its connected components under the active faults. Two nodes are
+// adjacent if neither direction of their link is blocked.
 func splitSides(sides [][]string, faults []node.FaultState) (parts [][]string) {
 	stopped := make(map[fault.Link]bool)
 	for _, f := range faults {
@@ -61,7 +61,7 @@ func splitSides(sides [][]string, faults []node.FaultState) (parts [][]string) {
 	for _, side := range sides {
 		for len(side) > 0 {
 			part := []string{side[0]}
-			for i := 0; i < len(part); i++ { // the loop extends part to all nodes that its first node can reach
+			for i := 0; i < len(part); i++ { // breadth-first search, with part as the queue
 				for _, name := range side {
 					there := fault.Link{From: part[i], To: name}
 					back := fault.Link{From: name, To: part[i]}
@@ -100,9 +100,8 @@ func isolateNode(c *call) (answer, error) {
 	return c.answerFault(unreached, nil, "%s is cut off from all others: %s", args[0], joinSides(sides[1:]))
 }
 
-// cutLinks separates the groups from each other and from all other nodes. It returns the sides of this partition: the
-// groups and, if there are any, the other nodes. In the list of faults, the partition appears as command, followed by
-// the sides: "partition larry | gary".
+// cutLinks partitions the cluster into groups, plus one more side for any nodes left over. command starts the fault's
+// description, as in "partition larry | gary".
 func (c *call) cutLinks(command string, groups [][]string) (sides [][]string, unreached []string, err error) {
 	if sides, err = c.node.Sides(c.ctx, groups); err != nil {
 		return nil, nil, err
@@ -120,10 +119,11 @@ func joinSides(sides [][]string) string {
 	return strings.Join(mapSlice(sides, func(names []string) string { return strings.Join(names, " ") }), " | ")
 }
 
-// maxFaultText is the maximum length, in bytes, of the description of a fault in messages between nodes.
+// maxFaultText is the wire limit on a fault's description, in bytes.
 const maxFaultText = 80
 
-// shortenSides is like joinSides, but shortens long sides to "node-1 and 29 more" if the text exceeds limit bytes.
+// shortenSides is like joinSides, but above limit bytes it abbreviates large sides to "node-1 and 29 more". The result
+// may still exceed limit.
 func shortenSides(sides [][]string, limit int) string {
 	if text := joinSides(sides); len(text) <= limit {
 		return text

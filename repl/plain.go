@@ -13,7 +13,7 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// sentinels lists the errors that begin with the name of their package, and can reach people.
+// sentinels lists the errors with a package prefix that can end up in a user-facing message.
 var sentinels = []error{
 	ErrGone, ErrLeaving,
 	gates.ErrElsewhere, gates.ErrBusy, gates.ErrCrashed, gates.ErrUnreached,
@@ -27,8 +27,8 @@ var sentinels = []error{
 // colonBreak matches a colon at the end of a line, and the indent of the next line.
 var colonBreak = regexp.MustCompile(`:\n *`)
 
-// Plain returns the text of an error as one printable line, without the package names of sentinel errors. It looks for their
-// whole texts, because a name alone may be the user's: in "session: no such file", session is the name of a file.
+// Plain formats err for the user as one printable line without package prefixes. It strips them only from known
+// sentinels, because user input can look the same: "session: no such file" may be about a file called session.
 func Plain(err error) string { return plainText(err.Error()) }
 
 func plainText(text string) string {

@@ -4,5 +4,5 @@ package repl
 
 import "parking/node/discover"
 
-// A browser tab has no runtime directory.
+// These errors concern the runtime directory, which the browser build doesn't have.
 func init() { sentinels = append(sentinels, discover.ErrNameTaken, discover.ErrRuntimeDir) }

@@ -23,6 +23,7 @@ var killNodeCommand = &Command{
 	run:     killNode,
 }
 
+// killNode kills another node directly. For this node it returns [ErrDie], so that the answer is written before it exits.
 func killNode(c *call) (answer, error) {
 	self := c.node.Name()
 	if len(c.Args) > 0 && c.Args[0] != "" && c.Args[0] != self {
@@ -57,7 +58,7 @@ func restartNode(c *call) (answer, error) {
 	}
 	err := c.engine.Restart(c.ctx, name)
 	if e, ok := errors.AsType[*StartError](err); ok && c.Width > 0 && c.Format != JSON {
-		fmt.Fprintln(c.remarks, e.Line) // outside the error, because users could not copy the command from wrapped lines
+		fmt.Fprintln(c.remarks, e.Line) // printed separately because errors are word-wrapped, which breaks copy and paste
 		text := e.Why + "; the line above starts it in a terminal"
 		if e.Line == e.Masked {
 			text = strings.TrimSpace(text + " " + e.Note)
@@ -67,15 +68,15 @@ func restartNode(c *call) (answer, error) {
 	return c.answerOK(err, "%s starts again", name)
 }
 
-// A StartError is the error of Engine.Restart for a node that only a person at a terminal can start.
+// A StartError is returned by [Engine.Restart] when the user has to start the node by hand.
 type StartError struct {
-	Why    string // the reason why Restart cannot start the node
-	Line   string // the shell command that starts the node; it can contain the cookie
-	Masked string // Line with SECRET instead of the cookie
-	Note   string // completes "this starts it in a terminal", as in "where PARKING_COOKIE is set"; may be empty
+	Why    string // why it can't be started automatically
+	Line   string // the shell command to run, which may contain the cookie
+	Masked string // Line with the cookie replaced by SECRET
+	Note   string // optional qualifier, such as "where PARKING_COOKIE is set"
 }
 
-// Error returns a text without the cookie, because a log can store errors.
+// Error uses the masked command, so it is safe to log.
 func (e *StartError) Error() string {
 	return strings.TrimSpace(e.Why+"; this starts it in a terminal "+e.Note) + ": " + e.Masked
 }
@@ -119,8 +120,8 @@ func pauseNode(c *call) (answer, error) {
 		c.foregroundHint(`; after the pause, type "fg" in %s's terminal if it shows the shell`, name))
 }
 
-// foregroundHint formats a hint for the user of a paused node. When a process stops, its shell takes over the terminal,
-// so the user must bring the prompt back with fg. For scripts, whose nodes have no terminals, the hint is "".
+// foregroundHint formats a reminder to type "fg", since a shell takes the terminal back when its job is stopped. It
+// returns "" unless the output is a screen.
 func (c *call) foregroundHint(format, name string) string {
 	if c.Width == 0 {
 		return ""
@@ -149,7 +150,7 @@ func resumeNode(c *call) (answer, error) {
 		c.foregroundHint(`; type "fg" in %s's terminal if it shows the shell`, name))
 }
 
-// describeRejoin says whether the nodes that a command has resumed are back in the cluster.
+// describeRejoin returns a clause that confirms the resumed nodes are back, or points out the first that isn't.
 func (c *call) describeRejoin(resumed ...string) string {
 	for _, name := range resumed {
 		if !c.hasRejoined(name) {
@@ -166,7 +167,7 @@ func (c *call) hasRejoined(name string) bool {
 	if slices.Contains(membersWith(c.node, member.Failed), name) {
 		return false
 	}
-	err := c.node.Consents(c.ctx, name) // even a refusal is an answer
+	err := c.node.Consents(c.ctx, name) // used as a ping: even a refusal proves that the node is reachable
 	return !errors.Is(err, lot.Unreachable)
 }
 

@@ -20,12 +20,12 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// A vehicleFilter describes the vehicles that the read command shows.
+// A vehicleFilter holds the parsed arguments of "read".
 type vehicleFilter struct {
-	plate      string // a plate or the prefix of plates
-	isExact    bool   // plate is a whole plate and not a prefix
-	limit      int    // largest number of vehicles to show
-	allowStale bool   // show this node's copy without asking the others
+	plate      string // a prefix, unless isExact
+	isExact    bool
+	limit      int  // math.MaxInt if there is none
+	allowStale bool // read the local replica without waiting for a quorum
 }
 
 const (
@@ -33,7 +33,6 @@ const (
 	staleOption = "--stale"
 )
 
-// parseVehicleFilter parses the arguments of the read command: [PLATE | PREFIX*] [--limit N] [--stale].
 func parseVehicleFilter(args []string) (s vehicleFilter, err error) {
 	s = vehicleFilter{limit: math.MaxInt}
 	hasPlate := false
@@ -63,7 +62,7 @@ func parseVehicleFilter(args []string) (s vehicleFilter, err error) {
 	return s, nil
 }
 
-// vehicles returns the selected vehicles with their indexes, sorted by plate. It ignores the limit.
+// vehicles enumerates the matches in plate order. It ignores the limit so that callers can count the remainder.
 func (s vehicleFilter) vehicles(r node.Reading) iter.Seq2[int, lot.Vehicle] {
 	return func(yield func(int, lot.Vehicle) bool) {
 		i := 0
@@ -93,8 +92,7 @@ var readCommand = &Command{
 	hasLongAnswer: true,
 }
 
-// listVehicles executes the command read. It writes the vehicles one by one, because the whole text of a large lot
-// would need much memory.
+// listVehicles implements "read". It streams its output instead of returning it, to save memory on a large lot.
 func listVehicles(c *call) (answer, error) {
 	filter, err := parseVehicleFilter(c.Args)
 	if err != nil {
@@ -108,7 +106,7 @@ func listVehicles(c *call) (answer, error) {
 	const bufferSize = 32 << 10
 	reading := c.node.Read()
 	for _, w := range c.documentWriters() {
-		out := bufio.NewWriterSize(w, bufferSize) // writeReading ignores errors, because Flush returns the first error
+		out := bufio.NewWriterSize(w, bufferSize) // write errors are sticky, so checking Flush is enough
 		writeReading(out, c.node.Name(), reading, filter)
 		if err := out.Flush(); err != nil {
 			return answer{}, err
@@ -117,12 +115,13 @@ func listVehicles(c *call) (answer, error) {
 	if c.Format == JSON {
 		return answer{}, nil
 	}
-	out := bufio.NewWriterSize(c.out, bufferSize) // writeVehicles ignores errors, too
+	out := bufio.NewWriterSize(c.out, bufferSize)
 	c.writeVehicles(out, reading, filter)
 	return answer{}, out.Flush()
 }
 
-// writeVehicles writes a line about the whole lot, and below it a table of the selected vehicles.
+// writeVehicles writes a summary line and a table. To avoid buffering rows, it makes one pass to size the columns and
+// another to print them.
 func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, filter vehicleFilter) {
 	taken := fmt.Sprintf("%d of %d taken%s", r.Spaces.Taken, r.Spaces.Total, c.paintWarning(describeExcess(r.Spaces)))
 	name := r.Ledger + " on " + c.paintNode(c.node.Name())
@@ -165,11 +164,11 @@ func (c *call) writeVehicles(out *bufio.Writer, r node.Reading, filter vehicleFi
 	}
 }
 
-// digestTimeout limits the time that the read command waits for the digests of other nodes.
+// digestTimeout is short so that an unreachable peer doesn't hold up "read".
 const digestTimeout = 50 * time.Millisecond
 
-// compareDigests says which other nodes have the same list. It compares only the digests that arrive within
-// digestTimeout. If no node answers, it also names the failed nodes, because they may run behind a broken link.
+// compareDigests describes how the peers that reply within digestTimeout compare with this replica. If none does, it
+// lists the failed nodes too, since they may still be running across a partition.
 func (c *call) compareDigests() []string {
 	ctx, cancel := context.WithTimeout(c.ctx, digestTimeout)
 	defer cancel()
@@ -181,8 +180,7 @@ func (c *call) compareDigests() []string {
 	return c.describeComparison(others)
 }
 
-// describeComparison returns up to four texts: "same on larry", "differs on gary", "same vehicles on moe" and
-// "no answer from harry".
+// describeComparison returns one phrase per outcome, such as "same on larry" or "differs on gary moe".
 func (c *call) describeComparison(others node.Comparison) (parts []string) {
 	add := func(lead string, names []string) {
 		if len(names) > 0 {
@@ -197,7 +195,7 @@ func (c *call) describeComparison(others node.Comparison) (parts []string) {
 	return parts
 }
 
-// writeReading writes the selected vehicles as JSON.
+// writeReading streams the JSON answer of "read". See readingStream for the decoder.
 func writeReading(out io.Writer, name string, r node.Reading, filter vehicleFilter) {
 	lotfile.WriteList(out, readingDocument(name, r, nil), "", func(yield func(lot.Vehicle) bool) {
 		for i, v := range filter.vehicles(r) {
@@ -221,8 +219,7 @@ func readingDocument(name string, r node.Reading, vehicles []lot.Vehicle) object
 	return append(o, field{"vehicles", vehicles})
 }
 
-// vehicleDocument returns a vehicle as JSON documents show it: with times in UTC, and with an empty list of conflicts
-// if there are none.
+// vehicleDocument prepares v for JSON output: times are in UTC, and Conflicts is never nil.
 func vehicleDocument(v lot.Vehicle) lot.Vehicle {
 	inUTC := func(e lot.Entry) lot.Entry {
 		e.Since = e.Since.UTC()

@@ -7,14 +7,14 @@ import (
 	"parking/lot"
 )
 
-// A readingStream decodes the JSON answer of the command read while it arrives. The vehicles are its last field.
+// A readingStream incrementally decodes the JSON answer of "read". It relies on "vehicles" being the last field.
 type readingStream struct {
 	node, ledger, digest string
 	age                  float64 // in seconds
 	spaces               struct{ Total int }
 
-	count int   // of the vehicles that the stream has yielded
-	err   error // why the vehicles have ended early
+	count int   // vehicles yielded so far
+	err   error // the error that ended the iteration, if any
 
 	source  io.Reader
 	decoder *json.Decoder
@@ -51,10 +51,9 @@ func openReading(source io.Reader) (*readingStream, error) {
 	}
 }
 
-// hasVehicle reports whether another vehicle follows.
 func (r *readingStream) hasVehicle() bool { return r.decoder.More() }
 
-// vehicles yields the vehicles, once. The caller must check r.err afterwards.
+// vehicles is a single-use iterator. Check r.err after ranging over it.
 func (r *readingStream) vehicles(yield func(lot.Vehicle) bool) {
 	for r.hasVehicle() {
 		var v lot.Vehicle
@@ -64,7 +63,7 @@ func (r *readingStream) vehicles(yield func(lot.Vehicle) bool) {
 		}
 		r.count++
 	}
-	// The decoder also reports the end of the list if the answer has broken off between two vehicles.
+	// More also returns false on truncated input, so read the closing bracket, then drain the source for a late error.
 	_, r.err = r.decoder.Token()
 	if r.err == nil {
 		_, r.err = io.Copy(io.Discard, r.source)

@@ -10,7 +10,7 @@ import (
 
 type columnWidths []int
 
-// widen makes the columns wide enough for the cells of a row.
+// widen grows the columns to fit cells.
 func (w *columnWidths) widen(cells []string) {
 	for i, s := range cells {
 		if i == len(*w) {
@@ -20,7 +20,7 @@ func (w *columnWidths) widen(cells []string) {
 	}
 }
 
-// renderRow renders the cells of a row. It wraps the last cell if the row is wider than the screen.
+// renderRow pads cells to widths. Only the last column wraps.
 func (o Options) renderRow(widths columnWidths, cells []string) string {
 	const before, between = " ", "   "
 	line := before
@@ -36,7 +36,7 @@ func (o Options) renderRow(widths columnWidths, cells []string) string {
 	return strings.TrimRight(line, " ") + "\n"
 }
 
-// RenderTable renders rows below a header, which can be nil.
+// RenderTable aligns rows in columns under an optional header.
 func (o Options) RenderTable(header []string, rows [][]string) string {
 	var widths columnWidths
 	for _, cells := range append(rows, header) {
@@ -52,10 +52,10 @@ func (o Options) RenderTable(header []string, rows [][]string) string {
 	return b.String()
 }
 
-// Wrap breaks s at blanks into lines for a screen of width columns. A width of 0 means no limit. The caller can print a
-// text of indent columns before the first line. Wrap indents all other lines by as many columns.
+// Wrap word-wraps s to width columns, or not at all if width is 0. It assumes that the first line starts at column
+// indent, and indents the others to match.
 func Wrap(s string, indent, width int) string {
-	const minRoom = 16 // smallest number of columns for the text
+	const minRoom = 16 // overflow the screen rather than wrap any narrower
 	room := max(width-indent, minRoom)
 	if width == 0 || text.StringWidthWithoutEscSequences(s) <= room {
 		return s
@@ -67,7 +67,7 @@ func Wrap(s string, indent, width int) string {
 	return strings.Join(lines, "\n"+strings.Repeat(" ", indent))
 }
 
-// Line joins parts with gaps of three blanks, and breaks lines wider than width. A width of 0 means no limit.
+// Line joins the non-empty parts with three spaces, wrapping between parts at width columns. A width of 0 disables wrapping.
 func Line(width int, parts ...string) string {
 	const gap = "   "
 	line := ""
@@ -114,7 +114,7 @@ func formatAge(d time.Duration) string {
 	return fmt.Sprintf("%dd%02dh", int(d.Hours())/24, int(d.Hours())%24)
 }
 
-// Count returns a number and a noun: "1 node" or "2 nodes".
+// Count formats n with a noun, pluralized as needed: "1 node", "2 nodes".
 func Count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
@@ -122,7 +122,6 @@ func Count(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// renderFootnote renders an explanation below a table.
 func (c *call) renderFootnote(text string) string {
 	return c.paintDim(" "+Wrap(text, 1, c.Width)) + "\n"
 }

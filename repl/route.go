@@ -12,20 +12,20 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// A Reach says which nodes can run the lines that arrive at an entrance.
+// A Reach is a routing policy: it determines whether a prefix such as "gary>" can send a line to another node.
 type Reach int
 
 // The values of Reach.
 const (
-	OwnNode Reach = iota // a script, a scripted session, and every Session
-	AnyNode              // a prompt in a terminal, a live page, and the browser tab
+	OwnNode Reach = iota // it can't: scripts, scripted sessions and every Session
+	AnyNode              // it can: interactive prompts, live pages and the browser tab
 )
 
-// Route decides which node runs a line that was typed at the prompt of the node at. It returns the line without its prefix.
-// Nothing else may act on CommandLine.Prompt. If the prefix names another node:
+// Route returns the node that should run a line entered on the node at, and the line without its prefix. It doesn't check
+// that the node exists. Every way of entering commands must use Route rather than interpret [CommandLine.Prompt] itself.
 //
-//	AnyNode  that node runs the line
-//	OwnNode  at runs it, with a note on remarks; but a line that would end at is refused
+// [AnyNode] obeys the prefix and never fails. [OwnNode] always picks at. If the prefix names another node, it writes a
+// note to remarks, or refuses the line if running it would stop the wrong node.
 func (r Reach) Route(at string, line CommandLine, remarks io.Writer) (node string, _ CommandLine, err error) {
 	target := cmp.Or(line.Prompt, at)
 	line.Prompt = ""
@@ -43,15 +43,14 @@ func (r Reach) Route(at string, line CommandLine, remarks io.Writer) (node strin
 	return at, line, err
 }
 
-// stopsItsNode reports whether the line ends the node that runs it, without naming it in an argument.
+// stopsItsNode reports whether the line stops whichever node runs it.
 func (l CommandLine) stopsItsNode() bool {
 	killsSelf := l.Name() == "kill-node" && strings.Join(l.Args, "") == ""
 	return l.Name() == "quit" || killsSelf
 }
 
-// cutPrompt splits a pasted line such as "larry> read" into the name of the node and the command. The name is empty
-// if the line does not begin with a prompt. If the line begins with several prompts, because the user has pasted and
-// copied it more than once, cutPrompt returns the last name.
+// cutPrompt splits "larry> read" into "larry" and "read". node is empty if there is no prefix. Repeated copying and
+// pasting can stack up several prompts, in which case the last one wins.
 func cutPrompt(line string) (node, rest string) {
 	for {
 		begin := strings.TrimLeftFunc(line, spelling.IsBlank)

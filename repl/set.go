@@ -22,7 +22,7 @@ var setCommand = &Command{
 	runAtTerminal: setAtTerminal,
 }
 
-// changeSetting executes the commands "set spaces N" and "set gates N".
+// changeSetting is the node side of "set", for the cluster-wide settings.
 func changeSetting(c *call) (answer, error) {
 	name := c.Args[0]
 	change, limit := c.node.SetSpaces, lot.MaxSpaces
@@ -30,7 +30,7 @@ func changeSetting(c *call) (answer, error) {
 	case "spaces":
 	case "gates":
 		change, limit = c.node.SetGates, lot.MaxGates
-	case "ack": // the live page has no terminal that could keep it
+	case "ack": // typed on a live page, which has no Shell to remember it
 		return answer{}, lot.Refuse(lot.Usage, `"set ack" works only at a prompt in a terminal; or start the node with --ack N`)
 	default:
 		return answer{}, unknownSettingError(name)
@@ -55,8 +55,7 @@ func unknownSettingError(name string) error {
 		spelling.DidYouMean(name, settingNames, `try "set spaces N", "set gates N" or "set ack N"`))
 }
 
-// setAtTerminal executes the command set. It handles "set ack N" itself, because this changes only the terminal. It
-// sends all other settings to the node.
+// setAtTerminal handles "set ack", which is per terminal, and forwards other settings to the node.
 func setAtTerminal(c *call) (answer, error) {
 	s := c.shell
 	if c.Args[0] != "ack" {
@@ -70,7 +69,7 @@ func setAtTerminal(c *call) (answer, error) {
 		return answer{}, err
 	}
 	var status struct{ Ledger string }
-	_ = c.query("status", &status) // if the node does not answer, the next command says so
+	_ = c.query("status", &status) // best effort: the next command will report an unreachable node
 	isRaft := status.Ledger == node.RaftLedger
 	if isRaft && n > 0 {
 		return answer{}, lot.Refuse(lot.Usage,
@@ -88,7 +87,6 @@ func setAtTerminal(c *call) (answer, error) {
 	return c.answerOK(nil, "writes from this terminal wait for %s", Count(n, "other node"))
 }
 
-// warnIfTooFewNodes writes a warning if fewer other nodes are alive than must confirm each write.
 func (c *call) warnIfTooFewNodes(acks int) {
 	var list struct {
 		Members []struct{ Status member.Status }
@@ -96,7 +94,7 @@ func (c *call) warnIfTooFewNodes(acks int) {
 	if err := c.query("members", &list); err != nil {
 		return
 	}
-	others := -1
+	others := -1 // the list includes this node
 	for _, m := range list.Members {
 		if m.Status == member.Alive {
 			others++

@@ -12,7 +12,7 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// maxSourceDepth limits nested "source" commands.
+// maxSourceDepth stops runaway recursion, as when a file sources itself.
 const maxSourceDepth = 8
 
 var sourceCommand = &Command{
@@ -46,7 +46,7 @@ func sourceFile(c *call) (answer, error) {
 	return answer{}, s.Run(c.ctx, name, f)
 }
 
-// A LineError is the error of a command, with the number of its line in a file or in standard input.
+// A LineError annotates an error with its position in a script.
 type LineError struct {
 	Source string
 	Line   int
@@ -55,11 +55,11 @@ type LineError struct {
 
 func (e *LineError) Error() string { return fmt.Sprintf("%s:%d: %s", e.Source, e.Line, Plain(e.Err)) }
 
-// Unwrap returns the error of the command, without the number of its line.
+// Unwrap returns the underlying error.
 func (e *LineError) Unwrap() error { return e.Err }
 
-// Run runs the lines of r as they arrive, until a command fails or quits, or r ends. The error of a command is a
-// *LineError that names source. Run blocks while r blocks. Therefore a caller that cancels ctx must also close r.
+// Run executes lines from r as they arrive, until EOF or the first error. Failures are wrapped in a [*LineError] that
+// names source, but [ErrQuit] and [ErrDie] are returned as is. Cancelling ctx doesn't interrupt a read, so close r too.
 func (s *Shell) Run(ctx context.Context, source string, r io.Reader) error {
 	lines := scanLines(r)
 	n := 1
@@ -85,12 +85,12 @@ func (s *Shell) Run(ctx context.Context, source string, r io.Reader) error {
 	return err
 }
 
-// scanLines returns a scanner that returns each line of r as soon as the line has arrived. It fails at a command that
-// is not in UTF-8. Comments may have any encoding.
+// scanLines splits r at LF, CR or CRLF, without waiting to see whether an LF follows a CR. It rejects invalid UTF-8,
+// except in comments.
 func scanLines(r io.Reader) *bufio.Scanner {
 	lines := bufio.NewScanner(spelling.DecodeText(r))
 	lines.Buffer(nil, maxLine+2) // room for the longest line and for \r\n
-	afterCR := false             // the previous line ended in \r, so a \n now belongs to the same line end
+	afterCR := false             // the previous line ended in \r, so skip a leading \n
 	lines.Split(func(data []byte, atEOF bool) (advance int, line []byte, err error) {
 		begin := 0
 		if afterCR && len(data) > 0 && data[0] == '\n' {
@@ -106,7 +106,7 @@ func scanLines(r io.Reader) *bufio.Scanner {
 			advance = len(data)
 			line = data[begin:]
 		default:
-			return 0, nil, nil // the line has not arrived completely
+			return 0, nil, nil // request more data
 		}
 		command, _, _ := bytes.Cut(line, []byte("#"))
 		return advance, line, spelling.CheckText(command)

@@ -26,8 +26,6 @@ var spreadCommand = &Command{
 	hasLongAnswer: true,
 }
 
-// showSpread shows how the latest change of a plate has reached each node: over how many hops, and in how many
-// messages.
 func showSpread(c *call, p lot.Plate, _ lot.GateID) (answer, error) {
 	latest, all, err := c.node.Spread(c.ctx, p)
 	if err != nil {

@@ -12,9 +12,8 @@ import (
 	"parking/node/core/wait"
 )
 
-// WithTimeLimit returns a context that is cancelled after d. The cause of the cancellation names the activity. The
-// context has no deadline, because a call would send the deadline to the node. The node could then end the command with
-// an error of its own, before the caller sees the cause.
+// WithTimeLimit is like [context.WithTimeout], with a cause that names the activity, but it sets no deadline. An RPC would
+// propagate a deadline to the node, whose own timeout error could then arrive first and hide the cause.
 func WithTimeLimit(ctx context.Context, activity string, d time.Duration) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(d, func() { cancel(fmt.Errorf("%s timed out after %v", activity, d)) })
@@ -24,7 +23,7 @@ func WithTimeLimit(ctx context.Context, activity string, d time.Duration) (conte
 	}
 }
 
-// CheckNodeFlags refuses --sname among the flags for nodes, because the program that starts the nodes names them.
+// CheckNodeFlags validates the flags that a launcher passes on to its nodes. The launcher assigns names, so --sname is an error.
 func CheckNodeFlags(flags []string) error {
 	if slices.ContainsFunc(flags, func(f string) bool { return f == "--sname" || strings.HasPrefix(f, "--sname=") }) {
 		return errors.New("--sname is not allowed here, because the nodes have names already; leave it out")

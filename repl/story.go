@@ -10,7 +10,6 @@ var storyCommand = &Command{
 	hasLongAnswer: true,
 }
 
-// showStory answers with a scripted session that repeats what has happened in the cluster.
 func showStory(c *call) (answer, error) {
 	text, err := c.node.Story(c.ctx)
 	if err != nil {

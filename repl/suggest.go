@@ -14,7 +14,7 @@ import (
 	"parking/node/member"
 )
 
-// suggestLastWord returns the candidates for the last word of a line.
+// suggestLastWord is the root completer. It completes a command name or delegates to that command's completer.
 func suggestLastWord(c completionRequest) []candidate {
 	if len(c.args) == 0 {
 		return suggestCommands(c)
@@ -27,8 +27,7 @@ func suggestLastWord(c completionRequest) []candidate {
 	return cmd.suggest(c)
 }
 
-// argumentCompleter returns a completer that uses the i-th completer for the i-th argument. A nil completer suggests
-// nothing.
+// argumentCompleter combines one completer per positional argument. Pass nil to skip a position.
 func argumentCompleter(completers ...completer) completer {
 	return func(c completionRequest) []candidate {
 		n := len(c.args)
@@ -40,13 +39,13 @@ func argumentCompleter(completers ...completer) completer {
 	}
 }
 
-// A choice is a fixed word that a command accepts as an argument.
+// A choice is a keyword argument, such as "enter" in "gate 1 enter".
 type choice struct {
 	word, description string
-	argCompleters     []completer // the completers of the arguments after the word
+	argCompleters     []completer // for the arguments that follow it
 }
 
-// choiceCompleter returns a completer for an argument that must be one of the choices, and for the arguments after it.
+// choiceCompleter completes a keyword and then that keyword's arguments.
 func choiceCompleter(choices ...choice) completer {
 	return func(c completionRequest) (out []candidate) {
 		for _, o := range choices {
@@ -70,7 +69,7 @@ func suggestCommands(completionRequest) (out []candidate) {
 	return out
 }
 
-// suggestPlates suggests the plates that begin with the word, in Unicode's composed or decomposed form.
+// suggestPlates searches for both the NFC and NFD forms of the word, since a plate may be stored in either.
 func suggestPlates(c completionRequest) (out []candidate) {
 	composed, decomposed := norm.NFC.String(c.word), norm.NFD.String(c.word)
 	found := c.node.Search(composed, maxSuggestions)
@@ -85,7 +84,6 @@ func suggestPlates(c completionRequest) (out []candidate) {
 	return out
 }
 
-// memberCompleter returns a completer that suggests the names of the nodes for which include returns true.
 func memberCompleter(include func(node.Member) bool) completer {
 	return func(c completionRequest) (out []candidate) {
 		for _, m := range c.node.Members() {
@@ -107,7 +105,6 @@ var (
 	suggestOtherNodes = memberCompleter(func(m node.Member) bool { return m.Status != member.Left && !m.Self })
 )
 
-// suggestGates suggests the numbers of the lot's gates, and shows which nodes run each gate.
 func suggestGates(c completionRequest) (out []candidate) {
 	for _, g := range c.node.GateStates() {
 		about := g.State()
@@ -165,7 +162,6 @@ var suggestCondition = choiceCompleter(
 		[]completer{choiceCompleter(choice{"vehicle", "until this node sees that the vehicle is gone", nil}), suggestPlates}},
 )
 
-// suggestAliveCount suggests the number of nodes that are alive now.
 func suggestAliveCount(c completionRequest) []candidate {
 	n := len(membersWith(c.node, member.Alive))
 	return []candidate{{word: strconv.Itoa(n), description: Count(n, "node") + " alive now"}}
@@ -185,7 +181,7 @@ func suggestWatch(c completionRequest) []candidate {
 	return suggestLastWord(c)
 }
 
-// suggestPartition completes "partition NODE... | NODE..." with the nodes that the line does not name yet.
+// suggestPartition offers the nodes not yet listed and, once a side has a node, "|" and --keep.
 func suggestPartition(c completionRequest) (out []candidate) {
 	for _, n := range suggestKnownNodes(c) {
 		if !slices.Contains(c.args, n.word) {
@@ -229,7 +225,7 @@ func suggestLink(c completionRequest) (out []candidate) {
 		if !slices.Contains(used, e.word) {
 			out = append(out, e)
 		} else if e.word != "cut" && e.word == previous {
-			return nil // the user must type the value of the last effect first
+			return nil // this effect's value comes next
 		}
 	}
 	if len(used) > 0 {

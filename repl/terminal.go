@@ -7,7 +7,7 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// ansiClearScreen moves the cursor to the top left, and clears the screen.
+// ansiClearScreen also moves the cursor to the top left.
 const ansiClearScreen = "\x1b[H\x1b[2J"
 
 var quitCommand = &Command{
@@ -21,7 +21,7 @@ var quitCommand = &Command{
 }
 
 func quit(c *call) (answer, error) {
-	if c.shell.origin != nil { // ErrQuit would end the terminal's own node
+	if c.shell.origin != nil { // in "gary> quit", ErrQuit would apply to this prompt rather than to gary
 		return answer{}, lot.Refuse(lot.Usage, `"quit" works only at %s's own prompt; from here, "%[1]s> kill-node" ends it`, c.shell.Name)
 	}
 	return answer{document: success}, ErrQuit
@@ -67,7 +67,7 @@ var eventsCommand = &Command{
 	runAtTerminal: switchOnOff,
 }
 
-// switchOnOff executes the commands "time" and "events". Their argument is on or off.
+// switchOnOff implements both "time" and "events".
 func switchOnOff(c *call) (answer, error) {
 	s := c.shell
 	state := c.Args[0]

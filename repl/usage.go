@@ -8,8 +8,8 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// CheckUsage looks for mistakes in a line without running it: unknown commands, options and keywords, and a wrong
-// number of arguments. A node may still refuse a line that passes, for example because of a name or a number in it.
+// CheckUsage validates a line without a node. It catches unknown commands, options and keywords, and wrong argument
+// counts. A line that passes can still fail when it runs, for example by naming a gate that doesn't exist.
 func (l CommandLine) CheckUsage() error {
 	if l.Command == nil {
 		return l.Err

@@ -8,7 +8,7 @@ import (
 	"parking/lot"
 )
 
-// A Connector connects a terminal to another node. The caller must call disconnect after its last command.
+// A Connector opens a session with the node named in a prefix. The caller must call disconnect when it is done.
 type Connector func(ctx context.Context, node string) (s Session, disconnect func(), err error)
 
 // A DownError marks the refusal of a command that never reached its node. Unlike [ErrGone], it doesn't mean that the
@@ -19,14 +19,14 @@ func (e DownError) Error() string { return e.Err.Error() }
 
 func (e DownError) Unwrap() error { return e.Err }
 
-// A visit lasts while the prompt of a terminal is on another node.
+// A visit records how to get back after a bare prefix such as "gary>" has switched the prompt to another node.
 type visit struct {
-	home        string  // the terminal's own node
-	homeSession Session // the session of this node
-	disconnect  func()
+	home        string // the terminal's own node
+	homeSession Session
+	disconnect  func() // closes the session with the visited node
 }
 
-// reach returns the nodes that a prefix reaches now. A file runs all its commands on one node.
+// reach returns the current routing policy. A sourced file stays on one node, even at an interactive prompt.
 func (s *Shell) reach() Reach {
 	if s.Connect == nil || s.sourceDepth > 0 {
 		return OwnNode
@@ -34,7 +34,7 @@ func (s *Shell) reach() Reach {
 	return AnyNode
 }
 
-// switchTo moves the prompt to another node, until the user types quit.
+// switchTo points the prompt at node until [Shell.Return]. Visits don't nest: a new one replaces the current one.
 func (s *Shell) switchTo(ctx context.Context, node string) error {
 	if s.visit != nil && s.visit.home == node {
 		s.Return()
@@ -51,7 +51,7 @@ func (s *Shell) switchTo(ctx context.Context, node string) error {
 	return err
 }
 
-// Return moves the prompt back to the terminal's own node. It returns false if the prompt is there already.
+// Return switches the prompt back to the terminal's own node, and reports whether it was on another.
 func (s *Shell) Return() bool {
 	if s.visit == nil {
 		return false
@@ -70,7 +70,7 @@ func (s *Shell) homeSession() Session {
 	return s.origin
 }
 
-// execOn runs a single command on another node.
+// execOn runs one line on another node by temporarily swapping in that node's session.
 func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error {
 	session, disconnect, err := s.Connect(ctx, node)
 	if err != nil && node == "iex" {
@@ -80,7 +80,7 @@ func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error
 		return DownError{err}
 	}
 	defer disconnect()
-	if s.origin == nil { // prefixes can nest
+	if s.origin == nil { // keep the outermost origin, as in "gary> watch moe> read"
 		s.origin = s.Session
 		defer func() { s.origin = nil }()
 	}
@@ -89,7 +89,7 @@ func (s *Shell) execOn(ctx context.Context, node string, line CommandLine) error
 	defer func() { s.Session, s.Name = ownSession, ownName }()
 	err = s.exec(ctx, line)
 	if errors.Is(err, ErrDie) {
-		return nil // the other node has died, and not the node of this terminal
+		return nil // the caller would take ErrDie to mean that this prompt's node must exit
 	}
 	return err
 }

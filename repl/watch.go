@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	defaultWatchInterval = 2 * time.Second       // between two runs of a watched command, if the user gives no interval
-	minWatchInterval     = 50 * time.Millisecond // the shortest interval that a user can give
+	defaultWatchInterval = 2 * time.Second
+	minWatchInterval     = 50 * time.Millisecond
 )
 
 var watchCommand = &Command{
@@ -33,7 +33,7 @@ var watchCommand = &Command{
 	runAtTerminal: repeatCommand,
 }
 
-// repeatCommand executes the command "watch". It repeats another command until ctx is cancelled.
+// repeatCommand implements "watch". Cancellation is the normal way to end it, so it isn't an error.
 func repeatCommand(c *call) (answer, error) {
 	interval := defaultWatchInterval
 	command := c.lineFrom(0)
@@ -50,11 +50,11 @@ func repeatCommand(c *call) (answer, error) {
 	line := Parse(command)
 	err := line.Err
 	switch {
-	case line.Command == nil && err == nil: // also a prefix alone, which would move the prompt
+	case line.Command == nil && err == nil: // includes a bare prefix, which would switch the prompt
 		err = lot.Refuse(lot.Usage, `missing argument: "watch" needs a command, for example "watch 500ms gates"`)
 	case interval < minWatchInterval:
 		err = lot.Refuse(lot.Usage, "every %v is too often; %v is the least", interval, minWatchInterval)
-	case err == nil && s.watching: // for example, "watch source FILE" can run another "watch" in the file
+	case err == nil && s.watching: // nested, possibly by way of "source"
 		err = lot.Refuse(lot.Usage, `"watch" watches other commands, for example "watch 500ms gates"`)
 	}
 	if err != nil {
@@ -74,15 +74,15 @@ func repeatCommand(c *call) (answer, error) {
 	}
 }
 
-// A watchView is the part of the screen in which the watch command shows the latest answer.
+// A watchView is the screen region that "watch" redraws.
 type watchView struct {
 	shell         *Shell
 	title         string
-	height        int // rows of the last answer; the cursor is in the row below
-	columns, rows int // size of the screen at the last answer
+	height        int // rows in the last frame; the cursor is just below it
+	columns, rows int // screen size when that frame was drawn
 }
 
-// refresh runs the command and shows the answer. On a screen it overwrites the previous answer, which avoids flicker.
+// refresh runs the command once. On a screen, it buffers the output and draws over the last frame to avoid flicker.
 func (v *watchView) refresh(ctx context.Context, line CommandLine) error {
 	s := v.shell
 	if s.Size == nil || s.Options.Format != Table {
@@ -100,13 +100,13 @@ func (v *watchView) refresh(ctx context.Context, line CommandLine) error {
 	runErr := v.run(ctx, line)
 	s.Out, s.Remarks = out, remarks
 	if ctx.Err() != nil {
-		return runErr // the answer can be incomplete, so the previous answer stays on the screen
+		return runErr // the new frame may be incomplete, so keep the old one
 	}
 	var b strings.Builder
 	columns, rows := s.Size()
 	if v.height > 0 && columns == v.columns && rows == v.rows {
 		fmt.Fprintf(&b, up, v.height)
-	} else if v.height > 0 { // after a resize, the old lines have moved
+	} else if v.height > 0 { // a resize may have reflowed the old frame
 		b.WriteString(ansiClearScreen)
 	}
 	lines := strings.Split(strings.TrimRight(frame.String(), "\n"), "\n")

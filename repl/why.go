@@ -64,7 +64,7 @@ func explainPlate(c *call, p lot.Plate, _ lot.GateID) (answer, error) {
 	return answer{object{{"plate", a.Plate}, {"in", a.In}, {"dots", dots}, {"complete", a.Whole}}, text}, nil
 }
 
-// byGate returns a text such as " by gate 2", or "" if no gate is known.
+// byGate returns a suffix such as " by gate 2", or "" if the gate is unknown.
 func byGate(g lot.GateID) string {
 	if g == 0 {
 		return ""
@@ -72,7 +72,6 @@ func byGate(g lot.GateID) string {
 	return fmt.Sprintf(" by gate %d", g)
 }
 
-// describePresence says whether a vehicle is in the lot.
 func describePresence(in bool) string {
 	if in {
 		return "is in the lot"
@@ -80,8 +79,7 @@ func describePresence(in bool) string {
 	return "is not in the lot"
 }
 
-// renderReplica renders a replica as larry/1a2b. The part 1a2b is the beginning of the incarnation, a random number
-// that each start of the node gets.
+// renderReplica abbreviates a replica ID to its node and the start of its incarnation, as in larry/1a2b.
 func (c *call) renderReplica(r crdt.Replica) string {
 	return c.paintNode(r.Node()) + c.paintDim("/"+incarnationHex(r)[:4])
 }
@@ -93,8 +91,8 @@ func (c *call) renderDots(all []crdt.Dot) string {
 	return strings.Join(mapSlice(all, name), ", ")
 }
 
-// describeStatus says whether an entry still counts, or which change has replaced it. For an exit, it says which
-// entries the exit has replaced.
+// describeStatus explains a change's fate: whether an entry is live or superseded, or which entries an exit superseded.
+// It adds the author's wall-clock time if that is a second or more away from the hybrid timestamp.
 func (c *call) describeStatus(s node.Story, hasConflict bool, now time.Time) (text string) {
 	switch {
 	case s.Fate == node.Live && hasConflict:
