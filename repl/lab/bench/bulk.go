@@ -13,9 +13,9 @@ import (
 	"parking/repl/lab/bench/wire"
 )
 
-// minForMemory is the minimum number of vehicles for which bench reports the memory per vehicle. Fewer vehicles need
+// minVehiclesForMemory is the minimum number of vehicles for which bench reports the memory per vehicle. Fewer vehicles need
 // less memory than the random difference between two processes.
-const minForMemory = 10_000
+const minVehiclesForMemory = 10_000
 
 // throughput records entries at every node as fast as possible, and then waits until all replicas are equal.
 // Under crdt, backpressure blocks writers that outrun replication, which gives the batch latencies a long tail.
@@ -49,7 +49,7 @@ func (t *trial) throughput(ctx context.Context) error {
 	t.addValue("changes as they were acknowledged", "changes/s", changes/written.Sub(begin).Seconds())
 	t.addValue("from the last one until all are equal", "s", end.Sub(written).Seconds())
 	highest, err := t.addCosts(ctx, int(changes), "change")
-	if changes >= minForMemory {
+	if changes >= minVehiclesForMemory {
 		t.addValue("memory per entry, the node that grew most", "B", highest.rss/changes)
 	}
 	return err
@@ -127,7 +127,7 @@ func (t *trial) measureJoiner(ctx context.Context, first *instance) error {
 		t.addNote("nobody welcomed the node before it was ready")
 	}
 	_, err = t.addCosts(ctx, t.size(), "entry")
-	if size := float64(t.size()); err == nil && size >= minForMemory {
+	if size := float64(t.size()); err == nil && size >= minVehiclesForMemory {
 		t.addValue("memory per entry, the node that joined", "B", (t.lastUsage[joiner].rss-t.emptyMemory)/size)
 		t.addValue("memory per entry, the node that was loaded", "B", t.filledMemory/size)
 	}

@@ -135,15 +135,15 @@ func (c *cluster) recordEntries(ctx context.Context, m *instance, count int) err
 // recorded, and stops when ctx ends.
 func (c *cluster) close(ctx context.Context) error {
 	if c.group != nil {
-		now, cancel := context.WithCancel(ctx)
+		canceled, cancel := context.WithCancel(ctx)
 		cancel() // so that Close kills the nodes at once instead of waiting until they leave
-		return c.group.Close(now, time.Second)
+		return c.group.Close(canceled, time.Second)
 	}
 	defer c.disconnect()
 	limited, cancel := repl.WithTimeLimit(ctx, "the cleanup", clusterTimeout)
 	defer cancel()
-	members, silence := c.answeringMembers(limited)
-	err := cmp.Or(c.removeVehicles(limited, members), silence) // a silent member may have entries that no other has
+	members, unresponsive := c.responsiveMembers(limited)
+	err := cmp.Or(c.removeVehicles(limited, members), unresponsive) // a silent member may have entries that no other has
 	if err == nil {
 		return nil
 	}
@@ -156,18 +156,18 @@ func (c *cluster) close(ctx context.Context) error {
 		c.prefix, cause)
 }
 
-// answeringMembers returns the members that have not ended and are not paused, and an error that names another one.
-func (c *cluster) answeringMembers(ctx context.Context) (members []*instance, silence error) {
+// responsiveMembers returns the members that have not ended and are not paused, and an error that names another one.
+func (c *cluster) responsiveMembers(ctx context.Context) (members []*instance, unresponsive error) {
 	for _, m := range c.members {
-		asking, cancel := context.WithTimeout(ctx, 3*time.Second)
-		if _, err := m.fetchStats(asking); err == nil {
+		probeCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
+		if _, err := m.fetchStats(probeCtx); err == nil {
 			members = append(members, m)
 		} else {
-			silence = fmt.Errorf("%s is not responding", m.name)
+			unresponsive = fmt.Errorf("%s is not responding", m.name)
 		}
 		cancel()
 	}
-	return members, silence
+	return members, unresponsive
 }
 
 // removeVehicles removes the vehicles of bench that these members have.

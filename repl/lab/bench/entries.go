@@ -35,13 +35,13 @@ func (s *server) Entries(
 	}
 	a := arrivals{prefix: m.GetPrefix(), first: m.GetFirst(), seen: make([]bool, m.GetCount()), unsent: &wire.EntriesReply{}}
 	defer s.node.Events().Applied.Attach(a.addChanges)()
-	a.hasGap.Store(time.Now().UnixNano() > m.GetBegin()) // addChanges may have missed the first entries
+	a.needsScan.Store(time.Now().UnixNano() > m.GetBegin()) // addChanges may have missed the first entries
 	group, recording := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.recordEntries(recording, m, &a) })
 	lastFlush := time.Now()
 	for missing := len(a.seen); missing > 0 && wait.For(recording, pollInterval); {
-		if a.hasGap.Swap(false) {
-			s.searchLot(&a)
+		if a.needsScan.Swap(false) {
+			s.scanLot(&a)
 		}
 		if a.countUnsent() < missing && time.Since(lastFlush) < flushInterval {
 			continue
@@ -56,8 +56,8 @@ func (s *server) Entries(
 	return cmp.Or(group.Wait(), ctx.Err())
 }
 
-// searchLot searches the lot for requested plates that other nodes have recorded, and adds them to the arrivals.
-func (s *server) searchLot(a *arrivals) {
+// scanLot searches the lot for requested plates that other nodes have recorded, and adds them to the arrivals.
+func (s *server) scanLot(a *arrivals) {
 	for i := range a.seen {
 		number := a.first + uint64(i)
 		if v, in := s.node.Vehicle(formatPlate(a.prefix, number)); in && v.Node != s.node.Name() {
@@ -69,13 +69,13 @@ func (s *server) searchLot(a *arrivals) {
 // recordEntries records the entries that the request m assigns to this node, each when it is due or as soon as possible
 // after that.
 func (s *server) recordEntries(ctx context.Context, m *wire.EntriesRequest, a *arrivals) error {
-	alarm, err := newAlarm()
+	timer, err := newPreciseTimer()
 	if err != nil {
 		return connect.NewError(connect.CodeUnavailable, err)
 	}
-	defer alarm.close()
+	defer timer.close()
 	for i := uint64(m.GetOffset()); i < uint64(m.GetCount()); i += uint64(max(1, m.GetStride())) {
-		if !alarm.sleepUntil(ctx, time.Unix(0, m.GetBegin()+int64(i*m.GetInterval()))) {
+		if !timer.sleepUntil(ctx, time.Unix(0, m.GetBegin()+int64(i*m.GetInterval()))) {
 			return context.Cause(ctx)
 		}
 		number := m.GetFirst() + i
@@ -89,9 +89,9 @@ func (s *server) recordEntries(ctx context.Context, m *wire.EntriesRequest, a *a
 
 // arrivals collects the requested plates that have appeared in the lot.
 type arrivals struct {
-	prefix string
-	first  uint64      // lowest number of the requested plates
-	hasGap atomic.Bool // whether requested plates may have appeared that addChanges has not seen
+	prefix    string
+	first     uint64      // lowest number of the requested plates
+	needsScan atomic.Bool // whether requested plates may have appeared that addChanges has not seen
 
 	mu     sync.Mutex
 	seen   []bool // whether the plate with the number first+i has appeared
@@ -111,12 +111,12 @@ func (a *arrivals) addChanges(step event.Applied) {
 		}
 	}
 	if step.Whole {
-		a.hasGap.Store(true)
+		a.needsScan.Store(true)
 	}
 }
 
 // add records that a plate has appeared. It ignores plates that were not requested or had already appeared. late is
-// true if only searchLot has found the plate, so that the plate appeared before the time at.
+// true if only scanLot has found the plate, so that the plate appeared before the time at.
 func (a *arrivals) add(number uint64, at time.Time, late bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

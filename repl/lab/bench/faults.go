@@ -23,9 +23,9 @@ type injectedFault struct {
 	sides    [][]*instance // groups of running nodes that the fault separates; nil: all nodes see each other
 }
 
-// faultsOfRound returns the faults that the workload "mend" injects in a round. Each round affects other nodes than
+// faultsForRound returns the faults that the workload "mend" injects in a round. Each round affects other nodes than
 // the round before.
-func faultsOfRound(members []*instance, round int) []injectedFault {
+func faultsForRound(members []*instance, round int) []injectedFault {
 	count := len(members)
 	one, next := members[round%count], members[(round+1)%count]
 	notFirst := members[1+round%(count-1)] // the first node must not be paused, because it runs the commands
@@ -55,22 +55,22 @@ func faultsOfRound(members []*instance, round int) []injectedFault {
 // mend injects each fault, records entries while the fault lasts, and heals the cluster. It measures the time from the
 // heal command until all digests are equal, and until all nodes agree on the owner of each gate.
 func (t *trial) mend(ctx context.Context) error {
-	for i, f := range faultsOfRound(t.members, 0) {
-		shortAgreements := 0
+	for i, f := range faultsForRound(t.members, 0) {
+		flaps := 0
 		if err := t.repeatWithProgress(t.label+", "+f.name, t.cfg.Times, func(round int) error {
-			f := faultsOfRound(t.members, round)[i]
+			f := faultsForRound(t.members, round)[i]
 			if err := t.injectFault(ctx, f); err != nil {
 				return err
 			}
-			short, err := t.healFault(ctx, f.name)
-			shortAgreements += short
+			n, err := t.healFault(ctx, f.name)
+			flaps += n
 			return err
 		}); err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
 		}
-		if shortAgreements > 0 {
+		if flaps > 0 {
 			t.addNote("%s, healed: %s all agreed for less than %v, and once more after that",
-				f.name, repl.Count(shortAgreements, "time"), t.cfg.Stable)
+				f.name, repl.Count(flaps, "time"), t.cfg.Stable)
 		}
 	}
 	return nil
@@ -126,7 +126,7 @@ func (t *trial) injectFault(ctx context.Context, f injectedFault) error {
 
 // healFault removes the fault and measures how long the cluster takes to recover. It returns how often all nodes agreed
 // on the gates, but for less time than Config.Stable.
-func (t *trial) healFault(ctx context.Context, fault string) (shortAgreements int, err error) {
+func (t *trial) healFault(ctx context.Context, fault string) (flaps int, err error) {
 	healing, ctx := errgroup.WithContext(ctx)
 	begin := time.Now()
 	healing.Go(func() error {
@@ -155,15 +155,15 @@ func (t *trial) healFault(ctx context.Context, fault string) (shortAgreements in
 	if agreement.since.After(begin) { // otherwise the fault did not disturb the agreement on the gates
 		t.addLatency(fault+", healed: until one owner per gate", agreement.since.Sub(begin))
 	}
-	return agreement.shortTimes, nil
+	return agreement.flaps, nil
 }
 
 // A gateAgreement records since when all nodes agree which node runs which gate. It counts only the time after begin.
 // Soon after a heal, an agreement can end again, because some nodes still suspect that others have failed.
 type gateAgreement struct {
-	begin      time.Time
-	since      time.Time // when the nodes began to agree; zero: they disagree
-	shortTimes int       // number of agreements that ended before they were stable
+	begin time.Time
+	since time.Time // when the nodes began to agree; zero: they disagree
+	flaps int       // number of agreements that ended before they were stable
 }
 
 // update records whether all nodes agree now, and returns whether the agreement has lasted for the duration stable.
@@ -174,7 +174,7 @@ func (a *gateAgreement) update(now []*wire.StatsReply, stable time.Duration) (is
 		a.since = slices.MaxFunc([]time.Time{since, a.begin}, time.Time.Compare)
 	case !agree && !a.since.IsZero():
 		a.since = time.Time{}
-		a.shortTimes++
+		a.flaps++
 	}
 	return agree && time.Since(a.since) >= stable
 }

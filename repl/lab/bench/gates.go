@@ -16,17 +16,17 @@ func (t *trial) remoteGates(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	alarm, err := newAlarm()
+	timer, err := newPreciseTimer()
 	if err != nil {
 		return err
 	}
-	defer alarm.close()
+	defer timer.close()
 	total := t.cfg.entryCount() / 2 // vehicles enter in the first half of the time and exit in the second half
 	first, interval := t.reservePlates(total), time.Second/time.Duration(t.cfg.Rate)
 	defer t.startTimedProgressBar(t.label, t.cfg.Duration)()
 	defer t.watchCPU()()
 	for _, verb := range []string{"enter", "exit"} {
-		if err := openLoop(ctx, total, interval, alarm.sleepUntil, func(ctx context.Context, i int, due time.Time) error {
+		if err := openLoop(ctx, total, interval, timer.sleepUntil, func(ctx context.Context, i int, due time.Time) error {
 			r := routes[i%len(routes)]
 			err := r.sender.exec(ctx, fmt.Sprintf("gate %d %s %s", r.gate, verb, formatPlate(t.prefix, first+uint64(i))))
 			if err == nil {

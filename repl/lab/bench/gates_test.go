@@ -66,7 +66,7 @@ func TestShortAgreementIsNotStable(t *testing.T) {
 				views = parseViews(time.Now(), other, "gary harry: gary harry")
 			}
 		}
-		if a.shortTimes != 1 || a.since.Sub(begin).Round(time.Millisecond) != 3*time.Second || time.Since(begin).Round(10*time.Millisecond) != 4*time.Second {
+		if a.flaps != 1 || a.since.Sub(begin).Round(time.Millisecond) != 3*time.Second || time.Since(begin).Round(10*time.Millisecond) != 4*time.Second {
 			t.Errorf("after %v: %+v", time.Since(begin), a)
 		}
 		undisturbed := gateAgreement{begin: time.Now()}

@@ -123,9 +123,9 @@ var (
 	quantiles = []quantile{{"p50", 50}, {"p90", 90}, p99, {"p99.9", 99.9}, {"max", 100}}
 )
 
-// isReliable reports whether each run had enough latencies for the quantile. For example, fewer than 100
+// hasSamplesFor reports whether each run had enough latencies for the quantile. For example, fewer than 100
 // latencies have no p99 that differs from their maximum. The maximum itself is always reliable.
-func (d *distribution) isReliable(q quantile) bool {
+func (d *distribution) hasSamplesFor(q quantile) bool {
 	return q.percent == 100 || float64(d.Count)*(100-q.percent) >= 100*float64(len(d.Quantiles[q.name].Runs))
 }
 

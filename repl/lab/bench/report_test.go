@@ -233,7 +233,7 @@ func TestPlots(t *testing.T) {
 	}
 }
 
-// sleepUntil replaces an alarm, whose timer of the kernel knows no virtual time.
+// sleepUntil stands in for a preciseTimer, whose kernel timer ignores virtual time.
 func sleepUntil(ctx context.Context, due time.Time) bool {
 	return wait.For(ctx, time.Until(due)) && ctx.Err() == nil
 }

@@ -21,17 +21,17 @@ func TestArrivalsOnlyOnce(t *testing.T) {
 
 func TestSleepUntil(t *testing.T) {
 	due := time.Now().Add(2500 * time.Microsecond)
-	alarm, err := newAlarm()
+	timer, err := newPreciseTimer()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer alarm.close()
-	if !alarm.sleepUntil(t.Context(), due) || time.Now().Before(due) || !alarm.sleepUntil(t.Context(), due) {
+	defer timer.close()
+	if !timer.sleepUntil(t.Context(), due) || time.Now().Before(due) || !timer.sleepUntil(t.Context(), due) {
 		t.Error("it ended too early, or reports the end of the context")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
-	if alarm.sleepUntil(ctx, due.Add(time.Hour)) || alarm.sleepUntil(ctx, due) {
+	if timer.sleepUntil(ctx, due.Add(time.Hour)) || timer.sleepUntil(ctx, due) {
 		t.Error("it ignores the end of the context")
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"parking/repl/lab/bench/chart"
 )
 
-// minForPlot is the minimum number of latencies for a plot of their distribution.
-const minForPlot = 10
+// minSamplesForPlot is the minimum number of latencies for a plot of their distribution.
+const minSamplesForPlot = 10
 
 // WritePlots writes SVG files to dir. They show the latencies of each result, and how each figure depends on the number
 // of nodes or vehicles.
@@ -49,7 +49,7 @@ func (r *Result) plotLatencies() *chart.Chart {
 	}}
 	c := &chart.Chart{Title: r.Workload + ": " + r.Setup, X: axis, Y: axisLabels("s")}
 	for _, d := range r.Latencies {
-		if d.Count < minForPlot {
+		if d.Count < minSamplesForPlot {
 			continue
 		}
 		line := &chart.Line{Label: d.Name}
@@ -72,8 +72,8 @@ func axisLabels(unit string) func(float64) string {
 type sweep struct {
 	dimension string
 	xValue    func(*Result) int
-	lineGroup func(*Result) int // the other dimension, which stays the same along a line of the chart
-	unit      string            // what lineGroup counts: vehicle or node
+	series    func(*Result) int // the other dimension, which stays the same along a line of the chart
+	unit      string            // what series counts: vehicle or node
 }
 
 var sweeps = []sweep{
@@ -94,7 +94,7 @@ func (r *Result) size() int {
 func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart, growths []powerLaw) {
 	results := slices.DeleteFunc(slices.Clone(all), func(r *Result) bool { return r.Workload != workload })
 	slices.SortStableFunc(results, func(a, b *Result) int {
-		return cmp.Or(cmp.Compare(s.lineGroup(a), s.lineGroup(b)), cmp.Compare(s.xValue(a), s.xValue(b)))
+		return cmp.Or(cmp.Compare(s.series(a), s.series(b)), cmp.Compare(s.xValue(a), s.xValue(b)))
 	})
 	var xs []int
 	var saturated int
@@ -115,8 +115,8 @@ func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart
 	}
 	for _, r := range results {
 		group := ""
-		if s.lineGroup(results[0]) != s.lineGroup(results[len(results)-1]) {
-			group = ", " + repl.Count(s.lineGroup(r), s.unit)
+		if s.series(results[0]) != s.series(results[len(results)-1]) {
+			group = ", " + repl.Count(s.series(r), s.unit)
 		}
 		add := func(name, unit, label string, v runSpread) {
 			c := findOrAdd(&charts, func(c *chart.Chart) bool { return c.Title == name },
@@ -126,7 +126,7 @@ func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart
 		}
 		for _, d := range r.Latencies {
 			add(d.Name, d.Unit, ", p50"+group, d.Quantiles["p50"])
-			if d.isReliable(p99) {
+			if d.hasSamplesFor(p99) {
 				add(d.Name, d.Unit, ", p99"+group, d.Quantiles["p99"])
 			}
 		}

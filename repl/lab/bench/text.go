@@ -48,7 +48,7 @@ func (r *Result) text(color bool) string {
 		medians, ranges := []string{d.Name}, []string{""}
 		for _, q := range quantiles {
 			median, span := "", ""
-			if s := d.Quantiles[q.name]; d.isReliable(q) {
+			if s := d.Quantiles[q.name]; d.hasSamplesFor(q) {
 				median, span = formatQuantity(s.Median, d.Unit), dim(s.formatRange(d.Unit))
 			}
 			medians, ranges = append(medians, median), append(ranges, span)

@@ -55,8 +55,8 @@ func (c *Chart) dataRange() (low, high, top float64) {
 	return low, high, cmp.Or(top, 1)
 }
 
-// relativePosition returns the position of v on the axis: 0 for low, 1 for high.
-func (a Axis) relativePosition(v, low, high float64) float64 {
+// normalize returns the position of v on the axis: 0 for low, 1 for high.
+func (a Axis) normalize(v, low, high float64) float64 {
 	if a.Log {
 		v, low, high = math.Log(v), math.Log(low), math.Log(high)
 	}
@@ -66,9 +66,9 @@ func (a Axis) relativePosition(v, low, high float64) float64 {
 	return (v - low) / (high - low)
 }
 
-// roundTicks returns four to eight ticks for an axis from 0 to at least top. The distance between two ticks is 1, 2 or
+// niceTicks returns four to eight ticks for an axis from 0 to at least top. The distance between two ticks is 1, 2 or
 // 5 times a power of ten.
-func roundTicks(top float64, label func(float64) string) (ticks []Tick) {
+func niceTicks(top float64, label func(float64) string) (ticks []Tick) {
 	step := math.Pow(10, math.Floor(math.Log10(top/4)))
 	for _, larger := range []float64{2, 2.5, 2} {
 		if top/step > 6 {
@@ -87,7 +87,7 @@ const (
 	left, right   = 70, 24   // margins beside the axes
 	top, bottom   = 40, 46   // margins above and below the axes
 	rowHeight     = 16       // height of a row in the legend
-	letterWidth   = 6.5      // average, estimated because the reader's system chooses the font
+	charWidth     = 6.5      // average, estimated because the reader's system chooses the font
 )
 
 // colors is the palette of Okabe and Ito, which colour-blind readers can distinguish.
@@ -117,8 +117,8 @@ func (c *Chart) draw(b *bytes.Buffer) {
 	ceiling := c.drawLegend(b)
 
 	low, high, top := c.dataRange()
-	x := func(v float64) float64 { return left + c.X.relativePosition(v, low, high)*(width-left-right) }
-	ticks := roundTicks(top, c.Y)
+	x := func(v float64) float64 { return left + c.X.normalize(v, low, high)*(width-left-right) }
+	ticks := niceTicks(top, c.Y)
 	highest := ticks[len(ticks)-1].At
 	y := func(v float64) float64 { return height - bottom - v/highest*(height-bottom-ceiling) }
 
@@ -157,13 +157,13 @@ func (c *Chart) drawLegend(b *bytes.Buffer) (ceiling float64) {
 	}
 	x, y := float64(left), float64(top)
 	for i, l := range c.Lines {
-		wide := 30 + letterWidth*float64(utf8.RuneCountInString(l.Label))
-		if x > left && x+wide > width-right {
+		itemWidth := 30 + charWidth*float64(utf8.RuneCountInString(l.Label))
+		if x > left && x+itemWidth > width-right {
 			x, y = left, y+rowHeight
 		}
 		drawLine(b, x, y-4, x+14, y-4, colors[i%len(colors)], 2)
 		drawText(b, x+18, y, "start", l.Label, "")
-		x += wide
+		x += itemWidth
 	}
 	return y + rowHeight
 }

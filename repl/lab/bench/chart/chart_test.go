@@ -69,7 +69,7 @@ func TestPositions(t *testing.T) {
 // TestRoundTicks checks that the vertical axis has few ticks and reaches the highest value.
 func TestRoundTicks(t *testing.T) {
 	for _, top := range []float64{1e-9, 0.0031, 1, 6.1, 7, 99, 100, 101, 2e6} {
-		ticks := roundTicks(top, formatPlain)
+		ticks := niceTicks(top, formatPlain)
 		last := ticks[len(ticks)-1].At
 		if len(ticks) < 4 || len(ticks) > 8 || last < top || last > 1.5*top {
 			t.Errorf("up to %v: %v", top, ticks)
