@@ -30,16 +30,16 @@ func checkLostPush(ctx context.Context, r *run) error {
 	return checkHasFault(ctx, r)
 }
 
-// awaitEndOfGossip waits before a heal until the nodes have stopped repeating their pushes. Otherwise a push would survive
+// drainGossip waits before a heal until the nodes have stopped repeating their pushes. Otherwise a push would survive
 // a partition that lasts only for a few steps, and the session of lesson 3 would not need a pull.
-func awaitEndOfGossip(ctx context.Context, r *run, s session.Step) {
+func drainGossip(ctx context.Context, r *run, s session.Step) {
 	if s.Name != "heal" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	for _, name := range r.now.running {
-		for !r.now.paused[name] && r.ask(ctx, name, "status").Get("queue_depth").Int() > 0 {
+		for !r.now.paused[name] && r.query(ctx, name, "status").Get("queue_depth").Int() > 0 {
 			wait.For(ctx, 10*time.Millisecond)
 		}
 	}
@@ -50,7 +50,7 @@ func compareCounters(ctx context.Context, r *run, s session.Step) {
 	if s.Name != "gates" || r.now.paused[s.Node] {
 		return
 	}
-	for _, gate := range r.ask(ctx, s.Node, "gates").Get("gates").Array() {
+	for _, gate := range r.query(ctx, s.Node, "gates").Get("gates").Array() {
 		passed := make(map[string]int64) // by direction
 		for _, earlier := range r.steps {
 			if earlier.is("gate") && earlier.arg(0) == gate.Get("gate").String() {

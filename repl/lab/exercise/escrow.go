@@ -26,7 +26,7 @@ func checkEscrowStep(ctx context.Context, r *run, s step) error {
 		return unsolved("%s enters on line %d, while there is no partition; first cut the link between larry and gary in both directions",
 			plate, s.Line)
 	}
-	if total := r.ask(ctx, s.Node, "spaces").Get("total").Int(); total > int64(len(share)) {
+	if total := r.query(ctx, s.Node, "spaces").Get("total").Int(); total > int64(len(share)) {
 		return unsolved("%s can still use %d spaces when %s enters on line %d; give each node a share of two spaces first",
 			s.Node, total, plate, s.Line)
 	}
@@ -55,8 +55,8 @@ func checkEscrow(ctx context.Context, r *run) error {
 	if r.now.isCut("larry", "gary") || r.now.isCut("gary", "larry") {
 		return unsolved(`the network is still cut at the end; repair it with "heal"`)
 	}
-	r.ask(ctx, "larry", "await converged")
-	if spaces := r.ask(ctx, "larry", "spaces"); spaces.Get("total").Int() != 4 || spaces.Get("taken").Int() != 4 {
+	r.query(ctx, "larry", "await converged")
+	if spaces := r.query(ctx, "larry", "spaces"); spaces.Get("total").Int() != 4 || spaces.Get("taken").Int() != 4 {
 		return unsolved("the lot must have 4 spaces and 4 vehicles at the end, but it has %s spaces and %s vehicles",
 			spaces.Get("total"), spaces.Get("taken"))
 	}

@@ -34,7 +34,7 @@ func Of(lesson int) Exercise {
 		3: {
 			Bug:        "digests-compared-by-length",
 			ledger:     node.Ledger,
-			beforeStep: awaitEndOfGossip,
+			beforeStep: drainGossip,
 			checkEnd:   checkLostPush,
 			necessary:  needMissedChange,
 		},

@@ -10,7 +10,7 @@ import (
 func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 	from, to, _ := strings.Cut(s.arg(0), ">")
 	switch isCut := s.is("link") && slices.Equal(s.Args[1:], []string{"cut"}); {
-	case s.endsNode():
+	case s.stopsNode():
 		return unsolved("line %d stops a node, but all three nodes must keep running", s.Line)
 	case s.is("gate") && s.arg(1) == "move" && len(s.before.links) > 0:
 		return unsolved("line %d moves a gate by hand, but the nodes must take over the gates on their own", s.Line)
@@ -35,7 +35,7 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 
 // larryHasGates reports whether a node lists larry as the owner of a gate.
 func larryHasGates(ctx context.Context, r *run, node string) bool {
-	return r.ask(ctx, node, "gates").Get(`gates.#(owners.#(=="larry"))`).Exists()
+	return r.query(ctx, node, "gates").Get(`gates.#(owners.#(=="larry"))`).Exists()
 }
 
 // isSilenced reports whether larry can send nothing to gary and harry.

@@ -13,7 +13,7 @@ import (
 func needMissedChange(ctx context.Context, r *run) error {
 	err := needChangeDuringFault(ctx, r)
 	if err != nil && slices.ContainsFunc(r.now.running, func(name string) bool {
-		return r.ask(ctx, name, "gates").Get("gates.#(epoch>1)").Exists()
+		return r.query(ctx, name, "gates").Get("gates.#(epoch>1)").Exists()
 	}) {
 		return nil
 	}
@@ -54,7 +54,7 @@ func needGateAfterFault(_ context.Context, r *run) error {
 // needChangeDuringFault is the condition for lesson 10. A node that has been down may be behind even after its restart.
 func needChangeDuringFault(_ context.Context, r *run) error {
 	for i, s := range r.steps {
-		hasFault := len(s.before.links) > 0 || len(s.before.paused) > 0 || slices.ContainsFunc(r.steps[:i], step.endsNode)
+		hasFault := len(s.before.links) > 0 || len(s.before.paused) > 0 || slices.ContainsFunc(r.steps[:i], step.stopsNode)
 		if hasFault && slices.Contains(changeCommands, s.Name) {
 			return nil
 		}

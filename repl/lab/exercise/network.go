@@ -27,8 +27,8 @@ type link struct {
 	dropsPushes bool
 }
 
-// linksOf returns the links in an answer of the command faults.
-func linksOf(faults gjson.Result) (all []link) {
+// parseLinks returns the links in an answer of the command faults.
+func parseLinks(faults gjson.Result) (all []link) {
 	for _, l := range faults.Get("faults.#.links|@flatten").Array() {
 		all = append(all, link{
 			from: l.Get("from").String(), to: l.Get("to").String(), isCut: l.Get("cut").Bool(), dropsPushes: l.Get("drop_pushes").Bool(),
@@ -38,11 +38,11 @@ func linksOf(faults gjson.Result) (all []link) {
 	return all
 }
 
-func (n network) runs(node string) bool { return slices.Contains(n.running, node) }
+func (n network) isRunning(node string) bool { return slices.Contains(n.running, node) }
 
 // hasSameProcess reports whether a node runs, and has the same process as at another moment.
 func (n network) hasSameProcess(node string, other network) bool {
-	return n.runs(node) && n.started[node] == other.started[node]
+	return n.isRunning(node) && n.started[node] == other.started[node]
 }
 
 // allNodes returns the sorted names of all nodes that the session has started so far.

@@ -36,7 +36,7 @@ func checkStaleRead(ctx context.Context, r *run) error {
 	case len(atLarry) > 0:
 		return unsolved("larry's list must be empty at the end, but it lists %s", strings.Join(atLarry, ", "))
 	}
-	r.ask(ctx, "larry", "heal")
+	r.query(ctx, "larry", "heal")
 	if !r.succeeds(ctx, "gary", "await no vehicle %q", plate) {
 		return unsolved(`gary still lists %s after "heal", so its list wasn't stale; the exit must remove the entry that gary has`, plate)
 	}
@@ -54,7 +54,7 @@ func checkDetour(ctx context.Context, r *run) error {
 	case len(r.now.started) > enoughNodes:
 		return unsolved("it starts %d nodes, but you can do it with fewer", len(r.now.started))
 	}
-	if refusal := r.ask(ctx, "larry", "track_entry %q 1", plate).Get("error"); refusal.Exists() {
+	if refusal := r.query(ctx, "larry", "track_entry %q 1", plate).Get("error"); refusal.Exists() {
 		return unsolved("larry must be able to record a new vehicle at the end, but it says: %s", refusal)
 	}
 	if !r.succeeds(ctx, "gary", "await vehicle %q", plate) {
@@ -77,8 +77,8 @@ func checkLostEntry(ctx context.Context, r *run) error {
 	if missing != nil {
 		return missing
 	}
-	r.ask(ctx, "gary", "await converged")
-	if verdict := r.ask(ctx, "gary", "verdict"); verdict.Get("outcome").String() != "kept" {
+	r.query(ctx, "gary", "await converged")
+	if verdict := r.query(ctx, "gary", "verdict"); verdict.Get("outcome").String() != "kept" {
 		return unsolved(`"verdict" must report "kept" at the end, but it says: %s`,
 			cmp.Or(verdict.Get("outcome").String(), verdict.Get("error").String()))
 	}

@@ -53,8 +53,8 @@ func (s step) plate(command, gateAction string) string {
 // usesGate reports whether the step tries to send a vehicle through a gate.
 func (s step) usesGate() bool { return s.Name == "gate" && (s.entering() != "" || s.leaving() != "") }
 
-// endsNode reports whether the step has ended the process of a node.
-func (s step) endsNode() bool { return s.is("kill", "stop", "restart", "kill-node", "quit") }
+// stopsNode reports whether the step has ended the process of a node.
+func (s step) stopsNode() bool { return s.is("kill", "stop", "restart", "kill-node", "quit") }
 
 // A run follows a session while it plays, and applies the rules of an exercise. It implements session.Observer.
 type run struct {
@@ -63,9 +63,9 @@ type run struct {
 	nodes    session.Nodes
 	ledger   string
 
-	steps     []step // the steps so far
-	now       network
-	endsPause bool // the step that has begun last is a command at a paused node
+	steps        []step // the steps so far
+	now          network
+	atPausedNode bool // the step that has begun last is a command at a paused node
 
 	hasSeenTakeover  bool // lesson 6: the other nodes have run all gates while larry was silent
 	hasSeenOvercount bool // lesson 4: a gate has counted more vehicles than have passed it
@@ -78,7 +78,7 @@ func (r *run) Begin(nodes session.Nodes, ledger string) {
 
 // BeforeStep implements session.Observer.
 func (r *run) BeforeStep(ctx context.Context, s session.Step) {
-	r.endsPause = r.now.paused[s.Node]
+	r.atPausedNode = r.now.paused[s.Node]
 	if r.exercise.beforeStep != nil {
 		r.exercise.beforeStep(ctx, r, s)
 	}
@@ -118,20 +118,20 @@ func (r *run) updateNetwork(ctx context.Context, s step) {
 	}
 	maps.DeleteFunc(r.now.paused, func(name string, _ bool) bool {
 		isNamed := slices.Contains(s.Args, name) && s.is("resume", "heal", "restart")
-		return isNamed || name == s.Node || s.is("heal") && len(s.Args) == 0 || !r.now.runs(name)
+		return isNamed || name == s.Node || s.is("heal") && len(s.Args) == 0 || !r.now.isRunning(name)
 	})
 	if s.is("pause") {
 		r.now.paused[s.arg(0)] = true
 	}
 	// The command faults takes time, especially if a node is paused. So only ask when the links may have changed.
 	if s.is("partition", "isolate", "link", "heal") || s.is("start", "restart") && len(r.now.links) > 0 {
-		r.now.links = linksOf(r.ask(ctx, r.now.firstUnpaused(), "faults"))
+		r.now.links = parseLinks(r.query(ctx, r.now.firstUnpaused(), "faults"))
 	}
 }
 
-// ask types a command at a running node, and returns the answer as JSON. If the node is paused, it runs the command first
+// query types a command at a running node, and returns the answer as JSON. If the node is paused, it runs the command first
 // and then goes on, as in a session.
-func (r *run) ask(ctx context.Context, node, format string, args ...any) gjson.Result {
+func (r *run) query(ctx context.Context, node, format string, args ...any) gjson.Result {
 	ctx, cancel := repl.WithTimeLimit(ctx, "the step", r.options.Step)
 	defer cancel()
 	if r.now.paused[node] {
@@ -148,12 +148,12 @@ func (r *run) ask(ctx context.Context, node, format string, args ...any) gjson.R
 
 // succeeds types a command at a running node, and reports whether the command succeeds.
 func (r *run) succeeds(ctx context.Context, node, format string, args ...any) bool {
-	return !r.ask(ctx, node, format, args...).Get("error").Exists()
+	return !r.query(ctx, node, format, args...).Get("error").Exists()
 }
 
 // plates returns the plates that a running node lists.
 func (r *run) plates(ctx context.Context, node string) (all []string, err error) {
-	list := r.ask(ctx, node, "read")
+	list := r.query(ctx, node, "read")
 	if refusal := list.Get("error"); refusal.Exists() {
 		return nil, unsolved(`"read" must work on %s at the end, but it says: %s`, node, refusal)
 	}
@@ -166,7 +166,7 @@ func (r *run) plates(ctx context.Context, node string) (all []string, err error)
 // requireRunning returns an error unless all these nodes run.
 func (r *run) requireRunning(names ...string) error {
 	for _, name := range names {
-		if !r.now.runs(name) {
+		if !r.now.isRunning(name) {
 			return unsolved("a node named %s must be running at the end", name)
 		}
 	}
@@ -193,7 +193,7 @@ func (r *run) networksSince(i int) (all []network) {
 // stepsSinceFault returns the first step that caused a fault, and all later steps.
 func (r *run) stepsSinceFault() []step {
 	for i, s := range r.steps {
-		if s.is("partition", "isolate", "link", "pause") || s.endsNode() {
+		if s.is("partition", "isolate", "link", "pause") || s.stopsNode() {
 			return r.steps[i:]
 		}
 	}

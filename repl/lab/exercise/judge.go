@@ -32,7 +32,7 @@ func (e Exercise) Judge(ctx context.Context, cfg session.Config, script *session
 			err = e.explain(ctx, report)
 		}
 		missing, ok := errors.AsType[*Unsolved](err)
-		mayHaveLostRace := ok && (missing.maybePulled || missing.Failure != nil && played.endsPause)
+		mayHaveLostRace := ok && (missing.maybePulled || missing.Failure != nil && played.atPausedNode)
 		if !mayHaveLostRace {
 			break
 		}
