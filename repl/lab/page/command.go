@@ -31,7 +31,7 @@ func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request) {
 func readRequest(w http.ResponseWriter, r *http.Request, document any, usage string) bool {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxCommand))
 	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
-		writeRefusal(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the command is too long; the limit is %d bytes", maxCommand))
+		writeError(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the command is too long; the limit is %d bytes", maxCommand))
 		return false
 	}
 	if err != nil {
@@ -40,7 +40,7 @@ func readRequest(w http.ResponseWriter, r *http.Request, document any, usage str
 	// Refuse invalid UTF-8. The JSON decoder would replace it, and the node would record another plate than the user
 	// meant.
 	if !utf8.Valid(body) || json.Unmarshal(body, document) != nil {
-		writeRefusal(w, http.StatusBadRequest, usage)
+		writeError(w, http.StatusBadRequest, usage)
 		return false
 	}
 	return true
@@ -52,7 +52,7 @@ func (s *Server) extendWriteDeadline(w http.ResponseWriter) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(s.writeTimeout))
 }
 
-func writeRefusal(w http.ResponseWriter, status int, why string) {
+func writeError(w http.ResponseWriter, status int, why string) {
 	writeJSON(w, status, repl.PageReply{Answer: why, Code: lot.Usage})
 }
 

@@ -1,7 +1,7 @@
 // Package page serves the live page: a picture of what happens on all nodes of a cluster, with a prompt.
 //
 // A user of the page controls the cluster. Other users of this host can connect to the page's port, and other sites can
-// make the user's browser send requests to the page. The method requireKey refuses the requests of both.
+// make the user's browser send requests to the page. The method requireAuth refuses the requests of both.
 package page
 
 import (
@@ -63,14 +63,14 @@ type Server struct {
 	// if the page listens there, too: tickets work only from loopback and from LocalIP.
 	LocalIP netip.Addr
 
-	cluster atomic.Pointer[Cluster]
-	info    atomic.Pointer[Info]
-	address netip.AddrPort
-	key     string
-	tickets ticketList
-	streams chan struct{} // has one element for each stream of events
-	opened  wait.Signal   // sent when a stream begins
-	used    atomic.Int64  // when a stream last ended, in nanoseconds since 1970
+	cluster  atomic.Pointer[Cluster]
+	info     atomic.Pointer[Info]
+	address  netip.AddrPort
+	key      string
+	tickets  ticketList
+	streams  chan struct{} // has one element for each stream of events
+	opened   wait.Signal   // sent when a stream begins
+	lastUsed atomic.Int64  // when a stream last ended, in nanoseconds since 1970
 
 	writeTimeout time.Duration
 }
@@ -98,11 +98,11 @@ func (s *Server) Opened() <-chan struct{} { return s.opened.Next() }
 // IsUsed reports whether a browser shows the page, or has done so until a moment ago. A browser that has lost its
 // connection comes back within this time.
 func (s *Server) IsUsed() bool {
-	return len(s.streams) > 0 || time.Since(time.Unix(0, s.used.Load())) < idleTimeout
+	return len(s.streams) > 0 || time.Since(time.Unix(0, s.lastUsed.Load())) < idleTimeout
 }
 
 // MarkUsed makes IsUsed return true for a while, even if no browser shows the page.
-func (s *Server) MarkUsed() { s.used.Store(time.Now().UnixNano()) }
+func (s *Server) MarkUsed() { s.lastUsed.Store(time.Now().UnixNano()) }
 
 // Info returns what the page has to know about this process.
 func (s *Server) Info() Info {
@@ -134,7 +134,7 @@ func (s *Server) Handler() http.Handler {
 	mux.HandleFunc("POST /ui/next", s.serveNext)
 	mux.HandleFunc("POST "+ticketPath, s.serveTicket)
 	mux.HandleFunc("GET /ui/story.park", s.serveStory)
-	return s.requireKey(mux)
+	return s.requireAuth(mux)
 }
 
 func writeJSON(w http.ResponseWriter, status int, v any) {

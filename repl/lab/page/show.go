@@ -27,7 +27,7 @@ func (s *Server) serveNext(w http.ResponseWriter, r *http.Request) {
 	}
 	presenter, ok := s.Cluster().(Presenter)
 	if !ok {
-		writeRefusal(w, http.StatusConflict, `no session is playing here; run "parking demo --ui" to play one`)
+		writeError(w, http.StatusConflict, `no session is playing here; run "parking demo --ui" to play one`)
 		return
 	}
 	if req.SkipTo > 0 {

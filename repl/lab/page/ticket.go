@@ -38,7 +38,7 @@ type ticketState int
 
 const (
 	unused ticketState = iota
-	taken
+	redeemed
 	revoked
 )
 
@@ -59,11 +59,11 @@ func (l *ticketList) issue() (secret string) {
 	return secret
 }
 
-// take uses a ticket up. Its error is for the user of the browser.
-func (l *ticketList) take(secret string) error {
+// redeem uses a ticket up. Its error is for the user of the browser.
+func (l *ticketList) redeem(secret string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i := slices.IndexFunc(l.tickets, func(t ticket) bool { return isSame(secret, t.secret) })
+	i := slices.IndexFunc(l.tickets, func(t ticket) bool { return constantTimeEqual(secret, t.secret) })
 	switch {
 	case i < 0:
 		return errors.New("this link is invalid or has expired; open the address that parking printed")
@@ -74,7 +74,7 @@ func (l *ticketList) take(secret string) error {
 	case time.Now().After(l.tickets[i].expires):
 		return fmt.Errorf("this link expired after %v; open the address that parking printed", ticketLifetime)
 	}
-	l.tickets[i].state = taken
+	l.tickets[i].state = redeemed
 	return nil
 }
 
@@ -91,25 +91,25 @@ func (l *ticketList) secrets(state ticketState) (found []string) {
 }
 
 // TakenTickets returns the tickets whose passes are valid.
-func (s *Server) TakenTickets() []string { return s.tickets.secrets(taken) }
+func (s *Server) TakenTickets() []string { return s.tickets.secrets(redeemed) }
 
 // InheritTickets accepts the passes of an earlier server with the same key. It takes the result of TakenTickets.
 func (s *Server) InheritTickets(secrets []string) {
 	s.tickets.mu.Lock()
 	defer s.tickets.mu.Unlock()
 	for _, secret := range secrets {
-		s.tickets.tickets = append(s.tickets.tickets, ticket{secret: secret, state: taken})
+		s.tickets.tickets = append(s.tickets.tickets, ticket{secret: secret, state: redeemed})
 	}
 }
 
-func (s *Server) hasPass(r *http.Request) bool { return s.showsPassOf(r, s.TakenTickets()) }
+func (s *Server) hasPass(r *http.Request) bool { return s.hasPassFor(r, s.TakenTickets()) }
 
 func (s *Server) hasRevokedPass(r *http.Request) bool {
-	return s.showsPassOf(r, s.tickets.secrets(revoked))
+	return s.hasPassFor(r, s.tickets.secrets(revoked))
 }
 
-func (s *Server) showsPassOf(r *http.Request, tickets []string) bool {
-	return slices.ContainsFunc(tickets, func(ticket string) bool { return shows(r, s.passFor(ticket)) })
+func (s *Server) hasPassFor(r *http.Request, tickets []string) bool {
+	return slices.ContainsFunc(tickets, func(ticket string) bool { return hasCookie(r, s.passFor(ticket)) })
 }
 
 // A ticketReply has the page's address with a ticket.
@@ -136,7 +136,7 @@ func (s *Server) logInWithTicket(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this one-time link can't be previewed or prefetched; open it in a browser", http.StatusForbidden)
 	default:
 		secret := r.URL.Query().Get("ticket")
-		if err := s.tickets.take(secret); err != nil {
+		if err := s.tickets.redeem(secret); err != nil {
 			http.Error(w, err.Error(), http.StatusGone)
 			return
 		}
@@ -159,17 +159,17 @@ func RequestTicket(ctx context.Context, address string) (string, error) {
 	r.AddCookie(&http.Cookie{Name: cookieName(r), Value: key})
 	// The key must not leave this host. So use no proxy, and fail to bind if the host has lost the page's IP address.
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: at.Addr().AsSlice()}}
-	answer, err := (&http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}).RoundTrip(r)
+	resp, err := (&http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}).RoundTrip(r)
 	if err != nil {
 		return "", fmt.Errorf("the page is not responding: %w", err)
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode == http.StatusMethodNotAllowed {
+	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusMethodNotAllowed {
 		return "", errors.New("the node is running an older version of parking")
 	}
 	var reply ticketReply
-	if json.NewDecoder(io.LimitReader(answer.Body, 4096)).Decode(&reply) != nil || !strings.HasPrefix(reply.Address, "http://") {
-		return "", fmt.Errorf("the page returned %s instead of a one-time link", answer.Status)
+	if json.NewDecoder(io.LimitReader(resp.Body, 4096)).Decode(&reply) != nil || !strings.HasPrefix(reply.Address, "http://") {
+		return "", fmt.Errorf("the page returned %s instead of a one-time link", resp.Status)
 	}
 	return reply.Address, nil
 }

@@ -17,16 +17,16 @@ import (
 // in a cookie of the browser.
 const loginPath = "/ui"
 
-// contentPolicy lets the page load only its own files, and forbids scripts inside HTML. So even if the page inserted a
+// contentSecurityPolicy lets the page load only its own files, and forbids scripts inside HTML. So even if the page inserted a
 // plate as HTML by mistake, the browser would not run a script in this plate.
-const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data: blob:; " +
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data: blob:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// requireKey returns a handler that calls next only for requests that come from the page itself, and have the key or a pass.
-func (s *Server) requireKey(next http.Handler) http.Handler {
+// requireAuth returns a handler that calls next only for requests that come from the page itself, and have the key or a pass.
+func (s *Server) requireAuth(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
-		h.Set("Content-Security-Policy", contentPolicy)
+		h.Set("Content-Security-Policy", contentSecurityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "no-referrer") // the address can contain the key
 		h.Set("Cache-Control", "no-store")
@@ -99,16 +99,16 @@ func cookieName(r *http.Request) string {
 	return "parking-" + u.Port()
 }
 
-func (s *Server) hasKey(r *http.Request) bool { return shows(r, s.key) }
+func (s *Server) hasKey(r *http.Request) bool { return hasCookie(r, s.key) }
 
-func (s *Server) isKey(key string) bool { return isSame(key, s.key) }
+func (s *Server) isKey(key string) bool { return constantTimeEqual(key, s.key) }
 
-// shows reports whether a request has a secret in its cookie.
-func shows(r *http.Request, secret string) bool {
-	return slices.ContainsFunc(r.CookiesNamed(cookieName(r)), func(c *http.Cookie) bool { return isSame(c.Value, secret) })
+// hasCookie reports whether a request has a secret in its cookie.
+func hasCookie(r *http.Request, secret string) bool {
+	return slices.ContainsFunc(r.CookiesNamed(cookieName(r)), func(c *http.Cookie) bool { return constantTimeEqual(c.Value, secret) })
 }
 
-// isSame compares in constant time, so that the time of an answer does not reveal how much of a guess is right.
-func isSame(guess, secret string) bool {
+// constantTimeEqual compares in constant time, so that the time of an answer does not reveal how much of a guess is right.
+func constantTimeEqual(guess, secret string) bool {
 	return subtle.ConstantTimeCompare([]byte(guess), []byte(secret)) == 1
 }
