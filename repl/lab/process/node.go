@@ -49,7 +49,7 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 		return nil, err
 	}
 	defer log.Close()
-	args := append([]string{"node", "--sname", name, "--cookie-file", CookieFile(g.dir), "--cluster", Cluster}, g.placeData(flags)...)
+	args := append([]string{"node", "--sname", name, "--cookie-file", CookieFile(g.dir), "--cluster", Cluster}, g.resolveDataFlag(flags)...)
 	n := &Node{Name: name, group: g, flags: flags, cmd: exec.Command(g.cfg.Exe, args...), logPath: log.Name(), exited: make(chan struct{})}
 	env := slices.DeleteFunc(slices.Clone(g.cfg.Env), func(v string) bool { return strings.HasPrefix(v, "PARKING_") })
 	n.cmd.Env = append(env, "PARKING_RUNTIME_DIR="+g.runtimeDir, "PARKING_UI=off")
@@ -75,9 +75,9 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 	return n, nil
 }
 
-// placeData returns a copy of the flags. If the value of --data is a relative path, placeData replaces it by a path
+// resolveDataFlag returns a copy of the flags. If the value of --data is a relative path, resolveDataFlag replaces it by a path
 // inside the group's directory. So each group begins with an empty lot, and Close removes the lot.
-func (g *Group) placeData(flags []string) []string {
+func (g *Group) resolveDataFlag(flags []string) []string {
 	flags = slices.Clone(flags)
 	for i, flag := range flags {
 		prefix, isData := "", i > 0 && flags[i-1] == "--data"
@@ -101,7 +101,7 @@ func (n *Node) Connect(ctx context.Context) error {
 			return n.ExitError("did not start")
 		}
 		if !wait.For(ctx, 5*time.Millisecond) {
-			return fmt.Errorf("%s is not ready: %w%s", n.Name, context.Cause(ctx), n.lastLogLines())
+			return fmt.Errorf("%s is not ready: %w%s", n.Name, context.Cause(ctx), n.logTail())
 		}
 	}
 	return nil
@@ -163,11 +163,11 @@ func (n *Node) CheckExit(codes ...int) error {
 
 // ExitError returns an error such as "larry did not start" with the exit status and the end of the standard error.
 func (n *Node) ExitError(how string) error {
-	return fmt.Errorf("%s %s: %v%s", n.Name, how, n.cmd.ProcessState, n.lastLogLines())
+	return fmt.Errorf("%s %s: %v%s", n.Name, how, n.cmd.ProcessState, n.logTail())
 }
 
-// lastLogLines returns the last lines of the node's standard error, for the text of an error.
-func (n *Node) lastLogLines() string {
+// logTail returns the last lines of the node's standard error, for the text of an error.
+func (n *Node) logTail() string {
 	const maxBytes, maxLines = 8 << 10, 20
 	text, err := os.ReadFile(n.logPath)
 	if err != nil {
@@ -225,12 +225,12 @@ func (n *Node) AwaitEnd(ctx context.Context) error {
 // Signal sends a signal to the process, unless the process has ended. If the signal ends the node, Signal closes the
 // client first. After the signal it sends SIGCONT, too, because a stopped process does not react to SIGTERM.
 func (n *Node) Signal(s syscall.Signal) error {
-	ends := s != syscall.SIGSTOP && s != syscall.SIGCONT
-	if ends {
+	terminates := s != syscall.SIGSTOP && s != syscall.SIGCONT
+	if terminates {
 		n.Disconnect()
 	}
 	err := n.cmd.Process.Signal(s)
-	if ends && err == nil {
+	if terminates && err == nil {
 		err = n.cmd.Process.Signal(syscall.SIGCONT)
 	}
 	if err != nil && !errors.Is(err, os.ErrProcessDone) {

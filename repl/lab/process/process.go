@@ -51,12 +51,12 @@ func Open(cfg Config) (*Group, error) {
 	if err := os.WriteFile(CookieFile(dir), []byte(rand.Text()+"\n"), 0o600); err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	return &Group{cfg: cfg, dir: dir, runtimeDir: shorten(dir)}, nil
+	return &Group{cfg: cfg, dir: dir, runtimeDir: shortPath(dir)}, nil
 }
 
-// shorten returns a path to dir that is short enough for sockets, which a path in the TMPDIR of macOS is not. The files
+// shortPath returns a path to dir that is short enough for sockets, which a path in the TMPDIR of macOS is not. The files
 // stay on the disk that the user has chosen. If /tmp refuses the link, nodes with short names may still fit into dir.
-func shorten(dir string) string {
+func shortPath(dir string) string {
 	target, err := filepath.Abs(dir)
 	link := "/tmp/parking-" + rand.Text()
 	if err != nil || len(target) <= discover.MaxDirPath || os.Symlink(target, link) != nil {
@@ -141,11 +141,11 @@ func (g *Group) Close(ctx context.Context, grace time.Duration) error {
 	for _, n := range g.nodes {
 		_ = n.Signal(signal) // if this fails, the node is killed below
 	}
-	patient, cancel := context.WithTimeout(ctx, grace)
+	graceCtx, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
 	var killed []string
 	for _, n := range g.nodes {
-		if n.Wait(patient) != nil {
+		if n.Wait(graceCtx) != nil {
 			killed = append(killed, n.Name)
 			_ = n.Signal(syscall.SIGKILL)
 			<-n.exited
