@@ -20,13 +20,16 @@ const minVehiclesForMemory = 10_000
 // throughput records entries at every node as fast as possible, and then waits until all replicas are equal.
 // Under crdt, backpressure blocks writers that outrun replication, which gives the batch latencies a long tail.
 func (t *trial) throughput(ctx context.Context) error {
-	first, begin := t.nextPlate.Load(), time.Now()
-	defer t.startTimedProgressBar(t.label, t.cfg.Duration)()
+	first := t.nextPlate.Load()
+	begin := time.Now()
+	deadline := begin.Add(t.cfg.Duration)
+	stopBar := t.startTimedProgressBar(t.label, t.cfg.Duration)
+	defer stopBar()
 	writers, writing := errgroup.WithContext(ctx)
 	for _, m := range t.members {
 		for range t.cfg.Writers {
 			writers.Go(func() error {
-				for sent := time.Now(); sent.Before(begin.Add(t.cfg.Duration)); sent = time.Now() {
+				for sent := time.Now(); sent.Before(deadline); sent = time.Now() {
 					if err := t.recordEntries(writing, m, t.cfg.Batch); err != nil {
 						return err
 					}
@@ -66,15 +69,17 @@ func (t *trial) fillLot(ctx context.Context) error {
 	}
 	before := t.lastUsage[first].rss
 	t.emptyMemory = t.averageMemory()
-	if err := t.repeatWithProgress(t.label+", filling the lot", (t.size()+fillBatch-1)/fillBatch, func(i int) error {
+	batches := (t.size() + fillBatch - 1) / fillBatch
+	err := t.repeatWithProgress(t.label+", filling the lot", batches, func(i int) error {
 		return t.recordEntries(ctx, first, min(fillBatch, t.size()-i*fillBatch))
-	}); err != nil {
+	})
+	if err != nil {
 		return err
 	}
 	if _, err := awaitEqualDigests(ctx, t.members); err != nil {
 		return err
 	}
-	_, _, err := t.measureUsage(ctx, t.members)
+	_, _, err = t.measureUsage(ctx, t.members)
 	t.filledMemory = t.lastUsage[first].rss - before
 	return err
 }
@@ -90,11 +95,15 @@ func (t *trial) catchUp(ctx context.Context) error {
 	load.Go(func() error { return t.generateChanges(ctx, loading, first) })
 	err := t.measureJoiner(ctx, first)
 	stop()
-	if err := cmp.Or(err, load.Wait()); err != nil {
+	loadErr := load.Wait()
+	if err := cmp.Or(err, loadErr); err != nil {
 		return err
 	}
 	joiner := t.members[len(t.members)-1]
-	return cmp.Or(joiner.proc.Signal(syscall.SIGTERM), t.awaitExit(ctx, joiner), t.awaitAgreement(ctx))
+	signalErr := joiner.proc.Signal(syscall.SIGTERM)
+	exitErr := t.awaitExit(ctx, joiner)
+	agreeErr := t.awaitAgreement(ctx)
+	return cmp.Or(signalErr, exitErr, agreeErr)
 }
 
 // measureJoiner starts a new node and measures how long the node takes to catch up with the first node. If the lot
@@ -143,8 +152,14 @@ func (t *trial) generateChanges(ctx, loading context.Context, target *instance) 
 	// Each turn makes two changes for each of its vehicles: an entry and an exit.
 	vehicles := 1 + t.cfg.UnderLoad/100
 	interval := 2 * time.Duration(vehicles) * time.Second / time.Duration(t.cfg.UnderLoad)
-	number, begin, turns := t.reservePlates(vehicles), time.Now(), 0
-	for wait.For(loading, time.Until(begin.Add(time.Duration(turns)*interval))) && loading.Err() == nil {
+	number := t.reservePlates(vehicles)
+	begin := time.Now()
+	turns := 0
+	for {
+		due := begin.Add(time.Duration(turns) * interval)
+		if !wait.For(loading, time.Until(due)) || loading.Err() != nil {
+			break
+		}
 		for _, out := range []bool{false, true} {
 			if _, err := target.recordMovements(ctx, t.prefix, number, vehicles, out); err != nil {
 				return fmt.Errorf("the background load failed: %w", err)

@@ -45,7 +45,13 @@ func (s *server) Clients(ctx context.Context, req *connect.Request[wire.ClientsR
 // runClient sends requests one after another until end, but at most limit requests. It returns their latencies. It
 // always sends an even number, so that a client which records entries and exits in turns leaves no vehicle in the lot.
 func runClient(ctx context.Context, end time.Time, limit int, request func() error) (latencies []uint64, err error) {
-	for begin := time.Now(); len(latencies)%2 == 1 || begin.Before(end) && len(latencies) < limit && ctx.Err() == nil; {
+	begin := time.Now()
+	for {
+		if len(latencies)%2 == 0 {
+			if !begin.Before(end) || len(latencies) >= limit || ctx.Err() != nil {
+				return latencies, context.Cause(ctx)
+			}
+		}
 		if err := request(); err != nil {
 			return nil, err
 		}
@@ -53,7 +59,6 @@ func runClient(ctx context.Context, end time.Time, limit int, request func() err
 		latencies = append(latencies, uint64(now.Sub(begin)))
 		begin = now
 	}
-	return latencies, context.Cause(ctx)
 }
 
 // recordNextMovement records the movement in next. Then it changes next for the following call: an entry becomes an

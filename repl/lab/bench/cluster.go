@@ -41,7 +41,8 @@ func openCluster(ctx context.Context, cfg *Config, flags []string) (c *cluster, 
 		c.group, err = process.Open(cfg.Process)
 		return c, err
 	}
-	c.prefix, c.warnFull = "~"+rand.Text()[:5], cfg.WarnFull
+	c.prefix = "~" + rand.Text()[:5]
+	c.warnFull = cfg.WarnFull
 	for _, t := range cfg.Targets {
 		client, err := attach.Dial(ctx, t.Socket)
 		if err != nil {
@@ -94,7 +95,8 @@ func nodeNames(count int) []string {
 func (c *cluster) startNodes(ctx context.Context, names ...string) error {
 	ctx, cancel := repl.WithTimeLimit(ctx, "startup", clusterTimeout)
 	defer cancel()
-	started, err := c.group.Start(ctx, names, append([]string{"--spaces", fmt.Sprint(lot.MaxSpaces)}, c.flags...))
+	flags := append([]string{"--spaces", fmt.Sprint(lot.MaxSpaces)}, c.flags...)
+	started, err := c.group.Start(ctx, names, flags)
 	if err != nil {
 		return err
 	}
@@ -108,10 +110,11 @@ func (c *cluster) startNodes(ctx context.Context, names ...string) error {
 // node starts alone, so that it runs all gates.
 func (c *cluster) startAll(ctx context.Context, nodes int) error {
 	names := nodeNames(nodes)
-	for _, together := range [][]string{names[:1], names[1:]} {
-		if err := c.startNodes(ctx, together...); err != nil {
-			return err
-		}
+	if err := c.startNodes(ctx, names[0]); err != nil {
+		return err
+	}
+	if err := c.startNodes(ctx, names[1:]...); err != nil {
+		return err
 	}
 	return c.awaitAgreement(ctx)
 }
@@ -126,7 +129,8 @@ func (c *cluster) awaitExit(ctx context.Context, m *instance) error {
 
 // recordEntries records entries of new vehicles at a node.
 func (c *cluster) recordEntries(ctx context.Context, m *instance, count int) error {
-	moved, err := m.recordMovements(ctx, c.prefix, c.reservePlates(count), count, false)
+	first := c.reservePlates(count)
+	moved, err := m.recordMovements(ctx, c.prefix, first, count, false)
 	c.vehicles.Add(int64(moved))
 	return err
 }
@@ -143,7 +147,8 @@ func (c *cluster) close(ctx context.Context) error {
 	limited, cancel := repl.WithTimeLimit(ctx, "the cleanup", clusterTimeout)
 	defer cancel()
 	members, unresponsive := c.responsiveMembers(limited)
-	err := cmp.Or(c.removeVehicles(limited, members), unresponsive) // a silent member may have entries that no other has
+	removeErr := c.removeVehicles(limited, members)
+	err := cmp.Or(removeErr, unresponsive) // a silent member may have entries that no other has
 	if err == nil {
 		return nil
 	}
@@ -175,12 +180,12 @@ func (c *cluster) removeVehicles(ctx context.Context, members []*instance) error
 	if len(members) == 0 {
 		return nil
 	}
-	for removed := 1; removed > 0; {
+	for {
 		// A node can remove only entries that have reached it.
 		if _, err := awaitEqualDigests(ctx, members); err != nil {
 			return err
 		}
-		removed = 0
+		removed := 0
 		for first := uint64(0); first < c.nextPlate.Load(); first += maxBatch {
 			n, err := members[0].recordMovements(ctx, c.prefix, first, maxBatch, true)
 			if err != nil {
@@ -188,8 +193,10 @@ func (c *cluster) removeVehicles(ctx context.Context, members []*instance) error
 			}
 			removed += n
 		}
+		if removed == 0 {
+			return nil
+		}
 	}
-	return nil
 }
 
 func withoutMember(members []*instance, excluded *instance) []*instance {

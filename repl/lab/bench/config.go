@@ -50,8 +50,19 @@ type Config struct {
 // DefaultConfig returns a Config with default values. The caller must set the field Process.
 func DefaultConfig() Config {
 	return Config{
-		Nodes: []int{3}, Runs: 1, Rate: 100, Duration: 10 * time.Second, Batch: 256, Writers: 1, Clients: 128, Times: 20,
-		Quiet: 5 * time.Second, Idle: 20 * time.Second, Broken: 4 * time.Second, Stable: 2 * time.Second, Progress: io.Discard,
+		Nodes:    []int{3},
+		Runs:     1,
+		Rate:     100,
+		Duration: 10 * time.Second,
+		Batch:    256,
+		Writers:  1,
+		Clients:  128,
+		Times:    20,
+		Quiet:    5 * time.Second,
+		Idle:     20 * time.Second,
+		Broken:   4 * time.Second,
+		Stable:   2 * time.Second,
+		Progress: io.Discard,
 	}
 }
 
@@ -79,21 +90,28 @@ func (c *Config) Validate() error {
 			return fmt.Errorf("%s needs %d nodes; pass --nodes %d or more", name, w.minNodes, w.minNodes)
 		}
 	}
-	for _, r := range []struct {
+	ranges := []struct {
 		flag            string
 		value, min, max int
 	}{
-		{"nodes", slices.Min(c.Nodes), 1, 100}, {"nodes", slices.Max(c.Nodes), 1, 100},
-		{"runs", c.Runs, 1, 1000}, {"rate", c.Rate, 1, 100_000}, {"batch", c.Batch, 1, maxBatch},
-		{"writers", c.Writers, 1, 256}, {"clients", c.Clients, 2, maxClients},
-		{"under-load", c.UnderLoad, 0, 100_000}, {"times", c.Times, 1, 10_000},
-	} {
+		{"nodes", slices.Min(c.Nodes), 1, 100},
+		{"nodes", slices.Max(c.Nodes), 1, 100},
+		{"runs", c.Runs, 1, 1000},
+		{"rate", c.Rate, 1, 100_000},
+		{"batch", c.Batch, 1, maxBatch},
+		{"writers", c.Writers, 1, 256},
+		{"clients", c.Clients, 2, maxClients},
+		{"under-load", c.UnderLoad, 0, 100_000},
+		{"times", c.Times, 1, 10_000},
+	}
+	for _, r := range ranges {
 		if r.value < r.min || r.value > r.max {
 			return fmt.Errorf("invalid --%s %d: expected %d to %d", r.flag, r.value, r.min, r.max)
 		}
 	}
+	isSweep := len(c.Nodes) > 1 || len(c.Sizes) > 1
 	switch {
-	case len(c.Versus) > 0 && (len(c.Nodes) > 1 || len(c.Sizes) > 1):
+	case len(c.Versus) > 0 && isSweep:
 		return errors.New("--versus can't be combined with a list of --nodes or --size values; pass one number for each")
 	case len(c.Sizes) > 0 && slices.Max(c.Sizes) > maxSize:
 		return fmt.Errorf("invalid --size %d: the maximum is %s", slices.Max(c.Sizes), formatCount(maxSize))
@@ -122,26 +140,87 @@ type workload struct {
 
 // workloads has all workloads in the order in which Run measures them.
 var workloads = []workload{
-	{name: "convergence", summary: "time for an entry to reach every node, under steady load",
-		load: "{rate} entries per second for {duration}", minNodes: 2, run: (*trial).convergence},
-	{name: "throughput", summary: "entries per second that the cluster can sustain",
-		load: "{writers} each in batches of {batch} for {duration}", minNodes: 1, run: (*trial).throughput},
-	{name: "requests", summary: "client latency and requests per second",
-		load: "{clients}, and then one, for {duration}", minNodes: 1, run: (*trial).requests},
-	{name: "catch-up", summary: "how long a new node takes to copy a large lot",
-		load: "{changes}", minNodes: 1, size: 100_000, needsOwnCluster: true, run: (*trial).catchUp},
-	{name: "failover", summary: "time for gates to recover when a node dies, is paused or leaves",
-		load: "{times}", minNodes: 2, needsOwnCluster: true, run: (*trial).failover},
-	{name: "gates", summary: "latency of a gate on another node, under steady load",
-		load: "{rate} entries per second for {duration}", minNodes: 2, run: (*trial).remoteGates},
-	{name: "idle", summary: "CPU, memory and network use of an idle cluster",
-		load: "for {idle}, after {quiet} without a change", minNodes: 1, size: 10_000, run: (*trial).idle},
-	{name: "freeze", summary: "effect of a paused node on the others, under steady load",
-		load: "{rate} entries per second for {duration}, twice", minNodes: 3, needsOwnCluster: true, optional: true, run: (*trial).freeze},
-	{name: "mend", summary: "time for all nodes to agree after a fault is healed",
-		load: "{times}", minNodes: 2, needsOwnCluster: true, optional: true, run: (*trial).mend},
-	{name: "start", summary: "time for nodes that start together to agree on the gates",
-		load: "{times}", minNodes: 2, needsOwnCluster: true, startsAllNodes: true, optional: true, run: (*trial).start},
+	{
+		name:     "convergence",
+		summary:  "time for an entry to reach every node, under steady load",
+		load:     "{rate} entries per second for {duration}",
+		minNodes: 2,
+		run:      (*trial).convergence,
+	},
+	{
+		name:     "throughput",
+		summary:  "entries per second that the cluster can sustain",
+		load:     "{writers} each in batches of {batch} for {duration}",
+		minNodes: 1,
+		run:      (*trial).throughput,
+	},
+	{
+		name:     "requests",
+		summary:  "client latency and requests per second",
+		load:     "{clients}, and then one, for {duration}",
+		minNodes: 1,
+		run:      (*trial).requests,
+	},
+	{
+		name:            "catch-up",
+		summary:         "how long a new node takes to copy a large lot",
+		load:            "{changes}",
+		minNodes:        1,
+		size:            100_000,
+		needsOwnCluster: true,
+		run:             (*trial).catchUp,
+	},
+	{
+		name:            "failover",
+		summary:         "time for gates to recover when a node dies, is paused or leaves",
+		load:            "{times}",
+		minNodes:        2,
+		needsOwnCluster: true,
+		run:             (*trial).failover,
+	},
+	{
+		name:     "gates",
+		summary:  "latency of a gate on another node, under steady load",
+		load:     "{rate} entries per second for {duration}",
+		minNodes: 2,
+		run:      (*trial).remoteGates,
+	},
+	{
+		name:     "idle",
+		summary:  "CPU, memory and network use of an idle cluster",
+		load:     "for {idle}, after {quiet} without a change",
+		minNodes: 1,
+		size:     10_000,
+		run:      (*trial).idle,
+	},
+	{
+		name:            "freeze",
+		summary:         "effect of a paused node on the others, under steady load",
+		load:            "{rate} entries per second for {duration}, twice",
+		minNodes:        3,
+		needsOwnCluster: true,
+		optional:        true,
+		run:             (*trial).freeze,
+	},
+	{
+		name:            "mend",
+		summary:         "time for all nodes to agree after a fault is healed",
+		load:            "{times}",
+		minNodes:        2,
+		needsOwnCluster: true,
+		optional:        true,
+		run:             (*trial).mend,
+	},
+	{
+		name:            "start",
+		summary:         "time for nodes that start together to agree on the gates",
+		load:            "{times}",
+		minNodes:        2,
+		needsOwnCluster: true,
+		startsAllNodes:  true,
+		optional:        true,
+		run:             (*trial).start,
+	},
 }
 
 // describeLoad describes the load of a workload, such as "100 entries per second for 10s".
@@ -151,9 +230,15 @@ func (c *Config) describeLoad(w workload) string {
 		changes = formatCount(c.UnderLoad) + " changes per second meanwhile"
 	}
 	return strings.NewReplacer(
-		"{rate}", formatCount(c.Rate), "{duration}", c.Duration.String(), "{batch}", strconv.Itoa(c.Batch), "{changes}", changes,
-		"{writers}", repl.Count(c.Writers, "writer"), "{clients}", repl.Count(c.Clients, "client"), "{times}", repl.Count(c.Times, "time"),
-		"{idle}", c.Idle.String(), "{quiet}", c.Quiet.String(),
+		"{rate}", formatCount(c.Rate),
+		"{duration}", c.Duration.String(),
+		"{batch}", strconv.Itoa(c.Batch),
+		"{changes}", changes,
+		"{writers}", repl.Count(c.Writers, "writer"),
+		"{clients}", repl.Count(c.Clients, "client"),
+		"{times}", repl.Count(c.Times, "time"),
+		"{idle}", c.Idle.String(),
+		"{quiet}", c.Quiet.String(),
 	).Replace(w.load)
 }
 
@@ -186,6 +271,9 @@ func (c *Config) selectedWorkloads() (selected []workload) {
 		return selected
 	}
 	return slices.DeleteFunc(slices.Clone(workloads), func(w workload) bool {
-		return w.optional || w.needsOwnCluster && c.usesRunningCluster() || slices.Min(c.Nodes) < w.minNodes
+		if w.needsOwnCluster && c.usesRunningCluster() {
+			return true
+		}
+		return w.optional || slices.Min(c.Nodes) < w.minNodes
 	})
 }

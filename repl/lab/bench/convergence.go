@@ -32,11 +32,15 @@ const startDelay = 100 * time.Millisecond
 // It measures two latencies: until every member shows an entry, and until one member has recorded the entry. In the
 // report, the first latency has the name visibleName, and both names end with phase.
 func (t *trial) disseminate(ctx context.Context, members []*instance, visibleName, phase string) error {
-	total, interval := t.cfg.entryCount(), time.Second/time.Duration(t.cfg.Rate)
-	first, begin := t.reservePlates(total), time.Now().Add(startDelay)
+	total := t.cfg.entryCount()
+	interval := time.Second / time.Duration(t.cfg.Rate)
+	first := t.reservePlates(total)
+	begin := time.Now().Add(startDelay)
 	shown := make([][]int64, len(members)) // when each member began to show each entry, in Unix nanoseconds; 0: not yet
-	defer t.startTimedProgressBar(t.label+phase, t.cfg.Duration)()
-	defer t.watchCPU()()
+	stopBar := t.startTimedProgressBar(t.label+phase, t.cfg.Duration)
+	defer stopBar()
+	checkCPU := t.watchCPU()
+	defer checkCPU()
 	limited, cancel := repl.WithTimeLimit(ctx, "waiting for the entries to reach every node", t.cfg.Duration+clusterTimeout)
 	defer cancel()
 	group, streaming := errgroup.WithContext(limited)
@@ -46,8 +50,13 @@ func (t *trial) disseminate(ctx context.Context, members []*instance, visibleNam
 		// Each member generates its own entries, because a call for each entry would take longer than the measured
 		// latency.
 		req := &wire.EntriesRequest{
-			Prefix: t.prefix, First: first, Count: uint32(total), Offset: uint32(i), Stride: uint32(len(members)),
-			Begin: begin.UnixNano(), Interval: uint64(interval),
+			Prefix:   t.prefix,
+			First:    first,
+			Count:    uint32(total),
+			Offset:   uint32(i),
+			Stride:   uint32(len(members)),
+			Begin:    begin.UnixNano(),
+			Interval: uint64(interval),
 		}
 		group.Go(func() error {
 			return m.receiveEntries(streaming, req, func(r *wire.EntriesReply) {
@@ -61,15 +70,18 @@ func (t *trial) disseminate(ctx context.Context, members []*instance, visibleNam
 	err := group.Wait()
 	complete := 0
 	for k := range total {
-		due, earliest, latest := begin.Add(time.Duration(k)*interval), int64(math.MaxInt64), int64(0)
+		due := begin.Add(time.Duration(k) * interval)
+		earliest, latest := int64(math.MaxInt64), int64(0)
 		for i := range members {
-			earliest, latest = min(earliest, shown[i][k]), max(latest, shown[i][k])
+			earliest = min(earliest, shown[i][k])
+			latest = max(latest, shown[i][k])
 		}
 		if earliest > 0 {
 			t.addLatency(visibleName+phase, time.Unix(0, latest).Sub(due))
 			complete++
 		}
-		if at := shown[k%len(members)][k]; at > 0 {
+		origin := k % len(members)
+		if at := shown[origin][k]; at > 0 {
 			t.addLatency("recorded at its own"+phase, time.Unix(0, at).Sub(due))
 		}
 	}
@@ -109,7 +121,8 @@ func (t *trial) freeze(ctx context.Context) error {
 	}
 	err := measure(", one stands still")
 	thaw := time.Now()
-	if err := cmp.Or(err, last.proc.Signal(syscall.SIGCONT)); err != nil {
+	resumeErr := last.proc.Signal(syscall.SIGCONT)
+	if err := cmp.Or(err, resumeErr); err != nil {
 		return err
 	}
 	if _, err := awaitEqualDigests(ctx, t.members); err != nil {

@@ -34,12 +34,14 @@ func (s *server) Entries(
 		return err
 	}
 	a := arrivals{prefix: m.GetPrefix(), first: m.GetFirst(), seen: make([]bool, m.GetCount()), unsent: &wire.EntriesReply{}}
-	defer s.node.Events().Applied.Attach(a.addChanges)()
+	detach := s.node.Events().Applied.Attach(a.addChanges)
+	defer detach()
 	a.needsScan.Store(time.Now().UnixNano() > m.GetBegin()) // addChanges may have missed the first entries
 	group, recording := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.recordEntries(recording, m, &a) })
 	lastFlush := time.Now()
-	for missing := len(a.seen); missing > 0 && wait.For(recording, pollInterval); {
+	missing := len(a.seen)
+	for missing > 0 && wait.For(recording, pollInterval) {
 		if a.needsScan.Swap(false) {
 			s.scanLot(&a)
 		}
@@ -74,8 +76,10 @@ func (s *server) recordEntries(ctx context.Context, m *wire.EntriesRequest, a *a
 		return connect.NewError(connect.CodeUnavailable, err)
 	}
 	defer timer.close()
-	for i := uint64(m.GetOffset()); i < uint64(m.GetCount()); i += uint64(max(1, m.GetStride())) {
-		if !timer.sleepUntil(ctx, time.Unix(0, m.GetBegin()+int64(i*m.GetInterval()))) {
+	stride := uint64(max(1, m.GetStride()))
+	for i := uint64(m.GetOffset()); i < uint64(m.GetCount()); i += stride {
+		due := time.Unix(0, m.GetBegin()+int64(i*m.GetInterval()))
+		if !timer.sleepUntil(ctx, due) {
 			return context.Cause(ctx)
 		}
 		number := m.GetFirst() + i
@@ -125,7 +129,8 @@ func (a *arrivals) add(number uint64, at time.Time, late bool) {
 		return
 	}
 	a.seen[i] = true
-	a.unsent.Entries, a.unsent.At = append(a.unsent.Entries, uint32(i)), append(a.unsent.At, at.UnixNano())
+	a.unsent.Entries = append(a.unsent.Entries, uint32(i))
+	a.unsent.At = append(a.unsent.At, at.UnixNano())
 	if late {
 		a.unsent.Late++
 	}
@@ -138,9 +143,10 @@ func (a *arrivals) countUnsent() int {
 }
 
 // takeUnsent returns the plates that have appeared since the last call.
-func (a *arrivals) takeUnsent() (reply *wire.EntriesReply) {
+func (a *arrivals) takeUnsent() *wire.EntriesReply {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	reply, a.unsent = a.unsent, &wire.EntriesReply{}
+	reply := a.unsent
+	a.unsent = &wire.EntriesReply{}
 	return reply
 }

@@ -23,16 +23,20 @@ func (t *trial) failover(ctx context.Context) error {
 		return err
 	}
 	few := min(3, t.cfg.Times)
-	for _, way := range []struct {
+	modes := []struct {
 		name   string
 		times  int
 		signal syscall.Signal
 	}{
-		{"kill -9", t.cfg.Times, syscall.SIGKILL}, {"freeze", few, syscall.SIGSTOP}, {"leave", few, syscall.SIGTERM},
-	} {
-		if err := t.repeatWithProgress(t.label+", "+way.name, way.times, func(int) error {
-			return t.failOnce(ctx, way.name, way.signal)
-		}); err != nil {
+		{"kill -9", t.cfg.Times, syscall.SIGKILL},
+		{"freeze", few, syscall.SIGSTOP},
+		{"leave", few, syscall.SIGTERM},
+	}
+	for _, mode := range modes {
+		err := t.repeatWithProgress(t.label+", "+mode.name, mode.times, func(int) error {
+			return t.failOnce(ctx, mode.name, mode.signal)
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -40,8 +44,8 @@ func (t *trial) failover(ctx context.Context) error {
 }
 
 // failOnce stops a node with a signal, measures how long the other nodes take to replace it, and starts the node again.
-// way is the name of the signal in the report.
-func (t *trial) failOnce(ctx context.Context, way string, signal syscall.Signal) error {
+// mode is the name of the signal in the report.
+func (t *trial) failOnce(ctx context.Context, mode string, signal syscall.Signal) error {
 	if err := t.awaitAgreement(ctx); err != nil {
 		return err
 	}
@@ -54,19 +58,21 @@ func (t *trial) failOnce(ctx context.Context, way string, signal syscall.Signal)
 		return err
 	}
 	others := withoutMember(t.members, victim)
-	if err := t.measureRecovery(ctx, begin, others,
-		way+" until another node answers an entry", way+" until every gate runs again"); err != nil {
+	err = t.measureRecovery(ctx, begin, others, mode+" until another node answers an entry", mode+" until every gate runs again")
+	if err != nil {
 		return err
 	}
 	switch signal {
 	case syscall.SIGSTOP:
 		return victim.proc.Signal(syscall.SIGCONT)
 	case syscall.SIGTERM: // a node hands its gates over before it leaves, so they need not wait for the list of members
-		if err := t.measureGates(ctx, begin, others, way+" until the gates alone have moved"); err != nil {
+		if err := t.measureGates(ctx, begin, others, mode+" until the gates alone have moved"); err != nil {
 			return err
 		}
 	}
-	return cmp.Or(t.awaitExit(ctx, victim), t.startNodes(ctx, victim.name))
+	exitErr := t.awaitExit(ctx, victim)
+	startErr := t.startNodes(ctx, victim.name)
+	return cmp.Or(exitErr, startErr)
 }
 
 // findVictim returns the leader. If the ledger has no leader, it returns the member that runs the most gates.
@@ -97,12 +103,12 @@ func (t *trial) measureRecovery(ctx context.Context, begin time.Time, members []
 		agreed, err = awaitOwners(ctx, members)
 		return err
 	})
-	err := waits.Wait()
-	if err == nil {
-		t.addLatency(entryName, answered.Sub(begin))
-		t.addLatency(gatesName, agreed.Sub(begin))
+	if err := waits.Wait(); err != nil {
+		return err
 	}
-	return err
+	t.addLatency(entryName, answered.Sub(begin))
+	t.addLatency(gatesName, agreed.Sub(begin))
+	return nil
 }
 
 // measureGates measures the time from begin until the last of the members learned of a change of the gates. The members
@@ -127,7 +133,8 @@ func (t *trial) measureGates(ctx context.Context, begin time.Time, members []*in
 func (t *trial) awaitEntry(ctx context.Context, m *instance) error {
 	ctx, cancel := repl.WithTimeLimit(ctx, "recording an entry", clusterTimeout)
 	defer cancel()
-	line := fmt.Sprintf("track_entry %s 1", formatPlate(t.prefix, t.reservePlates(1)))
+	plate := formatPlate(t.prefix, t.reservePlates(1))
+	line := fmt.Sprintf("track_entry %s 1", plate)
 	for {
 		err := m.exec(ctx, line)
 		switch {

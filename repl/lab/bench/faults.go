@@ -27,7 +27,8 @@ type injectedFault struct {
 // the round before.
 func faultsForRound(members []*instance, round int) []injectedFault {
 	count := len(members)
-	one, next := members[round%count], members[(round+1)%count]
+	one := members[round%count]
+	next := members[(round+1)%count]
 	notFirst := members[1+round%(count-1)] // the first node must not be paused, because it runs the commands
 	halves := [][]*instance{members[:count/2], members[count/2:]}
 	var names, lossy []string
@@ -57,7 +58,7 @@ func faultsForRound(members []*instance, round int) []injectedFault {
 func (t *trial) mend(ctx context.Context) error {
 	for i, f := range faultsForRound(t.members, 0) {
 		flaps := 0
-		if err := t.repeatWithProgress(t.label+", "+f.name, t.cfg.Times, func(round int) error {
+		err := t.repeatWithProgress(t.label+", "+f.name, t.cfg.Times, func(round int) error {
 			f := faultsForRound(t.members, round)[i]
 			if err := t.injectFault(ctx, f); err != nil {
 				return err
@@ -65,7 +66,8 @@ func (t *trial) mend(ctx context.Context) error {
 			n, err := t.healFault(ctx, f.name)
 			flaps += n
 			return err
-		}); err != nil {
+		})
+		if err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
 		}
 		if flaps > 0 {
@@ -86,7 +88,8 @@ func (t *trial) injectFault(ctx context.Context, f injectedFault) error {
 	if err != nil {
 		return err
 	}
-	separates, running := f.sides != nil, t.members
+	separates := f.sides != nil
+	running := t.members
 	if leader != nil { // with Raft, only a majority runs gates and takes entries
 		f.sides = slices.DeleteFunc(f.sides, func(side []*instance) bool { return 2*len(side) <= len(t.members) })
 	}
@@ -144,7 +147,8 @@ func (t *trial) healFault(ctx context.Context, fault string) (flaps int, err err
 			if equal.IsZero() && equalDigests(now) {
 				equal = time.Now()
 			}
-			return agreement.update(now, t.cfg.Stable) && !equal.IsZero()
+			isStable := agreement.update(now, t.cfg.Stable)
+			return isStable && !equal.IsZero()
 		})
 		return err
 	})
@@ -171,7 +175,10 @@ func (a *gateAgreement) update(now []*wire.StatsReply, stable time.Duration) (is
 	since, agree := sameOwners(now)
 	switch {
 	case agree && a.since.IsZero():
-		a.since = slices.MaxFunc([]time.Time{since, a.begin}, time.Time.Compare)
+		a.since = since
+		if since.Before(a.begin) {
+			a.since = a.begin
+		}
 	case !agree && !a.since.IsZero():
 		a.since = time.Time{}
 		a.flaps++

@@ -22,18 +22,23 @@ func (t *trial) remoteGates(ctx context.Context) error {
 	}
 	defer timer.close()
 	total := t.cfg.entryCount() / 2 // vehicles enter in the first half of the time and exit in the second half
-	first, interval := t.reservePlates(total), time.Second/time.Duration(t.cfg.Rate)
-	defer t.startTimedProgressBar(t.label, t.cfg.Duration)()
-	defer t.watchCPU()()
+	first := t.reservePlates(total)
+	interval := time.Second / time.Duration(t.cfg.Rate)
+	stopBar := t.startTimedProgressBar(t.label, t.cfg.Duration)
+	defer stopBar()
+	checkCPU := t.watchCPU()
+	defer checkCPU()
 	for _, verb := range []string{"enter", "exit"} {
-		if err := openLoop(ctx, total, interval, timer.sleepUntil, func(ctx context.Context, i int, due time.Time) error {
+		send := func(ctx context.Context, i int, due time.Time) error {
 			r := routes[i%len(routes)]
-			err := r.sender.exec(ctx, fmt.Sprintf("gate %d %s %s", r.gate, verb, formatPlate(t.prefix, first+uint64(i))))
+			plate := formatPlate(t.prefix, first+uint64(i))
+			err := r.sender.exec(ctx, fmt.Sprintf("gate %d %s %s", r.gate, verb, plate))
 			if err == nil {
 				t.addLatency(verb+" through another node's gate", time.Since(due))
 			}
 			return err
-		}); err != nil {
+		}
+		if err := openLoop(ctx, total, interval, timer.sleepUntil, send); err != nil {
 			return err
 		}
 	}
@@ -56,7 +61,7 @@ func findRoutes(ctx context.Context, members []*instance) (routes []route, err e
 	for _, m := range members {
 		for i, owner := range stats.GetOwners() {
 			if owner != m.name {
-				routes = append(routes, route{i + 1, m})
+				routes = append(routes, route{gate: i + 1, sender: m})
 			}
 		}
 	}

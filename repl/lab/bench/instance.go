@@ -29,8 +29,14 @@ type instance struct {
 
 // newInstance returns the node to which client is connected.
 func newInstance(client *attach.Client, pid int, proc *process.Node) *instance {
-	return &instance{client.Node, pid, proc, client, wireconnect.NewBenchClient(client.HTTP, attach.BaseURL,
-		connect.WithAcceptCompression("gzip", nil, nil))} // no compression, because the messages stay on this host
+	noGzip := connect.WithAcceptCompression("gzip", nil, nil) // no compression, because the messages stay on this host
+	return &instance{
+		name:   client.Node,
+		pid:    pid,
+		proc:   proc,
+		client: client,
+		rpc:    wireconnect.NewBenchClient(client.HTTP, attach.BaseURL, noGzip),
+	}
 }
 
 // callError adds the node's name to the error of a call. If ctx or the node has ended, it returns the reason instead.

@@ -33,7 +33,8 @@ func (t *trial) repeatWithProgress(label string, times int, do func(i int) error
 
 // progressLine returns a line such as "start  25% |███         | 6s left".
 func progressLine(label string, done, total int, elapsed time.Duration) string {
-	line := fmt.Sprintf("%s %3d%% |%-*s|", label, 100*done/total, barWidth, strings.Repeat("█", barWidth*done/total))
+	bar := strings.Repeat("█", barWidth*done/total)
+	line := fmt.Sprintf("%s %3d%% |%-*s|", label, 100*done/total, barWidth, bar)
 	if done == 0 {
 		return line
 	}
@@ -43,9 +44,10 @@ func progressLine(label string, done, total int, elapsed time.Duration) string {
 
 // waitWithProgress waits for the duration d and shows a progress bar.
 func (t *trial) waitWithProgress(ctx context.Context, label string, d time.Duration) error {
-	const part = 100 * time.Millisecond
-	return t.repeatWithProgress(label, int((d+part-1)/part), func(i int) error {
-		wait.For(ctx, min(part, d-time.Duration(i)*part))
+	const tick = 100 * time.Millisecond
+	ticks := int((d + tick - 1) / tick)
+	return t.repeatWithProgress(label, ticks, func(i int) error {
+		wait.For(ctx, min(tick, d-time.Duration(i)*tick))
 		return context.Cause(ctx)
 	})
 }
@@ -56,5 +58,8 @@ func (t *trial) startTimedProgressBar(label string, d time.Duration) (stop func(
 	ctx, cancel := context.WithCancel(context.Background())
 	var filling sync.WaitGroup
 	filling.Go(func() { _ = t.waitWithProgress(ctx, label, d) })
-	return func() { cancel(); filling.Wait() }
+	return func() {
+		cancel()
+		filling.Wait()
+	}
 }

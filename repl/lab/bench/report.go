@@ -92,7 +92,12 @@ func (s runSpread) add(v float64) runSpread {
 	runs := append(s.Runs, v)
 	sorted := slices.Sorted(slices.Values(runs))
 	n := len(sorted)
-	return runSpread{(sorted[(n-1)/2] + sorted[n/2]) / 2, sorted[0], sorted[n-1], runs}
+	return runSpread{
+		Median: (sorted[(n-1)/2] + sorted[n/2]) / 2,
+		Min:    sorted[0],
+		Max:    sorted[n-1],
+		Runs:   runs,
+	}
 }
 
 // A metric is a named figure that each run measures once, such as the memory per node.
@@ -126,7 +131,11 @@ var (
 // hasSamplesFor reports whether each run had enough latencies for the quantile. For example, fewer than 100
 // latencies have no p99 that differs from their maximum. The maximum itself is always reliable.
 func (d *distribution) hasSamplesFor(q quantile) bool {
-	return q.percent == 100 || float64(d.Count)*(100-q.percent) >= 100*float64(len(d.Quantiles[q.name].Runs))
+	if q.percent == 100 {
+		return true
+	}
+	runs := len(d.Quantiles[q.name].Runs)
+	return float64(d.Count)*(100-q.percent) >= 100*float64(runs)
 }
 
 // addValue adds a value of the current run. The unit is s, B, %, B/s or changes/s.
@@ -169,12 +178,15 @@ func (r *Result) endRun() (measured bool) {
 			d.Quantiles[q.name] = d.Quantiles[q.name].add(percentile(d.currentRun, q.percent).Seconds())
 		}
 		d.Count += len(d.currentRun)
-		d.completedRuns, d.currentRun = append(d.completedRuns, d.currentRun...), nil
+		d.completedRuns = append(d.completedRuns, d.currentRun...)
+		d.currentRun = nil
 	}
-	if measured, r.measured = r.measured, false; measured {
-		r.Runs++
+	if !r.measured {
+		return false
 	}
-	return measured
+	r.measured = false
+	r.Runs++
+	return true
 }
 
 // percentile returns the latency that the given percentage of all latencies do not exceed.

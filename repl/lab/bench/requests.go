@@ -30,7 +30,8 @@ func (t *trial) requests(ctx context.Context) error {
 	if len(t.members) > 1 {
 		places = append(places, place{withoutMember(t.members, places[0].node)[0], "at another node"})
 	}
-	defer t.startTimedProgressBar(t.label, t.cfg.Duration)()
+	stopBar := t.startTimedProgressBar(t.label, t.cfg.Duration)
+	defer stopBar()
 	duration := t.cfg.Duration / time.Duration(4*len(places))
 	for _, count := range []int{t.cfg.Clients, 1} {
 		for _, reads := range []bool{false, true} {
@@ -56,7 +57,11 @@ func (t *trial) runClients(ctx context.Context, m *instance, at string, clients 
 		return err
 	}
 	reply, err := m.rpc.Clients(ctx, connect.NewRequest(&wire.ClientsRequest{
-		Clients: uint32(clients), Duration: uint64(duration), Reads: reads, Prefix: t.prefix, First: t.reservePlates(clients),
+		Clients:  uint32(clients),
+		Duration: uint64(duration),
+		Reads:    reads,
+		Prefix:   t.prefix,
+		First:    t.reservePlates(clients),
 	}))
 	if err != nil {
 		return m.callError(ctx, err)

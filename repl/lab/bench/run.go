@@ -19,8 +19,12 @@ import (
 // it ends the nodes that it has started, and removes the vehicles that it has recorded.
 func Run(ctx context.Context, cfg Config, show func(*Report) error) (*Report, error) {
 	report := &Report{
-		Date: time.Now().UTC().Truncate(time.Second), Program: cfg.Program, Options: cfg.Options,
-		Machine: thisMachine(ctx), LoadBefore: loadAverage(ctx), Results: []*Result{},
+		Date:       time.Now().UTC().Truncate(time.Second),
+		Program:    cfg.Program,
+		Options:    cfg.Options,
+		Machine:    thisMachine(ctx),
+		LoadBefore: loadAverage(ctx),
+		Results:    []*Result{},
 	}
 	if err := cfg.Validate(); err != nil {
 		return report, err
@@ -44,7 +48,8 @@ func Run(ctx context.Context, cfg Config, show func(*Report) error) (*Report, er
 				for _, r := range results {
 					if r.Runs > 0 {
 						report.Results = append(report.Results, r)
-						err = cmp.Or(err, show(report))
+						showErr := show(report)
+						err = cmp.Or(err, showErr)
 					}
 				}
 				if err != nil {
@@ -61,9 +66,15 @@ func Run(ctx context.Context, cfg Config, show func(*Report) error) (*Report, er
 // the result without these flags.
 func newResult(w workload, c *Config, nodes, size int, versus []string) *Result {
 	r := &Result{
-		Workload: w.name, Nodes: nodes, Setup: repl.Count(nodes, "node"), ExtraFlags: shellquote.Join(versus...),
-		Versions: []string{}, Latencies: []*distribution{}, Values: []*metric{}, Notes: []string{},
-		nodeFlags: slices.Concat(c.Flags, versus),
+		Workload:   w.name,
+		Nodes:      nodes,
+		Setup:      repl.Count(nodes, "node"),
+		ExtraFlags: shellquote.Join(versus...),
+		Versions:   []string{},
+		Latencies:  []*distribution{},
+		Values:     []*metric{},
+		Notes:      []string{},
+		nodeFlags:  slices.Concat(c.Flags, versus),
 	}
 	if c.usesRunningCluster() {
 		r.Setup += " that run already"
@@ -97,7 +108,8 @@ func (w workload) measure(ctx context.Context, cfg *Config, results []*Result) e
 		stop()
 		watcher.Wait()
 		for _, r := range results {
-			r.LoadBefore, r.LoadDuring = before, highest
+			r.LoadBefore = before
+			r.LoadDuring = highest
 		}
 	}()
 	clusters, runsEach := cfg.Runs, 1
@@ -131,18 +143,23 @@ type trial struct {
 // runOnCluster prepares a cluster and runs the workload on it.
 func (w workload) runOnCluster(ctx context.Context, cfg *Config, r *Result, runs int) (err error) {
 	t := &trial{cfg: cfg, label: w.name, Result: r}
-	if t.cluster, err = openCluster(ctx, cfg, r.nodeFlags); err != nil {
-		return err
-	}
-	defer func() { err = cmp.Or(t.close(cfg.CleanupContext), err) }() // vehicles that remain matter more than the measurement
-	if !cfg.usesRunningCluster() && !w.startsAllNodes {
-		err = t.startAll(ctx, r.Nodes)
-	}
-	if err == nil && r.Size != nil {
-		err = t.fillLot(ctx)
-	}
+	t.cluster, err = openCluster(ctx, cfg, r.nodeFlags)
 	if err != nil {
 		return err
+	}
+	defer func() {
+		closeErr := t.close(cfg.CleanupContext)
+		err = cmp.Or(closeErr, err) // vehicles that remain matter more than the measurement
+	}()
+	if !cfg.usesRunningCluster() && !w.startsAllNodes {
+		if err := t.startAll(ctx, r.Nodes); err != nil {
+			return err
+		}
+	}
+	if r.Size != nil {
+		if err := t.fillLot(ctx); err != nil {
+			return err
+		}
 	}
 	for range runs {
 		if cfg.Runs > 1 {
@@ -155,10 +172,11 @@ func (w workload) runOnCluster(ctx context.Context, cfg *Config, r *Result, runs
 		if err == nil {
 			err = t.checkNodes(ctx)
 		}
-		if r.endRun() && err != nil {
-			t.addNote("the last run did not finish")
-		}
+		measured := r.endRun()
 		if err != nil {
+			if measured {
+				t.addNote("the last run did not finish")
+			}
 			return err
 		}
 	}

@@ -31,7 +31,8 @@ func Handler(n *node.Node, version string) (path string, h http.Handler) {
 		settle()
 	}
 	n.Events().Member.Attach(func(m event.MemberChanged) {
-		if s.alive.Swap(int64(m.Alive)) != int64(m.Alive) {
+		previous := s.alive.Swap(int64(m.Alive))
+		if previous != int64(m.Alive) {
 			settle()
 		}
 	})
@@ -55,7 +56,8 @@ type server struct {
 
 // newEntry returns an entry of the plate with the given number. Successive numbers use different gates.
 func (s *server) newEntry(prefix string, number uint64) node.Movement {
-	return node.Movement{Plate: formatPlate(prefix, number), Gate: lot.GateID(1 + number%uint64(max(1, s.node.Gates())))}
+	gates := uint64(max(1, s.node.Gates()))
+	return node.Movement{Plate: formatPlate(prefix, number), Gate: lot.GateID(1 + number%gates)}
 }
 
 // checkPlates returns an error if a call is about too many plates, or about numbers that no plate has.
@@ -75,7 +77,8 @@ func (s *server) Load(ctx context.Context, req *connect.Request[wire.LoadRequest
 	moves := make([]node.Movement, 0, m.GetCount())
 	for i := range uint64(m.GetCount()) {
 		move := s.newEntry(m.GetPrefix(), m.GetFirst()+i)
-		if move.Out = m.GetOut(); move.Out {
+		move.Out = m.GetOut()
+		if move.Out {
 			if _, in := s.node.Vehicle(move.Plate); !in {
 				continue
 			}
@@ -93,11 +96,21 @@ func (s *server) Load(ctx context.Context, req *connect.Request[wire.LoadRequest
 func (s *server) Stats(context.Context, *connect.Request[wire.StatsRequest]) (*connect.Response[wire.StatsReply], error) {
 	now := s.node.Status()
 	m := &wire.StatsReply{
-		Node: now.Node, Version: s.version, Digest: now.Digest[:],
-		Lag: now.Lag, Queue: uint64(max(0, now.Queue)), Taken: uint64(s.node.Spaces().Taken),
-		Packets: now.Sent.Packets, Gossip: now.Sent.Gossip, Streams: now.Sent.Streams,
-		Welcomed: unixNano(now.Welcomed), Ready: unixNano(now.Ready), Ledger: now.Ledger, Leader: now.Group.Leader,
-		Settled: s.settled.Load(), GatesSettled: s.gatesSettled.Load(),
+		Node:         now.Node,
+		Version:      s.version,
+		Digest:       now.Digest[:],
+		Lag:          now.Lag,
+		Queue:        uint64(max(0, now.Queue)),
+		Taken:        uint64(s.node.Spaces().Taken),
+		Packets:      now.Sent.Packets,
+		Gossip:       now.Sent.Gossip,
+		Streams:      now.Sent.Streams,
+		Welcomed:     unixNano(now.Welcomed),
+		Ready:        unixNano(now.Ready),
+		Ledger:       now.Ledger,
+		Leader:       now.Group.Leader,
+		Settled:      s.settled.Load(),
+		GatesSettled: s.gatesSettled.Load(),
 	}
 	for _, seq := range now.Version {
 		m.Changes += seq

@@ -44,8 +44,13 @@ func (r *Report) WritePlots(dir string) error {
 // one in ten latencies is longer, and 2 means one in a hundred.
 func (r *Result) plotLatencies() *chart.Chart {
 	axis := chart.Axis{Label: "percentile", Ticks: []chart.Tick{
-		{At: 0, Label: "0 %"}, {At: math.Log10(2), Label: "50 %"}, {At: 1, Label: "90 %"}, {At: 2, Label: "99 %"},
-		{At: 3, Label: "99.9 %"}, {At: 4, Label: "99.99 %"}, {At: 5, Label: "99.999 %"},
+		{At: 0, Label: "0 %"},
+		{At: math.Log10(2), Label: "50 %"},
+		{At: 1, Label: "90 %"},
+		{At: 2, Label: "99 %"},
+		{At: 3, Label: "99.9 %"},
+		{At: 4, Label: "99.99 %"},
+		{At: 5, Label: "99.999 %"},
 	}}
 	c := &chart.Chart{Title: r.Workload + ": " + r.Setup, X: axis, Y: axisLabels("s")}
 	for _, d := range r.Latencies {
@@ -56,7 +61,8 @@ func (r *Result) plotLatencies() *chart.Chart {
 		times := slices.Sorted(slices.Values(d.completedRuns))
 		const pixel = 0.01
 		for x := 0.0; x < math.Log10(float64(d.Count))+pixel; x += pixel {
-			line.Points = append(line.Points, chart.Point{X: x, Y: percentile(times, 100-100*math.Pow(10, -x)).Seconds()})
+			percent := 100 - 100*math.Pow(10, -x)
+			line.Points = append(line.Points, chart.Point{X: x, Y: percentile(times, percent).Seconds()})
 		}
 		c.Lines = append(c.Lines, line)
 	}
@@ -109,13 +115,15 @@ func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart
 	if len(xs) < 2 {
 		return nil, nil
 	}
-	axis := chart.Axis{Label: s.dimension, Log: xs[0] > 0 && xs[len(xs)-1] >= 20*xs[0]}
+	lowest, highest := xs[0], xs[len(xs)-1]
+	axis := chart.Axis{Label: s.dimension, Log: lowest > 0 && highest >= 20*lowest}
 	for _, x := range xs {
 		axis.Ticks = append(axis.Ticks, chart.Tick{At: float64(x), Label: formatCount(x)})
 	}
+	hasSeveralSeries := s.series(results[0]) != s.series(results[len(results)-1])
 	for _, r := range results {
 		group := ""
-		if s.series(results[0]) != s.series(results[len(results)-1]) {
+		if hasSeveralSeries {
 			group = ", " + repl.Count(s.series(r), s.unit)
 		}
 		add := func(name, unit, label string, v runSpread) {
@@ -138,7 +146,10 @@ func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart
 		for _, l := range c.Lines {
 			label := strings.ReplaceAll(l.Label, ",", "")
 			if g, ok := fitPowerLaw(l.Points); ok {
-				g.Workload, g.Along, g.Figure, g.SaturatedAt = workload, s.dimension, c.Title+l.Label, saturated
+				g.Workload = workload
+				g.Along = s.dimension
+				g.Figure = c.Title + l.Label
+				g.SaturatedAt = saturated
 				growths = append(growths, g)
 				label += " ~ n^" + g.exponentText()
 			}
@@ -177,9 +188,16 @@ func fitPowerLaw(points []chart.Point) (g powerLaw, ok bool) {
 		if int(p.X) != g.To {
 			different++
 		}
-		g.From, g.To = cmp.Or(g.From, int(p.X)), int(p.X)
+		if g.From == 0 {
+			g.From = int(p.X)
+		}
+		g.To = int(p.X)
 		x, y := math.Log(p.X), math.Log(p.Y)
-		n, sumX, sumY, sumXX, sumXY = n+1, sumX+x, sumY+y, sumXX+x*x, sumXY+x*y
+		n++
+		sumX += x
+		sumY += y
+		sumXX += x * x
+		sumXY += x * y
 	}
 	g.Exponent = (n*sumXY - sumX*sumY) / (n*sumXX - sumX*sumX)
 	return g, different >= 3 && !math.IsNaN(g.Exponent) && !math.IsInf(g.Exponent, 0)
@@ -188,11 +206,13 @@ func fitPowerLaw(points []chart.Point) (g powerLaw, ok bool) {
 // compareResults compares the results of each workload with different numbers of nodes or vehicles. It returns the
 // charts of each SVG file, and a power law for each figure that has results for at least three different numbers.
 func (r *Report) compareResults() (plots map[string][]*chart.Chart, growths []powerLaw) {
-	plots, growths = make(map[string][]*chart.Chart), []powerLaw{}
+	plots = make(map[string][]*chart.Chart)
+	growths = []powerLaw{}
 	for _, w := range workloads {
 		for _, s := range sweeps {
 			charts, laws := s.drawCharts(w.name, r.Results)
-			if growths = append(growths, laws...); charts != nil {
+			growths = append(growths, laws...)
+			if charts != nil {
 				plots[w.name+"-by-"+s.dimension+".svg"] = charts
 			}
 		}

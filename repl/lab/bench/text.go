@@ -45,13 +45,16 @@ func (r *Result) text(color bool) string {
 	}
 	rows := [][]string{append(header, dim("n"))}
 	for _, d := range r.Latencies {
-		medians, ranges := []string{d.Name}, []string{""}
+		medians := []string{d.Name}
+		ranges := []string{""}
 		for _, q := range quantiles {
 			median, span := "", ""
 			if s := d.Quantiles[q.name]; d.hasSamplesFor(q) {
-				median, span = formatQuantity(s.Median, d.Unit), dim(s.formatRange(d.Unit))
+				median = formatQuantity(s.Median, d.Unit)
+				span = dim(s.formatRange(d.Unit))
 			}
-			medians, ranges = append(medians, median), append(ranges, span)
+			medians = append(medians, median)
+			ranges = append(ranges, span)
 		}
 		rows = append(rows, append(medians, fmt.Sprint(d.Count)))
 		if r.Runs > 1 {
@@ -97,7 +100,14 @@ func renderTable(rows [][]string) string {
 	for i := range rows {
 		rows[i][0] = " " + rows[i][0]
 	}
-	for column := 1; len(rows) > 0 && column < len(rows[0]) && (column != 2 || len(rows[0]) > 3); column++ {
+	columns := 0
+	if len(rows) > 0 {
+		columns = len(rows[0])
+	}
+	for column := 1; column < columns; column++ {
+		if columns == 3 && column == 2 {
+			break
+		}
 		width := 0
 		for _, cells := range rows {
 			width = max(width, text.StringWidthWithoutEscSequences(cells[column]))
@@ -112,10 +122,10 @@ func renderTable(rows [][]string) string {
 // ParseCount reads a whole number that may end in k or M, as in 100k.
 func ParseCount(s string) (int, error) {
 	digits, factor := s, 1
-	for letter, f := range map[string]int{"k": 1e3, "M": 1e6} {
-		if cut, ok := strings.CutSuffix(s, letter); ok {
-			digits, factor = cut, f
-		}
+	if cut, ok := strings.CutSuffix(s, "k"); ok {
+		digits, factor = cut, 1e3
+	} else if cut, ok := strings.CutSuffix(s, "M"); ok {
+		digits, factor = cut, 1e6
 	}
 	n, err := strconv.ParseUint(digits, 10, 31)
 	if err != nil || int(n) > math.MaxInt32/factor {
@@ -169,7 +179,8 @@ func siPrefix(v float64, unit string) (factor float64, letter string) {
 	}
 	power := int(math.Floor(math.Log10(math.Abs(v)/0.9995) / 3)) // 999.5 already rounds to 1000
 	power = min(max(power, lowest), highest)
-	return math.Pow10(3 * power), []string{"n", "µ", "m", "", "k", "M", "G"}[3+power]
+	letters := []string{"n", "µ", "m", "", "k", "M", "G"}
+	return math.Pow10(3 * power), letters[3+power]
 }
 
 // formatThreeDigits formats v with three significant digits and at most two decimals.

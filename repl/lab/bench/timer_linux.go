@@ -31,10 +31,12 @@ func (t *preciseTimer) sleepUntil(ctx context.Context, due time.Time) bool {
 	if wait <= 0 || ctx.Err() != nil {
 		return ctx.Err() == nil
 	}
-	if err := unix.TimerfdSettime(t.fd, 0, &unix.ItimerSpec{Value: unix.NsecToTimespec(wait.Nanoseconds())}, nil); err != nil {
+	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(wait.Nanoseconds())}
+	if err := unix.TimerfdSettime(t.fd, 0, &spec, nil); err != nil {
 		return false
 	}
-	defer context.AfterFunc(ctx, func() { _ = t.file.SetReadDeadline(time.Unix(1, 0)) })()
+	stop := context.AfterFunc(ctx, func() { _ = t.file.SetReadDeadline(time.Unix(1, 0)) })
+	defer stop()
 	var expirations [8]byte
 	_, err := t.file.Read(expirations[:])
 	return err == nil && ctx.Err() == nil

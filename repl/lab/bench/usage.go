@@ -9,7 +9,6 @@ import (
 	"os"
 	"path"
 	"runtime"
-	"slices"
 	"strings"
 	"time"
 
@@ -37,13 +36,13 @@ func (t *trial) measureUsage(ctx context.Context, members []*instance) (total, h
 	now := make(map[*instance]resources)
 	for i, m := range members {
 		osProcess := &gopsutil.Process{Pid: int32(m.pid)}
-		times, err := osProcess.TimesWithContext(ctx)
+		times, timesErr := osProcess.TimesWithContext(ctx)
 		memory, memoryErr := osProcess.MemoryInfoWithContext(ctx)
-		if err = cmp.Or(err, memoryErr); err != nil {
+		if err := cmp.Or(timesErr, memoryErr); err != nil {
 			return total, highest, fmt.Errorf("cannot measure %s's process: %w", m.name, err)
 		}
 		sent := stats[i].GetPackets() + stats[i].GetGossip() + stats[i].GetStreams()
-		now[m] = resources{float64(sent), times.User + times.System, float64(memory.RSS)}
+		now[m] = resources{sent: float64(sent), cpu: times.User + times.System, rss: float64(memory.RSS)}
 		before := t.lastUsage[m]
 		used := resources{now[m].sent - before.sent, now[m].cpu - before.cpu, now[m].rss - before.rss}
 		total = resources{total.sent + used.sent, total.cpu + used.cpu, total.rss + used.rss}
@@ -69,7 +68,8 @@ func (t *trial) addCosts(ctx context.Context, operations int, unit string) (high
 // watchCPU returns a function that adds a note if the members and bench have used nearly all cores in the meantime.
 func (t *trial) watchCPU() (stop func()) {
 	const nearlyAll = 0.85 // saturated runs reach about 0.97; this leaves room for other programs
-	begin, before := time.Now(), t.cpuSeconds()
+	begin := time.Now()
+	before := t.cpuSeconds()
 	return func() {
 		elapsed := time.Since(begin).Seconds() // CPU time comes in 10 ms ticks, too coarse for a very short run
 		if elapsed > 0.5 && t.cpuSeconds()-before > nearlyAll*elapsed*t.cores() {
@@ -81,8 +81,13 @@ func (t *trial) watchCPU() (stop func()) {
 
 // cpuSeconds returns the CPU time that the members and bench have used so far.
 func (t *trial) cpuSeconds() (sum float64) {
-	for _, m := range append([]*instance{{pid: os.Getpid()}}, t.members...) {
-		if times, err := (&gopsutil.Process{Pid: int32(m.pid)}).Times(); err == nil {
+	pids := []int{os.Getpid()}
+	for _, m := range t.members {
+		pids = append(pids, m.pid)
+	}
+	for _, pid := range pids {
+		osProcess := &gopsutil.Process{Pid: int32(pid)}
+		if times, err := osProcess.Times(); err == nil {
 			sum += times.User + times.System
 		}
 	}
@@ -131,11 +136,16 @@ func ownCgroup(root fs.FS) string {
 
 // idle measures the CPU time, the traffic and the memory of a cluster without work.
 func (t *trial) idle(ctx context.Context) error {
-	if _, err := awaitStats(ctx, t.members, "waiting for the cluster to settle", func(now []*wire.StatsReply) bool {
-		return equalDigests(now) && !slices.ContainsFunc(now, func(s *wire.StatsReply) bool {
-			return s.GetLag() > 0 || s.GetQueue() > 0 && len(now) > 1 // a single node never empties its queue
-		})
-	}); err != nil {
+	isQuiescent := func(now []*wire.StatsReply) bool {
+		for _, s := range now {
+			isPushing := s.GetQueue() > 0 && len(now) > 1 // a single node never empties its queue
+			if isPushing || s.GetLag() > 0 {
+				return false
+			}
+		}
+		return equalDigests(now)
+	}
+	if _, err := awaitStats(ctx, t.members, "waiting for the cluster to settle", isQuiescent); err != nil {
 		return err
 	}
 	if err := t.waitWithProgress(ctx, t.label+", settling", t.cfg.Quiet); err != nil {
@@ -152,7 +162,8 @@ func (t *trial) idle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	seconds, nodes := time.Since(begin).Seconds(), float64(len(t.members))
+	seconds := time.Since(begin).Seconds()
+	nodes := float64(len(t.members))
 	t.addValue("CPU per node, of a core", "%", 100*total.cpu/seconds/nodes)
 	t.addValue("sent per node", "B/s", total.sent/seconds/nodes)
 	t.addValue("CPU of the busiest node, of a core", "%", 100*highest.cpu/seconds)

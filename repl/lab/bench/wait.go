@@ -63,7 +63,12 @@ func awaitEqualDigests(ctx context.Context, members []*instance) ([]*wire.StatsR
 }
 
 func equalDigests(stats []*wire.StatsReply) bool {
-	return !slices.ContainsFunc(stats, func(s *wire.StatsReply) bool { return !bytes.Equal(s.GetDigest(), stats[0].GetDigest()) })
+	for _, s := range stats {
+		if !bytes.Equal(s.GetDigest(), stats[0].GetDigest()) {
+			return false
+		}
+	}
+	return true
 }
 
 // awaitOwners blocks until the members agree on the gates, and returns the time at which they began to agree.
@@ -85,10 +90,17 @@ func sameOwners(stats []*wire.StatsReply) (since time.Time, agree bool) {
 	slices.Sort(names)
 	last := int64(0)
 	for _, s := range stats {
+		if !slices.Equal(s.GetAlive(), names) {
+			return time.Time{}, false
+		}
 		owners := s.GetOwners()
-		if len(owners) == 0 || !slices.Equal(owners, stats[0].GetOwners()) || !slices.Equal(s.GetAlive(), names) ||
-			slices.ContainsFunc(owners, func(owner string) bool { return !slices.Contains(names, owner) }) {
-			return since, false
+		if len(owners) == 0 || !slices.Equal(owners, stats[0].GetOwners()) {
+			return time.Time{}, false
+		}
+		for _, owner := range owners {
+			if !slices.Contains(names, owner) {
+				return time.Time{}, false
+			}
 		}
 		last = max(last, s.GetSettled())
 	}

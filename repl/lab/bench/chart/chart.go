@@ -49,7 +49,9 @@ func (c *Chart) dataRange() (low, high, top float64) {
 	low, high = math.Inf(1), math.Inf(-1)
 	for _, l := range c.Lines {
 		for _, p := range l.Points {
-			low, high, top = min(low, p.X), max(high, p.X), max(top, p.Y, p.High)
+			low = min(low, p.X)
+			high = max(high, p.X)
+			top = max(top, p.Y, p.High)
 		}
 	}
 	return low, high, cmp.Or(top, 1)
@@ -159,7 +161,8 @@ func (c *Chart) drawLegend(b *bytes.Buffer) (ceiling float64) {
 	for i, l := range c.Lines {
 		itemWidth := 30 + charWidth*float64(utf8.RuneCountInString(l.Label))
 		if x > left && x+itemWidth > width-right {
-			x, y = left, y+rowHeight
+			x = left
+			y += rowHeight
 		}
 		drawLine(b, x, y-4, x+14, y-4, colors[i%len(colors)], 2)
 		drawText(b, x+18, y, "start", l.Label, "")
