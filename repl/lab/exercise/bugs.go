@@ -57,7 +57,9 @@ func compareCounters(ctx context.Context, r *run, s session.Step) {
 				passed[earlier.arg(1)]++
 			}
 		}
-		r.hasSeenOvercount = r.hasSeenOvercount || gate.Get("in").Int() > passed["enter"] || gate.Get("out").Int() > passed["exit"]
+		if gate.Get("in").Int() > passed["enter"] || gate.Get("out").Int() > passed["exit"] {
+			r.hasSeenOvercount = true
+		}
 	}
 }
 

@@ -15,7 +15,8 @@ func isPartitioned(n network) bool { return n.isCut("larry", "gary") && n.isCut(
 
 // checkEscrowStep checks a step in the exercise of lesson 8: vehicles enter during a partition, and within a share.
 func checkEscrowStep(ctx context.Context, r *run, s step) error {
-	plate, share := s.entering(), shares[s.Node]
+	plate := s.entering()
+	share := shares[s.Node]
 	switch {
 	case plate == "" || s.refusal != "":
 		return nil
@@ -47,7 +48,8 @@ func checkEscrow(ctx context.Context, r *run) error {
 			}
 			lastEntry = max(lastEntry, i)
 		}
-		if r.lastStep(func(s step) bool { return s.Node == name && s.refusal == lot.Full && isPartitioned(s.before) }) < lastEntry {
+		lastRefusal := r.lastStep(func(s step) bool { return s.Node == name && s.refusal == lot.Full && isPartitioned(s.before) })
+		if lastRefusal < lastEntry {
 			return unsolved(`during the partition, %s must refuse a third vehicle because its share is used up; `+
 				`add: ! %[1]s> gate 1 enter "THIRD"`, name)
 		}
@@ -56,7 +58,8 @@ func checkEscrow(ctx context.Context, r *run) error {
 		return unsolved(`the network is still cut at the end; repair it with "heal"`)
 	}
 	r.query(ctx, "larry", "await converged")
-	if spaces := r.query(ctx, "larry", "spaces"); spaces.Get("total").Int() != 4 || spaces.Get("taken").Int() != 4 {
+	spaces := r.query(ctx, "larry", "spaces")
+	if spaces.Get("total").Int() != 4 || spaces.Get("taken").Int() != 4 {
 		return unsolved("the lot must have 4 spaces and 4 vehicles at the end, but it has %s spaces and %s vehicles",
 			spaces.Get("total"), spaces.Get("taken"))
 	}

@@ -28,11 +28,16 @@ func (e Exercise) Judge(ctx context.Context, cfg session.Config, script *session
 		played := &run{exercise: e, options: cfg.Options}
 		cfg.Observer = played
 		var report session.Report
-		if report, err = play(ctx, cfg, script); err == nil {
+		report, err = play(ctx, cfg, script)
+		if err == nil {
 			err = e.explain(ctx, report)
 		}
 		missing, ok := errors.AsType[*Unsolved](err)
-		mayHaveLostRace := ok && (missing.maybePulled || missing.Failure != nil && played.atPausedNode)
+		if !ok {
+			break
+		}
+		failedAtPausedNode := missing.Failure != nil && played.atPausedNode
+		mayHaveLostRace := missing.maybePulled || failedAtPausedNode
 		if !mayHaveLostRace {
 			break
 		}
@@ -88,5 +93,6 @@ func play(ctx context.Context, cfg session.Config, script *session.Script) (sess
 		return session.Report{}, err
 	}
 	defer p.Close() // a slow link may keep a node from leaving in time, and that does not make the answer wrong
-	return p.Play(ctx), ctx.Err()
+	report := p.Play(ctx)
+	return report, ctx.Err()
 }

@@ -12,10 +12,14 @@ import (
 // needMissedChange is the condition for lesson 3. A takeover counts because its claims spread like any other change.
 func needMissedChange(ctx context.Context, r *run) error {
 	err := needChangeDuringFault(ctx, r)
-	if err != nil && slices.ContainsFunc(r.now.running, func(name string) bool {
-		return r.query(ctx, name, "gates").Get("gates.#(epoch>1)").Exists()
-	}) {
+	if err == nil {
 		return nil
+	}
+	for _, name := range r.now.running {
+		hasTakeover := r.query(ctx, name, "gates").Get("gates.#(epoch>1)").Exists()
+		if hasTakeover {
+			return nil
+		}
 	}
 	return err
 }
@@ -24,7 +28,8 @@ func needMissedChange(ctx context.Context, r *run) error {
 func needSharedGate(_ context.Context, r *run) error {
 	steps := r.stepsSinceFault()
 	for i, s := range steps {
-		if s.usesGate() && slices.ContainsFunc(steps[:i], func(t step) bool { return t.usesGate() && t.arg(0) == s.arg(0) }) {
+		usesSameGate := func(t step) bool { return t.usesGate() && t.arg(0) == s.arg(0) }
+		if s.usesGate() && slices.ContainsFunc(steps[:i], usesSameGate) {
 			return nil
 		}
 	}
@@ -35,7 +40,10 @@ func needSharedGate(_ context.Context, r *run) error {
 func needExitAfterTwoEntries(_ context.Context, r *run) error {
 	entries := make(map[string]int)
 	for _, s := range r.steps {
-		if s.is("load") || s.leaving() != "" && entries[s.leaving()] >= 2 {
+		if s.is("load") {
+			return nil
+		}
+		if plate := s.leaving(); plate != "" && entries[plate] >= 2 {
 			return nil
 		}
 		entries[s.entering()]++

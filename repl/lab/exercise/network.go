@@ -30,9 +30,13 @@ type link struct {
 // parseLinks returns the links in an answer of the command faults.
 func parseLinks(faults gjson.Result) (all []link) {
 	for _, l := range faults.Get("faults.#.links|@flatten").Array() {
+		minDelay := l.Get("delay_seconds").Float() - l.Get("jitter_seconds").Float()
 		all = append(all, link{
-			from: l.Get("from").String(), to: l.Get("to").String(), isCut: l.Get("cut").Bool(), dropsPushes: l.Get("drop_pushes").Bool(),
-			isSlow: l.Get("delay_seconds").Float()-l.Get("jitter_seconds").Float() >= longDelay.Seconds(),
+			from:        l.Get("from").String(),
+			to:          l.Get("to").String(),
+			isCut:       l.Get("cut").Bool(),
+			isSlow:      minDelay >= longDelay.Seconds(),
+			dropsPushes: l.Get("drop_pushes").Bool(),
 		})
 	}
 	return all
@@ -50,7 +54,12 @@ func (n network) allNodes() []string { return slices.Sorted(maps.Keys(n.started)
 
 // firstUnpaused returns the first running node that is not paused, or else the first node. At least one node must run.
 func (n network) firstUnpaused() string {
-	return n.running[max(0, slices.IndexFunc(n.running, func(name string) bool { return !n.paused[name] }))]
+	for _, name := range n.running {
+		if !n.paused[name] {
+			return name
+		}
+	}
+	return n.running[0]
 }
 
 // has reports whether a fault has some effect on the messages from one node to another.

@@ -30,10 +30,11 @@ func checkStaleRead(ctx context.Context, r *run) error {
 		missing.maybePulled = r.now.dropsPushes(exit.Node, "gary")
 		return missing
 	}
-	switch atLarry, err := r.plates(ctx, "larry"); {
-	case err != nil:
+	atLarry, err := r.plates(ctx, "larry")
+	if err != nil {
 		return err
-	case len(atLarry) > 0:
+	}
+	if len(atLarry) > 0 {
 		return unsolved("larry's list must be empty at the end, but it lists %s", strings.Join(atLarry, ", "))
 	}
 	r.query(ctx, "larry", "heal")
@@ -45,16 +46,19 @@ func checkStaleRead(ctx context.Context, r *run) error {
 
 // checkDetour checks the exercise of lesson 2: a third node passes larry's changes on to gary.
 func checkDetour(ctx context.Context, r *run) error {
-	const plate, enoughNodes = "DETOUR 1", 3
-	switch err := r.requireRunning("larry", "gary"); {
-	case err != nil:
+	const plate = "DETOUR 1"
+	const enoughNodes = 3
+	if err := r.requireRunning("larry", "gary"); err != nil {
 		return err
+	}
+	switch {
 	case !r.now.isCut("larry", "gary"):
 		return unsolved("larry can still send messages to gary at the end; cut that link")
 	case len(r.now.started) > enoughNodes:
 		return unsolved("it starts %d nodes, but you can do it with fewer", len(r.now.started))
 	}
-	if refusal := r.query(ctx, "larry", "track_entry %q 1", plate).Get("error"); refusal.Exists() {
+	answer := r.query(ctx, "larry", "track_entry %q 1", plate)
+	if refusal := answer.Get("error"); refusal.Exists() {
 		return unsolved("larry must be able to record a new vehicle at the end, but it says: %s", refusal)
 	}
 	if !r.succeeds(ctx, "gary", "await vehicle %q", plate) {
@@ -88,14 +92,17 @@ func checkLostEntry(ctx context.Context, r *run) error {
 // checkIsLost checks that the entry of step i cannot have reached a process that runs at the end, and that no node
 // lists its vehicle.
 func checkIsLost(ctx context.Context, r *run, i int) error {
-	entry, plate := r.steps[i], r.steps[i].entering()
-	if exit := r.lastStep(func(s step) bool { return s.leaving() == plate && s.refusal == "" }); exit > i {
+	entry := r.steps[i]
+	plate := entry.entering()
+	exit := r.lastStep(func(s step) bool { return s.leaving() == plate && s.refusal == "" })
+	if exit > i {
 		return unsolved("%s leaves on line %d, but the vehicle must disappear without an exit", plate, r.steps[exit].Line)
 	}
 	for _, name := range r.now.running {
-		if name != "larry" && slices.ContainsFunc(r.networksSince(i), func(n network) bool {
+		deliversEntry := func(n network) bool {
 			return n.hasSameProcess("larry", entry.before) && n.hasSameProcess(name, r.now) && n.pushReaches("larry", name)
-		}) {
+		}
+		if name != "larry" && slices.ContainsFunc(r.networksSince(i), deliversEntry) {
 			return unsolved("the entry on line %d can reach %s; a fault must block it for as long as larry is up", entry.Line, name)
 		}
 		plates, err := r.plates(ctx, name)

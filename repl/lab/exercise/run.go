@@ -51,7 +51,12 @@ func (s step) plate(command, gateAction string) string {
 }
 
 // usesGate reports whether the step tries to send a vehicle through a gate.
-func (s step) usesGate() bool { return s.Name == "gate" && (s.entering() != "" || s.leaving() != "") }
+func (s step) usesGate() bool {
+	if s.Name != "gate" {
+		return false
+	}
+	return s.entering() != "" || s.leaving() != ""
+}
 
 // stopsNode reports whether the step has ended the process of a node.
 func (s step) stopsNode() bool { return s.is("kill", "stop", "restart", "kill-node", "quit") }
@@ -73,7 +78,9 @@ type run struct {
 
 // Begin implements session.Observer.
 func (r *run) Begin(nodes session.Nodes, ledger string) {
-	r.nodes, r.ledger, r.now = nodes, ledger, network{started: make(map[string]int), paused: make(map[string]bool)}
+	r.nodes = nodes
+	r.ledger = ledger
+	r.now = network{started: make(map[string]int), paused: make(map[string]bool)}
 }
 
 // BeforeStep implements session.Observer.
@@ -86,7 +93,7 @@ func (r *run) BeforeStep(ctx context.Context, s session.Step) {
 
 // AfterStep implements session.Observer.
 func (r *run) AfterStep(ctx context.Context, played session.Step, refusal lot.Code) error {
-	s := step{played, refusal, r.now}
+	s := step{Step: played, refusal: refusal, before: r.now}
 	r.steps = append(r.steps, s)
 	r.updateNetwork(ctx, s)
 	switch {
@@ -110,22 +117,30 @@ func (r *run) End(ctx context.Context) error {
 
 // updateNetwork records what a step has done to the network.
 func (r *run) updateNetwork(ctx context.Context, s step) {
-	r.now = network{r.nodes.Running(), maps.Clone(r.now.started), maps.Clone(r.now.paused), r.now.links}
+	r.now = network{
+		running: r.nodes.Running(),
+		started: maps.Clone(r.now.started),
+		paused:  maps.Clone(r.now.paused),
+		links:   r.now.links,
+	}
 	if s.is("start", "restart") {
 		for _, name := range s.Args {
 			r.now.started[name] = s.Line
 		}
 	}
+	healsAll := s.is("heal") && len(s.Args) == 0
 	maps.DeleteFunc(r.now.paused, func(name string, _ bool) bool {
-		isNamed := slices.Contains(s.Args, name) && s.is("resume", "heal", "restart")
-		return isNamed || name == s.Node || s.is("heal") && len(s.Args) == 0 || !r.now.isRunning(name)
+		isResumed := s.is("resume", "heal", "restart") && slices.Contains(s.Args, name)
+		return healsAll || isResumed || name == s.Node || !r.now.isRunning(name)
 	})
 	if s.is("pause") {
 		r.now.paused[s.arg(0)] = true
 	}
 	// The command faults takes time, especially if a node is paused. So only ask when the links may have changed.
-	if s.is("partition", "isolate", "link", "heal") || s.is("start", "restart") && len(r.now.links) > 0 {
-		r.now.links = parseLinks(r.query(ctx, r.now.firstUnpaused(), "faults"))
+	startsDuringFault := s.is("start", "restart") && len(r.now.links) > 0
+	if s.is("partition", "isolate", "link", "heal") || startsDuringFault {
+		faults := r.query(ctx, r.now.firstUnpaused(), "faults")
+		r.now.links = parseLinks(faults)
 	}
 }
 
@@ -136,11 +151,14 @@ func (r *run) query(ctx context.Context, node, format string, args ...any) gjson
 	defer cancel()
 	if r.now.paused[node] {
 		defer delete(r.now.paused, node)
-		defer session.ResumeAfter(ctx, r.options.Resume, r.nodes.Shell(r.now.firstUnpaused()), node)()
+		other := r.nodes.Shell(r.now.firstUnpaused())
+		resumeNow := session.ResumeAfter(ctx, r.options.Resume, other, node)
+		defer resumeNow()
 	}
 	var document bytes.Buffer
 	opt := repl.Options{Format: repl.Table, Document: &document} // the live page shows the answer, too
-	if err := r.nodes.Shell(node).Session.Exec(ctx, repl.Parse(fmt.Sprintf(format, args...)), opt, io.Discard, io.Discard); err != nil {
+	line := repl.Parse(fmt.Sprintf(format, args...))
+	if err := r.nodes.Shell(node).Session.Exec(ctx, line, opt, io.Discard, io.Discard); err != nil {
 		repl.WriteFailure(err, repl.Options{Format: repl.JSON}, &document, io.Discard)
 	}
 	return gjson.ParseBytes(document.Bytes())
