@@ -69,15 +69,25 @@ func isIPOrLocalhost(host string) bool {
 // http.CrossOriginProtection, it also checks requests that only read, because other sites could use up the streams of
 // events.
 func isSameOrigin(r *http.Request) bool {
-	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
-	return (site == "" || site == "same-origin" || site == "none") && (origin == "" || origin == "http://"+r.Host)
+	site := r.Header.Get("Sec-Fetch-Site")
+	if site != "" && site != "same-origin" && site != "none" {
+		return false
+	}
+	origin := r.Header.Get("Origin")
+	return origin == "" || origin == "http://"+r.Host
 }
 
 // logIn stores the key or a pass in a cookie, and sends the browser to the live page. The answer is a small HTML page that opens
 // the live page, and not an HTTP redirect: if the user has followed a link, for example from the page of another node,
 // the browser would not send a cookie with SameSite=Strict to the target of a redirect.
 func (s *Server) logIn(w http.ResponseWriter, r *http.Request, secret string) {
-	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Value: secret, Path: "/ui", HttpOnly: true, SameSite: http.SameSiteStrictMode})
+	http.SetCookie(w, &http.Cookie{
+		Name:     cookieName(r),
+		Value:    secret,
+		Path:     "/ui",
+		HttpOnly: true,
+		SameSite: http.SameSiteStrictMode,
+	})
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	// With an empty icon, the browser does not ask for /favicon.ico.
 	_, _ = io.WriteString(w, `<!doctype html><title>parking</title><link rel="icon" href="data:,">`+

@@ -30,7 +30,7 @@ func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request) {
 // readRequest reads the JSON document of a request. If it is wrong, readRequest answers with the usage and returns false.
 func readRequest(w http.ResponseWriter, r *http.Request, document any, usage string) bool {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxCommand))
-	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
+	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
 		writeError(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the command is too long; the limit is %d bytes", maxCommand))
 		return false
 	}

@@ -45,23 +45,30 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	select {
 	case s.streams <- struct{}{}:
 		s.opened.Send()
-		defer func() { s.MarkUsed(); <-s.streams }()
+		defer func() {
+			s.MarkUsed()
+			<-s.streams
+		}()
 	default:
 		http.Error(w, fmt.Sprintf("%d pages are already open; close one", maxStreams), http.StatusServiceUnavailable)
 		return
 	}
 	// When the browser reconnects on its own, it sends the number of the last event in a header. When the script of the
 	// page reconnects, it sends the number in the address. Without a number, the stream begins with a snapshot.
-	after, _ := strconv.ParseUint(cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("after")), 10, 64)
-	hub, out := s.Cluster().Hub(), http.NewResponseController(w)
+	lastID := cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("after"))
+	after, _ := strconv.ParseUint(lastID, 10, 64)
+	hub := s.Cluster().Hub()
+	out := http.NewResponseController(w)
 	read := hub.Read
 	if r.URL.Query().Has("after") {
 		read = hub.ReadWithPast // the page wants to know what it has missed
 	}
 	if r.URL.Query().Has("details") {
-		defer hub.WantDetails()()
+		release := hub.WantDetails()
+		defer release()
 	}
-	defer hub.Join()()
+	leave := hub.Join()
+	defer leave()
 	hasKey := s.hasKey(r)
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx holds the events back
@@ -70,7 +77,10 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 		reading, stop := context.WithTimeout(r.Context(), heartbeatInterval)
 		lines, _ := read(reading, after) // the only error is the end of the context
 		stop()
-		if r.Context().Err() != nil || s.Info().Session != session || !hasKey && !s.hasPass(r) {
+		if r.Context().Err() != nil || s.Info().Session != session {
+			return
+		}
+		if !hasKey && !s.hasPass(r) {
 			return
 		}
 		s.extendWriteDeadline(w)

@@ -77,7 +77,13 @@ type Server struct {
 
 // New returns a server for browsers that know the key. They reach it at the given address.
 func New(c Cluster, info Info, address netip.AddrPort, key string) *Server {
-	s := &Server{LocalIP: address.Addr(), address: address, key: key, streams: make(chan struct{}, maxStreams), writeTimeout: writeTimeout}
+	s := &Server{
+		LocalIP:      address.Addr(),
+		address:      address,
+		key:          key,
+		streams:      make(chan struct{}, maxStreams),
+		writeTimeout: writeTimeout,
+	}
 	if info.Session == "" {
 		info.Session = fmt.Sprintf("%.8x", sha256.Sum256([]byte(s.key)))
 	}

@@ -123,16 +123,19 @@ func (s *Server) serveTicket(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	at := netip.AddrPortFrom(s.LocalIP, s.address.Port())
-	writeJSON(w, http.StatusOK, ticketReply{"http://" + at.String() + loginPath + "?ticket=" + s.tickets.issue()})
+	secret := s.tickets.issue()
+	writeJSON(w, http.StatusOK, ticketReply{Address: "http://" + at.String() + loginPath + "?ticket=" + secret})
 }
 
 // logInWithTicket gives a browser the pass for its ticket. A refused request leaves the ticket valid.
 func (s *Server) logInWithTicket(w http.ResponseWriter, r *http.Request) {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value is refused
+	isLocal := from.Addr().IsLoopback() || from.Addr() == s.LocalIP
+	isPrefetch := r.Header.Get("Sec-Purpose") != "" || r.Header.Get("Purpose") != ""
 	switch {
-	case !from.Addr().IsLoopback() && from.Addr() != s.LocalIP:
+	case !isLocal:
 		http.Error(w, "this link only works on the computer that runs parking; open the address that parking printed", http.StatusForbidden)
-	case r.Method != http.MethodGet || r.Header.Get("Sec-Purpose")+r.Header.Get("Purpose") != "":
+	case r.Method != http.MethodGet || isPrefetch:
 		http.Error(w, "this one-time link can't be previewed or prefetched; open it in a browser", http.StatusForbidden)
 	default:
 		secret := r.URL.Query().Get("ticket")
@@ -159,7 +162,8 @@ func RequestTicket(ctx context.Context, address string) (string, error) {
 	r.AddCookie(&http.Cookie{Name: cookieName(r), Value: key})
 	// The key must not leave this host. So use no proxy, and fail to bind if the host has lost the page's IP address.
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: at.Addr().AsSlice()}}
-	resp, err := (&http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}).RoundTrip(r)
+	transport := &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}
+	resp, err := transport.RoundTrip(r)
 	if err != nil {
 		return "", fmt.Errorf("the page is not responding: %w", err)
 	}
@@ -168,7 +172,8 @@ func RequestTicket(ctx context.Context, address string) (string, error) {
 		return "", errors.New("the node is running an older version of parking")
 	}
 	var reply ticketReply
-	if json.NewDecoder(io.LimitReader(resp.Body, 4096)).Decode(&reply) != nil || !strings.HasPrefix(reply.Address, "http://") {
+	err = json.NewDecoder(io.LimitReader(resp.Body, 4096)).Decode(&reply)
+	if err != nil || !strings.HasPrefix(reply.Address, "http://") {
 		return "", fmt.Errorf("the page returned %s instead of a one-time link", resp.Status)
 	}
 	return reply.Address, nil
