@@ -49,8 +49,16 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 		return nil, err
 	}
 	defer log.Close()
-	args := append([]string{"node", "--sname", name, "--cookie-file", CookieFile(g.dir), "--cluster", Cluster}, g.resolveDataFlag(flags)...)
-	n := &Node{Name: name, group: g, flags: flags, cmd: exec.Command(g.cfg.Exe, args...), logPath: log.Name(), exited: make(chan struct{})}
+	args := []string{"node", "--sname", name, "--cookie-file", CookieFile(g.dir), "--cluster", Cluster}
+	args = append(args, g.resolveDataFlag(flags)...)
+	n := &Node{
+		Name:    name,
+		group:   g,
+		flags:   flags,
+		cmd:     exec.Command(g.cfg.Exe, args...),
+		logPath: log.Name(),
+		exited:  make(chan struct{}),
+	}
 	env := slices.DeleteFunc(slices.Clone(g.cfg.Env), func(v string) bool { return strings.HasPrefix(v, "PARKING_") })
 	n.cmd.Env = append(env, "PARKING_RUNTIME_DIR="+g.runtimeDir, "PARKING_UI=off")
 	if g.cfg.Ledger != "" {
@@ -59,7 +67,8 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 	n.cmd.Stderr = log
 	// In its own process group, the node gets no Ctrl-C from the terminal. This process gets it, and ends the node.
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if n.stdin, err = n.cmd.StdinPipe(); err != nil {
+	n.stdin, err = n.cmd.StdinPipe()
+	if err != nil {
 		return nil, err
 	}
 	if err := n.cmd.Start(); err != nil {
@@ -78,14 +87,18 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 // resolveDataFlag returns a copy of the flags. If the value of --data is a relative path, resolveDataFlag replaces it by a path
 // inside the group's directory. So each group begins with an empty lot, and Close removes the lot.
 func (g *Group) resolveDataFlag(flags []string) []string {
+	resolve := func(dir string) string {
+		if !filepath.IsLocal(dir) || dir[0] == '~' || dir[0] == '$' {
+			return dir
+		}
+		return filepath.Join(g.dir, "data", dir)
+	}
 	flags = slices.Clone(flags)
 	for i, flag := range flags {
-		prefix, isData := "", i > 0 && flags[i-1] == "--data"
 		if dir, ok := strings.CutPrefix(flag, "--data="); ok {
-			prefix, flag, isData = "--data=", dir, true
-		}
-		if isData && filepath.IsLocal(flag) && flag[0] != '~' && flag[0] != '$' {
-			flags[i] = prefix + filepath.Join(g.dir, "data", flag)
+			flags[i] = "--data=" + resolve(dir)
+		} else if i > 0 && flags[i-1] == "--data" {
+			flags[i] = resolve(flag)
 		}
 	}
 	return flags
@@ -123,7 +136,8 @@ func (n *Node) tryConnect(ctx context.Context) bool {
 		client.Close()
 		return false
 	}
-	n.Client, n.Host = client, lot.Host{Node: n.Name, Incarnation: entries[i].Incarnation}
+	n.Client = client
+	n.Host = lot.Host{Node: n.Name, Incarnation: entries[i].Incarnation}
 	// If a script saves a lot under a relative name, the file goes to SaveDir, where it cannot replace a file of the
 	// user.
 	n.Shell = &repl.Shell{Session: client, Name: n.Name, SaveDir: n.group.dir}
@@ -193,7 +207,10 @@ func (n *Node) ShowEvents(ctx context.Context, opt repl.Options, show func(line 
 		defer close(ended)
 		_ = receive(show)
 	}()
-	n.stopEvents = func() { cancel(); <-ended }
+	n.stopEvents = func() {
+		cancel()
+		<-ended
+	}
 }
 
 // Disconnect closes all connections to the node. Otherwise a leaving node would wait until its terminals have

@@ -58,8 +58,11 @@ func Open(cfg Config) (*Group, error) {
 // stay on the disk that the user has chosen. If /tmp refuses the link, nodes with short names may still fit into dir.
 func shortPath(dir string) string {
 	target, err := filepath.Abs(dir)
+	if err != nil || len(target) <= discover.MaxDirPath {
+		return dir
+	}
 	link := "/tmp/parking-" + rand.Text()
-	if err != nil || len(target) <= discover.MaxDirPath || os.Symlink(target, link) != nil {
+	if err := os.Symlink(target, link); err != nil {
 		return dir
 	}
 	return link
@@ -70,7 +73,11 @@ func (g *Group) Dir() string { return g.dir }
 
 // JoinEnv returns the environment variables with which a command in another terminal reaches or joins the group.
 func (g *Group) JoinEnv() []string {
-	return []string{"PARKING_RUNTIME_DIR=" + g.runtimeDir, "PARKING_COOKIE_FILE=" + CookieFile(g.dir), "PARKING_LEDGER=" + g.cfg.Ledger}
+	return []string{
+		"PARKING_RUNTIME_DIR=" + g.runtimeDir,
+		"PARKING_COOKIE_FILE=" + CookieFile(g.dir),
+		"PARKING_LEDGER=" + g.cfg.Ledger,
+	}
 }
 
 // CookieFile returns the path of the cookie in a group's directory.
