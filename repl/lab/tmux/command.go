@@ -57,7 +57,8 @@ func (l *Lab) Run(stdin string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, l.Tmux, args...)
 	cmd.Stdin = strings.NewReader(stdin)
 	var stdout, stderr bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	cmd.WaitDelay = time.Second // a new tmux server may keep the pipes open
 	err := cmd.Run()
 	switch {

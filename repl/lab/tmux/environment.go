@@ -21,8 +21,10 @@ func IsInside(program string, env settings.Env) bool {
 	if len(fields) < 3 {
 		return false
 	}
-	list, _ := (&Lab{Tmux: program, InsideTmux: true}).Run("", "list-panes", "-a", "-F", "#{pid} #{pid}#{pane_id}")
-	return slices.Contains(strings.Fields(list), fields[len(fields)-2]+env.Get("TMUX_PANE")) // a popup has no pane
+	serverPID := fields[len(fields)-2]
+	l := &Lab{Tmux: program, InsideTmux: true}
+	list, _ := l.Run("", "list-panes", "-a", "-F", "#{pid} #{pid}#{pane_id}")
+	return slices.Contains(strings.Fields(list), serverPID+env.Get("TMUX_PANE")) // a popup has no pane
 }
 
 // StartedByLab reports whether a lab has passed its environment to this process.
@@ -36,8 +38,9 @@ func (l *Lab) environmentFlags(pane string) (flags []string, err error) {
 		return nil, err
 	}
 	var unset []string
-	for _, variable := range regexp.MustCompile(`(?m)^([A-Za-z_]\w*)=`).FindAllStringSubmatch(inherited, -1) {
-		name := variable[1]
+	variableName := regexp.MustCompile(`(?m)^([A-Za-z_]\w*)=`)
+	for _, match := range variableName.FindAllStringSubmatch(inherited, -1) {
+		name := match[1]
 		if _, isSet := l.Env.Lookup(name); !isSet && !slices.Contains(terminalVariables, name) {
 			unset = append(unset, name)
 		}

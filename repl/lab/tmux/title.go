@@ -65,7 +65,8 @@ func ShowTitle(env settings.Env, n Node, to io.Writer) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var writing sync.WaitGroup
 	writing.Go(func() {
-		for shown := ""; ; {
+		shown := ""
+		for {
 			if title := paneTitle(n); title != shown {
 				shown = title
 				fmt.Fprintf(to, "\x1b]2;%s\a", title)
@@ -75,7 +76,10 @@ func ShowTitle(env settings.Env, n Node, to io.Writer) (stop func()) {
 			}
 		}
 	})
-	return func() { cancel(); writing.Wait() }
+	return func() {
+		cancel()
+		writing.Wait()
+	}
 }
 
 // paneTitle returns a title such as "larry  3f9a c201  12 of 100 taken  cannot reach gary". The function

@@ -67,15 +67,17 @@ func (l *Lab) Open(ctx context.Context, names []string, isRunning func(name stri
 		return err
 	}
 	startNode := func(i int, command ...string) []string {
-		return slices.Concat(command, directoryFlag(), env,
-			[]string{"/bin/sh", "-c", paneScript, names[i], strconv.Itoa(i + 1), l.Exe, "node", "--sname", names[i]}, l.Flags)
+		shell := []string{"/bin/sh", "-c", paneScript, names[i], strconv.Itoa(i + 1)}
+		node := []string{l.Exe, "node", "--sname", names[i]}
+		return slices.Concat(command, directoryFlag(), env, shell, node, l.Flags)
 	}
 	commands := append(l.windowSetup(window, firstPane, names), startNode(0, "respawn-pane", "-k", "-t", firstPane))
 	if _, err := l.Script(commands...); err != nil {
 		return err
 	}
 	await := func(name string) {
-		for end := time.Now().Add(FirstNodeTimeout); !isRunning(name) && time.Now().Before(end) && ctx.Err() == nil; {
+		deadline := time.Now().Add(FirstNodeTimeout)
+		for !isRunning(name) && time.Now().Before(deadline) && ctx.Err() == nil {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}
@@ -94,7 +96,8 @@ func (l *Lab) Open(ctx context.Context, names []string, isRunning func(name stri
 			[]string{"select-layout", "-t", window, layout}, // make room for the next pane
 		)
 	}
-	_, err = l.Script(append(commands, []string{"select-pane", "-t", firstPane})...)
+	commands = append(commands, []string{"select-pane", "-t", firstPane})
+	_, err = l.Script(commands...)
 	if err == nil && l.InsideTmux { // this process is about to exit, and go run then deletes the program
 		await(names[len(names)-1])
 	}
@@ -125,7 +128,8 @@ func (l *Lab) Restart(pane string) error {
 // Attach runs, onExit has a function that restores the terminal.
 func (l *Lab) Attach(ctx context.Context, onExit *atomic.Pointer[func()]) error {
 	cmd := exec.CommandContext(ctx, l.Tmux, "-L", l.Name, "attach-session", "-t", l.Name)
-	cmd.Stdin, cmd.Stdout = os.Stdin, os.Stdout
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // tmux then restores the terminal
@@ -134,7 +138,8 @@ func (l *Lab) Attach(ctx context.Context, onExit *atomic.Pointer[func()]) error 
 	if err != nil {
 		return err
 	}
-	switch err := cmd.Start(); {
+	err = cmd.Start()
+	switch {
 	case ctx.Err() != nil && cmd.Process == nil:
 		return nil
 	case err != nil:

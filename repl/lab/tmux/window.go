@@ -23,7 +23,8 @@ func (l *Lab) createWindow() (window, pane string, err error) {
 		if err != nil {
 			return "", "", err
 		}
-		if commands, err = l.startServer(); err != nil {
+		commands, err = l.startServer()
+		if err != nil {
 			return "", "", err
 		}
 		create = []string{"new-session", "-d", "-s", l.Name, "-n", "lab", "-x", strconv.Itoa(width), "-y", strconv.Itoa(height)}
@@ -55,8 +56,10 @@ func (l *Lab) startServer() (commands [][]string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, array := range regexp.MustCompile(`(?m)^([a-z-]+)\[`).FindAllStringSubmatch(withHooks, -1) {
-		if isHook := !strings.Contains(options, array[0]); isHook {
+	arrayOption := regexp.MustCompile(`(?m)^([a-z-]+)\[`)
+	for _, array := range arrayOption.FindAllStringSubmatch(withHooks, -1) {
+		isHook := !strings.Contains(options, array[0])
+		if isHook {
 			commands = append(commands, []string{"set-hook", "-gu", array[1]})
 		}
 	}
@@ -95,7 +98,8 @@ func (l *Lab) windowSetup(window, pane string, names []string) [][]string {
 func (l *Lab) EndingOption() string {
 	for _, option := range []string{"destroy-unattached", "exit-unattached"} {
 		value, _ := l.Run("", "display-message", "-p", "#{"+option+"}")
-		if value = strings.TrimSpace(value); value == "1" || value == "on" {
+		value = strings.TrimSpace(value)
+		if value == "1" || value == "on" {
 			return option
 		}
 	}
