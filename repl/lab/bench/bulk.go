@@ -13,12 +13,11 @@ import (
 	"parking/repl/lab/bench/wire"
 )
 
-// minVehiclesForMemory is the minimum number of vehicles for which bench reports the memory per vehicle. Fewer vehicles need
-// less memory than the random difference between two processes.
+// Below minVehiclesForMemory, memory per vehicle isn't reported because it is lost in the noise between processes.
 const minVehiclesForMemory = 10_000
 
-// throughput records entries at every node as fast as possible, and then waits until all replicas are equal.
-// Under crdt, backpressure blocks writers that outrun replication, which gives the batch latencies a long tail.
+// throughput writes to every node as fast as it can, then waits for convergence. With the CRDT ledger, backpressure
+// blocks writers that outrun replication, which gives the batch latencies a long tail.
 func (t *trial) throughput(ctx context.Context) error {
 	first := t.nextPlate.Load()
 	begin := time.Now()
@@ -58,10 +57,9 @@ func (t *trial) throughput(ctx context.Context) error {
 	return err
 }
 
-// fillBatch is the number of entries that fillLot records at once.
 const fillBatch = 4096
 
-// fillLot records the vehicles with which the workload begins, and blocks until all nodes have them.
+// fillLot preloads the lot through the first member, waits for convergence, and records the memory that this took.
 func (t *trial) fillLot(ctx context.Context) error {
 	first := t.members[0]
 	if _, _, err := t.measureUsage(ctx, t.members); err != nil {
@@ -84,10 +82,10 @@ func (t *trial) fillLot(ctx context.Context) error {
 	return err
 }
 
-// joiningNode is the name of the node that joins in the catch-up workload.
 const joiningNode = "fresh"
 
-// catchUp starts one more node and measures how long the node takes to receive the whole lot.
+// catchUp measures a new node's initial sync, optionally under load. It then stops that node so that the next run can
+// reuse the cluster.
 func (t *trial) catchUp(ctx context.Context) error {
 	first := t.members[0]
 	loading, stop := context.WithCancel(ctx)
@@ -106,8 +104,8 @@ func (t *trial) catchUp(ctx context.Context) error {
 	return cmp.Or(signalErr, exitErr, agreeErr)
 }
 
-// measureJoiner starts a new node and measures how long the node takes to catch up with the first node. If the lot
-// changes meanwhile, the new node only has to receive the changes made before its start.
+// measureJoiner starts a node and times how long it takes to catch up with first. Under load the digests are a moving
+// target, so it is enough for the joiner to have no known gaps and as many changes as first had beforehand.
 func (t *trial) measureJoiner(ctx context.Context, first *instance) error {
 	goal, err := first.fetchStats(ctx)
 	if err != nil {
@@ -143,13 +141,14 @@ func (t *trial) measureJoiner(ctx context.Context, first *instance) error {
 	return err
 }
 
-// generateChanges records Config.UnderLoad changes per second at the node target until the context loading ends. It
-// runs at the same time as measureJoiner, which changes t.members. Therefore it must not use t.members.
+// generateChanges writes Config.UnderLoad changes per second to target until loading is done. The writes themselves use
+// ctx, so the last turn completes and leaves no vehicles behind. It must not touch t.members, which measureJoiner
+// modifies concurrently.
 func (t *trial) generateChanges(ctx, loading context.Context, target *instance) error {
 	if t.cfg.UnderLoad == 0 {
 		return nil
 	}
-	// Each turn makes two changes for each of its vehicles: an entry and an exit.
+	// Every vehicle enters and exits once per turn.
 	vehicles := 1 + t.cfg.UnderLoad/100
 	interval := 2 * time.Duration(vehicles) * time.Second / time.Duration(t.cfg.UnderLoad)
 	number := t.reservePlates(vehicles)

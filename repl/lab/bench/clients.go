@@ -12,7 +12,7 @@ import (
 	"parking/repl/lab/bench/wire"
 )
 
-// maxClients is the maximum number of clients in one Clients call.
+// maxClients is the limit per Clients RPC.
 const maxClients = 4096
 
 func (s *server) Clients(ctx context.Context, req *connect.Request[wire.ClientsRequest]) (*connect.Response[wire.ClientsReply], error) {
@@ -42,8 +42,8 @@ func (s *server) Clients(ctx context.Context, req *connect.Request[wire.ClientsR
 	return connect.NewResponse(&wire.ClientsReply{Latencies: slices.Concat(all...), Elapsed: uint64(elapsed)}), nil
 }
 
-// runClient sends requests one after another until end, but at most limit requests. It returns their latencies. It
-// always sends an even number, so that a client which records entries and exits in turns leaves no vehicle in the lot.
+// runClient calls request in a closed loop until it reaches end or limit, and returns the latencies in nanoseconds.
+// Unless a request fails, it stops only after an even number, so that every entry is followed by its exit.
 func runClient(ctx context.Context, end time.Time, limit int, request func() error) (latencies []uint64, err error) {
 	begin := time.Now()
 	for {
@@ -61,15 +61,14 @@ func runClient(ctx context.Context, end time.Time, limit int, request func() err
 	}
 }
 
-// recordNextMovement records the movement in next. Then it changes next for the following call: an entry becomes an
-// exit, and an exit becomes an entry.
+// recordNextMovement records next and flips its direction for the following call.
 func (s *server) recordNextMovement(ctx context.Context, next *node.Movement) error {
 	_, err := s.node.Track(ctx, *next)
 	next.Out = !next.Out
 	return err
 }
 
-// readVehicle reads a vehicle, as the command "read PLATE" does.
+// readVehicle does the work of "read PLATE" and discards the result.
 func (s *server) readVehicle(ctx context.Context, m *node.Movement) error {
 	err := s.node.CatchUp(ctx)
 	s.node.Vehicle(m.Plate)

@@ -17,24 +17,23 @@ import (
 	"parking/repl/lab/process"
 )
 
-// clusterTimeout limits each wait for the cluster, such as for a start or for equal digests. On an idle machine, such
-// a wait takes only seconds.
+// clusterTimeout bounds each wait for the cluster, such as for startup or convergence. These take only seconds unless
+// the machine is busy.
 const clusterTimeout = 2 * time.Minute
 
-// A cluster is the set of nodes that bench measures. Only one goroutine may change members.
+// A cluster is the set of nodes under test, which bench has either started or attached to.
 type cluster struct {
-	members   []*instance    // in the order of their start
-	group     *process.Group // the nodes that bench started; nil: the cluster was already running
-	flags     []string       // command-line flags for each new node
-	prefix    string         // of all plates; random in a running cluster, which several benchmarks may load
-	nextPlate atomic.Uint64  // number of the next plate
-	vehicles  atomic.Int64   // number of vehicles that the lot has if the cluster has lost none
-	free      uint64         // free spaces of a running cluster before the load
-	warnFull  func()         // Config.WarnFull; nil: bench started the cluster, or nobody wants the warning
+	members   []*instance    // not synchronized; new nodes are appended
+	group     *process.Group // nil if attached
+	flags     []string       // passed to each new node
+	prefix    string         // plate prefix; random if attached, so that concurrent benchmarks don't collide
+	nextPlate atomic.Uint64  // lowest unreserved plate number
+	vehicles  atomic.Int64   // how many vehicles the lot should hold
+	free      uint64         // free spaces at the time of attaching
+	warnFull  func()         // Config.WarnFull if attached, otherwise nil
 }
 
-// openCluster connects to the running cluster that cfg names. If cfg names no cluster, openCluster returns a cluster
-// without nodes. startNodes passes the flags to each node that it starts in this cluster.
+// openCluster attaches to cfg.Targets. Without targets, it returns an empty cluster for startNodes to populate.
 func openCluster(ctx context.Context, cfg *Config, flags []string) (c *cluster, err error) {
 	c = &cluster{flags: flags, prefix: "~a"}
 	if !cfg.usesRunningCluster() {
@@ -72,7 +71,7 @@ func (c *cluster) disconnect() {
 	}
 }
 
-// reservePlates reserves successive plate numbers and returns the lowest. It is safe for concurrent use.
+// reservePlates allocates count consecutive plate numbers. It is safe for concurrent use.
 func (c *cluster) reservePlates(count int) (first uint64) {
 	end := c.nextPlate.Add(uint64(count))
 	if c.warnFull != nil && end >= c.free {
@@ -81,7 +80,6 @@ func (c *cluster) reservePlates(count int) (first uint64) {
 	return end - uint64(count)
 }
 
-// nodeNames returns the given number of names for nodes.
 func nodeNames(count int) []string {
 	names := []string{"larry", "gary", "harry", "moe", "curly", "shemp"}
 	for i := len(names); i < count; i++ {
@@ -90,8 +88,8 @@ func nodeNames(count int) []string {
 	return names[:count]
 }
 
-// startNodes starts nodes at the same moment and blocks until they are ready. Unless c.flags say otherwise, the lot has
-// the maximum number of spaces, so that it never becomes full.
+// startNodes starts the named nodes concurrently and waits until they are ready. The lot gets the maximum capacity so
+// that it won't fill up, unless c.flags override that.
 func (c *cluster) startNodes(ctx context.Context, names ...string) error {
 	ctx, cancel := repl.WithTimeLimit(ctx, "startup", clusterTimeout)
 	defer cancel()
@@ -106,8 +104,7 @@ func (c *cluster) startNodes(ctx context.Context, names ...string) error {
 	return nil
 }
 
-// startAll starts the initial nodes of the cluster and blocks until they agree on the vehicles and gates. The first
-// node starts alone, so that it runs all gates.
+// startAll boots the cluster and waits for it to converge. The first node starts alone so that it owns every gate.
 func (c *cluster) startAll(ctx context.Context, nodes int) error {
 	names := nodeNames(nodes)
 	if err := c.startNodes(ctx, names[0]); err != nil {
@@ -119,7 +116,7 @@ func (c *cluster) startAll(ctx context.Context, nodes int) error {
 	return c.awaitAgreement(ctx)
 }
 
-// awaitExit blocks until a node's process has ended, and removes the node from the members.
+// awaitExit removes m from the cluster and waits for its process to exit.
 func (c *cluster) awaitExit(ctx context.Context, m *instance) error {
 	ctx, cancel := repl.WithTimeLimit(ctx, "waiting for a node to exit", clusterTimeout)
 	defer cancel()
@@ -127,7 +124,7 @@ func (c *cluster) awaitExit(ctx context.Context, m *instance) error {
 	return m.proc.Wait(ctx)
 }
 
-// recordEntries records entries of new vehicles at a node.
+// recordEntries parks count new vehicles through m in one batch.
 func (c *cluster) recordEntries(ctx context.Context, m *instance, count int) error {
 	first := c.reservePlates(count)
 	moved, err := m.recordMovements(ctx, c.prefix, first, count, false)
@@ -135,12 +132,11 @@ func (c *cluster) recordEntries(ctx context.Context, m *instance, count int) err
 	return err
 }
 
-// close ends the nodes that bench started. If others started the cluster, close only removes the vehicles that bench
-// recorded, and stops when ctx ends.
+// close kills the nodes if bench started them. Otherwise it removes bench's vehicles, giving up when ctx is done.
 func (c *cluster) close(ctx context.Context) error {
 	if c.group != nil {
 		canceled, cancel := context.WithCancel(ctx)
-		cancel() // so that Close kills the nodes at once instead of waiting until they leave
+		cancel() // makes Close skip the graceful shutdown
 		return c.group.Close(canceled, time.Second)
 	}
 	defer c.disconnect()
@@ -148,11 +144,11 @@ func (c *cluster) close(ctx context.Context) error {
 	defer cancel()
 	members, unresponsive := c.responsiveMembers(limited)
 	removeErr := c.removeVehicles(limited, members)
-	err := cmp.Or(removeErr, unresponsive) // a silent member may have entries that no other has
+	err := cmp.Or(removeErr, unresponsive) // an unresponsive member may hold unreplicated entries
 	if err == nil {
 		return nil
 	}
-	cause := repl.Plain(err) // not wrapped, because the program prints no error that wraps an interruption
+	cause := repl.Plain(err) // don't wrap: parking exits silently on errors that wrap an interrupt
 	if ctx.Err() != nil {
 		cause = "the cleanup was interrupted"
 	}
@@ -161,7 +157,7 @@ func (c *cluster) close(ctx context.Context) error {
 		c.prefix, cause)
 }
 
-// responsiveMembers returns the members that have not ended and are not paused, and an error that names another one.
+// responsiveMembers probes each member and returns those that answer, plus an error for the last one that doesn't.
 func (c *cluster) responsiveMembers(ctx context.Context) (members []*instance, unresponsive error) {
 	for _, m := range c.members {
 		probeCtx, cancel := context.WithTimeout(ctx, 3*time.Second)
@@ -175,13 +171,13 @@ func (c *cluster) responsiveMembers(ctx context.Context) (members []*instance, u
 	return members, unresponsive
 }
 
-// removeVehicles removes the vehicles of bench that these members have.
+// removeVehicles records exits for all reserved plates, repeating until a pass finds none left in the lot.
 func (c *cluster) removeVehicles(ctx context.Context, members []*instance) error {
 	if len(members) == 0 {
 		return nil
 	}
 	for {
-		// A node can remove only entries that have reached it.
+		// An exit removes only the entries that its node has observed.
 		if _, err := awaitEqualDigests(ctx, members); err != nil {
 			return err
 		}
@@ -203,15 +199,15 @@ func withoutMember(members []*instance, excluded *instance) []*instance {
 	return slices.DeleteFunc(slices.Clone(members), func(m *instance) bool { return m == excluded })
 }
 
-// platesPerPrefix is the number of plates with the same prefix: one for each number of six digits in base 36.
+// platesPerPrefix is the number of six-digit base-36 suffixes.
 const platesPerPrefix = 36 * 36 * 36 * 36 * 36 * 36
 
-// formatPlate returns the prefix, followed by the number as six digits in base 36. No real vehicle has such a plate.
+// formatPlate appends number to prefix as six base-36 digits. Prefixes start with "~" to stay clear of real plates.
 func formatPlate(prefix string, number uint64) lot.Plate {
-	return lot.Plate(prefix + strconv.FormatUint(platesPerPrefix+number, 36)[1:]) // [1:] removes the 1 of platesPerPrefix
+	return lot.Plate(prefix + strconv.FormatUint(platesPerPrefix+number, 36)[1:]) // zero-pad by adding a leading 1 and dropping it
 }
 
-// parsePlate returns the number of a plate with the given prefix. ok is false if p is not such a plate.
+// parsePlate is the inverse of formatPlate.
 func parsePlate(p lot.Plate, prefix string) (number uint64, ok bool) {
 	number, err := strconv.ParseUint(strings.TrimPrefix(string(p), prefix), 36, 64)
 	return number, err == nil && formatPlate(prefix, number) == p

@@ -15,39 +15,40 @@ import (
 	"parking/repl/lab/process"
 )
 
-// A Config describes what to measure. Run measures each combination of the values in Nodes and Sizes.
+// Config describes a benchmark. [Run] measures every combination of Nodes and Sizes. See cmd/parking/bench.go for how
+// the flags and callbacks are wired up.
 type Config struct {
-	Workloads []string // names; empty: the default workloads
-	Nodes     []int    // numbers of nodes in the cluster
-	Sizes     []int    // vehicles in the lot; empty: the default of each workload
+	Workloads []string // empty selects the default workloads
+	Nodes     []int    // cluster sizes; must not be empty
+	Sizes     []int    // vehicles to preload for catch-up and idle; empty means each one's default
 	Runs      int      // repetitions of each measurement
 
-	Rate      int           // entries and exits per second, in workloads with a steady rate
+	Rate      int           // changes per second in open-loop workloads
 	Duration  time.Duration // how long the load lasts
-	Batch     int           // entries that a writer records at once
-	Writers   int           // writers per node, in the workload throughput
-	Clients   int           // clients inside one node, in the workload requests
-	UnderLoad int           // changes per second while a new node catches up
-	Times     int           // how often a run repeats each kind of failover, start or fault
-	Quiet     time.Duration // pause before the idle workload begins to measure, so that all activity can end
-	Idle      time.Duration // how long the idle workload measures
-	Broken    time.Duration // how long a fault lasts if it does not separate nodes
-	Stable    time.Duration // how long all nodes must agree on the gates before mend counts the cluster as healed
-	Verdict   bool          // ask each cluster for its verdict after the measurement
+	Batch     int           // throughput: entries per write
+	Writers   int           // throughput: concurrent writers per node
+	Clients   int           // requests: concurrent clients
+	UnderLoad int           // catch-up: background changes per second
+	Times     int           // failover, mend and start: repetitions within a run
+	Quiet     time.Duration // idle: time to settle before measuring
+	Idle      time.Duration // idle: time to measure
+	Broken    time.Duration // mend: duration of a fault that doesn't split the cluster
+	Stable    time.Duration // mend: how long agreement on the gates must hold to count
+	Verdict   bool          // run "verdict" on each cluster after measuring it
 
 	Process process.Config      // how to start nodes
-	Flags   []string            // more flags for new nodes
-	Versus  []string            // flags to compare: Run alternates between nodes without and with these flags
-	Targets []discover.LiveNode // all nodes of a running cluster on this host; empty: Run starts nodes
+	Flags   []string            // extra flags for every node
+	Versus  []string            // flags for an A/B comparison, added in half of the runs
+	Targets []discover.LiveNode // local nodes of a cluster to attach to; if empty, Run starts its own
 
-	CleanupContext context.Context // when it ends, Run gives up removing its vehicles from a running cluster; may be nil
-	WarnFull       func()          // called before each load that may fill the lot of a running cluster; may be nil
-	Program        string          // version of the program
+	CleanupContext context.Context // if non-nil, cancels the removal of bench's vehicles from Targets
+	WarnFull       func()          // if non-nil, called before each load that could fill the lot of Targets
+	Program        string          // parking's version
 	Options        string          // the command line, for the report
-	Progress       io.Writer       // the terminal for progress bars
+	Progress       io.Writer       // receives progress bars
 }
 
-// DefaultConfig returns a Config with default values. The caller must set the field Process.
+// DefaultConfig returns the default settings. The caller must still set Process or Targets.
 func DefaultConfig() Config {
 	return Config{
 		Nodes:    []int{3},
@@ -66,16 +67,15 @@ func DefaultConfig() Config {
 	}
 }
 
-// maxSize is the maximum number of vehicles in the lot before a run.
+// maxSize is the largest lot that can be preloaded, in vehicles.
 const maxSize = 50_000_000
 
-// usesRunningCluster reports whether Run measures nodes that are already running, and does not start its own.
 func (c *Config) usesRunningCluster() bool { return len(c.Targets) > 0 }
 
-// entryCount returns the number of entries that a workload with a steady rate records.
+// entryCount returns the number of operations in an open-loop run.
 func (c *Config) entryCount() int { return int(float64(c.Rate) * c.Duration.Seconds()) }
 
-// Validate returns an error if Run cannot measure with this Config. The error names the flag to change.
+// Validate checks c and returns a user-facing error in terms of command-line flags.
 func (c *Config) Validate() error {
 	for _, name := range c.Workloads {
 		w := findWorkload(name)
@@ -124,21 +124,21 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-// A workload is one kind of measurement, such as failover.
+// A workload is a benchmark that the user can select by name.
 type workload struct {
 	name            string
 	summary         string // for the help text
-	load            string // describes the load for the report; the method describeLoad replaces the words in braces
+	load            string // template for describeLoad
 	minNodes        int
-	size            int  // default number of vehicles in the lot before a run; 0: the lot is always empty
-	needsOwnCluster bool // the workload starts or ends nodes, so it cannot measure a running cluster
-	startsAllNodes  bool // the workload starts all nodes itself, so Run prepares a cluster without nodes
-	optional        bool // Run measures the workload only if the user names it
+	size            int  // default number of vehicles to preload; if 0, Config.Sizes is ignored
+	needsOwnCluster bool // starts or breaks nodes, which rules out --attach
+	startsAllNodes  bool // is handed an empty cluster
+	optional        bool // runs only if selected by name
 
-	run func(*trial, context.Context) error // adds figures to the trial's result, even if it fails later
+	run func(*trial, context.Context) error // does one run; samples recorded before an error are kept
 }
 
-// workloads has all workloads in the order in which Run measures them.
+// workloads lists every workload in its default order.
 var workloads = []workload{
 	{
 		name:     "convergence",
@@ -223,7 +223,7 @@ var workloads = []workload{
 	},
 }
 
-// describeLoad describes the load of a workload, such as "100 entries per second for 10s".
+// describeLoad expands w.load into text such as "100 entries per second for 10s".
 func (c *Config) describeLoad(w workload) string {
 	changes := ""
 	if c.UnderLoad > 0 {
@@ -242,7 +242,7 @@ func (c *Config) describeLoad(w workload) string {
 	).Replace(w.load)
 }
 
-// Names returns the names of the workloads.
+// Names returns the names of all workloads.
 func Names() (names []string) {
 	for _, w := range workloads {
 		names = append(names, w.name)
@@ -250,10 +250,10 @@ func Names() (names []string) {
 	return names
 }
 
-// Summary returns the description of a workload for the help text.
+// Summary returns a workload's one-line help text. It panics if name is not one of [Names].
 func Summary(name string) string { return findWorkload(name).summary }
 
-// findWorkload returns the workload with the given name, or nil if the name is unknown.
+// findWorkload returns nil if name is unknown.
 func findWorkload(name string) *workload {
 	if i := slices.Index(Names(), name); i >= 0 {
 		return &workloads[i]
@@ -261,8 +261,7 @@ func findWorkload(name string) *workload {
 	return nil
 }
 
-// selectedWorkloads returns the workloads that the user named. If the user named none, it returns the
-// default workloads for which there are enough nodes.
+// selectedWorkloads returns the workloads that the user asked for, or else the default ones that suit the cluster.
 func (c *Config) selectedWorkloads() (selected []workload) {
 	for _, name := range c.Workloads {
 		selected = append(selected, *findWorkload(name))

@@ -15,8 +15,7 @@ import (
 	"parking/repl/lab/bench/wire"
 )
 
-// convergence records entries at a steady rate. It measures how long it takes from the moment at which an entry is due
-// until every replica shows it.
+// convergence measures replication latency under open-loop load.
 func (t *trial) convergence(ctx context.Context) error {
 	if err := t.disseminate(ctx, t.members, "visible on every replica", ""); err != nil {
 		return err
@@ -25,18 +24,18 @@ func (t *trial) convergence(ctx context.Context) error {
 	return err
 }
 
-// startDelay is the delay before the first entry is due, so that every member receives its request before then.
+// startDelay gives every member time to receive the schedule before the first entry is due.
 const startDelay = 100 * time.Millisecond
 
-// disseminate records entries at a steady rate, at each member in turn, and blocks until all members show all entries.
-// It measures two latencies: until every member shows an entry, and until one member has recorded the entry. In the
-// report, the first latency has the name visibleName, and both names end with phase.
+// disseminate has members take turns recording entries on a fixed schedule, and waits until all are replicated. It
+// reports two latencies per entry: until its origin has recorded it, and, as visibleName, until every member shows it.
+// phase is appended to both names.
 func (t *trial) disseminate(ctx context.Context, members []*instance, visibleName, phase string) error {
 	total := t.cfg.entryCount()
 	interval := time.Second / time.Duration(t.cfg.Rate)
 	first := t.reservePlates(total)
 	begin := time.Now().Add(startDelay)
-	shown := make([][]int64, len(members)) // when each member began to show each entry, in Unix nanoseconds; 0: not yet
+	shown := make([][]int64, len(members)) // arrival times by member and entry, in Unix nanoseconds; 0 if missing
 	stopBar := t.startTimedProgressBar(t.label+phase, t.cfg.Duration)
 	defer stopBar()
 	checkCPU := t.watchCPU()
@@ -44,11 +43,10 @@ func (t *trial) disseminate(ctx context.Context, members []*instance, visibleNam
 	limited, cancel := repl.WithTimeLimit(ctx, "waiting for the entries to reach every node", t.cfg.Duration+clusterTimeout)
 	defer cancel()
 	group, streaming := errgroup.WithContext(limited)
-	var late atomic.Uint32 // entries that a member found too late, when it searched its lot
+	var late atomic.Uint32 // arrivals found only by polling
 	for i, m := range members {
 		shown[i] = make([]int64, total)
-		// Each member generates its own entries, because a call for each entry would take longer than the measured
-		// latency.
+		// Send the whole schedule up front, since an RPC per entry would cost more than the latency being measured.
 		req := &wire.EntriesRequest{
 			Prefix:   t.prefix,
 			First:    first,
@@ -95,9 +93,8 @@ func (t *trial) disseminate(ctx context.Context, members []*instance, visibleNam
 	return err
 }
 
-// freeze measures how a stopped process affects the other nodes. All nodes except the last record
-// entries at a steady rate, first while the last node runs and then while it is stopped. Finally
-// freeze measures how long the last node takes to catch up.
+// freeze measures how a paused node affects its peers. It puts the same load on them before and after pausing the last
+// member with SIGSTOP, then resumes that member and times its catch-up.
 func (t *trial) freeze(ctx context.Context) error {
 	last := t.members[len(t.members)-1]
 	measure := func(phase string) error {
@@ -112,7 +109,7 @@ func (t *trial) freeze(ctx context.Context) error {
 	if err := measure(", all running"); err != nil {
 		return err
 	}
-	// Wait until the last node has the entries of the first phase, so that it misses only those of the second phase.
+	// Converge first, so that the catch-up covers only the second phase.
 	if _, err := awaitEqualDigests(ctx, t.members); err != nil {
 		return err
 	}

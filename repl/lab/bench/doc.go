@@ -1,14 +1,13 @@
-// Package bench measures clusters of real node processes on this host: how soon every replica
-// shows a change, how many changes per second a cluster records, and the cost of joins and failovers.
+// Package bench implements "parking bench", which measures replication latency, throughput, and the cost of joins and
+// failovers on real node processes. docs/benchmarks.md explains the figures.
 //
-// Run starts nodes or connects to running nodes, puts load on them, and returns a Report, which can be
-// written as text, as JSON and as plots. Each node offers the service of Handler on the Unix socket that
-// terminals also use. Through this service, bench loads and observes the node. docs/benchmarks.md explains
-// the figures.
+// The package has two halves. The driver, [Run], starts a cluster or attaches to one, runs workloads against it, and
+// returns a [Report]. The other half, [Handler], runs inside every node: it is an RPC service on the node's Unix socket
+// that generates load and reports what the replica has seen. Start reading at the workloads table in config.go, then
+// run.go.
 //
-// A latency begins when an operation was due, not when the operation started. A change is visible once every replica
-// shows it. The cluster has converged once all replicas have the same digest. All processes on a host share one clock,
-// so bench may subtract times that different nodes report.
+// Open-loop workloads measure latency from an operation's scheduled time rather than its actual start. Otherwise a
+// stall would postpone the very requests that would reveal it, a mistake that Gil Tene calls coordinated omission.
 //
-// Non-goals: nodes on other hosts; tuning.
+// All nodes must be on this machine, because the driver compares their timestamps directly.
 package bench

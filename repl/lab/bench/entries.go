@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// maxEntries is the maximum number of plates in one Entries call.
+	// maxEntries caps the samples that one Entries or Clients RPC collects.
 	maxEntries = 1 << 22
 	// flushInterval is how often a node reports arrivals. Each arrival has its own timestamp, so frequent reports would
 	// only add to the load being measured.
 	flushInterval = time.Second
-	// pollInterval is how often a node checks whether it has every entry, or needs to search its lot for some.
+	// pollInterval is how often Entries checks whether it is done or needs to scan the lot.
 	pollInterval = 100 * time.Millisecond
 )
 
@@ -36,7 +36,7 @@ func (s *server) Entries(
 	a := arrivals{prefix: m.GetPrefix(), first: m.GetFirst(), seen: make([]bool, m.GetCount()), unsent: &wire.EntriesReply{}}
 	detach := s.node.Events().Applied.Attach(a.addChanges)
 	defer detach()
-	a.needsScan.Store(time.Now().UnixNano() > m.GetBegin()) // addChanges may have missed the first entries
+	a.needsScan.Store(time.Now().UnixNano() > m.GetBegin()) // we may have subscribed too late for the first entries
 	group, recording := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.recordEntries(recording, m, &a) })
 	lastFlush := time.Now()
@@ -52,13 +52,13 @@ func (s *server) Entries(
 		reply := a.takeUnsent()
 		missing -= len(reply.Entries)
 		if stream.Send(reply) != nil {
-			break // the caller has gone, which cancels ctx
+			break // the client has disconnected, which cancels ctx
 		}
 	}
 	return cmp.Or(group.Wait(), ctx.Err())
 }
 
-// scanLot searches the lot for requested plates that other nodes have recorded, and adds them to the arrivals.
+// scanLot looks up every scheduled plate, to find remote entries that arrived without an event of their own.
 func (s *server) scanLot(a *arrivals) {
 	for i := range a.seen {
 		number := a.first + uint64(i)
@@ -68,8 +68,7 @@ func (s *server) scanLot(a *arrivals) {
 	}
 }
 
-// recordEntries records the entries that the request m assigns to this node, each when it is due or as soon as possible
-// after that.
+// recordEntries records this node's share of the schedule m. If it falls behind, it catches up without skipping any.
 func (s *server) recordEntries(ctx context.Context, m *wire.EntriesRequest, a *arrivals) error {
 	timer, err := newPreciseTimer()
 	if err != nil {
@@ -91,19 +90,18 @@ func (s *server) recordEntries(ctx context.Context, m *wire.EntriesRequest, a *a
 	return nil
 }
 
-// arrivals collects the requested plates that have appeared in the lot.
+// arrivals tracks when each entry of a schedule first becomes visible on this replica.
 type arrivals struct {
 	prefix    string
-	first     uint64      // lowest number of the requested plates
-	needsScan atomic.Bool // whether requested plates may have appeared that addChanges has not seen
+	first     uint64      // plate number of entry 0
+	needsScan atomic.Bool // addChanges may have missed some entries
 
 	mu     sync.Mutex
-	seen   []bool // whether the plate with the number first+i has appeared
+	seen   []bool // indexed by plate number minus first
 	unsent *wire.EntriesReply
 }
 
-// addChanges adds requested plates that a step has brought into the lot. It leaves out this node's own entries, because
-// recordEntries adds them.
+// addChanges is the event listener for remote entries. Local ones are left to recordEntries.
 func (a *arrivals) addChanges(step event.Applied) {
 	if step.Way == event.Own {
 		return
@@ -119,12 +117,12 @@ func (a *arrivals) addChanges(step event.Applied) {
 	}
 }
 
-// add records that a plate has appeared. It ignores plates that were not requested or had already appeared. late is
-// true if only scanLot has found the plate, so that the plate appeared before the time at.
+// add records a plate's arrival, ignoring duplicates and plates outside the schedule. late means that it was found by
+// polling, so at is only an upper bound.
 func (a *arrivals) add(number uint64, at time.Time, late bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	i := number - a.first // wraps around to a very large number if number is below first
+	i := number - a.first // an underflow also fails the bounds check
 	if i >= uint64(len(a.seen)) || a.seen[i] {
 		return
 	}
@@ -142,7 +140,6 @@ func (a *arrivals) countUnsent() int {
 	return len(a.unsent.Entries)
 }
 
-// takeUnsent returns the plates that have appeared since the last call.
 func (a *arrivals) takeUnsent() *wire.EntriesReply {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -16,10 +16,9 @@ import (
 	"parking/repl"
 )
 
-// failover stops the leader. If the ledger has no leader, it stops the node that runs the most gates. It measures how
-// long the other nodes take to accept an entry, and to agree on new owners of the gates.
+// failover repeatedly kills, pauses and gracefully stops a node, and measures how quickly the others recover.
 func (t *trial) failover(ctx context.Context) error {
-	if err := t.recordEntries(ctx, t.members[0], 100); err != nil { // vehicles that the cluster must not lose
+	if err := t.recordEntries(ctx, t.members[0], 100); err != nil { // lets checkNodes detect data loss
 		return err
 	}
 	few := min(3, t.cfg.Times)
@@ -43,8 +42,7 @@ func (t *trial) failover(ctx context.Context) error {
 	return nil
 }
 
-// failOnce stops a node with a signal, measures how long the other nodes take to replace it, and starts the node again.
-// mode is the name of the signal in the report.
+// failOnce signals a victim, measures the recovery, and then resumes or restarts the victim. mode labels the samples.
 func (t *trial) failOnce(ctx context.Context, mode string, signal syscall.Signal) error {
 	if err := t.awaitAgreement(ctx); err != nil {
 		return err
@@ -65,7 +63,7 @@ func (t *trial) failOnce(ctx context.Context, mode string, signal syscall.Signal
 	switch signal {
 	case syscall.SIGSTOP:
 		return victim.proc.Signal(syscall.SIGCONT)
-	case syscall.SIGTERM: // a node hands its gates over before it leaves, so they need not wait for the list of members
+	case syscall.SIGTERM: // a leaving node hands off its gates before membership changes, so time that separately
 		if err := t.measureGates(ctx, begin, others, mode+" until the gates alone have moved"); err != nil {
 			return err
 		}
@@ -75,7 +73,7 @@ func (t *trial) failOnce(ctx context.Context, mode string, signal syscall.Signal
 	return cmp.Or(exitErr, startErr)
 }
 
-// findVictim returns the leader. If the ledger has no leader, it returns the member that runs the most gates.
+// findVictim returns the Raft leader, or else the member with the most gates.
 func (t *trial) findVictim(ctx context.Context) (*instance, error) {
 	leader, err := findLeader(ctx, t.members)
 	if leader != nil || err != nil {
@@ -89,8 +87,8 @@ func (t *trial) findVictim(ctx context.Context) (*instance, error) {
 	return slices.MaxFunc(t.members, func(a, b *instance) int { return gates[a.name] - gates[b.name] }), err
 }
 
-// measureRecovery measures the times from begin until the first member accepts an entry, and until all members agree on
-// the owner of each gate.
+// measureRecovery records two latencies, both from begin: entryName, until members[0] accepts a write, and gatesName,
+// until all members agree on membership and gate owners.
 func (t *trial) measureRecovery(ctx context.Context, begin time.Time, members []*instance, entryName, gatesName string) error {
 	var answered, agreed time.Time
 	waits, ctx := errgroup.WithContext(ctx)
@@ -111,8 +109,8 @@ func (t *trial) measureRecovery(ctx context.Context, begin time.Time, members []
 	return nil
 }
 
-// measureGates measures the time from begin until the last of the members learned of a change of the gates. The members
-// must agree on the gates already. If the node that left had no gates, there is nothing to measure.
+// measureGates records the time from begin until the last member saw the gates move, if they moved at all. The members
+// must already agree on the owners.
 func (t *trial) measureGates(ctx context.Context, begin time.Time, members []*instance, name string) error {
 	stats, err := fetchStats(ctx, members)
 	if err != nil {
@@ -128,8 +126,7 @@ func (t *trial) measureGates(ctx context.Context, begin time.Time, members []*in
 	return nil
 }
 
-// awaitEntry records an entry at a node. It tries again if the node cannot reach enough other nodes, or does not know
-// the outcome.
+// awaitEntry records one entry through m, retrying while the lot is unavailable or the outcome is unknown.
 func (t *trial) awaitEntry(ctx context.Context, m *instance) error {
 	ctx, cancel := repl.WithTimeLimit(ctx, "recording an entry", clusterTimeout)
 	defer cancel()
@@ -138,18 +135,17 @@ func (t *trial) awaitEntry(ctx context.Context, m *instance) error {
 	for {
 		err := m.exec(ctx, line)
 		switch {
-		case err == nil, errors.Is(err, lot.Present): // Present: an earlier attempt, whose result was unknown, had succeeded
+		case err == nil, errors.Is(err, lot.Present): // Present means that an earlier attempt succeeded after all
 			t.vehicles.Add(1)
 			return nil
 		case !errors.Is(err, lot.Unreachable) && !errors.Is(err, lot.Unknown):
 			return err
 		}
-		wait.For(ctx, time.Millisecond) // if ctx ends, exec returns the error
+		wait.For(ctx, time.Millisecond) // the next exec reports cancellation
 	}
 }
 
-// start starts all nodes of a new cluster at the same moment, and measures how long they take to accept an entry, and
-// to agree on the owner of each gate. Each repetition creates a new cluster.
+// start measures a cold start of all nodes at once, using a fresh cluster for each repetition.
 func (t *trial) start(ctx context.Context) error {
 	return t.repeatWithProgress(t.label, t.cfg.Times, func(int) (err error) {
 		c, err := openCluster(ctx, t.cfg, t.nodeFlags)

@@ -16,20 +16,20 @@ import (
 	"parking/repl/lab/bench/wire"
 )
 
-// An injectedFault is a fault that the workload mend injects and heals.
+// An injectedFault is one scenario of the mend workload.
 type injectedFault struct {
 	name     string
-	commands []string      // commands for the first node, which inject the fault
-	sides    [][]*instance // groups of running nodes that the fault separates; nil: all nodes see each other
+	commands []string      // run on the first member
+	sides    [][]*instance // the resulting partitions, without paused nodes; nil if the cluster stays connected
 }
 
-// faultsForRound returns the faults that the workload "mend" injects in a round. Each round affects other nodes than
-// the round before.
+// faultsForRound returns mend's scenarios, always in the same order. Faults on a single node or link rotate through the
+// members from round to round.
 func faultsForRound(members []*instance, round int) []injectedFault {
 	count := len(members)
 	one := members[round%count]
 	next := members[(round+1)%count]
-	notFirst := members[1+round%(count-1)] // the first node must not be paused, because it runs the commands
+	notFirst := members[1+round%(count-1)] // the first member runs the commands, so it can't be paused
 	halves := [][]*instance{members[:count/2], members[count/2:]}
 	var names, lossy []string
 	for i, a := range members {
@@ -40,7 +40,7 @@ func faultsForRound(members []*instance, round int) []injectedFault {
 	}
 	partition := "partition " + strings.Join(names[:count/2], " ") + " | " + strings.Join(names[count/2:], " ")
 	var cutOff [][]*instance
-	if count == 2 { // in a larger cluster, other nodes forward messages around the cut link
+	if count == 2 { // a third node would relay around the cut
 		cutOff = halves
 	}
 	return []injectedFault{
@@ -53,8 +53,7 @@ func faultsForRound(members []*instance, round int) []injectedFault {
 	}
 }
 
-// mend injects each fault, records entries while the fault lasts, and heals the cluster. It measures the time from the
-// heal command until all digests are equal, and until all nodes agree on the owner of each gate.
+// mend measures how long the cluster takes to converge after each kind of fault is healed.
 func (t *trial) mend(ctx context.Context) error {
 	for i, f := range faultsForRound(t.members, 0) {
 		flaps := 0
@@ -78,8 +77,8 @@ func (t *trial) mend(ctx context.Context) error {
 	return nil
 }
 
-// injectFault starts the fault, and records entries while it lasts. If the fault separates nodes, injectFault first
-// waits until each side runs all gates. Otherwise it waits for the duration Config.Broken.
+// injectFault applies f and lets it take effect: it waits until each side runs all gates, or for Config.Broken if f
+// doesn't split the cluster. It then records a few entries so that the replicas have something to reconcile.
 func (t *trial) injectFault(ctx context.Context, f injectedFault) error {
 	if err := t.awaitAgreement(ctx); err != nil {
 		return err
@@ -90,12 +89,11 @@ func (t *trial) injectFault(ctx context.Context, f injectedFault) error {
 	}
 	separates := f.sides != nil
 	running := t.members
-	if leader != nil { // with Raft, only a majority runs gates and takes entries
+	if leader != nil { // under Raft, only a majority stays available
 		f.sides = slices.DeleteFunc(f.sides, func(side []*instance) bool { return 2*len(side) <= len(t.members) })
 	}
-	// If the fault separates nodes, only the nodes in f.sides record entries: no paused node, and with Raft no
-	// minority. If the fault separates none, a Raft group records no entries, because late or lost messages may stop
-	// it.
+	// Write only to nodes that are sure to be available. That excludes paused nodes and Raft minorities. It also excludes
+	// a Raft group that isn't split, since delay or loss could stall it.
 	if separates || leader != nil {
 		running = slices.Concat(f.sides...)
 	}
@@ -105,7 +103,7 @@ func (t *trial) injectFault(ctx context.Context, f injectedFault) error {
 			return err
 		}
 	}
-	var agreed time.Duration // how long it takes until the nodes of each side agree who runs which gate
+	var agreed time.Duration // time until the slowest side agreed on gate owners
 	for _, side := range f.sides {
 		since, err := awaitOwners(ctx, side)
 		if err != nil {
@@ -127,8 +125,8 @@ func (t *trial) injectFault(ctx context.Context, f injectedFault) error {
 	return nil
 }
 
-// healFault removes the fault and measures how long the cluster takes to recover. It returns how often all nodes agreed
-// on the gates, but for less time than Config.Stable.
+// healFault runs "heal" and records the times until the digests match and until the gate owners are stable. flaps
+// counts the agreements on owners that fell apart along the way.
 func (t *trial) healFault(ctx context.Context, fault string) (flaps int, err error) {
 	healing, ctx := errgroup.WithContext(ctx)
 	begin := time.Now()
@@ -156,21 +154,21 @@ func (t *trial) healFault(ctx context.Context, fault string) (flaps int, err err
 		return 0, err
 	}
 	t.addLatency(fault+", healed: until equal digests", equal.Sub(begin))
-	if agreement.since.After(begin) { // otherwise the fault did not disturb the agreement on the gates
+	if agreement.since.After(begin) { // otherwise the owners were undisturbed
 		t.addLatency(fault+", healed: until one owner per gate", agreement.since.Sub(begin))
 	}
 	return agreement.flaps, nil
 }
 
-// A gateAgreement records since when all nodes agree which node runs which gate. It counts only the time after begin.
-// Soon after a heal, an agreement can end again, because some nodes still suspect that others have failed.
+// A gateAgreement debounces the nodes' agreement on gate owners. Agreement can flap right after a heal, while some
+// nodes still suspect others.
 type gateAgreement struct {
 	begin time.Time
-	since time.Time // when the nodes began to agree; zero: they disagree
-	flaps int       // number of agreements that ended before they were stable
+	since time.Time // start of the current agreement, no earlier than begin; zero if there is none
+	flaps int       // agreements that fell apart
 }
 
-// update records whether all nodes agree now, and returns whether the agreement has lasted for the duration stable.
+// update takes the latest poll and reports whether the agreement has held for at least stable.
 func (a *gateAgreement) update(now []*wire.StatsReply, stable time.Duration) (isStable bool) {
 	since, agree := sameOwners(now)
 	switch {

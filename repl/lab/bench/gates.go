@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// remoteGates measures how long vehicles take to enter and exit through gates of other nodes.
+// remoteGates measures the latency of gate requests that must be forwarded to another node, under open-loop load.
 func (t *trial) remoteGates(ctx context.Context) error {
 	routes, err := findRoutes(ctx, t.members)
 	if err != nil {
@@ -21,7 +21,7 @@ func (t *trial) remoteGates(ctx context.Context) error {
 		return err
 	}
 	defer timer.close()
-	total := t.cfg.entryCount() / 2 // vehicles enter in the first half of the time and exit in the second half
+	total := t.cfg.entryCount() / 2 // each vehicle enters in the first half of the run and exits in the second
 	first := t.reservePlates(total)
 	interval := time.Second / time.Duration(t.cfg.Rate)
 	stopBar := t.startTimedProgressBar(t.label, t.cfg.Duration)
@@ -46,13 +46,12 @@ func (t *trial) remoteGates(ctx context.Context) error {
 	return err
 }
 
-// A route leads from a member to a gate on another member.
+// A route pairs a gate with a member that doesn't own it.
 type route struct {
 	gate   int
 	sender *instance
 }
 
-// findRoutes returns a route from each member to each gate that runs on another member.
 func findRoutes(ctx context.Context, members []*instance) (routes []route, err error) {
 	stats, err := members[0].fetchStats(ctx)
 	if err != nil {
@@ -71,8 +70,8 @@ func findRoutes(ctx context.Context, members []*instance) (routes []route, err e
 	return routes, nil
 }
 
-// openLoop calls the function do for each operation when the operation is due, even if earlier operations still run.
-// After an error it starts no more operations. It returns when all started operations have finished.
+// openLoop starts do in a new goroutine every interval, whether or not earlier calls have finished. The first error
+// cancels the rest. It waits for all calls before returning.
 func openLoop(
 	ctx context.Context, operations int, interval time.Duration,
 	sleepUntil func(context.Context, time.Time) bool, do func(ctx context.Context, i int, due time.Time) error,

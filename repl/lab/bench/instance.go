@@ -18,18 +18,17 @@ import (
 	"parking/repl/lab/process"
 )
 
-// An instance is a running node of the measured cluster.
+// An instance is the driver's connection to one node under test.
 type instance struct {
 	name   string
 	pid    int
-	proc   *process.Node // nil: bench did not start the node
+	proc   *process.Node // nil unless bench started the node
 	client *attach.Client
 	rpc    wireconnect.BenchClient
 }
 
-// newInstance returns the node to which client is connected.
 func newInstance(client *attach.Client, pid int, proc *process.Node) *instance {
-	noGzip := connect.WithAcceptCompression("gzip", nil, nil) // no compression, because the messages stay on this host
+	noGzip := connect.WithAcceptCompression("gzip", nil, nil) // compression doesn't pay on a local socket
 	return &instance{
 		name:   client.Node,
 		pid:    pid,
@@ -39,7 +38,7 @@ func newInstance(client *attach.Client, pid int, proc *process.Node) *instance {
 	}
 }
 
-// callError adds the node's name to the error of a call. If ctx or the node has ended, it returns the reason instead.
+// callError turns an RPC error into one for the user, preferring a root cause such as cancellation or the node's exit.
 func (m *instance) callError(ctx context.Context, err error) error {
 	switch {
 	case err == nil:
@@ -52,13 +51,13 @@ func (m *instance) callError(ctx context.Context, err error) error {
 		return fmt.Errorf("%s is running a version of parking that can't be benchmarked; restart it with this version", m.name)
 	}
 	if c, ok := errors.AsType[*connect.Error](err); ok {
-		err = errors.New(c.Message()) // the method Error would also return the name of the error code
+		err = errors.New(c.Message()) // drop the status code prefix
 	}
 	return fmt.Errorf("%s: %w", m.name, err)
 }
 
-// recordMovements records entries of successive plates. If out is true, it records exits instead, and ignores plates
-// that are not in the lot. It returns the number of recorded movements.
+// recordMovements records entries for count consecutive plates, or exits if out is set. Exits of absent vehicles are
+// skipped and don't count toward moved.
 func (m *instance) recordMovements(ctx context.Context, prefix string, first uint64, count int, out bool) (moved int, err error) {
 	reply, err := m.rpc.Load(ctx, connect.NewRequest(&wire.LoadRequest{Prefix: prefix, First: first, Count: uint32(count), Out: out}))
 	if err != nil {
@@ -75,7 +74,7 @@ func (m *instance) fetchStats(ctx context.Context) (*wire.StatsReply, error) {
 	return reply.Msg, nil
 }
 
-// receiveEntries asks the node to record entries, and passes each message about them to handle.
+// receiveEntries makes an Entries RPC and calls handle for each streamed reply.
 func (m *instance) receiveEntries(ctx context.Context, req *wire.EntriesRequest, handle func(*wire.EntriesReply)) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -84,14 +83,14 @@ func (m *instance) receiveEntries(ctx context.Context, req *wire.EntriesRequest,
 		return m.callError(ctx, err)
 	}
 	defer stream.Close()
-	defer cancel() // ends the stream before Close waits for its end
+	defer cancel() // must run before Close, which would otherwise drain the stream
 	for stream.Receive() {
 		handle(stream.Msg())
 	}
 	return m.callError(ctx, stream.Err())
 }
 
-// query runs a command on the node, and returns the answer, which is JSON.
+// query runs a prompt command on the node and parses its JSON output, even if the command fails.
 func (m *instance) query(ctx context.Context, line string) (answer gjson.Result, err error) {
 	var out bytes.Buffer
 	err = m.client.Exec(ctx, repl.Parse(line), repl.Options{Format: repl.JSON}, &out, io.Discard)
@@ -103,8 +102,7 @@ func (m *instance) exec(ctx context.Context, line string) error {
 	return m.callError(ctx, err)
 }
 
-// noteVerdict runs the command verdict on the node, and adds the outcome to the notes of r. It returns an error if
-// the cluster broke a promise.
+// noteVerdict runs "verdict" and adds the outcome and any problems to r's notes. A broken promise is also an error.
 func (m *instance) noteVerdict(ctx context.Context, r *Result) error {
 	verdict, broken := m.query(ctx, "verdict")
 	if broken != nil && !errors.Is(broken, lot.Broken) {

@@ -11,13 +11,13 @@ import (
 	"parking/node/core/wait"
 )
 
-// barWidth is the width of a progress bar, in characters.
+// barWidth is in columns.
 const barWidth = 30
 
-// repeatWithProgress calls the function do several times, shows a progress bar, and stops at the first error. It
-// overwrites the bar with blanks, because some terminals have no escape codes.
+// repeatWithProgress calls do repeatedly under a progress bar, stopping at the first error. It erases the bar with
+// spaces because not every terminal supports escape codes.
 func (t *trial) repeatWithProgress(label string, times int, do func(i int) error) error {
-	width := 0 // of the longest line so far
+	width := 0 // longest line so far
 	defer func() { fmt.Fprintf(t.cfg.Progress, "\r%*s\r", width+len("^C"), "") }()
 	begin := time.Now()
 	for i := range times {
@@ -42,7 +42,6 @@ func progressLine(label string, done, total int, elapsed time.Duration) string {
 	return fmt.Sprintf("%s %v left", line, left.Round(time.Second))
 }
 
-// waitWithProgress waits for the duration d and shows a progress bar.
 func (t *trial) waitWithProgress(ctx context.Context, label string, d time.Duration) error {
 	const tick = 100 * time.Millisecond
 	ticks := int((d + tick - 1) / tick)
@@ -52,8 +51,7 @@ func (t *trial) waitWithProgress(ctx context.Context, label string, d time.Durat
 	})
 }
 
-// startTimedProgressBar shows a progress bar that fills by itself during d. The caller must call stop, which clears the
-// bar.
+// startTimedProgressBar animates a progress bar in the background for d, or until stop is called.
 func (t *trial) startTimedProgressBar(label string, d time.Duration) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var filling sync.WaitGroup

@@ -17,22 +17,21 @@ import (
 	"github.com/shirou/gopsutil/v4/mem"
 )
 
-// A Report has the results of all workloads so far, and describes the machine that measured them.
+// A Report holds a benchmark's results and the environment they were measured in.
 type Report struct {
 	Date        time.Time `json:"date"`
-	Program     string    `json:"program"` // version of parking that ran the benchmark
+	Program     string    `json:"program"` // the driver's version of parking
 	Options     string    `json:"options"` // the command line
 	Machine     machine   `json:"machine"`
-	LoadBefore  float64   `json:"load_before"` // load average of the minute before the measurement
+	LoadBefore  float64   `json:"load_before"` // one-minute load average at the start
 	Interrupted bool      `json:"interrupted"`
 	Results     []*Result `json:"results"`
 }
 
-// A machine describes the computer that ran the measurement.
 type machine struct {
 	OS     string `json:"os"`
 	Arch   string `json:"arch"`
-	CPU    string `json:"cpu"` // model; empty: unknown
+	CPU    string `json:"cpu"` // model name, if known
 	Cores  int    `json:"cores"`
 	Memory uint64 `json:"memory_bytes"`
 	Go     string `json:"go"`
@@ -49,7 +48,7 @@ func thisMachine(ctx context.Context) machine {
 	return m
 }
 
-// loadAverage returns the machine's load average of the last minute, or 0 if it is unknown.
+// loadAverage returns the one-minute load average, or 0 if it is unavailable.
 func loadAverage(ctx context.Context) float64 {
 	avg, err := load.AvgWithContext(ctx)
 	if err != nil {
@@ -58,28 +57,28 @@ func loadAverage(ctx context.Context) float64 {
 	return avg.Load1
 }
 
-// A Result has the figures of one workload on a cluster of one size, over all runs.
+// A Result aggregates all runs of one workload with the same cluster size, lot size and flags.
 type Result struct {
 	Workload   string          `json:"workload"`
 	Nodes      int             `json:"nodes"`
-	Size       *int            `json:"size,omitempty"` // vehicles in the lot before a run; nil: the workload has no size
-	Setup      string          `json:"how"`            // nodes, size and load in words
-	ExtraFlags string          `json:"with,omitempty"` // the flags of --versus; empty: measured without them
+	Size       *int            `json:"size,omitempty"` // preloaded vehicles; nil if the workload doesn't preload
+	Setup      string          `json:"how"`            // human-readable summary of the parameters
+	ExtraFlags string          `json:"with,omitempty"` // the --versus flags; empty for the baseline
 	Runs       int             `json:"runs"`
 	LoadBefore float64         `json:"load_before"`
-	LoadDuring float64         `json:"load_during"`    // highest load average during the runs
-	Versions   []string        `json:"other_versions"` // versions that nodes run, if they differ from Program
+	LoadDuring float64         `json:"load_during"`    // peak load average
+	Versions   []string        `json:"other_versions"` // node versions that differ from Report.Program
 	Latencies  []*distribution `json:"latencies"`
 	Values     []*metric       `json:"values"`
 	Notes      []string        `json:"notes"`
 
-	nodeFlags []string   // flags of the nodes that Run starts
-	mu        sync.Mutex // guards Latencies
-	measured  bool       // whether the current run has measured anything
-	saturated bool       // whether an open-loop run used nearly all cores
+	nodeFlags []string   // Config.Flags plus any --versus flags
+	mu        sync.Mutex // serializes calls to addLatency
+	measured  bool       // the current run has recorded a sample
+	saturated bool       // an open-loop run was CPU-bound
 }
 
-// A runSpread has the median, the lowest and the highest value of a figure over several runs.
+// A runSpread summarizes how a figure varies from run to run.
 type runSpread struct {
 	Median float64   `json:"median"`
 	Min    float64   `json:"min"`
@@ -87,7 +86,7 @@ type runSpread struct {
 	Runs   []float64 `json:"runs"`
 }
 
-// add returns the spread of all earlier runs and one more run, in which the figure was v.
+// add returns s extended by one run's value.
 func (s runSpread) add(v float64) runSpread {
 	runs := append(s.Runs, v)
 	sorted := slices.Sorted(slices.Values(runs))
@@ -100,22 +99,22 @@ func (s runSpread) add(v float64) runSpread {
 	}
 }
 
-// A metric is a named figure that each run measures once, such as the memory per node.
+// A metric is a figure that is sampled once per run, such as memory per node.
 type metric struct {
 	Name string `json:"name"`
 	Unit string `json:"unit"`
 	runSpread
 }
 
-// A distribution has the latencies of one kind of operation, as quantiles over several runs.
+// A distribution collects the latencies of one kind of operation. Quantiles are computed separately for each run.
 type distribution struct {
 	Name      string               `json:"name"`
 	Unit      string               `json:"unit"`
 	Count     int                  `json:"count"`
 	Quantiles map[string]runSpread `json:"quantiles"`
 
-	currentRun    []time.Duration // latencies of the current run
-	completedRuns []time.Duration // latencies of all completed runs
+	currentRun    []time.Duration
+	completedRuns []time.Duration // pooled samples, for plotting
 }
 
 type quantile struct {
@@ -128,8 +127,8 @@ var (
 	quantiles = []quantile{{"p50", 50}, {"p90", 90}, p99, {"p99.9", 99.9}, {"max", 100}}
 )
 
-// hasSamplesFor reports whether each run had enough latencies for the quantile. For example, fewer than 100
-// latencies have no p99 that differs from their maximum. The maximum itself is always reliable.
+// hasSamplesFor reports whether the average run had enough samples to estimate q. With fewer than 100, for example,
+// p99 is just the maximum.
 func (d *distribution) hasSamplesFor(q quantile) bool {
 	if q.percent == 100 {
 		return true
@@ -138,24 +137,22 @@ func (d *distribution) hasSamplesFor(q quantile) bool {
 	return float64(d.Count)*(100-q.percent) >= 100*float64(runs)
 }
 
-// addValue adds a value of the current run. The unit is s, B, %, B/s or changes/s.
+// addValue records a metric for the current run. unit has no SI prefix: "s", "B", "%", or a rate such as "B/s".
 func (r *Result) addValue(name, unit string, v float64) {
 	n := findOrAdd(&r.Values, func(n *metric) bool { return n.Name == name }, &metric{Name: name, Unit: unit})
 	n.runSpread = n.add(v)
 	r.measured = true
 }
 
-// addNote adds a remark on the measurement, unless the result already has the same remark.
+// addNote adds a note for the reader of the report, dropping duplicates.
 func (r *Result) addNote(format string, args ...any) {
 	if n := fmt.Sprintf(format, args...); !slices.Contains(r.Notes, n) {
 		r.Notes = append(r.Notes, n)
 	}
 }
 
-// addLatency adds a latency to the distribution with the given name. Each latency must begin when the operation was
-// due. If it began with the start of the operation, a system that stalls would look fast, because the stall also
-// delays the start of later operations. Gil Tene calls that mistake coordinated omission. addLatency is safe for
-// concurrent use.
+// addLatency adds a sample to the named distribution. Calls may be concurrent. Open-loop workloads must measure from
+// the scheduled time to avoid coordinated omission.
 func (r *Result) addLatency(name string, latency time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -164,7 +161,7 @@ func (r *Result) addLatency(name string, latency time.Duration) {
 	r.measured = true
 }
 
-// endRun completes a run, and reports whether the run has measured anything.
+// endRun computes the current run's quantiles and reports whether it recorded anything. Empty runs aren't counted.
 func (r *Result) endRun() (measured bool) {
 	for _, d := range r.Latencies {
 		if len(d.currentRun) == 0 {
@@ -189,14 +186,14 @@ func (r *Result) endRun() (measured bool) {
 	return true
 }
 
-// percentile returns the latency that the given percentage of all latencies do not exceed.
+// percentile uses the nearest-rank method. sorted must not be empty.
 func percentile(sorted []time.Duration, percent float64) time.Duration {
 	rank := int(math.Ceil(percent / 100 * float64(len(sorted))))
 	return sorted[max(1, rank)-1]
 }
 
-// WriteJSON writes the report as a JSON document. All figures are in SI units without prefixes, such as
-// seconds and not milliseconds. A CPU percentage refers to one core.
+// WriteJSON writes r and its fitted power laws as JSON. Figures are in base units, such as seconds and bytes, and 100%
+// CPU means one core.
 func (r *Report) WriteJSON(w io.Writer) error {
 	_, growths := r.compareResults()
 	enc := json.NewEncoder(w)
@@ -207,7 +204,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 	}{r, growths})
 }
 
-// findOrAdd returns the first element for which match returns true. If no element matches, it appends newElement.
+// findOrAdd returns the first element of *all that matches, or else appends and returns newElement.
 func findOrAdd[T any](all *[]*T, match func(*T) bool, newElement *T) *T {
 	if i := slices.IndexFunc(*all, match); i >= 0 {
 		return (*all)[i]

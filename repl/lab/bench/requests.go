@@ -11,9 +11,8 @@ import (
 	"parking/repl/lab/bench/wire"
 )
 
-// requests measures how long clients wait for answers. The clients run inside a node, and each client waits for an
-// answer before it sends the next request. If the cluster has a leader, requests measures clients at the leader, and
-// also at another node, which must ask the leader.
+// requests measures closed-loop writes and reads from clients inside a node, first with many clients and then with one.
+// It does so on two nodes, which under Raft are the leader and a follower that has to go through it.
 func (t *trial) requests(ctx context.Context) error {
 	leader, err := findLeader(ctx, t.members)
 	if err != nil {
@@ -45,9 +44,8 @@ func (t *trial) requests(ctx context.Context) error {
 	return nil
 }
 
-// runClients runs clients inside the member m. If reads is true, the clients read vehicles. Otherwise they record
-// entries and exits. runClients adds their latencies to the result. For several clients, it also adds the number of
-// requests per second and the CPU time per request.
+// runClients makes a Clients RPC to m and records the latencies, using at to describe m. With more than one client, it
+// also records throughput and CPU time per request.
 func (t *trial) runClients(ctx context.Context, m *instance, at string, clients int, reads bool, duration time.Duration) error {
 	unit := "change"
 	if reads {

@@ -14,9 +14,9 @@ import (
 	"parking/repl"
 )
 
-// Run measures all workloads of cfg. After an error, or when ctx ends, it stops and returns a report of
-// the results so far. It calls show after each result, and also stops if show returns an error. Before it returns,
-// it ends the nodes that it has started, and removes the vehicles that it has recorded.
+// Run runs the workloads that cfg selects and calls show after each result. It stops early if a workload or show fails
+// or ctx is done, but always returns a report of the results so far. Before returning, it kills the nodes it started,
+// or removes its vehicles from the cluster it attached to.
 func Run(ctx context.Context, cfg Config, show func(*Report) error) (*Report, error) {
 	report := &Report{
 		Date:       time.Now().UTC().Truncate(time.Second),
@@ -62,8 +62,7 @@ func Run(ctx context.Context, cfg Config, show func(*Report) error) (*Report, er
 	return report, nil
 }
 
-// newResult returns a result that has no figures yet. versus has the flags from --versus for this result. It is nil for
-// the result without these flags.
+// newResult returns an empty Result. versus is nil except for the second half of an A/B comparison.
 func newResult(w workload, c *Config, nodes, size int, versus []string) *Result {
 	r := &Result{
 		Workload:   w.name,
@@ -92,8 +91,8 @@ func newResult(w workload, c *Config, nodes, size int, versus []string) *Result 
 	return r
 }
 
-// measure runs the workload cfg.Runs times for each result. If there are two results to compare, their
-// runs alternate, so that other programs on this machine affect both results equally.
+// measure runs w cfg.Runs times per result and tracks the machine's load average meanwhile. The runs of an A/B
+// comparison are interleaved so that background noise affects both sides equally.
 func (w workload) measure(ctx context.Context, cfg *Config, results []*Result) error {
 	before := loadAverage(ctx)
 	highest := before
@@ -113,7 +112,7 @@ func (w workload) measure(ctx context.Context, cfg *Config, results []*Result) e
 		}
 	}()
 	clusters, runsEach := cfg.Runs, 1
-	if w.size > 0 && len(results) == 1 { // one cluster for all runs, because filling a lot takes long
+	if w.size > 0 && len(results) == 1 { // preloading is slow, so reuse the cluster
 		clusters, runsEach = 1, cfg.Runs
 	}
 	turns := slices.Clone(results)
@@ -123,24 +122,24 @@ func (w workload) measure(ctx context.Context, cfg *Config, results []*Result) e
 				return err
 			}
 		}
-		slices.Reverse(turns) // so that neither result is always measured first, on a cooler machine
+		slices.Reverse(turns) // don't always give the same side the cooler machine
 	}
 	return nil
 }
 
-// A trial is the execution of a workload on one cluster.
+// A trial is one or more runs of a workload on the same cluster.
 type trial struct {
 	*cluster
 	*Result
 	cfg   *Config
-	label string // text beside the progress bar
+	label string // for the progress bar
 
-	lastUsage    map[*instance]resources // the resources that each member had used at the last call of measureUsage
-	emptyMemory  float64                 // average memory of the members before bench filled the lot, in bytes
-	filledMemory float64                 // memory that the first member needed for the vehicles in the lot, in bytes
+	lastUsage    map[*instance]resources // cumulative readings from the last measureUsage
+	emptyMemory  float64                 // mean RSS before fillLot, in bytes
+	filledMemory float64                 // growth of the first member's RSS during fillLot, in bytes
 }
 
-// runOnCluster prepares a cluster and runs the workload on it.
+// runOnCluster sets up a cluster, runs w on it the given number of times, and tears it down.
 func (w workload) runOnCluster(ctx context.Context, cfg *Config, r *Result, runs int) (err error) {
 	t := &trial{cfg: cfg, label: w.name, Result: r}
 	t.cluster, err = openCluster(ctx, cfg, r.nodeFlags)
@@ -149,7 +148,7 @@ func (w workload) runOnCluster(ctx context.Context, cfg *Config, r *Result, runs
 	}
 	defer func() {
 		closeErr := t.close(cfg.CleanupContext)
-		err = cmp.Or(closeErr, err) // vehicles that remain matter more than the measurement
+		err = cmp.Or(closeErr, err) // leftover vehicles matter more than a failed measurement
 	}()
 	if !cfg.usesRunningCluster() && !w.startsAllNodes {
 		if err := t.startAll(ctx, r.Nodes); err != nil {
@@ -186,8 +185,8 @@ func (w workload) runOnCluster(ctx context.Context, cfg *Config, r *Result, runs
 	return nil
 }
 
-// checkNodes returns an error if the cluster has lost vehicles. If others started the cluster, checkNodes only adds a
-// note, because other users may have changed the lot. It also notes the versions of the nodes.
+// checkNodes waits for convergence and verifies that every node holds as many vehicles as were acknowledged. In an
+// attached cluster a mismatch is only noted, since it may have other users. checkNodes also fills in t.Versions.
 func (t *trial) checkNodes(ctx context.Context) error {
 	stats, err := awaitEqualDigests(ctx, t.members)
 	if err != nil {

@@ -19,10 +19,11 @@ import (
 	"parking/repl/lab/bench/wire/wireconnect"
 )
 
-// maxBatch is the maximum number of movements in one Load call.
+// maxBatch is the limit on movements per Load RPC.
 const maxBatch = 1 << 14
 
-// Handler returns the service through which bench loads and observes the node, and the service's path.
+// Handler returns n's benchmark service and the path to mount it on. It subscribes to n's events for good, so that
+// failovers are timestamped when they happen rather than when the driver next polls.
 func Handler(n *node.Node, version string) (path string, h http.Handler) {
 	s := &server{node: n, version: version}
 	settle := func() { s.settled.Store(time.Now().UnixNano()) }
@@ -45,22 +46,22 @@ func Handler(n *node.Node, version string) (path string, h http.Handler) {
 	return wireconnect.NewBenchHandler(s, connect.WithReadMaxBytes(1<<16))
 }
 
-// server implements the calls that bench.proto describes.
+// server implements the Bench service. The RPCs are documented in bench.proto.
 type server struct {
 	node         *node.Node
 	version      string
-	alive        atomic.Int64 // the number of living nodes that this node sees
-	settled      atomic.Int64 // when the node's view of the members and gates last changed, in Unix nanoseconds
-	gatesSettled atomic.Int64 // the same for the gates alone
+	alive        atomic.Int64 // live member count
+	settled      atomic.Int64 // last change to alive or the gates, in Unix nanoseconds
+	gatesSettled atomic.Int64 // like settled, but ignoring membership
 }
 
-// newEntry returns an entry of the plate with the given number. Successive numbers use different gates.
+// newEntry builds the entry for a plate number, assigning gates round-robin.
 func (s *server) newEntry(prefix string, number uint64) node.Movement {
 	gates := uint64(max(1, s.node.Gates()))
 	return node.Movement{Plate: formatPlate(prefix, number), Gate: lot.GateID(1 + number%gates)}
 }
 
-// checkPlates returns an error if a call is about too many plates, or about numbers that no plate has.
+// checkPlates rejects a range that is longer than maxCount or could overflow a plate's six digits.
 func checkPlates(first uint64, count uint32, maxCount int) error {
 	if int(count) > maxCount || first >= platesPerPrefix-uint64(maxCount) {
 		return connect.NewError(connect.CodeInvalidArgument,

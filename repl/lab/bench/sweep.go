@@ -16,11 +16,10 @@ import (
 	"parking/repl/lab/bench/chart"
 )
 
-// minSamplesForPlot is the minimum number of latencies for a plot of their distribution.
 const minSamplesForPlot = 10
 
-// WritePlots writes SVG files to dir. They show the latencies of each result, and how each figure depends on the number
-// of nodes or vehicles.
+// WritePlots writes SVG charts to dir, which must exist: each result's latency distributions, and how each figure
+// scales with the number of nodes or vehicles.
 func (r *Report) WritePlots(dir string) error {
 	plots, _ := r.compareResults()
 	for _, result := range r.Results {
@@ -40,8 +39,7 @@ func (r *Report) WritePlots(dir string) error {
 	return nil
 }
 
-// plotLatencies draws a line for each distribution that has enough latencies. On the horizontal axis, 1 means that
-// one in ten latencies is longer, and 2 means one in a hundred.
+// plotLatencies plots latency by percentile. The x axis counts nines to spread out the tail: 1 is p90 and 2 is p99.
 func (r *Result) plotLatencies() *chart.Chart {
 	axis := chart.Axis{Label: "percentile", Ticks: []chart.Tick{
 		{At: 0, Label: "0 %"},
@@ -69,17 +67,16 @@ func (r *Result) plotLatencies() *chart.Chart {
 	return c
 }
 
-// axisLabels returns a function that formats the labels of an axis in the given unit.
 func axisLabels(unit string) func(float64) string {
 	return func(v float64) string { return formatQuantity(v, unit) }
 }
 
-// A sweep is a series of measurements of one workload with different numbers of nodes, or of vehicles.
+// A sweep compares a workload's results along one dimension, either cluster size or lot size.
 type sweep struct {
 	dimension string
 	xValue    func(*Result) int
-	series    func(*Result) int // the other dimension, which stays the same along a line of the chart
-	unit      string            // what series counts: vehicle or node
+	series    func(*Result) int // the other dimension; each of its values gets its own lines
+	unit      string            // singular noun for what series counts
 }
 
 var sweeps = []sweep{
@@ -94,9 +91,8 @@ func (r *Result) size() int {
 	return *r.Size
 }
 
-// drawCharts draws a chart for each latency and each value of a workload. The horizontal axis shows the number of nodes
-// or vehicles. It also fits a power law to each line. It returns nil if all results have the same number of nodes or
-// vehicles.
+// drawCharts returns one chart per figure of workload, and the power laws that it could fit to their lines. It returns
+// nothing unless the results vary along s's dimension.
 func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart, growths []powerLaw) {
 	results := slices.DeleteFunc(slices.Clone(all), func(r *Result) bool { return r.Workload != workload })
 	slices.SortStableFunc(results, func(a, b *Result) int {
@@ -107,7 +103,7 @@ func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart
 	for _, r := range results {
 		xs = append(xs, s.xValue(r))
 		if r.saturated && saturated == 0 {
-			saturated = r.Nodes // open-loop workloads have no size
+			saturated = r.Nodes // only open-loop workloads saturate, and they vary only in nodes
 		}
 	}
 	slices.Sort(xs)
@@ -159,7 +155,7 @@ func (s sweep) drawCharts(workload string, all []*Result) (charts []*chart.Chart
 	return charts, growths
 }
 
-// A powerLaw says that a figure grows as a power of the number of nodes or vehicles.
+// A powerLaw models a figure as proportional to n^Exponent, for From to To nodes or vehicles.
 type powerLaw struct {
 	Workload string  `json:"workload"`
 	Figure   string  `json:"figure"`
@@ -168,16 +164,15 @@ type powerLaw struct {
 	To       int     `json:"to"`
 	Exponent float64 `json:"exponent"`
 
-	SaturatedAt int `json:"saturated_at,omitempty"` // the smallest number of nodes that saturated the CPU; 0: none did
+	SaturatedAt int `json:"saturated_at,omitempty"` // smallest cluster that saturated the CPU, if any
 }
 
 func (g powerLaw) exponentText() string {
 	return fmt.Sprintf("%.2f", math.Round(g.Exponent*100)/100+0) // + 0 turns -0 into 0
 }
 
-// fitPowerLaw fits a power law to the points: a straight line through their logarithms, by least squares. It ignores
-// points at x = 0. ok is false if a value has no logarithm, or if fewer than three different x remain: a power law fits
-// any two points.
+// fitPowerLaw does a log-log least-squares fit of points, which must be sorted by X. It skips points at X = 0. It fails
+// if a Y isn't positive, or if there are fewer than three distinct X values, since any two points fit perfectly.
 func fitPowerLaw(points []chart.Point) (g powerLaw, ok bool) {
 	var n, sumX, sumY, sumXX, sumXY float64
 	different := 0
@@ -203,8 +198,7 @@ func fitPowerLaw(points []chart.Point) (g powerLaw, ok bool) {
 	return g, different >= 3 && !math.IsNaN(g.Exponent) && !math.IsInf(g.Exponent, 0)
 }
 
-// compareResults compares the results of each workload with different numbers of nodes or vehicles. It returns the
-// charts of each SVG file, and a power law for each figure that has results for at least three different numbers.
+// compareResults runs every sweep over every workload. plots is keyed by file name.
 func (r *Report) compareResults() (plots map[string][]*chart.Chart, growths []powerLaw) {
 	plots = make(map[string][]*chart.Chart)
 	growths = []powerLaw{}
@@ -220,7 +214,7 @@ func (r *Report) compareResults() (plots map[string][]*chart.Chart, growths []po
 	return plots, growths
 }
 
-// WriteGrowth writes a table for people, which shows how fast each figure grows with the number of nodes or vehicles.
+// WriteGrowth writes a table of the fitted power laws, which show how each figure scales with nodes or vehicles.
 func (r *Report) WriteGrowth(w io.Writer, color bool) error {
 	out := ""
 	_, laws := r.compareResults()

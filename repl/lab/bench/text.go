@@ -13,8 +13,8 @@ import (
 	"parking/repl"
 )
 
-// WriteLatest writes the latest result as tables for people. Before the first result, it writes the version, the time,
-// the machine and the command line.
+// WriteLatest writes the most recent result as text. The first result is preceded by a header that describes the
+// environment. r must have at least one result.
 func (r *Report) WriteLatest(w io.Writer, color bool) error {
 	header := ""
 	if len(r.Results) == 1 {
@@ -30,7 +30,6 @@ func (r *Report) WriteLatest(w io.Writer, color bool) error {
 	return err
 }
 
-// text returns the result as tables for people.
 func (r *Result) text(color bool) string {
 	dim := func(s string) string { return styleText(s, text.Faint, color) }
 	runs := ""
@@ -82,10 +81,10 @@ func styleText(s string, c text.Color, color bool) string {
 	if !color || s == "" {
 		return s
 	}
-	return text.Escape(s, c.EscapeSeq()) // c.Sprint would ask the environment again
+	return text.Escape(s, c.EscapeSeq()) // c.Sprint would second-guess color by checking the environment
 }
 
-// formatRange returns the lowest and the highest value of all runs, such as "(1.2 - 3.4)", in the unit of the median.
+// formatRange returns text such as "(1.2 - 3.4)", scaled to the median's SI prefix, or "" for a single run.
 func (s runSpread) formatRange(unit string) string {
 	if len(s.Runs) < 2 {
 		return ""
@@ -94,8 +93,8 @@ func (s runSpread) formatRange(unit string) string {
 	return "(" + formatThreeDigits(s.Min/factor) + " - " + formatThreeDigits(s.Max/factor) + ")"
 }
 
-// renderTable returns the rows as a table. It aligns the first column to the left, and the others to the right. In a
-// table of three columns, it also aligns the last one to the left.
+// renderTable right-aligns all columns but the first, except that the last of exactly three stays left-aligned. It
+// modifies rows.
 func renderTable(rows [][]string) string {
 	for i := range rows {
 		rows[i][0] = " " + rows[i][0]
@@ -119,7 +118,7 @@ func renderTable(rows [][]string) string {
 	return repl.Options{}.RenderTable(nil, rows)
 }
 
-// ParseCount reads a whole number that may end in k or M, as in 100k.
+// ParseCount parses a non-negative integer with an optional k or M suffix, such as "100k".
 func ParseCount(s string) (int, error) {
 	digits, factor := s, 1
 	if cut, ok := strings.CutSuffix(s, "k"); ok {
@@ -134,7 +133,7 @@ func ParseCount(s string) (int, error) {
 	return int(n) * factor, nil
 }
 
-// ParseCounts reads numbers that are separated by commas.
+// ParseCounts parses a comma-separated list with [ParseCount].
 func ParseCounts(s string) (all []int, err error) {
 	for word := range strings.SplitSeq(s, ",") {
 		n, err := ParseCount(strings.TrimSpace(word))
@@ -146,7 +145,7 @@ func ParseCounts(s string) (all []int, err error) {
 	return all, nil
 }
 
-// formatCount is the inverse of ParseCount. It uses k or M only if the number remains exact.
+// formatCount abbreviates n, as in "100k" or "1.5M", if that is exact with at most one decimal.
 func formatCount(n int) string {
 	factor, letter := siPrefix(float64(n), "")
 	if n%max(1, int(factor)/10) != 0 {
@@ -159,14 +158,14 @@ func formatCount(n int) string {
 func formatQuantity(v float64, unit string) string {
 	factor, letter := siPrefix(v, unit)
 	number := formatThreeDigits(v / factor)
-	if len(unit) > 3 { // a word, such as changes/s
+	if len(unit) > 3 { // "310k changes/s" rather than "310 kchanges/s"
 		return number + letter + " " + unit
 	}
 	return strings.TrimRight(number+" "+letter+unit, " ")
 }
 
-// siPrefix returns the SI prefix that fits v. Only seconds get prefixes for small values, such as m. Seconds and
-// percentages get no prefixes for large values, such as k.
+// siPrefix picks the prefix to display v with. Seconds only get small prefixes such as m, percentages get none, and
+// other units only get large ones such as k.
 func siPrefix(v float64, unit string) (factor float64, letter string) {
 	lowest, highest := 0, 3 // powers of 1000
 	switch {
@@ -183,7 +182,7 @@ func siPrefix(v float64, unit string) (factor float64, letter string) {
 	return math.Pow10(3 * power), letters[3+power]
 }
 
-// formatThreeDigits formats v with three significant digits and at most two decimals.
+// formatThreeDigits aims for three significant digits, but prints at most two decimals, and none for an integer.
 func formatThreeDigits(v float64) string {
 	decimals := 2
 	for limit := 9.995; decimals > 0 && math.Abs(v) >= limit; limit *= 10 {

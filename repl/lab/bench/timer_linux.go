@@ -9,12 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A preciseTimer wakes one goroutine at an exact time. Go's own timers can be up to a millisecond late
-// when the process is idle, because Go then waits in epoll(7), which counts in milliseconds. Some
-// measured latencies are shorter than a millisecond.
+// A preciseTimer uses a timerfd to wake one goroutine with sub-millisecond accuracy. An idle Go runtime waits in
+// epoll(7), whose timeout is in milliseconds, so its timers can be off by more than the latencies we measure.
 type preciseTimer struct {
 	fd   int
-	file *os.File // reads from fd without blocking a thread
+	file *os.File // wraps fd so that a read doesn't tie up a thread
 }
 
 func newPreciseTimer() (*preciseTimer, error) {
@@ -25,7 +24,7 @@ func newPreciseTimer() (*preciseTimer, error) {
 	return &preciseTimer{fd, os.NewFile(uintptr(fd), "timerfd")}, nil
 }
 
-// sleepUntil blocks until the given time. It returns false if ctx ended first.
+// sleepUntil blocks until due. It returns false if ctx is done or the timer fails.
 func (t *preciseTimer) sleepUntil(ctx context.Context, due time.Time) bool {
 	wait := time.Until(due)
 	if wait <= 0 || ctx.Err() != nil {

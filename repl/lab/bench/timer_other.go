@@ -9,12 +9,12 @@ import (
 	"parking/node/core/wait"
 )
 
-// A preciseTimer wakes one goroutine at a given time.
+// A preciseTimer falls back to Go's timers on systems without timerfd.
 type preciseTimer struct{}
 
 func newPreciseTimer() (preciseTimer, error) { return preciseTimer{}, nil }
 
-// sleepUntil blocks until the given time. It returns false if ctx ended first.
+// sleepUntil blocks until due. It returns false if ctx is done.
 func (preciseTimer) sleepUntil(ctx context.Context, due time.Time) bool {
 	return wait.For(ctx, time.Until(due)) && ctx.Err() == nil
 }

@@ -18,16 +18,15 @@ import (
 	"parking/repl/lab/bench/wire"
 )
 
-// resources has the traffic, CPU time and memory of one process, or of several processes together.
+// resources is the resource usage of one or more processes.
 type resources struct {
 	sent float64 // bytes on the network
 	cpu  float64 // seconds
 	rss  float64 // bytes of resident memory, including uncollected garbage
 }
 
-// measureUsage returns the resources that the members have used since the previous call of measureUsage, or since their
-// start if they started later. total is the sum over all members. For each resource, highest has the amount of the
-// member that has used the most.
+// measureUsage returns the sum and the per-resource maximum of what members have used since the previous call. A member
+// that wasn't part of that call is counted from its start. Call it and discard the results to set a baseline.
 func (t *trial) measureUsage(ctx context.Context, members []*instance) (total, highest resources, err error) {
 	stats, err := fetchStats(ctx, members)
 	if err != nil {
@@ -52,10 +51,11 @@ func (t *trial) measureUsage(ctx context.Context, members []*instance) (total, h
 	return total, highest, nil
 }
 
-// addCosts measures the resources that all members have used since the last measurement, and adds the average traffic
-// and CPU time per operation to the result. unit is the name of an operation in the report, such as "change".
+// addCosts records the cluster's traffic and CPU time per operation since the last measureUsage. unit is the report's
+// word for an operation, such as "change".
 //
-// The averages include background work such as failure detection, which dominates at low rates. idle measures that baseline.
+// The averages include background work such as failure detection, which dominates at low rates. idle measures that
+// baseline.
 func (t *trial) addCosts(ctx context.Context, operations int, unit string) (highest resources, err error) {
 	total, highest, err := t.measureUsage(ctx, t.members)
 	if err == nil && operations > 0 {
@@ -65,7 +65,7 @@ func (t *trial) addCosts(ctx context.Context, operations int, unit string) (high
 	return highest, err
 }
 
-// watchCPU returns a function that adds a note if the members and bench have used nearly all cores in the meantime.
+// watchCPU starts measuring CPU use. stop marks the result as saturated if the nodes and bench nearly filled all cores.
 func (t *trial) watchCPU() (stop func()) {
 	const nearlyAll = 0.85 // saturated runs reach about 0.97; this leaves room for other programs
 	begin := time.Now()
@@ -79,7 +79,7 @@ func (t *trial) watchCPU() (stop func()) {
 	}
 }
 
-// cpuSeconds returns the CPU time that the members and bench have used so far.
+// cpuSeconds returns the cumulative CPU time of the members and this process.
 func (t *trial) cpuSeconds() (sum float64) {
 	pids := []int{os.Getpid()}
 	for _, m := range t.members {
@@ -134,11 +134,11 @@ func ownCgroup(root fs.FS) string {
 	return "/"
 }
 
-// idle measures the CPU time, the traffic and the memory of a cluster without work.
+// idle measures the background CPU use, traffic and memory of a quiescent cluster.
 func (t *trial) idle(ctx context.Context) error {
 	isQuiescent := func(now []*wire.StatsReply) bool {
 		for _, s := range now {
-			isPushing := s.GetQueue() > 0 && len(now) > 1 // a single node never empties its queue
+			isPushing := s.GetQueue() > 0 && len(now) > 1 // a lone node never drains its queue
 			if isPushing || s.GetLag() > 0 {
 				return false
 			}
@@ -172,7 +172,7 @@ func (t *trial) idle(ctx context.Context) error {
 	return nil
 }
 
-// averageMemory returns the average memory of the members at the last measurement.
+// averageMemory returns the members' mean RSS as of the last measureUsage.
 func (t *trial) averageMemory() (average float64) {
 	for _, r := range t.lastUsage {
 		average += r.rss / float64(len(t.lastUsage))

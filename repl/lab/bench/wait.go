@@ -16,7 +16,7 @@ import (
 	"parking/repl/lab/bench/wire"
 )
 
-// fetchStats fetches the statistics of all members at the same time.
+// fetchStats queries members concurrently and returns their replies in the same order.
 func fetchStats(ctx context.Context, members []*instance) ([]*wire.StatsReply, error) {
 	var calls errgroup.Group
 	stats := make([]*wire.StatsReply, len(members))
@@ -29,11 +29,11 @@ func fetchStats(ctx context.Context, members []*instance) ([]*wire.StatsReply, e
 	return stats, calls.Wait()
 }
 
-// awaitStats polls the statistics of the members until done returns true. activity names the wait in the timeout error.
+// awaitStats polls members until done accepts their stats. A timeout error includes activity and each node's last state.
 func awaitStats(ctx context.Context, members []*instance, activity string, done func([]*wire.StatsReply) bool) ([]*wire.StatsReply, error) {
 	ctx, cancel := repl.WithTimeLimit(ctx, activity, clusterTimeout)
 	defer cancel()
-	// With more nodes, bench polls less often, so that the polls do not keep the machine busy.
+	// Poll large clusters less often, to limit the load that polling adds.
 	interval := time.Duration(max(2, len(members))) * time.Millisecond
 	var last []*wire.StatsReply
 	for {
@@ -53,11 +53,10 @@ func awaitStats(ctx context.Context, members []*instance, activity string, done 
 			return now, nil
 		}
 		last = now
-		wait.For(ctx, interval) // if ctx ends, fetchStats returns the error
+		wait.For(ctx, interval) // the next fetchStats reports cancellation
 	}
 }
 
-// awaitEqualDigests blocks until all members have the same digest.
 func awaitEqualDigests(ctx context.Context, members []*instance) ([]*wire.StatsReply, error) {
 	return awaitStats(ctx, members, "waiting for the replicas to converge", equalDigests)
 }
@@ -71,7 +70,7 @@ func equalDigests(stats []*wire.StatsReply) bool {
 	return true
 }
 
-// awaitOwners blocks until the members agree on the gates, and returns the time at which they began to agree.
+// awaitOwners waits until sameOwners holds, and returns when that began according to the nodes' own timestamps.
 func awaitOwners(ctx context.Context, members []*instance) (since time.Time, err error) {
 	_, err = awaitStats(ctx, members, "waiting for the nodes to agree on the gates", func(now []*wire.StatsReply) (agree bool) {
 		since, agree = sameOwners(now)
@@ -80,8 +79,8 @@ func awaitOwners(ctx context.Context, members []*instance) (since time.Time, err
 	return since, err
 }
 
-// sameOwners reports whether all nodes have the same view: all of them are alive, and each gate has one owner, which is
-// the same in every view. since is the time at which the last node got this view.
+// sameOwners reports whether the nodes agree that they, and no others, are alive, and on a single owner among them for
+// each gate. since is when the last node reached that view.
 func sameOwners(stats []*wire.StatsReply) (since time.Time, agree bool) {
 	var names []string
 	for _, s := range stats {
@@ -107,7 +106,7 @@ func sameOwners(stats []*wire.StatsReply) (since time.Time, agree bool) {
 	return time.Unix(0, last), true
 }
 
-// awaitAgreement blocks until all members have the same digest and agree on the gates.
+// awaitAgreement waits until the members agree on both the lot's contents and the gate owners.
 func (c *cluster) awaitAgreement(ctx context.Context) error {
 	_, err := awaitStats(ctx, c.members, "waiting for the nodes to agree on vehicles and gates", func(now []*wire.StatsReply) bool {
 		_, agree := sameOwners(now)
@@ -116,8 +115,8 @@ func (c *cluster) awaitAgreement(ctx context.Context) error {
 	return err
 }
 
-// findLeader returns the leader of the Raft group, and waits for an election if necessary. It returns nil if the nodes
-// run without Raft, or if the leader runs on another host.
+// findLeader returns the Raft leader, waiting for an election if necessary. It returns nil for the CRDT ledger, or if
+// the leader isn't among members.
 func findLeader(ctx context.Context, members []*instance) (*instance, error) {
 	stats, err := awaitStats(ctx, members, "waiting for a leader", func(now []*wire.StatsReply) bool {
 		return now[0].GetLedger() != node.RaftLedger ||

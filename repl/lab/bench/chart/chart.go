@@ -1,4 +1,4 @@
-// Package chart draws line charts as SVG.
+// Package chart renders the benchmark's line charts as standalone SVG.
 package chart
 
 import (
@@ -11,19 +11,19 @@ import (
 	"unicode/utf8"
 )
 
-// A Chart shows lines over a horizontal and a vertical axis.
+// A Chart is a set of lines on shared axes.
 type Chart struct {
 	Title string
 	X     Axis
-	Y     func(float64) string // returns the label of a value on the vertical axis, which begins at 0
+	Y     func(float64) string // formats tick labels for the y axis, which is linear and starts at 0
 	Lines []*Line
 }
 
-// An Axis describes the horizontal axis of a Chart.
+// An Axis describes a chart's x axis. Its range comes from the data, and ticks outside it are omitted.
 type Axis struct {
 	Label string
 	Ticks []Tick // in ascending order
-	Log   bool   // the scale is logarithmic
+	Log   bool   // logarithmic scale
 }
 
 // A Tick is a labelled value on an axis.
@@ -32,19 +32,19 @@ type Tick struct {
 	Label string
 }
 
-// A Line connects points from left to right.
+// A Line is a data series, drawn in the order of its points.
 type Line struct {
-	Label  string // in the legend; if all labels are empty, the chart has no legend
+	Label  string // the legend is omitted if no line has a label
 	Points []Point
-	Dots   bool // draw a dot at each point, and a vertical bar from its Low to its High
+	Dots   bool // mark each point with a dot and an error bar
 }
 
-// A Point is a value Y at the position X. Low and High are the lowest and the highest value that were measured at X.
+// A Point is a data point with an error bar from Low to High.
 type Point struct {
 	X, Y, Low, High float64
 }
 
-// dataRange returns the lowest and the highest X of all points, and the highest Y, or 1 if all Y are 0.
+// dataRange returns the extent of X and the largest Y, including error bars. top is 1 if no value is positive.
 func (c *Chart) dataRange() (low, high, top float64) {
 	low, high = math.Inf(1), math.Inf(-1)
 	for _, l := range c.Lines {
@@ -57,7 +57,7 @@ func (c *Chart) dataRange() (low, high, top float64) {
 	return low, high, cmp.Or(top, 1)
 }
 
-// normalize returns the position of v on the axis: 0 for low, 1 for high.
+// normalize maps v from [low, high] to [0, 1] on a's scale.
 func (a Axis) normalize(v, low, high float64) float64 {
 	if a.Log {
 		v, low, high = math.Log(v), math.Log(low), math.Log(high)
@@ -68,8 +68,7 @@ func (a Axis) normalize(v, low, high float64) float64 {
 	return (v - low) / (high - low)
 }
 
-// niceTicks returns four to eight ticks for an axis from 0 to at least top. The distance between two ticks is 1, 2 or
-// 5 times a power of ten.
+// niceTicks returns four to eight ticks from 0 to at least top, in steps of 1, 2 or 5 times a power of ten.
 func niceTicks(top float64, label func(float64) string) (ticks []Tick) {
 	step := math.Pow(10, math.Floor(math.Log10(top/4)))
 	for _, larger := range []float64{2, 2.5, 2} {
@@ -85,17 +84,17 @@ func niceTicks(top float64, label func(float64) string) (ticks []Tick) {
 
 // Sizes in pixels.
 const (
-	width, height = 600, 340 // size of one chart
-	left, right   = 70, 24   // margins beside the axes
-	top, bottom   = 40, 46   // margins above and below the axes
-	rowHeight     = 16       // height of a row in the legend
-	charWidth     = 6.5      // average, estimated because the reader's system chooses the font
+	width, height = 600, 340 // per chart
+	left, right   = 70, 24   // margins
+	top, bottom   = 40, 46   // margins
+	rowHeight     = 16       // in the legend
+	charWidth     = 6.5      // an estimate, since the viewer's system picks the font
 )
 
-// colors is the palette of Okabe and Ito, which colour-blind readers can distinguish.
+// colors comes from the colour-blind-safe Okabe-Ito palette.
 var colors = []string{"#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9"}
 
-// SVG draws the charts in rows of two.
+// SVG renders charts as one image, two per row. There must be at least one.
 func SVG(charts []*Chart) []byte {
 	columns := min(2, len(charts))
 	rows := (len(charts) + columns - 1) / columns
@@ -152,7 +151,7 @@ func (c *Chart) draw(b *bytes.Buffer) {
 	}
 }
 
-// drawLegend draws a label for each line, and returns the Y coordinate at which the space below the labels begins.
+// drawLegend draws the legend, wrapping as needed, and returns the y coordinate where the plot area starts.
 func (c *Chart) drawLegend(b *bytes.Buffer) (ceiling float64) {
 	if !slices.ContainsFunc(c.Lines, func(l *Line) bool { return l.Label != "" }) {
 		return top

@@ -1,3 +1,3 @@
-// Package wire has the messages and the service with which bench loads and observes a node.
-// scripts/tools/generate makes its code from bench.proto.
+// Package wire holds the messages of the RPC service between the benchmark driver and a node. It is generated from
+// bench.proto by scripts/tools/generate.
 package wire
