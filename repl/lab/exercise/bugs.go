@@ -12,7 +12,7 @@ import (
 // changeCommands are the commands that can change the lot.
 var changeCommands = []string{"track_entry", "track_exit", "gate", "set", "rebalance", "load"}
 
-// checkHasFault checks that an answer to an exercise with a bug causes a fault. None of these bugs shows reliably in a healthy cluster.
+// checkHasFault requires a fault, since none of the planted bugs shows up reliably in a healthy cluster.
 func checkHasFault(_ context.Context, r *run) error {
 	if len(r.stepsSinceFault()) == 0 {
 		return unsolved("it never causes a fault, and the bug %s only appears after one", r.exercise.Bug)
@@ -20,7 +20,7 @@ func checkHasFault(_ context.Context, r *run) error {
 	return nil
 }
 
-// checkLostPush checks the exercise of lesson 3: the session first waits for the nodes, and then loses a push.
+// checkLostPush grades lesson 3: the session must cause a fault, and have an "await" before its last change.
 func checkLostPush(ctx context.Context, r *run) error {
 	change := r.lastStep(func(s step) bool { return s.is(changeCommands...) })
 	if change >= 0 && !slices.ContainsFunc(r.steps[:change], func(s step) bool { return s.is("await") }) {
@@ -30,8 +30,8 @@ func checkLostPush(ctx context.Context, r *run) error {
 	return checkHasFault(ctx, r)
 }
 
-// drainGossip waits before a heal until the nodes have stopped repeating their pushes. Otherwise a push would survive
-// a partition that lasts only for a few steps, and the session of lesson 3 would not need a pull.
+// drainGossip delays a "heal" until the nodes have stopped retransmitting. Otherwise a push could outlast a brief
+// partition, and lesson 3's session would converge without anti-entropy.
 func drainGossip(ctx context.Context, r *run, s session.Step) {
 	if s.Name != "heal" {
 		return
@@ -45,7 +45,7 @@ func drainGossip(ctx context.Context, r *run, s session.Step) {
 	}
 }
 
-// compareCounters records whether the next step is the command gates, and will show more vehicles than have passed a gate.
+// compareCounters sets r.hasSeenOvercount if s is a "gates" command that is about to show an inflated counter.
 func compareCounters(ctx context.Context, r *run, s session.Step) {
 	if s.Name != "gates" || r.now.paused[s.Node] {
 		return
@@ -63,7 +63,7 @@ func compareCounters(ctx context.Context, r *run, s session.Step) {
 	}
 }
 
-// checkOvercount checks that a session of lesson 4 has failed because a gate counted too many vehicles, and not too few.
+// checkOvercount requires that the bug in lesson 4 showed up as an overcount. An undercount isn't enough.
 func checkOvercount(r *run) error {
 	if !r.hasSeenOvercount {
 		return unsolved(`it fails with the bug, but "gates" never shows too many vehicles; ` +

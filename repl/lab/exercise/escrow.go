@@ -7,13 +7,13 @@ import (
 	"parking/lot"
 )
 
-// shares lists the vehicles that enter at each node in the exercise of lesson 8.
+// shares lists the vehicles that each node must admit in lesson 8, one per space in its share.
 var shares = map[string][]string{"gary": {"GARY 1", "GARY 2"}, "larry": {"LARRY 1", "LARRY 2"}}
 
-// isPartitioned reports whether larry and gary can send nothing to each other.
+// isPartitioned reports whether the link between larry and gary is cut in both directions.
 func isPartitioned(n network) bool { return n.isCut("larry", "gary") && n.isCut("gary", "larry") }
 
-// checkEscrowStep checks a step in the exercise of lesson 8: vehicles enter during a partition, and within a share.
+// checkEscrowStep enforces lesson 8's rule that vehicles enter only during the partition and within their node's share.
 func checkEscrowStep(ctx context.Context, r *run, s step) error {
 	plate := s.entering()
 	share := shares[s.Node]
@@ -34,7 +34,8 @@ func checkEscrowStep(ctx context.Context, r *run, s step) error {
 	return nil
 }
 
-// checkEscrow checks the end of the exercise of lesson 8.
+// checkEscrow grades lesson 8: each side must use up its share and then refuse a vehicle, and the healed lot must be
+// exactly full.
 func checkEscrow(ctx context.Context, r *run) error {
 	if err := r.requireOnly("gary", "larry"); err != nil {
 		return err

@@ -1,8 +1,11 @@
-// Package exercise judges the readers' answers to the exercises of the course. An answer is a scripted session. The
-// package follows the steps of this session, so it can check how the session has reached its result.
+// Package exercise grades answers to the course's exercises. An answer is a scripted session, which the grader observes
+// step by step, so it can check how the result came about. Some exercises ask for a regression test: a session that
+// passes normally but fails with a planted bug.
 //
-// The judgement must not depend on a race between a command and a message. So if a change must not reach a node, the
-// package checks that the active faults stop this change. It is not enough that the change has not arrived yet.
+// A grade must not depend on a race between a command and a message. If a change mustn't reach a node, it isn't enough
+// that it hasn't arrived yet; the active faults must block it (see network.go).
+//
+// Start reading at [Of], which lists each lesson's rules, and then run.go, which applies them.
 package exercise
 
 import (
@@ -14,19 +17,19 @@ import (
 	"parking/repl/lab/session"
 )
 
-// An Exercise has the rules for the answers to the exercise of one lesson.
+// An Exercise holds the grading rules for one lesson. All fields are optional; [Of] fills them in.
 type Exercise struct {
-	Bug string // the planted bug that an answer must expose; empty: none
+	Bug string // the planted bug that an answer must expose
 
-	ledger       string                                    // the ledger that an answer must use; empty: any
-	beforeStep   func(context.Context, *run, session.Step) // precedes each step, also with the bug; may be nil
-	checkStep    func(context.Context, *run, step) error   // follows each step with the right program; may be nil
-	checkEnd     func(context.Context, *run) error         // follows the last step with the right program; may be nil
-	checkFailure func(*run) error                          // follows a run that has failed with the bug; may be nil
-	necessary    func(context.Context, *run) error         // stands in for the run with the bug in Check; nil without a bug
+	ledger       string                                    // the ledger that an answer must use
+	beforeStep   func(context.Context, *run, session.Step) // called before each step, with or without the bug
+	checkStep    func(context.Context, *run, step) error   // called after each step without the bug
+	checkEnd     func(context.Context, *run) error         // called after the last step without the bug
+	checkFailure func(*run) error                          // called when the session has failed with the bug
+	necessary    func(context.Context, *run) error         // Check's substitute for a run with the bug
 }
 
-// Of returns the exercise of a lesson. If the lesson has no rules, every session that passes solves its exercise.
+// Of returns a lesson's exercise. For an unknown lesson it returns the zero Exercise, which has no rules of its own.
 func Of(lesson int) Exercise {
 	return map[int]Exercise{
 		1: {checkEnd: checkStaleRead},
@@ -55,23 +58,23 @@ func Of(lesson int) Exercise {
 	}[lesson]
 }
 
-// Unsolved is the error for a session that does not solve its exercise.
+// Unsolved is the error for a wrong answer, as opposed to a failure to grade it.
 type Unsolved struct {
-	Missing string // what the session lacks
-	Failure error  // the error of the step at which the session has failed; nil: all steps have succeeded
+	Missing string // what is wrong, phrased for the student
+	Failure error  // the failing step's error, if a step failed
 
-	maybePulled bool // a pull may have been faster than the last steps, so another run may solve the exercise
+	maybePulled bool // anti-entropy may have beaten the last steps, so a retry could pass
 }
 
-// Error implements error.
+// Error returns u.Missing.
 func (u *Unsolved) Error() string { return u.Missing }
 
 func unsolved(format string, args ...any) *Unsolved {
 	return &Unsolved{Missing: fmt.Sprintf(format, args...)}
 }
 
-// Check plays a session with the right program, and applies the rules of the exercise. If the exercise has a bug, Check
-// only tests one necessary condition for exposing it. Unless ctx ends, the error is an *Unsolved.
+// Check grades script by playing it once on nodes. Unlike Judge, it can't plant a bug, so it only tests a necessary
+// condition for exposing it. Any error is an [*Unsolved] unless ctx is done.
 func (e Exercise) Check(ctx context.Context, opt session.Options, script *session.Script, nodes session.Nodes, ledger string) error {
 	played := &run{exercise: e, options: opt}
 	opt.Observer = played
@@ -82,7 +85,7 @@ func (e Exercise) Check(ctx context.Context, opt session.Options, script *sessio
 	return e.explain(ctx, report)
 }
 
-// explain turns the report of a run with the right program into a judgement.
+// explain turns the report of a run without the bug into a grade: nil, an *Unsolved, or ctx's error.
 func (e Exercise) explain(ctx context.Context, r session.Report) error {
 	_, isUnsolved := errors.AsType[*Unsolved](r.Err)
 	switch {

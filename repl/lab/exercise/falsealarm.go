@@ -6,10 +6,12 @@ import (
 	"strings"
 )
 
-// checkFalseAlarmStep checks a step in the exercise of lesson 6: the only faults are the two cuts that silence larry.
+// checkFalseAlarmStep enforces lesson 6's rule that the only faults are the two cuts that silence larry, and watches for
+// the takeover.
 func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 	from, to, _ := strings.Cut(s.arg(0), ">")
 	isCut := s.is("link") && slices.Equal(s.Args[1:], []string{"cut"})
+	// Splitting the two-way link "larry<>gary" at ">" leaves "larry<".
 	isToLarry := to == "larry" || from == "larry<"
 	silencesLarry := isCut && isSilenced(r.now) && !isSilenced(s.before)
 	switch {
@@ -28,7 +30,7 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 		return unsolved("larry has no gates on line %d, so the others have nothing to take over; "+
 			"start larry first and leave the gates there", s.Line)
 	case s.is("await") && s.arg(0) == "gates" && isSilenced(s.before):
-		// The step alone is not enough: await gates 1 node ends at once, while larry still has all gates.
+		// A successful await proves nothing by itself: "await gates 1 node" passes while larry still has every gate.
 		if larryHasGates(ctx, r, s.Node) {
 			return nil
 		}
@@ -39,15 +41,15 @@ func checkFalseAlarmStep(ctx context.Context, r *run, s step) error {
 	return nil
 }
 
-// larryHasGates reports whether a node lists larry as the owner of a gate.
+// larryHasGates reports whether node believes that larry owns a gate.
 func larryHasGates(ctx context.Context, r *run, node string) bool {
 	return r.query(ctx, node, "gates").Get(`gates.#(owners.#(=="larry"))`).Exists()
 }
 
-// isSilenced reports whether larry can send nothing to gary and harry.
+// isSilenced reports whether both of larry's outgoing links are cut.
 func isSilenced(n network) bool { return n.isCut("larry", "gary") && n.isCut("larry", "harry") }
 
-// checkFalseAlarm checks the end of the exercise of lesson 6.
+// checkFalseAlarm grades lesson 6: larry must lose its gates while it is still running, and the network must be healed.
 func checkFalseAlarm(_ context.Context, r *run) error {
 	if err := r.requireOnly("gary", "harry", "larry"); err != nil {
 		return err

@@ -12,16 +12,15 @@ import (
 )
 
 const (
-	// If a session only drops pushes, a pull sometimes delivers a change before the last step. And a node that wakes from
-	// a pause sometimes hears the news before it runs the waiting command. Then Judge plays the session again. maxRuns
-	// limits the number of these runs.
+	// maxRuns limits Judge's attempts when a correct answer may have lost a race. If a session drops only pushes, a pull
+	// can deliver the change too early. A resumed node can also catch up before it runs the command that was waiting.
 	maxRuns = 3
-	// slowPace is the pause before each step of a slow run. In this time, messages arrive unless a fault stops them.
+	// slowPace is the delay before each step of a slow run. It lets every message arrive that no fault blocks.
 	slowPace = 20 * time.Millisecond
 )
 
-// Judge plays a session with processes, and returns nil if it solves the exercise. For a wrong answer, the error is an
-// *Unsolved. If the exercise has a bug, buggyExe is the path of a program with this bug.
+// Judge grades script on real processes, and returns an [*Unsolved] if the answer is wrong. If e.Bug is set, the script
+// must also fail on buggyExe, a build of parking with that bug.
 func (e Exercise) Judge(ctx context.Context, cfg session.Config, script *session.Script, buggyExe string) (err error) {
 	show := cfg.Show
 	for range maxRuns {
@@ -54,8 +53,8 @@ func (e Exercise) Judge(ctx context.Context, cfg session.Config, script *session
 	return show(ctx, session.Scene{Answer: "your session exposes the bug " + e.Bug + ":\n" + failure.Error() + "\n"})
 }
 
-// exposeBug plays a session with the bug, and returns how it has failed. It plays the session twice, at full speed and
-// slowly. If only the fast run fails, the failure depends on a race.
+// exposeBug plays script on the buggy build and returns the resulting failure. The script must fail both at full speed
+// and slowly, which rules out answers that rely on a race.
 func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *session.Script) (failure, err error) {
 	for _, pace := range []time.Duration{0, slowPace} {
 		cfg.Show = func(ctx context.Context, c session.Scene) error {
@@ -64,7 +63,7 @@ func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *ses
 			}
 			return nil
 		}
-		// This run has no checks, so that only the session itself can fail.
+		// Leave out the checks, so that any failure comes from the script itself.
 		played := &run{exercise: Exercise{beforeStep: e.beforeStep}, options: cfg.Options}
 		cfg.Observer = played
 		r, err := play(ctx, cfg, script)
@@ -86,13 +85,13 @@ func (e Exercise) exposeBug(ctx context.Context, cfg session.Config, script *ses
 	return failure, nil
 }
 
-// play plays a session, and ends its nodes. The error says why it could not play the session, or that ctx has ended.
+// play plays script on a fresh cluster. The error covers setup and cancellation; a failing step is in the report.
 func play(ctx context.Context, cfg session.Config, script *session.Script) (session.Report, error) {
 	p, err := session.Open(cfg, script)
 	if err != nil {
 		return session.Report{}, err
 	}
-	defer p.Close() // a slow link may keep a node from leaving in time, and that does not make the answer wrong
+	defer p.Close() // ignore the error: a slow link can delay shutdown without making the answer wrong
 	report := p.Play(ctx)
 	return report, ctx.Err()
 }

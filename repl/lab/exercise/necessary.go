@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// A browser cannot plant a bug, so Check tests one condition per exercise without which the bug cannot show. The
-// conditions are loose on purpose, because they must not reject an answer that Judge accepts. Refused commands count
-// too: they may succeed with the bug.
+// Bugs can't be planted in the browser, so Check instead tests a necessary condition for triggering each one. The
+// conditions are deliberately loose, since they must never reject an answer that Judge accepts. They count refused
+// commands too, which might succeed with the bug.
 
-// needMissedChange is the condition for lesson 3. A takeover counts because its claims spread like any other change.
+// needMissedChange (lesson 3) requires a change during a fault. A takeover counts, since claims replicate like any change.
 func needMissedChange(ctx context.Context, r *run) error {
 	err := needChangeDuringFault(ctx, r)
 	if err == nil {
@@ -24,7 +24,7 @@ func needMissedChange(ctx context.Context, r *run) error {
 	return err
 }
 
-// needSharedGate is the condition for lesson 4.
+// needSharedGate (lesson 4) requires two uses of the same gate after a fault.
 func needSharedGate(_ context.Context, r *run) error {
 	steps := r.stepsSinceFault()
 	for i, s := range steps {
@@ -36,7 +36,7 @@ func needSharedGate(_ context.Context, r *run) error {
 	return unsolved("the bug only appears if two nodes count vehicles at the same gate; cut the network, then use that gate on both sides")
 }
 
-// needExitAfterTwoEntries is the condition for lesson 5. A loaded file may contain any plate.
+// needExitAfterTwoEntries (lesson 5) also accepts any "load", since the file could contain any plate.
 func needExitAfterTwoEntries(_ context.Context, r *run) error {
 	entries := make(map[string]int)
 	for _, s := range r.steps {
@@ -51,7 +51,7 @@ func needExitAfterTwoEntries(_ context.Context, r *run) error {
 	return unsolved("the bug only appears if a vehicle enters twice and then leaves")
 }
 
-// needGateAfterFault is the condition for lesson 7.
+// needGateAfterFault is lesson 7's condition.
 func needGateAfterFault(_ context.Context, r *run) error {
 	if slices.ContainsFunc(r.stepsSinceFault(), step.usesGate) {
 		return nil
@@ -59,7 +59,7 @@ func needGateAfterFault(_ context.Context, r *run) error {
 	return unsolved("the bug only appears if a gate is used after the fault; send a vehicle through it from its former owner")
 }
 
-// needChangeDuringFault is the condition for lesson 10. A node that has been down may be behind even after its restart.
+// needChangeDuringFault (lesson 10) treats a node's exit as a lasting fault, since it may still lag after a restart.
 func needChangeDuringFault(_ context.Context, r *run) error {
 	for i, s := range r.steps {
 		hasFault := len(s.before.links) > 0 || len(s.before.paused) > 0 || slices.ContainsFunc(r.steps[:i], step.stopsNode)

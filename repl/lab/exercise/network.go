@@ -8,26 +8,26 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// longDelay is the shortest delay that counts as stopping a message. The next steps of a session take less time.
+// longDelay is the shortest link delay that counts as blocking a message, because it outlasts a session's next few steps.
 const longDelay = 100 * time.Millisecond
 
-// A network says which nodes run at one moment of a session, and which faults are active between them.
+// A network is a snapshot of a session's nodes and active faults.
 type network struct {
-	running []string        // in the order of their start
-	started map[string]int  // for each node that the session has started, the line of its latest start
-	paused  map[string]bool // running nodes whose processes are paused
-	links   []link          // one for each fault and each link that this fault affects
+	running []string       // in start order; includes paused nodes
+	started map[string]int // script line of each node's latest start, even if it has since exited
+	paused  map[string]bool
+	links   []link // a pair of nodes appears once per fault that affects it
 }
 
-// A link is the effect of one fault on the messages from one node to another.
+// A link is one fault's effect on messages in one direction.
 type link struct {
 	from, to    string
 	isCut       bool
-	isSlow      bool // messages need at least longDelay
+	isSlow      bool // every message is delayed by at least longDelay
 	dropsPushes bool
 }
 
-// parseLinks returns the links in an answer of the command faults.
+// parseLinks parses the JSON output of "faults".
 func parseLinks(faults gjson.Result) (all []link) {
 	for _, l := range faults.Get("faults.#.links|@flatten").Array() {
 		minDelay := l.Get("delay_seconds").Float() - l.Get("jitter_seconds").Float()
@@ -44,15 +44,15 @@ func parseLinks(faults gjson.Result) (all []link) {
 
 func (n network) isRunning(node string) bool { return slices.Contains(n.running, node) }
 
-// hasSameProcess reports whether a node runs, and has the same process as at another moment.
+// hasSameProcess reports whether node is running in n and wasn't restarted between the two snapshots.
 func (n network) hasSameProcess(node string, other network) bool {
 	return n.isRunning(node) && n.started[node] == other.started[node]
 }
 
-// allNodes returns the sorted names of all nodes that the session has started so far.
+// allNodes returns every node started so far, sorted by name.
 func (n network) allNodes() []string { return slices.Sorted(maps.Keys(n.started)) }
 
-// firstUnpaused returns the first running node that is not paused, or else the first node. At least one node must run.
+// firstUnpaused picks a node to query, settling for a paused one if it must. At least one node must be running.
 func (n network) firstUnpaused() string {
 	for _, name := range n.running {
 		if !n.paused[name] {
@@ -62,7 +62,7 @@ func (n network) firstUnpaused() string {
 	return n.running[0]
 }
 
-// has reports whether a fault has some effect on the messages from one node to another.
+// has reports whether any fault on the given link satisfies effect.
 func (n network) has(from, to string, effect func(link) bool) bool {
 	return slices.ContainsFunc(n.links, func(l link) bool { return l.from == from && l.to == to && effect(l) })
 }
@@ -75,7 +75,8 @@ func (n network) dropsPushes(from, to string) bool {
 	return n.has(from, to, func(l link) bool { return l.dropsPushes })
 }
 
-// pushReaches reports whether the changes that one node pushes can reach another node at once, directly or through others.
+// pushReaches reports whether one node's pushes can promptly reach another, directly or by gossip. It is a breadth-first
+// search in which cuts and delays apply per hop, but dropped pushes depend on the change's origin.
 func (n network) pushReaches(from, to string) bool {
 	reached := []string{from}
 	for i := 0; i < len(reached); i++ {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// checkStaleRead checks the exercise of lesson 1: gary lists a vehicle that has left, because a fault stops the exit.
+// checkStaleRead grades lesson 1: gary must still list a vehicle that has left, because a fault blocks the exit.
 func checkStaleRead(ctx context.Context, r *run) error {
 	const plate = "ABC 123"
 	if err := r.requireRunning("larry", "gary"); err != nil {
@@ -44,7 +44,7 @@ func checkStaleRead(ctx context.Context, r *run) error {
 	return nil
 }
 
-// checkDetour checks the exercise of lesson 2: a third node passes larry's changes on to gary.
+// checkDetour grades lesson 2: with the direct link cut, a third node must relay larry's changes to gary.
 func checkDetour(ctx context.Context, r *run) error {
 	const plate = "DETOUR 1"
 	const enoughNodes = 3
@@ -67,7 +67,7 @@ func checkDetour(ctx context.Context, r *run) error {
 	return nil
 }
 
-// checkLostEntry checks the exercise of lesson 9: an entry that larry has confirmed is lost, and no promise is broken.
+// checkLostEntry grades lesson 9: at least one entry that larry acknowledged must be lost without breaking a promise.
 func checkLostEntry(ctx context.Context, r *run) error {
 	if err := r.requireRunning("gary"); err != nil {
 		return err
@@ -89,8 +89,8 @@ func checkLostEntry(ctx context.Context, r *run) error {
 	return nil
 }
 
-// checkIsLost checks that the entry of step i cannot have reached a process that runs at the end, and that no node
-// lists its vehicle.
+// checkIsLost verifies that step i's vehicle vanished without an exit: its entry can't have been pushed to any surviving
+// process, and no node lists it.
 func checkIsLost(ctx context.Context, r *run, i int) error {
 	entry := r.steps[i]
 	plate := entry.entering()

@@ -16,17 +16,17 @@ import (
 	"parking/repl/lab/session"
 )
 
-// A step is a step that the session has played.
+// A step is a session step that has been played, with its outcome.
 type step struct {
 	session.Step
-	refusal lot.Code // the code with which the node has refused the command; empty: the step has succeeded
-	before  network  // the network in which the step has begun
+	refusal lot.Code // the command's error code, or empty on success
+	before  network  // state when the step began
 }
 
-// is reports whether the step has succeeded, and has one of these names.
+// is reports whether s is one of the named commands and succeeded.
 func (s step) is(names ...string) bool { return s.refusal == "" && slices.Contains(names, s.Name) }
 
-// arg returns an argument of the step, or "" if the step has fewer arguments.
+// arg returns argument i, or "" if there is none.
 func (s step) arg(i int) string {
 	if i >= len(s.Args) {
 		return ""
@@ -34,10 +34,10 @@ func (s step) arg(i int) string {
 	return s.Args[i]
 }
 
-// entering returns the plate that the step tries to let in, or "" if the step does something else.
+// entering returns the plate if s is an attempted entry, or "" otherwise.
 func (s step) entering() string { return s.plate("track_entry", "enter") }
 
-// leaving returns the plate that the step tries to let out, or "" if the step does something else.
+// leaving returns the plate if s is an attempted exit, or "" otherwise.
 func (s step) leaving() string { return s.plate("track_exit", "exit") }
 
 func (s step) plate(command, gateAction string) string {
@@ -50,7 +50,7 @@ func (s step) plate(command, gateAction string) string {
 	return ""
 }
 
-// usesGate reports whether the step tries to send a vehicle through a gate.
+// usesGate reports whether s tries to send a vehicle through a gate.
 func (s step) usesGate() bool {
 	if s.Name != "gate" {
 		return false
@@ -58,22 +58,21 @@ func (s step) usesGate() bool {
 	return s.entering() != "" || s.leaving() != ""
 }
 
-// stopsNode reports whether the step has ended the process of a node.
 func (s step) stopsNode() bool { return s.is("kill", "stop", "restart", "kill-node", "quit") }
 
-// A run follows a session while it plays, and applies the rules of an exercise. It implements session.Observer.
+// A run is the [session.Observer] that records one playthrough of an answer and applies the exercise's rules to it.
 type run struct {
 	exercise Exercise
 	options  session.Options
 	nodes    session.Nodes
 	ledger   string
 
-	steps        []step // the steps so far
+	steps        []step // played so far
 	now          network
-	atPausedNode bool // the step that has begun last is a command at a paused node
+	atPausedNode bool // the latest step was sent to a paused node
 
-	hasSeenTakeover  bool // lesson 6: the other nodes have run all gates while larry was silent
-	hasSeenOvercount bool // lesson 4: a gate has counted more vehicles than have passed it
+	hasSeenTakeover  bool // lesson 6: the others took over larry's gates while it was silenced
+	hasSeenOvercount bool // lesson 4: a gate's counter exceeded its real traffic
 }
 
 // Begin implements session.Observer.
@@ -115,7 +114,7 @@ func (r *run) End(ctx context.Context) error {
 	return r.exercise.checkEnd(ctx, r)
 }
 
-// updateNetwork records what a step has done to the network.
+// updateNetwork advances r.now past s. It clones the maps because earlier steps still refer to them.
 func (r *run) updateNetwork(ctx context.Context, s step) {
 	r.now = network{
 		running: r.nodes.Running(),
@@ -136,7 +135,7 @@ func (r *run) updateNetwork(ctx context.Context, s step) {
 	if s.is("pause") {
 		r.now.paused[s.arg(0)] = true
 	}
-	// The command faults takes time, especially if a node is paused. So only ask when the links may have changed.
+	// "faults" is slow, especially with a paused node, so run it only if the links may have changed.
 	startsDuringFault := s.is("start", "restart") && len(r.now.links) > 0
 	if s.is("partition", "isolate", "link", "heal") || startsDuringFault {
 		faults := r.query(ctx, r.now.firstUnpaused(), "faults")
@@ -144,8 +143,8 @@ func (r *run) updateNetwork(ctx context.Context, s step) {
 	}
 }
 
-// query types a command at a running node, and returns the answer as JSON. If the node is paused, it runs the command first
-// and then goes on, as in a session.
+// query runs a command on a running node and returns its JSON output, which has an "error" field on failure. As in a
+// session, a paused node is resumed shortly after the command is sent.
 func (r *run) query(ctx context.Context, node, format string, args ...any) gjson.Result {
 	ctx, cancel := repl.WithTimeLimit(ctx, "the step", r.options.Step)
 	defer cancel()
@@ -156,7 +155,7 @@ func (r *run) query(ctx context.Context, node, format string, args ...any) gjson
 		defer resumeNow()
 	}
 	var document bytes.Buffer
-	opt := repl.Options{Format: repl.Table, Document: &document} // the live page shows the answer, too
+	opt := repl.Options{Format: repl.Table, Document: &document} // the live page displays the table form
 	line := repl.Parse(fmt.Sprintf(format, args...))
 	if err := r.nodes.Shell(node).Session.Exec(ctx, line, opt, io.Discard, io.Discard); err != nil {
 		repl.WriteFailure(err, repl.Options{Format: repl.JSON}, &document, io.Discard)
@@ -164,12 +163,11 @@ func (r *run) query(ctx context.Context, node, format string, args ...any) gjson
 	return gjson.ParseBytes(document.Bytes())
 }
 
-// succeeds types a command at a running node, and reports whether the command succeeds.
 func (r *run) succeeds(ctx context.Context, node, format string, args ...any) bool {
 	return !r.query(ctx, node, format, args...).Get("error").Exists()
 }
 
-// plates returns the plates that a running node lists.
+// plates returns the plates that "read" lists on node, which must be running.
 func (r *run) plates(ctx context.Context, node string) (all []string, err error) {
 	list := r.query(ctx, node, "read")
 	if refusal := list.Get("error"); refusal.Exists() {
@@ -181,7 +179,6 @@ func (r *run) plates(ctx context.Context, node string) (all []string, err error)
 	return all, nil
 }
 
-// requireRunning returns an error unless all these nodes run.
 func (r *run) requireRunning(names ...string) error {
 	for _, name := range names {
 		if !r.now.isRunning(name) {
@@ -191,8 +188,7 @@ func (r *run) requireRunning(names ...string) error {
 	return nil
 }
 
-// requireOnly returns an error unless the session has started exactly these nodes, and all of them run. The names must
-// be sorted.
+// requireOnly checks that the session started exactly the named nodes and that all are running. names must be sorted.
 func (r *run) requireOnly(names ...string) error {
 	if started := r.now.allNodes(); !slices.Equal(started, names) {
 		return unsolved("it must start exactly these nodes: %s (it starts %s)", strings.Join(names, ", "), strings.Join(started, ", "))
@@ -200,7 +196,7 @@ func (r *run) requireOnly(names ...string) error {
 	return r.requireRunning(names...)
 }
 
-// networksSince returns the network at the beginning of step i and of each later step, and then the present network.
+// networksSince returns every state of the network from just before step i until now.
 func (r *run) networksSince(i int) (all []network) {
 	for _, s := range r.steps[i:] {
 		all = append(all, s.before)
@@ -208,7 +204,7 @@ func (r *run) networksSince(i int) (all []network) {
 	return append(all, r.now)
 }
 
-// stepsSinceFault returns the first step that caused a fault, and all later steps.
+// stepsSinceFault returns the steps from the first network fault, pause or node exit onward, or nil if there was none.
 func (r *run) stepsSinceFault() []step {
 	for i, s := range r.steps {
 		if s.is("partition", "isolate", "link", "pause") || s.stopsNode() {
@@ -218,7 +214,7 @@ func (r *run) stepsSinceFault() []step {
 	return nil
 }
 
-// lastStep returns the index of the last step that fulfils a condition, or -1.
+// lastStep returns the index of the last matching step, or -1.
 func (r *run) lastStep(isWanted func(step) bool) int {
 	for i, s := range slices.Backward(r.steps) {
 		if isWanted(s) {
