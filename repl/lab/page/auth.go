@@ -13,24 +13,24 @@ import (
 	"strings"
 )
 
-// loginPath is the path in the address that parking ui prints. This address contains the key, which the server stores
-// in a cookie of the browser.
+// loginPath is where a browser exchanges the key or a ticket for a cookie.
 const loginPath = "/ui"
 
-// contentSecurityPolicy lets the page load only its own files, and forbids scripts inside HTML. So even if the page inserted a
-// plate as HTML by mistake, the browser would not run a script in this plate.
+// contentSecurityPolicy forbids inline scripts and third-party resources. It is a second line of defence against XSS, in
+// case the page ever inserts a plate as HTML.
 const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data: blob:; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// requireAuth returns a handler that calls next only for requests that come from the page itself, and have the key or a pass.
+// requireAuth is middleware that sets security headers and handles logins. It lets a request through only if it is
+// same-origin and its cookie holds the key or a valid pass (see [ticket]).
 func (s *Server) requireAuth(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", contentSecurityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
-		h.Set("Referrer-Policy", "no-referrer") // the address can contain the key
+		h.Set("Referrer-Policy", "no-referrer") // the URL may contain the key
 		h.Set("Cache-Control", "no-store")
-		h.Set("Connection", "close") // a router can forget an idle connection, and the browser would still use it
+		h.Set("Connection", "close") // a browser might reuse an idle connection that a router has dropped
 		switch {
 		case !isIPOrLocalhost(r.Host):
 			http.Error(w, `this page can't be opened by host name; use the address that "parking ui" prints`, http.StatusMisdirectedRequest)
@@ -53,9 +53,8 @@ func (s *Server) requireAuth(next http.Handler) http.Handler {
 	})
 }
 
-// isIPOrLocalhost reports whether the browser has opened the page by an IP address or as localhost. An attacker could
-// let a domain name point to this server (DNS rebinding). The browser would then treat the attacker's page and this
-// server as the same site, and isSameOrigin would accept the requests of that page.
+// isIPOrLocalhost vets the Host header to prevent DNS rebinding, in which an attacker points their own domain at this
+// server so that their page passes isSameOrigin.
 func isIPOrLocalhost(host string) bool {
 	u, err := url.Parse("http://" + host)
 	if err != nil {
@@ -65,9 +64,8 @@ func isIPOrLocalhost(host string) bool {
 	return err == nil || strings.EqualFold(u.Hostname(), "localhost")
 }
 
-// isSameOrigin reports whether a request comes from the page itself, or from a user who typed the address. Unlike
-// http.CrossOriginProtection, it also checks requests that only read, because other sites could use up the streams of
-// events.
+// isSameOrigin reports whether r came from the page itself, the address bar, or a client that sends neither header.
+// Unlike [http.CrossOriginProtection], it also covers GET, because another site could exhaust the event streams.
 func isSameOrigin(r *http.Request) bool {
 	site := r.Header.Get("Sec-Fetch-Site")
 	if site != "" && site != "same-origin" && site != "none" {
@@ -77,9 +75,9 @@ func isSameOrigin(r *http.Request) bool {
 	return origin == "" || origin == "http://"+r.Host
 }
 
-// logIn stores the key or a pass in a cookie, and sends the browser to the live page. The answer is a small HTML page that opens
-// the live page, and not an HTTP redirect: if the user has followed a link, for example from the page of another node,
-// the browser would not send a cookie with SameSite=Strict to the target of a redirect.
+// logIn stores secret, the key or a pass, in a cookie and sends the browser on to the page. It uses a meta refresh
+// because an HTTP redirect wouldn't carry a SameSite=Strict cookie if the user came from another site, such as another
+// node's page.
 func (s *Server) logIn(w http.ResponseWriter, r *http.Request, secret string) {
 	http.SetCookie(w, &http.Cookie{
 		Name:     cookieName(r),
@@ -89,21 +87,20 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request, secret string) {
 		SameSite: http.SameSiteStrictMode,
 	})
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	// With an empty icon, the browser does not ask for /favicon.ico.
+	// The empty icon suppresses a request for /favicon.ico.
 	_, _ = io.WriteString(w, `<!doctype html><title>parking</title><link rel="icon" href="data:,">`+
 		`<meta http-equiv="refresh" content="0; url=/ui/"><a href="/ui/">the live page</a>`)
 }
 
-// passFor returns the pass for a ticket. It does not reveal the key, and a node that takes the page over derives the same one.
+// passFor derives a ticket's pass. An HMAC doesn't reveal the key, and a node that takes over the page can recompute it.
 func (s *Server) passFor(ticket string) string {
 	mac := hmac.New(sha256.New, []byte(s.key))
 	mac.Write([]byte(ticket))
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-// cookieName returns a name that contains the port, because browsers send a cookie to all ports of a host, and several
-// nodes of a host can serve a page. The port is the one in the browser's address, which can differ from the server's
-// port if the user connects through ssh -L.
+// cookieName includes the port because cookies aren't scoped by port, and several nodes on one host may serve a page.
+// It uses the port that the browser sees, which may differ from ours behind ssh -L.
 func cookieName(r *http.Request) string {
 	u := url.URL{Host: r.Host}
 	return "parking-" + u.Port()
@@ -113,12 +110,11 @@ func (s *Server) hasKey(r *http.Request) bool { return hasCookie(r, s.key) }
 
 func (s *Server) isKey(key string) bool { return constantTimeEqual(key, s.key) }
 
-// hasCookie reports whether a request has a secret in its cookie.
 func hasCookie(r *http.Request, secret string) bool {
 	return slices.ContainsFunc(r.CookiesNamed(cookieName(r)), func(c *http.Cookie) bool { return constantTimeEqual(c.Value, secret) })
 }
 
-// constantTimeEqual compares in constant time, so that the time of an answer does not reveal how much of a guess is right.
+// constantTimeEqual compares secrets without leaking through timing how much of a guess is right.
 func constantTimeEqual(guess, secret string) bool {
 	return subtle.ConstantTimeCompare([]byte(guess), []byte(secret)) == 1
 }

@@ -13,10 +13,10 @@ import (
 	"parking/repl"
 )
 
-// maxCommand is the maximum size of a request with a command, in bytes.
+// maxCommand limits the size of a request body, in bytes.
 const maxCommand = 64 << 10
 
-// serveCommand runs a command on the selected node, or on the node in its prefix.
+// serveCommand runs a line from the page's prompt. A node prefix in the line overrides the selected node.
 func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request) {
 	var req struct{ Node, Line string }
 	if !readRequest(w, r, &req, `invalid request: expected {"node": NAME, "line": COMMAND} in UTF-8`) {
@@ -27,7 +27,8 @@ func (s *Server) serveCommand(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, reply)
 }
 
-// readRequest reads the JSON document of a request. If it is wrong, readRequest answers with the usage and returns false.
+// readRequest decodes a JSON body into document and reports whether it succeeded. It writes any error response itself,
+// using usage as the message for a malformed body.
 func readRequest(w http.ResponseWriter, r *http.Request, document any, usage string) bool {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxCommand))
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
@@ -35,10 +36,9 @@ func readRequest(w http.ResponseWriter, r *http.Request, document any, usage str
 		return false
 	}
 	if err != nil {
-		return false // the browser has gone
+		return false // the client has disconnected
 	}
-	// Refuse invalid UTF-8. The JSON decoder would replace it, and the node would record another plate than the user
-	// meant.
+	// The JSON decoder would silently replace invalid UTF-8, and the node would record the wrong plate.
 	if !utf8.Valid(body) || json.Unmarshal(body, document) != nil {
 		writeError(w, http.StatusBadRequest, usage)
 		return false
@@ -46,8 +46,8 @@ func readRequest(w http.ResponseWriter, r *http.Request, document any, usage str
 	return true
 }
 
-// extendWriteDeadline lets the browser receive an answer until writeTimeout from now. The HTTP server's own time limit
-// begins with the request, so it can be over before a slow command has its answer.
+// extendWriteDeadline restarts the write timeout. http.Server's own runs from the start of the request, so a slow
+// command or an event stream would outlast it.
 func (s *Server) extendWriteDeadline(w http.ResponseWriter) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(s.writeTimeout))
 }
@@ -56,8 +56,7 @@ func writeError(w http.ResponseWriter, status int, why string) {
 	writeJSON(w, status, repl.PageReply{Answer: why, Code: lot.Usage})
 }
 
-// serveStory answers with a scripted session that repeats what has happened in the cluster. The browser saves the
-// answer as a file.
+// serveStory serves [Cluster.Story] as a download.
 func (s *Server) serveStory(w http.ResponseWriter, r *http.Request) {
 	text, err := s.Cluster().Story(r.Context())
 	s.extendWriteDeadline(w)

@@ -12,30 +12,29 @@ import (
 )
 
 const (
-	// maxStreams is the maximum number of pages that receive events from a server at the same time.
+	// maxStreams limits concurrent event streams, and therefore open pages.
 	maxStreams = 100
-	// If a browser takes longer than writeTimeout to receive an answer or new events, the server closes the connection.
+	// writeTimeout is how long a browser may take to accept a response or a batch of events before it is disconnected.
 	writeTimeout = 10 * time.Second
-	// heartbeatInterval is the longest time in which a stream sends nothing. A page that hears nothing for longer knows
-	// that its connection is dead, and connects again.
+	// heartbeatInterval is how often an idle stream sends a heartbeat, which lets the page detect a dead connection.
 	heartbeatInterval = time.Second
-	// idleTimeout is how long a page counts as used after its last browser has gone. A hidden page that has lost its
-	// connection needs up to a minute to connect again, because browsers slow down its timers.
+	// idleTimeout is how long the page counts as in use after the last browser disconnects. Browsers throttle timers in
+	// background tabs, so a reconnect can take up to a minute.
 	idleTimeout = 2 * time.Minute
 )
 
-// pageField matches the address of a node's page in a snapshot. The group is the part before the key.
+// pageField matches a node's login URL in a snapshot, and captures everything before the query that holds the key.
 var pageField = regexp.MustCompile(`("page":"[^"?]*)\?[^"]*"`)
 
-// writeHeartbeat sends the time of this host. It is a server-sent event with a name of its own, because scripts in a
-// browser cannot see comments. Programs that do not know this name ignore the event.
+// writeHeartbeat sends the server's time. It uses a named event because an SSE comment would be invisible to
+// JavaScript. Clients that don't know the name ignore it.
 func writeHeartbeat(w io.Writer) error {
 	_, err := fmt.Fprintf(w, "event: heartbeat\ndata: {\"kind\":\"heartbeat\",\"at\":%d}\n\n", time.Now().UnixMilli())
 	return err
 }
 
-// streamEvents sends the events of all nodes to a browser as server-sent events. A browser that reads too slowly
-// loses its connection. It then connects again, and sends the number of the last event that it received.
+// streamEvents streams the cluster's events as server-sent events. A slow reader is disconnected, and can resume from
+// the last ID it received.
 func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	session := s.Info().Session
 	if shown := r.URL.Query().Get("session"); shown != "" && shown != session {
@@ -53,15 +52,15 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("%d pages are already open; close one", maxStreams), http.StatusServiceUnavailable)
 		return
 	}
-	// When the browser reconnects on its own, it sends the number of the last event in a header. When the script of the
-	// page reconnects, it sends the number in the address. Without a number, the stream begins with a snapshot.
+	// The browser's automatic reconnect sends the last ID in a header, while the page's own uses the query. With neither,
+	// the stream starts with a snapshot.
 	lastID := cmp.Or(r.Header.Get("Last-Event-ID"), r.URL.Query().Get("after"))
 	after, _ := strconv.ParseUint(lastID, 10, 64)
 	hub := s.Cluster().Hub()
 	out := http.NewResponseController(w)
 	read := hub.Read
 	if r.URL.Query().Has("after") {
-		read = hub.ReadWithPast // the page wants to know what it has missed
+		read = hub.ReadWithPast // replay what the page has missed
 	}
 	if r.URL.Query().Has("details") {
 		release := hub.WantDetails()
@@ -71,15 +70,16 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 	defer leave()
 	hasKey := s.hasKey(r)
 	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx holds the events back
-	err := writeHeartbeat(w)                  // tells the page that it is connected
+	w.Header().Set("X-Accel-Buffering", "no") // disable nginx's response buffering
+	err := writeHeartbeat(w)                  // confirms the connection right away
 	for err == nil && out.Flush() == nil {
 		reading, stop := context.WithTimeout(r.Context(), heartbeatInterval)
-		lines, _ := read(reading, after) // the only error is the end of the context
+		lines, _ := read(reading, after) // fails only when the context is done
 		stop()
 		if r.Context().Err() != nil || s.Info().Session != session {
 			return
 		}
+		// A pass can be revoked in mid-stream.
 		if !hasKey && !s.hasPass(r) {
 			return
 		}
@@ -89,6 +89,7 @@ func (s *Server) streamEvents(w http.ResponseWriter, r *http.Request) {
 		}
 		for _, l := range lines {
 			if !hasKey {
+				// Redact the nodes' keys, which would outlast the revocation of a pass.
 				l.JSON = pageField.ReplaceAll(l.JSON, []byte(`$1"`))
 			}
 			if _, err = fmt.Fprintf(w, "id: %d\ndata: %s\n\n", l.ID, l.JSON); err != nil {

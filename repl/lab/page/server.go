@@ -1,7 +1,9 @@
-// Package page serves the live page: a picture of what happens on all nodes of a cluster, with a prompt.
+// Package page serves the live page, a browser view of a whole cluster with a command prompt. The front end is embedded
+// from static/. It follows the cluster through server-sent events and posts commands as JSON. Start reading at
+// [Server.Handler].
 //
-// A user of the page controls the cluster. Other users of this host can connect to the page's port, and other sites can
-// make the user's browser send requests to the page. The method requireAuth refuses the requests of both.
+// Whoever can use the page controls the cluster, so it must keep out both other users of this machine and cross-site
+// requests. A browser logs in with either the server's secret key (auth.go) or a one-time ticket (ticket.go).
 package page
 
 import (
@@ -25,7 +27,7 @@ import (
 //go:embed static/*.html static/*.css static/*.js static/subjects
 var static embed.FS
 
-// Files returns the HTML, the styles and the scripts of the page.
+// Files returns the page's static assets.
 func Files() fs.FS {
 	files, err := fs.Sub(static, "static")
 	if err != nil {
@@ -34,33 +36,33 @@ func Files() fs.FS {
 	return files
 }
 
-// A Cluster gives the page the events of all nodes, and runs the commands that users type on the page.
+// A Cluster is the page's backend: the source of its events and the target of its commands.
 type Cluster interface {
 	Hub() *watch.Hub
-	// ExecOn runs a line without a prefix on a node. If the command fails, answer is the text of the error.
+	// ExecOn runs line, which has no node prefix, on the named node. On failure, answer is the error message.
 	ExecOn(ctx context.Context, node, line string) (answer string, code lot.Code)
-	// Story returns a scripted session that repeats what has happened in the cluster.
+	// Story returns a scripted session that replays the cluster's history.
 	Story(context.Context) (string, error)
 }
 
-// Info is what the page has to know about the process that serves it.
+// Info describes the serving process to the front end.
 type Info struct {
 	Node    string `json:"node"`
 	Version string `json:"version"`
-	Faults  bool   `json:"faults"` // the nodes accept injected faults
-	// CannotRestart says that the command restart starts no node, so the page does not offer it.
+	Faults  bool   `json:"faults"` // fault injection is enabled
+	// CannotRestart tells the page not to offer "restart". It is computed from [Server.CanRestart].
 	CannotRestart bool `json:"cannotRestart,omitempty"`
-	// Session is an ID for the cluster that the page shows. If the ID changes, open pages load themselves again.
-	// Otherwise they would mix the events of two clusters. If Session is empty, New derives it from the key.
+	// Session identifies the cluster on display. Open pages reload when it changes, so that they never mix two clusters'
+	// events. [New] derives a default from the key.
 	Session string `json:"session"`
 }
 
-// A Server serves the page of one process.
+// A Server serves the live page. Set its exported fields before serving, as repl/host/ui.go does.
 type Server struct {
-	// CanRestart reports whether the command restart can start a dead node. If it is nil, the command can.
+	// CanRestart reports whether "restart" can bring back a dead node. Nil means that it can.
 	CanRestart func() bool
-	// LocalIP is the IP address in the addresses with a ticket. New takes it from the page's address. Set it to loopback
-	// if the page listens there, too: tickets work only from loopback and from LocalIP.
+	// LocalIP is the host in one-time links, and the only address besides loopback that may redeem them. It defaults to
+	// the page's IP address. Set it to loopback if the page also listens there.
 	LocalIP netip.Addr
 
 	cluster  atomic.Pointer[Cluster]
@@ -68,14 +70,14 @@ type Server struct {
 	address  netip.AddrPort
 	key      string
 	tickets  ticketList
-	streams  chan struct{} // has one element for each stream of events
-	opened   wait.Signal   // sent when a stream begins
-	lastUsed atomic.Int64  // when a stream last ended, in nanoseconds since 1970
+	streams  chan struct{} // semaphore with one token per open event stream
+	opened   wait.Signal   // fires when a stream opens
+	lastUsed atomic.Int64  // time of the last MarkUsed, in Unix nanoseconds
 
 	writeTimeout time.Duration
 }
 
-// New returns a server for browsers that know the key. They reach it at the given address.
+// New returns a Server protected by key. address is used only to build URLs; the caller does the listening.
 func New(c Cluster, info Info, address netip.AddrPort, key string) *Server {
 	s := &Server{
 		LocalIP:      address.Addr(),
@@ -92,32 +94,31 @@ func New(c Cluster, info Info, address netip.AddrPort, key string) *Server {
 	return s
 }
 
-// Cluster returns the cluster that the page shows.
+// Cluster returns the cluster currently on display.
 func (s *Server) Cluster() Cluster { return *s.cluster.Load() }
 
-// Key returns the secret in the page's address.
+// Key returns the secret that grants full access to the page.
 func (s *Server) Key() string { return s.key }
 
-// Opened returns a channel that closes when a browser next opens the page.
+// Opened returns a channel that is closed when a browser next connects to the event stream.
 func (s *Server) Opened() <-chan struct{} { return s.opened.Next() }
 
-// IsUsed reports whether a browser shows the page, or has done so until a moment ago. A browser that has lost its
-// connection comes back within this time.
+// IsUsed reports whether a browser is connected, or was recently enough that it may still reconnect.
 func (s *Server) IsUsed() bool {
 	return len(s.streams) > 0 || time.Since(time.Unix(0, s.lastUsed.Load())) < idleTimeout
 }
 
-// MarkUsed makes IsUsed return true for a while, even if no browser shows the page.
+// MarkUsed restarts the idle timeout of [Server.IsUsed], as if a browser had just disconnected.
 func (s *Server) MarkUsed() { s.lastUsed.Store(time.Now().UnixNano()) }
 
-// Info returns what the page has to know about this process.
+// Info returns the document served at /ui/info.
 func (s *Server) Info() Info {
 	info := *s.info.Load()
 	info.CannotRestart = s.CanRestart != nil && !s.CanRestart()
 	return info
 }
 
-// StartSession shows another cluster at the same address and with the same key. Open pages load themselves again.
+// StartSession switches to cluster c and makes open pages reload. The address and key stay the same.
 func (s *Server) StartSession(c Cluster) {
 	info := s.Info()
 	info.Session = rand.Text()
@@ -125,12 +126,12 @@ func (s *Server) StartSession(c Cluster) {
 	s.info.Store(&info)
 }
 
-// Address returns the page's address with the key.
+// Address returns the login URL, which contains the key.
 func (s *Server) Address() string {
 	return "http://" + s.address.String() + loginPath + "?key=" + s.key
 }
 
-// Handler returns the HTTP handler for the files of the page, its events and its commands.
+// Handler returns the handler for the page's assets and API, all of which require authentication.
 func (s *Server) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /ui/", http.StripPrefix("/ui", http.FileServerFS(Files())))
@@ -146,5 +147,5 @@ func (s *Server) Handler() http.Handler {
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // an error means that the browser has gone
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client has disconnected
 }

@@ -6,16 +6,16 @@ import (
 	"parking/repl"
 )
 
-// A Presenter is a Cluster whose process plays a session for the viewers of the page.
+// Presenter is an optional interface for a [Cluster] that plays a session as a slide show.
 type Presenter interface {
-	// Next plays the step on the slide with this number. If another viewer has played this step already, Next does
-	// nothing. If the slide asks for a prediction, text is the viewer's prediction.
+	// Next plays the step on the given slide. It does nothing if another viewer got there first. text is the viewer's
+	// prediction, if the slide asks for one.
 	Next(slide int, text string)
-	// SkipTo plays all steps without waiting, until the session has reached the slide with this value of watch.Slide.Shown.
+	// SkipTo fast-forwards until watch.Slide.Shown reaches shown.
 	SkipTo(shown int)
 }
 
-// serveNext plays the next step of a session, because a viewer has read the slide, or all steps up to a later slide.
+// serveNext advances the slide show.
 func (s *Server) serveNext(w http.ResponseWriter, r *http.Request) {
 	var req struct {
 		Slide  int

@@ -17,17 +17,20 @@ import (
 )
 
 const (
-	// ticketPath is where a program that knows the key gets a ticket.
+	// ticketPath is the endpoint that issues tickets. It requires the key.
 	ticketPath = "/ui/ticket"
-	// ticketLifetime leaves a browser time for a cold start.
+	// ticketLifetime allows for a browser's cold start.
 	ticketLifetime = 30 * time.Second
-	// maxTickets is the number of tickets that a server remembers.
+	// Beyond maxTickets, the oldest ticket is forgotten, which also invalidates its pass.
 	maxTickets = 100
 )
 
-// A ticket replaces the key in the command line of a browser, which every user of the host can read. The first browser
-// of this host that shows the ticket gets a pass, which the server derives from the ticket and the key. If a second one
-// shows it, either may be a thief, so the server revokes the pass. Therefore a pass must not lead to a key or to a ticket.
+// A ticket is a one-time login token. It stands in for the key on a browser's command line, which every user of the
+// machine can read.
+//
+// The first local client to redeem a ticket gets a pass, a revocable session cookie. If the ticket is presented again,
+// either client could be a thief, so the pass is revoked. For that to work, a pass must never give access to a key or
+// another ticket.
 type ticket struct {
 	secret  string
 	expires time.Time
@@ -42,7 +45,7 @@ const (
 	revoked
 )
 
-// A ticketList has the latest tickets. It keeps the taken and expired ones, so that a late browser learns what happened.
+// A ticketList holds recent tickets. It keeps spent and expired ones to validate passes and to explain a failed login.
 type ticketList struct {
 	mu      sync.Mutex
 	tickets []ticket // oldest first
@@ -59,7 +62,7 @@ func (l *ticketList) issue() (secret string) {
 	return secret
 }
 
-// redeem uses a ticket up. Its error is for the user of the browser.
+// redeem spends a ticket, or revokes it if it was already spent. Its errors are user-facing.
 func (l *ticketList) redeem(secret string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -78,7 +81,6 @@ func (l *ticketList) redeem(secret string) error {
 	return nil
 }
 
-// secrets returns the tickets that are in a state.
 func (l *ticketList) secrets(state ticketState) (found []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -90,10 +92,11 @@ func (l *ticketList) secrets(state ticketState) (found []string) {
 	return found
 }
 
-// TakenTickets returns the tickets whose passes are valid.
+// TakenTickets returns the tickets that have been redeemed and not revoked.
 func (s *Server) TakenTickets() []string { return s.tickets.secrets(redeemed) }
 
-// InheritTickets accepts the passes of an earlier server with the same key. It takes the result of TakenTickets.
+// InheritTickets keeps browsers logged in when s takes over from a server with the same key. secrets comes from that
+// server's [Server.TakenTickets].
 func (s *Server) InheritTickets(secrets []string) {
 	s.tickets.mu.Lock()
 	defer s.tickets.mu.Unlock()
@@ -112,7 +115,7 @@ func (s *Server) hasPassFor(r *http.Request, tickets []string) bool {
 	return slices.ContainsFunc(tickets, func(ticket string) bool { return hasCookie(r, s.passFor(ticket)) })
 }
 
-// A ticketReply has the page's address with a ticket.
+// A ticketReply carries a one-time login URL.
 type ticketReply struct {
 	Address string `json:"address"`
 }
@@ -127,9 +130,9 @@ func (s *Server) serveTicket(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, ticketReply{Address: "http://" + at.String() + loginPath + "?ticket=" + secret})
 }
 
-// logInWithTicket gives a browser the pass for its ticket. A refused request leaves the ticket valid.
+// logInWithTicket exchanges a ticket for a pass. Remote requests and prefetches are rejected without spending it.
 func (s *Server) logInWithTicket(w http.ResponseWriter, r *http.Request) {
-	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value is refused
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // a parse error leaves the zero value, which isn't local
 	isLocal := from.Addr().IsLoopback() || from.Addr() == s.LocalIP
 	isPrefetch := r.Header.Get("Sec-Purpose") != "" || r.Header.Get("Purpose") != ""
 	switch {
@@ -147,8 +150,7 @@ func (s *Server) logInWithTicket(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// RequestTicket takes the address of a page on this host, as Server.Address returns it. It asks that page for an address
-// with a ticket in place of the key.
+// RequestTicket exchanges a local page's [Server.Address] for a one-time login URL that doesn't contain the key.
 func RequestTicket(ctx context.Context, address string) (string, error) {
 	host, key, _ := strings.Cut(strings.TrimPrefix(address, "http://"), loginPath+"?key=")
 	at, err := netip.ParseAddrPort(host)
@@ -160,7 +162,8 @@ func RequestTicket(ctx context.Context, address string) (string, error) {
 		return "", err
 	}
 	r.AddCookie(&http.Cookie{Name: cookieName(r), Value: key})
-	// The key must not leave this host. So use no proxy, and fail to bind if the host has lost the page's IP address.
+	// The key must not leave this machine. Use no proxy, and bind to the page's IP address so that the dial fails if that
+	// address is no longer ours.
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: at.Addr().AsSlice()}}
 	transport := &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}
 	resp, err := transport.RoundTrip(r)
