@@ -22,29 +22,28 @@ import (
 	"parking/repl/attach"
 )
 
-// A Node is a node that runs as a child process, and a client for its commands. It is not safe for concurrent use, with
-// these exceptions: any goroutine can use Client, and can call Wait and Exited. After the process has ended, any
-// goroutine can also call ExitError.
+// A Node is a child process and the client connected to it. Only Client, Wait and Exited are safe for concurrent use,
+// plus ExitError once the process has exited.
 type Node struct {
 	Name   string
-	Client *attach.Client // nil until Connect has returned
+	Client *attach.Client // set by Connect
 	Shell  *repl.Shell    // runs commands through Client; set by Connect
-	Host   lot.Host       // the node's name and incarnation; set by Connect
-	MayEnd bool           // whether End or AwaitEnd was called; otherwise the end of the process is a failure
+	Host   lot.Host       // name and incarnation; set by Connect
+	MayEnd bool           // an exit is expected and shouldn't count as a crash; set by End and AwaitEnd
 
 	group       *Group
-	isConnected atomic.Bool // whether Connect has succeeded
-	stopEvents  func()      // ends the stream of events to ShowEvents; nil before ShowEvents
+	isConnected atomic.Bool // Connect has succeeded
+	stopEvents  func()      // if non-nil, cancels ShowEvents and waits for it
 	flags       []string
 	cmd         *exec.Cmd
-	stdin       io.Closer     // standard input; the node leaves when it is closed
-	logPath     string        // path of the file with the node's standard error
-	exited      chan struct{} // closed when the process has ended
+	stdin       io.Closer     // held open because the node shuts down on EOF
+	logPath     string        // file that captures stderr
+	exited      chan struct{} // closed once the process has been reaped
 }
 
-// Launch starts a node, and does not wait until it is ready.
+// Launch starts a node's process without waiting for it to be ready; see [Node.Connect].
 func (g *Group) Launch(name string, flags []string) (*Node, error) {
-	log, err := os.Create(filepath.Join(g.dir, name+".log")) // unlike a pipe, a file does not need a reader
+	log, err := os.Create(filepath.Join(g.dir, name+".log")) // unlike a pipe, a file needn't be drained
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +64,7 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 		n.cmd.Env = append(n.cmd.Env, "PARKING_LEDGER="+g.cfg.Ledger)
 	}
 	n.cmd.Stderr = log
-	// In its own process group, the node gets no Ctrl-C from the terminal. This process gets it, and ends the node.
+	// A separate process group shields the node from Ctrl-C, which leaves this process in charge of the shutdown.
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	n.stdin, err = n.cmd.StdinPipe()
 	if err != nil {
@@ -84,8 +83,8 @@ func (g *Group) Launch(name string, flags []string) (*Node, error) {
 	return n, nil
 }
 
-// resolveDataFlag returns a copy of the flags. If the value of --data is a relative path, resolveDataFlag replaces it by a path
-// inside the group's directory. So each group begins with an empty lot, and Close removes the lot.
+// resolveDataFlag returns a copy of flags with a relative --data path moved into the group's directory, so that each
+// group starts with an empty lot and Close deletes it. Paths that start with ~ or $ are left for the node to expand.
 func (g *Group) resolveDataFlag(flags []string) []string {
 	resolve := func(dir string) string {
 		if !filepath.IsLocal(dir) || dir[0] == '~' || dir[0] == '$' {
@@ -107,7 +106,7 @@ func (g *Group) resolveDataFlag(flags []string) []string {
 // PID returns the process ID.
 func (n *Node) PID() int { return n.cmd.Process.Pid }
 
-// Connect blocks until the node is ready, and sets Client.
+// Connect waits until the node is ready, then sets Client, Shell and Host. It fails if the process exits first.
 func (n *Node) Connect(ctx context.Context) error {
 	for !n.tryConnect(ctx) {
 		if n.Exited() {
@@ -120,7 +119,6 @@ func (n *Node) Connect(ctx context.Context) error {
 	return nil
 }
 
-// tryConnect tries once to connect to the node. It returns false if the node is not ready yet.
 func (n *Node) tryConnect(ctx context.Context) bool {
 	entries, _ := discover.List(n.group.runtimeDir)
 	i := slices.IndexFunc(entries, func(e discover.LiveNode) bool { return e.PID == n.PID() })
@@ -131,21 +129,20 @@ func (n *Node) tryConnect(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	// The node answers an empty line only when it is ready.
+	// An empty command serves as a readiness probe.
 	if err := client.Exec(ctx, repl.CommandLine{}, repl.Options{Format: repl.Table}, io.Discard, io.Discard); err != nil {
 		client.Close()
 		return false
 	}
 	n.Client = client
 	n.Host = lot.Host{Node: n.Name, Incarnation: entries[i].Incarnation}
-	// If a script saves a lot under a relative name, the file goes to SaveDir, where it cannot replace a file of the
-	// user.
+	// SaveDir keeps a script's "save" with a relative path from overwriting the user's files.
 	n.Shell = &repl.Shell{Session: client, Name: n.Name, SaveDir: n.group.dir}
 	n.isConnected.Store(true)
 	return true
 }
 
-// Wait blocks until the process has ended. If it has ended already, Wait returns nil even after the end of ctx.
+// Wait blocks until the process exits or ctx is done. If both have happened, it returns nil.
 func (n *Node) Wait(ctx context.Context) error {
 	select {
 	case <-n.exited:
@@ -157,7 +154,7 @@ func (n *Node) Wait(ctx context.Context) error {
 	return nil
 }
 
-// Exited reports whether the process has ended.
+// Exited reports whether the process has exited.
 func (n *Node) Exited() bool {
 	select {
 	case <-n.exited:
@@ -167,7 +164,7 @@ func (n *Node) Exited() bool {
 	}
 }
 
-// CheckExit returns an error unless the process has ended with one of the exit codes.
+// CheckExit returns an error unless the exit code is one of codes. The process must have exited.
 func (n *Node) CheckExit(codes ...int) error {
 	if slices.Contains(codes, n.cmd.ProcessState.ExitCode()) {
 		return nil
@@ -175,12 +172,13 @@ func (n *Node) CheckExit(codes ...int) error {
 	return n.ExitError("did not leave cleanly")
 }
 
-// ExitError returns an error such as "larry did not start" with the exit status and the end of the standard error.
+// ExitError builds an error from the node's name, a phrase such as "did not start", the exit status, and the tail of
+// stderr. The process must have exited.
 func (n *Node) ExitError(how string) error {
 	return fmt.Errorf("%s %s: %v%s", n.Name, how, n.cmd.ProcessState, n.logTail())
 }
 
-// logTail returns the last lines of the node's standard error, for the text of an error.
+// logTail formats the last lines of stderr as a suffix for an error message.
 func (n *Node) logTail() string {
 	const maxBytes, maxLines = 8 << 10, 20
 	text, err := os.ReadFile(n.logPath)
@@ -195,8 +193,8 @@ func (n *Node) logTail() string {
 	return "; its last output:\n  " + strings.Join(lines[max(0, len(lines)-maxLines):], "\n  ")
 }
 
-// ShowEvents passes the node's events to the function show until the caller calls Disconnect. If ctx ends before the
-// node has begun to send events, ShowEvents gives up.
+// ShowEvents subscribes to the node's events and calls show for each, from a new goroutine, until [Node.Disconnect].
+// ctx bounds only the setup of the subscription.
 func (n *Node) ShowEvents(ctx context.Context, opt repl.Options, show func(line string)) {
 	watching, cancel := context.WithCancel(context.Background())
 	stop := context.AfterFunc(ctx, cancel)
@@ -213,8 +211,7 @@ func (n *Node) ShowEvents(ctx context.Context, opt repl.Options, show func(line 
 	}
 }
 
-// Disconnect closes all connections to the node. Otherwise a leaving node would wait until its terminals have
-// disconnected.
+// Disconnect closes all connections to the node. Left open, they would delay its graceful shutdown.
 func (n *Node) Disconnect() {
 	if n.stopEvents != nil {
 		n.stopEvents()
@@ -224,7 +221,7 @@ func (n *Node) Disconnect() {
 	}
 }
 
-// End ends the process by a signal, and blocks until it has ended.
+// End stops the process with signal s and waits for it to exit.
 func (n *Node) End(ctx context.Context, s syscall.Signal) error {
 	if err := n.Signal(s); err != nil {
 		return err
@@ -232,15 +229,15 @@ func (n *Node) End(ctx context.Context, s syscall.Signal) error {
 	return n.AwaitEnd(ctx)
 }
 
-// AwaitEnd blocks until the process has ended. Call it after a signal or a command that ends the node.
+// AwaitEnd marks the process's exit as expected, waits for it, and disconnects. Call it after telling the node to stop.
 func (n *Node) AwaitEnd(ctx context.Context) error {
 	n.MayEnd = true
 	defer n.Disconnect()
 	return n.Wait(ctx)
 }
 
-// Signal sends a signal to the process, unless the process has ended. If the signal ends the node, Signal closes the
-// client first. After the signal it sends SIGCONT, too, because a stopped process does not react to SIGTERM.
+// Signal sends s to the process; it is not an error if that has already exited. Any signal but SIGSTOP and SIGCONT is
+// assumed to terminate the node, so Signal disconnects first and follows up with SIGCONT in case the node is paused.
 func (n *Node) Signal(s syscall.Signal) error {
 	terminates := s != syscall.SIGSTOP && s != syscall.SIGCONT
 	if terminates {

@@ -1,5 +1,7 @@
-// Package process runs nodes as processes of this host. The nodes of a group share a runtime directory and a cookie.
-// Therefore they find only each other.
+// Package process runs throwaway clusters of child processes for benchmarks and scripted sessions.
+//
+// A [Group] has a private runtime directory and cookie, so its nodes discover only each other. Each [Node] is controlled
+// with signals and through its Unix socket. Start reading at [Group.Start].
 package process
 
 import (
@@ -19,30 +21,31 @@ import (
 	"parking/repl"
 )
 
-// Cluster is the name of the cluster that the nodes of each group form.
+// Cluster is the cluster name that every group uses.
 const Cluster = "parking"
 
-// A Config describes how to run the nodes of a group.
+// Config describes how a [Group] launches its nodes.
 type Config struct {
-	Exe    string   // the parking program
-	Env    []string // the nodes' environment; Start ignores variables that begin with PARKING_
-	Ledger string   // the nodes' --ledger, unless their flags have another one
-	Temp   string   // parent of the group's directory
+	Exe    string   // path of the parking executable
+	Env    []string // the nodes' environment; PARKING_* variables are dropped
+	Ledger string   // default ledger, which a node's flags can override
+	Temp   string   // where to create the group's directory; empty means os.TempDir
 }
 
-// A Group is a set of nodes with a runtime directory of their own. Only one goroutine at a time may start and end
-// nodes, but any goroutine may call Nodes, Running and Find. If this process is killed, the nodes leave, because their
-// standard input ends. The directory then remains.
+// A Group is an isolated cluster of child processes. Nodes, Running and Find are safe for concurrent use, but calls that
+// start or stop nodes must be serialized.
+//
+// If this process is killed, the nodes see EOF on stdin and shut down, but the directory is left behind.
 type Group struct {
 	cfg        Config
 	dir        string
-	runtimeDir string // dir, or a symbolic link to it if dir is too long for sockets
+	runtimeDir string // dir, or a symlink to it; see shortPath
 
 	mu    sync.Mutex
-	nodes []*Node // all processes that the group has started, also those that have ended
+	nodes []*Node // every process ever launched, oldest first
 }
 
-// Open returns a group without nodes. The caller must close it.
+// Open creates an empty group with a temporary directory and a random cookie. The caller must call [Group.Close].
 func Open(cfg Config) (*Group, error) {
 	dir, err := os.MkdirTemp(cfg.Temp, "parking-")
 	if err != nil {
@@ -54,8 +57,9 @@ func Open(cfg Config) (*Group, error) {
 	return &Group{cfg: cfg, dir: dir, runtimeDir: shortPath(dir)}, nil
 }
 
-// shortPath returns a path to dir that is short enough for sockets, which a path in the TMPDIR of macOS is not. The files
-// stay on the disk that the user has chosen. If /tmp refuses the link, nodes with short names may still fit into dir.
+// shortPath returns dir, or a symlink to it in /tmp if dir is too long for Unix socket addresses, as macOS's TMPDIR is.
+// A symlink keeps the files on the disk that the user chose. If linking fails, it falls back to dir, which may still
+// work for short node names.
 func shortPath(dir string) string {
 	target, err := filepath.Abs(dir)
 	if err != nil || len(target) <= discover.MaxDirPath {
@@ -68,10 +72,10 @@ func shortPath(dir string) string {
 	return link
 }
 
-// Dir returns the group's directory, which Close removes.
+// Dir returns the group's temporary directory, which lasts until [Group.Close].
 func (g *Group) Dir() string { return g.dir }
 
-// JoinEnv returns the environment variables with which a command in another terminal reaches or joins the group.
+// JoinEnv returns the environment that another parking process needs to attach to the group or join it.
 func (g *Group) JoinEnv() []string {
 	return []string{
 		"PARKING_RUNTIME_DIR=" + g.runtimeDir,
@@ -80,10 +84,11 @@ func (g *Group) JoinEnv() []string {
 	}
 }
 
-// CookieFile returns the path of the cookie in a group's directory.
+// CookieFile returns the path of the cookie file, given a [Group.Dir].
 func CookieFile(dir string) string { return filepath.Join(dir, "cookie") }
 
-// Start starts nodes at the same time, and blocks until all are ready. After an error, some of them may run.
+// Start launches the named nodes together and waits until all are ready. On error, it leaves any that it launched
+// running.
 func (g *Group) Start(ctx context.Context, names, flags []string) (started []*Node, err error) {
 	for _, name := range names {
 		n, err := g.Launch(name, flags)
@@ -100,17 +105,17 @@ func (g *Group) Start(ctx context.Context, names, flags []string) (started []*No
 	return started, nil
 }
 
-// Nodes returns the processes that have become ready, in the order of their start. Some of them may have ended.
+// Nodes returns every process that became ready, in launch order, including those that have since exited.
 func (g *Group) Nodes() []*Node {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(g.nodes), func(n *Node) bool { return !n.isConnected.Load() })
 }
 
-// Running returns the processes that have become ready and have not ended.
+// Running is like [Group.Nodes] but omits processes that have exited.
 func (g *Group) Running() []*Node { return slices.DeleteFunc(g.Nodes(), (*Node).Exited) }
 
-// Find returns the latest process of the node with this name, or nil if there is none.
+// Find returns the named node's most recent process in [Group.Nodes], or nil.
 func (g *Group) Find(name string) *Node {
 	for _, n := range slices.Backward(g.Nodes()) {
 		if n.Name == name {
@@ -120,8 +125,8 @@ func (g *Group) Find(name string) *Node {
 	return nil
 }
 
-// Restart starts a node again, with the flags of its last start, and blocks until the new process is ready. If the node
-// runs, Restart makes it leave first.
+// Restart stops the named node gracefully if it is running, and starts it with the same flags. It waits until the node
+// is ready and, as a best effort, until it has rejoined its Raft group.
 func (g *Group) Restart(ctx context.Context, name string) error {
 	last := g.Find(name)
 	if last == nil {
@@ -138,11 +143,11 @@ func (g *Group) Restart(ctx context.Context, name string) error {
 	return nil
 }
 
-// Close ends all nodes at the same time, and removes the directory. It kills nodes that have not left after grace,
-// and names them in its error. If ctx is cancelled first, it kills them at once without an error.
+// Close sends SIGTERM to all nodes, waits for them, and removes the group's directory. Nodes that outlast grace are
+// killed and reported in the error. Once ctx is done, nodes are killed immediately, and that is not an error.
 func (g *Group) Close(ctx context.Context, grace time.Duration) error {
 	signal := syscall.SIGTERM
-	if ctx.Err() != nil { // otherwise the nodes would begin to hand their gates to each other
+	if ctx.Err() != nil { // SIGTERM would only set off pointless gate handovers
 		signal = syscall.SIGKILL
 	}
 	for _, n := range g.nodes {
