@@ -13,11 +13,11 @@ import (
 
 const tmuxNeeded = "lab needs tmux 3.1 or later"
 
-// endOfScript is the last output of a script whose commands have all succeeded.
+// endOfScript is a sentinel that a script prints only if all its commands succeed.
 const endOfScript = "end of parking's script"
 
-// Script makes tmux run commands until one fails, and returns their output. It passes the commands through standard
-// input, because they contain secrets, and every user can see the arguments of a process.
+// Script runs tmux commands in order, stopping at the first failure, and returns their output followed by a sentinel
+// line. The commands may contain secrets, so they go through stdin: process arguments are visible to every user.
 func (l *Lab) Script(commands ...[]string) (string, error) {
 	printEnd := []string{"list-commands", "-F", endOfScript, "source-file"} // before tmux 3.3, display-message needs a session
 	commands = append(slices.Clip(commands), printEnd)
@@ -46,8 +46,8 @@ func quoteForTmux(word string) string {
 	return `"` + b.String() + `"`
 }
 
-// Run runs tmux with this standard input and returns its output. The arguments must not contain secrets. Signals do
-// not cancel the call, because tmux ends soon anyway.
+// Run invokes tmux against the lab's server and returns its stdout. args must not contain secrets; use [Lab.Script] for
+// those. Calls are short, so Run has a fixed timeout instead of a context.
 func (l *Lab) Run(stdin string, args ...string) (string, error) {
 	if !l.InsideTmux {
 		args = append([]string{"-L", l.Name}, args...)
@@ -62,20 +62,20 @@ func (l *Lab) Run(stdin string, args ...string) (string, error) {
 	cmd.WaitDelay = time.Second // a new tmux server may keep the pipes open
 	err := cmd.Run()
 	switch {
-	case err == nil, strings.Contains(stdout.String(), endOfScript): // tmux also fails if only a hook of the user has failed
+	case err == nil, strings.Contains(stdout.String(), endOfScript): // a user's failing hook also makes tmux exit nonzero
 		return stdout.String(), nil
 	case ctx.Err() != nil:
 		return "", errors.New("tmux does not answer; end it, or try again")
-	case stderr.Len() == 0: // tmux prints errors of a script to standard output
+	case stderr.Len() == 0: // script errors go to stdout
 		return "", tmuxError(err, stdout.String())
 	}
 	return "", tmuxError(err, stderr.String())
 }
 
-// tmuxError returns an error with the first line of tmux's output, and with advice for common errors.
+// tmuxError builds an error from the first line of tmux's output, adding a remedy for common problems.
 func tmuxError(err error, output string) error {
 	line, _, _ := strings.Cut(strings.TrimSpace(output), "\n")
-	line = strings.TrimPrefix(line, "-:1: ") // the line number in standard input
+	line = strings.TrimPrefix(line, "-:1: ") // position in the script
 	hint := ""
 	switch {
 	case line == "":
@@ -85,7 +85,7 @@ func tmuxError(err error, output string) error {
 	case strings.Contains(line, "unsuitable terminal"), strings.Contains(line, "terminfo database"):
 		hint = "; set TERM to a terminal type that this machine supports"
 	case strings.Contains(line, "usage"), strings.Contains(line, "unknown"), strings.Contains(line, "invalid"),
-		strings.HasPrefix(line, "-: "): // an old tmux looks for a file with the name -
+		strings.HasPrefix(line, "-: "): // old versions take "-" for a file name
 		hint = "; " + tmuxNeeded
 	}
 	return fmt.Errorf("the program tmux: %.200s%s", line, hint)

@@ -8,16 +8,17 @@ import (
 	"parking/repl/settings"
 )
 
-// unsetVariable lists the variables that paneScript unsets. tmux can add a variable to one pane, but not remove it.
+// unsetVariable names the variable that tells paneScript what to unset. tmux can set variables per pane, but can't
+// remove them.
 const unsetVariable = "UNSET_IN_PARKING_LAB"
 
-// terminalVariables describe the pane. They are the only variables that a node gets from tmux.
+// terminalVariables describe the pane's terminal, so nodes inherit them from tmux rather than from Lab.Env.
 var terminalVariables = []string{"COLORTERM", "TERM", "TERM_PROGRAM", "TERM_PROGRAM_VERSION", "TMUX", "TMUX_PANE"}
 
 // IsInside reports whether the server and the pane that set TMUX still exist. The variable can outlive them, for example
 // in an editor's terminal, and a new server may have taken over the socket.
 func IsInside(program string, env settings.Env) bool {
-	fields := strings.Split(env.Get("TMUX"), ",") // the socket, the server's process ID, and the session
+	fields := strings.Split(env.Get("TMUX"), ",") // socket,pid,session
 	if len(fields) < 3 {
 		return false
 	}
@@ -27,11 +28,11 @@ func IsInside(program string, env settings.Env) bool {
 	return slices.Contains(strings.Fields(list), serverPID+env.Get("TMUX_PANE")) // a popup has no pane
 }
 
-// StartedByLab reports whether a lab has passed its environment to this process.
+// StartedByLab reports whether env was inherited from one of a lab's panes.
 func StartedByLab(env settings.Env) bool { return env.Get(labVariable) != "" }
 
-// environmentFlags returns the flags that give a node the environment l.Env, in the session of this pane. Without them,
-// the node would inherit the variables with which the server once started, and those that tmux commands have set.
+// environmentFlags returns the -e flags that give a node in pane's session the environment l.Env. By default, it would
+// inherit tmux's global and session environments, which date from the server's start or later tmux commands.
 func (l *Lab) environmentFlags(pane string) (flags []string, err error) {
 	inherited, err := l.Script([]string{"show-environment", "-g"}, []string{"show-environment", "-t", pane})
 	if err != nil {

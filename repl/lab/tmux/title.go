@@ -21,18 +21,19 @@ import (
 )
 
 const (
-	// labVariable numbers the panes of a lab from 1. It has no prefix PARKING_, because it is not a setting.
+	// labVariable holds a pane's number, starting at 1. It avoids the PARKING_ prefix, which is for settings.
 	labVariable = "IN_PARKING_LAB"
-	// titleInterval is the interval at which ShowTitle checks the state of the node.
+	// titleInterval is how often ShowTitle polls the node.
 	titleInterval = 300 * time.Millisecond
-	// unreachableLabel comes before the names of the nodes that a node cannot reach. A title with this text is red.
+	// unreachableLabel introduces the unreachable peers in a title. borderFormat looks for it to turn the title red.
 	unreachableLabel = "cannot reach"
 )
 
-// borderFormat returns the tmux format for the line above each pane of a lab. The line shows the node's name on the
-// node's colour, then a flag with three coloured stripes, and then the rest of the title. The colours of the flag come
-// from the digest of the node's list, so an audience sees from far away which nodes have the same list. In this format,
-// #{s/PATTERN/NEW/:pane_title} returns the title after a replacement.
+// borderFormat returns the pane-border-format, which shows the node's name in its colour, a three-striped flag, and the
+// rest of the pane's title. The stripes are derived from the replica's digest, so an audience can tell at a glance
+// which nodes are in sync.
+//
+// The format picks the title apart with tmux's regexp substitution, #{s/PATTERN/NEW/:pane_title}.
 func borderFormat(names []string) string {
 	const name = "#{s/ .*//:pane_title}"
 	color := ""
@@ -40,14 +41,14 @@ func borderFormat(names []string) string {
 		color += fmt.Sprintf("#{?#{==:%s,%s},%d,}", name, n, repl.NodeColor(n))
 	}
 	flag := ""
-	for _, rgb := range []string{`\1\2\3`, `\3\4\1`, `\4\1\2`} { // each colour consists of three bytes of the digest
+	for _, rgb := range []string{`\1\2\3`, `\3\4\1`, `\4\1\2`} { // three of the digest's four bytes make an RGB colour
 		flag += "#[bg=###{s/^[^ ]+ +(..)(..) (..)(..).*/" + rgb + "/:pane_title}]    "
 	}
 	return "#[bold]#[fg=colour231]#[bg=colour" + color + "] " + name + " #[default] " + flag + "#[default] " +
 		"#{?#{m:*" + unreachableLabel + "*,#{pane_title}},#[bold]#[fg=colour231]#[bg=colour161] ,}#{s/^[^ ]+ *//:pane_title} #[default]"
 }
 
-// A Node tells what the title of its pane shows. A *node.Node is one.
+// Node is the subset of *node.Node that a pane's title needs.
 type Node interface {
 	Name() string
 	Digest() crdt.Digest
@@ -56,8 +57,8 @@ type Node interface {
 	InForce() []fault.Fault
 }
 
-// ShowTitle shows the state of a node in the title of its pane, until the caller calls stop. Outside a lab, it does
-// nothing.
+// ShowTitle keeps the pane's title up to date with n's state by writing escape sequences to the given terminal, until
+// stop is called. It does nothing outside a lab.
 func ShowTitle(env settings.Env, n Node, to io.Writer) (stop func()) {
 	if !StartedByLab(env) {
 		return func() {}
@@ -82,8 +83,8 @@ func ShowTitle(env settings.Env, n Node, to io.Writer) (stop func()) {
 	}
 }
 
-// paneTitle returns a title such as "larry  3f9a c201  12 of 100 taken  cannot reach gary". The function
-// borderFormat relies on this form.
+// paneTitle returns a title such as "larry  3f9a c201  12 of 100 taken  cannot reach gary". Keep the layout in step with
+// borderFormat, which parses it.
 func paneTitle(n Node) string {
 	spaces := n.Spaces()
 	title := fmt.Sprintf("%s  %s  %d of %d taken", n.Name(), n.Digest(), spaces.Taken, spaces.Total)
@@ -93,8 +94,7 @@ func paneTitle(n Node) string {
 	return title
 }
 
-// unreachableMembers returns the members that n considers as failed, and the members to which an injected fault cuts
-// the link from n.
+// unreachableMembers returns the peers that n has marked as failed or can't send to because of an injected cut.
 func unreachableMembers(n Node) (names []string) {
 	for _, m := range n.Members() {
 		if m.Status == member.Failed {
@@ -112,12 +112,12 @@ func unreachableMembers(n Node) (names []string) {
 	return slices.Compact(names)
 }
 
-// MouseHint is a line of the greeting in the first pane of a lab.
+// MouseHint is added to a node's greeting if [IsFirstPane] is true.
 const MouseHint = "Click a pane to switch to it. Scroll up for earlier output, and press q to return. " +
 	"To select text, hold Shift and drag (Fn in Terminal.app, Option in iTerm2)."
 
-// IsFirstPane reports whether this process runs in the first pane of a lab that has its own tmux server. Only this
-// server has the settings of the mouse that MouseHint describes.
+// IsFirstPane reports whether env belongs to the first pane of a lab with a dedicated server. In the user's own server,
+// the lab doesn't enable the mouse, so [MouseHint] wouldn't apply.
 func IsFirstPane(env settings.Env, cluster string) bool {
 	socket, _, _ := strings.Cut(env.Get("TMUX"), ",")
 	return env.Get(labVariable) == "1" && filepath.Base(socket) == LabName(cluster)

@@ -1,4 +1,7 @@
-// Package tmux shows several nodes in one window of the program tmux, each in a pane of its own.
+// Package tmux builds the window for "parking lab", with one node per tmux pane.
+//
+// [Lab.Open], the place to start reading, lays out the window by running the tmux client. Each node then publishes its
+// state as its pane's title with [ShowTitle], and tmux renders that in the pane's border.
 package tmux
 
 import (
@@ -18,20 +21,19 @@ import (
 	"golang.org/x/term"
 )
 
-// A Lab is a tmux window with a node in each pane. If the user runs parking lab inside tmux, the window belongs to the
-// same tmux server. Otherwise the lab starts a separate server, which does not affect the user's other sessions.
+// A Lab is a tmux window with one node per pane. Inside tmux, it opens in the user's current server. Otherwise it gets
+// a dedicated server, isolated from the user's other sessions.
 type Lab struct {
-	Tmux       string       // path of the tmux program
-	Name       string       // name of the window; outside tmux, name of the tmux server and its session
-	InsideTmux bool         // whether the user runs parking lab inside tmux
-	Env        settings.Env // the environment of every node
-	Exe        string       // path of the parking program
+	Tmux       string       // path of the tmux executable
+	Name       string       // name of the window if InsideTmux, otherwise of the server and session
+	InsideTmux bool         // use the current server; see IsInside
+	Env        settings.Env // environment for every node
+	Exe        string       // path of the parking executable
 	Flags      []string     // flags for every node
 }
 
-// paneScript is the shell script that runs in each pane. It sets the title of the pane to the node's name, and the node
-// adds its state. The pane closes if the node leaves without an error. After an error the pane stays open, so that the
-// user can read the error and start the node again.
+// paneScript supervises the node in a pane. $0 is the node's name, $1 the pane's number, and the rest its command line.
+// A clean exit closes the pane. After a failure it stays open, so that the user can read the error and restart the node.
 const paneScript = `command unset $` + unsetVariable + ` ` + unsetVariable + ` 2>/dev/null
 export ` + labVariable + `="$1"
 shift
@@ -44,14 +46,15 @@ until printf '\033]2;%s\a' "$0"; "$@"; do
 	read -r _ || exit
 done`
 
-// LabName returns the name of a lab's window. If the lab has its own tmux server, the server has the same name.
+// LabName returns the [Lab.Name] to use for a cluster.
 func LabName(cluster string) string { return "parking-" + cluster }
 
-// FirstNodeTimeout limits how long Open waits until the first node runs. Tests without nodes shorten it.
+// FirstNodeTimeout is how long [Lab.Open] waits for a node to come up before it carries on regardless. Tests without
+// real nodes shorten it.
 var FirstNodeTimeout = 3 * time.Second
 
-// Open creates the window and starts the first node. It waits until isRunning reports that this node runs, and then
-// starts the other nodes, which join it. If an error occurs or ctx ends, Open closes the window.
+// Open creates the window and starts the named nodes. It polls isRunning for the first node before starting the rest,
+// so that they join it. If Open fails, or ctx is done during that wait, it closes the window.
 func (l *Lab) Open(ctx context.Context, names []string, isRunning func(name string) bool) (err error) {
 	window, firstPane, err := l.createWindow()
 	if err != nil {
@@ -98,24 +101,24 @@ func (l *Lab) Open(ctx context.Context, names []string, isRunning func(name stri
 	}
 	commands = append(commands, []string{"select-pane", "-t", firstPane})
 	_, err = l.Script(commands...)
-	if err == nil && l.InsideTmux { // this process is about to exit, and go run then deletes the program
+	if err == nil && l.InsideTmux { // we are about to exit, at which point "go run" deletes the executable
 		await(names[len(names)-1])
 	}
 	return err
 }
 
-// directoryFlag returns the flag with which a pane starts in the working directory of this process.
+// directoryFlag returns the flag that starts a pane in our working directory, if that is known.
 func directoryFlag() []string {
 	dir, err := os.Getwd()
 	if err != nil {
 		return nil
 	}
-	return []string{"-c", strings.ReplaceAll(dir, "#", "##")} // ## stands for one #
+	return []string{"-c", strings.ReplaceAll(dir, "#", "##")} // escape tmux's format character
 }
 
-// Restart ends what runs in a pane of the lab, and starts the pane's node again.
+// Restart kills whatever is running in pane and starts its node again.
 func (l *Lab) Restart(pane string) error {
-	env, err := l.environmentFlags(pane) // tmux remembers the command of a pane, but not its variables
+	env, err := l.environmentFlags(pane) // tmux remembers a pane's command but not its environment
 	if err != nil {
 		return err
 	}
@@ -123,16 +126,17 @@ func (l *Lab) Restart(pane string) error {
 	return err
 }
 
-// Attach shows the lab in this terminal until the user detaches the terminal, all nodes have left, or ctx ends. The
-// nodes keep running after Attach has returned. But if tmux cannot show the lab at all, Attach ends the nodes. While
-// Attach runs, onExit has a function that restores the terminal.
+// Attach connects this terminal to the lab's dedicated server until the user detaches, the last pane closes, or ctx is
+// done. It leaves the nodes running, unless tmux fails without ever having displayed the lab.
+//
+// While attached, onExit holds a function that restores the terminal, in case the program must exit abruptly.
 func (l *Lab) Attach(ctx context.Context, onExit *atomic.Pointer[func()]) error {
 	cmd := exec.CommandContext(ctx, l.Tmux, "-L", l.Name, "attach-session", "-t", l.Name)
 	cmd.Stdin = os.Stdin
 	cmd.Stdout = os.Stdout
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // tmux then restores the terminal
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // lets tmux restore the terminal
 	cmd.WaitDelay = 2 * time.Second
 	modes, err := term.GetState(int(os.Stdin.Fd()))
 	if err != nil {
@@ -167,7 +171,7 @@ func (l *Lab) Attach(ctx context.Context, onExit *atomic.Pointer[func()]) error 
 	return nil
 }
 
-// IsOpen reports whether the separate tmux server of the lab runs.
+// IsOpen reports whether the lab's dedicated server is running and has a session.
 func (l *Lab) IsOpen() bool {
 	_, err := l.Run("", "has-session")
 	return err == nil

@@ -10,11 +10,11 @@ import (
 	"golang.org/x/term"
 )
 
-// The user's configuration gives a lab its keys and colours. This file overrides the settings that would decide when the
-// lab ends, or keep it from working. In the user's own server, it changes only the lab's window.
+// A lab keeps the key bindings and colours from the user's tmux configuration, but overrides options that would break it
+// or change its lifetime. In the user's own server, it touches only its own window.
 
-// createWindow creates the lab's window, and returns its ID and that of its pane. The pane runs a placeholder, so that
-// the window is set up before the first node starts.
+// createWindow creates the lab's window and returns the window and pane IDs. The pane runs a placeholder so that the
+// window can be configured before the first node starts.
 func (l *Lab) createWindow() (window, pane string, err error) {
 	var commands [][]string
 	create := []string{"new-window", "-n", l.Name}
@@ -41,8 +41,8 @@ func (l *Lab) createWindow() (window, pane string, err error) {
 	return ids[1], ids[2], nil
 }
 
-// startServer starts the lab's own server, which reads the user's configuration. The server then waits without a
-// session. The returned commands remove the user's hooks, and make the server last exactly as long as its sessions.
+// startServer starts a dedicated server, which loads the user's configuration and stays up without a session. It returns
+// commands to run when creating the session: they remove the user's hooks and tie the server's lifetime to its sessions.
 func (l *Lab) startServer() (commands [][]string, err error) {
 	options, err := l.Script(
 		[]string{"set-option", "-s", "exit-empty", "off"},
@@ -71,13 +71,13 @@ func (l *Lab) startServer() (commands [][]string, err error) {
 	), nil
 }
 
-// windowSetup returns the commands that prepare a new window for the nodes with these names.
+// windowSetup returns the commands that configure a new window for the named nodes.
 func (l *Lab) windowSetup(window, pane string, names []string) [][]string {
 	commands := [][]string{
-		{"kill-pane", "-a", "-t", pane}, // other panes come from hooks, and would outlast the nodes
+		{"kill-pane", "-a", "-t", pane}, // panes opened by hooks would outlive the nodes
 		{"set-option", "-w", "-t", window, "remain-on-exit", "off"},
 		{"set-option", "-w", "-t", window, "synchronize-panes", "off"},
-		{"set-option", "-wq", "-t", window, "allow-set-title", "on"}, // -q, because old versions lack this option
+		{"set-option", "-wq", "-t", window, "allow-set-title", "on"}, // -q because old versions don't have this option
 		{"set-option", "-w", "-t", window, "pane-border-status", "top"},
 		{"set-option", "-w", "-t", window, "pane-border-format", borderFormat(names)},
 	}
@@ -85,7 +85,7 @@ func (l *Lab) windowSetup(window, pane string, names []string) [][]string {
 		return commands
 	}
 	return append(commands,
-		[]string{"kill-session", "-a", "-t", window}, // other sessions come from the configuration, and would outlast the lab
+		[]string{"kill-session", "-a", "-t", window}, // sessions opened by the user's configuration would outlive the lab
 		[]string{"set-option", "-t", window, "mouse", "on"},
 		[]string{"set-option", "-t", window, "status-left-length", "60"},
 		[]string{"set-option", "-t", window, "status-right-length", "60"},
@@ -93,8 +93,8 @@ func (l *Lab) windowSetup(window, pane string, names []string) [][]string {
 	)
 }
 
-// EndingOption returns the name of an option by which the user's own server ends the lab when the user detaches, or "".
-// The lab cannot override it, because it also concerns the user's other windows.
+// EndingOption returns the option, if any, that will make the user's server kill the lab on detach. The lab can't turn
+// it off without affecting the user's other windows.
 func (l *Lab) EndingOption() string {
 	for _, option := range []string{"destroy-unattached", "exit-unattached"} {
 		value, _ := l.Run("", "display-message", "-p", "#{"+option+"}")
