@@ -34,20 +34,20 @@ type block struct {
 // something as a block, and Markdown takes it for something else, the error is a *repl.LineError.
 func readPage(file string, source []byte) (root ast.Node, blocks []block, err error) {
 	root = goldmark.DefaultParser().Parse(text.NewReader(source))
-	openings := findOpenings(source)
-	// settle removes the openings from..to that fulfil a condition, and reports whether there were any.
-	settle := func(from, to int, is func(opening) bool) bool {
-		count := len(openings)
-		openings = slices.DeleteFunc(openings, func(o opening) bool { return from <= o.at && o.at < to && is(o) })
-		return len(openings) < count
+	openers := findOpeners(source)
+	// discard removes the openers from..to that fulfil a condition, and reports whether there were any.
+	discard := func(from, to int, is func(opener) bool) bool {
+		count := len(openers)
+		openers = slices.DeleteFunc(openers, func(o opener) bool { return from <= o.offset && o.offset < to && is(o) })
+		return len(openers) < count
 	}
-	always := func(opening) bool { return true }
+	always := func(opener) bool { return true }
 	err = walk(root, func(n ast.Node) (err error) {
 		var b block
 		switch n := n.(type) {
 		case *ast.CodeSpan: // an example
 			if first, ok := n.FirstChild().(*ast.Text); ok {
-				settle(first.Segment.Start, n.LastChild().(*ast.Text).Segment.Stop, always)
+				discard(first.Segment.Start, n.LastChild().(*ast.Text).Segment.Stop, always)
 			}
 		case *ast.FencedCodeBlock:
 			begin, end := extent(n, source)
@@ -55,18 +55,18 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 			next, _, _ := bytes.Cut(source[end:], []byte("\n"))
 			isClosed := strings.HasPrefix(strings.TrimLeft(string(next), "> \t"), fence)
 			if strings.EqualFold(string(n.Language(source)), sessionFence) {
-				settle(begin, end, always)
+				discard(begin, end, always)
 				b, err = readFenced(n, source, isClosed || len(bytes.TrimSpace(source[end:])) == 0)
 			} else if isClosed { // an example, unless its author has forgotten to close it above a block with the same fence
-				settle(begin, end, func(o opening) bool { return !strings.HasPrefix(o.mark, fence) })
+				discard(begin, end, func(o opener) bool { return !strings.HasPrefix(o.delim, fence) })
 			}
 		case *ast.HTMLBlock:
 			begin, end := extent(n, source)
 			begin += bytes.IndexByte(source[begin:], '<')
-			if settle(begin, begin+1, func(o opening) bool { return o.isExact }) {
+			if discard(begin, begin+1, func(o opener) bool { return o.isExact }) {
 				b, err = readComment(n, source, end)
 			} else if n.HTMLBlockType == ast.HTMLBlockType2 && n.HasClosure() { // the author has commented a block out
-				settle(begin, end, func(o opening) bool { return !strings.HasPrefix(o.mark, commentBegin) })
+				discard(begin, end, func(o opener) bool { return !strings.HasPrefix(o.delim, commentBegin) })
 			}
 		}
 		if err != nil {
@@ -77,8 +77,8 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 		}
 		return nil
 	})
-	if err == nil && len(openings) > 0 {
-		err = &repl.LineError{Source: file, Line: lineAt(source, openings[0].at), Err: openings[0].explain()}
+	if err == nil && len(openers) > 0 {
+		err = &repl.LineError{Source: file, Line: lineAt(source, openers[0].offset), Err: openers[0].explain()}
 	}
 	return root, blocks, err
 }
@@ -119,7 +119,7 @@ func readComment(n *ast.HTMLBlock, source []byte, end int) (b block, err error) 
 			lineAt(source, end+stray[0]))
 	}
 	b.lines[last] = strings.TrimRightFunc(content, repl.IsBlank)
-	head := openingPattern.FindStringIndex(b.lines[0])
+	head := openerPattern.FindStringIndex(b.lines[0])
 	b.lines[0] = strings.TrimLeftFunc(strings.TrimPrefix(b.lines[0][head[1]:], ":"), repl.IsBlank)
 	if b.lines[last] == "" {
 		b.lines = b.lines[:last]

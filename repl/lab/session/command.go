@@ -27,7 +27,7 @@ type command struct {
 	line        string
 	wantRefusal bool   // the script expects that the node refuses the command
 	mayRefuse   bool   // the script accepts both a refusal and a success
-	endsNode    string // name of the node that ends because of the command; empty: no node ends
+	stopsNode   string // name of the node that ends because of the command; empty: no node ends
 	resumer     string // name of another node, which resumes this one; empty: this node is not paused
 	hasPage     bool   // the node was started with --ui
 	expected    []expectation
@@ -44,7 +44,7 @@ func (c *command) play(ctx context.Context, p *player) error {
 	shell.History = func() []string { return p.history[c.node] }
 	shell.OnAwait = timer.extend
 	defer func() { shell.OnAwait = nil }()
-	p.keepOrder(ctx, c.node)
+	p.ensureLaterTimestamp(ctx, c.node)
 	defer func() { p.lastNode, p.lastAnswer = c.node, time.Now() }()
 	isRaft := p.ledger == node.RaftLedger
 	want, isForRaft := c.expected, isRaft && len(c.expectedOnRaft) > 0
@@ -57,35 +57,35 @@ func (c *command) play(ctx context.Context, p *player) error {
 	}
 	needsDocument := len(want) > 0 && len(want[0].expectedRows) == 0
 	got, err := c.run(ctx, p, needsDocument)
-	for reads := 1; err == nil && reads < maxReads && c.lacksDigest(got, want); reads++ {
+	for reads := 1; err == nil && reads < maxReads && c.shouldRetryRead(got, want); reads++ {
 		got, err = c.run(ctx, p, needsDocument)
 	}
-	if got.painted != "" {
-		err = cmp.Or(p.cfg.Show(ctx, Scene{Answer: strings.TrimSuffix(got.painted, "\n") + "\n"}), err)
+	if got.colored != "" {
+		err = cmp.Or(p.cfg.Show(ctx, Scene{Answer: strings.TrimSuffix(got.colored, "\n") + "\n"}), err)
 	}
 	resume()
-	p.past.addCommand(c.line, got.refusal == nil)
+	p.state.addCommand(c.line, got.refusal == nil)
 	switch {
 	case err != nil:
-	case p.cfg.AnyAnswer && !got.quit && c.endsNode == "":
+	case p.cfg.AnyAnswer && !got.quit && c.stopsNode == "":
 		return nil
-	case isForRaft && !got.quit && c.endsNode == "": // only the expected text decides whether the step succeeds
+	case isForRaft && !got.quit && c.stopsNode == "": // only the expected text decides whether the step succeeds
 	case got.refusal != nil && c.mayRefuse:
 	case got.refusal != nil && !c.wantRefusal:
-		err = &difference{0, "the command failed" + adviseOnRefusal(got.refusal), "no error", got.text}
+		err = &mismatchError{0, "the command failed" + adviseOnRefusal(got.refusal), "no error", got.text}
 	case got.refusal == nil && c.wantRefusal:
-		err = &difference{0, "the command did not fail", "an error", got.text}
+		err = &mismatchError{0, "the command did not fail", "an error", got.text}
 	case got.refusal != nil:
 		p.report.Checks++
 	case got.quit:
-		err = p.endNode(ctx, c.node, Leave)
-	case c.endsNode != "":
-		err = p.nodes.End(ctx, c.endsNode, ByCommand)
+		err = p.stopNode(ctx, c.node, Leave)
+	case c.stopsNode != "":
+		err = p.nodes.End(ctx, c.stopsNode, ByCommand)
 	}
 	if err != nil {
 		return err
 	}
-	c.noteTypingMistake(p, got, want)
+	c.noteTypo(p, got, want)
 	c.noteUnchecked(p)
 	c.noteBarePrefix(p)
 	// With --ledger raft, an expectation that also counts for crdt may be right there. So --update must not replace it.
@@ -95,27 +95,27 @@ func (c *command) play(ctx context.Context, p *player) error {
 // check compares an answer with the expectations. If it may update them, it also replaces the words of earlier releases.
 func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
 	matched, err := got.check(want)
-	d, differs := errors.AsType[*difference](err)
+	d, differs := errors.AsType[*mismatchError](err)
 	switch {
 	case !differs:
 	case mayUpdate:
-		err = p.report.updated.replaceExpectations(want, got, &p.past)
-	case got.meetsInOldWords(want):
+		err = p.report.updated.replaceExpectations(want, got, &p.state)
+	case got.matchesOldWording(want):
 		matched, err = countChecks(want), nil
-		if !p.hasOldWords {
-			p.hasOldWords = true
+		if !p.notedOldWording {
+			p.notedOldWording = true
 			p.note(d.line, `this line expects the wording of an earlier version; run "parking demo --update FILE" to update it`)
 		}
 	case p.cfg.Update:
-		d.what = fmt.Sprintf("the answer differs under --ledger raft, but --update only changes lines that start with %q", raftMark)
+		d.what = fmt.Sprintf("the answer differs under --ledger raft, but --update only changes lines that start with %q", raftPrefix)
 	}
 	p.report.Checks += matched
 	return err
 }
 
-// keepOrder waits until a command at the named node counts as later than the previous command. Nodes rank concurrent
+// ensureLaterTimestamp waits until a command at the named node counts as later than the previous command. Nodes rank concurrent
 // changes by their milliseconds, and a fast computer plays several commands within one.
-func (p *player) keepOrder(ctx context.Context, name string) {
+func (p *player) ensureLaterTimestamp(ctx context.Context, name string) {
 	if left := time.Millisecond - time.Since(p.lastAnswer); left > 0 && name != p.lastNode {
 		wait.For(ctx, left)
 	}
@@ -137,7 +137,7 @@ func ResumeAfter(ctx context.Context, delay time.Duration, other *repl.Shell, pa
 
 // An answer is the output of a command at a node's prompt.
 type answer struct {
-	painted  string // with colours
+	colored  string // with colours
 	text     string // without colours
 	document string // the answer as JSON, if the script expects fields
 	refusal  error  // the error with which the node has answered; may be nil
@@ -160,7 +160,7 @@ func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got a
 	switch {
 	case ctx.Err() != nil:
 		err = fmt.Errorf("%s did not respond: %w", c.node, context.Cause(ctx))
-	case isGone && c.endsNode != c.node:
+	case isGone && c.stopsNode != c.node:
 		_ = p.nodes.End(ctx, c.node, Unexpected)
 		err = failure
 	case failure == nil, got.quit, errors.Is(failure, repl.ErrDie):
@@ -170,20 +170,20 @@ func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got a
 		repl.WriteFailure(failure, shell.Options, &seen, &seen)
 		repl.WriteFailure(failure, repl.Options{Format: repl.JSON}, &document, io.Discard)
 	}
-	got.painted, got.text, got.document = seen.String(), text.StripEscape(seen.String()), document.String()
+	got.colored, got.text, got.document = seen.String(), text.StripEscape(seen.String()), document.String()
 	return got, err
 }
 
 // maxReads limits how often one step runs the command read.
 const maxReads = 20
 
-// lacksDigest reports whether the command read has printed "no answer from" where the session expects "same on". That
+// shouldRetryRead reports whether the command read has printed "no answer from" where the session expects "same on". That
 // happens on a busy computer, because the command waits only a moment for the digests of other nodes.
-func (c *command) lacksDigest(got answer, want []expectation) bool {
+func (c *command) shouldRetryRead(got answer, want []expectation) bool {
 	if repl.Parse(c.line).Name() != "read" || !strings.Contains(got.text, phrase.NoAnswerFrom) {
 		return false
 	}
 	_, err := got.check(want)
-	d, differs := errors.AsType[*difference](err)
-	return differs && strings.Contains(d.expected, phrase.SameOn) && !got.meetsInOldWords(want)
+	d, differs := errors.AsType[*mismatchError](err)
+	return differs && strings.Contains(d.expected, phrase.SameOn) && !got.matchesOldWording(want)
 }

@@ -17,7 +17,7 @@ import (
 type expectation struct {
 	line         int      // number of the line in the script
 	text         string   // the line without its indentation
-	isForRaft    bool     // the line begins with raftMark, which text lacks
+	isForRaft    bool     // the line begins with raftPrefix, which text lacks
 	expectedRows []string // the words of each expected row; only a range such as 1-4 expects several rows
 	field                 // set only if expectedRows is empty
 }
@@ -119,13 +119,13 @@ func isDenied(want, rows []string, header int) bool {
 }
 
 // check returns the number of expected rows and fields that the answer has. If a row or a field is missing, the error
-// is a *difference.
+// is a *mismatchError.
 func (a answer) check(expected []expectation) (matched int, err error) {
 	rows, next := strings.Split(a.text, "\n"), 0
 	for _, e := range expected {
 		if len(e.expectedRows) == 0 {
 			if seen, ok := e.compare(a.document); !ok {
-				return matched, &difference{e.line, "unexpected answer", e.text, seen + "\n" + shorten(strings.TrimSpace(a.document))}
+				return matched, &mismatchError{e.line, "unexpected answer", e.text, seen + "\n" + shorten(strings.TrimSpace(a.document))}
 			}
 			matched++
 			continue
@@ -133,7 +133,7 @@ func (a answer) check(expected []expectation) (matched int, err error) {
 		m := e.findRows(rows, next)
 		matched += m.foundRows
 		if m.missing != "" {
-			return matched, &difference{e.line, "unexpected answer", m.missing, a.text}
+			return matched, &mismatchError{e.line, "unexpected answer", m.missing, a.text}
 		}
 		next = m.next
 	}
@@ -179,13 +179,13 @@ func bareWords(line string) []string {
 	return words
 }
 
-// A difference is the error of a command whose answer was not as expected.
-type difference struct {
+// A mismatchError is the error of a command whose answer was not as expected.
+type mismatchError struct {
 	line                 int // line of the expectation in the script; 0: the line of the command
 	what, expected, seen string
 }
 
-func (d *difference) Error() string {
+func (d *mismatchError) Error() string {
 	seen := cmp.Or(strings.TrimRight(d.seen, "\n"), "nothing")
 	return fmt.Sprintf("%s\n  expected   %s\n  seen       %s", d.what, d.expected, strings.ReplaceAll(seen, "\n", "\n             "))
 }

@@ -76,7 +76,7 @@ func TestCheckWords(t *testing.T) {
 }
 
 func TestDifferenceToEmptyAnswer(t *testing.T) {
-	d := &difference{0, "unexpected answer", "1 larry", ""}
+	d := &mismatchError{0, "unexpected answer", "1 larry", ""}
 	if got, want := d.Error(), "unexpected answer\n  expected   1 larry\n  seen       nothing"; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -55,8 +55,8 @@ func Lessons() (all []Lesson) {
 // These marks begin quotations. A prediction asks the reader what the next steps will do, and its result stands behind these
 // steps.
 const (
-	predictionMark = "> **Predict.** "
-	resultMark     = "> **Result.** "
+	predictionPrefix = "> **Predict.** "
+	resultPrefix     = "> **Result.** "
 )
 
 // These patterns match links in the Markdown of a lesson. The first group is the text of the link.
@@ -100,9 +100,9 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			number, err = blocks[0].first, errors.New("a lesson can't play steps inside a list or quote; move them outside it")
 		case isCode && string(code.Language(page)) == "parking-answer":
 			l.Answer = string(code.Lines().Value(page))
-		case strings.HasPrefix(markdown, subjectMark):
+		case strings.HasPrefix(markdown, subjectPrefix):
 			err = l.parseSubject(markdown)
-		case strings.HasPrefix(markdown, hideMark):
+		case strings.HasPrefix(markdown, hidePrefix):
 			err = l.parseHidden(markdown)
 		case strings.HasPrefix(markdown, "<"):
 			isFolded = strings.HasPrefix(markdown, "<details")
@@ -113,11 +113,11 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			l.Title = strings.TrimSpace(markdown[2:])
 			l.Number, _ = strconv.Atoi(strings.Split(l.Title, ".")[0]) // a test checks the number
 			p.addLine(line{number: number, Scene: Scene{Title: l.Title}})
-		case strings.HasPrefix(markdown, predictionMark):
-			question, err = parseQuestion(unquote(markdown, predictionMark))
+		case strings.HasPrefix(markdown, predictionPrefix):
+			question, err = parseQuestion(stripBlockquote(markdown, predictionPrefix))
 			p.addLine(line{number: number, Scene: Scene{Prediction: question}})
-		case strings.HasPrefix(markdown, resultMark):
-			err = question.parseResult(unquote(markdown, resultMark))
+		case strings.HasPrefix(markdown, resultPrefix):
+			err = question.parseResult(stripBlockquote(markdown, resultPrefix))
 			p.addLine(line{number: number, Scene: Scene{Result: question}})
 		default:
 			p.addLine(line{number: number, Scene: Scene{Explanation: markdown}})
@@ -129,9 +129,9 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 	return l, nil
 }
 
-var quoteMark = regexp.MustCompile(`(?m)^> ?`)
+var blockquoteMarker = regexp.MustCompile(`(?m)^> ?`)
 
-// unquote returns the text of a quotation without the mark at its beginning.
-func unquote(markdown, mark string) string {
-	return quoteMark.ReplaceAllString(strings.TrimPrefix(markdown, mark), "")
+// stripBlockquote returns the text of a quotation without the mark at its beginning.
+func stripBlockquote(markdown, mark string) string {
+	return blockquoteMarker.ReplaceAllString(strings.TrimPrefix(markdown, mark), "")
 }

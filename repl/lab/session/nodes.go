@@ -58,8 +58,8 @@ func (p *player) awaitVotes(ctx context.Context, names []string) {
 	repl.AwaitVotes(ctx, sessions...)
 }
 
-// endNode ends a node, and blocks until the node has ended.
-func (p *player) endNode(ctx context.Context, name string, how Ending) error {
+// stopNode ends a node, and blocks until the node has ended.
+func (p *player) stopNode(ctx context.Context, name string, how Ending) error {
 	ctx, cancel := repl.WithTimeLimit(ctx, "the step", p.cfg.Step)
 	defer cancel()
 	return p.nodes.End(ctx, name, how)

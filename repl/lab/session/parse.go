@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	// maxScript is the maximum size of a script in bytes.
-	maxScript = 1 << 20
-	// raftMark begins an expectation or a sentence that only counts for nodes with --ledger raft.
-	raftMark = "raft:"
+	// maxScriptSize is the maximum size of a script in bytes.
+	maxScriptSize = 1 << 20
+	// raftPrefix begins an expectation or a sentence that only counts for nodes with --ledger raft.
+	raftPrefix = "raft:"
 )
 
 var errEmpty = errors.New(`the session has no steps; begin with "start larry", then add commands such as "larry> read"`)
@@ -33,8 +33,8 @@ func Parse(file string, r io.Reader) (*Script, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(text) > maxScript {
-		return nil, fmt.Errorf("%s is larger than %d bytes; split it into several sessions", file, maxScript)
+	if len(text) > maxScriptSize {
+		return nil, fmt.Errorf("%s is larger than %d bytes; split it into several sessions", file, maxScriptSize)
 	}
 	p := newParser(file, string(text))
 	script := p.script
@@ -117,7 +117,7 @@ func isInvisible(r rune) bool { return unicode.Is(unicode.Cf, r) }
 
 func (p *parser) addLine(l line) { p.script.lines = append(p.script.lines, l) }
 
-// addProse adds a line of prose. If the line begins with raftMark, it divides its paragraph: with --ledger raft, the
+// addProse adds a line of prose. If the line begins with raftPrefix, it divides its paragraph: with --ledger raft, the
 // player shows only this line and the lines after it, and otherwise only the lines before it.
 func (p *parser) addProse(n int, text string) {
 	paragraph := len(p.script.lines)
@@ -125,7 +125,7 @@ func (p *parser) addProse(n int, text string) {
 		paragraph--
 	}
 	l, above := line{number: n, Scene: Scene{Prose: text}}, p.script.lines[paragraph:]
-	if rest, isForRaft := strings.CutPrefix(text, raftMark); isForRaft {
+	if rest, isForRaft := strings.CutPrefix(text, raftPrefix); isForRaft {
 		l.Prose, l.ledger = strings.TrimSpace(rest), node.RaftLedger
 		for i := range above {
 			above[i].ledger = node.Ledger
@@ -144,13 +144,13 @@ func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 		return errors.New(`an indented line is expected output, so it must follow "NAME> COMMAND"; move it or unindent it`)
 	}
 	expected := &p.command.expected
-	if strings.EqualFold(words[0], raftMark) {
+	if strings.EqualFold(words[0], raftPrefix) {
 		expected, words = &p.command.expectedOnRaft, words[1:]
-		text = strings.TrimLeftFunc(text[len(raftMark):], unicode.IsSpace)
+		text = strings.TrimLeftFunc(text[len(raftPrefix):], unicode.IsSpace)
 	}
 	switch {
 	case len(words) == 0:
-		return errors.New(raftMark + " must be followed by the expected output")
+		return errors.New(raftPrefix + " must be followed by the expected output")
 	case len(*expected) > 0 && isField((*expected)[0].text) != isField(text):
 		return errors.New("can't check both text and JSON fields (.PATH = VALUE) in one answer; use one kind, or repeat the command")
 	}

@@ -43,8 +43,8 @@ func TestParse(t *testing.T) {
 	if c := s.lines[5].command; !c.wantRefusal || gates.wantRefusal {
 		t.Errorf("only track_exit should expect a refusal: %+v, %+v", c, gates)
 	}
-	if c := s.lines[9].command; c.endsNode != "larry" {
-		t.Errorf("kill-node ends %q", c.endsNode)
+	if c := s.lines[9].command; c.stopsNode != "larry" {
+		t.Errorf("kill-node ends %q", c.stopsNode)
 	}
 }
 
@@ -97,7 +97,7 @@ func TestParseErrors(t *testing.T) {
 			t.Errorf("%q\n gives %v\n want  x.park:%s", script, err, want)
 		}
 	}
-	if _, err := Parse("x.park", strings.NewReader(strings.Repeat("\n", maxScript+1))); err == nil {
+	if _, err := Parse("x.park", strings.NewReader(strings.Repeat("\n", maxScriptSize+1))); err == nil {
 		t.Error("a script that is too long is accepted")
 	}
 }

@@ -154,15 +154,15 @@ func (p processes) firstAwake(ctx context.Context) string {
 	return cmp.Or(FirstAwake(ctx, p.Group), p.Group.Nodes()[0]).Name // if all have just ended, the command reports that
 }
 
-// awakeTime is how long FirstAwake waits for each node. A busy node that misses it only leaves the work to the next one.
-const awakeTime = time.Second
+// probeTimeout is how long FirstAwake waits for each node. A busy node that misses it only leaves the work to the next one.
+const probeTimeout = time.Second
 
 // FirstAwake returns the first running node that is not paused, or nil if no node runs. It asks the nodes, because a
 // pause may also come from a file or from the live page, and may end by itself. If all are paused, it resumes the first.
 func FirstAwake(ctx context.Context, group *process.Group) *process.Node {
 	running := group.Running()
 	for _, n := range running {
-		asking, cancel := context.WithTimeout(ctx, awakeTime)
+		asking, cancel := context.WithTimeout(ctx, probeTimeout)
 		err := n.Client.Exec(asking, repl.CommandLine{}, repl.Options{Format: repl.Table}, io.Discard, io.Discard)
 		if cancel(); err == nil {
 			return n

@@ -16,11 +16,11 @@ import (
 	"parking/repl"
 )
 
-// recordingHead matches the beginning of a file that Record has written.
-var recordingHead = regexp.MustCompile(`^(\{"version":2,"width":\d+,"height":\d+,"timestamp":\d+,"title":|` +
+// recordingHeader matches the beginning of a file that Record has written.
+var recordingHeader = regexp.MustCompile(`^(\{"version":2,"width":\d+,"height":\d+,"timestamp":\d+,"title":|` +
 	`<svg [^>]*>\n<title>[^<]*</title>\n<style>text\{white-space:pre\}</style>\n)`)
 
-func isRecording(r io.Reader) bool { return recordingHead.MatchReader(bufio.NewReader(r)) }
+func isRecording(r io.Reader) bool { return recordingHeader.MatchReader(bufio.NewReader(r)) }
 
 // Record begins a recording. The new file can replace an older recording, but no other file. The caller must close the
 // recording.

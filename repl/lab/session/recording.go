@@ -46,7 +46,7 @@ type timedText struct {
 }
 
 // renderers maps each supported file extension to the function that returns the content of such a file.
-var renderers = map[string]func(*Recording) []byte{".cast": (*Recording).renderCast, ".svg": (*Recording).renderPicture}
+var renderers = map[string]func(*Recording) []byte{".cast": (*Recording).renderCast, ".svg": (*Recording).renderImage}
 
 func extension(path string) string { return strings.ToLower(filepath.Ext(path)) }
 
@@ -65,7 +65,7 @@ func (r *Recording) Write(p []byte) (int, error) {
 		s = text.StripEscape(s)
 	}
 	r.texts = append(r.texts, timedText{r.now(), s})
-	r.unread += countLetters(s)
+	r.unread += countChars(s)
 	return len(p), nil
 }
 

@@ -80,9 +80,9 @@ func earlierAnswers(answer string) (all []string) {
 	return all
 }
 
-// meetsInOldWords reports whether the answer meets all expectations in the words of one earlier release. The rows apply
+// matchesOldWording reports whether the answer meets all expectations in the words of one earlier release. The rows apply
 // to the text, and to every sentence in the JSON document.
-func (a answer) meetsInOldWords(expected []expectation) bool {
+func (a answer) matchesOldWording(expected []expectation) bool {
 	for i, text := range earlierAnswers(a.text) {
 		document := stringOrDots.ReplaceAllStringFunc(a.document, func(quoted string) string {
 			value := gjson.Parse(quoted).Str

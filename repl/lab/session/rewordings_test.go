@@ -21,7 +21,7 @@ func checkAnswer(t *testing.T, text string, expected ...string) error {
 		all = append(all, e)
 	}
 	_, err := answer{text: text}.check(all)
-	if err != nil && (answer{text: text}).meetsInOldWords(all) {
+	if err != nil && (answer{text: text}).matchesOldWording(all) {
 		return nil
 	}
 	return err
@@ -163,7 +163,7 @@ func TestMessagesOfRelease030(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, want := a.meetsInOldWords([]expectation{e}), path != "nodes.0.todo"; got != want {
+			if got, want := a.matchesOldWording([]expectation{e}), path != "nodes.0.todo"; got != want {
 				t.Errorf("%s is met: %v, want %v", line, got, want)
 			}
 		}
@@ -182,7 +182,7 @@ func TestErrorFieldOfEarlierRelease(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := a.meetsInOldWords([]expectation{e}); got != want {
+		if got := a.matchesOldWording([]expectation{e}); got != want {
 			t.Errorf("%s is met: %v, want %v", line, got, want)
 		}
 	}
@@ -354,7 +354,7 @@ func TestOldRefusalWithAndWithoutDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		a := answer{document: fmt.Sprintf(`{"error":%q}`, c.now)}
-		if got := a.meetsInOldWords([]expectation{e}); got != c.want {
+		if got := a.matchesOldWording([]expectation{e}); got != c.want {
 			t.Errorf("%q meets %s: %v, want %v", c.now, line, got, c.want)
 		}
 	}

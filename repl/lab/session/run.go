@@ -95,15 +95,15 @@ type player struct {
 	failure error    // the first error of a command, if the run has gone on after it
 	refusal lot.Code // the code with which a node has refused the current step; may be empty
 
-	past        past // what the steps so far have done
-	hasOldWords bool // an expectation has matched only in the words of an earlier release
+	state           runState // what the steps so far have done
+	notedOldWording bool     // an expectation has matched only in the words of an earlier release
 
 	history map[string][]string // the commands so far, by node
 
 	lastNode   string    // the node that has answered the latest command
 	lastAnswer time.Time // when it has answered
 
-	cast map[string]*repl.Shell // in a lesson: the nodes that ran after the last step. A restart gives a node another shell
+	lessonNodes map[string]*repl.Shell // in a lesson: the nodes that ran after the last step. A restart gives a node another shell
 }
 
 // Play plays a script until its end, until a step fails, or until ctx ends. The nodes go on afterwards. ledger is the
@@ -130,7 +130,7 @@ func (p *player) playAll(ctx context.Context) error {
 		}
 		if l.action != nil {
 			p.report.Steps++
-			p.rememberCast()
+			p.snapshotLessonNodes()
 		}
 	}
 	running := p.nodes.Running()
@@ -162,20 +162,20 @@ func (p *player) note(line int, format string, args ...any) {
 // ErrCastChanged means that the reader of a lesson has ended one of its nodes.
 var ErrCastChanged = errors.New("was stopped, but the lesson needs it")
 
-func (p *player) rememberCast() {
+func (p *player) snapshotLessonNodes() {
 	if !p.script.IsLesson {
 		return
 	}
-	p.cast = make(map[string]*repl.Shell)
+	p.lessonNodes = make(map[string]*repl.Shell)
 	for _, name := range p.nodes.Running() {
-		p.cast[name] = p.nodes.Shell(name)
+		p.lessonNodes[name] = p.nodes.Shell(name)
 	}
 }
 
-// checkCast returns an error if a node of a lesson has ended since the last step.
-func (p *player) checkCast() error {
-	for _, name := range slices.Sorted(maps.Keys(p.cast)) {
-		if !slices.Contains(p.nodes.Running(), name) || p.nodes.Shell(name) != p.cast[name] {
+// checkLessonNodes returns an error if a node of a lesson has ended since the last step.
+func (p *player) checkLessonNodes() error {
+	for _, name := range slices.Sorted(maps.Keys(p.lessonNodes)) {
+		if !slices.Contains(p.nodes.Running(), name) || p.nodes.Shell(name) != p.lessonNodes[name] {
 			return fmt.Errorf("%s %w", name, ErrCastChanged)
 		}
 	}
@@ -203,13 +203,13 @@ func (l line) play(ctx context.Context, p *player) error {
 	if l.ledger != "" && l.ledger != p.ledger {
 		return nil
 	}
-	err := cmp.Or(p.cfg.Show(ctx, l.Scene), ctx.Err(), p.checkCast())
+	err := cmp.Or(p.cfg.Show(ctx, l.Scene), ctx.Err(), p.checkLessonNodes())
 	if l.action == nil || errors.Is(err, ErrCastChanged) {
 		return err
 	}
 	began, isShown := time.Now(), err == nil
 	if isShown {
-		p.past.addStep(l.step)
+		p.state.addStep(l.step)
 		err = l.action(ctx, p)
 	}
 	took := time.Since(began).Round(time.Millisecond)
@@ -224,7 +224,7 @@ func (l line) play(ctx context.Context, p *player) error {
 		return nil
 	}
 	at := l.number
-	if d, ok := errors.AsType[*difference](err); ok && d.line > 0 {
+	if d, ok := errors.AsType[*mismatchError](err); ok && d.line > 0 {
 		at = d.line
 	}
 	err = fmt.Errorf("%s:%d: %w", p.script.File, at, err)

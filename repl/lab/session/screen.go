@@ -32,9 +32,9 @@ type Screen struct {
 
 	CanClear bool // Out understands ClearCode
 
-	mu      sync.Mutex
-	err     error // the first error of Out, after which Out gets nothing
-	letters int   // number of characters that have appeared since the last pause, without blanks
+	mu     sync.Mutex
+	err    error // the first error of Out, after which Out gets nothing
+	unread int   // number of characters that have appeared since the last pause, without blanks
 
 	hasFailed bool // the last step has failed, and the audience wants to read why
 }
@@ -48,10 +48,10 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	if isLine && s.Record != nil {
 		recordedKeyDelay = s.Record.pauseBefore(c)
 	}
-	atOnce := s.playsAtOnce(c)
-	if isLine && !atOnce {
-		letters := s.letters
-		s.letters = 0
+	immediate := s.playsImmediately(c)
+	if isLine && !immediate {
+		letters := s.unread
+		s.unread = 0
 		s.mu.Unlock() // so that events can appear during the pause
 		if s.Pause != nil {
 			s.Pause(ctx, letters)
@@ -63,7 +63,7 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	switch {
 	case c.Command != "":
 		s.hasFailed = false
-		return s.typeCommand(ctx, c, atOnce, recordedKeyDelay)
+		return s.typeCommand(ctx, c, immediate, recordedKeyDelay)
 	case c.EndsSlide:
 		if s.Next != nil {
 			return s.Next(ctx)
@@ -81,8 +81,8 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	return s.err
 }
 
-// playsAtOnce reports whether the screen plays a step without waiting for a person who reads along or presses keys.
-func (s *Screen) playsAtOnce(c Scene) bool {
+// playsImmediately reports whether the screen plays a step without waiting for a person who reads along or presses keys.
+func (s *Screen) playsImmediately(c Scene) bool {
 	return c.needsNoPause() && !s.hasFailed && (s.Next != nil || s.Pause != nil)
 }
 
@@ -92,12 +92,12 @@ func IsAwait(command string) bool { return repl.Parse(command).Name() == "await"
 // typeCommand types a command key by key. It presses Enter when the audience wants to see the answer. The caller must
 // hold mu, so that events wait for the end of the line. If too many events wait, the node drops some of them, and
 // reports how many.
-func (s *Screen) typeCommand(ctx context.Context, c Scene, atOnce bool, recordedKeyDelay time.Duration) (err error) {
+func (s *Screen) typeCommand(ctx context.Context, c Scene, immediate bool, recordedKeyDelay time.Duration) (err error) {
 	if c.Node != "" {
 		s.write(paintNode(c.Node, c.Node+"> "))
 	}
 	for _, key := range keyPattern.FindAllString(c.Command, -1) {
-		if !atOnce {
+		if !immediate {
 			wait.For(ctx, keyDelay(s.Pace))
 		}
 		if s.Record != nil {
@@ -105,7 +105,7 @@ func (s *Screen) typeCommand(ctx context.Context, c Scene, atOnce bool, recorded
 		}
 		s.write(key)
 	}
-	if s.Next != nil && !atOnce {
+	if s.Next != nil && !immediate {
 		err = s.Next(ctx)
 	}
 	s.write("\n")
@@ -150,14 +150,14 @@ func (s *Screen) writeAs(recorded, line string) {
 	if !s.Color {
 		line = text.StripEscape(line)
 	}
-	s.letters += countLetters(line)
+	s.unread += countChars(line)
 	if s.err == nil && line != "" {
 		_, s.err = s.Out.Write([]byte(line))
 	}
 }
 
-// countLetters counts the characters that a person has to read, which excludes spaces and colour codes.
-func countLetters(s string) int {
+// countChars counts the characters that a person has to read, which excludes spaces and colour codes.
+func countChars(s string) int {
 	return utf8.RuneCountInString(strings.Join(strings.Fields(text.StripEscape(s)), ""))
 }
 

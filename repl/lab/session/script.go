@@ -95,7 +95,7 @@ func (p *parser) parseStep(text string, words []string) (l line, err error) {
 		return l, fmt.Errorf(`"%s" takes one node name, as in "%[1]s larry"`, verb)
 	default:
 		name := words[1]
-		l.action = func(ctx context.Context, p *player) error { return p.endNode(ctx, name, endings[verb]) }
+		l.action = func(ctx context.Context, p *player) error { return p.stopNode(ctx, name, endings[verb]) }
 		err = p.checkRunning(name)
 		delete(p.running, name)
 	}
@@ -150,7 +150,7 @@ func (p *parser) parseStart(restart bool, names, flags []string) (action, error)
 	}
 	return func(ctx context.Context, p *player) error {
 		if restart && slices.Contains(p.nodes.Running(), names[0]) {
-			if err := p.endNode(ctx, names[0], Leave); err != nil {
+			if err := p.stopNode(ctx, names[0], Leave); err != nil {
 				return err
 			}
 		}
@@ -199,9 +199,9 @@ func (p *parser) parseCommand(refused bool, node, typed string) (*command, error
 	switch name, args := parsed.Name(), parsed.Args; {
 	case refused:
 	case name == "quit", name == "kill-node" && len(args) == 0:
-		c.endsNode = node
+		c.stopsNode = node
 	case name == "kill-node" && p.running[args[0]]:
-		c.endsNode = args[0]
+		c.stopsNode = args[0]
 	case name == "pause" && len(args) == 1: // a pause with a duration as second argument ends by itself
 		p.paused[args[0]] = true
 	case name == "heal" && len(args) == 0:
@@ -211,7 +211,7 @@ func (p *parser) parseCommand(refused bool, node, typed string) (*command, error
 			p.paused[arg] = false
 		}
 	}
-	delete(p.running, c.endsNode)
+	delete(p.running, c.stopsNode)
 	return c, nil
 }
 

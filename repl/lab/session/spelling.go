@@ -11,9 +11,9 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// readSource reads a script as UTF-8 with \n or \r\n at the ends of its lines. It stops one byte after maxScript.
+// readSource reads a script as UTF-8 with \n or \r\n at the ends of its lines. It stops one byte after maxScriptSize.
 func readSource(r io.Reader) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(spelling.DecodeText(r), maxScript+1))
+	text, err := io.ReadAll(io.LimitReader(spelling.DecodeText(r), maxScriptSize+1))
 	if bytes.IndexByte(text, '\n') < 0 {
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}

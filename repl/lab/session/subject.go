@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// A comment with subjectMark sets Script.Subject and Script.Hidden. One with hideMark sets only Script.Hidden.
+// A comment with subjectPrefix sets Script.Subject and Script.Hidden. One with hidePrefix sets only Script.Hidden.
 const (
-	subjectMark = "<!-- subject:"
-	hideMark    = "<!-- hide:"
+	subjectPrefix = "<!-- subject:"
+	hidePrefix    = "<!-- hide:"
 )
 
 // subjects says what the live page leaves out for each subject. The page itself knows what it adds: see static/subjects.
@@ -33,9 +33,9 @@ func wordsOf(comment, mark string) []string {
 	return strings.Fields(strings.ToLower(list))
 }
 
-// parseSubject reads a comment with subjectMark. After an error, the script is unchanged.
+// parseSubject reads a comment with subjectPrefix. After an error, the script is unchanged.
 func (s *Script) parseSubject(comment string) error {
-	subject := strings.Join(wordsOf(comment, subjectMark), " ")
+	subject := strings.Join(wordsOf(comment, subjectPrefix), " ")
 	hidden, isKnown := subjects[subject]
 	if !isKnown {
 		return fmt.Errorf("unknown subject %q; choose from %s", subject,
@@ -45,9 +45,9 @@ func (s *Script) parseSubject(comment string) error {
 	return nil
 }
 
-// parseHidden reads a comment with hideMark.
+// parseHidden reads a comment with hidePrefix.
 func (s *Script) parseHidden(comment string) error {
-	words := wordsOf(comment, hideMark)
+	words := wordsOf(comment, hidePrefix)
 	for _, word := range words {
 		if !slices.Contains(hideable, word) {
 			return fmt.Errorf("the live page can't hide %q; choose from %s", word, strings.Join(hideable, ", "))

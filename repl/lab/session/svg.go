@@ -11,14 +11,14 @@ import (
 	"github.com/mattn/go-runewidth"
 )
 
-// maxPicture is the maximum size of a picture's text in bytes.
-const maxPicture = 1 << 20
+// maxSVGText is the maximum size of a picture's text in bytes.
+const maxSVGText = 1 << 20
 
-// renderPicture returns a recording as an SVG file, which shows the whole transcript in a terminal window.
-func (r *Recording) renderPicture() []byte {
+// renderImage returns a recording as an SVG file, which shows the whole transcript in a terminal window.
+func (r *Recording) renderImage() []byte {
 	var all strings.Builder
 	for _, t := range r.texts {
-		if all.Len()+len(t.text) > maxPicture {
+		if all.Len()+len(t.text) > maxSVGText {
 			all.WriteString("\x1b[0m\n... (the rest is too long for a picture)\n")
 			break
 		}

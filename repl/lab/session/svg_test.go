@@ -51,10 +51,10 @@ func TestIndexedColours(t *testing.T) {
 
 func TestPictureIsLimited(t *testing.T) {
 	var r Recording
-	for _, s := range []string{"\x1b[31mfirst", strings.Repeat("x", maxPicture), "small enough\n", "the end\n"} {
+	for _, s := range []string{"\x1b[31mfirst", strings.Repeat("x", maxSVGText), "small enough\n", "the end\n"} {
 		r.texts = append(r.texts, timedText{text: s})
 	}
-	if got := string(r.renderPicture()); !strings.Contains(got, ">first</text>\n") || !strings.Contains(got, ">... (the rest is too long for a picture)</text>\n</g>") {
+	if got := string(r.renderImage()); !strings.Contains(got, ">first</text>\n") || !strings.Contains(got, ">... (the rest is too long for a picture)</text>\n</g>") {
 		t.Errorf("it shows %s", got)
 	}
 }

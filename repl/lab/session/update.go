@@ -76,20 +76,20 @@ func (s sourceLines) replace(x expectation, texts ...string) {
 }
 
 // raftIndent matches what stands between the indentation and an expectation for the ledger raft.
-var raftIndent = regexp.MustCompile(`(?i)` + raftMark + `.*`)
+var raftIndent = regexp.MustCompile(`(?i)` + raftPrefix + `.*`)
 
 // replaceExpectations replaces the expectations that the answer does not meet. In place of successive wrong
 // expectations, the script gets the rows of the answer that lie between the match before these expectations and the
 // match after them. It returns an error if the JSON document lacks an expected field.
-func (s sourceLines) replaceExpectations(expected []expectation, a answer, past *past) error {
-	rows, lasting := strings.Split(a.text, "\n"), past.maskRows(a.text)
+func (s sourceLines) replaceExpectations(expected []expectation, a answer, state *runState) error {
+	rows, masked := strings.Split(a.text, "\n"), state.maskRows(a.text)
 	next := 0 // index of the row after the last match
 	var wrong []expectation
 	replaceWrong := func(end int) {
 		for i, x := range wrong {
 			var texts []string // all rows take the place of the first wrong expectation, and the others disappear
 			if i == 0 {
-				texts = rowsToExpectations(lasting[next:end], x.text)
+				texts = rowsToExpectations(masked[next:end], x.text)
 			}
 			if len(texts) == 0 && i == 0 && x.isForRaft && len(wrong) == len(expected) {
 				texts = []string{anyWords} // without any line for raft, those for crdt would count
@@ -109,7 +109,7 @@ func (s sourceLines) replaceExpectations(expected []expectation, a answer, past 
 			continue
 		}
 		if _, err := a.check([]expectation{x}); err != nil {
-			value, ok := past.maskField(a.document, x.path)
+			value, ok := state.maskField(a.document, x.path)
 			if !ok {
 				return err
 			}
@@ -148,7 +148,7 @@ func rowToExpectation(row string) string {
 		switch {
 		case strings.Contains(w, commentEnd), strings.Contains(w, "…"), first && isField(w) && strings.Trim(w, punctuation) == "":
 			w = anyWords
-		case w[0] == '#', first && (isField(w) || numberRange.MatchString(w) || strings.EqualFold(w, raftMark)):
+		case w[0] == '#', first && (isField(w) || numberRange.MatchString(w) || strings.EqualFold(w, raftPrefix)):
 			w = `"` + w + `"`
 		}
 		first = false

@@ -23,7 +23,7 @@ func updateScript(t *testing.T, script, text string) string {
 			continue
 		}
 		updated := splitLines(s.source)
-		if err := updated.replaceExpectations(l.command.expected, answer{text: text, document: text}, new(past)); err != nil {
+		if err := updated.replaceExpectations(l.command.expected, answer{text: text, document: text}, new(runState)); err != nil {
 			t.Fatal(err)
 		}
 		return strings.Join(updated, "")
@@ -88,7 +88,7 @@ func TestUpdatePage(t *testing.T) {
 			t.Fatal(err)
 		}
 		updated := splitLines(s.source)
-		if err := updated.replaceExpectations(s.lines[3].command.expected, answer{text: "y\nz\n"}, new(past)); err != nil {
+		if err := updated.replaceExpectations(s.lines[3].command.expected, answer{text: "y\nz\n"}, new(runState)); err != nil {
 			t.Fatal(err)
 		}
 		before, after, _ := strings.Cut(page, "x")
@@ -116,7 +116,7 @@ func TestUpdateComment(t *testing.T) {
 			t.Fatal(err)
 		}
 		read, updated := s.lines[1].command, splitLines(s.source)
-		err = updated.replaceExpectations(append(read.expected, read.expectedOnRaft...), answer{text: c.answer, document: c.answer}, new(past))
+		err = updated.replaceExpectations(append(read.expected, read.expectedOnRaft...), answer{text: c.answer, document: c.answer}, new(runState))
 		if got := strings.Join(updated, ""); err != nil || got != before+c.want {
 			t.Errorf("%q becomes %q, %v; want %q", c.old, got, err, c.want)
 		}
@@ -203,7 +203,7 @@ func FuzzUpdate(f *testing.F) {
 			return
 		}
 		updated := splitLines(s.source)
-		if err := updated.replaceExpectations(c.expected, answer{text: shown}, new(past)); err != nil {
+		if err := updated.replaceExpectations(c.expected, answer{text: shown}, new(runState)); err != nil {
 			t.Fatal(err)
 		}
 		text := strings.Join(updated, "")

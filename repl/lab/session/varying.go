@@ -12,48 +12,48 @@ import (
 // This file knows which parts of an answer differ from run to run, however patiently the session waits. --update writes
 // ... for them. TestUpdatedSessionsPlay in scripts/e2e tries each command.
 
-// A past is what the steps so far have done. It decides whether some values repeat. The zero past precedes the first step.
-type past struct {
+// A runState is what the steps so far have done. It decides whether some values repeat. The zero runState precedes the first step.
+type runState struct {
 	typed        map[string]bool // the words of all commands; they repeat, even if a plate looks like a time
 	hasConverged bool            // await converged has succeeded, and nothing has changed since
-	hasMoved     bool            // a gate may have moved
-	hasCut       bool            // a fault may have kept nodes from hearing each other
+	gatesMoved   bool            // a gate may have moved
+	hadFault     bool            // a fault may have kept nodes from hearing each other
 }
 
 var (
-	// changingNothing and movingNoGate are names of steps. Any other step may do both.
-	changingNothing = strings.Fields("await read spaces gates members status diff why spread faults verdict story save help history time")
-	movingNoGate    = strings.Fields("start track_entry track_exit load cookie clock ui clear events")
+	// readOnlySteps and gatePreservingSteps are names of steps. Any other step may do both.
+	readOnlySteps       = strings.Fields("await read spaces gates members status diff why spread faults verdict story save help history time")
+	gatePreservingSteps = strings.Fields("start track_entry track_exit load cookie clock ui clear events")
 )
 
 // addStep records a step before it is played.
-func (p *past) addStep(s Step) {
-	if p.typed == nil {
-		p.typed = make(map[string]bool)
+func (st *runState) addStep(s Step) {
+	if st.typed == nil {
+		st.typed = make(map[string]bool)
 	}
 	for _, word := range bareWords(strings.Join(s.Args, " ")) {
-		p.typed[word] = true
+		st.typed[word] = true
 	}
-	if slices.Contains(changingNothing, s.Name) {
+	if slices.Contains(readOnlySteps, s.Name) {
 		return
 	}
 	passesGate := s.Name == "gate" && (slices.Contains(s.Args, "enter") || slices.Contains(s.Args, "exit"))
-	keepsGates := slices.Contains(movingNoGate, s.Name) || passesGate || s.Name == "set" && !slices.Contains(s.Args, "gates")
-	p.hasConverged, p.hasMoved = false, p.hasMoved || !keepsGates
-	p.hasCut = p.hasCut || slices.Contains([]string{"partition", "isolate", "link", "pause", "source"}, s.Name)
+	keepsGates := slices.Contains(gatePreservingSteps, s.Name) || passesGate || s.Name == "set" && !slices.Contains(s.Args, "gates")
+	st.hasConverged, st.gatesMoved = false, st.gatesMoved || !keepsGates
+	st.hadFault = st.hadFault || slices.Contains([]string{"partition", "isolate", "link", "pause", "source"}, s.Name)
 }
 
 // addCommand records the outcome of a command.
-func (p *past) addCommand(text string, succeeded bool) {
+func (st *runState) addCommand(text string, succeeded bool) {
 	line := repl.Parse(text)
-	p.hasConverged = p.hasConverged || succeeded && line.Name() == "await" && slices.Index(line.Args, "converged") == 0
+	st.hasConverged = st.hasConverged || succeeded && line.Name() == "await" && slices.Index(line.Args, "converged") == 0
 }
 
 // A mask replaces the varying parts of a row. An empty row is no expectation: some runs lack the whole row.
 type mask struct {
 	pattern     *regexp.Regexp
 	replacement string
-	applies     func(*past) bool // nil: always
+	applies     func(*runState) bool // nil: always
 }
 
 // newMask takes a regular expression in which CLOCK_TIME, DURATION and DIGEST stand for such values.
@@ -66,11 +66,11 @@ func newMask(pattern, replacement string) mask {
 	return mask{pattern: regexp.MustCompile(pattern), replacement: replacement}
 }
 
-func (m mask) onlyIf(applies func(*past) bool) mask { m.applies = applies; return m }
+func (m mask) onlyIf(applies func(*runState) bool) mask { m.applies = applies; return m }
 
-func mayDiffer(p *past) bool { return !p.hasConverged }
-func hasMoved(p *past) bool  { return p.hasMoved }
-func hasCut(p *past) bool    { return p.hasCut }
+func notConverged(st *runState) bool { return !st.hasConverged }
+func gatesMoved(st *runState) bool   { return st.gatesMoved }
+func hadFault(st *runState) bool     { return st.hadFault }
 
 // masks go by the form of a row and not by the command, because source and watch print the answers of other commands.
 // Each names enough of the row around a value to tell the value from a plate.
@@ -79,7 +79,7 @@ var masks = []mask{
 
 	// read, faults and diff
 	newMask(`^(\w+ on \S+ +digest DIGEST) .*no answer from .*?( +\d+ of \d+ taken)`, "$1$2"),
-	newMask(`^(\w+ on \S+ +digest DIGEST) +(?:same|same vehicles|differs) on .*?( +\d+ of \d+ taken)`, "$1$2").onlyIf(mayDiffer),
+	newMask(`^(\w+ on \S+ +digest DIGEST) +(?:same|same vehicles|differs) on .*?( +\d+ of \d+ taken)`, "$1$2").onlyIf(notConverged),
 	newMask(`^(\w+ on \S+ +digest|same: digest) DIGEST`, "$1 ..."),
 	newMask(`^digest DIGEST here( +)DIGEST`, "digest ... here$1..."),
 	newMask(`( taken.* as of) [\d.]+ s ago$`, "$1 ... s ago"),
@@ -98,15 +98,15 @@ var masks = []mask{
 	// status, members and gates
 	newMask(`^( (?:process|queue|up|leader|term|commit) {3,})\S+(?: changes?)?$`, "$1..."),
 	newMask(`^( digest {3,})DIGEST$`, "$1..."),
-	newMask(`^( lag {3,})\d+ changes?$`, "$1...").onlyIf(mayDiffer),
+	newMask(`^( lag {3,})\d+ changes?$`, "$1...").onlyIf(notConverged),
 	newMask(`^( (?:version|voters) {3,})\S+(?: \S+)*$`, "$1..."),
 	newMask(`^ (?:learners|problem|warning|not ready) {3,}\S+(?: \S+)*$`, ""),
 	newMask(`(:\d+ +failed)(?: \(.*\))?`, "$1"),
-	newMask(`^( \d+ +\S.* (?:running|split|orphaned) +)\d+( +\d+ +\d+)$`, "$1...$2").onlyIf(hasCut),
+	newMask(`^( \d+ +\S.* (?:running|split|orphaned) +)\d+( +\d+ +\d+)$`, "$1...$2").onlyIf(hadFault),
 
 	// verdict; a hand-over leaves a gap only if it takes some milliseconds
 	newMask(`^( gates +split +)gates? [-\d, and]+ (ran on [^;]*? nodes for) DURATION.*`, "$1... $2 ..."),
-	newMask(`^( gates +)(?:gap|one each) .*`, "$1...").onlyIf(hasMoved),
+	newMask(`^( gates +)(?:gap|one each) .*`, "$1...").onlyIf(gatesMoved),
 	newMask(`^( gates +)gap .*`, "$1..."),
 	newMask(`(in \d+ spaces? for) DURATION(?: \(CLOCK_TIME-CLOCK_TIME\))?(?:, (?:since|beginning during|during)( [^,]*).*)?`, "$1 ...$2"),
 	newMask(`(have different states: digest) .*`, "$1 ..."), // the digests decide the order of the nodes
@@ -129,7 +129,7 @@ var (
 )
 
 // maskRows returns the rows of an answer, with ... for what varies.
-func (p *past) maskRows(text string) []string {
+func (st *runState) maskRows(text string) []string {
 	rows, isStory := strings.Split(text, "\n"), false
 	for i, row := range rows {
 		switch {
@@ -138,20 +138,20 @@ func (p *past) maskRows(text string) []string {
 		case isStory && !storyCommand.MatchString(row):
 			rows[i] = ""
 		default:
-			rows[i] = p.maskRow(row)
+			rows[i] = st.maskRow(row)
 		}
 	}
 	return rows
 }
 
-func (p *past) maskRow(row string) string {
+func (st *runState) maskRow(row string) string {
 	for _, m := range masks {
-		if m.applies == nil || m.applies(p) {
+		if m.applies == nil || m.applies(st) {
 			row = m.pattern.ReplaceAllString(row, m.replacement)
 		}
 	}
 	return oneWord.ReplaceAllStringFunc(row, func(w string) string {
-		if bare := strings.Trim(w, punctuation); varyingWord.MatchString(bare) && !p.typed[bare] {
+		if bare := strings.Trim(w, punctuation); varyingWord.MatchString(bare) && !st.typed[bare] {
 			return anyWords
 		}
 		return w

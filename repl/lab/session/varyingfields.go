@@ -16,12 +16,12 @@ var varyingFields = strings.Fields(`
 	hops messages gates_here gates_there session`)
 
 // maskField returns the value at a path as compact JSON, with ... for what varies. ok is false if there is no such value.
-func (p *past) maskField(document, path string) (value string, ok bool) {
+func (st *runState) maskField(document, path string) (value string, ok bool) {
 	actual, err := lookUp(document, path)
 	if err != nil || !gjson.Valid(actual.Raw) {
 		return "", false
 	}
-	masked, _ := lookUp(p.maskValue(gjson.Parse(document), "", gjson.Result{}), path)
+	masked, _ := lookUp(st.maskValue(gjson.Parse(document), "", gjson.Result{}), path)
 	switch {
 	case masked.Exists() && isSameValue(actual.Value(), masked.Value()):
 	case actual.Type == gjson.Number: // the script counts in something that varies, as in .version.harry* = 2
@@ -33,8 +33,8 @@ func (p *past) maskField(document, path string) (value string, ok bool) {
 }
 
 // maskValue returns a value as JSON, with anyValue for what varies. The object parent has the value under this name.
-func (p *past) maskValue(v gjson.Result, name string, parent gjson.Result) string {
-	if p.varies(v, name, parent) {
+func (st *runState) maskValue(v gjson.Result, name string, parent gjson.Result) string {
+	if st.varies(v, name, parent) {
 		return anyValueJSON
 	}
 	if v.Type != gjson.JSON {
@@ -43,9 +43,9 @@ func (p *past) maskValue(v gjson.Result, name string, parent gjson.Result) strin
 	var parts []string
 	v.ForEach(func(key, value gjson.Result) bool {
 		if v.IsArray() {
-			parts = append(parts, p.maskValue(value, name, parent))
+			parts = append(parts, st.maskValue(value, name, parent))
 		} else {
-			parts = append(parts, key.Raw+":"+p.maskValue(value, key.Str, v))
+			parts = append(parts, key.Raw+":"+st.maskValue(value, key.Str, v))
 		}
 		return true
 	})
@@ -55,25 +55,25 @@ func (p *past) maskValue(v gjson.Result, name string, parent gjson.Result) strin
 	return "{" + strings.Join(parts, ",") + "}"
 }
 
-// sureWay matches the ways of a change that no race decides.
-var sureWay = regexp.MustCompile(`^(?:own|served|log|)$`)
+// deterministicWay matches the ways of a change that no race decides.
+var deterministicWay = regexp.MustCompile(`^(?:own|served|log|)$`)
 
 // varies says for JSON what masks says for text.
-func (p *past) varies(v gjson.Result, name string, parent gjson.Result) bool {
+func (st *runState) varies(v gjson.Result, name string, parent gjson.Result) bool {
 	isGatesCheck := parent.Get("name").Str == "gates" && parent.Get("word").Exists()
 	switch word := parent.Get("word").Str; {
 	case slices.Contains(varyingFields, name):
 		return true
 	case name == "way", name == "from" && parent.Get("way").Exists():
-		return !sureWay.MatchString(parent.Get("way").Str)
+		return !deterministicWay.MatchString(parent.Get("way").Str)
 	case name == "lag":
-		return !p.hasConverged
+		return !st.hasConverged
 	case name == "epoch":
-		return p.hasCut
+		return st.hadFault
 	case isGatesCheck && name == "word":
-		return word == "gap" || word == "one each" && p.hasMoved
+		return word == "gap" || word == "one each" && st.gatesMoved
 	case isGatesCheck && (name == "text" || name == "findings"):
-		return word != "one each" || p.hasMoved
+		return word != "one each" || st.gatesMoved
 	}
-	return v.Type == gjson.String && name != "plate" && p.maskRow(v.Str) != v.Str
+	return v.Type == gjson.String && name != "plate" && st.maskRow(v.Str) != v.Str
 }

@@ -74,9 +74,9 @@ func (c *command) noteBarePrefix(p *player) {
 // anyRefusal has only what all refusals have in common.
 var anyRefusal = answer{text: "error:\n", document: `{"ok":false,"code":"","error":""}`}
 
-// noteTypingMistake tells the user if the node has not understood a command, and the session takes that for the refusal
+// noteTypo tells the user if the node has not understood a command, and the session takes that for the refusal
 // that it expects.
-func (c *command) noteTypingMistake(p *player, got answer, want []expectation) {
+func (c *command) noteTypo(p *player, got answer, want []expectation) {
 	if _, err := anyRefusal.check(want); err != nil || got.refusal == nil {
 		return
 	}

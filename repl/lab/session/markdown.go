@@ -30,7 +30,7 @@ func (p *parser) parsePage(source []byte) error {
 			heading = headingText(n, source)
 			p.script.Title = cmp.Or(p.script.Title, heading)
 		}
-		if _, ok := n.(*ast.HTMLBlock); ok && bytes.HasPrefix(source[n.Pos():], []byte(subjectMark)) {
+		if _, ok := n.(*ast.HTMLBlock); ok && bytes.HasPrefix(source[n.Pos():], []byte(subjectPrefix)) {
 			_ = p.script.parseSubject(string(source[n.Pos():])) // on any page, a comment may begin like this
 		}
 		if len(blocks) == 0 || blocks[0].node != n {
