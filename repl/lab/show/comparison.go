@@ -55,7 +55,7 @@ func CompareLedgers(ctx context.Context, sig *console.Signals, script *session.S
 func playWithLedger(ctx context.Context, sig *console.Signals, script *session.Script, ledger string) (session.Figures, error) {
 	d := &Demo{Config: session.DefaultConfig()}
 	d.Ledger, d.AnyAnswer, d.Show = ledger, true, session.ShowNothing
-	if _, err := d.useProgram(ctx, sig); err != nil {
+	if _, err := d.prepareExecutable(ctx, sig); err != nil {
 		return nil, err
 	}
 	player, err := session.Open(d.Config, script)
@@ -82,7 +82,7 @@ func measure(ctx context.Context, nodes *process.Group) (session.Figures, error)
 // page shows the figures of both.
 func (d Demo) CompareOnPage(ctx context.Context, sig *console.Signals, script *session.Script) error {
 	d.UI, d.AnyAnswer, d.Ledger, d.StepByStep = true, true, "crdt", term.IsTerminal(int(os.Stdin.Fd()))
-	d.afterwards = func(ctx context.Context, s *demoCluster, screen *session.Screen) error {
+	d.afterSession = func(ctx context.Context, s *demoCluster, screen *session.Screen) error {
 		crdt, err := measure(ctx, s.group)
 		if err != nil {
 			return err
@@ -95,7 +95,7 @@ func (d Demo) CompareOnPage(ctx context.Context, sig *console.Signals, script *s
 		}
 		again := d
 		again.Ledger, again.server = "raft", s.server
-		again.afterwards = func(ctx context.Context, s *demoCluster, _ *session.Screen) error {
+		again.afterSession = func(ctx context.Context, s *demoCluster, _ *session.Screen) error {
 			raft, err := measure(ctx, s.group)
 			if err != nil {
 				return err

@@ -50,7 +50,7 @@ func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, ar
 	d.lesson = &lesson{Lesson: of, isLast: n == len(lessons), program: l.ProgramName(), progress: progress}
 	d.StepByStep, d.KeepNodes = true, true
 	if !l.Restart {
-		d.lesson.skippedSteps = progress.Lessons[n].stepsIn(of)
+		d.lesson.replaySteps = progress.Lessons[n].stepsIn(of)
 	}
 	return d.play(ctx, sig, []*session.Script{of.Script})
 }
@@ -103,7 +103,7 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 		defer remove()
 		buggyExe = exe
 	}
-	if _, err := d.useProgram(ctx, sig); err != nil {
+	if _, err := d.prepareExecutable(ctx, sig); err != nil {
 		return err
 	}
 	d.UI = false

@@ -20,9 +20,9 @@ import (
 // stepHint says which keys --step accepts.
 const stepHint = "Press Enter, Space or PageDown to play a step, PageUp to review, Ctrl-C to quit."
 
-// keyPause separates two presses of a key. Keys that follow each other faster come from a paste, from a key that the
+// debounceInterval separates two presses of a key. Keys that follow each other faster come from a paste, from a key that the
 // user holds down, or from presses while a step was playing. Together they count as one press.
-const keyPause = 50 * time.Millisecond
+const debounceInterval = 50 * time.Millisecond
 
 // errInputEnded means that standard input has ended, so that the user cannot ask for the next step any more.
 var errInputEnded = errors.New("standard input ended before this step; each step needs one line of input")
@@ -82,9 +82,9 @@ func (p *presenter) awaitNextStep(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		k := p.meaning(keys)
+		k := p.decodeKey(keys)
 		switch {
-		case k == keyEnd:
+		case k == keyEOF:
 			return errInputEnded
 		case k == keyNone:
 		case isBlank || k == keyBlank: // the first key after a blank screen only shows the session again
@@ -93,14 +93,14 @@ func (p *presenter) awaitNextStep(ctx context.Context) error {
 		case k == keyNext:
 			return nil
 		case k == keyBack:
-			back = p.repeatStep(back + 1)
+			back = p.reviewStep(back + 1)
 		}
 	}
 }
 
-// repeatStep goes back by the given number of steps, or to the first step if there are fewer, and shows that step
+// reviewStep goes back by the given number of steps, or to the first step if there are fewer, and shows that step
 // again. Then it shows the line of the current step. It returns the number of steps that it went back.
-func (p *presenter) repeatStep(back int) int {
+func (p *presenter) reviewStep(back int) int {
 	current := len(p.stepOffsets) - 1
 	if back = min(back, current); back == 0 {
 		return 0
@@ -122,25 +122,25 @@ const (
 	keyNext
 	keyBack
 	keyBlank
-	keyEnd
+	keyEOF
 )
 
 // keyCodes maps the characters that a terminal sends for a key to the meaning of this key. Clickers send PageUp and
 // PageDown or arrows, and B or a dot to blank the screen.
-var keyCodes = map[string]presenterKey{
+var keyBindings = map[string]presenterKey{
 	"\n": keyNext, "\r": keyNext, " ": keyNext, "\x1b[6~": keyNext,
 	"\x1b[C": keyNext, "\x1bOC": keyNext, "\x1b[B": keyNext, "\x1bOB": keyNext,
 	"\x1b[5~": keyBack, "\x1b[D": keyBack, "\x1bOD": keyBack, "\x1b[A": keyBack, "\x1bOA": keyBack,
 	"b": keyBlank, "B": keyBlank, ".": keyBlank,
-	"\x04": keyEnd, // Ctrl-D
+	"\x04": keyEOF, // Ctrl-D
 }
 
 // lastKey matches the characters of the last key, if several keys have arrived together.
 var lastKey = regexp.MustCompile(`(?s)(?:\x1b[^\x1b]*|.)$`)
 
-// meaning returns what the last of the keys means.
-func (p *presenter) meaning(keys string) presenterKey {
-	k := keyCodes[lastKey.FindString(keys)]
+// decodeKey returns what the last of the keys means.
+func (p *presenter) decodeKey(keys string) presenterKey {
+	k := keyBindings[lastKey.FindString(keys)]
 	if k == keyBlank && !p.canBlank {
 		return keyNone
 	}
@@ -156,7 +156,7 @@ func readInput(ctx context.Context, f *os.File, wholeLine bool) (text string, er
 	}
 	for {
 		fds := []unix.PollFd{{Fd: int32(f.Fd()), Events: unix.POLLIN}}
-		n, err := unix.Poll(fds, int(keyPause.Milliseconds()))
+		n, err := unix.Poll(fds, int(debounceInterval.Milliseconds()))
 		switch {
 		case ctx.Err() != nil:
 			return "", ctx.Err()

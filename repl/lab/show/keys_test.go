@@ -64,7 +64,7 @@ func TestLastKey(t *testing.T) {
 		"yes\n": keyNext, "\x1b[B": keyNext, "\x1bOA": keyBack, "\x1b[5~\x1b[6~": keyNext, ".": keyBlank,
 		"\x1b[1;5B": keyNone, "hello": keyNone, "": keyNone,
 	} {
-		if got := (&presenter{canBlank: true}).meaning(keys); got != want {
+		if got := (&presenter{canBlank: true}).decodeKey(keys); got != want {
 			t.Errorf("%q means %d, want %d", keys, got, want)
 		}
 	}
@@ -72,7 +72,7 @@ func TestLastKey(t *testing.T) {
 
 func TestDumbTerminalIgnoresBlankKey(t *testing.T) {
 	dumb := &presenter{canBlank: false}
-	if b, space := dumb.meaning("b"), dumb.meaning(" "); b != keyNone || space != keyNext {
+	if b, space := dumb.decodeKey("b"), dumb.decodeKey(" "); b != keyNone || space != keyNext {
 		t.Errorf("B means %d, and Space means %d", b, space)
 	}
 }

@@ -25,7 +25,7 @@ type lesson struct {
 
 	presentation *slides.Presentation // nil without the live page
 
-	skippedSteps int                                   // number of steps that the reader has seen before; they play without a pause
+	replaySteps  int                                   // number of steps that the reader has seen before; they play without a pause
 	startedSteps int                                   // number of steps that have begun
 	choice       session.Choice                        // the answer to the latest question
 	awaitKey     func(context.Context) error           // waits until the reader wants to go on
@@ -46,7 +46,7 @@ func (l *lesson) connect(s *session.Screen, restoreEcho func(), p *slides.Presen
 
 // awaitNextStep waits until the reader wants to see what the next step does.
 func (l *lesson) awaitNextStep(ctx context.Context) error {
-	if l.startedSteps <= l.skippedSteps {
+	if l.startedSteps <= l.replaySteps {
 		return nil
 	}
 	if err := l.saveProgress(l.startedSteps - 1); err != nil {
@@ -65,12 +65,12 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 	case c.Title != "":
 		l.printMarkdown("# " + c.Title)
 		printNote(l.Out, "This lesson starts its own nodes. Press Enter to read on or to run the commands shown.\n\n")
-		if l.skippedSteps > 0 {
-			printNote(l.Out, "You stopped at step %d. Replaying the earlier steps first.\n\n", l.skippedSteps+1)
+		if l.replaySteps > 0 {
+			printNote(l.Out, "You stopped at step %d. Replaying the earlier steps first.\n\n", l.replaySteps+1)
 		}
 	case c.Command != "":
 		l.startedSteps++
-		if c.Then != "" && l.startedSteps > l.skippedSteps {
+		if c.Then != "" && l.startedSteps > l.replaySteps {
 			fmt.Fprintln(l.Out, "These commands run together:")
 			l.printMarkdown("```\n" + c.Typed() + "\n" + c.Then + "```")
 			if err := l.awaitNextStep(ctx); err != nil {
@@ -81,7 +81,7 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 		return l.Screen.Show(ctx, c)
 	case !c.IsText() && !c.EndsSlide, c.Prose != "":
 		return l.Screen.Show(ctx, c)
-	case l.startedSteps < l.skippedSteps: // the reader has seen this text before
+	case l.startedSteps < l.replaySteps: // the reader has seen this text before
 	case c.EndsSlide:
 		return l.awaitKey(ctx)
 	case c.Prediction != nil:

@@ -13,8 +13,8 @@ import (
 const codeColor repl.Color = 67
 
 var (
-	listMark = regexp.MustCompile(`^(?:-|\d+\.) `)
-	emphasis = regexp.MustCompile(`\*{1,2}([^*]+)\*{1,2}`)
+	listMarker = regexp.MustCompile(`^(?:-|\d+\.) `)
+	emphasis   = regexp.MustCompile(`\*{1,2}([^*]+)\*{1,2}`)
 )
 
 // renderMarkdown renders a heading, paragraph, list, table or block of code for a terminal of this width. The result
@@ -42,14 +42,14 @@ func renderMarkdown(markdown string, width int, color bool) string {
 	}
 	var items []string // the items of a list; a paragraph is a single item
 	for _, line := range lines {
-		if len(items) == 0 || listMark.MatchString(line) {
+		if len(items) == 0 || listMarker.MatchString(line) {
 			items = append(items, line)
 		} else {
 			items[len(items)-1] += " " + strings.TrimSpace(line)
 		}
 	}
 	for i, item := range items {
-		mark := listMark.FindString(item)
+		mark := listMarker.FindString(item)
 		items[i] = mark + repl.Wrap(renderSpans(item[len(mark):], color), len(mark), width) + "\n"
 	}
 	return strings.Join(items, "") + "\n"

@@ -46,7 +46,7 @@ type Demo struct {
 	lesson       *lesson                                                    // the lesson to which the session belongs; may be nil
 	presentation *slides.Presentation                                       // shows the session on the live page; nil without --ui
 	server       *host.PageServer                                           // shows the session before this one; nil: this one is the first
-	afterwards   func(context.Context, *demoCluster, *session.Screen) error // follows the session instead of a prompt; may be nil
+	afterSession func(context.Context, *demoCluster, *session.Screen) error // follows the session instead of a prompt; may be nil
 }
 
 // FirstSession is the name of the session for newcomers.
@@ -74,9 +74,9 @@ func (d *Demo) Run(ctx context.Context, sig *console.Signals, names []string) er
 	return d.play(ctx, sig, all)
 }
 
-// useProgram sets which program the nodes run: this one, or a program that has the planted bug. The caller must call
+// prepareExecutable sets which program the nodes run: this one, or a program that has the planted bug. The caller must call
 // remove when the nodes have ended.
-func (d *Demo) useProgram(ctx context.Context, sig *console.Signals) (remove func(), err error) {
+func (d *Demo) prepareExecutable(ctx context.Context, sig *console.Signals) (remove func(), err error) {
 	d.Config.Env, d.Temp, d.CleanupContext = d.Env, os.TempDir(), sig.Hurry
 	if d.Bug != "" {
 		d.Exe, remove, err = BuildWithBug(ctx, d.Bug)
@@ -88,7 +88,7 @@ func (d *Demo) useProgram(ctx context.Context, sig *console.Signals) (remove fun
 
 // play plays parsed sessions one after another.
 func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Script) (err error) {
-	removeProgram, err := d.useProgram(ctx, sig)
+	removeProgram, err := d.prepareExecutable(ctx, sig)
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 	d.Show, d.Note = screen.Show, printOnce(os.Stderr)
 	if d.UI {
 		d.presentation = slides.New(first, &watch.Hub{Log: slog.New(slog.DiscardHandler)})
-		if d.afterwards != nil { // this is one of two runs
+		if d.afterSession != nil { // this is one of two runs
 			d.presentation.Label("With --ledger " + d.Ledger)
 		}
 		switch {

@@ -102,7 +102,7 @@ func TestLessonContinuesWhereTheReaderStopped(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		l = &lesson{Lesson: of, progress: p, skippedSteps: p.Lessons[of.Number].stepsIn(of)}
+		l = &lesson{Lesson: of, progress: p, replaySteps: p.Lessons[of.Number].stepsIn(of)}
 		l.connect(&session.Screen{Out: io.Discard, Next: func(context.Context) error { waits++; return nil }}, func() {}, nil)
 		for range last {
 			if err := l.Show(t.Context(), session.Scene{Node: "larry", Command: "read"}); err != nil {

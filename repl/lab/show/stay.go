@@ -58,14 +58,14 @@ func (d *Demo) playAndStay(
 	if ctx.Err() == nil && !errors.Is(r.Err, syscall.EPIPE) {
 		restoreEcho()
 		s.sessionOver.Store(true)
-		if d.afterwards != nil {
-			failed = cmp.Or(failed, d.afterwards(ctx, s, screen))
+		if d.afterSession != nil {
+			failed = cmp.Or(failed, d.afterSession(ctx, s, screen))
 		} else {
 			failed = cmp.Or(failed, d.keepNodes(ctx, sig, s, script))
 		}
 		stopPage() // before the nodes end, so that the page keeps its last picture
 	}
-	s.changing.Lock()                                      // no command may start a node any more
+	s.lifecycleMu.Lock()                                   // no command may start a node any more
 	if err := player.Close(); err != nil && r.Err == nil { // if a step has failed, this error is only a consequence
 		fmt.Fprintln(os.Stderr, err)
 		failed = console.ErrReported

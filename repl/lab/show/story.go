@@ -12,10 +12,10 @@ import (
 	"parking/repl/settings"
 )
 
-// storyHead matches the first line of each file that SaveStory writes.
-var storyHead = regexp.MustCompile("^" + phrase.StoryTitle + `\d+ [A-Z][a-z]+ \d{4}, \d\d:\d\d UTC\r?\n`)
+// storyHeader matches the first line of each file that SaveStory writes.
+var storyHeader = regexp.MustCompile("^" + phrase.StoryTitle + `\d+ [A-Z][a-z]+ \d{4}, \d\d:\d\d UTC\r?\n`)
 
-func isStory(r io.Reader) bool { return storyHead.MatchReader(bufio.NewReader(r)) }
+func isStory(r io.Reader) bool { return storyHeader.MatchReader(bufio.NewReader(r)) }
 
 // SaveStory writes a story to a file: the scripted session that repeats what has happened in the cluster. It can
 // replace the file of an older story, but no other file.

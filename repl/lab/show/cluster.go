@@ -32,7 +32,7 @@ type demoCluster struct {
 	server               *host.PageServer // nil without a page
 
 	sessionOver atomic.Bool // the session is over, so users may start and end nodes
-	changing    sync.Mutex  // held while a command starts or ends a node
+	lifecycleMu sync.Mutex  // held while a command starts or ends a node
 }
 
 func (s *demoCluster) sources() (all []watch.Source) {
@@ -127,9 +127,9 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 	case command == "restart" && target == node && runs:
 		return lot.Refuse(lot.Refused, `%s can't restart itself; type "restart %[1]s" at another node`, node)
 	case command == "restart" && s.group.Find(target) != nil:
-		return s.change(ctx, line, out, target+" starts again", func(ctx context.Context) error { return s.group.Restart(ctx, target) })
+		return s.execLifecycle(ctx, line, out, target+" starts again", func(ctx context.Context) error { return s.group.Restart(ctx, target) })
 	case command == "quit" && len(line.Args) == 0 && runs:
-		return s.change(ctx, line, out, node+" has left", func(ctx context.Context) error { return n.End(ctx, syscall.SIGTERM) })
+		return s.execLifecycle(ctx, line, out, node+" has left", func(ctx context.Context) error { return n.End(ctx, syscall.SIGTERM) })
 	case command == "resume" && target == node: // a paused node cannot run this command, so another node does
 		for _, other := range s.group.Running() {
 			if other != n {
@@ -165,15 +165,15 @@ func (s *demoCluster) find(node string) (*process.Node, error) {
 	return nil, lot.Refuse(lot.Usage, "this demo has no node named %.40s", node)
 }
 
-// change runs a command that starts or ends a node, and prints what it has done.
-func (s *demoCluster) change(
+// execLifecycle runs a command that starts or ends a node, and prints what it has done.
+func (s *demoCluster) execLifecycle(
 	ctx context.Context, line repl.CommandLine, out io.Writer, done string, run func(context.Context) error,
 ) error {
 	if !s.sessionOver.Load() {
 		return lot.Refuse(lot.Refused, "you can't start or stop nodes while the session is playing; when it ends, type: %s", line.Text)
 	}
-	s.changing.Lock()
-	defer s.changing.Unlock()
+	s.lifecycleMu.Lock()
+	defer s.lifecycleMu.Unlock()
 	ctx, cancel := repl.WithTimeLimit(ctx, line.Name(), 15*time.Second)
 	defer cancel()
 	if err := run(ctx); err != nil {
