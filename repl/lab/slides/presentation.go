@@ -27,18 +27,18 @@ type Presentation struct {
 
 	script *session.Script
 
-	mu       sync.Mutex
-	slide    watch.Slide
-	letters  int               // the number of letters that the viewers have not had the time to read
-	step     watch.PlayedStep  // the step that the slide shows, with its answer
-	isShown  bool              // the viewers play this step, so they want to see its answer
-	question *session.Question // the latest one
-	choice   session.Choice    // the viewers' answer to it
-	isTitled bool              // the slide has the whole title of the session
-	isRead   bool              // the viewers have read the text, so the next text replaces it
-	isInPart bool              // a step has been played since the last heading or question
-	skipsTo  int               // nobody has to go on from a slide whose Shown is lower
-	goOn     func(text string) // called when a viewer wants to go on; nil if the session does not wait
+	mu         sync.Mutex
+	slide      watch.Slide
+	unread     int               // the number of letters that the viewers have not had the time to read
+	step       watch.PlayedStep  // the step that the slide shows, with its answer
+	showAnswer bool              // the viewers play this step, so they want to see its answer
+	question   *session.Question // the latest one
+	choice     session.Choice    // the viewers' answer to it
+	hasTitle   bool              // the slide has the whole title of the session
+	isRead     bool              // the viewers have read the text, so the next text replaces it
+	isInPart   bool              // a step has been played since the last heading or question
+	skipTarget int               // nobody has to go on from a slide whose Shown is lower
+	advance    func(text string) // called when a viewer wants to go on; nil if the session does not wait
 }
 
 // MinPause is the shortest pause before a command that people watch on the page, if the session plays by itself.
@@ -103,11 +103,11 @@ func (p *Presentation) Update(change func(*watch.Slide)) {
 
 // add adds a scene to a slide.
 func (p *Presentation) add(s *watch.Slide, c session.Scene) {
-	if c.Title+c.Prose != "" && !p.isTitled { // the first paragraph is the title
+	if c.Title+c.Prose != "" && !p.hasTitle { // the first paragraph is the title
 		s.Session = strings.TrimSpace(s.Session + " " + c.Title + c.Prose)
 		return
 	}
-	p.isTitled = true
+	p.hasTitle = true
 	if c.IsText() {
 		p.finishStep(s)
 		p.addText(s, c)
@@ -123,10 +123,10 @@ func (p *Presentation) add(s *watch.Slide, c session.Scene) {
 	case c.Command != "":
 		p.finishStep(s)
 		s.Node, s.Command, s.Then, s.Step = c.Node, text.StripEscape(c.Command), c.Then, s.Step+1
-		p.step, p.isShown = watch.PlayedStep{Step: s.Step, Node: s.Node, Command: s.Command}, c.Waits() || c.Follows
+		p.step, p.showAnswer = watch.PlayedStep{Step: s.Step, Node: s.Node, Command: s.Command}, c.Waits() || c.Follows
 	case c.Answer != "":
 		p.step.Answer = text.StripEscape(c.Answer)
-		p.letters += min(maxAnswerLetters, len(strings.Join(strings.Fields(p.step.Answer), "")))
+		p.unread += min(maxAnswerChars, len(strings.Join(strings.Fields(p.step.Answer), "")))
 	case c.Failure != "":
 		p.step.Failure = c.Failure
 		s.Failures++
@@ -138,7 +138,7 @@ func (p *Presentation) addText(s *watch.Slide, c session.Scene) {
 	if p.isRead {
 		p.clearText(s)
 	}
-	p.letters += len(c.Title + c.Prose + c.Explanation)
+	p.unread += len(c.Title + c.Prose + c.Explanation)
 	switch {
 	case c.Heading() != "":
 		s.Heading, p.isInPart = toPlainText(c.Heading()), false
@@ -170,8 +170,8 @@ func (p *Presentation) clearText(s *watch.Slide) {
 func (p *Presentation) timeToRead(c session.Scene) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	needed := time.Duration(p.letters) * session.ReadingTime
-	p.letters = 0
+	needed := time.Duration(p.unread) * session.ReadingTime
+	p.unread = 0
 	if c.Waits() {
 		needed = max(needed, MinPause)
 	}
@@ -180,15 +180,15 @@ func (p *Presentation) timeToRead(c session.Scene) time.Duration {
 
 // finishStep shows the last step with its answer above the next one.
 func (p *Presentation) finishStep(s *watch.Slide) {
-	if last := p.step; p.isShown || last.Failure != "" {
+	if last := p.step; p.showAnswer || last.Failure != "" {
 		s.Last = &last
 	}
-	p.step, p.isShown = watch.PlayedStep{}, false
+	p.step, p.showAnswer = watch.PlayedStep{}, false
 	s.Node, s.Command, s.Then, s.Section = "", "", "", ""
 }
 
-// maxAnswerLetters is the number of letters that people read in a long answer, which is mostly a table.
-const maxAnswerLetters = 100
+// maxAnswerChars is the number of letters that people read in a long answer, which is mostly a table.
+const maxAnswerChars = 100
 
 // SessionOver is the last sentence of each session on the page.
 const SessionOver = "The session is over. The nodes are still running, so you can try other commands."
@@ -197,7 +197,7 @@ const SessionOver = "The session is over. The nodes are still running, so you ca
 func (p *Presentation) Finish(r session.Report, hasNodes bool, advice string) {
 	p.Update(func(s *watch.Slide) {
 		s.IsAborted = r.Err != nil && s.Failures == 0
-		p.isShown = p.step.Answer != "" && (p.isShown || s.IsAborted)
+		p.showAnswer = p.step.Answer != "" && (p.showAnswer || s.IsAborted)
 		p.finishStep(s)
 		if p.script.IsLesson { // its last text is read, or is about answers that have not come
 			s.Heading, s.Question, s.Choices, s.Prediction = "", "", "", ""

@@ -20,7 +20,7 @@ func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err er
 	case c.Prediction != nil:
 		_, err = p.ReadPrediction(noLine)(ctx)
 	case c.Waits():
-		_, err = p.ask(ctx, noLine)
+		_, err = p.awaitInput(ctx, noLine)
 	}
 	return err
 }
@@ -28,7 +28,7 @@ func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err er
 // OrViewer returns a function that waits until the user of the terminal or a viewer of the page wants to go on.
 func (p *Presentation) OrViewer(terminal func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
-		_, err := p.ask(ctx, func(ctx context.Context) (string, error) { return "", terminal(ctx) })
+		_, err := p.awaitInput(ctx, func(ctx context.Context) (string, error) { return "", terminal(ctx) })
 		return err
 	}
 }
@@ -36,7 +36,7 @@ func (p *Presentation) OrViewer(terminal func(context.Context) error) func(conte
 // ReadPrediction returns a function that reads the answer to the latest question from the terminal or from the page.
 func (p *Presentation) ReadPrediction(terminal func(context.Context) (string, error)) func(context.Context) (string, error) {
 	return func(ctx context.Context) (string, error) {
-		typed, err := p.ask(ctx, terminal)
+		typed, err := p.awaitInput(ctx, terminal)
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.choice = p.question.Choose(typed)
@@ -45,19 +45,19 @@ func (p *Presentation) ReadPrediction(terminal func(context.Context) (string, er
 	}
 }
 
-// ask waits for a text from the terminal or from a viewer of the page.
-func (p *Presentation) ask(ctx context.Context, terminal func(context.Context) (string, error)) (typed string, err error) {
+// awaitInput waits for a text from the terminal or from a viewer of the page.
+func (p *Presentation) awaitInput(ctx context.Context, terminal func(context.Context) (string, error)) (typed string, err error) {
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var fromPage *string
 	p.Update(func(s *watch.Slide) {
-		s.Waits, p.goOn = true, func(text string) { fromPage = &text; cancel() }
-		if s.Shown < p.skipsTo {
+		s.Waits, p.advance = true, func(text string) { fromPage = &text; cancel() }
+		if s.Shown < p.skipTarget {
 			terminal = func(ctx context.Context) (string, error) { wait.For(ctx, skipPause); return "", ctx.Err() }
 		}
 	})
 	typed, err = terminal(waiting)
-	p.Update(func(s *watch.Slide) { s.Waits, p.goOn = false, nil })
+	p.Update(func(s *watch.Slide) { s.Waits, p.advance = false, nil })
 	if fromPage != nil {
 		return *fromPage, nil
 	}
@@ -68,9 +68,9 @@ func (p *Presentation) ask(ctx context.Context, terminal func(context.Context) (
 func (p *Presentation) Next(slide int, text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.goOn != nil && slide == p.slide.Number {
-		p.goOn(text)
-		p.goOn, p.slide.Waits = nil, false
+	if p.advance != nil && slide == p.slide.Number {
+		p.advance(text)
+		p.advance, p.slide.Waits = nil, false
 	}
 }
 
@@ -78,9 +78,9 @@ func (p *Presentation) Next(slide int, text string) {
 func (p *Presentation) SkipTo(shown int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.skipsTo = shown
-	if p.goOn != nil && p.slide.Shown < shown {
-		p.goOn("")
-		p.goOn, p.slide.Waits = nil, false
+	p.skipTarget = shown
+	if p.advance != nil && p.slide.Shown < shown {
+		p.advance("")
+		p.advance, p.slide.Waits = nil, false
 	}
 }
