@@ -56,14 +56,16 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 			isClosed := strings.HasPrefix(strings.TrimLeft(string(next), "> \t"), fence)
 			if strings.EqualFold(string(n.Language(source)), sessionFence) {
 				discard(begin, end, always)
-				b, err = readFenced(n, source, isClosed || len(bytes.TrimSpace(source[end:])) == 0)
+				atEOF := len(bytes.TrimSpace(source[end:])) == 0
+				b, err = readFenced(n, source, isClosed || atEOF)
 			} else if isClosed { // an example, unless its author has forgotten to close it above a block with the same fence
 				discard(begin, end, func(o opener) bool { return !strings.HasPrefix(o.delim, fence) })
 			}
 		case *ast.HTMLBlock:
 			begin, end := extent(n, source)
 			begin += bytes.IndexByte(source[begin:], '<')
-			if discard(begin, begin+1, func(o opener) bool { return o.isExact }) {
+			isSession := discard(begin, begin+1, func(o opener) bool { return o.isExact })
+			if isSession {
 				b, err = readComment(n, source, end)
 			} else if n.HTMLBlockType == ast.HTMLBlockType2 && n.HasClosure() { // the author has commented a block out
 				discard(begin, end, func(o opener) bool { return !strings.HasPrefix(o.delim, commentBegin) })
@@ -86,8 +88,9 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 // readFenced returns the block between two fences. With an error, the block has the number of the wrong line.
 func readFenced(n *ast.FencedCodeBlock, source []byte, isClosed bool) (b block, err error) {
 	b = block{n, lineAt(source, n.Info.Segment.Start), linesOf(n, source)}
+	afterLanguage := n.Info.Value(source)[len(n.Language(source)):]
 	switch {
-	case stepLine.Match(n.Info.Value(source)[len(n.Language(source)):]):
+	case stepLine.Match(afterLanguage):
 		return b, errors.New("a step on the same line as the opening fence would be skipped; move it to the next line")
 	case !isClosed:
 		b.first += len(b.lines) + 1
@@ -105,12 +108,13 @@ var strayEnd = regexp.MustCompile(`(?m)-->[ \t\r]*$`)
 func readComment(n *ast.HTMLBlock, source []byte, end int) (b block, err error) {
 	b = block{n, lineAt(source, n.Lines().At(0).Start), linesOf(n, source)}
 	last := len(b.lines) - 1
-	content, behind, isClosed := strings.Cut(b.lines[last], commentEnd)
+	content, after, isClosed := strings.Cut(b.lines[last], commentEnd)
 	following, _, _ := bytes.Cut(source[end:], []byte(commentBegin))
-	switch stray := strayEnd.FindIndex(following); {
+	stray := strayEnd.FindIndex(following)
+	switch {
 	case !isClosed:
 		return b, errors.New("unclosed comment; add --> after its last line")
-	case strings.TrimFunc(behind, repl.IsBlank) != "":
+	case strings.TrimFunc(after, repl.IsBlank) != "":
 		b.first += last
 		return b, errors.New("the text after the closing --> would be skipped; move it to its own line")
 	case stray != nil:
@@ -120,12 +124,14 @@ func readComment(n *ast.HTMLBlock, source []byte, end int) (b block, err error) 
 	}
 	b.lines[last] = strings.TrimRightFunc(content, repl.IsBlank)
 	head := openerPattern.FindStringIndex(b.lines[0])
-	b.lines[0] = strings.TrimLeftFunc(strings.TrimPrefix(b.lines[0][head[1]:], ":"), repl.IsBlank)
+	afterOpener := strings.TrimPrefix(b.lines[0][head[1]:], ":")
+	b.lines[0] = strings.TrimLeftFunc(afterOpener, repl.IsBlank)
 	if b.lines[last] == "" {
 		b.lines = b.lines[:last]
 	}
 	if len(b.lines) > 0 && b.lines[0] == "" {
-		b.first, b.lines = b.first+1, b.lines[1:]
+		b.first++
+		b.lines = b.lines[1:]
 	}
 	return b, nil
 }
@@ -158,7 +164,8 @@ func linesOf(n ast.Node, source []byte) (lines []string) {
 
 // extent returns where the first line of a block begins, and where its last line ends. A closing fence lies behind that.
 func extent(n ast.Node, source []byte) (begin, end int) {
-	if begin = n.Pos(); n.Kind() == ast.KindHTMLBlock {
+	begin = n.Pos()
+	if n.Kind() == ast.KindHTMLBlock {
 		begin = n.Lines().At(0).Start // after a tab, Pos can lie behind a short line
 	}
 	begin = bytes.LastIndexByte(source[:begin], '\n') + 1

@@ -45,9 +45,14 @@ func (c *command) play(ctx context.Context, p *player) error {
 	shell.OnAwait = timer.extend
 	defer func() { shell.OnAwait = nil }()
 	p.ensureLaterTimestamp(ctx, c.node)
-	defer func() { p.lastNode, p.lastAnswer = c.node, time.Now() }()
+	defer func() {
+		p.lastNode = c.node
+		p.lastAnswer = time.Now()
+	}()
+
 	isRaft := p.ledger == node.RaftLedger
-	want, isForRaft := c.expected, isRaft && len(c.expectedOnRaft) > 0
+	isForRaft := isRaft && len(c.expectedOnRaft) > 0
+	want := c.expected
 	if isForRaft {
 		want = c.expectedOnRaft
 	}
@@ -61,20 +66,23 @@ func (c *command) play(ctx context.Context, p *player) error {
 		got, err = c.run(ctx, p, needsDocument)
 	}
 	if got.colored != "" {
-		err = cmp.Or(p.cfg.Show(ctx, Scene{Answer: strings.TrimSuffix(got.colored, "\n") + "\n"}), err)
+		showErr := p.cfg.Show(ctx, Scene{Answer: strings.TrimSuffix(got.colored, "\n") + "\n"})
+		err = cmp.Or(showErr, err)
 	}
 	resume()
 	p.state.addCommand(c.line, got.refusal == nil)
+
+	nodeExits := got.quit || c.stopsNode != ""
 	switch {
 	case err != nil:
-	case p.cfg.AnyAnswer && !got.quit && c.stopsNode == "":
+	case p.cfg.AnyAnswer && !nodeExits:
 		return nil
-	case isForRaft && !got.quit && c.stopsNode == "": // only the expected text decides whether the step succeeds
+	case isForRaft && !nodeExits: // only the expected text decides whether the step succeeds
 	case got.refusal != nil && c.mayRefuse:
 	case got.refusal != nil && !c.wantRefusal:
-		err = &mismatchError{0, "the command failed" + adviseOnRefusal(got.refusal), "no error", got.text}
+		err = &mismatchError{what: "the command failed" + adviseOnRefusal(got.refusal), expected: "no error", seen: got.text}
 	case got.refusal == nil && c.wantRefusal:
-		err = &mismatchError{0, "the command did not fail", "an error", got.text}
+		err = &mismatchError{what: "the command did not fail", expected: "an error", seen: got.text}
 	case got.refusal != nil:
 		p.report.Checks++
 	case got.quit:
@@ -89,7 +97,8 @@ func (c *command) play(ctx context.Context, p *player) error {
 	c.noteUnchecked(p)
 	c.noteBarePrefix(p)
 	// With --ledger raft, an expectation that also counts for crdt may be right there. So --update must not replace it.
-	return p.check(got, want, p.cfg.Update && (!isRaft || isForRaft || p.script.Ledger != ""))
+	sharedWithCRDT := isRaft && !isForRaft && p.script.Ledger == ""
+	return p.check(got, want, p.cfg.Update && !sharedWithCRDT)
 }
 
 // check compares an answer with the expectations. If it may update them, it also replaces the words of earlier releases.
@@ -101,7 +110,8 @@ func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
 	case mayUpdate:
 		err = p.report.updated.replaceExpectations(want, got, &p.state)
 	case got.matchesOldWording(want):
-		matched, err = countChecks(want), nil
+		matched = countChecks(want)
+		err = nil
 		if !p.notedOldWording {
 			p.notedOldWording = true
 			p.note(d.line, `this line expects the wording of an earlier version; run "parking demo --update FILE" to update it`)
@@ -128,11 +138,15 @@ func ResumeAfter(ctx context.Context, delay time.Duration, other *repl.Shell, pa
 	var resuming sync.WaitGroup
 	waiting, cancel := context.WithTimeout(ctx, delay)
 	resuming.Go(func() {
-		if <-waiting.Done(); ctx.Err() == nil { // if resume fails, the command at the paused node fails, too
+		<-waiting.Done()
+		if ctx.Err() == nil { // if resume fails, the command at the paused node fails, too
 			_ = other.Session.Exec(ctx, repl.Parse("resume "+paused), repl.Options{Format: repl.Table}, io.Discard, io.Discard)
 		}
 	})
-	return func() { cancel(); resuming.Wait() }
+	return func() {
+		cancel()
+		resuming.Wait()
+	}
 }
 
 // An answer is the output of a command at a node's prompt.
@@ -149,9 +163,12 @@ func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got a
 	shell := p.nodes.Shell(c.node)
 	var seen, document bytes.Buffer
 	// The shell keeps all other options, because earlier commands may have set them.
-	shell.Options.Format, shell.Options.Color = repl.Table, true
-	shell.Out, shell.Remarks = &seen, &seen
-	if shell.Options.Document = nil; needsDocument {
+	shell.Options.Format = repl.Table
+	shell.Options.Color = true
+	shell.Out = &seen
+	shell.Remarks = &seen
+	shell.Options.Document = nil
+	if needsDocument {
 		shell.Options.Document = &document
 	}
 	failure := shell.Exec(ctx, c.line)
@@ -166,11 +183,14 @@ func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got a
 	case failure == nil, got.quit, errors.Is(failure, repl.ErrDie):
 	case isGone: // an ending node may die before its answer is complete
 	default:
-		got.refusal, p.refusal = failure, lot.CodeOf(failure)
+		got.refusal = failure
+		p.refusal = lot.CodeOf(failure)
 		repl.WriteFailure(failure, shell.Options, &seen, &seen)
 		repl.WriteFailure(failure, repl.Options{Format: repl.JSON}, &document, io.Discard)
 	}
-	got.colored, got.text, got.document = seen.String(), text.StripEscape(seen.String()), document.String()
+	got.colored = seen.String()
+	got.text = text.StripEscape(seen.String())
+	got.document = document.String()
 	return got, err
 }
 

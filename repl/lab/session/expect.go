@@ -121,11 +121,13 @@ func isDenied(want, rows []string, header int) bool {
 // check returns the number of expected rows and fields that the answer has. If a row or a field is missing, the error
 // is a *mismatchError.
 func (a answer) check(expected []expectation) (matched int, err error) {
-	rows, next := strings.Split(a.text, "\n"), 0
+	rows := strings.Split(a.text, "\n")
+	next := 0
 	for _, e := range expected {
 		if len(e.expectedRows) == 0 {
 			if seen, ok := e.compare(a.document); !ok {
-				return matched, &mismatchError{e.line, "unexpected answer", e.text, seen + "\n" + shorten(strings.TrimSpace(a.document))}
+				seen += "\n" + shorten(strings.TrimSpace(a.document))
+				return matched, &mismatchError{line: e.line, what: "unexpected answer", expected: e.text, seen: seen}
 			}
 			matched++
 			continue
@@ -133,7 +135,7 @@ func (a answer) check(expected []expectation) (matched int, err error) {
 		m := e.findRows(rows, next)
 		matched += m.foundRows
 		if m.missing != "" {
-			return matched, &mismatchError{e.line, "unexpected answer", m.missing, a.text}
+			return matched, &mismatchError{line: e.line, what: "unexpected answer", expected: m.missing, seen: a.text}
 		}
 		next = m.next
 	}
@@ -146,7 +148,8 @@ func containsWords(row, want []string) bool {
 	if len(want) == 0 {
 		return true
 	}
-	part, rest := want, []string(nil)
+	part := want
+	var rest []string
 	if i := slices.Index(want, anyWords); i >= 0 {
 		part, rest = want[:i], want[i+1:]
 	}

@@ -52,15 +52,15 @@ func readField(text string) (field, error) {
 	if err != nil {
 		f, err = newField(doubleQuotes.Replace(text))
 	}
-	straight, failed := newField(straighten(text))
-	switch {
-	case failed != nil:
-	case err != nil:
-		return straight, nil
-	default:
-		f.straight = &straight
+	straight, straightErr := newField(straighten(text))
+	if straightErr != nil {
+		return f, err
 	}
-	return f, err
+	if err != nil {
+		return straight, nil
+	}
+	f.straight = &straight
+	return f, nil
 }
 
 func newField(text string) (field, error) {
@@ -68,7 +68,8 @@ func newField(text string) (field, error) {
 	if m == nil {
 		return field{}, errFieldSyntax
 	}
-	f, right := field{path: strings.TrimSpace(m[1])}, m[2]
+	f := field{path: strings.TrimSpace(m[1])}
+	right := m[2]
 	valid := stringOrDots.ReplaceAllStringFunc(right, func(s string) string {
 		if s == anyWords {
 			return anyValueJSON
@@ -86,7 +87,8 @@ func newField(text string) (field, error) {
 		}
 		return field{}, fmt.Errorf(`%.40s is not valid JSON (%s); strings need double quotes, as in .code = "full"`, right, reason)
 	}
-	f.before, f.after = strings.TrimSuffix(text, right), strings.ReplaceAll(valid[value.InputOffset():], anyValueJSON, anyWords)
+	f.before = strings.TrimSuffix(text, right)
+	f.after = strings.ReplaceAll(valid[value.InputOffset():], anyValueJSON, anyWords)
 	if rest := splitWords(f.after); len(rest) > 0 {
 		return field{}, fmt.Errorf("unexpected %.40q after the value; write one field per line", rest[0])
 	}

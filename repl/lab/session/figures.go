@@ -47,11 +47,12 @@ func (f Figures) Rows() (rows [][2]string) {
 	for _, row := range comparedFigures {
 		value := fmt.Sprint(int(f[row.key]))
 		if row.unit != 0 {
-			d, digits := time.Duration(f[row.key]*float64(row.unit)), time.Duration(1)
-			for d >= 100*digits { // two digits are enough for a comparison
-				digits *= 10
+			d := time.Duration(f[row.key] * float64(row.unit))
+			precision := time.Duration(1)
+			for d >= 100*precision { // two digits are enough for a comparison
+				precision *= 10
 			}
-			value = d.Round(digits).String()
+			value = d.Round(precision).String()
 		}
 		rows = append(rows, [2]string{row.meaning, value})
 	}

@@ -86,7 +86,8 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 		if next := n.NextSibling(); next != nil {
 			end = lineStart(next)
 		}
-		markdown, number := string(page[lineStart(n):end]), lineAt(page, n.Pos())
+		markdown := string(page[lineStart(n):end])
+		number := lineAt(page, n.Pos())
 		code, isCode := n.(*ast.FencedCodeBlock)
 		section = cmp.Or(Scene{Explanation: markdown}.Heading(), section)
 		switch {
@@ -97,7 +98,8 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			p.addLine(line{number: number}) // an empty line below the last answer
 			blocks = blocks[1:]
 		case len(blocks) > 0 && blocks[0].node.Pos() < end:
-			number, err = blocks[0].first, errors.New("a lesson can't play steps inside a list or quote; move them outside it")
+			number = blocks[0].first
+			err = errors.New("a lesson can't play steps inside a list or quote; move them outside it")
 		case isCode && string(code.Language(page)) == "parking-answer":
 			l.Answer = string(code.Lines().Value(page))
 		case strings.HasPrefix(markdown, subjectPrefix):

@@ -80,14 +80,21 @@ func (c *command) noteTypo(p *player, got answer, want []expectation) {
 	if _, err := anyRefusal.check(want); err != nil || got.refusal == nil {
 		return
 	}
-	if why := repl.Plain(got.refusal); lot.CodeOf(got.refusal) == lot.Usage || strings.HasPrefix(why, phrase.UnknownNode) {
+	why := repl.Plain(got.refusal)
+	if lot.CodeOf(got.refusal) == lot.Usage || strings.HasPrefix(why, phrase.UnknownNode) {
 		p.note(c.number, "this line may be passing only because of a typo (%s); fix it, or add that error as its expected output", why)
 	}
 }
 
 // noteUnchecked tells the user about expectations that no run checks, because the session has chosen its ledger.
 func (c *command) noteUnchecked(p *player) {
-	unchecked := map[string][]expectation{node.Ledger: c.expectedOnRaft, node.RaftLedger: c.expected}[p.script.Ledger]
+	var unchecked []expectation
+	switch p.script.Ledger {
+	case node.Ledger:
+		unchecked = c.expectedOnRaft
+	case node.RaftLedger:
+		unchecked = c.expected
+	}
 	if len(unchecked) > 0 && len(c.expectedOnRaft) > 0 {
 		p.note(unchecked[0].line, "this line is never checked because the session always uses --ledger %s; "+
 			"remove the line or the flag", p.script.Ledger)

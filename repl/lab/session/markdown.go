@@ -46,7 +46,8 @@ func (p *parser) parsePage(source []byte) error {
 		if heading != "" && heading != p.script.Title {
 			p.addLine(line{number: b.first, Scene: Scene{Title: heading}})
 		}
-		heading, blocks = "", blocks[1:]
+		heading = ""
+		blocks = blocks[1:]
 		return p.parseBlock(b)
 	})
 }

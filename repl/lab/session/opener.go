@@ -32,7 +32,9 @@ var (
 // so only <!--parking counts whatever follows it.
 func findOpeners(source []byte) (all []opener) {
 	for _, m := range openerPattern.FindAllSubmatchIndex(source, -1) {
-		delim, word, body := string(source[m[2]:m[3]]), string(source[m[4]:m[5]]), source[m[1]:]
+		delim := string(source[m[2]:m[3]])
+		word := string(source[m[4]:m[5]])
+		body := source[m[1]:]
 		if repl.DidYouMean(word, []string{sessionFence}, "") == "" {
 			continue
 		}
@@ -40,7 +42,9 @@ func findOpeners(source []byte) (all []opener) {
 			body = body[:end[0]]
 		}
 		isExact := strings.EqualFold(word, sessionFence) && !bytes.Contains(source[m[0]:m[1]], []byte("\n"))
-		if stepLine.Match(body) || isExact && (delim == commentBegin || indentedLine.Match(body)) {
+		isExplicit := isExact && delim == commentBegin
+		hasExpectation := isExact && indentedLine.Match(body)
+		if isExplicit || hasExpectation || stepLine.Match(body) {
 			all = append(all, opener{m[0], delim, word, isExact})
 		}
 	}

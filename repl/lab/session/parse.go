@@ -8,7 +8,6 @@ import (
 	"io"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -43,7 +42,7 @@ func Parse(file string, r io.Reader) (*Script, error) {
 	} else {
 		err = p.parseLines(1, text)
 	}
-	if err == nil && !slices.ContainsFunc(script.lines, func(l line) bool { return l.action != nil }) {
+	if err == nil && script.Steps() == 0 {
 		err = fmt.Errorf("%s: %w", file, errEmpty)
 	}
 	if err != nil {
@@ -63,8 +62,13 @@ type parser struct {
 }
 
 func newParser(file, source string) *parser {
-	script := &Script{Name: strings.TrimSuffix(filepath.Base(file), filepath.Ext(file)), File: file, source: source}
-	return &parser{script: script, running: make(map[string]bool), paused: make(map[string]bool), flags: make(map[string][]string)}
+	name := strings.TrimSuffix(filepath.Base(file), filepath.Ext(file))
+	return &parser{
+		script:  &Script{Name: name, File: file, source: source},
+		running: make(map[string]bool),
+		paused:  make(map[string]bool),
+		flags:   make(map[string][]string),
+	}
 }
 
 // parseLines reads lines until one is wrong. The number of the first line is n. The error is a *repl.LineError.
@@ -88,7 +92,8 @@ func (p *parser) parseLine(n int, text string) error {
 		return err
 	}
 	text = strings.TrimLeftFunc(text, isInvisible) // such as the byte-order mark of an appended file
-	words, content := splitWords(repl.VisibleText(text)), strings.TrimLeftFunc(text, repl.IsBlank)
+	words := splitWords(repl.VisibleText(text))
+	content := strings.TrimLeftFunc(text, repl.IsBlank)
 	switch {
 	case text == "":
 		p.addLine(line{number: n})
@@ -99,8 +104,10 @@ func (p *parser) parseLine(n int, text string) error {
 		if err != nil {
 			return err
 		}
-		l.number, l.step.Line = n, n
-		if p.command = l.command; p.command != nil {
+		l.number = n
+		l.step.Line = n
+		p.command = l.command
+		if p.command != nil {
 			p.command.number = n
 		}
 		p.addLine(l)
@@ -124,9 +131,11 @@ func (p *parser) addProse(n int, text string) {
 	for paragraph > 0 && p.script.lines[paragraph-1].Prose != "" {
 		paragraph--
 	}
-	l, above := line{number: n, Scene: Scene{Prose: text}}, p.script.lines[paragraph:]
+	l := line{number: n, Scene: Scene{Prose: text}}
+	above := p.script.lines[paragraph:]
 	if rest, isForRaft := strings.CutPrefix(text, raftPrefix); isForRaft {
-		l.Prose, l.ledger = strings.TrimSpace(rest), node.RaftLedger
+		l.Prose = strings.TrimSpace(rest)
+		l.ledger = node.RaftLedger
 		for i := range above {
 			above[i].ledger = node.Ledger
 		}
@@ -144,8 +153,10 @@ func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 		return errors.New(`an indented line is expected output, so it must follow "NAME> COMMAND"; move it or unindent it`)
 	}
 	expected := &p.command.expected
-	if strings.EqualFold(words[0], raftPrefix) {
-		expected, words = &p.command.expectedOnRaft, words[1:]
+	isForRaft := strings.EqualFold(words[0], raftPrefix)
+	if isForRaft {
+		expected = &p.command.expectedOnRaft
+		words = words[1:]
 		text = strings.TrimLeftFunc(text[len(raftPrefix):], unicode.IsSpace)
 	}
 	switch {
@@ -155,7 +166,7 @@ func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 		return errors.New("can't check both text and JSON fields (.PATH = VALUE) in one answer; use one kind, or repeat the command")
 	}
 	e, err := newExpectation(n, text, words)
-	e.isForRaft = expected == &p.command.expectedOnRaft
+	e.isForRaft = isForRaft
 	*expected = append(*expected, e)
 	return err
 }

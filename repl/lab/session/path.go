@@ -41,7 +41,8 @@ func follow(values []gjson.Result, part string) (next []gjson.Result, unknown st
 		for _, list := range values {
 			next = append(next, list.Array()...) // also those that the condition rejects, because they have the same fields
 		}
-		return next, findUnknown(next, strings.TrimSpace(splitPath(m[1], "!=<>%")[0]))
+		leftOperand := strings.TrimSpace(splitPath(m[1], "!=<>%")[0])
+		return next, findUnknown(next, leftOperand)
 	}
 	if m := multipath.FindStringSubmatch(part); m != nil {
 		for _, path := range splitPath(m[1], ",") {
@@ -66,7 +67,10 @@ func follow(values []gjson.Result, part string) (next []gjson.Result, unknown st
 
 // hasElements reports whether the value is or contains a list with elements.
 func hasElements(v gjson.Result) bool {
-	return v.IsArray() && len(v.Array()) > 0 || v.IsObject() && slices.ContainsFunc(v.Get("@values").Array(), hasElements)
+	if v.IsArray() {
+		return len(v.Array()) > 0
+	}
+	return v.IsObject() && slices.ContainsFunc(v.Get("@values").Array(), hasElements)
 }
 
 // getEach returns what the values have at a path.
@@ -81,7 +85,9 @@ func getEach(values []gjson.Result, path string) (found []gjson.Result) {
 
 // splitPath splits a path at each of the separators, but not in brackets or strings, and not behind a backslash.
 func splitPath(path, separators string) (parts []string) {
-	begin, depth, isQuoted := 0, 0, false
+	begin := 0
+	depth := 0
+	isQuoted := false
 	for i := 0; i < len(path); i++ {
 		switch c := path[i]; {
 		case c == '\\':
@@ -94,7 +100,8 @@ func splitPath(path, separators string) (parts []string) {
 		case c == ')' || c == ']' || c == '}':
 			depth--
 		case depth == 0 && strings.IndexByte(separators, c) >= 0:
-			parts, begin = append(parts, path[begin:i]), i+1
+			parts = append(parts, path[begin:i])
+			begin = i + 1
 		}
 	}
 	return append(parts, path[begin:])

@@ -45,7 +45,8 @@ func Run(ctx context.Context, cfg Config, s *Script) Report {
 		return Report{Script: s.Name, Err: err}
 	}
 	r := p.Play(ctx)
-	r.Err = cmp.Or(r.Err, p.Close()) // if a step has failed, an error of Close is only a consequence
+	closeErr := p.Close()
+	r.Err = cmp.Or(r.Err, closeErr) // if a step has failed, an error of Close is only a consequence
 	return r
 }
 
@@ -164,7 +165,8 @@ func FirstAwake(ctx context.Context, group *process.Group) *process.Node {
 	for _, n := range running {
 		asking, cancel := context.WithTimeout(ctx, probeTimeout)
 		err := n.Client.Exec(asking, repl.CommandLine{}, repl.Options{Format: repl.Table}, io.Discard, io.Discard)
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			return n
 		}
 	}

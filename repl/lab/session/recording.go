@@ -93,7 +93,10 @@ func (r *Recording) pauseBefore(c Scene) (perKey time.Duration) {
 func (r *Recording) timeToRead() time.Duration { return time.Duration(r.unread) * ReadingTime }
 
 // skip stops the clock and moves it forward by the duration of a pause.
-func (r *Recording) skip(d time.Duration) { r.elapsed, r.startedAt = r.now()+d, time.Time{} }
+func (r *Recording) skip(d time.Duration) {
+	r.elapsed = r.now() + d
+	r.startedAt = time.Time{}
+}
 
 // now returns the time on the clock.
 func (r *Recording) now() time.Duration {
@@ -119,14 +122,22 @@ func (r *Recording) renderCast() []byte {
 	var file bytes.Buffer
 	lines := json.NewEncoder(&file) // cannot fail, because a Buffer accepts everything
 	lines.SetEscapeHTML(false)
-	_ = lines.Encode(struct {
+	header := struct {
 		Version   int               `json:"version"`
 		Width     int               `json:"width"`
 		Height    int               `json:"height"`
 		Timestamp int64             `json:"timestamp"`
 		Title     string            `json:"title"`
 		Env       map[string]string `json:"env"`
-	}{2, r.cfg.Width, r.cfg.Height, r.began.Unix(), r.cfg.Title, map[string]string{"TERM": r.cfg.Term, "SHELL": r.cfg.Shell}})
+	}{
+		Version:   2,
+		Width:     r.cfg.Width,
+		Height:    r.cfg.Height,
+		Timestamp: r.began.Unix(),
+		Title:     r.cfg.Title,
+		Env:       map[string]string{"TERM": r.cfg.Term, "SHELL": r.cfg.Shell},
+	}
+	_ = lines.Encode(header)
 	// Players stop or loop at the last event, so an empty one keeps the final frame on the screen.
 	const minHold = 3 * time.Second
 	hold := timedText{at: r.now() + max(minHold, r.timeToRead())}

@@ -109,13 +109,20 @@ type player struct {
 // Play plays a script until its end, until a step fails, or until ctx ends. The nodes go on afterwards. ledger is the
 // kind of ledger that they have.
 func Play(ctx context.Context, opt Options, script *Script, nodes Nodes, ledger string) Report {
-	p := &player{cfg: opt, script: script, nodes: nodes, ledger: ledger, history: make(map[string][]string)}
-	p.report = Report{Script: script.Name, source: script.source, updated: splitLines(script.source)}
+	p := &player{
+		cfg:     opt,
+		script:  script,
+		nodes:   nodes,
+		ledger:  ledger,
+		report:  Report{Script: script.Name, source: script.source, updated: splitLines(script.source)},
+		history: make(map[string][]string),
+	}
 	began := time.Now()
 	if opt.Observer != nil {
 		opt.Observer.Begin(nodes, ledger)
 	}
-	if p.report.Err = p.playAll(ctx); p.report.Err == nil && opt.Observer != nil {
+	p.report.Err = p.playAll(ctx)
+	if p.report.Err == nil && opt.Observer != nil {
 		p.report.Err = opt.Observer.End(ctx)
 	}
 	p.report.Took = time.Since(began)
@@ -137,13 +144,15 @@ func (p *player) playAll(ctx context.Context) error {
 	if !p.cfg.Verdict || len(running) == 0 {
 		return p.failure
 	}
-	last, judged := p.script.lines[len(p.script.lines)-1], running[0]
+	last := p.script.lines[len(p.script.lines)-1]
+	judged := running[0]
 	if nodes, ok := p.nodes.(pausable); ok {
 		judged = nodes.firstAwake(ctx)
 	}
 	judge := func(text string) error {
 		c := &command{node: judged, line: text}
-		return line{number: last.number, action: c.play, Scene: Scene{Node: c.node, Command: text}}.play(ctx, p)
+		l := line{number: last.number, action: c.play, Scene: Scene{Node: c.node, Command: text}}
+		return l.play(ctx, p)
 	}
 	err := judge("verdict")
 	if err != nil && ctx.Err() == nil {
@@ -203,11 +212,13 @@ func (l line) play(ctx context.Context, p *player) error {
 	if l.ledger != "" && l.ledger != p.ledger {
 		return nil
 	}
-	err := cmp.Or(p.cfg.Show(ctx, l.Scene), ctx.Err(), p.checkLessonNodes())
+	showErr := p.cfg.Show(ctx, l.Scene)
+	err := cmp.Or(showErr, ctx.Err(), p.checkLessonNodes())
 	if l.action == nil || errors.Is(err, ErrCastChanged) {
 		return err
 	}
-	began, isShown := time.Now(), err == nil
+	began := time.Now()
+	isShown := err == nil
 	if isShown {
 		p.state.addStep(l.step)
 		err = l.action(ctx, p)
@@ -220,7 +231,8 @@ func (l line) play(ctx context.Context, p *player) error {
 		return ctx.Err()
 	}
 	// If a node has ended unexpectedly, the step's own error is only a consequence.
-	if err = cmp.Or(p.nodes.Check(), err); err == nil {
+	err = cmp.Or(p.nodes.Check(), err)
+	if err == nil {
 		return nil
 	}
 	at := l.number
@@ -229,7 +241,8 @@ func (l line) play(ctx context.Context, p *player) error {
 	}
 	err = fmt.Errorf("%s:%d: %w", p.script.File, at, err)
 	// After a failed start, the next steps would lack the node.
-	if !p.cfg.GoOn || p.script.IsLesson || !isShown || l.command == nil {
+	isRecoverable := isShown && l.command != nil && !p.script.IsLesson
+	if !p.cfg.GoOn || !isRecoverable {
 		return err
 	}
 	p.failure = cmp.Or(p.failure, err)

@@ -54,7 +54,10 @@ func (c Scene) Typed() string {
 // Waits reports whether an audience that plays a session step by step decides when this scene ends. An await begins at once,
 // because it prints how long it has waited for the effect of the step before it.
 func (c Scene) Waits() bool {
-	return c.EndsSlide || c.Prediction != nil || c.Command != "" && !c.IsOpening && !c.Follows && !IsAwait(c.Command)
+	if c.EndsSlide || c.Prediction != nil {
+		return true
+	}
+	return c.Command != "" && !c.IsOpening && !c.Follows && !IsAwait(c.Command)
 }
 
 // needsNoPause reports whether the scene is a step that belongs with the one before it, such as an await.

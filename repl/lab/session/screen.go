@@ -50,11 +50,11 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	}
 	immediate := s.playsImmediately(c)
 	if isLine && !immediate {
-		letters := s.unread
+		unread := s.unread
 		s.unread = 0
 		s.mu.Unlock() // so that events can appear during the pause
 		if s.Pause != nil {
-			s.Pause(ctx, letters)
+			s.Pause(ctx, unread)
 		} else {
 			wait.For(ctx, s.Pace)
 		}
@@ -83,7 +83,8 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 
 // playsImmediately reports whether the screen plays a step without waiting for a person who reads along or presses keys.
 func (s *Screen) playsImmediately(c Scene) bool {
-	return c.needsNoPause() && !s.hasFailed && (s.Next != nil || s.Pause != nil)
+	isInteractive := s.Next != nil || s.Pause != nil
+	return c.needsNoPause() && !s.hasFailed && isInteractive
 }
 
 // IsAwait reports whether a command only waits for the effect of the commands before it.
@@ -170,16 +171,20 @@ func Fit(lines string, width int) string {
 	const minRoom, fallbackIndent = 24, "      "
 	var b strings.Builder
 	for line := range strings.Lines(lines) {
-		row, end := strings.TrimSuffix(line, "\n"), line[len(strings.TrimSuffix(line, "\n")):]
+		row := strings.TrimSuffix(line, "\n")
+		end := line[len(row):]
 		head := leadingColumns.FindString(row)
-		indent, last := text.StringWidthWithoutEscSequences(head), row[len(head):]
-		switch {
-		case width == 0 || text.StringWidthWithoutEscSequences(row) <= width,
-			!strings.Contains(row, " "), strings.HasPrefix(row, "#"): // a link or a story's comment must survive copying
+		indent := text.StringWidthWithoutEscSequences(head)
+		last := row[len(head):]
+		fits := width == 0 || text.StringWidthWithoutEscSequences(row) <= width
+		keepWhole := !strings.Contains(row, " ") || strings.HasPrefix(row, "#") // a link or a story's comment must survive copying
+		if fits || keepWhole {
 			b.WriteString(line)
 			continue
-		case head != "" && width-indent < minRoom:
-			head, indent = strings.TrimRight(head, " ")+" \n"+fallbackIndent, len(fallbackIndent)
+		}
+		if head != "" && width-indent < minRoom {
+			head = strings.TrimRight(head, " ") + " \n" + fallbackIndent
+			indent = len(fallbackIndent)
 		}
 		b.WriteString(head + repl.Wrap(last, indent, width) + end)
 	}

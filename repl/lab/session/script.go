@@ -79,14 +79,16 @@ func (p *parser) parseStep(text string, words []string) (l line, err error) {
 		step := Step{Node: c.node, Name: typed.Name(), Args: typed.Args}
 		return line{action: c.play, step: step, command: c, Scene: Scene{Node: c.node, Command: c.line}}, err
 	}
-	verb, names, flags := words[0], words[1:], []string(nil)
+	verb, names := words[0], words[1:]
+	var flags []string
 	for i, w := range names {
 		names[i] = longDash.ReplaceAllString(repl.Unquote(w), "$1--$2")
 	}
 	if i := slices.IndexFunc(names, func(w string) bool { return strings.HasPrefix(w, "-") }); i >= 0 {
 		names, flags = names[:i], names[i:]
 	}
-	switch endings := map[string]Ending{"kill": Kill, "stop": Leave}; {
+	endings := map[string]Ending{"kill": Kill, "stop": Leave}
+	switch {
 	case verb == "start", verb == "restart":
 		l.action, err = p.parseStart(verb == "restart", names, flags)
 	case endings[verb] == 0:
@@ -99,8 +101,9 @@ func (p *parser) parseStep(text string, words []string) (l line, err error) {
 		err = p.checkRunning(name)
 		delete(p.running, name)
 	}
-	l.step = Step{Name: verb, Args: namePattern.FindAllString(strings.Join(names, " "), -1)}
-	painted := namePattern.ReplaceAllStringFunc(strings.Join(names, " "), func(name string) string { return paintNode(name, name) })
+	nameList := strings.Join(names, " ")
+	l.step = Step{Name: verb, Args: namePattern.FindAllString(nameList, -1)}
+	painted := namePattern.ReplaceAllStringFunc(nameList, func(name string) string { return paintNode(name, name) })
 	l.Command = strings.Join(append([]string{verb, painted}, flags...), " ")
 	return l, err
 }
@@ -132,10 +135,12 @@ func (p *parser) parseStart(restart bool, names, flags []string) (action, error)
 	if err := cmp.Or(repl.CheckNodeFlags(flags), p.parseLedger(flags)); err != nil {
 		return nil, err
 	}
-	if last, started := p.flags[names[0]]; restart && !started {
+	lastFlags, started := p.flags[names[0]]
+	if restart && !started {
 		return nil, fmt.Errorf(`can't restart %.40q because it was never started; write: start %[1]s`, names[0])
-	} else if restart && len(flags) == 0 {
-		flags = last
+	}
+	if restart && len(flags) == 0 {
+		flags = lastFlags
 	}
 	all := strings.Split(strings.Join(names, "+"), "+")
 	for _, name := range all {
@@ -145,7 +150,9 @@ func (p *parser) parseStart(restart bool, names, flags []string) (action, error)
 		if p.running[name] && !restart {
 			return nil, fmt.Errorf(`%s is already running; use a different name, or write "restart %[1]s"`, name)
 		}
-		p.running[name], p.paused[name], p.flags[name] = true, false, flags
+		p.running[name] = true
+		p.paused[name] = false
+		p.flags[name] = flags
 		p.script.maxNameLen = max(p.script.maxNameLen, len(name))
 	}
 	return func(ctx context.Context, p *player) error {
@@ -192,11 +199,13 @@ func (p *parser) parseCommand(refused bool, node, typed string) (*command, error
 	}
 	for _, other := range slices.Sorted(maps.Keys(p.running)) {
 		if p.paused[node] && !p.paused[other] {
-			c.resumer, p.paused[node] = other, false
+			c.resumer = other
+			p.paused[node] = false
 		}
 	}
 	parsed := repl.Parse(typed)
-	switch name, args := parsed.Name(), parsed.Args; {
+	name, args := parsed.Name(), parsed.Args
+	switch {
 	case refused:
 	case name == "quit", name == "kill-node" && len(args) == 0:
 		c.stopsNode = node

@@ -11,12 +11,10 @@ import (
 // between them are one slide, together with a prediction that stands directly before them.
 func (s *Script) InSlides(ledger string) *Script {
 	rest := slices.DeleteFunc(slices.Clone(s.lines), func(l line) bool { return l.ledger != "" && l.ledger != ledger })
-	title := cutRun(&rest, slices.IndexFunc(rest, func(l line) bool { return l.Scene != Scene{} }), func(l line) bool {
-		return l.Title+l.Prose != ""
-	})
-	opening := cutRun(&rest, slices.IndexFunc(rest, func(l line) bool { return l.action != nil }), func(l line) bool {
-		return l.step.Name == "start" || l.step.Name == "await"
-	})
+	firstScene := slices.IndexFunc(rest, func(l line) bool { return l.Scene != Scene{} })
+	title := cutRun(&rest, firstScene, func(l line) bool { return l.Title+l.Prose != "" })
+	firstStep := slices.IndexFunc(rest, func(l line) bool { return l.action != nil })
+	opening := cutRun(&rest, firstStep, func(l line) bool { return l.step.Name == "start" || l.step.Name == "await" })
 	for i := range opening {
 		opening[i].IsOpening = true
 	}
@@ -65,7 +63,11 @@ func endSlides(lines []line) (all []line) {
 			all = append(all, line{number: l.number, Scene: Scene{EndsSlide: true, NextHeading: l.Heading()}})
 		}
 		all = append(all, l)
-		isUnread = (isUnread || l.IsText()) && !l.Waits()
+		if l.Waits() {
+			isUnread = false
+		} else if l.IsText() {
+			isUnread = true
+		}
 		if l.Scene != (Scene{}) || before.Heading() == "" {
 			before = l.Scene
 		}

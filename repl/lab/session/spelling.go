@@ -35,5 +35,8 @@ var (
 // straighten undoes the quotes, dashes and dots of a word processor. A plate may really contain them, so an expectation
 // counts both as it stands and straightened.
 func straighten(text string) string {
-	return otherMarks.Replace(longDash.ReplaceAllString(singleQuotes.Replace(doubleQuotes.Replace(text)), "$1--$2"))
+	text = doubleQuotes.Replace(text)
+	text = singleQuotes.Replace(text)
+	text = longDash.ReplaceAllString(text, "$1--$2")
+	return otherMarks.Replace(text)
 }

@@ -41,7 +41,8 @@ func (s *Script) parseSubject(comment string) error {
 		return fmt.Errorf("unknown subject %q; choose from %s", subject,
 			strings.Join(slices.Sorted(maps.Keys(subjects)), ", "))
 	}
-	s.Subject, s.Hidden = subject, hidden
+	s.Subject = subject
+	s.Hidden = hidden
 	return nil
 }
 

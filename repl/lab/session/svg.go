@@ -42,7 +42,8 @@ const (
 func renderSVG(title, text string) []byte {
 	rows, width := wrapColored(text)
 	var b bytes.Buffer
-	w, h := 2*margin+int(float64(width)*columnWidth+0.5), 2*margin+lineHeight*len(rows)
+	w := 2*margin + int(float64(width)*columnWidth+0.5)
+	h := 2*margin + lineHeight*len(rows)
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%d" role="img">`+"\n", w, h, h)
 	fmt.Fprintf(&b, "<title>%s</title>\n", escapeXML(title))
 	// To keep blanks, some renderers need this style and others need xml:space.
@@ -103,10 +104,13 @@ func wrapColored(text string) (rows [][]span, width int) {
 			for part != "" {
 				head := runewidth.Truncate(part, columns-n, "")
 				if head == "" { // the line is full
-					rows, row, n = append(rows, row), nil, 0
+					rows = append(rows, row)
+					row = nil
+					n = 0
 					continue
 				}
-				row, part = append(row, span{head, style}), part[len(head):]
+				row = append(row, span{head, style})
+				part = part[len(head):]
 				n += runewidth.StringWidth(head)
 				width = max(width, n)
 			}
@@ -122,8 +126,9 @@ func styleAfter(parameters string) string {
 	if parameters == "1" {
 		return `font-weight="bold"`
 	}
-	color, _ := strings.CutPrefix(parameters, "38;5;")
-	if n, _ := strconv.Atoi(color); color != parameters && indexedColor(n) != "" {
+	index, isColor := strings.CutPrefix(parameters, "38;5;")
+	n, _ := strconv.Atoi(index)
+	if isColor && indexedColor(n) != "" {
 		return `fill="` + indexedColor(n) + `"`
 	}
 	return ""

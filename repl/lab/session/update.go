@@ -65,11 +65,13 @@ func (s sourceLines) replace(x expectation, texts ...string) {
 		content, closer = old[:at], old[at:]
 	}
 	begin := strings.LastIndex(content, x.text)
-	indent, blanks := content[:begin], content[begin+len(x.text):]
+	indent := content[:begin]
+	trailing := content[begin+len(x.text):]
 	s[x.line-1] = ""
 	switch {
 	case len(texts) > 0:
-		s[x.line-1] = indent + strings.Join(texts, cmp.Or(lineEnd, "\n")+indent) + blanks + closer + lineEnd // a file may lack the last \n
+		separator := cmp.Or(lineEnd, "\n") + indent // a file may lack the last \n
+		s[x.line-1] = indent + strings.Join(texts, separator) + trailing + closer + lineEnd
 	case closer != "":
 		s[x.line-1] = raftIndent.ReplaceAllString(indent, "") + closer + lineEnd
 	}
@@ -82,7 +84,8 @@ var raftIndent = regexp.MustCompile(`(?i)` + raftPrefix + `.*`)
 // expectations, the script gets the rows of the answer that lie between the match before these expectations and the
 // match after them. It returns an error if the JSON document lacks an expected field.
 func (s sourceLines) replaceExpectations(expected []expectation, a answer, state *runState) error {
-	rows, masked := strings.Split(a.text, "\n"), state.maskRows(a.text)
+	rows := strings.Split(a.text, "\n")
+	masked := state.maskRows(a.text)
 	next := 0 // index of the row after the last match
 	var wrong []expectation
 	replaceWrong := func(end int) {
@@ -90,9 +93,10 @@ func (s sourceLines) replaceExpectations(expected []expectation, a answer, state
 			var texts []string // all rows take the place of the first wrong expectation, and the others disappear
 			if i == 0 {
 				texts = rowsToExpectations(masked[next:end], x.text)
-			}
-			if len(texts) == 0 && i == 0 && x.isForRaft && len(wrong) == len(expected) {
-				texts = []string{anyWords} // without any line for raft, those for crdt would count
+				noneLeft := len(texts) == 0 && len(wrong) == len(expected)
+				if noneLeft && x.isForRaft {
+					texts = []string{anyWords} // without any line for raft, those for crdt would count
+				}
 			}
 			s.replace(x, texts...)
 		}
@@ -124,13 +128,15 @@ func (s sourceLines) replaceExpectations(expected []expectation, a answer, state
 func rowsToExpectations(rows []string, old string) (expected []string) {
 	_, comment := cutComment(old)
 	for _, row := range rows {
-		if row = rowToExpectation(row); strings.TrimSpace(row) == "" {
+		row = rowToExpectation(row)
+		if strings.TrimSpace(row) == "" {
 			continue
 		}
 		if content, _ := cutComment(row + comment); content != row { // a quote in the comment closes one in the row
 			comment = strings.ReplaceAll(doubleQuotes.Replace(comment), `"`, "'")
 		}
-		expected, comment = append(expected, row+comment), ""
+		expected = append(expected, row+comment)
+		comment = ""
 	}
 	return expected
 }
@@ -145,10 +151,12 @@ var (
 func rowToExpectation(row string) string {
 	first := true
 	row = oneWord.ReplaceAllStringFunc(strings.TrimRightFunc(row, unicode.IsSpace), func(w string) string {
+		onlyPunctuation := strings.Trim(w, punctuation) == ""
+		specialIfFirst := isField(w) || numberRange.MatchString(w) || strings.EqualFold(w, raftPrefix)
 		switch {
-		case strings.Contains(w, commentEnd), strings.Contains(w, "…"), first && isField(w) && strings.Trim(w, punctuation) == "":
+		case strings.Contains(w, commentEnd), strings.Contains(w, "…"), first && isField(w) && onlyPunctuation:
 			w = anyWords
-		case w[0] == '#', first && (isField(w) || numberRange.MatchString(w) || strings.EqualFold(w, raftPrefix)):
+		case w[0] == '#', first && specialIfFirst:
 			w = `"` + w + `"`
 		}
 		first = false

@@ -38,15 +38,23 @@ func (st *runState) addStep(s Step) {
 		return
 	}
 	passesGate := s.Name == "gate" && (slices.Contains(s.Args, "enter") || slices.Contains(s.Args, "exit"))
-	keepsGates := slices.Contains(gatePreservingSteps, s.Name) || passesGate || s.Name == "set" && !slices.Contains(s.Args, "gates")
-	st.hasConverged, st.gatesMoved = false, st.gatesMoved || !keepsGates
-	st.hadFault = st.hadFault || slices.Contains([]string{"partition", "isolate", "link", "pause", "source"}, s.Name)
+	setsOther := s.Name == "set" && !slices.Contains(s.Args, "gates")
+	keepsGates := slices.Contains(gatePreservingSteps, s.Name) || passesGate || setsOther
+	st.hasConverged = false
+	if !keepsGates {
+		st.gatesMoved = true
+	}
+	if slices.Contains([]string{"partition", "isolate", "link", "pause", "source"}, s.Name) {
+		st.hadFault = true
+	}
 }
 
 // addCommand records the outcome of a command.
 func (st *runState) addCommand(text string, succeeded bool) {
 	line := repl.Parse(text)
-	st.hasConverged = st.hasConverged || succeeded && line.Name() == "await" && slices.Index(line.Args, "converged") == 0
+	if succeeded && line.Name() == "await" && slices.Index(line.Args, "converged") == 0 {
+		st.hasConverged = true
+	}
 }
 
 // A mask replaces the varying parts of a row. An empty row is no expectation: some runs lack the whole row.
@@ -66,7 +74,10 @@ func newMask(pattern, replacement string) mask {
 	return mask{pattern: regexp.MustCompile(pattern), replacement: replacement}
 }
 
-func (m mask) onlyIf(applies func(*runState) bool) mask { m.applies = applies; return m }
+func (m mask) onlyIf(applies func(*runState) bool) mask {
+	m.applies = applies
+	return m
+}
 
 func notConverged(st *runState) bool { return !st.hasConverged }
 func gatesMoved(st *runState) bool   { return st.gatesMoved }
@@ -130,11 +141,13 @@ var (
 
 // maskRows returns the rows of an answer, with ... for what varies.
 func (st *runState) maskRows(text string) []string {
-	rows, isStory := strings.Split(text, "\n"), false
+	rows := strings.Split(text, "\n")
+	isStory := false
 	for i, row := range rows {
 		switch {
 		case storyTitle.MatchString(row):
-			rows[i], isStory = "A session of ...", true
+			rows[i] = "A session of ..."
+			isStory = true
 		case isStory && !storyCommand.MatchString(row):
 			rows[i] = ""
 		default:

@@ -21,7 +21,8 @@ func (st *runState) maskField(document, path string) (value string, ok bool) {
 	if err != nil || !gjson.Valid(actual.Raw) {
 		return "", false
 	}
-	masked, _ := lookUp(st.maskValue(gjson.Parse(document), "", gjson.Result{}), path)
+	maskedDocument := st.maskValue(gjson.Parse(document), "", gjson.Result{})
+	masked, _ := lookUp(maskedDocument, path)
 	switch {
 	case masked.Exists() && isSameValue(actual.Value(), masked.Value()):
 	case actual.Type == gjson.Number: // the script counts in something that varies, as in .version.harry* = 2
@@ -61,7 +62,8 @@ var deterministicWay = regexp.MustCompile(`^(?:own|served|log|)$`)
 // varies says for JSON what masks says for text.
 func (st *runState) varies(v gjson.Result, name string, parent gjson.Result) bool {
 	isGatesCheck := parent.Get("name").Str == "gates" && parent.Get("word").Exists()
-	switch word := parent.Get("word").Str; {
+	word := parent.Get("word").Str
+	switch {
 	case slices.Contains(varyingFields, name):
 		return true
 	case name == "way", name == "from" && parent.Get("way").Exists():
@@ -71,7 +73,10 @@ func (st *runState) varies(v gjson.Result, name string, parent gjson.Result) boo
 	case name == "epoch":
 		return st.hadFault
 	case isGatesCheck && name == "word":
-		return word == "gap" || word == "one each" && st.gatesMoved
+		if word == "one each" {
+			return st.gatesMoved
+		}
+		return word == "gap"
 	case isGatesCheck && (name == "text" || name == "findings"):
 		return word != "one each" || st.gatesMoved
 	}
