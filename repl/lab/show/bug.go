@@ -28,18 +28,21 @@ func BuildWithBug(ctx context.Context, bug string) (exe string, remove func(), e
 	}
 	remove = func() { _ = os.RemoveAll(dir) }
 	fmt.Fprintf(os.Stderr, "building parking with the bug %s\n", bug)
-	source, exe := filepath.Join(dir, "source"), filepath.Join(dir, "parking")
+	source := filepath.Join(dir, "source")
+	exe = filepath.Join(dir, "parking")
 	run := func(name string, args ...string) error {
 		c := exec.CommandContext(ctx, name, args...)
+		c.Dir = source
 		// If dir is inside another Git clone, git must not apply the patch to that clone.
-		c.Dir, c.Env = source, append(os.Environ(), "GIT_CEILING_DIRECTORIES="+dir)
+		c.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+dir)
 		out, err := c.CombinedOutput()
 		if err != nil {
 			err = fmt.Errorf("%w: %s", err, bytes.TrimSpace(out))
 		}
 		return err
 	}
-	if err = os.CopyFS(source, os.DirFS(root)); err == nil {
+	err = os.CopyFS(source, os.DirFS(root))
+	if err == nil {
 		err = run("git", "apply", "-C1", patch)
 	}
 	if err == nil { // because of -trimpath, Go compiles each package only once for all copies

@@ -37,13 +37,15 @@ type demoCluster struct {
 
 func (s *demoCluster) sources() (all []watch.Source) {
 	for _, n := range s.group.Nodes() {
-		all = append(all, watch.Source{Host: n.Host, Events: watch.NewClient(n.Client.HTTP, attach.BaseURL).Events, Dead: func() bool {
+		client := watch.NewClient(n.Client.HTTP, attach.BaseURL)
+		dead := func() bool {
 			// The hub calls Dead when a connection to the process breaks. Connections can break shortly before the
 			// process ends, so wait a little.
 			ending, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 			defer cancel()
 			return n.Wait(ending) == nil
-		}})
+		}
+		all = append(all, watch.Source{Host: n.Host, Events: client.Events, Dead: dead})
 	}
 	return all
 }
@@ -77,7 +79,11 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 		case <-ctx.Done():
 		}
 	}
-	return sync.OnceFunc(func() { cancel(); running.Wait(); stopHub() }), nil
+	return sync.OnceFunc(func() {
+		cancel()
+		running.Wait()
+		stopHub()
+	}), nil
 }
 
 // runHub merges the events of all nodes until the caller calls stop. The hub keeps the events for browsers that open the
@@ -86,9 +92,16 @@ func (s *demoCluster) runHub(ctx context.Context) (stop func()) {
 	s.Presentation.Hub.Sources = s.sources
 	running, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
-	go func() { defer close(ended); s.Presentation.Hub.Run(running) }()
+	go func() {
+		defer close(ended)
+		s.Presentation.Hub.Run(running)
+	}()
 	leave := s.Presentation.Hub.Join()
-	return func() { leave(); cancel(); <-ended }
+	return func() {
+		leave()
+		cancel()
+		<-ended
+	}
 }
 
 // Hub returns the hub that merges the events of all nodes.
@@ -96,16 +109,19 @@ func (s *demoCluster) Hub() *watch.Hub { return s.Presentation.Hub }
 
 // ExecOn implements page.Cluster.
 func (s *demoCluster) ExecOn(ctx context.Context, node, typed string) (string, lot.Code) {
-	return repl.ExecForPage(func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
+	exec := func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 		return s.exec(ctx, node, line, opt, out, remarks)
-	}, func(string) {})(ctx, typed) // the function is empty, because after kill-node the process of the node ends itself
+	}
+	die := func(string) {} // the function is empty, because after kill-node the process of the node ends itself
+	return repl.ExecForPage(exec, die)(ctx, typed)
 }
 
 // Story returns a scripted session that repeats what has happened in the cluster.
 func (s *demoCluster) Story(ctx context.Context) (string, error) {
 	text, code := "cannot write the story because no nodes are running", lot.Unreachable
 	for _, n := range s.group.Running() {
-		if text, code = s.ExecOn(ctx, n.Name, "story"); code != lot.Unreachable { // otherwise the node is paused
+		text, code = s.ExecOn(ctx, n.Name, "story")
+		if code != lot.Unreachable { // otherwise the node is paused
 			break
 		}
 	}
@@ -122,14 +138,18 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 	if err != nil {
 		return err
 	}
-	command, target, runs := line.Name(), strings.Join(line.Args, " "), !n.Exited()
+	command := line.Name()
+	target := strings.Join(line.Args, " ")
+	isRunning := !n.Exited()
 	switch {
-	case command == "restart" && target == node && runs:
+	case command == "restart" && target == node && isRunning:
 		return lot.Refuse(lot.Refused, `%s can't restart itself; type "restart %[1]s" at another node`, node)
 	case command == "restart" && s.group.Find(target) != nil:
-		return s.execLifecycle(ctx, line, out, target+" starts again", func(ctx context.Context) error { return s.group.Restart(ctx, target) })
-	case command == "quit" && len(line.Args) == 0 && runs:
-		return s.execLifecycle(ctx, line, out, node+" has left", func(ctx context.Context) error { return n.End(ctx, syscall.SIGTERM) })
+		restart := func(ctx context.Context) error { return s.group.Restart(ctx, target) }
+		return s.execLifecycle(ctx, line, out, target+" starts again", restart)
+	case command == "quit" && len(line.Args) == 0 && isRunning:
+		stop := func(ctx context.Context) error { return n.End(ctx, syscall.SIGTERM) }
+		return s.execLifecycle(ctx, line, out, node+" has left", stop)
 	case command == "resume" && target == node: // a paused node cannot run this command, so another node does
 		for _, other := range s.group.Running() {
 			if other != n {
@@ -148,7 +168,8 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 		return lot.Refuse(lot.Unreachable, `%s is not responding; if it is paused, type "resume %[1]s"`, n.Name)
 	}
 	err = n.Client.Exec(ctx, line, opt, out, remarks)
-	switch hasNoPage := command == "ui" && errors.Is(err, lot.Refused); { // the node's own advice doesn't apply to a demo
+	hasNoPage := command == "ui" && errors.Is(err, lot.Refused)
+	switch { // the node's own advice doesn't apply to a demo
 	case hasNoPage && s.server == nil:
 		return lot.Refuse(lot.Refused, `%s has no live page; to get one, run "parking demo" with --ui`, node)
 	case hasNoPage:

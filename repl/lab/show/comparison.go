@@ -41,10 +41,11 @@ func CompareLedgers(ctx context.Context, sig *console.Signals, script *session.S
 	results := make(map[string]session.Figures)
 	for _, ledger := range []string{"crdt", "raft"} {
 		fmt.Fprintf(os.Stderr, "playing %s with --ledger %s\n", script.Name, ledger)
-		var err error
-		if results[ledger], err = playWithLedger(ctx, sig, script, ledger); err != nil {
+		figures, err := playWithLedger(ctx, sig, script, ledger)
+		if err != nil {
 			return fmt.Errorf("with --ledger %s: %w", ledger, err)
 		}
+		results[ledger] = figures
 	}
 	session.PrintComparison(os.Stdout, results["crdt"], results["raft"])
 	return nil
@@ -54,7 +55,9 @@ func CompareLedgers(ctx context.Context, sig *console.Signals, script *session.S
 // the nodes.
 func playWithLedger(ctx context.Context, sig *console.Signals, script *session.Script, ledger string) (session.Figures, error) {
 	d := &Demo{Config: session.DefaultConfig()}
-	d.Ledger, d.AnyAnswer, d.Show = ledger, true, session.ShowNothing
+	d.Ledger = ledger
+	d.AnyAnswer = true
+	d.Show = session.ShowNothing
 	if _, err := d.prepareExecutable(ctx, sig); err != nil {
 		return nil, err
 	}
@@ -63,10 +66,12 @@ func playWithLedger(ctx context.Context, sig *console.Signals, script *session.S
 		return nil, err
 	}
 	var got session.Figures
-	if err = player.Play(ctx).Err; err == nil {
+	err = player.Play(ctx).Err
+	if err == nil {
 		got, err = measure(ctx, player.Group)
 	}
-	return got, cmp.Or(err, player.Close())
+	closeErr := player.Close()
+	return got, cmp.Or(err, closeErr)
 }
 
 // measure returns the figures that the nodes have recorded so far.
@@ -81,20 +86,27 @@ func measure(ctx context.Context, nodes *process.Group) (session.Figures, error)
 // CompareOnPage plays a session on the live page, first with --ledger crdt and then with --ledger raft. At the end, the
 // page shows the figures of both.
 func (d Demo) CompareOnPage(ctx context.Context, sig *console.Signals, script *session.Script) error {
-	d.UI, d.AnyAnswer, d.Ledger, d.StepByStep = true, true, "crdt", term.IsTerminal(int(os.Stdin.Fd()))
+	d.UI = true
+	d.AnyAnswer = true
+	d.Ledger = "crdt"
+	d.StepByStep = term.IsTerminal(int(os.Stdin.Fd()))
 	d.afterSession = func(ctx context.Context, s *demoCluster, screen *session.Screen) error {
 		crdt, err := measure(ctx, s.group)
 		if err != nil {
 			return err
 		}
-		s.Update(func(slide *watch.Slide) { slide.Section, slide.Outcome = "the same session with --ledger raft", "" })
+		s.Update(func(slide *watch.Slide) {
+			slide.Section = "the same session with --ledger raft"
+			slide.Outcome = ""
+		})
 		if screen.Next == nil {
 			wait.For(ctx, 2*slides.MinPause)
 		} else if err := screen.Next(ctx); err != nil {
 			return err
 		}
 		again := d
-		again.Ledger, again.server = "raft", s.server
+		again.Ledger = "raft"
+		again.server = s.server
 		again.afterSession = func(ctx context.Context, s *demoCluster, _ *session.Screen) error {
 			raft, err := measure(ctx, s.group)
 			if err != nil {
@@ -103,8 +115,10 @@ func (d Demo) CompareOnPage(ctx context.Context, sig *console.Signals, script *s
 			fmt.Println()
 			session.PrintComparison(os.Stdout, crdt, raft)
 			s.Update(func(slide *watch.Slide) {
-				slide.Heading, slide.Text = "Both ledgers", renderComparison(crdt, raft)
-				slide.Last, slide.Outcome = nil, slides.SessionOver
+				slide.Heading = "Both ledgers"
+				slide.Text = renderComparison(crdt, raft)
+				slide.Last = nil
+				slide.Outcome = slides.SessionOver
 			})
 			return d.keepNodes(ctx, sig, s, script)
 		}

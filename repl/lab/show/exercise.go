@@ -38,43 +38,46 @@ func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, ar
 	if err != nil || n < 1 || n > len(lessons) {
 		return settings.Usagef("unknown lesson %q; choose a number from 1 to %d", args[0], len(lessons))
 	}
-	of := lessons[n-1]
+	chosen := lessons[n-1]
 	switch {
 	case l.Answer:
-		_, err = fmt.Fprint(out, of.Answer)
+		_, err = fmt.Fprint(out, chosen.Answer)
 		return err
 	case len(args) == 2:
 		return l.checkAnswer(ctx, sig, n, args[1], progress)
 	}
 	d := l.Demo
-	d.lesson = &lesson{Lesson: of, isLast: n == len(lessons), program: l.ProgramName(), progress: progress}
-	d.StepByStep, d.KeepNodes = true, true
+	d.lesson = &lesson{Lesson: chosen, isLast: n == len(lessons), program: l.ProgramName(), progress: progress}
+	d.StepByStep = true
+	d.KeepNodes = true
 	if !l.Restart {
-		d.lesson.replaySteps = progress.Lessons[n].stepsIn(of)
+		d.lesson.replaySteps = progress.Lessons[n].stepsIn(chosen)
 	}
-	return d.play(ctx, sig, []*session.Script{of.Script})
+	return d.play(ctx, sig, []*session.Script{chosen.Script})
 }
 
 // printLessons prints the titles of all lessons, and which lessons the reader has finished.
 func (l *Learn) printLessons(out io.Writer, p *progress) error {
 	next := 0
-	for _, of := range session.Lessons() {
-		done, state := p.Lessons[of.Number], ""
+	for _, entry := range session.Lessons() {
+		saved := p.Lessons[entry.Number]
+		state := ""
 		switch {
-		case done.stepsIn(of) > 0:
-			state = fmt.Sprintf("   you stopped at step %d", done.Steps+1)
-		case done.Steps > 0:
+		case saved.stepsIn(entry) > 0:
+			state = fmt.Sprintf("   you stopped at step %d", saved.Steps+1)
+		case saved.Steps > 0:
 			state = "   updated since you stopped; will start over"
-		case done.Solved:
+		case saved.Solved:
 			state = "   done, exercise solved"
-		case done.Done:
+		case saved.Done:
 			state = "   done"
 		}
-		if next == 0 && (!done.Done || done.Steps > 0) {
-			next = of.Number
+		isUnfinished := !saved.Done || saved.Steps > 0
+		if next == 0 && isUnfinished {
+			next = entry.Number
 		}
-		title := strings.TrimPrefix(of.Title, strconv.Itoa(of.Number)+". ")
-		printNote(out, "%2d. %s%s\n", of.Number, title, state)
+		title := strings.TrimPrefix(entry.Title, strconv.Itoa(entry.Number)+". ")
+		printNote(out, "%2d. %s%s\n", entry.Number, title, state)
 	}
 	_, err := fmt.Fprintf(out, "\nTo play the next lesson, run: %s learn %d\n", l.ProgramName(), cmp.Or(next, 1))
 	return err
@@ -94,7 +97,9 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 	if err := script.CheckCommands(); err != nil {
 		return err
 	}
-	d, task, buggyExe := l.Demo, exercise.Of(lesson), ""
+	d := l.Demo
+	task := exercise.Of(lesson)
+	buggyExe := ""
 	if task.Bug != "" { // first, so that a reader without the source does not wait for the session in vain
 		exe, remove, err := BuildWithBug(ctx, task.Bug)
 		if err != nil {

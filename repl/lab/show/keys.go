@@ -71,7 +71,8 @@ func (p *presenter) awaitNextStep(ctx context.Context) error {
 		defer fmt.Fprintf(p.out, "\r%*s\r", len(slideHint), "") // some terminals have no escape codes
 	}
 	p.stepOffsets = append(p.stepOffsets, strings.LastIndexByte(p.transcript.String(), '\n')+1)
-	isBlank, back := false, 0
+	isBlank := false
+	back := 0
 	defer func() {
 		if isBlank {
 			_, _ = io.WriteString(p.out, showScreen)
@@ -87,9 +88,12 @@ func (p *presenter) awaitNextStep(ctx context.Context) error {
 		case k == keyEOF:
 			return errInputEnded
 		case k == keyNone:
-		case isBlank || k == keyBlank: // the first key after a blank screen only shows the session again
-			isBlank = !isBlank
-			_, _ = io.WriteString(p.out, map[bool]string{true: blankScreen, false: showScreen}[isBlank])
+		case isBlank: // the first key after a blank screen only shows the session again
+			isBlank = false
+			_, _ = io.WriteString(p.out, showScreen)
+		case k == keyBlank:
+			isBlank = true
+			_, _ = io.WriteString(p.out, blankScreen)
 		case k == keyNext:
 			return nil
 		case k == keyBack:
@@ -102,10 +106,12 @@ func (p *presenter) awaitNextStep(ctx context.Context) error {
 // again. Then it shows the line of the current step. It returns the number of steps that it went back.
 func (p *presenter) reviewStep(back int) int {
 	current := len(p.stepOffsets) - 1
-	if back = min(back, current); back == 0 {
+	back = min(back, current)
+	if back == 0 {
 		return 0
 	}
-	text, from := p.transcript.String(), current-back
+	text := p.transcript.String()
+	from := current - back
 	fmt.Fprintf(p.out, "\n--- step %d again ---\n%s--- step %d is next ---\n%s",
 		from+1, text[p.stepOffsets[from]:p.stepOffsets[from+1]], current+1, text[p.stepOffsets[current]:])
 	return back
@@ -171,7 +177,9 @@ func readInput(ctx context.Context, f *os.File, wholeLine bool) (text string, er
 			}
 			text += string(buf[:size])
 		}
-		if wholeLine && strings.HasSuffix(text, "\n") || !wholeLine && n == 0 && text != "" {
+		lineEnded := wholeLine && strings.HasSuffix(text, "\n")
+		burstEnded := !wholeLine && n == 0 && text != ""
+		if lineEnded || burstEnded {
 			return text, nil
 		}
 	}

@@ -36,8 +36,11 @@ type lesson struct {
 // connect gives the lesson its screen. From now on, the lesson decides when the screen plays the next step. With a
 // presentation, readers can also type their predictions on the page.
 func (l *lesson) connect(s *session.Screen, restoreEcho func(), p *slides.Presentation) {
-	l.Screen, l.awaitKey, l.restoreEcho = s, s.Next, restoreEcho
-	if l.presentation = p; p != nil {
+	l.Screen = s
+	l.awaitKey = s.Next
+	l.restoreEcho = restoreEcho
+	l.presentation = p
+	if p != nil {
 		p.Task = l.Task
 	}
 	l.readLine = func(ctx context.Context) (string, error) { return readInput(ctx, os.Stdin, true) }
@@ -56,7 +59,10 @@ func (l *lesson) awaitNextStep(ctx context.Context) error {
 }
 
 func (l *lesson) saveProgress(playedSteps int) error {
-	return l.progress.update(l.Number, func(p *lessonProgress) { p.Steps, p.Of = playedSteps, l.Steps() })
+	return l.progress.update(l.Number, func(p *lessonProgress) {
+		p.Steps = playedSteps
+		p.Of = l.Steps()
+	})
 }
 
 // Show shows a scene of the lesson. It asks the reader for the predictions, and repeats each one before its result.
@@ -122,7 +128,11 @@ func (l *lesson) finish(isComplete bool) (advice string, err error) {
 		fmt.Fprintln(l.Out, next)
 		advice += ". " + next
 	}
-	return advice, l.progress.update(l.Number, func(p *lessonProgress) { p.Steps, p.Of, p.Done = 0, 0, true })
+	return advice, l.progress.update(l.Number, func(p *lessonProgress) {
+		p.Steps = 0
+		p.Of = 0
+		p.Done = true
+	})
 }
 
 // ask shows a question, and reads the reader's choice from the terminal or from the live page.
@@ -148,7 +158,10 @@ func (l *lesson) ask(ctx context.Context, q *session.Question) error {
 			fmt.Fprint(l.Out, request)
 			typed, err := l.readLine(ctx)
 			isEchoed = err == nil
-			if n, bad := strconv.Atoi(strings.TrimSpace(typed)); bad != nil || len(q.Choices) == 0 || n >= 1 && n <= len(q.Choices) {
+			n, parseErr := strconv.Atoi(strings.TrimSpace(typed))
+			isFreeText := parseErr != nil || len(q.Choices) == 0
+			isChoice := 1 <= n && n <= len(q.Choices)
+			if isFreeText || isChoice {
 				return typed, err
 			}
 			printNote(l.Out, "That isn't one of the choices. Try again, or press Enter to skip the question.\n")

@@ -57,7 +57,8 @@ func renderMarkdown(markdown string, width int, color bool) string {
 
 // renderSpans renders code, emphasis and links in a text. The address follows the text of an external link.
 func renderSpans(markdown string, color bool) string {
-	markdown = session.Link.ReplaceAllString(session.ExternalLink.ReplaceAllString(markdown, "$1 ($2)"), "$1")
+	markdown = session.ExternalLink.ReplaceAllString(markdown, "$1 ($2)")
+	markdown = session.Link.ReplaceAllString(markdown, "$1")
 	parts := strings.Split(markdown, "`")
 	for i, part := range parts {
 		switch {

@@ -77,7 +77,9 @@ func (d *Demo) Run(ctx context.Context, sig *console.Signals, names []string) er
 // prepareExecutable sets which program the nodes run: this one, or a program that has the planted bug. The caller must call
 // remove when the nodes have ended.
 func (d *Demo) prepareExecutable(ctx context.Context, sig *console.Signals) (remove func(), err error) {
-	d.Config.Env, d.Temp, d.CleanupContext = d.Env, os.TempDir(), sig.Hurry
+	d.Config.Env = d.Env
+	d.Temp = os.TempDir()
+	d.CleanupContext = sig.Hurry
 	if d.Bug != "" {
 		d.Exe, remove, err = BuildWithBug(ctx, d.Bug)
 		return remove, err
@@ -100,10 +102,12 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 	screen, restoreEcho := d.openScreen(hasReader, all[0])
 	defer restoreEcho()
 	sig.Restore.Store(&restoreEcho)
-	out, failures := io.Writer(os.Stdout), io.Writer(os.Stderr)
+	out := io.Writer(os.Stdout)
+	failures := io.Writer(os.Stderr)
 	isComplete := false // all sessions have passed or failed by themselves, and the audience has seen that
 	if d.RecordPath != "" {
-		if screen.Record, err = d.startRecording(all[0].Title); err != nil {
+		screen.Record, err = d.startRecording(all[0].Title)
+		if err != nil {
 			return fmt.Errorf("cannot record: %w", err)
 		}
 		defer func() {
@@ -112,7 +116,8 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 				err = cmp.Or(err, console.ErrReported)
 			}
 		}()
-		out, failures = io.MultiWriter(out, screen.Record), io.MultiWriter(failures, screen.Record)
+		out = io.MultiWriter(out, screen.Record)
+		failures = io.MultiWriter(failures, screen.Record)
 	}
 	if d.UI || d.KeepNodes {
 		return d.playAndStay(ctx, sig, all[0], screen, restoreEcho)
@@ -127,7 +132,10 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 		if errors.Is(r.Err, syscall.EPIPE) {
 			return failed // nobody can read the rest of the transcript
 		}
-		isCutShort = printReport(out, failures, r) != nil || isCutShort || errors.Is(r.Err, errInputEnded)
+		printErr := printReport(out, failures, r)
+		if printErr != nil || errors.Is(r.Err, errInputEnded) {
+			isCutShort = true
+		}
 		if ctx.Err() != nil {
 			return failed
 		}
@@ -151,9 +159,10 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 	if d.UI && d.KeepNodes && !d.IsSet("pace") && term.IsTerminal(int(os.Stdin.Fd())) {
 		d.StepByStep = true // somebody presents the session
 	}
-	screen = &session.Screen{Out: os.Stdout, Color: d.UseColor(term.IsTerminal(int(os.Stdout.Fd()))), Pace: d.Pace}
+	isTerminal := term.IsTerminal(int(os.Stdout.Fd()))
+	screen = &session.Screen{Out: os.Stdout, Color: d.UseColor(isTerminal), Pace: d.Pace}
 	screen.Width, _, _ = term.GetSize(int(os.Stdout.Fd()))
-	screen.CanClear = term.IsTerminal(int(os.Stdout.Fd())) && d.Get("TERM") != "dumb"
+	screen.CanClear = isTerminal && d.Get("TERM") != "dumb"
 	restoreEcho = func() {}
 	switch {
 	case d.StepByStep:
@@ -165,7 +174,8 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 	case hasReader:
 		restoreEcho = waitForReader(screen)
 	}
-	d.Show, d.Note = screen.Show, printOnce(os.Stderr)
+	d.Show = screen.Show
+	d.Note = printOnce(os.Stderr)
 	if d.UI {
 		d.presentation = slides.New(first, &watch.Hub{Log: slog.New(slog.DiscardHandler)})
 		if d.afterSession != nil { // this is one of two runs
@@ -175,7 +185,8 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 		case screen.Next != nil:
 			screen.Next = d.presentation.OrViewer(screen.Next)
 		case !d.IsSet("pace"):
-			screen.Pace, d.presentation.PlaysItself = typingPace, true
+			screen.Pace = typingPace
+			d.presentation.PlaysItself = true
 		}
 	}
 	if d.lesson != nil {
@@ -211,9 +222,14 @@ func printReport(out, failures io.Writer, r session.Report) error {
 
 func (d *Demo) startRecording(title string) (*session.Recording, error) {
 	cfg := session.RecordConfig{
-		Path: d.RecordPath, Title: title, Width: 100, Height: 30,
-		Term: d.Get("TERM"), Shell: d.Get("SHELL"),
-		Color: !d.NoColor && d.Get("NO_COLOR") == "", Pace: d.Pace,
+		Path:   d.RecordPath,
+		Title:  title,
+		Width:  100,
+		Height: 30,
+		Term:   d.Get("TERM"),
+		Shell:  d.Get("SHELL"),
+		Color:  !d.NoColor && d.Get("NO_COLOR") == "",
+		Pace:   d.Pace,
 	}
 	if !d.IsSet("pace") {
 		cfg.Pace = typingPace

@@ -69,7 +69,8 @@ func (p *progress) read() error {
 // have changed the file.
 func (p *progress) update(lesson int, change func(*lessonProgress)) error {
 	dir := filepath.Dir(p.path)
-	err := cmp.Or(settings.MakeUserDir(dir), discover.WithLock(dir, func() error {
+	mkdirErr := settings.MakeUserDir(dir)
+	saveErr := discover.WithLock(dir, func() error {
 		if err := p.read(); err != nil {
 			return err
 		}
@@ -82,8 +83,8 @@ func (p *progress) update(lesson int, change func(*lessonProgress)) error {
 		}
 		defer settings.InheritOwner(p.path)
 		return repl.ReplaceFile(p.path, text, 0o600)
-	}))
-	if err != nil {
+	})
+	if err := cmp.Or(mkdirErr, saveErr); err != nil {
 		return fmt.Errorf("cannot save your progress: %w; set XDG_STATE_HOME to a writable directory", err)
 	}
 	return nil

@@ -29,8 +29,9 @@ func printNote(w io.Writer, format string, args ...any) {
 
 // hasReader reports whether a person reads the session while it plays. Several sessions are probably a test.
 func (d *Demo) hasReader(sessions int) bool {
-	return sessions == 1 && !d.IsSet("pace") && !d.StepByStep && !d.UI && !d.Update && d.RecordPath == "" &&
-		term.IsTerminal(int(os.Stdout.Fd()))
+	hasOwnPacing := d.IsSet("pace") || d.StepByStep || d.UI
+	writesFile := d.Update || d.RecordPath != ""
+	return sessions == 1 && !hasOwnPacing && !writesFile && term.IsTerminal(int(os.Stdout.Fd()))
 }
 
 // waitForReader makes the screen pause before each line until a person has had the time to read the text above it. Any
@@ -38,8 +39,8 @@ func (d *Demo) hasReader(sessions int) bool {
 func waitForReader(screen *session.Screen) (restoreEcho func()) {
 	hasKeys := term.IsTerminal(int(os.Stdin.Fd())) && !prompt.IsBackgroundJob(int(os.Stdin.Fd()))
 	screen.Pace = typingPace
-	screen.Pause = func(ctx context.Context, letters int) {
-		ctx, cancel := context.WithTimeout(ctx, time.Duration(letters)*session.ReadingTime)
+	screen.Pause = func(ctx context.Context, chars int) {
+		ctx, cancel := context.WithTimeout(ctx, time.Duration(chars)*session.ReadingTime)
 		defer cancel()
 		if hasKeys {
 			_, _ = readInput(ctx, os.Stdin, false)

@@ -30,12 +30,15 @@ func (d *Demo) playAndStay(
 	if err != nil {
 		return err
 	}
-	s, stopPage := &demoCluster{group: player.Group, Presentation: d.presentation, server: d.server}, func() {}
+	s := &demoCluster{group: player.Group, Presentation: d.presentation, server: d.server}
+	stopPage := func() {}
 	if d.server != nil {
 		stopPage = s.runHub(ctx)
 		d.server.StartSession(s)
 	} else if d.UI {
-		if stopPage, err = s.openPage(ctx, d.Env, d.Version, d.lesson == nil); err != nil {
+		awaitBrowser := d.lesson == nil
+		stopPage, err = s.openPage(ctx, d.Env, d.Version, awaitBrowser)
+		if err != nil {
 			return errors.Join(err, player.Close())
 		}
 	}
@@ -59,10 +62,11 @@ func (d *Demo) playAndStay(
 		restoreEcho()
 		s.sessionOver.Store(true)
 		if d.afterSession != nil {
-			failed = cmp.Or(failed, d.afterSession(ctx, s, screen))
+			err = d.afterSession(ctx, s, screen)
 		} else {
-			failed = cmp.Or(failed, d.keepNodes(ctx, sig, s, script))
+			err = d.keepNodes(ctx, sig, s, script)
 		}
+		failed = cmp.Or(failed, err)
 		stopPage() // before the nodes end, so that the page keeps its last picture
 	}
 	s.lifecycleMu.Lock()                                   // no command may start a node any more
@@ -90,7 +94,12 @@ func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoClust
 		if t.Interactive() {
 			fmt.Printf("\nYou are now at %s's prompt. Type \"quit\" to stop all nodes.\n", n.Name)
 		}
-		c := console.New(t, console.Node{Name: n.Name, Cluster: process.Cluster, Session: demoSession{n.Client, s}, Connect: s.connect})
+		c := console.New(t, console.Node{
+			Name:    n.Name,
+			Cluster: process.Cluster,
+			Session: demoSession{n.Client, s},
+			Connect: s.connect,
+		})
 		c.Shell.FallbackDirs = []string{s.group.Dir(), filepath.Dir(script.File)}
 		c.Shell.OnFailure = func(err error) {
 			if strings.Contains(err.Error(), "parking --sname") {

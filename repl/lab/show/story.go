@@ -24,7 +24,8 @@ func SaveStory(env settings.Env, path, text string) error {
 	if err != nil {
 		return err
 	}
-	if err = repl.CheckReplaceable(path, "a story", isStory); err == nil {
+	err = repl.CheckReplaceable(path, "a story", isStory)
+	if err == nil {
 		err = repl.ReplaceFile(path, []byte(text), 0o644)
 	}
 	if err != nil {
