@@ -46,7 +46,8 @@ var toPlainText = strings.NewReplacer("`", "", "*", "").Replace
 
 // renderHeadings returns a button for the beginning of a lesson, and one for each heading. Its value is the number of the slide.
 func renderHeadings(scenes []session.Scene) string {
-	buttons, slide := `<button value="1">The beginning</button>`, 1
+	buttons := `<button value="1">The beginning</button>`
+	slide := 1
 	for _, c := range scenes {
 		if c.Explanation != "" && c.Heading() != "" {
 			buttons += fmt.Sprintf(`<button value="%d">%s</button>`, slide, html.EscapeString(toPlainText(c.Heading())))

@@ -87,7 +87,11 @@ func (p *Presentation) Show(ctx context.Context, c session.Scene) error {
 	}
 	err := p.Terminal(ctx, c)
 	if c.Command != "" && !c.IsOpening && !p.isInPart && err == nil {
-		p.Update(func(s *watch.Slide) { s.Part, s.Last, p.isInPart = s.Part+1, nil, true })
+		p.Update(func(s *watch.Slide) {
+			s.Part++
+			s.Last = nil
+			p.isInPart = true
+		})
 	}
 	return err
 }
@@ -122,11 +126,16 @@ func (p *Presentation) add(s *watch.Slide, c session.Scene) {
 		s.Section = c.NextHeading
 	case c.Command != "":
 		p.finishStep(s)
-		s.Node, s.Command, s.Then, s.Step = c.Node, text.StripEscape(c.Command), c.Then, s.Step+1
-		p.step, p.showAnswer = watch.PlayedStep{Step: s.Step, Node: s.Node, Command: s.Command}, c.Waits() || c.Follows
+		s.Node = c.Node
+		s.Command = text.StripEscape(c.Command)
+		s.Then = c.Then
+		s.Step++
+		p.step = watch.PlayedStep{Step: s.Step, Node: s.Node, Command: s.Command}
+		p.showAnswer = c.Waits() || c.Follows
 	case c.Answer != "":
 		p.step.Answer = text.StripEscape(c.Answer)
-		p.unread += min(maxAnswerChars, len(strings.Join(strings.Fields(p.step.Answer), "")))
+		withoutSpaces := strings.Join(strings.Fields(p.step.Answer), "")
+		p.unread += min(maxAnswerChars, len(withoutSpaces))
 	case c.Failure != "":
 		p.step.Failure = c.Failure
 		s.Failures++
@@ -141,17 +150,25 @@ func (p *Presentation) addText(s *watch.Slide, c session.Scene) {
 	p.unread += len(c.Title + c.Prose + c.Explanation)
 	switch {
 	case c.Heading() != "":
-		s.Heading, p.isInPart = toPlainText(c.Heading()), false
+		s.Heading = toPlainText(c.Heading())
+		p.isInPart = false
 	case c.Prediction != nil:
-		s.Question, s.Choices, s.Prediction = ToHTML(c.Prediction.Text), renderChoices(c.Prediction), ""
+		s.Question = ToHTML(c.Prediction.Text)
+		s.Choices = renderChoices(c.Prediction)
+		s.Prediction = ""
 		s.Command, s.Then, _ = strings.Cut(c.Then, "\n")
 		if node, command, isTyped := strings.Cut(s.Command, "> "); isTyped {
 			s.Node, s.Command = node, command
 		}
-		p.question, p.choice, p.isInPart = c.Prediction, session.Choice{}, false
+		p.question = c.Prediction
+		p.choice = session.Choice{}
+		p.isInPart = false
 	case c.Result != nil:
-		s.Question, s.Choices, s.Result = "", "", ToHTML(c.Result.Result)
-		s.Judgement, s.IsRight = toInlineHTML(p.choice.Judgement()), p.choice.IsRight()
+		s.Question = ""
+		s.Choices = ""
+		s.Result = ToHTML(c.Result.Result)
+		s.Judgement = toInlineHTML(p.choice.Judgement())
+		s.IsRight = p.choice.IsRight()
 	case c.Prose != "":
 		s.Text += commentToHTML(c.Prose) + "\n"
 	default:
@@ -161,9 +178,13 @@ func (p *Presentation) addText(s *watch.Slide, c session.Scene) {
 
 func (p *Presentation) clearText(s *watch.Slide) {
 	if s.Result != "" {
-		s.Prediction, s.Judgement, s.IsRight, s.Result = "", "", false, ""
+		s.Prediction = ""
+		s.Judgement = ""
+		s.IsRight = false
+		s.Result = ""
 	}
-	s.Text, p.isRead = "", false
+	s.Text = ""
+	p.isRead = false
 }
 
 // timeToRead returns how long the viewers need for what is new on the slide.
@@ -183,8 +204,12 @@ func (p *Presentation) finishStep(s *watch.Slide) {
 	if last := p.step; p.showAnswer || last.Failure != "" {
 		s.Last = &last
 	}
-	p.step, p.showAnswer = watch.PlayedStep{}, false
-	s.Node, s.Command, s.Then, s.Section = "", "", "", ""
+	p.step = watch.PlayedStep{}
+	p.showAnswer = false
+	s.Node = ""
+	s.Command = ""
+	s.Then = ""
+	s.Section = ""
 }
 
 // maxAnswerChars is the number of letters that people read in a long answer, which is mostly a table.
@@ -197,14 +222,21 @@ const SessionOver = "The session is over. The nodes are still running, so you ca
 func (p *Presentation) Finish(r session.Report, hasNodes bool, advice string) {
 	p.Update(func(s *watch.Slide) {
 		s.IsAborted = r.Err != nil && s.Failures == 0
-		p.showAnswer = p.step.Answer != "" && (p.showAnswer || s.IsAborted)
+		wantsAnswer := p.showAnswer || s.IsAborted
+		p.showAnswer = wantsAnswer && p.step.Answer != ""
 		p.finishStep(s)
 		if p.script.IsLesson { // its last text is read, or is about answers that have not come
-			s.Heading, s.Question, s.Choices, s.Prediction = "", "", "", ""
+			s.Heading = ""
+			s.Question = ""
+			s.Choices = ""
+			s.Prediction = ""
 			p.clearText(s)
 		}
 		if p.script.IsLesson && !s.IsAborted {
-			s.Shown, s.Last, s.Heading, s.Text = s.Slides+1, nil, "Exercise", ToHTML(p.Task)
+			s.Shown = s.Slides + 1
+			s.Last = nil
+			s.Heading = "Exercise"
+			s.Text = ToHTML(p.Task)
 		}
 		s.Outcome = strings.TrimSpace(p.describeEnd(r.Err, s.IsAborted, hasNodes) + " " + advice)
 	})

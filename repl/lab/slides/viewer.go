@@ -15,7 +15,10 @@ const skipPause = 100 * time.Millisecond
 
 // awaitViewer takes the place of a terminal at which nobody presses a key.
 func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err error) {
-	noLine := func(ctx context.Context) (string, error) { <-ctx.Done(); return "", ctx.Err() }
+	noLine := func(ctx context.Context) (string, error) {
+		<-ctx.Done()
+		return "", ctx.Err()
+	}
 	switch {
 	case c.Prediction != nil:
 		_, err = p.ReadPrediction(noLine)(ctx)
@@ -40,7 +43,8 @@ func (p *Presentation) ReadPrediction(terminal func(context.Context) (string, er
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.choice = p.question.Choose(typed)
-		p.slide.Choices, p.slide.Prediction = "", toPlainText(p.choice.Text)
+		p.slide.Choices = ""
+		p.slide.Prediction = toPlainText(p.choice.Text)
 		return typed, err
 	}
 }
@@ -51,13 +55,23 @@ func (p *Presentation) awaitInput(ctx context.Context, terminal func(context.Con
 	defer cancel()
 	var fromPage *string
 	p.Update(func(s *watch.Slide) {
-		s.Waits, p.advance = true, func(text string) { fromPage = &text; cancel() }
+		s.Waits = true
+		p.advance = func(text string) {
+			fromPage = &text
+			cancel()
+		}
 		if s.Shown < p.skipTarget {
-			terminal = func(ctx context.Context) (string, error) { wait.For(ctx, skipPause); return "", ctx.Err() }
+			terminal = func(ctx context.Context) (string, error) {
+				wait.For(ctx, skipPause)
+				return "", ctx.Err()
+			}
 		}
 	})
 	typed, err = terminal(waiting)
-	p.Update(func(s *watch.Slide) { s.Waits, p.advance = false, nil })
+	p.Update(func(s *watch.Slide) {
+		s.Waits = false
+		p.advance = nil
+	})
 	if fromPage != nil {
 		return *fromPage, nil
 	}
@@ -70,7 +84,8 @@ func (p *Presentation) Next(slide int, text string) {
 	defer p.mu.Unlock()
 	if p.advance != nil && slide == p.slide.Number {
 		p.advance(text)
-		p.advance, p.slide.Waits = nil, false
+		p.advance = nil
+		p.slide.Waits = false
 	}
 }
 
@@ -81,6 +96,7 @@ func (p *Presentation) SkipTo(shown int) {
 	p.skipTarget = shown
 	if p.advance != nil && p.slide.Shown < shown {
 		p.advance("")
-		p.advance, p.slide.Waits = nil, false
+		p.advance = nil
+		p.slide.Waits = false
 	}
 }
