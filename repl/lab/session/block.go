@@ -16,26 +16,28 @@ import (
 )
 
 const (
-	// sessionFence is the word after the ``` or <!-- of a block that contains a session.
+	// sessionFence tags a code block or HTML comment as part of the session.
 	sessionFence = "parking"
 
 	commentBegin, commentEnd = "<!--", "-->"
 )
 
-// A block is a part of a session on a Markdown page: a fenced block with the language parking, or a comment that begins
-// with <!--parking, which readers do not see.
+// A block is a piece of a session embedded in Markdown: a fenced code block tagged parking, or a <!--parking comment
+// for steps hidden from readers.
 type block struct {
 	node  ast.Node
-	first int // the number of the first of the lines
+	first int // line number of lines[0]
 	lines []string
 }
 
-// readPage returns the tree of a Markdown page, and the blocks of its session in their order. If the author has meant
-// something as a block, and Markdown takes it for something else, the error is a *repl.LineError.
+// readPage parses Markdown and returns its AST and its session blocks, in order.
+//
+// To catch steps that would be silently skipped, it first finds everything that looks like the start of a block, then
+// discards the openers that the AST accounts for. A leftover opener or a malformed block yields a [*repl.LineError].
 func readPage(file string, source []byte) (root ast.Node, blocks []block, err error) {
 	root = goldmark.DefaultParser().Parse(text.NewReader(source))
 	openers := findOpeners(source)
-	// discard removes the openers from..to that fulfil a condition, and reports whether there were any.
+	// discard drops the matching openers in source[from:to] and reports whether there were any.
 	discard := func(from, to int, is func(opener) bool) bool {
 		count := len(openers)
 		openers = slices.DeleteFunc(openers, func(o opener) bool { return from <= o.offset && o.offset < to && is(o) })
@@ -45,7 +47,7 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 	err = walk(root, func(n ast.Node) (err error) {
 		var b block
 		switch n := n.(type) {
-		case *ast.CodeSpan: // an example
+		case *ast.CodeSpan: // inline code is only an example
 			if first, ok := n.FirstChild().(*ast.Text); ok {
 				discard(first.Segment.Start, n.LastChild().(*ast.Text).Segment.Stop, always)
 			}
@@ -58,7 +60,7 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 				discard(begin, end, always)
 				atEOF := len(bytes.TrimSpace(source[end:])) == 0
 				b, err = readFenced(n, source, isClosed || atEOF)
-			} else if isClosed { // an example, unless its author has forgotten to close it above a block with the same fence
+			} else if isClosed { // an example, unless it was left open and swallowed a session block with the same fence
 				discard(begin, end, func(o opener) bool { return !strings.HasPrefix(o.delim, fence) })
 			}
 		case *ast.HTMLBlock:
@@ -67,7 +69,7 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 			isSession := discard(begin, begin+1, func(o opener) bool { return o.isExact })
 			if isSession {
 				b, err = readComment(n, source, end)
-			} else if n.HTMLBlockType == ast.HTMLBlockType2 && n.HasClosure() { // the author has commented a block out
+			} else if n.HTMLBlockType == ast.HTMLBlockType2 && n.HasClosure() { // blocks inside an ordinary comment are commented out
 				discard(begin, end, func(o opener) bool { return !strings.HasPrefix(o.delim, commentBegin) })
 			}
 		}
@@ -85,7 +87,7 @@ func readPage(file string, source []byte) (root ast.Node, blocks []block, err er
 	return root, blocks, err
 }
 
-// readFenced returns the block between two fences. With an error, the block has the number of the wrong line.
+// readFenced extracts a fenced block. On error, b.first is the offending line.
 func readFenced(n *ast.FencedCodeBlock, source []byte, isClosed bool) (b block, err error) {
 	b = block{n, lineAt(source, n.Info.Segment.Start), linesOf(n, source)}
 	afterLanguage := n.Info.Value(source)[len(n.Language(source)):]
@@ -100,11 +102,10 @@ func readFenced(n *ast.FencedCodeBlock, source []byte, isClosed bool) (b block, 
 	return b, nil
 }
 
-// strayEnd matches a --> at the end of a line.
 var strayEnd = regexp.MustCompile(`(?m)-->[ \t\r]*$`)
 
-// readComment returns the block in a comment, whose last line ends before source[end]. With an error, the block has the
-// number of the wrong line.
+// readComment extracts the block from an HTML comment whose last line ends at offset end. On error, b.first is the
+// offending line.
 func readComment(n *ast.HTMLBlock, source []byte, end int) (b block, err error) {
 	b = block{n, lineAt(source, n.Lines().At(0).Start), linesOf(n, source)}
 	last := len(b.lines) - 1
@@ -136,7 +137,7 @@ func readComment(n *ast.HTMLBlock, source []byte, end int) (b block, err error) 
 	return b, nil
 }
 
-// walk calls visit for each node of a tree, in the order of the page, until visit fails.
+// walk visits the tree in document order and stops at the first error.
 func walk(root ast.Node, visit func(ast.Node) error) error {
 	return ast.Walk(root, func(n ast.Node, entering bool) (_ ast.WalkStatus, err error) {
 		if entering {
@@ -146,7 +147,7 @@ func walk(root ast.Node, visit func(ast.Node) error) error {
 	})
 }
 
-// segments returns the lines of a block, without the marks of the lists and quotations around it, and without fences.
+// segments returns a block's lines, excluding its fences and the markers of enclosing lists and blockquotes.
 func segments(n ast.Node) []text.Segment {
 	all := slices.Clone(n.Lines().Sliced(0, n.Lines().Len()))
 	if html, ok := n.(*ast.HTMLBlock); ok && html.HasClosure() {
@@ -162,11 +163,11 @@ func linesOf(n ast.Node, source []byte) (lines []string) {
 	return lines
 }
 
-// extent returns where the first line of a block begins, and where its last line ends. A closing fence lies behind that.
+// extent returns the byte range of a block's whole lines, including the opening fence but not the closing one.
 func extent(n ast.Node, source []byte) (begin, end int) {
 	begin = n.Pos()
 	if n.Kind() == ast.KindHTMLBlock {
-		begin = n.Lines().At(0).Start // after a tab, Pos can lie behind a short line
+		begin = n.Lines().At(0).Start // with tab indentation, Pos can overshoot a short line
 	}
 	begin = bytes.LastIndexByte(source[:begin], '\n') + 1
 	if all := segments(n); len(all) > 0 {
@@ -176,5 +177,5 @@ func extent(n ast.Node, source []byte) (begin, end int) {
 	return begin, min(begin+len(first)+1, len(source))
 }
 
-// lineAt returns the number of the line that contains source[at].
+// lineAt converts a byte offset to a 1-based line number.
 func lineAt(source []byte, at int) int { return 1 + bytes.Count(source[:at], []byte("\n")) }

@@ -20,19 +20,18 @@ import (
 	"parking/repl"
 )
 
-// A command is a line that a step types at a node's prompt.
+// A command is a "NODE> COMMAND" step, together with its expectations.
 type command struct {
-	number      int // number of the line in the script
+	number      int // line number
 	node        string
 	line        string
-	wantRefusal bool   // the script expects that the node refuses the command
-	mayRefuse   bool   // the script accepts both a refusal and a success
-	stopsNode   string // name of the node that ends because of the command; empty: no node ends
-	resumer     string // name of another node, which resumes this one; empty: this node is not paused
+	wantRefusal bool   // "!" prefix: the command must fail
+	mayRefuse   bool   // "?" prefix: the command may fail
+	stopsNode   string // node that exits as a result, if any
+	resumer     string // if node is paused, the peer to resume it from
 	hasPage     bool   // the node was started with --ui
 	expected    []expectation
-	// With --ledger raft, expectedOnRaft replaces expected and wantRefusal, unless it is empty. Its text then shows
-	// whether the node refuses the command.
+	// expectedOnRaft, if non-empty, overrides both expected and wantRefusal under Raft.
 	expectedOnRaft []expectation
 }
 
@@ -77,7 +76,7 @@ func (c *command) play(ctx context.Context, p *player) error {
 	case err != nil:
 	case p.cfg.AnyAnswer && !nodeExits:
 		return nil
-	case isForRaft && !nodeExits: // only the expected text decides whether the step succeeds
+	case isForRaft && !nodeExits: // judged by its "raft:" lines alone, even if refused
 	case got.refusal != nil && c.mayRefuse:
 	case got.refusal != nil && !c.wantRefusal:
 		err = &mismatchError{what: "the command failed" + adviseOnRefusal(got.refusal), expected: "no error", seen: got.text}
@@ -96,12 +95,13 @@ func (c *command) play(ctx context.Context, p *player) error {
 	c.noteTypo(p, got, want)
 	c.noteUnchecked(p)
 	c.noteBarePrefix(p)
-	// With --ledger raft, an expectation that also counts for crdt may be right there. So --update must not replace it.
+	// An expectation that fails under Raft may still be right for the CRDT ledger, so --update must leave it alone.
 	sharedWithCRDT := isRaft && !isForRaft && p.script.Ledger == ""
 	return p.check(got, want, p.cfg.Update && !sharedWithCRDT)
 }
 
-// check compares an answer with the expectations. If it may update them, it also replaces the words of earlier releases.
+// check verifies an answer. If mayUpdate is set, failed expectations are rewritten, including those that merely use an
+// earlier release's wording. Otherwise old wording passes with a note.
 func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
 	matched, err := got.check(want)
 	d, differs := errors.AsType[*mismatchError](err)
@@ -123,23 +123,23 @@ func (p *player) check(got answer, want []expectation, mayUpdate bool) error {
 	return err
 }
 
-// ensureLaterTimestamp waits until a command at the named node counts as later than the previous command. Nodes rank concurrent
-// changes by their milliseconds, and a fast computer plays several commands within one.
+// ensureLaterTimestamp keeps consecutive commands on different nodes at least a millisecond apart. Concurrent changes
+// are ordered by millisecond timestamps, so on a fast machine they could otherwise tie.
 func (p *player) ensureLaterTimestamp(ctx context.Context, name string) {
 	if left := time.Millisecond - time.Since(p.lastAnswer); left > 0 && name != p.lastNode {
 		wait.For(ctx, left)
 	}
 }
 
-// ResumeAfter resumes a paused node after a delay, with a command at the shell of another node. In the meantime, the
-// caller can type a command at the paused node. The caller must call resumeNow afterwards. resumeNow ends the delay,
-// and waits until the other node has answered.
+// ResumeAfter schedules a "resume" of the paused node from another node's shell. The delay lets the caller queue a
+// command at the paused node first. The caller must then call resumeNow, which skips any remaining delay and waits for
+// the resume to finish.
 func ResumeAfter(ctx context.Context, delay time.Duration, other *repl.Shell, paused string) (resumeNow func()) {
 	var resuming sync.WaitGroup
 	waiting, cancel := context.WithTimeout(ctx, delay)
 	resuming.Go(func() {
 		<-waiting.Done()
-		if ctx.Err() == nil { // if resume fails, the command at the paused node fails, too
+		if ctx.Err() == nil { // a failure here surfaces through the paused node's command
 			_ = other.Session.Exec(ctx, repl.Parse("resume "+paused), repl.Options{Format: repl.Table}, io.Discard, io.Discard)
 		}
 	})
@@ -149,20 +149,20 @@ func ResumeAfter(ctx context.Context, delay time.Duration, other *repl.Shell, pa
 	}
 }
 
-// An answer is the output of a command at a node's prompt.
+// An answer is a command's captured output and outcome.
 type answer struct {
-	colored  string // with colours
-	text     string // without colours
-	document string // the answer as JSON, if the script expects fields
-	refusal  error  // the error with which the node has answered; may be nil
-	quit     bool   // whether the command ends the prompt
+	colored  string
+	text     string // colored, minus the escape sequences
+	document string // JSON form, for field expectations
+	refusal  error  // the node's error response, if any
+	quit     bool   // the command asked to quit
 }
 
-// run runs the command, and returns its answer. It returns an error if the node does not answer.
+// run executes the command once. A refusal is part of the answer; err means that the node died or didn't respond in time.
 func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got answer, err error) {
 	shell := p.nodes.Shell(c.node)
 	var seen, document bytes.Buffer
-	// The shell keeps all other options, because earlier commands may have set them.
+	// Leave the other options alone: earlier commands may have set them.
 	shell.Options.Format = repl.Table
 	shell.Options.Color = true
 	shell.Out = &seen
@@ -181,7 +181,7 @@ func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got a
 		_ = p.nodes.End(ctx, c.node, Unexpected)
 		err = failure
 	case failure == nil, got.quit, errors.Is(failure, repl.ErrDie):
-	case isGone: // an ending node may die before its answer is complete
+	case isGone: // a node that was told to exit may do so mid-response
 	default:
 		got.refusal = failure
 		p.refusal = lot.CodeOf(failure)
@@ -194,11 +194,11 @@ func (c *command) run(ctx context.Context, p *player, needsDocument bool) (got a
 	return got, err
 }
 
-// maxReads limits how often one step runs the command read.
+// maxReads caps the attempts at one "read" step; see shouldRetryRead.
 const maxReads = 20
 
-// shouldRetryRead reports whether the command read has printed "no answer from" where the session expects "same on". That
-// happens on a busy computer, because the command waits only a moment for the digests of other nodes.
+// shouldRetryRead reports whether a "read" printed "no answer from" where the session expects "same on". The command
+// waits only briefly for its peers' digests, so a loaded machine can cause that spuriously.
 func (c *command) shouldRetryRead(got answer, want []expectation) bool {
 	if repl.Parse(c.line).Name() != "read" || !strings.Contains(got.text, phrase.NoAnswerFrom) {
 		return false

@@ -1,24 +1,24 @@
-// Package session plays scripted sessions: text files that start real nodes, type commands at their
-// prompts, and fail when an answer is not as expected. Therefore a script is a demonstration, a test
-// and a document. docs/scripting.md explains the language. These rules complete it:
+// Package session plays scripted sessions: text files that start real nodes, type commands at their prompts and check
+// the answers. One script serves as demo, test and documentation.
 //
-//   - A word that begins with # begins a comment, except in prose and in double quotes.
-//   - In start and restart, the first word that begins with - and all words after it are flags. The
-//     words before it are names. Quotes have no meaning there.
-//   - With "quit", the node of the prompt leaves. With "kill-node NODE", that node dies. With "kill-node"
-//     alone, the node of the prompt dies. If a node ends for another reason, the script fails.
-//   - A node refuses a command only by answering with an error. A node that ends, or that does not
-//     answer in time, has not refused.
-//   - A command at a node that "pause NODE" has paused ends the pause. The command races with the
-//     messages that the node has missed, and almost always wins.
-//   - The punctuation . , ; : ( ) and quotes around a word do not count in comparisons. A word in
-//     quotes is not a range.
-//   - The answer is everything that the prompt shows for the command: output, warnings and errors.
+// [Parse] turns a file or Markdown page into a [Script]. [Play] runs its steps against some [Nodes], and hands each
+// comment, command and answer to the caller as a [Scene], which a [Screen] can print and record. Start reading at
+// script.go, then run.go and command.go.
 //
-// Each run has its own directory with a new cookie, so its nodes find only each other. At the end of
-// the run, the nodes and the directory are gone. If the process is killed, its nodes leave, because
-// their input ends, but the directory remains.
+// docs/scripting.md describes the language. Some finer points:
 //
-// Non-goals: conditions, loops and variables; comparing values that differ from run to run, such as
-// times and digests; nodes on other hosts.
+//   - A word that starts with # begins a comment, except in prose or inside double quotes.
+//   - In start and restart, the flags begin at the first word that starts with -. Quotes don't group words there.
+//   - Besides the kill, stop and restart steps, "quit" and "kill-node" may stop a node. Any other exit fails the session.
+//   - Only an error response counts as a refusal; a crash or timeout doesn't.
+//   - A command for a paused node resumes it. The command races with the node's backlog of messages, and almost always
+//     wins.
+//   - Matching ignores quotes and the punctuation . , ; : ( ) around a word. A quoted word is never a range.
+//   - An answer is everything the prompt prints for a command: output, warnings and errors.
+//
+// [Run] isolates its nodes with a temporary directory and a fresh cookie, and cleans up afterwards. If the process is
+// killed, the nodes see EOF on stdin and leave, but the directory stays behind.
+//
+// Non-goals: conditionals, loops and variables; checking nondeterministic values such as times and digests; nodes on
+// other hosts.
 package session

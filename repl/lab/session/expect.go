@@ -12,18 +12,18 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// An expectation is an indented line that says what the answer to a command must have: either a row with the given
-// words, or a field of the JSON document with the given value.
+// An expectation is an indented line below a command. It asserts either that a row (a line of the answer) contains
+// certain words, or that a JSON field has a certain value.
 type expectation struct {
-	line         int      // number of the line in the script
-	text         string   // the line without its indentation
-	isForRaft    bool     // the line begins with raftPrefix, which text lacks
-	expectedRows []string // the words of each expected row; only a range such as 1-4 expects several rows
+	line         int      // line number
+	text         string   // without indentation or raftPrefix
+	isForRaft    bool     // the line had raftPrefix
+	expectedRows []string // one row, or several expanded from a range such as 1-4
 	field                 // set only if expectedRows is empty
 }
 
 const (
-	anyWords    = "..." // stands for any number of words
+	anyWords    = "..." // wildcard for zero or more words
 	punctuation = `.,;:()"'‹›` + spelling.DoubleQuotes + spelling.SingleQuotes
 )
 
@@ -36,7 +36,7 @@ func newExpectation(line int, text string, words []string) (e expectation, err e
 		e.field, err = readField(text)
 		return e, err
 	}
-	row := strings.ReplaceAll(strings.Join(words, " "), "…", anyWords) // word processors turn ... into this character
+	row := strings.ReplaceAll(strings.Join(words, " "), "…", anyWords) // undo a word processor's autocorrection
 	m := numberRange.FindStringSubmatch(words[0])
 	if m == nil {
 		e.expectedRows = []string{row}
@@ -53,7 +53,7 @@ func newExpectation(line int, text string, words []string) (e expectation, err e
 	return e, nil
 }
 
-// countChecks returns the number of rows and fields that expectations name.
+// countChecks counts one check per expected row or field.
 func countChecks(expected []expectation) (count int) {
 	for _, e := range expected {
 		count += max(1, len(e.expectedRows))
@@ -61,14 +61,13 @@ func countChecks(expected []expectation) (count int) {
 	return count
 }
 
-// A rowMatch says which rows of an answer match an expectation.
 type rowMatch struct {
-	first, next int    // the first matching row, and the row after the last matching row
-	foundRows   int    // number of expected rows that the answer has
-	missing     string // the first expected row that the answer lacks; empty: the answer has all rows
+	first, next int    // the matches lie within rows[first:next]
+	foundRows   int    // number of expected rows matched
+	missing     string // first expected row not found, if any
 }
 
-// findRows searches for the expected rows in rows[from:].
+// findRows matches the expected rows against rows[from:]. They must appear in order but need not be adjacent.
 func (e expectation) findRows(rows []string, from int) rowMatch {
 	m := rowMatch{first: from, next: from}
 	for _, want := range e.expectedRows {
@@ -118,8 +117,8 @@ func isDenied(want, rows []string, header int) bool {
 	return !isWildcard && containsWords(bareWords(m[1]+m[2]), want)
 }
 
-// check returns the number of expected rows and fields that the answer has. If a row or a field is missing, the error
-// is a *mismatchError.
+// check matches the expectations in order and returns how many rows and fields passed. It stops at the first failure,
+// with a *mismatchError.
 func (a answer) check(expected []expectation) (matched int, err error) {
 	rows := strings.Split(a.text, "\n")
 	next := 0
@@ -142,8 +141,7 @@ func (a answer) check(expected []expectation) (matched int, err error) {
 	return matched, nil
 }
 
-// containsWords reports whether row contains the words of want, one directly after the other. The word ... in want
-// stands for any number of words.
+// containsWords reports whether want occurs in row as a contiguous run, treating anyWords as a wildcard.
 func containsWords(row, want []string) bool {
 	if len(want) == 0 {
 		return true
@@ -161,7 +159,7 @@ func containsWords(row, want []string) bool {
 	return false
 }
 
-// anyIncarnation ends a word such as larry/..., which matches each start of this node, such as larry/1a2b.
+// anyIncarnation is a wildcard suffix: larry/... matches larry/1a2b.
 const anyIncarnation = "/" + anyWords
 
 func isSameWord(got, want string) bool {
@@ -171,7 +169,7 @@ func isSameWord(got, want string) bool {
 	return got == want || got == straighten(want)
 }
 
-// bareWords returns the words of a line, without the punctuation around them.
+// bareWords splits a line into normalized words and trims their surrounding punctuation. Wildcards survive intact.
 func bareWords(line string) []string {
 	words := strings.Fields(normalize(line))
 	for i, w := range words {
@@ -182,9 +180,9 @@ func bareWords(line string) []string {
 	return words
 }
 
-// A mismatchError is the error of a command whose answer was not as expected.
+// A mismatchError reports an unexpected answer.
 type mismatchError struct {
-	line                 int // line of the expectation in the script; 0: the line of the command
+	line                 int // line of the failed expectation, or 0 to blame the command
 	what, expected, seen string
 }
 

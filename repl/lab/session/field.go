@@ -16,21 +16,21 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// A field is a part of a JSON document, with the value that a script expects there.
+// A field is a ".PATH = VALUE" expectation on the JSON form of an answer.
 type field struct {
-	path          string // where the document has the field, in the syntax of gjson
-	value         any    // the expected value, as encoding/json decodes it
-	before, after string // the text of the expectation before and after the value
-	straight      *field // the same field with plain quotes and dashes; may be nil
+	path          string // in gjson syntax
+	value         any    // as decoded by encoding/json
+	before, after string // source text around the value, which --update preserves
+	straight      *field // alternative reading with ASCII quotes and dashes; may be nil
 }
 
-// A script writes ... for any value. That is no JSON, so a string that no answer contains takes its place.
+// The ... wildcard isn't valid JSON, so it is swapped for a sentinel string that no answer contains.
 const (
 	anyValue     = "\x00..."
 	anyValueJSON = `"\u0000..."`
 )
 
-// isField reports whether an indented line expects a field of the answer's JSON document, and not words of its text.
+// isField distinguishes a field expectation from a text one.
 func isField(text string) bool {
 	return strings.HasPrefix(text, ".") && !strings.HasPrefix(text, anyWords)
 }
@@ -38,14 +38,14 @@ func isField(text string) bool {
 var errFieldSyntax = errors.New(`invalid field: expected .PATH = VALUE with a JSON value, such as .spaces.free = 99 or .code = "full"`)
 
 var (
-	// fieldPattern matches a line such as .spaces.free = 99. An = in parentheses belongs to the path, also if these
-	// parentheses are inside others.
+	// fieldPattern splits a line such as .spaces.free = 99 into path and value. An = inside parentheses, up to two
+	// levels deep, is part of the path.
 	fieldPattern = regexp.MustCompile(`^\.([^\s=](?:\((?:[^()]|\([^()]*\))*\)|[^=(])*)=\s*(\S.*)$`)
-	// stringOrDots matches a JSON string, or a ... outside of strings.
+	// stringOrDots matches a JSON string or an unquoted ... wildcard.
 	stringOrDots = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\.\.\.`)
 )
 
-// readField reads a line such as .spaces.free = 99, also if a word processor has changed its quotes and dashes.
+// readField is like newField but tolerates smart quotes and dashes.
 func readField(text string) (field, error) {
 	text = normalize(text)
 	f, err := newField(text)
@@ -95,7 +95,7 @@ func newField(text string) (field, error) {
 	return f, nil
 }
 
-// compare reports whether the field has the expected value in the document, and returns the actual value as text.
+// compare reports whether the document has the expected value. seen describes what it found, for error messages.
 func (f *field) compare(document string) (seen string, ok bool) {
 	if f.straight != nil {
 		if seen, ok := f.straight.compare(document); ok {
@@ -109,7 +109,7 @@ func (f *field) compare(document string) (seen string, ok bool) {
 	return "." + f.path + " = " + shorten(got.Raw), isSameValue(got.Value(), f.value)
 }
 
-// isSameValue compares two decoded JSON values. In want, anyValue matches everything.
+// isSameValue reports whether two decoded JSON values are deeply equal, treating anyValue in want as a wildcard.
 func isSameValue(got, want any) bool {
 	switch want := want.(type) {
 	case []any:
@@ -122,10 +122,10 @@ func isSameValue(got, want any) bool {
 	return want == anyValue || got == want
 }
 
-// shorten cuts long JSON for an error.
+// shorten truncates JSON for an error message.
 func shorten(s string) string { return text.Snip(s, 600, " ...") }
 
-// lookUp returns the value at a path, or an error if the path names a field that the document lacks.
+// lookUp is a strict gjson.Get: an unknown field anywhere in the path is an error.
 func lookUp(document, path string) (gjson.Result, error) {
 	document, _, _ = strings.Cut(document, "\n") // source and watch print several documents
 	document = normalize(document)

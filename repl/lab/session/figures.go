@@ -11,14 +11,13 @@ import (
 	"parking/repl"
 )
 
-// Figures are the measurements of one run with one ledger. The keys are the names of the fields in the JSON answer of the
-// command verdict.
+// Figures holds one run's metrics, keyed by their JSON field names in the output of "verdict".
 type Figures map[string]float64
 
-// comparedFigures has the rows of a comparison of two ledgers.
+// comparedFigures lists the rows of the ledger comparison table.
 var comparedFigures = []struct {
 	key, meaning string
-	unit         time.Duration // 0: the figure is a number, and not a duration
+	unit         time.Duration // 0 for a plain count
 }{
 	{"accepted", "vehicles let in or out", 0},
 	{"refused", "requests refused", 0},
@@ -30,26 +29,26 @@ var comparedFigures = []struct {
 	{"p99_ms", "response time, 99th percentile", time.Millisecond},
 }
 
-// Measure asks a node for the figures that all nodes have recorded so far.
+// Measure runs "verdict" on a node and returns the cluster-wide figures so far.
 func Measure(ctx context.Context, node repl.Session) (Figures, error) {
 	var verdict struct{ Figures Figures }
 	var document bytes.Buffer
-	// The live page shows the answer as a table.
+	// Ask for the table format as well, because the live page displays this answer.
 	err := node.Exec(ctx, repl.Parse("verdict"), repl.Options{Format: repl.Table, Document: &document}, io.Discard, io.Discard)
-	if document.Len() > 0 { // if the nodes have broken a promise, Exec returns an error besides the answer
+	if document.Len() > 0 { // a failing verdict returns an error but still has figures
 		err = json.Unmarshal(document.Bytes(), &verdict)
 	}
 	return verdict.Figures, err
 }
 
-// Rows returns the meaning and the value of each figure that a comparison shows.
+// Rows returns a label and a formatted value for each row of the comparison table.
 func (f Figures) Rows() (rows [][2]string) {
 	for _, row := range comparedFigures {
 		value := fmt.Sprint(int(f[row.key]))
 		if row.unit != 0 {
 			d := time.Duration(f[row.key] * float64(row.unit))
 			precision := time.Duration(1)
-			for d >= 100*precision { // two digits are enough for a comparison
+			for d >= 100*precision { // keep two significant digits
 				precision *= 10
 			}
 			value = d.Round(precision).String()
@@ -59,7 +58,7 @@ func (f Figures) Rows() (rows [][2]string) {
 	return rows
 }
 
-// PrintComparison prints the figures of both ledgers in a table.
+// PrintComparison prints the two ledgers' figures side by side.
 func PrintComparison(out io.Writer, crdt, raft Figures) {
 	fmt.Fprintf(out, "%-46s %8s %8s\n", "", "crdt", "raft")
 	ofRaft := raft.Rows()

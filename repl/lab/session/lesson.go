@@ -15,17 +15,18 @@ import (
 	"parking/repl"
 )
 
-// A Lesson is a page of the course: a session with explanations and questions between its steps, and an exercise.
+// A Lesson is a page of the course: a session interleaved with explanations and questions, followed by an exercise.
+// See docs/development/lessons.md for the format.
 type Lesson struct {
 	*Script
-	Number  int    // position in the course; the first lesson is 1
-	Task    string // the text of the exercise, in Markdown
-	Answer  string // one answer to the exercise
-	Reading string // the sections "In production" and "Papers", in Markdown
+	Number  int    // 1-based
+	Task    string // the exercise, in Markdown
+	Answer  string // sample solution to the exercise
+	Reading string // the "In production" and "Papers" sections, in Markdown
 }
 
-// Beginning returns the lines with which a reader begins the exercise: those of the answer up to its first empty line, or
-// else its first line.
+// Beginning returns the exercise's starter code: the solution up to its first blank line, or just its first line if
+// there is no blank one.
 func (l Lesson) Beginning() string {
 	first, _, found := strings.Cut(l.Answer, "\n\n")
 	if !found {
@@ -34,17 +35,17 @@ func (l Lesson) Beginning() string {
 	return first + "\n"
 }
 
-// Lessons returns all lessons in their order, cut into slides.
+// Lessons returns the embedded lessons in course order, already split into slides.
 func Lessons() (all []Lesson) {
 	files, _ := fs.Glob(course.Pages, "*.md") // fails only if the pattern is malformed
 	for _, file := range files {
 		page, err := course.Pages.ReadFile(file)
 		if err != nil {
-			panic(err) // impossible, because the program contains the file
+			panic(err) // can't happen: the file is embedded
 		}
 		l, err := parseLesson(file, page)
 		if err != nil {
-			panic(err) // impossible, because a test parses all pages
+			panic(err) // can't happen: a test parses every page
 		}
 		l.Script = l.InSlides(l.Ledger)
 		all = append(all, l)
@@ -52,30 +53,28 @@ func Lessons() (all []Lesson) {
 	return all
 }
 
-// These marks begin quotations. A prediction asks the reader what the next steps will do, and its result stands behind these
-// steps.
+// Blockquotes with these prefixes ask the reader to predict the next steps' outcome, and later reveal it.
 const (
 	predictionPrefix = "> **Predict.** "
 	resultPrefix     = "> **Result.** "
 )
 
-// These patterns match links in the Markdown of a lesson. The first group is the text of the link.
+// These patterns match Markdown links and capture the link text.
 var (
 	Link         = regexp.MustCompile(`\[([^\]]+)\]\([^)]+\)`)
-	ExternalLink = regexp.MustCompile(`\[([^\]]+)\]\((\w+://[^)]+)\)`) // leads to another site; the second group is the address
+	ExternalLink = regexp.MustCompile(`\[([^\]]+)\]\((\w+://[^)]+)\)`) // absolute URLs only; also captures the URL
 )
 
 func parseLesson(file string, page []byte) (Lesson, error) {
 	p := newParser(file, string(page))
 	l := Lesson{Script: p.script}
 	l.IsLesson = true
-	question := new(Question) // the latest one
+	question := new(Question) // the prediction that the next result belongs to
 	_, exercise, _ := strings.Cut(string(page), "\n## Exercise\n")
 	l.Task, _, _ = strings.Cut(exercise, "<details>")
-	// isFolded is true in a part of the page that the reader must click to see. The lesson does not show the text of this
-	// part.
+	// Text inside a collapsed <details> element appears only on the written page.
 	isFolded := false
-	section := "" // the latest heading
+	section := "" // current heading
 	lineStart := func(n ast.Node) int { return bytes.LastIndexByte(page[:n.Pos()], '\n') + 1 }
 	root, blocks, err := readPage(file, page)
 	if err != nil {
@@ -95,7 +94,7 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 			if err := p.parseBlock(blocks[0]); err != nil {
 				return l, err
 			}
-			p.addLine(line{number: number}) // an empty line below the last answer
+			p.addLine(line{number: number}) // blank line after the block's last answer
 			blocks = blocks[1:]
 		case len(blocks) > 0 && blocks[0].node.Pos() < end:
 			number = blocks[0].first
@@ -133,7 +132,6 @@ func parseLesson(file string, page []byte) (Lesson, error) {
 
 var blockquoteMarker = regexp.MustCompile(`(?m)^> ?`)
 
-// stripBlockquote returns the text of a quotation without the mark at its beginning.
 func stripBlockquote(markdown, mark string) string {
 	return blockquoteMarker.ReplaceAllString(strings.TrimPrefix(markdown, mark), "")
 }

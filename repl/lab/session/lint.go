@@ -71,11 +71,11 @@ func (c *command) noteBarePrefix(p *player) {
 	}
 }
 
-// anyRefusal has only what all refusals have in common.
+// anyRefusal is a generic error response. Expectations that it satisfies can't tell one error from another.
 var anyRefusal = answer{text: "error:\n", document: `{"ok":false,"code":"","error":""}`}
 
-// noteTypo tells the user if the node has not understood a command, and the session takes that for the refusal
-// that it expects.
+// noteTypo warns when a usage error or an unknown node name passes as the expected refusal, unless the expectations
+// ask for that error specifically.
 func (c *command) noteTypo(p *player, got answer, want []expectation) {
 	if _, err := anyRefusal.check(want); err != nil || got.refusal == nil {
 		return
@@ -86,7 +86,7 @@ func (c *command) noteTypo(p *player, got answer, want []expectation) {
 	}
 }
 
-// noteUnchecked tells the user about expectations that no run checks, because the session has chosen its ledger.
+// noteUnchecked warns about expectations that are dead because the session is pinned to the other ledger.
 func (c *command) noteUnchecked(p *player) {
 	var unchecked []expectation
 	switch p.script.Ledger {

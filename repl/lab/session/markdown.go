@@ -11,11 +11,11 @@ import (
 	"github.com/yuin/goldmark/ast"
 )
 
-// ErrNoSession is the error that Parse returns for a Markdown page without a session.
+// ErrNoSession is wrapped by the error that [Parse] returns for a Markdown page with no session blocks.
 var ErrNoSession = errors.New("no session found on this page; put the steps in code blocks that start with ```" + sessionFence)
 
-// parsePage reads the script in the blocks of a Markdown page. The title of the page and the heading above each block
-// become prose of the script.
+// parsePage parses a Markdown page's blocks as one script. Of the surrounding text, it keeps only the page title and
+// the nearest heading above each block.
 func (p *parser) parsePage(source []byte) error {
 	root, blocks, err := readPage(p.script.File, source)
 	if err != nil {
@@ -31,7 +31,7 @@ func (p *parser) parsePage(source []byte) error {
 			p.script.Title = cmp.Or(p.script.Title, heading)
 		}
 		if _, ok := n.(*ast.HTMLBlock); ok && bytes.HasPrefix(source[n.Pos():], []byte(subjectPrefix)) {
-			_ = p.script.parseSubject(string(source[n.Pos():])) // on any page, a comment may begin like this
+			_ = p.script.parseSubject(string(source[n.Pos():])) // outside a lesson, this may be an unrelated comment
 		}
 		if len(blocks) == 0 || blocks[0].node != n {
 			return nil
@@ -62,7 +62,7 @@ func (p *parser) parseBlock(b block) error {
 	return nil
 }
 
-// headingText returns the text of a heading without markup and control characters.
+// headingText returns a heading as one line of plain text.
 func headingText(heading ast.Node, source []byte) string {
 	text := strings.NewReplacer("*", "", "`", "").Replace(string(heading.Lines().Value(source)))
 	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }), " ")

@@ -7,38 +7,37 @@ import (
 	"parking/repl"
 )
 
-// Nodes are the nodes of one session: processes of this computer, or nodes in a browser tab. Only one goroutine at a
-// time calls Start and End.
+// Nodes is the cluster that a session runs on: local processes, or nodes inside a browser tab. Start and End are never
+// called concurrently.
 type Nodes interface {
-	// Start starts nodes at the same moment, and blocks until all are ready.
+	// Start starts the nodes concurrently and waits until all are ready.
 	Start(ctx context.Context, names, flags []string) error
-	// End blocks until a node has ended in the given way.
+	// End stops a node if the Ending calls for that, and waits for it to exit.
 	End(ctx context.Context, name string, how Ending) error
-	// Shell returns the shell at the prompt of a node that was started.
+	// Shell returns a node's shell. The node must have been started.
 	Shell(name string) *repl.Shell
-	// Running returns the names of the nodes that run, in the order of their start.
+	// Running lists the running nodes in start order.
 	Running() []string
-	// Check returns an error if a node has ended unexpectedly since the last call.
+	// Check returns an error for an unexpected exit that it hasn't reported yet.
 	Check() error
 }
 
-// pausable is implemented by Nodes that answer no command while they are paused.
+// pausable is implemented by Nodes that can't respond to commands while paused.
 type pausable interface {
 	firstAwake(context.Context) (name string) // see FirstAwake
 }
 
-// An Ending says how a node ends.
+// An Ending tells [Nodes.End] how a node is to exit.
 type Ending int
 
-// The values of Ending.
+// The ways a node can exit.
 const (
-	Leave      Ending = iota + 1 // End makes the node leave the cluster, and fails unless the node does so in good order
-	Kill                         // End kills the node
-	ByCommand                    // a command of the session ends the node
-	Unexpected                   // the node has stopped answering; Check reports why it has ended
+	Leave      Ending = iota + 1 // shut it down gracefully; an unclean exit is an error
+	Kill                         // kill it without warning
+	ByCommand                    // just wait, because a command has told it to exit
+	Unexpected                   // its connection broke; wait, so that Check can report why
 )
 
-// startNodes starts nodes at the same moment and blocks until all are ready.
 func (p *player) startNodes(ctx context.Context, names, flags []string) error {
 	ctx, cancel := repl.WithTimeLimit(ctx, "startup", p.cfg.Start)
 	defer cancel()
@@ -58,7 +57,6 @@ func (p *player) awaitVotes(ctx context.Context, names []string) {
 	repl.AwaitVotes(ctx, sessions...)
 }
 
-// stopNode ends a node, and blocks until the node has ended.
 func (p *player) stopNode(ctx context.Context, name string, how Ending) error {
 	ctx, cancel := repl.WithTimeLimit(ctx, "the step", p.cfg.Step)
 	defer cancel()

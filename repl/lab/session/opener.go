@@ -9,27 +9,27 @@ import (
 	"parking/repl"
 )
 
-// An opener is a place on a page at which its author seems to begin a block of the session. Markdown may disagree, for
-// example in the middle of a paragraph. Then the page must not pass, because nobody has played these lines.
+// An opener is text that looks like the start of a session block. Markdown may disagree, for example in the middle of
+// a paragraph. Such a page is rejected, or it would pass without those steps ever running.
 type opener struct {
-	offset  int    // index of the mark in the page
-	delim   string // a fence, or the beginning of a comment
-	word    string // parking, or a similar word
-	isExact bool   // the word is parking, in the same line as the mark
+	offset  int    // of delim, in bytes
+	delim   string // code fence or start of a comment
+	word    string // "parking" or a near miss
+	isExact bool   // word is "parking" and on the same line as delim
 }
 
 var (
 	fencePattern = regexp.MustCompile("```+|~~~+")
-	// openerPattern matches a delim, and the word behind it. The language parking-answer is another word.
+	// openerPattern captures a delimiter and the next word, hyphens included so that parking-answer stays distinct.
 	openerPattern = regexp.MustCompile("(<!(?:--+|[–—])[\\s\\pZ]*|(?:```+|~~~+)[\\t\\pZ{.]*)([pP]\\pL*(?:-\\pL+)*)")
 	blockEnd      = regexp.MustCompile("-->|<!--|```|~~~")
-	// stepLine matches a line that looks like a step, also in a quotation, and indentedLine one that may be an expectation.
+	// Heuristics for a step and an expectation, possibly inside a blockquote.
 	stepLine     = regexp.MustCompile(`(?m)^[\s>:!?]*(?:[a-z0-9][a-z0-9-]*> *\pL|(?:start|restart|kill|stop) [a-z0-9+ -]+\r?$)`)
 	indentedLine = regexp.MustCompile(`^\s*\n[ \t>]*[ \t]\S`)
 )
 
-// findOpeners returns the openers of a page in their order. An ordinary comment may begin with the word parking, too,
-// so only <!--parking counts whatever follows it.
+// findOpeners returns a page's openers in order. An ordinary comment can start with "parking" too, so anything but an
+// exact <!--parking counts only if its body looks like a session.
 func findOpeners(source []byte) (all []opener) {
 	for _, m := range openerPattern.FindAllSubmatchIndex(source, -1) {
 		delim := string(source[m[2]:m[3]])
@@ -51,7 +51,7 @@ func findOpeners(source []byte) (all []opener) {
 	return all
 }
 
-// explain returns the error for an opener that begins no block.
+// explain returns an error that tells the author why o didn't start a block.
 func (o opener) explain() error {
 	if !o.isExact || strings.ContainsAny(o.delim, "{.–—") {
 		return fmt.Errorf("the steps after %q would be skipped; start the block with ```%s or <!--%[2]s", o.delim+o.word, sessionFence)

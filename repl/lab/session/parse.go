@@ -17,16 +17,17 @@ import (
 )
 
 const (
-	// maxScriptSize is the maximum size of a script in bytes.
+	// maxScriptSize is in bytes.
 	maxScriptSize = 1 << 20
-	// raftPrefix begins an expectation or a sentence that only counts for nodes with --ledger raft.
+	// raftPrefix marks an expectation or prose that applies only under Raft.
 	raftPrefix = "raft:"
 )
 
 var errEmpty = errors.New(`the session has no steps; begin with "start larry", then add commands such as "larry> read"`)
 
-// Parse reads a script, or a Markdown page with a script, from r. It also checks that each node runs where the script
-// uses the node. Unless r fails, the error contains the file name. For a wrong line, the error is a *repl.LineError.
+// Parse parses a script, or a Markdown page containing one if file has a Markdown extension. It checks statically that
+// each step's node will be running. Except for read errors, errors include the file name, and those about a specific
+// line are of type [*repl.LineError].
 func Parse(file string, r io.Reader) (*Script, error) {
 	text, err := readSource(r)
 	if err != nil {
@@ -52,13 +53,13 @@ func Parse(file string, r io.Reader) (*Script, error) {
 	return script, nil
 }
 
-// A parser reads a script line by line.
+// A parser builds a Script line by line, tracking the state that each node will be in when the current line plays.
 type parser struct {
 	script  *Script
-	running map[string]bool     // nodes that run at this point of the script
-	paused  map[string]bool     // nodes that a command has paused until another command resumes them
-	flags   map[string][]string // flags of the last start of each node
-	command *command            // the command to which indented lines belong; nil: none
+	running map[string]bool
+	paused  map[string]bool     // paused indefinitely; timed pauses aren't tracked
+	flags   map[string][]string // from each node's latest start
+	command *command            // owner of any expectations that follow; may be nil
 }
 
 func newParser(file, source string) *parser {
@@ -71,7 +72,7 @@ func newParser(file, source string) *parser {
 	}
 }
 
-// parseLines reads lines until one is wrong. The number of the first line is n. The error is a *repl.LineError.
+// parseLines parses text, numbering its lines from n. It stops at the first bad line with a [*repl.LineError].
 func (p *parser) parseLines(n int, text []byte) error {
 	for line := range bytes.Lines(text) {
 		if err := p.parseLine(n, strings.TrimRightFunc(string(line), repl.IsBlank)); err != nil {
@@ -91,7 +92,7 @@ func (p *parser) parseLine(n int, text string) error {
 	if err := repl.CheckText([]byte(strings.Join(splitWords(text), " "))); err != nil {
 		return err
 	}
-	text = strings.TrimLeftFunc(text, isInvisible) // such as the byte-order mark of an appended file
+	text = strings.TrimLeftFunc(text, isInvisible) // such as a BOM left by concatenating files
 	words := splitWords(repl.VisibleText(text))
 	content := strings.TrimLeftFunc(text, repl.IsBlank)
 	switch {
@@ -111,21 +112,21 @@ func (p *parser) parseLine(n int, text string) error {
 			p.command.number = n
 		}
 		p.addLine(l)
-	case len(words) > 0: // an indented line without words is a comment
+	case len(words) > 0: // skip indented lines that hold only a comment
 		return p.parseExpected(n, content, words)
 	}
 	return nil
 }
 
-// isControl includes the line ends of word processors, because a comment would hide the line behind one.
+// isControl also counts Unicode line and paragraph separators, since a comment would swallow the "line" after one.
 func isControl(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) && r != '\t' }
 
 func isInvisible(r rune) bool { return unicode.Is(unicode.Cf, r) }
 
 func (p *parser) addLine(l line) { p.script.lines = append(p.script.lines, l) }
 
-// addProse adds a line of prose. If the line begins with raftPrefix, it divides its paragraph: with --ledger raft, the
-// player shows only this line and the lines after it, and otherwise only the lines before it.
+// addProse adds a line of commentary. A line with raftPrefix splits its paragraph into two alternatives: the lines
+// above it are for the CRDT ledger, and the rest for Raft.
 func (p *parser) addProse(n int, text string) {
 	paragraph := len(p.script.lines)
 	for paragraph > 0 && p.script.lines[paragraph-1].Prose != "" {
@@ -147,7 +148,7 @@ func (p *parser) addProse(n int, text string) {
 	p.addLine(l)
 }
 
-// parseExpected reads an indented line, which says what the answer to the command above it must have.
+// parseExpected adds an indented line to the preceding command's expectations.
 func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 	if p.command == nil {
 		return errors.New(`an indented line is expected output, so it must follow "NAME> COMMAND"; move it or unindent it`)
@@ -171,10 +172,10 @@ func (p *parser) parseExpected(n int, text string, words []string) (err error) {
 	return err
 }
 
-// wordOrQuotation matches a word, or several words in quotes.
 var wordOrQuotation = regexp.MustCompile(`["“„«][^"“”„«»]*["“”»][^\s\pZ]*|[^\s\pZ\v\x{85}]+`)
 
-// cutComment separates a line from the comment at its end: a word that begins with #, unless it stands in quotes.
+// cutComment splits off a trailing comment, which starts at an unquoted word beginning with #. The whitespace before
+// the # goes with the comment.
 func cutComment(text string) (content, comment string) {
 	for _, at := range wordOrQuotation.FindAllStringIndex(text, -1) {
 		if text[at[0]] == '#' {
@@ -185,7 +186,7 @@ func cutComment(text string) (content, comment string) {
 	return text, ""
 }
 
-// splitWords returns the words of a line, without the comment at its end.
+// splitWords is like strings.Fields but drops a trailing comment.
 func splitWords(text string) []string {
 	content, _ := cutComment(text)
 	return strings.Fields(content)

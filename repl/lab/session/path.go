@@ -8,12 +8,13 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// gjson leaves out what it does not find in the elements of a list, in a query or in a multipath. So a misspelled
-// path gives [], 0 or {}, and looks like a true answer. This file follows a path a second time, to find such names.
+// Inside arrays, queries and multipaths, gjson silently skips missing fields. A misspelled path therefore yields [], 0
+// or {}, which looks like a real answer. This file walks the path again to catch such typos.
 
-// findUnknown returns the first part of a path that none of the values has, or "". Without values, all parts are known.
+// findUnknown returns the first path component that exists in none of the values, or "". With no values to check
+// against, any path passes.
 func findUnknown(values []gjson.Result, path string) string {
-	for _, stage := range splitPath(path, "|") { // unlike a dot, | applies to the whole result, and not to each element
+	for _, stage := range splitPath(path, "|") { // unlike a dot, | applies to the whole result rather than each element
 		at := values
 		for _, part := range splitPath(stage, ".") {
 			next, unknown := follow(at, part)
@@ -28,18 +29,18 @@ func findUnknown(values []gjson.Result, path string) string {
 }
 
 var (
-	query         = regexp.MustCompile(`^#(?:[(\[](.*)[)\]]#?)?$`) // also matches # alone; the group is the condition
+	query         = regexp.MustCompile(`^#(?:[(\[](.*)[)\]]#?)?$`) // captures the condition; also matches a bare #
 	multipath     = regexp.MustCompile(`^[{\[](.*)[}\]]$`)
 	multipathName = regexp.MustCompile(`^\s*(?:"(?:[^"\\]|\\.)*"|\w+):`)
 	listIndex     = regexp.MustCompile(`^\d+$`)
 )
 
-// follow returns the values to which one part of a path leads, or the name that leads nowhere.
+// follow applies one path component to the values. It returns the results, or the name that it couldn't resolve.
 func follow(values []gjson.Result, part string) (next []gjson.Result, unknown string) {
 	hasList := slices.ContainsFunc(values, gjson.Result.IsArray)
 	if m := query.FindStringSubmatch(part); m != nil && hasList {
 		for _, list := range values {
-			next = append(next, list.Array()...) // also those that the condition rejects, because they have the same fields
+			next = append(next, list.Array()...) // unfiltered, since non-matching elements have the same fields
 		}
 		leftOperand := strings.TrimSpace(splitPath(m[1], "!=<>%")[0])
 		return next, findUnknown(next, leftOperand)
@@ -56,7 +57,7 @@ func follow(values []gjson.Result, part string) (next []gjson.Result, unknown st
 	}
 	next = getEach(values, part)
 	switch {
-	case len(values) == 0, hasList && listIndex.MatchString(part): // a list may be too short
+	case len(values) == 0, hasList && listIndex.MatchString(part): // an index out of range isn't a typo
 	case len(next) == 0:
 		return nil, part
 	case strings.HasPrefix(part, "@dig:") && !slices.ContainsFunc(next, hasElements) && slices.ContainsFunc(values, hasElements):
@@ -65,7 +66,7 @@ func follow(values []gjson.Result, part string) (next []gjson.Result, unknown st
 	return next, ""
 }
 
-// hasElements reports whether the value is or contains a list with elements.
+// hasElements reports whether v is or contains a non-empty array.
 func hasElements(v gjson.Result) bool {
 	if v.IsArray() {
 		return len(v.Array()) > 0
@@ -73,7 +74,6 @@ func hasElements(v gjson.Result) bool {
 	return v.IsObject() && slices.ContainsFunc(v.Get("@values").Array(), hasElements)
 }
 
-// getEach returns what the values have at a path.
 func getEach(values []gjson.Result, path string) (found []gjson.Result) {
 	for _, v := range values {
 		if got := v.Get(path); got.Exists() {
@@ -83,7 +83,7 @@ func getEach(values []gjson.Result, path string) (found []gjson.Result) {
 	return found
 }
 
-// splitPath splits a path at each of the separators, but not in brackets or strings, and not behind a backslash.
+// splitPath splits path at any of the separator bytes, except those that are bracketed, quoted or escaped.
 func splitPath(path, separators string) (parts []string) {
 	begin := 0
 	depth := 0

@@ -18,16 +18,16 @@ import (
 	"parking/repl/lab/process"
 )
 
-// Config describes how to play scripts with nodes that are processes of this computer.
+// Config configures a session whose nodes are local processes.
 type Config struct {
 	process.Config // how to start nodes
 	Options
 
-	Grace          time.Duration   // time limit for nodes to leave at the end of the run
-	CleanupContext context.Context // its cancellation ends the wait for leaving nodes; may be nil
+	Grace          time.Duration   // how long nodes get to shut down before they are killed
+	CleanupContext context.Context // if non-nil, cancelling it cuts Grace short
 }
 
-// DefaultConfig returns the default time limits. The caller must set Exe, Env, Temp and Show.
+// DefaultConfig returns a Config with the default timeouts. The caller must set Exe, Env, Temp and Show.
 func DefaultConfig() Config { return Config{Options: DefaultOptions(), Grace: 5 * time.Second} }
 
 func (c *Config) validate() error {
@@ -37,8 +37,8 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// Run plays a script until its end, until a step fails, or until ctx ends. Before it returns, it ends
-// its nodes and removes their directory. Every step and the clean-up have a time limit.
+// Run plays a script on fresh local processes, then stops them and removes their directory. Each step and the cleanup
+// have a timeout. Use [Open] to keep the nodes running afterwards.
 func Run(ctx context.Context, cfg Config, s *Script) Report {
 	p, err := Open(cfg, s)
 	if err != nil {
@@ -46,19 +46,19 @@ func Run(ctx context.Context, cfg Config, s *Script) Report {
 	}
 	r := p.Play(ctx)
 	closeErr := p.Close()
-	r.Err = cmp.Or(r.Err, closeErr) // if a step has failed, an error of Close is only a consequence
+	r.Err = cmp.Or(r.Err, closeErr) // a failed step is the root cause, so it takes precedence
 	return r
 }
 
-// A Player plays one script with processes of its own. Only one goroutine may use it.
+// A Player owns the processes that one script plays on. It is not safe for concurrent use.
 type Player struct {
-	Group *process.Group // the nodes; they run until Close
+	Group *process.Group // the nodes, which run until Close
 
 	cfg    Config
 	script *Script
 }
 
-// Open returns a player. The caller must close it.
+// Open prepares to play a script, but starts no nodes yet. The caller must close the Player.
 func Open(cfg Config, script *Script) (*Player, error) {
 	cfg.Ledger = cmp.Or(script.Ledger, cfg.Ledger, node.Ledger)
 	if err := cfg.validate(); err != nil {
@@ -71,8 +71,7 @@ func Open(cfg Config, script *Script) (*Player, error) {
 	return &Player{group, cfg, script}, nil
 }
 
-// Play plays the script until its end, until a step fails, or until ctx ends. The nodes go on until the caller closes
-// the player.
+// Play calls [Play] on the Player's processes, and leaves them running.
 func (p *Player) Play(ctx context.Context) Report {
 	r := Play(ctx, p.cfg.Options, p.script, processes{p}, p.cfg.Ledger)
 	for _, n := range p.Group.Running() {
@@ -81,12 +80,12 @@ func (p *Player) Play(ctx context.Context) Report {
 	return r
 }
 
-// Close ends all nodes and removes their directory. Its error names the nodes that it had to kill.
+// Close stops all nodes and removes their directory. The error lists any that had to be killed.
 func (p *Player) Close() error {
 	return p.Group.Close(cmp.Or(p.cfg.CleanupContext, context.Background()), p.cfg.Grace)
 }
 
-// processes implements Nodes with the processes of a player.
+// processes adapts a Player to [Nodes].
 type processes struct{ *Player }
 
 func (p processes) Start(ctx context.Context, names, flags []string) error {
@@ -111,7 +110,7 @@ func (p processes) showEvents(ctx context.Context, n *process.Node) {
 	name := paintNode(n.Name, fmt.Sprintf("%-*s", p.script.maxNameLen, n.Name))
 	n.ShowEvents(ctx, repl.Options{Format: repl.Table, Color: true}, func(line string) {
 		if isOn.Load() {
-			_ = p.cfg.Show(ctx, Scene{Event: name + "  " + line}) // the next step reports the same error, too
+			_ = p.cfg.Show(ctx, Scene{Event: name + "  " + line}) // the next step will hit the same error
 		}
 	})
 }
@@ -152,14 +151,14 @@ func (p processes) Check() error {
 }
 
 func (p processes) firstAwake(ctx context.Context) string {
-	return cmp.Or(FirstAwake(ctx, p.Group), p.Group.Nodes()[0]).Name // if all have just ended, the command reports that
+	return cmp.Or(FirstAwake(ctx, p.Group), p.Group.Nodes()[0]).Name // if all have just exited, let the command fail
 }
 
-// probeTimeout is how long FirstAwake waits for each node. A busy node that misses it only leaves the work to the next one.
+// probeTimeout can be short: if FirstAwake mistakes a busy node for a paused one, it just tries the next.
 const probeTimeout = time.Second
 
-// FirstAwake returns the first running node that is not paused, or nil if no node runs. It asks the nodes, because a
-// pause may also come from a file or from the live page, and may end by itself. If all are paused, it resumes the first.
+// FirstAwake returns the first running node that isn't paused, or nil if none is running. If all are paused, it resumes
+// the first. It has to probe them, because a pause can expire, or come from a sourced file or the live page.
 func FirstAwake(ctx context.Context, group *process.Group) *process.Node {
 	running := group.Running()
 	for _, n := range running {
@@ -173,6 +172,6 @@ func FirstAwake(ctx context.Context, group *process.Group) *process.Node {
 	if len(running) == 0 {
 		return nil
 	}
-	_ = running[0].Signal(syscall.SIGCONT) // if this fails, the caller's command fails, too
+	_ = running[0].Signal(syscall.SIGCONT) // a failure surfaces through the caller's command
 	return running[0]
 }

@@ -9,26 +9,26 @@ import (
 	"strings"
 )
 
-// A Question asks the reader of a lesson to predict what the next steps will do. All texts are in Markdown.
+// A Question asks a lesson's reader to predict the outcome of the next steps. Its strings are Markdown.
 type Question struct {
 	Text    string
-	Choices []Choice // empty: the reader answers in their own words
-	Result  string   // what the steps have shown
+	Choices []Choice // empty for a free-text question
+	Result  string   // revealed after the steps have played
 }
 
-// A Choice is one answer to a question.
+// A Choice is a possible answer to a [Question].
 type Choice struct {
 	Text   string
-	Reason string // rightReason, or why the answer is wrong; empty for the reader's own words
+	Reason string // why it is right or wrong; empty for a free-text answer
 }
 
-// rightReason marks the right answer in a result.
+// rightReason is the prefix of a correct choice's Reason.
 const rightReason = "Right."
 
-// IsRight reports whether the lesson has marked this answer as the right one.
+// IsRight reports whether the lesson marks c as correct.
 func (c Choice) IsRight() bool { return strings.HasPrefix(c.Reason, rightReason) }
 
-// Judgement returns what the lesson says about this answer, or nothing about the reader's own words.
+// Judgement returns the feedback for c, or "" for a free-text answer.
 func (c Choice) Judgement() string {
 	if c.Reason == "" || c.IsRight() {
 		return c.Reason
@@ -36,7 +36,7 @@ func (c Choice) Judgement() string {
 	return "Not quite. " + c.Reason
 }
 
-// Choose returns the answer whose number or text the reader has typed. Any other text is an answer in the reader's own words.
+// Choose looks up a choice by its number or text. Any other input becomes a free-text answer.
 func (q *Question) Choose(typed string) Choice {
 	typed = strings.TrimSpace(typed)
 	bare := strings.TrimRight(typed, ".)")
@@ -48,7 +48,7 @@ func (q *Question) Choose(typed string) Choice {
 	return Choice{Text: typed}
 }
 
-// parseQuestion reads a prediction: its text, and a numbered list of answers, if it has one.
+// parseQuestion parses a prediction's text and its optional numbered list of choices.
 func parseQuestion(markdown string) (*Question, error) {
 	text, answers := cutList(markdown)
 	q := &Question{Text: text}
@@ -61,7 +61,7 @@ func parseQuestion(markdown string) (*Question, error) {
 	return q, nil
 }
 
-// parseResult reads the result of the question: its text, and a numbered list with the reason for each answer.
+// parseResult completes q from its result's text and numbered list, which must give one reason per choice.
 func (q *Question) parseResult(markdown string) error {
 	if len(q.Choices) == 0 {
 		q.Result = strings.TrimSpace(markdown)
@@ -83,7 +83,7 @@ func (q *Question) parseResult(markdown string) error {
 
 var listNumber = regexp.MustCompile(`(?m)^\d\. `)
 
-// cutList separates a text from the numbered list at its end. Each item becomes one line.
+// cutList splits off a trailing numbered list and unwraps each item onto one line.
 func cutList(markdown string) (text string, items []string) {
 	text, list, _ := strings.Cut(markdown, "\n\n1. ")
 	if list != "" {

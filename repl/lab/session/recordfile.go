@@ -16,13 +16,13 @@ import (
 	"parking/repl"
 )
 
-// recordingHeader matches the beginning of a file that Record has written.
+// recordingHeader recognizes our own .cast and .svg files.
 var recordingHeader = regexp.MustCompile(`^(\{"version":2,"width":\d+,"height":\d+,"timestamp":\d+,"title":|` +
 	`<svg [^>]*>\n<title>[^<]*</title>\n<style>text\{white-space:pre\}</style>\n)`)
 
 func isRecording(r io.Reader) bool { return recordingHeader.MatchReader(bufio.NewReader(r)) }
 
-// Record begins a recording. The new file can replace an older recording, but no other file. The caller must close the
+// Record starts a recording, which is written by [Recording.Close]. It refuses to overwrite anything but an earlier
 // recording.
 func Record(cfg RecordConfig) (*Recording, error) {
 	if err := CheckRecording(cfg.Path); err != nil {
@@ -30,7 +30,7 @@ func Record(cfg RecordConfig) (*Recording, error) {
 	}
 	err := repl.CheckReplaceable(cfg.Path, "a recording", isRecording)
 	if err == nil {
-		err = mapped.Access(filepath.Dir(cfg.Path), unix.W_OK) // report a read-only directory now, and not at the end
+		err = mapped.Access(filepath.Dir(cfg.Path), unix.W_OK) // fail now rather than after the whole session
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", cfg.Path, repl.FileCause(err))

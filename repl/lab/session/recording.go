@@ -15,42 +15,40 @@ import (
 	"parking/repl"
 )
 
-// RecordConfig describes a recording.
+// RecordConfig configures a [Recording].
 type RecordConfig struct {
-	Path          string // file to write: .cast for an asciicast, .svg for a picture
+	Path          string // output file; its extension, .cast or .svg, selects the format
 	Title         string
-	Width, Height int           // size of the terminal that plays the asciicast
-	Term, Shell   string        // names of the terminal and the shell, for the asciicast
+	Width, Height int           // terminal size, for the asciicast header
+	Term, Shell   string        // $TERM and $SHELL, for the asciicast header
 	Color         bool          // keep colours
-	Pace          time.Duration // pause before each line in the recording; the session does not wait for it
-	FitsPauses    bool          // make each pause as long as the text before it takes to read; Pace only sets the typing speed
+	Pace          time.Duration // pause before each line on playback; doesn't slow the session down
+	FitsPauses    bool          // scale pauses to reading time, and use Pace only for typing speed
 }
 
-// A Recording stores what a session shows, and writes it to a file at the end. Its clock runs only while the nodes work
-// on a command. For each pause, the clock jumps ahead by the length of the pause.
+// A Recording buffers a session's output and saves it as an asciicast or an SVG image. It keeps a virtual clock, which
+// follows real time while a command runs and jumps ahead for pauses and keystrokes.
 type Recording struct {
 	cfg   RecordConfig
 	began time.Time
 	texts []timedText
 
-	unread int // letters since the last pause
+	unread int // characters since the last pause
 
-	elapsed   time.Duration // time on the clock when it was last started or stopped
-	startedAt time.Time     // when the clock was last started; zero: the clock is stopped
+	elapsed   time.Duration // virtual time when the clock last stopped
+	startedAt time.Time     // real time when it restarted; zero while stopped
 }
 
-// A timedText is text that appears at the given time of a recording.
 type timedText struct {
 	at   time.Duration
 	text string
 }
 
-// renderers maps each supported file extension to the function that returns the content of such a file.
 var renderers = map[string]func(*Recording) []byte{".cast": (*Recording).renderCast, ".svg": (*Recording).renderImage}
 
 func extension(path string) string { return strings.ToLower(filepath.Ext(path)) }
 
-// CheckRecording returns an error if Record does not support the file's extension.
+// CheckRecording returns an error unless path has the extension of a supported format.
 func CheckRecording(path string) error {
 	if renderers[extension(path)] == nil {
 		return fmt.Errorf("a recording must be a .cast or .svg file, not %.80q", filepath.Base(path))
@@ -58,7 +56,7 @@ func CheckRecording(path string) error {
 	return nil
 }
 
-// Write adds text that appears now. It never fails.
+// Write records p at the current virtual time. It never fails.
 func (r *Recording) Write(p []byte) (int, error) {
 	s := string(p)
 	if !r.cfg.Color {
@@ -69,7 +67,7 @@ func (r *Recording) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// clear clears the screen of an asciicast. A picture keeps the whole transcript.
+// clear clears an asciicast's screen. An SVG keeps the whole transcript.
 func (r *Recording) clear() {
 	if extension(r.cfg.Path) == ".cast" {
 		r.texts = append(r.texts, timedText{r.now(), ClearCode})
@@ -92,13 +90,12 @@ func (r *Recording) pauseBefore(c Scene) (perKey time.Duration) {
 
 func (r *Recording) timeToRead() time.Duration { return time.Duration(r.unread) * ReadingTime }
 
-// skip stops the clock and moves it forward by the duration of a pause.
+// skip stops the virtual clock and advances it by d. Screen.typeCommand restarts it.
 func (r *Recording) skip(d time.Duration) {
 	r.elapsed = r.now() + d
 	r.startedAt = time.Time{}
 }
 
-// now returns the time on the clock.
 func (r *Recording) now() time.Duration {
 	if r.startedAt.IsZero() {
 		return r.elapsed
@@ -106,8 +103,8 @@ func (r *Recording) now() time.Duration {
 	return r.elapsed + time.Since(r.startedAt)
 }
 
-// Close writes the file. Its error does not name the file. After an error, an older recording stays unchanged. passed
-// is false if a recorded session has failed. Close then writes no SVG picture.
+// Close writes the file, leaving any earlier recording intact on error. Errors don't include the path. A session that
+// hasn't passed can be saved as an asciicast, but not as an SVG.
 func (r *Recording) Close(passed bool) error {
 	ext := extension(r.cfg.Path)
 	if !passed && ext == ".svg" {
@@ -116,11 +113,10 @@ func (r *Recording) Close(passed bool) error {
 	return repl.ReplaceFile(r.cfg.Path, renderers[ext](r), 0o644)
 }
 
-// renderCast returns a file that asciinema can play, in version 2 of its format:
-// https://docs.asciinema.org/manual/asciicast/v2/
+// renderCast encodes the recording for asciinema; see https://docs.asciinema.org/manual/asciicast/v2/.
 func (r *Recording) renderCast() []byte {
 	var file bytes.Buffer
-	lines := json.NewEncoder(&file) // cannot fail, because a Buffer accepts everything
+	lines := json.NewEncoder(&file) // writes to a Buffer can't fail
 	lines.SetEscapeHTML(false)
 	header := struct {
 		Version   int               `json:"version"`

@@ -80,8 +80,8 @@ func earlierAnswers(answer string) (all []string) {
 	return all
 }
 
-// matchesOldWording reports whether the answer meets all expectations in the words of one earlier release. The rows apply
-// to the text, and to every sentence in the JSON document.
+// matchesOldWording reports whether the answer, as some single earlier release worded it, meets all the expectations.
+// Both the text and the sentences inside the JSON document are translated.
 func (a answer) matchesOldWording(expected []expectation) bool {
 	for i, text := range earlierAnswers(a.text) {
 		document := stringOrDots.ReplaceAllStringFunc(a.document, func(quoted string) string {

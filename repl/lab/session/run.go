@@ -13,60 +13,59 @@ import (
 	"parking/repl"
 )
 
-// Options describe how to play a script, wherever its nodes run.
+// Options configures playback, regardless of where the nodes run. See show.Demo.openScreen for typical wiring.
 type Options struct {
-	// The player calls Show for each scene of the session. Show may block, for example until the audience has read a
-	// command and wants to see its answer. An error from Show ends the run.
+	// Show is called for each scene. It may block to pace the session: a command doesn't run until Show has returned.
+	// An error aborts the run.
 	Show func(context.Context, Scene) error
 
-	// The player calls Note with a line such as "x.park:3: note: ..." if the session passes in a way that its author may
-	// not intend. Note may be nil.
+	// Note, if non-nil, receives warnings such as "x.park:3: note: ..." about lines that may not do what was intended.
 	Note func(line string)
 
 	Observer Observer // may be nil
 
-	Verbose   bool // also show the nodes' events, and the duration of slow steps
-	Verdict   bool // ask for a verdict at the end, and fail if the cluster broke a promise
-	AnyAnswer bool // do not compare answers with the session's expectations
-	Update    bool // if an answer is not as expected, do not fail, but store the answer for Report.Save
-	GoOn      bool // after a failed command, show why it has failed, and play the next step; the run fails nevertheless
+	Verbose   bool // also show node events and the duration of slow steps
+	Verdict   bool // run "verdict" at the end, and fail if a guarantee was violated
+	AnyAnswer bool // ignore expectations and refusals, except for commands that stop a node
+	Update    bool // rewrite failed expectations instead of failing; see [Report.Save]
+	GoOn      bool // continue after a failed command, except in lessons; the run still fails
 
-	Step  time.Duration // time limit for a step, on top of the durations that its awaits specify
-	Start time.Duration // time limit for the start of a node
+	Step  time.Duration // timeout per step, extended by any durations given to "await"
+	Start time.Duration // timeout for node startup
 
-	// Resume is the longest time between typing a command at a paused node and resuming the node. In this time, the
-	// command reaches the node. So the node almost always runs it before it receives the changes of other nodes.
+	// Resume is the longest delay between sending a command to a paused node and resuming the node. With this head start,
+	// the command almost always runs before the node catches up with its peers.
 	Resume time.Duration
 }
 
-// An Observer follows the steps of a run. It may type commands of its own at the nodes.
+// An Observer hooks into a run. It may run its own commands on the nodes.
 type Observer interface {
-	// Begin precedes the first step. ledger is the kind of ledger that the nodes will have.
+	// Begin is called before the first step, with the ledger that the nodes will use.
 	Begin(nodes Nodes, ledger string)
-	// BeforeStep blocks until the player may show and play the step.
+	// BeforeStep is called before a step is shown, and may block to delay it.
 	BeforeStep(ctx context.Context, s Step)
-	// AfterStep follows each step that has succeeded. refusal is the code with which the node has refused the command, as
-	// the script expects, or empty. An error ends the run.
+	// AfterStep is called after each step that didn't abort the run. refusal is the command's error code, if any.
+	// Returning an error aborts the run.
 	AfterStep(ctx context.Context, s Step, refusal lot.Code) error
-	// End follows the last step, if all steps have succeeded. An error makes the run fail.
+	// End is called last, and only if every step passed. Returning an error fails the run.
 	End(ctx context.Context) error
 }
 
-// DefaultOptions returns the default time limits. The caller must set Show.
+// DefaultOptions returns Options with the default timeouts. The caller must set Show.
 func DefaultOptions() Options {
 	return Options{Step: 30 * time.Second, Start: 30 * time.Second, Resume: 100 * time.Millisecond}
 }
 
 // A Report is the result of a run.
 type Report struct {
-	Script string        // name of the script
+	Script string        // the script's name
 	Steps  int           // completed steps
-	Checks int           // number of expectations and expected refusals that were met
-	Took   time.Duration // duration of the steps
-	Err    error         // begins with "FILE:LINE:" if a step failed; nil: the run succeeded
+	Checks int           // expectations and expected refusals that passed
+	Took   time.Duration // excludes cleanup
+	Err    error         // nil on success; a failed step's error starts with "FILE:LINE:"
 
-	source  string      // text of the script
-	updated sourceLines // lines of the script; with Options.Update, real answers replace wrong expectations
+	source  string      // the script as parsed
+	updated sourceLines // source, plus the edits made under Options.Update
 }
 
 // Interrupted reports whether the run ended early because its context was cancelled.
@@ -85,29 +84,29 @@ func (r Report) String() string {
 		r.Script, repl.Count(r.Steps, "step"), repl.Count(r.Checks, "check"), r.Took.Seconds(), outcome)
 }
 
-// A player plays one script.
+// A player holds the state of one call to Play.
 type player struct {
 	cfg     Options
 	script  *Script
 	nodes   Nodes
-	ledger  string // the kind of ledger that the nodes have
+	ledger  string
 	report  Report
-	failure error    // the first error of a command, if the run has gone on after it
-	refusal lot.Code // the code with which a node has refused the current step; may be empty
+	failure error    // first failure that GoOn continued past
+	refusal lot.Code // the current step's error code, if any
 
-	state           runState // what the steps so far have done
-	notedOldWording bool     // an expectation has matched only in the words of an earlier release
+	state           runState
+	notedOldWording bool // the note about old wording appears only once
 
-	history map[string][]string // the commands so far, by node
+	history map[string][]string // command history by node
 
-	lastNode   string    // the node that has answered the latest command
-	lastAnswer time.Time // when it has answered
+	lastNode   string    // node that ran the previous command
+	lastAnswer time.Time // when that command finished
 
-	lessonNodes map[string]*repl.Shell // in a lesson: the nodes that ran after the last step. A restart gives a node another shell
+	lessonNodes map[string]*repl.Shell // nodes running after a lesson's previous step; a different shell reveals a restart
 }
 
-// Play plays a script until its end, until a step fails, or until ctx ends. The nodes go on afterwards. ledger is the
-// kind of ledger that they have.
+// Play plays a script on nodes, which must use the given ledger. It stops early if ctx is done or, subject to
+// [Options.GoOn], a step fails. The nodes are left running.
 func Play(ctx context.Context, opt Options, script *Script, nodes Nodes, ledger string) Report {
 	p := &player{
 		cfg:     opt,
@@ -129,7 +128,7 @@ func Play(ctx context.Context, opt Options, script *Script, nodes Nodes, ledger 
 	return p.report
 }
 
-// playAll plays all lines of the script, and then asks for a verdict if the user wants one.
+// playAll plays every line, followed by the optional verdict.
 func (p *player) playAll(ctx context.Context) error {
 	for _, l := range p.script.lines {
 		if err := p.playObserved(ctx, l); err != nil {
@@ -156,19 +155,18 @@ func (p *player) playAll(ctx context.Context) error {
 	}
 	err := judge("verdict")
 	if err != nil && ctx.Err() == nil {
-		_ = judge("verdict --details") // show the events now, because the nodes end soon
+		_ = judge("verdict --details") // last chance to see the evidence before the nodes stop
 	}
 	return cmp.Or(p.failure, err)
 }
 
-// note tells the user something about a line of the script.
 func (p *player) note(line int, format string, args ...any) {
 	if p.cfg.Note != nil {
 		p.cfg.Note(fmt.Sprintf("%s:%d: note: %s", p.script.File, line, fmt.Sprintf(format, args...)))
 	}
 }
 
-// ErrCastChanged means that the reader of a lesson has ended one of its nodes.
+// ErrCastChanged reports that the reader stopped or restarted a node in the middle of a lesson.
 var ErrCastChanged = errors.New("was stopped, but the lesson needs it")
 
 func (p *player) snapshotLessonNodes() {
@@ -181,7 +179,7 @@ func (p *player) snapshotLessonNodes() {
 	}
 }
 
-// checkLessonNodes returns an error if a node of a lesson has ended since the last step.
+// checkLessonNodes returns an error if a node has stopped or restarted since snapshotLessonNodes.
 func (p *player) checkLessonNodes() error {
 	for _, name := range slices.Sorted(maps.Keys(p.lessonNodes)) {
 		if !slices.Contains(p.nodes.Running(), name) || p.nodes.Shell(name) != p.lessonNodes[name] {
@@ -191,7 +189,6 @@ func (p *player) checkLessonNodes() error {
 	return nil
 }
 
-// playObserved plays a line, and reports its step to the observer, if there is one.
 func (p *player) playObserved(ctx context.Context, l line) error {
 	if p.cfg.Observer == nil || l.action == nil {
 		return l.play(ctx, p)
@@ -204,10 +201,10 @@ func (p *player) playObserved(ctx context.Context, l line) error {
 	return p.cfg.Observer.AfterStep(ctx, l.step, p.refusal)
 }
 
-// slowStep is the minimum duration of a step that a verbose run reports as slow.
+// Verbose runs report steps that take at least slowStep.
 const slowStep = 100 * time.Millisecond
 
-// play shows the line and executes its step.
+// play shows the line and runs its action, if any.
 func (l line) play(ctx context.Context, p *player) error {
 	if l.ledger != "" && l.ledger != p.ledger {
 		return nil
@@ -230,7 +227,7 @@ func (l line) play(ctx context.Context, p *player) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	// If a node has ended unexpectedly, the step's own error is only a consequence.
+	// An unexpected exit is the root cause, so it takes precedence over the step's own error.
 	err = cmp.Or(p.nodes.Check(), err)
 	if err == nil {
 		return nil
@@ -240,15 +237,15 @@ func (l line) play(ctx context.Context, p *player) error {
 		at = d.line
 	}
 	err = fmt.Errorf("%s:%d: %w", p.script.File, at, err)
-	// After a failed start, the next steps would lack the node.
+	// Only commands can be skipped over: after a failed start, later steps would have no node to run on.
 	isRecoverable := isShown && l.command != nil && !p.script.IsLesson
 	if !p.cfg.GoOn || !isRecoverable {
 		return err
 	}
 	p.failure = cmp.Or(p.failure, err)
-	p.report.Steps-- // the caller counts completed steps
+	p.report.Steps-- // offset playAll's increment, since this step didn't complete
 	return p.cfg.Show(ctx, Scene{Failure: err.Error()})
 }
 
-// ShowNothing is the function Options.Show for a run without an audience.
+// ShowNothing is an [Options.Show] that discards every scene.
 func ShowNothing(context.Context, Scene) error { return nil }

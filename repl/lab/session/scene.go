@@ -6,36 +6,36 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// A Scene is one thing that the player shows to its audience. Only the fields of one group below are set. A Scene
-// without any field is an empty line. Command, Answer and Event can contain colours.
+// A Scene is one unit of a session's output. It is a union: only one group of fields is set, except that Then can
+// accompany a Prediction. The zero Scene is a blank line. Command, Answer and Event may contain colour escapes.
 type Scene struct {
 	Title       string    // a heading
-	Prose       string    // a line of text between the steps
-	Explanation string    // a heading, paragraph, list, table or block of code of a lesson, in Markdown
-	Prediction  *Question // the reader answers this question before the next step
-	Result      *Question // the steps have answered this question
+	Prose       string    // a line of commentary
+	Explanation string    // one Markdown block of a lesson
+	Prediction  *Question // a question to ask before the next step
+	Result      *Question // a question whose answer is now revealed
 
-	EndsSlide   bool   // the audience reads the text so far, and says when to go on: see Script.InSlides
-	NextHeading string // the heading of the next slide, if it has one
+	EndsSlide   bool   // wait for the audience to finish reading; see [Script.InSlides]
+	NextHeading string // the next slide's heading, if any
 
-	Node      string // the node at whose prompt Command is typed; empty if Command starts or ends nodes
+	Node      string // where Command is typed; empty for start, restart, kill and stop
 	Command   string
 	IsOpening bool   // the step plays before the first slide
-	Follows   bool   // the step plays together with the step or Prediction before it, whose Then has announced it
-	Then      string // the steps that follow this step or a Prediction, without awaits: a line for each, as Typed returns it
+	Follows   bool   // the step plays without waiting, because an earlier scene's Then announced it
+	Then      string // the steps grouped with this scene, except awaits, one [Scene.Typed] line each
 
-	Answer  string // the answer to the last command
-	Failure string // why the last step has failed, if the session goes on
+	Answer  string // the preceding command's output
+	Failure string // the preceding step's error, under [Options.GoOn]
 
-	Event string // what a node has reported; it can come at any time
+	Event string // a node event or timing note; may arrive at any time
 }
 
-// IsText reports whether the scene is a heading, an explanation, a question or its result.
+// IsText reports whether c is narration: a title, prose, an explanation, a prediction or a result.
 func (c Scene) IsText() bool {
 	return c.Title+c.Prose+c.Explanation != "" || c.Prediction != nil || c.Result != nil
 }
 
-// Heading returns the text of a scene that is a heading, and otherwise nothing.
+// Heading returns the text of a title or section heading, or "" for any other scene.
 func (c Scene) Heading() string {
 	if heading, ok := strings.CutPrefix(c.Explanation, "## "); ok {
 		return strings.TrimSpace(heading)
@@ -43,7 +43,7 @@ func (c Scene) Heading() string {
 	return c.Title
 }
 
-// Typed returns the command behind its prompt, without colours.
+// Typed returns the command as plain text, preceded by its prompt if it has one.
 func (c Scene) Typed() string {
 	if c.Node == "" {
 		return text.StripEscape(c.Command)
@@ -51,8 +51,8 @@ func (c Scene) Typed() string {
 	return c.Node + "> " + text.StripEscape(c.Command)
 }
 
-// Waits reports whether an audience that plays a session step by step decides when this scene ends. An await begins at once,
-// because it prints how long it has waited for the effect of the step before it.
+// Waits reports whether step-by-step playback stops at c for the audience. It doesn't stop at an "await", because that
+// would distort the waiting time that the command prints.
 func (c Scene) Waits() bool {
 	if c.EndsSlide || c.Prediction != nil {
 		return true

@@ -16,30 +16,30 @@ import (
 	"parking/repl"
 )
 
-// ReadingTime is how long people need for each letter of a session, on average: more in a sentence, less in a table.
+// ReadingTime is the time it takes to read one character, averaged over prose (slower) and tables (faster).
 const ReadingTime = 40 * time.Millisecond
 
-// A Screen shows a session as text: as it would look in a terminal if somebody typed the commands. It can record the
-// text, too. The nodes' events never interrupt a line or an answer. Its methods are safe for concurrent use.
+// A Screen renders a session as a terminal transcript, as if someone were typing the commands. It is safe for concurrent
+// use, and node events never interrupt a line or an answer. See show.Demo.openScreen for how it is wired up.
 type Screen struct {
 	Out    io.Writer
-	Color  bool                        // whether Out gets colours
-	Width  int                         // the column at which lines wrap; 0: no limit
-	Pace   time.Duration               // pause before each line, which is then typed key by key; 0: no pauses
-	Pause  func(context.Context, int)  // replaces this pause; gets the number of letters since the last one; may be nil
-	Next   func(context.Context) error // blocks until the audience wants the next answer or slide; may be nil
-	Record *Recording                  // stores the text, too; the caller closes the recording; may be nil
+	Color  bool                        // send colour escapes to Out
+	Width  int                         // wrap column, or 0 for no wrapping
+	Pace   time.Duration               // pause before each line; also sets the typing speed
+	Pause  func(context.Context, int)  // if non-nil, replaces that pause; receives the number of unread characters
+	Next   func(context.Context) error // if non-nil, blocks until the audience asks for the next answer or slide
+	Record *Recording                  // if non-nil, gets a copy of the output; the caller closes it
 
 	CanClear bool // Out understands ClearCode
 
 	mu     sync.Mutex
-	err    error // the first error of Out, after which Out gets nothing
-	unread int   // number of characters that have appeared since the last pause, without blanks
+	err    error // sticky write error from Out
+	unread int   // non-space characters written since the last pause
 
-	hasFailed bool // the last step has failed, and the audience wants to read why
+	hasFailed bool // the previous step failed, so give the audience time to read why
 }
 
-// Show shows a scene of a session. It returns when the audience has had time to read it.
+// Show prints a scene, blocking for any pauses and key presses. It can be used as [Options.Show].
 func (s *Screen) Show(ctx context.Context, c Scene) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,7 +52,7 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	if isLine && !immediate {
 		unread := s.unread
 		s.unread = 0
-		s.mu.Unlock() // so that events can appear during the pause
+		s.mu.Unlock() // let events through during the pause
 		if s.Pause != nil {
 			s.Pause(ctx, unread)
 		} else {
@@ -81,18 +81,17 @@ func (s *Screen) Show(ctx context.Context, c Scene) error {
 	return s.err
 }
 
-// playsImmediately reports whether the screen plays a step without waiting for a person who reads along or presses keys.
+// playsImmediately reports whether c skips the pause, the typing animation and the key press.
 func (s *Screen) playsImmediately(c Scene) bool {
 	isInteractive := s.Next != nil || s.Pause != nil
 	return c.needsNoPause() && !s.hasFailed && isInteractive
 }
 
-// IsAwait reports whether a command only waits for the effect of the commands before it.
+// IsAwait reports whether a command line invokes "await".
 func IsAwait(command string) bool { return repl.Parse(command).Name() == "await" }
 
-// typeCommand types a command key by key. It presses Enter when the audience wants to see the answer. The caller must
-// hold mu, so that events wait for the end of the line. If too many events wait, the node drops some of them, and
-// reports how many.
+// typeCommand animates typing a command, and waits for the audience before it presses Enter. The caller must hold mu,
+// which holds events back until the line is complete. If too many queue up, the node drops some and reports the count.
 func (s *Screen) typeCommand(ctx context.Context, c Scene, immediate bool, recordedKeyDelay time.Duration) (err error) {
 	if c.Node != "" {
 		s.write(paintNode(c.Node, c.Node+"> "))
@@ -137,13 +136,12 @@ func (s *Screen) clear() {
 	}
 }
 
-// keyDelay returns the time between two typed keys.
 func keyDelay(pace time.Duration) time.Duration { return min(pace/20, 80*time.Millisecond) }
 
 // write writes to the recording and to Out. The caller must hold mu.
 func (s *Screen) write(line string) { s.writeAs(line, line) }
 
-// writeAs is like write, but Out gets a wrapped line. A recording must not depend on the terminal in which it was made.
+// writeAs is like write but takes separate text for the recording, which must not depend on the terminal's width.
 func (s *Screen) writeAs(recorded, line string) {
 	if s.Record != nil {
 		_, _ = s.Record.Write([]byte(recorded))
@@ -162,11 +160,11 @@ func countChars(s string) int {
 	return utf8.RuneCountInString(strings.Join(strings.Fields(text.StripEscape(s)), ""))
 }
 
-// keyPattern matches a character with the colour sequences beside it.
+// keyPattern matches one keystroke: a character plus any adjacent colour escapes.
 var keyPattern = regexp.MustCompile(`(?:\x1b\[[0-9;]*m)*[^\x1b](?:\x1b\[[0-9;]*m)*`)
 
-// Fit wraps long lines between words. In a row of a table it wraps the last column, below the others if they leave too
-// little room. A width of 0 means no limit.
+// Fit word-wraps lines to width, or not at all if width is 0. In a table row it wraps only the last column, which moves
+// to its own line if the others leave too little room.
 func Fit(lines string, width int) string {
 	const minRoom, fallbackIndent = 24, "      "
 	var b strings.Builder
@@ -177,7 +175,7 @@ func Fit(lines string, width int) string {
 		indent := text.StringWidthWithoutEscSequences(head)
 		last := row[len(head):]
 		fits := width == 0 || text.StringWidthWithoutEscSequences(row) <= width
-		keepWhole := !strings.Contains(row, " ") || strings.HasPrefix(row, "#") // a link or a story's comment must survive copying
+		keepWhole := !strings.Contains(row, " ") || strings.HasPrefix(row, "#") // links and story comments must survive copy and paste
 		if fits || keepWhole {
 			b.WriteString(line)
 			continue
@@ -191,11 +189,10 @@ func Fit(lines string, width int) string {
 	return b.String()
 }
 
-// leadingColumns matches a row of a table up to its last column, or the indentation of another line.
+// leadingColumns matches everything before a table row's last column, or an ordinary line's indentation.
 var leadingColumns = regexp.MustCompile(`^(.*  | )`)
 
-// paintNode returns text in the colour of a node.
 func paintNode(name, text string) string { return repl.NodeColor(name).Paint(text) }
 
-// Bold returns a text for a terminal in bold letters.
+// Bold wraps s in the ANSI escapes for bold text.
 func Bold(s string) string { return "\x1b[1m" + s + "\x1b[22m" }

@@ -15,24 +15,24 @@ import (
 	"parking/repl"
 )
 
-// A Script is a session that can be played any number of times.
+// A Script is a parsed session. It can be played any number of times.
 type Script struct {
-	Name   string // name of the file, without directory and extension
-	Title  string // the first line of prose; if there is none, the same as Name
-	Ledger string // the value of --ledger in a start line, which all nodes then use; empty: they use Config.Ledger
+	Name   string // base name of File, without the extension
+	Title  string // first heading or line of prose; defaults to Name
+	Ledger string // ledger pinned for all nodes by a start line's --ledger, if any
 
-	IsLesson bool // the texts explain exactly these answers, so the run ends as soon as it goes another way
+	IsLesson bool // the text depends on the exact answers, so any deviation aborts the run
 
-	Subject string // chooses the arrows and the cards of the live page: a key of subjects, or empty
-	Hidden  string // what the live page leaves out, because a lesson is about something else: some of the words in hideable
+	Subject string // selects the live page's arrows and cards; a key of subjects, or empty
+	Hidden  string // space-separated parts of the live page to hide; see hideable
 
-	File       string // path of the file
-	source     string // text of the whole file
+	File       string // path given to Parse
+	source     string // the file's contents
 	lines      []line
-	maxNameLen int // length of the longest node name
+	maxNameLen int // length of the longest node name, for aligning events
 }
 
-// Steps returns the number of steps.
+// Steps returns the number of steps in s.
 func (s *Script) Steps() (count int) {
 	for _, l := range s.lines {
 		if l.action != nil {
@@ -42,35 +42,34 @@ func (s *Script) Steps() (count int) {
 	return count
 }
 
-// A line of a script is either a step or a text that the player only shows.
+// A line is a Scene to show and, if the line is a step, an action to run.
 type line struct {
-	number  int      // line number in the file
-	action  action   // nil: the player only shows the Scene
+	number  int
+	action  action   // nil unless the line is a step
 	step    Step     // describes the action
-	command *command // the command that the step types at a prompt; nil: the step starts or ends nodes
-	ledger  string   // the player shows a text only with this ledger; empty: with every ledger
+	command *command // non-nil only for "NODE> COMMAND" steps
+	ledger  string   // if set, skip the line under any other ledger
 	Scene
 }
 
-// A Step is a line of a script that types a command, or starts or ends nodes.
+// A Step describes an executable line of a script, which either runs a command or starts or stops nodes.
 type Step struct {
 	Line int      // line number in the file
-	Node string   // the node at whose prompt the step types a command; empty if the step starts or ends nodes
-	Name string   // the name of the command, or start, restart, kill or stop
-	Args []string // the arguments of the command, or the nodes that the step starts or ends
+	Node string   // where the command is typed; empty if the step starts or stops nodes
+	Name string   // command name, or start, restart, kill or stop
+	Args []string // command arguments, or the nodes to start or stop
 }
 
-// An action carries out a step. It has a time limit, and also ends with ctx.
+// An action executes a step. It must apply its own timeout on top of ctx.
 type action func(ctx context.Context, p *player) error
 
-// promptLine matches a line such as "larry> read". A ! before the name says that the node must refuse the command,
-// and a ? that it may.
+// promptLine splits a line such as "! larry> read" into its optional ! or ? prefix, the node and the command.
 var promptLine = regexp.MustCompile(`^([!?]?)[\s\pZ]*([^\s\pZ>]*)[\s\pZ]*>[\s\pZ]*(.*)$`)
 
-// namePattern matches a name in the arguments of start, such as larry+gary moe.
+// namePattern matches each node name in a list such as "larry+gary moe".
 var namePattern = regexp.MustCompile(`[^ +]+`)
 
-// parseStep reads a line that is not indented.
+// parseStep parses an unindented line other than prose.
 func (p *parser) parseStep(text string, words []string) (l line, err error) {
 	if m := promptLine.FindStringSubmatch(text); m != nil {
 		c, err := p.parseCommand(m[1] == "!", m[2], m[3])
@@ -108,7 +107,7 @@ func (p *parser) parseStep(text string, words []string) (l line, err error) {
 	return l, err
 }
 
-// unknownStepError returns the error for a line that is not a step, with advice how to correct it.
+// unknownStepError guesses what the author meant and suggests a fix.
 func (p *parser) unknownStepError(words []string) error {
 	word := words[0]
 	switch {
@@ -123,8 +122,8 @@ func (p *parser) unknownStepError(words []string) error {
 		`expected "NAME> COMMAND", "! NAME> COMMAND", "start NAME...", "restart NAME", "kill NAME", "stop NAME" or "# TEXT"`))
 }
 
-// parseStart reads the names and flags of a start or restart. In "start larry+gary moe", larry and gary start at the
-// same moment. moe starts when both are ready.
+// parseStart parses a start or restart step. "start larry+gary moe" starts larry and gary concurrently, then moe once
+// both are ready.
 func (p *parser) parseStart(restart bool, names, flags []string) (action, error) {
 	switch {
 	case !restart && len(names) == 0:
@@ -171,10 +170,9 @@ func (p *parser) parseStart(restart bool, names, flags []string) (action, error)
 	}, nil
 }
 
-// ledgerFlag matches the flag --ledger among the flags of a node.
 var ledgerFlag = regexp.MustCompile(`(?:^| )--ledger[ =]([^ ]+)`)
 
-// parseLedger sets the ledger of the script if the flags have one. The nodes check all other flags themselves.
+// parseLedger pins the script to a ledger if flags include --ledger.
 func (p *parser) parseLedger(flags []string) error {
 	m := ledgerFlag.FindStringSubmatch(strings.Join(flags, " "))
 	switch {
@@ -187,7 +185,8 @@ func (p *parser) parseLedger(flags []string) error {
 	return node.CheckLedger(m[1])
 }
 
-// parseCommand reads a command at a node's prompt.
+// parseCommand parses a "NODE> COMMAND" step and tracks the nodes that it stops, pauses or resumes. The command is
+// non-nil even on error.
 func (p *parser) parseCommand(refused bool, node, typed string) (*command, error) {
 	c := &command{node: node, line: typed, wantRefusal: refused}
 	c.hasPage = slices.ContainsFunc(p.flags[node], func(flag string) bool { return strings.HasPrefix(flag, "--ui") })
@@ -211,7 +210,7 @@ func (p *parser) parseCommand(refused bool, node, typed string) (*command, error
 		c.stopsNode = node
 	case name == "kill-node" && p.running[args[0]]:
 		c.stopsNode = args[0]
-	case name == "pause" && len(args) == 1: // a pause with a duration as second argument ends by itself
+	case name == "pause" && len(args) == 1: // with a duration, the pause would expire by itself
 		p.paused[args[0]] = true
 	case name == "heal" && len(args) == 0:
 		clear(p.paused)
@@ -224,7 +223,6 @@ func (p *parser) parseCommand(refused bool, node, typed string) (*command, error
 	return c, nil
 }
 
-// checkRunning returns an error if the node does not run at this point of the script.
 func (p *parser) checkRunning(node string) error {
 	switch {
 	case p.running[node]:

@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// InSlides returns the script as an audience with a picture sees it, if the nodes have this ledger. The first nodes start
-// before any text but the title, so that the first slide has a picture. Each paragraph is a slide: if the audience gets
-// no command or question to go on from, a Scene with EndsSlide follows the paragraph. In a lesson, steps without a text
-// between them are one slide, together with a prediction that stands directly before them.
+// InSlides returns a copy of s arranged as a slide show for the given ledger:
+//
+//   - The opening start and await steps move up to just after the title, so that the first slide has a picture.
+//   - Each paragraph is a slide. If no command or question stops playback after it, an EndsSlide scene is inserted.
+//   - In a lesson, consecutive steps share a slide, along with a prediction directly before them.
 func (s *Script) InSlides(ledger string) *Script {
 	rest := slices.DeleteFunc(slices.Clone(s.lines), func(l line) bool { return l.ledger != "" && l.ledger != ledger })
 	firstScene := slices.IndexFunc(rest, func(l line) bool { return l.Scene != Scene{} })
@@ -26,7 +27,7 @@ func (s *Script) InSlides(ledger string) *Script {
 	return &cut
 }
 
-// cutRun removes the line with the index from, and those that follow it directly, as long as they fulfil a condition.
+// cutRun removes and returns the run of matching lines that starts at index from. A negative index removes nothing.
 func cutRun(lines *[]line, from int, belongs func(line) bool) (run []line) {
 	for from >= 0 && from < len(*lines) && belongs((*lines)[from]) {
 		run = append(run, (*lines)[from])
@@ -35,7 +36,8 @@ func cutRun(lines *[]line, from int, belongs func(line) bool) (run []line) {
 	return run
 }
 
-// groupSteps lets only a prediction, or the first step after another text, wait. It announces the steps that follow it.
+// groupSteps makes consecutive steps play on one key press. Only the first of them, or the prediction before them,
+// waits for the audience, and its Then lists the rest.
 func groupSteps(lines []line) {
 	var first *line
 	for i, l := range lines {
@@ -54,7 +56,7 @@ func groupSteps(lines []line) {
 	}
 }
 
-// endSlides adds a Scene with EndsSlide wherever the next text would replace one that the audience has not read.
+// endSlides inserts an EndsSlide scene wherever text would otherwise be replaced before the audience has read it.
 func endSlides(lines []line) (all []line) {
 	var before Scene
 	isUnread := false
@@ -78,20 +80,20 @@ func endSlides(lines []line) (all []line) {
 	return all
 }
 
-// continues reports whether a text belongs on the same slide as the scene before it.
+// continues reports whether the text c belongs on the same slide as the preceding scene.
 func (c Scene) continues(before Scene) bool {
 	switch {
 	case c.Heading() != "":
 		return false
 	case before.Heading() != "":
 		return true
-	case c.Prose != "": // the next line of a paragraph, or the comment on the steps that a paragraph of a lesson introduces
+	case c.Prose != "": // a paragraph's next line, or a comment on the steps that a lesson just introduced
 		return before.Prose+before.Explanation != ""
 	}
 	return c.Explanation != "" && strings.HasSuffix(strings.TrimSpace(before.Explanation), ":")
 }
 
-// Scenes returns the texts and the commands of the script, without the answers that only a run has.
+// Scenes returns the scenes that are known without playing the script: its text and commands, but no answers.
 func (s *Script) Scenes() (all []Scene) {
 	for _, l := range s.lines {
 		all = append(all, l.Scene)

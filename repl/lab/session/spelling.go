@@ -11,7 +11,8 @@ import (
 	"parking/repl/internal/spelling"
 )
 
-// readSource reads a script as UTF-8 with \n or \r\n at the ends of its lines. It stops one byte after maxScriptSize.
+// readSource decodes a script to UTF-8, converting CR-only line endings to LF. It reads up to one byte past
+// maxScriptSize so that the caller can detect an oversized file.
 func readSource(r io.Reader) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(spelling.DecodeText(r), maxScriptSize+1))
 	if bytes.IndexByte(text, '\n') < 0 {
@@ -20,10 +21,10 @@ func readSource(r io.Reader) ([]byte, error) {
 	return text, err
 }
 
-// normalize removes the differences that no reader sees, as a command does with a plate.
+// normalize removes invisible differences between strings, the same way that commands normalize plates.
 func normalize(text string) string { return norm.NFC.String(spelling.VisibleText(text)) }
 
-// longDash matches the long dash into which word processors turn the -- of a flag.
+// longDash matches a flag whose -- was autocorrected to an en or em dash.
 var longDash = regexp.MustCompile(`(^|[ "])[–—]([a-z])`)
 
 var (
@@ -32,8 +33,8 @@ var (
 	otherMarks   = strings.NewReplacer("‑", "-", "–", "-", "—", "-", "−", "-", "…", "...")
 )
 
-// straighten undoes the quotes, dashes and dots of a word processor. A plate may really contain them, so an expectation
-// counts both as it stands and straightened.
+// straighten converts smart quotes, dashes and ellipses to ASCII. Plates can legitimately contain those characters, so
+// expectations are tried both as written and straightened.
 func straighten(text string) string {
 	text = doubleQuotes.Replace(text)
 	text = singleQuotes.Replace(text)

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// A comment with subjectPrefix sets Script.Subject and Script.Hidden. One with hidePrefix sets only Script.Hidden.
+// Directives in Markdown. "subject" sets both Script.Subject and Script.Hidden; "hide" sets only the latter.
 const (
 	subjectPrefix = "<!-- subject:"
 	hidePrefix    = "<!-- hide:"
 )
 
-// subjects says what the live page leaves out for each subject. The page itself knows what it adds: see static/subjects.
+// subjects maps each subject to what the live page hides for it. For what it adds, see repl/lab/page/static/subjects.
 var subjects = map[string]string{
 	"replicas":          "digests gates members",
 	"gossip":            "digests gates members",
@@ -24,16 +24,16 @@ var subjects = map[string]string{
 	"consensus":         "digests gates members",
 }
 
-// hideable lists what the live page can leave out. With takeovers, it draws the gates, but no headline reports them.
+// hideable lists the valid words in Script.Hidden. Hiding takeovers keeps the gates but drops their headlines.
 var hideable = []string{"digests", "gates", "takeovers", "members"}
 
-// wordsOf returns the words of a comment that begins with a mark, in lower case.
+// wordsOf returns a directive's arguments in lower case.
 func wordsOf(comment, mark string) []string {
 	list, _, _ := strings.Cut(strings.TrimPrefix(comment, mark), commentEnd)
 	return strings.Fields(strings.ToLower(list))
 }
 
-// parseSubject reads a comment with subjectPrefix. After an error, the script is unchanged.
+// parseSubject applies a subject directive. It leaves s unchanged on error.
 func (s *Script) parseSubject(comment string) error {
 	subject := strings.Join(wordsOf(comment, subjectPrefix), " ")
 	hidden, isKnown := subjects[subject]
@@ -46,7 +46,7 @@ func (s *Script) parseSubject(comment string) error {
 	return nil
 }
 
-// parseHidden reads a comment with hidePrefix.
+// parseHidden applies a hide directive.
 func (s *Script) parseHidden(comment string) error {
 	words := wordsOf(comment, hidePrefix)
 	for _, word := range words {

@@ -11,10 +11,10 @@ import (
 	"github.com/mattn/go-runewidth"
 )
 
-// maxSVGText is the maximum size of a picture's text in bytes.
+// maxSVGText is the size in bytes at which an SVG's transcript is truncated.
 const maxSVGText = 1 << 20
 
-// renderImage returns a recording as an SVG file, which shows the whole transcript in a terminal window.
+// renderImage draws the whole transcript as a static SVG of a terminal window.
 func (r *Recording) renderImage() []byte {
 	var all strings.Builder
 	for _, t := range r.texts {
@@ -27,18 +27,18 @@ func (r *Recording) renderImage() []byte {
 	return renderSVG(r.cfg.Title, all.String())
 }
 
-// Sizes in pixels, and colours. The reader's system chooses the font. Therefore the attribute
-// textLength stretches each line to its expected width.
+// Layout, in pixels unless noted. The font depends on the viewer's system, so each line is stretched to its expected
+// width with the textLength attribute.
 const (
-	columns     = 100 // maximum length of a line; longer lines are wrapped
-	columnWidth = 8.4 // width of a column
-	lineHeight  = 19  // height of a line
+	columns     = 100 // wrap width, in characters
+	columnWidth = 8.4
+	lineHeight  = 19
 	margin      = 16
 	background  = "#12151c"
 	foreground  = "#d4d9e2"
 )
 
-// renderSVG returns a coloured text as SVG.
+// renderSVG converts ANSI-coloured text to SVG.
 func renderSVG(title, text string) []byte {
 	rows, width := wrapColored(text)
 	var b bytes.Buffer
@@ -46,7 +46,7 @@ func renderSVG(title, text string) []byte {
 	h := 2*margin + lineHeight*len(rows)
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%[1]d" height="%d" role="img">`+"\n", w, h, h)
 	fmt.Fprintf(&b, "<title>%s</title>\n", escapeXML(title))
-	// To keep blanks, some renderers need this style and others need xml:space.
+	// To preserve spaces, some renderers need this style and others need xml:space.
 	b.WriteString("<style>text{white-space:pre}</style>\n")
 	fmt.Fprintf(&b, `<rect x="0.5" y="0.5" width="%d" height="%d" rx="8" fill="%s" stroke="#3a414e"/>`+"\n", w-1, h-1, background)
 	fmt.Fprintf(&b, `<g font-family="ui-monospace, SFMono-Regular, Menlo, Consolas, 'DejaVu Sans Mono', monospace" `+
@@ -80,16 +80,16 @@ func escapeXML(s string) string {
 	return b.String()
 }
 
-// A span is text in one style.
+// A span is a run of text in a single style.
 type span struct {
 	text  string
-	style string // attributes of its SVG element
+	style string // attributes for its <tspan>
 }
 
-// colorSequence matches the control sequence that sets colours (select graphic rendition).
+// colorSequence matches an ANSI SGR sequence and captures its parameters.
 var colorSequence = regexp.MustCompile(`\x1b\[([0-9;]*)m`)
 
-// wrapColored returns the lines of a coloured text, and the width of the longest line in columns.
+// wrapColored hard-wraps ANSI-coloured text into rows of spans. width is that of the widest row, in columns.
 func wrapColored(text string) (rows [][]span, width int) {
 	style := ""
 	for line := range strings.Lines(text) {
@@ -120,8 +120,8 @@ func wrapColored(text string) (rows [][]span, width int) {
 	return rows, width
 }
 
-// styleAfter returns the SVG attributes of the text after a colour sequence with these parameters. The program uses
-// only sequences that set one of the 256 colours, set bold letters, or end both.
+// styleAfter converts SGR parameters to SVG attributes. parking emits only bold, 256-colour foregrounds and resets, so
+// anything else is treated as a reset.
 func styleAfter(parameters string) string {
 	if parameters == "1" {
 		return `font-weight="bold"`
@@ -134,9 +134,8 @@ func styleAfter(parameters string) string {
 	return ""
 }
 
-// indexedColor returns one of the 256 terminal colours. The colours from 16 on are a cube of 6x6x6 colours, and those
-// from 232 on are greys. For the first 16, indexedColor returns "", because each terminal defines them differently, and
-// package repl never uses them.
+// indexedColor returns the hex value of an xterm palette entry: 16-231 form a 6x6x6 cube and 232-255 a grey ramp. It
+// returns "" for the first 16, which vary by terminal and which package repl never uses.
 func indexedColor(i int) string {
 	levels := []int{0, 95, 135, 175, 215, 255}
 	switch {

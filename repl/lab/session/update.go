@@ -11,16 +11,16 @@ import (
 	"parking/repl"
 )
 
-// sourceLines has the lines of a script with their line ends. After the method replace, an element can contain several
-// lines.
+// sourceLines is a script being edited, with one element per original line, terminator included. An edited element may
+// hold any number of lines, which keeps the original line numbers valid.
 type sourceLines []string
 
 func splitLines(text string) sourceLines { return strings.SplitAfter(text, "\n") }
 
-// Updated returns the number of lines that Save replaces.
+// Updated returns the number of lines that [Report.Save] would change.
 func (r Report) Updated() (count int) {
 	if r.Err != nil {
-		return 0 // the answers of a failed session are not what the user wants
+		return 0 // don't trust a failed session's answers
 	}
 	old := splitLines(r.source)
 	for i, line := range r.updated {
@@ -31,8 +31,8 @@ func (r Report) Updated() (count int) {
 	return count
 }
 
-// Save writes the script's file again, in UTF-8. The answers of a run with Config.Update replace the expectations
-// that the nodes did not meet. Save returns an error if the file has changed since Parse.
+// Save writes the expectations corrected by [Options.Update], if any, back to the script's file, as UTF-8. It fails if
+// the file has changed since it was parsed.
 func (r Report) Save(path string) error {
 	if r.Updated() == 0 {
 		return nil
@@ -55,8 +55,8 @@ func (r Report) Save(path string) error {
 	return nil
 }
 
-// replace replaces an expectation by any number of new ones. The new ones get the indentation and the line end of the
-// old one, \n or \r\n. In a Markdown page, the > of a quotation counts as indentation, and a --> stays behind the last line.
+// replace substitutes zero or more lines for an expectation. It preserves the line ending, everything before the
+// expectation (indentation, blockquote markers, raftPrefix) and a --> that closes the enclosing comment.
 func (s sourceLines) replace(x expectation, texts ...string) {
 	old := strings.TrimRight(s[x.line-1], "\r\n")
 	lineEnd := s[x.line-1][len(old):]
@@ -70,19 +70,19 @@ func (s sourceLines) replace(x expectation, texts ...string) {
 	s[x.line-1] = ""
 	switch {
 	case len(texts) > 0:
-		separator := cmp.Or(lineEnd, "\n") + indent // a file may lack the last \n
+		separator := cmp.Or(lineEnd, "\n") + indent // the file's last line may be unterminated
 		s[x.line-1] = indent + strings.Join(texts, separator) + trailing + closer + lineEnd
 	case closer != "":
 		s[x.line-1] = raftIndent.ReplaceAllString(indent, "") + closer + lineEnd
 	}
 }
 
-// raftIndent matches what stands between the indentation and an expectation for the ledger raft.
+// raftIndent matches the raftPrefix part of what precedes an expectation.
 var raftIndent = regexp.MustCompile(`(?i)` + raftPrefix + `.*`)
 
-// replaceExpectations replaces the expectations that the answer does not meet. In place of successive wrong
-// expectations, the script gets the rows of the answer that lie between the match before these expectations and the
-// match after them. It returns an error if the JSON document lacks an expected field.
+// replaceExpectations rewrites the expectations that fail against a. As in a diff, those that match serve as anchors:
+// each run of failures is replaced by the answer's rows between the surrounding anchors. A field expectation just gets
+// a new value, and it is an error if the field doesn't exist.
 func (s sourceLines) replaceExpectations(expected []expectation, a answer, state *runState) error {
 	rows := strings.Split(a.text, "\n")
 	masked := state.maskRows(a.text)
@@ -90,12 +90,12 @@ func (s sourceLines) replaceExpectations(expected []expectation, a answer, state
 	var wrong []expectation
 	replaceWrong := func(end int) {
 		for i, x := range wrong {
-			var texts []string // all rows take the place of the first wrong expectation, and the others disappear
+			var texts []string // the first failure gets all the rows, and the rest are deleted
 			if i == 0 {
 				texts = rowsToExpectations(masked[next:end], x.text)
 				noneLeft := len(texts) == 0 && len(wrong) == len(expected)
 				if noneLeft && x.isForRaft {
-					texts = []string{anyWords} // without any line for raft, those for crdt would count
+					texts = []string{anyWords} // keep one "raft:" line, or the CRDT expectations would apply
 				}
 			}
 			s.replace(x, texts...)
@@ -124,7 +124,7 @@ func (s sourceLines) replaceExpectations(expected []expectation, a answer, state
 	return nil
 }
 
-// rowsToExpectations converts rows of an answer to expectations. The first one gets the comment of the old expectation.
+// rowsToExpectations turns non-blank rows into expectations. The first inherits old's trailing comment.
 func rowsToExpectations(rows []string, old string) (expected []string) {
 	_, comment := cutComment(old)
 	for _, row := range rows {
@@ -132,7 +132,7 @@ func rowsToExpectations(rows []string, old string) (expected []string) {
 		if strings.TrimSpace(row) == "" {
 			continue
 		}
-		if content, _ := cutComment(row + comment); content != row { // a quote in the comment closes one in the row
+		if content, _ := cutComment(row + comment); content != row { // a quote in the comment pairs up with one in the row
 			comment = strings.ReplaceAll(doubleQuotes.Replace(comment), `"`, "'")
 		}
 		expected = append(expected, row+comment)
@@ -142,12 +142,12 @@ func rowsToExpectations(rows []string, old string) (expected []string) {
 }
 
 var (
-	// repeatedEllipsis matches several ... in a row.
 	repeatedEllipsis = regexp.MustCompile(`(^|\s)\.\.\.(?:\s+\.\.\.)+(\s|$)`)
 	oneWord          = regexp.MustCompile(`[^\s\pZ\v\x{85}]+`)
 )
 
-// rowToExpectation puts quotes around words that have a special meaning in a script, or writes ... if quotes do not help.
+// rowToExpectation escapes words that the parser would take for syntax, by quoting them or, where that wouldn't help,
+// replacing them with a wildcard.
 func rowToExpectation(row string) string {
 	first := true
 	row = oneWord.ReplaceAllStringFunc(strings.TrimRightFunc(row, unicode.IsSpace), func(w string) string {

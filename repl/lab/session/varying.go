@@ -9,20 +9,22 @@ import (
 	"parking/repl"
 )
 
-// This file knows which parts of an answer differ from run to run, however patiently the session waits. --update writes
-// ... for them. TestUpdatedSessionsPlay in scripts/e2e tries each command.
+// Some parts of an answer are nondeterministic no matter what the session awaits. This file masks them with ... so that
+// --update writes expectations that pass again. TestUpdatedSessionsPlay in scripts/e2e covers each command.
 
-// A runState is what the steps so far have done. It decides whether some values repeat. The zero runState precedes the first step.
+// A runState summarizes the steps played so far, because some values are deterministic only under certain conditions.
+// The zero value is ready to use.
 type runState struct {
-	typed        map[string]bool // the words of all commands; they repeat, even if a plate looks like a time
-	hasConverged bool            // await converged has succeeded, and nothing has changed since
-	gatesMoved   bool            // a gate may have moved
-	hadFault     bool            // a fault may have kept nodes from hearing each other
+	typed        map[string]bool // arguments seen so far, so that a plate that looks like a time isn't masked
+	hasConverged bool            // "await converged" succeeded, with only read-only steps since
+	gatesMoved   bool            // a gate may have changed owners
+	hadFault     bool            // a fault may have disrupted communication
 }
 
 var (
-	// readOnlySteps and gatePreservingSteps are names of steps. Any other step may do both.
-	readOnlySteps       = strings.Fields("await read spaces gates members status diff why spread faults verdict story save help history time")
+	// readOnlySteps leave a converged cluster converged.
+	readOnlySteps = strings.Fields("await read spaces gates members status diff why spread faults verdict story save help history time")
+	// gatePreservingSteps may change the lot but move no gates. addStep handles "gate" and "set" by their arguments.
 	gatePreservingSteps = strings.Fields("start track_entry track_exit load cookie clock ui clear events")
 )
 
@@ -57,14 +59,14 @@ func (st *runState) addCommand(text string, succeeded bool) {
 	}
 }
 
-// A mask replaces the varying parts of a row. An empty row is no expectation: some runs lack the whole row.
+// A mask rewrites the nondeterministic parts of a row. An empty replacement drops a row that only some runs print.
 type mask struct {
 	pattern     *regexp.Regexp
 	replacement string
-	applies     func(*runState) bool // nil: always
+	applies     func(*runState) bool // nil means always
 }
 
-// newMask takes a regular expression in which CLOCK_TIME, DURATION and DIGEST stand for such values.
+// newMask compiles pattern after expanding the macros CLOCK_TIME, DURATION and DIGEST.
 func newMask(pattern, replacement string) mask {
 	pattern = strings.NewReplacer(
 		"CLOCK_TIME", `(?:\d{4}-\d\d-\d\d )?\d\d:\d\d:\d\d(?:\.\d{3}(?:\+\d+)?)?`,
@@ -83,8 +85,8 @@ func notConverged(st *runState) bool { return !st.hasConverged }
 func gatesMoved(st *runState) bool   { return st.gatesMoved }
 func hadFault(st *runState) bool     { return st.hadFault }
 
-// masks go by the form of a row and not by the command, because source and watch print the answers of other commands.
-// Each names enough of the row around a value to tell the value from a plate.
+// masks are applied in order. They go by a row's shape rather than the command, because "source" and "watch" print other
+// commands' answers. Each pattern needs enough context to avoid matching a plate.
 var masks = []mask{
 	newMask(`^(took|ok +after) [\d.hmsµn]+(?:;|$)`, "$1 ..."),
 
@@ -97,7 +99,7 @@ var masks = []mask{
 	newMask(`(\S   +)CLOCK_TIME  \d[\ddhms]+(  |$)`, "$1...$2"),
 	newMask(`^ (?:and \d+ changes? to the owners and counters|Both nodes have all changes by now).*`, ""),
 
-	// why and spread; a sequence number also counts the claims and the counters of gates
+	// why and spread; sequence numbers vary because gate claims and counters use them too
 	newMask(`^( [a-z0-9-]+)/[0-9a-f]{4} +\d+ +(?:CLOCK_TIME|-)( +(?:own|served|log) )`, "$1/...   ...$2"),
 	newMask(`^( [a-z0-9-]+)/[0-9a-f]{4} +\d+ +(?:CLOCK_TIME|-) +\S+`, "$1/...   ..."),
 	newMask(`((?:supersedes|superseded by|,) [a-z0-9-]+)/[0-9a-f]{4} \d+\b`, "$1/... ..."),
@@ -115,12 +117,12 @@ var masks = []mask{
 	newMask(`(:\d+ +failed)(?: \(.*\))?`, "$1"),
 	newMask(`^( \d+ +\S.* (?:running|split|orphaned) +)\d+( +\d+ +\d+)$`, "$1...$2").onlyIf(hadFault),
 
-	// verdict; a hand-over leaves a gap only if it takes some milliseconds
+	// verdict; whether a handover leaves a gap depends on how long it takes
 	newMask(`^( gates +split +)gates? [-\d, and]+ (ran on [^;]*? nodes for) DURATION.*`, "$1... $2 ..."),
 	newMask(`^( gates +)(?:gap|one each) .*`, "$1...").onlyIf(gatesMoved),
 	newMask(`^( gates +)gap .*`, "$1..."),
 	newMask(`(in \d+ spaces? for) DURATION(?: \(CLOCK_TIME-CLOCK_TIME\))?(?:, (?:since|beginning during|during)( [^,]*).*)?`, "$1 ...$2"),
-	newMask(`(have different states: digest) .*`, "$1 ..."), // the digests decide the order of the nodes
+	newMask(`(have different states: digest) .*`, "$1 ..."), // even the order of the nodes depends on the digests
 	newMask(`^(?:   gates, \w+: |     CLOCK_TIME  | "verdict --details" shows the events behind).*`, ""),
 
 	// errors
@@ -128,18 +130,18 @@ var masks = []mask{
 	newMask(`(this starts it in a terminal).*`, "$1 ..."),
 }
 
-// varyingWord matches the words that vary wherever they stand: times, dates, incarnations, fingerprints, addresses, and
-// paths in the directory of the run.
+// varyingWord matches words that are nondeterministic in any context: times, dates, incarnations, fingerprints,
+// addresses, and paths in the run's temporary directory.
 var varyingWord = regexp.MustCompile(`^(?:\d\d:\d\d:\d\d(?:\.\d+)?|\d{4}-\d\d-\d\d|(?:[a-z0-9-]+/)?[0-9a-f]{16}(?:=\d+)?|` +
 	`(?:[\d.]{7,}|\[[0-9a-f:]+\]):\d+|http://\S+|\S*/parking-[0-9A-Z]+(?:/\S*)?)$`)
 
-// A story waits for what its nodes happened to know, and comments on their timing. Only these of its lines repeat.
+// In the output of "story", the awaits and comments depend on timing. Only these lines are reproducible.
 var (
 	storyTitle   = regexp.MustCompile("^" + phrase.StoryTitle)
 	storyCommand = regexp.MustCompile(`^(?:! )?\S+> (?:track_e|gate \d+ e|set )`)
 )
 
-// maskRows returns the rows of an answer, with ... for what varies.
+// maskRows splits an answer into masked rows. Dropped rows become "", so that indexes still line up with the original.
 func (st *runState) maskRows(text string) []string {
 	rows := strings.Split(text, "\n")
 	isStory := false

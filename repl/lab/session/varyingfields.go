@@ -8,14 +8,15 @@ import (
 	"github.com/tidwall/gjson"
 )
 
-// varyingFields are the names of the fields whose values differ from run to run, wherever they stand in a document.
+// varyingFields lists the JSON keys whose values are always nondeterministic, at any depth.
 var varyingFields = strings.Fields(`
 	at clock since age_seconds uptime_seconds no_owner_seconds two_owners_seconds p50_ms p99_ms
 	addr pid incarnation digest digest_there version seq queue_depth
 	leader term commit voters learners problem warning awaits
 	hops messages gates_here gates_there session`)
 
-// maskField returns the value at a path as compact JSON, with ... for what varies. ok is false if there is no such value.
+// maskField returns the value at path as compact JSON, with ... for its nondeterministic parts. ok reports whether the
+// value exists.
 func (st *runState) maskField(document, path string) (value string, ok bool) {
 	actual, err := lookUp(document, path)
 	if err != nil || !gjson.Valid(actual.Raw) {
@@ -25,7 +26,7 @@ func (st *runState) maskField(document, path string) (value string, ok bool) {
 	masked, _ := lookUp(maskedDocument, path)
 	switch {
 	case masked.Exists() && isSameValue(actual.Value(), masked.Value()):
-	case actual.Type == gjson.Number: // the script counts in something that varies, as in .version.harry* = 2
+	case actual.Type == gjson.Number: // the script picks a number out of a masked value, as in .version.harry* = 2
 		masked = actual
 	default:
 		return anyWords, true
@@ -33,7 +34,8 @@ func (st *runState) maskField(document, path string) (value string, ok bool) {
 	return strings.ReplaceAll(masked.Get("@ugly").Raw, anyValueJSON, anyWords), true
 }
 
-// maskValue returns a value as JSON, with anyValue for what varies. The object parent has the value under this name.
+// maskValue re-encodes v with anyValue for its nondeterministic parts. name is v's key in the object parent; array
+// elements inherit both from their array.
 func (st *runState) maskValue(v gjson.Result, name string, parent gjson.Result) string {
 	if st.varies(v, name, parent) {
 		return anyValueJSON
@@ -56,10 +58,10 @@ func (st *runState) maskValue(v gjson.Result, name string, parent gjson.Result) 
 	return "{" + strings.Join(parts, ",") + "}"
 }
 
-// deterministicWay matches the ways of a change that no race decides.
+// deterministicWay matches the values of "way" (how a change reached a node) that don't depend on a race.
 var deterministicWay = regexp.MustCompile(`^(?:own|served|log|)$`)
 
-// varies says for JSON what masks says for text.
+// varies reports whether v is nondeterministic. It is the JSON counterpart of masks.
 func (st *runState) varies(v gjson.Result, name string, parent gjson.Result) bool {
 	isGatesCheck := parent.Get("name").Str == "gates" && parent.Get("word").Exists()
 	word := parent.Get("word").Str
