@@ -14,9 +14,9 @@ import (
 	"parking/repl"
 )
 
-// BuildWithBug builds this program with a planted bug from scripts/mutants, and returns the path of the new program. It
-// copies the source code from the Git clone that contains the current directory, and plants the bug in the copy. The
-// caller must call remove when the nodes have ended.
+// BuildWithBug builds parking with a planted bug from scripts/mutants and returns the binary's path. It patches a
+// temporary copy of the source tree that contains the working directory. On success, the caller must call remove once
+// the nodes have exited.
 func BuildWithBug(ctx context.Context, bug string) (exe string, remove func(), err error) {
 	root, patch, err := findBug(ctx, bug)
 	if err != nil {
@@ -33,7 +33,7 @@ func BuildWithBug(ctx context.Context, bug string) (exe string, remove func(), e
 	run := func(name string, args ...string) error {
 		c := exec.CommandContext(ctx, name, args...)
 		c.Dir = source
-		// If dir is inside another Git clone, git must not apply the patch to that clone.
+		// Keep git from discovering a repository above dir and applying the patch there.
 		c.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+dir)
 		out, err := c.CombinedOutput()
 		if err != nil {
@@ -45,7 +45,7 @@ func BuildWithBug(ctx context.Context, bug string) (exe string, remove func(), e
 	if err == nil {
 		err = run("git", "apply", "-C1", patch)
 	}
-	if err == nil { // because of -trimpath, Go compiles each package only once for all copies
+	if err == nil { // -trimpath lets all copies share the build cache
 		err = run("go", "build", "-trimpath", "-buildvcs=false", "-o", exe, "./cmd/parking")
 	}
 	if err != nil {
@@ -55,8 +55,7 @@ func BuildWithBug(ctx context.Context, bug string) (exe string, remove func(), e
 	return exe, remove, err
 }
 
-// findBug returns the top directory of the clone that contains the current directory, and the path of the patch that
-// plants a bug there.
+// findBug returns the root of the enclosing Go module and the path of the bug's patch.
 func findBug(ctx context.Context, bug string) (root, patch string, err error) {
 	goMod, err := exec.CommandContext(ctx, "go", "env", "GOMOD").Output()
 	if errors.Is(err, exec.ErrNotFound) {

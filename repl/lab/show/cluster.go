@@ -24,23 +24,21 @@ import (
 	"parking/repl/settings"
 )
 
-// A demoCluster runs commands on the nodes of a session. Users type them on the live page, or at the prompt that --stay
-// shows after the session.
+// A demoCluster routes the audience's own commands, from the live page or the --stay prompt, to a session's nodes.
 type demoCluster struct {
 	group                *process.Group
 	*slides.Presentation                  // nil without a page
 	server               *host.PageServer // nil without a page
 
-	sessionOver atomic.Bool // the session is over, so users may start and end nodes
-	lifecycleMu sync.Mutex  // held while a command starts or ends a node
+	sessionOver atomic.Bool // once set, users may start and stop nodes
+	lifecycleMu sync.Mutex  // serializes starting and stopping nodes
 }
 
 func (s *demoCluster) sources() (all []watch.Source) {
 	for _, n := range s.group.Nodes() {
 		client := watch.NewClient(n.Client.HTTP, attach.BaseURL)
 		dead := func() bool {
-			// The hub calls Dead when a connection to the process breaks. Connections can break shortly before the
-			// process ends, so wait a little.
+			// The hub calls this when a connection breaks, which can happen just before the process exits, so wait briefly.
 			ending, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 			defer cancel()
 			return n.Wait(ending) == nil
@@ -50,9 +48,9 @@ func (s *demoCluster) sources() (all []watch.Source) {
 	return all
 }
 
-// openPage serves the live page. If awaitBrowser is true, it blocks until a browser has opened the page, so that the
-// audience sees the session from its first step. This process serves the page, so the page also works after nodes have
-// ended. The caller must call stop. Afterwards, open browsers still show the events that they have received.
+// openPage serves the live page from this process, so that it outlives any node. With awaitBrowser, it blocks until a
+// browser connects, so that the audience doesn't miss the first steps. The caller must call stop; open pages keep
+// showing what they have received.
 func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version string, awaitBrowser bool) (stop func(), err error) {
 	l, err := host.ListenUI(netip.MustParseAddrPort(settings.DefaultUI), true)
 	if err != nil {
@@ -70,7 +68,7 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 	if awaitBrowser {
 		hint = "The session starts when you open the page."
 	}
-	fmt.Fprintln(os.Stderr, "live page", address) // in one piece, so that the terminal recognizes the link
+	fmt.Fprintln(os.Stderr, "live page", address) // unwrapped, so that the terminal recognizes the link
 	printNote(os.Stderr, "%s\n", hint)
 	host.OpenPage(ctx, env, address)
 	if awaitBrowser {
@@ -86,8 +84,7 @@ func (s *demoCluster) openPage(ctx context.Context, env settings.Env, version st
 	}), nil
 }
 
-// runHub merges the events of all nodes until the caller calls stop. The hub keeps the events for browsers that open the
-// page later.
+// runHub merges the nodes' event streams until stop is called. The hub retains events for browsers that connect later.
 func (s *demoCluster) runHub(ctx context.Context) (stop func()) {
 	s.Presentation.Hub.Sources = s.sources
 	running, cancel := context.WithCancel(ctx)
@@ -104,24 +101,24 @@ func (s *demoCluster) runHub(ctx context.Context) (stop func()) {
 	}
 }
 
-// Hub returns the hub that merges the events of all nodes.
+// Hub implements [page.Cluster].
 func (s *demoCluster) Hub() *watch.Hub { return s.Presentation.Hub }
 
-// ExecOn implements page.Cluster.
+// ExecOn implements [page.Cluster].
 func (s *demoCluster) ExecOn(ctx context.Context, node, typed string) (string, lot.Code) {
 	exec := func(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 		return s.exec(ctx, node, line, opt, out, remarks)
 	}
-	die := func(string) {} // the function is empty, because after kill-node the process of the node ends itself
+	die := func(string) {} // after kill-node, the node's process exits by itself
 	return repl.ExecForPage(exec, die)(ctx, typed)
 }
 
-// Story returns a scripted session that repeats what has happened in the cluster.
+// Story returns a session that replays the cluster's history, as told by the first node that responds.
 func (s *demoCluster) Story(ctx context.Context) (string, error) {
 	text, code := "cannot write the story because no nodes are running", lot.Unreachable
 	for _, n := range s.group.Running() {
 		text, code = s.ExecOn(ctx, n.Name, "story")
-		if code != lot.Unreachable { // otherwise the node is paused
+		if code != lot.Unreachable { // skip paused nodes
 			break
 		}
 	}
@@ -131,8 +128,8 @@ func (s *demoCluster) Story(ctx context.Context) (string, error) {
 	return text, nil
 }
 
-// exec runs a line on the node that repl.Reach.Route has chosen. This process has started the nodes, so it runs restart and
-// quit itself.
+// exec runs a line on the node chosen by [repl.Reach.Route]. As the nodes' parent process, it handles "restart" and
+// "quit" itself.
 func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	n, err := s.find(node)
 	if err != nil {
@@ -150,7 +147,7 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 	case command == "quit" && len(line.Args) == 0 && isRunning:
 		stop := func(ctx context.Context) error { return n.End(ctx, syscall.SIGTERM) }
 		return s.execLifecycle(ctx, line, out, node+" has left", stop)
-	case command == "resume" && target == node: // a paused node cannot run this command, so another node does
+	case command == "resume" && target == node: // a paused node can't resume itself
 		for _, other := range s.group.Running() {
 			if other != n {
 				n = other
@@ -160,8 +157,7 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 	if n.Exited() {
 		return repl.DownError{Err: lot.Refuse(lot.Unreachable, `%s is down; type "restart %[1]s" to bring it back`, node)}
 	}
-	// A command may take minutes, so the call of Exec has no time limit. First make sure that the node answers at all: a
-	// paused node does not.
+	// Exec has no timeout, because a command can take minutes. Probe first, to avoid hanging on a paused node.
 	hello, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	if _, err := n.Client.WaitsFor(hello); err != nil {
@@ -178,7 +174,7 @@ func (s *demoCluster) exec(ctx context.Context, node string, line repl.CommandLi
 	return err
 }
 
-// find returns the latest process of a node.
+// find returns a node's most recent process, which may have exited.
 func (s *demoCluster) find(node string) (*process.Node, error) {
 	if n := s.group.Find(node); n != nil {
 		return n, nil
@@ -186,7 +182,7 @@ func (s *demoCluster) find(node string) (*process.Node, error) {
 	return nil, lot.Refuse(lot.Usage, "this demo has no node named %.40s", node)
 }
 
-// execLifecycle runs a command that starts or ends a node, and prints what it has done.
+// execLifecycle calls run to start or stop a node, and prints done if it succeeds. It refuses while the session is playing.
 func (s *demoCluster) execLifecycle(
 	ctx context.Context, line repl.CommandLine, out io.Writer, done string, run func(context.Context) error,
 ) error {

@@ -17,8 +17,8 @@ import (
 	"parking/repl/lab/slides"
 )
 
-// FullLotInTwoHalves returns the session that the command compare plays if the user names none. A partition separates
-// the nodes when the lot is almost full, and then vehicles arrive on both sides.
+// FullLotInTwoHalves returns the default session for comparing ledgers. It nearly fills the lot, partitions the
+// cluster, and then sends vehicles to both sides.
 func FullLotInTwoHalves() string {
 	var b strings.Builder
 	enter := func(node, plate string, count int) {
@@ -36,7 +36,7 @@ func FullLotInTwoHalves() string {
 	return b.String()
 }
 
-// CompareLedgers plays a session with --ledger crdt and with --ledger raft, and prints the figures of both in a table.
+// CompareLedgers plays a session once per ledger and prints the figures side by side.
 func CompareLedgers(ctx context.Context, sig *console.Signals, script *session.Script) error {
 	results := make(map[string]session.Figures)
 	for _, ledger := range []string{"crdt", "raft"} {
@@ -51,8 +51,7 @@ func CompareLedgers(ctx context.Context, sig *console.Signals, script *session.S
 	return nil
 }
 
-// playWithLedger plays a session with the given ledger, and returns the figures at its end. It accepts any answer of
-// the nodes.
+// playWithLedger plays a session silently, ignoring its expectations, and returns the final figures.
 func playWithLedger(ctx context.Context, sig *console.Signals, script *session.Script, ledger string) (session.Figures, error) {
 	d := &Demo{Config: session.DefaultConfig()}
 	d.Ledger = ledger
@@ -74,7 +73,7 @@ func playWithLedger(ctx context.Context, sig *console.Signals, script *session.S
 	return got, cmp.Or(err, closeErr)
 }
 
-// measure returns the figures that the nodes have recorded so far.
+// measure returns the cluster's figures so far, or nil if no node is running.
 func measure(ctx context.Context, nodes *process.Group) (session.Figures, error) {
 	n := session.FirstAwake(ctx, nodes)
 	if n == nil {
@@ -83,8 +82,8 @@ func measure(ctx context.Context, nodes *process.Group) (session.Figures, error)
 	return session.Measure(ctx, n.Client)
 }
 
-// CompareOnPage plays a session on the live page, first with --ledger crdt and then with --ledger raft. At the end, the
-// page shows the figures of both.
+// CompareOnPage is like [CompareLedgers] but presents both runs and their figures on the live page. The Raft run is
+// nested in the CRDT run's afterSession hook, so that it can reuse the page server.
 func (d Demo) CompareOnPage(ctx context.Context, sig *console.Signals, script *session.Script) error {
 	d.UI = true
 	d.AnyAnswer = true
@@ -127,7 +126,7 @@ func (d Demo) CompareOnPage(ctx context.Context, sig *console.Signals, script *s
 	return d.play(ctx, sig, []*session.Script{script})
 }
 
-// renderComparison returns the figures of both ledgers as a table in HTML.
+// renderComparison formats both ledgers' figures as an HTML table.
 func renderComparison(crdt, raft session.Figures) string {
 	var table strings.Builder
 	table.WriteString("| | crdt | raft |\n|-|-|-|\n")

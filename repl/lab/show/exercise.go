@@ -16,15 +16,15 @@ import (
 	"parking/repl/settings"
 )
 
-// A Learn is a run of the command parking learn. Its fields are the flags of the command.
+// Learn implements "parking learn". Its fields hold the command's flags.
 type Learn struct {
 	Demo
 	Restart bool
 	Answer  bool
 }
 
-// Run lists the lessons if there are no arguments. Otherwise, args has the number of a lesson, and may have the file
-// with the reader's answer to its exercise.
+// Run lists the lessons if args is empty. Given a lesson number, it plays that lesson; given a file as well, it grades
+// the file as a solution to the exercise. With Answer set, it prints the sample solution instead.
 func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, args []string) error {
 	progress, err := readProgress(l.Env)
 	if err != nil {
@@ -56,7 +56,7 @@ func (l *Learn) Run(ctx context.Context, sig *console.Signals, out io.Writer, ar
 	return d.play(ctx, sig, []*session.Script{chosen.Script})
 }
 
-// printLessons prints the titles of all lessons, and which lessons the reader has finished.
+// printLessons lists the lessons with the reader's progress, and suggests the first unfinished one.
 func (l *Learn) printLessons(out io.Writer, p *progress) error {
 	next := 0
 	for _, entry := range session.Lessons() {
@@ -83,7 +83,7 @@ func (l *Learn) printLessons(out io.Writer, p *progress) error {
 	return err
 }
 
-// checkAnswer plays the reader's session, and prints whether it solves the exercise of a lesson.
+// checkAnswer grades the session in file, and records the exercise as solved if it passes.
 func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson int, file string, p *progress) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -100,7 +100,7 @@ func (l *Learn) checkAnswer(ctx context.Context, sig *console.Signals, lesson in
 	d := l.Demo
 	task := exercise.Of(lesson)
 	buggyExe := ""
-	if task.Bug != "" { // first, so that a reader without the source does not wait for the session in vain
+	if task.Bug != "" { // build first, to fail fast if the reader doesn't have the source
 		exe, remove, err := BuildWithBug(ctx, task.Bug)
 		if err != nil {
 			return fmt.Errorf("cannot check the exercise for lesson %d: %w", lesson, err)

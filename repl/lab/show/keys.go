@@ -17,19 +17,17 @@ import (
 	"parking/repl/prompt"
 )
 
-// stepHint says which keys --step accepts.
 const stepHint = "Press Enter, Space or PageDown to play a step, PageUp to review, Ctrl-C to quit."
 
-// debounceInterval separates two presses of a key. Keys that follow each other faster come from a paste, from a key that the
-// user holds down, or from presses while a step was playing. Together they count as one press.
+// Keys less than debounceInterval apart count as one press. Such bursts come from pasting, auto-repeat, or typing ahead
+// while a step plays.
 const debounceInterval = 50 * time.Millisecond
 
-// errInputEnded means that standard input has ended, so that the user cannot ask for the next step any more.
+// errInputEnded reports EOF or Ctrl-D while waiting for the user.
 var errInputEnded = errors.New("standard input ended before this step; each step needs one line of input")
 
-// stepByStep returns a writer for the transcript, and a function that waits until the user wants the next step of a
-// session. At a terminal, the user presses a key for each step. Otherwise each line of the input starts a step.
-// canBlank says whether the terminal knows the escape codes for a blank screen.
+// stepByStep implements --step. It returns the writer to use for the transcript, and a function that waits for a key
+// press or, if in isn't a terminal, a line of input. canBlank says whether the terminal has an alternate screen.
 func stepByStep(in *os.File, out io.Writer, canBlank bool) (transcript io.Writer, next func(context.Context) error) {
 	if !term.IsTerminal(int(in.Fd())) {
 		return out, func(ctx context.Context) error {
@@ -37,38 +35,37 @@ func stepByStep(in *os.File, out io.Writer, canBlank bool) (transcript io.Writer
 			return err
 		}
 	}
-	// Quiet changes the mode of the terminal, and the caller restores it at the end of the session. The mode must not
-	// change between two steps, because the terminal would lose a Ctrl-D that the user types at that moment.
+	// Set the terminal mode once for the whole session, because switching between steps could lose a Ctrl-D. The caller
+	// restores it.
 	_ = prompt.Quiet(in)
 	p := &presenter{in: in, out: out, canBlank: canBlank}
 	return p, p.awaitNextStep
 }
 
-// A presenter plays a session step by step at a terminal. It stores the transcript, so that it can show earlier steps
-// again. The session writes nothing while the presenter waits for the next step.
+// A presenter handles the keys for step-by-step playback, and keeps the transcript so that earlier steps can be reviewed.
+// It needs no lock, because the session writes nothing during awaitNextStep.
 type presenter struct {
 	in          *os.File
 	out         io.Writer
 	canBlank    bool
-	transcript  strings.Builder // all text of the session so far
-	stepOffsets []int           // where the line of each step begins in the transcript
+	transcript  strings.Builder
+	stepOffsets []int // offset of each step's line in transcript
 }
 
-// Write implements io.Writer for the transcript.
+// Write copies b to both the terminal and the transcript.
 func (p *presenter) Write(b []byte) (int, error) {
-	p.transcript.WriteString(strings.ReplaceAll(string(b), session.ClearCode, "")) // looking back must not clear the screen
+	p.transcript.WriteString(strings.ReplaceAll(string(b), session.ClearCode, "")) // reviewing must not clear the screen
 	return p.out.Write(b)
 }
 
-// slideHint stands below a text while the session waits without a command.
+// slideHint is shown while waiting after text rather than at a command.
 const slideHint = "(press Enter to continue)"
 
-// awaitNextStep waits until the user wants to play the step on the last line of the transcript or, if this line is empty,
-// to read on.
+// awaitNextStep handles keys until the user moves on. A pending command is on the transcript's unterminated last line.
 func (p *presenter) awaitNextStep(ctx context.Context) error {
 	if strings.HasSuffix(p.transcript.String(), "\n") {
 		fmt.Fprint(p.out, slideHint)
-		defer fmt.Fprintf(p.out, "\r%*s\r", len(slideHint), "") // some terminals have no escape codes
+		defer fmt.Fprintf(p.out, "\r%*s\r", len(slideHint), "") // erase it without relying on escape codes
 	}
 	p.stepOffsets = append(p.stepOffsets, strings.LastIndexByte(p.transcript.String(), '\n')+1)
 	isBlank := false
@@ -88,7 +85,7 @@ func (p *presenter) awaitNextStep(ctx context.Context) error {
 		case k == keyEOF:
 			return errInputEnded
 		case k == keyNone:
-		case isBlank: // the first key after a blank screen only shows the session again
+		case isBlank: // this key only unblanks the screen
 			isBlank = false
 			_, _ = io.WriteString(p.out, showScreen)
 		case k == keyBlank:
@@ -102,8 +99,8 @@ func (p *presenter) awaitNextStep(ctx context.Context) error {
 	}
 }
 
-// reviewStep goes back by the given number of steps, or to the first step if there are fewer, and shows that step
-// again. Then it shows the line of the current step. It returns the number of steps that it went back.
+// reviewStep reprints an earlier step, followed by the pending line. back is the number of steps to go back; it is
+// clamped at the first step and returned.
 func (p *presenter) reviewStep(back int) int {
 	current := len(p.stepOffsets) - 1
 	back = min(back, current)
@@ -117,10 +114,10 @@ func (p *presenter) reviewStep(back int) int {
 	return back
 }
 
-// These sequences hide the session on an empty screen, and show it again.
+// Blanking switches to a cleared alternate screen, which leaves the transcript intact.
 const blankScreen, showScreen = "\x1b[?1049h\x1b[H\x1b[2J", "\x1b[?1049l"
 
-// A presenterKey says what a pressed key means for the presentation.
+// A presenterKey is the action that a key is bound to.
 type presenterKey int
 
 const (
@@ -131,8 +128,8 @@ const (
 	keyEOF
 )
 
-// keyCodes maps the characters that a terminal sends for a key to the meaning of this key. Clickers send PageUp and
-// PageDown or arrows, and B or a dot to blank the screen.
+// keyBindings also covers presentation clickers, which send PageUp and PageDown or arrows, and B or a dot to blank the
+// screen.
 var keyBindings = map[string]presenterKey{
 	"\n": keyNext, "\r": keyNext, " ": keyNext, "\x1b[6~": keyNext,
 	"\x1b[C": keyNext, "\x1bOC": keyNext, "\x1b[B": keyNext, "\x1bOB": keyNext,
@@ -141,10 +138,10 @@ var keyBindings = map[string]presenterKey{
 	"\x04": keyEOF, // Ctrl-D
 }
 
-// lastKey matches the characters of the last key, if several keys have arrived together.
+// lastKey matches the final character or escape sequence in a burst of input.
 var lastKey = regexp.MustCompile(`(?s)(?:\x1b[^\x1b]*|.)$`)
 
-// decodeKey returns what the last of the keys means.
+// decodeKey returns the action for the last key in a burst.
 func (p *presenter) decodeKey(keys string) presenterKey {
 	k := keyBindings[lastKey.FindString(keys)]
 	if k == keyBlank && !p.canBlank {
@@ -153,8 +150,8 @@ func (p *presenter) decodeKey(keys string) presenterKey {
 	return k
 }
 
-// readInput waits for a key, and returns it with all keys that follow without a pause. If wholeLine is set, it waits
-// for a line, and leaves the next lines in the input, because a prompt may read them later.
+// readInput reads a burst of keys or, with wholeLine, one line. It polls so that ctx can interrupt it. A line is read
+// byte by byte, to leave the remaining input for a prompt that may follow.
 func readInput(ctx context.Context, f *os.File, wholeLine bool) (text string, err error) {
 	buf := make([]byte, 1024)
 	if wholeLine {

@@ -15,26 +15,26 @@ import (
 	"github.com/jedib0t/go-pretty/v6/text"
 )
 
-// A lesson shows a page of the course to a reader, who plays it step by step.
+// A lesson wraps a Screen to add what the course needs: Markdown, questions and saved progress. Its function fields are
+// set by connect.
 type lesson struct {
 	*session.Screen
 	session.Lesson
-	isLast   bool   // no lesson follows this one
-	program  string // how the reader calls parking
+	isLast   bool   // last lesson of the course
+	program  string // how the reader invokes parking
 	progress *progress
 
 	presentation *slides.Presentation // nil without the live page
 
-	replaySteps  int                                   // number of steps that the reader has seen before; they play without a pause
-	startedSteps int                                   // number of steps that have begun
-	choice       session.Choice                        // the answer to the latest question
-	awaitKey     func(context.Context) error           // waits until the reader wants to go on
+	replaySteps  int                                   // steps completed last time, which replay without waiting
+	startedSteps int                                   // includes the step being shown
+	choice       session.Choice                        // the reader's latest prediction
+	awaitKey     func(context.Context) error           // the Screen's original Next
 	readLine     func(context.Context) (string, error) // reads a prediction
-	restoreEcho  func()                                // makes the terminal show what the reader types
+	restoreEcho  func()                                // turns terminal echo back on
 }
 
-// connect gives the lesson its screen. From now on, the lesson decides when the screen plays the next step. With a
-// presentation, readers can also type their predictions on the page.
+// connect attaches the lesson to s and takes over s.Next. If p is non-nil, questions can also be answered on the live page.
 func (l *lesson) connect(s *session.Screen, restoreEcho func(), p *slides.Presentation) {
 	l.Screen = s
 	l.awaitKey = s.Next
@@ -47,7 +47,7 @@ func (l *lesson) connect(s *session.Screen, restoreEcho func(), p *slides.Presen
 	s.Next = l.awaitNextStep
 }
 
-// awaitNextStep waits until the reader wants to see what the next step does.
+// awaitNextStep saves progress and waits for the reader, unless the step is being replayed.
 func (l *lesson) awaitNextStep(ctx context.Context) error {
 	if l.startedSteps <= l.replaySteps {
 		return nil
@@ -65,7 +65,7 @@ func (l *lesson) saveProgress(playedSteps int) error {
 	})
 }
 
-// Show shows a scene of the lesson. It asks the reader for the predictions, and repeats each one before its result.
+// Show is like [session.Screen.Show] but also handles explanations, predictions and results.
 func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 	switch {
 	case c.Title != "":
@@ -87,7 +87,7 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 		return l.Screen.Show(ctx, c)
 	case !c.IsText() && !c.EndsSlide, c.Prose != "":
 		return l.Screen.Show(ctx, c)
-	case l.startedSteps < l.replaySteps: // the reader has seen this text before
+	case l.startedSteps < l.replaySteps: // skip text while replaying
 	case c.EndsSlide:
 		return l.awaitKey(ctx)
 	case c.Prediction != nil:
@@ -106,8 +106,8 @@ func (l *lesson) Show(ctx context.Context, c session.Scene) error {
 	return ctx.Err()
 }
 
-// finish tells the reader how to go on, and returns the same advice for the live page. If the lesson is complete, finish
-// prints its exercise, and records that. Lines with a command aren't wrapped, so that they can be copied.
+// finish prints what to do next, and returns that advice for the live page. If the lesson is complete, it also prints
+// the exercise and marks the lesson done. Lines containing a command aren't wrapped, so that they can be copied.
 func (l *lesson) finish(isComplete bool) (advice string, err error) {
 	if !isComplete {
 		advice = fmt.Sprintf("To continue from this step with fresh nodes, run: %s learn %d", l.program, l.Number)
@@ -115,7 +115,7 @@ func (l *lesson) finish(isComplete bool) (advice string, err error) {
 		return advice, nil
 	}
 	for block := range strings.SplitSeq("## Exercise\n"+strings.TrimRight(l.Task, "\n"), "\n\n") {
-		if !strings.HasPrefix(block, "<") { // only the written page has HTML
+		if !strings.HasPrefix(block, "<") { // HTML is only for the written page
 			l.printMarkdown(block)
 		}
 	}
@@ -135,7 +135,7 @@ func (l *lesson) finish(isComplete bool) (advice string, err error) {
 	})
 }
 
-// ask shows a question, and reads the reader's choice from the terminal or from the live page.
+// ask poses a question and stores the answer, from the terminal or the live page, in l.choice.
 func (l *lesson) ask(ctx context.Context, q *session.Question) error {
 	if err := l.saveProgress(l.startedSteps); err != nil {
 		return err
@@ -151,7 +151,7 @@ func (l *lesson) ask(ctx context.Context, q *session.Question) error {
 		request = fmt.Sprintf("Your prediction (1 to %d): ", len(q.Choices))
 	}
 	l.restoreEcho()
-	defer func() { _ = prompt.Quiet(os.Stdin) }() // the demo restores the echo at its end
+	defer func() { _ = prompt.Quiet(os.Stdin) }() // Demo.play restores echo on return
 	isEchoed := false
 	read := func(ctx context.Context) (string, error) {
 		for {
@@ -179,7 +179,7 @@ func (l *lesson) ask(ctx context.Context, q *session.Question) error {
 	return err
 }
 
-// printMarkdown shows Markdown. Its lines have at most 100 columns, because longer lines are hard to read.
+// printMarkdown wraps to the terminal's width, capped at 100 columns for readability.
 func (l *lesson) printMarkdown(markdown string) {
 	width, _ := console.WindowSize()
 	rendered := renderMarkdown(markdown, min(width, 100), l.Color)

@@ -9,7 +9,7 @@ import (
 	"parking/repl/lab/session"
 )
 
-// codeColor is the colour of commands in a text. No node has this colour.
+// codeColor highlights inline code. It differs from every node's colour.
 const codeColor repl.Color = 67
 
 var (
@@ -17,21 +17,21 @@ var (
 	emphasis   = regexp.MustCompile(`\*{1,2}([^*]+)\*{1,2}`)
 )
 
-// renderMarkdown renders a heading, paragraph, list, table or block of code for a terminal of this width. The result
-// ends with an empty line. renderMarkdown supports only what the lessons use: for example, no lists inside lists. If
-// color is false, it puts quotes around code, but the caller has to remove the control sequences for bold letters.
+// renderMarkdown renders one Markdown block for the terminal, followed by a blank line. It supports only the subset that
+// lessons use, so no nested lists, for example. Without color, inline code keeps its backticks, but the caller still
+// has to strip the escapes for bold.
 func renderMarkdown(markdown string, width int, color bool) string {
 	lines := strings.Split(strings.Trim(markdown, "\n"), "\n")
 	switch {
 	case strings.HasPrefix(lines[0], "```"):
 		return "    " + strings.Join(lines[1:len(lines)-1], "\n    ") + "\n\n"
-	case strings.HasPrefix(lines[0], "    "): // also a block of code
+	case strings.HasPrefix(lines[0], "    "): // indented code block
 		return strings.Join(lines, "\n") + "\n\n"
 	case strings.HasPrefix(lines[0], "#"):
 		return session.Bold(renderSpans(strings.TrimLeft(lines[0], "# "), color)) + "\n\n"
 	case strings.HasPrefix(lines[0], "|"):
 		var rows [][]string
-		for _, line := range slices.Delete(lines, 1, 2) { // the second line only separates the header
+		for _, line := range slices.Delete(lines, 1, 2) { // skip the delimiter row
 			cells := strings.Split(strings.Trim(line, "|"), "|")
 			for i, cell := range cells {
 				cells[i] = renderSpans(strings.TrimSpace(cell), color)
@@ -40,7 +40,7 @@ func renderMarkdown(markdown string, width int, color bool) string {
 		}
 		return repl.Options{Width: width, Color: color}.RenderTable(rows[0], rows[1:]) + "\n"
 	}
-	var items []string // the items of a list; a paragraph is a single item
+	var items []string // a paragraph is treated as a one-item list
 	for _, line := range lines {
 		if len(items) == 0 || listMarker.MatchString(line) {
 			items = append(items, line)
@@ -55,7 +55,7 @@ func renderMarkdown(markdown string, width int, color bool) string {
 	return strings.Join(items, "") + "\n"
 }
 
-// renderSpans renders code, emphasis and links in a text. The address follows the text of an external link.
+// renderSpans renders inline code, emphasis and links. Only external links keep their URL.
 func renderSpans(markdown string, color bool) string {
 	markdown = session.ExternalLink.ReplaceAllString(markdown, "$1 ($2)")
 	markdown = session.Link.ReplaceAllString(markdown, "$1")

@@ -1,5 +1,7 @@
-// Package show plays scripted sessions and the lessons of the course for people: at a terminal, on the live page, and
-// in recordings.
+// Package show is the front end of "parking demo" and "parking learn". Package session plays the scripts; this package
+// connects it to the terminal, the live page and recordings, and handles pacing, keys and course progress.
+//
+// Start with [Demo.Run] in play.go. stay.go keeps the nodes running after a session, and lesson.go adds the course.
 package show
 
 import (
@@ -30,7 +32,7 @@ import (
 	"parking/scripts"
 )
 
-// A Demo plays sessions at a terminal. Its fields are the flags of parking demo.
+// Demo implements "parking demo". Its exported fields hold the command's flags and environment.
 type Demo struct {
 	session.Config
 	settings.TerminalFlags
@@ -41,18 +43,18 @@ type Demo struct {
 	RecordPath string
 	UI         bool
 	KeepNodes  bool
-	Bug        string // name of the planted bug that the nodes have; empty: none
+	Bug        string // planted bug to build into the nodes, if any
 
-	lesson       *lesson                                                    // the lesson to which the session belongs; may be nil
-	presentation *slides.Presentation                                       // shows the session on the live page; nil without --ui
-	server       *host.PageServer                                           // shows the session before this one; nil: this one is the first
-	afterSession func(context.Context, *demoCluster, *session.Screen) error // follows the session instead of a prompt; may be nil
+	lesson       *lesson                                                    // nil unless playing a lesson
+	presentation *slides.Presentation                                       // nil without --ui
+	server       *host.PageServer                                           // an earlier session's server to reuse, if any
+	afterSession func(context.Context, *demoCluster, *session.Screen) error // replaces keepNodes if set; see CompareOnPage
 }
 
-// FirstSession is the name of the session for newcomers.
+// FirstSession is the built-in session that newcomers should see first.
 const FirstSession = "walkthrough"
 
-// Run reads sessions and plays them. It continues after a failed session, but stops after a signal.
+// Run validates all the named sessions, then plays them in order. A failed session doesn't stop the rest, but a signal does.
 func (d *Demo) Run(ctx context.Context, sig *console.Signals, names []string) error {
 	all := make([]*session.Script, 0, len(names))
 	for _, name := range names {
@@ -74,8 +76,8 @@ func (d *Demo) Run(ctx context.Context, sig *console.Signals, names []string) er
 	return d.play(ctx, sig, all)
 }
 
-// prepareExecutable sets which program the nodes run: this one, or a program that has the planted bug. The caller must call
-// remove when the nodes have ended.
+// prepareExecutable sets the nodes' environment and binary: the current executable, or a fresh build if d.Bug is set.
+// The caller must call remove once the nodes have exited.
 func (d *Demo) prepareExecutable(ctx context.Context, sig *console.Signals) (remove func(), err error) {
 	d.Config.Env = d.Env
 	d.Temp = os.TempDir()
@@ -88,7 +90,7 @@ func (d *Demo) prepareExecutable(ctx context.Context, sig *console.Signals) (rem
 	return func() {}, err
 }
 
-// play plays parsed sessions one after another.
+// play plays the scripts in order. With --ui or --stay, it plays only the first.
 func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Script) (err error) {
 	removeProgram, err := d.prepareExecutable(ctx, sig)
 	if err != nil {
@@ -104,7 +106,7 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 	sig.Restore.Store(&restoreEcho)
 	out := io.Writer(os.Stdout)
 	failures := io.Writer(os.Stderr)
-	isComplete := false // all sessions have passed or failed by themselves, and the audience has seen that
+	isComplete := false // every session passed or failed uninterrupted, and its report was printed
 	if d.RecordPath != "" {
 		screen.Record, err = d.startRecording(all[0].Title)
 		if err != nil {
@@ -130,7 +132,7 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 			failed = console.ErrReported
 		}
 		if errors.Is(r.Err, syscall.EPIPE) {
-			return failed // nobody can read the rest of the transcript
+			return failed // stdout's reader has gone away
 		}
 		printErr := printReport(out, failures, r)
 		if printErr != nil || errors.Is(r.Err, errInputEnded) {
@@ -153,11 +155,11 @@ func (d *Demo) play(ctx context.Context, sig *console.Signals, all []*session.Sc
 	return failed
 }
 
-// openScreen returns the screen that shows the sessions at the terminal. If the user asks for it, the live page shows the
-// first session, too. The caller must call restoreEcho at the end.
+// openScreen chooses the pacing and sets d.Show. Scenes flow through the presentation (with --ui), then the lesson (if
+// any), and finally to the screen. The caller must call restoreEcho when done.
 func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *session.Screen, restoreEcho func()) {
 	if d.UI && d.KeepNodes && !d.IsSet("pace") && term.IsTerminal(int(os.Stdin.Fd())) {
-		d.StepByStep = true // somebody presents the session
+		d.StepByStep = true // assume a live presentation
 	}
 	isTerminal := term.IsTerminal(int(os.Stdout.Fd()))
 	screen = &session.Screen{Out: os.Stdout, Color: d.UseColor(isTerminal), Pace: d.Pace}
@@ -169,7 +171,7 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 		if term.IsTerminal(int(os.Stderr.Fd())) {
 			printNote(os.Stderr, "%s\n", stepHint)
 		}
-		restoreEcho = prompt.Quiet(os.Stdin) // otherwise the echo of Enter breaks lines of the transcript
+		restoreEcho = prompt.Quiet(os.Stdin) // an echoed Enter would break up the transcript's lines
 		screen.Out, screen.Next = stepByStep(os.Stdin, screen.Out, d.Get("TERM") != "dumb")
 	case hasReader:
 		restoreEcho = waitForReader(screen)
@@ -178,7 +180,7 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 	d.Note = printOnce(os.Stderr)
 	if d.UI {
 		d.presentation = slides.New(first, &watch.Hub{Log: slog.New(slog.DiscardHandler)})
-		if d.afterSession != nil { // this is one of two runs
+		if d.afterSession != nil { // one of the two runs of CompareOnPage
 			d.presentation.Label("With --ledger " + d.Ledger)
 		}
 		switch {
@@ -201,7 +203,7 @@ func (d *Demo) openScreen(hasReader bool, first *session.Script) (screen *sessio
 	return screen, restoreEcho
 }
 
-// printOnce returns a function that prints each line only once, because the judge of an exercise plays a session several times.
+// printOnce returns a printer that suppresses duplicates, because grading an exercise plays the session several times.
 func printOnce(out io.Writer) func(line string) {
 	printed := make(map[string]bool)
 	return func(line string) {
@@ -241,7 +243,7 @@ func (d *Demo) startRecording(title string) (*session.Recording, error) {
 	return session.Record(cfg)
 }
 
-// closeRecording writes the recording, unless that would replace an older one by that of an interrupted run.
+// closeRecording saves the recording, but never lets an interrupted run overwrite an existing file.
 func (d *Demo) closeRecording(r *session.Recording, isComplete, passed bool) error {
 	if _, err := os.Stat(d.RecordPath); err == nil && !isComplete {
 		return errors.New("kept the previous recording because the run was interrupted")
@@ -249,7 +251,7 @@ func (d *Demo) closeRecording(r *session.Recording, isComplete, passed bool) err
 	return r.Close(isComplete && passed)
 }
 
-// ReadSession parses the built-in session with this name, or the file at this path.
+// ReadSession parses the named built-in session or, if there is none, the file at that path.
 func ReadSession(name string) (*session.Script, error) {
 	file := name + scripts.Ext
 	f, err := scripts.Open(name)

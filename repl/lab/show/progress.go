@@ -15,15 +15,14 @@ import (
 	"parking/repl/settings"
 )
 
-// lessonProgress says how far a reader has come in a lesson.
 type lessonProgress struct {
-	Steps  int  `json:"steps,omitempty"` // number of steps played before the reader stopped in the middle; 0: none
-	Of     int  `json:"of,omitempty"`    // number of all steps at that time; tells whether Steps belongs to another text
+	Steps  int  `json:"steps,omitempty"` // steps played in an unfinished attempt
+	Of     int  `json:"of,omitempty"`    // the lesson's step count at the time, to detect edits
 	Done   bool `json:"done,omitempty"`
-	Solved bool `json:"solved,omitempty"` // the reader has solved the exercise
+	Solved bool `json:"solved,omitempty"` // the exercise was solved
 }
 
-// stepsIn returns the number of steps that the reader has played, or 0 if the lesson has changed since then.
+// stepsIn returns the number of steps to replay on resuming l, or 0 if its step count has changed.
 func (p lessonProgress) stepsIn(l session.Lesson) int {
 	if p.Of != l.Steps() {
 		return 0
@@ -31,14 +30,12 @@ func (p lessonProgress) stepsIn(l session.Lesson) int {
 	return p.Steps
 }
 
-// progress stores how far a reader has come in each lesson. The keys are the numbers of the lessons. Several
-// terminals may play lessons at the same time.
+// progress is the reader's saved state, keyed by lesson number. Several processes may share the file.
 type progress struct {
-	path    string // the file that stores the progress
+	path    string
 	Lessons map[int]lessonProgress
 }
 
-// readProgress reads the file that says which lessons and steps this user has done.
 func readProgress(env settings.Env) (*progress, error) {
 	dir, _, err := env.StateDir()
 	if err != nil {
@@ -48,7 +45,7 @@ func readProgress(env settings.Env) (*progress, error) {
 	return p, p.read()
 }
 
-// read replaces p.Lessons by the content of the file.
+// read reloads p.Lessons from disk.
 func (p *progress) read() error {
 	text, err := os.ReadFile(p.path)
 	missing := errors.Is(err, fs.ErrNotExist)
@@ -65,8 +62,8 @@ func (p *progress) read() error {
 	return nil
 }
 
-// update changes the progress of a lesson and saves it. It reads the file again first, because another terminal may
-// have changed the file.
+// update applies change to one lesson's entry. It does a read-modify-write under a file lock, so that updates from other
+// terminals aren't lost.
 func (p *progress) update(lesson int, change func(*lessonProgress)) error {
 	dir := filepath.Dir(p.path)
 	mkdirErr := settings.MakeUserDir(dir)

@@ -16,26 +16,26 @@ import (
 )
 
 const (
-	typingPace  = 400 * time.Millisecond // the value of Screen.Pace for a speed of typing that people can follow
+	typingPace  = 400 * time.Millisecond // a Screen.Pace that types slowly enough to follow
 	readingHint = "Press Enter to skip a pause, or pass --pace 0 to skip them all."
 )
 
-// printNote is Fprintf that wraps lines between words if w is a terminal. A writer other than a file counts as standard output.
+// printNote is like Fprintf but word-wraps if w is a terminal. A writer that isn't a file is assumed to lead to stdout.
 func printNote(w io.Writer, format string, args ...any) {
 	f, _ := w.(*os.File)
 	width, _, _ := term.GetSize(int(cmp.Or(f, os.Stdout).Fd()))
 	fmt.Fprint(w, session.Fit(fmt.Sprintf(format, args...), width))
 }
 
-// hasReader reports whether a person reads the session while it plays. Several sessions are probably a test.
+// hasReader guesses whether to pace the output for someone reading along. Several sessions at once are probably a test run.
 func (d *Demo) hasReader(sessions int) bool {
 	hasOwnPacing := d.IsSet("pace") || d.StepByStep || d.UI
 	writesFile := d.Update || d.RecordPath != ""
 	return sessions == 1 && !hasOwnPacing && !writesFile && term.IsTerminal(int(os.Stdout.Fd()))
 }
 
-// waitForReader makes the screen pause before each line until a person has had the time to read the text above it. Any
-// key ends the pause. The caller must call restoreEcho at the end of the session.
+// waitForReader makes the screen pause before each line for as long as the preceding text takes to read. Any key skips
+// the pause. The caller must call restoreEcho when done.
 func waitForReader(screen *session.Screen) (restoreEcho func()) {
 	hasKeys := term.IsTerminal(int(os.Stdin.Fd())) && !prompt.IsBackgroundJob(int(os.Stdin.Fd()))
 	screen.Pace = typingPace
@@ -55,7 +55,6 @@ func waitForReader(screen *session.Screen) (restoreEcho func()) {
 	return prompt.Quiet(os.Stdin)
 }
 
-// suggestCommands prints what a newcomer can try after the first session.
 func (d *Demo) suggestCommands() {
 	program := d.ProgramName()
 	if dir, err := os.Getwd(); err == nil {

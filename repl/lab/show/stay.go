@@ -22,7 +22,7 @@ import (
 	"parking/repl/lab/session"
 )
 
-// playAndStay plays a session, and then keeps the nodes running, so that the audience can type commands.
+// playAndStay plays a session for --ui or --stay, and keeps its nodes running for the audience to experiment with.
 func (d *Demo) playAndStay(
 	ctx context.Context, sig *console.Signals, script *session.Script, screen *session.Screen, restoreEcho func(),
 ) error {
@@ -67,19 +67,18 @@ func (d *Demo) playAndStay(
 			err = d.keepNodes(ctx, sig, s, script)
 		}
 		failed = cmp.Or(failed, err)
-		stopPage() // before the nodes end, so that the page keeps its last picture
+		stopPage() // before the nodes stop, so that the page keeps its final picture
 	}
-	s.lifecycleMu.Lock()                                   // no command may start a node any more
-	if err := player.Close(); err != nil && r.Err == nil { // if a step has failed, this error is only a consequence
+	s.lifecycleMu.Lock()                                   // never unlocked: no node may start from here on
+	if err := player.Close(); err != nil && r.Err == nil { // after a failed step, this error is just fallout
 		fmt.Fprintln(os.Stderr, err)
 		failed = console.ErrReported
 	}
 	return failed
 }
 
-// keepNodes keeps the nodes running after a session. With --stay, it shows a prompt on the first node that is not paused.
-// When this node ends, the prompt continues on the next one, until the user quits it. Without a prompt, a signal ends
-// the demo.
+// keepNodes blocks until the user is done with the nodes. With --stay, it opens a prompt on the first node that isn't
+// paused, and fails over to the next if that one exits. If there is only the live page, it waits until ctx is done.
 func (d *Demo) keepNodes(ctx context.Context, sig *console.Signals, s *demoCluster, script *session.Script) error {
 	d.Format = string(repl.Table)
 	for d.KeepNodes {
@@ -130,7 +129,7 @@ func (s *demoCluster) explainOtherTerminal(w io.Writer) {
 	fmt.Fprintln(w, "note: to reach this demo from another terminal, first run: export", shellquote.Join(s.group.JoinEnv()...))
 }
 
-// connect connects a prompt to another node of the demo. It implements repl.Connector.
+// connect is the [repl.Connector] that lets the prompt switch nodes.
 func (s *demoCluster) connect(_ context.Context, node string) (repl.Session, func(), error) {
 	n, err := s.find(node)
 	if err != nil {
@@ -139,13 +138,13 @@ func (s *demoCluster) connect(_ context.Context, node string) (repl.Session, fun
 	return demoSession{n.Client, s}, func() {}, nil
 }
 
-// A demoSession connects a prompt to a node of a demo.
+// A demoSession is a [repl.Session] that sends the prompt's commands through demoCluster.exec.
 type demoSession struct {
 	*attach.Client
 	cluster *demoCluster
 }
 
-// Exec implements repl.Session.
+// Exec runs a line, adjusting advice that wouldn't work in a demo.
 func (s demoSession) Exec(ctx context.Context, line repl.CommandLine, opt repl.Options, out, remarks io.Writer) error {
 	switch line.Name() {
 	case "pause", "resume":

@@ -12,13 +12,13 @@ import (
 	"parking/repl/settings"
 )
 
-// storyHeader matches the first line of each file that SaveStory writes.
+// storyHeader recognizes a story by its first line.
 var storyHeader = regexp.MustCompile("^" + phrase.StoryTitle + `\d+ [A-Z][a-z]+ \d{4}, \d\d:\d\d UTC\r?\n`)
 
 func isStory(r io.Reader) bool { return storyHeader.MatchReader(bufio.NewReader(r)) }
 
-// SaveStory writes a story to a file: the scripted session that repeats what has happened in the cluster. It can
-// replace the file of an older story, but no other file.
+// SaveStory writes a story, the session that replays a cluster's history, to path. It refuses to overwrite anything but
+// another story.
 func SaveStory(env settings.Env, path, text string) error {
 	path, err := env.ExpandHome(path)
 	if err != nil {
@@ -34,7 +34,7 @@ func SaveStory(env settings.Env, path, text string) error {
 	return nil
 }
 
-// WarnOfTiming writes a warning if a story says that timing can decide an outcome.
+// WarnOfTiming prints a warning if the story's comments flag any outcome as timing-dependent.
 func WarnOfTiming(w io.Writer, text string) {
 	if doubts := story.Doubts(text); len(doubts) > 0 {
 		fmt.Fprintf(w, "warning: timing can affect %s, so a replay may differ from your session; "+
