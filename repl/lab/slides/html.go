@@ -13,10 +13,10 @@ import (
 	"parking/repl/lab/session"
 )
 
-// markdown converts the texts of lessons to HTML. It leaves out HTML inside the Markdown, and links with scripts.
+// markdown keeps goldmark's safe defaults, which drop raw HTML and script URLs.
 var markdown = goldmark.New(goldmark.WithExtensions(extension.Table))
 
-// ToHTML renders Markdown for the page. Links to other pages of the manual become plain text.
+// ToHTML renders Markdown for the live page. Relative links, which point into the manual, become plain text.
 func ToHTML(source string) string {
 	source = session.Link.ReplaceAllStringFunc(source, func(link string) string {
 		if session.ExternalLink.MatchString(link) {
@@ -29,22 +29,21 @@ func ToHTML(source string) string {
 	return out.String()
 }
 
-// toInlineHTML renders one line of Markdown, without a paragraph around it.
+// toInlineHTML is like ToHTML but omits the enclosing <p>.
 func toInlineHTML(source string) string {
 	return strings.TrimSuffix(strings.TrimPrefix(ToHTML(source), "<p>"), "</p>\n")
 }
 
 var backticks = regexp.MustCompile("`([^`]+)`")
 
-// commentToHTML renders a comment of a session. It is plain text, in which backticks mark code.
+// commentToHTML renders a session's commentary, in which backticks are the only markup.
 func commentToHTML(comment string) string {
 	return backticks.ReplaceAllString(html.EscapeString(comment), "<code>$1</code>")
 }
 
-// toPlainText removes the marks for code and emphasis from Markdown.
 var toPlainText = strings.NewReplacer("`", "", "*", "").Replace
 
-// renderHeadings returns a button for the beginning of a lesson, and one for each heading. Its value is the number of the slide.
+// renderHeadings renders a lesson's table of contents as buttons, whose values are arguments for [Presentation.SkipTo].
 func renderHeadings(scenes []session.Scene) string {
 	buttons := `<button value="1">The beginning</button>`
 	slide := 1
@@ -59,7 +58,7 @@ func renderHeadings(scenes []session.Scene) string {
 	return buttons
 }
 
-// renderChoices returns a button for each answer to a question, or a field for the reader's own words.
+// renderChoices renders one button per choice, or an input field for a free-text question.
 func renderChoices(q *session.Question) string {
 	if len(q.Choices) == 0 {
 		return `<input aria-label="Your prediction" placeholder="your prediction, in your own words" autocomplete="off">`

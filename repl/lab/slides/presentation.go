@@ -1,4 +1,7 @@
-// Package slides shows a scripted session or a lesson on the live page, step by step.
+// Package slides presents a scripted session or lesson as a slide show on the live page.
+//
+// A [Presentation] folds the session's stream of scenes into the current [watch.Slide] and publishes it to the browsers.
+// Start with presentation.go; viewer.go handles the viewers' input.
 package slides
 
 import (
@@ -16,40 +19,40 @@ import (
 	"parking/repl/lab/session"
 )
 
-// A Presentation shows a session on the live page: an explanation and the next step, before this step is played. A
-// viewer of the page can play the step, and so can the user of the terminal.
+// A Presentation shows each step with its explanation before the step runs. Either a viewer of the page or the user at
+// the terminal can advance it. See show.Demo.openScreen for how it is wired up.
 type Presentation struct {
-	Hub      *watch.Hub                                 // sends the slides to the viewers
-	Terminal func(context.Context, session.Scene) error // shows each scene at the terminal, too
+	Hub      *watch.Hub                                 // publishes the slides
+	Terminal func(context.Context, session.Scene) error // receives each scene next, and blocks if it needs input
 
-	PlaysItself bool   // whether the session pauses before each command until the viewers have read the slide
-	Task        string // the exercise that the end of a lesson shows, in Markdown; empty if the page has an editor for it
+	PlaysItself bool   // autoplay: advance once the viewers have had time to read
+	Task        string // exercise for a lesson's last slide, in Markdown; empty if the page has an editor for it
 
 	script *session.Script
 
 	mu         sync.Mutex
 	slide      watch.Slide
-	unread     int               // the number of letters that the viewers have not had the time to read
-	step       watch.PlayedStep  // the step that the slide shows, with its answer
-	showAnswer bool              // the viewers play this step, so they want to see its answer
-	question   *session.Question // the latest one
+	unread     int               // characters added since the last autoplay pause
+	step       watch.PlayedStep  // the current step
+	showAnswer bool              // the viewers triggered step, so they expect to see its answer
+	question   *session.Question // the latest question
 	choice     session.Choice    // the viewers' answer to it
-	hasTitle   bool              // the slide has the whole title of the session
-	isRead     bool              // the viewers have read the text, so the next text replaces it
-	isInPart   bool              // a step has been played since the last heading or question
-	skipTarget int               // nobody has to go on from a slide whose Shown is lower
-	advance    func(text string) // called when a viewer wants to go on; nil if the session does not wait
+	hasTitle   bool              // the title paragraph is complete
+	isRead     bool              // playback has waited at the current text, so new text replaces it
+	isInPart   bool              // a step has played since the last heading or question
+	skipTarget int               // fast-forward while slide.Shown is below this
+	advance    func(text string) // unblocks awaitInput; nil unless it is waiting
 }
 
-// MinPause is the shortest pause before a command that people watch on the page, if the session plays by itself.
+// MinPause is the minimum time that autoplay spends on a slide.
 const MinPause = 1500 * time.Millisecond
 
-// stepGap separates steps that play without a viewer's press. Otherwise a step would overtake the messages of the one before
-// it, and the picture would draw both at the same place.
+// stepGap spaces out steps that play on a single key press. Without it, a step would overtake the previous one's
+// messages, and the page would draw the two on top of each other.
 const stepGap = 20 * time.Millisecond
 
-// New returns a presentation of a script that InSlides has returned. Unless the caller sets Terminal, only the viewers of
-// the page play the steps.
+// New returns a Presentation for a script prepared by [session.Script.InSlides]. Only the page's viewers can advance it
+// unless the caller replaces Terminal.
 func New(script *session.Script, hub *watch.Hub) *Presentation {
 	p := &Presentation{Hub: hub, script: script}
 	p.slide = watch.Slide{Steps: script.Steps(), Subject: script.Subject, Hidden: script.Hidden}
@@ -65,18 +68,18 @@ func New(script *session.Script, hub *watch.Hub) *Presentation {
 	return p
 }
 
-// Label adds a heading to the slides, until the session has one of its own. Call it before Show.
+// Label sets the heading to use until the session supplies one. It must be called before [Presentation.Show].
 func (p *Presentation) Label(heading string) { p.slide.Heading = heading }
 
-// Show shows a scene on the page and at the terminal.
+// Show adds a scene to the slide and passes it on to Terminal. It can be used as [session.Options.Show].
 func (p *Presentation) Show(ctx context.Context, c session.Scene) error {
-	if c.Event != "" { // the page has events of its own
+	if c.Event != "" { // the page has its own event stream
 		return p.Terminal(ctx, c)
 	}
 	p.mu.Lock()
 	p.add(&p.slide, c)
 	p.mu.Unlock()
-	if c.Command != "" || c.Waits() { // the viewers see a text when it is complete
+	if c.Command != "" || c.Waits() { // publish only once the slide's text is complete
 		p.Update(func(*watch.Slide) {})
 		if p.PlaysItself && !c.IsOpening {
 			wait.For(ctx, p.timeToRead(c))
@@ -96,7 +99,7 @@ func (p *Presentation) Show(ctx context.Context, c session.Scene) error {
 	return err
 }
 
-// Update changes the slide.
+// Update calls change with the Presentation's lock held, then publishes the slide under a new number.
 func (p *Presentation) Update(change func(*watch.Slide)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -105,7 +108,7 @@ func (p *Presentation) Update(change func(*watch.Slide)) {
 	p.Hub.ShowSlide(p.slide)
 }
 
-// add adds a scene to a slide.
+// add folds a scene into s. The caller must hold mu.
 func (p *Presentation) add(s *watch.Slide, c session.Scene) {
 	if c.Title+c.Prose != "" && !p.hasTitle { // the first paragraph is the title
 		s.Session = strings.TrimSpace(s.Session + " " + c.Title + c.Prose)
@@ -142,7 +145,7 @@ func (p *Presentation) add(s *watch.Slide, c session.Scene) {
 	}
 }
 
-// addText adds a text to a slide, in place of the one that the viewers have read. A question stays until its result.
+// addText appends text to s, first clearing any that has been read. A question stays up until its result arrives.
 func (p *Presentation) addText(s *watch.Slide, c session.Scene) {
 	if p.isRead {
 		p.clearText(s)
@@ -187,7 +190,7 @@ func (p *Presentation) clearText(s *watch.Slide) {
 	p.isRead = false
 }
 
-// timeToRead returns how long the viewers need for what is new on the slide.
+// timeToRead returns the autoplay pause for c, and resets the count of unread characters.
 func (p *Presentation) timeToRead(c session.Scene) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -199,7 +202,7 @@ func (p *Presentation) timeToRead(c session.Scene) time.Duration {
 	return needed
 }
 
-// finishStep shows the last step with its answer above the next one.
+// finishStep clears the current step from s. It becomes s.Last if it failed or the viewers expect its answer.
 func (p *Presentation) finishStep(s *watch.Slide) {
 	if last := p.step; p.showAnswer || last.Failure != "" {
 		s.Last = &last
@@ -212,20 +215,21 @@ func (p *Presentation) finishStep(s *watch.Slide) {
 	s.Section = ""
 }
 
-// maxAnswerChars is the number of letters that people read in a long answer, which is mostly a table.
+// maxAnswerChars caps an answer's share of the reading time. Long answers are mostly tables, which people skim.
 const maxAnswerChars = 100
 
-// SessionOver is the last sentence of each session on the page.
+// SessionOver is the closing message for a session that leaves nodes running.
 const SessionOver = "The session is over. The nodes are still running, so you can try other commands."
 
-// Finish shows the end of the session, whether nodes still run, and an advice what to do next, which may be empty.
+// Finish publishes the final slide. hasNodes says whether any nodes are still running, and the optional advice tells
+// the viewers what to do next.
 func (p *Presentation) Finish(r session.Report, hasNodes bool, advice string) {
 	p.Update(func(s *watch.Slide) {
 		s.IsAborted = r.Err != nil && s.Failures == 0
 		wantsAnswer := p.showAnswer || s.IsAborted
 		p.showAnswer = wantsAnswer && p.step.Answer != ""
 		p.finishStep(s)
-		if p.script.IsLesson { // its last text is read, or is about answers that have not come
+		if p.script.IsLesson { // the remaining text has been read, or describes answers that never came
 			s.Heading = ""
 			s.Question = ""
 			s.Choices = ""

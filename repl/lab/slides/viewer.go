@@ -9,11 +9,11 @@ import (
 	"parking/repl/lab/session"
 )
 
-// skipPause is how long a skipped slide stays. In this time the gossip about its steps ends, as it would for a reader, so that
-// later texts find the arrows that they describe.
+// skipPause is the time spent on each slide while fast-forwarding. It lets gossip settle, as it would for a reader, so
+// that the picture has the arrows that later slides describe.
 const skipPause = 100 * time.Millisecond
 
-// awaitViewer takes the place of a terminal at which nobody presses a key.
+// awaitViewer is the default Terminal. It takes input only from the page.
 func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err error) {
 	noLine := func(ctx context.Context) (string, error) {
 		<-ctx.Done()
@@ -28,7 +28,7 @@ func (p *Presentation) awaitViewer(ctx context.Context, c session.Scene) (err er
 	return err
 }
 
-// OrViewer returns a function that waits until the user of the terminal or a viewer of the page wants to go on.
+// OrViewer wraps a function that waits for the terminal, so that a viewer of the page can also end the wait.
 func (p *Presentation) OrViewer(terminal func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		_, err := p.awaitInput(ctx, func(ctx context.Context) (string, error) { return "", terminal(ctx) })
@@ -36,7 +36,8 @@ func (p *Presentation) OrViewer(terminal func(context.Context) error) func(conte
 	}
 }
 
-// ReadPrediction returns a function that reads the answer to the latest question from the terminal or from the page.
+// ReadPrediction is like [Presentation.OrViewer] for a function that reads the answer to the latest question. The
+// wrapper also records the answer on the slide.
 func (p *Presentation) ReadPrediction(terminal func(context.Context) (string, error)) func(context.Context) (string, error) {
 	return func(ctx context.Context) (string, error) {
 		typed, err := p.awaitInput(ctx, terminal)
@@ -49,7 +50,8 @@ func (p *Presentation) ReadPrediction(terminal func(context.Context) (string, er
 	}
 }
 
-// awaitInput waits for a text from the terminal or from a viewer of the page.
+// awaitInput races the terminal against the page's viewers, and returns the winner's input. terminal must return when
+// its context is cancelled. While fast-forwarding, it isn't called at all.
 func (p *Presentation) awaitInput(ctx context.Context, terminal func(context.Context) (string, error)) (typed string, err error) {
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -78,7 +80,8 @@ func (p *Presentation) awaitInput(ctx context.Context, terminal func(context.Con
 	return typed, err
 }
 
-// Next implements page.Presenter.
+// Next implements page.Presenter. It ignores a stale slide number, so that a late or duplicate key press can't play a
+// second step.
 func (p *Presentation) Next(slide int, text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
