@@ -124,8 +124,8 @@ func (h *Host) DialAddressTimeout(a member.Address, timeout time.Duration) (net.
 	s, err := h.dial(a.Addr, timeout)
 	if err == nil {
 		select {
-		case s.to.streams <- s.far:
-			return s.near, nil
+		case s.to.streams <- s.server:
+			return s.client, nil
 		default:
 			s.close(net.ErrClosed)
 			err = errors.New("backlog full")

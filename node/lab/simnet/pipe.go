@@ -16,7 +16,7 @@ type Pipe struct {
 	changed wait.Signal
 
 	mu            sync.Mutex
-	parts         []pipePart
+	segments      []segment
 	size          int       // the total size of all parts, in bytes
 	ended         bool      // End was called
 	err           error     // the error of Close, or nil
@@ -25,8 +25,8 @@ type Pipe struct {
 	writeDeadline time.Time
 }
 
-// A pipePart is the data of one write, or the error of End.
-type pipePart struct {
+// A segment is the data of one write, or the error of End.
+type segment struct {
 	data    []byte
 	err     error
 	written time.Time
@@ -53,7 +53,7 @@ func (p *Pipe) Write(b []byte, due time.Time) (int, error) {
 	if p.err != nil || p.ended {
 		return 0, io.ErrClosedPipe
 	}
-	p.add(pipePart{data: append([]byte(nil), b...), written: time.Now(), due: due})
+	p.add(segment{data: append([]byte(nil), b...), written: time.Now(), due: due})
 	return len(b), nil
 }
 
@@ -65,7 +65,7 @@ func (p *Pipe) Hold(b []byte) (release func(), err error) {
 		return nil, io.ErrClosedPipe
 	}
 	isHeld := new(true)
-	p.add(pipePart{data: append([]byte(nil), b...), isHeld: isHeld})
+	p.add(segment{data: append([]byte(nil), b...), isHeld: isHeld})
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -80,7 +80,7 @@ func (p *Pipe) End(err error, due time.Time) {
 	defer p.mu.Unlock()
 	if !p.ended {
 		p.ended = true
-		p.add(pipePart{err: err, due: due})
+		p.add(segment{err: err, due: due})
 	}
 }
 
@@ -88,20 +88,20 @@ func (p *Pipe) End(err error, due time.Time) {
 func (p *Pipe) Hasten(due time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for i := range p.parts {
-		if due.Before(p.parts[i].due) {
-			p.parts[i].due = due
+	for i := range p.segments {
+		if due.Before(p.segments[i].due) {
+			p.segments[i].due = due
 		}
 	}
 	p.changed.Send()
 }
 
 // add appends a part to the pipe. The caller must hold p.mu.
-func (p *Pipe) add(next pipePart) {
-	if n := len(p.parts); n > 0 && next.due.Before(p.parts[n-1].due) {
-		next.due = p.parts[n-1].due
+func (p *Pipe) add(next segment) {
+	if n := len(p.segments); n > 0 && next.due.Before(p.segments[n-1].due) {
+		next.due = p.segments[n-1].due
 	}
-	p.parts = append(p.parts, next)
+	p.segments = append(p.segments, next)
 	p.size += len(next.data)
 	p.changed.Send()
 }
@@ -128,20 +128,20 @@ func (p *Pipe) Read(b []byte) (int, error) {
 			return 0, p.err
 		case hasPassed(until):
 			return 0, os.ErrDeadlineExceeded
-		case blocked != nil || len(p.parts) == 0 || p.parts[0].isHeld != nil && *p.parts[0].isHeld:
-		case time.Now().Before(p.parts[0].due):
-			if due := p.parts[0].due; until.IsZero() || due.Before(until) {
+		case blocked != nil || len(p.segments) == 0 || p.segments[0].isHeld != nil && *p.segments[0].isHeld:
+		case time.Now().Before(p.segments[0].due):
+			if due := p.segments[0].due; until.IsZero() || due.Before(until) {
 				until = due
 			}
-		case p.parts[0].err != nil:
-			return 0, p.parts[0].err
+		case p.segments[0].err != nil:
+			return 0, p.segments[0].err
 		default:
-			first := &p.parts[0]
+			first := &p.segments[0]
 			n := copy(b, first.data)
 			p.size -= n
 			p.written = first.written
 			if first.data = first.data[n:]; len(first.data) == 0 {
-				p.parts = p.parts[1:]
+				p.segments = p.segments[1:]
 			}
 			p.changed.Send()
 			return n, nil

@@ -169,9 +169,9 @@ func (n *Network) Host(ip string, port int) (*Host, error) {
 // would wait for the reader. If the writer held a mutex meanwhile, and another goroutine waited for this mutex, virtual
 // time would stop.
 type stream struct {
-	from, to  *Host // the dialling host and the dialled host
-	near, far *streamEnd
-	once      sync.Once
+	from, to       *Host // the dialling host and the dialled host
+	client, server *conn
+	once           sync.Once
 }
 
 // newStream opens a stream. The caller must hold the mutex of the network.
@@ -184,10 +184,10 @@ func newStream(from, to *Host) *stream {
 		return n.blockedUntil(from, to.addr)
 	}
 	up, down := NewPipe(0, blocked), NewPipe(0, blocked)
-	s.near = &streamEnd{stream: s, in: down, out: up, own: from, peer: to}
-	s.far = &streamEnd{stream: s, in: up, out: down, own: to, peer: from}
+	s.client = &conn{stream: s, in: down, out: up, local: from, remote: to}
+	s.server = &conn{stream: s, in: up, out: down, local: to, remote: from}
 	if n.Carrier != nil {
-		s.near.carry, s.far.carry = n.Carrier.OpenStream(from.addr, to.addr)
+		s.client.carry, s.server.carry = n.Carrier.OpenStream(from.addr, to.addr)
 	}
 	n.streams[s] = struct{}{}
 	return s
@@ -196,44 +196,44 @@ func newStream(from, to *Host) *stream {
 // close ends both directions: readers get err after everything that was written before.
 func (s *stream) close(err error) {
 	s.once.Do(func() {
-		s.near.in.End(err, time.Now())
-		s.far.in.End(err, time.Now())
+		s.client.in.End(err, time.Now())
+		s.server.in.End(err, time.Now())
 		s.from.net.mu.Lock()
 		defer s.from.net.mu.Unlock()
 		delete(s.from.net.streams, s)
 	})
 }
 
-// A streamEnd is the net.Conn of one of the two hosts of a stream.
-type streamEnd struct {
-	stream    *stream
-	in, out   *Pipe
-	own, peer *Host
-	carry     CarryWrite // nil unless the network has a Carrier
+// A conn is the net.Conn of one of the two hosts of a stream.
+type conn struct {
+	stream        *stream
+	in, out       *Pipe
+	local, remote *Host
+	carry         CarryWrite // nil unless the network has a Carrier
 }
 
-func (e *streamEnd) Read(b []byte) (int, error) { return e.in.Read(b) }
-func (e *streamEnd) Write(b []byte) (int, error) {
-	if e.carry == nil {
-		return e.out.Write(b, time.Now().Add(e.own.net.delay(e.own.addr, e.peer.addr)))
+func (c *conn) Read(b []byte) (int, error) { return c.in.Read(b) }
+func (c *conn) Write(b []byte) (int, error) {
+	if c.carry == nil {
+		return c.out.Write(b, time.Now().Add(c.local.net.delay(c.local.addr, c.remote.addr)))
 	}
-	deliver, err := e.out.Hold(b)
+	deliver, err := c.out.Hold(b)
 	if err != nil {
 		return 0, err
 	}
-	e.carry(b, deliver)
+	c.carry(b, deliver)
 	return len(b), nil
 }
 
 // Close ends this side at once. The other side reads everything that was written, then EOF.
-func (e *streamEnd) Close() error {
-	e.in.Close(net.ErrClosed)
-	e.stream.close(io.EOF)
+func (c *conn) Close() error {
+	c.in.Close(net.ErrClosed)
+	c.stream.close(io.EOF)
 	return nil
 }
 
-func (e *streamEnd) LocalAddr() net.Addr               { return &net.TCPAddr{IP: e.own.ip, Port: e.own.port} }
-func (e *streamEnd) RemoteAddr() net.Addr              { return &net.TCPAddr{IP: e.peer.ip, Port: e.peer.port} }
-func (e *streamEnd) SetDeadline(t time.Time) error     { return e.SetReadDeadline(t) }
-func (e *streamEnd) SetReadDeadline(t time.Time) error { e.in.SetReadDeadline(t); return nil }
-func (e *streamEnd) SetWriteDeadline(time.Time) error  { return nil } // writes do not block
+func (c *conn) LocalAddr() net.Addr               { return &net.TCPAddr{IP: c.local.ip, Port: c.local.port} }
+func (c *conn) RemoteAddr() net.Addr              { return &net.TCPAddr{IP: c.remote.ip, Port: c.remote.port} }
+func (c *conn) SetDeadline(t time.Time) error     { return c.SetReadDeadline(t) }
+func (c *conn) SetReadDeadline(t time.Time) error { c.in.SetReadDeadline(t); return nil }
+func (c *conn) SetWriteDeadline(time.Time) error  { return nil } // writes do not block
