@@ -49,7 +49,7 @@ func New(n *node.Node, version string, log *slog.Logger) (*Telemetry, error) {
 	}, []string{"version", "goversion", "name"}).WithLabelValues(version, runtime.Version(), n.Name()).Set(1)
 	registerer.MustRegister(gauges{n.Gauges})
 	countEvents(n.Events(), factory)
-	if err := receiveGoMetrics(factory); err != nil {
+	if err := installSink(factory); err != nil {
 		return nil, err
 	}
 	t.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -75,55 +75,55 @@ type gauges struct{ read func() node.Gauges }
 func (c gauges) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
-func (c gauges) Collect(to chan<- prometheus.Metric) {
-	now := c.read()
+func (c gauges) Collect(ch chan<- prometheus.Metric) {
+	snapshot := c.read()
 	gauge := func(name, help string, value float64) {
-		to <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, value)
+		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, value)
 	}
 	asNumber := map[bool]float64{false: 0, true: 1}
 	gauge("parking_ready",
 		"1 while this node is ready: it has joined the nodes that it found, has all their changes, and is not leaving. "+
 			"Until it is ready for commands, most other gauges are missing."+compareViews,
-		asNumber[now.Ready])
-	if !now.Known {
+		asNumber[snapshot.Ready])
+	if !snapshot.Known {
 		return
 	}
 	gauge("parking_writable",
 		"1 while this node can record changes. With --ledger raft, this is 0 while the node belongs to no majority."+
 			compareViews,
-		asNumber[now.CanWrite])
-	gauge("parking_vehicles", "Vehicles in this node's copy of the lot."+useMaximum, float64(now.Spaces.Taken))
-	gauge("parking_spaces", "Spaces of the lot."+useMaximum, float64(now.Spaces.Total))
-	gauge("parking_gates", "Gates of the lot."+useMaximum, float64(now.Gates))
+		asNumber[snapshot.CanWrite])
+	gauge("parking_vehicles", "Vehicles in this node's copy of the lot."+useMaximum, float64(snapshot.Spaces.Taken))
+	gauge("parking_spaces", "Spaces of the lot."+useMaximum, float64(snapshot.Spaces.Total))
+	gauge("parking_gates", "Gates of the lot."+useMaximum, float64(snapshot.Gates))
 	gauge("parking_replica_digest",
 		"The first 48 bits of the digest of this node's lot. Nodes with the same number have the same lot. "+
 			"While users make changes, the numbers can differ, because Prometheus reads the nodes one after the other."+compareViews,
-		float64(now.Digest))
+		float64(snapshot.Digest))
 	gauge("parking_lag_changes",
 		"Changes of other nodes that this node lacks, although it has later changes of the same nodes."+compareViews,
-		float64(now.Lag))
+		float64(snapshot.Lag))
 	gauge("parking_gates_here",
 		"Gates that run on this node. The sum over all nodes is parking_gates, except during a partition, when both sides run all gates, "+
 			"and for moments while a gate moves."+useSum,
-		float64(now.Here))
+		float64(snapshot.Here))
 	gauge("parking_queue_depth",
 		"Changes and Serf events that this node has not sent yet."+compareViews,
-		float64(now.Waiting+now.Queued))
+		float64(snapshot.Waiting+snapshot.Queued))
 	gauge("parking_faults",
 		"Injected faults that are active on this node. "+
 			"A fault of several links is active on each node that has one of these links."+compareViews,
-		float64(now.Faults))
+		float64(snapshot.Faults))
 	members := prometheus.NewDesc("parking_members",
 		"Nodes that this node knows, including itself, by state. It forgets nodes that have failed or left after a while."+compareViews,
 		[]string{"state"}, nil)
 	for _, state := range node.Statuses() {
-		to <- prometheus.MustNewConstMetric(members, prometheus.GaugeValue, float64(now.Members[state]), state)
+		ch <- prometheus.MustNewConstMetric(members, prometheus.GaugeValue, float64(snapshot.Members[state]), state)
 	}
 	sent := prometheus.NewDesc("parking_sent_bytes_total",
 		"Bytes that this node has sent to others, after encryption: UDP packets of Serf (packets), TCP streams of Serf (gossip), "+
 			"and the node's own streams (peer)."+useSum,
 		[]string{"by"}, nil)
-	for by, bytes := range map[string]uint64{"packets": now.Sent.Packets, "gossip": now.Sent.Gossip, "peer": now.Sent.Streams} {
-		to <- prometheus.MustNewConstMetric(sent, prometheus.CounterValue, float64(bytes), by)
+	for by, bytes := range map[string]uint64{"packets": snapshot.Sent.Packets, "gossip": snapshot.Sent.Gossip, "peer": snapshot.Sent.Streams} {
+		ch <- prometheus.MustNewConstMetric(sent, prometheus.CounterValue, float64(bytes), by)
 	}
 }

@@ -19,8 +19,8 @@ type goMetricsSink struct {
 // A metricPath identifies a metric in go-metrics: the parts of its name, and the values of its labels.
 type metricPath [4]string
 
-// receiveGoMetrics exports the metrics that Serf and memberlist record in this process from now on.
-func receiveGoMetrics(f promauto.Factory) error {
+// installSink exports the metrics that Serf and memberlist record in this process from now on.
+func installSink(f promauto.Factory) error {
 	_, err := metrics.NewGlobal(&metrics.Config{TimerGranularity: time.Millisecond, FilterDefault: true}, newSink(f))
 	return err
 }
