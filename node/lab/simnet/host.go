@@ -141,12 +141,17 @@ func (h *Host) dial(addr string, timeout time.Duration) (*stream, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if h.ctx.Err() == nil { // the goroutines of a crashed node go on for a while, but a real process would not dial any more
-		n.dials[dialKey{[2]string{h.addr, addr}, time.Now().Unix()}]++
+		key := dialKey{link: [2]string{h.addr, addr}, second: time.Now().Unix()}
+		n.dials[key]++
 	}
-	for wait := n.blockedUntil(h, addr); wait != nil && h.ctx.Err() == nil; wait = n.blockedUntil(h, addr) {
+	for {
+		changed := n.blockedUntil(h, addr)
+		if changed == nil || h.ctx.Err() != nil {
+			break
+		}
 		n.mu.Unlock()
 		select {
-		case <-wait:
+		case <-changed:
 		case <-ctx.Done():
 		}
 		n.mu.Lock()
@@ -177,7 +182,8 @@ func (h *Host) Shutdown() error {
 	}
 	h.die()
 	delete(n.hosts, h.addr)
-	h.heldBack, h.frozen = nil, false // a frozen process that is killed sends nothing more
+	h.heldBack = nil // a frozen process that is killed sends nothing more
+	h.frozen = false
 	n.changed.Send()
 	var broken []*stream
 	for s := range n.streams {

@@ -34,23 +34,28 @@ type segment struct {
 	isHeld  *bool     // readers wait while it points to true; nil unless Hold has added the part
 }
 
+func (s *segment) isOnHold() bool { return s.isHeld != nil && *s.isHeld }
+
 // NewPipe returns a pipe that holds about maxSize bytes, or any number if maxSize is 0. Writers wait while the pipe is
 // full. Readers wait for data. If blocked returns a channel, readers also wait until this channel closes.
 func NewPipe(maxSize int, blocked func() <-chan struct{}) *Pipe {
 	return &Pipe{maxSize: maxSize, blocked: blocked}
 }
 
+func (p *Pipe) isWritable() bool { return p.err == nil && !p.ended }
+func (p *Pipe) isFull() bool     { return p.maxSize > 0 && p.size >= p.maxSize }
+
 // Write copies b into the pipe. Readers get the copy at the time due.
 func (p *Pipe) Write(b []byte, due time.Time) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for p.err == nil && !p.ended && p.maxSize > 0 && p.size >= p.maxSize {
+	for p.isWritable() && p.isFull() {
 		if hasPassed(p.writeDeadline) {
 			return 0, os.ErrDeadlineExceeded
 		}
 		p.wait(nil, p.writeDeadline)
 	}
-	if p.err != nil || p.ended {
+	if !p.isWritable() {
 		return 0, io.ErrClosedPipe
 	}
 	p.add(segment{data: append([]byte(nil), b...), written: time.Now(), due: due})
@@ -61,7 +66,7 @@ func (p *Pipe) Write(b []byte, due time.Time) (int, error) {
 func (p *Pipe) Hold(b []byte) (release func(), err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.err != nil || p.ended {
+	if !p.isWritable() {
 		return nil, io.ErrClosedPipe
 	}
 	isHeld := new(true)
@@ -128,7 +133,7 @@ func (p *Pipe) Read(b []byte) (int, error) {
 			return 0, p.err
 		case hasPassed(until):
 			return 0, os.ErrDeadlineExceeded
-		case blocked != nil || len(p.segments) == 0 || p.segments[0].isHeld != nil && *p.segments[0].isHeld:
+		case blocked != nil || len(p.segments) == 0 || p.segments[0].isOnHold():
 		case time.Now().Before(p.segments[0].due):
 			if due := p.segments[0].due; until.IsZero() || due.Before(until) {
 				until = due
@@ -140,7 +145,8 @@ func (p *Pipe) Read(b []byte) (int, error) {
 			n := copy(b, first.data)
 			p.size -= n
 			p.written = first.written
-			if first.data = first.data[n:]; len(first.data) == 0 {
+			first.data = first.data[n:]
+			if len(first.data) == 0 {
 				p.segments = p.segments[1:]
 			}
 			p.changed.Send()

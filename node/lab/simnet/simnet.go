@@ -108,7 +108,9 @@ func (n *Network) setCut(a, b *Host, cut bool) {
 // it returns a channel that closes at the next change of the network. The caller must hold n.mu.
 func (n *Network) blockedUntil(from *Host, addr string) <-chan struct{} {
 	to := n.hosts[addr]
-	if n.cut[[2]string{from.addr, addr}] || from.frozen || to != nil && to.frozen {
+	isCut := n.cut[[2]string{from.addr, addr}]
+	isPeerFrozen := to != nil && to.frozen
+	if isCut || from.frozen || isPeerFrozen {
 		return n.changed.Next()
 	}
 	return nil
@@ -157,8 +159,12 @@ func (n *Network) Host(ip string, port int) (*Host, error) {
 		return nil, fmt.Errorf("%w: %s", member.ErrPortTaken, addr)
 	}
 	h := &Host{
-		net: n, addr: addr, ip: net.ParseIP(ip), port: port,
-		packets: make(chan *member.Packet, maxPackets), streams: make(chan net.Conn, 64),
+		net:     n,
+		addr:    addr,
+		ip:      net.ParseIP(ip),
+		port:    port,
+		packets: make(chan *member.Packet, maxPackets),
+		streams: make(chan net.Conn, 64),
 	}
 	h.ctx, h.die = context.WithCancel(context.Background())
 	n.hosts[addr] = h
@@ -183,7 +189,8 @@ func newStream(from, to *Host) *stream {
 		defer n.mu.Unlock()
 		return n.blockedUntil(from, to.addr)
 	}
-	up, down := NewPipe(0, blocked), NewPipe(0, blocked)
+	up := NewPipe(0, blocked)
+	down := NewPipe(0, blocked)
 	s.client = &conn{stream: s, in: down, out: up, local: from, remote: to}
 	s.server = &conn{stream: s, in: up, out: down, local: to, remote: from}
 	if n.Carrier != nil {
@@ -213,9 +220,11 @@ type conn struct {
 }
 
 func (c *conn) Read(b []byte) (int, error) { return c.in.Read(b) }
+
 func (c *conn) Write(b []byte) (int, error) {
 	if c.carry == nil {
-		return c.out.Write(b, time.Now().Add(c.local.net.delay(c.local.addr, c.remote.addr)))
+		delay := c.local.net.delay(c.local.addr, c.remote.addr)
+		return c.out.Write(b, time.Now().Add(delay))
 	}
 	deliver, err := c.out.Hold(b)
 	if err != nil {
@@ -232,8 +241,13 @@ func (c *conn) Close() error {
 	return nil
 }
 
-func (c *conn) LocalAddr() net.Addr               { return &net.TCPAddr{IP: c.local.ip, Port: c.local.port} }
-func (c *conn) RemoteAddr() net.Addr              { return &net.TCPAddr{IP: c.remote.ip, Port: c.remote.port} }
-func (c *conn) SetDeadline(t time.Time) error     { return c.SetReadDeadline(t) }
-func (c *conn) SetReadDeadline(t time.Time) error { c.in.SetReadDeadline(t); return nil }
-func (c *conn) SetWriteDeadline(time.Time) error  { return nil } // writes do not block
+func (c *conn) LocalAddr() net.Addr           { return &net.TCPAddr{IP: c.local.ip, Port: c.local.port} }
+func (c *conn) RemoteAddr() net.Addr          { return &net.TCPAddr{IP: c.remote.ip, Port: c.remote.port} }
+func (c *conn) SetDeadline(t time.Time) error { return c.SetReadDeadline(t) }
+
+func (c *conn) SetReadDeadline(t time.Time) error {
+	c.in.SetReadDeadline(t)
+	return nil
+}
+
+func (c *conn) SetWriteDeadline(time.Time) error { return nil } // writes do not block
