@@ -65,7 +65,10 @@ func Config(t *testing.T, network *simnet.Network, name string, port int) (node.
 		t.Fatal(err)
 	}
 	cfg := node.DefaultConfig()
-	cfg.Name, cfg.Keys, cfg.Network, cfg.Log = name, Keys(), host, slog.New(slog.DiscardHandler)
+	cfg.Name = name
+	cfg.Keys = Keys()
+	cfg.Network = host
+	cfg.Log = slog.New(slog.DiscardHandler)
 	cfg.Rand = rand.New(rand.NewPCG(1, uint64(port)))
 	return cfg, host
 }
