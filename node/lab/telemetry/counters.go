@@ -53,6 +53,7 @@ func countCommands(bus *event.Bus, f promauto.Factory) {
 			}
 		}
 	})
+
 	const other lot.Code = "other" // stands for codes that only newer versions of parking know
 	refusals := newCounters(f, "parking_refusals_total",
 		"Commands of this node's users that did not change an entry, an exit or a setting, by the reason. "+
@@ -64,7 +65,9 @@ func countCommands(bus *event.Bus, f promauto.Factory) {
 			"The gate can run on any node." + useSum,
 		Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2, 4},
 	}, []string{"outcome"})
-	accepted, refused, unknown := calls.WithLabelValues("accepted"), calls.WithLabelValues("refused"), calls.WithLabelValues("unknown")
+	accepted := calls.WithLabelValues("accepted")
+	refused := calls.WithLabelValues("refused")
+	unknown := calls.WithLabelValues("unknown")
 	bus.Command.Attach(func(e event.Command) {
 		outcome := refused
 		switch e.Code {
@@ -97,12 +100,18 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 		"Changes in the messages of parking_deltas_total, except those in the lane state."+compareCounts)
 	bytes := newVector("parking_delta_bytes_total",
 		"Size of the messages of parking_deltas_total, before encryption and without the headers of Serf."+compareCounts)
-	sent, received := make(map[event.Way]counters), make(map[event.Way]counters)
-	for _, lane := range []event.Way{event.Gossip, event.Fanout, event.Pull, event.State, event.Answer} {
-		for direction, to := range map[string]map[event.Way]counters{"sent": sent, "received": received} {
-			l := []string{direction, string(lane)}
-			to[lane] = counters{deltas.WithLabelValues(l...), changes.WithLabelValues(l...), bytes.WithLabelValues(l...)}
+	countersFor := func(direction string, lane event.Way) counters {
+		return counters{
+			deltas:  deltas.WithLabelValues(direction, string(lane)),
+			changes: changes.WithLabelValues(direction, string(lane)),
+			bytes:   bytes.WithLabelValues(direction, string(lane)),
 		}
+	}
+	sent := make(map[event.Way]counters)
+	received := make(map[event.Way]counters)
+	for _, lane := range []event.Way{event.Gossip, event.Fanout, event.Pull, event.State, event.Answer} {
+		sent[lane] = countersFor("sent", lane)
+		received[lane] = countersFor("received", lane)
 	}
 	bus.Sent.Attach(func(e event.Sent) {
 		c := sent[e.Way]
@@ -110,6 +119,7 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 		c.changes.Add(float64(e.Changes))
 		c.bytes.Add(float64(e.Bytes))
 	})
+
 	merges := newCounters(f, "parking_merges_total",
 		"Messages with changes that this node has received, by how many of the changes were new to it: all (new), "+
 			"some (partial) or none (known)."+compareCounts,
@@ -130,6 +140,7 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 			c.changes.Add(float64(e.New + e.Known + e.Forged))
 		}
 	})
+
 	ages := f.NewHistogram(prometheus.HistogramOpts{
 		Name: "parking_convergence_seconds",
 		Help: "Time from recording an entry or exit on another node until this node has it, in whole milliseconds. " +
@@ -144,10 +155,12 @@ func countDeltas(bus *event.Bus, f promauto.Factory) {
 		now := time.Now().UnixMilli()
 		for i := range e.Changes {
 			if c := &e.Changes[i]; c.Kind == lot.Entered || c.Kind == lot.Exited {
-				ages.Observe(float64(max(0, now-c.At.UnixMilli())) / 1000)
+				ageMs := max(0, now-c.At.UnixMilli())
+				ages.Observe(float64(ageMs) / 1000)
 			}
 		}
 	})
+
 	announcements := newCounter(f, "parking_announcements_total",
 		"How often this node had too many changes for gossip. "+
 			"It then only announces that it has new changes, and other nodes pull them."+useSum)
@@ -171,6 +184,7 @@ func countPulls(bus *event.Bus, f promauto.Factory) {
 			took.Observe(e.Took.Seconds())
 		}
 	})
+
 	rejected := newCounters(f, "parking_rejected_messages_total",
 		"Messages that this node has rejected, completely or in part: they were malformed, "+
 			"contained changes in the name of this node that it never made (forged), or came from a newer version of parking; "+
@@ -189,10 +203,12 @@ func countTransitions(bus *event.Bus, f promauto.Factory) {
 			members[e.Transition].Inc()
 		}
 	})
+
 	gates := newCounters(f, "parking_gate_changes_total",
 		"How often a gate has started, stopped or crashed on this node. The start after a crash does not count."+useSum,
 		"change", event.Started, event.Stopped, event.Crashed)
 	bus.Gate.Attach(func(e event.Gate) { gates[e.Transition].Inc() })
+
 	faults := newCounters(f, "parking_fault_changes_total",
 		"How often a user has injected a fault on this node, or has healed one completely. "+
 			"A fault of several links counts on each node that has one of these links."+compareCounts,

@@ -51,14 +51,19 @@ func newSink(f promauto.Factory) *goMetricsSink {
 	counters("serf_events_total", "Events that Serf has delivered to this node, including the node's own ones.", "kind",
 		map[string]metricPath{"user": {"serf", "events"}, "query": {"serf", "queries"}})
 	counters("serf_member_events_total", "Changes of members that Serf has reported.", "event", map[string]metricPath{
-		"join": {"serf", "member", "join"}, "leave": {"serf", "member", "left"}, "fail": {"serf", "member", "failed"},
-		"flap": {"serf", "member", "flap"}, "update": {"serf", "member", "update"},
+		"join":   {"serf", "member", "join"},
+		"leave":  {"serf", "member", "left"},
+		"fail":   {"serf", "member", "failed"},
+		"flap":   {"serf", "member", "flap"},
+		"update": {"serf", "member", "update"},
 	})
 	summary("serf_received_message_bytes", "Size of the messages that Serf has received.", bytes, metricPath{"serf", "msgs", "received"})
 	summary("serf_sent_message_bytes", "Size of the messages that Serf has sent. Each copy counts.",
 		bytes, metricPath{"serf", "msgs", "sent"})
 	gauges("serf_queue_messages", "Length of Serf's queues when Serf last checked them.", "queue", map[string]metricPath{
-		"intent": {"serf", "queue", "Intent"}, "event": {"serf", "queue", "Event"}, "query": {"serf", "queue", "Query"},
+		"intent": {"serf", "queue", "Intent"},
+		"event":  {"serf", "queue", "Event"},
+		"query":  {"serf", "queue", "Query"},
 	})
 
 	counters("memberlist_sent_bytes_total", "Bytes that memberlist has sent, after encryption.", "transport",
@@ -66,7 +71,9 @@ func newSink(f promauto.Factory) *goMetricsSink {
 	counters("memberlist_connections_total", "TCP connections of memberlist.", "direction",
 		map[string]metricPath{"in": {"memberlist", "tcp", "accept"}, "out": {"memberlist", "tcp", "connect"}})
 	counters("memberlist_messages_total", "Messages about other members that memberlist has received.", "kind", map[string]metricPath{
-		"alive": {"memberlist", "msg", "alive"}, "suspect": {"memberlist", "msg", "suspect"}, "dead": {"memberlist", "msg", "dead"},
+		"alive":   {"memberlist", "msg", "alive"},
+		"suspect": {"memberlist", "msg", "suspect"},
+		"dead":    {"memberlist", "msg", "dead"},
 	})
 	counters("memberlist_degraded_total",
 		"Signs that this node itself is slow: it waited longer for the answer to a probe (probe), "+

@@ -43,10 +43,11 @@ func New(n *node.Node, version string, log *slog.Logger) (*Telemetry, error) {
 	t := &Telemetry{registry: prometheus.NewRegistry(), log: log}
 	registerer := prometheus.WrapRegistererWith(prometheus.Labels{"cluster": n.Cluster()}, t.registry)
 	factory := promauto.With(registerer)
-	factory.NewGaugeVec(prometheus.GaugeOpts{
+	buildInfo := factory.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "parking_build_info",
 		Help: "Always 1. The labels have the version of the program and the name of the node." + compareViews,
-	}, []string{"version", "goversion", "name"}).WithLabelValues(version, runtime.Version(), n.Name()).Set(1)
+	}, []string{"version", "goversion", "name"})
+	buildInfo.WithLabelValues(version, runtime.Version(), n.Name()).Set(1)
 	registerer.MustRegister(gauges{n.Gauges})
 	countEvents(n.Events(), factory)
 	if err := installSink(factory); err != nil {
@@ -80,18 +81,17 @@ func (c gauges) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(name, help string, value float64) {
 		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.GaugeValue, value)
 	}
-	asNumber := map[bool]float64{false: 0, true: 1}
 	gauge("parking_ready",
 		"1 while this node is ready: it has joined the nodes that it found, has all their changes, and is not leaving. "+
 			"Until it is ready for commands, most other gauges are missing."+compareViews,
-		asNumber[snapshot.Ready])
+		boolToFloat(snapshot.Ready))
 	if !snapshot.Known {
 		return
 	}
 	gauge("parking_writable",
 		"1 while this node can record changes. With --ledger raft, this is 0 while the node belongs to no majority."+
 			compareViews,
-		asNumber[snapshot.CanWrite])
+		boolToFloat(snapshot.CanWrite))
 	gauge("parking_vehicles", "Vehicles in this node's copy of the lot."+useMaximum, float64(snapshot.Spaces.Taken))
 	gauge("parking_spaces", "Spaces of the lot."+useMaximum, float64(snapshot.Spaces.Total))
 	gauge("parking_gates", "Gates of the lot."+useMaximum, float64(snapshot.Gates))
@@ -123,7 +123,19 @@ func (c gauges) Collect(ch chan<- prometheus.Metric) {
 		"Bytes that this node has sent to others, after encryption: UDP packets of Serf (packets), TCP streams of Serf (gossip), "+
 			"and the node's own streams (peer)."+useSum,
 		[]string{"by"}, nil)
-	for by, bytes := range map[string]uint64{"packets": snapshot.Sent.Packets, "gossip": snapshot.Sent.Gossip, "peer": snapshot.Sent.Streams} {
+	sentBytes := map[string]uint64{
+		"packets": snapshot.Sent.Packets,
+		"gossip":  snapshot.Sent.Gossip,
+		"peer":    snapshot.Sent.Streams,
+	}
+	for by, bytes := range sentBytes {
 		ch <- prometheus.MustNewConstMetric(sent, prometheus.CounterValue, float64(bytes), by)
 	}
+}
+
+func boolToFloat(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
 }
