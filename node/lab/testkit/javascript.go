@@ -22,7 +22,8 @@ func RunJavaScript(t testing.TB, files []string, env ...string) {
 	found, err := exec.Command("node", "-p", "parseInt(process.versions.node) + ' ' + process.execPath").Output()
 	version, node, _ := strings.Cut(strings.TrimSpace(string(found)), " ")
 	if major, _ := strconv.Atoi(version); major < oldestNode {
-		Needs(t, fmt.Sprintf("Node %d or newer (Debian: nodejs)", oldestNode), cmp.Or(err, errors.New("this is Node "+version)))
+		what := fmt.Sprintf("Node %d or newer (Debian: nodejs)", oldestNode)
+		Needs(t, what, cmp.Or(err, errors.New("this is Node "+version)))
 	}
 	c := exec.Command(node, append([]string{"--test", "--test-reporter=spec"}, files...)...)
 	c.Env = Env(t, env...)

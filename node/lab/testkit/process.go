@@ -21,7 +21,8 @@ func Start(t testing.TB, c *exec.Cmd) *Process {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if p.Kill(); t.Failed() {
+		p.Kill()
+		if t.Failed() {
 			t.Logf("%s logged\n%s", c, &p.Log)
 		}
 	})

@@ -48,7 +48,10 @@ func SeedRapid() {
 
 func wantsNewSeed() bool {
 	named := os.Getenv("PARKING_TEST_SEED")
-	return named == "new" || named == "" && Long
+	if named == "" {
+		return Long
+	}
+	return named == "new"
 }
 
 func chooseSeed() (uint64, error) {

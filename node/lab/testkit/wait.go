@@ -11,10 +11,12 @@ const Patience = time.Minute
 // Poll asks every 5 ms whether a condition holds, and reports whether it did within the limit. In a bubble of
 // testing/synctest it waits in virtual time.
 func Poll(limit time.Duration, holds func() bool) bool {
-	for begin := time.Now(); !holds(); time.Sleep(5 * time.Millisecond) {
+	begin := time.Now()
+	for !holds() {
 		if time.Since(begin) > limit {
 			return false
 		}
+		time.Sleep(5 * time.Millisecond)
 	}
 	return true
 }
