@@ -12,7 +12,7 @@ import (
 	"parking/node/member"
 )
 
-// A Host is the member.Transport that connects one node to the simulated network.
+// A Host is one node's [member.Transport] on a [Network].
 type Host struct {
 	net     *Network
 	addr    string
@@ -20,12 +20,12 @@ type Host struct {
 	port    int
 	packets chan *member.Packet
 	streams chan net.Conn
-	ctx     context.Context // ends when the host dies
+	ctx     context.Context // cancelled by Shutdown
 	die     context.CancelFunc
 
-	// The mutex of the network guards these fields.
+	// Guarded by net.mu.
 	frozen   bool
-	heldBack []func() // functions that deliver the packets held back while the host is frozen
+	heldBack []func() // sends and deliveries deferred while frozen
 }
 
 var _ member.Transport = (*Host)(nil)
@@ -33,8 +33,8 @@ var _ member.Transport = (*Host)(nil)
 // Addr returns the host's address as HOST:PORT.
 func (h *Host) Addr() string { return h.addr }
 
-// Mux connects a member.Mux to the host, and shuts both down when ctx ends. So a test can connect a part of a node to
-// the network, without the rest of the node.
+// Mux returns a [member.Mux] on the host, for testing a component without a whole node. The Mux and the host shut down
+// when ctx is done.
 func (h *Host) Mux(ctx context.Context) *member.Mux {
 	m, _ := member.NewMux(h) // fails only for a transport without an address
 	context.AfterFunc(ctx, func() { _ = m.Shutdown() })
@@ -47,8 +47,8 @@ func (h *Host) FinalAdvertiseAddr(string, int) (net.IP, int, error) { return h.i
 func (h *Host) PacketCh() <-chan *member.Packet                     { return h.packets }
 func (h *Host) StreamCh() <-chan net.Conn                           { return h.streams }
 
-// Freeze stops the host or lets it go on, as SIGSTOP and SIGCONT do to a process. The network holds back
-// packets and streams in both directions, and dials hang. The timers of the node still run.
+// Freeze simulates SIGSTOP or SIGCONT. While the host is frozen, its traffic is queued in both directions (except packets
+// it sends through a [Carrier]) and dials hang. The node's goroutines and timers keep running.
 func (h *Host) Freeze(frozen bool) {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
@@ -65,14 +65,14 @@ func (h *Host) Freeze(frozen bool) {
 	}
 }
 
-// IsFrozen reports whether Freeze has stopped the host.
+// IsFrozen reports whether the host is frozen.
 func (h *Host) IsFrozen() bool {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
 	return h.frozen
 }
 
-// deliver calls f at once, or as soon as the host is no longer frozen. The caller must hold h.net.mu.
+// deliver calls f, or queues it while the host is frozen. A full queue drops f. The caller must hold h.net.mu.
 func (h *Host) deliver(f func()) {
 	switch {
 	case !h.frozen:
@@ -119,7 +119,7 @@ func (h *Host) DialTimeout(addr string, timeout time.Duration) (net.Conn, error)
 	return h.DialAddressTimeout(member.Address{Addr: addr}, timeout)
 }
 
-// DialAddressTimeout implements member.Transport. Dead hosts refuse connections; cut links cause a timeout.
+// DialAddressTimeout opens a stream. A dead host refuses the connection, while a cut or a frozen host makes it hang.
 func (h *Host) DialAddressTimeout(a member.Address, timeout time.Duration) (net.Conn, error) {
 	s, err := h.dial(a.Addr, timeout)
 	if err == nil {
@@ -140,7 +140,7 @@ func (h *Host) dial(addr string, timeout time.Duration) (*stream, error) {
 	defer cancel()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if h.ctx.Err() == nil { // the goroutines of a crashed node go on for a while, but a real process would not dial any more
+	if h.ctx.Err() == nil { // don't count dials by a crashed node's lingering goroutines
 		key := dialKey{link: [2]string{h.addr, addr}, second: time.Now().Unix()}
 		n.dials[key]++
 	}
@@ -172,7 +172,7 @@ func (h *Host) dial(addr string, timeout time.Duration) (*stream, error) {
 	return newStream(h, to), nil
 }
 
-// Shutdown implements member.Transport. All streams of the host break, and dials to the host fail.
+// Shutdown removes the host as if its process had died: its streams are reset, and dials to it are refused.
 func (h *Host) Shutdown() error {
 	n := h.net
 	n.mu.Lock()
@@ -182,7 +182,7 @@ func (h *Host) Shutdown() error {
 	}
 	h.die()
 	delete(n.hosts, h.addr)
-	h.heldBack = nil // a frozen process that is killed sends nothing more
+	h.heldBack = nil // queued packets die with the process
 	h.frozen = false
 	n.changed.Send()
 	var broken []*stream

@@ -9,7 +9,7 @@ import (
 	"parking/node/core/wait"
 )
 
-// A Pipe carries bytes in memory. Writers choose when their bytes arrive, but the order never changes.
+// A Pipe is a one-way, in-order byte stream in which each write has its own delivery time. It is safe for concurrent use.
 type Pipe struct {
 	maxSize int
 	blocked func() <-chan struct{}
@@ -17,27 +17,27 @@ type Pipe struct {
 
 	mu            sync.Mutex
 	segments      []segment
-	size          int       // the total size of all parts, in bytes
+	size          int       // unread bytes
 	ended         bool      // End was called
-	err           error     // the error of Close, or nil
-	written       time.Time // of the part that was read last
+	err           error     // set by Close
+	written       time.Time // see WrittenAt
 	readDeadline  time.Time
 	writeDeadline time.Time
 }
 
-// A segment is the data of one write, or the error of End.
+// A segment holds one write's data, or the error passed to End.
 type segment struct {
 	data    []byte
 	err     error
 	written time.Time
-	due     time.Time // when readers get the part
-	isHeld  *bool     // readers wait while it points to true; nil unless Hold has added the part
+	due     time.Time // earliest delivery
+	isHeld  *bool     // set by Hold; shared with its release function
 }
 
 func (s *segment) isOnHold() bool { return s.isHeld != nil && *s.isHeld }
 
-// NewPipe returns a pipe that holds about maxSize bytes, or any number if maxSize is 0. Writers wait while the pipe is
-// full. Readers wait for data. If blocked returns a channel, readers also wait until this channel closes.
+// NewPipe returns a Pipe whose writers block once maxSize bytes are buffered; 0 means no limit. Read calls blocked with
+// the pipe's lock held, and stalls for as long as it returns a channel. Closing that channel makes Read check again.
 func NewPipe(maxSize int, blocked func() <-chan struct{}) *Pipe {
 	return &Pipe{maxSize: maxSize, blocked: blocked}
 }
@@ -45,7 +45,7 @@ func NewPipe(maxSize int, blocked func() <-chan struct{}) *Pipe {
 func (p *Pipe) isWritable() bool { return p.err == nil && !p.ended }
 func (p *Pipe) isFull() bool     { return p.maxSize > 0 && p.size >= p.maxSize }
 
-// Write copies b into the pipe. Readers get the copy at the time due.
+// Write queues a copy of b for delivery at due. It blocks while the pipe is full.
 func (p *Pipe) Write(b []byte, due time.Time) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -62,7 +62,7 @@ func (p *Pipe) Write(b []byte, due time.Time) (int, error) {
 	return len(b), nil
 }
 
-// Hold copies b into the pipe, even if the pipe is full. Readers get the copy when the caller calls release.
+// Hold queues a copy of b for delivery when release is called. It ignores the size limit.
 func (p *Pipe) Hold(b []byte) (release func(), err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -79,7 +79,7 @@ func (p *Pipe) Hold(b []byte) (release func(), err error) {
 	}, nil
 }
 
-// End ends the pipe. Readers get err after everything that was written, and not before the time due.
+// End closes the write side. Readers drain the pipe and then get err, no earlier than due.
 func (p *Pipe) End(err error, due time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -89,7 +89,7 @@ func (p *Pipe) End(err error, due time.Time) {
 	}
 }
 
-// Hasten lets everything in the pipe arrive at the time due, unless it arrives sooner anyway.
+// Hasten brings forward to due every delivery that is scheduled for later.
 func (p *Pipe) Hasten(due time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,7 +101,7 @@ func (p *Pipe) Hasten(due time.Time) {
 	p.changed.Send()
 }
 
-// add appends a part to the pipe. The caller must hold p.mu.
+// add queues a segment, delaying it if it would overtake the previous one. The caller must hold p.mu.
 func (p *Pipe) add(next segment) {
 	if n := len(p.segments); n > 0 && next.due.Before(p.segments[n-1].due) {
 		next.due = p.segments[n-1].due
@@ -111,7 +111,7 @@ func (p *Pipe) add(next segment) {
 	p.changed.Send()
 }
 
-// Close ends the pipe at once. Readers get err, and no more data.
+// Close aborts the pipe. Unlike [Pipe.End], it makes reads fail with err even if data is buffered.
 func (p *Pipe) Close(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -121,7 +121,7 @@ func (p *Pipe) Close(err error) {
 	}
 }
 
-// Read reads data that has arrived. It blocks until data arrives, or until the deadline.
+// Read blocks until data is due or the read deadline passes. It never combines data from several writes.
 func (p *Pipe) Read(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -156,17 +156,17 @@ func (p *Pipe) Read(b []byte) (int, error) {
 	}
 }
 
-// WrittenAt returns when Write was called with the data that Read returned last.
+// WrittenAt returns when the most recently read data was passed to Write.
 func (p *Pipe) WrittenAt() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.written
 }
 
-// SetReadDeadline works like the method of a net.Conn.
+// SetReadDeadline is like [net.Conn.SetReadDeadline].
 func (p *Pipe) SetReadDeadline(t time.Time) { p.setDeadline(&p.readDeadline, t) }
 
-// SetWriteDeadline works like the method of a net.Conn.
+// SetWriteDeadline is like [net.Conn.SetWriteDeadline].
 func (p *Pipe) SetWriteDeadline(t time.Time) { p.setDeadline(&p.writeDeadline, t) }
 
 func (p *Pipe) setDeadline(deadline *time.Time, t time.Time) {
@@ -176,7 +176,7 @@ func (p *Pipe) setDeadline(deadline *time.Time, t time.Time) {
 	p.changed.Send()
 }
 
-// wait returns when the pipe changes, when the given channel closes, or at the given time. It unlocks p.mu meanwhile.
+// wait releases p.mu and sleeps until the pipe changes, blocked is closed, or until (if nonzero) passes.
 func (p *Pipe) wait(blocked <-chan struct{}, until time.Time) {
 	changed := p.changed.Next()
 	p.mu.Unlock()

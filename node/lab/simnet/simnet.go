@@ -1,6 +1,8 @@
-// Package simnet is a network in memory, for tests in virtual time and for nodes in a browser tab. It has packets with
-// delay and loss, streams, hosts that die or freeze, and links that are cut. It opens no socket, because the virtual time
-// of a testing/synctest bubble stands still while a goroutine waits for a socket.
+// Package simnet is an in-memory network for tests in virtual time and for nodes in a browser tab. Real sockets won't do
+// in a testing/synctest bubble, whose clock can't advance while a goroutine is blocked on one.
+//
+// A [Network] connects one [Host] per node, and simulates latency, packet loss, cuts, crashes and frozen processes.
+// Packets are delivered by timers, and a stream is a [Pipe] in each direction. Start with host.go.
 package simnet
 
 import (
@@ -18,48 +20,49 @@ import (
 	"parking/node/member"
 )
 
-// maxPackets limits the unread packets of one host. The network drops further packets.
+// maxPackets is the size of a host's receive buffer. Packets that don't fit are dropped.
 const maxPackets = 4096
 
 // A Network connects hosts. Its methods are safe for concurrent use.
 type Network struct {
-	// Carrier decides when each packet and each write arrives. If it is nil, they arrive after the delay of the network.
-	// Set it before you add a host.
+	// Carrier, if non-nil, schedules the delivery of packets and writes in place of the network's delay. Set it before
+	// adding hosts.
 	Carrier Carrier
-	// Latency returns what a link adds to the delay of the network. It may be nil. Set it before you add a host.
+	// Latency, if non-nil, returns a link's extra delay. Set it before adding hosts.
 	Latency func(from, to string) time.Duration
 
-	latency atomic.Int64 // the delay of packets and writes, as a time.Duration
+	latency atomic.Int64 // base one-way delay, as a time.Duration
 
 	mu      sync.Mutex
 	rand    *rand.Rand
-	loss    float64            // the share of packets that get lost
+	loss    float64            // probability of packet loss
 	hosts   map[string]*Host   // by address
-	cut     map[[2]string]bool // by the addresses of sender and receiver
+	cut     map[[2]string]bool // by {from, to} address
 	streams map[*stream]struct{}
-	dials   map[dialKey]int // the number of dials from one address to another in one second
-	changed wait.Signal     // signals each change of a link or a host, such as Cut or Freeze
+	dials   map[dialKey]int
+	changed wait.Signal // fires on Cut, Heal, Freeze and Shutdown
 }
 
-// A Carrier takes data from one address to another.
+// A Carrier lets the caller decide when each packet and each write arrives.
 type Carrier interface {
-	// CarryPacket calls deliver when the packet arrives, or never.
+	// CarryPacket calls deliver when the packet should arrive. To drop the packet, it never calls deliver.
 	CarryPacket(from, to string, packet []byte, deliver func())
-	// OpenStream returns a function for each direction of a new stream. The host at the address from has dialled.
+	// OpenStream is called when from dials to, and returns a CarryWrite for each direction. It runs with the network's
+	// lock held.
 	OpenStream(from, to string) (there, back CarryWrite)
 }
 
-// A CarryWrite calls deliver when the data of one write to a stream arrives. A reader gets the writes in their order, so
-// a late write also delays all writes after it.
+// A CarryWrite calls deliver when one write to a stream should arrive. Writes are read in order, so a late one holds up
+// those behind it.
 type CarryWrite func(data []byte, deliver func())
 
-// A dialKey identifies all dials from one address to another within the same second.
+// A dialKey buckets dials by link and second.
 type dialKey struct {
 	link   [2]string
 	second int64
 }
 
-// New returns a network. Packets and writes arrive after delay. The seed decides which packets get lost.
+// New returns an empty network with the given one-way delay. seed drives packet loss.
 func New(seed uint64, delay time.Duration) *Network {
 	n := &Network{
 		rand:    rand.New(rand.NewPCG(seed, 1)),
@@ -80,20 +83,20 @@ func (n *Network) delay(from, to string) time.Duration {
 	return d
 }
 
-// SetDelay sets how long packets, new streams and writes to streams take from now on.
+// SetDelay sets the delay for subsequent packets, dials and writes.
 func (n *Network) SetDelay(d time.Duration) { n.latency.Store(int64(d)) }
 
-// SetLoss makes the network lose the given share of all packets from now on.
+// SetLoss sets the probability of packet loss. Streams are unaffected.
 func (n *Network) SetLoss(share float64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.loss = share
 }
 
-// Cut stops everything between two hosts: packets get lost, streams stall, and dials time out.
+// Cut blocks both directions between two hosts: packets are lost, streams stall, and dials time out.
 func (n *Network) Cut(a, b *Host) { n.setCut(a, b, true) }
 
-// Heal undoes Cut. Stalled streams go on.
+// Heal undoes [Network.Cut]. Stalled streams resume without losing data.
 func (n *Network) Heal(a, b *Host) { n.setCut(a, b, false) }
 
 func (n *Network) setCut(a, b *Host, cut bool) {
@@ -104,8 +107,8 @@ func (n *Network) setCut(a, b *Host, cut bool) {
 	n.changed.Send()
 }
 
-// blockedUntil returns nil if streams between a host and an address work. If a cut or a frozen host stops them,
-// it returns a channel that closes at the next change of the network. The caller must hold n.mu.
+// blockedUntil returns nil unless the link is cut or either host is frozen. In that case, it returns a channel that is
+// closed when the network next changes. The caller must hold n.mu.
 func (n *Network) blockedUntil(from *Host, addr string) <-chan struct{} {
 	to := n.hosts[addr]
 	isCut := n.cut[[2]string{from.addr, addr}]
@@ -116,8 +119,7 @@ func (n *Network) blockedUntil(from *Host, addr string) <-chan struct{} {
 	return nil
 }
 
-// Open returns how many open streams each host has dialled to each other host. The key has the address of the
-// dialling host, then the address of the other host.
+// Open counts the open streams by {client, server} address.
 func (n *Network) Open() map[[2]string]int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -128,8 +130,7 @@ func (n *Network) Open() map[[2]string]int {
 	return open
 }
 
-// MostDials returns the highest number of dials per second from each host to each address. The key has the address of
-// the dialling host, then the dialled address.
+// MostDials returns the peak number of dials per second, by {client, server} address.
 func (n *Network) MostDials() map[[2]string]int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -140,7 +141,7 @@ func (n *Network) MostDials() map[[2]string]int {
 	return most
 }
 
-// Dials returns how often the hosts have dialled so far.
+// Dials returns the total number of dials, including failed ones.
 func (n *Network) Dials() (total int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -171,16 +172,15 @@ func (n *Network) Host(ip string, port int) (*Host, error) {
 	return h, nil
 }
 
-// A stream is an open connection between two hosts. It buffers written data, as sockets do. With net.Pipe a writer
-// would wait for the reader. If the writer held a mutex meanwhile, and another goroutine waited for this mutex, virtual
-// time would stop.
+// A stream is a simulated TCP connection. Unlike net.Pipe, it buffers writes: a writer that blocked while holding a
+// contended mutex would stall synctest's clock.
 type stream struct {
-	from, to       *Host // the dialling host and the dialled host
+	from, to       *Host // from dialled to
 	client, server *conn
 	once           sync.Once
 }
 
-// newStream opens a stream. The caller must hold the mutex of the network.
+// newStream requires the caller to hold Network.mu.
 func newStream(from, to *Host) *stream {
 	n := from.net
 	s := &stream{from: from, to: to}
@@ -200,7 +200,7 @@ func newStream(from, to *Host) *stream {
 	return s
 }
 
-// close ends both directions: readers get err after everything that was written before.
+// close shuts down both directions. Readers drain the buffered data and then get err.
 func (s *stream) close(err error) {
 	s.once.Do(func() {
 		s.client.in.End(err, time.Now())
@@ -211,7 +211,7 @@ func (s *stream) close(err error) {
 	})
 }
 
-// A conn is the net.Conn of one of the two hosts of a stream.
+// A conn is one end of a stream.
 type conn struct {
 	stream        *stream
 	in, out       *Pipe
@@ -234,7 +234,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// Close ends this side at once. The other side reads everything that was written, then EOF.
+// Close fails local reads immediately. The peer drains what was written and then gets EOF.
 func (c *conn) Close() error {
 	c.in.Close(net.ErrClosed)
 	c.stream.close(io.EOF)
