@@ -1,4 +1,4 @@
-// Package simcluster lets a test run real nodes, with the real Serf, on a network in memory and in virtual time.
+// Package simcluster runs real nodes, Serf included, on a [simnet] network in virtual time. Tests start with [Run].
 package simcluster
 
 import (
@@ -17,20 +17,20 @@ import (
 	"parking/node/lab/testkit"
 )
 
-// IP is the address of all nodes. Their ports tell them apart.
+// IP is shared by all simulated nodes, which differ by port.
 const IP = "10.0.0.1"
 
-// A Cluster is a simulated network with the nodes that a test has launched on it.
+// A Cluster is a simulated network and the nodes running on it.
 type Cluster struct {
 	Net *simnet.Network
 
 	t       *testing.T
-	ctx     context.Context // ends all nodes
+	ctx     context.Context // cancelled to stop all nodes
 	running sync.WaitGroup
 }
 
-// Run calls f with an empty cluster in a bubble of testing/synctest, and then ends all nodes. The test fails if a
-// goroutine is left. The seed determines the random choices of the network.
+// Run calls f with an empty cluster inside a synctest bubble, then stops all nodes. A leaked goroutine fails the test.
+// seed drives packet loss.
 func Run(t *testing.T, seed uint64, f func(*testing.T, *Cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -39,16 +39,16 @@ func Run(t *testing.T, seed uint64, f func(*testing.T, *Cluster)) {
 		defer func() {
 			stop()
 			c.running.Wait()
-			time.Sleep(15 * time.Second) // memberlist's last probes wait for timers, and virtual time ends with this function
+			time.Sleep(15 * time.Second) // let memberlist's last probes time out, since virtual time stops when we return
 		}()
 		f(t, c)
 	})
 }
 
-// Keys returns the keys that the nodes of a test have, unless the test gives them others.
+// Keys returns the default keys for test nodes.
 var Keys = sync.OnceValue(func() *cookie.Keys { return KeysOf("k") })
 
-// KeysOf returns keys that depend on one letter. It skips the slow derivation from a cookie.
+// KeysOf returns fixed keys for a letter, skipping the slow derivation from a cookie.
 func KeysOf(letter string) *cookie.Keys {
 	keys, err := cookie.FromSecret([]byte(strings.Repeat(letter, cookie.SecretSize)))
 	if err != nil {
@@ -57,7 +57,7 @@ func KeysOf(letter string) *cookie.Keys {
 	return keys
 }
 
-// Config returns the configuration of a silent node on a new host of a network.
+// Config adds a host to the network and returns a node configuration for it, with logging off.
 func Config(t *testing.T, network *simnet.Network, name string, port int) (node.Config, *simnet.Host) {
 	t.Helper()
 	host, err := network.Host(IP, port)
@@ -73,7 +73,7 @@ func Config(t *testing.T, network *simnet.Network, name string, port int) (node.
 	return cfg, host
 }
 
-// Launch runs a node until the caller calls stop or the cluster ends. done receives the result of Run.
+// Launch runs n in the background until stop is called or the test finishes. done receives the result of n.Run.
 func (c *Cluster) Launch(n *node.Node) (stop func(), done chan error) {
 	ctx, stop := context.WithCancel(c.ctx)
 	done = make(chan error, 1)
@@ -81,7 +81,7 @@ func (c *Cluster) Launch(n *node.Node) (stop func(), done chan error) {
 	return stop, done
 }
 
-// AwaitReady ends the test unless a launched node becomes ready.
+// AwaitReady waits for a launched node to become ready, and fails the test otherwise.
 func (c *Cluster) AwaitReady(n *node.Node) {
 	c.t.Helper()
 	select {
