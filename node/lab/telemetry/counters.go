@@ -11,8 +11,8 @@ import (
 	"parking/node/event/news"
 )
 
-// countEvents attaches counters to the events on the bus. It creates all counters before the
-// first event, so that the number of series stays constant and events allocate no memory.
+// countEvents subscribes counters and histograms to the bus. All series are created up front, so that cardinality is
+// fixed and handling an event doesn't allocate.
 func countEvents(bus *event.Bus, f promauto.Factory) {
 	countCommands(bus, f)
 	countDeltas(bus, f)
@@ -54,7 +54,7 @@ func countCommands(bus *event.Bus, f promauto.Factory) {
 		}
 	})
 
-	const other lot.Code = "other" // stands for codes that only newer versions of parking know
+	const other lot.Code = "other" // any code not listed below, such as one from a newer version
 	refusals := newCounters(f, "parking_refusals_total",
 		"Commands of this node's users that did not change an entry, an exit or a setting, by the reason. "+
 			"If the reason is unknown, the change may have been made."+useSum,
@@ -193,7 +193,6 @@ func countPulls(bus *event.Bus, f promauto.Factory) {
 	bus.Rejected.Attach(func(e event.Rejected) { rejected[e.Why].Inc() })
 }
 
-// countTransitions counts changes of members, gates and faults.
 func countTransitions(bus *event.Bus, f promauto.Factory) {
 	members := newCounters(f, "parking_member_changes_total",
 		"How often this node has noticed that another one joined, left or failed, since this node was ready."+compareCounts,
@@ -214,7 +213,7 @@ func countTransitions(bus *event.Bus, f promauto.Factory) {
 			"A fault of several links counts on each node that has one of these links."+compareCounts,
 		"change", news.Injected, news.Healed)
 	event.On[news.FaultChanged](bus).Attach(func(e news.FaultChanged) {
-		if e.Part == "" { // otherwise another part of the fault is still in force
+		if e.Part == "" { // don't count partial heals
 			faults[e.Transition].Inc()
 		}
 	})

@@ -8,18 +8,17 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 )
 
-// A goMetricsSink receives the metrics of Serf and memberlist from the library go-metrics. It exports only
-// metrics with known names. Other names may contain data from other nodes, which could create any
-// number of series.
+// A goMetricsSink forwards an allowlist of Serf's and memberlist's metrics to Prometheus. Other metric names can embed
+// data from peers, so their cardinality is unbounded.
 type goMetricsSink struct {
 	metrics.BlackholeSink
-	record map[metricPath]func(float64) // exports a value of the metric with this path
+	record map[metricPath]func(float64) // the Add, Set or Observe function for each allowed metric
 }
 
-// A metricPath identifies a metric in go-metrics: the parts of its name, and the values of its labels.
+// A metricPath is a go-metrics key followed by its label values.
 type metricPath [4]string
 
-// installSink exports the metrics that Serf and memberlist record in this process from now on.
+// installSink replaces the process-wide go-metrics sink.
 func installSink(f promauto.Factory) error {
 	_, err := metrics.NewGlobal(&metrics.Config{TimerGranularity: time.Millisecond, FilterDefault: true}, newSink(f))
 	return err
@@ -84,7 +83,7 @@ func newSink(f promauto.Factory) *goMetricsSink {
 		metricPath{"memberlist", "gossip"})
 	summary("memberlist_push_pull_seconds", "Duration of the exchanges of member lists.", milliseconds,
 		metricPath{"memberlist", "pushPullNode"})
-	// There is no metric for sent member lists, because memberlist measures the wrong bytes for them.
+	// The sent size is omitted because memberlist measures the wrong bytes for it.
 	summary("memberlist_push_pull_received_bytes",
 		"Size of the received member lists, after encryption and with Serf's recent events. Probes by TCP count, too.",
 		bytes, metricPath{"memberlist", "size", "remote"})
@@ -101,8 +100,8 @@ func newSink(f promauto.Factory) *goMetricsSink {
 	return s
 }
 
-// IncrCounterWithLabels implements metrics.MetricSink. The methods for gauges and samples call it, too, because the
-// functions in s.record know the type of each metric.
+// IncrCounterWithLabels implements metrics.MetricSink. It handles gauges and samples too, since s.record determines each
+// metric's type.
 func (s *goMetricsSink) IncrCounterWithLabels(key []string, v float32, labels []metrics.Label) {
 	var p metricPath
 	if len(key)+len(labels) > len(p) {

@@ -1,8 +1,6 @@
-// Package telemetry exports metrics of a node to Prometheus. Counters count the node's events.
-// Gauges read the node's state at each scrape. The package also exports the metrics of Serf and
-// memberlist. Each node has its own registry.
-//
-// The help text of each metric says how to aggregate it over several nodes.
+// Package telemetry exports a node's metrics to Prometheus, with one registry per node. Gauges are read from the node at
+// scrape time (telemetry.go; start there), counters subscribe to its event bus (counters.go), and Serf's and memberlist's
+// metrics are bridged from go-metrics (gometrics.go).
 package telemetry
 
 import (
@@ -19,8 +17,7 @@ import (
 	"parking/node"
 )
 
-// The help text of each metric ends with one of these texts, which say how to aggregate the
-// metric over several nodes.
+// Each help text ends with one of these hints on aggregating the metric across nodes.
 const (
 	useSum        = " Only one node counts each event: use the sum over all nodes."
 	useMaximum    = " All nodes have the same value: use the maximum over all nodes, and never the sum."
@@ -28,17 +25,17 @@ const (
 	compareViews  = " Each node has its own view: compare the nodes, and do not add the values up."
 )
 
-// Telemetry has the metrics of one node.
+// Telemetry holds one node's metrics.
 type Telemetry struct {
 	registry *prometheus.Registry
 	log      *slog.Logger
 }
 
-// New adds metrics to a node. Call it before the node runs, because earlier events do not
-// count. version is the version of the program. The errors of scrapes go to log.
+// New instruments n. Call it before the node runs, or early events are missed. version labels parking_build_info, and log
+// receives scrape errors.
 //
-// Serf and memberlist have one receiver of metrics per process. If several nodes run in a
-// process, the Telemetry of the last one receives the metrics of all nodes.
+// Serf and memberlist report to a process-wide sink. If several nodes share a process, the most recent Telemetry gets
+// those metrics for all of them.
 func New(n *node.Node, version string, log *slog.Logger) (*Telemetry, error) {
 	t := &Telemetry{registry: prometheus.NewRegistry(), log: log}
 	registerer := prometheus.WrapRegistererWith(prometheus.Labels{"cluster": n.Cluster()}, t.registry)
@@ -57,7 +54,7 @@ func New(n *node.Node, version string, log *slog.Logger) (*Telemetry, error) {
 	return t, nil
 }
 
-// Handler returns the handler for scrapes. It refuses a scrape while eight others are running.
+// Handler serves the metrics, to at most eight concurrent scrapes.
 func (t *Telemetry) Handler() http.Handler {
 	return promhttp.HandlerFor(t.registry, promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(t.log.Handler(), slog.LevelWarn),
@@ -68,11 +65,10 @@ func (t *Telemetry) Handler() http.Handler {
 	})
 }
 
-// gauges reads the state of a node at each scrape.
+// gauges is a collector that takes one snapshot of the node per scrape.
 type gauges struct{ read func() node.Gauges }
 
-// Describe implements prometheus.Collector. It sends no descriptions, so Prometheus checks the
-// metrics at each scrape instead.
+// Describe sends nothing, which makes this an unchecked collector: its metrics are validated at scrape time.
 func (c gauges) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
