@@ -6,9 +6,8 @@ import (
 	"testing"
 )
 
-// ShortDir returns an empty directory for unix sockets, which the end of the test removes. Its path has at most 25 bytes,
-// and no symbolic links. macOS limits the path of a socket to 103 bytes, of which its TMPDIR takes 49, and
-// [testing.T.TempDir] adds the name of the test.
+// ShortDir is like [testing.T.TempDir] but suits Unix sockets: the path is at most 25 bytes long and has no symlinks.
+// macOS limits socket paths to 103 bytes, its TMPDIR takes 49 of them, and TempDir adds the test's name.
 func ShortDir(t testing.TB) string {
 	t.Helper()
 	parent, err := filepath.EvalSymlinks("/tmp") // /private/tmp on macOS

@@ -1,4 +1,3 @@
-// Package testkit has what the tests of several packages need: waiting for a condition, child processes with their
-// environment and output, directories for sockets, ports, probes of the system, seeds, and the build tag long. It imports
-// nothing of parking, so every test can use it.
+// Package testkit provides shared test support: polling, child processes, socket directories, ports, random seeds, and
+// skipping tests that are slow or that the system can't run. It imports no other parking package, so any test can use it.
 package testkit

@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-// inherited lists the only variables of the user that Env passes on. With TZ, a child prints times as its test does.
+// inherited is the allowlist of variables that Env passes through. TZ makes a child format times like its test.
 var inherited = []string{"PATH", "TMPDIR", "TZ", "GOCOVERDIR"}
 
-// Env returns the environment for a program under test. It has a new home and runtime directory, so the program meets
-// none of the user's settings, dot-files or nodes. The assignments in more come last, and so win in an [os/exec.Cmd].
+// Env returns a hermetic environment for a program under test. A fresh home and runtime directory isolate it from the
+// user's settings and nodes. The KEY=VALUE pairs in more come last, so they take precedence in an [os/exec.Cmd].
 //
-// Tools such as go and docker keep the user's environment instead, in which they find their caches and daemons.
+// Don't use it for tools such as go and docker, which need the user's environment to find their caches and daemons.
 func Env(t testing.TB, more ...string) []string {
 	t.Helper()
 	home := ShortDir(t)

@@ -11,14 +11,14 @@ import (
 	"testing"
 )
 
-// oldestNode is the oldest major version of Node that has all functions that the pages use.
+// oldestNode is the first major Node.js version with every API that the pages use.
 const oldestNode = 20
 
-// RunJavaScript runs files of JavaScript tests in Node, with [Env] and the assignments in env. The files get
-// a number in PARKING_TEST_SEED as SEED. Without Node, the test skips itself.
+// RunJavaScript runs test files with "node --test", in [Env] plus env. A numeric PARKING_TEST_SEED is passed as SEED. The
+// test is skipped if Node.js is missing or too old.
 func RunJavaScript(t testing.TB, files []string, env ...string) {
 	t.Helper()
-	// The node in PATH may be the shim of a version manager, which works only in the user's environment.
+	// Find the real binary: PATH may hold a version manager's shim, which needs the user's environment.
 	found, err := exec.Command("node", "-p", "parseInt(process.versions.node) + ' ' + process.execPath").Output()
 	version, node, _ := strings.Cut(strings.TrimSpace(string(found)), " ")
 	if major, _ := strconv.Atoi(version); major < oldestNode {

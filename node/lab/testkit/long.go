@@ -2,7 +2,7 @@ package testkit
 
 import "testing"
 
-// NeedsLong skips a test that is slow or races a real clock, unless go test runs with -tags long. why gives the reason.
+// NeedsLong skips the test unless it was built with -tags long. Use it for slow or timing-sensitive tests.
 func NeedsLong(t testing.TB, why string) {
 	t.Helper()
 	if !Long {

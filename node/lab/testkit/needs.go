@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// Needs skips a test that this system cannot run. err is the result of trying the very thing that the test needs: a user
-// ID or the name of the system only suggests what is allowed. With PARKING_TEST_NO_SKIP=1, the test fails instead.
+// Needs skips the test if err shows that a prerequisite is missing, or fails it if PARKING_TEST_NO_SKIP=1. Get err by
+// trying the actual operation, since the user ID or OS only hints at what is allowed.
 func Needs(t testing.TB, what string, err error) {
 	t.Helper()
 	switch {
@@ -22,7 +22,7 @@ func Needs(t testing.TB, what string, err error) {
 	}
 }
 
-// NeedsCommand runs a command, and passes its result to [Needs].
+// NeedsCommand skips the test unless c succeeds; see [Needs].
 func NeedsCommand(t testing.TB, what string, c *exec.Cmd) {
 	t.Helper()
 	if out, err := c.CombinedOutput(); err != nil {
@@ -30,8 +30,8 @@ func NeedsCommand(t testing.TB, what string, c *exec.Cmd) {
 	}
 }
 
-// NeedsProgram runs a program, passes its result to [Needs], and returns its path. To find it in PATH is not enough: the
-// git of macOS may be a stub, and the ps of BusyBox lacks flags.
+// NeedsProgram returns a program's path, or skips the test unless it runs successfully with args. A PATH lookup isn't
+// enough: macOS's git may be a stub, and BusyBox's ps is missing flags.
 func NeedsProgram(t testing.TB, name string, args ...string) (path string) {
 	t.Helper()
 	c := exec.Command(name, args...)
@@ -39,8 +39,8 @@ func NeedsProgram(t testing.TB, name string, args ...string) (path string) {
 	return c.Path
 }
 
-// NeedsAddresses listens at each IP address, connects to it, and passes the result to [Needs]. macOS has only one IPv4
-// address on its loopback interface, and many containers have no IPv6.
+// NeedsAddresses skips the test unless it can listen on and connect to each IP address. macOS has only one IPv4 loopback
+// address, and many containers have no IPv6.
 func NeedsAddresses(t testing.TB, ips ...string) {
 	t.Helper()
 	for _, ip := range ips {
@@ -61,8 +61,7 @@ func tryAddress(ip string) error {
 	return conn.Close()
 }
 
-// GiveAway gives a file to another user and group, and passes the result to [Needs]. Even root may lack this right, as in
-// a rootless container.
+// GiveAway chowns a file, or skips the test if it can't. Even root may not be allowed to, as in a rootless container.
 func GiveAway(t testing.TB, path string, uid, gid int) {
 	t.Helper()
 	Needs(t, "the right to give a file away", os.Lchown(path, uid, gid))

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// ReservedPorts is the number of ports that one call of [ReservePorts] reserves.
+// ReservedPorts is the size of the block that [ReservePorts] reserves.
 const ReservedPorts = 16
 
 // ReservePorts returns the first of [ReservedPorts] consecutive ports, which stay free for this test until it ends. Use
@@ -14,8 +14,8 @@ const ReservedPorts = 16
 // won't do: once it is closed, the system may hand it to any other process.
 func ReservePorts(t testing.TB) (first int) {
 	t.Helper()
-	for port := 10_000; port < 30_000; port += 1 + ReservedPorts { // below the ports that the system hands out
-		// A listener on the port before them reserves the ports against other tests, also in other processes.
+	for port := 10_000; port < 30_000; port += 1 + ReservedPorts { // below the ephemeral range
+		// A listener on the port just before the block acts as a lock, even across processes.
 		reservation, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
 		if err != nil {
 			continue

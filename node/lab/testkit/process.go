@@ -6,14 +6,14 @@ import (
 	"testing"
 )
 
-// A Process is a running child process of a test.
+// A Process is a child process started by a test.
 type Process struct {
 	*exec.Cmd
-	Log   Output        // its standard error
-	Ended chan struct{} // closed when it has ended; from then on ProcessState is set
+	Log   Output        // standard error
+	Ended chan struct{} // closed on exit, once ProcessState is set
 }
 
-// Start starts a process. When the test ends, it kills the process, and after a failure it prints the log.
+// Start starts c and kills it during cleanup. If the test failed, it also prints the process's log.
 func Start(t testing.TB, c *exec.Cmd) *Process {
 	t.Helper()
 	p, err := Launch(c)
@@ -29,7 +29,7 @@ func Start(t testing.TB, c *exec.Cmd) *Process {
 	return p
 }
 
-// Launch starts a process, which the caller must kill.
+// Launch is like [Start] but leaves cleanup to the caller.
 func Launch(c *exec.Cmd) (*Process, error) {
 	p := &Process{Cmd: c, Ended: make(chan struct{})}
 	c.Stderr = &p.Log
@@ -43,13 +43,13 @@ func Launch(c *exec.Cmd) (*Process, error) {
 	return p, nil
 }
 
-// Kill kills the process if it still runs, and waits until it has ended.
+// Kill kills the process, if necessary, and waits for it to exit.
 func (p *Process) Kill() {
 	_ = p.Process.Kill()
 	<-p.Ended
 }
 
-// HasEnded reports whether the process has ended.
+// HasEnded reports whether the process has exited.
 func (p *Process) HasEnded() bool {
 	select {
 	case <-p.Ended:
@@ -59,8 +59,8 @@ func (p *Process) HasEnded() bool {
 	}
 }
 
-// AwaitLog waits until the log matches a regular expression, and returns the last group of the match. It ends the test
-// if the process ends first.
+// AwaitLog waits for the log to match pattern, and returns the last submatch, or the whole match if there are no groups.
+// It fails the test if the process exits or [Patience] runs out first.
 func (p *Process) AwaitLog(t testing.TB, pattern string) string {
 	t.Helper()
 	want := regexp.MustCompile(pattern)

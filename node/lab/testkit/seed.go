@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// fixedSeed keeps luck out of go test ./... .
+// fixedSeed keeps a plain "go test" reproducible.
 const fixedSeed = 1
 
-// Seed returns the seed of a random test, and logs it. PARKING_TEST_SEED names a seed, or asks for a "new" one. Without
-// it, the seed is new with -tags long, and fixed otherwise.
+// Seed logs and returns the seed for a randomized test. Set PARKING_TEST_SEED to a number, or to "new" for a random seed.
+// The default is random with -tags long and fixed otherwise.
 func Seed(t testing.TB) uint64 {
 	t.Helper()
 	seed, err := chooseSeed()
@@ -25,7 +25,7 @@ func Seed(t testing.TB) uint64 {
 	return seed
 }
 
-// SeedFrom returns the value of a test's own flag, or [Seed] if it is 0.
+// SeedFrom returns flagValue if it is nonzero, and otherwise calls [Seed].
 func SeedFrom(t testing.TB, flagValue uint64) uint64 {
 	t.Helper()
 	if flagValue != 0 {
@@ -34,11 +34,11 @@ func SeedFrom(t testing.TB, flagValue uint64) uint64 {
 	return Seed(t)
 }
 
-// SeedRapid chooses the seed of pgregory.net/rapid as [Seed] does, unless -rapid.seed or RAPID_SEED names one. The TestMain
-// of each package with such tests calls it.
+// SeedRapid seeds pgregory.net/rapid by the same rules as [Seed]. -rapid.seed and RAPID_SEED take precedence. Call it from
+// TestMain.
 func SeedRapid() {
 	seed, err := chooseSeed()
-	if err == nil && os.Getenv("RAPID_SEED") == "" && !wantsNewSeed() { // by itself, rapid takes a new one for each check
+	if err == nil && os.Getenv("RAPID_SEED") == "" && !wantsNewSeed() { // left alone, rapid picks a new seed per check
 		err = flag.Set("rapid.seed", strconv.FormatUint(seed, 10))
 	}
 	if err != nil {

@@ -8,8 +8,7 @@ import (
 // Patience is how long a test waits for something that must happen. It is long because the machine may be busy.
 const Patience = time.Minute
 
-// Poll asks every 5 ms whether a condition holds, and reports whether it did within the limit. In a bubble of
-// testing/synctest it waits in virtual time.
+// Poll calls holds every 5 ms and reports whether it returned true within limit. It works in virtual time too.
 func Poll(limit time.Duration, holds func() bool) bool {
 	begin := time.Now()
 	for !holds() {
@@ -21,7 +20,7 @@ func Poll(limit time.Duration, holds func() bool) bool {
 	return true
 }
 
-// Await ends the test unless a condition holds within Patience. A test that can say more about a failure uses Poll.
+// Await fails the test unless holds returns true within [Patience]. Use [Poll] to give a more detailed failure message.
 func Await(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	if !Poll(Patience, holds) {
