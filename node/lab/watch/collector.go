@@ -120,7 +120,7 @@ func (c *collector) addStep(a event.Applied) {
 			b.totals[kind] = newTotals()
 		}
 		b.totals[kind].add(&a, now)
-		if !b.isFolded() {
+		if !b.isAggregated() {
 			for _, e := range c.tracer.stepEvents(&a, kind) {
 				e.At = now
 				b.events = append(b.events, e)
@@ -149,7 +149,7 @@ func (c *collector) update(f func(b *batch, now Millis)) {
 }
 
 // isComplete reports whether the batch describes everything that has changed.
-func (b *batch) isComplete() bool { return !b.omitsChanges && !b.isFolded() }
+func (b *batch) isComplete() bool { return !b.omitsChanges && !b.isAggregated() }
 
-// isFolded reports whether the batch only counts its changes, and does not list them.
-func (b *batch) isFolded() bool { return b.steps > maxListed || b.changes > maxChanges }
+// isAggregated reports whether the batch only counts its changes, and does not list them.
+func (b *batch) isAggregated() bool { return b.steps > maxListed || b.changes > maxChanges }

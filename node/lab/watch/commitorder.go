@@ -13,8 +13,8 @@ type commitOrder struct {
 	appliedAt Millis // when the current step applied its first entry, or 0
 }
 
-// restore moves each group event in a batch to the moment when its step began to apply entries.
-func (o *commitOrder) restore(batch []*Event) (ordered []*Event) {
+// reorder moves each group event in a batch to the moment when its step began to apply entries.
+func (o *commitOrder) reorder(batch []*Event) (ordered []*Event) {
 	// If a step began in the previous batch, an earlier timestamp makes the merger sort the commit ahead of it.
 	const microsecond = 0.001
 	o.appliedAt = max(0, o.appliedAt-microsecond)

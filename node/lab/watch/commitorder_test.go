@@ -39,7 +39,7 @@ func TestCommitsPrecedeTheirEffects(t *testing.T) {
 				e.At, e.What = now, name
 				batch = append(batch, &e)
 			}
-			all = append(all, order.restore(batch)...)
+			all = append(all, order.reorder(batch)...)
 		}
 		slices.SortStableFunc(all, compareTimes) // as the merger does
 		var got []string

@@ -22,7 +22,7 @@ var changeNames = map[lot.ChangeKind]string{
 // describe returns the events of a batch, sorted by time.
 func (t *Tracer) describe(b *batch) []*Event {
 	events := slices.AppendSeq(b.events, maps.Values(b.latest))
-	if b.isFolded() {
+	if b.isAggregated() {
 		steps := []string{KindChange, KindMerge, KindLost, KindCopy}
 		events = slices.DeleteFunc(events, func(e *Event) bool { return slices.Contains(steps, e.Kind) })
 		for kind, totals := range b.totals {

@@ -31,8 +31,8 @@ func (h *Hub) updateDetails() {
 	}
 }
 
-// askForDetails returns the context for a call of Source.Events, and a channel that closes when the hub needs another call.
-func (h *Hub) askForDetails(ctx context.Context) (_ context.Context, changed <-chan struct{}) {
+// streamContext returns the context for a call of Source.Events, and a channel that closes when the hub needs another call.
+func (h *Hub) streamContext(ctx context.Context) (_ context.Context, changed <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return withOmitDetails(ctx, !h.hasDetails), h.detailsChanged.Next()

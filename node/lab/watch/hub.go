@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// sortDelay is how long a hub holds each event back, so that it can sort the events of all nodes.
-	sortDelay = 150 * time.Millisecond
+	// reorderWindow is how long a hub holds each event back, so that it can sort the events of all nodes.
+	reorderWindow = 150 * time.Millisecond
 	// releaseInterval is the interval at which a hub looks for new nodes, and for events that it has held back long
 	// enough.
 	releaseInterval = 20 * time.Millisecond
@@ -129,7 +129,7 @@ func (h *Hub) reset(now time.Time) {
 	// A browser that reconnects sends the number of its last event, which may come from an earlier process at the same
 	// address. So this process must use higher numbers. The time in microseconds is high enough, because no process
 	// sends a million events per second. The lines of the past get the numbers just before the first start.
-	h.merger = newMerger(max(h.merger.lastID, uint64(now.UnixMicro())) + pastNumbers)
+	h.merger = newMerger(max(h.merger.lastID, uint64(now.UnixMicro())) + reservedPastIDs)
 }
 
 // awaitSnapshot records that the hub needs a snapshot of a process. The first snapshot for the readers waits until the
@@ -158,9 +158,9 @@ func (h *Hub) releaseEvents(now time.Time) (isFirst bool) {
 	defer h.mu.Unlock()
 	switch {
 	case h.merger.isOpen:
-		h.merger.release(millis(now.Add(-sortDelay)))
-		if h.merger.sizeSinceStart > maxLogSize/2 {
-			h.merger.addStart(h.describeNodes())
+		h.merger.release(millis(now.Add(-reorderWindow)))
+		if h.merger.sizeSinceCheckpoint > maxLogSize/2 {
+			h.merger.addCheckpoint(h.describeNodes())
 			for _, n := range h.nodes {
 				if n.Life != "" {
 					h.awaited[n.Life] = true

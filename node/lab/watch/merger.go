@@ -13,8 +13,8 @@ const (
 	maxLogSize = 4 << 20
 	// maxHeld limits the events that a hub holds back.
 	maxHeld = 10_000
-	// maxReports limits the faults that a hub remembers, however many the nodes report.
-	maxReports = 1000
+	// maxFaults limits the faults that a hub remembers, however many the nodes report.
+	maxFaults = 1000
 	// maxLines is the largest number of lines that a reader gets at once.
 	maxLines = 500
 )
@@ -23,19 +23,19 @@ const (
 type merger struct {
 	deliver func(*Event) // gets each event at once, instead of the log; may be nil
 
-	held           []*Event // these events wait until earlier events of other nodes have arrived
-	releasedUntil  Millis   // all events until this time have been released
-	isOpen         bool     // the log has begun
-	past           []Line   // what happened before the first start, as long as the log has this start
-	early          []*Event // the events before the log was opened, with their real times; setPast needs them
-	openedWith     uint64   // the number of the last line about such an event
-	log            []Line
-	lastID         uint64            // the number of the latest line or start
-	sizeSinceStart int               // the size of the events after the latest start, in bytes
-	starts         []*logStart       // at most two; the first is the beginning of the log
-	made           map[string]Millis // when the nodes made their latest changes, by dot
-	lost           map[string]bool   // the changes whose first message a fault has stopped, by dot and receiver
-	faults         map[FaultID]int   // the latest reported number of links that each fault cuts; faultIsOver after its end
+	held                []*Event // these events wait until earlier events of other nodes have arrived
+	watermark           Millis   // all events until this time have been released
+	isOpen              bool     // the log has begun
+	past                []Line   // what happened before the first start, as long as the log has this start
+	early               []*Event // the events before the log was opened, with their real times; setPast needs them
+	lastEarlyID         uint64   // the number of the last line about such an event
+	log                 []Line
+	lastID              uint64            // the number of the latest line or start
+	sizeSinceCheckpoint int               // the size of the events after the latest start, in bytes
+	checkpoints         []*checkpoint     // at most two; the first is the beginning of the log
+	made                map[string]Millis // when the nodes made their latest changes, by dot
+	lost                map[string]bool   // the changes whose first message a fault has stopped, by dot and receiver
+	faults              map[FaultID]int   // the latest reported number of links that each fault cuts; faultIsOver after its end
 }
 
 const faultIsOver = -1
@@ -46,13 +46,13 @@ type Line struct {
 	JSON []byte
 }
 
-// A logStart is a place in the log where a new reader can begin. The reader gets the snapshot, and then the lines after
+// A checkpoint is a place in the log where a new reader can begin. The reader gets the snapshot, and then the lines after
 // it.
 //
 // The nodes send their parts of the snapshot one after the other, while events go on. So the snapshot can already
 // contain some of the events after it. This does no harm, because applying an event twice has the same result as
 // applying it once.
-type logStart struct {
+type checkpoint struct {
 	id       uint64
 	snapshot *Event
 }
@@ -67,8 +67,8 @@ func compareTimes(a, b *Event) int { return cmp.Compare(a.At, b.At) }
 // hold keeps an event back until release reaches its time.
 func (m *merger) hold(e *Event) {
 	if m.deliver != nil {
-		if e.At = max(e.At, m.releasedUntil); m.completeEvent(e) {
-			m.releasedUntil = e.At
+		if e.At = max(e.At, m.watermark); m.annotate(e) {
+			m.watermark = e.At
 			m.deliver(e)
 		}
 		return
@@ -82,24 +82,24 @@ func (m *merger) hold(e *Event) {
 // open begins the log. Of the events that the merger has held back so far, the snapshots of the nodes become parts of
 // the first snapshot, and the others follow it.
 func (m *merger) open(nodes *Event, now Millis) {
-	m.releasedUntil = now
-	m.addStart(nodes)
+	m.watermark = now
+	m.addCheckpoint(nodes)
 	m.release(now)
-	m.isOpen, m.openedWith = true, m.lastID
+	m.isOpen, m.lastEarlyID = true, m.lastID
 }
 
-// addStart adds a start at the end of the log, and removes the lines before the former start. At first, the snapshot of
+// addCheckpoint adds a start at the end of the log, and removes the lines before the former start. At first, the snapshot of
 // the new start has only the names, the processes and the states of the nodes. The next snapshot that each node sends
 // completes it.
-func (m *merger) addStart(nodes *Event) {
+func (m *merger) addCheckpoint(nodes *Event) {
 	m.lastID++
-	nodes.At = m.releasedUntil
-	if len(m.starts) == 2 {
+	nodes.At = m.watermark
+	if len(m.checkpoints) == 2 {
 		m.past = nil
 	}
-	m.starts = append(m.starts[max(0, len(m.starts)-1):], &logStart{m.lastID, nodes})
-	m.log = slices.DeleteFunc(m.log, func(l Line) bool { return l.ID < m.starts[0].id })
-	m.sizeSinceStart = 0
+	m.checkpoints = append(m.checkpoints[max(0, len(m.checkpoints)-1):], &checkpoint{m.lastID, nodes})
+	m.log = slices.DeleteFunc(m.log, func(l Line) bool { return l.ID < m.checkpoints[0].id })
+	m.sizeSinceCheckpoint = 0
 }
 
 // release moves the oldest held events into the log. until is the time of the latest event that it may move. If an
@@ -111,8 +111,8 @@ func (m *merger) release(until Millis) {
 	for ; count < len(m.held) && m.held[count].At <= until; count++ {
 		e := m.held[count]
 		at := e.At
-		e.At = max(e.At, m.releasedUntil)
-		isNew, isAwaited := m.completeEvent(e), m.completeStart(e)
+		e.At = max(e.At, m.watermark)
+		isNew, isAwaited := m.annotate(e), m.fillCheckpoint(e)
 		if isNew && !m.isOpen {
 			early := *e
 			early.At = at
@@ -125,16 +125,16 @@ func (m *merger) release(until Millis) {
 		line := Line{m.lastID, e.encode()}
 		m.log = append(m.log, line)
 		if !isAwaited { // the snapshots for this start do not count, because large ones would soon cause the next start
-			m.sizeSinceStart += len(line.JSON)
+			m.sizeSinceCheckpoint += len(line.JSON)
 		}
 	}
 	m.held = slices.Delete(m.held, 0, count)
-	m.releasedUntil = max(m.releasedUntil, until)
+	m.watermark = max(m.watermark, until)
 }
 
-// completeEvent adds to an event what only the hub knows: when the author of a gossiped change sent the change. It
+// annotate adds to an event what only the hub knows: when the author of a gossiped change sent the change. It
 // returns false if the event repeats what another node has reported.
-func (m *merger) completeEvent(e *Event) (isNew bool) {
+func (m *merger) annotate(e *Event) (isNew bool) {
 	if len(m.made)+len(m.lost) > maxHeld {
 		clear(m.made) // the page then shows no arrow for the changes that are on their way now
 		clear(m.lost)
@@ -178,17 +178,17 @@ func (m *merger) recordFault(id FaultID, cut int) (isNew bool) {
 	if known, ok := m.faults[id]; ok && cut >= known {
 		return false
 	}
-	if len(m.faults) >= maxReports {
+	if len(m.faults) >= maxFaults {
 		clear(m.faults)
 	}
 	m.faults[id] = cut
 	return true
 }
 
-// completeStart adds the snapshot of a node to the latest start. It returns false if the event is not a snapshot, or if
+// fillCheckpoint adds the snapshot of a node to the latest start. It returns false if the event is not a snapshot, or if
 // the start has a snapshot of this node already.
-func (m *merger) completeStart(e *Event) bool {
-	s := m.starts[len(m.starts)-1].snapshot
+func (m *merger) fillCheckpoint(e *Event) bool {
+	s := m.checkpoints[len(m.checkpoints)-1].snapshot
 	i := slices.IndexFunc(s.Nodes, func(n NodeState) bool { return n.Name == e.Node && n.Digest == "" })
 	if e.Kind != KindSnapshot || i < 0 {
 		return false
@@ -206,7 +206,7 @@ func (m *merger) completeStart(e *Event) bool {
 }
 
 // has reports whether the log has the line with the given number, or begins after it.
-func (m *merger) has(id uint64) bool { return m.isOpen && id >= m.starts[0].id && id <= m.lastID }
+func (m *merger) has(id uint64) bool { return m.isOpen && id >= m.checkpoints[0].id && id <= m.lastID }
 
 // linesAfter returns the next lines after the line with the given number. If the log does not have this line any more,
 // the result begins with a snapshot.
@@ -214,7 +214,7 @@ func (m *merger) linesAfter(after uint64) (lines []Line) {
 	if !m.isOpen {
 		return nil
 	}
-	if s := m.starts[0]; !m.has(after) {
+	if s := m.checkpoints[0]; !m.has(after) {
 		lines, after = []Line{{s.id, s.snapshot.encode()}}, s.id
 	}
 	next, _ := slices.BinarySearchFunc(m.log, after+1, func(l Line, id uint64) int { return cmp.Compare(l.ID, id) })

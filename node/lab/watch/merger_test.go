@@ -58,14 +58,14 @@ func TestMergerSorts(t *testing.T) {
 // of the last line is from another process, the reader first gets a snapshot.
 func TestMergerResumes(t *testing.T) {
 	m := testMerger()
-	m.addStart(&Event{Kind: KindSnapshot})
-	m.addStart(&Event{Kind: KindSnapshot, From: "second"}) // removes the first start
+	m.addCheckpoint(&Event{Kind: KindSnapshot})
+	m.addCheckpoint(&Event{Kind: KindSnapshot, From: "second"}) // removes the first checkpoint
 	first := m.lastID
 	for i := range 3 {
 		m.hold(change(Millis(i+1), fmt.Sprint(i)))
 	}
 	m.release(3)
-	m.addStart(&Event{Kind: KindSnapshot, From: "third"})
+	m.addCheckpoint(&Event{Kind: KindSnapshot, From: "third"})
 	for _, test := range []struct {
 		after uint64
 		want  []string
@@ -96,13 +96,13 @@ func TestMergerLimits(t *testing.T) {
 		m.hold(&Event{Kind: KindCommand, At: Millis(1e9 + i), Node: "larry", OK: new(true), Answer: string(bytes.Repeat([]byte("x"), 4096))})
 		m.hold(&Event{Kind: KindFault, At: Millis(1e9 + i), Node: "larry", ID: FaultID(i), On: new(true)})
 		m.hold(change(Millis(1e9+i), fmt.Sprint(i)))
-		if len(m.held) > maxHeld || len(m.faults) > maxReports || len(m.made)+len(m.lost) > maxHeld+1 {
+		if len(m.held) > maxHeld || len(m.faults) > maxFaults || len(m.made)+len(m.lost) > maxHeld+1 {
 			t.Fatalf("the merger holds %d events, and remembers %d faults and %d changes", len(m.held), len(m.faults), len(m.made)+len(m.lost))
 		}
 	}
 	m.release(1e10)
 	for range 2 {
-		m.addStart(&Event{Kind: KindSnapshot})
+		m.addCheckpoint(&Event{Kind: KindSnapshot})
 	}
 	if len(m.held)+len(m.log) > 0 {
 		t.Errorf("the merger holds %d events, and has %d in its log", len(m.held), len(m.log))
@@ -197,15 +197,15 @@ func TestMergerRemembersFaults(t *testing.T) {
 	m := testMerger()
 	learn := func(id int) (isNew bool) { return m.recordFault(FaultID(id), 2) }
 	for range 2 {
-		for i := range maxReports {
+		for i := range maxFaults {
 			if !learn(i) || learn(i) || i > 0 && learn(i-1) {
 				t.Fatalf("fault %d is not new once", i)
 			}
 		}
-		if len(m.faults) != maxReports {
-			t.Errorf("the merger remembers %d faults, want %d", len(m.faults), maxReports)
+		if len(m.faults) != maxFaults {
+			t.Errorf("the merger remembers %d faults, want %d", len(m.faults), maxFaults)
 		}
-		if learn(maxReports); len(m.faults) != 1 {
+		if learn(maxFaults); len(m.faults) != 1 {
 			t.Errorf("after one more fault, the merger remembers %d", len(m.faults))
 		}
 		clear(m.faults)

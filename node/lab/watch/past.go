@@ -14,8 +14,8 @@ import (
 // maxPast is the largest number of events from the time before a hub began to follow the nodes.
 const maxPast = 10_000
 
-// A hub reserves pastNumbers line numbers for the past. These are more than the past can need.
-const pastNumbers = 1 << 20
+// A hub reserves reservedPastIDs line numbers for the past. These are more than the past can need.
+const reservedPastIDs = 1 << 20
 
 // loadPast adds the events from before the hub began to follow the nodes.
 func (h *Hub) loadPast(ctx context.Context) {
@@ -38,25 +38,25 @@ func (h *Hub) loadPast(ctx context.Context) {
 		return e.At > millis(h.opened) || n != nil && n.heardSince > 0 && e.At > n.heardSince
 	})
 	if len(past) > 0 {
-		past = describePast(h.From, append(past, lifeEvents(h.merger.starts[0].snapshot)...), since)
+		past = describePast(h.From, append(past, lifeEvents(h.merger.checkpoints[0].snapshot)...), since)
 	}
 	h.merger.setPast(past)
 	h.hasPast = true
 }
 
-// A moment is the state of the cluster at some time in the past. It begins empty, and apply updates it event by event.
-type moment struct {
-	nodes  map[string]*NodeState   // the running nodes
-	owners map[lot.GateID]string   // the node that started each gate last
-	ends   map[[2]string]string    // how the second node has ended, as the first one has recorded it: "larry failed"
-	faults map[FaultID]*FaultState // the faults in force
+// A clusterState is the state of the cluster at some time in the past. It begins empty, and apply updates it event by event.
+type clusterState struct {
+	nodes      map[string]*NodeState   // the running nodes
+	owners     map[lot.GateID]string   // the node that started each gate last
+	departures map[[2]string]string    // how the second node has ended, as the first one has recorded it: "larry failed"
+	faults     map[FaultID]*FaultState // the faults in force
 }
 
 // describePast returns a snapshot of an earlier moment, and the events after it. all has the events of the histories.
 // The moment is since or later, because earlier events may be missing.
 func describePast(from string, all []*Event, since Millis) []*Event {
 	slices.SortStableFunc(all, compareTimes)
-	m := moment{make(map[string]*NodeState), make(map[lot.GateID]string), make(map[[2]string]string), make(map[FaultID]*FaultState)}
+	m := clusterState{make(map[string]*NodeState), make(map[lot.GateID]string), make(map[[2]string]string), make(map[FaultID]*FaultState)}
 	var past []*Event
 	for i, e := range all {
 		if len(past) == 0 && i >= len(all)-maxPast && e.At >= since {
@@ -69,7 +69,7 @@ func describePast(from string, all []*Event, since Millis) []*Event {
 	return past
 }
 
-func (m *moment) snapshot(from string, at Millis) *Event {
+func (m *clusterState) snapshot(from string, at Millis) *Event {
 	e := &Event{Kind: KindSnapshot, At: at, From: from, Nodes: []NodeState{}, Lots: make(map[string][]LotChange), Faults: []FaultState{}}
 	for _, name := range slices.Sorted(maps.Keys(m.nodes)) {
 		n := *m.nodes[name]
@@ -84,7 +84,7 @@ func (m *moment) snapshot(from string, at Millis) *Event {
 
 // apply updates the moment, and adds to the event what the history of one process does not say. It returns false if the
 // event is not new, because several processes have recorded it.
-func (m *moment) apply(e *Event) (isNew bool) {
+func (m *clusterState) apply(e *Event) (isNew bool) {
 	n := m.nodes[e.Node]
 	if n == nil && e.Kind == KindLife && e.Turn != TurnStarted {
 		return false
@@ -116,14 +116,14 @@ func (m *moment) apply(e *Event) (isNew bool) {
 		if e.Turn == string(event.Joined) {
 			n.Sees = append(n.Sees, e.Of)
 		} else {
-			m.ends[[2]string{e.Node, e.Of}] = e.Of + " " + e.Turn
+			m.departures[[2]string{e.Node, e.Of}] = e.Of + " " + e.Turn
 		}
 	case KindGate:
 		n.Gates = slices.DeleteFunc(slices.Clone(n.Gates), func(g lot.GateID) bool { return slices.Contains(e.Gates, g) })
 		if *e.On {
 			n.Gates = append(n.Gates, e.Gates...)
 			if owner := m.owners[e.Gates[0]]; !slices.Contains(n.Sees, owner) {
-				e.Why = m.ends[[2]string{e.Node, owner}]
+				e.Why = m.departures[[2]string{e.Node, owner}]
 			}
 			for _, g := range e.Gates {
 				m.owners[g] = e.Node
@@ -136,7 +136,7 @@ func (m *moment) apply(e *Event) (isNew bool) {
 }
 
 // applyFault finds out which links a fault cuts. If the fault stops a process, the event becomes one about its node.
-func (m *moment) applyFault(e *Event) (isNew bool) {
+func (m *clusterState) applyFault(e *Event) (isNew bool) {
 	f := m.faults[e.ID]
 	if *e.On == (f != nil) {
 		return false
@@ -164,7 +164,7 @@ func (m *moment) applyFault(e *Event) (isNew bool) {
 	return true
 }
 
-func (m *moment) newFault(id FaultID, what string) *FaultState {
+func (m *clusterState) newFault(id FaultID, what string) *FaultState {
 	read, state := history.ReadFault(what), &FaultState{ID: id, What: what, Cut: []string{}}
 	if read.Name == "pause" {
 		state.Pauses = read.Target
@@ -196,12 +196,12 @@ func lifeEvents(snapshot *Event) (events []*Event) {
 func (m *merger) setPast(events []*Event) {
 	early := m.early
 	m.early = nil
-	if len(events) == 0 || len(m.starts) != 1 { // so much has happened meanwhile that the log has another start
+	if len(events) == 0 || len(m.checkpoints) != 1 { // so much has happened meanwhile that the log has another start
 		return
 	}
 	events = append(events, early...)
 	slices.SortStableFunc(events, compareTimes)
-	first := m.starts[0].id - uint64(len(events))
+	first := m.checkpoints[0].id - uint64(len(events))
 	for i, e := range events {
 		m.past = append(m.past, Line{first + uint64(i), e.encode()})
 	}
@@ -214,11 +214,11 @@ func (m *merger) linesWithPast(after uint64) []Line {
 		return m.linesAfter(after)
 	}
 	rest := m.past
-	if first := m.past[0].ID; after >= first && after < m.starts[0].id {
+	if first := m.past[0].ID; after >= first && after < m.checkpoints[0].id {
 		rest = m.past[after-first+1:]
 	}
 	if len(rest) == 0 {
-		return m.linesAfter(m.openedWith)
+		return m.linesAfter(m.lastEarlyID)
 	}
 	return rest[:min(len(rest), maxLines)]
 }

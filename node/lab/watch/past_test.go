@@ -192,7 +192,7 @@ func TestPastOfRestart(t *testing.T) {
 // A reader of the past gets it in parts, and then the lines of the log. The events that are in the first snapshot of the
 // log come only once, at their real times. Later, the log begins with another snapshot, and the past is gone.
 func TestReadersOfPast(t *testing.T) {
-	m := newMerger(pastNumbers)
+	m := newMerger(reservedPastIDs)
 	m.hold(change(7, "early"))
 	m.open(&Event{Kind: KindSnapshot, From: "present"}, 9)
 	past := []*Event{{Kind: KindSnapshot, From: "past"}}
@@ -243,8 +243,8 @@ func TestReadersOfPast(t *testing.T) {
 	if got := m.linesAfter(0); len(got) != 3 || !strings.Contains(string(got[0].JSON), "present") {
 		t.Errorf("a reader without the past gets %d lines", len(got))
 	}
-	m.addStart(&Event{Kind: KindSnapshot, From: "second"})
-	m.addStart(&Event{Kind: KindSnapshot, From: "third"})
+	m.addCheckpoint(&Event{Kind: KindSnapshot, From: "second"})
+	m.addCheckpoint(&Event{Kind: KindSnapshot, From: "third"})
 	if got := readAll(0); !slices.Equal(got, []string{"second"}) {
 		t.Errorf("when the past is gone, a reader gets %q", got)
 	}

@@ -79,7 +79,7 @@ func TestHubHangsUp(t *testing.T) {
 				t.Errorf("round %d: the hub has called a node that answers %d times", round, got)
 			}
 			hangs.Store(true)
-			time.Sleep((maxQuietIntervals+1)*heartbeatInterval + maxRetry)
+			time.Sleep((maxMissedHeartbeats+1)*heartbeatInterval + maxBackoff)
 			if got := lives(h.next()); !slices.Equal(got, []string{"larry silent no answer"}) {
 				t.Errorf("round %d: the events of a silent node are %q", round, got)
 			}
@@ -88,7 +88,7 @@ func TestHubHangsUp(t *testing.T) {
 				t.Errorf("round %d: the hub has called a silent node %d times", round, got)
 			}
 			hangs.Store(false)
-			time.Sleep((maxQuietIntervals+1)*heartbeatInterval + maxRetry)
+			time.Sleep((maxMissedHeartbeats+1)*heartbeatInterval + maxBackoff)
 			if got := lives(h.next()); !slices.Equal(got, []string{"larry heard"}) {
 				t.Errorf("round %d: the events of a node that answers again are %q", round, got)
 			}

@@ -32,27 +32,27 @@ const stepTime = 2 * time.Millisecond
 // A replay repeats on ledgers of its own what the histories of several processes record. So its events say what each
 // node had in its lot, as the events of a Tracer do.
 type replay struct {
-	processes map[lot.Host]*replayed
+	processes map[lot.Host]*replayedProcess
 	since     Millis   // the replay returns no changes from before this time
 	events    []*Event // not sorted
 }
 
-// A replayed process has the state that its history has reached in a replay.
-type replayed struct {
-	Tracer                                 // describes what happens to the ledger
-	next     func() (history.Record, bool) // removes the next record from the history, and returns it
-	record   history.Record                // the next record; its Kind is 0 after the last one
-	now      time.Time                     // when the latest record was written
-	made     []crdt.Mutation               // all changes that the process has made so far
-	madeAt   []Millis                      // when it made them
-	at       Millis                        // the time of the latest event
-	vehicles crdt.Digest                   // a hash of the vehicles in the lot
-	spaces   lot.Spaces
-	oldAt    Millis // the time of the latest change, if this was before replay.since
-	end      string // TurnLeft if the process has recorded that it left
-	isRaft   bool   // the process has a replicated log
-	isAuthor bool   // this is not a process, but the made-up author of entries from a saved lot
-	isBusy   bool   // the method step is running
+// A replayedProcess process has the state that its history has reached in a replay.
+type replayedProcess struct {
+	Tracer                                    // describes what happens to the ledger
+	next        func() (history.Record, bool) // removes the next record from the history, and returns it
+	record      history.Record                // the next record; its Kind is 0 after the last one
+	now         time.Time                     // when the latest record was written
+	made        []crdt.Mutation               // all changes that the process has made so far
+	madeAt      []Millis                      // when it made them
+	at          Millis                        // the time of the latest event
+	vehicles    crdt.Digest                   // a hash of the vehicles in the lot
+	spaces      lot.Spaces
+	skippedAt   Millis // the time of the latest change, if this was before replay.since
+	end         string // TurnLeft if the process has recorded that it left
+	isRaft      bool   // the process has a replicated log
+	isSynthetic bool   // this is not a process, but the made-up author of entries from a saved lot
+	isStepping  bool   // the method step is running
 }
 
 // replayHistories returns what the histories record, as events. running has the processes that still run. If the
@@ -67,11 +67,11 @@ func replayHistories(
 	if changes*len(histories) > maxReplayed {
 		return nil, 0, fmt.Errorf("%w: %d", errManyChanges, changes)
 	}
-	r := replay{processes: make(map[lot.Host]*replayed), since: beginningOfPast(histories)}
+	r := replay{processes: make(map[lot.Host]*replayedProcess), since: replayCutoff(histories)}
 	for _, h := range histories {
 		next, stop := iter.Pull2(h.Records.All())
 		defer stop()
-		p := &replayed{isRaft: h.Ledger != replica.DefaultLedger, isAuthor: h.LoadedBy != lot.Host{}, at: millis(h.From)}
+		p := &replayedProcess{isRaft: h.Ledger != replica.DefaultLedger, isSynthetic: h.LoadedBy != lot.Host{}, at: millis(h.From)}
 		p.next = func() (history.Record, bool) {
 			if _, record, ok := next(); ok {
 				return *record, true
@@ -105,7 +105,7 @@ func replayHistories(
 		for p.record.Kind != 0 && ctx.Err() == nil {
 			r.step(p)
 		}
-		r.addOldState(p)
+		r.flushSkipped(p)
 		if !running[h.Host] {
 			p.at = max(p.at, millis(h.LastSeen))
 			r.add(p, &Event{Kind: KindLife, Turn: cmp.Or(p.end, TurnDied), Life: lifeID(h.Host)})
@@ -117,8 +117,8 @@ func replayHistories(
 	return r.events, r.since, nil
 }
 
-// beginningOfPast returns a time after which at least the latest maxPast records were written.
-func beginningOfPast(histories []history.History) (since Millis) {
+// replayCutoff returns a time after which at least the latest maxPast records were written.
+func replayCutoff(histories []history.History) (since Millis) {
 	for _, h := range histories {
 		rest := h.Records.Len() - maxPast
 		for i, record := range h.Records.All() {
@@ -131,9 +131,9 @@ func beginningOfPast(histories []history.History) (since Millis) {
 	return since
 }
 
-func (r *replay) add(p *replayed, events ...*Event) {
+func (r *replay) add(p *replayedProcess, events ...*Event) {
 	for _, e := range events {
-		if e != nil && !p.isAuthor {
+		if e != nil && !p.isSynthetic {
 			e.At, e.Node = cmp.Or(e.At, p.at), cmp.Or(e.Node, p.Self.Node)
 			r.events = append(r.events, e)
 		}
@@ -141,7 +141,7 @@ func (r *replay) add(p *replayed, events ...*Event) {
 }
 
 // state returns a snapshot of the process. It lacks the gates and the other members.
-func (p *replayed) state() *Event {
+func (p *replayedProcess) state() *Event {
 	return &Event{Kind: KindSnapshot, From: p.Self.Node, Part: true, Nodes: []NodeState{{
 		Name: p.Self.Node, Life: lifeID(p.Self), State: StateUp,
 		Content: contentID(p.vehicles, p.spaces.Total), Spaces: p.spaces.Total, Taken: p.spaces.Taken,
@@ -149,7 +149,7 @@ func (p *replayed) state() *Event {
 }
 
 // takeStep removes the records of the next step from the history.
-func (p *replayed) takeStep() (records []history.Record) {
+func (p *replayedProcess) takeStep() (records []history.Record) {
 	for first := p.record; ; {
 		records = append(records, p.record)
 		p.now, p.at = p.record.Real, max(p.at, millis(p.record.Real))
@@ -164,9 +164,9 @@ func (p *replayed) takeStep() (records []history.Record) {
 func isMovement(k history.Kind) bool { return k.IsChange() && k != history.Set }
 
 // step repeats the next step of a process.
-func (r *replay) step(p *replayed) {
-	p.isBusy = true
-	defer func() { p.isBusy = false }()
+func (r *replay) step(p *replayedProcess) {
+	p.isStepping = true
+	defer func() { p.isStepping = false }()
 	records := p.takeStep()
 	first := records[0]
 	if first.Kind.IsChange() && first.First != uint64(len(p.made)+1) {
@@ -184,7 +184,7 @@ func (r *replay) step(p *replayed) {
 	case history.Entered, history.Exited, history.Other:
 		p.Ledger.Update(func(d *crdt.Document) (ms []crdt.Mutation) {
 			for _, record := range records {
-				ms = append(ms, repeatChange(d, &record))
+				ms = append(ms, replayChange(d, &record))
 			}
 			return ms
 		})
@@ -210,9 +210,9 @@ func (r *replay) step(p *replayed) {
 	}
 }
 
-// repeatChange repeats the change that a record describes. The histories do not say what the changes of the kind Other
+// replayChange repeats the change that a record describes. The histories do not say what the changes of the kind Other
 // did. Each of them becomes an exit without a plate, which changes nothing.
-func repeatChange(d *crdt.Document, r *history.Record) crdt.Mutation {
+func replayChange(d *crdt.Document, r *history.Record) crdt.Mutation {
 	if r.Kind == history.Entered {
 		return d.Enter(r.Real, r.Plate, r.Gate)
 	}
@@ -221,12 +221,12 @@ func repeatChange(d *crdt.Document, r *history.Record) crdt.Mutation {
 
 // changesFor returns the changes that have arrived at p, as far as the history of their author has them. The author
 // first repeats them, if it has not done so yet.
-func (r *replay) changesFor(p *replayed, arrival history.Record) []crdt.Mutation {
+func (r *replay) changesFor(p *replayedProcess, arrival history.Record) []crdt.Mutation {
 	author := r.processes[arrival.Host]
 	if author == nil {
 		return nil
 	}
-	for author.record.Kind != 0 && !author.isBusy && uint64(len(author.made)) < arrival.Last {
+	for author.record.Kind != 0 && !author.isStepping && uint64(len(author.made)) < arrival.Last {
 		r.step(author)
 	}
 	last := min(arrival.Last, uint64(len(author.made)))
@@ -238,12 +238,12 @@ func (r *replay) changesFor(p *replayed, arrival history.Record) []crdt.Mutation
 }
 
 // addStep adds an event about the vehicles and the settings that a process has changed, or has got from others.
-func (r *replay) addStep(p *replayed, a event.Applied) {
+func (r *replay) addStep(p *replayedProcess, a event.Applied) {
 	if p.at < r.since {
-		p.vehicles, p.spaces, p.oldAt = a.Vehicles, a.Spaces, p.at
+		p.vehicles, p.spaces, p.skippedAt = a.Vehicles, a.Spaces, p.at
 		return
 	}
-	r.addOldState(p)
+	r.flushSkipped(p)
 	isNew := p.vehicles != a.Vehicles || p.spaces != a.Spaces
 	p.vehicles, p.spaces = a.Vehicles, a.Spaces
 	a.Changes = slices.DeleteFunc(slices.Clone(a.Changes), func(c lot.Change) bool {
@@ -270,17 +270,17 @@ func (r *replay) addStep(p *replayed, a event.Applied) {
 	r.add(p, e)
 }
 
-// addOldState adds an event with the state after the latest change before r.since.
-func (r *replay) addOldState(p *replayed) {
-	if p.oldAt > 0 {
+// flushSkipped adds an event with the state after the latest change before r.since.
+func (r *replay) flushSkipped(p *replayedProcess) {
+	if p.skippedAt > 0 {
 		e := p.state()
-		e.At, p.oldAt = p.oldAt, 0
+		e.At, p.skippedAt = p.skippedAt, 0
 		r.add(p, e)
 	}
 }
 
 // describeRecord returns an event about a record of any other kind, or nil if the page does not show it.
-func (p *replayed) describeRecord(r *history.Record) *Event {
+func (p *replayedProcess) describeRecord(r *history.Record) *Event {
 	switch r.Kind {
 	case history.Refused:
 		return p.refusalEvent(event.Refusal{Plate: r.Plate, Gate: r.Gate, Code: r.Code})

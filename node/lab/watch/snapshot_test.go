@@ -112,8 +112,8 @@ func TestBatchIsLimited(t *testing.T) {
 			}
 			b := c.takeBatch()
 			events := n.describe(&b)
-			if b.isFolded() != test.isFolded || b.isComplete() == test.isFolded {
-				t.Errorf("%d steps with %d changes: folded %v", test.steps, test.changes, b.isFolded())
+			if b.isAggregated() != test.isFolded || b.isComplete() == test.isFolded {
+				t.Errorf("%d steps with %d changes: folded %v", test.steps, test.changes, b.isAggregated())
 			}
 			if !test.isFolded {
 				if made := events[len(events)-1].Made; len(events) != test.steps || len(made) != test.changes || made[0].What != "entry" {

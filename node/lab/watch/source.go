@@ -16,12 +16,12 @@ import (
 const (
 	// If a node has sent nothing for this number of heartbeat intervals, the hub closes the connection and calls the node
 	// again.
-	maxQuietIntervals = 4
+	maxMissedHeartbeats = 4
 	// If a node has been silent for longer than silenceGrace, the page says that it does not hear the node. A shorter
 	// silence is normal: the connections of a leaving node break a little before its process ends.
 	silenceGrace = time.Second
-	// The hub tries again to reach a node after minRetry, and then doubles this time up to maxRetry.
-	minRetry, maxRetry = 50 * time.Millisecond, 2 * time.Second
+	// The hub tries again to reach a node after minBackoff, and then doubles this time up to maxBackoff.
+	minBackoff, maxBackoff = 50 * time.Millisecond, 2 * time.Second
 )
 
 var errSnapshotArrived = errors.New("the snapshot has arrived")
@@ -43,7 +43,7 @@ func (h *Hub) follow(ctx context.Context, s Source) {
 	heard := time.Now()
 	canFollow := true
 	var firstBreak time.Time // since the process was last heard; its port may refuse connections only a moment later
-	for retry := minRetry; ; retry = min(2*retry, maxRetry) {
+	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		begin := time.Now()
 		var err error
 		if canFollow {
@@ -74,17 +74,17 @@ func (h *Hub) follow(ctx context.Context, s Source) {
 		if err != nil {
 			h.Log.Debug("cannot follow a node", "peer", s.Host.Node, "err", err)
 		}
-		if broken.Sub(begin) > maxRetry { // the connection worked for a while
-			retry = minRetry
+		if broken.Sub(begin) > maxBackoff { // the connection worked for a while
+			backoff = minBackoff
 		}
-		wait.For(ctx, retry)
+		wait.For(ctx, backoff)
 	}
 }
 
 // stream receives events until the connection breaks, the process is silent for too long, or the hub needs other details.
 // heard is the time when the process sent something last, and stream returns the new time.
 func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time, error) {
-	ctx, changed := h.askForDetails(ctx)
+	ctx, changed := h.streamContext(ctx)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
@@ -96,7 +96,7 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 	go func() {
 		// Count intervals instead of measuring the time. If this process itself was paused, the pause then counts as
 		// one interval only, and the hub does not give up the connection.
-		for missed.Add(1) <= maxQuietIntervals && wait.For(ctx, heartbeatInterval) {
+		for missed.Add(1) <= maxMissedHeartbeats && wait.For(ctx, heartbeatInterval) {
 		}
 		cancel(nil)
 	}()
@@ -115,7 +115,7 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 			}
 			e.shiftTimes(-offset)
 		}
-		h.addEvents(s.Host, commits.restore(events), now)
+		h.addEvents(s.Host, commits.reorder(events), now)
 		return nil
 	}
 	err := s.Events(ctx, func(events []*Event, theirs time.Time) error {

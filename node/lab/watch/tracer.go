@@ -58,7 +58,7 @@ func (t *Tracer) Follow(ctx context.Context, send func(events []*Event, now time
 			flush = 0
 		}
 		switch begin := time.Now(); {
-		case b.isFolded():
+		case b.isAggregated():
 			flush = maxFlush
 		case isCurrent:
 		case begin.Before(next):
