@@ -10,9 +10,9 @@ import (
 // A changeSet has a bit for each change that a user has made, by its number in the story.
 type changeSet [(maxCommands + 63) / 64]uint64
 
-func (s changeSet) has(c *record) bool { return s[c.number/64]&(1<<(c.number%64)) != 0 }
+func (s changeSet) has(c *record) bool { return s[c.index/64]&(1<<(c.index%64)) != 0 }
 
-func (s *changeSet) add(c *record) { s[c.number/64] |= 1 << (c.number % 64) }
+func (s *changeSet) add(c *record) { s[c.index/64] |= 1 << (c.index % 64) }
 
 func (s *changeSet) merge(o changeSet) {
 	for i := range s {
@@ -25,7 +25,7 @@ type knowledge struct{ certain, possible changeSet }
 
 // isUnsure reports whether plays differ in what the replica has of a change.
 func (k knowledge) isUnsure(c *record) bool {
-	return k.possible.has(c) && (!k.certain.has(c) || c.isDoubtful)
+	return k.possible.has(c) && (!k.certain.has(c) || c.isRacy)
 }
 
 // changes has the changes that the story has typed so far.
@@ -92,8 +92,8 @@ func (cs *changes) setting(k knowledge, name string) (least, most int) {
 	return slices.Min(values), slices.Max(values)
 }
 
-// answer returns the code with which a replica refuses an entry or an exit, or "". isSure is false if plays differ in that.
-func (cs *changes) answer(k knowledge, r *record) (code lot.Code, isSure bool) {
+// predict returns the code with which a replica refuses an entry or an exit, or "". isSure is false if plays differ in that.
+func (cs *changes) predict(k knowledge, r *record) (code lot.Code, isSure bool) {
 	fewestGates, mostGates := cs.setting(k, "gates")
 	if int(r.Gate) > fewestGates {
 		return lot.Range, int(r.Gate) > mostGates
@@ -105,7 +105,7 @@ func (cs *changes) answer(k knowledge, r *record) (code lot.Code, isSure bool) {
 		return "", true
 	case in || !isSure:
 		return lot.Present, isSure
-	case !r.isAtGate() && !r.by.needsMajority():
+	case !r.isAtGate() && !r.by.usesRaft():
 		return "", true
 	}
 	fewestSpaces, mostSpaces := cs.setting(k, "spaces")
@@ -116,12 +116,12 @@ func (cs *changes) answer(k knowledge, r *record) (code lot.Code, isSure bool) {
 	return lot.Full, least >= mostSpaces
 }
 
-// repeats reports whether each play makes the change r at a replica, with the same effect as in the session.
-func (cs *changes) repeats(k knowledge, r *record) bool {
+// isReproducible reports whether each play makes the change r at a replica, with the same effect as in the session.
+func (cs *changes) isReproducible(k knowledge, r *record) bool {
 	if r.Kind == history.Set { // in the session, clocks have ranked concurrent settings; a doubtful one may take effect late
-		return !slices.ContainsFunc(cs.settings[r.Setting.Name], func(c *record) bool { return c.Stamp > r.Stamp || c.isDoubtful })
+		return !slices.ContainsFunc(cs.settings[r.Setting.Name], func(c *record) bool { return c.Stamp > r.Stamp || c.isRacy })
 	}
-	code, isSure := cs.answer(k, r)
+	code, isSure := cs.predict(k, r)
 	return isSure && code == "" && !cs.hasMissed(k, r) && !cs.hasSeenMore(k, r)
 }
 

@@ -38,8 +38,8 @@ func (fs faults) connects(a, b *process) bool {
 	return !isCut(link{a.Node, b.Node}) || !isCut(link{b.Node, a.Node})
 }
 
-// hinders reports whether a fault can make a call between two processes fail.
-func (fs faults) hinders(a, b *process) bool {
+// impairs reports whether a fault can make a call between two processes fail.
+func (fs faults) impairs(a, b *process) bool {
 	return slices.ContainsFunc(fs, func(f *fault) bool {
 		return (f.IsCut || f.IsSlow) && (f.links[link{a.Node, b.Node}] || f.links[link{b.Node, a.Node}])
 	})
@@ -65,8 +65,8 @@ func (fs *faults) remove(selected func(*fault, link) bool) {
 	})
 }
 
-// endWith ends the faults of a node that leaves or restarts, except the kept ones.
-func (fs *faults) endWith(node string) {
+// removeNode ends the faults of a node that leaves or restarts, except the kept ones.
+func (fs *faults) removeNode(node string) {
 	fs.remove(func(f *fault, l link) bool { return !f.IsKept && l.touches(node) })
 }
 

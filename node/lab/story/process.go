@@ -22,15 +22,15 @@ type process struct {
 
 	// The other fields describe the process in a play, at the current point of the script.
 	knowledge
-	dir          string // the value of its flag --data, or ""
-	isUp         bool
-	pauser       *process // the process that has paused it; nil if it is not paused
-	acks         int      // the number of other nodes that must confirm its changes
-	side         *side    // nil unless it is awake
-	hasOldView   bool     // the script has not waited until it has noticed the latest fault, start or end
-	hasOldLeader bool     // nor until it has given up a leader that it has lost by that
-	hasLog       bool     // the Raft group has taken it in at its start; nobody can await a later admission
-	isStray      bool     // it has started out of reach of the group, and may have opened another lot
+	dir            string // the value of its flag --data, or ""
+	isUp           bool
+	pauser         *process // the process that has paused it; nil if it is not paused
+	acks           int      // the number of other nodes that must confirm its changes
+	side           *side    // nil unless it is awake
+	hasStaleView   bool     // the script has not waited until it has noticed the latest fault, start or end
+	hasStaleLeader bool     // nor until it has given up a leader that it has lost by that
+	isAdmitted     bool     // the Raft group has taken it in at its start; nobody can await a later admission
+	isStray        bool     // it has started out of reach of the group, and may have opened another lot
 }
 
 func (p *process) add(r history.Record) *record {
@@ -73,7 +73,7 @@ func (p *process) chooseDir(earlier []*process) {
 	}
 	switch {
 	case last != nil && p.data == history.RecoveredData:
-		p.dir, p.knowledge, p.hasLog, p.isStray = last.dir, last.knowledge, last.hasLog && last == earlier[len(earlier)-1], last.isStray
+		p.dir, p.knowledge, p.isAdmitted, p.isStray = last.dir, last.knowledge, last.isAdmitted && last == earlier[len(earlier)-1], last.isStray
 	case last != nil: // the process began with an empty lot, so it must not get the last directory
 		p.dir = fmt.Sprint("data", len(earlier)+1)
 	case p.data != "":
@@ -84,8 +84,8 @@ func (p *process) chooseDir(earlier []*process) {
 // isAwake reports whether the prompt of the process takes commands.
 func (p *process) isAwake() bool { return p.isUp && p.pauser == nil }
 
-// needsMajority reports whether the process answers only after a majority of the nodes has agreed.
-func (p *process) needsMajority() bool { return p.ledgerKind != replica.DefaultLedger }
+// usesRaft reports whether the process answers only after a majority of the nodes has agreed.
+func (p *process) usesRaft() bool { return p.ledgerKind != replica.DefaultLedger }
 
 // leavesAfter reports whether the process may have been leaving at the time of a record. It then hands its gates over, and
 // the faults of its links end.

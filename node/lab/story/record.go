@@ -19,10 +19,10 @@ type record struct {
 	by *process // the process whose user typed the command, or on which the event happened
 
 	// These fields describe a change that a user has made.
-	number     int       // its place in a changeSet
-	saw        changeSet // the changes that had reached the process that made it
-	isLoaded   bool      // it is an entry of a saved lot
-	isDoubtful bool      // a play may not make it, or make it with another effect
+	index    int       // its place in a changeSet
+	saw      changeSet // the changes that had reached the process that made it
+	isLoaded bool      // it is an entry of a saved lot
+	isRacy   bool      // a play may not make it, or make it with another effect
 }
 
 // isTypedChange reports whether the record is a change that a user has made.

@@ -43,14 +43,14 @@ func (s *script) addToStart(node, flags, dataFlag string) {
 // writeStart writes a start command for the nodes that have started since the last step.
 func (s *script) writeStart() {
 	if s.newNodes != "" {
-		s.WriteString("start" + s.newNodes + withoutRepeats(s.newFlags) + s.newDataFlag + "\n")
+		s.WriteString("start" + s.newNodes + dedupFlags(s.newFlags) + s.newDataFlag + "\n")
 		s.newNodes, s.newFlags = "", ""
 	}
 }
 
-// withoutRepeats keeps only the last of the flags with the same name, which is the one that counts. A process records the
+// dedupFlags keeps only the last of the flags with the same name, which is the one that counts. A process records the
 // settings each time it tries to open a lot, and nodes that start together may each open one.
-func withoutRepeats(flags string) (unique string) {
+func dedupFlags(flags string) (unique string) {
 	for _, flag := range slices.Backward(strings.Split(flags, " --")[1:]) {
 		if name, _, _ := strings.Cut(flag, " "); !strings.Contains(unique, " --"+name+" ") {
 			unique = " --" + flag + unique

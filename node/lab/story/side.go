@@ -13,14 +13,14 @@ type side struct {
 	hubs    []*process // the members whose links to all others are flawless
 }
 
-// isFlawless reports whether all links of the side work, so that each member reaches each gate.
-func (s *side) isFlawless() bool { return len(s.hubs) == len(s.members) }
+// isHealthy reports whether all links of the side work, so that each member reaches each gate.
+func (s *side) isHealthy() bool { return len(s.hubs) == len(s.members) }
 
 // findSides divides the awake processes into sides. The teller calls it after a node or a fault has begun or ended.
 func (t *teller) findSides() {
 	t.sides = nil
 	for _, p := range t.processes {
-		p.side, p.hasOldView, p.hasOldLeader = nil, true, true
+		p.side, p.hasStaleView, p.hasStaleLeader = nil, true, true
 	}
 	for _, first := range t.awake() {
 		if first.side != nil {
@@ -36,14 +36,14 @@ func (t *teller) findSides() {
 			}
 		}
 		s.hubs = slices.DeleteFunc(slices.Clone(s.members), func(p *process) bool {
-			return slices.ContainsFunc(s.members, func(o *process) bool { return t.faults.hinders(p, o) })
+			return slices.ContainsFunc(s.members, func(o *process) bool { return t.faults.impairs(p, o) })
 		})
 	}
-	t.spread()
+	t.propagate()
 }
 
-// spread notes where changes may have arrived. Changes for a paused process wait in its sockets.
-func (t *teller) spread() {
+// propagate notes where changes may have arrived. Changes for a paused process wait in its sockets.
+func (t *teller) propagate() {
 	for _, s := range t.sides {
 		var all changeSet
 		for _, p := range s.members {
@@ -57,42 +57,42 @@ func (t *teller) spread() {
 	}
 }
 
-// hasMajority reports whether a side has a majority in each play, whichever nodes are the voters.
-func (t *teller) hasMajority(s *side) bool {
+// hasQuorum reports whether a side has a majority in each play, whichever nodes are the voters.
+func (t *teller) hasQuorum(s *side) bool {
 	missing := len(t.group)
 	for _, p := range s.members {
-		if p.hasLog {
+		if p.isAdmitted {
 			missing--
 		}
 	}
-	return s.isFlawless() && len(t.group) > 0 && missing <= (min(len(t.group), maxVoters)-1)/2
+	return s.isHealthy() && len(t.group) > 0 && missing <= (min(len(t.group), maxVoters)-1)/2
 }
 
-// serves reports whether a process gets an answer to each request in each play. atGate says whether the request needs a gate.
-func (t *teller) serves(p *process, atGate bool) bool {
-	if p.needsMajority() {
-		return t.hasMajority(p.side) && len(p.side.members) > 1 && !slices.ContainsFunc(p.side.members, isStray)
+// isAvailable reports whether a process gets an answer to each request in each play. atGate says whether the request needs a gate.
+func (t *teller) isAvailable(p *process, atGate bool) bool {
+	if p.usesRaft() {
+		return t.hasQuorum(p.side) && len(p.side.members) > 1 && !slices.ContainsFunc(p.side.members, isStray)
 	}
-	return !atGate || p.side.isFlawless()
+	return !atGate || p.side.isHealthy()
 }
 
 func isStray(p *process) bool { return p.isStray }
 
-// refusesAll reports whether a process lacks a majority in each play: it is alone, or has one of four other voters.
-func (t *teller) refusesAll(p *process) bool {
+// lacksQuorum reports whether a process lacks a majority in each play: it is alone, or has one of four other voters.
+func (t *teller) lacksQuorum(p *process) bool {
 	allVote := len(t.group) == maxVoters && len(t.processes) == maxVoters && !slices.ContainsFunc(t.processes, func(o *process) bool {
-		return !o.isUp || !o.hasLog
+		return !o.isUp || !o.isAdmitted
 	})
-	return p.needsMajority() && (len(p.side.members) == 1 || len(p.side.members) == 2 && allVote && p.side.isFlawless())
+	return p.usesRaft() && (len(p.side.members) == 1 || len(p.side.members) == 2 && allVote && p.side.isHealthy())
 }
 
 // awaitMembers makes the script wait until the processes have noticed which nodes have come and gone. People type slowly,
 // so this happens between two of their commands. Behind a flawed link, a member can come and go for ever.
 func (t *teller) awaitMembers(all ...*process) {
 	for _, p := range all {
-		if p.hasOldView && slices.Contains(p.side.hubs, p) {
-			p.hasOldView = false
-			t.writeStep(p.at("await members %d%s", len(p.side.members), t.patience()))
+		if p.hasStaleView && slices.Contains(p.side.hubs, p) {
+			p.hasStaleView = false
+			t.writeStep(p.at("await members %d%s", len(p.side.members), t.awaitTimeout()))
 		}
 	}
 }
@@ -108,14 +108,14 @@ func (t *teller) awaitChanges(s *side) {
 		return
 	}
 	t.awaitMembers(s.hubs[0])
-	t.writeStep(s.hubs[0].at("await converged%s", t.patience()))
+	t.writeStep(s.hubs[0].at("await converged%s", t.awaitTimeout()))
 	for _, p := range s.members {
 		p.certain = all
 	}
 }
 
 // converges reports whether the members of a side get the same changes in each play, and one of them can check that.
-func (t *teller) converges(s *side) bool { return len(s.hubs) > 0 && t.serves(s.hubs[0], false) }
+func (t *teller) converges(s *side) bool { return len(s.hubs) > 0 && t.isAvailable(s.hubs[0], false) }
 
 // settle makes the script wait until all changes have arrived, before a fault or an end can stop them.
 func (t *teller) settle() {
@@ -124,8 +124,8 @@ func (t *teller) settle() {
 	}
 }
 
-// patience returns a longer time limit for await while a fault can delay its condition. A step may take 30s.
-func (t *teller) patience() string {
+// awaitTimeout returns a longer time limit for await while a fault can delay its condition. A step may take 30s.
+func (t *teller) awaitTimeout() string {
 	if len(t.faults) == 0 {
 		return ""
 	}

@@ -16,14 +16,14 @@ const maxListed = 20
 func (t *teller) prepare(r *record) knowledge {
 	p := r.by
 	t.resume(p, p.pauser) // after the shell's fg, the other nodes record the end of the pause a moment later
-	if r.isAtGate() || p.needsMajority() {
+	if r.isAtGate() || p.usesRaft() {
 		t.awaitMembers(p.side.members...)
 	} else {
 		t.awaitMembers(p)
 	}
 	switch {
-	case p.needsMajority():
-		if t.serves(p, true) {
+	case p.usesRaft():
+		if t.isAvailable(p, true) {
 			p.knowledge = knowledge{t.all, t.all}
 		}
 	case r.isTypedChange() && t.hasMissed(p.knowledge, r): // a wait would prevent the conflict of the session
@@ -40,13 +40,13 @@ func (t *teller) tellChange(r *record) {
 		p.acks = r.Need
 		t.writeStep(p.at("set ack %d", p.acks))
 	}
-	r.isDoubtful = !t.serves(p, r.isAtGate()) || !t.repeats(k, r)
+	r.isRacy = !t.isAvailable(p, r.isAtGate()) || !t.isReproducible(k, r)
 	lacksNodes := r.Need >= len(p.side.members)
 	switch {
-	case !t.serves(p, r.isAtGate()):
+	case !t.isAvailable(p, r.isAtGate()):
 		t.writeDoubt("can decide whether the next command reaches a gate or a majority. In the session, it did.")
 		t.writeStep(mayFail + r.step())
-	case r.isDoubtful:
+	case r.isRacy:
 		if t.hasSeenMore(k, r) && !t.hasMissed(k, r) {
 			t.writeStep(mayFail + p.at("await converged"))
 		}
@@ -54,7 +54,7 @@ func (t *teller) tellChange(r *record) {
 		t.writeStep(mayFail + r.step())
 	case r.Code == lot.Unknown && lacksNodes:
 		t.writeStep(mustFail+r.step(), refusal(r.Code))
-	case r.Code != "" || lacksNodes || r.Need > 0 && !p.side.isFlawless():
+	case r.Code != "" || lacksNodes || r.Need > 0 && !p.side.isHealthy():
 		t.writeDoubt("can decide whether enough nodes confirm the next change.")
 		t.writeStep(mayFail + r.step())
 	default:
@@ -63,15 +63,15 @@ func (t *teller) tellChange(r *record) {
 	t.add(r)
 	p.certain.add(r)
 	p.possible.add(r)
-	t.spread()
+	t.propagate()
 }
 
 // tellFailure writes a command that has changed nothing. If a play could make a change with it, a comment replaces it.
 func (t *teller) tellFailure(r *record) {
 	p, k := r.by, t.prepare(r)
-	code, isSure := lot.Unreachable, t.refusesAll(p)
-	if t.serves(p, r.isAtGate()) && r.Text != "set" {
-		code, isSure = t.answer(k, r)
+	code, isSure := lot.Unreachable, t.lacksQuorum(p)
+	if t.isAvailable(p, r.isAtGate()) && r.Text != "set" {
+		code, isSure = t.predict(k, r)
 	}
 	switch {
 	case !isSure || code != r.Code:
@@ -80,9 +80,9 @@ func (t *teller) tellFailure(r *record) {
 	case r.Text == "set":
 		t.beginParagraph(fmt.Sprintf("%s refused a setting, because it had no majority.", p.Node))
 	default:
-		if code == lot.Unreachable && p.hasOldLeader { // until a request has failed, the outcome of a change would be unknown
+		if code == lot.Unreachable && p.hasStaleLeader { // until a request has failed, the outcome of a change would be unknown
 			t.writeStep(mayFail + p.at("read"))
-			p.hasOldLeader = false
+			p.hasStaleLeader = false
 		}
 		t.writeStep(mustFail+r.step(), refusal(code))
 	}
@@ -106,9 +106,9 @@ func (t *teller) writeEnding() {
 	}
 	for _, s := range t.sides {
 		p, read := s.members[0], "read"
-		if p.needsMajority() && t.serves(p, false) {
+		if p.usesRaft() && t.isAvailable(p, false) {
 			t.awaitMembers(s.members...)
-		} else if p.needsMajority() {
+		} else if p.usesRaft() {
 			read += " --stale"
 		}
 		t.writeStep(p.at("%s", read), t.expectedVehicles(p.knowledge)...)
@@ -132,7 +132,7 @@ func (t *teller) mayEndDifferently(p *process) bool {
 	for plate, all := range t.vehicles {
 		in, isSure := t.presence(play, plate)
 		wasIn, _ := t.presence(knowledge{session, session}, plate)
-		if (!isSure || in != wasIn) && !slices.ContainsFunc(all, func(c *record) bool { return c.isDoubtful }) {
+		if (!isSure || in != wasIn) && !slices.ContainsFunc(all, func(c *record) bool { return c.isRacy }) {
 			return true
 		}
 	}

@@ -85,20 +85,20 @@ func (t *teller) start(p *process) {
 		dataFlag = " --data " + p.dir
 	}
 	if len(earlier) > 0 {
-		t.writeStep("restart " + p.Node + withoutRepeats(flags) + dataFlag)
+		t.writeStep("restart " + p.Node + dedupFlags(flags) + dataFlag)
 	} else {
 		t.addToStart(p.Node, flags, dataFlag)
 	}
 	p.isUp = true
-	t.faults.endWith(p.Node)
+	t.faults.removeNode(p.Node)
 	t.findSides()
-	p.hasOldView = slices.ContainsFunc(t.processes, func(o *process) bool { return o.isUp && o != p })
+	p.hasStaleView = slices.ContainsFunc(t.processes, func(o *process) bool { return o.isUp && o != p })
 	switch {
-	case p.hasLog, p.isStray: // it has read its place from the disk
-	case len(t.group) == 0 || t.hasMajority(p.side):
-		p.hasLog = true
+	case p.isAdmitted, p.isStray: // it has read its place from the disk
+	case len(t.group) == 0 || t.hasQuorum(p.side):
+		p.isAdmitted = true
 	default:
-		p.isStray = !slices.ContainsFunc(p.side.members, func(o *process) bool { return o.hasLog })
+		p.isStray = !slices.ContainsFunc(p.side.members, func(o *process) bool { return o.isAdmitted })
 	}
 	t.group[p.Node] = true
 }
@@ -113,7 +113,7 @@ func (t *teller) flagsOf(p *process, isRestart bool) (flags string) {
 			}
 		}
 	}
-	if p == t.processes[0] && p.needsMajority() {
+	if p == t.processes[0] && p.usesRaft() {
 		flags += " --ledger " + p.ledgerKind // this flag of the first node counts for all nodes of a script
 	}
 	return flags
@@ -136,8 +136,8 @@ func (t *teller) end(p *process) {
 	switch {
 	case hasLeft:
 		t.writeStep("stop " + p.Node)
-		t.faults.endWith(p.Node)
-		if p.dir == "" && p.isAwake() && t.hasMajority(p.side) && len(p.side.members) > 1 {
+		t.faults.removeNode(p.Node)
+		if p.dir == "" && p.isAwake() && t.hasQuorum(p.side) && len(p.side.members) > 1 {
 			delete(t.group, p.Node)
 		}
 	case killer != nil && killer.isAwake():
@@ -178,8 +178,8 @@ func (t *teller) awake() []*process {
 	return slices.DeleteFunc(slices.Clone(t.processes), func(p *process) bool { return !p.isAwake() })
 }
 
-// typist returns p if its prompt takes commands, and otherwise another process whose prompt does, or nil.
-func (t *teller) typist(p *process) *process {
+// pickPrompt returns p if its prompt takes commands, and otherwise another process whose prompt does, or nil.
+func (t *teller) pickPrompt(p *process) *process {
 	if p.isAwake() {
 		return p
 	}

@@ -29,11 +29,11 @@ func (t *teller) beginFault(r *record) error {
 		}
 	}
 	f, command := newFault(r.First, r.Text, running)
-	typist := t.typist(r.by)
-	if len(f.links) == 0 || typist == nil {
+	prompt := t.pickPrompt(r.by)
+	if len(f.links) == 0 || prompt == nil {
 		return nil
 	}
-	t.writeDisturbance(typist, command)
+	t.writeFault(prompt, command)
 	t.faults = append(t.faults, f)
 	t.findSides()
 	return nil
@@ -58,12 +58,12 @@ func (t *teller) actsDuring(p *process, pause uint64) bool {
 	return false
 }
 
-// writeDisturbance writes a command that can keep changes from arriving, after a wait for the earlier changes.
-func (t *teller) writeDisturbance(typist *process, command string) {
+// writeFault writes a command that can keep changes from arriving, after a wait for the earlier changes.
+func (t *teller) writeFault(prompt *process, command string) {
 	t.settle()
-	t.awaitMembers(typist) // it must know the nodes that the command names
+	t.awaitMembers(prompt) // it must know the nodes that the command names
 	t.beginParagraph("")
-	t.writeStep(typist.at("%s", command))
+	t.writeStep(prompt.at("%s", command))
 }
 
 // pause writes the pause of a process without a duration, because a later line ends it.
@@ -72,29 +72,29 @@ func (t *teller) pause(p *process, r *record) {
 	if !p.isAwake() || len(others) == 0 {
 		return
 	}
-	typist := r.by
-	if !slices.Contains(others, typist) {
-		typist = others[0]
+	prompt := r.by
+	if !slices.Contains(others, prompt) {
+		prompt = others[0]
 	}
-	t.writeDisturbance(typist, "pause "+p.Node)
-	p.pauser, t.pauses[r.First] = typist, p
+	t.writeFault(prompt, "pause "+p.Node)
+	p.pauser, t.pauses[r.First] = prompt, p
 	t.findSides()
 }
 
 // resume ends the pause of a process, if it has one.
-func (t *teller) resume(p, typist *process) {
+func (t *teller) resume(p, prompt *process) {
 	if p.pauser != nil {
-		t.writeRepair(typist, "resume "+p.Node, func() { p.pauser = nil })
+		t.writeRepair(prompt, "resume "+p.Node, func() { p.pauser = nil })
 	}
 }
 
 // heal writes a heal command, unless it has nothing to heal.
-func (t *teller) heal(typist *process, args []string) {
+func (t *teller) heal(prompt *process, args []string) {
 	isSelected := func(_ *fault, l link) bool { return l.isIn(args) }
 	if !t.faults.has(isSelected) {
 		return
 	}
-	t.writeRepair(typist, strings.Join(append([]string{"heal"}, args...), " "), func() {
+	t.writeRepair(prompt, strings.Join(append([]string{"heal"}, args...), " "), func() {
 		t.faults.remove(isSelected)
 		for _, p := range t.processes {
 			if len(args) == 0 || slices.Contains(args, p.Node) {
@@ -106,14 +106,14 @@ func (t *teller) heal(typist *process, args []string) {
 
 // writeRepair writes a command that ends faults, as repair does. The command waits until the nodes see each other, which
 // may fail while other faults last.
-func (t *teller) writeRepair(typist *process, command string, repair func()) {
-	if typist = t.typist(typist); typist == nil {
+func (t *teller) writeRepair(prompt *process, command string, repair func()) {
+	if prompt = t.pickPrompt(prompt); prompt == nil {
 		return
 	}
 	repair()
 	t.findSides()
-	step := typist.at("%s", command)
-	if slices.ContainsFunc(t.sides, func(s *side) bool { return !s.isFlawless() }) {
+	step := prompt.at("%s", command)
+	if slices.ContainsFunc(t.sides, func(s *side) bool { return !s.isHealthy() }) {
 		step = mayFail + step
 	}
 	t.beginParagraph("")

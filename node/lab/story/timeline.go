@@ -11,7 +11,7 @@ import (
 
 // readTimeline returns the processes in the order of their starts, and all their records in the order of their times.
 func readTimeline(histories []history.History, running map[lot.Host]bool) (all []*process, timeline []*record, err error) {
-	byHost, changes := make(map[lot.Host]*process), make(madeChanges)
+	byHost, changes := make(map[lot.Host]*process), make(changeIndex)
 	for _, h := range histories {
 		if h.LoadedBy != (lot.Host{}) {
 			continue
@@ -33,19 +33,19 @@ func readTimeline(histories []history.History, running map[lot.Host]bool) (all [
 		if p.end != nil {
 			p.records = append(p.records, p.end)
 		}
-		if err := changes.findTypists(p); err != nil {
+		if err := changes.attributeChanges(p); err != nil {
 			return nil, nil, err
 		}
 	}
 	changes.alignClocks(all)
 	slices.SortStableFunc(all, func(a, b *process) int { return byTime(a.records[0], b.records[0]) })
 	for _, p := range all {
-		changes.dateByArrivals(p)
+		changes.backdateToFirstApply(p)
 		timeline = append(timeline, p.records...)
 	}
 	slices.SortStableFunc(timeline, byTime)
 	for _, p := range all {
-		p.dateEnd(timeline)
+		p.adjustEndTime(timeline)
 	}
 	slices.SortStableFunc(timeline, byTime)
 	if err := numberChanges(timeline); err != nil {
@@ -59,11 +59,11 @@ func readTimeline(histories []history.History, running map[lot.Host]bool) (all [
 
 func byTime(a, b *record) int { return a.Real.Compare(b.Real) }
 
-// madeChanges has the record of each change, from the history of the process that made it.
-type madeChanges map[lot.ChangeID]*record
+// changeIndex has the record of each change, from the history of the process that made it.
+type changeIndex map[lot.ChangeID]*record
 
-// in yields the changes that an arrival or an answer names. It yields nil for a change that no history has.
-func (m madeChanges) in(r *record) iter.Seq[*record] {
+// referencedBy yields the changes that an arrival or an answer names. It yields nil for a change that no history has.
+func (m changeIndex) referencedBy(r *record) iter.Seq[*record] {
 	return func(yield func(*record) bool) {
 		if r.Kind != history.Saw && (r.Kind != history.Answered || r.First == 0) {
 			return
@@ -74,11 +74,11 @@ func (m madeChanges) in(r *record) iter.Seq[*record] {
 	}
 }
 
-// findTypists connects the changes that the user of p has caused with their commands. It returns an error if p knows
+// attributeChanges connects the changes that the user of p has caused with their commands. It returns an error if p knows
 // of a change that is missing in all histories.
-func (m madeChanges) findTypists(p *process) error {
+func (m changeIndex) attributeChanges(p *process) error {
 	for _, r := range p.records {
-		for c := range m.in(r) {
+		for c := range m.referencedBy(r) {
 			if c == nil {
 				return errMissing(r.Host.Node)
 			}
@@ -93,7 +93,7 @@ func (m madeChanges) findTypists(p *process) error {
 // alignClocks corrects the times of processes whose clocks are behind. A change cannot arrive at a process before
 // another process makes it. If the records say that it did, the receiver's clock is behind by at least the difference
 // of the two times. With a replicated log, a change can arrive before its maker records it, but not before its command.
-func (m madeChanges) alignClocks(all []*process) {
+func (m changeIndex) alignClocks(all []*process) {
 	for range all { // the correction of one process can make others necessary in the next round
 		for _, p := range all {
 			late := time.Duration(0)
@@ -101,7 +101,7 @@ func (m madeChanges) alignClocks(all []*process) {
 				if r.Kind != history.Saw {
 					continue
 				}
-				if c := m[lot.ChangeID{Host: r.Host, Seq: r.First}]; p.needsMajority() {
+				if c := m[lot.ChangeID{Host: r.Host, Seq: r.First}]; p.usesRaft() {
 					late = max(late, c.Received.Sub(r.Real))
 				} else {
 					late = max(late, c.Real.Sub(r.Real))
@@ -114,21 +114,21 @@ func (m madeChanges) alignClocks(all []*process) {
 	}
 }
 
-// dateByArrivals brings the changes of a replicated log into the order of the log: each counts from the moment at which
+// backdateToFirstApply brings the changes of a replicated log into the order of the log: each counts from the moment at which
 // the first replica has carried it out.
-func (m madeChanges) dateByArrivals(p *process) {
+func (m changeIndex) backdateToFirstApply(p *process) {
 	for _, r := range p.records {
-		for c := range m.in(r) {
-			if p.needsMajority() && r.Real.Before(c.Real) && r.Real.After(c.Received) {
+		for c := range m.referencedBy(r) {
+			if p.usesRaft() && r.Real.Before(c.Real) && r.Real.After(c.Received) {
 				c.Real = r.Real
 			}
 		}
 	}
 }
 
-// dateEnd puts the end of a process behind its last command. A paused process shows no sign of life, so its death counts
+// adjustEndTime puts the end of a process behind its last command. A paused process shows no sign of life, so its death counts
 // from the moment at which another node has noticed it.
-func (p *process) dateEnd(timeline []*record) {
+func (p *process) adjustEndTime(timeline []*record) {
 	if p.end == nil {
 		return
 	}
@@ -153,7 +153,7 @@ func numberChanges(timeline []*record) error {
 	count := 0
 	for _, r := range timeline {
 		if r.isTypedChange() || r.isFailure() {
-			r.number = count
+			r.index = count
 			count++
 		}
 	}
@@ -164,13 +164,13 @@ func numberChanges(timeline []*record) error {
 }
 
 // noteArrivals notes which changes had reached p at each of its own changes, and at the end.
-func (m madeChanges) noteArrivals(p *process) {
+func (m changeIndex) noteArrivals(p *process) {
 	for _, r := range p.records {
 		if r.isTypedChange() {
 			r.saw = p.saw
 			p.saw.add(r)
 		}
-		for c := range m.in(r) {
+		for c := range m.referencedBy(r) {
 			if r.Kind == history.Saw && c.isTypedChange() {
 				p.saw.add(c)
 			}
