@@ -10,9 +10,9 @@ import (
 const (
 	// maxRuns is the number of runs that a replica remembers. A run is a row of consecutive changes by one process.
 	maxRuns = 1 << 14
-	// maxExtendable is the number of latest runs to which new changes can be added. So if the changes of several busy
+	// maxLookback is the number of latest runs to which new changes can be added. So if the changes of several busy
 	// nodes arrive by turns, they take only a few runs.
-	maxExtendable = 16
+	maxLookback = 16
 )
 
 // arrivals remembers how the latest changes came into this replica.
@@ -62,7 +62,7 @@ func (a *arrivals) addPush(e event.Merged) {
 
 // add adds a change to one of the latest runs, or begins a new run. The caller must hold a.mu.
 func (a *arrivals) add(o origin, seq uint64) {
-	for i := a.count - 1; i >= max(0, a.count-maxExtendable); i-- {
+	for i := a.count - 1; i >= max(0, a.count-maxLookback); i-- {
 		if r := &a.runs[i%maxRuns]; r.last+1 == seq && r.origin == o {
 			r.last = seq
 			return
@@ -76,8 +76,8 @@ func (a *arrivals) add(o origin, seq uint64) {
 }
 
 // find returns the origin of a change, and the number of messages in which other nodes have sent the change directly.
-// isFull reports whether the ring buffer has overwritten older runs.
-func (a *arrivals) find(id lot.ChangeID) (found origin, copies int, isFull bool) {
+// hasWrapped reports whether the ring buffer has overwritten older runs.
+func (a *arrivals) find(id lot.ChangeID) (found origin, copies int, hasWrapped bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for i := range a.runs {

@@ -32,16 +32,16 @@ func TestArrivalsKeepLatest(t *testing.T) {
 	for _, h := range hosts {
 		for _, seq := range []uint64{1, 2, count} {
 			want := origin{host: h, way: event.Gossip, from: "moe", overtaken: seq == 1}
-			if found, copies, isFull := a.find(lot.ChangeID{Host: h, Seq: seq}); found != want || copies > 0 || isFull {
-				t.Errorf("%v, change %d: %+v, %d copies, full %v", h, seq, found, copies, isFull)
+			if found, copies, hasWrapped := a.find(lot.ChangeID{Host: h, Seq: seq}); found != want || copies > 0 || hasWrapped {
+				t.Errorf("%v, change %d: %+v, %d copies, full %v", h, seq, found, copies, hasWrapped)
 			}
 		}
 	}
 	for seq := uint64(1); seq <= maxRuns; seq++ { // no change follows the one before
 		apply(event.Pull, lot.Host{Node: "joe"}, 2*seq)
 	}
-	if found, _, isFull := a.find(lot.ChangeID{Host: hosts[0], Seq: 2}); found.way != "" || !isFull {
-		t.Errorf("an overwritten change: %+v, full %v", found, isFull)
+	if found, _, hasWrapped := a.find(lot.ChangeID{Host: hosts[0], Seq: 2}); found.way != "" || !hasWrapped {
+		t.Errorf("an overwritten change: %+v, full %v", found, hasWrapped)
 	}
 	if found, _, _ := a.find(lot.ChangeID{Host: lot.Host{Node: "joe"}, Seq: 2 * maxRuns}); found.way != event.Pull {
 		t.Errorf("the latest change: %+v", found)

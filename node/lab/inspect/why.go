@@ -80,7 +80,7 @@ func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 // wayOf returns the way in which a change came into this replica, and whether a change that supersedes it came earlier.
 // isSeen says whether the replica has the change.
 func (i *Inspector) wayOf(dot crdt.Dot, isSeen bool) (way event.Way, isOvertaken bool) {
-	found, _, isFull := i.arrived.find(lot.ChangeID{Host: dot.Replica.Host(), Seq: dot.Seq})
+	found, _, hasWrapped := i.arrived.find(lot.ChangeID{Host: dot.Replica.Host(), Seq: dot.Seq})
 	switch {
 	case !isSeen:
 		return NoWay, false
@@ -88,7 +88,7 @@ func (i *Inspector) wayOf(dot crdt.Dot, isSeen bool) (way event.Way, isOvertaken
 		return EventWay, found.overtaken
 	case found.way != "":
 		return found.way, found.overtaken
-	case isFull:
+	case hasWrapped:
 		return OldWay, false
 	}
 	return event.State, false
