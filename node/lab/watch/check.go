@@ -38,13 +38,15 @@ func (e *Event) isValid(h lot.Host) bool {
 			return false
 		}
 		n := e.Nodes[0]
-		return n.Name == h.Node && n.Digest != "" && n.Gates != nil && n.Sees != nil && e.Lots[n.Digest] != nil
+		hasLot := n.Digest != "" && e.Lots[n.Digest] != nil
+		return n.Name == h.Node && hasLot && n.Gates != nil && n.Sees != nil
 	case KindLife:
 		return isPause || e.Turn == TurnLeaving
 	case KindChange, KindMerge:
 		return e.Digest != "" && e.Taken != nil
 	case KindGate:
-		return e.On != nil && !slices.ContainsFunc(e.Gates, func(g lot.GateID) bool { return g < 1 || g > lot.MaxGates })
+		isOutOfRange := func(g lot.GateID) bool { return g < 1 || g > lot.MaxGates }
+		return e.On != nil && !slices.ContainsFunc(e.Gates, isOutOfRange)
 	case KindFault:
 		return e.On != nil
 	case KindGroup:

@@ -56,10 +56,12 @@ func (t *Tracer) listen(ctx context.Context) (c *collector, stop func()) {
 	describeGroup := groupEventWithoutTail
 	if !omitsDetails(ctx) {
 		describeGroup = groupEvent
-		detach = append(detach, attach(c, event.On[member.Copy](t.Bus), gossipEvent), attach(c, &t.Bus.Merged, fanoutEvent))
+		detach = append(detach, attach(c, event.On[member.Copy](t.Bus), gossipEvent))
+		detach = append(detach, attach(c, &t.Bus.Merged, fanoutEvent))
 	}
 	if t.Group != nil {
-		detach = append(detach, attach(c, &t.Bus.Command, failedCommandEvent), attach(c, event.On[news.GroupChanged](t.Bus), describeGroup))
+		detach = append(detach, attach(c, &t.Bus.Command, failedCommandEvent))
+		detach = append(detach, attach(c, event.On[news.GroupChanged](t.Bus), describeGroup))
 	}
 	return c, func() {
 		for _, f := range detach {
@@ -78,14 +80,19 @@ func attach[E any](c *collector, topic *event.Topic[E], describe func(E) *Event)
 }
 
 func newBatch() batch {
-	return batch{counts: make(map[string]int), latest: make(map[string]*Event), totals: make(map[string]*changeTotals)}
+	return batch{
+		counts: make(map[string]int),
+		latest: make(map[string]*Event),
+		totals: make(map[string]*changeTotals),
+	}
 }
 
 // takeBatch returns what has happened since the last call.
-func (c *collector) takeBatch() (b batch) {
+func (c *collector) takeBatch() batch {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	b, c.batch = c.batch, newBatch()
+	b := c.batch
+	c.batch = newBatch()
 	return b
 }
 
@@ -100,7 +107,8 @@ func (c *collector) add(e *Event) {
 		case e.Kind == KindGroup: // the event has the whole state, so the latest one is enough
 			b.latest[e.Kind] = e
 		case e.Kind == KindRefused:
-			b.latest[e.Kind], e.Count = e, surplus
+			e.Count = surplus
+			b.latest[e.Kind] = e
 		case e.Kind != KindCopy: // a copy changes no state
 			b.omitsChanges = true
 		}

@@ -20,19 +20,21 @@ func (o *commitOrder) reorder(batch []*Event) (ordered []*Event) {
 	o.appliedAt = max(0, o.appliedAt-microsecond)
 	first := 0
 	for _, e := range batch {
-		place := len(ordered)
+		index := len(ordered)
 		switch {
 		case isApplied(e):
 			if o.appliedAt == 0 {
-				o.appliedAt, first = e.At, place
+				o.appliedAt = e.At
+				first = index
 			}
 		case e.Kind == KindGroup && o.appliedAt != 0:
-			e.At, place = o.appliedAt, first
+			e.At = o.appliedAt
+			index = first
 			o.appliedAt = 0
 		case e.Kind == KindSnapshot, e.Kind == KindMerge:
 			o.appliedAt = 0 // a whole state must not be overtaken by a newer log
 		}
-		ordered = slices.Insert(ordered, place, e)
+		ordered = slices.Insert(ordered, index, e)
 	}
 	return ordered
 }

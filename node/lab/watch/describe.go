@@ -16,7 +16,11 @@ import (
 )
 
 var changeNames = map[lot.ChangeKind]string{
-	lot.Entered: "entry", lot.Exited: "exit", lot.SettingChanged: "set", lot.Claimed: "claim", lot.Counted: "count",
+	lot.Entered:        "entry",
+	lot.Exited:         "exit",
+	lot.SettingChanged: "set",
+	lot.Claimed:        "claim",
+	lot.Counted:        "count",
 }
 
 // describe returns the events of a batch, sorted by time.
@@ -44,14 +48,19 @@ func (t *Tracer) describe(b *batch) []*Event {
 // node that the changes do not reach because of an injected fault.
 func (t *Tracer) stepEvents(a *event.Applied, kind string) []*Event {
 	e := &Event{Kind: kind, Taken: &a.Spaces.Taken, Spaces: a.Spaces.Total}
-	e.Digest, e.Content = shortDigest(a.Digest), contentID(a.Vehicles, a.Spaces.Total)
+	e.Digest = shortDigest(a.Digest)
+	e.Content = contentID(a.Vehicles, a.Spaces.Total)
 	var dots []string
 	for i := range a.Changes {
 		c := describeChange(&a.Changes[i])
-		dots, e.Made = append(dots, c.Dot), append(e.Made, c)
+		dots = append(dots, c.Dot)
+		e.Made = append(e.Made, c)
 	}
 	if kind == KindMerge {
-		e.Lane, e.From, e.Sent, e.Dots = string(a.Way), a.From, millis(a.Asked), dots
+		e.Lane = string(a.Way)
+		e.From = a.From
+		e.Sent = millis(a.Asked)
+		e.Dots = dots
 		if a.Way == event.Gossip && t.Relay != nil && len(a.Mutations) > 0 {
 			dot := a.Mutations[0].Dot
 			e.complete = func(e *Event) { e.Via = t.Relay(dot) }
@@ -75,7 +84,12 @@ func gossipEvent(c member.Copy) *Event {
 	if len(ms) == 0 {
 		return nil
 	}
-	return &Event{Kind: KindCopy, Lane: string(event.Gossip), Dots: dotsOf(ms), complete: func(e *Event) { e.From = c.From() }}
+	return &Event{
+		Kind:     KindCopy,
+		Lane:     string(event.Gossip),
+		Dots:     dotsOf(ms),
+		complete: func(e *Event) { e.From = c.From() },
+	}
 }
 
 func fanoutEvent(m event.Merged) *Event {
@@ -94,8 +108,14 @@ func dotsOf(ms []crdt.Mutation) (dots []string) {
 
 func describeChange(c *lot.Change) LotChange {
 	made := LotChange{
-		Dot: DotID(c.ChangeID), What: changeNames[c.Kind], Plate: c.Plate, Gate: c.Gate, Key: c.Setting.Name, Value: c.Setting.Value,
-		Overtaken: c.Overtaken, Supersedes: []string{},
+		Dot:        DotID(c.ChangeID),
+		What:       changeNames[c.Kind],
+		Plate:      c.Plate,
+		Gate:       c.Gate,
+		Key:        c.Setting.Name,
+		Value:      c.Setting.Value,
+		Overtaken:  c.Overtaken,
+		Supersedes: []string{},
 	}
 	if c.Plate != "" {
 		made.At = millis(c.At)
@@ -114,7 +134,11 @@ func blockedReceivers(from string, faults []fault.Fault) map[string]FaultID {
 	nodes := make(map[string]FaultID)
 	for _, f := range faults {
 		for l, effect := range f.Links {
-			if _, known := nodes[l.To]; !known && l.From == from && (effect.Stops() || effect.DropPushes) {
+			_, known := nodes[l.To]
+			if known || l.From != from {
+				continue
+			}
+			if effect.Stops() || effect.DropPushes {
 				nodes[l.To] = faultID(f.ID)
 			}
 		}
@@ -145,7 +169,8 @@ func (t *Tracer) refusalEvent(r event.Refusal) *Event {
 // failedCommandEvent returns an event if a command for a vehicle failed with the code Unreachable or Unknown. For all
 // other failures, the ledger emits a Refusal itself.
 func failedCommandEvent(c event.Command) *Event {
-	if c.Plate == "" || c.Code != lot.Unreachable && c.Code != lot.Unknown {
+	isUnavailable := c.Code == lot.Unreachable || c.Code == lot.Unknown
+	if c.Plate == "" || !isUnavailable {
 		return nil
 	}
 	return &Event{Kind: KindRefused, Plate: c.Plate, Gate: c.Gate, Why: string(c.Code)}
@@ -153,14 +178,18 @@ func failedCommandEvent(c event.Command) *Event {
 
 func typedEvent(typed news.Typed) *Event {
 	return &Event{
-		Kind: KindCommand, Sent: millis(typed.Began), Line: peer.ClipLine(typed.Line), OK: new(!typed.Failed), Answer: typed.Answer,
+		Kind:   KindCommand,
+		Sent:   millis(typed.Began),
+		Line:   peer.ClipLine(typed.Line),
+		OK:     new(!typed.Failed),
+		Answer: typed.Answer,
 	}
 }
 
 func verdictEvent(r verdict.Report) *Event {
 	e := &Event{Kind: KindVerdict, Outcome: r.Outcome}
 	for _, c := range r.Checks {
-		e.Checks = append(e.Checks, Check{c.Name, c.Word, c.Worst(), c.Text})
+		e.Checks = append(e.Checks, Check{Name: c.Name, Word: c.Word, Level: c.Worst(), Text: c.Text})
 	}
 	return e
 }
@@ -175,7 +204,8 @@ func faultEvent(f news.FaultChanged) *Event {
 	isOver := f.Transition == news.Healed
 	switch {
 	case f.Pauses == "":
-		return &Event{Kind: KindFault, ID: faultID(f.ID), What: f.What, By: f.By, Cut: f.Cut, On: new(!isOver || f.Part != "")}
+		isActive := !isOver || f.Part != ""
+		return &Event{Kind: KindFault, ID: faultID(f.ID), What: f.What, By: f.By, Cut: f.Cut, On: &isActive}
 	case !isOver:
 		return &Event{Kind: KindLife, Turn: TurnPaused, Node: f.Pauses}
 	case f.Replaced || f.Reason != "": // another pause has begun, or the process has ended
@@ -188,10 +218,12 @@ func faultEvent(f news.FaultChanged) *Event {
 // mergeGateEvents combines neighbouring events about gates that have started, or stopped, for the same reason.
 func mergeGateEvents(events []*Event) (joined []*Event) {
 	for _, e := range events {
-		if last := len(joined) - 1; last >= 0 && e.Kind == KindGate && joined[last].Kind == KindGate && *joined[last].On == *e.On &&
-			joined[last].Why == e.Why {
-			joined[last].Gates = append(joined[last].Gates, e.Gates...)
-			continue
+		if e.Kind == KindGate && len(joined) > 0 {
+			last := joined[len(joined)-1]
+			if last.Kind == KindGate && *last.On == *e.On && last.Why == e.Why {
+				last.Gates = append(last.Gates, e.Gates...)
+				continue
+			}
 		}
 		joined = append(joined, e)
 	}

@@ -25,7 +25,9 @@ func (h *Hub) WantDetails() (stop func()) {
 
 // updateDetails decides whether the hub needs details. The caller must hold h.mu.
 func (h *Hub) updateDetails() {
-	if wanted := h.detailReaders > 0 || h.slide != nil && h.slide.Subject != ""; wanted != h.hasDetails {
+	hasSubject := h.slide != nil && h.slide.Subject != ""
+	wanted := h.detailReaders > 0 || hasSubject
+	if wanted != h.hasDetails {
 		h.hasDetails = wanted
 		h.detailsChanged.Send()
 	}

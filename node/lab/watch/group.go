@@ -44,10 +44,14 @@ func groupEventWithoutTail(g news.GroupChanged) *Event {
 }
 
 func describeGroup(g news.GroupChanged) *GroupState {
-	state := &GroupState{Group: g.Group, Log: describeEntries(g.Uncommitted()), Replaced: describeEntries(g.Replaced())}
+	state := &GroupState{
+		Group:    g.Group,
+		Log:      describeEntries(g.Uncommitted()),
+		Replaced: describeEntries(g.Replaced()),
+	}
 	for _, e := range g.Tail() {
 		wants := describeRequests(e.Requests)
-		state.Tail = append(state.Tail, TailEntry{e, wants[:min(len(wants), 2)]})
+		state.Tail = append(state.Tail, TailEntry{TailEntry: e, Wants: wants[:min(len(wants), 2)]})
 	}
 	return state
 }
@@ -56,7 +60,11 @@ func describeEntries(entries []news.LogEntry) []GroupEntry {
 	all := []GroupEntry{}
 	for _, e := range entries[:min(len(entries), maxEntries)] {
 		wants := describeRequests(e.Requests)
-		all = append(all, GroupEntry{e, wants[:min(len(wants), maxRequestedChanges)], len(wants)})
+		all = append(all, GroupEntry{
+			LogEntry: e,
+			Wants:    wants[:min(len(wants), maxRequestedChanges)],
+			Count:    len(wants),
+		})
 	}
 	return all
 }

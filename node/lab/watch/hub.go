@@ -114,7 +114,8 @@ func (h *Hub) followAll(ctx context.Context) {
 			if h.closeIfIdle(now) {
 				return
 			}
-			if h.releaseEvents(now) {
+			justOpened := h.releaseEvents(now)
+			if justOpened {
 				followers.Go(func() { h.loadPast(ctx) })
 			}
 		}
@@ -125,7 +126,10 @@ func (h *Hub) followAll(ctx context.Context) {
 func (h *Hub) reset(now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.began, h.nodes, h.awaited, h.hasPast = now, make(map[string]*NodeState), make(map[string]bool), false
+	h.began = now
+	h.nodes = make(map[string]*NodeState)
+	h.awaited = make(map[string]bool)
+	h.hasPast = false
 	// A browser that reconnects sends the number of its last event, which may come from an earlier process at the same
 	// address. So this process must use higher numbers. The time in microseconds is high enough, because no process
 	// sends a million events per second. The lines of the past get the numbers just before the first start.
@@ -153,7 +157,7 @@ func (h *Hub) isAwaited(host lot.Host) bool {
 // releaseEvents gives the readers the events that the hub has held back long enough. The readers get nothing until all
 // nodes have answered, or until firstSnapshotTimeout has passed. Then they get the first snapshot, and the events after
 // it. releaseEvents reports whether the first snapshot has just been completed.
-func (h *Hub) releaseEvents(now time.Time) (isFirst bool) {
+func (h *Hub) releaseEvents(now time.Time) (justOpened bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
@@ -169,9 +173,10 @@ func (h *Hub) releaseEvents(now time.Time) (isFirst bool) {
 		}
 	case len(h.awaited) == 0 || len(h.merger.held) > maxHeld || now.Sub(h.began) > firstSnapshotTimeout:
 		h.merger.open(h.describeNodes(), millis(now))
-		h.opened, isFirst = now, true
+		h.opened = now
+		return true
 	}
-	return isFirst
+	return false
 }
 
 // describeNodes returns a snapshot with the names, the processes and the states of the nodes. The nodes' own snapshots
@@ -281,13 +286,17 @@ func (h *Hub) updateProcess(n *NodeState, at Millis) {
 		return
 	}
 	known.isLeaving = false
+	started := min(n.Started, at)
 	if known.Life != "" {
-		h.holdLifeEvent(&Event{Kind: KindLife, At: min(n.Started, at), Node: n.Name, Turn: TurnDied, Life: known.Life})
+		h.holdLifeEvent(&Event{Kind: KindLife, At: started, Node: n.Name, Turn: TurnDied, Life: known.Life})
 	}
 	if n.Started > millis(h.began) {
-		h.holdLifeEvent(&Event{Kind: KindLife, At: min(n.Started, at), Node: n.Name, Turn: TurnStarted, Life: n.Life, Spaces: n.Spaces})
+		h.holdLifeEvent(&Event{Kind: KindLife, At: started, Node: n.Name, Turn: TurnStarted, Life: n.Life, Spaces: n.Spaces})
 	}
-	known.Life, known.Started, known.State, known.Why = n.Life, n.Started, StateUp, ""
+	known.Life = n.Life
+	known.Started = n.Started
+	known.State = StateUp
+	known.Why = ""
 }
 
 // addLife adds an event that no node has reported, but the hub itself has noticed, such as the death of a process.
@@ -299,10 +308,11 @@ func (h *Hub) addLife(host lot.Host, turn, why string, at time.Time) {
 	if known.Life != "" && known.Life != lifeID(host) {
 		return // a later process of this node runs already
 	}
+	alreadyReported := known.State == StateUnheard && known.Why == why
 	switch {
 	case turn == TurnDied && known.isLeaving:
 		turn = TurnLeft
-	case turn == TurnSilent && (known.State == StatePaused || known.State == StateUnheard && known.Why == why):
+	case turn == TurnSilent && (known.State == StatePaused || alreadyReported):
 		return // the readers know why the node does not answer
 	}
 	h.holdLifeEvent(&Event{Kind: KindLife, At: millis(at), Node: host.Node, Turn: turn, Life: lifeID(host), Why: why})
@@ -311,8 +321,13 @@ func (h *Hub) addLife(host lot.Host, turn, why string, at time.Time) {
 // stateAfter maps the values of Turn to the state of the node after the event. It lacks TurnLeaving, which does not
 // change the state.
 var stateAfter = map[string]string{
-	TurnStarted: StateUp, TurnResumed: StateUp, TurnHeard: StateUp, TurnPaused: StatePaused, TurnSilent: StateUnheard,
-	TurnDied: StateDead, TurnLeft: StateDead,
+	TurnStarted: StateUp,
+	TurnResumed: StateUp,
+	TurnHeard:   StateUp,
+	TurnPaused:  StatePaused,
+	TurnSilent:  StateUnheard,
+	TurnDied:    StateDead,
+	TurnLeft:    StateDead,
 }
 
 // holdLifeEvent records the state of a node after an event of the kind KindLife, and gives the event to the merger.
@@ -323,9 +338,12 @@ func (h *Hub) holdLifeEvent(e *Event) {
 	case "":
 		n.isLeaving = true
 	case StateDead:
-		n.State, n.Why, n.Life = state, "", ""
+		n.State = state
+		n.Why = ""
+		n.Life = ""
 	default:
-		n.State, n.Why = state, e.Why
+		n.State = state
+		n.Why = e.Why
 	}
 	if h.merger.isOpen {
 		h.merger.hold(e)

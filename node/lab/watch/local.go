@@ -11,7 +11,8 @@ import (
 func NewLocalHub(deliver func(*Event)) *Hub {
 	h := &Hub{Log: slog.New(slog.DiscardHandler)}
 	h.reset(time.Time{})
-	h.merger.isOpen, h.merger.deliver = true, deliver
+	h.merger.isOpen = true
+	h.merger.deliver = deliver
 	h.WantDetails() // a run must not depend on what its viewer looks at
 	return h
 }

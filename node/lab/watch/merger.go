@@ -59,7 +59,12 @@ type checkpoint struct {
 
 // newMerger returns an empty merger. The numbers of its lines are higher than last.
 func newMerger(last uint64) merger {
-	return merger{lastID: last, made: make(map[string]Millis), lost: make(map[string]bool), faults: make(map[FaultID]int)}
+	return merger{
+		lastID: last,
+		made:   make(map[string]Millis),
+		lost:   make(map[string]bool),
+		faults: make(map[FaultID]int),
+	}
 }
 
 func compareTimes(a, b *Event) int { return cmp.Compare(a.At, b.At) }
@@ -67,13 +72,16 @@ func compareTimes(a, b *Event) int { return cmp.Compare(a.At, b.At) }
 // hold keeps an event back until release reaches its time.
 func (m *merger) hold(e *Event) {
 	if m.deliver != nil {
-		if e.At = max(e.At, m.watermark); m.annotate(e) {
+		e.At = max(e.At, m.watermark)
+		isNew := m.annotate(e)
+		if isNew {
 			m.watermark = e.At
 			m.deliver(e)
 		}
 		return
 	}
-	if m.held = append(m.held, e); m.isOpen && len(m.held) > maxHeld {
+	m.held = append(m.held, e)
+	if m.isOpen && len(m.held) > maxHeld {
 		slices.SortStableFunc(m.held, compareTimes)
 		m.release(m.held[maxHeld/2].At)
 	}
@@ -85,7 +93,8 @@ func (m *merger) open(nodes *Event, now Millis) {
 	m.watermark = now
 	m.addCheckpoint(nodes)
 	m.release(now)
-	m.isOpen, m.lastEarlyID = true, m.lastID
+	m.isOpen = true
+	m.lastEarlyID = m.lastID
 }
 
 // addCheckpoint adds a start at the end of the log, and removes the lines before the former start. At first, the snapshot of
@@ -95,9 +104,10 @@ func (m *merger) addCheckpoint(nodes *Event) {
 	m.lastID++
 	nodes.At = m.watermark
 	if len(m.checkpoints) == 2 {
+		m.checkpoints = m.checkpoints[1:]
 		m.past = nil
 	}
-	m.checkpoints = append(m.checkpoints[max(0, len(m.checkpoints)-1):], &checkpoint{m.lastID, nodes})
+	m.checkpoints = append(m.checkpoints, &checkpoint{id: m.lastID, snapshot: nodes})
 	m.log = slices.DeleteFunc(m.log, func(l Line) bool { return l.ID < m.checkpoints[0].id })
 	m.sizeSinceCheckpoint = 0
 }
@@ -112,19 +122,23 @@ func (m *merger) release(until Millis) {
 		e := m.held[count]
 		at := e.At
 		e.At = max(e.At, m.watermark)
-		isNew, isAwaited := m.annotate(e), m.fillCheckpoint(e)
-		if isNew && !m.isOpen {
+		isNew := m.annotate(e)
+		inCheckpoint := m.fillCheckpoint(e)
+		if !isNew {
+			continue
+		}
+		if !m.isOpen {
 			early := *e
 			early.At = at
 			m.early = append(m.early, &early)
 		}
-		if !isNew || isAwaited && !m.isOpen {
+		if inCheckpoint && !m.isOpen {
 			continue
 		}
 		m.lastID++
 		line := Line{m.lastID, e.encode()}
 		m.log = append(m.log, line)
-		if !isAwaited { // the snapshots for this start do not count, because large ones would soon cause the next start
+		if !inCheckpoint { // the snapshots for this start do not count, because large ones would soon cause the next start
 			m.sizeSinceCheckpoint += len(line.JSON)
 		}
 	}
@@ -151,8 +165,11 @@ func (m *merger) annotate(e *Event) (isNew bool) {
 	case KindMerge:
 		// An author sends a change as soon as it makes the change. But Serf gossips a message several times. If a fault
 		// stopped the first copy, the hub does not know when the author sent the copy that arrived.
-		if e.Sent == 0 && len(e.Made) > 0 && e.Lane != string(event.Log) && !m.lost[e.Made[0].Dot+">"+e.Node] {
-			e.Sent = m.made[e.Made[0].Dot]
+		if e.Sent == 0 && len(e.Made) > 0 && e.Lane != string(event.Log) {
+			dot := e.Made[0].Dot
+			if !m.lost[dot+">"+e.Node] {
+				e.Sent = m.made[dot]
+			}
 		}
 		e.Sent = min(e.Sent, e.At) // the sender's clock can be slightly ahead
 	case KindSnapshot:
@@ -215,7 +232,8 @@ func (m *merger) linesAfter(after uint64) (lines []Line) {
 		return nil
 	}
 	if s := m.checkpoints[0]; !m.has(after) {
-		lines, after = []Line{{s.id, s.snapshot.encode()}}, s.id
+		lines = []Line{{s.id, s.snapshot.encode()}}
+		after = s.id
 	}
 	next, _ := slices.BinarySearchFunc(m.log, after+1, func(l Line, id uint64) int { return cmp.Compare(l.ID, id) })
 	return append(lines, m.log[next:min(len(m.log), next+maxLines)]...)

@@ -27,7 +27,8 @@ func (h *Hub) loadPast(ctx context.Context) {
 		defer runtime.GC() // otherwise the memory for the histories could stay in use for minutes
 		histories, running := h.Past(ctx)
 		var err error
-		if past, since, err = replayHistories(ctx, histories, running); err != nil {
+		past, since, err = replayHistories(ctx, histories, running)
+		if err != nil {
 			h.Log.Info("the live page begins with the present, because there are too many changes", "err", err)
 		}
 	}
@@ -35,10 +36,12 @@ func (h *Hub) loadPast(ctx context.Context) {
 	defer h.mu.Unlock()
 	past = slices.DeleteFunc(past, func(e *Event) bool {
 		n := h.nodes[e.Node]
-		return e.At > millis(h.opened) || n != nil && n.heardSince > 0 && e.At > n.heardSince
+		wasStreamed := n != nil && n.heardSince > 0 && e.At > n.heardSince
+		return wasStreamed || e.At > millis(h.opened)
 	})
 	if len(past) > 0 {
-		past = describePast(h.From, append(past, lifeEvents(h.merger.checkpoints[0].snapshot)...), since)
+		past = append(past, lifeEvents(h.merger.checkpoints[0].snapshot)...)
+		past = describePast(h.From, past, since)
 	}
 	h.merger.setPast(past)
 	h.hasPast = true
@@ -56,27 +59,40 @@ type clusterState struct {
 // The moment is since or later, because earlier events may be missing.
 func describePast(from string, all []*Event, since Millis) []*Event {
 	slices.SortStableFunc(all, compareTimes)
-	m := clusterState{make(map[string]*NodeState), make(map[lot.GateID]string), make(map[[2]string]string), make(map[FaultID]*FaultState)}
+	c := clusterState{
+		nodes:      make(map[string]*NodeState),
+		owners:     make(map[lot.GateID]string),
+		departures: make(map[[2]string]string),
+		faults:     make(map[FaultID]*FaultState),
+	}
 	var past []*Event
 	for i, e := range all {
 		if len(past) == 0 && i >= len(all)-maxPast && e.At >= since {
-			past = append(past, m.snapshot(from, e.At))
+			past = append(past, c.snapshot(from, e.At))
 		}
-		if m.apply(e) && len(past) > 0 {
+		isNew := c.apply(e)
+		if isNew && len(past) > 0 {
 			past = append(past, e)
 		}
 	}
 	return past
 }
 
-func (m *clusterState) snapshot(from string, at Millis) *Event {
-	e := &Event{Kind: KindSnapshot, At: at, From: from, Nodes: []NodeState{}, Lots: make(map[string][]LotChange), Faults: []FaultState{}}
-	for _, name := range slices.Sorted(maps.Keys(m.nodes)) {
-		n := *m.nodes[name]
+func (c *clusterState) snapshot(from string, at Millis) *Event {
+	e := &Event{
+		Kind:   KindSnapshot,
+		At:     at,
+		From:   from,
+		Nodes:  []NodeState{},
+		Lots:   make(map[string][]LotChange),
+		Faults: []FaultState{},
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.nodes)) {
+		n := *c.nodes[name]
 		n.Since = at // the snapshot lists no vehicles
 		e.Nodes = append(e.Nodes, n)
 	}
-	for _, f := range m.faults {
+	for _, f := range c.faults {
 		e.Faults = append(e.Faults, *f)
 	}
 	return e
@@ -84,74 +100,82 @@ func (m *clusterState) snapshot(from string, at Millis) *Event {
 
 // apply updates the moment, and adds to the event what the history of one process does not say. It returns false if the
 // event is not new, because several processes have recorded it.
-func (m *clusterState) apply(e *Event) (isNew bool) {
-	n := m.nodes[e.Node]
+func (c *clusterState) apply(e *Event) (isNew bool) {
+	n := c.nodes[e.Node]
 	if n == nil && e.Kind == KindLife && e.Turn != TurnStarted {
 		return false
 	}
 	if n == nil || e.Turn == TurnStarted {
 		n = &NodeState{Name: e.Node, State: StateUp, Gates: []lot.GateID{}, Sees: []string{}}
-		m.nodes[e.Node] = n
+		c.nodes[e.Node] = n
 	}
 	switch e.Kind {
 	case KindLife:
+		isOtherProcess := e.Life != "" && e.Life != n.Life
 		switch state := stateAfter[e.Turn]; {
 		case e.Turn == TurnStarted:
-			n.Life, n.Started = e.Life, e.At
-		case state == n.State || e.Life != "" && e.Life != n.Life:
+			n.Life = e.Life
+			n.Started = e.At
+		case state == n.State || isOtherProcess:
 			return false
 		case state == StateDead:
-			delete(m.nodes, e.Node)
+			delete(c.nodes, e.Node)
 		default:
 			n.State = state
 		}
 	case KindSnapshot:
 		now := &e.Nodes[0]
-		now.Gates, now.Sees, now.Started = n.Gates, n.Sees, n.Started
+		now.Gates = n.Gates
+		now.Sees = n.Sees
+		now.Started = n.Started
 		*n = *now
 	case KindChange, KindMerge:
-		n.Content, n.Taken, n.Spaces = e.Content, *e.Taken, e.Spaces
+		n.Content = e.Content
+		n.Taken = *e.Taken
+		n.Spaces = e.Spaces
 	case KindMember:
 		n.Sees = slices.DeleteFunc(slices.Clone(n.Sees), func(name string) bool { return name == e.Of })
 		if e.Turn == string(event.Joined) {
 			n.Sees = append(n.Sees, e.Of)
 		} else {
-			m.departures[[2]string{e.Node, e.Of}] = e.Of + " " + e.Turn
+			c.departures[[2]string{e.Node, e.Of}] = e.Of + " " + e.Turn
 		}
 	case KindGate:
 		n.Gates = slices.DeleteFunc(slices.Clone(n.Gates), func(g lot.GateID) bool { return slices.Contains(e.Gates, g) })
 		if *e.On {
 			n.Gates = append(n.Gates, e.Gates...)
-			if owner := m.owners[e.Gates[0]]; !slices.Contains(n.Sees, owner) {
-				e.Why = m.departures[[2]string{e.Node, owner}]
+			if owner := c.owners[e.Gates[0]]; !slices.Contains(n.Sees, owner) {
+				e.Why = c.departures[[2]string{e.Node, owner}]
 			}
 			for _, g := range e.Gates {
-				m.owners[g] = e.Node
+				c.owners[g] = e.Node
 			}
 		}
 	case KindFault:
-		return m.applyFault(e)
+		return c.applyFault(e)
 	}
 	return true
 }
 
 // applyFault finds out which links a fault cuts. If the fault stops a process, the event becomes one about its node.
-func (m *clusterState) applyFault(e *Event) (isNew bool) {
-	f := m.faults[e.ID]
-	if *e.On == (f != nil) {
+func (c *clusterState) applyFault(e *Event) (isNew bool) {
+	f := c.faults[e.ID]
+	wasActive := f != nil
+	if *e.On == wasActive {
 		return false
 	}
 	if f == nil {
-		f = m.newFault(e.ID, e.What)
-		m.faults[e.ID] = f
+		f = c.newFault(e.ID, e.What)
+		c.faults[e.ID] = f
 	} else {
-		delete(m.faults, e.ID)
+		delete(c.faults, e.ID)
 	}
 	if f.Pauses == "" {
-		e.What, e.Cut = f.What, f.Cut
+		e.What = f.What
+		e.Cut = f.Cut
 		return true
 	}
-	n := m.nodes[f.Pauses]
+	n := c.nodes[f.Pauses]
 	if n == nil {
 		return false // the process has died during the pause
 	}
@@ -164,15 +188,19 @@ func (m *clusterState) applyFault(e *Event) (isNew bool) {
 	return true
 }
 
-func (m *clusterState) newFault(id FaultID, what string) *FaultState {
-	read, state := history.ReadFault(what), &FaultState{ID: id, What: what, Cut: []string{}}
-	if read.Name == "pause" {
-		state.Pauses = read.Target
+func (c *clusterState) newFault(id FaultID, what string) *FaultState {
+	parsed := history.ReadFault(what)
+	state := &FaultState{ID: id, What: what, Cut: []string{}}
+	if parsed.Name == "pause" {
+		state.Pauses = parsed.Target
 		return state
 	}
-	for from := range m.nodes {
-		for to := range m.nodes {
-			if read.IsCut && read.Separates(from, to) && (!read.IsOneWay || read.Sides[0] == from) {
+	for from := range c.nodes {
+		for to := range c.nodes {
+			if !parsed.IsCut || !parsed.Separates(from, to) {
+				continue
+			}
+			if !parsed.IsOneWay || parsed.Sides[0] == from {
 				state.Cut = append(state.Cut, from+">"+to)
 			}
 		}

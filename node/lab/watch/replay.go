@@ -71,7 +71,11 @@ func replayHistories(
 	for _, h := range histories {
 		next, stop := iter.Pull2(h.Records.All())
 		defer stop()
-		p := &replayedProcess{isRaft: h.Ledger != replica.DefaultLedger, isSynthetic: h.LoadedBy != lot.Host{}, at: millis(h.From)}
+		p := &replayedProcess{
+			isRaft:      h.Ledger != replica.DefaultLedger,
+			isSynthetic: h.LoadedBy != lot.Host{},
+			at:          millis(h.From),
+		}
 		p.next = func() (history.Record, bool) {
 			if _, record, ok := next(); ok {
 				return *record, true
@@ -90,7 +94,9 @@ func replayHistories(
 			r.addStep(p, a)
 			if a.Way.IsLocal() {
 				p.made = append(p.made, a.Mutations...)
-				p.madeAt = append(p.madeAt, slices.Repeat([]Millis{p.at}, len(a.Mutations))...)
+				for range a.Mutations {
+					p.madeAt = append(p.madeAt, p.at)
+				}
 			}
 		})
 		r.processes[h.Host] = p
@@ -134,7 +140,8 @@ func replayCutoff(histories []history.History) (since Millis) {
 func (r *replay) add(p *replayedProcess, events ...*Event) {
 	for _, e := range events {
 		if e != nil && !p.isSynthetic {
-			e.At, e.Node = cmp.Or(e.At, p.at), cmp.Or(e.Node, p.Self.Node)
+			e.At = cmp.Or(e.At, p.at)
+			e.Node = cmp.Or(e.Node, p.Self.Node)
 			r.events = append(r.events, e)
 		}
 	}
@@ -143,18 +150,25 @@ func (r *replay) add(p *replayedProcess, events ...*Event) {
 // state returns a snapshot of the process. It lacks the gates and the other members.
 func (p *replayedProcess) state() *Event {
 	return &Event{Kind: KindSnapshot, From: p.Self.Node, Part: true, Nodes: []NodeState{{
-		Name: p.Self.Node, Life: lifeID(p.Self), State: StateUp,
-		Content: contentID(p.vehicles, p.spaces.Total), Spaces: p.spaces.Total, Taken: p.spaces.Taken,
+		Name:    p.Self.Node,
+		Life:    lifeID(p.Self),
+		State:   StateUp,
+		Content: contentID(p.vehicles, p.spaces.Total),
+		Spaces:  p.spaces.Total,
+		Taken:   p.spaces.Taken,
 	}}}
 }
 
 // takeStep removes the records of the next step from the history.
 func (p *replayedProcess) takeStep() (records []history.Record) {
-	for first := p.record; ; {
+	first := p.record
+	for {
 		records = append(records, p.record)
-		p.now, p.at = p.record.Real, max(p.at, millis(p.record.Real))
+		p.now = p.record.Real
+		p.at = max(p.at, millis(p.record.Real))
 		p.record, _ = p.next()
-		isSameKind := p.record.Kind == first.Kind || isMovement(p.record.Kind) && isMovement(first.Kind)
+		bothMovements := isMovement(p.record.Kind) && isMovement(first.Kind)
+		isSameKind := p.record.Kind == first.Kind || bothMovements
 		if !isSameKind || p.record.Real.Sub(first.Real) > stepTime {
 			return records
 		}
@@ -240,14 +254,18 @@ func (r *replay) changesFor(p *replayedProcess, arrival history.Record) []crdt.M
 // addStep adds an event about the vehicles and the settings that a process has changed, or has got from others.
 func (r *replay) addStep(p *replayedProcess, a event.Applied) {
 	if p.at < r.since {
-		p.vehicles, p.spaces, p.skippedAt = a.Vehicles, a.Spaces, p.at
+		p.vehicles = a.Vehicles
+		p.spaces = a.Spaces
+		p.skippedAt = p.at
 		return
 	}
 	r.flushSkipped(p)
 	isNew := p.vehicles != a.Vehicles || p.spaces != a.Spaces
-	p.vehicles, p.spaces = a.Vehicles, a.Spaces
+	p.vehicles = a.Vehicles
+	p.spaces = a.Spaces
 	a.Changes = slices.DeleteFunc(slices.Clone(a.Changes), func(c lot.Change) bool {
-		return c.Plate == "" && (c.Kind != lot.SettingChanged || c.Setting.Initial)
+		isUserSetting := c.Kind == lot.SettingChanged && !c.Setting.Initial
+		return c.Plate == "" && !isUserSetting
 	})
 	kind := KindMerge
 	if a.Way.IsLocal() {
@@ -265,7 +283,8 @@ func (r *replay) addStep(p *replayedProcess, a event.Applied) {
 		e = p.state()
 	}
 	if e != nil {
-		e.By, e.Digest = "", "" // the histories do not say whose user made the change, nor who has claimed the gates
+		e.By = ""     // histories don't record whose user made a change
+		e.Digest = "" // it covers the gate claims, which histories omit
 	}
 	r.add(p, e)
 }
@@ -274,7 +293,8 @@ func (r *replay) addStep(p *replayedProcess, a event.Applied) {
 func (r *replay) flushSkipped(p *replayedProcess) {
 	if p.skippedAt > 0 {
 		e := p.state()
-		e.At, p.skippedAt = p.skippedAt, 0
+		e.At = p.skippedAt
+		p.skippedAt = 0
 		r.add(p, e)
 	}
 }

@@ -36,7 +36,8 @@ type service struct{ Server }
 func (s service) Events(
 	ctx context.Context, req *connect.Request[wire.EventsRequest], stream *connect.ServerStream[wire.EventsReply],
 ) error {
-	return s.Tracer.Follow(withOmitDetails(ctx, req.Msg.GetOmitDetails()), func(events []*Event, now time.Time) error {
+	ctx = withOmitDetails(ctx, req.Msg.GetOmitDetails())
+	return s.Tracer.Follow(ctx, func(events []*Event, now time.Time) error {
 		reply := &wire.EventsReply{NowUs: now.UnixMicro()}
 		for _, e := range events {
 			reply.Events = append(reply.Events, e.encode()...)
@@ -55,7 +56,8 @@ type Client struct{ rpc wireconnect.WatchClient }
 
 // NewClient returns a client for the process at a URL.
 func NewClient(c *http.Client, url string) Client {
-	return Client{wireconnect.NewWatchClient(c, url, connect.WithReadMaxBytes(maxMessage), connect.WithAcceptCompression("gzip", nil, nil))}
+	noGzip := connect.WithAcceptCompression("gzip", nil, nil)
+	return Client{wireconnect.NewWatchClient(c, url, connect.WithReadMaxBytes(maxMessage), noGzip)}
 }
 
 // Events streams the events of the process. It can serve as the field Events of a Source.
@@ -70,10 +72,10 @@ func (c Client) Events(ctx context.Context, receive func(events []*Event, now ti
 	defer cancel() // ends the stream before Close waits for its end
 	for stream.Receive() {
 		events, err := decode(stream.Msg().GetEvents())
-		if err == nil {
-			err = receive(events, time.UnixMicro(stream.Msg().GetNowUs()))
-		}
 		if err != nil {
+			return err
+		}
+		if err := receive(events, time.UnixMicro(stream.Msg().GetNowUs())); err != nil {
 			return err
 		}
 	}

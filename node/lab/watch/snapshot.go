@@ -19,14 +19,25 @@ const maxVehicles = 200
 // snapshot returns an event that describes the present state of this node. It also returns the batch of events that
 // happened before.
 func (t *Tracer) snapshot(c *collector) (before batch, e *Event) {
-	node := NodeState{Name: t.Self.Node, Life: lifeID(t.Self), State: StateUp, Started: millis(t.Started), Sees: []string{}, Page: t.Page()}
+	node := NodeState{
+		Name:    t.Self.Node,
+		Life:    lifeID(t.Self),
+		State:   StateUp,
+		Started: millis(t.Started),
+		Sees:    []string{},
+		Page:    t.Page(),
+	}
 	var snapshot crdt.Snapshot
 	var entries crdt.Digest
 	var version crdt.Version
 	var at time.Time
 	t.Ledger.View(func(d *crdt.Document) { // no change can happen while this function runs
-		before, at = c.takeBatch(), time.Now()
-		snapshot, node.Digest, entries, node.Taken = d.Snapshot(), shortDigest(d.Digest()), d.VehicleDigest(), d.Taken()
+		before = c.takeBatch()
+		at = time.Now()
+		snapshot = d.Snapshot()
+		node.Digest = shortDigest(d.Digest())
+		entries = d.VehicleDigest()
+		node.Taken = d.Taken()
 		version = d.Version()
 	})
 	// From now on, the collector records everything that happens. So read the rest only now: if a value changes
@@ -62,7 +73,8 @@ func (t *Tracer) snapshot(c *collector) (before batch, e *Event) {
 	}
 	vehicles, since := latestVehicles(snapshot.Entries)
 	node.Since = since
-	e.Nodes, e.Lots = []NodeState{node}, map[string][]LotChange{node.Digest: vehicles}
+	e.Nodes = []NodeState{node}
+	e.Lots = map[string][]LotChange{node.Digest: vehicles}
 	return before, e
 }
 
@@ -94,7 +106,8 @@ func latestEntries(all iter.Seq[crdt.Mutation], limit int) (latest []crdt.Mutati
 		i, _ := slices.BinarySearchFunc(latest, m, func(a, b crdt.Mutation) int {
 			return cmp.Or(cmp.Compare(a.Wall, b.Wall), cmp.Compare(a.Stamp, b.Stamp))
 		})
-		if latest = slices.Insert(latest, i, m); len(latest) > limit {
+		latest = slices.Insert(latest, i, m)
+		if len(latest) > limit {
 			since = latest[0].Wall + 1
 			latest = latest[1:]
 		}

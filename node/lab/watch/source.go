@@ -1,7 +1,6 @@
 package watch
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -96,18 +95,24 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 	go func() {
 		// Count intervals instead of measuring the time. If this process itself was paused, the pause then counts as
 		// one interval only, and the hub does not give up the connection.
-		for missed.Add(1) <= maxMissedHeartbeats && wait.For(ctx, heartbeatInterval) {
+		for missed.Add(1) <= maxMissedHeartbeats {
+			if !wait.For(ctx, heartbeatInterval) {
+				break
+			}
 		}
 		cancel(nil)
 	}()
-	begin, answered, offset := time.Now(), false, Millis(0)
+	begin := time.Now()
+	answered := false
+	var offset Millis
 	var commits commitOrder
 	receive := func(events []*Event, theirs time.Time) error {
 		now := time.Now()
 		missed.Store(0)
 		heard = now
 		if !answered {
-			answered, offset = true, clockOffset(begin, now, theirs)
+			answered = true
+			offset = clockOffset(begin, now, theirs)
 		}
 		for _, e := range events {
 			if err := e.check(s.Host); err != nil {
@@ -119,12 +124,18 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 		return nil
 	}
 	err := s.Events(ctx, func(events []*Event, theirs time.Time) error {
-		if err := receive(events, theirs); err != nil || !h.isAwaited(s.Host) {
+		if err := receive(events, theirs); err != nil {
 			return err
+		}
+		if !h.isAwaited(s.Host) {
+			return nil
 		}
 		// The hub needs a new snapshot, and each call of Events begins with a snapshot.
 		err := s.Events(ctx, func(events []*Event, theirs time.Time) error {
-			return cmp.Or(receive(events, theirs), errSnapshotArrived)
+			if err := receive(events, theirs); err != nil {
+				return err
+			}
+			return errSnapshotArrived
 		})
 		if errors.Is(err, errSnapshotArrived) {
 			return nil

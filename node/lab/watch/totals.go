@@ -26,7 +26,10 @@ type changeTotals struct {
 func newTotals() *changeTotals { return &changeTotals{dots: make(map[lot.Host]spans.Set)} }
 
 func (s *changeTotals) add(a *event.Applied, at Millis) {
-	s.at, s.digest, s.vehicles, s.spaces = at, a.Digest, a.Vehicles, a.Spaces
+	s.at = at
+	s.digest = a.Digest
+	s.vehicles = a.Vehicles
+	s.spaces = a.Spaces
 	for i := range a.Changes {
 		c := &a.Changes[i]
 		dots := s.dots[c.Host]
@@ -44,8 +47,15 @@ func (s *changeTotals) add(a *event.Applied, at Millis) {
 // describe returns one event that stands for all events in the totals.
 func (s *changeTotals) describe(kind string) *Event {
 	e := &Event{
-		Kind: kind, At: s.at, Dots: dotRanges(s.dots), Entries: s.entries, Exits: s.exits,
-		Digest: shortDigest(s.digest), Content: contentID(s.vehicles, s.spaces.Total), Taken: &s.spaces.Taken, Spaces: s.spaces.Total,
+		Kind:    kind,
+		At:      s.at,
+		Dots:    dotRanges(s.dots),
+		Entries: s.entries,
+		Exits:   s.exits,
+		Digest:  shortDigest(s.digest),
+		Content: contentID(s.vehicles, s.spaces.Total),
+		Taken:   &s.spaces.Taken,
+		Spaces:  s.spaces.Total,
 	}
 	if kind == KindMerge {
 		e.Lane = LaneSeveral
@@ -61,7 +71,8 @@ func dotRanges(dots map[lot.Host]spans.Set) (out []string) {
 			if span.Last > span.First {
 				text += fmt.Sprintf("-%d", span.Last)
 			}
-			if out = append(out, text); len(out) == maxRanges {
+			out = append(out, text)
+			if len(out) == maxRanges {
 				return out
 			}
 		}

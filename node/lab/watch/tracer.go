@@ -48,12 +48,14 @@ type Tracer struct {
 func (t *Tracer) Follow(ctx context.Context, send func(events []*Event, now time.Time) error) error {
 	c, stop := t.listen(ctx)
 	defer stop()
-	var next time.Time          // the earliest time for the next snapshot
-	for isCurrent := false; ; { // isCurrent says whether the receiver has got every change of this node's state
+	var nextSnapshot time.Time // the earliest time for the next snapshot
+	isCurrent := false         // whether the receiver has been sent every change to this node's state
+	for {
 		b := c.takeBatch()
 		events := t.describe(&b)
 		isCurrent = isCurrent && b.isComplete()
-		flush, quiet := minFlush, heartbeatInterval
+		flush := minFlush
+		quiet := heartbeatInterval
 		if t.AtOnce {
 			flush = 0
 		}
@@ -61,15 +63,17 @@ func (t *Tracer) Follow(ctx context.Context, send func(events []*Event, now time
 		case b.isAggregated():
 			flush = maxFlush
 		case isCurrent:
-		case begin.Before(next):
+		case begin.Before(nextSnapshot):
 			quiet = maxFlush
 		default: // the receiver lacks some changes, and the next snapshot is due
 			before, snapshot := t.snapshot(c)
-			if events = append(events, t.describe(&before)...); next.IsZero() {
+			events = append(events, t.describe(&before)...)
+			if nextSnapshot.IsZero() {
 				events = nil // they happened before the stream began
 			}
-			events, isCurrent = append(events, snapshot), true
-			next = time.Now().Add(snapshotPauseFactor * time.Since(begin))
+			events = append(events, snapshot)
+			isCurrent = true
+			nextSnapshot = time.Now().Add(snapshotPauseFactor * time.Since(begin))
 		}
 		if err := send(events, time.Now()); err != nil {
 			return err
