@@ -67,7 +67,8 @@ func (cs *changes) taken(k knowledge) (least, most int) {
 	for p := range cs.vehicles {
 		switch in, isSure := cs.presence(k, p); {
 		case in:
-			least, most = least+1, most+1
+			least++
+			most++
 		case !isSure:
 			most++
 		}
@@ -82,11 +83,13 @@ func (cs *changes) setting(k knowledge, name string) (least, most int) {
 		if !k.possible.has(c) {
 			continue
 		}
-		if values = append(values, c.Setting.Value); !k.isUnsure(c) {
+		values = append(values, c.Setting.Value)
+		if !k.isUnsure(c) {
 			return slices.Min(values), slices.Max(values)
 		}
 	}
-	if values = append(values, cs.initial[name]...); len(cs.initial[name]) == 0 {
+	values = append(values, cs.initial[name]...)
+	if len(cs.initial[name]) == 0 {
 		values = append(values, defaultSettings[name])
 	}
 	return slices.Min(values), slices.Max(values)
@@ -119,7 +122,8 @@ func (cs *changes) predict(k knowledge, r *record) (code lot.Code, isSure bool) 
 // isReproducible reports whether each play makes the change r at a replica, with the same effect as in the session.
 func (cs *changes) isReproducible(k knowledge, r *record) bool {
 	if r.Kind == history.Set { // in the session, clocks have ranked concurrent settings; a doubtful one may take effect late
-		return !slices.ContainsFunc(cs.settings[r.Setting.Name], func(c *record) bool { return c.Stamp > r.Stamp || c.isRacy })
+		mayOverride := func(c *record) bool { return c.Stamp > r.Stamp || c.isRacy }
+		return !slices.ContainsFunc(cs.settings[r.Setting.Name], mayOverride)
 	}
 	code, isSure := cs.predict(k, r)
 	return isSure && code == "" && !cs.hasMissed(k, r) && !cs.hasSeenMore(k, r)
@@ -127,7 +131,10 @@ func (cs *changes) isReproducible(k knowledge, r *record) bool {
 
 // hasMissed reports whether the change r was made without an earlier change of its vehicle that the replica may have.
 func (cs *changes) hasMissed(k knowledge, r *record) bool {
-	return !r.isLoaded && slices.ContainsFunc(cs.vehicles[r.Plate], func(c *record) bool { return k.possible.has(c) && !r.saw.has(c) })
+	if r.isLoaded {
+		return false
+	}
+	return slices.ContainsFunc(cs.vehicles[r.Plate], func(c *record) bool { return k.possible.has(c) && !r.saw.has(c) })
 }
 
 // hasSeenMore reports whether the change r was made after a change of its vehicle that the replica may lack.

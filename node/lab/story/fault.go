@@ -41,7 +41,8 @@ func (fs faults) connects(a, b *process) bool {
 // impairs reports whether a fault can make a call between two processes fail.
 func (fs faults) impairs(a, b *process) bool {
 	return slices.ContainsFunc(fs, func(f *fault) bool {
-		return (f.IsCut || f.IsSlow) && (f.links[link{a.Node, b.Node}] || f.links[link{b.Node, a.Node}])
+		isBetween := f.links[link{a.Node, b.Node}] || f.links[link{b.Node, a.Node}]
+		return isBetween && (f.IsCut || f.IsSlow)
 	})
 }
 
@@ -76,7 +77,10 @@ func newFault(id uint64, text string, running []string) (f *fault, command strin
 	f = &fault{Fault: history.ReadFault(text), id: id, links: make(map[link]bool)}
 	var sides [][]string
 	for _, side := range f.Sides {
-		names := slices.DeleteFunc(strings.Fields(side), func(name string) bool { return !f.IsKept && !slices.Contains(running, name) })
+		names := strings.Fields(side)
+		if !f.IsKept {
+			names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(running, name) })
+		}
 		if len(names) > 0 {
 			sides = append(sides, names)
 		}
@@ -94,14 +98,18 @@ func newFault(id uint64, text string, running []string) (f *fault, command strin
 	}
 	if f.Name != "link" {
 		named := slices.Concat(sides...)
-		sides = append(sides, slices.DeleteFunc(slices.Clone(running), func(name string) bool { return slices.Contains(named, name) }))
+		rest := slices.DeleteFunc(slices.Clone(running), func(name string) bool { return slices.Contains(named, name) })
+		sides = append(sides, rest)
 		if f.IsKept {
 			command += " --keep"
 		}
 	}
 	for i, from := range sides {
 		for j, to := range sides {
-			if i < j || i > j && !f.IsOneWay {
+			if i == j {
+				continue
+			}
+			if i < j || !f.IsOneWay {
 				f.addLinks(from, to)
 			}
 		}

@@ -42,7 +42,12 @@ func (p *process) add(r history.Record) *record {
 // addAll adds the records of a history to the process, except its end. It also adds the records of changes to the map
 // changes.
 func (p *process) addAll(h history.History, changes map[lot.ChangeID]*record) {
-	commands := [...]string{history.Entered: "track_entry", history.Exited: "track_exit", history.Set: "set", history.Other: ""}
+	commands := [...]string{
+		history.Entered: "track_entry",
+		history.Exited:  "track_exit",
+		history.Set:     "set",
+		history.Other:   "",
+	}
 	for _, r := range h.Records.All() {
 		if r.Kind == history.Ended {
 			p.end = cmp.Or(p.end, &record{Record: *r, by: p})
@@ -56,7 +61,8 @@ func (p *process) addAll(h history.History, changes map[lot.ChangeID]*record) {
 			added.Real = r.Real.Add(time.Nanosecond) // in virtual time, a command and its effect have the same time
 		}
 		if r.Kind.IsChange() {
-			added.Text, added.isLoaded = commands[r.Kind], h.Host != p.Host
+			added.Text = commands[r.Kind]
+			added.isLoaded = h.Host != p.Host
 			changes[lot.ChangeID{Host: h.Host, Seq: r.First}] = added
 		}
 	}
@@ -73,7 +79,10 @@ func (p *process) chooseDir(earlier []*process) {
 	}
 	switch {
 	case last != nil && p.data == history.RecoveredData:
-		p.dir, p.knowledge, p.isAdmitted, p.isStray = last.dir, last.knowledge, last.isAdmitted && last == earlier[len(earlier)-1], last.isStray
+		p.dir = last.dir
+		p.knowledge = last.knowledge
+		p.isAdmitted = last.isAdmitted && last == earlier[len(earlier)-1]
+		p.isStray = last.isStray
 	case last != nil: // the process began with an empty lot, so it must not get the last directory
 		p.dir = fmt.Sprint("data", len(earlier)+1)
 	case p.data != "":
@@ -87,10 +96,19 @@ func (p *process) isAwake() bool { return p.isUp && p.pauser == nil }
 // usesRaft reports whether the process answers only after a majority of the nodes has agreed.
 func (p *process) usesRaft() bool { return p.ledgerKind != replica.DefaultLedger }
 
+// outlives reports whether p never exited, or exited after o.
+func (p *process) outlives(o *process) bool {
+	if p.end == nil {
+		return true
+	}
+	return o.end != nil && o.end.Real.Before(p.end.Real)
+}
+
 // leavesAfter reports whether the process may have been leaving at the time of a record. It then hands its gates over, and
 // the faults of its links end.
 func (p *process) leavesAfter(r *record) bool {
-	return p.isUp && p.end != nil && p.end.Text == phrase.Left && p.end.Real.Sub(r.Real) < leaveTime
+	leavesGracefully := p.end != nil && p.end.Text == phrase.Left
+	return p.isUp && leavesGracefully && p.end.Real.Sub(r.Real) < leaveTime
 }
 
 // at returns the step that types a command at the prompt of the process.

@@ -27,7 +27,10 @@ type record struct {
 
 // isTypedChange reports whether the record is a change that a user has made.
 func (r *record) isTypedChange() bool {
-	return r.Kind == history.Entered || r.Kind == history.Exited || r.Kind == history.Set && !r.Setting.Initial
+	if r.Kind == history.Set {
+		return !r.Setting.Initial
+	}
+	return r.Kind == history.Entered || r.Kind == history.Exited
 }
 
 // isFailure reports whether the record is the answer to a command that has made no change.
@@ -39,7 +42,8 @@ func (r *record) isExit() bool { return strings.HasSuffix(r.Text, "exit") }
 
 // pauses reports whether the record is about a pause of the named node.
 func (r *record) pauses(node string) bool {
-	return (r.Kind == history.FaultBegan || r.Kind == history.FaultEnded) && strings.HasPrefix(r.Text+" ", "pause "+node+" ")
+	isFault := r.Kind == history.FaultBegan || r.Kind == history.FaultEnded
+	return isFault && strings.HasPrefix(r.Text+" ", "pause "+node+" ")
 }
 
 // step returns the line that the user typed, with the prompt.

@@ -37,14 +37,17 @@ func (s *script) addToStart(node, flags, dataFlag string) {
 	if dataFlag != s.newDataFlag {
 		s.writeStart() // the nodes of one command have the same flags
 	}
-	s.newNodes, s.newFlags, s.newDataFlag = s.newNodes+" "+node, s.newFlags+flags, dataFlag
+	s.newNodes += " " + node
+	s.newFlags += flags
+	s.newDataFlag = dataFlag
 }
 
 // writeStart writes a start command for the nodes that have started since the last step.
 func (s *script) writeStart() {
 	if s.newNodes != "" {
 		s.WriteString("start" + s.newNodes + dedupFlags(s.newFlags) + s.newDataFlag + "\n")
-		s.newNodes, s.newFlags = "", ""
+		s.newNodes = ""
+		s.newFlags = ""
 	}
 }
 
@@ -52,7 +55,8 @@ func (s *script) writeStart() {
 // settings each time it tries to open a lot, and nodes that start together may each open one.
 func dedupFlags(flags string) (unique string) {
 	for _, flag := range slices.Backward(strings.Split(flags, " --")[1:]) {
-		if name, _, _ := strings.Cut(flag, " "); !strings.Contains(unique, " --"+name+" ") {
+		name, _, _ := strings.Cut(flag, " ")
+		if !strings.Contains(unique, " --"+name+" ") {
 			unique = " --" + flag + unique
 		}
 	}

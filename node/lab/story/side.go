@@ -20,18 +20,22 @@ func (s *side) isHealthy() bool { return len(s.hubs) == len(s.members) }
 func (t *teller) findSides() {
 	t.sides = nil
 	for _, p := range t.processes {
-		p.side, p.hasStaleView, p.hasStaleLeader = nil, true, true
+		p.side = nil
+		p.hasStaleView = true
+		p.hasStaleLeader = true
 	}
 	for _, first := range t.awake() {
 		if first.side != nil {
 			continue
 		}
 		s := &side{members: []*process{first}}
-		first.side, t.sides = s, append(t.sides, s)
+		first.side = s
+		t.sides = append(t.sides, s)
 		for i := 0; i < len(s.members); i++ {
 			for _, p := range t.awake() {
 				if p.side == nil && t.faults.connects(p, s.members[i]) {
-					p.side, s.members = s, append(s.members, p)
+					p.side = s
+					s.members = append(s.members, p)
 				}
 			}
 		}
@@ -65,7 +69,9 @@ func (t *teller) hasQuorum(s *side) bool {
 			missing--
 		}
 	}
-	return s.isHealthy() && len(t.group) > 0 && missing <= (min(len(t.group), maxVoters)-1)/2
+	voters := min(len(t.group), maxVoters)
+	tolerated := (voters - 1) / 2
+	return s.isHealthy() && voters > 0 && missing <= tolerated
 }
 
 // isAvailable reports whether a process gets an answer to each request in each play. atGate says whether the request needs a gate.
@@ -80,10 +86,15 @@ func isStray(p *process) bool { return p.isStray }
 
 // lacksQuorum reports whether a process lacks a majority in each play: it is alone, or has one of four other voters.
 func (t *teller) lacksQuorum(p *process) bool {
-	allVote := len(t.group) == maxVoters && len(t.processes) == maxVoters && !slices.ContainsFunc(t.processes, func(o *process) bool {
-		return !o.isUp || !o.isAdmitted
-	})
-	return p.usesRaft() && (len(p.side.members) == 1 || len(p.side.members) == 2 && allVote && p.side.isHealthy())
+	if !p.usesRaft() {
+		return false
+	}
+	if len(p.side.members) == 1 {
+		return true
+	}
+	mayNotVote := func(o *process) bool { return !o.isUp || !o.isAdmitted }
+	allVote := len(t.group) == maxVoters && len(t.processes) == maxVoters && !slices.ContainsFunc(t.processes, mayNotVote)
+	return len(p.side.members) == 2 && allVote && p.side.isHealthy()
 }
 
 // awaitMembers makes the script wait until the processes have noticed which nodes have come and gone. People type slowly,

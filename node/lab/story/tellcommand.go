@@ -24,7 +24,7 @@ func (t *teller) prepare(r *record) knowledge {
 	switch {
 	case p.usesRaft():
 		if t.isAvailable(p, true) {
-			p.knowledge = knowledge{t.all, t.all}
+			p.knowledge = knowledge{certain: t.all, possible: t.all}
 		}
 	case r.isTypedChange() && t.hasMissed(p.knowledge, r): // a wait would prevent the conflict of the session
 	case r.isAtGate() || p.certain != p.possible:
@@ -35,15 +35,18 @@ func (t *teller) prepare(r *record) knowledge {
 
 // tellChange writes a command that has changed the lot.
 func (t *teller) tellChange(r *record) {
-	p, k := r.by, t.prepare(r)
+	p := r.by
+	k := t.prepare(r)
 	if p.acks != r.Need {
 		p.acks = r.Need
 		t.writeStep(p.at("set ack %d", p.acks))
 	}
-	r.isRacy = !t.isAvailable(p, r.isAtGate()) || !t.isReproducible(k, r)
+	isAvailable := t.isAvailable(p, r.isAtGate())
+	r.isRacy = !isAvailable || !t.isReproducible(k, r)
 	lacksNodes := r.Need >= len(p.side.members)
+	mayLoseAcks := r.Need > 0 && !p.side.isHealthy()
 	switch {
-	case !t.isAvailable(p, r.isAtGate()):
+	case !isAvailable:
 		t.writeDoubt("can decide whether the next command reaches a gate or a majority. In the session, it did.")
 		t.writeStep(mayFail + r.step())
 	case r.isRacy:
@@ -54,7 +57,7 @@ func (t *teller) tellChange(r *record) {
 		t.writeStep(mayFail + r.step())
 	case r.Code == lot.Unknown && lacksNodes:
 		t.writeStep(mustFail+r.step(), refusal(r.Code))
-	case r.Code != "" || lacksNodes || r.Need > 0 && !p.side.isHealthy():
+	case r.Code != "" || lacksNodes || mayLoseAcks:
 		t.writeDoubt("can decide whether enough nodes confirm the next change.")
 		t.writeStep(mayFail + r.step())
 	default:
@@ -68,8 +71,10 @@ func (t *teller) tellChange(r *record) {
 
 // tellFailure writes a command that has changed nothing. If a play could make a change with it, a comment replaces it.
 func (t *teller) tellFailure(r *record) {
-	p, k := r.by, t.prepare(r)
-	code, isSure := lot.Unreachable, t.lacksQuorum(p)
+	p := r.by
+	k := t.prepare(r)
+	code := lot.Unreachable
+	isSure := t.lacksQuorum(p)
 	if t.isAvailable(p, r.isAtGate()) && r.Text != "set" {
 		code, isSure = t.predict(k, r)
 	}
@@ -105,7 +110,8 @@ func (t *teller) writeEnding() {
 		t.writeDoubt("can decide which vehicles %s will have at the end.", strings.Join(names, " and "))
 	}
 	for _, s := range t.sides {
-		p, read := s.members[0], "read"
+		p := s.members[0]
+		read := "read"
 		if p.usesRaft() && t.isAvailable(p, false) {
 			t.awaitMembers(s.members...)
 		} else if p.usesRaft() {
@@ -121,18 +127,20 @@ func (t *teller) writeEnding() {
 // mayEndDifferently reports whether a process can end a play with other vehicles than the session, although each
 // command that has changed them repeats.
 func (t *teller) mayEndDifferently(p *process) bool {
-	play, session := p.knowledge, p.saw
+	replay := p.knowledge
+	original := p.saw
 	if !p.isAwake() {
-		play.possible = play.certain
+		replay.possible = replay.certain
 	} else if t.converges(p.side) {
 		for _, o := range p.side.members {
-			session.merge(o.saw)
+			original.merge(o.saw)
 		}
 	}
 	for plate, all := range t.vehicles {
-		in, isSure := t.presence(play, plate)
-		wasIn, _ := t.presence(knowledge{session, session}, plate)
-		if (!isSure || in != wasIn) && !slices.ContainsFunc(all, func(c *record) bool { return c.isRacy }) {
+		in, isSure := t.presence(replay, plate)
+		wasIn, _ := t.presence(knowledge{certain: original, possible: original}, plate)
+		mayDiffer := !isSure || in != wasIn
+		if mayDiffer && !slices.ContainsFunc(all, func(c *record) bool { return c.isRacy }) {
 			return true
 		}
 	}

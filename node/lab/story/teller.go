@@ -35,7 +35,11 @@ type teller struct {
 
 func newTeller(processes []*process) *teller {
 	return &teller{
-		changes:    changes{vehicles: make(map[lot.Plate][]*record), settings: make(map[string][]*record), initial: make(map[string][]int)},
+		changes: changes{
+			vehicles: make(map[lot.Plate][]*record),
+			settings: make(map[string][]*record),
+			initial:  make(map[string][]int),
+		},
 		processes:  processes,
 		group:      make(map[string]bool),
 		pauses:     make(map[uint64]*process),
@@ -73,18 +77,25 @@ func (t *teller) tell(r *record) error {
 // start writes the start or the restart of a node.
 func (t *teller) start(p *process) {
 	if old := t.find(p.Node); old != nil {
-		if old.end == nil || p.end != nil && p.end.Real.Before(old.end.Real) {
+		if old.outlives(p) {
 			return // the cluster has refused p, because its name was taken
 		}
 		t.end(old)
 	}
-	earlier := slices.DeleteFunc(slices.Clone(t.processes[:slices.Index(t.processes, p)]),
-		func(o *process) bool { return o.Node != p.Node })
-	flags, dataFlag := t.flagsOf(p, len(earlier) > 0), ""
-	if p.chooseDir(earlier); p.dir != "" {
+	var earlier []*process
+	for _, o := range t.processes[:slices.Index(t.processes, p)] {
+		if o.Node == p.Node {
+			earlier = append(earlier, o)
+		}
+	}
+	isRestart := len(earlier) > 0
+	flags := t.flagsOf(p, isRestart)
+	p.chooseDir(earlier)
+	dataFlag := ""
+	if p.dir != "" {
 		dataFlag = " --data " + p.dir
 	}
-	if len(earlier) > 0 {
+	if isRestart {
 		t.writeStep("restart " + p.Node + dedupFlags(flags) + dataFlag)
 	} else {
 		t.addToStart(p.Node, flags, dataFlag)
@@ -126,7 +137,11 @@ func (t *teller) end(p *process) {
 		t.resume(p, p.pauser) // it has recorded its end, so it ran
 	}
 	for _, o := range t.processes { // a node resumes others before it leaves, and no script can do so after the last node
-		if o != p && p.isAwake() && (hasLeft && o.pauser == p || len(t.awake()) == 1) {
+		if o == p || !p.isAwake() {
+			continue
+		}
+		pauserLeaves := hasLeft && o.pauser == p
+		if pauserLeaves || len(t.awake()) == 1 {
 			t.resume(o, p)
 		}
 	}
@@ -145,9 +160,11 @@ func (t *teller) end(p *process) {
 	default:
 		t.writeStep("kill " + p.Node)
 	}
-	p.isUp, p.pauser = false, nil
+	p.isUp = false
+	p.pauser = nil
 	maps.DeleteFunc(t.pauses, func(_ uint64, o *process) bool { return o == p })
-	if t.findSides(); len(t.sides) == 0 {
+	t.findSides()
+	if len(t.sides) == 0 {
 		t.faults = nil // only running nodes know faults
 	}
 }
@@ -155,9 +172,14 @@ func (t *teller) end(p *process) {
 // startGate writes a command if a user has moved a gate. The nodes themselves move the gates of a node that ends. After the
 // first fault, they also move those of nodes that run, and the histories do not say who has moved a gate.
 func (t *teller) startGate(r *record) {
-	p, owner := r.by, t.gates[r.Gate]
+	p := r.by
+	owner := t.gates[r.Gate]
 	t.gates[r.Gate] = p
-	if owner == nil || owner == p || !owner.isUp || owner.leavesAfter(r) || len(t.toldFaults) > 0 {
+	if owner == nil || owner == p {
+		return
+	}
+	mayBeAutomatic := !owner.isUp || owner.leavesAfter(r) || len(t.toldFaults) > 0
+	if mayBeAutomatic {
 		return
 	}
 	t.awaitMembers(p.side.members...)
@@ -183,5 +205,8 @@ func (t *teller) pickPrompt(p *process) *process {
 	if p.isAwake() {
 		return p
 	}
-	return append(t.awake(), nil)[0]
+	if awake := t.awake(); len(awake) > 0 {
+		return awake[0]
+	}
+	return nil
 }

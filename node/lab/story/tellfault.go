@@ -11,7 +11,8 @@ import (
 // beginFault writes the command that injects a fault. Several nodes record the same fault, and the first record counts.
 func (t *teller) beginFault(r *record) error {
 	isTold := t.toldFaults[r.First]
-	if t.toldFaults[r.First] = true; isTold || strings.HasSuffix(r.Text, history.Stalled) {
+	t.toldFaults[r.First] = true
+	if isTold || strings.HasSuffix(r.Text, history.Stalled) {
 		return nil
 	}
 	described := history.ReadFault(r.Text)
@@ -51,7 +52,9 @@ func (t *teller) actsDuring(p *process, pause uint64) bool {
 		case began == nil:
 		case r.Kind == history.FaultEnded && r.First == pause:
 			return false
-		case r.isTypedChange(), r.isFailure(), r.Kind == history.Member && slices.ContainsFunc(t.processes, isNew):
+		case r.isTypedChange(), r.isFailure():
+			return true
+		case r.Kind == history.Member && slices.ContainsFunc(t.processes, isNew):
 			return true
 		}
 	}
@@ -77,7 +80,8 @@ func (t *teller) pause(p *process, r *record) {
 		prompt = others[0]
 	}
 	t.writeFault(prompt, "pause "+p.Node)
-	p.pauser, t.pauses[r.First] = prompt, p
+	p.pauser = prompt
+	t.pauses[r.First] = p
 	t.findSides()
 }
 
@@ -94,7 +98,8 @@ func (t *teller) heal(prompt *process, args []string) {
 	if !t.faults.has(isSelected) {
 		return
 	}
-	t.writeRepair(prompt, strings.Join(append([]string{"heal"}, args...), " "), func() {
+	command := strings.Join(append([]string{"heal"}, args...), " ")
+	t.writeRepair(prompt, command, func() {
 		t.faults.remove(isSelected)
 		for _, p := range t.processes {
 			if len(args) == 0 || slices.Contains(args, p.Node) {
@@ -107,7 +112,8 @@ func (t *teller) heal(prompt *process, args []string) {
 // writeRepair writes a command that ends faults, as repair does. The command waits until the nodes see each other, which
 // may fail while other faults last.
 func (t *teller) writeRepair(prompt *process, command string, repair func()) {
-	if prompt = t.pickPrompt(prompt); prompt == nil {
+	prompt = t.pickPrompt(prompt)
+	if prompt == nil {
 		return
 	}
 	repair()

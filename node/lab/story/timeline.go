@@ -11,7 +11,8 @@ import (
 
 // readTimeline returns the processes in the order of their starts, and all their records in the order of their times.
 func readTimeline(histories []history.History, running map[lot.Host]bool) (all []*process, timeline []*record, err error) {
-	byHost, changes := make(map[lot.Host]*process), make(changeIndex)
+	byHost := make(map[lot.Host]*process)
+	changes := make(changeIndex)
 	for _, h := range histories {
 		if h.LoadedBy != (lot.Host{}) {
 			continue
@@ -22,7 +23,8 @@ func readTimeline(histories []history.History, running map[lot.Host]bool) (all [
 		if p.end == nil && !running[h.Host] {
 			p.end = &record{Record: history.Record{Kind: history.Ended, Real: h.LastSeen}, by: p}
 		}
-		byHost[h.Host], all = p, append(all, p)
+		byHost[h.Host] = p
+		all = append(all, p)
 	}
 	for _, h := range histories {
 		if p := byHost[h.LoadedBy]; p != nil { // a script cannot load these entries, so it types them
@@ -65,11 +67,14 @@ type changeIndex map[lot.ChangeID]*record
 // referencedBy yields the changes that an arrival or an answer names. It yields nil for a change that no history has.
 func (m changeIndex) referencedBy(r *record) iter.Seq[*record] {
 	return func(yield func(*record) bool) {
-		if r.Kind != history.Saw && (r.Kind != history.Answered || r.First == 0) {
+		madeChanges := r.Kind == history.Answered && r.First != 0
+		if r.Kind != history.Saw && !madeChanges {
 			return
 		}
-		for seq := r.First; seq <= r.Last && yield(m[lot.ChangeID{Host: r.Host, Seq: seq}]); {
-			seq++
+		for seq := r.First; seq <= r.Last; seq++ {
+			if !yield(m[lot.ChangeID{Host: r.Host, Seq: seq}]) {
+				return
+			}
 		}
 	}
 }
@@ -83,7 +88,11 @@ func (m changeIndex) attributeChanges(p *process) error {
 				return errMissing(r.Host.Node)
 			}
 			if r.Kind == history.Answered {
-				c.by, c.Text, c.Code, c.Need, c.Received = p, r.Text, r.Code, r.Need, r.Received
+				c.by = p
+				c.Text = r.Text
+				c.Code = r.Code
+				c.Need = r.Need
+				c.Received = r.Received
 			}
 		}
 	}
@@ -101,14 +110,16 @@ func (m changeIndex) alignClocks(all []*process) {
 				if r.Kind != history.Saw {
 					continue
 				}
-				if c := m[lot.ChangeID{Host: r.Host, Seq: r.First}]; p.usesRaft() {
+				c := m[lot.ChangeID{Host: r.Host, Seq: r.First}]
+				if p.usesRaft() {
 					late = max(late, c.Received.Sub(r.Real))
 				} else {
 					late = max(late, c.Real.Sub(r.Real))
 				}
 			}
 			for _, r := range p.records {
-				r.Real, r.Received = r.Real.Add(late), r.Received.Add(late)
+				r.Real = r.Real.Add(late)
+				r.Received = r.Received.Add(late)
 			}
 		}
 	}
@@ -132,6 +143,7 @@ func (p *process) adjustEndTime(timeline []*record) {
 	if p.end == nil {
 		return
 	}
+	crashed := p.end.Text == ""
 	last := p.end.Real
 	for _, r := range timeline {
 		switch {
@@ -139,9 +151,11 @@ func (p *process) adjustEndTime(timeline []*record) {
 		case r.Kind == history.Began && r.by != p && r.by.Node == p.Node:
 			p.end.Real = last
 			return
-		case r.by == p && (r.isTypedChange() || r.isFailure()), p.end.Text == "" && r.pauses(p.Node) && r.Kind == history.FaultBegan:
+		case r.by == p && (r.isTypedChange() || r.isFailure()):
 			last = r.Real.Add(time.Nanosecond)
-		case p.end.Text == "" && r.pauses(p.Node):
+		case crashed && r.pauses(p.Node) && r.Kind == history.FaultBegan:
+			last = r.Real.Add(time.Nanosecond)
+		case crashed && r.pauses(p.Node):
 			last = r.Real.Add(-time.Nanosecond)
 		}
 	}
