@@ -71,7 +71,7 @@ func (a *arrivals) add(o origin, seq uint64) {
 	if a.count < maxRuns {
 		a.runs = append(a.runs, run{})
 	}
-	a.runs[a.count%maxRuns] = run{o, seq, seq}
+	a.runs[a.count%maxRuns] = run{origin: o, first: seq, last: seq}
 	a.count++
 }
 

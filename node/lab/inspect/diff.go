@@ -71,9 +71,9 @@ func (i *Inspector) Diff(ctx context.Context, name string) (diff Difference, err
 	link := i.cfg.Direct.Link(m)
 	defer link.Close()
 	var there collector
-	peerReplica, err := fetchReplica(ctx, i.cfg.Replica, link, name, &there)
+	theirs, err := fetchReplica(ctx, i.cfg.Replica, link, name, &there)
 	if err == nil {
-		return compareReplicas(i.cfg.Replica, name, peerReplica, &there), nil
+		return compareReplicas(i.cfg.Replica, name, theirs, &there), nil
 	}
 	if ctx.Err() != nil {
 		return diff, ctx.Err()
@@ -93,15 +93,18 @@ func compareReplicas(replica *replica.Store, name string, peer peerReplica, ther
 	complete := false // whether this replica's log has all changes that the other replica lacks
 	replica.View(func(d *crdt.Document) {
 		diff.Ours = d.Digest()
-		if diff.Same = peer.isSame || diff.Ours == peer.digest; diff.Same {
+		diff.Same = peer.isSame || diff.Ours == peer.digest
+		if diff.Same {
 			return
 		}
 		delta, state := d.Since(peer.version)
 		here.add(delta)
-		if complete = state == nil; !complete && peer.state == nil { // without the peer's state, Compare cannot find exits
+		complete = state == nil
+		if !complete && peer.state == nil { // without the peer's state, Compare cannot find exits
 			d.Exits(peer.version, here.addOne)
 		}
-		if ours = state; complete && peer.state != nil {
+		ours = state
+		if complete && peer.state != nil {
 			ours = d.State()
 		}
 		there.version = d.Version() // so that the result omits changes that have arrived here in the meantime
@@ -124,7 +127,8 @@ func compareReplicas(replica *replica.Store, name string, peer peerReplica, ther
 		})
 	}
 	replica.View(func(d *crdt.Document) {
-		diff.Here, diff.There = here.changes(d), there.changes(d)
+		diff.Here = here.changes(d)
+		diff.There = there.changes(d)
 	})
 	return diff
 }
@@ -139,50 +143,53 @@ type collector struct {
 }
 
 // add counts the changes to gates, and collects the other changes.
-func (p *collector) add(ms []crdt.Mutation) {
+func (c *collector) add(ms []crdt.Mutation) {
 	for _, m := range ms {
-		p.addOne(m)
+		c.addOne(m)
 	}
 }
 
-func (p *collector) addOne(m crdt.Mutation) {
+func (c *collector) addOne(m crdt.Mutation) {
 	if m.Kind == crdt.Register && replica.Describe(&m).Kind != lot.SettingChanged {
-		p.gateChanges++
+		c.gateChanges++
 		return
 	}
-	if p.kept = append(p.kept, m); len(p.kept) == 16*MaxDiff {
-		p.keepEarliest()
+	c.kept = append(c.kept, m)
+	if len(c.kept) == 16*MaxDiff {
+		c.keepEarliest()
 	}
 }
 
 // keepEarliest sorts the changes by time, and drops all except the first MaxDiff.
-func (p *collector) keepEarliest() {
-	slices.SortStableFunc(p.kept, func(a, b crdt.Mutation) int {
+func (c *collector) keepEarliest() {
+	slices.SortStableFunc(c.kept, func(a, b crdt.Mutation) int {
 		return cmp.Or(cmp.Compare(a.Stamp, b.Stamp), cmp.Compare(a.Plate, b.Plate))
 	})
-	if over := len(p.kept) - MaxDiff; over > 0 {
-		p.kept, p.droppedCount = p.kept[:MaxDiff], p.droppedCount+over
+	if over := len(c.kept) - MaxDiff; over > 0 {
+		c.kept = c.kept[:MaxDiff]
+		c.droppedCount += over
 	}
 }
 
 // changes converts the collected changes to a form for people. If an exit lacks its plate, changes looks it up in d.
-func (p *collector) changes(d *crdt.Document) MissingChanges {
-	p.keepEarliest()
-	c := MissingChanges{More: p.droppedCount, Gates: p.gateChanges}
+func (c *collector) changes(d *crdt.Document) MissingChanges {
+	c.keepEarliest()
+	missing := MissingChanges{More: c.droppedCount, Gates: c.gateChanges}
 	var ended []crdt.Dot // the entries that the exits supersede
-	for _, m := range p.kept {
+	for _, m := range c.kept {
 		if m.Kind == crdt.Exit {
 			ended = append(ended, m.Supersedes...)
 		}
 	}
-	plates, exits := d.PlatesOf(ended), d.Supersession(ended)
-	for _, m := range p.kept {
+	plates := d.PlatesOf(ended)
+	exits := d.Supersession(ended)
+	for _, m := range c.kept {
 		if m.Kind == crdt.Entry {
 			plates[m.Dot] = m.Plate
 		}
 	}
-	for _, m := range p.kept {
-		if p.version.Contains(m.Dot) {
+	for _, m := range c.kept {
+		if c.version.Contains(m.Dot) {
 			continue
 		}
 		if m.Kind == crdt.Exit && len(m.Supersedes) > 0 {
@@ -190,12 +197,14 @@ func (p *collector) changes(d *crdt.Document) MissingChanges {
 				m.Plate = plates[m.Supersedes[0]]
 			}
 			if by, ok := exits[m.Supersedes[0]]; ok && m.Dot.Seq == 0 {
-				m.Dot, m.Gate, m.Wall = by.Dot, by.Gate, by.Wall
+				m.Dot = by.Dot
+				m.Gate = by.Gate
+				m.Wall = by.Wall
 			}
 		}
-		c.First = append(c.First, newMissingChange(&m))
+		missing.First = append(missing.First, newMissingChange(&m))
 	}
-	return c
+	return missing
 }
 
 // newMissingChange converts a mutation to a form for people.
@@ -205,7 +214,8 @@ func newMissingChange(m *crdt.Mutation) MissingChange {
 		return c
 	}
 	d := replica.Describe(m)
-	c.Node, c.At = d.Host.Node, d.At
+	c.Node = d.Host.Node
+	c.At = d.At
 	if d.Kind == lot.SettingChanged {
 		c.Setting = fmt.Sprintf("%s %d", d.Setting.Name, d.Setting.Value)
 	}

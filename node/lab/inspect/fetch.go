@@ -38,7 +38,8 @@ func fetchReplica(
 		return theirs, crdt.ErrMalformed
 	}
 	theirs.digest = crdt.Digest(reply.Msg.GetDigest())
-	if theirs.isSame = theirs.digest == ours.Digest(); theirs.isSame {
+	theirs.isSame = theirs.digest == ours.Digest()
+	if theirs.isSame {
 		return theirs, nil
 	}
 	// First fetch only the peer's version vector, with which each answer begins. The version in this request is empty,
@@ -51,7 +52,8 @@ func fetchReplica(
 		theirs.version, err = crdt.DecodeVersion(c.GetVersion())
 		return err
 	}
-	err = replicate.Stream(ctx, client, name, &wire.PullRequest{Schema: wire.Schema, Version: &wire.Version{}, News: true}, readVersion)
+	probe := &wire.PullRequest{Schema: wire.Schema, Version: &wire.Version{}, News: true}
+	err = replicate.Stream(ctx, client, name, probe, readVersion)
 	if err != nil && !errors.Is(err, enough) {
 		return theirs, err
 	}
@@ -73,7 +75,8 @@ func fetchReplica(
 			return err
 		}
 		missing.add(ms)
-		if received += len(ms); received > maxFetched {
+		received += len(ms)
+		if received > maxFetched {
 			return lot.Refuse(lot.Refused, `this node lacks too many changes of %s to list them; type "await converged" first`, name)
 		}
 		return nil

@@ -19,7 +19,8 @@ func (i *Inspector) Search(prefix string, limit int) (found []lot.Vehicle) {
 		var plates []lot.Plate
 		compared := 0
 		for p := range d.Plates() {
-			if compared++; compared > maxSearch {
+			compared++
+			if compared > maxSearch {
 				break
 			}
 			if len(p) >= len(prefix) && strings.EqualFold(string(p[:len(prefix)]), prefix) {

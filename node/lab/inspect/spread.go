@@ -58,7 +58,10 @@ func (i *Inspector) Spread(ctx context.Context, p lot.Plate) (latest TracedChang
 	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
 	from := latest.Dot.Replica
-	request := &wire.RouteRequest{Replica: &wire.Replica{Node: from.Node(), Incarnation: from.Incarnation()}, Seq: latest.Dot.Seq}
+	request := &wire.RouteRequest{
+		Replica: &wire.Replica{Node: from.Node(), Incarnation: from.Incarnation()},
+		Seq:     latest.Dot.Seq,
+	}
 	members := slices.DeleteFunc(slices.Clone(i.cfg.Members()), func(m cluster.Member) bool { return m.Status == member.Left })
 	all = make([]Arrival, len(members))
 	var calls sync.WaitGroup
@@ -77,7 +80,12 @@ func (i *Inspector) Spread(ctx context.Context, p lot.Plate) (latest TracedChang
 				return
 			}
 			r := reply.Msg
-			all[n].Route = Route{cmp.Or(event.Way(r.GetWay()), NoWay), int(r.GetHops()), r.GetFrom(), int(r.GetCopies())}
+			all[n].Route = Route{
+				Way:    cmp.Or(event.Way(r.GetWay()), NoWay),
+				Hops:   int(r.GetHops()),
+				From:   r.GetFrom(),
+				Copies: int(r.GetCopies()),
+			}
 		})
 	}
 	calls.Wait()
@@ -101,9 +109,11 @@ func (i *Inspector) route(dot crdt.Dot) (route Route) {
 	route.Copies = copies + gossip.Copies
 	switch found.way {
 	case event.Gossip:
-		route.Hops, route.From = gossip.Hops, gossip.From
+		route.Hops = gossip.Hops
+		route.From = gossip.From
 	case event.Fanout:
-		route.Hops, route.From = 1, found.from
+		route.Hops = 1
+		route.From = found.from
 	}
 	return route
 }
@@ -117,7 +127,8 @@ type Server struct {
 // Route answers the Inspector of another node: it returns how a change reached this replica.
 func (s Server) Route(_ context.Context, req *connect.Request[wire.RouteRequest]) (*connect.Response[wire.RouteReply], error) {
 	from := req.Msg.GetReplica()
-	route := s.Inspector.route(crdt.Dot{Replica: crdt.NewReplica(from.GetNode(), from.GetIncarnation()), Seq: req.Msg.GetSeq()})
+	dot := crdt.Dot{Replica: crdt.NewReplica(from.GetNode(), from.GetIncarnation()), Seq: req.Msg.GetSeq()}
+	route := s.Inspector.route(dot)
 	reply := &wire.RouteReply{Hops: uint32(route.Hops), From: route.From, Copies: uint32(route.Copies)}
 	if route.Way != NoWay {
 		reply.Way = string(route.Way)

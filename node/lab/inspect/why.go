@@ -65,7 +65,8 @@ func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 		case a.In:
 			s.Fate = Conflict
 		default:
-			s.Fate, a.In = Live, true
+			s.Fate = Live
+			a.In = true
 		}
 	}
 	switch {
