@@ -13,8 +13,8 @@ var (
 	errRestarted = errors.New("another process of the node answers")
 )
 
-// check returns an error if a hub cannot use this event of the process h, for example because a node with another
-// version of parking has sent it.
+// check validates an event received on h's stream. The sender may be running a different version of parking, or a new
+// process may have taken over h's address.
 func (e *Event) check(h lot.Host) error {
 	switch {
 	case !e.isValid(h):
@@ -25,8 +25,8 @@ func (e *Event) check(h lot.Host) error {
 	return nil
 }
 
-// isValid reports whether the event has all fields that the page needs, and is about the node of h. Only an event about
-// a pause can be about another node, because the node that stops or resumes a process reports it.
+// isValid reports whether e has the fields that the page relies on and is about h's node. Pauses and resumes may be
+// about any node, since a stopped process can't report them itself.
 func (e *Event) isValid(h lot.Host) bool {
 	isPause := e.Kind == KindLife && (e.Turn == TurnPaused || e.Turn == TurnResumed)
 	if e.Node != h.Node && !isPause {

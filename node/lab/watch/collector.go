@@ -12,35 +12,35 @@ import (
 )
 
 const (
-	// A batch lists at most maxListed events of each kind.
+	// maxListed caps the events of each kind in a batch.
 	maxListed = 50
-	// A step is one event of the topic Applied, with any number of changes. If a batch has more than maxListed steps, or
-	// more than maxChanges changes, it counts them, but does not list them.
+	// A step is one [event.Applied], which can carry many changes. A batch with more than maxListed steps or maxChanges
+	// changes is aggregated: it reports totals instead of individual changes.
 	maxChanges = 500
 )
 
-// A batch has what happened on a node since the previous batch.
+// A batch holds the events collected between two flushes.
 type batch struct {
 	events       []*Event
-	counts       map[string]int    // the number of events of each kind, including those that the batch omits
-	latest       map[string]*Event // for KindGroup and KindRefused: the last event, which stands for all omitted ones
-	omitsChanges bool              // the batch omits a change, so the receiver needs a new snapshot
+	counts       map[string]int    // events seen per kind, including dropped ones
+	latest       map[string]*Event // the last KindGroup and KindRefused event beyond maxListed
+	omitsChanges bool              // some state change has no event, so the receiver needs a new snapshot
 
-	steps, changes int                      // the number of events of the topic Applied, and of their changes
-	totals         map[string]*changeTotals // sums up the steps, separately for KindChange and KindMerge
+	steps, changes int
+	totals         map[string]*changeTotals // keyed by KindChange or KindMerge
 }
 
-// A collector stores the events from a node's bus until the tracer takes them. Its memory is bounded, however much
-// happens.
+// A collector buffers bus events for one call of [Tracer.Follow]. It bounds its memory by aggregating or dropping
+// events, so a slow receiver never blocks the node.
 type collector struct {
 	tracer *Tracer
-	ready  chan struct{} // has an element if the batch may have new content
+	ready  chan struct{} // signalled after each update to batch
 
 	mu    sync.Mutex
 	batch batch
 }
 
-// listen returns a collector that listens to the node until the caller calls stop. ctx says whether it omits details.
+// listen attaches a new collector to the bus until stop is called. It uses ctx only for [omitsDetails].
 func (t *Tracer) listen(ctx context.Context) (c *collector, stop func()) {
 	c = &collector{tracer: t, ready: make(chan struct{}, 1), batch: newBatch()}
 	detach := []func(){
@@ -70,7 +70,7 @@ func (t *Tracer) listen(ctx context.Context) (c *collector, stop func()) {
 	}
 }
 
-// attach makes the collector store the events of a topic. describe returns nil for an event that no page shows.
+// attach feeds a topic's events to c. describe converts each one, or returns nil to skip it.
 func attach[E any](c *collector, topic *event.Topic[E], describe func(E) *Event) (detach func()) {
 	return topic.Attach(func(e E) {
 		if described := describe(e); described != nil {
@@ -87,7 +87,6 @@ func newBatch() batch {
 	}
 }
 
-// takeBatch returns what has happened since the last call.
 func (c *collector) takeBatch() batch {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -96,7 +95,7 @@ func (c *collector) takeBatch() batch {
 	return b
 }
 
-// add stores an event in the batch, unless the batch already has maxListed events of the same kind.
+// add timestamps and buffers e. Beyond maxListed events of one kind, the rest are coalesced or dropped.
 func (c *collector) add(e *Event) {
 	c.update(func(b *batch, now Millis) {
 		e.At = now
@@ -104,12 +103,12 @@ func (c *collector) add(e *Event) {
 		switch surplus := b.counts[e.Kind] - maxListed; {
 		case surplus <= 0:
 			b.events = append(b.events, e)
-		case e.Kind == KindGroup: // the event has the whole state, so the latest one is enough
+		case e.Kind == KindGroup: // each carries the full state, so the last one is enough
 			b.latest[e.Kind] = e
 		case e.Kind == KindRefused:
 			e.Count = surplus
 			b.latest[e.Kind] = e
-		case e.Kind != KindCopy: // a copy changes no state
+		case e.Kind != KindCopy: // copies are safe to drop because they don't affect state
 			b.omitsChanges = true
 		}
 	})
@@ -138,14 +137,14 @@ func (c *collector) addStep(a event.Applied) {
 }
 
 func (c *collector) addMember(m event.MemberChanged) {
-	if m.Transition == "" { // the event does not say what has changed; a snapshot will
+	if m.Transition == "" { // unspecified change, so fall back to a snapshot
 		c.update(func(b *batch, _ Millis) { b.omitsChanges = true })
 		return
 	}
 	c.add(&Event{Kind: KindMember, Of: m.Host.Node, Turn: string(m.Transition), Why: m.Reason})
 }
 
-// update calls f with the current batch and the current time. No call gets an earlier time than the call before.
+// update calls f on the batch and wakes the tracer. It reads the clock under the lock to keep timestamps in order.
 func (c *collector) update(f func(b *batch, now Millis)) {
 	c.mu.Lock()
 	f(&c.batch, millis(time.Now()))
@@ -156,8 +155,7 @@ func (c *collector) update(f func(b *batch, now Millis)) {
 	}
 }
 
-// isComplete reports whether the batch describes everything that has changed.
+// isComplete reports whether b is enough to keep the receiver up to date without a snapshot.
 func (b *batch) isComplete() bool { return !b.omitsChanges && !b.isAggregated() }
 
-// isAggregated reports whether the batch only counts its changes, and does not list them.
 func (b *batch) isAggregated() bool { return b.steps > maxListed || b.changes > maxChanges }

@@ -32,7 +32,7 @@ func (o *commitOrder) reorder(batch []*Event) (ordered []*Event) {
 			index = first
 			o.appliedAt = 0
 		case e.Kind == KindSnapshot, e.Kind == KindMerge:
-			o.appliedAt = 0 // a whole state must not be overtaken by a newer log
+			o.appliedAt = 0 // a newer log must not overtake a full state
 		}
 		ordered = slices.Insert(ordered, index, e)
 	}

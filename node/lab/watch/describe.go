@@ -23,7 +23,7 @@ var changeNames = map[lot.ChangeKind]string{
 	lot.Counted:        "count",
 }
 
-// describe returns the events of a batch, sorted by time.
+// describe finalizes b's events for sending and returns them in time order.
 func (t *Tracer) describe(b *batch) []*Event {
 	events := slices.AppendSeq(b.events, maps.Values(b.latest))
 	if b.isAggregated() {
@@ -44,8 +44,8 @@ func (t *Tracer) describe(b *batch) []*Event {
 	return mergeGateEvents(events)
 }
 
-// stepEvents returns an event about the changes that this node has made or received in one step, and an event for each
-// node that the changes do not reach because of an injected fault.
+// stepEvents converts a to a change or merge event. A local change is followed by one KindLost event per peer that an
+// injected fault keeps it from reaching.
 func (t *Tracer) stepEvents(a *event.Applied, kind string) []*Event {
 	e := &Event{Kind: kind, Taken: &a.Spaces.Taken, Spaces: a.Spaces.Total}
 	e.Digest = shortDigest(a.Digest)
@@ -70,7 +70,7 @@ func (t *Tracer) stepEvents(a *event.Applied, kind string) []*Event {
 	e.By = string(a.Way)
 	events := []*Event{e}
 	if t.Group != nil {
-		return events // the leader sends all changes, and repeats them until they arrive, so a fault loses none
+		return events // the Raft leader retransmits, so a fault only delays changes
 	}
 	for to, id := range blockedReceivers(t.Self.Node, t.Links.Faults()) {
 		events = append(events, &Event{Kind: KindLost, To: to, Dots: dots, Fault: id})
@@ -78,9 +78,8 @@ func (t *Tracer) stepEvents(a *event.Applied, kind string) []*Event {
 	return events
 }
 
-// gossipEvent returns an event about a copy of gossip, unless it has no changes.
 func gossipEvent(c member.Copy) *Event {
-	ms, _ := crdt.Decode(c.Payload) // fails for events without changes
+	ms, _ := crdt.Decode(c.Payload) // not all gossip carries mutations
 	if len(ms) == 0 {
 		return nil
 	}
@@ -126,8 +125,7 @@ func describeChange(c *lot.Change) LotChange {
 	return made
 }
 
-// blockedReceivers returns the nodes to which a node cannot send its changes because of faults. For each of them, it
-// returns the first fault that stops the changes.
+// blockedReceivers returns the peers that the named node can't push to, each with the first fault responsible.
 //
 // The tracer doesn't know which peers gossip picked, so the page shows a loss on every blocked link, used or not.
 func blockedReceivers(from string, faults []fault.Fault) map[string]FaultID {
@@ -148,11 +146,10 @@ func blockedReceivers(from string, faults []fault.Fault) map[string]FaultID {
 
 func (t *Tracer) gateEvent(g event.Gate) *Event {
 	if g.Transition == event.Crashed {
-		return nil // the gate's supervisor starts it again at once
+		return nil // the supervisor restarts it immediately
 	}
 	e := &Event{Kind: KindGate, Gates: []lot.GateID{g.Gate}, On: new(g.Transition == event.Started)}
-	// The winning claim says why the gate runs here. Read the claims from Site, which needs no lock, because a listener of
-	// the bus must not wait for a lock.
+	// The winning claim records why the gate runs here. Bus listeners must not block, but Site is lock-free.
 	if claims := t.Ledger.Site().Claims[g.Gate]; *e.On && len(claims) > 0 {
 		e.Why = slices.MaxFunc(claims, lot.Claim.Compare).Reason
 	}
@@ -161,13 +158,13 @@ func (t *Tracer) gateEvent(g event.Gate) *Event {
 
 func (t *Tracer) refusalEvent(r event.Refusal) *Event {
 	if r.Code == lot.Unreachable && r.For == t.Self.Node {
-		return nil // failedCommandEvent returns an event about the same refusal
+		return nil // would duplicate failedCommandEvent
 	}
 	return &Event{Kind: KindRefused, Plate: r.Plate, Gate: r.Gate, Why: string(r.Code), For: r.For}
 }
 
-// failedCommandEvent returns an event if a command for a vehicle failed with the code Unreachable or Unknown. For all
-// other failures, the ledger emits a Refusal itself.
+// failedCommandEvent reports an entry or exit that failed with Unreachable or Unknown. The ledger emits an
+// [event.Refusal] for every other failure.
 func failedCommandEvent(c event.Command) *Event {
 	isUnavailable := c.Code == lot.Unreachable || c.Code == lot.Unknown
 	if c.Plate == "" || !isUnavailable {
@@ -198,8 +195,7 @@ func (t *Tracer) leavingEvent(event.Leaving) *Event {
 	return &Event{Kind: KindLife, Turn: TurnLeaving, Life: lifeID(t.Self)}
 }
 
-// faultEvent returns an event about a fault that has begun or ended. If the fault pauses a process, the event is about
-// the node of that process.
+// faultEvent converts f to a KindFault event or, for a pause, to a KindLife event about the paused node.
 func faultEvent(f news.FaultChanged) *Event {
 	isOver := f.Transition == news.Healed
 	switch {
@@ -208,14 +204,14 @@ func faultEvent(f news.FaultChanged) *Event {
 		return &Event{Kind: KindFault, ID: faultID(f.ID), What: f.What, By: f.By, Cut: f.Cut, On: &isActive}
 	case !isOver:
 		return &Event{Kind: KindLife, Turn: TurnPaused, Node: f.Pauses}
-	case f.Replaced || f.Reason != "": // another pause has begun, or the process has ended
+	case f.Replaced || f.Reason != "": // the process didn't resume: it was paused again, or exited
 		return nil
 	default:
 		return &Event{Kind: KindLife, Turn: TurnResumed, Node: f.Pauses}
 	}
 }
 
-// mergeGateEvents combines neighbouring events about gates that have started, or stopped, for the same reason.
+// mergeGateEvents coalesces consecutive gate events with the same On and Why.
 func mergeGateEvents(events []*Event) (joined []*Event) {
 	for _, e := range events {
 		if e.Kind == KindGate && len(joined) > 0 {

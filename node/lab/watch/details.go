@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// The details are the events of the kind KindCopy, and GroupState.Tail. Only the subjects of the page need them, and they
-// multiply a node's work for its stream. So a hub asks the nodes for them only while somebody looks at a subject.
+// "Details" are KindCopy events and GroupState.Tail. They multiply the cost of a node's stream and only some of the
+// page's subjects show them, so the hub requests them on demand.
 
 var errDetailsChanged = errors.New("the hub needs other details")
 
-// WantDetails makes the hub pass on copies of pushes and the ends of the logs, until the caller calls stop.
+// WantDetails turns on [KindCopy] events and [GroupState.Tail] for all readers until stop is called. Calls nest.
 func (h *Hub) WantDetails() (stop func()) {
 	add := func(n int) {
 		h.mu.Lock()
@@ -23,7 +23,7 @@ func (h *Hub) WantDetails() (stop func()) {
 	return func() { add(-1) }
 }
 
-// updateDetails decides whether the hub needs details. The caller must hold h.mu.
+// updateDetails recomputes hasDetails, and restarts the streams if it changed. The caller must hold h.mu.
 func (h *Hub) updateDetails() {
 	hasSubject := h.slide != nil && h.slide.Subject != ""
 	wanted := h.detailReaders > 0 || hasSubject
@@ -33,14 +33,15 @@ func (h *Hub) updateDetails() {
 	}
 }
 
-// streamContext returns the context for a call of Source.Events, and a channel that closes when the hub needs another call.
+// streamContext returns a context that tells [Source.Events] whether to send details, and a channel that is closed
+// when that choice changes.
 func (h *Hub) streamContext(ctx context.Context) (_ context.Context, changed <-chan struct{}) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return withOmitDetails(ctx, !h.hasDetails), h.detailsChanged.Next()
 }
 
-// The context carries the choice, because the signatures of Source.Events and Tracer.Follow are released.
+// The option travels in the context because the signatures of Source.Events and Tracer.Follow are public API.
 type omitDetailsKey struct{}
 
 func withOmitDetails(ctx context.Context, omit bool) context.Context {
@@ -49,7 +50,7 @@ func withOmitDetails(ctx context.Context, omit bool) context.Context {
 
 func omitsDetails(ctx context.Context) bool { return ctx.Value(omitDetailsKey{}) == true }
 
-// dropDetails removes the details that a node of version 0.3 sends without being asked.
+// dropDetails filters out details, which version 0.3 sends unconditionally.
 func dropDetails(events []*Event) []*Event {
 	for _, e := range events {
 		if e.Kind == KindGroup {

@@ -1,7 +1,11 @@
-// Package watch streams what happens on a node to the live page.
+// Package watch produces the event stream behind the live page.
 //
-// A [Tracer] turns the events of one node into lines of JSON, but only while somebody follows the node. A [Hub] follows
-// all nodes and merges their streams into one. The node that serves the page runs the hub.
+// On each node, a [Tracer] converts bus events into [Event] values, which [Server] and [Client] carry between processes
+// as JSON lines. The process that serves the page runs a [Hub]. It follows every node, corrects for clock skew, and
+// merges the streams into one time-ordered log that browsers read. Events from before the hub connected, "the past",
+// are reconstructed from the nodes' histories. None of this runs unless somebody is watching.
+//
+// Start with event.go for the format, then read tracer.go, hub.go and merger.go.
 package watch
 
 import (
@@ -12,20 +16,20 @@ import (
 	"parking/node/member"
 )
 
-// The kinds of events. The comments name the fields that each kind sets, apart from Kind, At and Node. A folded event
-// sums up many events that came too fast to send each of them.
+// Event kinds, with the fields that each sets besides Kind, At and Node. Under heavy load, one aggregated event stands
+// in for many.
 const (
 	KindSnapshot = "snapshot" // From, Part, Nodes, Lots, Faults, Slide
 	KindLife     = "life"     // Turn, Life, Spaces, Why
-	KindChange   = "change"   // By, Made; Dots, Entries and Exits if the event is folded; Digest, Content, Taken, Spaces
-	KindMerge    = "merge"    // Lane, From, Via, Sent, Dots, Made, Digest, Content, Taken, Spaces; Entries and Exits if it is folded
-	KindCopy     = "copy"     // Lane, From, Dots; a hub passes it on only after Hub.WantDetails, or while a slide has a subject
+	KindChange   = "change"   // By, Made, Digest, Content, Taken, Spaces; if aggregated, Dots, Entries and Exits replace By and Made
+	KindMerge    = "merge"    // Lane, From, Via, Sent, Dots, Made, Digest, Content, Taken, Spaces; Entries and Exits if aggregated
+	KindCopy     = "copy"     // Lane, From, Dots; sent only during Hub.WantDetails or while the slide has a subject
 	KindLost     = "lost"     // To, Dots, Fault
 	KindGate     = "gate"     // Gates, On, Why
 	KindMember   = "member"   // Of, Turn, Why
 	KindFault    = "fault"    // ID, On, What, By, Cut
-	KindRefused  = "refused"  // Plate, Gate, Why, For; Count if the event is folded
-	KindCommand  = "command"  // Line, OK, Answer; Sent is when the command began
+	KindRefused  = "refused"  // Plate, Gate, Why, For; Count if aggregated
+	KindCommand  = "command"  // Line, OK, Answer, Sent
 	KindVerdict  = "verdict"  // Outcome, Checks
 	KindGroup    = "group"    // Group
 	KindSlide    = "slide"    // Slide
@@ -36,85 +40,83 @@ var knownKinds = []string{
 	KindGroup, KindCopy,
 }
 
-// LaneSeveral is the value of Lane in an event that sums up many merges. In an event about one merge, Lane says how the
-// changes arrived, with a value of the type event.Way.
+// LaneSeveral is the [Event.Lane] of an aggregated merge.
 const LaneSeveral = "several"
 
-// The values of Turn in events of the kind KindLife.
+// Process state transitions, the values of [Event.Turn] for [KindLife].
 const (
 	TurnStarted = "started"
-	TurnLeaving = "leaving" // the node has begun to leave
+	TurnLeaving = "leaving" // a graceful shutdown has begun
 	TurnLeft    = "left"
 	TurnDied    = "died"
 	TurnPaused  = "paused"
 	TurnResumed = "resumed"
-	TurnSilent  = "silent" // the hub hears nothing from the node, and does not know why
-	TurnHeard   = "heard"  // the hub hears the node again
+	TurnSilent  = "silent" // the hub has lost contact, but the process may still be running
+	TurnHeard   = "heard"  // contact is restored
 )
 
-// An Event is something that has happened on a node, as one line of JSON. The constants above say which fields
-// each kind sets, and docs/page.md describes the stream.
+// An Event is one JSON line of the stream described in docs/page.md. Its Kind determines which fields are set.
 //
-// A dot such as larry/5677abcd:5 identifies the fifth change made by the process larry/5677abcd. Two nodes have equal
-// Content if their vehicles and number of spaces match. A snapshot can also arrive mid-stream, in place of omitted events.
+// Changes are identified by dots: larry/5677abcd:5 is the fifth change made by process larry/5677abcd. A stream starts
+// with a snapshot, and sends another whenever it has had to drop events.
 type Event struct {
 	Kind string `json:"kind"`
 	At   Millis `json:"at"`             // never decreases within a stream
-	Node string `json:"node,omitempty"` // the reporting node; empty in a slide, and in a snapshot of all nodes
+	Node string `json:"node,omitempty"` // the reporting node; empty for slides and cluster-wide snapshots
 
-	From string `json:"from,omitempty"` // who made the snapshot, or sent the changes; in a merge by gossip, who made them
-	Via  string `json:"via,omitempty"`  // in a merge by gossip: who sent the changes, as the command spread says
-	Turn string `json:"turn,omitempty"` // a Turn constant; for a member: joined, left or failed
-	Life string `json:"life,omitempty"` // the process; see lifeID
+	From string `json:"from,omitempty"` // who took the snapshot or sent the changes; for a gossip merge, their author
+	Via  string `json:"via,omitempty"`  // the last hop of a gossip merge, as shown by "spread"
+	Turn string `json:"turn,omitempty"` // the transition: a Turn constant or, for a member, joined, left or failed
+	Life string `json:"life,omitempty"` // identifies the process, such as larry/5677abcd
 
-	By      string      `json:"by,omitempty"`      // of a change: "own" or "served"; of a fault: the node where it was typed
-	Lane    string      `json:"lane,omitempty"`    // how the changes came: an event.Way, or LaneSeveral
-	Sent    Millis      `json:"sent,omitempty"`    // when the changes were sent or asked for, or when the command began
-	Made    []LotChange `json:"made,omitempty"`    // the changes, each with its dot
-	Dots    []string    `json:"dots,omitempty"`    // see DotID; a folded event has ranges, such as larry/5677abcd:100-299
-	Entries int         `json:"entries,omitempty"` // the vehicles that came in, in a folded event
-	Exits   int         `json:"exits,omitempty"`   // the vehicles that left, in a folded event
-	Digest  string      `json:"digest,omitempty"`  // of the whole lot after the event, including the gates
-	Content string      `json:"content,omitempty"` // see contentID
-	Taken   *int        `json:"taken,omitempty"`   // after the event
-	Spaces  int         `json:"spaces,omitempty"`  // after the event
+	By      string      `json:"by,omitempty"`      // for a change, "own" or "served"; for a fault, the node where it was typed
+	Lane    string      `json:"lane,omitempty"`    // how the changes arrived: an event.Way, or LaneSeveral
+	Sent    Millis      `json:"sent,omitempty"`    // when the changes were sent or requested, or the command started
+	Made    []LotChange `json:"made,omitempty"`    // the changes applied
+	Dots    []string    `json:"dots,omitempty"`    // ranges such as larry/5677abcd:100-299 if aggregated
+	Entries int         `json:"entries,omitempty"` // number of entries aggregated
+	Exits   int         `json:"exits,omitempty"`   // number of exits aggregated
+	Digest  string      `json:"digest,omitempty"`  // the replica's digest after the event; covers gates too
+	Content string      `json:"content,omitempty"` // like Digest, but covers only vehicles and capacity
+	Taken   *int        `json:"taken,omitempty"`   // occupancy after the event
+	Spaces  int         `json:"spaces,omitempty"`  // capacity after the event
 
-	To    string       `json:"to,omitempty"`    // the node that did not get the changes
-	Fault FaultID      `json:"fault,omitempty"` // the ID of the fault that stopped them
+	To    string       `json:"to,omitempty"`    // the node that missed the changes
+	Fault FaultID      `json:"fault,omitempty"` // the fault that blocked them
 	Gates []lot.GateID `json:"gates,omitempty"` // the gates that started or stopped
-	On    *bool        `json:"on,omitempty"`    // the gates have started, or the fault has begun
-	Why   string       `json:"why,omitempty"`   // of a refusal, a lot.Code: unreachable changed nothing, unknown got no answer in time
+	On    *bool        `json:"on,omitempty"`    // whether the gates are running, or the fault is active
+	Why   string       `json:"why,omitempty"`   // for a refusal, a lot.Code: "unreachable" had no effect, "unknown" timed out
 	Of    string       `json:"of,omitempty"`    // the member that joined, left or failed
-	ID    FaultID      `json:"id,omitempty"`    // of the fault
-	What  string       `json:"what,omitempty"`  // the command of the fault
+	ID    FaultID      `json:"id,omitempty"`    // the fault's ID
+	What  string       `json:"what,omitempty"`  // the command that injected the fault
 	Cut   []string     `json:"cut,omitempty"`   // the links that the fault cuts, such as larry>gary
 
 	Plate  lot.Plate  `json:"plate,omitempty"`
 	Gate   lot.GateID `json:"gate,omitempty"`
-	For    string     `json:"for,omitempty"`   // the node whose user typed the refused command
-	Count  int        `json:"count,omitempty"` // the number of refusals; the other fields describe the last one
+	For    string     `json:"for,omitempty"`   // the node where the refused command was typed
+	Count  int        `json:"count,omitempty"` // number of refusals aggregated; the other fields describe the last
 	Line   string     `json:"line,omitempty"`
-	OK     *bool      `json:"ok,omitempty"` // the command has succeeded
+	OK     *bool      `json:"ok,omitempty"` // whether the command succeeded
 	Answer string     `json:"answer,omitempty"`
 
 	Outcome verdict.Level `json:"outcome,omitempty"`
 	Checks  []Check       `json:"checks,omitempty"`
 
-	Group *GroupState `json:"group,omitempty"` // the whole new state
+	Group *GroupState `json:"group,omitempty"` // the node's full Raft state, not a delta
 
-	// The tracer calls complete before it sends the event. It fills the fields for which the node must not wait.
+	// complete, if non-nil, fills in fields that a bus listener can't afford to compute. The tracer calls it before sending.
 	complete func(*Event)
 
-	Slide *Slide `json:"slide,omitempty"` // also in a snapshot, if the serving process plays a session
+	Slide *Slide `json:"slide,omitempty"` // also set in snapshots while a session is playing
 
-	Part   bool                   `json:"part,omitempty"` // the snapshot describes only some nodes; the others stay as they were
+	Part   bool                   `json:"part,omitempty"` // partial snapshot: nodes not listed are unchanged
 	Nodes  []NodeState            `json:"nodes,omitempty"`
-	Lots   map[string][]LotChange `json:"lots,omitempty"`   // the vehicles of each lot, by its digest
-	Faults []FaultState           `json:"faults,omitempty"` // the faults in force
+	Lots   map[string][]LotChange `json:"lots,omitempty"`   // parked vehicles, keyed by NodeState.Digest
+	Faults []FaultState           `json:"faults,omitempty"` // active faults
 }
 
-// A LotChange is a change of the lot, its settings or its gate claims, as JSON. A snapshot lists each parked vehicle as
-// the change that let the vehicle in. A change that a node has only requested has no Dot yet.
+// A LotChange is the JSON form of a [lot.Change]. Snapshots represent each parked vehicle by its entry. Requests in a
+// Raft log have no Dot.
 type LotChange struct {
 	Dot        string     `json:"dot,omitempty"`
 	What       string     `json:"what,omitempty"` // entry, exit, set, claim or count; empty for a vehicle in a snapshot
@@ -122,13 +124,13 @@ type LotChange struct {
 	Gate       lot.GateID `json:"gate,omitempty"`
 	Key        string     `json:"key,omitempty"`
 	Value      int        `json:"value,omitempty"`
-	Node       string     `json:"node,omitempty"`      // the node that recorded the entry; only in a snapshot
-	At         Millis     `json:"at,omitempty"`        // when the vehicle moved, by the clock of the node that recorded it
-	Overtaken  bool       `json:"overtaken,omitempty"` // a later change that supersedes this one arrived first
+	Node       string     `json:"node,omitempty"`      // the entry's author; snapshots only
+	At         Millis     `json:"at,omitempty"`        // time of the entry or exit, by its author's clock
+	Overtaken  bool       `json:"overtaken,omitempty"` // already superseded when it arrived
 	Supersedes []string   `json:"supersedes,omitzero"` // dots of the replaced changes; nil in a snapshot or a request
 }
 
-// A Check is one line of the answer to the verdict command.
+// A Check is one line of the "verdict" command's output.
 type Check struct {
 	Name  string        `json:"name"`
 	Word  string        `json:"word"`
@@ -136,7 +138,7 @@ type Check struct {
 	Text  string        `json:"text"`
 }
 
-// The states of a node in a snapshot. A node is unheard if it may still run, but the hub gets no events from it.
+// Values of [NodeState.State]. An unheard node is out of contact with the hub but may still be running.
 const (
 	StateUp      = "up"
 	StatePaused  = "paused"
@@ -150,40 +152,40 @@ type NodeState struct {
 	Life    string       `json:"life"`
 	State   string       `json:"state"`
 	Digest  string       `json:"digest"`
-	Content string       `json:"content,omitempty"` // see contentID
+	Content string       `json:"content,omitempty"` // see Event.Content
 	Spaces  int          `json:"spaces"`
 	Taken   int          `json:"taken"`
 	Gates   []lot.GateID `json:"gates"`
 	Sees    []string     `json:"sees"`
 
-	Gone map[string]member.Status `json:"gone,omitempty"` // the other members, which are not alive in its view
-	Seen []string                 `json:"seen,omitempty"` // the dots that it has seen, as ranges; at most maxRanges
+	Gone map[string]member.Status `json:"gone,omitempty"` // members that it doesn't consider alive; Sees lists the rest
+	Seen []string                 `json:"seen,omitempty"` // its version vector, truncated to maxRanges ranges of dots
 
-	Why string `json:"why,omitempty"` // why the hub gets no events, if the state is StateUnheard
-	// Started is the time when the process began. It is 0 if the process has not answered yet.
+	Why string `json:"why,omitempty"` // the reason for StateUnheard
+	// Started is the process's start time, or 0 if it hasn't responded yet.
 	Started Millis `json:"started,omitempty"`
-	Since   Millis `json:"since,omitempty"` // the list of vehicles omits the vehicles that came in before this time
-	Page    string `json:"page,omitempty"`  // the address of this node's own page
+	Since   Millis `json:"since,omitempty"` // vehicles that entered before this time aren't listed
+	Page    string `json:"page,omitempty"`  // address of the node's own live page
 
-	Group *GroupState `json:"group,omitempty"` // nil if the node has no replicated log
+	Group *GroupState `json:"group,omitempty"` // nil without Raft
 
-	heardSince Millis // the hub has all events since this time, which is before the first snapshot for the readers
-	isLeaving  bool   // a node has reported to the hub that this node leaves the cluster, or has left it
+	heardSince Millis // when its live stream began, if that was before the log opened
+	isLeaving  bool   // it or a peer has reported a graceful leave
 }
 
-// A FaultState is a fault that is in force.
+// A FaultState describes an active fault in a snapshot.
 type FaultState struct {
 	ID     FaultID  `json:"id"`
 	What   string   `json:"what"`
 	Cut    []string `json:"cut"`
-	Pauses string   `json:"pauses,omitempty"` // the node whose process the fault has stopped
+	Pauses string   `json:"pauses,omitempty"` // the paused node, if any
 }
 
-// encode returns the event as a line of JSON.
+// encode returns e as newline-terminated JSON.
 func (e *Event) encode() []byte {
 	b, err := json.Marshal(e)
 	if err != nil {
-		panic(err) // impossible: all fields can be encoded
+		panic(err) // can't happen: every field is marshalable
 	}
 	return append(b, '\n')
 }

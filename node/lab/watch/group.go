@@ -5,35 +5,34 @@ import (
 	"parking/node/event/news"
 )
 
-// A GroupState is the state of one node in the Raft group, which keeps the replicated log.
+// A GroupState is one node's Raft state.
 type GroupState struct {
 	news.Group
-	Log      []GroupEntry `json:"log"`      // the entries that the node has stored, but does not know to be committed
-	Replaced []GroupEntry `json:"replaced"` // the entries that a new leader last replaced by others
-	// Tail has the last entries of the log, whether committed or not. A hub passes it on whenever it does so with KindCopy.
+	Log      []GroupEntry `json:"log"`      // entries not yet known to be committed
+	Replaced []GroupEntry `json:"replaced"` // the entries most recently overwritten by a new leader
+	// Tail is the end of the log, committed or not. Group events carry it only on demand; see [Hub.WantDetails].
 	Tail []TailEntry `json:"tail,omitempty"`
 }
 
-// A TailEntry is one of the last entries of the replicated log.
+// A TailEntry is a Raft log entry in [GroupState.Tail].
 type TailEntry struct {
 	news.TailEntry
-	Wants []LotChange `json:"wants"` // the first two changes that the entry requests
+	Wants []LotChange `json:"wants"` // the first two proposed changes
 }
 
-// A GroupEntry is an entry of the replicated log, with the changes that it requests.
+// A GroupEntry is an uncommitted or overwritten Raft log entry.
 type GroupEntry struct {
 	news.LogEntry
-	Wants []LotChange `json:"wants"` // at most maxRequestedChanges changes
-	Count int         `json:"count"` // the number of changes that the entry requests, including those that Wants omits
+	Wants []LotChange `json:"wants"` // proposed changes, truncated to maxRequestedChanges
+	Count int         `json:"count"` // length of Wants before truncation
 }
 
 const (
-	maxEntries          = 20 // the largest number of entries in Log, and in Replaced; they omit later entries
+	maxEntries          = 20 // Log and Replaced are each truncated to this length
 	maxRequestedChanges = 10
 )
 
-// groupEvent returns an event that lacks the state of the Raft group. The tracer adds the state later, because the node
-// must not wait until the entries of the log are described.
+// groupEvent leaves converting the log entries to the tracer's goroutine, so that it doesn't hold up the node.
 func groupEvent(g news.GroupChanged) *Event {
 	return &Event{Kind: KindGroup, complete: func(e *Event) { e.Group = describeGroup(g) }}
 }

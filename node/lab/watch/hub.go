@@ -15,51 +15,49 @@ import (
 )
 
 const (
-	// reorderWindow is how long a hub holds each event back, so that it can sort the events of all nodes.
+	// reorderWindow is how long events are held so that earlier ones from other nodes can catch up.
 	reorderWindow = 150 * time.Millisecond
-	// releaseInterval is the interval at which a hub looks for new nodes, and for events that it has held back long
-	// enough.
+	// releaseInterval is the polling interval for new sources, due events and new log lines.
 	releaseInterval = 20 * time.Millisecond
-	// idleTimeout is how long a hub keeps working after its last reader has gone. A browser that reloads the page comes
-	// back within this time.
+	// idleTimeout keeps the hub running after its last reader leaves, long enough to survive a page reload.
 	idleTimeout = 10 * time.Second
-	// firstSnapshotTimeout limits the time that the first reader waits until all nodes have answered.
+	// firstSnapshotTimeout bounds the wait for every node's initial snapshot.
 	firstSnapshotTimeout = time.Second
-	// pastTimeout limits the time that a reader waits for the events from before the hub began to follow the nodes.
+	// pastTimeout bounds fetching and replaying the histories.
 	pastTimeout = 800 * time.Millisecond
 )
 
-// A Hub follows all nodes of a cluster and merges their events into one stream. It works only while it has readers.
+// A Hub merges the event streams of a cluster's nodes into one log. It connects to the nodes only while it has readers.
+// See node.Node.attachLab for how a node wires it up.
 type Hub struct {
-	From    string          // the name of the process that serves the page
-	Sources func() []Source // the nodes to follow; while the hub has readers, it calls Sources every releaseInterval
-	// Changed returns a channel that closes when Sources may return other nodes. The hub then calls Sources at once.
-	// Changed may be nil.
+	From    string          // name of the process serving the page
+	Sources func() []Source // the nodes to follow; polled every releaseInterval while the hub is active
+	// Changed, if non-nil, returns a channel that is closed when Sources should be polled early.
 	Changed func() <-chan struct{}
-	// Past returns the histories of the nodes, and the processes that still run. The hub calls it once when it begins to
-	// follow the nodes. If Past is nil, the hub has no events from before.
+	// Past, if non-nil, returns the nodes' histories and the set of running processes. It is called each time the hub
+	// becomes active, to backfill earlier events.
 	Past func(ctx context.Context) ([]history.History, map[lot.Host]bool)
 	Log  *slog.Logger
 
-	readerJoined   wait.Signal // sent when a reader joins
-	detailsChanged wait.Signal // sent when hasDetails changes
+	readerJoined   wait.Signal
+	detailsChanged wait.Signal
 
 	mu        sync.Mutex
 	readers   int
 	idleSince time.Time             // when the last reader left
-	began     time.Time             // when the hub began to follow the nodes
-	nodes     map[string]*NodeState // the name, the process and the state of each node; Life is "" if no process runs
-	opened    time.Time             // when the first snapshot was complete
-	hasPast   bool                  // the merger has the past
-	awaited   map[string]bool       // the processes that have not sent the hub a snapshot yet, such as "larry/3f9ac201"
-	slide     *Slide                // the latest slide; nil if this process plays no session
+	began     time.Time             // when the hub last became active
+	nodes     map[string]*NodeState // liveness only, by node name; Life is "" if no process is known to be running
+	opened    time.Time             // when the log opened to readers
+	hasPast   bool                  // loadPast has finished
+	awaited   map[string]bool       // processes that owe the hub a snapshot, by lifeID
+	slide     *Slide                // nil unless a session is playing
 	merger    merger
 
-	detailReaders int  // the readers that want details: see details.go
-	hasDetails    bool // they do, or the slide has a subject
+	detailReaders int  // outstanding calls to WantDetails
+	hasDetails    bool // a reader or the slide needs details
 }
 
-// Run follows the nodes whenever there are readers, until ctx ends.
+// Run follows the nodes whenever the hub has readers, until ctx is done.
 func (h *Hub) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		joined := h.readerJoined.Next()
@@ -71,8 +69,8 @@ func (h *Hub) Run(ctx context.Context) {
 	}
 }
 
-// closeIfIdle closes the stream if the hub has had no reader for a while, and reports whether it did so. The next
-// reader then waits until the hub follows the nodes again, and gets none of the old events.
+// closeIfIdle reports whether the hub has had no readers for idleTimeout. If so, it closes the log so that the next
+// reader waits for a fresh snapshot instead of seeing stale events.
 func (h *Hub) closeIfIdle(now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -83,11 +81,11 @@ func (h *Hub) closeIfIdle(now time.Time) bool {
 	return true
 }
 
-// followAll follows all nodes until ctx ends or nobody wants the events any more.
+// followAll runs one follower per process and releases their events, until ctx is done or the hub goes idle.
 func (h *Hub) followAll(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	var followers sync.WaitGroup
-	defer h.reset(time.Now()) // an idle hub keeps no events in memory
+	defer h.reset(time.Now()) // free the log while idle
 	defer followers.Wait()
 	defer cancel()
 	h.reset(time.Now())
@@ -122,7 +120,6 @@ func (h *Hub) followAll(ctx context.Context) {
 	}
 }
 
-// reset forgets all events.
 func (h *Hub) reset(now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -130,14 +127,14 @@ func (h *Hub) reset(now time.Time) {
 	h.nodes = make(map[string]*NodeState)
 	h.awaited = make(map[string]bool)
 	h.hasPast = false
-	// A browser that reconnects sends the number of its last event, which may come from an earlier process at the same
-	// address. So this process must use higher numbers. The time in microseconds is high enough, because no process
-	// sends a million events per second. The lines of the past get the numbers just before the first start.
+	// A reconnecting browser sends its last line ID, possibly from an earlier process at this address, so IDs must
+	// increase across restarts. Seeding them with the time in microseconds ensures that, because no hub emits a million
+	// events per second.
 	h.merger = newMerger(max(h.merger.lastID, uint64(now.UnixMicro())) + reservedPastIDs)
 }
 
-// awaitSnapshot records that the hub needs a snapshot of a process. The first snapshot for the readers waits until the
-// process has sent its own. If the process does not answer in time, the readers see its node as unheard.
+// awaitSnapshot registers a process, so that the log waits for its snapshot before opening. A new node is listed as
+// unheard until it responds.
 func (h *Hub) awaitSnapshot(host lot.Host) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -147,16 +144,14 @@ func (h *Hub) awaitSnapshot(host lot.Host) {
 	h.awaited[lifeID(host)] = true
 }
 
-// isAwaited reports whether the hub still needs a snapshot of a process.
 func (h *Hub) isAwaited(host lot.Host) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.awaited[lifeID(host)]
 }
 
-// releaseEvents gives the readers the events that the hub has held back long enough. The readers get nothing until all
-// nodes have answered, or until firstSnapshotTimeout has passed. Then they get the first snapshot, and the events after
-// it. releaseEvents reports whether the first snapshot has just been completed.
+// releaseEvents publishes the events that have left the reorder window, and starts a checkpoint when one is due. If the
+// log isn't open yet, it opens it once every node has sent a snapshot or the hub can't wait any longer.
 func (h *Hub) releaseEvents(now time.Time) (justOpened bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -179,8 +174,8 @@ func (h *Hub) releaseEvents(now time.Time) (justOpened bool) {
 	return false
 }
 
-// describeNodes returns a snapshot with the names, the processes and the states of the nodes. The nodes' own snapshots
-// add the rest later.
+// describeNodes returns a skeleton snapshot with only each node's identity and liveness. [merger.fillCheckpoint] adds
+// the rest. The caller must hold h.mu.
 func (h *Hub) describeNodes() *Event {
 	e := &Event{
 		Kind:   KindSnapshot,
@@ -196,7 +191,7 @@ func (h *Hub) describeNodes() *Event {
 	return e
 }
 
-// Join adds a reader. The caller must call leave when the reader has gone.
+// Join registers a reader, which keeps the hub active until leave is called.
 func (h *Hub) Join() (leave func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -210,15 +205,14 @@ func (h *Hub) Join() (leave func()) {
 	}
 }
 
-// Read returns the next lines after the line with the given number, at most maxLines. It blocks until there is at least
-// one. If the hub does not have that line any more, the result begins with a snapshot. The caller must call Join first.
+// Read returns the next batch of lines after the given ID, blocking until there is one. If the ID is unknown or has
+// been trimmed from the log, the result starts with a snapshot. Call [Hub.Join] first.
 func (h *Hub) Read(ctx context.Context, after uint64) ([]Line, error) {
 	return h.read(ctx, func() []Line { return h.merger.linesAfter(after) })
 }
 
-// ReadWithPast is like Read, but the result does not begin with the present state. It begins with the state at an
-// earlier moment and the events since then, as far as the nodes have recorded them.
-// A partial snapshot of each node then brings the reader up to date.
+// ReadWithPast is like [Hub.Read], but starts a new reader with an earlier snapshot and the events reconstructed from
+// the nodes' histories. A partial snapshot of each node then brings it up to date.
 func (h *Hub) ReadWithPast(ctx context.Context, after uint64) ([]Line, error) {
 	return h.read(ctx, func() []Line {
 		if !h.hasPast && !h.merger.has(after) && time.Since(h.opened) < pastTimeout {
@@ -228,7 +222,7 @@ func (h *Hub) ReadWithPast(ctx context.Context, after uint64) ([]Line, error) {
 	})
 }
 
-// read blocks until next returns lines, and returns them.
+// read polls next, with h.mu held, until it returns some lines.
 func (h *Hub) read(ctx context.Context, next func() []Line) ([]Line, error) {
 	for {
 		h.mu.Lock()
@@ -243,7 +237,7 @@ func (h *Hub) read(ctx context.Context, next func() []Line) ([]Line, error) {
 	}
 }
 
-// addEvents gives the merger the events that a process has sent.
+// addEvents ingests validated events from host. Even an empty batch counts as a sign of life.
 func (h *Hub) addEvents(host lot.Host, events []*Event, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -255,9 +249,9 @@ func (h *Hub) addEvents(host lot.Host, events []*Event, now time.Time) {
 	}
 	for _, e := range events {
 		if h.nodes[e.Node] == nil || !slices.Contains(knownKinds, e.Kind) {
-			continue // this hub does not know the kind of the event, or the node
+			continue
 		}
-		e.At = min(e.At, millis(now)) // the clock of the other host can be slightly ahead
+		e.At = min(e.At, millis(now)) // clamp any remaining clock skew
 		switch e.Kind {
 		case KindSnapshot:
 			delete(h.awaited, lifeID(host))
@@ -277,9 +271,8 @@ func (h *Hub) addEvents(host lot.Host, events []*Event, now time.Time) {
 	}
 }
 
-// updateProcess records which process of a node runs. If this is a new process, updateProcess adds an event for the end
-// of the former process, unless the hub has noticed the end already. It also adds an event for the start of the new
-// process, unless the process started before the hub began to follow the nodes.
+// updateProcess detects a new process from its snapshot n. It synthesizes events for the predecessor's death, if that
+// went unnoticed, and for the start, if that happened while the hub was active. The caller must hold h.mu.
 func (h *Hub) updateProcess(n *NodeState, at Millis) {
 	known := h.nodes[n.Name]
 	if known.Life == n.Life {
@@ -299,27 +292,26 @@ func (h *Hub) updateProcess(n *NodeState, at Millis) {
 	known.Why = ""
 }
 
-// addLife adds an event that no node has reported, but the hub itself has noticed, such as the death of a process.
+// addLife records a transition that the hub detected itself: a process has died or gone silent.
 func (h *Hub) addLife(host lot.Host, turn, why string, at time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	delete(h.awaited, lifeID(host))
 	known := h.nodes[host.Node]
 	if known.Life != "" && known.Life != lifeID(host) {
-		return // a later process of this node runs already
+		return // the node has already restarted
 	}
 	alreadyReported := known.State == StateUnheard && known.Why == why
 	switch {
 	case turn == TurnDied && known.isLeaving:
 		turn = TurnLeft
 	case turn == TurnSilent && (known.State == StatePaused || alreadyReported):
-		return // the readers know why the node does not answer
+		return // readers already know why it is silent
 	}
 	h.holdLifeEvent(&Event{Kind: KindLife, At: millis(at), Node: host.Node, Turn: turn, Life: lifeID(host), Why: why})
 }
 
-// stateAfter maps the values of Turn to the state of the node after the event. It lacks TurnLeaving, which does not
-// change the state.
+// stateAfter maps each transition to the resulting state. TurnLeaving is absent because it doesn't change the state.
 var stateAfter = map[string]string{
 	TurnStarted: StateUp,
 	TurnResumed: StateUp,
@@ -330,8 +322,8 @@ var stateAfter = map[string]string{
 	TurnLeft:    StateDead,
 }
 
-// holdLifeEvent records the state of a node after an event of the kind KindLife, and gives the event to the merger.
-// Before the first snapshot, it only records the state, because this snapshot will contain it.
+// holdLifeEvent applies a KindLife event to h.nodes and queues it for readers. Until the log opens there is no need to
+// queue it, since the first snapshot will show the result. The caller must hold h.mu.
 func (h *Hub) holdLifeEvent(e *Event) {
 	n := h.nodes[e.Node]
 	switch state := stateAfter[e.Turn]; state {

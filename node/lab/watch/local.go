@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// NewLocalHub returns a hub for nodes that run in this process. Their events are in order already, so the hub calls
-// deliver with each event at once, and keeps no log. Call Follow for each node, and neither Run nor Read.
+// NewLocalHub returns a hub for in-process nodes. Their events need no reordering, so it keeps no log and passes each
+// one straight to deliver, with the hub locked. Use [Hub.Follow] instead of Run and Read.
 func NewLocalHub(deliver func(*Event)) *Hub {
 	h := &Hub{Log: slog.New(slog.DiscardHandler)}
 	h.reset(time.Time{})
 	h.merger.isOpen = true
 	h.merger.deliver = deliver
-	h.WantDetails() // a run must not depend on what its viewer looks at
+	h.WantDetails() // always on, so that the viewer's choice of subject can't affect the run
 	return h
 }
 
-// Follow adds the events of a process to a local hub until ctx ends or the process has ended.
+// Follow streams s into a hub from [NewLocalHub] until ctx is done or the process exits.
 func (h *Hub) Follow(ctx context.Context, s Source) {
 	h.awaitSnapshot(s.Host)
 	h.follow(ctx, s)

@@ -9,55 +9,54 @@ import (
 )
 
 const (
-	// maxLogSize limits the size of the log, in bytes. It has room for about 10,000 events.
+	// maxLogSize is the log's approximate size limit in bytes, enough for about 10,000 events.
 	maxLogSize = 4 << 20
-	// maxHeld limits the events that a hub holds back.
+	// maxHeld caps the reorder buffer.
 	maxHeld = 10_000
-	// maxFaults limits the faults that a hub remembers, however many the nodes report.
+	// maxFaults caps the table used to deduplicate fault reports.
 	maxFaults = 1000
-	// maxLines is the largest number of lines that a reader gets at once.
+	// maxLines caps the log lines returned by one read.
 	maxLines = 500
 )
 
-// A merger sorts the events of all nodes into one log, and keeps the latest part of it. It has no clock and no lock.
+// A merger combines the nodes' events into one bounded, time-ordered log. Events wait in a reorder buffer until the
+// watermark passes them. The [Hub] supplies the time and does the locking.
 type merger struct {
-	deliver func(*Event) // gets each event at once, instead of the log; may be nil
+	deliver func(*Event) // if non-nil, receives events immediately, bypassing the buffer and the log
 
-	held                []*Event // these events wait until earlier events of other nodes have arrived
-	watermark           Millis   // all events until this time have been released
-	isOpen              bool     // the log has begun
-	past                []Line   // what happened before the first start, as long as the log has this start
-	early               []*Event // the events before the log was opened, with their real times; setPast needs them
-	lastEarlyID         uint64   // the number of the last line about such an event
+	held                []*Event // the reorder buffer
+	watermark           Millis   // events up to this time have been released
+	isOpen              bool     // the log is ready for readers
+	past                []Line   // backfill preceding the first checkpoint, and dropped with it
+	early               []*Event // events from before the log opened, with their original times, for setPast
+	lastEarlyID         uint64   // lastID when the log opened
 	log                 []Line
-	lastID              uint64            // the number of the latest line or start
-	sizeSinceCheckpoint int               // the size of the events after the latest start, in bytes
-	checkpoints         []*checkpoint     // at most two; the first is the beginning of the log
-	made                map[string]Millis // when the nodes made their latest changes, by dot
-	lost                map[string]bool   // the changes whose first message a fault has stopped, by dot and receiver
-	faults              map[FaultID]int   // the latest reported number of links that each fault cuts; faultIsOver after its end
+	lastID              uint64            // lines and checkpoints share one sequence
+	sizeSinceCheckpoint int               // in bytes
+	checkpoints         []*checkpoint     // at most two; the log starts at the first
+	made                map[string]Millis // when recent changes were made, by dot
+	lost                map[string]bool   // pushes blocked by a fault, keyed by "dot>receiver"
+	faults              map[FaultID]int   // number of links that each fault still cuts, or faultIsOver
 }
 
 const faultIsOver = -1
 
-// A Line is an event in the log, as JSON for the page.
+// A Line is an encoded [Event] and its position in the log.
 type Line struct {
-	ID   uint64 // increases from line to line, even if the serving process restarts
+	ID   uint64 // strictly increasing, even across restarts
 	JSON []byte
 }
 
-// A checkpoint is a place in the log where a new reader can begin. The reader gets the snapshot, and then the lines after
-// it.
+// A checkpoint is a snapshot of the cluster from which a new reader can start.
 //
-// The nodes send their parts of the snapshot one after the other, while events go on. So the snapshot can already
-// contain some of the events after it. This does no harm, because applying an event twice has the same result as
-// applying it once.
+// The snapshot is fuzzy: nodes contribute their parts at different times, so it may already reflect some of the lines
+// that follow it. That is safe because events are idempotent.
 type checkpoint struct {
 	id       uint64
 	snapshot *Event
 }
 
-// newMerger returns an empty merger. The numbers of its lines are higher than last.
+// newMerger returns an empty merger whose IDs start after last.
 func newMerger(last uint64) merger {
 	return merger{
 		lastID: last,
@@ -69,7 +68,7 @@ func newMerger(last uint64) merger {
 
 func compareTimes(a, b *Event) int { return cmp.Compare(a.At, b.At) }
 
-// hold keeps an event back until release reaches its time.
+// hold adds e to the reorder buffer. On overflow, the older half is released early.
 func (m *merger) hold(e *Event) {
 	if m.deliver != nil {
 		e.At = max(e.At, m.watermark)
@@ -87,8 +86,7 @@ func (m *merger) hold(e *Event) {
 	}
 }
 
-// open begins the log. Of the events that the merger has held back so far, the snapshots of the nodes become parts of
-// the first snapshot, and the others follow it.
+// open starts the log. Buffered node snapshots are folded into the first checkpoint, and other events follow it.
 func (m *merger) open(nodes *Event, now Millis) {
 	m.watermark = now
 	m.addCheckpoint(nodes)
@@ -97,9 +95,8 @@ func (m *merger) open(nodes *Event, now Millis) {
 	m.lastEarlyID = m.lastID
 }
 
-// addCheckpoint adds a start at the end of the log, and removes the lines before the former start. At first, the snapshot of
-// the new start has only the names, the processes and the states of the nodes. The next snapshot that each node sends
-// completes it.
+// addCheckpoint appends a checkpoint and trims the log to the previous one. nodes is only a skeleton, which
+// fillCheckpoint completes as each node's next snapshot arrives.
 func (m *merger) addCheckpoint(nodes *Event) {
 	m.lastID++
 	nodes.At = m.watermark
@@ -112,9 +109,8 @@ func (m *merger) addCheckpoint(nodes *Event) {
 	m.sizeSinceCheckpoint = 0
 }
 
-// release moves the oldest held events into the log. until is the time of the latest event that it may move. If an
-// event comes so late that later events have already been released, release changes its time, so that the times in the
-// log never decrease.
+// release advances the watermark to until and moves the events that it passes into the log. Stragglers are restamped
+// with the old watermark so that time never goes backwards.
 func (m *merger) release(until Millis) {
 	slices.SortStableFunc(m.held, compareTimes)
 	count := 0
@@ -138,7 +134,7 @@ func (m *merger) release(until Millis) {
 		m.lastID++
 		line := Line{m.lastID, e.encode()}
 		m.log = append(m.log, line)
-		if !inCheckpoint { // the snapshots for this start do not count, because large ones would soon cause the next start
+		if !inCheckpoint { // otherwise one checkpoint's large snapshots could trigger the next
 			m.sizeSinceCheckpoint += len(line.JSON)
 		}
 	}
@@ -146,11 +142,11 @@ func (m *merger) release(until Millis) {
 	m.watermark = max(m.watermark, until)
 }
 
-// annotate adds to an event what only the hub knows: when the author of a gossiped change sent the change. It
-// returns false if the event repeats what another node has reported.
+// annotate correlates e with other nodes' events. It estimates a merge's send time, and returns false for a duplicate
+// fault report.
 func (m *merger) annotate(e *Event) (isNew bool) {
 	if len(m.made)+len(m.lost) > maxHeld {
-		clear(m.made) // the page then shows no arrow for the changes that are on their way now
+		clear(m.made) // costs only the arrows for changes in flight
 		clear(m.lost)
 	}
 	switch e.Kind {
@@ -163,18 +159,18 @@ func (m *merger) annotate(e *Event) (isNew bool) {
 			m.lost[dot+">"+e.To] = true
 		}
 	case KindMerge:
-		// An author sends a change as soon as it makes the change. But Serf gossips a message several times. If a fault
-		// stopped the first copy, the hub does not know when the author sent the copy that arrived.
+		// Authors push a change as soon as they make it. But if a fault blocked that push, what arrived was one of
+		// Serf's retransmissions, whose send time is unknown.
 		if e.Sent == 0 && len(e.Made) > 0 && e.Lane != string(event.Log) {
 			dot := e.Made[0].Dot
 			if !m.lost[dot+">"+e.Node] {
 				e.Sent = m.made[dot]
 			}
 		}
-		e.Sent = min(e.Sent, e.At) // the sender's clock can be slightly ahead
+		e.Sent = min(e.Sent, e.At) // the sender's clock may be slightly ahead
 	case KindSnapshot:
 		e.Faults = slices.DeleteFunc(e.Faults, func(f FaultState) bool {
-			return m.faults[f.ID] == faultIsOver // the node that sent the snapshot will soon notice the end, too
+			return m.faults[f.ID] == faultIsOver // the sender hasn't heard yet
 		})
 		for _, f := range e.Faults {
 			m.recordFault(f.ID, len(f.Cut))
@@ -188,9 +184,8 @@ func (m *merger) annotate(e *Event) (isNew bool) {
 	return true
 }
 
-// recordFault records how many links a fault cuts, as a node has reported, and returns whether this is new. Several
-// nodes report the same fault. A fault never cuts more links than at its beginning, so a report is new only if the
-// fault cuts fewer links than before, or has ended.
+// recordFault deduplicates the nodes' reports of a fault. Faults only ever shrink, so a repeat report is new only if it
+// cuts fewer links or ends the fault.
 func (m *merger) recordFault(id FaultID, cut int) (isNew bool) {
 	if known, ok := m.faults[id]; ok && cut >= known {
 		return false
@@ -202,8 +197,8 @@ func (m *merger) recordFault(id FaultID, cut int) (isNew bool) {
 	return true
 }
 
-// fillCheckpoint adds the snapshot of a node to the latest start. It returns false if the event is not a snapshot, or if
-// the start has a snapshot of this node already.
+// fillCheckpoint merges e into the latest checkpoint if it is a snapshot that the checkpoint is still missing, and
+// reports whether it did.
 func (m *merger) fillCheckpoint(e *Event) bool {
 	s := m.checkpoints[len(m.checkpoints)-1].snapshot
 	i := slices.IndexFunc(s.Nodes, func(n NodeState) bool { return n.Name == e.Node && n.Digest == "" })
@@ -222,11 +217,10 @@ func (m *merger) fillCheckpoint(e *Event) bool {
 	return true
 }
 
-// has reports whether the log has the line with the given number, or begins after it.
+// has reports whether a reader can resume from id without a snapshot.
 func (m *merger) has(id uint64) bool { return m.isOpen && id >= m.checkpoints[0].id && id <= m.lastID }
 
-// linesAfter returns the next lines after the line with the given number. If the log does not have this line any more,
-// the result begins with a snapshot.
+// linesAfter is the non-blocking part of [Hub.Read].
 func (m *merger) linesAfter(after uint64) (lines []Line) {
 	if !m.isOpen {
 		return nil

@@ -11,20 +11,20 @@ import (
 	"parking/node/lab/history"
 )
 
-// maxPast is the largest number of events from the time before a hub began to follow the nodes.
+// maxPast caps the events backfilled from the histories.
 const maxPast = 10_000
 
-// A hub reserves reservedPastIDs line numbers for the past. These are more than the past can need.
+// reservedPastIDs is the number of line IDs left free for the backfill, below the first checkpoint. It is more than enough.
 const reservedPastIDs = 1 << 20
 
-// loadPast adds the events from before the hub began to follow the nodes.
+// loadPast backfills the log from the nodes' histories, up to the point where the live streams take over.
 func (h *Hub) loadPast(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, pastTimeout)
 	defer cancel()
 	var past []*Event
 	var since Millis
 	if h.Past != nil {
-		defer runtime.GC() // otherwise the memory for the histories could stay in use for minutes
+		defer runtime.GC() // the histories could otherwise stay in memory for minutes
 		histories, running := h.Past(ctx)
 		var err error
 		past, since, err = replayHistories(ctx, histories, running)
@@ -47,16 +47,16 @@ func (h *Hub) loadPast(ctx context.Context) {
 	h.hasPast = true
 }
 
-// A clusterState is the state of the cluster at some time in the past. It begins empty, and apply updates it event by event.
+// A clusterState is the state of the cluster at some point in the past, built by applying events in time order.
 type clusterState struct {
-	nodes      map[string]*NodeState   // the running nodes
-	owners     map[lot.GateID]string   // the node that started each gate last
-	departures map[[2]string]string    // how the second node has ended, as the first one has recorded it: "larry failed"
-	faults     map[FaultID]*FaultState // the faults in force
+	nodes      map[string]*NodeState   // running nodes only
+	owners     map[lot.GateID]string   // the last node to start each gate
+	departures map[[2]string]string    // how a peer was seen to go, such as "larry failed", by {observer, peer}
+	faults     map[FaultID]*FaultState // active faults
 }
 
-// describePast returns a snapshot of an earlier moment, and the events after it. all has the events of the histories.
-// The moment is since or later, because earlier events may be missing.
+// describePast turns replayed events into a stream: a snapshot followed by up to maxPast events. The snapshot is no
+// earlier than since, because all may have gaps before then.
 func describePast(from string, all []*Event, since Millis) []*Event {
 	slices.SortStableFunc(all, compareTimes)
 	c := clusterState{
@@ -89,7 +89,7 @@ func (c *clusterState) snapshot(from string, at Millis) *Event {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.nodes)) {
 		n := *c.nodes[name]
-		n.Since = at // the snapshot lists no vehicles
+		n.Since = at // no vehicles are listed
 		e.Nodes = append(e.Nodes, n)
 	}
 	for _, f := range c.faults {
@@ -98,8 +98,8 @@ func (c *clusterState) snapshot(from string, at Millis) *Event {
 	return e
 }
 
-// apply updates the moment, and adds to the event what the history of one process does not say. It returns false if the
-// event is not new, because several processes have recorded it.
+// apply advances the state by e, and fills in the fields of e that no single history provides. It returns false if e
+// is redundant, typically because several processes recorded it.
 func (c *clusterState) apply(e *Event) (isNew bool) {
 	n := c.nodes[e.Node]
 	if n == nil && e.Kind == KindLife && e.Turn != TurnStarted {
@@ -157,7 +157,7 @@ func (c *clusterState) apply(e *Event) (isNew bool) {
 	return true
 }
 
-// applyFault finds out which links a fault cuts. If the fault stops a process, the event becomes one about its node.
+// applyFault is apply for KindFault. It fills in the cut links, or rewrites a pause as a KindLife event.
 func (c *clusterState) applyFault(e *Event) (isNew bool) {
 	f := c.faults[e.ID]
 	wasActive := f != nil
@@ -177,7 +177,7 @@ func (c *clusterState) applyFault(e *Event) (isNew bool) {
 	}
 	n := c.nodes[f.Pauses]
 	if n == nil {
-		return false // the process has died during the pause
+		return false // it died while paused
 	}
 	turn := TurnResumed
 	if *e.On {
@@ -209,7 +209,7 @@ func (c *clusterState) newFault(id FaultID, what string) *FaultState {
 	return state
 }
 
-// lifeEvents returns an event for each node of a snapshot that does not run, or that the hub does not hear.
+// lifeEvents returns a transition for each node that snapshot shows as paused, unheard or dead.
 func lifeEvents(snapshot *Event) (events []*Event) {
 	turns := map[string]string{StatePaused: TurnPaused, StateUnheard: TurnSilent, StateDead: TurnDied}
 	for _, n := range snapshot.Nodes {
@@ -220,11 +220,12 @@ func lifeEvents(snapshot *Event) (events []*Event) {
 	return events
 }
 
-// setPast stores what happened before the log began. It adds the events that the first snapshot of the log contains.
+// setPast installs the backfill, numbered to end just before the first checkpoint. Readers of the backfill skip that
+// checkpoint, so the early events are included in its place.
 func (m *merger) setPast(events []*Event) {
 	early := m.early
 	m.early = nil
-	if len(events) == 0 || len(m.checkpoints) != 1 { // so much has happened meanwhile that the log has another start
+	if len(events) == 0 || len(m.checkpoints) != 1 { // a second checkpoint means that the log has moved on
 		return
 	}
 	events = append(events, early...)
@@ -235,8 +236,7 @@ func (m *merger) setPast(events []*Event) {
 	}
 }
 
-// linesWithPast is like linesAfter, but a new reader begins with the past. The numbers of these lines end before the
-// number of the first start.
+// linesWithPast is like linesAfter, but takes a new reader through the backfill first.
 func (m *merger) linesWithPast(after uint64) []Line {
 	if len(m.past) == 0 || m.has(after) {
 		return m.linesAfter(after)

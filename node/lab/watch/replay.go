@@ -20,43 +20,43 @@ import (
 	"parking/node/member"
 )
 
-// maxReplayed limits the memory for the ledgers of a replay. It is the number of their entries, if no vehicle leaves.
+// maxReplayed bounds a replay's memory. It limits changes times replicas, since every replica may hold every change.
 const maxReplayed = 1 << 19
 
 var errManyChanges = errors.New("the histories have too many changes")
 
-// stepTime is the longest time between the first and the last record of one step. A step has the changes of one message,
-// or the gates that a process starts together.
+// stepTime is the window for grouping consecutive records into one step, such as the changes in one message or gates
+// that started together.
 const stepTime = 2 * time.Millisecond
 
-// A replay repeats on ledgers of its own what the histories of several processes record. So its events say what each
-// node had in its lot, as the events of a Tracer do.
+// A replay re-executes histories on scratch replicas, so that its events can include each node's resulting state, as a
+// [Tracer]'s do.
 type replay struct {
 	processes map[lot.Host]*replayedProcess
-	since     Millis   // the replay returns no changes from before this time
-	events    []*Event // not sorted
+	since     Millis   // earlier changes are applied but not reported
+	events    []*Event // unsorted
 }
 
-// A replayedProcess process has the state that its history has reached in a replay.
+// A replayedProcess is a cursor into one history, and the state built from it so far.
 type replayedProcess struct {
-	Tracer                                    // describes what happens to the ledger
-	next        func() (history.Record, bool) // removes the next record from the history, and returns it
-	record      history.Record                // the next record; its Kind is 0 after the last one
-	now         time.Time                     // when the latest record was written
-	made        []crdt.Mutation               // all changes that the process has made so far
-	madeAt      []Millis                      // when it made them
-	at          Millis                        // the time of the latest event
-	vehicles    crdt.Digest                   // a hash of the vehicles in the lot
+	Tracer                                    // holds the scratch replica
+	next        func() (history.Record, bool) // iterates over the history
+	record      history.Record                // lookahead; Kind is 0 at the end
+	now         time.Time                     // the replica's clock: the time of the last record consumed
+	made        []crdt.Mutation               // the process's own mutations; made[i] has sequence number i+1
+	madeAt      []Millis                      // parallel to made
+	at          Millis                        // timestamp for new events; never decreases
+	vehicles    crdt.Digest
 	spaces      lot.Spaces
-	skippedAt   Millis // the time of the latest change, if this was before replay.since
-	end         string // TurnLeft if the process has recorded that it left
-	isRaft      bool   // the process has a replicated log
-	isSynthetic bool   // this is not a process, but the made-up author of entries from a saved lot
-	isStepping  bool   // the method step is running
+	skippedAt   Millis // time of the last change skipped because of replay.since; 0 once flushed
+	end         string // TurnLeft after a graceful leave
+	isRaft      bool
+	isSynthetic bool // not a real process, but the author of a loaded lot's entries
+	isStepping  bool // keeps changesFor from re-entering step
 }
 
-// replayHistories returns what the histories record, as events. running has the processes that still run. If the
-// histories have many records, events are missing before the time since.
+// replayHistories converts histories into unsorted events. Processes not in running are taken to have exited. With
+// long histories, changes before since are omitted.
 func replayHistories(
 	ctx context.Context, histories []history.History, running map[lot.Host]bool,
 ) (events []*Event, since Millis, err error) {
@@ -123,7 +123,7 @@ func replayHistories(
 	return r.events, r.since, nil
 }
 
-// replayCutoff returns a time after which at least the latest maxPast records were written.
+// replayCutoff returns the earliest time after which no history has more than maxPast records.
 func replayCutoff(histories []history.History) (since Millis) {
 	for _, h := range histories {
 		rest := h.Records.Len() - maxPast
@@ -147,7 +147,7 @@ func (r *replay) add(p *replayedProcess, events ...*Event) {
 	}
 }
 
-// state returns a snapshot of the process. It lacks the gates and the other members.
+// state returns a snapshot of p without vehicles, gates or membership.
 func (p *replayedProcess) state() *Event {
 	return &Event{Kind: KindSnapshot, From: p.Self.Node, Part: true, Nodes: []NodeState{{
 		Name:    p.Self.Node,
@@ -159,7 +159,7 @@ func (p *replayedProcess) state() *Event {
 	}}}
 }
 
-// takeStep removes the records of the next step from the history.
+// takeStep consumes the next run of similar records written within stepTime.
 func (p *replayedProcess) takeStep() (records []history.Record) {
 	first := p.record
 	for {
@@ -177,20 +177,20 @@ func (p *replayedProcess) takeStep() (records []history.Record) {
 
 func isMovement(k history.Kind) bool { return k.IsChange() && k != history.Set }
 
-// step repeats the next step of a process.
+// step replays p's next group of records.
 func (r *replay) step(p *replayedProcess) {
 	p.isStepping = true
 	defer func() { p.isStepping = false }()
 	records := p.takeStep()
 	first := records[0]
 	if first.Kind.IsChange() && first.First != uint64(len(p.made)+1) {
-		return // the history lacks earlier changes
+		return // there is a gap in the history
 	}
 	switch first.Kind {
 	case history.Saw:
 		var arrived []crdt.Mutation
 		for _, record := range records {
-			if len(arrived) < maxReplayed { // a valid history does not have more, because it has each change once
+			if len(arrived) < maxReplayed { // only a corrupt history, with duplicate arrivals, exceeds this
 				arrived = append(arrived, r.changesFor(p, record)...)
 			}
 		}
@@ -204,7 +204,8 @@ func (r *replay) step(p *replayedProcess) {
 		})
 	case history.Set:
 		for _, record := range records {
-			// A ledger ignores an initial value if it has a value already. But this process has recorded one.
+			// The record shows that a mutation was made, but the ledger would ignore an initial value for a setting that
+			// already has one.
 			value, _ := p.Ledger.Setting(record.Setting.Name)
 			record.Setting.Initial = record.Setting.Initial && value == 0
 			_, _ = p.Ledger.Record(context.Background(), lot.Request{Settings: []lot.Setting{record.Setting}})
@@ -224,8 +225,8 @@ func (r *replay) step(p *replayedProcess) {
 	}
 }
 
-// replayChange repeats the change that a record describes. The histories do not say what the changes of the kind Other
-// did. Each of them becomes an exit without a plate, which changes nothing.
+// replayChange applies a recorded change to d. A history.Other record has no payload, so it becomes an exit with no
+// plate: a no-op that keeps the sequence numbers aligned.
 func replayChange(d *crdt.Document, r *history.Record) crdt.Mutation {
 	if r.Kind == history.Entered {
 		return d.Enter(r.Real, r.Plate, r.Gate)
@@ -233,8 +234,8 @@ func replayChange(d *crdt.Document, r *history.Record) crdt.Mutation {
 	return d.Exit(r.Real, r.Plate, r.Gate)
 }
 
-// changesFor returns the changes that have arrived at p, as far as the history of their author has them. The author
-// first repeats them, if it has not done so yet.
+// changesFor returns the mutations that a history.Saw record refers to, first replaying their author far enough to
+// produce them. Any that are missing from the author's history are left out.
 func (r *replay) changesFor(p *replayedProcess, arrival history.Record) []crdt.Mutation {
 	author := r.processes[arrival.Host]
 	if author == nil {
@@ -247,11 +248,11 @@ func (r *replay) changesFor(p *replayedProcess, arrival history.Record) []crdt.M
 	if arrival.First == 0 || arrival.First > last {
 		return nil
 	}
-	p.at = max(p.at, author.madeAt[last-1]) // the clock of p can be behind
+	p.at = max(p.at, author.madeAt[last-1]) // an arrival can't precede the change, even if p's clock is behind
 	return author.made[arrival.First-1 : last]
 }
 
-// addStep adds an event about the vehicles and the settings that a process has changed, or has got from others.
+// addStep emits an event for an update to p's replica. It lists only entries, exits and settings changed by users.
 func (r *replay) addStep(p *replayedProcess, a event.Applied) {
 	if p.at < r.since {
 		p.vehicles = a.Vehicles
@@ -289,7 +290,7 @@ func (r *replay) addStep(p *replayedProcess, a event.Applied) {
 	r.add(p, e)
 }
 
-// flushSkipped adds an event with the state after the latest change before r.since.
+// flushSkipped emits one snapshot in place of the changes skipped before r.since.
 func (r *replay) flushSkipped(p *replayedProcess) {
 	if p.skippedAt > 0 {
 		e := p.state()
@@ -299,7 +300,7 @@ func (r *replay) flushSkipped(p *replayedProcess) {
 	}
 }
 
-// describeRecord returns an event about a record of any other kind, or nil if the page does not show it.
+// describeRecord converts a record that doesn't affect the replica. It returns nil if the page has no use for it.
 func (p *replayedProcess) describeRecord(r *history.Record) *Event {
 	switch r.Kind {
 	case history.Refused:

@@ -15,18 +15,17 @@ import (
 	"parking/node/lab/watch/wire/wireconnect"
 )
 
-// A Server answers programs that follow this node, and runs commands for the live page.
+// A Server exposes a node's events and commands as the Watch RPC service. See node.Node.WatchService for the wiring.
 type Server struct {
 	Tracer *Tracer
-	// Exec runs a command as the node's own prompt does. If the command fails, the answer is the text of the error, and
-	// code is its reason.
+	// Exec runs line as if it were typed at the node's prompt. On failure, code is set and answer is the error message.
 	Exec func(ctx context.Context, line string) (answer string, code lot.Code)
 }
 
-// maxMessage is the largest message of the service, in bytes.
+// maxMessage is the largest reply that a Client accepts, in bytes.
 const maxMessage = 4 << 20
 
-// Handler returns the path of the service, and its handler.
+// Handler returns the service's HTTP handler and the path to mount it on.
 func (s Server) Handler() (path string, h http.Handler) {
 	return wireconnect.NewWatchHandler(service{s}, connect.WithReadMaxBytes(1<<16))
 }
@@ -51,16 +50,16 @@ func (s service) Exec(ctx context.Context, req *connect.Request[wire.ExecRequest
 	return connect.NewResponse(&wire.ExecReply{Answer: answer, Code: string(code)}), nil
 }
 
-// A Client calls the service of another process.
+// A Client calls another process's [Server].
 type Client struct{ rpc wireconnect.WatchClient }
 
-// NewClient returns a client for the process at a URL.
+// NewClient returns a client for the server at url.
 func NewClient(c *http.Client, url string) Client {
 	noGzip := connect.WithAcceptCompression("gzip", nil, nil)
 	return Client{wireconnect.NewWatchClient(c, url, connect.WithReadMaxBytes(maxMessage), noGzip)}
 }
 
-// Events streams the events of the process. It can serve as the field Events of a Source.
+// Events implements [Source.Events] for a remote process.
 func (c Client) Events(ctx context.Context, receive func(events []*Event, now time.Time) error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -69,7 +68,7 @@ func (c Client) Events(ctx context.Context, receive func(events []*Event, now ti
 		return err
 	}
 	defer stream.Close()
-	defer cancel() // ends the stream before Close waits for its end
+	defer cancel() // must run before Close, which would otherwise drain the stream
 	for stream.Receive() {
 		events, err := decode(stream.Msg().GetEvents())
 		if err != nil {
@@ -82,7 +81,6 @@ func (c Client) Events(ctx context.Context, receive func(events []*Event, now ti
 	return stream.Err()
 }
 
-// decode returns the events in lines of JSON.
 func decode(lines []byte) (events []*Event, err error) {
 	for line := range bytes.Lines(lines) {
 		e := new(Event)
@@ -94,7 +92,7 @@ func decode(lines []byte) (events []*Event, err error) {
 	return events, nil
 }
 
-// Exec runs a command on the node.
+// Exec runs a command on the remote node. A failed command sets code; err is for a failed RPC.
 func (c Client) Exec(ctx context.Context, line string) (answer string, code lot.Code, err error) {
 	reply, err := c.rpc.Exec(ctx, connect.NewRequest(&wire.ExecRequest{Line: line}))
 	if err != nil {

@@ -2,65 +2,65 @@ package watch
 
 import "time"
 
-// A Slide is what the page shows of a session that the serving process plays: an explanation, and the next step. The
-// viewers read it before they play this step. All texts in HTML are safe: they contain no scripts.
+// A Slide is the panel that the page shows while a session plays: an explanation and the step about to run. Its HTML
+// fields contain no scripts, so they are safe to render.
 type Slide struct {
-	Number  int    `json:"number"`  // counts the slides from 1; Next needs it
-	Session string `json:"session"` // the title of the session
-	Step    int    `json:"step"`    // the number of the step that the slide shows, from 1
-	Steps   int    `json:"steps"`   // the number of steps in the session
+	Number  int    `json:"number"`  // revision, from 1; passed back to page.Presenter.Next
+	Session string `json:"session"` // session title
+	Step    int    `json:"step"`    // current step, from 1
+	Steps   int    `json:"steps"`   // total steps
 
-	Shown  int `json:"shown,omitempty"`  // how often the session has waited for its viewers so far, from 1
-	Slides int `json:"slides,omitempty"` // how often it does so in all
+	Shown  int `json:"shown,omitempty"`  // current slide, from 1; each wait for the viewer counts as one
+	Slides int `json:"slides,omitempty"` // total slides
 
-	// Headings has a button in HTML for each heading of a lesson. Its value is Shown of the slide with this heading.
+	// Headings is a lesson's table of contents as HTML buttons. Each button's value is its target slide's Shown.
 	Headings string `json:"headings,omitempty"`
 
-	// Part counts the parts of a lesson that have begun. A part begins with the first step after a heading or a question.
+	// Part is the current part of a lesson. It increments at the first step after each heading or question.
 	Part int `json:"part,omitempty"`
-	// Subject says which messages the page draws, and what its cards show: see session.Script.Subject.
+	// Subject selects the messages and node cards to draw. See session.Script.Subject.
 	Subject string `json:"subject,omitempty"`
-	// Hidden names what the page leaves out, because the lesson is about something else: see session.Script.Hidden.
+	// Hidden lists page elements that are irrelevant to the lesson. See session.Script.Hidden.
 	Hidden string `json:"hidden,omitempty"`
 
-	Heading string `json:"heading,omitempty"` // the title of the present section
-	Text    string `json:"text"`              // what is about to happen, or what the last steps have shown, in HTML
-	Node    string `json:"node,omitempty"`    // the node at whose prompt Command is typed; empty if Command starts or ends nodes
+	Heading string `json:"heading,omitempty"` // title of the current section
+	Text    string `json:"text"`              // the explanation, in HTML
+	Node    string `json:"node,omitempty"`    // where Command is typed; empty if it starts or stops nodes
 	Command string `json:"command,omitempty"`
-	Then    string `json:"then,omitempty"`    // further commands that play together with Command, each on a line behind its prompt
-	Section string `json:"section,omitempty"` // instead of a command: the title of the next section of a lesson
-	Waits   bool   `json:"waits"`             // the session goes on when a viewer wants the next step
+	Then    string `json:"then,omitempty"`    // further commands that run with Command, one per line, with prompts
+	Section string `json:"section,omitempty"` // title of the lesson's next section, shown in place of a command
+	Waits   bool   `json:"waits"`             // the session is waiting for a viewer to advance it
 
-	Last     *PlayedStep `json:"last,omitempty"`     // the step before, with its answer
-	Failures int         `json:"failures,omitempty"` // the number of steps that have failed
+	Last     *PlayedStep `json:"last,omitempty"`     // the previous step
+	Failures int         `json:"failures,omitempty"` // failed steps so far
 
 	Question   string `json:"question,omitempty"`   // asks the viewer for a prediction, in HTML
-	Choices    string `json:"choices,omitempty"`    // until it is answered: buttons or a field in HTML, whose value Next takes
-	Prediction string `json:"prediction,omitempty"` // what the viewer has predicted
-	Judgement  string `json:"judgement,omitempty"`  // whether the prediction was right, or why not, in HTML
+	Choices    string `json:"choices,omitempty"`    // HTML buttons or input field, until the question is answered
+	Prediction string `json:"prediction,omitempty"` // the viewer's answer
+	Judgement  string `json:"judgement,omitempty"`  // feedback on the prediction, in HTML
 	IsRight    bool   `json:"isRight,omitempty"`
-	Result     string `json:"result,omitempty"` // what the steps have shown, in HTML
+	Result     string `json:"result,omitempty"` // what actually happened, in HTML
 
-	Outcome   string `json:"outcome,omitempty"`   // after the last step: how the session has ended
-	IsAborted bool   `json:"isAborted,omitempty"` // the session has ended before its last step
+	Outcome   string `json:"outcome,omitempty"`   // closing message, once the session is over
+	IsAborted bool   `json:"isAborted,omitempty"` // the session stopped early
 }
 
-// A PlayedStep is a step of a session, with its answer.
+// A PlayedStep is a finished step and its output.
 type PlayedStep struct {
-	Step    int    `json:"step"` // the number of the step, from 1
+	Step    int    `json:"step"` // from 1
 	Node    string `json:"node,omitempty"`
 	Command string `json:"command"`
 	Answer  string `json:"answer,omitempty"`
-	Failure string `json:"failure,omitempty"` // why the step has failed
+	Failure string `json:"failure,omitempty"` // empty on success
 }
 
-// ShowSlide shows a slide to all viewers, and to those who open the page later.
+// ShowSlide makes s the current slide for all viewers, including those who connect later.
 func (h *Hub) ShowSlide(s Slide) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.slide = &s
 	h.updateDetails()
-	if h.merger.isOpen { // otherwise the first snapshot contains the slide
+	if h.merger.isOpen { // otherwise the first snapshot will carry it
 		h.merger.hold(&Event{Kind: KindSlide, At: millis(time.Now()), Slide: &s})
 	}
 }

@@ -12,12 +12,10 @@ import (
 	"parking/node/member"
 )
 
-// maxVehicles is the largest number of vehicles in a snapshot. If there are more, the snapshot has those that came in
-// last.
+// maxVehicles limits a snapshot to the most recent arrivals.
 const maxVehicles = 200
 
-// snapshot returns an event that describes the present state of this node. It also returns the batch of events that
-// happened before.
+// snapshot captures the node's state. It also drains c and returns the batch that precedes the snapshot.
 func (t *Tracer) snapshot(c *collector) (before batch, e *Event) {
 	node := NodeState{
 		Name:    t.Self.Node,
@@ -31,7 +29,7 @@ func (t *Tracer) snapshot(c *collector) (before batch, e *Event) {
 	var entries crdt.Digest
 	var version crdt.Version
 	var at time.Time
-	t.Ledger.View(func(d *crdt.Document) { // no change can happen while this function runs
+	t.Ledger.View(func(d *crdt.Document) { // blocks writers, so the batch ends exactly at the snapshot
 		before = c.takeBatch()
 		at = time.Now()
 		snapshot = d.Snapshot()
@@ -40,8 +38,8 @@ func (t *Tracer) snapshot(c *collector) (before batch, e *Event) {
 		node.Taken = d.Taken()
 		version = d.Version()
 	})
-	// From now on, the collector records everything that happens. So read the rest only now: if a value changes
-	// meanwhile, the change is in the snapshot, in a later event, or in both.
+	// Read everything else after draining c. A concurrent change then appears in the snapshot, in a later event or in
+	// both, but is never lost.
 	node.Spaces = t.Ledger.Site().Spaces
 	node.Content = contentID(entries, node.Spaces)
 	node.Gates = append([]lot.GateID{}, t.Running()...)
@@ -78,8 +76,7 @@ func (t *Tracer) snapshot(c *collector) (before batch, e *Event) {
 	return before, e
 }
 
-// latestVehicles returns the vehicles that came in last, at most maxVehicles, sorted by time. If since is 0, no vehicle
-// is missing. Otherwise, only vehicles that came in before since can be missing.
+// latestVehicles returns up to maxVehicles of the [latestEntries] in their JSON form.
 func latestVehicles(all iter.Seq[crdt.Mutation]) (vehicles []LotChange, since Millis) {
 	entries, from := latestEntries(all, maxVehicles)
 	vehicles = []LotChange{}
@@ -96,8 +93,8 @@ func latestVehicles(all iter.Seq[crdt.Mutation]) (vehicles []LotChange, since Mi
 	return vehicles, Millis(from)
 }
 
-// latestEntries returns the latest entries, at most limit, sorted by time. Only entries from before since can be
-// missing. since is a time in milliseconds since 1970.
+// latestEntries returns up to limit of the newest entries, oldest first. They are exactly the entries made at or after
+// since, which is in Unix milliseconds and is 0 if none were dropped.
 func latestEntries(all iter.Seq[crdt.Mutation], limit int) (latest []crdt.Mutation, since int64) {
 	for m := range all {
 		if m.Wall < since {

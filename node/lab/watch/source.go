@@ -13,35 +13,33 @@ import (
 )
 
 const (
-	// If a node has sent nothing for this number of heartbeat intervals, the hub closes the connection and calls the node
-	// again.
+	// maxMissedHeartbeats is how many silent heartbeat intervals make the hub reconnect.
 	maxMissedHeartbeats = 4
-	// If a node has been silent for longer than silenceGrace, the page says that it does not hear the node. A shorter
-	// silence is normal: the connections of a leaving node break a little before its process ends.
+	// silenceGrace delays reporting a node as silent, because a leaving node closes its connections shortly before it exits.
 	silenceGrace = time.Second
-	// The hub tries again to reach a node after minBackoff, and then doubles this time up to maxBackoff.
+	// Bounds of the exponential backoff between reconnects.
 	minBackoff, maxBackoff = 50 * time.Millisecond, 2 * time.Second
 )
 
 var errSnapshotArrived = errors.New("the snapshot has arrived")
 
-// A Source is a process of a node that a hub can follow.
+// A Source is one process's event stream. See node.Node.watchSources for how a node builds them.
 type Source struct {
 	Host lot.Host
-	// Events calls receive with the events of the process, and with the time on its host. Now and then it calls receive
-	// without events, to show that the process runs. It returns when ctx ends, when the connection breaks, or when
-	// receive returns an error. The hub may change the events.
+	// Events calls receive with each batch of events and the sender's current time, until ctx is done, the connection
+	// breaks or receive fails. The stream starts with a snapshot, and empty batches are heartbeats. receive may modify
+	// the events.
 	Events func(ctx context.Context, receive func(events []*Event, now time.Time) error) error
-	// Dead reports whether the process has ended.
+	// Dead reports whether the process is known to have exited.
 	Dead func() bool
 }
 
-// follow adds the events of a process to the hub until ctx ends or the process has ended.
-// A refused connection reveals a crash, which follow backdates to the moment the stream broke.
+// follow streams s into the hub, reconnecting as needed, until ctx is done or the process exits. If the process is
+// incompatible, follow only polls for its exit.
 func (h *Hub) follow(ctx context.Context, s Source) {
 	heard := time.Now()
 	canFollow := true
-	var firstBreak time.Time // since the process was last heard; its port may refuse connections only a moment later
+	var firstBreak time.Time // a crash is backdated to this, since the port may accept connections a moment longer
 	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		begin := time.Now()
 		var err error
@@ -80,8 +78,8 @@ func (h *Hub) follow(ctx context.Context, s Source) {
 	}
 }
 
-// stream receives events until the connection breaks, the process is silent for too long, or the hub needs other details.
-// heard is the time when the process sent something last, and stream returns the new time.
+// stream receives from s until the connection breaks, heartbeats stop or the demand for details changes. It takes and
+// returns the time when s was last heard from.
 func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time, error) {
 	ctx, changed := h.streamContext(ctx)
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -93,8 +91,8 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 	}()
 	var missed atomic.Int32
 	go func() {
-		// Count intervals instead of measuring the time. If this process itself was paused, the pause then counts as
-		// one interval only, and the hub does not give up the connection.
+		// Count ticks rather than elapsed time. If our own process is paused, that costs only one tick and the connection
+		// survives.
 		for missed.Add(1) <= maxMissedHeartbeats {
 			if !wait.For(ctx, heartbeatInterval) {
 				break
@@ -130,7 +128,7 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 		if !h.isAwaited(s.Host) {
 			return nil
 		}
-		// The hub needs a new snapshot, and each call of Events begins with a snapshot.
+		// A checkpoint needs a fresh snapshot. Every stream starts with one, so briefly open a second stream.
 		err := s.Events(ctx, func(events []*Event, theirs time.Time) error {
 			if err := receive(events, theirs); err != nil {
 				return err
@@ -148,8 +146,8 @@ func (h *Hub) stream(ctx context.Context, s Source, heard time.Time) (time.Time,
 	return heard, err
 }
 
-// clockOffset returns by how much the clock of another host is ahead. theirs is what that clock showed at some moment
-// between asked and answered. If the clocks may be equal, the result is 0.
+// clockOffset estimates how far ahead a remote clock is, given a reading taken between asked and answered (Cristian's
+// algorithm). An offset within the margin of error is reported as 0.
 func clockOffset(asked, answered, theirs time.Time) Millis {
 	uncertainty := answered.Sub(asked) / 2
 	offset := theirs.Sub(asked.Add(uncertainty))
@@ -159,7 +157,7 @@ func clockOffset(asked, answered, theirs time.Time) Millis {
 	return Millis(float64(offset.Microseconds()) / 1000)
 }
 
-// shiftTimes corrects those times in the event that come from the clock of the event's host.
+// shiftTimes adjusts the timestamps that came from the sender's clock.
 func (e *Event) shiftTimes(by Millis) {
 	e.At += by
 	if e.Sent != 0 {

@@ -10,14 +10,14 @@ import (
 	"parking/node/event"
 )
 
-// maxRanges limits the ranges of dots, such as "larry/3f9ac201:7-12", in a snapshot, and in an event that only counts its changes.
+// maxRanges caps the dot ranges in a snapshot or aggregated event.
 const maxRanges = 50
 
-// A changeTotals sums up several events of the topic Applied.
+// A changeTotals aggregates a series of [event.Applied].
 type changeTotals struct {
 	entries, exits int
 	dots           map[lot.Host]spans.Set
-	at             Millis // the time of the last event
+	at             Millis // this and the fields below come from the last update
 	digest         crdt.Digest
 	vehicles       crdt.Digest
 	spaces         lot.Spaces
@@ -44,7 +44,6 @@ func (s *changeTotals) add(a *event.Applied, at Millis) {
 	}
 }
 
-// describe returns one event that stands for all events in the totals.
 func (s *changeTotals) describe(kind string) *Event {
 	e := &Event{
 		Kind:    kind,
@@ -63,7 +62,8 @@ func (s *changeTotals) describe(kind string) *Event {
 	return e
 }
 
-// dotRanges returns the dots in the form "larry/3f9ac201:7" or "larry/3f9ac201:7-12".
+// dotRanges formats dots as sorted ranges, such as "larry/3f9ac201:7" and "larry/3f9ac201:9-12". If it reaches
+// maxRanges, the result is an arbitrary, unsorted subset.
 func dotRanges(dots map[lot.Host]spans.Set) (out []string) {
 	for h, set := range dots {
 		for _, span := range set {

@@ -15,40 +15,38 @@ import (
 )
 
 const (
-	// A tracer collects events for minFlush, and then sends them. If there are too many changes, it sends only their
-	// number, and does so every maxFlush.
+	// Events are batched for minFlush, or for maxFlush while the load is high enough to aggregate them.
 	minFlush, maxFlush = 20 * time.Millisecond, 100 * time.Millisecond
-	// A tracer sends an empty message after this much silence, so that the receiver knows that the node runs.
+	// heartbeatInterval is how often an idle stream sends an empty batch.
 	heartbeatInterval = 500 * time.Millisecond
-	// snapshotPauseFactor is the pause after a snapshot, as a multiple of the time that the snapshot took. So the
-	// snapshots of a very large lot take at most a fiftieth of one processor.
+	// snapshotPauseFactor rate-limits snapshots: one that took d delays the next by this many times d. Even for a huge
+	// lot, a stream spends at most 2% of a core on them.
 	snapshotPauseFactor = 50
 )
 
-// A Tracer streams what happens on one node. While nobody follows the node, the tracer listens to nothing, and costs
-// nothing.
+// A Tracer produces one node's event stream. It listens to the bus only during [Tracer.Follow], so it costs nothing
+// when nobody is watching. See node.Node.newTracer for the wiring.
 type Tracer struct {
 	Self    lot.Host
 	Started time.Time
 	Bus     *event.Bus
 	Ledger  *replica.Store
-	Links   *fault.Table             // the faults on this node's links
-	Faults  func() []fault.Fault     // all faults that this node stores
-	Members func() []cluster.Member  // the members, as this node sees them
-	Running func() []lot.GateID      // the gates that run on this node
-	Page    func() string            // the address of this node's page; "" if it has none
-	Group   func() news.GroupChanged // the state of this node in the Raft group; nil if it has no replicated log
-	Relay   func(crdt.Dot) string    // the node whose gossip has brought a change; "" if it is unknown; may be nil
-	AtOnce  bool                     // send each event at once, and do not wait for further events
+	Links   *fault.Table             // faults on this node's links
+	Faults  func() []fault.Fault     // all active faults known to this node
+	Members func() []cluster.Member  // this node's view of the membership
+	Running func() []lot.GateID      // local gates
+	Page    func() string            // address of this node's live page, or ""
+	Group   func() news.GroupChanged // current Raft state; nil without Raft
+	Relay   func(crdt.Dot) string    // optional; the peer that gossiped a change to us, or "" if unknown
+	AtOnce  bool                     // flush without waiting for minFlush
 }
 
-// Follow calls send with the events of this node, and the time on this host, until ctx ends or send fails. The first
-// event is a snapshot. Follow calls send without events now and then, to show that the node runs. While send blocks,
-// Follow sums up the events, so that a slow receiver costs little memory.
+// Follow implements [Source.Events] for this node: it sends a snapshot, then events and heartbeats, until ctx is done
+// or send fails. A receiver that falls behind gets aggregated events followed by a new snapshot.
 func (t *Tracer) Follow(ctx context.Context, send func(events []*Event, now time.Time) error) error {
 	c, stop := t.listen(ctx)
 	defer stop()
-	var nextSnapshot time.Time // the earliest time for the next snapshot
+	var nextSnapshot time.Time // earliest time for the next one; zero before the first
 	isCurrent := false         // whether the receiver has been sent every change to this node's state
 	for {
 		b := c.takeBatch()
@@ -65,11 +63,11 @@ func (t *Tracer) Follow(ctx context.Context, send func(events []*Event, now time
 		case isCurrent:
 		case begin.Before(nextSnapshot):
 			quiet = maxFlush
-		default: // the receiver lacks some changes, and the next snapshot is due
+		default: // the receiver needs a snapshot, and the rate limit allows one
 			before, snapshot := t.snapshot(c)
 			events = append(events, t.describe(&before)...)
 			if nextSnapshot.IsZero() {
-				events = nil // they happened before the stream began
+				events = nil // the stream must start with the snapshot
 			}
 			events = append(events, snapshot)
 			isCurrent = true
@@ -85,7 +83,7 @@ func (t *Tracer) Follow(ctx context.Context, send func(events []*Event, now time
 		}
 		if !wait.For(ctx, flush) {
 			last := c.takeBatch()
-			_ = send(t.describe(&last), time.Now()) // the node may have left just now
+			_ = send(t.describe(&last), time.Now()) // best effort; this batch may announce that the node is leaving
 			return ctx.Err()
 		}
 	}

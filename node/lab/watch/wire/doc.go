@@ -1,2 +1,2 @@
-// Package wire is the protocol by which the live page follows a node, generated from watch.proto.
+// Package wire contains the live page's RPC messages, generated from watch.proto.
 package wire
