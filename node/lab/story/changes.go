@@ -7,7 +7,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// A changeSet has a bit for each change that a user has made, by its number in the story.
+// A changeSet is a bitset of users' changes, indexed by record.index.
 type changeSet [(maxCommands + 63) / 64]uint64
 
 func (s changeSet) has(c *record) bool { return s[c.index/64]&(1<<(c.index%64)) != 0 }
@@ -20,20 +20,21 @@ func (s *changeSet) merge(o changeSet) {
 	}
 }
 
-// A knowledge bounds the changes that a replica has at one point of a play. Invariant: possible includes certain.
+// A knowledge bounds the changes that a replica has at some point in the script: it has the certain ones in every
+// replay, and the possible ones in at least some. possible always includes certain.
 type knowledge struct{ certain, possible changeSet }
 
-// isUnsure reports whether plays differ in what the replica has of a change.
+// isUnsure reports whether c's effect on the replica can vary between replays.
 func (k knowledge) isUnsure(c *record) bool {
 	return k.possible.has(c) && (!k.certain.has(c) || c.isRacy)
 }
 
-// changes has the changes that the story has typed so far.
+// changes holds the changes scripted so far, and predicts a replica's state from them.
 type changes struct {
 	all      changeSet
-	vehicles map[lot.Plate][]*record // the entries and exits of each vehicle
+	vehicles map[lot.Plate][]*record // entries and exits, in script order
 	settings map[string][]*record    // by name
-	initial  map[string][]int        // the values with which processes have opened a lot
+	initial  map[string][]int        // the values that each setting was bootstrapped with
 }
 
 func (cs *changes) add(c *record) {
@@ -45,7 +46,7 @@ func (cs *changes) add(c *record) {
 	}
 }
 
-// presence reports whether a vehicle is in a replica: whether the replica has an entry that none of its exits has seen.
+// presence reports whether p is parked. As in the add-wins set, it is if it has an entry that no exit has observed.
 func (cs *changes) presence(k knowledge, p lot.Plate) (in, isSure bool) {
 	var removed changeSet
 	for _, c := range slices.Backward(cs.vehicles[p]) {
@@ -62,7 +63,7 @@ func (cs *changes) presence(k knowledge, p lot.Plate) (in, isSure bool) {
 	return in, true
 }
 
-// taken bounds the number of vehicles in a replica.
+// taken returns bounds on the replica's occupancy.
 func (cs *changes) taken(k knowledge) (least, most int) {
 	for p := range cs.vehicles {
 		switch in, isSure := cs.presence(k, p); {
@@ -76,7 +77,7 @@ func (cs *changes) taken(k knowledge) (least, most int) {
 	return least, most
 }
 
-// setting bounds the value of a setting in a replica. In a play, the later line wins.
+// setting returns bounds on a setting's value. A replay is sequential, so the last write in the script wins.
 func (cs *changes) setting(k knowledge, name string) (least, most int) {
 	var values []int
 	for _, c := range slices.Backward(cs.settings[name]) {
@@ -95,7 +96,8 @@ func (cs *changes) setting(k knowledge, name string) (least, most int) {
 	return slices.Min(values), slices.Max(values)
 }
 
-// predict returns the code with which a replica refuses an entry or an exit, or "". isSure is false if plays differ in that.
+// predict returns the error code that the entry or exit r gets in a replay, or "" for success. isSure is false if that
+// depends on timing.
 func (cs *changes) predict(k knowledge, r *record) (code lot.Code, isSure bool) {
 	fewestGates, mostGates := cs.setting(k, "gates")
 	if int(r.Gate) > fewestGates {
@@ -119,9 +121,9 @@ func (cs *changes) predict(k knowledge, r *record) (code lot.Code, isSure bool) 
 	return lot.Full, least >= mostSpaces
 }
 
-// isReproducible reports whether each play makes the change r at a replica, with the same effect as in the session.
+// isReproducible reports whether the change r succeeds with its original effect in every replay.
 func (cs *changes) isReproducible(k knowledge, r *record) bool {
-	if r.Kind == history.Set { // in the session, clocks have ranked concurrent settings; a doubtful one may take effect late
+	if r.Kind == history.Set { // an earlier write may have won by timestamp originally, or may land late in a replay
 		mayOverride := func(c *record) bool { return c.Stamp > r.Stamp || c.isRacy }
 		return !slices.ContainsFunc(cs.settings[r.Setting.Name], mayOverride)
 	}
@@ -129,7 +131,7 @@ func (cs *changes) isReproducible(k knowledge, r *record) bool {
 	return isSure && code == "" && !cs.hasMissed(k, r) && !cs.hasSeenMore(k, r)
 }
 
-// hasMissed reports whether the change r was made without an earlier change of its vehicle that the replica may have.
+// hasMissed reports whether r originally missed a change to its vehicle that it might see in a replay.
 func (cs *changes) hasMissed(k knowledge, r *record) bool {
 	if r.isLoaded {
 		return false
@@ -137,7 +139,7 @@ func (cs *changes) hasMissed(k knowledge, r *record) bool {
 	return slices.ContainsFunc(cs.vehicles[r.Plate], func(c *record) bool { return k.possible.has(c) && !r.saw.has(c) })
 }
 
-// hasSeenMore reports whether the change r was made after a change of its vehicle that the replica may lack.
+// hasSeenMore reports whether r originally saw a change to its vehicle that it might miss in a replay.
 func (cs *changes) hasSeenMore(k knowledge, r *record) bool {
 	return slices.ContainsFunc(cs.vehicles[r.Plate], func(c *record) bool { return r.saw.has(c) && !k.certain.has(c) })
 }

@@ -8,29 +8,28 @@ import (
 	"parking/node/lab/history"
 )
 
-// A link is one direction between two nodes.
+// A link is one direction of the connection between two nodes.
 type link struct{ from, to string }
 
 func (l link) touches(node string) bool { return l.from == node || l.to == node }
 
-// isIn reports whether the arguments of a heal command select the link.
+// isIn reports whether "heal" with these arguments applies to l.
 func (l link) isIn(args []string) bool {
 	return len(args) == 0 || slices.ContainsFunc(args, func(arg string) bool {
 		return l.touches(arg) || arg == l.from+">"+l.to || arg == l.from+"<>"+l.to || arg == l.to+"<>"+l.from
 	})
 }
 
-// A fault is a fault of links in a play.
+// A fault is a network fault that the script has injected.
 type fault struct {
 	history.Fault
 	id    uint64
-	links map[link]bool // those that are not healed
+	links map[link]bool // not yet healed
 }
 
-// faults has the faults in force.
 type faults []*fault
 
-// connects reports whether messages can pass between two processes, in at least one direction.
+// connects reports whether at least one direction between a and b is uncut.
 func (fs faults) connects(a, b *process) bool {
 	isCut := func(l link) bool {
 		return slices.ContainsFunc(fs, func(f *fault) bool { return f.IsCut && f.links[l] })
@@ -38,7 +37,7 @@ func (fs faults) connects(a, b *process) bool {
 	return !isCut(link{a.Node, b.Node}) || !isCut(link{b.Node, a.Node})
 }
 
-// impairs reports whether a fault can make a call between two processes fail.
+// impairs reports whether a fault could make an RPC between a and b fail.
 func (fs faults) impairs(a, b *process) bool {
 	return slices.ContainsFunc(fs, func(f *fault) bool {
 		isBetween := f.links[link{a.Node, b.Node}] || f.links[link{b.Node, a.Node}]
@@ -46,7 +45,6 @@ func (fs faults) impairs(a, b *process) bool {
 	})
 }
 
-// has reports whether a fault affects a selected link.
 func (fs faults) has(selected func(*fault, link) bool) bool {
 	for _, f := range fs {
 		for l := range f.links {
@@ -58,7 +56,7 @@ func (fs faults) has(selected func(*fault, link) bool) bool {
 	return false
 }
 
-// remove heals the selected links.
+// remove heals the selected links and drops faults that have none left.
 func (fs *faults) remove(selected func(*fault, link) bool) {
 	*fs = slices.DeleteFunc(*fs, func(f *fault) bool {
 		maps.DeleteFunc(f.links, func(l link, _ bool) bool { return selected(f, l) })
@@ -66,13 +64,13 @@ func (fs *faults) remove(selected func(*fault, link) bool) {
 	})
 }
 
-// removeNode ends the faults of a node that leaves or restarts, except the kept ones.
+// removeNode heals the links of a node that leaves or restarts, except for faults injected with --keep.
 func (fs *faults) removeNode(node string) {
 	fs.remove(func(f *fault, l link) bool { return !f.IsKept && l.touches(node) })
 }
 
-// newFault returns the fault that a text describes, and the command that injects it. running has the names of the nodes
-// that run. The fault leaves out the others unless it is kept, because their restart ends it.
+// newFault parses a recorded fault and returns it with a command that injects it. Without --keep, nodes that aren't
+// running are left out, since restarting would heal their links anyway.
 func newFault(id uint64, text string, running []string) (f *fault, command string) {
 	f = &fault{Fault: history.ReadFault(text), id: id, links: make(map[link]bool)}
 	var sides [][]string
@@ -88,7 +86,7 @@ func newFault(id uint64, text string, running []string) (f *fault, command strin
 	switch f.Name {
 	case "link":
 		command = text
-	case "pause", "isolate": // a pause from another machine only cuts the node's links
+	case "pause", "isolate": // pausing a remote node only cuts its links
 		command = "isolate " + f.Target
 	default:
 		for _, names := range sides {
@@ -125,7 +123,7 @@ func (f *fault) addLinks(from, to []string) {
 	}
 }
 
-// healArguments returns the arguments of a heal command that selects exactly the links of the fault.
+// healArguments returns the arguments that make "heal" select exactly f's links.
 func (f *fault) healArguments() (args []string) {
 	for l := range f.links {
 		switch {

@@ -15,22 +15,22 @@ import (
 type process struct {
 	lot.Host
 	ledgerKind string
-	data       string // history.CreatedData or history.RecoveredData; empty if the process had the lot only in memory
+	data       string // history.CreatedData, history.RecoveredData, or "" without --data
 	records    []*record
-	end        *record   // of the kind history.Ended; nil if the process still runs
-	saw        changeSet // the changes that had reached it at the end of the session
+	end        *record   // nil if still running
+	saw        changeSet // the changes it had at the end of the original session
 
-	// The other fields describe the process in a play, at the current point of the script.
+	// The remaining fields model the process in a replay, as of the current line of the script.
 	knowledge
-	dir            string // the value of its flag --data, or ""
+	dir            string // its --data directory, if any
 	isUp           bool
-	pauser         *process // the process that has paused it; nil if it is not paused
-	acks           int      // the number of other nodes that must confirm its changes
-	side           *side    // nil unless it is awake
-	hasStaleView   bool     // the script has not waited until it has noticed the latest fault, start or end
-	hasStaleLeader bool     // nor until it has given up a leader that it has lost by that
-	isAdmitted     bool     // the Raft group has taken it in at its start; nobody can await a later admission
-	isStray        bool     // it has started out of reach of the group, and may have opened another lot
+	pauser         *process // who paused it; nil unless paused
+	acks           int      // its "set ack" value
+	side           *side    // nil while down or paused
+	hasStaleView   bool     // it may not have noticed the latest topology change
+	hasStaleLeader bool     // it may still be following a leader lost in that change
+	isAdmitted     bool     // it joined the Raft group at startup; a script can't await a later admission
+	isStray        bool     // it started cut off from the Raft group, so it may have bootstrapped its own
 }
 
 func (p *process) add(r history.Record) *record {
@@ -39,8 +39,7 @@ func (p *process) add(r history.Record) *record {
 	return added
 }
 
-// addAll adds the records of a history to the process, except its end. It also adds the records of changes to the map
-// changes.
+// addAll appends h's records to p and indexes the changes among them. An Ended record goes to p.end instead.
 func (p *process) addAll(h history.History, changes map[lot.ChangeID]*record) {
 	commands := [...]string{
 		history.Entered: "track_entry",
@@ -58,7 +57,7 @@ func (p *process) addAll(h history.History, changes map[lot.ChangeID]*record) {
 		if id, command, ok := history.TypedFaultIn(r); ok {
 			added.Record = history.Record{Kind: history.FaultBegan, Real: r.Real, First: id, Text: command}
 		} else if r.Kind == history.FaultBegan || r.Kind == history.FaultEnded {
-			added.Real = r.Real.Add(time.Nanosecond) // in virtual time, a command and its effect have the same time
+			added.Real = r.Real.Add(time.Nanosecond) // sort after the command, which has the same timestamp in virtual time
 		}
 		if r.Kind.IsChange() {
 			added.Text = commands[r.Kind]
@@ -68,10 +67,10 @@ func (p *process) addAll(h history.History, changes map[lot.ChangeID]*record) {
 	}
 }
 
-// chooseDir chooses the directory of --data for the process. earlier has the earlier processes of the same node. If the
-// process has read the lot from its disk, it gets the directory and the changes of the last process that had a disk.
+// chooseDir picks p's --data directory, given the node's earlier processes. If p recovered from disk, it inherits the
+// directory and state of the last one that used --data.
 func (p *process) chooseDir(earlier []*process) {
-	var last *process // the last process that had a directory
+	var last *process
 	for _, o := range earlier {
 		if o.dir != "" {
 			last = o
@@ -83,17 +82,16 @@ func (p *process) chooseDir(earlier []*process) {
 		p.knowledge = last.knowledge
 		p.isAdmitted = last.isAdmitted && last == earlier[len(earlier)-1]
 		p.isStray = last.isStray
-	case last != nil: // the process began with an empty lot, so it must not get the last directory
+	case last != nil: // p started empty, so it needs a fresh directory
 		p.dir = fmt.Sprint("data", len(earlier)+1)
 	case p.data != "":
 		p.dir = "data"
 	}
 }
 
-// isAwake reports whether the prompt of the process takes commands.
+// isAwake reports whether p can run commands.
 func (p *process) isAwake() bool { return p.isUp && p.pauser == nil }
 
-// usesRaft reports whether the process answers only after a majority of the nodes has agreed.
 func (p *process) usesRaft() bool { return p.ledgerKind != replica.DefaultLedger }
 
 // outlives reports whether p never exited, or exited after o.
@@ -104,14 +102,14 @@ func (p *process) outlives(o *process) bool {
 	return o.end != nil && o.end.Real.Before(p.end.Real)
 }
 
-// leavesAfter reports whether the process may have been leaving at the time of a record. It then hands its gates over, and
-// the faults of its links end.
+// leavesAfter reports whether p left so soon after r that r may be a side effect. Leaving hands over a node's gates and
+// heals its links.
 func (p *process) leavesAfter(r *record) bool {
 	leavesGracefully := p.end != nil && p.end.Text == phrase.Left
 	return p.isUp && leavesGracefully && p.end.Real.Sub(r.Real) < leaveTime
 }
 
-// at returns the step that types a command at the prompt of the process.
+// at formats a script line that runs a command at p's prompt.
 func (p *process) at(format string, args ...any) string {
 	return p.Node + "> " + fmt.Sprintf(format, args...)
 }

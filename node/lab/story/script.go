@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// What a step expects of its command. The default is success.
+// Step prefixes. A step without one must succeed.
 const (
 	mustFail = "! "
 	mayFail  = "? "
 )
 
-// timing begins each comment about an outcome that need not repeat.
+// timing starts every comment that warns of a timing-dependent outcome.
 const timing = "Timing "
 
-// Doubts returns the numbers of the lines in which a story says that timing decides an outcome. A story without such
-// lines ends with the same vehicles at each node as its session.
+// Doubts returns the line numbers of a story's timing warnings, counting from 1. If there are none, a replay leaves
+// every node with the same vehicles as the original session.
 func Doubts(story string) (lines []int) {
 	for i, line := range strings.Split(story, "\n") {
 		if strings.HasPrefix(line, "# "+timing) {
@@ -26,23 +26,23 @@ func Doubts(story string) (lines []int) {
 	return lines
 }
 
-// A script is the text of a story.
+// A script accumulates a story's text.
 type script struct {
 	strings.Builder
-	newNodes, newFlags, newDataFlag string // the arguments of the next start command, which writeStart will write
+	newNodes, newFlags, newDataFlag string // arguments of the pending "start" command
 }
 
-// addToStart adds a node to the next start command, so that nodes which start one after the other share a command.
+// addToStart adds node to the pending "start" command, so that consecutive starts share one line.
 func (s *script) addToStart(node, flags, dataFlag string) {
 	if dataFlag != s.newDataFlag {
-		s.writeStart() // the nodes of one command have the same flags
+		s.writeStart() // flags apply to every node on the line
 	}
 	s.newNodes += " " + node
 	s.newFlags += flags
 	s.newDataFlag = dataFlag
 }
 
-// writeStart writes a start command for the nodes that have started since the last step.
+// writeStart flushes the pending "start" command, if any.
 func (s *script) writeStart() {
 	if s.newNodes != "" {
 		s.WriteString("start" + s.newNodes + dedupFlags(s.newFlags) + s.newDataFlag + "\n")
@@ -51,8 +51,8 @@ func (s *script) writeStart() {
 	}
 }
 
-// dedupFlags keeps only the last of the flags with the same name, which is the one that counts. A process records the
-// settings each time it tries to open a lot, and nodes that start together may each open one.
+// dedupFlags keeps the last occurrence of each flag, which is the one that takes effect. Duplicates arise because every
+// bootstrap attempt records the initial settings, and nodes that start together may each bootstrap.
 func dedupFlags(flags string) (unique string) {
 	for _, flag := range slices.Backward(strings.Split(flags, " --")[1:]) {
 		name, _, _ := strings.Cut(flag, " ")
@@ -63,7 +63,7 @@ func dedupFlags(flags string) (unique string) {
 	return unique
 }
 
-// writeStep writes a step, and what its answer must contain.
+// writeStep writes a command followed by its expected output.
 func (s *script) writeStep(step string, expected ...string) {
 	s.writeStart()
 	s.WriteString(step + "\n")
@@ -72,7 +72,7 @@ func (s *script) writeStep(step string, expected ...string) {
 	}
 }
 
-// beginParagraph begins a new paragraph. If the remark is not empty, the paragraph begins with it.
+// beginParagraph ensures a blank line, then writes remark, if any, as a comment.
 func (s *script) beginParagraph(remark string) {
 	s.writeStart()
 	if !strings.HasSuffix(s.String(), "\n\n") {
@@ -83,7 +83,7 @@ func (s *script) beginParagraph(remark string) {
 	}
 }
 
-// writeDoubt writes a comment that Doubts finds. The text continues the word "Timing".
+// writeDoubt writes a warning for [Doubts] to find. format completes a sentence that starts with "Timing".
 func (s *script) writeDoubt(format string, args ...any) {
 	s.beginParagraph(timing + fmt.Sprintf(format, args...))
 }

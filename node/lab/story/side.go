@@ -4,19 +4,19 @@ import (
 	"slices"
 )
 
-// maxVoters is the number of voters in a large Raft group.
+// maxVoters mirrors the limit on a Raft group's voters.
 const maxVoters = 5
 
-// A side has the awake processes between which messages can travel, directly or through others.
+// A side is one side of a partition: a connected component of the awake processes.
 type side struct {
 	members []*process
-	hubs    []*process // the members whose links to all others are flawless
+	hubs    []*process // members with unimpaired links to all the others
 }
 
-// isHealthy reports whether all links of the side work, so that each member reaches each gate.
+// isHealthy reports whether no link within s is impaired, so that every member can reach every gate.
 func (s *side) isHealthy() bool { return len(s.hubs) == len(s.members) }
 
-// findSides divides the awake processes into sides. The teller calls it after a node or a fault has begun or ended.
+// findSides recomputes the sides and marks every process's view as stale. Call it after each topology change.
 func (t *teller) findSides() {
 	t.sides = nil
 	for _, p := range t.processes {
@@ -46,7 +46,8 @@ func (t *teller) findSides() {
 	t.propagate()
 }
 
-// propagate notes where changes may have arrived. Changes for a paused process wait in its sockets.
+// propagate raises each process's upper bound to include every change that could reach it. That goes for paused
+// processes too, because their sockets buffer messages.
 func (t *teller) propagate() {
 	for _, s := range t.sides {
 		var all changeSet
@@ -61,7 +62,7 @@ func (t *teller) propagate() {
 	}
 }
 
-// hasQuorum reports whether a side has a majority in each play, whichever nodes are the voters.
+// hasQuorum reports whether s is sure to have a quorum, even if all the nodes that it is missing are voters.
 func (t *teller) hasQuorum(s *side) bool {
 	missing := len(t.group)
 	for _, p := range s.members {
@@ -74,7 +75,7 @@ func (t *teller) hasQuorum(s *side) bool {
 	return s.isHealthy() && voters > 0 && missing <= tolerated
 }
 
-// isAvailable reports whether a process gets an answer to each request in each play. atGate says whether the request needs a gate.
+// isAvailable reports whether p can serve a request in every replay. atGate means that the request goes through a gate.
 func (t *teller) isAvailable(p *process, atGate bool) bool {
 	if p.usesRaft() {
 		return t.hasQuorum(p.side) && len(p.side.members) > 1 && !slices.ContainsFunc(p.side.members, isStray)
@@ -84,7 +85,8 @@ func (t *teller) isAvailable(p *process, atGate bool) bool {
 
 func isStray(p *process) bool { return p.isStray }
 
-// lacksQuorum reports whether a process lacks a majority in each play: it is alone, or has one of four other voters.
+// lacksQuorum reports whether p is sure to have no quorum: it is alone, or its side has two of five voters. When the
+// outcome is uncertain, both this and hasQuorum are false.
 func (t *teller) lacksQuorum(p *process) bool {
 	if !p.usesRaft() {
 		return false
@@ -97,8 +99,8 @@ func (t *teller) lacksQuorum(p *process) bool {
 	return len(p.side.members) == 2 && allVote && p.side.isHealthy()
 }
 
-// awaitMembers makes the script wait until the processes have noticed which nodes have come and gone. People type slowly,
-// so this happens between two of their commands. Behind a flawed link, a member can come and go for ever.
+// awaitMembers writes an "await members" for each process with a stale view. The original session didn't need one
+// because people type slowly. Processes with impaired links are skipped, since their view may flap forever.
 func (t *teller) awaitMembers(all ...*process) {
 	for _, p := range all {
 		if p.hasStaleView && slices.Contains(p.side.hubs, p) {
@@ -108,7 +110,7 @@ func (t *teller) awaitMembers(all ...*process) {
 	}
 }
 
-// awaitChanges makes the script wait until all members of a side have the same changes, if it can be sure that they will.
+// awaitChanges writes an "await converged" if some member of s may be behind and the wait is sure to succeed.
 func (t *teller) awaitChanges(s *side) {
 	var all changeSet
 	for _, p := range s.members {
@@ -125,17 +127,17 @@ func (t *teller) awaitChanges(s *side) {
 	}
 }
 
-// converges reports whether the members of a side get the same changes in each play, and one of them can check that.
+// converges reports whether s converges in every replay and has a member that can verify it.
 func (t *teller) converges(s *side) bool { return len(s.hubs) > 0 && t.isAvailable(s.hubs[0], false) }
 
-// settle makes the script wait until all changes have arrived, before a fault or an end can stop them.
+// settle awaits convergence on every side, so that an upcoming fault or exit can't race with replication.
 func (t *teller) settle() {
 	for _, s := range t.sides {
 		t.awaitChanges(s)
 	}
 }
 
-// awaitTimeout returns a longer time limit for await while a fault can delay its condition. A step may take 30s.
+// awaitTimeout returns an argument that extends "await" while faults are active. It stays under a step's 30s limit.
 func (t *teller) awaitTimeout() string {
 	if len(t.faults) == 0 {
 		return ""

@@ -1,13 +1,16 @@
-// Package story retells what has happened in a cluster as a scripted session, which parking demo can play. It reads the
-// histories that a verdict judges.
+// Package story turns a cluster's recorded histories into a story: a scripted session that "parking demo" can replay.
 //
-// The script types the commands of all users one after the other, and expects only what must repeat. An answer depends on
-// the changes that have reached a node. The histories say which these were in the session. For a play, a [teller] keeps
-// two bounds: the changes that the script has awaited at a node, and those that no cut has kept from it. If the three sets
-// agree in what concerns a command, its answer repeats. Otherwise a comment says that timing decides.
+// The script runs all users' commands in sequence and asserts only what every replay will reproduce. A command's result
+// depends on which changes have reached its node. The histories give that set for the original session. For a replay,
+// the [teller] tracks a lower bound (changes that the script has awaited) and an upper bound (changes that no partition
+// has blocked). If all three agree on the changes relevant to a command, its result is reproducible. Otherwise the
+// script gets a "Timing" comment.
 //
-// The teller knows nothing about gossip, probes or elections. It relies on a part of the network only while the links there
-// are flawless, so it may doubt an answer that would repeat.
+// The analysis is conservative. It doesn't model gossip, probes or elections, and relies only on healthy links, so it
+// may flag a result that would in fact be reproduced.
+//
+// Start with [Write], then read teller.go. timeline.go puts the records in order, changes.go models the replicas, and
+// side.go models the network.
 package story
 
 import (
@@ -19,9 +22,9 @@ import (
 )
 
 const (
-	// maxCommands is the maximum number of commands in a story. Nobody reads a longer one.
+	// maxCommands keeps a story short enough to read.
 	maxCommands = 500
-	// maxRecords limits the memory for the records.
+	// maxRecords bounds memory use. It applies to all histories together.
 	maxRecords = 100_000
 )
 
@@ -33,8 +36,8 @@ func errMissing(node string) error {
 		node)
 }
 
-// Write returns a scripted session with the commands and faults of the histories. running has the processes that still
-// run.
+// Write returns a script that reproduces the commands and faults in histories. Processes not in running are taken to
+// have exited. It fails if the histories are empty, incomplete or too long.
 func Write(histories []history.History, running map[lot.Host]bool) (string, error) {
 	count := 0
 	for _, h := range histories {

@@ -9,13 +9,14 @@ import (
 	"parking/lot"
 )
 
-// maxListed is the number of vehicles that a story lists at the end. If there are more, it only counts them.
+// maxListed is the most vehicles that the final check lists by plate. Beyond that, it checks only the count.
 const maxListed = 20
 
-// prepare makes the script wait as a person would before a command, and returns what the deciding replica then knows.
+// prepare writes the waits that stand in for the user's think time before r. It returns what the replica that handles
+// r knows by then.
 func (t *teller) prepare(r *record) knowledge {
 	p := r.by
-	t.resume(p, p.pauser) // after the shell's fg, the other nodes record the end of the pause a moment later
+	t.resume(p, p.pauser) // after the shell's "fg", a command can precede the record of the resume
 	if r.isAtGate() || p.usesRaft() {
 		t.awaitMembers(p.side.members...)
 	} else {
@@ -26,14 +27,14 @@ func (t *teller) prepare(r *record) knowledge {
 		if t.isAvailable(p, true) {
 			p.knowledge = knowledge{certain: t.all, possible: t.all}
 		}
-	case r.isTypedChange() && t.hasMissed(p.knowledge, r): // a wait would prevent the conflict of the session
+	case r.isTypedChange() && t.hasMissed(p.knowledge, r): // waiting would prevent the original conflict
 	case r.isAtGate() || p.certain != p.possible:
 		t.awaitChanges(p.side)
 	}
 	return p.knowledge
 }
 
-// tellChange writes a command that has changed the lot.
+// tellChange writes a command that changed the lot, with a warning if it is racy, and adds the change to the model.
 func (t *teller) tellChange(r *record) {
 	p := r.by
 	k := t.prepare(r)
@@ -69,7 +70,8 @@ func (t *teller) tellChange(r *record) {
 	t.propagate()
 }
 
-// tellFailure writes a command that has changed nothing. If a play could make a change with it, a comment replaces it.
+// tellFailure writes a command that failed. Unless every replay fails the same way, it writes only a comment, since the
+// command might otherwise change the lot.
 func (t *teller) tellFailure(r *record) {
 	p := r.by
 	k := t.prepare(r)
@@ -85,7 +87,7 @@ func (t *teller) tellFailure(r *record) {
 	case r.Text == "set":
 		t.beginParagraph(fmt.Sprintf("%s refused a setting, because it had no majority.", p.Node))
 	default:
-		if code == lot.Unreachable && p.hasStaleLeader { // until a request has failed, the outcome of a change would be unknown
+		if code == lot.Unreachable && p.hasStaleLeader { // let a read fail first, or the write would answer "unknown"
 			t.writeStep(mayFail + p.at("read"))
 			p.hasStaleLeader = false
 		}
@@ -93,10 +95,10 @@ func (t *teller) tellFailure(r *record) {
 	}
 }
 
-// refusal returns the expected answer to a command that fails with the given code.
+// refusal returns an assertion that a command failed with code.
 func refusal(code lot.Code) string { return fmt.Sprintf(".code = %q", string(code)) }
 
-// writeEnding writes commands that check which vehicles the nodes have at the end, and whether they kept all promises.
+// writeEnding writes the final checks: a "read" on each side and, if no faults remain, a "verdict".
 func (t *teller) writeEnding() {
 	t.beginParagraph("")
 	t.settle()
@@ -124,8 +126,8 @@ func (t *teller) writeEnding() {
 	}
 }
 
-// mayEndDifferently reports whether a process can end a play with other vehicles than the session, although each
-// command that has changed them repeats.
+// mayEndDifferently reports whether a replay could leave p with different vehicles than the original session. It
+// ignores vehicles with racy changes, which already have a warning.
 func (t *teller) mayEndDifferently(p *process) bool {
 	replay := p.knowledge
 	original := p.saw
@@ -147,7 +149,7 @@ func (t *teller) mayEndDifferently(p *process) bool {
 	return false
 }
 
-// expectedVehicles returns what the command read must answer, or nothing if plays differ in that.
+// expectedVehicles returns the assertion for "read", or nil if the result depends on timing.
 func (t *teller) expectedVehicles(k knowledge) []string {
 	var plates []string
 	for _, p := range slices.Sorted(maps.Keys(t.vehicles)) {

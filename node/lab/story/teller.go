@@ -12,25 +12,25 @@ import (
 	"parking/node/lab/history"
 )
 
-// leaveTime is the longest time that a node needs to leave.
+// leaveTime is an upper bound on the duration of a graceful leave.
 const leaveTime = 5 * time.Second
 
-// defaultSettings has the settings of a cluster whose first node starts without flags.
+// defaultSettings mirrors the defaults of --spaces and --gates.
 var defaultSettings = map[string]int{"spaces": 100, "gates": 4}
 
-// A teller writes the script of a story. Its fields say what holds in each play, at the current point of the script.
+// A teller generates the script. As it goes, it models what is true of every replay at the current line.
 type teller struct {
 	script
 	changes
-	processes []*process // in the order of their starts
+	processes []*process // in start order
 	sides     []*side
-	group     map[string]bool // the nodes that may be voters
+	group     map[string]bool // nodes that may be Raft voters
 
 	faults     faults
-	pauses     map[uint64]*process // by the ID of the fault
+	pauses     map[uint64]*process // by fault ID
 	toldFaults map[uint64]bool
 
-	gates map[lot.GateID]*process // the process that has started each gate last, in the session
+	gates map[lot.GateID]*process // each gate's latest owner in the original session
 }
 
 func newTeller(processes []*process) *teller {
@@ -48,7 +48,7 @@ func newTeller(processes []*process) *teller {
 	}
 }
 
-// tell writes the commands that repeat what a record describes.
+// tell writes the steps, if any, that reproduce r.
 func (t *teller) tell(r *record) error {
 	switch {
 	case r.Kind == history.Began:
@@ -74,11 +74,11 @@ func (t *teller) tell(r *record) error {
 	return nil
 }
 
-// start writes the start or the restart of a node.
+// start writes the "start" or "restart" that launches p.
 func (t *teller) start(p *process) {
 	if old := t.find(p.Node); old != nil {
 		if old.outlives(p) {
-			return // the cluster has refused p, because its name was taken
+			return // p was rejected because its name was in use
 		}
 		t.end(old)
 	}
@@ -105,7 +105,7 @@ func (t *teller) start(p *process) {
 	t.findSides()
 	p.hasStaleView = slices.ContainsFunc(t.processes, func(o *process) bool { return o.isUp && o != p })
 	switch {
-	case p.isAdmitted, p.isStray: // it has read its place from the disk
+	case p.isAdmitted, p.isStray: // recovered from disk
 	case len(t.group) == 0 || t.hasQuorum(p.side):
 		p.isAdmitted = true
 	default:
@@ -114,10 +114,11 @@ func (t *teller) start(p *process) {
 	t.group[p.Node] = true
 }
 
-// flagsOf returns the flags with which a process starts, except --data. A restart would repeat the flags of the last start.
+// flagsOf returns p's flags other than --data, and records its initial settings in t.initial. A restart spells out even
+// the defaults, because it would otherwise inherit the previous start's flags.
 func (t *teller) flagsOf(p *process, isRestart bool) (flags string) {
 	for _, r := range p.records {
-		if s := r.Setting; s.Initial { // only a node that opens a lot records initial settings
+		if s := r.Setting; s.Initial { // recorded only by a node that bootstraps a lot
 			t.initial[s.Name] = append(t.initial[s.Name], s.Value)
 			if s.Value != defaultSettings[s.Name] || isRestart {
 				flags += fmt.Sprintf(" --%s %d", s.Name, s.Value)
@@ -125,18 +126,19 @@ func (t *teller) flagsOf(p *process, isRestart bool) (flags string) {
 		}
 	}
 	if p == t.processes[0] && p.usesRaft() {
-		flags += " --ledger " + p.ledgerKind // this flag of the first node counts for all nodes of a script
+		flags += " --ledger " + p.ledgerKind // a script applies the first node's ledger to all nodes
 	}
 	return flags
 }
 
-// end writes the command that ends a node.
+// end writes the command that stops or kills p.
 func (t *teller) end(p *process) {
 	hasLeft := p.end.Text == phrase.Left
 	if p.end.Text != "" {
-		t.resume(p, p.pauser) // it has recorded its end, so it ran
+		t.resume(p, p.pauser) // it recorded its own exit, so it can't have been paused
 	}
-	for _, o := range t.processes { // a node resumes others before it leaves, and no script can do so after the last node
+	// A leaving node resumes those it paused. The last awake node must resume all, or no prompt would be left to do it.
+	for _, o := range t.processes {
 		if o == p || !p.isAwake() {
 			continue
 		}
@@ -165,12 +167,12 @@ func (t *teller) end(p *process) {
 	maps.DeleteFunc(t.pauses, func(_ uint64, o *process) bool { return o == p })
 	t.findSides()
 	if len(t.sides) == 0 {
-		t.faults = nil // only running nodes know faults
+		t.faults = nil // no node is left to remember them
 	}
 }
 
-// startGate writes a command if a user has moved a gate. The nodes themselves move the gates of a node that ends. After the
-// first fault, they also move those of nodes that run, and the histories do not say who has moved a gate.
+// startGate writes a "gate N move" if r must have been a manual move. Histories don't record who moved a gate, so that
+// is certain only if the previous owner stayed up and there have been no faults.
 func (t *teller) startGate(r *record) {
 	p := r.by
 	owner := t.gates[r.Gate]
@@ -184,10 +186,10 @@ func (t *teller) startGate(r *record) {
 	}
 	t.awaitMembers(p.side.members...)
 	t.awaitChanges(p.side)
-	t.writeStep(mayFail + p.at("gate %d move %s", r.Gate, p.Node)) // in a play, the gate may run there already
+	t.writeStep(mayFail + p.at("gate %d move %s", r.Gate, p.Node)) // in a replay, the gate may already be there
 }
 
-// find returns the running process of a node, or nil.
+// find returns node's current process, or nil if the node is down.
 func (t *teller) find(node string) *process {
 	if i := slices.IndexFunc(t.processes, func(p *process) bool { return p.isUp && p.Node == node }); i >= 0 {
 		return t.processes[i]
@@ -195,12 +197,11 @@ func (t *teller) find(node string) *process {
 	return nil
 }
 
-// awake returns the processes whose prompts take commands.
 func (t *teller) awake() []*process {
 	return slices.DeleteFunc(slices.Clone(t.processes), func(p *process) bool { return !p.isAwake() })
 }
 
-// pickPrompt returns p if its prompt takes commands, and otherwise another process whose prompt does, or nil.
+// pickPrompt returns an awake process to run a command on, preferably p, or nil if there is none.
 func (t *teller) pickPrompt(p *process) *process {
 	if p.isAwake() {
 		return p

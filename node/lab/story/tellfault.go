@@ -8,7 +8,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// beginFault writes the command that injects a fault. Several nodes record the same fault, and the first record counts.
+// beginFault writes the command that injects a fault. Several nodes record each fault, so duplicates are ignored.
 func (t *teller) beginFault(r *record) error {
 	isTold := t.toldFaults[r.First]
 	t.toldFaults[r.First] = true
@@ -40,10 +40,10 @@ func (t *teller) beginFault(r *record) error {
 	return nil
 }
 
-// actsDuring reports whether a paused process takes commands, or meets a node that has just started. Such a pause has only
-// cut the links of a node on another computer or in a browser tab, and the story isolates the node instead.
+// actsDuring reports whether p ran a command or saw a new node during the given pause. Pausing a node on another
+// machine or in a browser tab only cuts its links, so the script must use "isolate" to reproduce that.
 func (t *teller) actsDuring(p *process, pause uint64) bool {
-	var began *record // only a process that goes on records its own pause
+	var began *record // a process records its own pause only if it keeps running
 	for _, r := range p.records {
 		isNew := func(o *process) bool { return o.Host == r.Host && byTime(began, o.records[0]) < 0 }
 		switch {
@@ -61,15 +61,15 @@ func (t *teller) actsDuring(p *process, pause uint64) bool {
 	return false
 }
 
-// writeFault writes a command that can keep changes from arriving, after a wait for the earlier changes.
+// writeFault lets replication settle, then writes a command that injects a fault.
 func (t *teller) writeFault(prompt *process, command string) {
 	t.settle()
-	t.awaitMembers(prompt) // it must know the nodes that the command names
+	t.awaitMembers(prompt) // it must know the nodes in the command
 	t.beginParagraph("")
 	t.writeStep(prompt.at("%s", command))
 }
 
-// pause writes the pause of a process without a duration, because a later line ends it.
+// pause writes an open-ended "pause" of p, provided that another node is awake to run it.
 func (t *teller) pause(p *process, r *record) {
 	others := slices.DeleteFunc(t.awake(), func(o *process) bool { return o == p })
 	if !p.isAwake() || len(others) == 0 {
@@ -85,14 +85,14 @@ func (t *teller) pause(p *process, r *record) {
 	t.findSides()
 }
 
-// resume ends the pause of a process, if it has one.
+// resume writes a "resume" if p is paused.
 func (t *teller) resume(p, prompt *process) {
 	if p.pauser != nil {
 		t.writeRepair(prompt, "resume "+p.Node, func() { p.pauser = nil })
 	}
 }
 
-// heal writes a heal command, unless it has nothing to heal.
+// heal writes a "heal" if args match any faulty link. Like the real command, it also resumes the matching nodes.
 func (t *teller) heal(prompt *process, args []string) {
 	isSelected := func(_ *fault, l link) bool { return l.isIn(args) }
 	if !t.faults.has(isSelected) {
@@ -109,8 +109,8 @@ func (t *teller) heal(prompt *process, args []string) {
 	})
 }
 
-// writeRepair writes a command that ends faults, as repair does. The command waits until the nodes see each other, which
-// may fail while other faults last.
+// writeRepair writes a "heal" or "resume" command and calls repair to update the model. These commands wait for the
+// nodes to see each other, so the step is allowed to fail while impaired links remain.
 func (t *teller) writeRepair(prompt *process, command string, repair func()) {
 	prompt = t.pickPrompt(prompt)
 	if prompt == nil {
@@ -126,8 +126,8 @@ func (t *teller) writeRepair(prompt *process, command string, repair func()) {
 	t.writeStep(step)
 }
 
-// endFault ends what is left of a fault that has ended without a recorded command: by resume, by its time limit, or by a
-// node of an earlier release.
+// endFault clears whatever remains of a fault that ended without a recorded "heal": it expired, was ended by "resume",
+// or was healed on an older release.
 func (t *teller) endFault(r *record) {
 	if p := t.pauses[r.First]; p != nil {
 		delete(t.pauses, r.First)
@@ -138,7 +138,7 @@ func (t *teller) endFault(r *record) {
 		return
 	}
 	f := t.faults[i]
-	// Other nodes hear of a leave before the leaving node records it.
+	// Peers can record the effects of a leave before the leaving node records its exit.
 	endsByLeave := !f.IsKept && slices.ContainsFunc(t.processes, func(p *process) bool {
 		return p.leavesAfter(r) && faults{f}.has(func(_ *fault, l link) bool { return l.touches(p.Node) })
 	})

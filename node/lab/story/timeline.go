@@ -9,7 +9,7 @@ import (
 	"parking/node/lab/history"
 )
 
-// readTimeline returns the processes in the order of their starts, and all their records in the order of their times.
+// readTimeline merges the histories into one timeline, corrected for clock skew. It returns the processes in start order.
 func readTimeline(histories []history.History, running map[lot.Host]bool) (all []*process, timeline []*record, err error) {
 	byHost := make(map[lot.Host]*process)
 	changes := make(changeIndex)
@@ -27,7 +27,7 @@ func readTimeline(histories []history.History, running map[lot.Host]bool) (all [
 		all = append(all, p)
 	}
 	for _, h := range histories {
-		if p := byHost[h.LoadedBy]; p != nil { // a script cannot load these entries, so it types them
+		if p := byHost[h.LoadedBy]; p != nil { // a script has no saved lot to load, so it types the entries
 			p.addAll(h, changes)
 		}
 	}
@@ -61,10 +61,10 @@ func readTimeline(histories []history.History, running map[lot.Host]bool) (all [
 
 func byTime(a, b *record) int { return a.Real.Compare(b.Real) }
 
-// changeIndex has the record of each change, from the history of the process that made it.
+// A changeIndex maps each change to its record in its author's history.
 type changeIndex map[lot.ChangeID]*record
 
-// referencedBy yields the changes that an arrival or an answer names. It yields nil for a change that no history has.
+// referencedBy yields the changes that a Saw or Answered record refers to, with nil for any that aren't indexed.
 func (m changeIndex) referencedBy(r *record) iter.Seq[*record] {
 	return func(yield func(*record) bool) {
 		madeChanges := r.Kind == history.Answered && r.First != 0
@@ -79,8 +79,8 @@ func (m changeIndex) referencedBy(r *record) iter.Seq[*record] {
 	}
 }
 
-// attributeChanges connects the changes that the user of p has caused with their commands. It returns an error if p knows
-// of a change that is missing in all histories.
+// attributeChanges links each command typed at p to its changes, which another node's gate may have made. It fails if
+// p refers to a change that is in no history.
 func (m changeIndex) attributeChanges(p *process) error {
 	for _, r := range p.records {
 		for c := range m.referencedBy(r) {
@@ -99,11 +99,11 @@ func (m changeIndex) attributeChanges(p *process) error {
 	return nil
 }
 
-// alignClocks corrects the times of processes whose clocks are behind. A change cannot arrive at a process before
-// another process makes it. If the records say that it did, the receiver's clock is behind by at least the difference
-// of the two times. With a replicated log, a change can arrive before its maker records it, but not before its command.
+// alignClocks shifts each process's timestamps forward to restore causality: if a change seems to arrive before it was
+// made, the receiver's clock is behind by at least the difference. Under Raft, another replica may apply a change
+// before its author does, so the bound is the time of the command instead.
 func (m changeIndex) alignClocks(all []*process) {
-	for range all { // the correction of one process can make others necessary in the next round
+	for range all { // shifting one process can force others to shift in the next pass
 		for _, p := range all {
 			late := time.Duration(0)
 			for _, r := range p.records {
@@ -125,8 +125,8 @@ func (m changeIndex) alignClocks(all []*process) {
 	}
 }
 
-// backdateToFirstApply brings the changes of a replicated log into the order of the log: each counts from the moment at which
-// the first replica has carried it out.
+// backdateToFirstApply moves each Raft change back to when p applied it, if that was earlier. Doing so for every process
+// puts the changes in log order.
 func (m changeIndex) backdateToFirstApply(p *process) {
 	for _, r := range p.records {
 		for c := range m.referencedBy(r) {
@@ -137,8 +137,8 @@ func (m changeIndex) backdateToFirstApply(p *process) {
 	}
 }
 
-// adjustEndTime puts the end of a process behind its last command. A paused process shows no sign of life, so its death counts
-// from the moment at which another node has noticed it.
+// adjustEndTime moves p's exit after its last command. A process that died while paused was last seen before the pause,
+// so its exit moves to when another node noticed.
 func (p *process) adjustEndTime(timeline []*record) {
 	if p.end == nil {
 		return
@@ -162,7 +162,7 @@ func (p *process) adjustEndTime(timeline []*record) {
 	p.end.Real = last
 }
 
-// numberChanges numbers the changes of users. It returns an error if the users have typed too many commands.
+// numberChanges assigns each command its index, and enforces maxCommands.
 func numberChanges(timeline []*record) error {
 	count := 0
 	for _, r := range timeline {
@@ -177,7 +177,7 @@ func numberChanges(timeline []*record) error {
 	return nil
 }
 
-// noteArrivals notes which changes had reached p at each of its own changes, and at the end.
+// noteArrivals fills in the saw sets of p and its changes.
 func (m changeIndex) noteArrivals(p *process) {
 	for _, r := range p.records {
 		if r.isTypedChange() {
