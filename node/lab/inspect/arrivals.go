@@ -8,33 +8,33 @@ import (
 )
 
 const (
-	// maxRuns is the number of runs that a replica remembers. A run is a row of consecutive changes by one process.
+	// maxRuns is the capacity of the ring buffer.
 	maxRuns = 1 << 14
-	// maxLookback is the number of latest runs to which new changes can be added. So if the changes of several busy
-	// nodes arrive by turns, they take only a few runs.
+	// maxLookback is how many recent runs add tries to extend, so that interleaved changes from several busy nodes still
+	// compress well.
 	maxLookback = 16
 )
 
-// arrivals remembers how the latest changes came into this replica.
+// arrivals is a run-length encoded log of how recent changes reached this replica.
 type arrivals struct {
 	mu    sync.Mutex
-	runs  []run // a ring buffer
-	count int   // the number of runs so far
+	runs  []run // ring buffer
+	count int   // runs ever added, including overwritten ones
 }
 
-// A run is a row of consecutive changes by one process that came into this replica in the same way.
+// A run is a range of consecutive changes with the same origin.
 type run struct {
 	origin
-	first, last uint64 // the numbers of the changes
+	first, last uint64 // sequence numbers, inclusive
 }
 
-// An origin says which process made the changes of a run, and how they came into this replica.
+// An origin records who made a change and how it arrived.
 type origin struct {
 	host      lot.Host
 	way       event.Way
-	from      string // the node that sent the changes
-	overtaken bool   // other changes, which arrived earlier, had superseded these changes
-	isCopy    bool   // the run only counts messages with these changes, even if the replica already had the changes
+	from      string // the sender
+	overtaken bool   // already superseded on arrival
+	isCopy    bool   // records receiving a push, possibly redundant, rather than applying the change
 }
 
 func (a *arrivals) addApplied(e event.Applied) {
@@ -46,8 +46,7 @@ func (a *arrivals) addApplied(e event.Applied) {
 	}
 }
 
-// addPush records the changes in a message that another node has pushed directly. Messages that come by gossip are not
-// recorded here, because package member counts them.
+// addPush records a direct push so that find can count copies. Package member does the counting for gossip.
 func (a *arrivals) addPush(e event.Merged) {
 	if e.Way != event.Fanout {
 		return
@@ -60,7 +59,7 @@ func (a *arrivals) addPush(e event.Merged) {
 	}
 }
 
-// add adds a change to one of the latest runs, or begins a new run. The caller must hold a.mu.
+// add extends a recent run or starts a new one. The caller must hold a.mu.
 func (a *arrivals) add(o origin, seq uint64) {
 	for i := a.count - 1; i >= max(0, a.count-maxLookback); i-- {
 		if r := &a.runs[i%maxRuns]; r.last+1 == seq && r.origin == o {
@@ -75,8 +74,8 @@ func (a *arrivals) add(o origin, seq uint64) {
 	a.count++
 }
 
-// find returns the origin of a change, and the number of messages in which other nodes have sent the change directly.
-// hasWrapped reports whether the ring buffer has overwritten older runs.
+// find returns a change's origin, or the zero value, and the number of direct pushes that carried it. If hasWrapped is
+// true, its records may have been overwritten.
 func (a *arrivals) find(id lot.ChangeID) (found origin, copies int, hasWrapped bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

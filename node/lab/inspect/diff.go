@@ -15,48 +15,48 @@ import (
 	"parking/node/core/replica"
 )
 
-// MaxDiff limits the number of changes that a Difference lists for each replica.
+// MaxDiff is the maximum number of changes that a [Difference] lists per replica.
 const MaxDiff = 20
 
-// A MissingChange is an entry, an exit or a new setting that one replica has and another lacks. Gate, Node and At
-// are zero if the replica knows only the effect of the change, because its log no longer has the change.
+// A MissingChange is an entry, exit or setting that only one of two replicas has. Gate, Node and At are zero if the
+// change has been trimmed from the log and only its effect is known.
 type MissingChange struct {
 	Kind    crdt.Kind
-	Plate   lot.Plate // the plate of an entry or an exit; empty if it is unknown
+	Plate   lot.Plate // empty for a setting, or if unknown
 	Gate    lot.GateID
 	Setting string // for example "spaces 120"
-	Node    string // the node that made the change
+	Node    string // the author
 	At      time.Time
 }
 
-// MissingChanges describes the changes that one replica has and another lacks.
+// MissingChanges is one side of a [Difference].
 type MissingChanges struct {
 	First []MissingChange // the earliest changes, up to MaxDiff
-	More  int             // the number of later changes, which First leaves out
-	Gates int             // the number of changes to gate claims and gate counters; First and More leave them out
+	More  int             // number of changes that didn't fit in First
+	Gates int             // number of changes to gate claims and counters, which First and More exclude
 }
 
-// None reports whether the other replica lacks nothing.
+// None reports whether no changes are missing.
 func (c MissingChanges) None() bool { return len(c.First)+c.More+c.Gates == 0 }
 
-// A Difference compares this replica with the replica of another node.
+// A Difference is the result of comparing the local replica with a peer's.
 type Difference struct {
-	Node         string // the name of the other node
-	Same         bool   // whether the replicas are equal
+	Node         string // the peer
+	Same         bool   // the digests match
 	Ours, Theirs crdt.Digest
-	Here, There  MissingChanges // the changes that only this replica has, and the changes that only the other one has
-	Whole        bool           // the logs no longer have all changes, so Diff compared whole states
+	Here, There  MissingChanges // changes that only we have, and that only the peer has
+	Whole        bool           // a delta wasn't available, so full states were compared
 }
 
-// A peerReplica describes the replica of another node at one moment.
+// A peerReplica is what fetchReplica learned about a peer.
 type peerReplica struct {
 	digest  crdt.Digest
-	isSame  bool         // the replica was equal to that of this node
-	version crdt.Version // the changes in the replica
-	state   *crdt.State  // set if the other node sent a whole state instead of changes
+	isSame  bool // its digest matched ours, so nothing else was fetched
+	version crdt.Version
+	state   *crdt.State // non-nil if it sent a full state instead of a delta
 }
 
-// Diff returns the changes that only this replica has, and the changes that only the replica of another node has.
+// Diff compares the local replica with the named node's, without syncing them.
 func (i *Inspector) Diff(ctx context.Context, name string) (diff Difference, err error) {
 	if err := i.cfg.Ready(ctx); err != nil {
 		return diff, err
@@ -84,13 +84,13 @@ func (i *Inspector) Diff(ctx context.Context, name string) (diff Difference, err
 	return diff, lot.Refuse(lot.Unreachable, `%s cannot be compared: %v; "members" lists the nodes`, name, peer.Cause(err))
 }
 
-// compareReplicas compares a replica with peer, the replica of the node called name. The collector named there already
-// has the changes that the first replica lacks, unless the other node has sent a whole state instead.
+// compareReplicas computes the difference between replica and peer. If the peer sent a delta, it must already have been
+// added to there.
 func compareReplicas(replica *replica.Store, name string, peer peerReplica, there *collector) Difference {
 	diff := Difference{Node: name, Theirs: peer.digest}
 	var here collector
 	var ours *crdt.State
-	complete := false // whether this replica's log has all changes that the other replica lacks
+	complete := false // a delta covers everything that the peer is missing
 	replica.View(func(d *crdt.Document) {
 		diff.Ours = d.Digest()
 		diff.Same = peer.isSame || diff.Ours == peer.digest
@@ -100,21 +100,21 @@ func compareReplicas(replica *replica.Store, name string, peer peerReplica, ther
 		delta, state := d.Since(peer.version)
 		here.add(delta)
 		complete = state == nil
-		if !complete && peer.state == nil { // without the peer's state, Compare cannot find exits
+		if !complete && peer.state == nil { // Compare can't find exits without the peer's state
 			d.Exits(peer.version, here.addOne)
 		}
 		ours = state
 		if complete && peer.state != nil {
 			ours = d.State()
 		}
-		there.version = d.Version() // so that the result omits changes that have arrived here in the meantime
+		there.version = d.Version() // exclude changes that have arrived since the fetch
 	})
 	if diff.Same {
-		diff.Ours = peer.digest // the replicas were equal, but this one may have changed since
+		diff.Ours = peer.digest // ours may have changed since they matched
 		return diff
 	}
 	if ours != nil {
-		// A peer that has nothing new also sends its state, but not because its log is too short.
+		// A peer with nothing new also sends its state, so receiving one doesn't imply that its log was trimmed.
 		diff.Whole = !complete || !there.version.Covers(peer.version)
 		theirs := cmp.Or(peer.state, &crdt.State{Version: peer.version})
 		ours.Compare(theirs, func(side crdt.Side, m crdt.Mutation) {
@@ -133,16 +133,14 @@ func compareReplicas(replica *replica.Store, name string, peer peerReplica, ther
 	return diff
 }
 
-// A collector collects changes that one replica has and another lacks. It keeps the earliest
-// ones and counts the rest.
+// A collector builds one side of a diff in bounded memory, by keeping the earliest changes and counting the rest.
 type collector struct {
 	kept         []crdt.Mutation
-	droppedCount int          // the number of later changes, which are no longer in kept
-	gateChanges  int          // the number of changes to gate claims and gate counters
-	version      crdt.Version // the version of the replica that lacked the changes
+	droppedCount int          // changes trimmed from kept
+	gateChanges  int          // changes to gate claims and counters, which are never kept
+	version      crdt.Version // changes in this version aren't listed
 }
 
-// add counts the changes to gates, and collects the other changes.
 func (c *collector) add(ms []crdt.Mutation) {
 	for _, m := range ms {
 		c.addOne(m)
@@ -160,7 +158,6 @@ func (c *collector) addOne(m crdt.Mutation) {
 	}
 }
 
-// keepEarliest sorts the changes by time, and drops all except the first MaxDiff.
 func (c *collector) keepEarliest() {
 	slices.SortStableFunc(c.kept, func(a, b crdt.Mutation) int {
 		return cmp.Or(cmp.Compare(a.Stamp, b.Stamp), cmp.Compare(a.Plate, b.Plate))
@@ -171,11 +168,12 @@ func (c *collector) keepEarliest() {
 	}
 }
 
-// changes converts the collected changes to a form for people. If an exit lacks its plate, changes looks it up in d.
+// changes returns the collected changes for display. Exits inferred from a state may be incomplete, so it fills in what
+// it can from d.
 func (c *collector) changes(d *crdt.Document) MissingChanges {
 	c.keepEarliest()
 	missing := MissingChanges{More: c.droppedCount, Gates: c.gateChanges}
-	var ended []crdt.Dot // the entries that the exits supersede
+	var ended []crdt.Dot // entries superseded by the exits
 	for _, m := range c.kept {
 		if m.Kind == crdt.Exit {
 			ended = append(ended, m.Supersedes...)
@@ -207,7 +205,6 @@ func (c *collector) changes(d *crdt.Document) MissingChanges {
 	return missing
 }
 
-// newMissingChange converts a mutation to a form for people.
 func newMissingChange(m *crdt.Mutation) MissingChange {
 	c := MissingChange{Kind: m.Kind, Plate: m.Plate, Gate: m.Gate}
 	if m.Dot.Seq == 0 {

@@ -17,14 +17,13 @@ import (
 )
 
 const (
-	// fetchTimeout limits the time for the whole comparison with another replica.
+	// fetchTimeout bounds all of fetchReplica's RPCs together.
 	fetchTimeout = 10 * time.Second
-	// maxFetched is the largest number of mutations that fetchReplica accepts: twice as many as the log of a replica keeps.
+	// maxFetched caps the mutations accepted from a peer, at twice what a replica's log retains.
 	maxFetched = 2 * crdt.DefaultLog
 )
 
-// fetchReplica fetches what the replica of another node has, and changes neither replica. The collector missing
-// receives the changes that only the other node has.
+// fetchReplica pulls from a peer without modifying either replica. If the peer sends a delta, it is added to missing.
 func fetchReplica(
 	ctx context.Context, ours *replica.Store, client wireconnect.PeerClient, name string, missing *collector,
 ) (theirs peerReplica, err error) {
@@ -42,8 +41,8 @@ func fetchReplica(
 	if theirs.isSame {
 		return theirs, nil
 	}
-	// First fetch only the peer's version vector, with which each answer begins. The version in this request is empty,
-	// so the peer would usually have to send a whole state next. It sends none, because the field News excludes states.
+	// Get the peer's version vector, which starts every response. Our empty version would normally trigger a full state
+	// transfer, but News rules that out.
 	enough := errors.New("enough")
 	readVersion := func(c *wire.PullChunk) (err error) {
 		if c.GetVersion() == nil {
@@ -57,8 +56,7 @@ func fetchReplica(
 	if err != nil && !errors.Is(err, enough) {
 		return theirs, err
 	}
-	// The version in the request covers only mutations that both replicas have. If it covered mutations that the peer
-	// lacks, the peer would pull them from this node.
+	// Advertise only what both sides have. If the peer saw that we had more, it would pull from us and erase the difference.
 	both := ours.Version().Meet(theirs.version)
 	var state crdt.Stager
 	received := 0

@@ -1,5 +1,8 @@
-// Package inspect explains what is in a replica: how each entry and exit of a plate reached it, how a change spread to
-// all nodes, and how two replicas differ. It changes nothing, and injected faults do not affect its calls.
+// Package inspect answers diagnostic queries about replicas: why a vehicle is or isn't in the lot (why.go), how a change
+// reached each node (spread.go), and how two replicas differ (diff.go). Start with why.go.
+//
+// A replica doesn't remember how its changes arrived, so the [Inspector] records that from the event bus. Queries are
+// read-only and bypass injected faults, so they work across a partition.
 package inspect
 
 import (
@@ -12,26 +15,26 @@ import (
 	"parking/node/member"
 )
 
-// A Config has the dependencies of an Inspector. They all belong to the same node.
+// Config holds an Inspector's dependencies. See node.Node.attachLab for how a node wires them up.
 type Config struct {
-	Self    string // the name of this node
+	Self    string // this node's name
 	Replica *replica.Store
 	Bus     *event.Bus
-	Ready   func(context.Context) error // blocks until this node has joined
+	Ready   func(context.Context) error // blocks until the node has finished starting
 	Members func() []cluster.Member
-	Direct  fault.Direct // makes calls that ignore injected faults
-	// GossipRoute returns the route of the latest gossip event whose payload fulfils a condition.
+	Direct  fault.Direct // dials peers, bypassing injected faults
+	// GossipRoute returns the route of the latest gossip message whose payload satisfies isWanted.
 	GossipRoute func(isWanted func(payload []byte) bool) (member.Route, bool)
-	IsRaft      bool // this node belongs to a Raft group, whose leader sends all changes
+	IsRaft      bool
 }
 
-// An Inspector explains what is in the replica of one node.
+// An Inspector answers queries about one node's replica.
 type Inspector struct {
 	cfg     Config
 	arrived arrivals
 }
 
-// New returns an Inspector that remembers how changes come into the replica from now on.
+// New returns an Inspector and attaches it to cfg.Bus. It can trace only changes that arrive after this call.
 func New(cfg Config) *Inspector {
 	i := &Inspector{cfg: cfg}
 	cfg.Bus.Applied.Attach(i.arrived.addApplied)

@@ -8,12 +8,11 @@ import (
 	"parking/lot/crdt"
 )
 
-// maxSearch limits the number of plates that Search compares with the prefix.
+// maxSearch caps the plates that Search scans.
 const maxSearch = 1 << 16
 
-// Search returns up to limit vehicles whose plates begin with prefix in any letter case, sorted by plate.
-// Prompts call Search after each key press, so it must be fast: in a very large lot it compares only some plates.
-// It always finds the plate that is equal to prefix.
+// Search returns up to limit vehicles whose plates start with prefix, ignoring case, sorted by plate. Completion calls it
+// on every keystroke, so it scans only part of a very large lot. An exact match is always considered.
 func (i *Inspector) Search(prefix string, limit int) (found []lot.Vehicle) {
 	i.cfg.Replica.View(func(d *crdt.Document) {
 		var plates []lot.Plate

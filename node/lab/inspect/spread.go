@@ -18,26 +18,26 @@ import (
 	"parking/node/member"
 )
 
-// spreadTimeout limits the time that Spread waits for the answers of other nodes.
+// spreadTimeout bounds the wait for peers' replies.
 const spreadTimeout = time.Second
 
-// A Route says how a change reached a replica.
+// A Route describes how a change reached a replica.
 type Route struct {
-	Way    event.Way // NoWay if the replica does not have the change
-	Hops   int       // how often the change went from node to node; 0 if unknown, or if the replica's node made it
-	From   string    // the node that sent the first copy; "" if unknown
-	Copies int       // the number of messages with this change that have arrived
+	Way    event.Way // NoWay if it hasn't arrived
+	Hops   int       // 0 if unknown or made locally
+	From   string    // sender of the first copy, if known
+	Copies int       // pushes received, including duplicates
 }
 
-// An Arrival says how a change reached a node.
+// An Arrival is one node's result in [Inspector.Spread].
 type Arrival struct {
 	Node string
 	Route
-	Err error // set if the node has not answered; then Route is empty
+	Err error // non-nil if the node didn't respond, in which case Route is zero
 }
 
-// Spread returns the latest entry or exit of plate p, as far as this replica knows, and how this change reached each
-// node. The nodes are sorted by name.
+// Spread finds p's latest entry or exit in the local replica, and asks every member that hasn't left how that change
+// reached it. The results are sorted by node name. Spread requires the CRDT ledger.
 func (i *Inspector) Spread(ctx context.Context, p lot.Plate) (latest TracedChange, all []Arrival, err error) {
 	if i.cfg.IsRaft {
 		return latest, nil, lot.Refuse(lot.Usage,
@@ -92,18 +92,17 @@ func (i *Inspector) Spread(ctx context.Context, p lot.Plate) (latest TracedChang
 	return latest, all, nil
 }
 
-// Relays returns a function that names the sender of a change to the replica of i, as Spread does. It is no method,
-// because a node embeds its Inspector, and programs do not need it.
+// Relays returns a function that looks up [Route.From] for a change. It isn't a method because a node embeds its
+// Inspector, which would make it part of the node's API.
 func Relays(i *Inspector) func(crdt.Dot) string {
 	return func(dot crdt.Dot) string { return i.route(dot).From }
 }
 
-// route returns the route of a change to this replica.
 func (i *Inspector) route(dot crdt.Dot) (route Route) {
 	i.cfg.Replica.View(func(d *crdt.Document) { route.Way, _ = i.wayOf(dot, d.Has(dot)) })
 	found, copies, _ := i.arrived.find(lot.ChangeID{Host: dot.Replica.Host(), Seq: dot.Seq})
 	gossip, _ := i.cfg.GossipRoute(func(payload []byte) bool {
-		ms, _ := crdt.Decode(payload) // fails for events without changes
+		ms, _ := crdt.Decode(payload) // not all gossip carries mutations
 		return slices.ContainsFunc(ms, func(m crdt.Mutation) bool { return m.Dot == dot })
 	})
 	route.Copies = copies + gossip.Copies
@@ -118,13 +117,13 @@ func (i *Inspector) route(dot crdt.Dot) (route Route) {
 	return route
 }
 
-// A Server answers the calls of the Inspectors of other nodes.
+// A Server adds the Route RPC to a node's peer service.
 type Server struct {
-	wireconnect.PeerHandler // answers all other calls
+	wireconnect.PeerHandler // handles all other RPCs
 	Inspector               *Inspector
 }
 
-// Route answers the Inspector of another node: it returns how a change reached this replica.
+// Route tells a peer's [Inspector.Spread] how a change reached this replica.
 func (s Server) Route(_ context.Context, req *connect.Request[wire.RouteRequest]) (*connect.Response[wire.RouteReply], error) {
 	from := req.Msg.GetReplica()
 	dot := crdt.Dot{Replica: crdt.NewReplica(from.GetNode(), from.GetIncarnation()), Seq: req.Msg.GetSeq()}

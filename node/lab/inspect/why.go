@@ -8,42 +8,42 @@ import (
 	"parking/node/event"
 )
 
-// The ways in which an entry or an exit can come into a replica, in addition to those in package event.
+// Additional [event.Way] values that appear only in query results.
 const (
-	EventWay event.Way = "event"   // another node pushed the change, by gossip or directly
-	OldWay   event.Way = "unknown" // this replica no longer knows the way, because newer changes have filled its buffer
-	NoWay    event.Way = "none"    // the change has not arrived, but a later change that supersedes it has arrived
+	EventWay event.Way = "event"   // pushed, either by gossip or directly
+	OldWay   event.Way = "unknown" // the record of its arrival has been overwritten
+	NoWay    event.Way = "none"    // not received, though a change that supersedes it may have been
 )
 
-// A Fate says whether an entry or an exit still counts.
+// A Fate is the current status of an entry or exit.
 type Fate string
 
-// The fates of entries and exits.
+// Possible fates.
 const (
-	Live       Fate = "live"       // the entry counts; if the plate has concurrent entries, this one is the winner
-	Conflict   Fate = "conflict"   // the entry is concurrent with the winner, and lost
-	Superseded Fate = "superseded" // an exit or another entry has replaced the entry
-	Done       Fate = "done"       // the fate of every exit, because nothing supersedes exits
+	Live       Fate = "live"       // the entry in effect, which wins over any concurrent ones
+	Conflict   Fate = "conflict"   // an entry that lost to a concurrent one
+	Superseded Fate = "superseded" // an entry replaced by an exit or a later entry
+	Done       Fate = "done"       // any exit, since exits are never superseded
 )
 
-// A TracedChange is an entry or an exit, with everything that this replica knows about it.
+// A TracedChange is an entry or exit, annotated with how it arrived and what became of it.
 type TracedChange struct {
 	crdt.Trace
 	Way       event.Way
 	Fate      Fate
-	Overtaken bool // a change that supersedes this one arrived before it
+	Overtaken bool // already superseded on arrival
 }
 
-// An Account has everything that this replica knows about the entries and exits of one plate.
+// An Account is one plate's history, as known to this replica.
 type Account struct {
 	Plate   lot.Plate
-	In      bool           // whether the plate is in the lot
-	Stories []TracedChange // one for each entry and exit; the last one has the highest rank
-	Whole   bool           // whether the replica still knows every entry and exit of the plate
+	In      bool           // the vehicle is parked
+	Stories []TracedChange // its entries and exits, in ascending order of rank
+	Whole   bool           // Stories is known to be complete
 }
 
-// Why explains why a plate is in this replica's lot, or why it is not. It returns a refusal if this replica
-// knows nothing about the plate.
+// Why returns the entries and exits that determine whether p is in the local replica. It fails with [lot.Absent] if it
+// finds none.
 func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 	a := Account{Plate: p}
 	if err := i.cfg.Ready(ctx); err != nil {
@@ -59,7 +59,7 @@ func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 		}
 		a.Stories = append(a.Stories, c)
 	}
-	for n := len(a.Stories) - 1; n >= 0; n-- { // the entry with the highest rank comes last, and wins
+	for n := len(a.Stories) - 1; n >= 0; n-- { // the highest-ranked live entry wins
 		switch s := &a.Stories[n]; {
 		case !s.Live:
 		case a.In:
@@ -78,8 +78,8 @@ func (i *Inspector) Why(ctx context.Context, p lot.Plate) (Account, error) {
 	return a, lot.Refuse(lot.Absent, `nothing is known of %s here, and older changes are no longer known; "read" lists the vehicles`, p)
 }
 
-// wayOf returns the way in which a change came into this replica, and whether a change that supersedes it came earlier.
-// isSeen says whether the replica has the change.
+// wayOf returns how a change arrived and whether it was already superseded by then. isSeen means that the replica has
+// it. A seen change that was never recorded must have come in a full state.
 func (i *Inspector) wayOf(dot crdt.Dot, isSeen bool) (way event.Way, isOvertaken bool) {
 	found, _, hasWrapped := i.arrived.find(lot.ChangeID{Host: dot.Replica.Host(), Seq: dot.Seq})
 	switch {
