@@ -93,7 +93,7 @@ func TestBatchIsLimited(t *testing.T) {
 	defer stop()
 	for _, test := range []struct {
 		steps, changes int // the number of steps, and of the changes in each step
-		isFolded       bool
+		isAggregated   bool
 	}{{maxListed, 1, false}, {maxListed + 1, 1, true}, {1, maxChanges, false}, {1, maxChanges + 1, true}, {2, maxChanges / 2, false}, {2, maxChanges/2 + 1, true}} {
 		for _, way := range []event.Way{event.Own, event.Pull} {
 			entries := 0
@@ -112,10 +112,10 @@ func TestBatchIsLimited(t *testing.T) {
 			}
 			b := c.takeBatch()
 			events := n.describe(&b)
-			if b.isAggregated() != test.isFolded || b.isComplete() == test.isFolded {
+			if b.isAggregated() != test.isAggregated || b.isComplete() == test.isAggregated {
 				t.Errorf("%d steps with %d changes: folded %v", test.steps, test.changes, b.isAggregated())
 			}
-			if !test.isFolded {
+			if !test.isAggregated {
 				if made := events[len(events)-1].Made; len(events) != test.steps || len(made) != test.changes || made[0].What != "entry" {
 					t.Errorf("%d steps with %d changes became %d events", test.steps, test.changes, len(events))
 				}
