@@ -32,7 +32,7 @@ type menu struct {
 type completer struct {
 	cfg         Config
 	tty         *terminal
-	input       *goprompt.Prompt
+	editor      *goprompt.Prompt
 	prompt      string // the text before the line that the user types
 	promptColor int
 	latestMenu  menu // the menu that complete returned last
@@ -44,8 +44,8 @@ func (c *completer) complete(d goprompt.Document) []goprompt.Suggest {
 	c.latestMenu = c.menuFor(d)
 	// The first option limits the rows of the menu. go-prompt replaces the text after the last separator, which the
 	// second option sets. Both options can change while go-prompt runs, and never fail.
-	_ = goprompt.OptionMaxSuggestion(uint16(max(1, c.latestMenu.rows)))(c.input)
-	_ = goprompt.OptionCompletionWordSeparator(c.latestMenu.separator())(c.input)
+	_ = goprompt.OptionMaxSuggestion(uint16(max(1, c.latestMenu.rows)))(c.editor)
+	_ = goprompt.OptionCompletionWordSeparator(c.latestMenu.separator())(c.editor)
 	return c.latestMenu.entries
 }
 

@@ -180,7 +180,7 @@ func TestPaste(t *testing.T) {
 		lines = append(lines, fmt.Sprintf("say\tline %d", i))
 	}
 	for name, paste := range map[string]string{
-		"bracketed": pasteBegins + strings.Join(lines, "\n") + "\n\x1b[31mha\tlf" + pasteEnds,
+		"bracketed": pasteStart + strings.Join(lines, "\n") + "\n\x1b[31mha\tlf" + pasteEnd,
 		"plain":     strings.Join(lines, "\r") + "\rha\tlf",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -201,7 +201,7 @@ func TestPaste(t *testing.T) {
 // A pasted transcript looks and works as if the user had typed only its commands.
 func TestPasteTranscript(t *testing.T) {
 	s := startHelper(t, 16, 60, "")
-	s.send(pasteBegins + "larry> say one\n   said one\n\n# Again:\nlarry> say two\n   said two" + pasteEnds)
+	s.send(pasteStart + "larry> say one\n   said one\n\n# Again:\nlarry> say two\n   said two" + pasteEnd)
 	s.waitRows("larry> say one", "said one", "larry> say two", "said two", "larry>")
 	s.send("say three\r")
 	s.waitExecuted("say one", "say two", "say three")

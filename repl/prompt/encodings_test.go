@@ -45,12 +45,12 @@ func TestUnfinishedSequenceExpires(t *testing.T) {
 	defer w.Close()
 	k := &keyboard{ctx: t.Context(), tty: &terminal{fd: -1, file: r}}
 	for _, start := range []string{"\x1b_", "\x1b]", "\x1bP", "\x1bX", "\x1b^", "\x1b[", "\x1bO", "\x1b[1;", "\x1b[7$", "\x1b\x1b", "\x1b\x1b["} {
-		k.tokens.feed([]byte(start))
-		if !k.tokens.escapePending() {
+		k.tokenizer.feed([]byte(start))
+		if !k.tokenizer.escapePending() {
 			t.Fatalf("the prompt would wait forever after %q", start)
 		}
 		k.waitForInput() // the deadline has passed, because lastRead is zero
-		if got := k.tokens.feed([]byte("spaces")); !slices.Equal(got, []string{"spaces"}) {
+		if got := k.tokenizer.feed([]byte("spaces")); !slices.Equal(got, []string{"spaces"}) {
 			t.Errorf("after %q and a pause, typing gives %q", start, got)
 		}
 	}
@@ -60,8 +60,8 @@ func TestUnfinishedSequenceExpires(t *testing.T) {
 func TestPatienceForSequences(t *testing.T) {
 	for start, isSequence := range map[string]bool{"\x1b": false, "\x1b_": false, "\x1b[": true, "\x1bO": true, "\x1b]11;rgb": true} {
 		var tokens tokenizer
-		if tokens.feed([]byte(start)); tokens.patience() > escapeTime != isSequence {
-			t.Errorf("after %q, the prompt waits %v", start, tokens.patience())
+		if tokens.feed([]byte(start)); tokens.timeout() > escapeTimeout != isSequence {
+			t.Errorf("after %q, the prompt waits %v", start, tokens.timeout())
 		}
 	}
 }

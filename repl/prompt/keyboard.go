@@ -17,16 +17,16 @@ import (
 )
 
 const (
-	// If nothing follows the byte Esc for escapeTime, the user has typed the key Esc. Otherwise the byte begins an escape
+	// If nothing follows the byte Esc for escapeTimeout, the user has typed the key Esc. Otherwise the byte begins an escape
 	// sequence. The same goes for keys such as Alt-_, which look like the start of a terminal's report.
-	escapeTime = 100 * time.Millisecond
-	// sequenceTime is how long a slow link may delay the rest of an escape sequence, as in bash.
-	sequenceTime = 500 * time.Millisecond
+	escapeTimeout = 100 * time.Millisecond
+	// sequenceTimeout is how long a slow link may delay the rest of an escape sequence, as in bash.
+	sequenceTimeout = 500 * time.Millisecond
 	// foregroundPoll is the interval at which a background job checks whether it is in the foreground
 	// again. No signal reports that reliably.
 	foregroundPoll = 50 * time.Millisecond
-	// maxTypedAhead limits the number of keys that a keyboard reads in advance when a command begins.
-	maxTypedAhead = 1000
+	// maxTypeahead limits the number of keys that a keyboard reads in advance when a command begins.
+	maxTypeahead = 1000
 )
 
 // A keyboard implements go-prompt's interface ConsoleParser. It reads the terminal and passes on one key at a time.
@@ -40,17 +40,17 @@ type keyboard struct {
 	screen *screen
 	closed chan struct{} // closed when Run is about to return
 
-	tokens       tokenizer
-	queue        []string  // the keys that go-prompt has not received yet
-	lastRead     time.Time // the time at which the user last typed a key
-	lineComplete bool      // the line is complete, so go-prompt's Input returns
-	runEnded     bool      // the session is over, so Run returns
+	tokenizer tokenizer
+	queue     []string  // the keys that go-prompt has not received yet
+	lastRead  time.Time // the time at which the user last typed a key
+	lineDone  bool      // the line is complete, so go-prompt's Input returns
+	runEnded  bool      // the session is over, so Run returns
 }
 
 // Setup prepares the terminal for a new line.
 func (k *keyboard) Setup() error {
 	k.tty.beginLine()
-	k.lineComplete = false
+	k.lineDone = false
 	return nil
 }
 
@@ -70,7 +70,7 @@ func (k *keyboard) GetWinSize() *goprompt.WinSize {
 // Read returns the next key. After the last key of a line it returns an error at once, because go-prompt's method Input
 // ends only after Read has returned.
 func (k *keyboard) Read() ([]byte, error) {
-	if k.lineComplete {
+	if k.lineDone {
 		return nil, errors.New("the line is complete")
 	}
 	select {
@@ -98,13 +98,13 @@ func (k *keyboard) Read() ([]byte, error) {
 
 // endRun ends the call of Run. It returns a key without effect, because go-prompt checks k.runEnded only after a key.
 func (k *keyboard) endRun() []byte {
-	k.lineComplete, k.runEnded = true, true
+	k.lineDone, k.runEnded = true, true
 	return []byte(noKey)
 }
 
 // translate returns the key that makes go-prompt do what the user expects from the typed key.
 func (k *keyboard) translate(token string) []byte {
-	m := &k.screen.menu.drawnMenu
+	m := &k.screen.completer.drawnMenu
 	switch token {
 	case enter:
 		switch {
@@ -114,7 +114,7 @@ func (k *keyboard) translate(token string) []byte {
 			k.queue = slices.Insert(k.queue, 0, enter)
 			token = tab
 		default:
-			k.lineComplete = true
+			k.lineDone = true
 		}
 	case tab:
 		if _, ok := m.replacement(); ok {
@@ -133,7 +133,7 @@ func (k *keyboard) translate(token string) []byte {
 		token = deleteKey
 	default:
 		if m.beforeCursor+m.afterCursor == "" { // a longer text at the beginning of a line was pasted
-			token = cmp.Or(strings.TrimPrefix(token, k.screen.menu.prompt), noKey)
+			token = cmp.Or(strings.TrimPrefix(token, k.screen.completer.prompt), noKey)
 		}
 	}
 	return []byte(token)
@@ -150,19 +150,19 @@ func (k *keyboard) waitForInput() bool {
 		return k.ctx.Err() == nil
 	}
 	var deadline time.Time
-	if k.tokens.escapePending() {
-		deadline = k.lastRead.Add(k.tokens.patience())
+	if k.tokenizer.escapePending() {
+		deadline = k.lastRead.Add(k.tokenizer.timeout())
 	}
 	err := k.read(deadline)
 	switch {
 	case k.ctx.Err() != nil:
 		return false
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		if k.tokens.escapePending() && time.Now().After(deadline) {
-			if bytes.HasSuffix(k.tokens.incomplete, []byte(escape)) {
+		if k.tokenizer.escapePending() && time.Now().After(deadline) {
+			if bytes.HasSuffix(k.tokenizer.incomplete, []byte(escape)) {
 				k.queue = append(k.queue, escape)
 			}
-			k.tokens.incomplete = nil
+			k.tokenizer.incomplete = nil
 		}
 		return true
 	}
@@ -176,7 +176,7 @@ func (k *keyboard) read(deadline time.Time) error {
 	if n > 0 {
 		k.lastRead = time.Now()
 	}
-	for _, token := range k.tokens.feed(buf[:n]) {
+	for _, token := range k.tokenizer.feed(buf[:n]) {
 		if token == ctrlC {
 			k.queue = nil
 		}
@@ -185,11 +185,11 @@ func (k *keyboard) read(deadline time.Time) error {
 	return err
 }
 
-// readTypedAhead reads the keys that the user has typed after Enter, but before the command began. In this time, the
-// terminal passes Ctrl-C on as a key and not as a signal. If the user typed Ctrl-C, readTypedAhead discards all keys,
+// readTypeahead reads the keys that the user has typed after Enter, but before the command began. In this time, the
+// terminal passes Ctrl-C on as a key and not as a signal. If the user typed Ctrl-C, readTypeahead discards all keys,
 // and returns true.
-func (k *keyboard) readTypedAhead() (interrupted bool) {
-	for k.tty.hasInput() && len(k.queue) < maxTypedAhead && k.read(time.Time{}) == nil {
+func (k *keyboard) readTypeahead() (interrupted bool) {
+	for k.tty.hasInput() && len(k.queue) < maxTypeahead && k.read(time.Time{}) == nil {
 	}
 	if len(k.queue) == 0 || k.queue[0] != ctrlC {
 		return false

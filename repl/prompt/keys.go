@@ -30,8 +30,8 @@ const (
 	// replaceKey is what go-prompt receives instead of a Tab that completes the word. Users cannot type it.
 	replaceKey = "\x1b\t"
 
-	pasteBegins = "\x1b[200~" // comes before pasted text
-	pasteEnds   = "\x1b[201~" // comes after pasted text
+	pasteStart = "\x1b[200~" // comes before pasted text
+	pasteEnd   = "\x1b[201~" // comes after pasted text
 )
 
 // supportedControls are the control characters that the prompt passes on to go-prompt. It drops all others, because
@@ -64,17 +64,17 @@ const maxControlString = 4096
 // A tokenizer divides the bytes from the terminal into tokens. A token is a key that the prompt
 // supports, or printable text. The zero value is ready to use.
 type tokenizer struct {
-	incomplete   []byte // an incomplete character or escape sequence at the end of the last read
-	pasting      bool   // the bytes are between pasteBegins and pasteEnds
-	severalLines bool   // the last read had several lines, so the user has pasted them
-	transcript   transcript
+	incomplete []byte // an incomplete character or escape sequence at the end of the last read
+	pasting    bool   // the bytes are between pasteStart and pasteEnd
+	multiline  bool   // the last read had several lines, so the user has pasted them
+	transcript transcript
 }
 
 // feed takes the bytes of the next read, and returns the tokens that are complete now.
 func (t *tokenizer) feed(read []byte) (tokens []string) {
 	in := append(t.incomplete, read...)
 	t.incomplete = nil
-	t.severalLines = max(bytes.Count(read, []byte("\r")), bytes.Count(read, []byte("\n"))) > 1
+	t.multiline = max(bytes.Count(read, []byte("\r")), bytes.Count(read, []byte("\n"))) > 1
 	if !t.pasting {
 		// Typed keys arrive one by one, so text after an Enter was pasted, even if the terminal does not mark it.
 		t.transcript = transcript{isPaste: bytes.Contains(bytes.TrimRight(read, "\r"), []byte("\r"))}
@@ -105,12 +105,12 @@ func (t *tokenizer) escapePending() bool {
 	return !t.pasting && bytes.HasPrefix(t.incomplete, []byte(escape))
 }
 
-// patience returns how long to wait for the rest of a pending escape sequence.
-func (t *tokenizer) patience() time.Duration {
+// timeout returns how long to wait for the rest of a pending escape sequence.
+func (t *tokenizer) timeout() time.Duration {
 	if len(t.incomplete) > 2 || bytes.ContainsAny(t.incomplete, "[O") {
-		return sequenceTime
+		return sequenceTimeout
 	}
-	return escapeTime
+	return escapeTimeout
 }
 
 // nextToken returns the first token of the input, and its number of bytes, which is 0 if the token is
@@ -126,7 +126,7 @@ func (t *tokenizer) nextToken(in []byte) (token string, n int) {
 		return enter, 1
 	case c == escape[0]:
 		return t.escapeSequence(in)
-	case c == '\t' && (t.pasting || t.severalLines):
+	case c == '\t' && (t.pasting || t.multiline):
 		return " ", 1 // a blank replaces a pasted tab, whose width would depend on its column
 	case c >= ' ' && c != backspace[0]:
 		return printablePrefix(in)
@@ -161,9 +161,9 @@ func (t *tokenizer) escapeSequence(in []byte) (key string, n int) {
 	n = sequenceLen(in)
 	seq := cmp.Or(aliases[string(in[:n])], string(in[:n]))
 	switch {
-	case seq == pasteBegins:
+	case seq == pasteStart:
 		t.pasting, t.transcript = true, transcript{isPaste: true}
-	case seq == pasteEnds:
+	case seq == pasteEnd:
 		t.pasting, t.transcript = false, transcript{}
 	case !t.pasting && (seq == escape || isKey(seq)):
 		return seq, n
@@ -243,15 +243,15 @@ var wordKeys = []goprompt.ASCIICodeBind{
 func backWord(b *goprompt.Buffer)    { b.CursorLeft(wordLenBefore(b)) }
 func forwardWord(b *goprompt.Buffer) { b.CursorRight(wordLenAfter(b)) }
 
-// wordBreaks are the characters between two words.
-const wordBreaks = " !\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~"
+// wordSeparators are the characters between two words.
+const wordSeparators = " !\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~"
 
 // wordLenBefore returns how many characters the cursor must move back to reach the beginning of a word.
 func wordLenBefore(b *goprompt.Buffer) int {
-	return utf8.RuneCountInString(b.Document().GetWordBeforeCursorUntilSeparatorIgnoreNextToCursor(wordBreaks))
+	return utf8.RuneCountInString(b.Document().GetWordBeforeCursorUntilSeparatorIgnoreNextToCursor(wordSeparators))
 }
 
 // wordLenAfter returns how many characters the cursor must move forward to reach the end of a word.
 func wordLenAfter(b *goprompt.Buffer) int {
-	return utf8.RuneCountInString(b.Document().GetWordAfterCursorUntilSeparatorIgnoreNextToCursor(wordBreaks))
+	return utf8.RuneCountInString(b.Document().GetWordAfterCursorUntilSeparatorIgnoreNextToCursor(wordSeparators))
 }

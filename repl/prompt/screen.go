@@ -18,10 +18,10 @@ const (
 	// program erases the window from the first cell on.
 	eraseDown = "\x1b[K\x1b[C\x1b[J\r"
 
-	greyText      = ";38;5;243" // legible on a light and on a dark background
-	greySurface   = ";48;5;243"
-	selectedColor = ";38;5;0;48;5;7"
-	selectionMark = ">" // before the selected entry, so that users see the selection without colours, too
+	greyText       = ";38;5;243" // legible on a light and on a dark background
+	greyBackground = ";48;5;243"
+	selectedColor  = ";38;5;0;48;5;7"
+	selectionMark  = ">" // before the selected entry, so that users see the selection without colours, too
 )
 
 // A screen implements go-prompt's interface ConsoleWriter. go-prompt decides which texts to draw. The screen decides
@@ -31,34 +31,34 @@ type screen struct {
 	// The embedded writer collects go-prompt's movements of the cursor. Flush discards them.
 	goprompt.VT100Writer
 
-	tty   *terminal
-	menu  *completer
-	drawn chan struct{} // receives a value after each drawing, so that the keyboard sends the next key
+	tty       *terminal
+	completer *completer
+	drawn     chan struct{} // receives a value after each drawing, so that the keyboard sends the next key
 
-	texts      []coloredText // the texts from go-prompt since the last Flush
-	color      string        // the colour of the next text
-	isSelected bool          // the next text is the selected entry of the menu
+	spans      []span // the texts from go-prompt since the last Flush
+	color      string // the colour of the next text
+	isSelected bool   // the next text is the selected entry of the menu
 
 	// The fields below describe the last drawing.
-	prompt, entry coloredText // the prompt, and the selected entry in the line
+	prompt, entry span // the prompt, and the selected entry in the line
 	rows          []menuRow
 	height, width int    // the size of the window
 	before, after string // the prompt and the line, divided at the cursor
 	lineEnd       string // the text after the complete line: "^C" or ""
 }
 
-// A coloredText is a text and its colour. The colour consists of parameters for the control sequence SGR.
-type coloredText struct{ text, color string }
+// A span is a text and its colour. The colour consists of parameters for the control sequence SGR.
+type span struct{ text, color string }
 
 // A menuRow has the text of an entry, its description, and a part of the scroll bar.
-type menuRow [3]coloredText
+type menuRow [3]span
 
 // SetColor finds out what the next text is: go-prompt uses bold only for the selected entry, and a dark grey background
 // only for the thumb of the scroll bar.
 func (s *screen) SetColor(_, background goprompt.Color, bold bool) {
 	s.isSelected, s.color = bold, ""
 	if background == goprompt.DarkGray {
-		s.color = greySurface
+		s.color = greyBackground
 	}
 }
 
@@ -67,33 +67,33 @@ func (s *screen) WriteStr(data string) {
 	if s.isSelected {
 		data = selectionMark + strings.TrimPrefix(data, " ")
 	}
-	s.texts = append(s.texts, coloredText{data, s.color})
+	s.spans = append(s.spans, span{data, s.color})
 }
 
 // Flush draws the texts that WriteStr has collected: the prompt, the line, and three texts for each
 // row of the menu. If an entry is selected, two more follow: the entry and the rest of the line.
 func (s *screen) Flush() error {
-	texts, selected := s.texts, len(s.texts)%3 == 1
-	s.texts, s.VT100Writer = nil, goprompt.VT100Writer{}
-	if len(texts) < 2 {
+	spans, selected := s.spans, len(s.spans)%3 == 1
+	s.spans, s.VT100Writer = nil, goprompt.VT100Writer{}
+	if len(spans) < 2 {
 		return nil
 	}
-	s.prompt, s.entry, s.rows = texts[0], coloredText{}, nil
-	if color := s.menu.promptColor; color != 0 {
+	s.prompt, s.entry, s.rows = spans[0], span{}, nil
+	if color := s.completer.promptColor; color != 0 {
 		s.prompt.color = fmt.Sprint(";38;5;", color)
 	}
-	if line, ok := strings.CutSuffix(texts[1].text, "\n"); ok {
-		s.drawCompleteLine(line)
+	if line, ok := strings.CutSuffix(spans[1].text, "\n"); ok {
+		s.drawFinalLine(line)
 		return nil
 	}
-	s.menu.drawnMenu = s.menu.latestMenu
-	s.menu.drawnMenu.selected = selected
-	if texts = texts[2:]; selected {
-		s.entry = coloredText{texts[len(texts)-2].text, s.prompt.color}
-		texts = texts[:len(texts)-2]
+	s.completer.drawnMenu = s.completer.latestMenu
+	s.completer.drawnMenu.selected = selected
+	if spans = spans[2:]; selected {
+		s.entry = span{spans[len(spans)-2].text, s.prompt.color}
+		spans = spans[:len(spans)-2]
 	}
-	for ; len(texts) > 0; texts = texts[3:] {
-		row := menuRow(texts)
+	for ; len(spans) > 0; spans = spans[3:] {
+		row := menuRow(spans)
 		if row[1].color = greyText; strings.HasPrefix(row[0].text, selectionMark) {
 			row[0].color, row[1].color = selectedColor, selectedColor
 		}
@@ -109,7 +109,7 @@ func (s *screen) redraw() {
 	s.width, s.height = WindowSize(s.tty.fd)
 	var b strings.Builder
 	b.WriteString(s.eraseForEvents())
-	m := &s.menu.drawnMenu
+	m := &s.completer.drawnMenu
 	before := m.beforeCursor
 	if m.selected {
 		before = strings.TrimSuffix(before, m.word)
@@ -133,9 +133,9 @@ func (s *screen) redraw() {
 // layoutRow returns a row of the menu. The row begins in the given column, or further to the left if it is too long.
 func (s *screen) layoutRow(row menuRow, column int) string {
 	space := s.width - runewidth.StringWidth(s.prompt.text) - 1
-	row[0].text = shorten(row[0].text, space)
-	row[1].text = shorten(row[1].text, space-runewidth.StringWidth(row[0].text))
-	if len(s.rows) == len(s.menu.drawnMenu.entries) {
+	row[0].text = truncate(row[0].text, space)
+	row[1].text = truncate(row[1].text, space-runewidth.StringWidth(row[0].text))
+	if len(s.rows) == len(s.completer.drawnMenu.entries) {
 		row[2].color = "" // all entries are visible, so the menu needs no scroll bar
 	}
 	width := 0
@@ -145,8 +145,8 @@ func (s *screen) layoutRow(row menuRow, column int) string {
 	return moveCursor(min(column, s.width-width), 'C') + s.paint(row[0]) + s.paint(row[1]) + s.paint(row[2])
 }
 
-// shorten shortens text to the width, and keeps the blank at each end.
-func shorten(text string, width int) string {
+// truncate shortens text to the width, and keeps the blank at each end.
+func truncate(text string, width int) string {
 	switch {
 	case runewidth.StringWidth(text) <= width:
 		return text
@@ -156,18 +156,18 @@ func shorten(text string, width int) string {
 	return runewidth.FillRight(runewidth.Truncate(strings.TrimRight(text, " "), width-1, "..."), width)
 }
 
-// drawCompleteLine draws the complete line without a menu, and moves the cursor below it.
-func (s *screen) drawCompleteLine(line string) {
+// drawFinalLine draws the complete line without a menu, and moves the cursor below it.
+func (s *screen) drawFinalLine(line string) {
 	s.tty.write(s.eraseForEvents() + s.paint(s.prompt) + line + s.lineEnd + "\n" + showCursor)
 	s.before, s.after, s.lineEnd = "", "", ""
-	s.menu.latestMenu, s.menu.drawnMenu = menu{}, menu{}
+	s.completer.latestMenu, s.completer.drawnMenu = menu{}, menu{}
 }
 
 // eraseForEvents returns the text that erases the last drawing and writes new events in its place.
 func (s *screen) eraseForEvents() string {
 	cols, _ := WindowSize(s.tty.fd) // the terminal may have wrapped the line again for a new width
 	up := moveCursor(cursorAt(s.before, s.after, cols).row, 'A')
-	return hideCursor + up + "\r" + eraseDown + s.menu.cfg.Events.Drain()
+	return hideCursor + up + "\r" + eraseDown + s.completer.cfg.Events.Drain()
 }
 
 // EraseScreen clears the window for Ctrl-L. The next drawing begins at its top.
@@ -177,8 +177,8 @@ func (s *screen) EraseScreen() {
 }
 
 // paint returns the text with the control sequences for its colour.
-func (s *screen) paint(t coloredText) string {
-	if s.menu.cfg.NoColor || t.text == "" || t.color == "" {
+func (s *screen) paint(t span) string {
+	if s.completer.cfg.NoColor || t.text == "" || t.color == "" {
 		return t.text
 	}
 	return "\x1b[0" + t.color + "m" + t.text + "\x1b[0m"

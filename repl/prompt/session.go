@@ -15,7 +15,7 @@ type session struct {
 	tty           *terminal
 	keyboard      *keyboard
 	screen        *screen
-	input         *goprompt.Prompt
+	editor        *goprompt.Prompt
 	signalHandler sync.WaitGroup // waits for the goroutine that runs handleSignals
 
 	cancelCommand atomic.Pointer[context.CancelFunc] // nil if no command runs
@@ -23,15 +23,15 @@ type session struct {
 
 func newSession(ctx context.Context, cfg Config, tty *terminal) *session {
 	s := &session{cfg: cfg, tty: tty}
-	menu := &completer{cfg: cfg, tty: tty}
-	s.screen = &screen{tty: tty, menu: menu, drawn: make(chan struct{}, 1)}
+	comp := &completer{cfg: cfg, tty: tty}
+	s.screen = &screen{tty: tty, completer: comp, drawn: make(chan struct{}, 1)}
 	s.keyboard = &keyboard{ctx: ctx, tty: tty, screen: s.screen, closed: make(chan struct{})}
-	s.input = goprompt.New(func(string) {}, menu.complete,
+	s.editor = goprompt.New(func(string) {}, comp.complete,
 		goprompt.OptionParser(s.keyboard),
 		goprompt.OptionWriter(s.screen),
 		goprompt.OptionSetExitCheckerOnInput(func(string, bool) bool { return s.keyboard.runEnded }),
 		goprompt.OptionAddASCIICodeBind(wordKeys...),
-		goprompt.OptionAddASCIICodeBind(goprompt.ASCIICodeBind{ASCIICode: []byte(replaceKey), Fn: menu.replaceWord}),
+		goprompt.OptionAddASCIICodeBind(goprompt.ASCIICodeBind{ASCIICode: []byte(replaceKey), Fn: comp.replaceWord}),
 		goprompt.OptionAddKeyBind(
 			goprompt.KeyBind{Key: goprompt.ControlLeft, Fn: backWord},
 			goprompt.KeyBind{Key: goprompt.ControlRight, Fn: forwardWord},
@@ -39,7 +39,7 @@ func newSession(ctx context.Context, cfg Config, tty *terminal) *session {
 			goprompt.KeyBind{Key: goprompt.ControlR, Fn: goprompt.GoLineEnd},
 		),
 	)
-	menu.input = s.input
+	comp.editor = s.editor
 	return s
 }
 
@@ -55,12 +55,12 @@ func (s *session) close() {
 // loop reads lines and executes them.
 func (s *session) loop(ctx context.Context) error {
 	for ctx.Err() == nil {
-		menu := s.screen.menu
-		menu.prompt, menu.promptColor = s.cfg.Prompt()
+		comp := s.screen.completer
+		comp.prompt, comp.promptColor = s.cfg.Prompt()
 		// These options cannot fail. OptionHistory gets a copy of the lines, because go-prompt appends to them.
-		_ = goprompt.OptionPrefix(menu.prompt)(s.input)
-		_ = goprompt.OptionHistory(s.cfg.History.Lines())(s.input)
-		line := s.input.Input()
+		_ = goprompt.OptionPrefix(comp.prompt)(s.editor)
+		_ = goprompt.OptionHistory(s.cfg.History.Lines())(s.editor)
+		line := s.editor.Input()
 		if s.keyboard.runEnded {
 			break
 		}
@@ -82,7 +82,7 @@ func (s *session) exec(ctx context.Context, line string) error {
 	s.cancelCommand.Store(&cancel)
 	defer s.cancelCommand.Store(nil)
 	s.tty.beginCommand()
-	if interrupted := s.keyboard.readTypedAhead(); interrupted {
+	if interrupted := s.keyboard.readTypeahead(); interrupted {
 		cancel()
 	}
 	err := s.cfg.Executor.Exec(ctx, line)

@@ -71,7 +71,7 @@ func WindowSize(fd int) (columns, rows int) {
 }
 
 // beginLine sets the modes for editing a line, in which keys arrive at once.
-func (t *terminal) beginLine() { t.setModes(t.editingModes(), true) }
+func (t *terminal) beginLine() { t.setModes(t.rawMode(), true) }
 
 // endLine records that the cursor has left the line of the prompt.
 func (t *terminal) endLine() {
@@ -83,7 +83,7 @@ func (t *terminal) endLine() {
 // beginCommand sets the modes for a command, in which Ctrl-C sends a signal. Ctrl-Z and Ctrl-\ do not,
 // because they would stop or kill the node.
 func (t *terminal) beginCommand() {
-	m := t.editingModes()
+	m := t.rawMode()
 	m.Lflag |= unix.ISIG | unix.NOFLSH // NOFLSH keeps the output from before Ctrl-C
 	m.Cc[unix.VINTR] = ctrlC[0]
 	m.Cc[unix.VSUSP] = disabledChar
@@ -122,9 +122,9 @@ func (t *terminal) hasInput() bool {
 	return err == nil && n > 0
 }
 
-// editingModes returns the modes for editing a line: no echo, no signals, and keys arrive at once.
+// rawMode returns the modes for editing a line: no echo, no signals, and keys arrive at once.
 // Output processing stays on, so that "\n" begins a new line.
-func (t *terminal) editingModes() unix.Termios {
+func (t *terminal) rawMode() unix.Termios {
 	m := t.saved
 	m.Iflag &^= unix.IGNBRK | unix.BRKINT | unix.PARMRK | unix.ISTRIP |
 		unix.INLCR | unix.IGNCR | unix.ICRNL | unix.IXON
@@ -140,8 +140,8 @@ func (t *terminal) editingModes() unix.Termios {
 // IsBackgroundJob reports whether this process is a background job of its shell. A background job must not write to its
 // terminal fd, or change the modes of the terminal.
 func IsBackgroundJob(fd int) bool {
-	front, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
-	return err == nil && front != unix.Getpgrp()
+	foreground, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
+	return err == nil && foreground != unix.Getpgrp()
 }
 
 // setModes sets the modes of the terminal. It does nothing after restore, or in a background job.

@@ -103,7 +103,7 @@ func TestShortenMenuText(t *testing.T) {
 		{" abcdefgh ", 10, " abcdefgh "}, {" abcdefgh ", 9, " abcd... "}, {" abcdefgh ", 6, " a... "}, {" abcdefgh ", 5, ""}, {" abcdefgh ", -1, ""},
 		{" 東京東京東京 ", 10, " 東京...  "}, {"", 0, ""},
 	} {
-		if got := shorten(c.text, c.width); got != c.want {
+		if got := truncate(c.text, c.width); got != c.want {
 			t.Errorf("%q in %d columns: %q, want %q", c.text, c.width, got, c.want)
 		}
 	}
