@@ -38,7 +38,7 @@ type Console struct {
 	Node
 	Shell        *repl.Shell
 	showEvents   atomic.Bool
-	warnedDigest string // the digest of the lot when offerToKeepLot last warned the user
+	warnedDigest string // the digest of the lot when offerToCancelQuit last warned the user
 }
 
 // New returns a console that connects a terminal to a node.
@@ -138,12 +138,12 @@ func (c *Console) runScript(ctx context.Context) error {
 }
 
 func (c *Console) runStdin(ctx context.Context) error {
-	life, stop := c.printEvents(ctx)
+	watchCtx, stop := c.printEvents(ctx)
 	defer stop()
 	// After a signal, do not wait for the next line, which may never come. But when the node ends, wait a moment for the
 	// running command, because its error may contain details.
 	return runUntil(ctx, 0, func() error {
-		return runUntil(life, 200*time.Millisecond, func() error { return c.readStdin(ctx) })
+		return runUntil(watchCtx, 200*time.Millisecond, func() error { return c.readStdin(ctx) })
 	})
 }
 
@@ -176,26 +176,26 @@ func (c *Console) readStdin(ctx context.Context) error {
 const lastEventsDelay = 50 * time.Millisecond
 
 // printEvents is watchEvents for scripts. It prints a line for each event to standard error.
-func (c *Console) printEvents(ctx context.Context) (life context.Context, stop func()) {
-	life, stopNow := c.watchEvents(ctx, repl.EachEvent, func(line string) { fmt.Fprintln(c.Remarks, line) })
-	return life, func() {
+func (c *Console) printEvents(ctx context.Context) (watchCtx context.Context, stop func()) {
+	watchCtx, stopNow := c.watchEvents(ctx, repl.EachEvent, func(line string) { fmt.Fprintln(c.Remarks, line) })
+	return watchCtx, func() {
 		if c.showEvents.Load() {
-			wait.For(life, lastEventsDelay)
+			wait.For(watchCtx, lastEventsDelay)
 		}
 		stopNow()
 	}
 }
 
-// watchEvents passes events to the function show while c.showEvents is set. The context life ends when ctx ends, or
-// when the node ends. In the second case, its cause is a GoneError. The function stop ends life, and waits until show
+// watchEvents passes events to the function show while c.showEvents is set. The context watchCtx ends when ctx ends, or
+// when the node ends. In the second case, its cause is a GoneError. The function stop ends watchCtx, and waits until show
 // has returned.
-func (c *Console) watchEvents(ctx context.Context, form repl.EventForm, show func(line string)) (life context.Context, stop func()) {
-	life, end := context.WithCancelCause(ctx)
+func (c *Console) watchEvents(ctx context.Context, form repl.EventForm, show func(line string)) (watchCtx context.Context, stop func()) {
+	watchCtx, end := context.WithCancelCause(ctx)
 	node := c.Shell.Name // a user can change c.Shell.Name later
 	ended := make(chan struct{})
 	opt := c.Shell.Options
 	opt.Events = form
-	receive := c.Shell.Session.Watch(life, opt)
+	receive := c.Shell.Session.Watch(watchCtx, opt)
 	go func() {
 		defer close(ended)
 		_ = receive(func(line string) {
@@ -205,9 +205,9 @@ func (c *Console) watchEvents(ctx context.Context, form repl.EventForm, show fun
 				show(line)
 			}
 		})
-		end(GoneError(node)) // has no effect if life has ended before the node
+		end(GoneError(node)) // has no effect if watchCtx has ended before the node
 	}()
-	return life, func() { end(nil); <-ended }
+	return watchCtx, func() { end(nil); <-ended }
 }
 
 // A GoneError contains the name of a node that has ended. It wraps repl.ErrGone.

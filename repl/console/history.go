@@ -33,46 +33,46 @@ type historyFile struct {
 	createMissing bool // whether add creates a missing file
 }
 
-// A historyKeeper saves the lines of one prompt, until the first error.
-type historyKeeper struct {
+// A historyWriter saves the lines of one prompt, until the first error.
+type historyWriter struct {
 	console *Console
 	file    historyFile
 	err     error
 }
 
-// history returns the lines from earlier prompts, and the keeper of the new lines.
-func (c *Console) history() (past *prompt.TypedLines, k *historyKeeper) {
-	k = &historyKeeper{console: c}
-	k.file.createMissing = c.Die != nil // parking attach, where Die is nil, must not create files
+// loadHistory returns the lines from earlier prompts, and the writer of the new lines.
+func (c *Console) loadHistory() (past *prompt.TypedLines, w *historyWriter) {
+	w = &historyWriter{console: c}
+	w.file.createMissing = c.Die != nil // parking attach, where Die is nil, must not create files
 	dir, _, err := c.StateDir()
-	if err == nil && k.file.createMissing {
+	if err == nil && w.file.createMissing {
 		err = settings.MakeUserDir(dir)
 	}
 	var lines []string
 	if err == nil {
-		k.file.path = filepath.Join(dir, c.Cluster+".history")
-		lines, err = k.file.read()
+		w.file.path = filepath.Join(dir, c.Cluster+".history")
+		lines, err = w.file.read()
 	}
-	k.setError(err, "will not")
-	return prompt.NewTypedLines(lines...), k
+	w.setError(err, "will not")
+	return prompt.NewTypedLines(lines...), w
 }
 
-func (k *historyKeeper) remember(line string) {
-	if k.err == nil {
-		k.setError(k.file.add(line), "will no longer")
+func (w *historyWriter) save(line string) {
+	if w.err == nil {
+		w.setError(w.file.add(line), "will no longer")
 	}
 }
 
 // setError tells the user why the history is not kept, unless err is nil. willNot precedes "be saved".
-func (k *historyKeeper) setError(err error, willNot string) {
-	k.err = err
+func (w *historyWriter) setError(err error, willNot string) {
+	w.err = err
 	switch {
-	case err == nil, errors.Is(err, settings.ErrNoHome) && k.console.Die == nil: // attach in a container may have no home
+	case err == nil, errors.Is(err, settings.ErrNoHome) && w.console.Die == nil: // attach in a container may have no home
 		return
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, unix.EROFS):
 		err = fmt.Errorf("%w; set XDG_STATE_HOME to a writable directory", err)
 	}
-	fmt.Fprintf(k.console.Remarks, "note: command history %s be saved: %v\n", willNot, err)
+	fmt.Fprintf(w.console.Remarks, "note: command history %s be saved: %v\n", willNot, err)
 }
 
 // read returns the lines of the file. It accepts CRLF, a byte-order mark and UTF-16, which some editors write. If it

@@ -19,9 +19,9 @@ func TestHistoryUnderSudo(t *testing.T) {
 		Terminal: &Terminal{TerminalFlags: settings.TerminalFlags{Env: settings.Env{"HOME=" + home}}, Remarks: new(remarkWriter)},
 		Node:     Node{Cluster: "parking", Die: func() {}},
 	}
-	_, keeper := c.history()
+	_, keeper := c.loadHistory()
 	for _, line := range []string{"creates the file", "replaces the file"} {
-		keeper.remember(line)
+		keeper.save(line)
 		for path := keeper.file.path; path != home; path = filepath.Dir(path) {
 			info, err := os.Stat(path)
 			if err != nil {

@@ -28,7 +28,7 @@ var RunPrompt = prompt.Run
 // prompt shows a prompt, and runs the commands that the user types. The function run reads the lines: RunPrompt with
 // line editing, and runPlain without.
 func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.Config) error) error {
-	history, keeper := c.history()
+	history, writer := c.loadHistory()
 	c.Shell.History = history.Lines
 	events := new(prompt.Events)
 	showAbove := func(line string) {
@@ -52,7 +52,7 @@ func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.C
 	cfg := prompt.Config{
 		Prompt:   func() (string, int) { return c.Shell.Name + "> ", int(repl.NodeColor(c.Shell.Name)) },
 		NoColor:  !c.Shell.Options.Color,
-		Executor: executor{c, keeper},
+		Executor: executor{c, writer},
 		Complete: func(before string) (word string, all []prompt.Suggestion) {
 			return c.Shell.Complete(ctx, before)
 		},
@@ -63,7 +63,7 @@ func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.C
 	}
 	err := run(ctx, cfg)
 	// If the prompt has ended without an error, the user has pressed Ctrl-D.
-	for err == nil && ctx.Err() == nil && c.signals.EndingSignal() == 0 && (c.Shell.Return() || c.offerToKeepLot(ctx)) {
+	for err == nil && ctx.Err() == nil && c.signals.EndingSignal() == 0 && (c.Shell.Return() || c.offerToCancelQuit(ctx)) {
 		err = run(ctx, cfg)
 	}
 	if !errors.Is(err, prompt.ErrNotTerminal) && !errors.Is(err, os.ErrNoDeadline) {
@@ -81,18 +81,18 @@ func WindowSize() (columns, rows int) { return prompt.WindowSize(int(os.Stdout.F
 // An executor is the prompt.Executor of a console.
 type executor struct {
 	console *Console
-	history *historyKeeper
+	history *historyWriter
 }
 
 // Exec runs one line from the prompt, and prints its answer or its error. If the prompt must end, Exec returns
 // repl.ErrQuit or repl.ErrDie.
 func (e executor) Exec(ctx context.Context, line string) error {
-	e.history.remember(line)
+	e.history.save(line)
 	c := e.console
 	c.Shell.Out, c.Shell.Remarks = os.Stdout, os.Stdout
 	err := c.Shell.Exec(ctx, line)
 	switch {
-	case errors.Is(err, repl.ErrQuit) && (c.Shell.Return() || c.offerToKeepLot(ctx)):
+	case errors.Is(err, repl.ErrQuit) && (c.Shell.Return() || c.offerToCancelQuit(ctx)):
 	case errors.Is(err, repl.ErrDie) && c.Shell.Return(): // the user has killed another node at its prompt
 	case errors.Is(err, repl.ErrQuit), errors.Is(err, repl.ErrDie):
 		return err
@@ -108,9 +108,9 @@ func (e executor) Exec(ctx context.Context, line string) error {
 // QuitDelay is how long a user who quits the last node of a lot can press Ctrl-C to keep the lot. Tests shorten it.
 var QuitDelay = 3 * time.Second
 
-// offerToKeepLot warns the user who quits the last node of a lot, because the lot then ends. It returns true if the
+// offerToCancelQuit warns the user who quits the last node of a lot, because the lot then ends. It returns true if the
 // user presses Ctrl-C within QuitDelay, and so keeps the prompt and the lot.
-func (c *Console) offerToKeepLot(ctx context.Context) (accepted bool) {
+func (c *Console) offerToCancelQuit(ctx context.Context) (accepted bool) {
 	if c.LotEnds == nil || ctx.Err() != nil {
 		return false
 	}
