@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	maxMessage   = 1 << 20     // maximum size of a message that the node sends, in bytes
-	maxChunkSize = 64 << 10    // maximum number of bytes of an answer in one message
-	answerGrace  = time.Second // how long an ending node waits for its terminals to receive the last answers
+	maxMessage       = 1 << 20     // maximum size of a message that the node sends, in bytes
+	maxChunkSize     = 64 << 10    // maximum number of bytes of an answer in one message
+	replyGracePeriod = time.Second // how long an ending node waits for its terminals to receive the last answers
 )
 
 // maxRequest is the maximum size of a request. The command load sends a whole file, which base64 makes a third larger if
@@ -49,7 +49,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	for path, h := range s.Services {
 		mux.Handle(path, h)
 	}
-	return ServeHTTP(ctx, l, &http.Server{Handler: mux, Protocols: unencryptedHTTP2()}, answerGrace)
+	return ServeHTTP(ctx, l, &http.Server{Handler: mux, Protocols: unencryptedHTTP2()}, replyGracePeriod)
 }
 
 // ServeHTTP answers requests at l until ctx ends. Then it cancels the requests that still run, and waits for their
@@ -116,7 +116,7 @@ func (h handler) Exec(ctx context.Context, req *connect.Request[wire.ExecRequest
 	}
 	err = stream.Send(last)
 	if last.Dies {
-		wait.For(ctx, answerGrace) // give the client time to receive the answer and end the call
+		wait.For(ctx, replyGracePeriod) // give the client time to receive the answer and end the call
 		h.server.Die()
 	}
 	return err
