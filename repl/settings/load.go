@@ -65,7 +65,7 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 		values, inFile := file[name]
 		text, isSet := env.Lookup(EnvVariable(name))
 		if name == "ui" && f.Value.Type() == "bool" {
-			text = uiSwitch(text)
+			text = uiAsBool(text)
 		}
 		switch {
 		case f.Changed:
@@ -90,9 +90,9 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 	return firstErr
 }
 
-// uiSwitch translates a node's value of PARKING_UI for the sub-commands whose --ui is a switch. "off" turns their page off,
+// uiAsBool translates a node's value of PARKING_UI for the sub-commands whose --ui is a switch. "off" turns their page off,
 // too. An address only says where nodes serve theirs, so it counts as not set.
-func uiSwitch(text string) string {
+func uiAsBool(text string) string {
 	switch value := spelling.Unquote(text); {
 	case value == ListenerOff:
 		return "false"
@@ -218,13 +218,13 @@ func (s *Settings) Notes(root *cobra.Command) []string {
 
 const maxConfigSize = 1 << 20 // in bytes
 
-// settingName matches text that could be the name of a setting. Errors do not quote any other text from a
+// configKeyPattern matches text that could be the name of a setting. Errors do not quote any other text from a
 // configuration file, because it may be a secret.
-var settingName = regexp.MustCompile(`^[a-z][a-z_-]{0,23}$`)
+var configKeyPattern = regexp.MustCompile(`^[a-z][a-z_-]{0,23}$`)
 
-// fileSettings returns the settings that a file may have: those of a node with a prompt, so that parking serve can share
+// configKeys returns the settings that a file may have: those of a node with a prompt, so that parking serve can share
 // its file. serve ignores the ones that it lacks, as it ignores their variables.
-func fileSettings() []string {
+func configKeys() []string {
 	var flags pflag.FlagSet
 	new(Settings).AddNodeFlags(&flags)
 	return slices.DeleteFunc(SettingNames(&flags), func(name string) bool { return name == "config" })
@@ -257,13 +257,13 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	names := fileSettings()
+	names := configKeys()
 	values := make(map[string][]string, len(nodes))
 	for _, name := range slices.Sorted(maps.Keys(nodes)) {
 		n := nodes[name]
 		tag := n.ShortTag()
 		switch {
-		case !settingName.MatchString(name):
+		case !configKeyPattern.MatchString(name):
 			return nil, Usagef(`%s: invalid setting name; each line needs a flag name and a value, such as "spaces: 30"`, path)
 		case !slices.Contains(names, name):
 			hint := spelling.DidYouMean(name, names, "settings have the same names as flags")

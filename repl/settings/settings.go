@@ -200,9 +200,9 @@ func (s *Settings) Check() error {
 	return err
 }
 
-// errorfIf returns an error with this text if wrong is true, and nil otherwise.
-func errorfIf(wrong bool, format string, args ...any) error {
-	if !wrong {
+// errorfIf returns an error with this text if cond is true, and nil otherwise.
+func errorfIf(cond bool, format string, args ...any) error {
+	if !cond {
 		return nil
 	}
 	return fmt.Errorf(format, args...)
