@@ -16,12 +16,12 @@ import (
 )
 
 // newDemo returns a demo with default values. The commands demo and learn add flags that change these values.
-func newDemo(from settings.Sources) show.Demo {
-	return show.Demo{Config: session.DefaultConfig(), TerminalFlags: settings.TerminalFlags{Env: env()}, Sources: from, Version: version}
+func newDemo(sources settings.Sources) show.Demo {
+	return show.Demo{Config: session.DefaultConfig(), TerminalFlags: settings.TerminalFlags{Env: env()}, Sources: sources, Version: version}
 }
 
-func demoCommand(from settings.Sources) *cobra.Command {
-	d := newDemo(from)
+func demoCommand(sources settings.Sources) *cobra.Command {
+	d := newDemo(sources)
 	c := &cobra.Command{
 		Use:               "demo [FILE...]",
 		ValidArgsFunction: completeSession,
@@ -97,8 +97,8 @@ func listSessions() string {
 }
 
 // compareCommand returns the command that plays one session under each ledger.
-func compareCommand(from settings.Sources) *cobra.Command {
-	d := newDemo(from)
+func compareCommand(sources settings.Sources) *cobra.Command {
+	d := newDemo(sources)
 	c := &cobra.Command{
 		Use:   "compare [FILE]",
 		Short: "play a session under both ledgers and compare the results",
@@ -143,8 +143,8 @@ the shorter "partition" session.`,
 	return c
 }
 
-func learnCommand(from settings.Sources) *cobra.Command {
-	l := &show.Learn{Demo: newDemo(from)}
+func learnCommand(sources settings.Sources) *cobra.Command {
+	l := &show.Learn{Demo: newDemo(sources)}
 	c := &cobra.Command{
 		Use:   "learn [LESSON [FILE]]",
 		Short: "take a ten-lesson course on distributed systems",

@@ -34,7 +34,7 @@ func noArgs(c *cobra.Command, args []string) error {
 	for _, sub := range c.Commands() {
 		names = append(names, sub.Name())
 	}
-	hint := moreHelp
+	hint := helpHint
 	if !c.HasParent() && lot.ValidName(args[0]) {
 		hint = fmt.Sprintf(`did you mean "parking --sname %s"?`, args[0])
 	}
@@ -56,7 +56,7 @@ func flagError(c *cobra.Command, err error) error {
 		for _, n := range settings.SettingNames(c.Flags()) {
 			flags = append(flags, "--"+n)
 		}
-		return settings.Usagef("%w; %s", err, repl.DidYouMean("--"+name, flags, moreHelp))
+		return settings.Usagef("%w; %s", err, repl.DidYouMean("--"+name, flags, helpHint))
 	}
 	return settings.Usagef("%w", err)
 }
@@ -80,7 +80,7 @@ func wrapHelp(text string, width int) string {
 }
 
 // addHelp adds the commands "help" and "help config".
-func addHelp(root *cobra.Command, from settings.Sources) {
+func addHelp(root *cobra.Command, sources settings.Sources) {
 	write := root.HelpFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
 		width, _, _ := term.GetSize(int(os.Stdout.Fd())) // 0 without a terminal, which means an unlimited width
@@ -104,19 +104,19 @@ func addHelp(root *cobra.Command, from settings.Sources) {
 		}
 		return noArgs(c, rest)
 	}
-	config := configCommand(from, "config [FLAG...]", "list every setting with its value and source",
+	config := configCommand(sources, "config [FLAG...]", "list every setting with its value and source",
 		(*settings.Settings).AddNodeFlags)
 	config.Long = `config lists every node setting, its value, and where the value comes from: a
 flag passed to this command, an environment variable, the --config file or the
 default. Some defaults are different for "parking serve"; to see its settings,
 run "parking help config serve".`
-	config.AddCommand(configCommand(from, "serve [FLAG...]", `list the settings for "parking serve"`, (*settings.Settings).AddServeFlags))
+	config.AddCommand(configCommand(sources, "serve [FLAG...]", `list the settings for "parking serve"`, (*settings.Settings).AddServeFlags))
 	help.AddCommand(config)
 }
 
 // configCommand returns a command that prints all settings. The function addFlags adds a flag for each setting.
-func configCommand(from settings.Sources, use, short string, addFlags func(*settings.Settings, *pflag.FlagSet)) *cobra.Command {
-	s := newSettings(from)
+func configCommand(sources settings.Sources, use, short string, addFlags func(*settings.Settings, *pflag.FlagSet)) *cobra.Command {
+	s := newSettings(sources)
 	c := &cobra.Command{
 		Use:                   use,
 		Short:                 short,

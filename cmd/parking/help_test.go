@@ -67,7 +67,7 @@ func TestUnknownSubcommand(t *testing.T) {
 	for word, want := range map[string]string{
 		"larry":    `unknown sub-command "larry"; did you mean "parking --sname larry"?`,
 		"atach":    `unknown sub-command "atach"; did you mean "attach"?`,
-		"No_name!": `unknown sub-command "No_name!"; ` + moreHelp,
+		"No_name!": `unknown sub-command "No_name!"; ` + helpHint,
 	} {
 		root := rootCommand(newSettings(make(settings.Sources)))
 		root.SetArgs([]string{word})

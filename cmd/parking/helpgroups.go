@@ -55,7 +55,7 @@ func headingOf(f *pflag.Flag) string {
 }
 
 // groupFlags splits the list of flags in cobra's help text into flagGroups, if the command takes a node's flags.
-// It edits the finished text because a usage template would make the program larger; see plainVersion.
+// It edits the finished text because a usage template would make the program larger; see versionWriter.
 func groupFlags(help string, flags *pflag.FlagSet) string {
 	if flags.Lookup("sname") == nil {
 		return help

@@ -16,8 +16,8 @@ import (
 // maxLabNodes limits the number of panes, so that each remains large enough to read.
 const maxLabNodes = 12
 
-func labCommand(from settings.Sources) *cobra.Command {
-	s := newSettings(from)
+func labCommand(sources settings.Sources) *cobra.Command {
+	s := newSettings(sources)
 	c := &cobra.Command{
 		Use:   "lab [NAME...]",
 		Short: "run several nodes side by side in tmux",
@@ -56,11 +56,11 @@ func checkLab(s *settings.Settings, names []string) error {
 	case len(names) > maxLabNodes:
 		return settings.Usagef("too many nodes (%d): a lab can have at most %d", len(names), maxLabNodes)
 	case s.Scripted():
-		from := s.Sources["command"]
+		source := s.Sources["command"]
 		if len(s.Files) > 0 {
-			from = s.Sources["file"]
+			source = s.Sources["file"]
 		}
-		return settings.Usagef("a lab can't run scripted commands (%s); type them at a node's prompt instead", from)
+		return settings.Usagef("a lab can't run scripted commands (%s); type them at a node's prompt instead", source)
 	}
 	s.Name = "" // ignore a name from the environment, because each node of a lab has another name
 	if err := s.Check(); err != nil {

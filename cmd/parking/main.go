@@ -30,8 +30,8 @@ var version = "0.5.0"
 func env() settings.Env { return os.Environ() }
 
 // newSettings returns settings without values. The caller adds the flags, which set the default values.
-func newSettings(from settings.Sources) *settings.Settings {
-	return &settings.Settings{Sources: from, TerminalFlags: settings.TerminalFlags{Env: env()}}
+func newSettings(sources settings.Sources) *settings.Settings {
+	return &settings.Settings{Sources: sources, TerminalFlags: settings.TerminalFlags{Env: env()}}
 }
 
 // thisProgram returns the version of this program, and the function that ends its process.
@@ -62,8 +62,8 @@ func run(ctx context.Context, args []string) int {
 	message, code := repl.Plain(err), exitFailed
 	if _, ok := errors.AsType[*settings.UsageError](err); ok {
 		code = exitUsage
-		if !strings.HasSuffix(message, "?") && !strings.HasSuffix(message, moreHelp) {
-			message += "; " + moreHelp
+		if !strings.HasSuffix(message, "?") && !strings.HasSuffix(message, helpHint) {
+			message += "; " + helpHint
 		}
 	}
 	if c.CommandPath() == "parking serve" {
@@ -80,16 +80,16 @@ func run(ctx context.Context, args []string) int {
 // rootCommand returns the command parking with all sub-commands. The sub-command "serve" uses the given settings, from
 // which the caller learns how to log an error.
 func rootCommand(serve *settings.Settings) *cobra.Command {
-	from := serve.Sources // all commands can share this map, because each process runs only one of them
-	root := nodeCommand(from)
+	sources := serve.Sources // all commands can share this map, because each process runs only one of them
+	root := nodeCommand(sources)
 	root.Use = "parking [node] [--sname NAME]"
 	root.Long = overview
-	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return from.Load(c.Flags(), env()) }
-	node := nodeCommand(from)
+	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return sources.Load(c.Flags(), env()) }
+	node := nodeCommand(sources)
 	node.Use, node.Short = "node [--sname NAME]", "run a node with a prompt (the default)"
-	addCommandGroup(root, "Run Nodes", node, serveCommand(serve), labCommand(from))
+	addCommandGroup(root, "Run Nodes", node, serveCommand(serve), labCommand(sources))
 	addCommandGroup(root, "Work with a Cluster", attachCommand(), uiCommand(), storyCommand())
-	addCommandGroup(root, "Learn and Experiment", demoCommand(from), learnCommand(from), compareCommand(from), benchCommand())
+	addCommandGroup(root, "Learn and Experiment", demoCommand(sources), learnCommand(sources), compareCommand(sources), benchCommand())
 	root.AddCommand(&cobra.Command{
 		Use:   "version",
 		Short: "print the version",
@@ -102,19 +102,19 @@ func rootCommand(serve *settings.Settings) *cobra.Command {
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.SetFlagErrorFunc(flagError)
 	root.Version = thisProgram().Line()
-	root.SetOut(plainVersion{os.Stdout})
-	addHelp(root, from)
+	root.SetOut(versionWriter{os.Stdout})
+	addHelp(root, sources)
 	addCompletion(root)
 	return root
 }
 
-// plainVersion passes on what cobra prints, but makes --version print the same line as the sub-command.
+// versionWriter passes on what cobra prints, but makes --version print the same line as the sub-command.
 //
 // SetVersionTemplate would do that, too. But a template can call any method by its name, so the linker would have to
 // keep all exported methods, and the program would grow by a sixth.
-type plainVersion struct{ io.Writer }
+type versionWriter struct{ io.Writer }
 
-func (w plainVersion) Write(text []byte) (int, error) {
+func (w versionWriter) Write(text []byte) (int, error) {
 	if line := thisProgram().Line() + "\n"; string(text) == "parking version "+line {
 		_, err := io.WriteString(w.Writer, line)
 		return len(text), err
@@ -134,8 +134,8 @@ type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit %d", int(e)) }
 
-// moreHelp is the default advice at the end of a usage error.
-const moreHelp = `see "parking --help"`
+// helpHint is the default advice at the end of a usage error.
+const helpHint = `see "parking --help"`
 
 // noFiles tells the shell not to complete file names.
 const noFiles = cobra.ShellCompDirectiveNoFileComp

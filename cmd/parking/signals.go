@@ -12,9 +12,9 @@ import (
 	"parking/repl/prompt"
 )
 
-// repeatWindow is the time after the first signal during which this program ignores further signals. Programs
+// debounceWindow is the time after the first signal during which this program ignores further signals. Programs
 // such as timeout send each signal twice: to the process and to its group.
-const repeatWindow = 100 * time.Millisecond
+const debounceWindow = 100 * time.Millisecond
 
 // catchSignals returns a context that ends at the first SIGINT, SIGTERM or SIGHUP. While a prompt reads the terminal,
 // SIGINT does not end the context. The second signal ends the process at once. But if HasCleanup is set, the second
@@ -57,7 +57,7 @@ func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 				first = time.Now()
 				s.EndSignal.CompareAndSwap(0, int32(num))
 				cancel()
-			case time.Since(first) < repeatWindow:
+			case time.Since(first) < debounceWindow:
 			case num == syscall.SIGHUP: // ignored: if a window closes, the shell and the terminal both send SIGHUP
 			case s.HasCleanup.Load() && s.Hurry.Err() == nil:
 				hurry()

@@ -41,7 +41,7 @@ func TestSecondSignalHurriesCleanup(t *testing.T) {
 			t.Fatal(err)
 		}
 		<-ctx.Done()
-		time.Sleep(repeatWindow) // the program ignores a second signal during this time
+		time.Sleep(debounceWindow) // the program ignores a second signal during this time
 		if s.Hurry.Err() != nil {
 			t.Error("the first signal cancels Hurry")
 		}
