@@ -52,13 +52,15 @@ func (c *completer) complete(d goprompt.Document) []goprompt.Suggest {
 // menuFor returns the menu for a line. The menu also depends on the last key.
 func (c *completer) menuFor(d goprompt.Document) menu {
 	m := menu{beforeCursor: d.TextBeforeCursor(), afterCursor: d.TextAfterCursor()}
-	key, search := d.LastKeyStroke(), false
+	key := d.LastKeyStroke()
+	search := false
 	switch key {
 	case goprompt.Escape, goprompt.ControlG: // Escape is also the zero value, before the first key
 		return m
 	case goprompt.Tab, goprompt.BackTab, goprompt.Up, goprompt.Down:
 		// These keys move the selection within the menu, so the menu itself stays.
-		if m.beforeCursor == c.drawnMenu.beforeCursor && (len(c.drawnMenu.entries) > 0 || key != goprompt.Tab) {
+		opensMenu := key == goprompt.Tab && len(c.drawnMenu.entries) == 0
+		if m.beforeCursor == c.drawnMenu.beforeCursor && !opensMenu {
 			return c.drawnMenu
 		}
 		search = c.drawnMenu.searching
@@ -68,12 +70,17 @@ func (c *completer) menuFor(d goprompt.Document) menu {
 		// A search continues while the user types or deletes text, or clears the window with Ctrl-L.
 		search = c.drawnMenu.searching && !c.drawnMenu.selected
 	}
+
+	m.rows = c.freeRows(m)
+	if m.rows == 0 {
+		return m
+	}
 	next, _ := utf8.DecodeRuneInString(m.afterCursor)
-	switch m.rows = c.freeRows(m); {
-	case m.rows == 0:
+	insideWord := m.afterCursor != "" && !unicode.IsSpace(next)
+	switch {
 	case search:
 		c.search(&m)
-	case m.afterCursor != "" && !unicode.IsSpace(next): // the cursor is inside a word
+	case insideWord: // no suggestions
 	case m.beforeCursor != "" || key == goprompt.Tab:
 		var all []Suggestion
 		m.word, all = c.cfg.Complete(m.beforeCursor)
@@ -103,12 +110,14 @@ func (c *completer) freeRows(m menu) int {
 
 // search fills the menu with the lines of the history that contain m.beforeCursor, newest first. It ignores case.
 func (c *completer) search(m *menu) {
-	m.searching, m.word = true, m.beforeCursor
+	m.searching = true
+	m.word = m.beforeCursor
 	for _, line := range slices.Backward(c.cfg.History.lines) {
 		m.entries = append(m.entries, goprompt.Suggest{Text: line, Description: "history"})
 	}
 	m.entries = goprompt.FilterContains(m.entries, m.beforeCursor, true)
-	switch m.noMatch = len(m.entries) == 0; {
+	m.noMatch = len(m.entries) == 0
+	switch {
 	case !m.noMatch:
 		m.entries[0].Description = "search: Enter runs this"
 	case m.beforeCursor != "":
@@ -134,7 +143,8 @@ func (m *menu) replacement() (text string, ok bool) {
 	}
 	text = m.entries[0].Text
 	if len(m.entries) == 1 {
-		return text, text != m.word || !isUnfinished(text)
+		nothingToAdd := text == m.word && isUnfinished(text)
+		return text, !nothingToAdd
 	}
 	for _, e := range m.entries[1:] {
 		for !strings.HasPrefix(e.Text, text) {
@@ -158,13 +168,13 @@ func isUnfinished(text string) bool {
 func (c *completer) replaceWord(b *goprompt.Buffer) {
 	m := c.drawnMenu
 	text, _ := m.replacement()
-	last := len(m.entries) == 1 && !isUnfinished(text)
-	if last && m.afterCursor == "" {
+	wordDone := len(m.entries) == 1 && !isUnfinished(text)
+	if wordDone && m.afterCursor == "" {
 		text += " "
 	}
 	b.DeleteBeforeCursor(utf8.RuneCountInString(m.word))
 	b.InsertText(text, false, true)
-	if last && m.afterCursor != "" {
+	if wordDone && m.afterCursor != "" {
 		b.CursorRight(1)
 	}
 }

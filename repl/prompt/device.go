@@ -12,21 +12,23 @@ import (
 
 // openPollable opens the first device that the operating system can poll, so that a deadline can end
 // a read. It returns os.ErrNoDeadline if the system can open a device but not poll it.
-func openPollable(devices ...string) (file *os.File, err error) {
+func openPollable(devices ...string) (*os.File, error) {
+	var failure error
 	for _, name := range devices {
 		// Do not use standard input instead: O_NONBLOCK would also affect the shell, which shares that open file.
-		file, failure := os.OpenFile(name, os.O_RDWR|unix.O_NONBLOCK|unix.O_NOCTTY, 0)
-		if failure != nil {
-			err = cmp.Or(err, failure)
+		file, err := os.OpenFile(name, os.O_RDWR|unix.O_NONBLOCK|unix.O_NOCTTY, 0)
+		if err != nil {
+			failure = cmp.Or(failure, err)
 			continue
 		}
-		if failure = file.SetDeadline(time.Time{}); failure == nil {
-			return file, nil
+		if err := file.SetDeadline(time.Time{}); err != nil {
+			failure = fmt.Errorf("%s: %w", name, err)
+			file.Close()
+			continue
 		}
-		err = fmt.Errorf("%s: %w", name, failure)
-		file.Close()
+		return file, nil
 	}
-	return nil, err
+	return nil, failure
 }
 
 // deviceName returns the name of the terminal f. It returns "" if the terminal has no file here, as
@@ -39,7 +41,11 @@ func deviceName(f *os.File) string {
 	for _, pattern := range []string{"/dev/pts/*", "/dev/tty?*"} {
 		names, _ := filepath.Glob(pattern) // Glob fails only for a malformed pattern
 		for _, name := range names {
-			if unix.Stat(name, &device) == nil && device.Mode&unix.S_IFMT == unix.S_IFCHR && device.Rdev == file.Rdev {
+			if unix.Stat(name, &device) != nil {
+				continue
+			}
+			isCharDevice := device.Mode&unix.S_IFMT == unix.S_IFCHR
+			if isCharDevice && device.Rdev == file.Rdev {
 				return name
 			}
 		}

@@ -61,6 +61,7 @@ func (e *Events) Drain() string {
 	for _, line := range e.lines {
 		b.WriteString(line + "\n")
 	}
-	e.lines, e.dropped = nil, 0
+	e.lines = nil
+	e.dropped = 0
 	return b.String()
 }

@@ -32,10 +32,14 @@ func Recallable(line string) bool {
 	return strings.TrimSpace(line) != "" && len(line) <= maxLine && isPrintable(line)
 }
 
+// ideographicSpace is the full-width space that East Asian keyboards produce.
+const ideographicSpace = '\u3000'
+
 // isPrintable reports whether the terminal can show s. If s has control characters or changes the
 // direction of text, the result is false.
 func isPrintable(s string) bool {
-	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) && r != '\u3000' })
+	unprintable := func(r rune) bool { return !unicode.IsPrint(r) && r != ideographicSpace }
+	return utf8.ValidString(s) && !strings.ContainsFunc(s, unprintable)
 }
 
 // Add adds line at the end, if Recallable accepts it. It removes an earlier copy of the line.

@@ -79,13 +79,17 @@ func (k *keyboard) Read() ([]byte, error) {
 		runtime.Goexit() // because go-prompt does not end its goroutine after a panic in Run
 	}
 	for {
-		if len(k.queue) == 0 && !k.waitForInput() {
-			return k.endRun(), nil
+		if len(k.queue) == 0 {
+			if ok := k.waitForInput(); !ok {
+				return k.endRun(), nil
+			}
 		}
-		switch cols, rows := WindowSize(k.tty.fd); {
-		case rows != k.screen.height || cols != k.screen.width:
+		cols, rows := WindowSize(k.tty.fd)
+		resized := rows != k.screen.height || cols != k.screen.width
+		if resized {
 			return []byte(ctrlG), nil // after a resize, go-prompt must close the menu and draw the line again
-		case len(k.queue) == 0:
+		}
+		if len(k.queue) == 0 {
 			k.tty.beginLine()
 			k.screen.redraw()
 			continue
@@ -98,13 +102,15 @@ func (k *keyboard) Read() ([]byte, error) {
 
 // endRun ends the call of Run. It returns a key without effect, because go-prompt checks k.runEnded only after a key.
 func (k *keyboard) endRun() []byte {
-	k.lineDone, k.runEnded = true, true
+	k.lineDone = true
+	k.runEnded = true
 	return []byte(noKey)
 }
 
 // translate returns the key that makes go-prompt do what the user expects from the typed key.
 func (k *keyboard) translate(token string) []byte {
 	m := &k.screen.completer.drawnMenu
+	lineEmpty := m.beforeCursor == "" && m.afterCursor == ""
 	switch token {
 	case enter:
 		switch {
@@ -127,12 +133,12 @@ func (k *keyboard) translate(token string) []byte {
 			token = tab // select the next match
 		}
 	case ctrlD:
-		if m.beforeCursor+m.afterCursor == "" && !m.selected {
+		if lineEmpty && !m.selected {
 			return k.endRun()
 		}
 		token = deleteKey
 	default:
-		if m.beforeCursor+m.afterCursor == "" { // a longer text at the beginning of a line was pasted
+		if lineEmpty { // a longer text at the beginning of a line was pasted
 			token = cmp.Or(strings.TrimPrefix(token, k.screen.completer.prompt), noKey)
 		}
 	}
@@ -165,8 +171,10 @@ func (k *keyboard) waitForInput() bool {
 			k.tokenizer.incomplete = nil
 		}
 		return true
+	case errors.Is(err, unix.EIO):
+		return IsBackgroundJob(k.tty.fd)
 	}
-	return err == nil || errors.Is(err, unix.EIO) && IsBackgroundJob(k.tty.fd)
+	return err == nil
 }
 
 // read reads the terminal once and adds the keys to the queue. Ctrl-C discards all earlier keys.
@@ -189,7 +197,10 @@ func (k *keyboard) read(deadline time.Time) error {
 // terminal passes Ctrl-C on as a key and not as a signal. If the user typed Ctrl-C, readTypeahead discards all keys,
 // and returns true.
 func (k *keyboard) readTypeahead() (interrupted bool) {
-	for k.tty.hasInput() && len(k.queue) < maxTypeahead && k.read(time.Time{}) == nil {
+	for k.tty.hasInput() && len(k.queue) < maxTypeahead {
+		if err := k.read(time.Time{}); err != nil {
+			break
+		}
 	}
 	if len(k.queue) == 0 || k.queue[0] != ctrlC {
 		return false

@@ -2,7 +2,6 @@ package prompt
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -77,7 +76,8 @@ func (t *tokenizer) feed(read []byte) (tokens []string) {
 	t.multiline = max(bytes.Count(read, []byte("\r")), bytes.Count(read, []byte("\n"))) > 1
 	if !t.pasting {
 		// Typed keys arrive one by one, so text after an Enter was pasted, even if the terminal does not mark it.
-		t.transcript = transcript{isPaste: bytes.Contains(bytes.TrimRight(read, "\r"), []byte("\r"))}
+		textAfterEnter := bytes.Contains(bytes.TrimRight(read, "\r"), []byte("\r"))
+		t.transcript = transcript{isPaste: textAfterEnter}
 	}
 	for len(in) > 0 {
 		token, n := t.nextToken(in)
@@ -86,14 +86,17 @@ func (t *tokenizer) feed(read []byte) (tokens []string) {
 			break
 		}
 		in = in[n:]
-		if token != "" && t.transcript.skips(token) {
+		if token == "" {
 			continue
 		}
-		switch last := len(tokens) - 1; {
-		case token == "":
-		case isTextToken(token) && last >= 0 && isTextToken(tokens[last]):
+		if t.transcript.skips(token) {
+			continue
+		}
+		last := len(tokens) - 1
+		followsText := last >= 0 && isTextToken(tokens[last])
+		if followsText && isTextToken(token) {
 			tokens[last] += token
-		default:
+		} else {
 			tokens = append(tokens, token)
 		}
 	}
@@ -118,7 +121,8 @@ func (t *tokenizer) timeout() time.Duration {
 func (t *tokenizer) nextToken(in []byte) (token string, n int) {
 	switch c := in[0]; {
 	case c == ctrlC[0]:
-		t.pasting, t.transcript = false, transcript{} // so that Ctrl-C ends a paste whose end was lost
+		t.pasting = false // so that Ctrl-C ends a paste whose end was lost
+		t.transcript = transcript{}
 		return ctrlC, 1
 	case bytes.HasPrefix(in, []byte("\r\n")):
 		return enter, 2
@@ -126,11 +130,14 @@ func (t *tokenizer) nextToken(in []byte) (token string, n int) {
 		return enter, 1
 	case c == escape[0]:
 		return t.escapeSequence(in)
-	case c == '\t' && (t.pasting || t.multiline):
-		return " ", 1 // a blank replaces a pasted tab, whose width would depend on its column
+	case c == '\t':
+		if t.pasting || t.multiline {
+			return " ", 1 // a blank replaces a pasted tab, whose width would depend on its column
+		}
+		return tab, 1
 	case c >= ' ' && c != backspace[0]:
 		return printablePrefix(in)
-	case c == '\t' || !t.pasting && strings.IndexByte(supportedControls, c) >= 0:
+	case !t.pasting && strings.IndexByte(supportedControls, c) >= 0:
 		return string(c), 1
 	}
 	return "", 1
@@ -146,7 +153,7 @@ func printablePrefix(in []byte) (text string, n int) {
 		switch {
 		case r == utf8.RuneError && size == 1, unicode.IsControl(r):
 		case unicode.Is(unicode.Cf, r): // omit invisible characters of web pages, such as soft hyphens
-		case r != '\u3000' && unicode.Is(unicode.Zs, r): // keep U+3000, the wide blank of East Asian keyboards
+		case r != ideographicSpace && unicode.Is(unicode.Zs, r): // keep U+3000, the wide blank of East Asian keyboards
 			b.WriteByte(' ')
 		default:
 			b.WriteRune(r)
@@ -159,13 +166,19 @@ func printablePrefix(in []byte) (text string, n int) {
 // The key is empty if the prompt does not support it, or if the sequence was pasted.
 func (t *tokenizer) escapeSequence(in []byte) (key string, n int) {
 	n = sequenceLen(in)
-	seq := cmp.Or(aliases[string(in[:n])], string(in[:n]))
+	seq := string(in[:n])
+	if canonical, ok := aliases[seq]; ok {
+		seq = canonical
+	}
 	switch {
 	case seq == pasteStart:
-		t.pasting, t.transcript = true, transcript{isPaste: true}
+		t.pasting = true
+		t.transcript = transcript{isPaste: true}
 	case seq == pasteEnd:
-		t.pasting, t.transcript = false, transcript{}
-	case !t.pasting && (seq == escape || isKey(seq)):
+		t.pasting = false
+		t.transcript = transcript{}
+	case t.pasting: // pasted keys are ignored
+	case seq == escape, isKey(seq):
 		return seq, n
 	}
 	return "", n
@@ -178,12 +191,14 @@ func sequenceLen(in []byte) int {
 		return 0
 	}
 	for alias := range aliases {
-		if n := min(len(in), len(alias)); string(in[:n]) == alias[:n] {
-			if n < len(alias) {
-				return 0
-			}
-			return n
+		n := min(len(in), len(alias))
+		if string(in[:n]) != alias[:n] {
+			continue
 		}
+		if n < len(alias) {
+			return 0
+		}
+		return n
 	}
 	switch in[1] {
 	case '[':

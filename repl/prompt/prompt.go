@@ -98,7 +98,11 @@ func Run(ctx context.Context, cfg Config) error {
 	s.tty.write(pasteOn)
 	s.signalHandler.Go(s.handleSignals)
 	cfg.Events.Notify(tty)
-	defer context.AfterFunc(ctx, func() { tty.limitWriteTime(); tty.interruptRead() })()
+	stop := context.AfterFunc(ctx, func() {
+		tty.limitWriteTime()
+		tty.interruptRead()
+	})
+	defer stop()
 	defer s.close()
 	return s.loop(ctx)
 }

@@ -50,13 +50,16 @@ type screen struct {
 // A span is a text and its colour. The colour consists of parameters for the control sequence SGR.
 type span struct{ text, color string }
 
+func (s span) width() int { return runewidth.StringWidth(s.text) }
+
 // A menuRow has the text of an entry, its description, and a part of the scroll bar.
-type menuRow [3]span
+type menuRow struct{ entry, description, scrollbar span }
 
 // SetColor finds out what the next text is: go-prompt uses bold only for the selected entry, and a dark grey background
 // only for the thumb of the scroll bar.
 func (s *screen) SetColor(_, background goprompt.Color, bold bool) {
-	s.isSelected, s.color = bold, ""
+	s.isSelected = bold
+	s.color = ""
 	if background == goprompt.DarkGray {
 		s.color = greyBackground
 	}
@@ -73,12 +76,15 @@ func (s *screen) WriteStr(data string) {
 // Flush draws the texts that WriteStr has collected: the prompt, the line, and three texts for each
 // row of the menu. If an entry is selected, two more follow: the entry and the rest of the line.
 func (s *screen) Flush() error {
-	spans, selected := s.spans, len(s.spans)%3 == 1
-	s.spans, s.VT100Writer = nil, goprompt.VT100Writer{}
+	spans := s.spans
+	s.spans = nil
+	s.VT100Writer = goprompt.VT100Writer{}
 	if len(spans) < 2 {
 		return nil
 	}
-	s.prompt, s.entry, s.rows = spans[0], span{}, nil
+	s.prompt = spans[0]
+	s.entry = span{}
+	s.rows = nil
 	if color := s.completer.promptColor; color != 0 {
 		s.prompt.color = fmt.Sprint(";38;5;", color)
 	}
@@ -86,16 +92,21 @@ func (s *screen) Flush() error {
 		s.drawFinalLine(line)
 		return nil
 	}
+
+	spans = spans[2:]
+	selected := len(spans)%3 == 2
 	s.completer.drawnMenu = s.completer.latestMenu
 	s.completer.drawnMenu.selected = selected
-	if spans = spans[2:]; selected {
+	if selected {
 		s.entry = span{spans[len(spans)-2].text, s.prompt.color}
 		spans = spans[:len(spans)-2]
 	}
 	for ; len(spans) > 0; spans = spans[3:] {
-		row := menuRow(spans)
-		if row[1].color = greyText; strings.HasPrefix(row[0].text, selectionMark) {
-			row[0].color, row[1].color = selectedColor, selectedColor
+		row := menuRow{entry: spans[0], description: spans[1], scrollbar: spans[2]}
+		row.description.color = greyText
+		if strings.HasPrefix(row.entry.text, selectionMark) {
+			row.entry.color = selectedColor
+			row.description.color = selectedColor
 		}
 		s.rows = append(s.rows, row)
 	}
@@ -115,7 +126,8 @@ func (s *screen) redraw() {
 		before = strings.TrimSuffix(before, m.word)
 	}
 	b.WriteString(s.paint(s.prompt) + before + s.paint(s.entry) + m.afterCursor)
-	s.before, s.after = s.prompt.text+before+s.entry.text, m.afterCursor
+	s.before = s.prompt.text + before + s.entry.text
+	s.after = m.afterCursor
 	end := cursorAt(s.before+s.after, "", s.width)
 	if end.col == 0 {
 		b.WriteString("\n") // the last row is full
@@ -126,23 +138,22 @@ func (s *screen) redraw() {
 		b.WriteString("\n" + s.layoutRow(row, column))
 	}
 	cursor := cursorAt(s.before, s.after, s.width)
-	b.WriteString(moveCursor(end.row+len(s.rows)-cursor.row, 'A') + "\r" + moveCursor(cursor.col, 'C') + showCursor)
+	lastRow := end.row + len(s.rows)
+	b.WriteString(moveCursor(lastRow-cursor.row, dirUp) + "\r" + moveCursor(cursor.col, dirRight) + showCursor)
 	s.tty.write(b.String())
 }
 
 // layoutRow returns a row of the menu. The row begins in the given column, or further to the left if it is too long.
 func (s *screen) layoutRow(row menuRow, column int) string {
-	space := s.width - runewidth.StringWidth(s.prompt.text) - 1
-	row[0].text = truncate(row[0].text, space)
-	row[1].text = truncate(row[1].text, space-runewidth.StringWidth(row[0].text))
+	space := s.width - s.prompt.width() - 1
+	row.entry.text = truncate(row.entry.text, space)
+	row.description.text = truncate(row.description.text, space-row.entry.width())
 	if len(s.rows) == len(s.completer.drawnMenu.entries) {
-		row[2].color = "" // all entries are visible, so the menu needs no scroll bar
+		row.scrollbar.color = "" // all entries are visible, so the menu needs no scroll bar
 	}
-	width := 0
-	for _, t := range row {
-		width += runewidth.StringWidth(t.text)
-	}
-	return moveCursor(min(column, s.width-width), 'C') + s.paint(row[0]) + s.paint(row[1]) + s.paint(row[2])
+	width := row.entry.width() + row.description.width() + row.scrollbar.width()
+	column = min(column, s.width-width)
+	return moveCursor(column, dirRight) + s.paint(row.entry) + s.paint(row.description) + s.paint(row.scrollbar)
 }
 
 // truncate shortens text to the width, and keeps the blank at each end.
@@ -153,21 +164,25 @@ func truncate(text string, width int) string {
 	case width <= len(" ... "):
 		return ""
 	}
-	return runewidth.FillRight(runewidth.Truncate(strings.TrimRight(text, " "), width-1, "..."), width)
+	text = strings.TrimRight(text, " ")
+	text = runewidth.Truncate(text, width-1, "...")
+	return runewidth.FillRight(text, width)
 }
 
 // drawFinalLine draws the complete line without a menu, and moves the cursor below it.
 func (s *screen) drawFinalLine(line string) {
 	s.tty.write(s.eraseForEvents() + s.paint(s.prompt) + line + s.lineEnd + "\n" + showCursor)
-	s.before, s.after, s.lineEnd = "", "", ""
-	s.completer.latestMenu, s.completer.drawnMenu = menu{}, menu{}
+	s.before, s.after = "", ""
+	s.lineEnd = ""
+	s.completer.latestMenu = menu{}
+	s.completer.drawnMenu = menu{}
 }
 
 // eraseForEvents returns the text that erases the last drawing and writes new events in its place.
 func (s *screen) eraseForEvents() string {
 	cols, _ := WindowSize(s.tty.fd) // the terminal may have wrapped the line again for a new width
-	up := moveCursor(cursorAt(s.before, s.after, cols).row, 'A')
-	return hideCursor + up + "\r" + eraseDown + s.completer.cfg.Events.Drain()
+	cursor := cursorAt(s.before, s.after, cols)
+	return hideCursor + moveCursor(cursor.row, dirUp) + "\r" + eraseDown + s.completer.cfg.Events.Drain()
 }
 
 // EraseScreen clears the window for Ctrl-L. The next drawing begins at its top.
@@ -183,6 +198,12 @@ func (s *screen) paint(t span) string {
 	}
 	return "\x1b[0" + t.color + "m" + t.text + "\x1b[0m"
 }
+
+// Directions for moveCursor.
+const (
+	dirUp    = 'A'
+	dirRight = 'C'
+)
 
 // moveCursor returns the control sequence that moves the cursor n cells. direction is A for up, C for right.
 func moveCursor(n int, direction byte) string {

@@ -219,7 +219,8 @@ func Quiet(f *os.File) (restore func()) {
 	}
 	quiet := *before
 	quiet.Lflag &^= unix.ECHO | unix.ECHONL | unix.ICANON | unix.IEXTEN // with IEXTEN, Ctrl-Y suspends a program on macOS
-	quiet.Cc[unix.VMIN], quiet.Cc[unix.VTIME] = 1, 0
+	quiet.Cc[unix.VMIN] = 1
+	quiet.Cc[unix.VTIME] = 0
 	quiet.Cc[unix.VSUSP] = disabledChar
 	_ = unix.IoctlSetTermios(fd, setTermios, &quiet) // if this fails, keys are visible, and arrive after Enter
 	return func() { _ = unix.IoctlSetTermios(fd, setTermios, before) }

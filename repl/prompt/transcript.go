@@ -18,9 +18,11 @@ func (t *transcript) skips(token string) bool {
 	if t.isPaste && !t.inLine {
 		isIndented := strings.HasPrefix(token, " ")
 		if t.hasFirstLine {
-			t.skipping = token == enter || token[0] == '#' || isIndented && !t.allIndented
+			isOutput := isIndented && !t.allIndented
+			t.skipping = token == enter || token[0] == '#' || isOutput
 		} else {
-			t.hasFirstLine, t.allIndented = true, isIndented
+			t.hasFirstLine = true
+			t.allIndented = isIndented
 		}
 	}
 	t.inLine = token != enter
