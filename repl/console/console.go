@@ -32,6 +32,9 @@ type Node struct {
 	GatesInGreeting string                               // if the first event says the same, the prompt omits it
 }
 
+// isAttached reports whether the node runs in another process, as with "parking attach".
+func (n *Node) isAttached() bool { return n.Die == nil }
+
 // A Console runs commands on a node. The commands come from flags, files, standard input or a prompt.
 type Console struct {
 	*Terminal
@@ -92,9 +95,11 @@ func (c *Console) runCommands(ctx context.Context) error {
 	case c.Get("TERM") == "dumb":
 		return c.prompt(ctx, runPlain)
 	}
-	c.Shell.Size, c.Shell.Page = WindowSize, c.printPaged
+	c.Shell.Size = WindowSize
+	c.Shell.Page = c.printPaged
 	err := c.prompt(ctx, RunPrompt)
-	c.Shell.Size, c.Shell.Page = nil, nil
+	c.Shell.Size = nil
+	c.Shell.Page = nil
 	switch {
 	case errors.Is(err, os.ErrNoDeadline): // line editing needs read deadlines, which this terminal does not support
 		return c.prompt(ctx, runPlain)
@@ -126,7 +131,8 @@ func (c *Console) runScript(ctx context.Context) error {
 	for i, f := range c.scriptFiles {
 		if f == nil {
 			var err error
-			if f, err = openScript(c.Env, c.Files[i], true); err != nil {
+			f, err = openScript(c.Env, c.Files[i], true)
+			if err != nil {
 				return err
 			}
 		}
@@ -151,7 +157,8 @@ func (c *Console) runStdin(ctx context.Context) error {
 func (c *Console) readStdin(ctx context.Context) error {
 	if !term.IsTerminal(int(os.Stdin.Fd())) {
 		in, _ := os.Stdin.Stat()
-		if null, _ := os.Stat(os.DevNull); c.Die != nil && os.SameFile(in, null) {
+		null, _ := os.Stat(os.DevNull)
+		if !c.isAttached() && os.SameFile(in, null) {
 			fmt.Fprintln(c.Remarks, `note: exiting because standard input is /dev/null; use "parking serve" to run in the background`)
 		}
 		return c.Shell.Run(ctx, "stdin", os.Stdin)
@@ -159,11 +166,12 @@ func (c *Console) readStdin(ctx context.Context) error {
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
 		err := c.Shell.Exec(ctx, lines.Text())
-		if errors.Is(err, repl.ErrQuit) || errors.Is(err, repl.ErrDie) || errors.Is(err, repl.ErrGone) || ctx.Err() != nil {
+		sessionOver := errors.Is(err, repl.ErrQuit) || errors.Is(err, repl.ErrDie) || errors.Is(err, repl.ErrGone)
+		if sessionOver || ctx.Err() != nil {
 			return err
 		}
 		// Nobody reads the answers any more. An attached terminal can exit, but a node would take its lot with it.
-		if isAttached := c.Die == nil; isAttached && errors.Is(err, syscall.EPIPE) {
+		if c.isAttached() && errors.Is(err, syscall.EPIPE) {
 			return err
 		}
 		_ = c.Report(err)
@@ -190,24 +198,27 @@ func (c *Console) printEvents(ctx context.Context) (watchCtx context.Context, st
 // when the node ends. In the second case, its cause is a GoneError. The function stop ends watchCtx, and waits until show
 // has returned.
 func (c *Console) watchEvents(ctx context.Context, form repl.EventForm, show func(line string)) (watchCtx context.Context, stop func()) {
-	watchCtx, end := context.WithCancelCause(ctx)
+	watchCtx, cancel := context.WithCancelCause(ctx)
 	node := c.Shell.Name // a user can change c.Shell.Name later
-	ended := make(chan struct{})
+	done := make(chan struct{})
 	opt := c.Shell.Options
 	opt.Events = form
 	receive := c.Shell.Session.Watch(watchCtx, opt)
 	go func() {
-		defer close(ended)
+		defer close(done)
 		_ = receive(func(line string) {
-			known := c.GatesInGreeting != "" && strings.HasSuffix(line, c.GatesInGreeting)
+			repeatsGreeting := c.GatesInGreeting != "" && strings.HasSuffix(line, c.GatesInGreeting)
 			c.GatesInGreeting = ""
-			if c.showEvents.Load() && !known {
+			if c.showEvents.Load() && !repeatsGreeting {
 				show(line)
 			}
 		})
-		end(GoneError(node)) // has no effect if watchCtx has ended before the node
+		cancel(GoneError(node)) // has no effect if watchCtx has ended before the node
 	}()
-	return watchCtx, func() { end(nil); <-ended }
+	return watchCtx, func() {
+		cancel(nil)
+		<-done
+	}
 }
 
 // A GoneError contains the name of a node that has ended. It wraps repl.ErrGone.
@@ -228,7 +239,9 @@ func (c *Console) Report(err error) error {
 	case errors.Is(err, repl.ErrDie) && c.Die != nil:
 		c.Die()
 		return nil
-	case err == nil, errors.Is(err, repl.ErrQuit), errors.Is(err, repl.ErrDie), c.signals.EndingSignal() != 0:
+	case err == nil, errors.Is(err, repl.ErrQuit), errors.Is(err, repl.ErrDie):
+		return nil
+	case c.signals.EndingSignal() != 0:
 		return nil
 	case errors.As(err, &line):
 		if c.Shell.Options.Format == repl.JSON {

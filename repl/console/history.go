@@ -43,7 +43,7 @@ type historyWriter struct {
 // loadHistory returns the lines from earlier prompts, and the writer of the new lines.
 func (c *Console) loadHistory() (past *prompt.TypedLines, w *historyWriter) {
 	w = &historyWriter{console: c}
-	w.file.createMissing = c.Die != nil // parking attach, where Die is nil, must not create files
+	w.file.createMissing = !c.isAttached() // parking attach, where Die is nil, must not create files
 	dir, _, err := c.StateDir()
 	if err == nil && w.file.createMissing {
 		err = settings.MakeUserDir(dir)
@@ -67,7 +67,9 @@ func (w *historyWriter) save(line string) {
 func (w *historyWriter) setError(err error, willNot string) {
 	w.err = err
 	switch {
-	case err == nil, errors.Is(err, settings.ErrNoHome) && w.console.Die == nil: // attach in a container may have no home
+	case err == nil:
+		return
+	case errors.Is(err, settings.ErrNoHome) && w.console.isAttached(): // attach in a container may have no home
 		return
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, unix.EROFS):
 		err = fmt.Errorf("%w; set XDG_STATE_HOME to a writable directory", err)
@@ -102,7 +104,8 @@ func (h *historyFile) read() (lines []string, err error) {
 	if info.Mode().Perm()&0o200 == 0 {
 		err = cmp.Or(err, fmt.Errorf("%s is read-only; to fix that, run: chmod 600 %s", h.path, shellquote.Join(h.path)))
 	}
-	if decoded, decodeErr := io.ReadAll(spelling.DecodeText(bytes.NewReader(text))); decodeErr == nil {
+	decoded, decodeErr := io.ReadAll(spelling.DecodeText(bytes.NewReader(text)))
+	if decodeErr == nil {
 		text = decoded
 	}
 	for line := range strings.Lines(string(text)) {

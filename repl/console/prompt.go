@@ -63,10 +63,14 @@ func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.C
 	}
 	err := run(ctx, cfg)
 	// If the prompt has ended without an error, the user has pressed Ctrl-D.
-	for err == nil && ctx.Err() == nil && c.signals.EndingSignal() == 0 && (c.Shell.Return() || c.offerToCancelQuit(ctx)) {
+	for err == nil && ctx.Err() == nil && c.signals.EndingSignal() == 0 {
+		if !c.interceptQuit(ctx) {
+			break
+		}
 		err = run(ctx, cfg)
 	}
-	if !errors.Is(err, prompt.ErrNotTerminal) && !errors.Is(err, os.ErrNoDeadline) {
+	willFallBack := errors.Is(err, prompt.ErrNotTerminal) || errors.Is(err, os.ErrNoDeadline)
+	if !willFallBack {
 		c.signals.EndWithoutSignal()
 	}
 	if errors.Is(err, context.Canceled) {
@@ -89,12 +93,19 @@ type executor struct {
 func (e executor) Exec(ctx context.Context, line string) error {
 	e.history.save(line)
 	c := e.console
-	c.Shell.Out, c.Shell.Remarks = os.Stdout, os.Stdout
+	c.Shell.Out = os.Stdout
+	c.Shell.Remarks = os.Stdout
 	err := c.Shell.Exec(ctx, line)
 	switch {
-	case errors.Is(err, repl.ErrQuit) && (c.Shell.Return() || c.offerToCancelQuit(ctx)):
-	case errors.Is(err, repl.ErrDie) && c.Shell.Return(): // the user has killed another node at its prompt
-	case errors.Is(err, repl.ErrQuit), errors.Is(err, repl.ErrDie):
+	case errors.Is(err, repl.ErrQuit):
+		if c.interceptQuit(ctx) {
+			return nil
+		}
+		return err
+	case errors.Is(err, repl.ErrDie):
+		if c.Shell.Return() { // the user has killed another node at its prompt
+			return nil
+		}
 		return err
 	case err != nil:
 		repl.WriteFailure(err, c.Shell.Options, os.Stdout, os.Stdout)
@@ -103,6 +114,15 @@ func (e executor) Exec(ctx context.Context, line string) error {
 		}
 	}
 	return nil
+}
+
+// interceptQuit handles "quit" or Ctrl-D and reports whether the prompt should stay open. At another node's prompt,
+// quitting only switches back to the console's own node.
+func (c *Console) interceptQuit(ctx context.Context) bool {
+	if c.Shell.Return() {
+		return true
+	}
+	return c.offerToCancelQuit(ctx)
 }
 
 // QuitDelay is how long a user who quits the last node of a lot can press Ctrl-C to keep the lot. Tests shorten it.
@@ -175,14 +195,19 @@ func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 	}
 	script := "exec " + command                       // so that SIGTERM reaches the pager
 	shown := []byte(text.StripEscape(string(answer))) // most pagers would show colours as escape codes
-	switch variable, _, hasEquals := strings.Cut(args[0], "="); {
-	case strings.ContainsAny(command, "|&;(\n"), args[0] == "exec", args[0] == "command":
+	variable, _, hasEquals := strings.Cut(args[0], "=")
+	setsVariable := hasEquals && !strings.Contains(variable, "/")
+	needsShell := strings.ContainsAny(command, "|&;(\n") || args[0] == "exec" || args[0] == "command"
+	switch {
+	case needsShell:
 		// Wait for the user to quit: without its shell, the pager would compete with the prompt for keys.
-		ctx, script = context.WithoutCancel(ctx), "trap : INT; "+command
-	case hasEquals && !strings.Contains(variable, "/"):
+		ctx = context.WithoutCancel(ctx)
+		script = "trap : INT; " + command
+	case setsVariable:
 		script = "exec env " + command
 	case filepath.Base(args[0]) == "less": // -R doesn't go into LESS, because a lesskey file overrides that
-		script, shown = "exec "+strings.Replace(command, args[0], args[0]+" -R", 1), answer
+		script = "exec " + strings.Replace(command, args[0], args[0]+" -R", 1)
+		shown = answer
 	}
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -194,7 +219,9 @@ func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 		_, _ = w.Write(shown)
 	}()
 	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", script)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = r, os.Stdout, os.Stderr
+	cmd.Stdin = r
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	cmd.Env = env
 	if _, isSet := env.Lookup("LESS"); !isSet { // without this text, less shows only a colon in the last row
 		cmd.Env = append(slices.Clone(cmd.Env), "LESS=-PsPress Space for more, or q to return to the prompt$")
@@ -203,7 +230,8 @@ func runPager(ctx context.Context, env settings.Env, answer []byte) bool {
 	cmd.WaitDelay = time.Second
 	err = cmd.Run()                     // the shell or the pager prints the error
 	unread, _ := io.Copy(io.Discard, r) // less refuses some bad flags with exit code 0, but then it reads nothing
-	return err == nil && int(unread) < len(shown) || ctx.Err() != nil
+	succeeded := err == nil && int(unread) < len(shown)
+	return succeeded || ctx.Err() != nil
 }
 
 // runPlain reads lines as prompt.Run does, but without line editing. It never changes printed text, because screen
@@ -213,7 +241,8 @@ func runPlain(ctx context.Context, cfg prompt.Config) error {
 	lines := make(chan string)
 	go func() {
 		defer close(lines)
-		for in := bufio.NewScanner(os.Stdin); in.Scan(); {
+		in := bufio.NewScanner(os.Stdin)
+		for in.Scan() {
 			lines <- in.Text()
 		}
 	}()

@@ -26,7 +26,8 @@ type Terminal struct {
 
 // Open checks the flags of a terminal, and opens its files of commands.
 func Open(flags settings.TerminalFlags, sig *Signals) (*Terminal, error) {
-	opt, err := flags.RenderOptions(term.IsTerminal(int(os.Stdout.Fd())) && term.IsTerminal(int(os.Stderr.Fd())))
+	isTerminal := term.IsTerminal(int(os.Stdout.Fd())) && term.IsTerminal(int(os.Stderr.Fd()))
+	opt, err := flags.RenderOptions(isTerminal)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +48,9 @@ func openScript(env settings.Env, name string, wait bool) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if info, err := os.Stat(path); !wait && err == nil && info.Mode()&fs.ModeNamedPipe != 0 {
+	info, err := os.Stat(path)
+	isPipe := err == nil && info.Mode()&fs.ModeNamedPipe != 0
+	if isPipe && !wait {
 		return nil, nil
 	}
 	return repl.OpenText("the commands", name, path, true)
