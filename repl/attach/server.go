@@ -59,7 +59,8 @@ func ServeHTTP(ctx context.Context, l net.Listener, server *http.Server, grace t
 	defer running.Wait()
 	requests, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer cancel(nil)
-	defer context.AfterFunc(ctx, func() { cancel(repl.ErrLeaving) })()
+	unregister := context.AfterFunc(ctx, func() { cancel(repl.ErrLeaving) })
+	defer unregister()
 	server.Handler = running.Wrap(server.Handler)
 	server.BaseContext = func(net.Listener) context.Context { return requests }
 	server.ReadHeaderTimeout = 5 * time.Second
@@ -112,7 +113,8 @@ func (h handler) Exec(ctx context.Context, req *connect.Request[wire.ExecRequest
 	err = h.server.Session.Exec(ctx, repl.Parse(string(req.Msg.GetLine())), opt, out, remarks)
 	last := &wire.ExecReply{Done: true, Dies: errors.Is(err, repl.ErrDie)}
 	if err != nil && !last.Dies {
-		last.Code, last.Error = string(lot.CodeOf(err)), repl.Plain(err)
+		last.Code = string(lot.CodeOf(err))
+		last.Error = repl.Plain(err)
 	}
 	err = stream.Send(last)
 	if last.Dies {

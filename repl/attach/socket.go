@@ -48,15 +48,16 @@ func (s *Socket) listen(path string) error {
 	if err != nil {
 		return err
 	}
-	err = os.Chmod(path, 0o600)
-	file, missing := os.Lstat(path)
-	if err = errors.Join(err, missing); err != nil {
+	chmodErr := os.Chmod(path, 0o600)
+	file, statErr := os.Lstat(path)
+	if err := errors.Join(chmodErr, statErr); err != nil {
 		l.Close() // removes the file
 		return err
 	}
 	next := l.(*net.UnixListener)
 	next.SetUnlinkOnClose(false) // Close must not remove the file of another socket
-	s.path, s.file = path, file
+	s.path = path
+	s.file = file
 	if old := s.listener.Swap(next); old != nil {
 		old.Close()
 	}
