@@ -20,13 +20,15 @@ var Loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 func (s *Settings) ParseBind() error {
 	host, digits, err := net.SplitHostPort(s.Bind)
 	if err != nil { // there is no port
-		host, digits = strings.Trim(s.Bind, "[]"), "0"
+		host = strings.Trim(s.Bind, "[]")
+		digits = "0"
 	}
 	port, err := strconv.ParseUint(digits, 10, 16)
 	if err != nil {
 		return fmt.Errorf("invalid --bind %.80q: expected ADDR, ADDR:PORT or :PORT, where ADDR is an IP address or interface name", s.Bind)
 	}
-	s.Addr, s.Port = Loopback, int(port)
+	s.Addr = Loopback
+	s.Port = int(port)
 	if host == "" {
 		return nil
 	}
@@ -60,9 +62,13 @@ func (s *Settings) ParseBind() error {
 func firstReachable(addrs []net.Addr) (first netip.Addr) {
 	for _, a := range addrs {
 		prefix, err := netip.ParsePrefix(a.String())
+		if err != nil {
+			continue
+		}
 		ip := prefix.Addr()
 		switch {
-		case err != nil || !ip.IsGlobalUnicast() && !ip.IsLoopback():
+		case !ip.IsGlobalUnicast() && !ip.IsLoopback():
+			continue
 		case ip.Is4():
 			return ip
 		case !first.IsValid():
@@ -84,7 +90,8 @@ func (s *Settings) ParsePodIP() error {
 	if err != nil || ip.IsUnspecified() || ip.IsMulticast() {
 		return fmt.Errorf("invalid --pod-ip %.80q: expected the pod's IP address, as given by status.podIP", s.PodIP)
 	}
-	if s.Addr = ip.Unmap(); s.Port == 0 {
+	s.Addr = ip.Unmap()
+	if s.Port == 0 {
 		s.Port = NetworkPort
 	}
 	return nil
@@ -92,6 +99,10 @@ func (s *Settings) ParsePodIP() error {
 
 // IsAddressSet reports whether the user has set the address to listen on. A port alone is not an address.
 func (s *Settings) IsAddressSet() bool {
+	if s.PodIP != "" {
+		return true
+	}
 	host, _, err := net.SplitHostPort(s.Bind)
-	return s.PodIP != "" || s.IsSet("bind") && (err != nil || host != "")
+	portOnly := err == nil && host == ""
+	return s.IsSet("bind") && !portOnly
 }

@@ -36,7 +36,13 @@ func (s *Settings) Describe(flags *pflag.FlagSet) (rows []settingDescription, er
 		case "bool":
 			value, _ = flags.GetBool(name)
 		}
-		row := settingDescription{name, value, cmp.Or(s.Sources[name], "default"), EnvVariable(name), help}
+		row := settingDescription{
+			Name:   name,
+			Value:  value,
+			Source: cmp.Or(s.Sources[name], "default"),
+			Env:    EnvVariable(name),
+			Help:   help,
+		}
 		if name == "cookie" {
 			row.Value, row.Source = s.describeCookie()
 		}
@@ -50,11 +56,21 @@ func (s *Settings) Describe(flags *pflag.FlagSet) (rows []settingDescription, er
 	if err != nil {
 		state = "(no home directory)"
 	}
-	return append(rows,
-		settingDescription{"runtime-dir", dir, from, EnvPrefix + "RUNTIME_DIR",
-			"directory where nodes on this machine find each other (no flag)"},
-		settingDescription{"state-dir", state, stateFrom, "XDG_STATE_HOME",
-			"directory for your prompt history (no flag)"}), nil
+	rows = append(rows, settingDescription{
+		Name:   "runtime-dir",
+		Value:  dir,
+		Source: from,
+		Env:    EnvPrefix + "RUNTIME_DIR",
+		Help:   "directory where nodes on this machine find each other (no flag)",
+	})
+	rows = append(rows, settingDescription{
+		Name:   "state-dir",
+		Value:  state,
+		Source: stateFrom,
+		Env:    "XDG_STATE_HOME",
+		Help:   "directory for your prompt history (no flag)",
+	})
+	return rows, nil
 }
 
 // describeCookie returns the text that "help config" prints instead of the secret cookie.
@@ -78,7 +94,8 @@ func WriteSettings(out io.Writer, settings []settingDescription, opt repl.Option
 	if opt.Format == repl.JSON {
 		return json.NewEncoder(out).Encode(map[string][]settingDescription{"settings": settings})
 	}
-	header, unlimited := []string{"SETTING", "VALUE", "SOURCE", "MEANING"}, repl.Options{Color: opt.Color}
+	header := []string{"SETTING", "VALUE", "SOURCE", "MEANING"}
+	unlimited := repl.Options{Color: opt.Color}
 	var rows, short, narrow [][]string
 	for _, r := range settings {
 		value := fmt.Sprint(r.Value)

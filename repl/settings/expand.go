@@ -33,12 +33,14 @@ func (e Env) Expand(typed string) (string, error) {
 		}
 		return value
 	})
-	if path = dir + rest; path == "~" {
+	if err != nil {
+		return "", err
+	}
+	path = dir + rest
+	if path == "~" {
 		path = "~/"
 	}
-	if err == nil {
-		path, err = e.ExpandHome(path)
-	}
+	path, err = e.ExpandHome(path)
 	if err != nil {
 		return "", err
 	}
@@ -64,10 +66,12 @@ func (e Env) ExpandHome(path string) (string, error) {
 
 // splitExisting splits a path behind its longest part that exists.
 func splitExisting(path string) (existing, rest string) {
-	for existing = path; existing != ""; existing, _ = filepath.Split(strings.TrimRight(existing, "/")) {
+	existing = path
+	for existing != "" {
 		if _, err := os.Lstat(existing); err == nil {
 			break
 		}
+		existing, _ = filepath.Split(strings.TrimRight(existing, "/"))
 	}
 	return existing, path[len(existing):]
 }

@@ -63,9 +63,12 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 	for _, name := range names {
 		f := flags.Lookup(name)
 		values, inFile := file[name]
-		text, isSet := env.Lookup(EnvVariable(name))
+		text, inEnv := env.Lookup(EnvVariable(name))
 		if name == "ui" && f.Value.Type() == "bool" {
 			text = uiAsBool(text)
+		}
+		if text == "" && name != "cookie" { // keep an empty cookie, which Settings.Check refuses
+			inEnv = false
 		}
 		switch {
 		case f.Changed:
@@ -73,8 +76,9 @@ func (s Sources) Load(flags *pflag.FlagSet, env Env) error {
 			continue
 		case name == "command" && flags.Changed("file"), name == "file" && flags.Changed("command"):
 			continue // --command and --file exclude each other, and the command line wins
-		case isSet && (text != "" || name == "cookie"): // keep an empty cookie, which Settings.Check refuses
-			s[name], values = "env "+EnvVariable(name), []string{text}
+		case inEnv:
+			s[name] = "env " + EnvVariable(name)
+			values = []string{text}
 			if name == "join" {
 				values = strings.FieldsFunc(spelling.Unquote(text), func(r rune) bool { return r == ',' || r == ' ' })
 			}
@@ -106,7 +110,9 @@ func uiAsBool(text string) string {
 func setFlag(f *pflag.Flag, values []string) (err error) {
 	// YAML keeps typographic quotes, and docker run --env-file keeps all quotes. They count in a cookie, and in a path
 	// if such a file exists.
-	if kind, _ := pflag.UnquoteUsage(f); kind != "SECRET" && kind != "FILE" && kind != "DIR" {
+	kind, _ := pflag.UnquoteUsage(f)
+	keepQuotes := kind == "SECRET" || kind == "FILE" || kind == "DIR"
+	if !keepQuotes {
 		for i, v := range values {
 			values[i] = spelling.Unquote(v)
 		}
@@ -120,11 +126,13 @@ func setFlag(f *pflag.Flag, values []string) (err error) {
 	text := values[0]
 	if f.Value.Type() == "int" { // f.Value.Set would read 010 as eight
 		var n int
-		if n, err = strconv.Atoi(text); err == nil {
+		n, err = strconv.Atoi(text)
+		if err == nil {
 			text = strconv.Itoa(n)
 		}
 	}
-	if err = cmp.Or(err, f.Value.Set(text)); err != nil {
+	setErr := f.Value.Set(text)
+	if err != nil || setErr != nil {
 		return fmt.Errorf("invalid value %.40q for %s: expected %s", text, f.Name, ExpectedValue(f))
 	}
 	return nil
@@ -186,8 +194,10 @@ func (e Env) UnknownVariables(root *cobra.Command) (notes []string) {
 	inPod := e.Get("KUBERNETES_SERVICE_HOST") != ""
 	for _, assignment := range e {
 		name, value, _ := strings.Cut(assignment, "=")
-		if !strings.HasPrefix(name, EnvPrefix) || value == "" || slices.Contains(known, name) ||
-			inPod && kubernetesVariable.MatchString(name) {
+		if !strings.HasPrefix(name, EnvPrefix) || value == "" || slices.Contains(known, name) {
+			continue
+		}
+		if inPod && kubernetesVariable.MatchString(name) {
 			continue
 		}
 		hint := spelling.DidYouMean(name, known, "parking help config lists them")
@@ -240,8 +250,10 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if info, err := os.Stat(full); err == nil && (!info.Mode().IsRegular() || info.Size() > maxConfigSize) {
-		return nil, fmt.Errorf("invalid --config %s: expected a regular YAML file of at most %d bytes", path, maxConfigSize)
+	if info, err := os.Stat(full); err == nil {
+		if !info.Mode().IsRegular() || info.Size() > maxConfigSize {
+			return nil, fmt.Errorf("invalid --config %s: expected a regular YAML file of at most %d bytes", path, maxConfigSize)
+		}
 	}
 	text, err := os.ReadFile(full)
 	if err == nil {
@@ -290,21 +302,25 @@ func readConfig(env Env, path string) (map[string][]string, error) {
 
 // parseConfig returns the settings in a YAML file. If the file has several documents, only one may have settings.
 func parseConfig(path string, text []byte) (settings map[string]yaml.Node, _ error) {
-	for in := yaml.NewDecoder(bytes.NewReader(text)); ; {
+	in := yaml.NewDecoder(bytes.NewReader(text))
+	for {
 		var document yaml.Node
 		err := in.Decode(&document)
-		switch {
-		case errors.Is(err, io.EOF):
+		if errors.Is(err, io.EOF) {
 			return settings, nil
-		case err != nil:
-		case len(document.Content) == 0 || document.Content[0].ShortTag() == "!!null":
-		case settings != nil:
-			return nil, Usagef("%s: the settings are split across two YAML documents; remove the --- above line %d",
-				path, document.Content[0].Line)
-		default:
-			err = document.Decode(&settings)
 		}
 		if err != nil {
+			return nil, configFileError(path, text, err)
+		}
+		isEmpty := len(document.Content) == 0 || document.Content[0].ShortTag() == "!!null"
+		if isEmpty {
+			continue
+		}
+		if settings != nil {
+			return nil, Usagef("%s: the settings are split across two YAML documents; remove the --- above line %d",
+				path, document.Content[0].Line)
+		}
+		if err := document.Decode(&settings); err != nil {
 			return nil, configFileError(path, text, err)
 		}
 	}
@@ -318,7 +334,8 @@ func configFileError(path string, text []byte, err error) error {
 	if strings.Contains(err.Error(), "control characters") {
 		return Usagef("%s contains control characters; save it as plain text", path)
 	}
-	line, hint := "1", "" // an error without a number is about the first line
+	line := "1" // an error without a number is about the first line
+	hint := ""
 	if m := yamlLine.FindStringSubmatch(err.Error()); m != nil {
 		line = m[1]
 	}

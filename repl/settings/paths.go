@@ -31,7 +31,8 @@ func (e Env) Get(name string) string {
 // RuntimeDir returns the directory in which the nodes of this host find each other. The result source is the
 // environment variable that sets the path, or "default".
 func (e Env) RuntimeDir() (dir, source string, err error) {
-	own, xdg := EnvPrefix+"RUNTIME_DIR", "XDG_RUNTIME_DIR"
+	const own = EnvPrefix + "RUNTIME_DIR"
+	const xdg = "XDG_RUNTIME_DIR"
 	given, err := e.Expand(e.Get(own))
 	if err != nil {
 		return "", "", fmt.Errorf("%w (env %s)", err, own)
@@ -76,10 +77,13 @@ func (e Env) checkPath(path string) error {
 
 // absolutePath returns the absolute form of path. After an error, it returns path unchanged.
 func (e Env) absolutePath(path string) string {
-	if full, err := e.Expand(path); err == nil {
-		if full, err = filepath.Abs(full); err == nil {
-			return full
-		}
+	expanded, err := e.Expand(path)
+	if err != nil {
+		return path
 	}
-	return path
+	abs, err := filepath.Abs(expanded)
+	if err != nil {
+		return path
+	}
+	return abs
 }

@@ -2,7 +2,6 @@
 package settings
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"log/slog"
@@ -81,12 +80,13 @@ func (s *Settings) AddServeFlags(f *pflag.FlagSet) {
 	s.addCommonFlags(f)
 	f.Lookup("sname").Usage = nameUsage + " (required)"
 	s.Format = string(repl.Table) // parking serve has no --format, but "help config" needs a format
-	for name, value := range map[string]string{
+	defaults := map[string]string{
 		"profile":   string(node.LAN),
 		"metrics":   "127.0.0.1:9102",
 		"ui":        ListenerOff,
 		"log-level": "info",
-	} {
+	}
+	for name, value := range defaults {
 		flag := f.Lookup(name)
 		flag.DefValue = value
 		_ = flag.Value.Set(value) // cannot fail, because a string flag accepts any value
@@ -155,17 +155,18 @@ func (t *TerminalFlags) UseColor(isTerminal bool) bool {
 // Check parses the settings and returns the first error. It accepts a missing name, because the node or parking lab
 // chooses one later.
 func (s *Settings) Check() error {
-	var name error
+	var nameErr error
 	if s.Name != "" {
-		name = lot.CheckName("name", s.Name)
+		nameErr = lot.CheckName("name", s.Name)
 	}
-	_, push := node.ParsePush(s.Push)
-	_, profile := node.ParseProfile(s.Profile)
-	for _, check := range []struct {
+	_, pushErr := node.ParsePush(s.Push)
+	_, profileErr := node.ParseProfile(s.Profile)
+	levelErr := s.Level.UnmarshalText([]byte(s.LogLevel))
+	checks := []struct {
 		setting string
 		err     error
 	}{
-		{"sname", name},
+		{"sname", nameErr},
 		{"cluster", lot.CheckName("cluster", s.Cluster)},
 		{"cookie-file", errorfIf(s.CookieFile == "", "--cookie-file is empty; pass a path, or omit it to use %s", defaultCookieFile)},
 		{"cookie-file", s.checkPath(s.CookieFile)},
@@ -175,14 +176,14 @@ func (s *Settings) Check() error {
 		{"gates", lot.CheckGates(s.Gates)},
 		{"spaces", lot.CheckSpaces(s.Spaces)},
 		{"ledger", node.CheckLedger(s.Ledger)},
-		{"push", push},
-		{"ack", cmp.Or(node.CheckAck(s.Ack), errorfIf(s.Ack > 0 && s.Ledger == node.RaftLedger,
-			"--ack requires --ledger crdt (with raft, a majority already confirms every write)"))},
-		{"profile", profile},
+		{"push", pushErr},
+		{"ack", node.CheckAck(s.Ack)},
+		{"ack", errorfIf(s.Ack > 0 && s.Ledger == node.RaftLedger,
+			"--ack requires --ledger crdt (with raft, a majority already confirms every write)")},
+		{"profile", profileErr},
 		{"metrics", parseListener("metrics", s.Metrics, &s.MetricsAddr)},
 		{"ui", parseListener("ui", s.UI, &s.UIAddr)},
-		{"log-level", errorfIf(s.Level.UnmarshalText([]byte(s.LogLevel)) != nil,
-			"invalid log level %.20q: expected debug, info, warn or error", s.LogLevel)},
+		{"log-level", errorfIf(levelErr != nil, "invalid log level %.20q: expected debug, info, warn or error", s.LogLevel)},
 		{"log-format", errorfIf(s.LogFormat != logText && s.LogFormat != LogJSON,
 			"invalid log format %.40q: expected text or json", s.LogFormat)},
 		{"join", s.checkJoin()},
@@ -191,7 +192,8 @@ func (s *Settings) Check() error {
 		{"discover", s.parseDiscover()},
 		{"bind", s.ParseBind()},
 		{"pod-ip", s.ParsePodIP()},
-	} {
+	}
+	for _, check := range checks {
 		if check.err != nil {
 			return s.SettingError(check.setting, check.err)
 		}
@@ -220,14 +222,18 @@ func (s *Settings) checkJoin() error {
 // isHostPort reports whether s is HOST:PORT with a port from 1 to 65535.
 func isHostPort(s string) bool {
 	host, port, err := net.SplitHostPort(s)
-	n, portErr := strconv.ParseUint(port, 10, 16)
-	return err == nil && host != "" && portErr == nil && n > 0
+	if err != nil || host == "" {
+		return false
+	}
+	n, err := strconv.ParseUint(port, 10, 16)
+	return err == nil && n > 0
 }
 
 // parseDiscover parses --discover. With dns:NAME a node does not search this host for other nodes, because
 // the DNS server returns all nodes of the cluster.
 func (s *Settings) parseDiscover() error {
-	s.JoinLocal, s.Seeds = s.Discover == DiscoverHost, nil
+	s.JoinLocal = s.Discover == DiscoverHost
+	s.Seeds = nil
 	name, byName := strings.CutPrefix(s.Discover, DiscoverDNS)
 	switch {
 	case byName:
@@ -273,7 +279,10 @@ func (t *TerminalFlags) Interactive() bool {
 // UsesCookieSetting reports whether the node uses the setting "cookie" and not the cookie file. The flag --cookie-file
 // overrides a cookie from the environment or the configuration file.
 func (s *Settings) UsesCookieSetting() bool {
-	return s.IsSet("cookie") && (s.OnCommandLine("cookie") || !s.OnCommandLine("cookie-file"))
+	if s.OnCommandLine("cookie") {
+		return true
+	}
+	return s.IsSet("cookie") && !s.OnCommandLine("cookie-file")
 }
 
 // Logger returns a logger with the format and level from the settings. Each line names the node and its cluster.

@@ -44,16 +44,17 @@ func (s *Settings) StartCommand(name, secret, addr string) string {
 	}
 	// The new node may read the same configuration file and environment. If they set ports that this node already uses,
 	// override these ports.
+	isInherited := func(setting string) bool { return s.IsSet(setting) && !s.OnCommandLine(setting) }
 	switch {
 	case s.IsAddressSet():
 		add("bind", s.Addr.String())
-	case s.IsSet("bind") && !s.OnCommandLine("bind"):
+	case isInherited("bind"):
 		add("bind", ":0")
 	}
-	if s.MetricsAddr.Port() != 0 && s.IsSet("metrics") && !s.OnCommandLine("metrics") {
+	if s.MetricsAddr.Port() != 0 && isInherited("metrics") {
 		add("metrics", ListenerOff)
 	}
-	if s.UIAddr.Port() != 0 && s.IsSet("ui") && !s.OnCommandLine("ui") {
+	if s.UIAddr.Port() != 0 && isInherited("ui") {
 		add("ui", "127.0.0.1:0")
 	}
 	if addr != "" {
@@ -65,7 +66,8 @@ func (s *Settings) StartCommand(name, secret, addr string) string {
 // Invitation returns the command that starts a node of this cluster on another machine, and a text that introduces
 // the command. The command contains the cookie only if the command line of this node contains it, too.
 func (s *Settings) Invitation(at netip.AddrPort) (hint, command string) {
-	hint, command = "on another machine", "parking --join "+at.String()
+	hint = "on another machine"
+	command = "parking --join " + at.String()
 	add := func(setting, value string) { command += " --" + setting + " " + shellquote.Join(value) }
 	switch {
 	case s.UsesCookieSetting() && s.OnCommandLine("cookie"):
@@ -78,10 +80,14 @@ func (s *Settings) Invitation(at netip.AddrPort) (hint, command string) {
 	default:
 		hint += ", with a copy of " + defaultCookieFile
 	}
-	for _, f := range [][2]string{{"cluster", s.Cluster}, {"ledger", s.Ledger}, {"profile", s.Profile}} {
-		if s.IsSet(f[0]) {
-			add(f[0], f[1])
-		}
+	if s.IsSet("cluster") {
+		add("cluster", s.Cluster)
+	}
+	if s.IsSet("ledger") {
+		add("ledger", s.Ledger)
+	}
+	if s.IsSet("profile") {
+		add("profile", s.Profile)
 	}
 	return hint + ":", command
 }
