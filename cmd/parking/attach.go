@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +22,10 @@ func attachCommand() *cobra.Command {
 after the name to stream the node's events instead, until you press Ctrl-C.`,
 		Example: "  parking attach larry\n  parking attach larry -c \"await members 3\"\n  parking attach larry events --format json",
 		RunE: func(c *cobra.Command, args []string) error {
-			name := strings.Join(args[:min(1, len(args))], "")
+			name := ""
+			if len(args) > 0 {
+				name = args[0]
+			}
 			switch {
 			case len(args) < 2:
 				return withSignals(c.Context(), func(ctx context.Context, sig *console.Signals) error {
@@ -65,6 +67,11 @@ func runAttach(ctx context.Context, sig *console.Signals, t settings.TerminalFla
 		fmt.Printf("attached to %s %s   cluster %s\n%s\n", e.Name, e.Addr, e.Cluster,
 			`Type "help" for commands, or "quit" to detach (the node keeps running).`)
 	}
-	c := console.New(terminal, console.Node{Name: e.Name, Cluster: e.Cluster, Session: client, Connect: host.ConnectHere(t.Env, e)})
+	c := console.New(terminal, console.Node{
+		Name:    e.Name,
+		Cluster: e.Cluster,
+		Session: client,
+		Connect: host.ConnectHere(t.Env, e),
+	})
 	return c.Report(c.Run(ctx))
 }

@@ -51,7 +51,8 @@ By default it runs every workload except freeze, mend and start:
   parking bench catch-up --size 1k,100k,1M --runs 5  run each size five times
   parking bench throughput --attach larry            measure larry's cluster`,
 		RunE: func(c *cobra.Command, args []string) error {
-			b.Options = shellquote.Join(append(slices.Clone(args), settings.TypedFlags(c.Flags())...)...)
+			words := slices.Concat(args, settings.TypedFlags(c.Flags()))
+			b.Options = shellquote.Join(words...)
 			return withCleanup(c.Context(), func(ctx context.Context, sig *console.Signals) error {
 				return b.run(ctx, sig, c.Flags(), args)
 			})
@@ -96,14 +97,16 @@ func (b *benchmark) run(ctx context.Context, sig *console.Signals, flags *pflag.
 		return settings.Usagef("%w", err)
 	}
 	if b.attachTo != "" {
-		if b.Targets, err = host.FindLot(ctx, env(), b.attachTo, b.cluster); err != nil {
+		b.Targets, err = host.FindLot(ctx, env(), b.attachTo, b.cluster)
+		if err != nil {
 			return err
 		}
 	}
 	if err := b.Validate(); err != nil {
 		return settings.Usagef("%w", err)
 	}
-	if b.plotDir, err = b.Expand(b.plotDir); err != nil {
+	b.plotDir, err = b.Expand(b.plotDir)
+	if err != nil {
 		return settings.Usagef("--plots: %w", err)
 	}
 	if b.plotDir != "" {
@@ -112,10 +115,12 @@ func (b *benchmark) run(ctx context.Context, sig *console.Signals, flags *pflag.
 		}
 	}
 	b.Program = thisProgram().Line()
-	if b.Process.Exe, err = os.Executable(); err != nil {
+	b.Process.Exe, err = os.Executable()
+	if err != nil {
 		return err
 	}
-	b.Process.Env, b.Process.Temp = b.Env, os.TempDir()
+	b.Process.Env = b.Env
+	b.Process.Temp = os.TempDir()
 	if term.IsTerminal(int(os.Stderr.Fd())) {
 		b.Progress = os.Stderr
 	}
@@ -128,7 +133,8 @@ func (b *benchmark) run(ctx context.Context, sig *console.Signals, flags *pflag.
 	if b.plotDir != "" {
 		err = errors.Join(err, report.WritePlots(b.plotDir))
 	}
-	if sig.EndingSignal() != 0 && !errors.Is(err, context.Canceled) && err != nil {
+	failed := err != nil && !errors.Is(err, context.Canceled)
+	if failed && sig.EndingSignal() != 0 {
 		fmt.Fprintf(os.Stderr, "parking: %s\n", repl.Plain(err)) // withCleanup replaces err by an exit code
 	}
 	return err
@@ -164,7 +170,8 @@ func (b *benchmark) configure(flags *pflag.FlagSet, workloads []string) (err err
 		return errors.New("--cluster requires --attach NAME")
 	}
 	for name, to := range map[string]*int{"rate": &b.Rate, "batch": &b.Batch, "under-load": &b.UnderLoad} {
-		if *to, err = bench.ParseCount(flags.Lookup(name).Value.String()); err != nil {
+		*to, err = bench.ParseCount(flags.Lookup(name).Value.String())
+		if err != nil {
 			return fmt.Errorf("--%s: %w", name, err)
 		}
 	}
@@ -173,14 +180,16 @@ func (b *benchmark) configure(flags *pflag.FlagSet, workloads []string) (err err
 		if f.Value.String() == f.DefValue {
 			continue
 		}
-		if *to, err = bench.ParseCounts(f.Value.String()); err != nil {
+		*to, err = bench.ParseCounts(f.Value.String())
+		if err != nil {
 			return fmt.Errorf("--%s: %w", name, err)
 		}
 	}
 	if len(b.versusFlags) > 0 && b.plotDir != "" {
 		return errors.New("--plots and --versus can't be combined")
 	}
-	if b.Flags, err = splitFlags("node-flag", b.nodeFlags); err != nil {
+	b.Flags, err = splitFlags("node-flag", b.nodeFlags)
+	if err != nil {
 		return err
 	}
 	b.Versus, err = splitFlags("versus", b.versusFlags)

@@ -17,7 +17,12 @@ import (
 
 // newDemo returns a demo with default values. The commands demo and learn add flags that change these values.
 func newDemo(sources settings.Sources) show.Demo {
-	return show.Demo{Config: session.DefaultConfig(), TerminalFlags: settings.TerminalFlags{Env: env()}, Sources: sources, Version: version}
+	return show.Demo{
+		Config:        session.DefaultConfig(),
+		TerminalFlags: settings.TerminalFlags{Env: env()},
+		Sources:       sources,
+		Version:       version,
+	}
 }
 
 func demoCommand(sources settings.Sources) *cobra.Command {
@@ -43,7 +48,8 @@ func demoCommand(sources settings.Sources) *cobra.Command {
 				return d.SettingError("ledger", err)
 			}
 			var err error
-			if d.RecordPath, err = d.Expand(d.RecordPath); err == nil && d.RecordPath != "" {
+			d.RecordPath, err = d.Expand(d.RecordPath)
+			if err == nil && d.RecordPath != "" {
 				err = session.CheckRecording(d.RecordPath)
 			}
 			if err != nil {
@@ -53,15 +59,18 @@ func demoCommand(sources settings.Sources) *cobra.Command {
 				args = []string{show.FirstSession}
 			}
 			nodesStay := d.UI || d.KeepNodes // until the user ends the demo
+			writesFile := d.RecordPath != "" || d.Update
 			switch {
 			case d.Pace < 0:
 				return settings.Usagef("--pace can't be negative (got %v); use 0 for no pauses", d.Pace)
 			case nodesStay && len(args) > 1:
 				return settings.Usagef("--ui and --stay only work with a single session (got %d)", len(args))
-			case nodesStay && (d.RecordPath != "" || d.Update):
+			case nodesStay && writesFile:
 				return settings.Usagef("--record and --update can't be combined with --ui or --stay; use them in a separate run")
 			}
-			return withCleanup(c.Context(), func(ctx context.Context, sig *console.Signals) error { return d.Run(ctx, sig, args) })
+			return withCleanup(c.Context(), func(ctx context.Context, sig *console.Signals) error {
+				return d.Run(ctx, sig, args)
+			})
 		},
 	}
 	// Each run of the program builds all commands, and parsing the sessions would take longer than the rest of that.

@@ -89,7 +89,8 @@ func addHelp(root *cobra.Command, sources settings.Sources) {
 		c.SetOut(&text)
 		write(c, args)
 		c.SetOut(out)
-		fmt.Fprint(out, wrapHelp(groupFlags(text.String(), c.LocalFlags()), width))
+		grouped := groupFlags(text.String(), c.LocalFlags())
+		fmt.Fprint(out, wrapHelp(grouped, width))
 	})
 	root.InitDefaultHelpCmd()
 	help, _, _ := root.Find([]string{"help"})
@@ -110,7 +111,8 @@ func addHelp(root *cobra.Command, sources settings.Sources) {
 flag passed to this command, an environment variable, the --config file or the
 default. Some defaults are different for "parking serve"; to see its settings,
 run "parking help config serve".`
-	config.AddCommand(configCommand(sources, "serve [FLAG...]", `list the settings for "parking serve"`, (*settings.Settings).AddServeFlags))
+	serve := configCommand(sources, "serve [FLAG...]", `list the settings for "parking serve"`, (*settings.Settings).AddServeFlags)
+	config.AddCommand(serve)
 	help.AddCommand(config)
 }
 

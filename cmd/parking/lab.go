@@ -87,6 +87,7 @@ func checkLabPorts(s *settings.Settings, nodes int) error {
 	}
 	switch {
 	case nodes == 1:
+		return nil
 	case s.PodIP != "":
 		return refuse("pod-ip", s.PodIP, "use --bind instead")
 	case s.Port != 0:

@@ -59,10 +59,12 @@ func run(ctx context.Context, args []string) int {
 	if errors.Is(err, console.ErrReported) {
 		return exitFailed
 	}
-	message, code := repl.Plain(err), exitFailed
+	message := repl.Plain(err)
+	code := exitFailed
 	if _, ok := errors.AsType[*settings.UsageError](err); ok {
 		code = exitUsage
-		if !strings.HasSuffix(message, "?") && !strings.HasSuffix(message, helpHint) {
+		hasHint := strings.HasSuffix(message, "?") || strings.HasSuffix(message, helpHint)
+		if !hasHint {
 			message += "; " + helpHint
 		}
 	}
@@ -86,7 +88,8 @@ func rootCommand(serve *settings.Settings) *cobra.Command {
 	root.Long = overview
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return sources.Load(c.Flags(), env()) }
 	node := nodeCommand(sources)
-	node.Use, node.Short = "node [--sname NAME]", "run a node with a prompt (the default)"
+	node.Use = "node [--sname NAME]"
+	node.Short = "run a node with a prompt (the default)"
 	addCommandGroup(root, "Run Nodes", node, serveCommand(serve), labCommand(sources))
 	addCommandGroup(root, "Work with a Cluster", attachCommand(), uiCommand(), storyCommand())
 	addCommandGroup(root, "Learn and Experiment", demoCommand(sources), learnCommand(sources), compareCommand(sources), benchCommand())
@@ -99,7 +102,8 @@ func rootCommand(serve *settings.Settings) *cobra.Command {
 			return err
 		},
 	})
-	root.SilenceErrors, root.SilenceUsage = true, true
+	root.SilenceErrors = true
+	root.SilenceUsage = true
 	root.SetFlagErrorFunc(flagError)
 	root.Version = thisProgram().Line()
 	root.SetOut(versionWriter{os.Stdout})
@@ -115,7 +119,8 @@ func rootCommand(serve *settings.Settings) *cobra.Command {
 type versionWriter struct{ io.Writer }
 
 func (w versionWriter) Write(text []byte) (int, error) {
-	if line := thisProgram().Line() + "\n"; string(text) == "parking version "+line {
+	line := thisProgram().Line() + "\n"
+	if string(text) == "parking version "+line {
 		_, err := io.WriteString(w.Writer, line)
 		return len(text), err
 	}
@@ -185,7 +190,8 @@ func completeNode(c *cobra.Command, args []string, word string) (names []string,
 	cluster := c.Flag("cluster").Value.String()
 	nodes, _ := host.RunningNodes(env())
 	for _, e := range nodes {
-		if strings.HasPrefix(e.Name, word) && (cluster == "" || e.Cluster == cluster) {
+		inCluster := cluster == "" || e.Cluster == cluster
+		if inCluster && strings.HasPrefix(e.Name, word) {
 			names = append(names, cobra.CompletionWithDesc(e.Name, e.Addr+", cluster "+e.Cluster))
 		}
 	}

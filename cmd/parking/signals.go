@@ -21,10 +21,13 @@ const debounceWindow = 100 * time.Millisecond
 // signal cancels Hurry, which makes the clean-up faster, and the third signal ends the process.
 func catchSignals(parent context.Context) (context.Context, *console.Signals) {
 	ctx, cancel := context.WithCancel(parent)
-	s := &console.Signals{Interrupt: make(chan struct{}, 1), Resize: make(chan struct{}, 1)}
-	s.IgnoreBackground = func() { signal.Ignore(syscall.SIGTTIN, syscall.SIGTTOU) }
-	var hurry context.CancelFunc
-	s.Hurry, hurry = context.WithCancel(context.Background())
+	hurryCtx, hurry := context.WithCancel(context.Background())
+	s := &console.Signals{
+		Interrupt:        make(chan struct{}, 1),
+		Resize:           make(chan struct{}, 1),
+		Hurry:            hurryCtx,
+		IgnoreBackground: func() { signal.Ignore(syscall.SIGTTIN, syscall.SIGTTOU) },
+	}
 	// A node must not end when it writes to a closed pipe. Notify turns off the default action of SIGPIPE. Unlike
 	// Ignore, it does not affect the programs that this process starts.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)

@@ -27,7 +27,11 @@ each one. If you omit NAME, ui picks a node.`,
 			if len(args) > 1 {
 				return settings.Usagef("expected one node name, got %d", len(args))
 			}
-			address, err := host.Ask(c.Context(), env(), strings.Join(args, ""), cluster, "ui")
+			name := ""
+			if len(args) > 0 {
+				name = args[0]
+			}
+			address, err := host.Ask(c.Context(), env(), name, cluster, "ui")
 			if err != nil {
 				return err
 			}
@@ -64,17 +68,19 @@ omit FILE, the session goes to standard output.`,
 				return settings.Usagef("the file name is empty; omit it to print the story")
 			}
 			text, err := host.Ask(c.Context(), env(), "", cluster, "story")
-			switch {
-			case err != nil:
-			case len(args) > 0:
+			if err != nil {
+				return err
+			}
+			if len(args) > 0 {
 				err = show.SaveStory(env(), args[0], text)
-			default:
+			} else {
 				_, err = fmt.Fprint(c.OutOrStdout(), text)
 			}
-			if err == nil {
-				show.WarnOfTiming(c.ErrOrStderr(), text)
+			if err != nil {
+				return err
 			}
-			return err
+			show.WarnOfTiming(c.ErrOrStderr(), text)
+			return nil
 		},
 	}
 	c.Flags().StringVar(&cluster, "cluster", "", "use cluster `NAME`, if several are running on this machine")
