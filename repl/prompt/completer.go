@@ -12,53 +12,52 @@ import (
 
 const (
 	maxMenuRows  = 10
-	minMenuWidth = 12 // the number of columns that a menu needs to the right of the prompt
+	minMenuWidth = 12 // columns needed to the right of the prompt string
 )
 
-// A menu has entries that can replace the word before the cursor. In a search of the history, the
-// entries are lines that can replace the whole line.
+// A menu is a snapshot of the input line and the completions or history matches offered for it.
 type menu struct {
-	beforeCursor, afterCursor string // the line before and after the cursor
-	word                      string // the part at the end of beforeCursor that an entry would replace
+	beforeCursor, afterCursor string
+	word                      string // suffix of beforeCursor that an entry replaces
 	entries                   []goprompt.Suggest
-	rows                      int  // the maximum number of visible entries
-	selected                  bool // an entry is selected
-	searching                 bool // the entries are lines of the history
-	noMatch                   bool // no line of the history matches the search
+	rows                      int  // maximum number of visible entries
+	selected                  bool // the user has highlighted an entry
+	searching                 bool // this is a Ctrl-R history search
+	noMatch                   bool // the search found nothing
 }
 
-// A completer returns the menu to go-prompt: suggestions for the word before the cursor, or lines of the
-// history. go-prompt calls it after each key, and sometimes also for menus that it does not draw.
+// A completer builds menus for go-prompt. go-prompt doesn't draw every menu it asks for, so keys must be interpreted
+// against drawnMenu rather than latestMenu.
 type completer struct {
 	cfg         Config
 	tty         *terminal
 	editor      *goprompt.Prompt
-	prompt      string // the text before the line that the user types
+	prompt      string // current prompt string
 	promptColor int
-	latestMenu  menu // the menu that complete returned last
-	drawnMenu   menu // the menu that go-prompt has drawn last
+	latestMenu  menu // most recently built
+	drawnMenu   menu // currently on screen
 }
 
-// complete implements go-prompt's function type Completer.
+// complete is a [goprompt.Completer].
 func (c *completer) complete(d goprompt.Document) []goprompt.Suggest {
 	c.latestMenu = c.menuFor(d)
-	// The first option limits the rows of the menu. go-prompt replaces the text after the last separator, which the
-	// second option sets. Both options can change while go-prompt runs, and never fail.
+	// go-prompt replaces everything after the last separator, so choose one that makes it replace exactly our word.
+	// These options can't fail and are safe to change mid-line.
 	_ = goprompt.OptionMaxSuggestion(uint16(max(1, c.latestMenu.rows)))(c.editor)
 	_ = goprompt.OptionCompletionWordSeparator(c.latestMenu.separator())(c.editor)
 	return c.latestMenu.entries
 }
 
-// menuFor returns the menu for a line. The menu also depends on the last key.
+// menuFor builds the menu to show after d's last keystroke.
 func (c *completer) menuFor(d goprompt.Document) menu {
 	m := menu{beforeCursor: d.TextBeforeCursor(), afterCursor: d.TextAfterCursor()}
 	key := d.LastKeyStroke()
 	search := false
 	switch key {
-	case goprompt.Escape, goprompt.ControlG: // Escape is also the zero value, before the first key
+	case goprompt.Escape, goprompt.ControlG: // close the menu; Escape is also the zero Key, seen before any input
 		return m
 	case goprompt.Tab, goprompt.BackTab, goprompt.Up, goprompt.Down:
-		// These keys move the selection within the menu, so the menu itself stays.
+		// Moving the selection must not rebuild the menu.
 		opensMenu := key == goprompt.Tab && len(c.drawnMenu.entries) == 0
 		if m.beforeCursor == c.drawnMenu.beforeCursor && !opensMenu {
 			return c.drawnMenu
@@ -67,7 +66,7 @@ func (c *completer) menuFor(d goprompt.Document) menu {
 	case goprompt.ControlR:
 		search = true
 	case goprompt.NotDefined, goprompt.Backspace, goprompt.ControlH, goprompt.ControlW, goprompt.ControlL:
-		// A search continues while the user types or deletes text, or clears the window with Ctrl-L.
+		// Typing (NotDefined), deleting and clearing the screen keep a search open, unless they accept a match.
 		search = c.drawnMenu.searching && !c.drawnMenu.selected
 	}
 
@@ -90,14 +89,14 @@ func (c *completer) menuFor(d goprompt.Document) menu {
 			}
 		}
 		if strings.Contains(m.word, m.separator()) {
-			m.entries = nil // because go-prompt would replace only a part of the word
+			m.entries = nil // go-prompt would replace only part of the word
 		}
 	}
 	return m
 }
 
-// freeRows returns how many rows a menu can have below the line. It returns 0 if the window is too narrow. It also
-// returns 0 if the cursor is above the last row of the line, because the menu would cover the rest of the line.
+// freeRows returns the number of rows available for a menu. It is 0 if the window is too narrow, or if the cursor is
+// above the last row of a wrapped line, where a menu would cover the text.
 func (c *completer) freeRows(m menu) int {
 	cols, rows := WindowSize(c.tty.fd)
 	cursor := cursorAt(c.prompt+m.beforeCursor, m.afterCursor, cols).row
@@ -108,7 +107,7 @@ func (c *completer) freeRows(m menu) int {
 	return max(0, min(maxMenuRows, rows-last-1))
 }
 
-// search fills the menu with the lines of the history that contain m.beforeCursor, newest first. It ignores case.
+// search fills m with the history lines that contain m.beforeCursor, ignoring case, newest first.
 func (c *completer) search(m *menu) {
 	m.searching = true
 	m.word = m.beforeCursor
@@ -125,18 +124,18 @@ func (c *completer) search(m *menu) {
 	}
 }
 
-// separator returns the character before the word that an entry would replace.
+// separator returns the character that precedes m.word.
 func (m *menu) separator() string {
 	before := strings.TrimSuffix(m.beforeCursor, m.word)
 	if before == "" {
-		return "\x00" // no line contains this character, so an entry replaces the whole text
+		return "\x00" // never occurs in a line, so everything before the cursor is replaced
 	}
 	last, _ := utf8.DecodeLastRuneInString(before)
 	return string(last)
 }
 
-// replacement returns the text with which Tab replaces the word. As in a shell, this text is the only entry or
-// the common beginning of all entries. ok is false if Tab should not replace the word.
+// replacement returns what Tab should expand the word to: as in a shell, the only entry or the longest common prefix.
+// If ok is false, Tab moves the selection instead.
 func (m *menu) replacement() (text string, ok bool) {
 	if m.searching || m.selected || len(m.entries) == 0 {
 		return "", false
@@ -152,19 +151,18 @@ func (m *menu) replacement() (text string, ok bool) {
 			text = text[:len(text)-last]
 		}
 	}
-	text = strings.TrimRight(text, `\`) // a backslash at the end may escape a character that was cut off
-	// A shorter text would remove characters that the user has typed: the entries "Ab 1" and "AB 2" have
-	// only the A in common, although both match the word ab.
+	text = strings.TrimRight(text, `\`) // the prefix may end in the middle of an escape
+	// The common prefix can be shorter than what was typed: "ab" matches both "Ab 1" and "AB 2", which share only "A".
 	return text, utf8.RuneCountInString(text) > utf8.RuneCountInString(m.word)
 }
 
-// isUnfinished reports whether a suggestion is only the beginning of a word, such as a directory, or the first node of
-// the link larry>gary.
+// isUnfinished reports whether the user will want to keep typing after a suggestion, as with a directory or the "larry>"
+// of the link "larry>gary".
 func isUnfinished(text string) bool {
 	return strings.HasSuffix(text, "/") || strings.HasSuffix(text, ">")
 }
 
-// replaceWord completes the word before the cursor. If there was only one entry, the cursor moves on to the next word.
+// replaceWord applies [menu.replacement] to the buffer. If that finishes the word, the cursor advances to the next one.
 func (c *completer) replaceWord(b *goprompt.Buffer) {
 	m := c.drawnMenu
 	text, _ := m.replacement()

@@ -10,12 +10,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openPollable opens the first device that the operating system can poll, so that a deadline can end
-// a read. It returns os.ErrNoDeadline if the system can open a device but not poll it.
+// openPollable opens the first of the devices that supports deadlines. If some can be opened but none can be polled,
+// the error wraps [os.ErrNoDeadline].
 func openPollable(devices ...string) (*os.File, error) {
 	var failure error
 	for _, name := range devices {
-		// Do not use standard input instead: O_NONBLOCK would also affect the shell, which shares that open file.
+		// Open the device afresh. Setting O_NONBLOCK on stdin would affect the shell, which shares its file description.
 		file, err := os.OpenFile(name, os.O_RDWR|unix.O_NONBLOCK|unix.O_NOCTTY, 0)
 		if err != nil {
 			failure = cmp.Or(failure, err)
@@ -31,15 +31,15 @@ func openPollable(devices ...string) (*os.File, error) {
 	return nil, failure
 }
 
-// deviceName returns the name of the terminal f. It returns "" if the terminal has no file here, as
-// in a container that uses a terminal of its host.
+// deviceName returns the path of terminal f, like ttyname(3). It returns "" if there is no device file, as when a
+// container uses its host's terminal.
 func deviceName(f *os.File) string {
 	var file, device unix.Stat_t
 	if unix.Fstat(int(f.Fd()), &file) != nil {
 		return ""
 	}
 	for _, pattern := range []string{"/dev/pts/*", "/dev/tty?*"} {
-		names, _ := filepath.Glob(pattern) // Glob fails only for a malformed pattern
+		names, _ := filepath.Glob(pattern) // fails only on a malformed pattern
 		for _, name := range names {
 			if unix.Stat(name, &device) != nil {
 				continue

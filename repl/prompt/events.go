@@ -6,25 +6,24 @@ import (
 	"sync"
 )
 
-// maxEvents is the maximum number of lines in Events.
 const maxEvents = 500
 
-// Events is a queue of events that are not on the screen yet. If it is full, it drops the oldest event. The zero value
-// is ready to use. It is safe for concurrent use, and never waits for the terminal.
+// Events is a bounded queue of lines waiting to be displayed. When full, it drops the oldest line rather than block.
+// It is safe for concurrent use, and the zero value is an empty queue.
 type Events struct {
 	mu      sync.Mutex
 	lines   []string
 	dropped int
-	display Display // nil before Notify
+	display Display // nil until Notify is called
 }
 
-// A Display shows events. In a prompt with line editing, the terminal is the Display.
+// A Display consumes [Events]. [Run] registers its own.
 type Display interface {
-	// ShowEvents calls Events.Drain, or makes another goroutine call it soon.
+	// ShowEvents is called by [Events.Add]. It must call [Events.Drain] or wake a goroutine that will.
 	ShowEvents()
 }
 
-// Add adds an event, which is a line without its line break.
+// Add enqueues a line, which has no trailing newline, and notifies the display.
 func (e *Events) Add(line string) {
 	e.mu.Lock()
 	if len(e.lines) == maxEvents {
@@ -39,15 +38,15 @@ func (e *Events) Add(line string) {
 	}
 }
 
-// Notify makes Add tell d about each event.
+// Notify registers d to be notified of new events, replacing any previous display.
 func (e *Events) Notify(d Display) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.display = d
 }
 
-// Drain removes all events and returns them as lines, oldest first. If events were dropped, the first line says how
-// many.
+// Drain empties the queue and returns its lines, oldest first and newline-terminated. If any were dropped, a count of
+// them comes first.
 func (e *Events) Drain() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -7,14 +7,14 @@ import (
 	"unicode/utf8"
 )
 
-// MaxHistory is the maximum number of lines in TypedLines.
+// MaxHistory is the number of lines that a [TypedLines] retains.
 const MaxHistory = 1000
 
-// TypedLines holds the lines that the user typed last, without duplicates. It is not safe for concurrent use: while
-// Run is in progress, only Run may use it.
+// TypedLines is the command history: the most recent lines, without duplicates. It is not safe for concurrent use, so
+// while [Run] is active only Run and its callbacks may touch it.
 type TypedLines struct{ lines []string }
 
-// NewTypedLines returns a history of the lines, which must be in order, oldest first.
+// NewTypedLines returns a history seeded with lines, given oldest first.
 func NewTypedLines(lines ...string) *TypedLines {
 	h := &TypedLines{}
 	for _, line := range lines {
@@ -23,11 +23,11 @@ func NewTypedLines(lines ...string) *TypedLines {
 	return h
 }
 
-// maxLine is the maximum length of a line in the history, in bytes.
+// maxLine is the longest line that the history accepts, in bytes.
 const maxLine = 4096
 
-// Recallable reports whether a history accepts the line. It rejects blank lines, very long lines and
-// lines that could control the terminal. Such lines may come from a damaged history file.
+// Recallable reports whether line may be stored in the history. Blank, overlong and unprintable lines may not, so a
+// corrupt history file can't inject escape sequences.
 func Recallable(line string) bool {
 	return strings.TrimSpace(line) != "" && len(line) <= maxLine && isPrintable(line)
 }
@@ -35,14 +35,13 @@ func Recallable(line string) bool {
 // ideographicSpace is the full-width space that East Asian keyboards produce.
 const ideographicSpace = '\u3000'
 
-// isPrintable reports whether the terminal can show s. If s has control characters or changes the
-// direction of text, the result is false.
+// isPrintable reports whether s is safe to write to the terminal. Control characters and bidi overrides are not.
 func isPrintable(s string) bool {
 	unprintable := func(r rune) bool { return !unicode.IsPrint(r) && r != ideographicSpace }
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, unprintable)
 }
 
-// Add adds line at the end, if Recallable accepts it. It removes an earlier copy of the line.
+// Add makes line the newest entry, removing any earlier duplicate. Lines that aren't [Recallable] are ignored.
 func (h *TypedLines) Add(line string) {
 	if !Recallable(line) {
 		return

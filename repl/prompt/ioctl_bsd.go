@@ -12,8 +12,8 @@ const (
 	disabledChar = 0xff // _POSIX_VDISABLE
 )
 
-// flushInput discards the keys that the user has typed, but no program has read yet.
+// flushInput discards unread terminal input, like tcflush(3).
 func flushInput(fd int) error {
-	const fread = 1 // the value of FREAD, which means input
+	const fread = 1 // FREAD selects the input queue
 	return unix.IoctlSetPointerInt(fd, unix.TIOCFLUSH, fread)
 }

@@ -10,5 +10,5 @@ const (
 	disabledChar = 0 // _POSIX_VDISABLE
 )
 
-// flushInput discards the keys that the user has typed, but no program has read yet.
+// flushInput discards unread terminal input, like tcflush(3).
 func flushInput(fd int) error { return unix.IoctlSetInt(fd, unix.TCFLSH, unix.TCIFLUSH) }

@@ -17,58 +17,56 @@ import (
 )
 
 const (
-	// If nothing follows the byte Esc for escapeTimeout, the user has typed the key Esc. Otherwise the byte begins an escape
-	// sequence. The same goes for keys such as Alt-_, which look like the start of a terminal's report.
+	// escapeTimeout distinguishes the Esc key from the start of an escape sequence: if nothing follows in time, it was
+	// the key. The same applies to keys such as Alt-_, which look like the start of a control string.
 	escapeTimeout = 100 * time.Millisecond
-	// sequenceTimeout is how long a slow link may delay the rest of an escape sequence, as in bash.
+	// sequenceTimeout is how long to wait for the rest of an escape sequence on a slow link. The value is bash's.
 	sequenceTimeout = 500 * time.Millisecond
-	// foregroundPoll is the interval at which a background job checks whether it is in the foreground
-	// again. No signal reports that reliably.
+	// foregroundPoll is how often a background job checks whether it is back in the foreground. There is no reliable
+	// signal for that.
 	foregroundPoll = 50 * time.Millisecond
-	// maxTypeahead limits the number of keys that a keyboard reads in advance when a command begins.
+	// maxTypeahead is the queue length at which readTypeahead stops reading.
 	maxTypeahead = 1000
 )
 
-// A keyboard implements go-prompt's interface ConsoleParser. It reads the terminal and passes on one key at a time.
+// A keyboard is a [goprompt.ConsoleParser] that feeds terminal input to go-prompt one key at a time.
 //
-// go-prompt calls Read in a goroutine of its own, and draws in another. Read first waits until go-prompt has drawn the
-// effect of the previous key. So the two goroutines never run at the same time, and can share the keyboard, the screen
-// and the menu without a lock.
+// go-prompt reads on one goroutine and renders on another. Read blocks until the previous key has been rendered, so the
+// two take turns and can share the keyboard, screen and completer without a lock.
 type keyboard struct {
-	ctx    context.Context // the context of Run
+	ctx    context.Context // Run's context
 	tty    *terminal
 	screen *screen
 	closed chan struct{} // closed when Run is about to return
 
 	tokenizer tokenizer
-	queue     []string  // the keys that go-prompt has not received yet
-	lastRead  time.Time // the time at which the user last typed a key
-	lineDone  bool      // the line is complete, so go-prompt's Input returns
-	runEnded  bool      // the session is over, so Run returns
+	queue     []string  // tokens not yet delivered to go-prompt
+	lastRead  time.Time // when input last arrived
+	lineDone  bool      // the line's last key has been delivered
+	runEnded  bool      // Run should return instead of executing the line
 }
 
-// Setup prepares the terminal for a new line.
+// Setup is called by go-prompt before each line.
 func (k *keyboard) Setup() error {
 	k.tty.beginLine()
 	k.lineDone = false
 	return nil
 }
 
-// TearDown records that the line is complete. It does not change the modes of the terminal, because the next line or
-// command sets them.
+// TearDown is called by go-prompt after each line. It leaves the terminal modes for the next line or command to set.
 func (k *keyboard) TearDown() error {
 	k.tty.endLine()
 	return nil
 }
 
-// GetWinSize returns a huge size, because go-prompt clears the terminal if a text does not fit into the window. The
-// type screen uses the real size.
+// GetWinSize reports a huge window, because go-prompt clears the terminal when it thinks text won't fit. [screen] does
+// the layout using the real size.
 func (k *keyboard) GetWinSize() *goprompt.WinSize {
 	return &goprompt.WinSize{Row: math.MaxUint16, Col: math.MaxUint16}
 }
 
-// Read returns the next key. After the last key of a line it returns an error at once, because go-prompt's method Input
-// ends only after Read has returned.
+// Read blocks until the next key is available, redrawing as events arrive. Once the line is done it fails immediately,
+// because go-prompt's Input can't return while a Read is pending.
 func (k *keyboard) Read() ([]byte, error) {
 	if k.lineDone {
 		return nil, errors.New("the line is complete")
@@ -76,7 +74,7 @@ func (k *keyboard) Read() ([]byte, error) {
 	select {
 	case <-k.screen.drawn:
 	case <-k.closed:
-		runtime.Goexit() // because go-prompt does not end its goroutine after a panic in Run
+		runtime.Goexit() // go-prompt would leak this goroutine after a panic in Run
 	}
 	for {
 		if len(k.queue) == 0 {
@@ -87,7 +85,7 @@ func (k *keyboard) Read() ([]byte, error) {
 		cols, rows := WindowSize(k.tty.fd)
 		resized := rows != k.screen.height || cols != k.screen.width
 		if resized {
-			return []byte(ctrlG), nil // after a resize, go-prompt must close the menu and draw the line again
+			return []byte(ctrlG), nil // makes go-prompt close the menu and redraw
 		}
 		if len(k.queue) == 0 {
 			k.tty.beginLine()
@@ -100,14 +98,15 @@ func (k *keyboard) Read() ([]byte, error) {
 	}
 }
 
-// endRun ends the call of Run. It returns a key without effect, because go-prompt checks k.runEnded only after a key.
+// endRun marks the session as over. It returns a no-op key because go-prompt only checks k.runEnded after a keystroke.
 func (k *keyboard) endRun() []byte {
 	k.lineDone = true
 	k.runEnded = true
 	return []byte(noKey)
 }
 
-// translate returns the key that makes go-prompt do what the user expects from the typed key.
+// translate gives the prompt its shell-like key bindings, by mapping a token to the key that has the desired effect in
+// go-prompt.
 func (k *keyboard) translate(token string) []byte {
 	m := &k.screen.completer.drawnMenu
 	lineEmpty := m.beforeCursor == "" && m.afterCursor == ""
@@ -116,7 +115,7 @@ func (k *keyboard) translate(token string) []byte {
 		switch {
 		case m.noMatch:
 			token = ctrlG
-		case m.searching && !m.selected: // Enter first selects the best match, and then runs it
+		case m.searching && !m.selected: // select the newest match, then replay Enter to run it
 			k.queue = slices.Insert(k.queue, 0, enter)
 			token = tab
 		default:
@@ -138,21 +137,21 @@ func (k *keyboard) translate(token string) []byte {
 		}
 		token = deleteKey
 	default:
-		if lineEmpty { // a longer text at the beginning of a line was pasted
+		if lineEmpty { // a pasted line may start with the prompt string
 			token = cmp.Or(strings.TrimPrefix(token, k.screen.completer.prompt), noKey)
 		}
 	}
 	return []byte(token)
 }
 
-// waitForInput blocks until the user types something, or until the line must be drawn again. It returns false
-// when the session is over.
+// waitForInput blocks until input arrives or a redraw is needed, so the queue may still be empty afterwards. It returns
+// false if the context is done or the terminal has hung up.
 func (k *keyboard) waitForInput() bool {
 	if IsBackgroundJob(k.tty.fd) {
 		for IsBackgroundJob(k.tty.fd) && k.ctx.Err() == nil {
 			time.Sleep(foregroundPoll)
 		}
-		time.Sleep(foregroundPoll) // because the shell may still change the modes of the terminal
+		time.Sleep(foregroundPoll) // let the shell finish changing the terminal modes
 		return k.ctx.Err() == nil
 	}
 	var deadline time.Time
@@ -172,12 +171,13 @@ func (k *keyboard) waitForInput() bool {
 		}
 		return true
 	case errors.Is(err, unix.EIO):
+		// Reading from the background also fails with EIO, but isn't a hangup.
 		return IsBackgroundJob(k.tty.fd)
 	}
 	return err == nil
 }
 
-// read reads the terminal once and adds the keys to the queue. Ctrl-C discards all earlier keys.
+// read queues the tokens from one read of the terminal. Ctrl-C discards everything queued before it.
 func (k *keyboard) read(deadline time.Time) error {
 	buf := make([]byte, 4096)
 	n, err := k.tty.read(buf, deadline)
@@ -193,9 +193,8 @@ func (k *keyboard) read(deadline time.Time) error {
 	return err
 }
 
-// readTypeahead reads the keys that the user has typed after Enter, but before the command began. In this time, the
-// terminal passes Ctrl-C on as a key and not as a signal. If the user typed Ctrl-C, readTypeahead discards all keys,
-// and returns true.
+// readTypeahead queues the input that arrived between Enter and the start of the command. The terminal was still in raw
+// mode then, so Ctrl-C shows up as a byte rather than a signal. In that case it clears the queue and returns true.
 func (k *keyboard) readTypeahead() (interrupted bool) {
 	for k.tty.hasInput() && len(k.queue) < maxTypeahead {
 		if err := k.read(time.Time{}); err != nil {

@@ -11,14 +11,14 @@ import (
 	goprompt "github.com/c-bata/go-prompt"
 )
 
-// These are the bytes that terminals send for keys.
+// Keys, as the terminal encodes them.
 const (
 	tab       = "\t"
 	enter     = "\r"
 	escape    = "\x1b"
 	deleteKey = "\x1b[3~"
 	backspace = "\x7f"
-	noKey     = "\x1b[E" // a key that go-prompt ignores
+	noKey     = "\x1b[E" // ignored by go-prompt
 
 	ctrlC = "\x03"
 	ctrlD = "\x04"
@@ -26,18 +26,19 @@ const (
 	ctrlL = "\x0c"
 	ctrlR = "\x12"
 
-	// replaceKey is what go-prompt receives instead of a Tab that completes the word. Users cannot type it.
+	// replaceKey is a synthetic key bound to [completer.replaceWord]. The tokenizer never produces it.
 	replaceKey = "\x1b\t"
 
-	pasteStart = "\x1b[200~" // comes before pasted text
-	pasteEnd   = "\x1b[201~" // comes after pasted text
+	// Bracketed paste markers.
+	pasteStart = "\x1b[200~"
+	pasteEnd   = "\x1b[201~"
 )
 
-// supportedControls are the control characters that the prompt passes on to go-prompt. It drops all others, because
-// they would make go-prompt accept the selected suggestion.
+// supportedControls lists the control characters to forward to go-prompt. Unsupported ones are dropped because they
+// would make it accept the selected suggestion.
 const supportedControls = "\x01\x02" + ctrlD + "\x05\x06" + ctrlG + "\x08\x0b" + ctrlL + "\x0e\x10" + ctrlR + "\x15\x17" + backspace
 
-// aliases maps other encodings of Home, End and the word keys to the ones that the prompt knows.
+// aliases maps terminal-specific key encodings to the canonical ones.
 var aliases = map[string]string{
 	"\x1bOH": "\x1b[H", "\x1bOF": "\x1b[F", // Home and End in application mode
 	"\x1b[1;3D": "\x1bb", "\x1b[1;3C": "\x1bf", // Alt-Left and Alt-Right in xterm and tmux
@@ -47,35 +48,34 @@ var aliases = map[string]string{
 	"\x1b\b": "\x1b\x7f", // Alt-Backspace where Backspace sends Ctrl-H
 }
 
-// isKey reports whether the escape sequence is a key that the prompt supports.
+// isKey reports whether seq is known to go-prompt or bound in wordKeys.
 func isKey(seq string) bool {
 	return goprompt.GetKey([]byte(seq)) != goprompt.NotDefined ||
 		slices.ContainsFunc(wordKeys, func(b goprompt.ASCIICodeBind) bool { return string(b.ASCIICode) == seq })
 }
 
-// isTextToken reports whether a token is text instead of a key.
 func isTextToken(token string) bool { return token[0] >= ' ' && token != backspace }
 
-// maxControlString is the number of bytes after which the tokenizer stops waiting for the end of a
-// control string. Terminals send such strings when a program asks for their properties.
+// maxControlString is how many bytes of an unterminated control string to buffer before giving up. Terminals send
+// control strings in response to queries.
 const maxControlString = 4096
 
-// A tokenizer divides the bytes from the terminal into tokens. A token is a key that the prompt
-// supports, or printable text. The zero value is ready to use.
+// A tokenizer splits terminal input into tokens, each either a supported key or a run of printable text. Anything else
+// is dropped. The zero value is ready to use.
 type tokenizer struct {
-	incomplete []byte // an incomplete character or escape sequence at the end of the last read
-	pasting    bool   // the bytes are between pasteStart and pasteEnd
-	multiline  bool   // the last read had several lines, so the user has pasted them
+	incomplete []byte // partial rune or escape sequence left over from the last read
+	pasting    bool   // inside a bracketed paste
+	multiline  bool   // the last read held several lines, which implies a paste
 	transcript transcript
 }
 
-// feed takes the bytes of the next read, and returns the tokens that are complete now.
+// feed consumes the bytes from one read and returns the tokens they complete.
 func (t *tokenizer) feed(read []byte) (tokens []string) {
 	in := append(t.incomplete, read...)
 	t.incomplete = nil
 	t.multiline = max(bytes.Count(read, []byte("\r")), bytes.Count(read, []byte("\n"))) > 1
 	if !t.pasting {
-		// Typed keys arrive one by one, so text after an Enter was pasted, even if the terminal does not mark it.
+		// Not every terminal brackets pastes. Keystrokes arrive one per read, so text after an Enter must be pasted.
 		textAfterEnter := bytes.Contains(bytes.TrimRight(read, "\r"), []byte("\r"))
 		t.transcript = transcript{isPaste: textAfterEnter}
 	}
@@ -103,7 +103,7 @@ func (t *tokenizer) feed(read []byte) (tokens []string) {
 	return tokens
 }
 
-// escapePending reports whether the last read ended with the key Esc or an unfinished escape sequence.
+// escapePending reports whether the leftover input is a lone Esc or a partial escape sequence, outside a paste.
 func (t *tokenizer) escapePending() bool {
 	return !t.pasting && bytes.HasPrefix(t.incomplete, []byte(escape))
 }
@@ -116,12 +116,12 @@ func (t *tokenizer) timeout() time.Duration {
 	return escapeTimeout
 }
 
-// nextToken returns the first token of the input, and its number of bytes, which is 0 if the token is
-// incomplete. The token is empty if the prompt ignores these bytes.
+// nextToken decodes one token from the first n bytes of in. n is 0 if more input is needed, and an empty token means
+// that the bytes should be skipped.
 func (t *tokenizer) nextToken(in []byte) (token string, n int) {
 	switch c := in[0]; {
 	case c == ctrlC[0]:
-		t.pasting = false // so that Ctrl-C ends a paste whose end was lost
+		t.pasting = false // lets the user recover from a lost pasteEnd
 		t.transcript = transcript{}
 		return ctrlC, 1
 	case bytes.HasPrefix(in, []byte("\r\n")):
@@ -132,7 +132,7 @@ func (t *tokenizer) nextToken(in []byte) (token string, n int) {
 		return t.escapeSequence(in)
 	case c == '\t':
 		if t.pasting || t.multiline {
-			return " ", 1 // a blank replaces a pasted tab, whose width would depend on its column
+			return " ", 1 // a literal tab's width would depend on its column
 		}
 		return tab, 1
 	case c >= ' ' && c != backspace[0]:
@@ -143,8 +143,8 @@ func (t *tokenizer) nextToken(in []byte) (token string, n int) {
 	return "", 1
 }
 
-// printablePrefix returns the text at the beginning of the input, and its number of bytes. It omits invalid UTF-8
-// and control characters, because they could control the terminal.
+// printablePrefix decodes a run of text from the first n bytes of in. It drops invalid UTF-8 and control characters,
+// which aren't safe to echo, and normalizes spaces.
 func printablePrefix(in []byte) (text string, n int) {
 	var b strings.Builder
 	for n < len(in) && in[n] >= ' ' && in[n] != backspace[0] && utf8.FullRune(in[n:]) {
@@ -152,8 +152,8 @@ func printablePrefix(in []byte) (text string, n int) {
 		n += size
 		switch {
 		case r == utf8.RuneError && size == 1, unicode.IsControl(r):
-		case unicode.Is(unicode.Cf, r): // omit invisible characters of web pages, such as soft hyphens
-		case r != ideographicSpace && unicode.Is(unicode.Zs, r): // keep U+3000, the wide blank of East Asian keyboards
+		case unicode.Is(unicode.Cf, r): // drop invisible characters copied from web pages, such as soft hyphens
+		case r != ideographicSpace && unicode.Is(unicode.Zs, r):
 			b.WriteByte(' ')
 		default:
 			b.WriteRune(r)
@@ -162,8 +162,7 @@ func printablePrefix(in []byte) (text string, n int) {
 	return b.String(), n
 }
 
-// escapeSequence returns the key for the escape sequence at the beginning of the input, and its number of bytes.
-// The key is empty if the prompt does not support it, or if the sequence was pasted.
+// escapeSequence is nextToken for input that starts with Esc. It also tracks bracketed pastes.
 func (t *tokenizer) escapeSequence(in []byte) (key string, n int) {
 	n = sequenceLen(in)
 	seq := string(in[:n])
@@ -184,8 +183,7 @@ func (t *tokenizer) escapeSequence(in []byte) (key string, n int) {
 	return "", n
 }
 
-// sequenceLen returns the length of the escape sequence (ECMA-48) at the beginning of the input, in bytes.
-// It returns 0 if the sequence is incomplete.
+// sequenceLen returns the length of the ECMA-48 escape sequence at the start of in, or 0 if more input is needed.
 func sequenceLen(in []byte) int {
 	if len(in) < 2 {
 		return 0
@@ -206,7 +204,7 @@ func sequenceLen(in []byte) int {
 			if i == 0 && c == '[' { // F1 to F5 on the Linux console
 				continue
 			}
-			if c < ' ' || c > '~' { // the sequence is incomplete, and c belongs to the next key
+			if c < ' ' || c > '~' { // truncated sequence; c starts the next key
 				return i + 2
 			}
 			if c >= '@' {
@@ -222,7 +220,7 @@ func sequenceLen(in []byte) int {
 			return 2
 		}
 		return 3
-	case ']', 'P', 'X', '^', '_': // control string, which ends with BEL or ESC \
+	case ']', 'P', 'X', '^', '_': // control string, terminated by BEL or ESC \
 		for i, c := range in[2:] {
 			if c == '\a' {
 				return i + 3
@@ -236,20 +234,19 @@ func sequenceLen(in []byte) int {
 		}
 		return 0
 	case escape[0], ctrlC[0], '\r', '\n':
-		return 1 // the key Esc, followed by another key
+		return 1 // a lone Esc followed by another key
 	}
 	_, size := utf8.DecodeRune(in[1:])
-	return 1 + size // Alt together with another key
+	return 1 + size // Alt plus a key
 }
 
-// wordKeys move the cursor by a word (Alt-B and Alt-F) or delete a word (Alt-D and Alt-Backspace), as in Emacs.
-// go-prompt does not know these keys.
+// wordKeys adds the Emacs bindings that go-prompt is missing: Alt-B, Alt-F, Alt-D and Alt-Backspace.
 var wordKeys = []goprompt.ASCIICodeBind{
 	{ASCIICode: []byte("\x1bb"), Fn: backWord},
 	{ASCIICode: []byte("\x1bf"), Fn: forwardWord},
 	{ASCIICode: []byte("\x1bd"), Fn: func(b *goprompt.Buffer) {
 		n := wordLenAfter(b)
-		b.CursorRight(n) // delete backwards, because Buffer.Delete counts bytes instead of characters
+		b.CursorRight(n) // delete backwards because Buffer.Delete counts bytes, not runes
 		b.DeleteBeforeCursor(n)
 	}},
 	{ASCIICode: []byte("\x1b\x7f"), Fn: func(b *goprompt.Buffer) { b.DeleteBeforeCursor(wordLenBefore(b)) }},
@@ -258,15 +255,14 @@ var wordKeys = []goprompt.ASCIICodeBind{
 func backWord(b *goprompt.Buffer)    { b.CursorLeft(wordLenBefore(b)) }
 func forwardWord(b *goprompt.Buffer) { b.CursorRight(wordLenAfter(b)) }
 
-// wordSeparators are the characters between two words.
 const wordSeparators = " !\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~"
 
-// wordLenBefore returns how many characters the cursor must move back to reach the beginning of a word.
+// wordLenBefore returns the distance in runes from the cursor back to the start of a word.
 func wordLenBefore(b *goprompt.Buffer) int {
 	return utf8.RuneCountInString(b.Document().GetWordBeforeCursorUntilSeparatorIgnoreNextToCursor(wordSeparators))
 }
 
-// wordLenAfter returns how many characters the cursor must move forward to reach the end of a word.
+// wordLenAfter returns the distance in runes from the cursor to the end of a word.
 func wordLenAfter(b *goprompt.Buffer) int {
 	return utf8.RuneCountInString(b.Document().GetWordAfterCursorUntilSeparatorIgnoreNextToCursor(wordSeparators))
 }

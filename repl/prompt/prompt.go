@@ -1,22 +1,19 @@
-// Package prompt is an interactive prompt: line editing, history, completion, and events that
-// appear above the line while the user types. It does not know what the lines mean.
+// Package prompt implements an interactive prompt with line editing, history and completion. Asynchronous events are
+// printed above the input line without disturbing it. The package knows nothing about parking's commands.
 //
-// The library go-prompt edits the line and draws it. For each line, package prompt calls the method
-// Input of go-prompt, and connects these three parts to it:
+// Line editing comes from go-prompt, with three parts of our own plugged in:
 //
-//   - The keyboard divides the bytes from the terminal into keys, because go-prompt expects one
-//     key per read. It passes on a key only when go-prompt has drawn the effect of the previous
-//     one, so that a paste of many lines loses nothing.
-//   - The completer returns the entries of the menu, which are suggestions or lines of the history.
-//   - The screen receives the texts that go-prompt draws, and places them below the events.
+//   - keyboard splits terminal input into keys, since go-prompt expects one key per read. It holds each key until the
+//     previous one has been rendered, so that nothing is lost from a multi-line paste.
+//   - completer builds the menu, from either suggestions or a history search.
+//   - screen takes the text that go-prompt renders and lays it out below the events.
 //
-// Events and signals wake the keyboard. The code that sends them never waits for a slow terminal or a
-// long command.
+// Events and signals only wake the keyboard, so their senders never block on a slow terminal or a long command. The
+// terminal is non-blocking, which lets [Run] return promptly even if it is waiting for input or output has stalled.
 //
-// The package opens the terminal in non-blocking mode. So neither an idle keyboard nor a terminal that
-// has stopped reading delays the end of Run.
+// Start with session.go, which connects the parts and contains the main loop.
 //
-// Known limitation: a line with more rows than the window leaves copies of itself on the screen.
+// Known limitation: an input line taller than the window leaves copies of itself on the screen.
 package prompt
 
 import (
@@ -24,68 +21,64 @@ import (
 	"errors"
 )
 
-// Errors that Run returns before it changes the terminal.
+// [Run] returns these errors without having changed the terminal.
 var (
 	ErrNotTerminal = errors.New("prompt: not the controlling terminal")
 	ErrRunning     = errors.New("prompt: already running")
 )
 
-// A Suggestion is one way to complete the word before the cursor. Text replaces the word, and the
-// menu shows Description beside it. The prompt ignores suggestions that have no Text or contain
-// unprintable characters.
+// A Suggestion is a completion candidate. Text replaces the word before the cursor, and Description appears next to it
+// in the menu. Suggestions with empty Text or unprintable characters are skipped.
 type Suggestion = struct{ Text, Description string }
 
-// An Executor runs the lines that the user types. console.executor implements it.
+// An Executor runs the lines entered at the prompt. See console.executor for the implementation.
 type Executor interface {
-	// Exec runs one line, which is not blank. If it returns an error, Run returns this error. Exec may
-	// write whole lines to the terminal, and read keys from it, which arrive at once and without echo.
-	// Keys that it does not read become part of the next line. ctx ends on Interrupt, and when
-	// the context of Run ends. Exec should return soon after that, because Run waits for it.
+	// Exec runs a non-blank line. A non-nil error stops [Run], which returns it.
+	//
+	// Exec may write whole lines to the terminal and read keys from it, unbuffered and without echo. Unread input
+	// carries over to the next line. ctx is cancelled on [Config.Interrupt] or when Run's context is done, and Exec
+	// should then return promptly because Run waits for it.
 	Exec(ctx context.Context, line string) error
 }
 
-// A Config configures a prompt. Only NoColor, Resize and Interrupt are optional. All functions run in the
-// goroutine that has called Run.
+// Config holds a prompt's dependencies. All fields are required except NoColor, Resize and Interrupt. Callbacks run on
+// the goroutine that called [Run]. See console.Console.prompt for how they are wired up.
 type Config struct {
-	// Prompt returns the text before the next line, and the number of its colour, from 1 to 255. 0 means the default
-	// colour. The text must not contain control characters. If a pasted line begins with the same text, Run removes it.
+	// Prompt returns the prompt string for the next line and its colour in the 256-colour palette, or 0 for the default.
+	// The string must not contain control characters. It is stripped from the start of pasted lines.
 	Prompt func() (text string, color int)
 
-	// NoColor turns off all colours except those in events and in the output of Executor.
+	// NoColor disables the prompt's own colours. Events and command output are unaffected.
 	NoColor bool
 
 	Executor Executor
 
-	// Complete returns the last word before the cursor, which may be empty, and the suggestions
-	// that can replace it. Run calls Complete at each key, unless the cursor is inside a word.
-	// Complete must not block.
+	// Complete returns the possibly empty word before the cursor and the candidates to replace it. It is called on
+	// almost every keystroke, so it must not block.
 	Complete func(textBeforeCursor string) (word string, all []Suggestion)
 
-	// Events appear above the line that the user types, but not while a command runs.
+	// Events are printed above the input line. They queue up while a command is running.
 	Events *Events
 
-	// Resize reports that the size of the window has changed (SIGWINCH), or that the process
-	// continues after a stop (SIGCONT). It may be nil.
+	// Resize triggers a redraw. Send on it after SIGWINCH or SIGCONT.
 	Resize <-chan struct{}
 
-	// Interrupt reports SIGINT. While Exec runs, a value cancels the context of Exec, and discards the keys that
-	// the user has typed since Exec began, such as the rest of a paste. At other times it has no effect. Interrupt
-	// may be nil.
+	// Interrupt delivers SIGINT. It cancels the running command and discards any typeahead, such as the rest of a paste.
+	// It is ignored when no command is running.
 	Interrupt <-chan struct{}
 
-	// History has the lines that the user can recall with the arrow keys and search with Ctrl-R.
-	// Run adds each line to it.
+	// History backs the arrow keys and Ctrl-R. [Run] adds each entered line to it.
 	History *TypedLines
 }
 
-// Run reads lines from the terminal and runs them. It returns nil when the user types Ctrl-D on an empty
-// line, or when the terminal is gone. When ctx ends, it returns ctx.Err() as soon as Exec has returned.
+// Run reads and executes lines until the user presses Ctrl-D on an empty line or the terminal hangs up, and then returns
+// nil. If ctx is done first, it waits for the running command and returns ctx.Err().
 //
-// Run returns ErrNotTerminal unless standard input and output are the controlling terminal, ErrRunning if
-// another Run is in progress, and os.ErrNoDeadline if the system cannot poll the terminal.
+// Run fails with [ErrNotTerminal] unless stdin and stdout are both the controlling terminal, with [ErrRunning] if
+// another Run is active, and with [os.ErrNoDeadline] if the terminal can't be polled.
 //
-// Run restores the modes of the terminal before it returns, even if a function of cfg panics. Each
-// call leaves a descriptor of /dev/tty open, because go-prompt never closes it.
+// The terminal is always restored, even if a callback panics. Each call leaks one descriptor for /dev/tty, which
+// go-prompt opens and never closes.
 func Run(ctx context.Context, cfg Config) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -107,8 +100,8 @@ func Run(ctx context.Context, cfg Config) error {
 	return s.loop(ctx)
 }
 
-// Restore restores the modes of the terminal. Call it if the process exits while Run is in progress. At other times
-// it does nothing. It is safe for concurrent use, and returns soon even if the terminal has stopped reading.
+// Restore puts the terminal back the way [Run] found it, for a process that must exit before Run returns. It is a no-op
+// if Run isn't active. It may be called from any goroutine, and returns promptly even if output has stalled.
 func Restore() {
 	if t := activeTerminal.Load(); t != nil {
 		t.restore()

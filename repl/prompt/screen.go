@@ -13,50 +13,47 @@ const (
 	showCursor = "\x1b[?25h"
 	hideCursor = "\x1b[?25l"
 
-	// eraseDown erases the rest of the row and all rows below, and moves the cursor to the first column. Before it erases
-	// the rows below, it moves the cursor one column to the right, because tmux copies the old text into its history if a
-	// program erases the window from the first cell on.
+	// eraseDown clears from the cursor to the end of the screen and returns to the first column. It steps right before
+	// clearing the lower rows, because tmux copies the screen to its scrollback when it is cleared from the first cell.
 	eraseDown = "\x1b[K\x1b[C\x1b[J\r"
 
-	greyText       = ";38;5;243" // legible on a light and on a dark background
+	greyText       = ";38;5;243" // legible on both light and dark backgrounds
 	greyBackground = ";48;5;243"
 	selectedColor  = ";38;5;0;48;5;7"
-	selectionMark  = ">" // before the selected entry, so that users see the selection without colours, too
+	selectionMark  = ">" // keeps the selection visible without colour
 )
 
-// A screen implements go-prompt's interface ConsoleWriter. go-prompt decides which texts to draw. The screen decides
-// where to draw them, because go-prompt does not know about the events above the line, nor how a terminal wraps wide
-// characters. The screen also chooses the colours.
+// A screen is a [goprompt.ConsoleWriter] that keeps go-prompt's text but replaces its layout and colours. go-prompt can't
+// position the text itself, since it knows neither about events nor how terminals wrap wide characters.
 type screen struct {
-	// The embedded writer collects go-prompt's movements of the cursor. Flush discards them.
+	// VT100Writer absorbs go-prompt's cursor movements, which Flush discards.
 	goprompt.VT100Writer
 
 	tty       *terminal
 	completer *completer
-	drawn     chan struct{} // receives a value after each drawing, so that the keyboard sends the next key
+	drawn     chan struct{} // signals the keyboard that it may deliver the next key
 
-	spans      []span // the texts from go-prompt since the last Flush
-	color      string // the colour of the next text
-	isSelected bool   // the next text is the selected entry of the menu
+	spans      []span // written since the last Flush
+	color      string // colour of the next span
+	isSelected bool   // the next span belongs to the selected menu entry
 
-	// The fields below describe the last drawing.
-	prompt, entry span // the prompt, and the selected entry in the line
+	// The frame currently on screen.
+	prompt, entry span // the prompt string, and the inline preview of the selected entry
 	rows          []menuRow
-	height, width int    // the size of the window
-	before, after string // the prompt and the line, divided at the cursor
-	lineEnd       string // the text after the complete line: "^C" or ""
+	height, width int    // window size
+	before, after string // the prompt string and input line, split at the cursor
+	lineEnd       string // "^C" if the line is being abandoned
 }
 
-// A span is a text and its colour. The colour consists of parameters for the control sequence SGR.
+// A span is a run of text in one colour. The colour is a list of SGR parameters, each preceded by a semicolon.
 type span struct{ text, color string }
 
 func (s span) width() int { return runewidth.StringWidth(s.text) }
 
-// A menuRow has the text of an entry, its description, and a part of the scroll bar.
 type menuRow struct{ entry, description, scrollbar span }
 
-// SetColor finds out what the next text is: go-prompt uses bold only for the selected entry, and a dark grey background
-// only for the thumb of the scroll bar.
+// SetColor infers the next span's role from go-prompt's styling: bold means the selected entry, and a dark grey
+// background means the scrollbar thumb.
 func (s *screen) SetColor(_, background goprompt.Color, bold bool) {
 	s.isSelected = bold
 	s.color = ""
@@ -65,7 +62,7 @@ func (s *screen) SetColor(_, background goprompt.Color, bold bool) {
 	}
 }
 
-// WriteStr adds a text to the drawing.
+// WriteStr buffers a span until the next Flush.
 func (s *screen) WriteStr(data string) {
 	if s.isSelected {
 		data = selectionMark + strings.TrimPrefix(data, " ")
@@ -73,8 +70,11 @@ func (s *screen) WriteStr(data string) {
 	s.spans = append(s.spans, span{data, s.color})
 }
 
-// Flush draws the texts that WriteStr has collected: the prompt, the line, and three texts for each
-// row of the menu. If an entry is selected, two more follow: the entry and the rest of the line.
+// Flush draws the buffered spans as one frame. It relies on the order in which go-prompt writes them:
+//
+//   - the prompt string and the input line, which ends in a newline once it is submitted or abandoned
+//   - three spans per menu row
+//   - if an entry is selected, its inline preview and the rest of the line
 func (s *screen) Flush() error {
 	spans := s.spans
 	s.spans = nil
@@ -115,7 +115,7 @@ func (s *screen) Flush() error {
 	return nil
 }
 
-// redraw draws the line and the menu again, below new events.
+// redraw prints any pending events and repaints the input line and menu below them.
 func (s *screen) redraw() {
 	s.width, s.height = WindowSize(s.tty.fd)
 	var b strings.Builder
@@ -130,9 +130,9 @@ func (s *screen) redraw() {
 	s.after = m.afterCursor
 	end := cursorAt(s.before+s.after, "", s.width)
 	if end.col == 0 {
-		b.WriteString("\n") // the last row is full
+		b.WriteString("\n") // the last row is exactly full, so force the wrap
 	}
-	// The menu begins at the typed text, so that it does not move while the user selects entries.
+	// Anchor the menu to the typed text rather than the preview, so that it stays put as the selection moves.
 	column := cursorAt(s.prompt.text+m.beforeCursor, m.afterCursor, s.width).col
 	for _, row := range s.rows {
 		b.WriteString("\n" + s.layoutRow(row, column))
@@ -143,20 +143,20 @@ func (s *screen) redraw() {
 	s.tty.write(b.String())
 }
 
-// layoutRow returns a row of the menu. The row begins in the given column, or further to the left if it is too long.
+// layoutRow renders a menu row starting at column, shifting it left and truncating it as needed to fit the window.
 func (s *screen) layoutRow(row menuRow, column int) string {
 	space := s.width - s.prompt.width() - 1
 	row.entry.text = truncate(row.entry.text, space)
 	row.description.text = truncate(row.description.text, space-row.entry.width())
 	if len(s.rows) == len(s.completer.drawnMenu.entries) {
-		row.scrollbar.color = "" // all entries are visible, so the menu needs no scroll bar
+		row.scrollbar.color = "" // nothing to scroll
 	}
 	width := row.entry.width() + row.description.width() + row.scrollbar.width()
 	column = min(column, s.width-width)
 	return moveCursor(column, dirRight) + s.paint(row.entry) + s.paint(row.description) + s.paint(row.scrollbar)
 }
 
-// truncate shortens text to the width, and keeps the blank at each end.
+// truncate fits text into width columns with an ellipsis, preserving the one-space padding on either side.
 func truncate(text string, width int) string {
 	switch {
 	case runewidth.StringWidth(text) <= width:
@@ -169,7 +169,7 @@ func truncate(text string, width int) string {
 	return runewidth.FillRight(text, width)
 }
 
-// drawFinalLine draws the complete line without a menu, and moves the cursor below it.
+// drawFinalLine repaints a submitted or abandoned line without its menu, and leaves the cursor below it.
 func (s *screen) drawFinalLine(line string) {
 	s.tty.write(s.eraseForEvents() + s.paint(s.prompt) + line + s.lineEnd + "\n" + showCursor)
 	s.before, s.after = "", ""
@@ -178,20 +178,19 @@ func (s *screen) drawFinalLine(line string) {
 	s.completer.drawnMenu = menu{}
 }
 
-// eraseForEvents returns the text that erases the last drawing and writes new events in its place.
+// eraseForEvents drains the event queue and returns output that overwrites the current frame with those events.
 func (s *screen) eraseForEvents() string {
-	cols, _ := WindowSize(s.tty.fd) // the terminal may have wrapped the line again for a new width
+	cols, _ := WindowSize(s.tty.fd) // the terminal may have reflowed the line after a resize
 	cursor := cursorAt(s.before, s.after, cols)
 	return hideCursor + moveCursor(cursor.row, dirUp) + "\r" + eraseDown + s.completer.cfg.Events.Drain()
 }
 
-// EraseScreen clears the window for Ctrl-L. The next drawing begins at its top.
+// EraseScreen is called by go-prompt on Ctrl-L. The next frame starts at the top of the window.
 func (s *screen) EraseScreen() {
 	s.tty.write("\x1b[2J\x1b[H")
 	s.before, s.after = "", ""
 }
 
-// paint returns the text with the control sequences for its colour.
 func (s *screen) paint(t span) string {
 	if s.completer.cfg.NoColor || t.text == "" || t.color == "" {
 		return t.text
@@ -205,7 +204,7 @@ const (
 	dirRight = 'C'
 )
 
-// moveCursor returns the control sequence that moves the cursor n cells. direction is A for up, C for right.
+// moveCursor returns the escape sequence that moves the cursor n cells, or "" unless n is positive.
 func moveCursor(n int, direction byte) string {
 	if n <= 0 {
 		return ""
@@ -213,12 +212,11 @@ func moveCursor(n int, direction byte) string {
 	return fmt.Sprintf("\x1b[%d%c", n, direction)
 }
 
-// A position is the row and the column of a cell, relative to the start of the prompt.
+// A position is a screen cell, relative to the start of the prompt string.
 type position struct{ row, col int }
 
-// cursorAt returns the position of a cursor between two texts. The cursor is on the first character of rest. If rest is
-// empty, the cursor is where the next character will appear. A terminal begins a new row if a character does not fit
-// into the rest of the row.
+// cursorAt returns the cell that follows before in a window cols wide. That depends on the first character of rest,
+// because a wide character that doesn't fit wraps to the next row.
 func cursorAt(before, rest string, cols int) (p position) {
 	next, _ := utf8.DecodeRuneInString(rest + " ")
 	if runewidth.RuneWidth(next) == 0 {

@@ -9,16 +9,16 @@ import (
 	goprompt "github.com/c-bata/go-prompt"
 )
 
-// A session has the state of one call of Run.
+// A session holds the state of one call to [Run].
 type session struct {
 	cfg           Config
 	tty           *terminal
 	keyboard      *keyboard
 	screen        *screen
 	editor        *goprompt.Prompt
-	signalHandler sync.WaitGroup // waits for the goroutine that runs handleSignals
+	signalHandler sync.WaitGroup // tracks the handleSignals goroutine
 
-	cancelCommand atomic.Pointer[context.CancelFunc] // nil if no command runs
+	cancelCommand atomic.Pointer[context.CancelFunc] // nil between commands
 }
 
 func newSession(ctx context.Context, cfg Config, tty *terminal) *session {
@@ -35,7 +35,7 @@ func newSession(ctx context.Context, cfg Config, tty *terminal) *session {
 		goprompt.OptionAddKeyBind(
 			goprompt.KeyBind{Key: goprompt.ControlLeft, Fn: backWord},
 			goprompt.KeyBind{Key: goprompt.ControlRight, Fn: forwardWord},
-			// Ctrl-R also moves the cursor to the end, so that a line from the history replaces the whole text.
+			// Search from the end of the line, so that a match replaces all of it.
 			goprompt.KeyBind{Key: goprompt.ControlR, Fn: goprompt.GoLineEnd},
 		),
 	)
@@ -43,7 +43,7 @@ func newSession(ctx context.Context, cfg Config, tty *terminal) *session {
 	return s
 }
 
-// close ends the other goroutines, writes the remaining events and restores the terminal.
+// close stops the session's goroutines, flushes pending events and restores the terminal.
 func (s *session) close() {
 	close(s.keyboard.closed)
 	s.signalHandler.Wait()
@@ -52,12 +52,11 @@ func (s *session) close() {
 	s.tty.close()
 }
 
-// loop reads lines and executes them.
 func (s *session) loop(ctx context.Context) error {
 	for ctx.Err() == nil {
 		comp := s.screen.completer
 		comp.prompt, comp.promptColor = s.cfg.Prompt()
-		// These options cannot fail. OptionHistory gets a copy of the lines, because go-prompt appends to them.
+		// These options can't fail. go-prompt appends to the history it is given, so it gets a copy.
 		_ = goprompt.OptionPrefix(comp.prompt)(s.editor)
 		_ = goprompt.OptionHistory(s.cfg.History.Lines())(s.editor)
 		line := s.editor.Input()
@@ -75,7 +74,7 @@ func (s *session) loop(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// exec runs a line, which Ctrl-C can cancel. Ctrl-C also discards the keys that the user has typed ahead.
+// exec runs one line. Ctrl-C cancels the command and discards any typeahead.
 func (s *session) exec(ctx context.Context, line string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -92,8 +91,7 @@ func (s *session) exec(ctx context.Context, line string) error {
 	return err
 }
 
-// handleSignals reacts to changes of the window and to Ctrl-C, until the session closes. It never waits for the
-// terminal.
+// handleSignals services Resize and Interrupt until the session is closed. It never blocks on the terminal.
 func (s *session) handleSignals() {
 	for {
 		select {
@@ -103,7 +101,7 @@ func (s *session) handleSignals() {
 			s.tty.interruptRead()
 		case <-s.cfg.Interrupt:
 			if cancel := s.cancelCommand.Load(); cancel != nil {
-				_ = flushInput(s.tty.fd) // before the command ends, because later keys belong to the next line
+				_ = flushInput(s.tty.fd) // flush first: anything typed after the command returns belongs to the next line
 				(*cancel)()
 			}
 		}

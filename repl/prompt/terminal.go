@@ -13,39 +13,39 @@ import (
 )
 
 const (
-	pasteOn  = "\x1b[?2004h" // makes the terminal mark pasted text
+	pasteOn  = "\x1b[?2004h" // enables bracketed paste
 	pasteOff = "\x1b[?2004l"
-	// lastWriteTimeout limits each write at the end of Run, because the terminal may have stopped reading.
+	// lastWriteTimeout bounds each write during shutdown, in case output has stalled.
 	lastWriteTimeout = 50 * time.Millisecond
 )
 
-// activeTerminal is the terminal of the current call of Run, or nil. The function Restore needs it.
+// activeTerminal is non-nil while [Run] is active. It lets [Restore] find the terminal and excludes a second Run.
 var activeTerminal atomic.Pointer[terminal]
 
-// A terminal reads and writes the controlling terminal, and sets its modes. It is safe for concurrent use.
+// A terminal manages the controlling terminal's I/O and modes. It is safe for concurrent use.
 type terminal struct {
 	fd    int
-	file  *os.File     // the file of fd, which supports deadlines
-	saved unix.Termios // the modes before Run
+	file  *os.File     // wraps fd; supports deadlines
+	saved unix.Termios // original modes, for restore
 
 	mu               sync.Mutex
-	inLine           bool // the cursor is in the line of a prompt
-	readInterrupted  bool // the next call of read returns at once
-	writeTimeLimited bool // each write has the deadline lastWriteTimeout
-	restored         bool // restore has set the saved modes, which must not change any more
+	inLine           bool // a line is being edited
+	readInterrupted  bool // the next read must not block
+	writeTimeLimited bool // writes are bounded by lastWriteTimeout
+	restored         bool // no further output or mode changes are allowed
 }
 
-// openTerminal opens the controlling terminal in non-blocking mode. It fails unless standard input and output are this
-// terminal.
+// openTerminal opens the controlling terminal in non-blocking mode and makes it the activeTerminal. Both stdin and
+// stdout must refer to it.
 func openTerminal() (*terminal, error) {
 	for _, f := range []*os.File{os.Stdin, os.Stdout} {
-		// Only the controlling terminal has a foreground process group.
+		// TIOCGPGRP succeeds only on the controlling terminal.
 		if _, err := unix.IoctlGetInt(int(f.Fd()), unix.TIOCGPGRP); err != nil {
 			return nil, fmt.Errorf("%w: %s: %w", ErrNotTerminal, f.Name(), err)
 		}
 	}
-	// After the command su, only /dev/tty works, because /dev/pts/3 still belongs to the former user. On macOS, only the
-	// terminal's own name works, because the system cannot poll /dev/tty.
+	// Neither path works everywhere. macOS can't poll /dev/tty, and after su the real device still belongs to the
+	// original user.
 	file, err := openPollable("/dev/tty", deviceName(os.Stdin))
 	if err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func openTerminal() (*terminal, error) {
 	return t, nil
 }
 
-// WindowSize returns the size of a terminal's window, or 80 x 24 if a new pseudo-terminal has no size yet.
+// WindowSize returns the size of terminal fd, or 80x24 if it is unknown, as with a newly created pty.
 func WindowSize(fd int) (columns, rows int) {
 	if w, h, err := term.GetSize(fd); err == nil && w > 0 && h > 0 {
 		return w, h
@@ -70,45 +70,44 @@ func WindowSize(fd int) (columns, rows int) {
 	return 80, 24
 }
 
-// beginLine sets the modes for editing a line, in which keys arrive at once.
+// beginLine switches to raw mode for line editing.
 func (t *terminal) beginLine() { t.setModes(t.rawMode(), true) }
 
-// endLine records that the cursor has left the line of the prompt.
+// endLine records that restore has no input line to clean up.
 func (t *terminal) endLine() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.inLine = false
 }
 
-// beginCommand sets the modes for a command, in which Ctrl-C sends a signal. Ctrl-Z and Ctrl-\ do not,
-// because they would stop or kill the node.
+// beginCommand switches to raw mode with Ctrl-C raising SIGINT. Ctrl-Z and Ctrl-\ stay disabled because they would
+// suspend or kill the node.
 func (t *terminal) beginCommand() {
 	m := t.rawMode()
-	m.Lflag |= unix.ISIG | unix.NOFLSH // NOFLSH keeps the output from before Ctrl-C
+	m.Lflag |= unix.ISIG | unix.NOFLSH // without NOFLSH, Ctrl-C would discard pending output
 	m.Cc[unix.VINTR] = ctrlC[0]
 	m.Cc[unix.VSUSP] = disabledChar
 	m.Cc[unix.VQUIT] = disabledChar
 	t.setModes(m, false)
 }
 
-// read waits for keys and reads them. It returns os.ErrDeadlineExceeded if the deadline passes, or if another
-// goroutine calls interruptRead.
+// read blocks until there is input. It returns [os.ErrDeadlineExceeded] at the deadline or when woken by interruptRead.
 func (t *terminal) read(buf []byte, deadline time.Time) (int, error) {
 	t.mu.Lock()
 	if t.readInterrupted && !t.hasInput() {
 		deadline = time.Unix(0, 0)
 	}
 	t.readInterrupted = false
-	// SetReadDeadline fails only if the file is closed. Then Read fails, too.
+	// This fails only on a closed file, which Read will report.
 	_ = t.file.SetReadDeadline(deadline)
 	t.mu.Unlock()
 	return t.file.Read(buf)
 }
 
-// ShowEvents implements Display. After an interrupted read, go-prompt draws again, and screen.eraseForEvents adds the events.
+// ShowEvents implements [Display] by waking [keyboard.Read], which redraws the screen with the pending events.
 func (t *terminal) ShowEvents() { t.interruptRead() }
 
-// interruptRead makes the current call of read return at once, or the next call if read is not running.
+// interruptRead wakes any blocked read and keeps the next one from blocking.
 func (t *terminal) interruptRead() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -116,14 +115,14 @@ func (t *terminal) interruptRead() {
 	_ = t.file.SetReadDeadline(time.Unix(0, 0))
 }
 
-// hasInput reports whether the user has typed keys that no program has read yet.
+// hasInput reports whether unread input is waiting.
 func (t *terminal) hasInput() bool {
 	n, err := unix.IoctlGetInt(t.fd, inputSize)
 	return err == nil && n > 0
 }
 
-// rawMode returns the modes for editing a line: no echo, no signals, and keys arrive at once.
-// Output processing stays on, so that "\n" begins a new line.
+// rawMode returns the saved modes with echo, signals and line buffering turned off. Unlike cfmakeraw(3), it keeps output
+// processing so that "\n" still starts a new line.
 func (t *terminal) rawMode() unix.Termios {
 	m := t.saved
 	m.Iflag &^= unix.IGNBRK | unix.BRKINT | unix.PARMRK | unix.ISTRIP |
@@ -137,14 +136,14 @@ func (t *terminal) rawMode() unix.Termios {
 	return m
 }
 
-// IsBackgroundJob reports whether this process is a background job of its shell. A background job must not write to its
-// terminal fd, or change the modes of the terminal.
+// IsBackgroundJob reports whether another process group is in the foreground on terminal fd. If so, this process must
+// not write to the terminal or change its modes.
 func IsBackgroundJob(fd int) bool {
 	foreground, err := unix.IoctlGetInt(fd, unix.TIOCGPGRP)
 	return err == nil && foreground != unix.Getpgrp()
 }
 
-// setModes sets the modes of the terminal. It does nothing after restore, or in a background job.
+// setModes applies m, unless the terminal has been restored or the process is in the background.
 func (t *terminal) setModes(m unix.Termios, inLine bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -152,11 +151,12 @@ func (t *terminal) setModes(m unix.Termios, inLine bool) {
 		return
 	}
 	t.inLine = inLine
-	// This call fails only if the terminal is gone. Then the next read fails, too.
+	// This fails only after a hangup, which the next read will report.
 	_ = unix.IoctlSetTermios(t.fd, setTermios, &m)
 }
 
-// write writes text to the terminal. It ignores errors, because the next read also fails if the terminal is gone.
+// write prints text, unless the terminal has been restored or the process is in the background. Errors are ignored
+// because the next read will report a hangup.
 func (t *terminal) write(text string) {
 	t.mu.Lock()
 	if t.writeTimeLimited {
@@ -169,7 +169,7 @@ func (t *terminal) write(text string) {
 	}
 }
 
-// limitWriteTime sets the deadline lastWriteTimeout for the write in progress, and for each later write.
+// limitWriteTime applies lastWriteTimeout to any write in flight and to all later ones.
 func (t *terminal) limitWriteTime() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -181,7 +181,7 @@ func (t *terminal) setWriteDeadline() {
 	_ = t.file.SetWriteDeadline(time.Now().Add(lastWriteTimeout))
 }
 
-// restore sets the saved modes again, and prevents further changes and output.
+// restore reinstates the saved modes and disables further output and mode changes. It is idempotent.
 func (t *terminal) restore() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -195,22 +195,22 @@ func (t *terminal) restore() {
 	_ = unix.IoctlSetTermios(t.fd, setTermios, &t.saved)
 	reset := pasteOff + showCursor
 	if t.inLine {
-		reset += eraseDown + "\n" // erases the menu and begins a new line
+		reset += eraseDown + "\n" // clear the menu and move off the input line
 	}
 	t.setWriteDeadline()
 	_, _ = t.file.WriteString(reset)
 }
 
-// close restores the terminal and ends a read in progress.
+// close restores and releases the terminal, unblocking any pending read.
 func (t *terminal) close() {
 	t.restore()
 	activeTerminal.CompareAndSwap(t, nil)
 	_ = t.file.Close()
 }
 
-// Quiet makes the terminal f hide the typed keys and pass on each key at once, until the caller calls restore. Ctrl-C
-// still sends a signal. Ctrl-Z does not stop the program, because the shell would then hide what the user types, too.
-// If f is not a terminal, Quiet does nothing. restore is safe for concurrent use.
+// Quiet puts terminal f in cbreak mode, without echo or line buffering, until restore is called from any goroutine.
+// Ctrl-C still raises SIGINT, but Ctrl-Z is disabled because it would leave the shell without echo. Quiet is a no-op if
+// f is not a terminal.
 func Quiet(f *os.File) (restore func()) {
 	fd := int(f.Fd())
 	before, err := unix.IoctlGetTermios(fd, getTermios)
@@ -218,10 +218,10 @@ func Quiet(f *os.File) (restore func()) {
 		return func() {}
 	}
 	quiet := *before
-	quiet.Lflag &^= unix.ECHO | unix.ECHONL | unix.ICANON | unix.IEXTEN // with IEXTEN, Ctrl-Y suspends a program on macOS
+	quiet.Lflag &^= unix.ECHO | unix.ECHONL | unix.ICANON | unix.IEXTEN // IEXTEN would let Ctrl-Y suspend the process on macOS
 	quiet.Cc[unix.VMIN] = 1
 	quiet.Cc[unix.VTIME] = 0
 	quiet.Cc[unix.VSUSP] = disabledChar
-	_ = unix.IoctlSetTermios(fd, setTermios, &quiet) // if this fails, keys are visible, and arrive after Enter
+	_ = unix.IoctlSetTermios(fd, setTermios, &quiet) // best effort
 	return func() { _ = unix.IoctlSetTermios(fd, setTermios, before) }
 }

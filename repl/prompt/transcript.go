@@ -2,18 +2,18 @@ package prompt
 
 import "strings"
 
-// A transcript finds the lines of a paste that are not commands, so that users can paste commands together with their
-// answers. These are empty lines, comments, and answers. Answers are indented. But if the first line of the paste is
-// also indented, all indented lines are commands.
+// A transcript filters pasted text so that users can paste commands together with their output. After the first line,
+// it drops empty lines, comments and indented lines, which are assumed to be output. If the first line is itself
+// indented, indented lines are kept.
 type transcript struct {
-	isPaste      bool // the user has pasted the text; otherwise all lines are commands
-	hasFirstLine bool // the first line of the paste has begun
-	allIndented  bool // the first line is indented
-	inLine       bool // the current line has begun
-	skipping     bool // the current line is not a command
+	isPaste      bool // if false, nothing is filtered
+	hasFirstLine bool // the first token has been seen
+	allIndented  bool // the first line was indented
+	inLine       bool // the next token continues a line
+	skipping     bool // the current line is being dropped
 }
 
-// skips reports whether the prompt must ignore the next token.
+// skips advances past token and reports whether to drop it.
 func (t *transcript) skips(token string) bool {
 	if t.isPaste && !t.inLine {
 		isIndented := strings.HasPrefix(token, " ")
