@@ -1,4 +1,8 @@
-// Package console runs the commands of a user on a node.
+// Package console connects the user's terminal to a node, which may run in this process or, with "parking attach", in
+// another. It feeds commands to a [repl.Shell] and prints the resulting errors and the node's events.
+//
+// Commands come from -c or -f if given, otherwise from a prompt if there is a terminal, and otherwise from stdin.
+// Start with runCommands in console.go, which makes that choice.
 package console
 
 import (
@@ -20,31 +24,31 @@ import (
 	"parking/repl/prompt"
 )
 
-// A Node is the node's side of a console.
+// Node describes the node that a [Console] talks to. See runConsole and runAttach in cmd/parking for the wiring.
 type Node struct {
 	Name, Cluster string
 	Session       repl.Session
-	Connect       repl.Connector // reaches the other nodes; only a prompt uses it
+	Connect       repl.Connector // dials other nodes; used only by interactive consoles
 
-	// The other fields are zero if the node runs in another process.
-	Die             func()                               // ends this process
-	LotEnds         func() (vehicles int, digest string) // what gets lost if this node ends, and the digest of its list
-	GatesInGreeting string                               // if the first event says the same, the prompt omits it
+	// The remaining fields are set only if the node runs in this process.
+	Die             func()                               // exits the process immediately
+	LotEnds         func() (vehicles int, digest string) // returns how many vehicles exiting would lose, and the lot's digest
+	GatesInGreeting string                               // suppresses the first event if it would repeat this text
 }
 
 // isAttached reports whether the node runs in another process, as with "parking attach".
 func (n *Node) isAttached() bool { return n.Die == nil }
 
-// A Console runs commands on a node. The commands come from flags, files, standard input or a prompt.
+// A Console runs the user's commands on a node.
 type Console struct {
 	*Terminal
 	Node
 	Shell        *repl.Shell
 	showEvents   atomic.Bool
-	warnedDigest string // the digest of the lot when offerToCancelQuit last warned the user
+	warnedDigest string // the lot's digest at the last warning from offerToCancelQuit
 }
 
-// New returns a console that connects a terminal to a node.
+// New returns a Console for t and n. It starts no goroutines; see [Console.Run].
 func New(t *Terminal, n Node) *Console {
 	c := &Console{Terminal: t, Node: n}
 	c.Shell = &repl.Shell{
@@ -62,13 +66,14 @@ func New(t *Terminal, n Node) *Console {
 	return c
 }
 
-// Run runs commands until there are no more or ctx ends. The caller must pass the error to Report.
+// Run executes commands until input runs out, the user quits, a script fails or ctx is done. Pass the result to
+// [Console.Report].
 func (c *Console) Run(ctx context.Context) error {
 	return runUntil(ctx, 2*time.Second, func() error { return c.runCommands(ctx) })
 }
 
-// runUntil calls run and returns its error. If ctx ends first, runUntil waits for run only for the time grace, because
-// a command that reads a pipe or a terminal may never end. Its goroutine then runs until the process ends.
+// runUntil returns run's result, but waits at most grace once ctx is done, since a read from a pipe or terminal may
+// block forever. It then restores the terminal and abandons the goroutine.
 func runUntil(ctx context.Context, grace time.Duration, run func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- run() }()
@@ -101,7 +106,7 @@ func (c *Console) runCommands(ctx context.Context) error {
 	c.Shell.Size = nil
 	c.Shell.Page = nil
 	switch {
-	case errors.Is(err, os.ErrNoDeadline): // line editing needs read deadlines, which this terminal does not support
+	case errors.Is(err, os.ErrNoDeadline): // the terminal can't be polled, which line editing requires
 		return c.prompt(ctx, runPlain)
 	case errors.Is(err, prompt.ErrNotTerminal):
 		return c.runStdin(ctx)
@@ -109,7 +114,7 @@ func (c *Console) runCommands(ctx context.Context) error {
 	return err
 }
 
-// runScript runs the commands of -c or -f. Most scripts want no events, so it subscribes only at "events on".
+// runScript runs the commands from -c or -f. Few scripts want events, so it doesn't subscribe until "events on".
 func (c *Console) runScript(ctx context.Context) error {
 	var stop func()
 	c.Shell.Events = func(on bool) {
@@ -146,14 +151,14 @@ func (c *Console) runScript(ctx context.Context) error {
 func (c *Console) runStdin(ctx context.Context) error {
 	watchCtx, stop := c.printEvents(ctx)
 	defer stop()
-	// After a signal, do not wait for the next line, which may never come. But when the node ends, wait a moment for the
-	// running command, because its error may contain details.
+	// On a signal, return immediately rather than wait for more input. If the node stops, give the running command a
+	// moment to fail with a more specific error.
 	return runUntil(ctx, 0, func() error {
 		return runUntil(watchCtx, 200*time.Millisecond, func() error { return c.readStdin(ctx) })
 	})
 }
 
-// readStdin runs the lines of standard input. A script stops at its first error, but a person at a terminal can try again.
+// readStdin executes stdin line by line. Redirected input stops at the first error, but a user at a terminal can retry.
 func (c *Console) readStdin(ctx context.Context) error {
 	if !term.IsTerminal(int(os.Stdin.Fd())) {
 		in, _ := os.Stdin.Stat()
@@ -170,7 +175,7 @@ func (c *Console) readStdin(ctx context.Context) error {
 		if sessionOver || ctx.Err() != nil {
 			return err
 		}
-		// Nobody reads the answers any more. An attached terminal can exit, but a node would take its lot with it.
+		// Our output's reader has exited. Only an attached console follows suit, since a node would lose its lot.
 		if c.isAttached() && errors.Is(err, syscall.EPIPE) {
 			return err
 		}
@@ -179,11 +184,11 @@ func (c *Console) readStdin(ctx context.Context) error {
 	return lines.Err()
 }
 
-// lastEventsDelay is how long a script that shows events waits at its end. Events travel apart from answers, so the one
-// that has ended an await may arrive after the answer.
+// lastEventsDelay is how long a script lingers for trailing events. Events and answers are delivered separately, so the
+// event that satisfied an "await" may arrive after its answer.
 const lastEventsDelay = 50 * time.Millisecond
 
-// printEvents is watchEvents for scripts. It prints a line for each event to standard error.
+// printEvents is the non-interactive form of watchEvents. It prints one line per event to stderr.
 func (c *Console) printEvents(ctx context.Context) (watchCtx context.Context, stop func()) {
 	watchCtx, stopNow := c.watchEvents(ctx, repl.EachEvent, func(line string) { fmt.Fprintln(c.Remarks, line) })
 	return watchCtx, func() {
@@ -194,12 +199,11 @@ func (c *Console) printEvents(ctx context.Context) (watchCtx context.Context, st
 	}
 }
 
-// watchEvents passes events to the function show while c.showEvents is set. The context watchCtx ends when ctx ends, or
-// when the node ends. In the second case, its cause is a GoneError. The function stop ends watchCtx, and waits until show
-// has returned.
+// watchEvents subscribes to the node's events and passes them to show whenever c.showEvents is set. watchCtx is derived
+// from ctx, and is cancelled with a [GoneError] if the node stops. stop unsubscribes and waits for show to return.
 func (c *Console) watchEvents(ctx context.Context, form repl.EventForm, show func(line string)) (watchCtx context.Context, stop func()) {
 	watchCtx, cancel := context.WithCancelCause(ctx)
-	node := c.Shell.Name // a user can change c.Shell.Name later
+	node := c.Shell.Name // changes if the user switches to another node's prompt
 	done := make(chan struct{})
 	opt := c.Shell.Options
 	opt.Events = form
@@ -213,7 +217,7 @@ func (c *Console) watchEvents(ctx context.Context, form repl.EventForm, show fun
 				show(line)
 			}
 		})
-		cancel(GoneError(node)) // has no effect if watchCtx has ended before the node
+		cancel(GoneError(node)) // no-op if already cancelled
 	}()
 	return watchCtx, func() {
 		cancel(nil)
@@ -221,18 +225,18 @@ func (c *Console) watchEvents(ctx context.Context, form repl.EventForm, show fun
 	}
 }
 
-// A GoneError contains the name of a node that has ended. It wraps repl.ErrGone.
+// A GoneError reports that the named node has stopped. It wraps [repl.ErrGone].
 type GoneError string
 
 func (e GoneError) Error() string { return string(e) + " is gone" }
 
 func (e GoneError) Unwrap() error { return repl.ErrGone }
 
-// ErrReported is the error of a command that has already printed its error.
+// ErrReported indicates a failure that has already been shown to the user.
 var ErrReported = errors.New("the command has printed its error")
 
-// Report prints the error of a command and returns ErrReported. If the command was kill-node, and the node runs in this
-// process, Report does not return, but ends the process.
+// Report prints a command's error and returns [ErrReported]. It returns nil instead after success, "quit", "kill-node"
+// or a terminating signal. If "kill-node" targeted this process's node, Report exits the process.
 func (c *Console) Report(err error) error {
 	var line *repl.LineError
 	switch {

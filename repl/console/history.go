@@ -24,26 +24,26 @@ import (
 	"parking/repl/settings"
 )
 
-// maxHistoryBytes is the size limit for a history file. The files that parking writes are smaller.
+// maxHistoryBytes caps how much of a history file is read. parking's own history stays below it.
 const maxHistoryBytes = 8 << 20
 
-// A historyFile stores the lines from all prompts of one cluster. Several prompts may add lines at the same time.
+// A historyFile persists one cluster's command history. Several processes may add to it concurrently.
 type historyFile struct {
 	path          string
-	createMissing bool // whether add creates a missing file
+	createMissing bool // if false, add is a no-op unless the file exists
 }
 
-// A historyWriter saves the lines of one prompt, until the first error.
+// A historyWriter saves a prompt's lines to the history file. It gives up after the first error.
 type historyWriter struct {
 	console *Console
 	file    historyFile
 	err     error
 }
 
-// loadHistory returns the lines from earlier prompts, and the writer of the new lines.
+// loadHistory returns the saved history and a writer for new lines. Failures only produce a note.
 func (c *Console) loadHistory() (past *prompt.TypedLines, w *historyWriter) {
 	w = &historyWriter{console: c}
-	w.file.createMissing = !c.isAttached() // parking attach, where Die is nil, must not create files
+	w.file.createMissing = !c.isAttached() // "parking attach" must not create files
 	dir, _, err := c.StateDir()
 	if err == nil && w.file.createMissing {
 		err = settings.MakeUserDir(dir)
@@ -63,13 +63,13 @@ func (w *historyWriter) save(line string) {
 	}
 }
 
-// setError tells the user why the history is not kept, unless err is nil. willNot precedes "be saved".
+// setError records err and, if it is non-nil, explains to the user that history "will not" or "will no longer" be saved.
 func (w *historyWriter) setError(err error, willNot string) {
 	w.err = err
 	switch {
 	case err == nil:
 		return
-	case errors.Is(err, settings.ErrNoHome) && w.console.isAttached(): // attach in a container may have no home
+	case errors.Is(err, settings.ErrNoHome) && w.console.isAttached(): // common in containers
 		return
 	case errors.Is(err, fs.ErrPermission), errors.Is(err, unix.EROFS):
 		err = fmt.Errorf("%w; set XDG_STATE_HOME to a writable directory", err)
@@ -77,8 +77,8 @@ func (w *historyWriter) setError(err error, willNot string) {
 	fmt.Fprintf(w.console.Remarks, "note: command history %s be saved: %v\n", willNot, err)
 }
 
-// read returns the lines of the file. It accepts CRLF, a byte-order mark and UTF-16, which some editors write. If it
-// returns an error, some lines may be missing, and the caller must not replace the file.
+// read returns the file's lines. Users may edit the file, so CRLF, byte-order marks and UTF-16 are accepted. On error,
+// any lines returned are usable but possibly incomplete, and the file must not be rewritten.
 func (h *historyFile) read() (lines []string, err error) {
 	info, err := os.Stat(h.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -98,7 +98,7 @@ func (h *historyFile) read() (lines []string, err error) {
 	start := max(0, info.Size()-maxHistoryBytes)
 	text, err := io.ReadAll(io.NewSectionReader(f, start, maxHistoryBytes))
 	if start > 0 {
-		_, text, _ = bytes.Cut(text, []byte("\n")) // the first line is incomplete
+		_, text, _ = bytes.Cut(text, []byte("\n")) // drop the partial first line
 		err = cmp.Or(err, fmt.Errorf("%s is larger than %d MiB; remove its oldest lines", h.path, maxHistoryBytes>>20))
 	}
 	if info.Mode().Perm()&0o200 == 0 {
@@ -114,8 +114,8 @@ func (h *historyFile) read() (lines []string, err error) {
 	return lines, err
 }
 
-// add appends line to the history. If another program has written lines that no prompt can use, add moves them to the
-// beginning of the file.
+// add rewrites the file with line as its newest entry, holding the directory lock so that concurrent updates aren't
+// lost. Lines that a prompt can't recall came from some other program, and are preserved at the top.
 func (h *historyFile) add(line string) error {
 	if _, err := os.Lstat(h.path); errors.Is(err, fs.ErrNotExist) && !h.createMissing {
 		return nil
@@ -124,7 +124,7 @@ func (h *historyFile) add(line string) error {
 	if err != nil {
 		return err
 	}
-	defer dir.Close() // also unlocks it
+	defer dir.Close() // releases the lock
 	if err := lockDir(dir); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (h *historyFile) add(line string) error {
 	})
 	text := strings.Join(append(foreign, past.Lines()...), "\n") + "\n"
 	path := h.path
-	if target, err := filepath.EvalSymlinks(path); err == nil { // replace the file, not a symbolic link to it
+	if target, err := filepath.EvalSymlinks(path); err == nil { // replace the target, not the symlink
 		path = target
 	}
 	if err := discover.ReplaceFile(path, path+".new", []byte(text)); err != nil {
@@ -149,9 +149,8 @@ func (h *historyFile) add(line string) error {
 	return nil
 }
 
-// lockDir locks a directory until the caller closes it. It gives up after some seconds, because a paused prompt may
-// hold the lock. If the file system has no locks, lockDir returns nil. Two prompts can then overwrite each other's
-// lines, but this is better than no history.
+// lockDir takes an exclusive lock that lasts until dir is closed. It gives up after about two seconds, since the holder
+// may be paused. If the file system doesn't support locks it returns nil: losing the odd line beats having no history.
 func lockDir(dir *os.File) error {
 	for range 400 {
 		if err := mapped.Flock(dir, unix.LOCK_EX|unix.LOCK_NB); !errors.Is(err, unix.EWOULDBLOCK) {

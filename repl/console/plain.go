@@ -10,8 +10,8 @@ import (
 	"parking/repl/prompt"
 )
 
-// runPlain reads lines as prompt.Run does, but without line editing. It never changes printed text, because screen
-// readers and simple terminals (TERM=dumb) cannot follow such changes.
+// runPlain is a substitute for [prompt.Run] without line editing. It never redraws, which suits screen readers and dumb
+// terminals.
 func runPlain(ctx context.Context, cfg prompt.Config) error {
 	cfg.Events.Notify(plainDisplay{cfg.Events})
 	lines := make(chan string)
@@ -41,12 +41,12 @@ func runPlain(ctx context.Context, cfg prompt.Config) error {
 	}
 }
 
-// A plainDisplay prints each event at once, wherever the cursor is.
+// A plainDisplay prints events immediately, even in the middle of a line being typed.
 type plainDisplay struct{ events *prompt.Events }
 
 func (d plainDisplay) ShowEvents() { fmt.Print(d.events.Drain()) }
 
-// execInterruptible runs one line. Ctrl-C cancels the command.
+// execInterruptible adds a non-blank line to the history and runs it with a context that Ctrl-C cancels.
 func execInterruptible(ctx context.Context, cfg prompt.Config, line string) error {
 	if strings.TrimSpace(line) == "" {
 		return nil
@@ -56,7 +56,7 @@ func execInterruptible(ctx context.Context, cfg prompt.Config, line string) erro
 	go func() {
 		select {
 		case <-cfg.Interrupt:
-			fmt.Println() // end the line on which the terminal has shown ^C
+			fmt.Println() // move past the echoed ^C
 			cancel()
 		case <-ctx.Done():
 		}

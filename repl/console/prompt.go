@@ -11,11 +11,11 @@ import (
 	"parking/repl/prompt"
 )
 
-// RunPrompt is prompt.Run, unless a test replaces it.
+// RunPrompt runs the line-editing prompt. It is a variable so that tests can replace it.
 var RunPrompt = prompt.Run
 
-// prompt shows a prompt, and runs the commands that the user types. The function run reads the lines: RunPrompt with
-// line editing, and runPlain without.
+// prompt runs an interactive session, with events and log output shown above the input line. run is either [RunPrompt]
+// or runPlain.
 func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.Config) error) error {
 	history, writer := c.loadHistory()
 	c.Shell.History = history.Lines
@@ -26,8 +26,8 @@ func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.C
 	}
 	c.showEvents.Store(true)
 	c.Remarks.redirect(showAbove)
-	// After a user has paused and resumed this process, it is in the background of its shell. Without this call, the
-	// kernel would stop the process when it uses the terminal.
+	// A node that is paused and resumed ends up as a background job, which the kernel would stop again as soon as it
+	// touched the terminal.
 	c.signals.IgnoreBackground()
 	c.signals.Prompting.Store(true)
 	ctx, stop := c.watchEvents(ctx, repl.GroupedEvents, showAbove)
@@ -51,7 +51,7 @@ func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.C
 		History:   history,
 	}
 	err := run(ctx, cfg)
-	// If the prompt has ended without an error, the user has pressed Ctrl-D.
+	// A nil error normally means Ctrl-D, which is treated like "quit".
 	for err == nil && ctx.Err() == nil && c.signals.EndingSignal() == 0 {
 		if !c.interceptQuit(ctx) {
 			break
@@ -68,17 +68,17 @@ func (c *Console) prompt(ctx context.Context, run func(context.Context, prompt.C
 	return err
 }
 
-// WindowSize returns the size of the window in which this process writes its standard output.
+// WindowSize returns the size of the terminal on stdout, or 80x24 if it is unknown.
 func WindowSize() (columns, rows int) { return prompt.WindowSize(int(os.Stdout.Fd())) }
 
-// An executor is the prompt.Executor of a console.
+// An executor adapts a Console to [prompt.Executor].
 type executor struct {
 	console *Console
 	history *historyWriter
 }
 
-// Exec runs one line from the prompt, and prints its answer or its error. If the prompt must end, Exec returns
-// repl.ErrQuit or repl.ErrDie.
+// Exec saves and runs a line. It prints failures itself, and returns only [repl.ErrQuit] or [repl.ErrDie], to close the
+// prompt.
 func (e executor) Exec(ctx context.Context, line string) error {
 	e.history.save(line)
 	c := e.console
@@ -92,7 +92,7 @@ func (e executor) Exec(ctx context.Context, line string) error {
 		}
 		return err
 	case errors.Is(err, repl.ErrDie):
-		if c.Shell.Return() { // the user has killed another node at its prompt
+		if c.Shell.Return() { // it was another node that died
 			return nil
 		}
 		return err
@@ -114,11 +114,11 @@ func (c *Console) interceptQuit(ctx context.Context) bool {
 	return c.offerToCancelQuit(ctx)
 }
 
-// QuitDelay is how long a user who quits the last node of a lot can press Ctrl-C to keep the lot. Tests shorten it.
+// QuitDelay is how long the user has to cancel a quit that would lose the lot. Tests shorten it.
 var QuitDelay = 3 * time.Second
 
-// offerToCancelQuit warns the user who quits the last node of a lot, because the lot then ends. It returns true if the
-// user presses Ctrl-C within QuitDelay, and so keeps the prompt and the lot.
+// offerToCancelQuit warns the user if quitting would lose unsaved vehicles, and reports whether they pressed Ctrl-C
+// within [QuitDelay]. It doesn't warn again until the lot changes.
 func (c *Console) offerToCancelQuit(ctx context.Context) (accepted bool) {
 	if c.LotEnds == nil || ctx.Err() != nil {
 		return false

@@ -14,17 +14,17 @@ import (
 	"parking/repl/settings"
 )
 
-// A Terminal is the user's side of a console. A program opens it before it looks for a node, so that a wrong flag or a
-// missing file starts nothing.
+// A Terminal holds a console's input and output settings. Open it before starting or dialling a node, so that a bad flag
+// or missing file fails without side effects.
 type Terminal struct {
 	settings.TerminalFlags
 	Remarks     *remarkWriter
 	signals     *Signals
 	options     repl.Options
-	scriptFiles []*os.File // the files of the flag -f; a nil entry is a named pipe, which runCommands opens later
+	scriptFiles []*os.File // one per -f flag; nil for a named pipe, which runScript opens later
 }
 
-// Open checks the flags of a terminal, and opens its files of commands.
+// Open validates flags and opens the files given with -f.
 func Open(flags settings.TerminalFlags, sig *Signals) (*Terminal, error) {
 	isTerminal := term.IsTerminal(int(os.Stdout.Fd())) && term.IsTerminal(int(os.Stderr.Fd()))
 	opt, err := flags.RenderOptions(isTerminal)
@@ -42,7 +42,7 @@ func Open(flags settings.TerminalFlags, sig *Signals) (*Terminal, error) {
 	return t, nil
 }
 
-// openScript opens a file of commands. If wait is false, it returns nil for a named pipe, because opening can block.
+// openScript opens a -f file. Opening a named pipe can block, so for those it returns a nil file unless wait is set.
 func openScript(env settings.Env, name string, wait bool) (*os.File, error) {
 	path, err := env.Expand(name)
 	if err != nil {
@@ -56,44 +56,44 @@ func openScript(env settings.Env, name string, wait bool) (*os.File, error) {
 	return repl.OpenText("the commands", name, path, true)
 }
 
-// Signals tells the parts of the program which signals have arrived. cmd/parking creates it.
+// Signals is the state shared between the signal handler and the rest of the program. See catchSignals in cmd/parking
+// for the handler and the wiring.
 type Signals struct {
-	Interrupt chan struct{} // receives a value for each SIGINT at a prompt
-	Resize    chan struct{} // receives a value when the size of the window may have changed
+	Interrupt chan struct{} // delivers SIGINT while Prompting is set
+	Resize    chan struct{} // delivers SIGWINCH and SIGCONT
 
-	// If HasCleanup is set, the second signal cancels Hurry instead of ending the process. The program
-	// then cleans up faster. The third signal ends the process.
+	// A second terminating signal normally exits the process. If HasCleanup is set, it cancels Hurry to cut the cleanup
+	// short, and it takes a third to exit.
 	Hurry      context.Context
 	HasCleanup atomic.Bool
 
-	Prompting atomic.Bool            // whether a prompt reads the terminal
-	Restore   atomic.Pointer[func()] // restores terminal modes that parking or tmux has changed; may be nil
-	EndSignal atomic.Int32           // 0 while the program runs, then the signal that ends it, or noSignal
-	Stop      func()                 // ends the handling of signals
+	Prompting atomic.Bool            // a prompt owns the terminal
+	Restore   atomic.Pointer[func()] // if set, restores the terminal before a forced exit
+	EndSignal atomic.Int32           // 0 until shutdown, then the signal that caused it or noSignal
+	Stop      func()                 // uninstalls the handler
 
-	IgnoreBackground func() // lets this process use its terminal while it is in the background of its shell
+	IgnoreBackground func() // ignores SIGTTIN and SIGTTOU, which would stop a background job
 }
 
-// noSignal is the value of EndSignal if the program ends without a signal.
 const noSignal = -1
 
-// EndWithoutSignal records that the program ends by itself, so that a later signal does not change the exit code.
+// EndWithoutSignal records that a normal shutdown has begun, so that a later signal doesn't change the exit status.
 func (s *Signals) EndWithoutSignal() { s.EndSignal.CompareAndSwap(0, noSignal) }
 
-// EndingSignal returns the signal that ends the program, or 0.
+// EndingSignal returns the number of the signal that triggered shutdown, or 0 if none did.
 func (s *Signals) EndingSignal() int { return max(0, int(s.EndSignal.Load())) }
 
-// A remarkWriter writes to standard error, or above the prompt if a prompt uses the same terminal. It is safe for
+// A remarkWriter carries diagnostics to stderr, or above the input line while a prompt is active. It is safe for
 // concurrent use.
 type remarkWriter struct {
 	mu   sync.Mutex
-	show func(line string) // shows a line above the prompt; nil without a prompt
+	show func(line string) // nil unless redirected
 }
 
-// Write implements io.Writer. p must consist of whole lines.
+// Write implements [io.Writer]. p must consist of whole lines.
 func (w *remarkWriter) Write(p []byte) (int, error) {
 	w.mu.Lock()
-	defer w.mu.Unlock() // keep the lock until the end, so that no prompt appears in the middle of p
+	defer w.mu.Unlock() // held across the write so that a prompt can't start partway through p
 	if w.show == nil {
 		return os.Stderr.Write(p)
 	}
@@ -103,8 +103,7 @@ func (w *remarkWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// redirect makes Write pass each line to the function show instead of standard error. redirect(nil) makes it use
-// standard error again. If standard error is not a terminal, redirect has no effect.
+// redirect sends subsequent lines to show, or back to stderr if show is nil. It is a no-op unless stderr is a terminal.
 func (w *remarkWriter) redirect(show func(line string)) {
 	if show != nil && !term.IsTerminal(int(os.Stderr.Fd())) {
 		return
