@@ -22,27 +22,25 @@ import (
 )
 
 const (
-	maxMessage       = 1 << 20     // maximum size of a message that the node sends, in bytes
-	maxChunkSize     = 64 << 10    // maximum number of bytes of an answer in one message
-	replyGracePeriod = time.Second // how long an ending node waits for its terminals to receive the last answers
+	maxMessage       = 1 << 20     // largest reply that a client accepts, in bytes
+	maxChunkSize     = 64 << 10    // most bytes of output per reply
+	replyGracePeriod = time.Second // how long an exiting node waits for clients to receive their last replies
 )
 
-// maxRequest is the maximum size of a request. The command load sends a whole file, which base64 makes a third larger if
-// it cannot be compressed.
+// maxRequest leaves room for "load", which sends a whole file. Base64 adds a third if the file is incompressible.
 const maxRequest = repl.MaxSavedLotSize * 3 / 2
 
-// A Server serves the terminals of one node.
+// A Server serves a node's session to attached terminals. See host.Node.Start for how it is wired up.
 type Server struct {
 	Session       repl.Session
 	Node, Cluster string
-	Die           func()                   // ends the process at once
-	WaitsFor      func() string            // returns what delays the execution of commands, or "" if the node is ready
-	Members       func() map[string]string // returns the addresses of the members that have not left, by name; may be nil
-	Services      map[string]http.Handler  // additional services at the same socket, by path
+	Die           func()                   // exits the process immediately, for "kill-node"
+	WaitsFor      func() string            // optional; returns why the node isn't ready, or ""
+	Members       func() map[string]string // optional; returns addresses by name, omitting members that have left
+	Services      map[string]http.Handler  // extra handlers on the same socket, by URL path
 }
 
-// Serve serves terminals at l until ctx is cancelled, which also cancels their commands. It closes l, and returns
-// when all its goroutines have ended.
+// Serve accepts clients on l until ctx is done, then shuts down as described for [ServeHTTP].
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	mux := http.NewServeMux()
 	mux.Handle(wireconnect.NewTerminalHandler(handler{s}, connect.WithReadMaxBytes(maxRequest)))
@@ -52,8 +50,8 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	return ServeHTTP(ctx, l, &http.Server{Handler: mux, Protocols: unencryptedHTTP2()}, replyGracePeriod)
 }
 
-// ServeHTTP answers requests at l until ctx ends. Then it cancels the requests that still run, and waits for their
-// answers, but not longer than grace. It closes l, and returns when all handlers have returned.
+// ServeHTTP runs server on l until ctx is done. It then cancels in-flight requests with cause [repl.ErrLeaving] and gives
+// them up to grace to respond. It closes l and waits for every handler before returning.
 func ServeHTTP(ctx context.Context, l net.Listener, server *http.Server, grace time.Duration) error {
 	var running peer.Drain
 	defer running.Wait()
@@ -64,7 +62,7 @@ func ServeHTTP(ctx context.Context, l net.Listener, server *http.Server, grace t
 	server.Handler = running.Wrap(server.Handler)
 	server.BaseContext = func(net.Listener) context.Context { return requests }
 	server.ReadHeaderTimeout = 5 * time.Second
-	server.ErrorLog = log.New(io.Discard, "", 0) // by default, the node's terminal would show the errors of broken clients
+	server.ErrorLog = log.New(io.Discard, "", 0) // keep errors from broken clients off the node's terminal
 	defer server.Close()
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(l) }()
@@ -79,14 +77,14 @@ func ServeHTTP(ctx context.Context, l net.Listener, server *http.Server, grace t
 	return nil
 }
 
-// unencryptedHTTP2 returns the setting for HTTP/2 without TLS. With HTTP/2, closing a connection cancels all its calls.
+// unencryptedHTTP2 selects h2c. With HTTP/2, closing a connection cancels all of its calls.
 func unencryptedHTTP2() *http.Protocols {
 	var p http.Protocols
 	p.SetUnencryptedHTTP2(true)
 	return &p
 }
 
-// handler implements the service Terminal.
+// handler implements [wireconnect.TerminalHandler].
 type handler struct{ server *Server }
 
 func (h handler) Who(context.Context, *connect.Request[wire.WhoRequest]) (*connect.Response[wire.WhoReply], error) {
@@ -118,7 +116,7 @@ func (h handler) Exec(ctx context.Context, req *connect.Request[wire.ExecRequest
 	}
 	err = stream.Send(last)
 	if last.Dies {
-		wait.For(ctx, replyGracePeriod) // give the client time to receive the answer and end the call
+		wait.For(ctx, replyGracePeriod) // the client cancels ctx once it has the reply
 		h.server.Die()
 	}
 	return err
@@ -138,7 +136,7 @@ func (h handler) Watch(ctx context.Context, req *connect.Request[wire.WatchReque
 	}
 	opt.Events = repl.EventForm(min(req.Msg.GetEvents(), wire.Events_ALL))
 	forward := h.server.Session.Watch(ctx, opt)
-	send(&wire.WatchReply{Events: wire.Events(opt.Events)}) // tells the client that the subscription exists
+	send(&wire.WatchReply{Events: wire.Events(opt.Events)}) // acknowledge the subscription
 	err = forward(func(line string) { send(&wire.WatchReply{Line: line}) })
 	if ctx.Err() != nil || errors.Is(err, repl.ErrGone) {
 		return nil
@@ -167,7 +165,7 @@ func decodeOptions(o *wire.Options) (repl.Options, error) {
 	return opt, nil
 }
 
-// A chunkWriter is a function that implements io.Writer. Write calls it with chunks of at most maxChunkSize bytes.
+// A chunkWriter adapts a send function to [io.Writer], splitting writes at maxChunkSize.
 type chunkWriter func([]byte) error
 
 func (w chunkWriter) Write(b []byte) (int, error) {

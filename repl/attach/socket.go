@@ -11,22 +11,20 @@ import (
 	"syscall"
 )
 
-// A Socket is a listener for a node's terminals. It still accepts connections after its file has moved to another path.
-// If somebody removes the file, Renew creates a new one.
+// A Socket is a Unix socket listener that survives its file being moved or, with [Socket.Renew], deleted.
 type Socket struct {
-	listener atomic.Pointer[net.UnixListener] // Renew can replace it at any time
+	listener atomic.Pointer[net.UnixListener] // swapped by Renew, possibly during Accept
 
 	mu     sync.Mutex
 	path   string
-	file   fs.FileInfo // identifies the listener's file
+	file   fs.FileInfo // distinguishes our file from another at the same path
 	closed bool
 }
 
-// Listen creates a socket at path, which only the owner can open. It first removes the file that a dead process may
-// have left there.
+// Listen creates an owner-only socket at path, replacing any file that a dead process left behind.
 //
-// Listen does not create the socket at a temporary path and then rename it, because systemd-tmpfiles would delete the
-// renamed socket after some time: it looks for the new path in /proc/net/unix, which still lists the temporary one.
+// It binds directly to path rather than renaming a temporary socket into place. /proc/net/unix would still list the old
+// name, so systemd-tmpfiles would consider the socket unused and eventually delete it.
 func Listen(path string) (*Socket, error) {
 	s := &Socket{}
 	if err := s.listen(path); err != nil {
@@ -35,13 +33,13 @@ func Listen(path string) (*Socket, error) {
 	return s, nil
 }
 
-// listen replaces the listener with a new one at path. The caller must hold s.mu, unless s is new.
+// listen swaps in a new listener bound to path. s.mu must be held once s is shared.
 func (s *Socket) listen(path string) error {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	// On Linux, restrict makes the new file private before it appears. On other systems, the permissions of the directory
-	// protect the file until Chmod makes it private.
+	// On Linux, fchmod before bind makes the file private from the start. Elsewhere, the directory's permissions cover
+	// the gap until Chmod.
 	restrict := func(fd uintptr) { _ = syscall.Fchmod(int(fd), 0o600) }
 	config := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error { return c.Control(restrict) }}
 	l, err := config.Listen(context.Background(), "unix", path)
@@ -51,11 +49,11 @@ func (s *Socket) listen(path string) error {
 	chmodErr := os.Chmod(path, 0o600)
 	file, statErr := os.Lstat(path)
 	if err := errors.Join(chmodErr, statErr); err != nil {
-		l.Close() // removes the file
+		l.Close() // also unlinks the file
 		return err
 	}
 	next := l.(*net.UnixListener)
-	next.SetUnlinkOnClose(false) // Close must not remove the file of another socket
+	next.SetUnlinkOnClose(false) // by then, path may belong to another socket
 	s.path = path
 	s.file = file
 	if old := s.listener.Swap(next); old != nil {
@@ -64,8 +62,8 @@ func (s *Socket) listen(path string) error {
 	return nil
 }
 
-// Renew creates a new socket at path if the file there is missing or belongs to another socket. It reports whether
-// it created a socket. Existing connections stay open.
+// Renew rebinds the socket at path unless its file is already there, and reports whether it did. Any other file at path
+// is replaced. Existing connections stay open.
 func (s *Socket) Renew(path string) (renewed bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,27 +80,26 @@ func (s *Socket) Renew(path string) (renewed bool, err error) {
 	return true, nil
 }
 
-// hasFileAt reports whether the listener's file is at path.
 func (s *Socket) hasFileAt(path string) bool {
 	file, err := os.Lstat(path)
 	return err == nil && os.SameFile(file, s.file)
 }
 
-// Accept implements net.Listener.
+// Accept implements [net.Listener].
 func (s *Socket) Accept() (net.Conn, error) {
 	for {
 		l := s.listener.Load()
 		c, err := l.Accept()
-		if err == nil || s.listener.Load() == l { // otherwise Renew has replaced l, so accept from the new listener
+		if err == nil || s.listener.Load() == l { // retry only if Renew replaced l
 			return c, err
 		}
 	}
 }
 
-// Addr implements net.Listener.
+// Addr implements [net.Listener].
 func (s *Socket) Addr() net.Addr { return s.listener.Load().Addr() }
 
-// Close closes the listener and removes its file. It does not remove the file of another socket at the same path.
+// Close stops listening and removes the socket file, unless another has taken its place.
 func (s *Socket) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,3 +1,2 @@
-// Package wire is the protocol between an attached terminal and its node, generated from
-// attach.proto.
+// Package wire contains the attach protocol's messages, generated from attach.proto.
 package wire
